@@ -35,14 +35,14 @@ const project = (name, more = {}) => ({
   displayName: name,
   testMatch: [`<rootDir>/tests/${name}/**/*.test.ts`],
   transform,
-  testEnvironment: "node",
+  testEnvironment: env.SOAK_RECORD ? "<rootDir>/tests/soak/environment.mjs" : "node",
   modulePathIgnorePatterns: ["<rootDir>/bin"],
   ...more,
 });
 module.exports = {
   testSequencer: "<rootDir>/tests/sequencer.mjs",
-  // A soak run records the files that pass: lab/soakRecord.ts.
-  ...(env.SOAK_RECORD && { reporters: ["default", "<rootDir>/tests/soakReporter.mjs"] }),
+  // A soak run records what passes: lab/soakRecord.ts.
+  ...(env.SOAK_RECORD && { reporters: ["default", "<rootDir>/tests/soak/reporter.mjs"] }),
   // The default of 5 s is too short on a busy machine.
   testTimeout: 180_000,
   projects: [

@@ -1,7 +1,7 @@
 /**
- * A soak run takes hours. The files that have passed are recorded, and the next run of the same
- * commit leaves them out. tests/soakReporter.mjs writes the record, and tests/sequencer.mjs reads
- * it.
+ * A soak run takes hours. The files and the rows that have passed are recorded, and the next run of
+ * the same commit leaves them out. So does the second run of a failed file. tests/soak writes and
+ * reads the record.
  */
 import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -26,7 +26,7 @@ export async function soakRecord(): Promise<string> {
   return path;
 }
 
-/** How many tests passed in the recorded files. Each line is `COUNT FILE`. */
+/** How many tests have passed. Each line of the record begins with a count. */
 export function passedIn(record: string): number {
   const lines = existsSync(record) ? readFileSync(record, "utf8").trimEnd().split("\n") : [];
   return lines.reduce((sum, line) => sum + Number.parseInt(line, 10), 0);

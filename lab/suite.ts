@@ -69,11 +69,10 @@ export async function testSoak(): Promise<number> {
   if (passed > 0) say(`tests: ${passed} have passed in an earlier run of this commit`);
   const selection = { TEST_SOAK: "1", MODEL_SEED: process.env["MODEL_SEED"] ?? randomSeed() };
   const choice = { env: { ...selection, SOAK_RECORD: record }, files: SELECTED };
-  const code = await summed(
-    selection,
-    () => Promise.resolve({ passed, failed: 0, code: 0 }),
-    () => inLabs(choice, Promise.resolve(total([]))),
-  );
+  const code = await summed(selection, async () => {
+    const result = await inLabs(choice, Promise.resolve(total([])));
+    return { ...result, passed: passedIn(record) };
+  });
   if (code === 0) rmSync(record, { force: true });
   return code;
 }

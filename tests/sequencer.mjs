@@ -1,5 +1,4 @@
-import { existsSync, readFileSync } from "node:fs";
-import { relative } from "node:path";
+import { entryOf, passedEntries } from "./soak/record.mjs";
 
 /**
  * The order of test files: the longest ones start first, so that none of them is left at the end.
@@ -26,15 +25,13 @@ const CLUSTERS = [
   ...["31-cluster-founding", "33-cluster-crashes", "42-gitops-crashes"],
 ].map((name) => `lab/${name}`);
 
-/** With every row, this file takes about an hour, so it starts first. */
-if (process.env["TEST_SOAK"] === "1") CLUSTERS.unshift("lab/33-cluster-crashes");
-
-/** Whether a file has passed in an earlier soak run: lab/soakRecord.ts. */
-function hasPassed({ path }) {
-  const record = process.env["SOAK_RECORD"] ?? "";
-  const line = ` ${relative(process.cwd(), path)}\n`;
-  return existsSync(record) && readFileSync(record, "utf8").includes(line);
-}
+/** With every row, other files are the longest. */
+const LONGEST_IN_SOAK = [
+  ...["19-changes", "13-nixos-system", "34-controller-crashes", "14-live-switch"],
+  ...["33-cluster-crashes", "32-cluster-nodes", "26-gone-and-moved", "35-cluster-faults"],
+  ...["10-crashes", "42-gitops-crashes", "04-failures", "44-cluster-model", "06-qemu"],
+  ...["31-cluster-founding", "03-volumes", "15-operators", "16-model"],
+].map((name) => `lab/${name}`);
 
 const indexIn = (names, { path }) =>
   names.findIndex((name) => path.endsWith(`/tests/${name}.test.ts`));
@@ -55,8 +52,12 @@ function spread(first, second) {
 }
 
 export default class {
-  sort(found) {
-    const tests = found.filter((test) => !hasPassed(test));
+  sort(tests) {
+    if (process.env["TEST_SOAK"] === "1") {
+      const passed = passedEntries();
+      const open = tests.filter(({ path }) => !passed.has(entryOf(path)));
+      return ordered(open, [...LONGEST_IN_SOAK, "scripts/model", ...OTHERS]);
+    }
     const isCluster = (test) => indexIn(CLUSTERS, test) !== -1;
     const others = tests.filter((test) => !isCluster(test));
     return spread(
