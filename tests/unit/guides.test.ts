@@ -1,5 +1,7 @@
 /** The guides name only commands, options, files and keys that there are. */
-import { existsSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { basename, dirname, join, normalize } from "node:path";
 import { parse, parseDocument } from "yaml";
 import { z } from "zod";
@@ -95,6 +97,7 @@ const COMMON = [
   "ssh",
   "ssh-keygen",
   "ssh-keyscan",
+  "test",
 ];
 
 describe.each(PAGES)("%s", (page) => {
@@ -145,6 +148,28 @@ test.each([...EVERY_PAGE])("%s links to files and headings that there are", (pag
     if (heading !== undefined) expect(headings(read(found))).toContain(heading);
   }
 });
+
+test.each([join("docs", "guides", "first-vm.md"), join(TEMPLATE, "README.md")])(
+  "%s creates a private passphrase, and keeps it for a second stack",
+  (page) => {
+    const block = blocks(read(page), "").find((one) => one.includes("openssl rand")) ?? "";
+    const script = [
+      "pulumi() { :; }; git() { :; }; umask 022",
+      block,
+      'ls -l "$PULUMI_CONFIG_PASSPHRASE_FILE" | cut -c 1-10; cat "$PULUMI_CONFIG_PASSPHRASE_FILE"',
+    ].join("\n");
+    const home = mkdtempSync(join(tmpdir(), "pulumi-microvm-home-"));
+    const follow = (): string =>
+      execFileSync("sh", ["-ec", script], { env: { ...process.env, HOME: home } }).toString();
+    try {
+      const first = follow();
+      expect(first).toMatch(/^-rw-------\n[0-9a-f]{64}\n$/);
+      expect(follow()).toBe(first);
+    } finally {
+      rmSync(home, { recursive: true });
+    }
+  },
+);
 
 test("the guides have commands and site files at all", () => {
   const all = PAGES.map((page) => read(page));
