@@ -14,8 +14,6 @@ export const gitRepositoryPath = (namespace: string, name: string): string =>
 
 /** The Kustomization that applies the GitOps tree. */
 export const ROOT_KUSTOMIZATION = kustomizationPath(FLUX_NAMESPACE, FLUX_SYNC);
-/** The GitRepository from which that Kustomization reads. */
-export const ROOT_SOURCE = gitRepositoryPath(FLUX_NAMESPACE, FLUX_SYNC);
 
 const condition = z.looseObject({
   type: z.string(),

@@ -6,12 +6,13 @@
 import { FLUX_NAMESPACE, FLUX_SYNC } from "../../../contract/gitops";
 import type { KubeObject, ObjectApi } from "../../cluster/kube/objectClient";
 import { ProviderError } from "../../errors";
-import { ROOT_KUSTOMIZATION, ROOT_SOURCE, commitIn, fluxObject } from "../../gitops/fluxObjects";
+import { ROOT_KUSTOMIZATION, commitIn } from "../../gitops/fluxObjects";
 import type { FluxObject } from "../../gitops/fluxObjects";
 import type { Commits } from "../../gitops/git/commits";
 import { printable } from "../../printable";
 import { within } from "../../hosts/wait/wait";
 import type { Context } from "../../resource";
+import type { SyncObjects } from "./fluxSync";
 import type { Inputs } from "./gitSeedState";
 
 const LOOK_SECONDS = 60;
@@ -32,11 +33,9 @@ export async function lossOf(
   { repository, commit: pushed, notApplied = [], managesFlux = false }: Inputs,
   commits: Commits,
   { head, isNew }: Followed,
+  { gitRepository: source, kustomization: root }: SyncObjects,
 ): Promise<ProviderError | undefined> {
   const objects = context.pool.cluster().objects(within(context, LOOK_SECONDS));
-  const [source, root] = (
-    await Promise.all([ROOT_SOURCE, ROOT_KUSTOMIZATION].map((path) => objects.get(path)))
-  ).map((found) => found && fluxObject.parse(found));
   const place = placeOf(source, root);
   const missing = head === pushed ? notApplied : [];
   // The Git server may have lost the repository, and Flux may read it under a public name of that

@@ -74,6 +74,8 @@ interface Compared {
   relation: Relation;
   /** Why an `up` must not continue. */
   loss: ProviderError | undefined;
+  /** Why Flux would not apply the push. */
+  suspension: ProviderError | undefined;
 }
 
 /** Compares the commit with the branch, and checks what Flux would do with the result. */
@@ -87,7 +89,10 @@ async function compare(
   const relation = head === "" ? "behind" : await commits.relation(context, to, head);
   if (relation === "diverged") throw diverged(wanted, head);
   const followed = { head: relation === "ahead" ? head : wanted.commit, isNew: head === "" };
-  return { head, relation, loss: await lossOf(context, wanted, commits, followed) };
+  const api = context.pool.cluster().objects(within(context, LOOK_SECONDS));
+  const sync = await translatingForFlux(context, () => readSync(api, SYNC));
+  const loss = await lossOf(context, wanted, commits, followed, sync);
+  return { head, relation, loss, suspension: suspensionOf(SYNC, sync) };
 }
 
 function diverged({ repository, branch, commit }: Inputs, head: string): ProviderError {
@@ -98,17 +103,6 @@ function diverged({ repository, branch, commit }: Inputs, head: string): Provide
     `Fetch ${branch} from the Git server, merge it with a merge commit, and run up again. ` +
       "Nothing is pushed by force.",
   );
-}
-
-/**
- * Warns if Flux is suspended. FluxHandOver refuses this, but not in a preview, which does not know
- * its inputs yet.
- */
-async function warnOfSuspension(context: Context): Promise<void> {
-  const api = context.pool.cluster().objects(within(context, LOOK_SECONDS));
-  const objects = await translatingForFlux(context, () => readSync(api, SYNC));
-  const suspension = suspensionOf(SYNC, objects);
-  if (suspension !== undefined) context.log.warning(context.urn, suspension.message);
 }
 
 /**
@@ -132,7 +126,8 @@ async function explain(
     }),
   );
   for (const line of left) context.log.warning(context.urn, `${repository}: ${line}`);
-  if (found !== undefined) await warnOfSuspension(context);
+  // FluxHandOver refuses this, but not in a preview, which does not know its inputs yet.
+  if (found?.suspension !== undefined) context.log.warning(context.urn, found.suspension.message);
   if (found?.loss !== undefined) {
     if (found.head !== "") throw found.loss;
     // Only a warning: this `up` creates the repository, and people can then push to it by hand.

@@ -86,6 +86,15 @@ test("a preview warns if Flux is suspended, and would not apply the push", async
   );
 });
 
+test("a preview reads the source and the root Kustomization of Flux once", async () => {
+  bench.cluster.applied = bench.user.commit("one");
+  const state = await converge(bench.user.inputs());
+  bench.user.commit("two");
+  bench.cluster.requests.length = 0;
+  await explained(bench.user.inputs(), state);
+  expect(bench.cluster.requests.filter((request) => request.includes("fluxcd.io"))).toHaveLength(2);
+});
+
 test("a branch that is ahead is reported, is not drift, and stays as it is", async () => {
   const commit = bench.user.commit("one");
   const wanted = bench.user.inputs();

@@ -14,11 +14,13 @@ import { failureOf } from "../../../../provider/cluster/kube/failure";
 import { DRAINED } from "../../../../provider/cluster/observed";
 import { ProviderError } from "../../../../provider/errors";
 import type { Cause } from "../../../../provider/errors";
-import { ROOT_KUSTOMIZATION, ROOT_SOURCE } from "../../../../provider/gitops/fluxObjects";
+import { ROOT_KUSTOMIZATION, gitRepositoryPath } from "../../../../provider/gitops/fluxObjects";
 import type { Context } from "../../../../provider/resource";
 import type { Limits } from "../../../../provider/hosts/wait/wait";
 import type { Log } from "../../../../provider/log";
 import { contextOf } from "../context";
+
+const ROOT_SOURCE = gitRepositoryPath("flux-system", "flux-system");
 
 export const USER = "gitops";
 export const PASSWORD = "hunter2-canary";
