@@ -23,6 +23,28 @@ VDFt4KLQ7F7Zh+lCeJxaMrQrCBKZ7kZ1CgIgZXx930WjuPdfrHMdZYtNYRdiDuEN
 HiP5snQfirADSG4=
 -----END CERTIFICATE-----
 `;
+/** The certificate of the API. It is valid until 2100. */
+const SERVER = `-----BEGIN CERTIFICATE-----
+MIIBJTCBzQIUGv+uqq0hhCtGFc1ihn3yaAeP/oswCgYIKoZIzj0EAwIwFTETMBEG
+A1UEAwwKa3ViZXJuZXRlczAgFw0yNjEyMjUxODI4NDZaGA8yMTAwMDYzMDE4Mjg0
+NlowFTETMBEGA1UEAwwKa3ViZXJuZXRlczBZMBMGByqGSM49AgEGCCqGSM49AwEH
+A0IABKLNEuKMcwpEv0PdSFvANIJ+e+NWcM/gIn+omJEjY9XT5UPNp5reRJ7t9jSZ
+qOwrNlS//glcWqXrlr1S5nMZ02gwCgYIKoZIzj0EAwIDRwAwRAIgSVrCfdfu+4r+
+hdl5a2GE2zLCQSAGnm58JEf7WOtz1CsCIA3WwDA7WMh52M6+FvJPMlrmMr3yqQVi
+qU8/QHYiYhYY
+-----END CERTIFICATE-----
+`;
+/** A client certificate. It is valid until 2110. */
+const CLIENT = `-----BEGIN CERTIFICATE-----
+MIIBLjCB1QIUe76/xHwSDlgx6f6QHzI7RcgovR0wCgYIKoZIzj0EAwIwGTEXMBUG
+A1UEAwwOcHVsdW1pLW1pY3Jvdm0wIBcNMjYxMjI1MTgyODQ2WhgPMjExMDA2Mjgx
+ODI4NDZaMBkxFzAVBgNVBAMMDnB1bHVtaS1taWNyb3ZtMFkwEwYHKoZIzj0CAQYI
+KoZIzj0DAQcDQgAEQH9t9nkG3TQlxitKEuZYJk4SPRE3AKuNy8PEi0sTFST7b/KE
+ssumlREb0Ak+qdkco7X28uAqEf+yK30Izv+fCjAKBggqhkjOPQQDAgNIADBFAiEA
+wXVmjsQr8BGM3bfX6/XwdbpVme+HtXqFonfW+tw5jaMCIH3KPj/c0HbZzHYkYie1
++6zUhhHUyoRATQMPslcgdbTb
+-----END CERTIFICATE-----
+`;
 /** A certificate of a kubelet. It was valid until 2025. */
 export const EXPIRED = `-----BEGIN CERTIFICATE-----
 MIIBTzCB9aADAgECAgEBMAoGCCqGSM49BAMCMDExFTATBgNVBAoMDHN5c3RlbTpu
@@ -115,7 +137,7 @@ case "$1 $2" in
     [ ! -e "$BOX/k0s/restore-fails" ] || { echo 'Error: no space' >&2; exit 1; } ;;
   'kubeconfig create')
     echo "$3 $*" >>"$BOX/k0s/identities"
-    cp "$data/pki/ca.crt" "$data/pki/$3.crt"
+    cp "$BOX/k0s/client" "$data/pki/$3.crt"
     echo PRIVATE >"$data/pki/$3.key"
     echo 'apiVersion: v1' ;;
   *) echo "unexpected: k0s $*" >&2; exit 1 ;;
@@ -142,7 +164,7 @@ case $1 in
     : >"$BOX/data/etcd/member/snap/db"
     : >"$BOX/data/kubelet.conf"
     cp "$BOX/k0s/ca" "$BOX/data/pki/ca.crt"
-    cp "$BOX/k0s/ca" "$BOX/data/pki/server.crt"
+    cp "$BOX/k0s/server" "$BOX/data/pki/server.crt"
     : >"$BOX/units/k0s.service" ;;
 esac
 `;
@@ -174,6 +196,8 @@ export function installK0s(box: Sandbox, role: "controller" | "worker" = "contro
   box.write("condition", box.moved(script("k0s-condition")));
   box.write("k0s/role", role);
   box.write("k0s/ca", CA);
+  box.write("k0s/server", SERVER);
+  box.write("k0s/client", CLIENT);
   box.write("k0s/members", '{"members":{"kc1":"https://192.0.2.21:2380"}}\n');
   const words = [box.path("condition"), box.path("data"), role, box.path("k0stoken"), "production"];
   box.write(

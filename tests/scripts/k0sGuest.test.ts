@@ -78,9 +78,9 @@ describe("the facts", () => {
     installK0s(box);
     expect(found()).toMatchObject({ code: 0 });
     const running = facts();
-    expect(running?.identity?.expires.getUTCFullYear()).toBe(2126);
-    expect(running?.apiCertificate?.fingerprint256).toBe(CA_FINGERPRINT);
-    expect(running?.certificatesExpire?.getUTCFullYear()).toBe(2126);
+    expect(running?.identity?.expires.getUTCFullYear()).toBe(2110);
+    expect(running?.apiCertificate?.subject).toBe("CN=kubernetes");
+    expect(running?.certificatesExpire?.getUTCFullYear()).toBe(2100);
     expect(running?.caExpires?.getUTCFullYear()).toBe(2126);
     expect(running).toMatchObject({
       unit: "active",

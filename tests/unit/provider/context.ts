@@ -1,9 +1,16 @@
-/** The context that lifecycle.ts passes to a resource, without hosts. */
+/** The context that lifecycle.ts passes to a resource, and its pool of hosts. */
 import { configSchema } from "../../../provider/configSchema";
 import { HostPool } from "../../../provider/pool";
 import { silentLog } from "../../../provider/log";
 import type { Log } from "../../../provider/log";
 import type { Context } from "../../../provider/resource";
+import type { ScriptedHost } from "../../grpc/scriptedHost";
+
+/** A pool whose hypervisor `h` is this host. `privateKey`: the key that the host accepts. */
+export function poolOf({ port, hostKey }: ScriptedHost, privateKey: string): HostPool {
+  const h = { address: "127.0.0.1", port, user: "root", hostKey };
+  return new HostPool({ ...configSchema.parse({ hosts: { h }, agent: false }), privateKey });
+}
 
 export function contextOf(urn: string, log: Partial<Log> = {}, maintenance = false): Context {
   const h = {

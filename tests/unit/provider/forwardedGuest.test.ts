@@ -1,12 +1,12 @@
 /** Root in a guest cannot lead the provider's SSH connection to another machine. */
 import { spawnSync } from "node:child_process";
-import { configSchema } from "../../../provider/configSchema";
 import { COMMAND, encodeStdin, script } from "../../../provider/hosts/transport/script";
 import type { Parameters } from "../../../provider/hosts/transport/script";
-import { HostPool } from "../../../provider/pool";
+import type { HostPool } from "../../../provider/pool";
 import { keyPair, startScriptedHost } from "../../grpc/scriptedHost";
 import type { ScriptedHost } from "../../grpc/scriptedHost";
 import { vmFacts } from "../../grpc/vmFacts";
+import { poolOf } from "./context";
 
 const GUEST = "198.18.0.31";
 const OTHER = "198.18.0.21";
@@ -39,11 +39,7 @@ describe("a guest that presents the host key of another machine", () => {
     host.facts = vmFacts({ phase: "ready", hostKey: other.hostKey });
     host.tunnels.set(`${GUEST}:22`, other.port);
     other.onExec = (exec) => exec.answer([printedAt(OTHER, exec.stdin)], 1);
-    const h = { address: "127.0.0.1", port: host.port, user: "root", hostKey: host.hostKey };
-    pool = new HostPool({
-      ...configSchema.parse({ hosts: { h }, agent: false }),
-      privateKey: operator.privateKey,
-    });
+    pool = poolOf(host, operator.privateKey);
   });
   afterEach(async () => {
     pool.close();

@@ -1,10 +1,10 @@
 /** Data of any size beside the result of a script, over a real SSH connection. */
 import { PassThrough, Readable, Writable } from "node:stream";
 import { buffer } from "node:stream/consumers";
-import { HostPool } from "../../../provider/pool";
-import { configSchema } from "../../../provider/configSchema";
+import type { HostPool } from "../../../provider/pool";
 import { keyPair, startScriptedHost } from "../../grpc/scriptedHost";
 import type { ScriptedHost } from "../../grpc/scriptedHost";
+import { poolOf } from "./context";
 
 const operator = keyPair();
 const call = {
@@ -20,11 +20,7 @@ let host: ScriptedHost;
 let pool: HostPool;
 beforeEach(async () => {
   host = await startScriptedHost(operator.publicKey);
-  const h = { address: "127.0.0.1", port: host.port, user: "root", hostKey: host.hostKey };
-  pool = new HostPool({
-    ...configSchema.parse({ hosts: { h }, agent: false }),
-    privateKey: operator.privateKey,
-  });
+  pool = poolOf(host, operator.privateKey);
 });
 afterEach(async () => {
   pool.close();
