@@ -1,26 +1,21 @@
 /**
- * GitSeed against the real Gitea, if the lab has built it on this machine. A soak run fails without
- * it. lab/contract/gitea compares the stand-ins with it.
+ * GitSeed against the real Gitea, if the lab has built it on this machine. A soak run waits for
+ * the build. lab/contract/gitea compares the stand-ins with it.
  */
-import { existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { GiteaProgram } from "../../../../lab/gitea/program";
-import { cacheDirectory } from "../../../../lab/paths";
+import { addOnDirectory, ensureAddOn } from "../../../../lab/kubernetes/ensure";
 import { gitSeed } from "../../../../provider/resources/gitops/gitSeed";
 import type { Inputs, State } from "../../../../provider/resources/gitops/gitSeedState";
 import { SOAK } from "../../../selection";
 import { ClusterStandIn, PASSWORD, USER, UserRepository, contextWith } from "./gitServers";
 
-const programs = join(cacheDirectory, "kubernetes");
-const built = (existsSync(programs) ? readdirSync(programs) : []).find(
-  (name) => /^gitea-\d/.test(name) && existsSync(join(programs, name, "gitea")),
-);
-const withGitea = built === undefined ? describe.skip : describe;
-
-(SOAK ? test : test.skip)("Gitea is built, by: npm run lab -- gitea", () => {
-  expect(built).toBeDefined();
-});
+const built = addOnDirectory("gitea");
+const withGitea = SOAK || existsSync(built) ? describe : describe.skip;
+/** The build has a low priority, and waits for the lab's other builds. */
+const BUILD_TIMEOUT_MS = 7_200_000;
 
 withGitea("the real Gitea", () => {
   let directory: string;
@@ -29,10 +24,11 @@ withGitea("the real Gitea", () => {
   let user: UserRepository;
   let said: string[];
 
+  beforeAll(() => ensureAddOn("gitea"), BUILD_TIMEOUT_MS);
   beforeAll(async () => {
     directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-gitea-"));
     const place = { directory: join(directory, "gitea"), process: () => undefined };
-    gitea = await GiteaProgram.prepare(join(programs, built ?? "", "gitea"), place);
+    gitea = await GiteaProgram.prepare(join(built, "gitea"), place);
     expect(await gitea.attempt("migrate")).toMatchObject({ code: 0 });
     const account = { user: USER, password: PASSWORD };
     expect(await gitea.createAdministrator(account)).toMatchObject({ code: 0 });
