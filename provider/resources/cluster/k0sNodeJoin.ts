@@ -5,10 +5,9 @@ import type { K0sFacts, ClusterGuest } from "../../cluster/k0sGuest";
 import type { Observed } from "../../cluster/observed";
 import { gate } from "../../cluster/gate";
 import type { NodeCluster } from "../../cluster/gate";
-import { awaitCluster, untilReachable } from "../../cluster/waiting";
-import { ProviderError, hasReason, isLinkLost, messageOf } from "../../errors";
+import { awaitCluster } from "../../cluster/waiting";
+import { ProviderError, hasReason, isLinkLost } from "../../errors";
 import type { Call } from "../../hosts/operations/operation";
-import { withGrace, within } from "../../hosts/wait/wait";
 import { untilInTime } from "../shared/turn";
 import { REGISTERS_AGAIN } from "./k0sClusterFounding";
 import { RESTART_OTHERS, isInEtcd, refuseSecondLearner } from "./k0sNodeEtcd";
@@ -17,6 +16,7 @@ import { isReady, listedOf } from "./k0sNodeState";
 import type { Inputs } from "./k0sNodeState";
 import { nextStep, refuseClocks, refuseForeignData, runs } from "./k0sNodeSteps";
 import type { Found, Step } from "./k0sNodeSteps";
+import { retireToken, tryToInvalidate } from "./k0sNodeToken";
 
 /** Each state needs only a few steps. More steps mean that they repeat without progress. */
 const MOST_STEPS = 6;
@@ -24,10 +24,6 @@ const MOST_STEPS = 6;
 const REGISTER_SECONDS = 30;
 /** The same for the founder, which may start its first kubelet on a slow machine. */
 const FOUNDER_REGISTER_SECONDS = 300;
-/** The time limit for invalidating a token. Tokens also expire by themselves after some minutes. */
-const INVALIDATE_SECONDS = 60;
-/** The time to invalidate a token after the run was cancelled. */
-const GRACE_SECONDS = 30;
 /** Before these steps, the clocks are compared. */
 const LEADS_TO_A_TOKEN: readonly Step[] = ["set-aside", "remove", "join"];
 
@@ -218,35 +214,17 @@ async function joinByToken(joining: Joining, seen: Seen): Promise<Joined> {
   } catch (error) {
     // After an interruption, the join continues in the guest and needs the token. The next run
     // invalidates it.
-    if (!call.signal.aborted && !isLinkLost(error)) await invalidate(joining);
+    if (!call.signal.aborted && !isLinkLost(error)) await tryToInvalidate(joining);
     throw error;
   }
   // k0s answers only after it has used the token, so the token can be invalidated now.
-  const invalidated = invalidate(joining);
+  const invalidated = tryToInvalidate(joining);
   try {
     const observed = await ready(joining, seen);
-    return { observed, endToken: () => invalidated.then(() => guest.retireToken(call)) };
+    return { observed, endToken: async () => retireToken(joining, await invalidated) };
   } catch (error) {
     await invalidated;
     throw error;
-  }
-}
-
-/**
- * Invalidates all join tokens of the member, including those of earlier runs. A failure is only
- * reported: tokens expire soon, and the error must not hide an error of the join.
- */
-async function invalidate({ call, cluster, wanted }: Joining): Promise<void> {
-  const { name, hostName } = wanted;
-  const own = withGrace(within(call, INVALIDATE_SECONDS), GRACE_SECONDS);
-  const doing = `waiting for a controller, to invalidate the join token of ${name}`;
-  try {
-    await untilReachable(own, { name, doing }, async () => {
-      const controller = await cluster.survivor(own, name);
-      await controller.invalidateTokens(own, hostName);
-    });
-  } catch (error) {
-    call.status(`the join token of ${name} stays valid for some minutes: ${messageOf(error)}`);
   }
 }
 
@@ -263,9 +241,7 @@ async function refuseClockOf({ call, cluster, guest, wanted }: Joining): Promise
 async function finish(joining: Joining, seen: Seen): Promise<Joined> {
   const observed = await ready(joining, seen);
   const endToken = async (): Promise<void> => {
-    if (seen.k0s.token !== "real") return;
-    await invalidate(joining);
-    await joining.guest.retireToken(joining.call);
+    if (seen.k0s.token === "real") await retireToken(joining, false);
   };
   return { observed, endToken };
 }

@@ -120,6 +120,29 @@ test("a token is invalidated also if the join fails", async () => {
   expect(kc1.done).toEqual(["mint worker kw1", "invalidate kw1"]);
 });
 
+describe("a controller that reboots while it invalidates the token", () => {
+  const rebooted = new ProviderError("stale", "kc1: the machine has rebooted");
+
+  test("does it again when the member is ready", async () => {
+    comesUp("kw1");
+    jest.spyOn(kc1, "invalidateTokens").mockRejectedValueOnce(rebooted);
+    await join();
+    expect(kc1.done).toEqual(["mint worker kw1", "invalidate kw1"]);
+    expect(guest.done).toEqual(["join TOKEN", "retire token"]);
+  });
+
+  test("and fails again leaves the token in the guest, for the next run", async () => {
+    comesUp("kw1");
+    const failing = jest.spyOn(kc1, "invalidateTokens").mockRejectedValue(rebooted);
+    await expect(join()).rejects.toThrow("kw1 has joined, but its join token is still valid: kc1");
+    expect(guest.done).toEqual(["join TOKEN"]);
+    failing.mockRestore();
+    await join();
+    expect(kc1.done).toEqual(["mint worker kw1", "invalidate kw1"]);
+    expect(guest.done).toEqual(["join TOKEN", "retire token"]);
+  });
+});
+
 test("a join that times out shows why the node is not Ready", async () => {
   const notReady = "container runtime network not ready: cni plugin not initialized";
   guest.after = () => {
