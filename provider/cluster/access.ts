@@ -119,7 +119,7 @@ export class ClusterAccess {
   /** A client with the limits of this call. */
   async api(call: Limits): Promise<KubeApi> {
     const { controllers } = await this.session(call);
-    return new KubeClient(controllers, call);
+    return new KubeClient(controllers, call, () => this.forget());
   }
 
   /**
@@ -172,7 +172,7 @@ export class ClusterAccess {
     return membersOf(this.config, observed, (host) => this.hosts.closed(host));
   }
 
-  /** Drops the observation. Must be called after a change of the cluster. */
+  /** Drops the observation. Must be called after a change that did not go through `api`. */
   forget(): void {
     this.seen.forget();
   }

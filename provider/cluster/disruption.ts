@@ -164,7 +164,7 @@ async function awaitReady(disruption: Disruption): Promise<void> {
           if (isBack(name, role)) return;
           const now = await (await cluster.api(call)).kubeletRenewal(hostName);
           if (!before.has(name)) before.set(name, now);
-          else if (now !== before.get(name)) renewed.add(name);
+          else if (now !== undefined && now !== before.get(name)) renewed.add(name);
         },
         remedy: `Check journalctl -u k0s in ${name}. No other member was changed after it.`,
       }),

@@ -60,10 +60,14 @@ export interface KubeApi {
 }
 
 export class KubeClient implements KubeApi {
-  /** `limits`: the limits of the call that uses this client. */
+  /**
+   * `limits`: the limits of the call that uses this client. `onChange`: called after each patch and
+   * deletion, also after a failed one, which may have had its effect.
+   */
   constructor(
     private readonly controllers: Controllers,
     private readonly limits: Limits,
+    private readonly onChange: () => void = () => undefined,
   ) {}
 
   listNodes(): Promise<KubeNode[]> {
@@ -135,12 +139,12 @@ export class KubeClient implements KubeApi {
 
   private patch(path: string, body: object): Promise<KubeObject> {
     const objects = new ObjectClient(this.controllers, this.limits);
-    return objects.patch(`${path}?fieldManager=${MANAGER}`, body);
+    return objects.patch(`${path}?fieldManager=${MANAGER}`, body).finally(this.onChange);
   }
 
   private delete(path: string): Promise<void> {
     const request = { method: "DELETE", path, headers: { accept: "application/json" } };
-    return unlessGone(this.controllers.request(this.limits, request));
+    return unlessGone(this.controllers.request(this.limits, request)).finally(this.onChange);
   }
 
   private async load(): Promise<{ core: kubernetes.CoreV1Api; policy: kubernetes.PolicyV1Api }> {

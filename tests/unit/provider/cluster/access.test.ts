@@ -3,6 +3,7 @@ import { X509Certificate } from "node:crypto";
 import { ClusterAccess } from "../../../../provider/cluster/access";
 import { clusterSchema } from "../../../../provider/cluster/config";
 import type { K0sFacts } from "../../../../provider/cluster/k0sGuest";
+import type { KubeApi } from "../../../../provider/cluster/kube/client";
 import { quorumOf } from "../../../../provider/cluster/members";
 import { k0sNode } from "../../../../provider/resources/cluster/k0sNode";
 import type { State } from "../../../../provider/resources/cluster/k0sNodeState";
@@ -179,6 +180,16 @@ test("the end of each API's certificate comes with the connection", async () => 
 test("those that wait for a change share looks too", async () => {
   for (let count = 0; count < 5; count++) await access.observeAgain(call());
   expect(paths()).toEqual(LISTS);
+});
+
+test.each<[string, (api: KubeApi) => Promise<unknown>]>([
+  ["a patch", (api) => api.setLeave("kc2", true)],
+  ["a deletion", (api) => api.deleteEtcdMember("kc2")],
+])("after %s, nobody gets an older observation", async (_, change) => {
+  expect((await access.observe(call())).etcd.size).toBe(2);
+  await change(await access.api(call()));
+  etcd.pop();
+  expect((await access.observe(call())).etcd.size).toBe(1);
 });
 
 test("members have the names of their VMs, and a verdict of their own", async () => {

@@ -192,9 +192,13 @@ test("a change that has waited goes on when another member has joined", async ()
   expect(cluster.done).toEqual(["cordon w1", "evict web-1", "change", "uncordon w1"]);
 });
 
-test("a node counts as back only when its kubelet has renewed its lease", async () => {
+test.each([
+  ["is not renewed", "12:00"],
+  ["is deleted", undefined],
+])("a node does not count as back if the lease of its kubelet %s", async (_, later) => {
   const cluster = clusterOf([member("c1"), worker("w1")]);
-  cluster.kube.kubeletRenewal = () => Promise.resolve("12:00");
+  let reads = 0;
+  cluster.kube.kubeletRenewal = () => Promise.resolve(reads++ === 0 ? "12:00" : later);
   const disruption = disruptionOf(cluster, "w1");
   disruption.call.workSeconds = 0.05;
   await expect(disrupt(disruption, () => Promise.resolve())).rejects.toThrow(
