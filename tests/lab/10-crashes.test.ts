@@ -82,7 +82,7 @@ async function cutAtEachStep(table: string, from: object, to: object, cut: Cut):
   await gate.stopAt(NEVER);
   await site.set({ ...to });
   await up();
-  const last = await gate.passed();
+  const last = (await gate.passed()).length;
   const steps = Array.from({ length: last }, (_, index) => index + 1);
   for (const step of sampled(table, steps, 1)) {
     await reset(from);

@@ -28,6 +28,7 @@ const PASSAGES: Passage[] = [
     controllers: ["c1"],
     workers: ["w1"],
     steps: joining("w1"),
+    rejoins: "w1",
   },
   {
     title: "a worker leaves with its VM",

@@ -22,7 +22,8 @@ const PASSAGES: Passage[] = [
     to: clusterSite(THREE),
     controllers: CONTROLLERS,
     workers: ["w1"],
-    steps: joining("c2"),
+    steps: [...joining("c2"), { at: "c2", text: "making the identity" }],
+    rejoins: "c2",
   },
   {
     title: "a controller leaves with its VM",

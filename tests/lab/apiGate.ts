@@ -21,8 +21,8 @@ def stop(line):
     if text not in line:
         return
     with open('/run/gate/passed', 'a') as file:
-        file.write('x\\n')
-    if read('passed').count('x') == number:
+        file.write(line + '\\n')
+    if read('passed').count('\\n') == number:
         open('/run/gate/reached', 'w').close()
         while os.path.exists('/run/gate/reached'):
             time.sleep(0.05)
@@ -83,7 +83,7 @@ export class ApiGate extends Gate {
       "--as-group=system:masters";
     await until("the gate's webhook is called", 60, async () => {
       await on(this.controller, probe);
-      return (await this.passed()) > 0 ? true : undefined;
+      return (await this.passed()).length > 0 ? true : undefined;
     });
     await this.open();
   }

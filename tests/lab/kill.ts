@@ -97,7 +97,7 @@ export class Gate {
 /usr/bin/logger "$@"
 [ -e /run/gate/stop-at ] || exit 0
 case "$*" in *"$(cat /run/gate/text)"*) ;; *) exit 0 ;; esac
-echo x >> /run/gate/passed
+printf '%s\\n' "$*" | head -n 1 >> /run/gate/passed
 if [ "$(wc -l < /run/gate/passed)" -eq "$(cat /run/gate/stop-at)" ]; then
   touch /run/gate/reached
   while [ -e /run/gate/reached ]; do sleep 0.05; done
@@ -116,9 +116,10 @@ chmod 0755 /usr/local/bin/logger; rm -rf /run/gate`,
     );
   }
 
-  /** The number of mutations since `stopAt`. */
-  async passed(): Promise<number> {
-    return Number(await on(this.host, "cat /run/gate/passed 2>/dev/null | wc -l"));
+  /** The lines of the mutations since `stopAt`. */
+  async passed(): Promise<string[]> {
+    const text = await on(this.host, "cat /run/gate/passed 2>/dev/null || true");
+    return text === "" ? [] : text.split("\n");
   }
 
   /** Whether the host waits at the gate. False if the run ended before it reached the gate. */

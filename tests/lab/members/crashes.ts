@@ -67,12 +67,15 @@ export interface Passage {
   steps: Step[];
   /** It begins without a cluster, and with nothing that is left of an earlier one. */
   founds?: true;
+  /** The member that joins. It has the data of an earlier membership. */
+  rejoins?: string;
   /** Pods run that are evicted. */
   drains?: true;
 }
 
 export const joining = (guest: string): Step[] => [
   { at: guest, text: "switching from" },
+  { at: guest, text: "setting the state of k0s aside" },
   { at: guest, text: "joining the cluster" },
   { at: guest, text: "recording the cluster" },
   { at: guest, text: "replacing the join token" },
@@ -98,8 +101,12 @@ const WEB = JSON.stringify({
   },
 });
 
+const hasData = async (guest: string): Promise<boolean> =>
+  (await on(guest, "ls /var/lib/k0s/pulumi-microvm/cluster.json 2>/dev/null || true")) !== "";
+
 /** Converges to the start of a passage. Returns the CA of its cluster, if there is one. */
-async function begin({ from, founds, drains, controllers }: Passage): Promise<string | undefined> {
+async function begin(passage: Passage): Promise<string | undefined> {
+  const { from, to, founds, rejoins, drains, controllers } = passage;
   await cancel();
   if (founds) await destroy();
   await site.set(from);
@@ -108,6 +115,9 @@ async function begin({ from, founds, drains, controllers }: Passage): Promise<st
     // The journal counts foundings also after a reboot.
     await on("c1", "mkdir -p /var/log/journal; journalctl --flush");
     return undefined;
+  }
+  if (rejoins !== undefined && !(await hasData(rejoins))) {
+    for (const changes of [to, from]) await site.set(changes).then(() => up());
   }
   if (drains) {
     await on("c1", `k0s kubectl apply -f - <<'END'\n${WEB}\nEND`);
@@ -181,10 +191,13 @@ async function expectEveryStep(passage: Passage): Promise<void> {
   }
   await site.set(passage.to);
   await up();
-  for (const [at, gate] of gates) {
-    const steps = passage.steps.filter((step) => step.at === at);
-    expect({ at, passed: await gate.passed() }).toEqual({ at, passed: steps.length });
-  }
+  const seen = await Promise.all(gates.map(async ([at, gate]) => [at, await gate.passed()]));
+  for (const [, gate] of gates) await gate.open();
+  const linesAt = (machine: string): unknown[] =>
+    passage.steps
+      .filter(({ at }) => at === machine)
+      .map(({ text }): unknown => expect.stringContaining(text));
+  expect(seen).toEqual(counted.map((at) => [at, linesAt(at)]));
   await expectRight(passage, before);
 }
 

@@ -82,9 +82,10 @@ export function turns(test: Test): void {
 
   test("a node that is not Ready again stops the others, and up goes on", async () => {
     const boots = await Promise.all(WORKERS.map(bootId));
-    // k0s does not start by itself any more. Any worker can be the first.
-    const stopped = "/var/lib/k0s/pulumi-microvm/stopped";
-    await Promise.all(WORKERS.map((name) => on(name, `echo a test >${stopped}`)));
+    // After the next start of k0s, the lab's kubelet hangs. Any worker can be the first.
+    const kubelet = "/var/lib/k0s/bin/kwok";
+    const hang = `mkdir -p /var/lib/k0s/bin; printf '#!/bin/sh\\nexec sleep infinity' >${kubelet}`;
+    await Promise.all(WORKERS.map((name) => on(name, `${hang}; chmod +x ${kubelet}`)));
     const changes = {
       ...each(WORKERS, "restart", "1"),
       ...each(WORKERS, "startTimeout", "40s"),
@@ -100,7 +101,8 @@ export function turns(test: Test): void {
     for (const name of others) expect(text).toContain(`${name}: ${skipped}`);
     const now = await Promise.all(WORKERS.map(bootId));
     expect(WORKERS.filter((_, index) => now[index] !== boots[index])).toEqual([first]);
-    await Promise.all(others.map((name) => on(name, `rm ${stopped}`)));
+    await Promise.all(WORKERS.map((name) => on(name, `rm ${kubelet}`)));
+    await on(first, "systemctl restart k0s");
     await up();
     await expectWhole();
     const after = await Promise.all(WORKERS.map(bootId));
