@@ -18,7 +18,7 @@ import { verify } from "./verify";
 type Selection = Record<string, string>;
 
 /** The files in which a soak run differs from `npm test`. */
-const SELECTED = ["--findRelatedTests", "tests/selection.ts", "--passWithNoTests"];
+const SELECTED = ["--findRelatedTests", "tests/selection.ts"];
 
 /** What `lab/run contract --json` writes. */
 const contractReport = z.object({ passed: z.number(), failed: z.number() });
@@ -58,9 +58,11 @@ export async function testAll(): Promise<number> {
 
 /**
  * What testAll leaves out: every row of every table, and longer runs of the models. An interrupted
- * run continues, unless MODEL_SEED is set.
+ * run continues, unless MODEL_SEED is set. `paths`: only the files whose path contains one of them.
  */
-export async function testSoak(): Promise<number> {
+export async function testSoak(paths: readonly string[]): Promise<number> {
+  // With `-t`, a file would be recorded as passed although most of its tests did not run.
+  if (paths.some((path) => path.startsWith("-"))) throw new Error("soak takes paths, no options");
   await requireMachine();
   await ensureSystemPackages();
   const record = await soakRecord();
@@ -68,12 +70,14 @@ export async function testSoak(): Promise<number> {
   const passed = passedIn(record);
   if (passed > 0) say(`tests: ${passed} have passed in an earlier run of this commit`);
   const selection = { TEST_SOAK: "1", MODEL_SEED: process.env["MODEL_SEED"] ?? randomSeed() };
-  const choice = { env: { ...selection, SOAK_RECORD: record }, files: SELECTED };
+  const isWhole = paths.length === 0;
+  const files = ["--passWithNoTests", ...(isWhole ? SELECTED : ["--testPathPatterns", ...paths])];
+  const choice = { env: { ...selection, SOAK_RECORD: record }, files };
   const code = await summed(selection, async () => {
     const result = await inLabs(choice, Promise.resolve(total([])));
     return { ...result, passed: passedIn(record) };
   });
-  if (code === 0) rmSync(record, { force: true });
+  if (code === 0 && isWhole) rmSync(record, { force: true });
   return code;
 }
 
