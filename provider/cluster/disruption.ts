@@ -144,7 +144,7 @@ async function readyNodes({ call, cluster, members }: Disruption): Promise<KubeN
  * Waits until the members are healthy. A node counts as Ready for a while after its kubelet has
  * stopped, so this also waits until the kubelet renews its lease.
  */
-async function awaitReady(disruption: Disruption): Promise<void> {
+export async function awaitReady(disruption: Disruption): Promise<void> {
   const { call, cluster, members, course, pollMs } = disruption;
   const before = new Map<string, string | undefined>();
   const renewed = new Set<string>();

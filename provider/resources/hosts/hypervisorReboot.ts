@@ -3,7 +3,8 @@
  * kernel. Runs after `NixosSystem` has switched the system, and after all members have been
  * updated.
  */
-import { disrupt } from "../../cluster/disruption";
+import { awaitReady, disrupt } from "../../cluster/disruption";
+import type { Disruption } from "../../cluster/disruption";
 import { describeReboot, membersOn, refusalsOfLayout } from "../../cluster/hostReboot";
 import type { ObservedMember } from "../../cluster/members";
 import { asSentence, wordsOf } from "../../cluster/planText";
@@ -13,10 +14,11 @@ import type { Change, Context, Resource } from "../../resource";
 import { UNKNOWN } from "../../wire";
 import { requireMachine } from "../shared/fields";
 import { isFormerName } from "../shared/renamed";
-import { rebootSystem } from "./nixosSystemBoot";
+import { endBoot, rebootSystem } from "./nixosSystemBoot";
 import type { BootTask } from "./nixosSystemBoot";
 import { needsReboot } from "./nixosSystemExplain";
 import { refuseReboot } from "./nixosSystemRefusals";
+import { hasBootedOnTrial } from "./nixosSystemSteps";
 import { inHostTurn, look, makeDefault } from "./nixosSystemSwitch";
 import { inputs, outputs } from "./hypervisorRebootState";
 import type { Inputs, State } from "./hypervisorRebootState";
@@ -89,24 +91,39 @@ function asSystem(context: Context): Context {
 
 async function rebootIfRequired(task: BootTask): Promise<HostFacts> {
   const facts = await look(task, task.context.deadline);
+  if (hasBootedOnTrial(facts, task.wanted.toplevel)) return finishEarlierReboot(task, facts);
   return facts.system.rebootRequired ? rebootDrained(task, facts) : facts;
+}
+
+/**
+ * The operation of a cancelled run has rebooted the host after `NixosSystem` looked at it. Without
+ * a confirmation, the host would reboot again, and without a drain.
+ */
+async function finishEarlierReboot(task: BootTask, facts: HostFacts): Promise<HostFacts> {
+  await endBoot(task, facts);
+  const after = await makeDefault(task);
+  await awaitReady(disruptionOf(task));
+  return after;
 }
 
 function rebootDrained(task: BootTask, facts: HostFacts): Promise<HostFacts> {
   const { context, wanted } = task;
   requireSwitched(wanted, facts);
   refuseReboot(context, wanted, facts);
+  return disrupt(disruptionOf(task), async () => {
+    await rebootSystem(task, facts);
+    return makeDefault(task);
+  });
+}
+
+function disruptionOf({ context, wanted }: BootTask): Disruption {
   const cluster = context.pool.cluster();
-  const disruption = {
+  return {
     call: { ...context, workSeconds: wanted.bootTimeoutSeconds },
     cluster,
     members: membersOn(cluster.config, context.pool.nameOf(wanted.host)),
     action: "reboot",
-  } as const;
-  return disrupt(disruption, async () => {
-    await rebootSystem(task, facts);
-    return makeDefault(task);
-  });
+  };
 }
 
 function requireSwitched({ host, toplevel }: BootTask["wanted"], { system }: HostFacts): void {
@@ -160,10 +177,11 @@ export const hypervisorReboot: Resource<Inputs, State> = {
     refuseReboot(context, wanted, await context.pool.get(wanted.host).read(context));
   },
 
-  async converge(context, wanted, observed, recorded) {
+  async converge(context, wanted, _observed, recorded) {
     const target = context.pool.get(wanted.host);
-    const state = observed ?? stateOf(await target.read(context), wanted);
-    if (!state.rebootRequired) return state;
+    const facts = await target.read(context);
+    const state = stateOf(facts, wanted);
+    if (!state.rebootRequired && !hasBootedOnTrial(facts, wanted.toplevel)) return state;
     const { machineId } = recorded ?? state;
     const task = { context: asSystem(context), wanted, machineId, target };
     // After a wait on the host, the cluster must allow the reboot again.

@@ -3,6 +3,7 @@ import { ProviderError, messageOf } from "../../errors";
 import type { HostFacts } from "../../hosts/facts/hostFacts";
 import { stackPrefix } from "../../ownership";
 import { pause } from "../../hosts/wait/wait";
+import { hasBootedOnTrial } from "./nixosSystemSteps";
 import { LOOK_AGAIN_MS, hasRebooted, look, mayStillRun, run } from "./nixosSystemSwitch";
 import type { SystemTask } from "./nixosSystemSwitch";
 import type { Inputs } from "./nixosSystemState";
@@ -15,6 +16,8 @@ export interface BootTask extends SystemTask {
 /** Reboots into the wanted system and confirms it. Throws if the previous system came back. */
 export async function rebootSystem(task: BootTask, before: HostFacts): Promise<HostFacts> {
   const { context, wanted } = task;
+  // The operation of a cancelled run may have rebooted the host while this one waited for its turn.
+  if (hasBootedOnTrial(before, wanted.toplevel)) return endBoot(task, before);
   try {
     const parameters = {
       stack: stackPrefix(context.urn),
@@ -27,8 +30,12 @@ export async function rebootSystem(task: BootTask, before: HostFacts): Promise<H
     if (!mayStillRun(error) && !hasRebooted(error)) throw error;
   }
   context.status("rebooting");
-  const after = await awaitBoot(task, before);
-  return after.system.current === wanted.toplevel ? confirmBoot(task) : settleFailedBoot(task);
+  return endBoot(task, await awaitBoot(task, before));
+}
+
+/** Confirms the boot on trial. Throws if the previous system came back. */
+export function endBoot(task: SystemTask, { system }: HostFacts): Promise<HostFacts> {
+  return system.current === task.wanted.toplevel ? confirmBoot(task) : settleFailedBoot(task);
 }
 
 /** Confirms the boot: this login has reached it. */

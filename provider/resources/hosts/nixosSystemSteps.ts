@@ -12,12 +12,22 @@ import type { Inputs } from "./nixosSystemState";
  */
 export type Step = "switch" | "reboot" | "confirm" | "settle" | "default" | "done";
 
+/** Whether the host has rebooted for a trial of `toplevel`, and the trial has not ended. */
+export function hasBootedOnTrial(
+  { system: { trial }, bootId }: HostFacts,
+  toplevel: string,
+): boolean {
+  return trial?.phase === "booting" && trial.toplevel === toplevel && trial.bootId !== bootId;
+}
+
 /** `owned`: the ownership record on the host is ours and unchanged. */
 export function nextStep(facts: HostFacts, wanted: Inputs, owned: boolean): Step {
   const { current, profile, rebootRequired } = facts.system;
+  if (hasBootedOnTrial(facts, wanted.toplevel)) {
+    return current === wanted.toplevel ? "confirm" : "settle";
+  }
   const trial = trialOf(facts, wanted);
   if (trial?.phase === "booting" && trial.toplevel === wanted.toplevel) {
-    if (trial.bootId !== facts.bootId) return current === trial.toplevel ? "confirm" : "settle";
     if (wanted.rebootPolicy === "ifRequired") return "reboot";
     // The policy has changed since: the requested boot is cancelled.
     if (current === trial.toplevel) return "default";
