@@ -33,6 +33,7 @@ import {
   program,
   reboot,
   start,
+  until,
   up,
 } from "./lab";
 import type { Ended, Started } from "./lab";
@@ -216,6 +217,7 @@ export function clusterBackups(site: SiteCopy, shape: Shape): void {
       await cut(backup);
       await gate.remove();
       await backup.ended;
+      await until("the API", 120, () => kubectl("c1", "get --raw /readyz"));
       await ok(program("backup"));
       expect(await on("c1", "ls /var/lib/k0s/pulumi-microvm")).not.toContain("archiving");
       // With --force, since a restore that goes on ends with a cluster that works.

@@ -1,5 +1,6 @@
 /** Copies of the lab's flake and of its site, which a scenario edits. */
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { randomUUID } from "node:crypto";
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isMap, parseDocument, type Document } from "yaml";
@@ -82,7 +83,8 @@ function keysIn(document: Document, key: string): string[] {
 
 /** A copy of the lab's site: see `labSite`. `set` replaces the values at paths. */
 export class SiteCopy {
-  private readonly directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-test-"));
+  /** `set` creates it, because a test file that is skipped never calls `release`. */
+  private readonly directory = join(tmpdir(), `pulumi-microvm-test-${randomUUID()}`);
   readonly file = join(this.directory, "lab.yaml");
 
   constructor(private readonly withCluster = false) {}
@@ -115,6 +117,7 @@ export class SiteCopy {
       if (value === undefined) document.deleteIn(path.split("."));
       else document.setIn(path.split("."), document.createNode(value));
     }
+    mkdirSync(this.directory, { recursive: true, mode: 0o700 });
     writeFileSync(this.file, document.toString());
     return Promise.resolve();
   }

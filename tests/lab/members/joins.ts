@@ -171,6 +171,25 @@ spec: { minAvailable: 1, selector: { matchLabels: { app: web } } }
     await siteOf();
   });
 
+  // The engine removes the nodes from the state before it deletes the cluster. Only a founding
+  // writes the record, so no row with a destroy may come before these.
+  for (const text of ["removing the record of the cluster", "removing w1"]) {
+    test(`a destroy is killed at "${text}": an up takes the members back`, async () => {
+      await siteOf(RETAINED);
+      await up();
+      const gate = new Gate("hv1");
+      await gate.install();
+      await killAt(gate, text, "destroy");
+      await gate.remove();
+      await cancel();
+      await up();
+      await expectCluster("c1", CONTROLLERS, WORKERS);
+      await expectNoChanges();
+      await siteOf();
+      await up();
+    });
+  }
+
   test("a destroy drains and deletes nothing in the cluster, which comes back", async () => {
     await siteOf(RETAINED);
     await up();
@@ -199,24 +218,6 @@ spec: { minAvailable: 1, selector: { matchLabels: { app: web } } }
     await siteOf();
     await up();
   });
-
-  // The engine removes the nodes from the state before it deletes the cluster.
-  for (const text of ["removing the record of the cluster", "removing w1"]) {
-    test(`a destroy is killed at "${text}": an up takes the members back`, async () => {
-      await siteOf(RETAINED);
-      await up();
-      const gate = new Gate("hv1");
-      await gate.install();
-      await killAt(gate, text, "destroy");
-      await gate.remove();
-      await cancel();
-      await up();
-      await expectCluster("c1", CONTROLLERS, WORKERS);
-      await expectNoChanges();
-      await siteOf();
-      await up();
-    });
-  }
 
   test("a worker whose VM restarts without its role is drained and leaves first", async () => {
     await siteOf({ "vms.w2.role": undefined, "vms.w2.memory": "272MiB" });
