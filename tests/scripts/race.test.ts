@@ -90,14 +90,28 @@ describe("objects that vanish during a probe cause no error, and the others are 
   });
 });
 
-describe("an operation whose directory exists before its unit", () => {
-  const operation = "0-1";
+describe("an operation whose first call was killed before it started the unit", () => {
+  const directory = (): string => box.path("run", "operations", "0-1");
   const attach = (): Promise<Ended> =>
-    run(script("probe", "operate"), { operation, nonce_inner: "inner" });
-  const directory = (): string => box.path("run", "operations", operation);
-  beforeEach(() => fs.mkdirSync(directory(), { recursive: true }));
+    run(script("probe", "operate"), { operation: "0-1", nonce_inner: "inner" });
+  const refuse = (words: string): void => replace("systemd-run", `echo '${words}' >&2; exit 1`);
+  const EXISTS = "Failed to start transient service unit: Unit x was already loaded.";
 
-  test("is waited for", async () => {
+  beforeEach(() => {
+    fs.mkdirSync(directory(), { recursive: true });
+    fs.writeFileSync(`${directory()}/script`, 'echo ran >>"$BOX/ran"; echo inner done\n');
+    fs.writeFileSync(`${directory()}/parameters`, "");
+  });
+
+  test("is started by the next call, and only once", async () => {
+    for (const ended of [...(await Promise.all([attach(), attach()])), await attach()]) {
+      expect(ended.output).toContain(`${NONCE} done\n`);
+    }
+    expect(fs.readFileSync(box.path("ran"), "utf8")).toBe("ran\n");
+  });
+
+  test("is waited for if systemd has received the request", async () => {
+    refuse(EXISTS);
     const attached = attach();
     setTimeout(() => fs.writeFileSync(`${directory()}/output`, "inner done\n"), 1_500);
     const { code, output } = await attached;
@@ -105,12 +119,14 @@ describe("an operation whose directory exists before its unit", () => {
     expect(code).toBe(0);
   });
 
-  test("has ended if the unit never appears", async () => {
+  test.each([
+    [EXISTS, "the operation ended without a result"],
+    ["Access denied", "systemd did not start the operation: Access denied"],
+  ])("fails if its unit never starts: %s", async (words, error) => {
+    refuse(words);
     const { code, output } = await attach();
     expect(code).toBe(1);
-    expect(output).toContain(`${NONCE} fail operation\tthe operation ended without a result`);
-    fs.writeFileSync(`${directory()}/start`, "no bus\n");
-    expect((await attach()).output).toContain("systemd did not start the operation: no bus");
+    expect(output).toContain(`${NONCE} fail operation\t${error}`);
   });
 });
 

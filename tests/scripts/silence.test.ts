@@ -188,13 +188,19 @@ describe("an operation", () => {
     expect(output).toMatch(/fail operation\tthe guest did not answer: systemctl is-active\t/);
   });
 
-  test("waits for the job of a request whose response was lost", () => {
+  // Of a direct connection, of dbus-daemon, of dbus-broker, and of a bus that closes.
+  test.each([
+    "Failed to wait for response: Connection reset by peer",
+    "Failed to start x: Message recipient disconnected from message bus without replying",
+    "Failed to start x: Remote peer disconnected",
+    "Failed to start x: Connection terminated",
+  ])("waits for the job of a request whose response was lost: %s", (words) => {
     const real = readFileSync(box.path("bin/systemctl"), "utf8");
     replace(
       "systemctl",
       `if [ "$1" = start ] && [ ! -e "$BOX/lost" ]; then
   : >"$BOX/lost"
-  echo 'Failed to wait for response: Connection reset by peer' >&2
+  echo '${words}' >&2
   exit 1
 fi
 ${real}`,

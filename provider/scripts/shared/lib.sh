@@ -193,7 +193,7 @@ order() {
     case $order_code:$order_says in
       0:*) return 0 ;;
       *' bus:'* | *'D-Bus connection'* | *'Connection re'* | *'Transport endpoint'* | \
-        *'wait for response'*) ;;
+        *'wait for response'* | *'Connection terminated'* | *' disconnected'*) ;;
       *) return "$order_code" ;;
     esac
     [ "$ordered" -lt 20 ] || return "$order_code"
@@ -206,11 +206,16 @@ order() {
 # exist. It may also have ended already, and then starts again: its command must expect that.
 run_unit() {
   order systemd-run --quiet --collect "$@" && return 0
-  case $ordered:$order_says in
-    0:*) ;;
-    *'already loaded'* | *'already exists'*) return 0 ;;
-  esac
+  if [ "$ordered" -gt 0 ] && unit_existed; then return 0; fi
   return "$order_code"
+}
+
+# unit_existed: true if run_unit failed because a unit has that name already.
+unit_existed() {
+  case $order_says in
+    *'already loaded'* | *'already exists'*) ;;
+    *) return 1 ;;
+  esac
 }
 
 # is_ours FILE: true if the record in FILE names this resource as its owner. p_owner is

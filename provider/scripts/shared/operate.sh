@@ -1,6 +1,6 @@
 # needs: lib
 # Starts an operation, waits for its result, and probes. The operation runs as a systemd unit, so it
-# survives a lost connection. A second call with the same operation id only waits for the result:
+# survives a lost connection. A second call with the same operation id waits for the same result:
 # nothing runs twice.
 # stdin after the parameters: the length of the operation's script in bytes, the script, and the
 # parameters of the operation.
@@ -15,7 +15,7 @@ require_same_boot() {
     "Find out why: journalctl -b -1 on the machine. Then run up again."
 }
 
-start_operation() {
+store_operation() {
   mkdir -p "$RUN/operations"
   # Another operation may clean up at the same time. A file that has disappeared is not an error.
   find "$RUN/operations" -mindepth 1 -maxdepth 1 -mmin +10080 -exec rm -rf {} + 2>/dev/null || true
@@ -27,6 +27,10 @@ start_operation() {
   [ "$(wc -c <"$directory.new.$$/script")" -eq "$length" ] ||
     fail operation "the script is incomplete; nothing was changed"
   mv -T "$directory.new.$$" "$directory"
+}
+
+# A repeated call starts the unit too, because the first call may have been killed before it did.
+start_unit() {
   # $1 is for the inner shell. The unit has no time limit: a script limits those of its steps that
   # may be interrupted. The operation has run if there is output.
   # shellcheck disable=SC2016
@@ -34,13 +38,13 @@ start_operation() {
     --unit="$unit" --property=SyslogIdentifier=pulumi-microvm \
     /bin/sh -c 'exec 7>"$1/running"; flock 7; [ ! -e "$1/output" ] || exit 0
       exec /bin/sh "$1/script" <"$1/parameters" >"$1/output"' \
-    sh "$directory" 2>"$directory/start"; then
-    fail operation "systemd did not start the operation: $(tail -n 1 "$directory/start")"
+    sh "$directory" 2>/dev/null; then
+    unit_existed || fail operation "systemd did not start the operation: $order_says"
   fi
 }
 
-# The first call creates the directory and then starts the unit. If this is another call, the unit
-# may not exist yet: missing output does not mean that the operation has ended.
+# If another call has created the unit, its job may still be queued: an inactive unit without output
+# does not mean that the operation has ended.
 await_start() {
   attempts=0
   while [ ! -e "$directory/output" ] && unit_has_ended "$unit" && [ "$attempts" -lt 50 ]; do
@@ -67,10 +71,6 @@ report_operation() {
     printf '%s fail %s\n' "$p_nonce" "$failure"
     exit 1
   fi
-  # The first call may have failed to start the unit.
-  if [ ! -e "$directory/output" ] && [ -s "$directory/start" ]; then
-    fail operation "systemd did not start the operation: $(tail -n 1 "$directory/start")"
-  fi
   grep -qx "$p_nonce_inner done" "$directory/output" 2>/dev/null || fail operation \
     "the operation ended without a result: $(unit_log "$unit" 3)"
 }
@@ -80,8 +80,9 @@ directory=$RUN/operations/$p_operation
 unit=pulumi-microvm-$p_operation.service
 if [ ! -d "$directory" ]; then
   require_same_boot
-  start_operation
+  store_operation
 fi
+[ -e "$directory/output" ] || start_unit
 await_start
 await_operation
 report_operation
