@@ -36,6 +36,8 @@ export interface Tests {
   name: string;
   projects: readonly string[];
   workers: number;
+  /** More options for Jest. Default: none. */
+  options?: readonly string[];
   /** Called first. An exit code other than 0 fails the run without tests. Default: nothing. */
   prepare?: () => Promise<number>;
 }
@@ -90,13 +92,13 @@ export async function runTests(
 }
 
 async function firstRun(
-  { name, projects, workers, prepare }: Tests,
+  { name, projects, workers, options = [], prepare }: Tests,
   env: Record<string, string>,
   chosen: readonly string[],
 ): Promise<Run> {
   const code = (await prepare?.()) ?? 0;
   if (code !== 0) return { passed: 0, failed: 1, code, files: [] };
-  return jest(name, projects, env, [`--maxWorkers=${workers}`, ...chosen]);
+  return jest(name, projects, env, [`--maxWorkers=${workers}`, ...options, ...chosen]);
 }
 
 /** The sums of runs. The code is that of the first one that failed. */

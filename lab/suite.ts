@@ -14,7 +14,7 @@ import { say } from "./progress";
 import { passedIn, soakRecord } from "./soakRecord";
 import { verify } from "./verify";
 
-/** Environment variables of tests/selection.ts and the models. */
+/** Environment variables of tests/sample.ts, tests/selection.ts and the models. */
 type Selection = Record<string, string>;
 
 /** The files in which a soak run differs from `npm test`. */
@@ -24,20 +24,26 @@ const SELECTED = ["--findRelatedTests", "tests/selection.ts"];
 const contractReport = z.object({ passed: z.number(), failed: z.number() });
 
 /** These tests require neither the lab nor Nix. They mostly wait, so several run in parallel. */
-const QUICK: Tests = { name: "quick", projects: ["unit", "scripts", "grpc"], workers: 4 };
+const QUICK: Tests = {
+  name: "quick",
+  projects: ["unit", "scripts", "grpc"],
+  workers: 6,
+  // A worker keeps memory from each file, which slows down its garbage collection and its forks.
+  options: ["--workerIdleMemoryLimit=250MB"],
+};
 
 /** One lab each. Three occupy two processors. */
 const LABS: Tests = { name: "lab", projects: ["lab"], workers: 3 };
 
 /** The same beside labs. */
-const OTHERS: Tests = { ...QUICK, name: "others", workers: 2 };
+const OTHERS: Tests = { name: "others", projects: QUICK.projects, workers: 2 };
 
 /** They use programs that the contract suites build. */
 const PROGRAMS: Tests = { name: "programs", projects: ["kube", "nix"], workers: 1 };
 
-/** Types, lint, unit tests, scripts in a sandbox, gRPC. */
+/** Types, lint, unit tests, scripts in a sandbox, gRPC. Long tables are abridged. */
 export function testQuick(): Promise<number> {
-  const selection = bySeed();
+  const selection = { ...bySeed(), TEST_QUICK: "1" };
   const tests = (): Promise<Result> =>
     runTests([QUICK], { env: selection }, () => Promise.resolve());
   return summed(selection, verified, tests);

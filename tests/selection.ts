@@ -2,17 +2,14 @@
  * Selects which rows of a table are tested. `npm test` runs a sample and prints its seed.
  * `npm run test:soak` runs all rows. TEST_SEED=NUMBER repeats a sample.
  */
-import { createHash } from "node:crypto";
+import { SEED, sample, stepsUpTo } from "./sample";
 
 export interface Selection {
   soak: boolean;
   seed: string;
 }
 
-const selection: Selection = {
-  soak: process.env["TEST_SOAK"] === "1",
-  seed: process.env["TEST_SEED"] ?? "0",
-};
+const selection: Selection = { soak: process.env["TEST_SOAK"] === "1", seed: SEED };
 
 /** Whether every row and the long models run. */
 export const SOAK = selection.soak;
@@ -34,25 +31,14 @@ export function scenarios(title: string, count: number, define: (test: Test) => 
   });
 }
 
-/**
- * Up to `count` of the rows, in order. Each table has its own sample, which does not depend on the
- * other tables.
- */
+/** Up to `count` of the rows, in order. In a soak run, all of them. */
 export function sampled<T>(
   table: string,
   rows: readonly T[],
   count: number,
   { soak, seed }: Selection = selection,
 ): T[] {
-  if (soak || rows.length <= count) return [...rows];
-  const rank = (index: number): string =>
-    createHash("sha256").update(`${seed}/${table}/${index}`).digest("hex");
-  const chosen = rows
-    .map((_, index) => ({ index, rank: rank(index) }))
-    .sort((a, b) => (a.rank < b.rank ? -1 : 1))
-    .slice(0, count);
-  const indices = new Set(chosen.map(({ index }) => index));
-  return rows.filter((_, index) => indices.has(index));
+  return soak ? [...rows] : sample(table, rows, count, seed);
 }
 
 /** Some of the steps 1 to `last`: the first, the last, and up to `between` of the others. */
@@ -62,7 +48,7 @@ export function sampledSteps(
   between: number,
   of: Selection = selection,
 ): number[] {
-  const steps = Array.from({ length: last }, (_, index) => index + 1);
+  const steps = stepsUpTo(last);
   if (last <= 2) return steps;
   return [1, ...sampled(table, steps.slice(1, -1), between, of), last];
 }

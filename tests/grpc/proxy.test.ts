@@ -28,6 +28,8 @@ test("the provider logs to the engine without the proxy", async () => {
 });
 
 test("a client with default options fails, as the program's SDK does", async () => {
+  // The client logs each attempt to connect, also one that ends after the test.
+  grpc.setLogVerbosity(grpc.logVerbosity.NONE);
   const engine = await startEngine();
   const before = process.env;
   process.env = { ...before, ...PROXY };

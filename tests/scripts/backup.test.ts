@@ -7,6 +7,7 @@ import { script } from "../../provider/hosts/transport/script";
 import { installK0s } from "./fakeK0s";
 import { MACHINE, NONCE, Sandbox } from "./sandbox";
 import type { Ran } from "./sandbox";
+import { abridgedSteps } from "../sample";
 
 let box: Sandbox;
 beforeEach(() => {
@@ -67,7 +68,7 @@ describe("in a guest", () => {
   test("killed at any step, it leaves no half of a backup under a name", () => {
     const { steps } = backUp();
     expect(steps).toBeGreaterThan(5);
-    for (let killAt = 1; killAt <= steps; killAt++) {
+    for (const killAt of abridgedSteps("backup", steps)) {
       fs.rmSync(box.path(...SHARE), { recursive: true });
       backUp(killAt);
       for (const name of namesIn(...SHARE).filter((one) => one.endsWith(".age"))) {
@@ -217,7 +218,7 @@ describe("in a guest", () => {
       box.save();
       const { steps } = join();
       expect(steps).toBeGreaterThan(5);
-      for (let killAt = 1; killAt <= steps; killAt++) {
+      for (const killAt of abridgedSteps("end of a restore", steps)) {
         box.restore();
         expect(join(killAt).killed).toBe(true);
         expect(join()).toMatchObject({ code: 0 });
@@ -345,7 +346,7 @@ describe("on a hypervisor", () => {
     put(10, 11);
     box.save();
     const { steps } = collect(2);
-    for (let killAt = 1; killAt <= steps; killAt++) {
+    for (const killAt of abridgedSteps("collect", steps)) {
       box.restore();
       collect(2, killAt);
       expect(collect(2)).toMatchObject({ code: 0 });

@@ -12,6 +12,7 @@ import {
   volume,
 } from "./operations";
 import { Sandbox } from "./sandbox";
+import { abridged } from "../sample";
 
 let box: Sandbox;
 beforeEach(() => (box = new Sandbox()));
@@ -187,6 +188,21 @@ const HOSTILE: ((command: string) => string)[] = [
   (command) => `-e *[!a]? a]=1 $((x[$(${command})])) \u2028é\\`,
 ];
 
+/**
+ * Runs the script from the saved state, with a hostile value in one parameter at a time. Returns
+ * the exit codes.
+ */
+function expectNoneExecuted(name: string, parameters: Record<string, string>): (number | null)[] {
+  const canary = box.path("canary");
+  const cases = Object.keys(parameters).flatMap((key) => HOSTILE.map((wrap) => ({ key, wrap })));
+  return abridged(name, cases, 6).map(({ key, wrap }) => {
+    box.restore();
+    const { code } = box.run(name, { ...parameters, [key]: wrap(`: >${canary}`) });
+    expect({ key, executed: existsSync(canary) }).toEqual({ key, executed: false });
+    return code;
+  });
+}
+
 describe.each(
   THINGS.flatMap(([, apply, remove, make]): [string, string, Make][] => [
     [apply, apply, make],
@@ -194,17 +210,10 @@ describe.each(
   ]),
 )("%s", (name, apply, make) => {
   test("executes no value of any parameter", () => {
-    const canary = box.path("canary");
     const parameters = make(box, {}, "lab");
     if (name !== apply) box.run(apply, parameters);
     box.save();
-    for (const key of Object.keys(parameters)) {
-      for (const wrap of HOSTILE) {
-        box.restore();
-        box.run(name, { ...parameters, [key]: wrap(`: >${canary}`) });
-        expect({ key, executed: existsSync(canary) }).toEqual({ key, executed: false });
-      }
-    }
+    expectNoneExecuted(name, parameters);
   });
 });
 
@@ -263,17 +272,10 @@ const OTHERS: [string, () => Record<string, string>][] = [
 ];
 
 test.each(OTHERS)("%s executes no value of any parameter", (name, prepare) => {
-  const canary = box.path("canary");
   const parameters = prepare();
   box.save();
   expect(box.run(name, parameters).output).toMatch(/n0nce done\n$/);
-  for (const key of Object.keys(parameters)) {
-    for (const wrap of HOSTILE) {
-      box.restore();
-      box.run(name, { ...parameters, [key]: wrap(`: >${canary}`) });
-      expect({ key, executed: existsSync(canary) }).toEqual({ key, executed: false });
-    }
-  }
+  expectNoneExecuted(name, parameters);
 });
 
 /** These scripts stop early, because the guest's devices and links do not exist. */
@@ -281,13 +283,8 @@ test.each<[string, Record<string, string>]>([
   ["guest-grow", { label: "kc1-var", bytes: "65536" }],
   ["guest-confirm", { toplevel: "/x" }],
 ])("%s executes no value of any parameter", (name, parameters) => {
-  const canary = box.path("canary");
-  for (const key of Object.keys(parameters)) {
-    for (const wrap of HOSTILE) {
-      expect(box.run(name, { ...parameters, [key]: wrap(`: >${canary}`) }).code).not.toBe(0);
-      expect({ key, executed: existsSync(canary) }).toEqual({ key, executed: false });
-    }
-  }
+  box.save();
+  for (const code of expectNoneExecuted(name, parameters)) expect(code).not.toBe(0);
 });
 
 /** A separate test, because a system on trial cannot be removed. */
@@ -325,17 +322,10 @@ test("the system of a shared host changes if the site shares it too", () => {
 test.each(["switch", "confirm", "default", "reboot", "settle", "remove"])(
   "system-%s executes no value of any parameter",
   (name) => {
-    const canary = box.path("canary");
     const parameters = system(box);
     if (name !== "switch") box.run("system-switch", parameters);
     box.save();
-    for (const key of Object.keys(parameters)) {
-      for (const wrap of HOSTILE) {
-        box.restore();
-        box.run(`system-${name}`, { ...parameters, [key]: wrap(`: >${canary}`) });
-        expect({ key, executed: existsSync(canary) }).toEqual({ key, executed: false });
-      }
-    }
+    expectNoneExecuted(`system-${name}`, parameters);
   },
 );
 

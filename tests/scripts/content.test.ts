@@ -10,6 +10,7 @@ import { Sandbox } from "./sandbox";
 import type { Ran } from "./sandbox";
 import { startSandboxStack } from "./sandboxStack";
 import type { Stack } from "./stack";
+import { abridgedSteps } from "../sample";
 
 const MIB = 1024 * 1024;
 let box: Sandbox;
@@ -76,7 +77,7 @@ describe("a truncated image is not grown", () => {
     expect(apply(16)).toMatchObject({ code: 0 });
     const { steps } = apply(32);
     expect(fs.readFileSync(record, "utf8")).toContain(`"phase":"ready","bytes":${32 * MIB}}`);
-    for (let killAt = 1; killAt <= steps; killAt++) {
+    for (const killAt of abridgedSteps("growth", steps)) {
       const more = { bytes: String((32 + killAt) * MIB), known: "yes" };
       box.run("volume-apply", volume(box, more), killAt);
       expect(box.run("volume-apply", volume(box, more))).toMatchObject({ code: 0 });

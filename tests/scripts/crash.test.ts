@@ -18,10 +18,14 @@ import {
 import { makeRecord, openRecord } from "../../provider/ownership";
 import { closure, host, ours, rename, storePath, system, urn, vm, volume } from "./operations";
 import { Sandbox } from "./sandbox";
+import { abridged } from "../sample";
 import { SELECTION, sampledSteps } from "../selection";
 
 /** The number of sampled steps of each script, in addition to the first and the last. */
 const BETWEEN = 6;
+
+const killPoints = (table: string, steps: number): number[] =>
+  abridged(table, sampledSteps(table, steps, BETWEEN), 2);
 
 type Step = [script: string, parameters: (box: Sandbox) => Record<string, string>];
 
@@ -273,7 +277,7 @@ test.each(Object.entries(SCENARIOS))(KILLED, (scenario, { before, run }) => {
       whole(box, run);
       expect(repeated(box)).toEqual([]);
     }
-    for (const killAt of sampledSteps(scenario, steps, BETWEEN)) {
+    for (const killAt of killPoints(scenario, steps)) {
       box.restore();
       expect(perform(box, run, killAt)).toMatchObject({ killed: true, steps: killAt });
       whole(box, run);
@@ -315,7 +319,7 @@ describe(`${AGAIN} (${SELECTION})`, () => {
       const path = withData(box);
       const { run } = removeVolume(how);
       const steps = whole(box, run);
-      for (const killAt of sampledSteps(`${AGAIN}: ${how}`, steps, BETWEEN)) {
+      for (const killAt of killPoints(`${AGAIN}: ${how}`, steps)) {
         box.restore();
         perform(box, run, killAt);
         // The removal finished, so the volume is a new one.

@@ -11,6 +11,7 @@ import { installK0s } from "./fakeK0s";
 import { closure, host, storePath, system, urn, vm, volume } from "./operations";
 import { Sandbox } from "./sandbox";
 import type { Ran } from "./sandbox";
+import { abridged } from "../sample";
 
 type Step = [script: string, parameters: (box: Sandbox) => Record<string, string>];
 
@@ -51,7 +52,7 @@ const SCENARIOS: Record<string, Scenario> = {
   "a system is confirmed": { before: [step("switch")], run: step("confirm") },
   "a host is claimed": { before: [], run: ["host-claim", host] },
 };
-const EACH = Object.entries(SCENARIOS);
+const EACH = abridged("full disks", Object.entries(SCENARIOS), 3);
 
 const onSmallDisk = <T>(
   { before, run }: Scenario,

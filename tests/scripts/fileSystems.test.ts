@@ -10,6 +10,7 @@ import { DataDisk, SmallDisk } from "./disk";
 import { volume } from "./operations";
 import { Sandbox } from "./sandbox";
 import type { Ran } from "./sandbox";
+import { abridgedSteps } from "../sample";
 
 const MIB = 1024 * 1024;
 const IMAGE_MIB = 8;
@@ -112,8 +113,8 @@ describe("a volume that is moved to the trash from another file system", () => {
   test("and is killed before any step, is completely moved by the next run", () => {
     const all = steps();
     expect(all).toBeGreaterThan(5);
-    for (let killAt = 1; killAt <= all; killAt++) {
-      if (killAt > 1) end();
+    for (const [index, killAt] of abridgedSteps("to the trash", all).entries()) {
+      if (index > 0) end();
       const hash = made();
       const before = inode();
       expect(toTrash(killAt)).toMatchObject({ killed: true });
@@ -124,8 +125,8 @@ describe("a volume that is moved to the trash from another file system", () => {
 
   test("and is killed before any step, is intact if the site wants it again", () => {
     const all = steps();
-    for (let killAt = 1; killAt <= all; killAt++) {
-      if (killAt > 1) end();
+    for (const [index, killAt] of abridgedSteps("wanted again", all).entries()) {
+      if (index > 0) end();
       const hash = made();
       expect(toTrash(killAt)).toMatchObject({ killed: true });
       expect(box.run("volume-apply", known())).toMatchObject({ code: 0 });

@@ -9,6 +9,7 @@ import type { K0sFacts } from "../../provider/hosts/facts/k0sFacts";
 import { CA, CA_FINGERPRINT, EXPIRED, installK0s } from "./fakeK0s";
 import { NONCE, Sandbox } from "./sandbox";
 import type { Ran } from "./sandbox";
+import { abridgedSteps } from "../sample";
 
 let box: Sandbox;
 beforeEach(() => {
@@ -256,7 +257,7 @@ describe("founding", () => {
   test("ends right after it was killed at any step, and founds one cluster", () => {
     box.save();
     const { steps } = found();
-    for (let killAt = 1; killAt <= steps; killAt++) {
+    for (const killAt of abridgedSteps("founding", steps)) {
       box.restore();
       expect(found({}, killAt).killed).toBe(true);
       expect(found()).toMatchObject({ code: 0 });
@@ -428,7 +429,7 @@ describe("stopping", () => {
   test("setting aside continues after a kill at any step", () => {
     box.save();
     const { steps } = box.run("k0s-set-aside", { reason: "r", only: "" });
-    for (let killAt = 1; killAt <= steps; killAt++) {
+    for (const killAt of abridgedSteps("setting aside", steps)) {
       box.restore();
       box.run("k0s-set-aside", { reason: "r", only: "" }, killAt);
       expect(box.run("k0s-set-aside", { reason: "r", only: "" })).toMatchObject({ code: 0 });

@@ -9,13 +9,14 @@ import { Command } from "../lab/modelCommand";
 import { storePath } from "./operations";
 import { World, programOf } from "./world";
 import type { Kept, Site } from "./world";
+import { QUICK, abridged } from "../sample";
 import { SELECTION, SOAK, sampled } from "../selection";
 
 /**
  * A number, not a time: a time limit of fast-check ends the test during a sequence, while the host
  * and its processes continue, and jest cannot exit.
  */
-const ROWS = SOAK ? 40 : 3;
+const ROWS = SOAK ? 40 : QUICK ? 1 : 3;
 const MOST_COMMANDS = SOAK ? 24 : 12;
 jest.setTimeout(SOAK ? 7_200_000 : 600_000);
 
@@ -140,7 +141,9 @@ const commands = [
   ),
 ];
 
-test.each(sampled("drifts", ["without drift", ...Object.keys(DRIFTS)], 4))(
+const SOME_DRIFTS = sampled("drifts", ["without drift", ...Object.keys(DRIFTS)], 4);
+
+test.each(abridged("drifts", SOME_DRIFTS, 1))(
   `a destroy and another up: %s (${SELECTION})`,
   async (name) => {
     const world = new World();

@@ -1,4 +1,5 @@
 import * as fc from "fast-check";
+import { abridged, stepsUpTo } from "../sample";
 import { sampled, sampledSteps } from "../selection";
 import type { Selection } from "../selection";
 
@@ -9,6 +10,11 @@ const ROWS = ["a", "b", "c", "d", "e"];
 test("a soak run has every row and every step", () => {
   expect(sampled("cuts", ROWS, 1, soak)).toEqual(ROWS);
   expect(sampledSteps("a create", 9, 1, soak)).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9]);
+});
+
+test("only a quick run abridges a table", () => {
+  expect(abridged("cuts", stepsUpTo(5), 2, false)).toEqual([1, 2, 3, 4, 5]);
+  expect(abridged("cuts", stepsUpTo(5), 2, true)).toHaveLength(2);
 });
 
 test("a small table has every row", () => {

@@ -1,0 +1,47 @@
+/** The record of a soak run, with the real Jest and the files of tests/soak. */
+import { spawnSync } from "node:child_process";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { checkout } from "../../../lab/paths";
+import { passedIn } from "../../../lab/soakRecord";
+
+/** Each test notes that it ran. The one that FAILING names fails. */
+const TABLE = `
+const run = (name) => {
+  require("node:fs").appendFileSync("ran", name + " ");
+  expect(name).not.toBe(process.env.FAILING);
+};
+test("check", () => run("check"));
+describe("table (every row)", () => test.each(["a", "b"])("%s", (name) => run(name)));
+`;
+
+const root = mkdtempSync(join(tmpdir(), "pulumi-microvm-test-"));
+const record = join(root, "record");
+afterAll(() => rmSync(root, { recursive: true }));
+
+/** Returns the tests that ran. */
+function soak(failing: string): string {
+  const config = {
+    testEnvironment: join(checkout, "tests/soak/environment.mjs"),
+    reporters: [join(checkout, "tests/soak/reporter.mjs")],
+    testSequencer: join(checkout, "tests/sequencer.mjs"),
+    cacheDirectory: join(root, "cache"),
+    transform: {},
+  };
+  writeFileSync(join(root, "ran"), "");
+  spawnSync(process.execPath, [require.resolve("jest/bin/jest"), "-c", JSON.stringify(config)], {
+    cwd: root,
+    env: { TEST_SOAK: "1", SOAK_RECORD: record, FAILING: failing },
+  });
+  return readFileSync(join(root, "ran"), "utf8").trim();
+}
+
+test("a repeated run skips the rows that have passed, and then the whole file", () => {
+  writeFileSync(join(root, "table.test.js"), TABLE);
+  expect(soak("b")).toBe("check a b");
+  expect(passedIn(record)).toBe(1);
+  expect(soak("")).toBe("check b");
+  expect(passedIn(record)).toBe(3);
+  expect(soak("")).toBe("");
+});
