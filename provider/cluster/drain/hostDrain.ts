@@ -73,8 +73,6 @@ export async function drainHost(wanted: HostDrain): Promise<string[]> {
       .then((kept) => release(limits, cluster, kept))
       .catch((reason: unknown) => call.status(`the nodes stay cordoned: ${messageOf(reason)}`));
     throw error;
-  } finally {
-    cluster.forget();
   }
   return namesOf(own);
 }
@@ -140,7 +138,6 @@ export async function undrainHost({
     [...objects.values()].filter((one) => drainedHost(cluster.config, one) === host);
   const drained = { nodes: drainedOf(nodes), etcd: drainedOf(etcd) };
   await release(call, cluster, drained);
-  cluster.forget();
   return namesOf(drained);
 }
 

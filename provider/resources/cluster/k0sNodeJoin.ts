@@ -172,7 +172,6 @@ const ACTS: Readonly<Record<Exclude<Step, "wait">, Act>> = {
       });
     }
     await (await cluster.api(call)).deleteNode(wanted.hostName);
-    cluster.forget();
     return undefined;
   },
 

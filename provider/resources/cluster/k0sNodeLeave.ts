@@ -225,5 +225,4 @@ async function removeObjects({ call, cluster, wanted }: Leaving): Promise<void> 
     await api.deleteControlNode(hostName);
   }
   if (isWorker(role)) await api.deleteNode(hostName);
-  cluster.forget();
 }

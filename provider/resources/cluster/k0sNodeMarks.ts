@@ -22,7 +22,6 @@ export async function markNode(
   const { node } = listedOf(wanted, observed);
   if (node === undefined) return observed;
   if (!(await applyMarks(context, cluster, wanted, node, recorded))) return observed;
-  cluster.forget();
   return cluster.observe(context);
 }
 
