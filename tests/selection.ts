@@ -2,7 +2,7 @@
  * Selects which rows of a table are tested. `npm test` runs a sample and prints its seed.
  * `npm run test:soak` runs all rows. TEST_SEED=NUMBER repeats a sample.
  */
-import { SEED, sample, stepsUpTo } from "./sample";
+import { SEED, abridged, sample, stepsUpTo } from "./sample";
 
 export interface Selection {
   soak: boolean;
@@ -52,3 +52,7 @@ export function sampledSteps(
   if (last <= 2) return steps;
   return [1, ...sampled(table, steps.slice(1, -1), between, of), last];
 }
+
+/** Where a script in the sandbox is interrupted: up to eight steps, or two in a quick run. */
+export const killPoints = (table: string, last: number): number[] =>
+  abridged(table, sampledSteps(table, last, 6), 2);

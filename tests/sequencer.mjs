@@ -13,6 +13,8 @@ const LONGEST = [
 const OTHERS = [
   ...["scripts/claims", "scripts/crash", "scripts/rename", "scripts/model", "grpc/hostile"],
   ...["grpc/k0sNode", "grpc/heldAddresses", "kube/faults", "grpc/sharedHost", "scripts/silence"],
+  ...["gitSeed", "fluxLoss", "flux", "realGitea"].map((name) => `unit/provider/gitops/${name}`),
+  ...["unit/provider/cluster/disruption", "unit/components/gitops/gitOps"],
 ];
 
 /**

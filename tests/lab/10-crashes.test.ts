@@ -20,6 +20,7 @@ import { journalEnd, mutations } from "./journal";
 import { answers, cancel, expectNoChanges, on, reboot, state, until, up } from "./lab";
 import type { Started } from "./lab";
 import { SiteCopy } from "./site";
+import { stepsUpTo } from "../sample";
 import { sampled, scenarios } from "../selection";
 
 const site = new SiteCopy();
@@ -83,8 +84,7 @@ async function cutAtEachStep(table: string, from: object, to: object, cut: Cut):
   await site.set({ ...to });
   await up();
   const last = (await gate.passed()).length;
-  const steps = Array.from({ length: last }, (_, index) => index + 1);
-  for (const step of sampled(table, steps, 1)) {
+  for (const step of sampled(table, stepsUpTo(last), 1)) {
     await reset(from);
     await cutAt(step, to, cut);
   }

@@ -18,14 +18,7 @@ import {
 import { makeRecord, openRecord } from "../../provider/ownership";
 import { closure, host, ours, rename, storePath, system, urn, vm, volume } from "./operations";
 import { Sandbox } from "./sandbox";
-import { abridged } from "../sample";
-import { SELECTION, sampledSteps } from "../selection";
-
-/** The number of sampled steps of each script, in addition to the first and the last. */
-const BETWEEN = 6;
-
-const killPoints = (table: string, steps: number): number[] =>
-  abridged(table, sampledSteps(table, steps, BETWEEN), 2);
+import { SELECTION, killPoints } from "../selection";
 
 type Step = [script: string, parameters: (box: Sandbox) => Record<string, string>];
 

@@ -8,11 +8,7 @@ import { join } from "node:path";
 import { storePath, vm, volume } from "./operations";
 import { Sandbox } from "./sandbox";
 import type { Ran } from "./sandbox";
-import { abridged } from "../sample";
-import { SELECTION, sampledSteps } from "../selection";
-
-/** The number of sampled points of an operation, in addition to the first and the last. */
-const BETWEEN = 6;
+import { SELECTION, killPoints } from "../selection";
 
 jest.setTimeout(240_000);
 
@@ -121,8 +117,7 @@ test.each(CASES)(AT_ANY_POINT, (operation, name, { before, run }, text) => {
     const untouched = outside(box);
     box.save();
     const { steps } = perform(box, run);
-    const table = `${operation}: ${name}`;
-    for (const point of abridged(table, sampledSteps(table, steps, BETWEEN), 2)) {
+    for (const point of killPoints(`${operation}: ${name}`, steps)) {
       box.restore();
       box.write("attack", `[ "$count" != ${point} ] || ${attack(text)}`);
       const ran = perform(box, run);

@@ -10,6 +10,7 @@ import { startSandboxHost } from "./sandboxHost";
 import type { SandboxHost } from "./sandboxHost";
 import { Stack } from "./stack";
 import type { Program } from "./stack";
+import { abridged } from "../sample";
 
 const CHECKS = ["kvm", "libvirtd", "bridge", "units", "nix", "clock", "memory", "disk"];
 const checks = Object.fromEntries(CHECKS.map((check) => [check, "off"]));
@@ -177,7 +178,7 @@ describe("a VM with two volumes", () => {
     await expectRenamed(back);
   });
 
-  test.each([5, 8, 14, 20, 26])(
+  test.each(abridged("rename", [5, 8, 14, 20, 26], 1))(
     "is renamed by the next up if the rename is killed at step %i",
     async (killAt) => {
       aliasVm("kc1", "kc9");

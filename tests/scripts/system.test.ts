@@ -14,10 +14,7 @@ import {
 import { operate } from "./background";
 import { system } from "./operations";
 import { Sandbox } from "./sandbox";
-import { SELECTION, sampledSteps } from "../selection";
-
-/** The number of sampled steps of a script, in addition to the first and the last. */
-const BETWEEN = 6;
+import { SELECTION, killPoints } from "../selection";
 
 let box: Sandbox;
 beforeEach(() => (box = new Sandbox()));
@@ -36,7 +33,8 @@ function killedAnywhere(test: string, look: (killAt: number) => void): void {
   const { code, steps } = box.run("system-switch", system(box));
   expect(code).toBe(0);
   expect(steps).toBeGreaterThan(8);
-  for (const killAt of sampledSteps(test, steps, BETWEEN)) {
+  // Each sample needs a step after the switch.
+  for (const killAt of new Set([...killPoints(test, steps), steps])) {
     box.restore();
     expect(box.run("system-switch", system(box), killAt)).toMatchObject({ killed: true });
     look(killAt);
@@ -75,7 +73,7 @@ test(`a system that waits for a login is not switched again; its timer runs (${S
   box.save();
   const { steps } = box.run("system-switch", system(box));
   expect(steps).toBeGreaterThan(2);
-  for (const killAt of sampledSteps("waits for a login", steps, BETWEEN)) {
+  for (const killAt of killPoints("waits for a login", steps)) {
     box.restore();
     expect(box.run("system-switch", system(box), killAt).killed).toBe(true);
     expect(armed()).toBe(true);
@@ -119,7 +117,7 @@ test(`a rollback that is killed at any step is finished by the next one (${SELEC
   box.save();
   const { steps } = box.run("system-switch", system(box, ROLL_BACK));
   expect(steps).toBeGreaterThan(3);
-  for (const killAt of sampledSteps("the way back", steps, BETWEEN)) {
+  for (const killAt of killPoints("the way back", steps)) {
     box.restore();
     expect(box.run("system-switch", system(box, ROLL_BACK), killAt).killed).toBe(true);
     expect(box.run("system-switch", system(box, ROLL_BACK)).code).toBe(0);

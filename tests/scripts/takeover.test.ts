@@ -6,6 +6,7 @@ import { Sandbox } from "./sandbox";
 import type { SandboxHost } from "./sandboxHost";
 import { startSandboxStack } from "./sandboxStack";
 import type { Program, Stack } from "./stack";
+import { abridged } from "../sample";
 
 const IMAGE = "/var/lib/microvms/kc1/var.img";
 let box: Sandbox;
@@ -77,7 +78,9 @@ test("an image that is taken over can grow in the same up", async () => {
   expect(hasRecord("var")).toBe(false);
 });
 
-test.each([8, 11, 14, 17])("killed at step %i, the next up finishes it", async (killAt) => {
+const KILL_POINTS = abridged("takeover", [8, 11, 14, 17], 1);
+
+test.each(KILL_POINTS)("killed at step %i, the next up finishes it", async (killAt) => {
   Object.assign(host, { pass: 0, killAt });
   await expect(stack.up(program("data"))).rejects.toThrow();
   await stack.up(program("data"));
