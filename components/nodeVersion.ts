@@ -1,11 +1,10 @@
-/** The Node that the program needs: `engines` in package.json, which npm only warns of. */
+/** The program requires the Node version of `engines` in package.json. npm only warns about it. */
 import * as pulumi from "./pulumi";
 
 export const OLDEST_NODE = 22;
 
 /** Throws a RunError if this Node is older. Pulumi runs the program with the one on PATH. */
-export function requireNode(): void {
-  const { node } = process.versions;
+export function requireNode(node = process.versions.node): void {
   if (Number(node.split(".")[0]) >= OLDEST_NODE) return;
   throw new pulumi.RunError(
     `Node ${node} is too old; install Node ${OLDEST_NODE} or newer, and put it first on PATH: ` +

@@ -29,13 +29,15 @@ describe("a volume of a new VM", () => {
         `awk '/^Block count:/ {n=$3} /^Block size:/ {s=$3} END {printf "%d", n*s}'`,
     );
 
-  /** The state of kw6 after somebody has started it during work on its image. */
+  /** The state of kw6 after the autostart unit and a person start it during work on its image. */
   const startedWhileHeld = (): Promise<string> => {
     const holds = "/var/lib/pulumi-microvm/held/kw6";
+    const autostart = "/var/lib/pulumi-microvm/autostart/kw6";
     return on(
       "hv2",
-      `mkdir -p ${holds} && touch ${holds}/kw6.var && systemctl start microvm@kw6 && ` +
-        `{ systemctl is-active microvm@kw6; rm -r ${holds}; }`,
+      `mkdir -p ${holds} && touch ${holds}/kw6.var ${autostart} && ` +
+        "systemctl restart pulumi-microvm-autostart && systemctl start microvm@kw6 && " +
+        `{ systemctl is-active microvm@kw6; rm -r ${holds} ${autostart}; }`,
     );
   };
 

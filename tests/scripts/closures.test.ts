@@ -28,3 +28,13 @@ test("is built by the host's Nix daemon, if it has one", async () => {
   daemon.close();
   expect(readFileSync(box.path("stores"), "utf8")).toBe("none\ndaemon\n");
 });
+
+test("whose build exceeds its time limit fails with a remedy, and the next run builds it", () => {
+  const parameters = closure({ derivations: "/nix/store/x.drv", build_seconds: "1" });
+  wrap(box, "nix-store", '[ "$1" != --realise ] || exec /bin/sleep 30');
+  const { code, output } = box.run("closure-apply", parameters);
+  expect(code).toBe(1);
+  expect(output).toMatch(/fail operation\t.* did not finish within 1 s\tIncrease buildTimeout/);
+  wrap(box, "nix-store", "");
+  expect(box.run("closure-apply", { ...parameters, build_seconds: "60" }).code).toBe(0);
+});

@@ -178,6 +178,17 @@ describe("locks", () => {
     expect(fs.existsSync(unit)).toBe(false);
   });
 
+  test("a build on the host blocks neither a volume nor the start of another VM", async () => {
+    wrap(box, "nix-store", `case $1 in --realise) : >"$BOX/building"; ${UNTIL_GO_ON} ;; esac`);
+    const parameters = closure({ derivations: "/nix/store/x.drv", build_seconds: "170" });
+    const build = operate(box, "closure-apply", parameters);
+    await appears(box, "building");
+    expect(await operate(box, "volume-apply", volume(box), 1)).toMatchObject({ code: 0 });
+    expect(await operate(box, "microvm-apply", otherVm(), 1)).toMatchObject({ code: 0 });
+    box.write("go-on", "");
+    expect(await build).toMatchObject({ code: 0 });
+  });
+
   test("a closure that has waited for its former name counts as work again", async () => {
     expect(box.run("closure-apply", closure())).toMatchObject({ code: 0 });
     wrap(box, "nix-store", `case $1 in --realise) : >"$BOX/building"; ${UNTIL_GO_ON} ;; esac`);

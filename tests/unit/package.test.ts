@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
-import { OLDEST_NODE } from "../../components/nodeVersion";
+import { OLDEST_NODE, requireNode } from "../../components/nodeVersion";
 import { checkout } from "../../lab/paths";
 
 const read = (...path: string[]): string => readFileSync(join(checkout, ...path), "utf8");
@@ -36,6 +36,8 @@ test("the template has the SDK that the package asks for, and the same Node", ()
 test("the program requires the Node that the package asks for", () => {
   expect(ours.engines.node).toBe(`>=${OLDEST_NODE}`);
   expect(read("lab", "prepare.sh")).toContain(`\nNODE_MAJOR=${OLDEST_NODE}\n`);
+  expect(() => requireNode(`${OLDEST_NODE}.0.0`)).not.toThrow();
+  expect(() => requireNode("20.20.2")).toThrow("Node 20.20.2 is too old; install Node");
 });
 
 test("the SDK is the user's, so that a program has one copy", () => {

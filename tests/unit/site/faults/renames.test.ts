@@ -1,5 +1,5 @@
 /** Faults of renames. */
-import { testFaults } from "./cases";
+import { KEY, testFaults } from "./cases";
 
 testFaults([
   [
@@ -30,6 +30,16 @@ testFaults([
     "two VMs renamed from the same VM",
     (s) => s.replace("vsockCid: 31", "renamedFrom: a").replace("vsockCid: 32", "renamedFrom: a"),
     "32:18 vms.kw2.renamedFrom: the old name a is already used by vms.kw1; keep one of the two",
+  ],
+  [
+    "a hypervisor renamed from a hypervisor that is still in the site",
+    (s) =>
+      s.replace(
+        "vms:",
+        `  hv2: { renamedFrom: hv1, address: 10.0.0.2, ssh: { hostKey: ${KEY} }, nic: eno1,
+         hostIp: 192.0.2.12/24 }\nvms:`,
+      ),
+    "hypervisors.hv2.renamedFrom: the hypervisor hv1 is still in the site; remove hv1 if hv2",
   ],
   [
     "a hypervisor renamed from itself",
