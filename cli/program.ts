@@ -201,7 +201,7 @@ function addCheckCommands(program: Command, { terminal, shared, end }: Invocatio
   program
     .command("validate")
     .description("check the site file and evaluate the flake; contacts no host")
-    .option("--site <file>", "default: that of the stack")
+    .option("--site <file>", "default: the stack's site file")
     .option("--no-flake", "only the site file")
     .action(async (flags: { site?: string; flake: boolean }) => {
       end(await validate(terminal, { ...flags, ...shared() }));
@@ -210,7 +210,7 @@ function addCheckCommands(program: Command, { terminal, shared, end }: Invocatio
   program
     .command("doctor")
     .description("list missing requirements of this machine and of each host, with remedies")
-    .option("--site <file>", "default: that of the stack")
+    .option("--site <file>", "default: the stack's site file")
     .option("--no-hosts", "only this machine")
     .action(async (flags: { site?: string; hosts: boolean }) => {
       end(await doctor(terminal, { ...flags, ...shared() }));

@@ -1,7 +1,7 @@
 /**
- * The Pulumi engine and its language host. Uses the programs on PATH, or those of the official
- * installer, or else builds them from their Go modules. The built version is older, because later
- * versions are not published as Go modules.
+ * The Pulumi engine and its language host. Uses the programs on PATH, or the programs from the
+ * official installer, or else builds them from their Go modules. The built version is older,
+ * because later versions are not published as Go modules.
  */
 import { existsSync, linkSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";

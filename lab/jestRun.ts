@@ -101,7 +101,7 @@ async function firstRun(
   return jest(name, projects, env, [`--maxWorkers=${workers}`, ...options, ...chosen]);
 }
 
-/** The sums of runs. The code is that of the first one that failed. */
+/** The sums of runs. The exit code comes from the first run that failed. */
 export function total(results: readonly Result[]): Result {
   const sum = (of: "passed" | "failed"): number =>
     results.reduce((counted, result) => counted + result[of], 0);

@@ -103,8 +103,8 @@ function bySeed(): Selection {
  * line.
  */
 async function summed(selection: Selection, ...parts: (() => Promise<Result>)[]): Promise<number> {
-  const named = Object.entries(selection).map(([name, value]) => `${name}=${value}`);
-  const repeat = `to repeat this sample, run it with ${named.join(" ")}`;
+  const assignments = Object.entries(selection).map(([name, value]) => `${name}=${value}`);
+  const repeat = `to repeat this sample, run it with ${assignments.join(" ")}`;
   say(`tests: ${repeat}`);
   const { good, line } = summary(await Promise.all(parts.map((part) => part())));
   if (!good) say(`tests: ${repeat}`);

@@ -163,7 +163,7 @@ class Lifecycle<I extends object, S extends object> implements BoundResource {
     return `${this.type} ${this.resource.id(inputs)}`;
   }
 
-  /** Only for recorded inputs. In new ones, the name can be that of another resource. */
+  /** Only for recorded inputs. In new inputs, the name can belong to another resource. */
   private asRecordedOwner(context: Context, recorded: I): Context {
     const { resource } = this;
     return asOwner(context, resource.formerName?.(recorded) ?? resource.recordedName?.(recorded));

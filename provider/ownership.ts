@@ -101,7 +101,7 @@ export function ownNameOf(found: string, urn: string): string | undefined {
   return stackPrefix(owner) === stackPrefix(urn) ? owner.split("::").pop() : undefined;
 }
 
-/** The records keep the old name of a stack, so its objects seem to be those of another one. */
+/** The records keep the old name of a stack, so its objects seem to belong to another stack. */
 export const AFTER_STACK_RENAME = "If the stack was renamed, see docs/import.md#a-renamed-stack.";
 
 /** Throws if `found`, a result of `ownership`, names another owner. */

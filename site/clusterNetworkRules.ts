@@ -1,6 +1,6 @@
 /**
- * Checks that the cluster's internal networks do not overlap with each other or with those of the
- * VMs. Pure.
+ * Checks that the cluster's internal networks do not overlap with each other or with the networks
+ * of the VMs. Pure.
  */
 import { isWorker } from "../contract/names";
 import type { ClusterDraft, SiteDraft } from "./draft";

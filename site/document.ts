@@ -124,7 +124,7 @@ const NO_VALUE = {
   remedy: "write null to remove it, or delete the line to keep it",
 } as const;
 
-/** Whether the path is that of the volumes or shares of a VM or profile. */
+/** Whether the path points to the volumes or shares of a VM or profile. */
 function holdsDisks([kind, , key, ...rest]: Path): boolean {
   const isMachine = kind === "vms" || kind === "profiles";
   return isMachine && (key === "volumes" || key === "shares") && rest.length === 0;

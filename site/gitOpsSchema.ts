@@ -126,7 +126,7 @@ export const gitOpsSchema = z
           .optional()
           .describe(
             "File in the tree with Flux's own manifests, as `flux install --export` writes it, " +
-              "or those of the flux-operator with a FluxInstance.",
+              "or with the manifests of the flux-operator and a FluxInstance.",
           ),
       }),
       "manifests",

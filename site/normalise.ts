@@ -111,7 +111,7 @@ function checksOf(file: HypervisorFile): Checks {
 
 type HopFile = NonNullable<HypervisorFile["ssh"]>;
 
-/** `path` is that of the map with the host key. */
+/** `path` points to the map with the host key. */
 function hopOf(
   site: SiteFile,
   isFaulty: FaultyPaths,

@@ -1,5 +1,5 @@
 /**
- * A VM of the site file: its own keys, then those of its profile, the site and its hypervisor.
+ * A VM of the site file: its own keys, then the keys of its profile, the site and its hypervisor.
  * Pure.
  */
 import { defaultImage } from "../contract/names";

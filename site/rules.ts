@@ -13,7 +13,7 @@ import { checkUniqueness } from "./uniqueness";
 import { required } from "./value";
 import type { Value } from "./value";
 
-/** Every issue that the schema cannot see, each once: that of a profile is found in each VM. */
+/** Every issue that the schema cannot see, each once: a profile's issue is found in each VM. */
 export function checkRules(site: SiteDraft): Issue[] {
   const all = issuesOf(site).map(
     (issue) => [JSON.stringify([issue.path, issue.what]), issue] as const,

@@ -82,7 +82,7 @@ function endpoints({ hypervisors }: SiteDraft): Claim[] {
   });
 }
 
-/** The IP addresses in the VMs' networks: those of hypervisors, gateways and VMs. */
+/** The IP addresses of hypervisors, gateways and VMs in the VMs' networks. */
 function addresses({ hypervisors, vms }: SiteDraft): Claim[] {
   const hostIps = hypervisors.flatMap(({ hostIp }) =>
     hostIp.value === undefined

@@ -25,7 +25,7 @@ export const volume = z
       .describe(
         `Path of the image on the hypervisor. Default: ${defaultImage("VM", "VOLUME")}. ` +
           "A volume with a new name gets a new, empty disk. To keep the data, set image and " +
-          "label to those of the old volume.",
+          "label to the old volume's values.",
       ),
     onDelete: choice("retain", "trash", "delete").describe(
       "What happens to the image when the volume is removed from the site. retain (default) " +

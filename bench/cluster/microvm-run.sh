@@ -7,7 +7,7 @@ if [[ $name == w* ]]; then
   set -eu
   share=$(dirname "$(dirname "$(readlink -f "$0")")")/share/microvm
   [ "${1:-}" = inside ] || exec unshare --net -- "$0" inside
-  # The hypervisor's namespace is that of its PID 1. The port vanishes with this namespace.
+  # PID 1 is in the hypervisor's namespace. The port vanishes with the VM's namespace.
   on_host() { nsenter --net=/proc/1/ns/net -- "$@"; }
   on_host ip link add "vb-$name" type veth peer name host0 netns $$
   on_host ip link set "vb-$name" master "$(cat "$share/bridge")" up

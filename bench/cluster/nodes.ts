@@ -1,5 +1,5 @@
 /**
- * Passes without changes over a cluster with many nodes. The controllers are those of the lab. The
+ * Passes without changes over a cluster with many nodes. It uses the lab's controllers. The
  * VMs of the workers run only an sshd (microvm-run.sh). Their nodes belong to one kwok, and their
  * `K0sNode`s are put into the state, since nothing is there that could join. What a pass reads of
  * them is real: the API's lists, and the facts of the hypervisors.
@@ -91,7 +91,7 @@ const clusterInputs = z.object({
   members: z.record(z.string(), z.looseObject({ host: z.string(), role: z.string() })),
 });
 
-/** The `K0sNode`s of the workers, made from that of a controller and the inputs of `K0sCluster`. */
+/** The workers' `K0sNode`s, made from a controller's `K0sNode` and the inputs of `K0sCluster`. */
 function nodesOf(resources: readonly StateResource[]): StateResource[] {
   const [cluster] = byType(resources, "K0sCluster");
   const [model] = byType(resources, "K0sNode");

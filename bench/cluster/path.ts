@@ -30,7 +30,7 @@ export interface Path {
 
 /**
  * The controllers' VMs start side by side, then the founder, then the other controllers one after
- * another, and the workers side by side. `began` and `ended`: those of the `up`.
+ * another, and the workers side by side. `began` and `ended`: the times of the `up`.
  */
 export function pathOf(members: readonly MemberTimes[], began: number, ended: number): Path {
   const controllers = members

@@ -6,7 +6,7 @@ import { guestsOf, onHost, sshCommand, sshTarget } from "../../lab/ssh";
 import type { Guest } from "../../lab/ssh";
 import type { MemberTimes } from "./path";
 
-/** All guests, whose clocks are that of this machine. */
+/** The times of all guests. They use this machine's clock. */
 export async function memberTimes(): Promise<MemberTimes[]> {
   const guests = (await Promise.all(HOSTS.map(guestsOf))).flat();
   return Promise.all(guests.map(timesOf));

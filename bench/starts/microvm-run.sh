@@ -11,7 +11,7 @@ if [ "${1:-}" != inside ]; then
   exec unshare --net -- "$0" inside
 fi
 
-# The hypervisor's namespace is that of its PID 1. The port vanishes with this namespace.
+# PID 1 is in the hypervisor's namespace. The port vanishes with the VM's namespace.
 on_host() { nsenter --net=/proc/1/ns/net -- "$@"; }
 port=vm-$name
 on_host ip link add "$port" type veth peer name host0 netns $$

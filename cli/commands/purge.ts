@@ -75,7 +75,7 @@ export function choose(
   );
 }
 
-/** After `pulumi destroy`, no VM runs. An empty state may also be that of another backend. */
+/** After `pulumi destroy`, no VM runs. An empty state may also come from another backend. */
 export function refuseRunning({ host, name }: Orphan, { vms }: Pick<HostFacts, "vms">): void {
   const [vm = ""] = name.split(".");
   if (vms.get(vm)?.active !== "active") return;

@@ -15,20 +15,20 @@ export function driftOf({ steps, refreshes }: EventLog, isWhole: boolean): Drift
     return ofRefresh(refresh, isWhole && isUpdated);
   });
   const seen = new Set(read.map(keyOf));
-  const named = steps.flatMap((step) => ofStep(step, isWhole));
-  return [...read, ...named.filter((drift) => !seen.has(keyOf(drift)))]
-    .map((drift) => ({ ...drift, isConsequence: isConsequence(drift, named) }))
+  const reported = steps.flatMap((step) => ofStep(step, isWhole));
+  return [...read, ...reported.filter((drift) => !seen.has(keyOf(drift)))]
+    .map((drift) => ({ ...drift, isConsequence: isConsequence(drift, reported) }))
     .sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1));
 }
 
 type Found = Omit<Drift, "isConsequence">;
 
 /**
- * Whether the drift only follows from other drift that the provider names. `named`: the drift that
- * the provider names. Its paths can be lists or maps.
+ * Whether the drift only follows from other drift that the provider names. `reported`: the drift
+ * that the provider names. Its paths can be lists or maps.
  */
-function isConsequence({ resource, path }: Found, named: readonly Found[]): boolean {
-  const ofResource = named.filter((drift) => drift.resource === resource);
+function isConsequence({ resource, path }: Found, reported: readonly Found[]): boolean {
+  const ofResource = reported.filter((drift) => drift.resource === resource);
   const isNamed = (drift: Found): boolean =>
     path === drift.path || ["[", "."].some((mark) => path.startsWith(drift.path + mark));
   return ofResource.length > 0 && !ofResource.some(isNamed);
@@ -61,8 +61,8 @@ function ofRefresh(refresh: Step, isRepaired: boolean): Found[] {
   }
   const [was, is] = [valuesOf(refresh, before), valuesOf(refresh, after)];
   // The log contains no secrets, so only the provider knows whether a secret differs.
-  const named = Object.keys(refresh.changes ?? {});
-  const secrets = named.filter((path) => at(was, path) instanceof Hidden);
+  const changedPaths = Object.keys(refresh.changes ?? {});
+  const secrets = changedPaths.filter((path) => at(was, path) instanceof Hidden);
   return [...new Set([...differingPaths(was, is), ...secrets])].map((path) => {
     const [recorded, observed] = [textOf(at(was, path)), textOf(at(is, path))];
     return { resource, path, recorded, observed, isRepaired };

@@ -182,8 +182,8 @@ function step(raw: RawStep, reader: ValueReader): Step {
 }
 
 /**
- * Uses the inputs of the last `up` as `before`. Some providers replace them with those of the real
- * object in a refresh. Drift would then look like a changed input.
+ * Uses the inputs of the last `up` as `before`. Some providers replace them with the values of the
+ * real object in a refresh. Drift would then look like a changed input.
  */
 function withAppliedInputs(planned: Step, recorded: ResourceState | undefined): Step {
   const { op, before } = planned;

@@ -152,7 +152,7 @@ export function statusText(status: Status, terminal: Terminal): string {
   const { hypervisors, vms, members, warnings, ownership, others, orphans, isFine } = status;
   const warn = (words: string): string => terminal.paint("yellow", words);
   const bad = (words: string): string => terminal.paint("red", words);
-  // Only the row of an unreachable hypervisor has the reason, not those of the resources on it.
+  // The row of an unreachable hypervisor has the reason. The rows of its resources omit it.
   const unreachable = new Set(
     hypervisors.filter(({ state }) => state === "unreachable").map(({ name }) => name),
   );

@@ -126,7 +126,7 @@ export class StackHosts {
     return { hosts, resources };
   }
 
-  /** Those of the site, and retired ones that the state still has something on. */
+  /** The site's hypervisors, and retired hypervisors that still have resources in the state. */
   private hostNames(): string[] {
     const used = this.state.resources.flatMap(({ inputs: { host } }) =>
       typeof host === "string" ? [this.pool.nameOf(host)] : [],

@@ -41,7 +41,7 @@ export interface StateResource {
 
 export interface StackState {
   config: ProviderConfig;
-  /** Those of package `microvm`. */
+  /** The resources of package `microvm`. */
   resources: StateResource[];
   /** How every URN of the stack begins. */
   prefix: string;

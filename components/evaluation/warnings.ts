@@ -2,7 +2,7 @@
 import { z } from "zod";
 import type { FlakeOutput } from "./output";
 
-/** Warnings of Nix code: `builtins.warn`, `lib.warn`, `builtins.trace`. Not those of Nix itself. */
+/** Warnings of Nix code: `builtins.warn`, `lib.warn`, `builtins.trace`. Not Nix's own warnings. */
 const START = /^(?:trace: |(?=evaluation warning: ))(?:(?:evaluation )?warning: )?(.*)$/;
 /** Other messages of Nix. They end a message of several lines. */
 const OTHER = new RegExp(

@@ -101,13 +101,13 @@ export class Flux extends pulumi.ComponentResource {
   }
 }
 
-interface Named {
+interface ObjectHeader {
   apiVersion: string;
   kind: string;
   metadata: { name: string; namespace: string };
 }
 
-function objectOf({ apiVersion, kind, metadata }: Named, content: object): ObjectArgs {
+function objectOf({ apiVersion, kind, metadata }: ObjectHeader, content: object): ObjectArgs {
   return { apiVersion, kind, ...metadata, content };
 }
 

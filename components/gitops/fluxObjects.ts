@@ -21,7 +21,7 @@ const definition = (name: string): FluxObject => ({
   path: `/apis/apiextensions.k8s.io/v1/customresourcedefinitions/${name}`,
 });
 
-/** Those of `flux install`, and those of the flux-operator. */
+/** Flux's own objects, from `flux install` or from the flux-operator. */
 const FLUX_OBJECTS: readonly FluxObject[] = [
   {
     kind: "Namespace",

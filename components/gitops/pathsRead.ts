@@ -8,7 +8,7 @@ import { pathOf } from "./tree/build";
 import { textsAt } from "./tree/json";
 import { FLUX_GROUPS, groupOf } from "./tree/objects";
 
-/** Relative to the root. `path` is that of the root Kustomization. */
+/** Relative to the root. `path`: the root Kustomization's path. */
 export async function pathsRead(
   { tree: { objects, unread } }: TreeContext,
   path: string,

@@ -25,7 +25,7 @@ export interface GitOpsSecrets {
 
 /** The repository that the tree is in. */
 export interface TreeRepository {
-  /** Its root. That of the tree, if it is in no Git repository. */
+  /** The repository's root, or the tree's root if the tree is in no Git repository. */
   directory: string;
   /** `path` of the root Kustomization, relative to the root. */
   path: string;

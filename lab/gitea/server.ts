@@ -235,7 +235,7 @@ async function bodyOf(request: IncomingMessage): Promise<string> {
   return body;
 }
 
-/** The message is that of routers/private/hook_pre_receive.go in Gitea. */
+/** The message comes from routers/private/hook_pre_receive.go in Gitea. */
 const hook = (branch: string): string => `#!/bin/sh
 while read -r _ _ ref; do
   if [ "$ref" = "refs/heads/${branch}" ]; then

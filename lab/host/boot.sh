@@ -31,7 +31,7 @@ start() (
   for hierarchy in /sys/fs/cgroup/systemd /sys/fs/cgroup/unified /sys/fs/cgroup; do
     if [ -e "$hierarchy/cgroup.procs" ]; then
       mkdir -p "$hierarchy/$namespace"
-      # The PID of the subshell: $$ is that of the script.
+      # The PID of the subshell: $$ is the script's PID.
       sh -c 'echo $PPID' >"$hierarchy/$namespace/cgroup.procs"
     fi
   done

@@ -60,7 +60,7 @@ type controller struct {
 	cancel context.CancelFunc
 }
 
-// readyTimeout is that of pkg/component/manager/manager.go. After it k0s ends with an error.
+// readyTimeout comes from pkg/component/manager/manager.go. After it k0s ends with an error.
 const readyTimeout = 2 * time.Minute
 
 func runController(ctx context.Context, args []string) error {

@@ -29,7 +29,7 @@ func (c *commonFlags) add(flags *flag.FlagSet) {
 }
 
 // parseFlags parses flags and at most `most` words, in any order, as cobra does. The error messages
-// are those of cobra.
+// are the same as cobra's.
 func parseFlags(
 	name string, args []string, most int, add func(*flag.FlagSet),
 ) ([]string, error) {

@@ -13,8 +13,8 @@
 // the kubelet. The node-local load balancer is a TCP proxy in this process instead of a static pod.
 //
 // Pods are simulated too, unless their image has a program in the directory of LAB_K0S_POD_PROGRAMS
-// (podPrograms.go): then the program runs beside k0s, with the pod's service account. Its readiness
-// is that of the pod. A port of the kubelet serves only port-forward.
+// (podPrograms.go): then the program runs beside k0s, with the pod's service account. The pod is
+// ready when the program is ready. A port of the kubelet serves only port-forward.
 //
 // Left out: containers, CNI, konnectivity, CoreDNS, kube-proxy, metrics-server, Helm, autopilot,
 // the manifest deployer, dynamic configuration, single nodes, kine and external etcd, control plane

@@ -47,7 +47,7 @@ func (w *workerProfiles) run(ctx context.Context) {
 	}
 }
 
-// addresses are those of the service `kubernetes`, which the API servers keep.
+// addresses returns the endpoints of the service `kubernetes`, which the API servers keep.
 func (w *workerProfiles) addresses(ctx context.Context) (string, error) {
 	var list struct {
 		Items []struct {

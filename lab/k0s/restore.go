@@ -22,8 +22,8 @@ import (
 )
 
 // runRestore creates an etcd with this machine as the only member. It uses the machine's host name,
-// and the peer address in the archived configuration. All objects are restored, including those of
-// the other members (cmd/restore, pkg/backup/manager_unix.go).
+// and the peer address in the archived configuration. All objects are restored, including the
+// other members' objects (cmd/restore, pkg/backup/manager_unix.go).
 func runRestore(ctx context.Context, args []string) error {
 	var common commonFlags
 	var configOut string
@@ -208,7 +208,7 @@ func forgetMembers(path string) error {
 
 // beginCluster runs etcd until its log contains the only member, and then makes a snapshot. A
 // member that joins later gets the restored keys from that snapshot, because they are not in the
-// log. The cluster token differs from that of a new cluster, so the member gets another id than
+// log. The cluster token differs from a new cluster's token, so the member gets another id than
 // before.
 func beginCluster(ctx context.Context, vars *k0sVars, config *clusterConfig) error {
 	client, err := freeURL()

@@ -202,7 +202,7 @@ func (p *process) stop() {
 	<-p.done
 }
 
-// flagList turns flags into arguments. Those of the user's configuration win.
+// flagList turns flags into arguments. Flags from the user's configuration win.
 func flagList(flags, extra map[string]string) []string {
 	all := map[string]string{}
 	for _, source := range []map[string]string{flags, extra} {

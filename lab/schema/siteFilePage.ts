@@ -21,7 +21,7 @@ function typeOf({ type = [], enum: values, properties }: Schema): string {
   return type === "array" ? "list" : [type].flat().join(" or ");
 }
 
-/** The row of a key, and those of the keys below it. */
+/** The row of a key, and the rows of the keys below it. */
 function rowsOf(path: string, schema: Schema, isRequired: boolean): string[][] {
   const value = valueOf(schema);
   const description = schema.description ?? value.description ?? "";

@@ -3,8 +3,8 @@
 #
 # site     the parsed site.json, as site/siteJson.ts writes it
 # modules  the user's modules, see docs/nixos.md
-# parts    our modules and those of the user's inputs: guest, bridge, virtualization, k0s-node,
-#          microvm, host, k0s (null without k0s-nix)
+# parts    our modules and the modules of the user's inputs: guest, bridge, virtualization,
+#          k0s-node, microvm, host, k0s (null without k0s-nix)
 {
   lib,
   site,

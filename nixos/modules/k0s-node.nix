@@ -168,7 +168,7 @@ in
       ];
       description = ''
         Directories of a worker where pods keep data. They must be on a volume. The default has
-        those of Rook and OpenEBS; if you use neither, set an empty list.
+        the directories of Rook and OpenEBS; if you use neither, set an empty list.
       '';
       example = [ "/data/openebs" ];
     };

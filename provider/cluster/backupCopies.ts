@@ -29,7 +29,7 @@ export async function copyNew(copying: Copying, name: string, from: string): Pro
 
 /**
  * Copies earlier backups that are on only one hypervisor, the newest first. They exist because
- * controllers also make backups on a schedule. `hosts`: hypervisors to use besides those of the
+ * controllers also make backups on a schedule. `hosts`: hypervisors to use besides the hosts of the
  * controllers.
  */
 export async function copyEarlier(copying: Copying, hosts: readonly string[]): Promise<void> {
@@ -51,19 +51,19 @@ export async function copyEarlier(copying: Copying, hosts: readonly string[]): P
 }
 
 /** Hypervisor -> the names of the backups that it keeps. */
-export type Kept = ReadonlyMap<string, readonly string[]>;
+export type BackupsByHost = ReadonlyMap<string, readonly string[]>;
 
 /**
  * Whether the host has room for the copy without removing a backup that no other hypervisor has.
  */
-function hasRoom(kept: Kept, host: string, name: string, keep: number): boolean {
+function hasRoom(kept: BackupsByHost, host: string, name: string, keep: number): boolean {
   const names = kept.get(host) ?? [];
   const after = withCopy(names, name, keep);
   const dropped = names.filter((one) => !after.includes(one));
   return after.includes(name) && dropped.every((one) => holdersOf(kept, one).length > 1);
 }
 
-const holdersOf = (kept: Kept, name: string): string[] =>
+const holdersOf = (kept: BackupsByHost, name: string): string[] =>
   [...kept].filter(([, names]) => names.includes(name)).map(([host]) => host);
 
 /** Adds the name, and keeps only the newest `keep` names. Names sort by time. */

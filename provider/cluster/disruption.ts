@@ -20,7 +20,7 @@ const DRAINED_ATTEMPTS = 100;
 
 export interface DisruptedMember extends GatedMember {
   role: K0sRole;
-  /** The site stops this member, so nothing waits until it is Ready. */
+  /** The site stops this member, so nothing waits for it to become Ready. */
   isStopped?: boolean;
 }
 
@@ -77,8 +77,8 @@ export async function disrupt<T>(
       throw error;
     });
     if (course !== "stop") await awaitReady(disruption);
-    // A node counts as Ready for a while after its VM has stopped, so it stays cordoned. The next
-    // start of the VM ends the cordon.
+    // A node counts as Ready for a while after its VM has stopped, so it stays cordoned. The node
+    // is uncordoned when the VM next starts.
     else staysCordoned = true;
     return result;
   } finally {

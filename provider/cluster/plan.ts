@@ -1,5 +1,5 @@
 /**
- * Plans the steps from the present members of a cluster to those of the site: their order, the
+ * Plans the steps from a cluster's present members to the site's members: their order, the
  * quorum before and after each step, and what blocks them. Pure. See docs/decisions/0019.
  */
 import type { ClusterAction as Action } from "../../contract/notices";

@@ -60,7 +60,7 @@ beforeAll(async () => {
     box.addToStore(`/nix/store/${"0".repeat(32)}-${name}`);
   }
   box.fill(recorded.files);
-  // The recorded file systems have no labels. Those of a real host have labels.
+  // The recorded file systems have no labels. On a real host, file systems have labels.
   labelled(box.path("microvms/kc1/var.img"), "kc1-var");
   healthy = await startScriptedHost(operator.publicKey);
   sandboxed = (await startSandboxHost(box, operator.publicKey)).ssh;

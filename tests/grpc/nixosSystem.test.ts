@@ -140,10 +140,10 @@ test("a host that other stacks share is refused unless the site shares it too", 
 });
 
 describe("under a new name of its hypervisor", () => {
-  const named = (name: string) => (type: string) =>
+  const urnsFor = (name: string) => (type: string) =>
     `urn:pulumi:test::site::microvm:index:${type}::${name}`;
   const recordOf = (name: string): string =>
-    `record\tsystems\tnixos\t${makeRecord(named(name)("NixosSystem"), {})}`;
+    `record\tsystems\tnixos\t${makeRecord(urnsFor(name)("NixosSystem"), {})}`;
 
   beforeEach(async () => {
     const hv1 = configOf(host, operator);
@@ -151,7 +151,7 @@ describe("under a new name of its hypervisor", () => {
     const text = typeof hosts === "string" ? hosts : "";
     const renamed = text.replace('"hv1":{', '"hv9":{"renamedFrom":"hv1",');
     await provider.configure({ ...hv1, hosts: renamed });
-    provider.urn = named("hv9");
+    provider.urn = urnsFor("hv9");
   });
   afterEach(() => {
     provider.urn = urn;
@@ -176,7 +176,7 @@ describe("under a new name of its hypervisor", () => {
     const after = await provider.update("NixosSystem", "hv1", properties, inputs);
     expect(after).toMatchObject({ host: "hv9", ownership: "owned", toplevel: B, status: "ready" });
     expect(host.operations).toHaveLength(1);
-    expect(scripts.join()).toContain(`former_owner="urn":"${named("hv1")("NixosSystem")}",`);
+    expect(scripts.join()).toContain(`former_owner="urn":"${urnsFor("hv1")("NixosSystem")}",`);
     expect(await provider.diff("NixosSystem", after, inputs, inputs)).toMatchObject({
       some: false,
     });

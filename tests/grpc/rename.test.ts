@@ -25,7 +25,7 @@ async function configure(hosts: Record<string, object>, to = provider): Promise<
   });
 }
 
-const named = (name: string) => (type: string) =>
+const urnsFor = (name: string) => (type: string) =>
   `urn:pulumi:test::site::microvm:index:${type}::${type === "Volume" ? `${name}-var` : name}`;
 
 beforeEach(async () => {
@@ -34,7 +34,7 @@ beforeEach(async () => {
   box.addToStore(inputsOfVm.runner);
   provider = await ProviderProcess.start();
   await configure({ hv1: {} });
-  provider.urn = named("kc1");
+  provider.urn = urnsFor("kc1");
 });
 afterEach(async () => {
   await provider.stop();
@@ -94,7 +94,7 @@ test("nothing is renamed on a host in maintenance", async () => {
   const { inputs } = await provider.check("MicroVm", vm);
   const { properties } = await provider.create("MicroVm", inputs);
   await configure({ hv1: { maintenance: true } });
-  provider.urn = named("kc9");
+  provider.urn = urnsFor("kc9");
   const news = (await provider.check("MicroVm", renamedVm, inputs)).inputs;
   const { message } = await failure(provider.update("MicroVm", "hv1/kc1", properties, news));
   expect(message).toContain("hv1 is in maintenance: nothing is renamed there");
@@ -106,7 +106,7 @@ test("the first resource of a VM moves it, and the others find it there", async 
   const made = await provider.create("MicroVm", inputs);
   const volume = (await provider.check("Volume", inputsOfVolume)).inputs;
   const disk = await provider.create("Volume", volume);
-  provider.urn = named("kc9");
+  provider.urn = urnsFor("kc9");
   const newVolume = (await provider.check("Volume", renamedVolume, volume)).inputs;
   const moved = await provider.update("Volume", "hv1/kc1.var", disk.properties, newVolume);
   expect(moved).toMatchObject({ status: "ready", ownership: "owned", vm: "kc9" });
@@ -171,7 +171,7 @@ test("a VM is still ours after a component above it has changed", async () => {
   const { inputs } = await provider.check("MicroVm", vm);
   const { id, properties } = await provider.create("MicroVm", inputs);
   await configure({ hv1: {} });
-  provider.urn = (type) => named("kc1")(type).replace("::microvm:", "::own:index:Team$microvm:");
+  provider.urn = (type) => urnsFor("kc1")(type).replace("::microvm:", "::own:index:Team$microvm:");
   const read = await provider.read("MicroVm", id, inputs, properties);
   expect(read.properties).toMatchObject({ ownership: "owned" });
   await provider.removeNow("MicroVm", id, inputs);
@@ -182,13 +182,13 @@ test("a rename that the site reverts after refresh --run-program keeps the VM", 
   const { inputs } = await provider.check("MicroVm", vm);
   const { id, properties } = await provider.create("MicroVm", inputs);
   // The refresh stores the new URN with the old inputs.
-  provider.urn = named("kc9");
+  provider.urn = urnsFor("kc9");
   const read = await provider.read("MicroVm", id, inputs, properties);
   expect(read.properties).toMatchObject({ ownership: "renamed" });
   await configure({ hv1: {} });
-  provider.urn = named("kc1");
+  provider.urn = urnsFor("kc1");
   await provider.check("MicroVm", vm);
-  provider.urn = named("kc9");
+  provider.urn = urnsFor("kc9");
   await provider.removeNow("MicroVm", id, inputs);
   expect(stops()).toEqual([]);
   // The next program does not have the VM.
@@ -200,13 +200,13 @@ test("a rename that the site reverts after refresh --run-program keeps the VM", 
 test("a second resource for the same VM or disk is refused", async () => {
   const stated = { Volume: inputsOfVolume, MicroVm: vm };
   for (const [type, values] of Object.entries(stated)) {
-    provider.urn = named("kc1");
+    provider.urn = urnsFor("kc1");
     const { inputs } = await provider.check(type, values);
     await provider.create(type, inputs);
-    provider.urn = named("extra");
+    provider.urn = urnsFor("extra");
     for (const preview of [true, false]) {
       const { message } = await failure(provider.create(type, inputs, preview));
-      expect(message).toContain(`belongs to ${named("kc1")(type)}`);
+      expect(message).toContain(`belongs to ${urnsFor("kc1")(type)}`);
       expect(message).toContain("Another resource has the name kc1. Give each its own name.");
     }
   }
@@ -239,7 +239,7 @@ test("an import after a rename of the hypervisor keeps the VM and its disk", asy
 test("the preview warns that a renamed volume is an empty disk", async () => {
   const volume = (await provider.check("Volume", inputsOfVolume)).inputs;
   await provider.create("Volume", volume);
-  provider.urn = () => named("kc1")("Volume").replace("-var", "-data");
+  provider.urn = () => urnsFor("kc1")("Volume").replace("-var", "-data");
   const image = "/var/lib/microvms/kc1/data.img";
   const another = { ...inputsOfVolume, name: "data", image, label: "kc1-data" };
   await provider.create("Volume", (await provider.check("Volume", another)).inputs, true);

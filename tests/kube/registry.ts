@@ -1,4 +1,4 @@
-/** An OCI registry without TLS, for those who log in: that of go-containerregistry, in memory. */
+/** The in-memory OCI registry of go-containerregistry. It has no TLS and requires a login. */
 import { spawn } from "node:child_process";
 import { createServer, request } from "node:http";
 import { createInterface } from "node:readline";

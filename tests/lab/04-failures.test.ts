@@ -21,7 +21,7 @@ test("a wrong host key is rejected before the login; the error has both fingerpr
   const text = await failingUp();
   expect(text.match(/SHA256:[A-Za-z0-9+/]{43}/g)?.length).toBeGreaterThanOrEqual(2);
   expect(text).toMatch(/the site pins SHA256:/);
-  // The refresh uses the recorded key. The other login is that of this query.
+  // The refresh uses the recorded key. The other login comes from this query.
   const logins = (await journalAfter("hv1", end, "_SYSTEMD_UNIT", "ssh.service")).filter((line) =>
     line.startsWith("Accepted publickey"),
   );

@@ -122,7 +122,7 @@ scenarios("an import is refused, or undone", 1, (test) => {
     await expectNoChanges();
     expect(await on("hv2", running)).toBe(before);
 
-    // The records on the hypervisor are still those of this stack.
+    // The records on the hypervisor still belong to this stack.
     await site.set({ "vms.kw8": { ...kw8, import: true } });
     await up();
     expect(await on("hv2", running)).toBe(before);

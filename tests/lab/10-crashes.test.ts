@@ -105,7 +105,7 @@ async function cutAt(step: number, to: object, cut: Cut): Promise<void> {
   const running = startUp();
   // The step is part of the value, so that a failed test reports it.
   expect({ step, reached: await gate.reached(running) }).toEqual({ step, reached: true });
-  // Also those of other packages.
+  // Includes the plugins of other packages.
   const plugins = processesBelow(running.pid, "/main.js 127.0.0.1:");
   expect(plugins.length).toBeGreaterThan(0);
   await cut.act(running);

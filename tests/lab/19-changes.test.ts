@@ -164,7 +164,7 @@ async function enter(vm: VmState, given: Changes): Promise<Changes> {
   return base;
 }
 
-/** Its boot is that of the installed runner. */
+/** Restarts kw1 unless it has booted the installed runner. */
 async function freshlyStarted(base: Changes): Promise<void> {
   const links = await on(HOST, "cd /var/lib/microvms/kw1; readlink current; readlink booted");
   if (new Set(links.split("\n")).size === 1) return;

@@ -159,7 +159,7 @@ scenarios("a VM that moves, is shared or is imported", 1, (test) => {
 });
 
 /** The lab's kw1 under another name. */
-const named = (name: string, more: object): Record<string, unknown> => ({
+const kw1RenamedTo = (name: string, more: object): Record<string, unknown> => ({
   "vms.kw1": undefined,
   [`vms.${name}`]: { ...fields.parse(site.get("vms.kw1")), ...more },
 });
@@ -170,7 +170,7 @@ scenarios("a rename", 1, (test) => {
     const others = [await bootId("kc1"), await bootId("kw2")];
     const before = await bootId("kw1");
     const end = await journalEnd("hv1");
-    await site.set(named("kw9", { renamedFrom: "kw1", hostName: "kw1" }));
+    await site.set(kw1RenamedTo("kw9", { renamedFrom: "kw1", hostName: "kw1" }));
     const text = await previewText();
     expect(text).toContain("kw9: renamed from kw1: stops, its directory moves, starts as kw9");
     expect(text).not.toMatch(/\d+ to (create|delete|replace)/);

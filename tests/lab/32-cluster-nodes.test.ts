@@ -24,7 +24,7 @@ import {
   siteOf,
 } from "./members/members";
 import { reboots, rebootsInTurn } from "./members/reboots";
-import { turns } from "./members/turns";
+import { rollingChanges } from "./members/rollingChanges";
 import { upgrades } from "./members/upgrades";
 import { recorded } from "./previewRecording";
 
@@ -75,7 +75,7 @@ recording("a preview of members that leave and change, for tests/unit/cli", asyn
   await siteOf();
 });
 
-scenarios("another change", 1, turns);
+scenarios("another change", 1, rollingChanges);
 scenarios("a founded cluster", 1, joins);
 describe("a hypervisor with members", reboots);
 describe("versions of k0s", upgrades);

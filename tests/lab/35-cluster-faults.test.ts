@@ -57,7 +57,7 @@ async function converge(changes: Record<string, unknown>): Promise<void> {
 const expectSame = (): Promise<void> =>
   expectMembers("c1", { controllers: ["c1"], workers: ["w1"], ca });
 
-/** The members are those of the site after an `up`. */
+/** After an `up`, the cluster has the site's members. */
 async function expectJoined(): Promise<void> {
   await converge(JOINED);
   await expectSame();
@@ -83,7 +83,7 @@ scenarios("a member that wants to join", 1, (test) => {
     await on("w1", `printf '%s\\n' '${text}' >${date}; chmod 0755 ${date}`);
     await site.set(JOINED);
     expect(await refused()).toMatch(
-      /w1: its clock is (5|6)\d s from that of c1; nothing was changed/,
+      /w1: its clock is (5|6)\d s from c1's clock; nothing was changed/,
     );
     expect(await nodes("c1")).toEqual({});
     await on("w1", `rm ${date}`);

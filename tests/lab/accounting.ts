@@ -48,7 +48,7 @@ async function end(host: string, began: number): Promise<Cost> {
   const [ended = "", listener = "", records = "", ...journal] = answer.split("\n");
   // Filters here: a filter of journalctl would drop the first line after the cursor.
   const logged = (text: string): number => journal.filter((line) => line.startsWith(text)).length;
-  // One login and one command are those of this function.
+  // One login and one command come from this function.
   const own = new Set([began, Number(ended)]);
   return {
     connections: logged("Accepted publickey") - 1,
@@ -76,7 +76,7 @@ function parse(records: Buffer): Process[] {
 }
 
 /**
- * Processes below the logins of sshd, except those of sshd itself and those of the given logins.
+ * Processes below the logins of sshd, except sshd's own and the processes of the given logins.
  */
 function startedBySshd(
   processes: readonly Process[],

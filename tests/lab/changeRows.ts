@@ -37,7 +37,7 @@ const share = (more: Changes = {}): Changes => ({
 const WORKER = { vcpu: 1, memory: "192MiB", volumes: { var: VAR } };
 const KEY =
   "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIKf0p0sF5yYv8u6e1l6hUe1m7m1v8m0mY4s8f3c1o2aB somebody";
-/** That of the lab's site, and another one. */
+/** The operator key of the lab's site, and another key. */
 export const OPERATOR_KEYS = [labSite().getIn(["ssh", "operatorKeys", 0]), KEY];
 const nameserver = vms({ network: { nameservers: ["198.18.0.53"] } });
 

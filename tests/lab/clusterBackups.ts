@@ -1,5 +1,5 @@
 /**
- * Backups of a cluster, and its restore after all of its data was lost. The commands are those of
+ * Backups of a cluster, and its restore after all of its data was lost. The commands come from
  * docs/guides/restore-cluster.md, and run as they stand there.
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";

@@ -66,7 +66,7 @@ export function clusterSecrets(site: SiteCopy): void {
     const left = await watched("up", "--yes", "--skip-preview", "--debug");
     expect(left.code).toBe(0);
     const seen = joined.seen + left.seen;
-    // Proves that the samples and the log of the engine were collected, also those of guests.
+    // Proves that the samples, also from guests, and the log of the engine were collected.
     expect(seen).toContain("provider/main.js");
     expect(seen).toContain("kube-apiserver");
     expect(seen).toMatch(/"msg":"Provider\[/);

@@ -210,7 +210,7 @@ function withoutDefaults(object: Map): Map {
   return z.record(z.string(), z.unknown()).parse(JSON.parse(text));
 }
 
-/** Labels or annotations without those of Flux, if there are others. */
+/** The labels or annotations that do not belong to Flux, if there are any. */
 function withoutFlux(name: string, all: unknown): Map {
   const others = Object.entries(isMap(all) ? all : {}).filter(
     ([key]) => !/^(kustomize\.toolkit|reconcile)\.fluxcd\.io\//.test(key),

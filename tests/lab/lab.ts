@@ -51,7 +51,7 @@ export interface Started {
 
 /** Starts a lab command. `limitMs`: 0 for one that runs until the test ends it. */
 export function start(args: string[], input = "", limitMs = COMMAND_TIMEOUT_MS): Started {
-  // A test may change Jest's copy of the environment. The default is that of the process.
+  // A test may change Jest's copy of the environment. The default is the process's environment.
   return startProgram([process.execPath, CLI, ...args], process.env, input, limitMs);
 }
 

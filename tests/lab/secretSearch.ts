@@ -70,7 +70,7 @@ const IN_GUESTS = "/run/pulumi-microvm /var/log /tmp";
 export const searchHost = (host: string, secrets: readonly string[]): Promise<string> =>
   search(host, ON_HOSTS, secrets);
 
-/** The same of a guest. Its Nix store is that of its host. */
+/** The same search in a guest. A guest uses its host's Nix store. */
 export const searchGuest = (guest: string, secrets: readonly string[]): Promise<string> =>
   search(guest, IN_GUESTS, secrets);
 

@@ -179,7 +179,7 @@ let
       evaluate [ ] specialArgs modules;
   };
 
-  # The values of one definition with their priorities, without those of false mkIfs.
+  # The values of one definition with their priorities, without the values of false mkIfs.
   discharge =
     value:
     if isKind "merge" value then

@@ -271,7 +271,7 @@ describe("founding", () => {
 
 test("a worker does not found a cluster", () => {
   installK0s(box, "worker");
-  expect(found().output).toContain("the guest's unit k0s is that of a worker, not a controller");
+  expect(found().output).toContain("the guest's unit k0s runs a worker, not a controller");
 });
 
 describe("tokens", () => {

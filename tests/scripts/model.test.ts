@@ -8,7 +8,7 @@ import * as fc from "fast-check";
 import { Command } from "../lab/modelCommand";
 import { storePath } from "./operations";
 import { World, programOf } from "./world";
-import type { Kept, Site } from "./world";
+import type { DeletePolicy, Site } from "./world";
 import { QUICK, abridged } from "../sample";
 import { SELECTION, SOAK, sampled } from "../selection";
 
@@ -34,11 +34,11 @@ const change = fc.record({
 type Change = typeof change extends fc.Arbitrary<infer T> ? T : never;
 
 /**
- * Sizes grow, or the volume leaves the site. A size below that of the image is refused.
+ * Sizes grow, or the volume leaves the site. A size below the image's size is refused.
  */
 function changed(world: World, { site, sizes }: Change): Site {
-  const grown = (kept: Kept): number =>
-    sizes[kept] === 0 ? 0 : Math.max(world.sizeOf(kept), sizes[kept]);
+  const grown = (policy: DeletePolicy): number =>
+    sizes[policy] === 0 ? 0 : Math.max(world.sizeOf(policy), sizes[policy]);
   return {
     ...site,
     sizes: { retain: grown("retain"), trash: grown("trash"), delete: grown("delete") },

@@ -127,7 +127,7 @@ export function claimsOf(box: Sandbox): string {
   return claimsDigest({ records: new Map(records) });
 }
 
-/** A system of a guest. Its host name is that of this machine, because the scripts compare them. */
+/** A system of a guest. It has this machine's host name, because the scripts compare them. */
 export function guestSystem(
   box: Sandbox,
   name: string,

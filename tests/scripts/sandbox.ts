@@ -214,7 +214,7 @@ exit ${code}
     fs.writeFileSync(this.path(path), text);
   }
 
-  /** Replaces the host's paths in a text with those of the sandbox. */
+  /** Replaces the host's paths in a text with the sandbox's paths. */
   moved(text: string): string {
     const systems = text
       .replace("SYSTEMS=/run\n", `SYSTEMS=${this.path("systems")}\n`)
@@ -223,7 +223,7 @@ exit ${code}
     return PLACES.reduce((moved, [from, to]) => moved.replaceAll(from, this.path(to)), systems);
   }
 
-  /** Replaces the sandbox's paths in a text with those of a host. */
+  /** Replaces the sandbox's paths in a text with a host's paths. */
   movedBack(text: string): string {
     return PLACES.reduce((moved, [from, to]) => moved.replaceAll(this.path(to), from), text);
   }
@@ -256,7 +256,7 @@ exit ${code}
     fs.symlinkSync(runner, booted);
   }
 
-  /** Creates a path in the store. `images`: those of a runner, which its VM uses. */
+  /** Creates a path in the store. `images`: for a runner, the images that its VM uses. */
   addToStore(path: string, images: readonly string[] = []): void {
     fs.writeFileSync(this.moved(path), images.map((image) => `${this.moved(image)}\n`).join(""));
   }

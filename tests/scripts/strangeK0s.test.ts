@@ -17,7 +17,7 @@ const facts = (): K0sFacts | undefined =>
 
 const OWN = { cluster: "production", record: "{}", stack: "prod", project: "microvms" };
 const takeOver = (): Ran => box.run("k0s-found", { ...OWN, founds: "no", seconds: "5" });
-const NOT_OURS = "fail foreign\tthe unit k0s.service is not that of the module k0s-node";
+const NOT_OURS = "fail foreign\tthe unit k0s.service does not come from the module k0s-node";
 
 test("a controller shows its data, and is taken over without a start", () => {
   installStrangeK0s(box, "controller");

@@ -32,7 +32,7 @@ const recordPath = (name: string): string => box.path(`state/volumes/kc1.${name}
 const record = (name: string): string => fs.readFileSync(recordPath(name), "utf8");
 const hasRecord = (name: string): boolean => fs.existsSync(recordPath(name));
 
-/** A site with one volume of kc1, whose image and label are those of the first one. */
+/** A site with one volume of kc1. It has the image and label of the first volume. */
 function program(name: string, more: ValueMap = {}): Program {
   const volume = { host: "hv1", machineId: MACHINE_ID, vm: "kc1", name, image: IMAGE };
   return { [`Volume kc1-${name}`]: { ...volume, sizeMiB: 1, label: "kc1-var", ...more } };

@@ -245,7 +245,7 @@ describe("microvm-apply", () => {
   });
 });
 
-/** As on a host whose configuration connects taps to no bridge, or to that of another stack. */
+/** As on a host whose configuration connects taps to no bridge, or to another stack's bridge. */
 describe("after a start", () => {
   const restart = { known: "yes", update: "restart" };
 

@@ -40,8 +40,8 @@ function program(wipe?: string, more: ValueMap = {}): Program {
   return { "Volume kc1-osd": { ...place, ...raw, ...more, ...(wipe !== undefined && { wipe }) } };
 }
 
-/** The text that the refusal of another one names. */
-async function named(): Promise<string> {
+/** The `wipe` text that the provider asks for when it refuses a wrong text. */
+async function requiredWipeText(): Promise<string> {
   const error = await stack.up(program("yes")).then(
     () => new Error("nothing was refused"),
     (one: unknown) => one,
@@ -52,7 +52,7 @@ async function named(): Promise<string> {
 }
 
 test("only the text that names the present image erases it, once", async () => {
-  const first = await named();
+  const first = await requiredWipeText();
   expect(read()).toBe("precious");
   await stack.up(program(first));
   expect(read()).toBe("");
@@ -64,7 +64,7 @@ test("only the text that names the present image erases it, once", async () => {
   // A revert in Git: the text is refused, or has no effect.
   await stack.up(program(first)).catch(() => undefined);
   expect(read()).toBe("precious");
-  const second = await named();
+  const second = await requiredWipeText();
   expect(second).not.toBe(first);
   await stack.up(program(second));
   expect(read()).toBe("");
@@ -72,7 +72,7 @@ test("only the text that names the present image erases it, once", async () => {
 });
 
 test("not while its VM runs, or another program has it open", async () => {
-  const word = await named();
+  const word = await requiredWipeText();
   box.write("units/microvm@kc1.service", "");
   await expect(stack.up(program(word))).rejects.toThrow(/while a program uses it/);
   fs.rmSync(box.path("units/microvm@kc1.service"));
@@ -85,7 +85,7 @@ test("not while its VM runs, or another program has it open", async () => {
 });
 
 test("a text that was used erases nothing, also after the record was lost", async () => {
-  const word = await named();
+  const word = await requiredWipeText();
   await stack.up(program(word));
   write();
   fs.rmSync(box.path("state/volumes/kc1.osd.json"));
@@ -94,14 +94,14 @@ test("a text that was used erases nothing, also after the record was lost", asyn
 });
 
 test("a volume that comes back after a destroy has the same word", async () => {
-  const word = await named();
+  const word = await requiredWipeText();
   await stack.up({});
   await stack.up(program(word));
   expect(read()).toBe("");
 });
 
 test("a text that reached the state during maintenance is announced before it erases", async () => {
-  const word = await named();
+  const word = await requiredWipeText();
   // The host is in maintenance: the engine records the new inputs, and nothing reaches the host.
   const recorded = stack.state.get("Volume kc1-osd");
   if (recorded === undefined) throw new Error("the state has no volume");

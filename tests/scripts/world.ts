@@ -17,10 +17,10 @@ export interface Site {
   runner: "a" | "b";
   updatePolicy: "live" | "onNextBoot";
   restart: string;
-  sizes: Record<Kept, number>;
+  sizes: Record<DeletePolicy, number>;
 }
-export type Kept = "retain" | "trash" | "delete";
-export const KEPT: readonly Kept[] = ["retain", "trash", "delete"];
+export type DeletePolicy = "retain" | "trash" | "delete";
+export const DELETE_POLICIES: readonly DeletePolicy[] = ["retain", "trash", "delete"];
 
 export const EMPTY: Site = {
   vm: false,
@@ -30,21 +30,21 @@ export const EMPTY: Site = {
   restart: "",
   sizes: { retain: 0, trash: 0, delete: 0 },
 };
-const image = (kept: Kept): string => `/var/lib/microvms/kc1/${kept}.img`;
+const image = (policy: DeletePolicy): string => `/var/lib/microvms/kc1/${policy}.img`;
 
 /** The runner of a VM with these volumes, and the hash of its hardware. */
-const runnerOf = (name: string, disks: readonly Kept[]): string =>
+const runnerOf = (name: string, disks: readonly DeletePolicy[]): string =>
   storePath([name, ...disks].join("-"));
-const hardwareOf = (disks: readonly Kept[]): string => `h${disks.join("")}`;
+const hardwareOf = (disks: readonly DeletePolicy[]): string => `h${disks.join("")}`;
 
 export function programOf(site: Site): Program {
   const { vm, running, updatePolicy, restart, sizes } = site;
   const common = { host: "hv1", machineId: MACHINE_ID };
-  const disks = KEPT.filter((one) => sizes[one] > 0);
+  const disks = DELETE_POLICIES.filter((one) => sizes[one] > 0);
   const program: Program = {};
-  for (const kept of disks) {
-    const volume = { ...common, vm: "kc1", name: kept, image: image(kept), label: kept };
-    program[`Volume ${kept}`] = { ...volume, sizeMiB: sizes[kept], onDelete: kept };
+  for (const policy of disks) {
+    const volume = { ...common, vm: "kc1", name: policy, image: image(policy), label: policy };
+    program[`Volume ${policy}`] = { ...volume, sizeMiB: sizes[policy], onDelete: policy };
   }
   if (!vm) return program;
   const installed = {
@@ -83,7 +83,7 @@ export class World {
     claimHost(this.box);
     this.host = await startSandboxHost(this.box, this.operator.publicKey);
     for (const name of ["c", "system"]) this.box.addToStore(storePath(name));
-    for (const disks of subsets(KEPT)) {
+    for (const disks of subsets(DELETE_POLICIES)) {
       for (const name of ["a", "b"]) {
         this.box.addToStore(runnerOf(name, disks), disks.map(image));
       }
@@ -104,8 +104,8 @@ export class World {
 
   /** Guests write: each existing image has data from now on. */
   write(): void {
-    for (const kept of KEPT) {
-      const path = this.box.moved(image(kept));
+    for (const policy of DELETE_POLICIES) {
+      const path = this.box.moved(image(policy));
       if (!fs.existsSync(path) || this.data.has(path)) continue;
       const text = `data ${(this.written += 1)}`;
       const file = fs.openSync(path, "r+");
@@ -117,11 +117,11 @@ export class World {
 
   /** A volume that left the site: at its place until its removal, then in the trash or deleted. */
   forgetRemoved(): void {
-    for (const kept of ["trash", "delete"] as const) {
-      const path = this.box.moved(image(kept));
-      if (this.site.sizes[kept] > 0 || fs.existsSync(path)) continue;
+    for (const policy of ["trash", "delete"] as const) {
+      const path = this.box.moved(image(policy));
+      if (this.site.sizes[policy] > 0 || fs.existsSync(path)) continue;
       const text = this.data.get(path);
-      if (kept === "trash" && text !== undefined) expect(this.trashed()).toContain(text);
+      if (policy === "trash" && text !== undefined) expect(this.trashed()).toContain(text);
       this.data.delete(path);
     }
   }
@@ -149,14 +149,14 @@ export class World {
   }
 
   private checkState(): void {
-    for (const kept of KEPT) this.checkVolume(kept);
+    for (const policy of DELETE_POLICIES) this.checkVolume(policy);
     this.checkVm();
   }
 
-  private checkVolume(kept: Kept): void {
-    const outputs = this.lab.state.get(`Volume ${kept}`)?.outputs;
+  private checkVolume(policy: DeletePolicy): void {
+    const outputs = this.lab.state.get(`Volume ${policy}`)?.outputs;
     if (outputs === undefined) return;
-    const path = this.box.moved(image(kept));
+    const path = this.box.moved(image(policy));
     const size = fs.existsSync(path) ? fs.statSync(path).size / 1024 / 1024 : 0;
     expect(outputs).toMatchObject({ sizeMiB: size });
   }
@@ -183,8 +183,8 @@ export class World {
   }
 
   /** The size of a volume's image on the host. 0: there is none. */
-  sizeOf(kept: Kept): number {
-    const path = this.box.moved(image(kept));
+  sizeOf(policy: DeletePolicy): number {
+    const path = this.box.moved(image(policy));
     return fs.existsSync(path) ? fs.statSync(path).size / 1024 / 1024 : 0;
   }
 
@@ -193,8 +193,10 @@ export class World {
     this.site = site;
     if (!site.vm) this.stopUnknownVm();
     const sizes = { ...site.sizes };
-    for (const kept of KEPT) if (sizes[kept] > 0) sizes[kept] = this.sizeOf(kept) || sizes[kept];
-    if (KEPT.some((kept) => sizes[kept] !== site.sizes[kept])) {
+    for (const policy of DELETE_POLICIES) {
+      if (sizes[policy] > 0) sizes[policy] = this.sizeOf(policy) || sizes[policy];
+    }
+    if (DELETE_POLICIES.some((policy) => sizes[policy] !== site.sizes[policy])) {
       await this.lab.up(programOf({ ...site, sizes, running: false }));
     }
     await this.lab.up(programOf(site));

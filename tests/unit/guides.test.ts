@@ -210,7 +210,7 @@ function headings(text: string): string[] {
   );
 }
 
-/** A part of a site file is laid over the site of the page, or else over that of the template. */
+/** A part of a site file is laid over the site of the page, or else over the template's site. */
 function faults(yaml: string): string[] {
   const isWhole = z.looseObject({ flake: z.string() }).safeParse(parse(yaml)).success;
   const whole = isWhole ? yaml : overlaid(siteFor(yaml), yaml);

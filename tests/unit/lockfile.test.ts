@@ -10,7 +10,9 @@ const { packages } = z
   .looseObject({ packages: z.record(z.string(), locked) })
   .parse(JSON.parse(readFileSync(join(__dirname, "../../package-lock.json"), "utf8")));
 
-/** The paths where npm looks for `name` from `at`: its node_modules, then those of each parent. */
+/**
+ * The paths where npm looks for `name` from `at`: the node_modules of `at`, then of each parent.
+ */
 function* places(at: string, name: string): Iterable<string> {
   for (let base = at; base !== ""; base = base.slice(0, Math.max(0, base.lastIndexOf("/")))) {
     yield `${base}/node_modules/${name}`;

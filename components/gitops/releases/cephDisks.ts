@@ -93,9 +93,9 @@ function faultOf(
 export function osdsOf(chart: string, values: JsonMap, disks: Disks): number | undefined {
   const isExternal = isTrueAt(values, "cephClusterSpec", "external", "enable");
   const makesOsds = chart === "rook-ceph-cluster" && !isExternal;
-  const named = namedDisks(values, disks);
-  if (named === 0) return undefined;
-  return named ?? (makesOsds ? 1 : undefined);
+  const diskCount = namedDisks(values, disks);
+  if (diskCount === 0) return undefined;
+  return diskCount ?? (makesOsds ? 1 : undefined);
 }
 
 /** The number of disks of running VMs, if the values name each disk. Otherwise undefined. */

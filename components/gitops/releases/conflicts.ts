@@ -51,16 +51,16 @@ export async function conflictFaults(
 }
 
 function forFlux({ ageKey, clusterSecrets }: MadeSecrets): ObjectKey[] {
-  const named = (kind: string, name: string): ObjectKey => {
+  const fluxKey = (kind: string, name: string): ObjectKey => {
     return { kind, namespace: FLUX_NAMESPACE, name };
   };
   return [
-    named("GitRepository", FLUX_SYNC),
+    fluxKey("GitRepository", FLUX_SYNC),
     keyOf(rootKustomization("", false)),
-    named("Secret", FLUX_SYNC),
+    fluxKey("Secret", FLUX_SYNC),
     keyOf(SETTINGS),
     ...(clusterSecrets === undefined ? [] : [keyOf(SECRETS)]),
-    ...(ageKey === undefined ? [] : [named("Secret", AGE_SECRET)]),
+    ...(ageKey === undefined ? [] : [fluxKey("Secret", AGE_SECRET)]),
   ];
 }
 

@@ -1,7 +1,7 @@
 /**
  * Access to the source of a chart, as source-controller reads it: the login from the Secret that
  * its `secretRef` names (`username` and `password`, or Docker's configuration for a registry), and
- * the CA from that of its `certSecretRef`.
+ * the CA from the Secret that its `certSecretRef` names.
  */
 import type { ChartLogin } from "../../../contract/gitops";
 import { at, isMap, isTrueAt, mapAt, textAt } from "../tree/json";

@@ -1,5 +1,5 @@
 /**
- * The kustomization.yaml that kustomize-controller builds: that of the directory, or a generated
+ * The kustomization.yaml that kustomize-controller builds: the directory's file, or a generated
  * one, with the fields of the Flux Kustomization (fluxcd/pkg kustomize_generator.go,
  * GenerateManifest). Pure.
  */

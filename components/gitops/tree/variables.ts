@@ -15,8 +15,8 @@ const NAME = /^[_a-zA-Z][_a-zA-Z0-9]*$/;
 const REDACTED = "\uFFFD";
 
 /**
- * The variables of `substituteFrom` in their order, then those of `substitute`. Rejects if a Secret
- * cannot be decrypted, or if Flux would not accept a name.
+ * The variables of `substituteFrom` in their order, then the variables of `substitute`. Rejects if
+ * a Secret cannot be decrypted, or if Flux would not accept a name.
  */
 export async function lookUpVariables(
   { object: kustomization, redacted }: Content,

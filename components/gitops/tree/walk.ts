@@ -1,7 +1,7 @@
 /**
- * Finds all objects that Flux applies from one Git repository: those of the root Kustomization, and
- * of the Kustomizations that it applies. Builds each Kustomization as soon as its variables are
- * known.
+ * Finds all objects that Flux applies from one Git repository: the objects of the root
+ * Kustomization, and of the Kustomizations that it applies. Builds each Kustomization as soon as
+ * its variables are known.
  */
 import { messageOf } from "../../../contract/errors";
 import { build } from "./build";

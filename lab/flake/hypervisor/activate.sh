@@ -1,5 +1,5 @@
 #!/bin/sh
-# Replaces the units of the previous system with those of this one, and makes this one current.
+# Replaces the previous system's units with this system's units, and makes this system current.
 # Idempotent.
 set -eu
 toplevel=$(dirname "$(readlink -f "$0")")

@@ -34,7 +34,7 @@ done >"$out/etc/resolv.conf"
   fi
 } >"$out/etc/systemd/network/10-host0.network"
 
-# The guest's root file system is that of a hypervisor. Masking its services makes SSH start sooner.
+# The guest uses a hypervisor's root file system. Masking its services makes SSH start sooner.
 for unit in libvirtd.service libvirtd.socket libvirtd-ro.socket libvirtd-admin.socket \
   virtlockd.socket virtlockd-admin.socket virtlogd.socket virtlogd-admin.socket \
   libvirt-guests.service machines.target systemd-logind.service console-getty.service \

@@ -88,7 +88,7 @@ func (s *server) organization(writer http.ResponseWriter, request *http.Request)
 	answer(writer, http.StatusOK, object{"username": owner})
 }
 
-// permissions are those of the only user. Gitea also answers where the owner is a user.
+// permissions reports the only user's permissions. Gitea also answers if the owner is a user.
 func (s *server) permissions(writer http.ResponseWriter, request *http.Request) {
 	owner := request.PathValue("owner")
 	if !isThere(s.store.owner(owner)) {

@@ -36,14 +36,14 @@ export interface Target {
 export function targetOf(text: string): Target {
   const content = existsSync(text) ? readFileSync(text, "utf8") : text;
   const config = kubeconfigSchema.parse(parse(content));
-  const named = <T extends { name: string }>(all: T[], wanted: string): T => {
+  const findByName = <T extends { name: string }>(all: T[], wanted: string): T => {
     const found = all.find((one) => one.name === wanted);
     if (found === undefined) throw new Error(`the kubeconfig has no ${wanted}`);
     return found;
   };
-  const { context } = named(config.contexts, config["current-context"]);
-  const { cluster } = named(config.clusters, context.cluster);
-  const { user } = named(config.users, context.user);
+  const { context } = findByName(config.contexts, config["current-context"]);
+  const { cluster } = findByName(config.clusters, context.cluster);
+  const { user } = findByName(config.users, context.user);
   const decoded = (base64: string): string => Buffer.from(base64, "base64").toString();
   return {
     server: cluster.server,

@@ -22,7 +22,7 @@ let
   mtu = optionalAttrs (cfg.mtu != null) { MTUBytes = toString cfg.mtu; };
 
   # networkd keeps the configured addresses and routes over its own restart and removes all others.
-  # "static" would also keep those of an earlier configuration.
+  # "static" would also keep the addresses and routes of an earlier configuration.
   keepNothingElse.KeepConfiguration = "no";
 
   # networkd applies only the first unit of an interface. NixOS puts networking.vlans,

@@ -25,8 +25,8 @@ export interface HostDrain {
 
 /**
  * Drains the members and returns their names. Throws without any change if the cluster does not
- * allow it. After a later failure, it undoes its changes, and those of a killed drain. Nodes that
- * were cordoned before keep their state. It does not undo a later drain of the same members.
+ * allow it. After a later failure, it undoes its own changes and a killed drain's changes. Nodes
+ * that were cordoned before keep their state. It does not undo a later drain of the same members.
  */
 export async function drainHost(wanted: HostDrain): Promise<string[]> {
   const { call, cluster, members } = wanted;

@@ -19,8 +19,8 @@ export function verdictOf(pod: Pod, { localStorage, unmanagedPods }: DrainRules)
 export const isLeft = (pod: Pod, rules: DrainRules): boolean => verdictOf(pod, rules) === "leave";
 
 /**
- * The pods that must end next. Pods with a system-critical priority are the last: Ceph's OSDs have
- * one, and other pods write to their volumes until they end.
+ * The pods that must end next. Pods with a system-critical priority end last. Ceph's OSDs have this
+ * priority, and other pods write to Ceph volumes until those pods end.
  */
 export function nextToEnd(pods: readonly Pod[]): readonly Pod[] {
   const others = pods.filter(({ isSystemCritical }) => !isSystemCritical);
@@ -30,7 +30,7 @@ export function nextToEnd(pods: readonly Pod[]): readonly Pod[] {
 export const podName = ({ namespace, name }: Pick<Pod, "namespace" | "name">): string =>
   `${namespace}/${name}`;
 
-/** The pods that the site does not allow to evict, and the remedy. Undefined if there are none. */
+/** The pods whose eviction the site forbids, and the remedy. Undefined if there are none. */
 export function refusalOf(
   pods: readonly Pod[],
   rules: DrainRules,

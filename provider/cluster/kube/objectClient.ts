@@ -1,5 +1,5 @@
 /**
- * Reads and patches objects of any kind by their API paths, for example those of Helm and Flux.
+ * Reads and patches objects of any kind by their API paths, for example Helm and Flux objects.
  * Does not load @kubernetes/client-node.
  */
 import { z } from "zod";

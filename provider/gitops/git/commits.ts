@@ -198,8 +198,8 @@ async function refuseIncomplete(directory: string): Promise<void> {
 }
 
 /**
- * The messages of a push that came too late. The first two are from the client. Those of the server
- * depend on its version (refs.c of Git).
+ * The messages of a push that came too late. The first two are from the client. The server's
+ * messages depend on its version (refs.c of Git).
  */
 export const STALE_PUSH = new RegExp(
   "non-fast-forward|fetch first|failed to update ref|cannot lock ref|" +

@@ -57,14 +57,14 @@ export function workloadsIn(manifests: readonly Manifest[]): Workload[] {
   return manifests.filter(({ kind }) => kind in WORKLOADS).map(workloadOf);
 }
 
-type Named = Pick<Workload, "kind" | "namespace" | "name">;
+type WorkloadKey = Pick<Workload, "kind" | "namespace" | "name">;
 
-function workloadOf({ kind, namespace, name }: Named): Workload {
+function workloadOf({ kind, namespace, name }: WorkloadKey): Workload {
   const path = `/apis/apps/v1/namespaces/${namespace}/${WORKLOADS[kind] ?? ""}/${name}`;
   return { kind, namespace, name, path };
 }
 
-export const objectName = ({ kind, namespace, name }: Named): string =>
+export const objectName = ({ kind, namespace, name }: WorkloadKey): string =>
   `${kind} ${namespace}/${name}`;
 
 /** The workload of an `objectName`. */

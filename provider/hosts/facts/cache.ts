@@ -31,7 +31,7 @@ const PROBE_ATTEMPTS = 3;
 export class FactsCache<F extends Taken> {
   private readonly shared: Shared<F>;
   private newest: F | undefined;
-  /** Why the machine is unreachable, and until when reads do not try again. */
+  /** Why the machine is unreachable, and when reads may try again. */
   private lost: { error: ProviderError; until: number } | undefined;
 
   /** `unreachableSeconds`: how long reads share the error of an unreachable machine. */
@@ -44,7 +44,7 @@ export class FactsCache<F extends Taken> {
     this.shared = new Shared(transport.name, START_TIMEOUT_MS, (wait) => this.look(wait));
   }
 
-  /** The boot of the newest facts, also after `forget`. Empty: there were none yet. */
+  /** The boot ID of the newest facts, even after `forget`. Empty if there are no facts yet. */
   get bootId(): string {
     return this.newest?.bootId ?? "";
   }

@@ -32,7 +32,7 @@ export interface Operation {
   parameters: Parameters;
   /**
    * How long the provider waits for the work after it has started, seconds. Reaching it interrupts
-   * nothing on the host: the script limits those of its steps that may be interrupted. Waits for
+   * nothing on the host: the script limits the steps that may be interrupted. Waits for
    * locks and slots do not count.
    */
   seconds: number;
@@ -101,7 +101,7 @@ export async function operate(
   });
 }
 
-/** The deadline of an operation: that of its stage, and a short one before its first stage. */
+/** An operation has the deadline of its current stage, or a short one before its first stage. */
 class StageLimits {
   deadline: number;
   private isConnecting = false;

@@ -6,7 +6,7 @@ import type { AnyAuthMethod, BaseAgent, ParsedKey } from "ssh2";
 import { ProviderError, messageOf } from "../../errors";
 import type { ProviderConfig } from "../../configSchema";
 
-/** How many keys there are to log in with. Those of the agent count once it has listed them. */
+/** How many keys there are to log in with. The agent's keys count once it has listed them. */
 export interface UsableKeys {
   count: number;
 }

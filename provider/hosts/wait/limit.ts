@@ -20,7 +20,7 @@ export interface QueueOptions {
   name?: string;
   /** Receives a status line if the task has to wait, and new ones as the queue moves. */
   onQueue?: ((line: string) => void) | undefined;
-  /** The lowest starts first, if tasks gather. */
+  /** With `gatherMs`, the task with the lowest rank starts first. */
   rank?: number;
 }
 
@@ -30,8 +30,8 @@ export class Limiter {
   private nextReport: NodeJS.Timeout | undefined;
 
   /**
-   * `what`: what the tasks wait for, for messages: `a slot of hv1`. `gatherMs`: tasks start
-   * by their ranks and names, and the first one waits this long for others. Default: they start as
+   * `what`: what the tasks wait for, for messages: `a slot of hv1`. `gatherMs`: tasks start in
+   * order of rank and name, and the first one waits this long for others. Default: they start as
    * they arrive.
    */
   constructor(

@@ -1,4 +1,4 @@
-/** Plans the steps from the observed cluster to that of the site. Pure. */
+/** Plans the steps from the observed cluster to the site's cluster. Pure. */
 import { findMember, minorOf, workersOf } from "../../cluster/members";
 import type { ObservedMember, Runs, WantedMember } from "../../cluster/members";
 import { planOf } from "../../cluster/plan";

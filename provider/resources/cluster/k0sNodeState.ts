@@ -82,23 +82,23 @@ export interface Listed {
   etcd: EtcdMember | undefined;
 }
 
-type Named = Pick<Inputs, "hostName">;
+type NodeIdentity = Pick<Inputs, "hostName">;
 
-export function listedOf({ hostName }: Named, { nodes, etcd }: Observed): Listed {
+export function listedOf({ hostName }: NodeIdentity, { nodes, etcd }: Observed): Listed {
   return { node: nodes.get(hostName), etcd: etcd.get(hostName) };
 }
 
-export function isReady(wanted: Named & Pick<Inputs, "role">, observed: Observed): boolean {
+export function isReady(wanted: NodeIdentity & Pick<Inputs, "role">, observed: Observed): boolean {
   return isHealthy(wanted.hostName, wanted.role, observed);
 }
 
 /** Whether its API answers, so that its vote in etcd counts. */
-export function isVoting({ hostName }: Named, { etcd, answering }: Observed): boolean {
+export function isVoting({ hostName }: NodeIdentity, { etcd, answering }: Observed): boolean {
   return etcd.get(hostName)?.isJoined === true && answering.has(hostName);
 }
 
 /** Whether the member runs containers or votes. Another part of it may be down or slow. */
-export function isWorking(wanted: Named, observed: Observed): boolean {
+export function isWorking(wanted: NodeIdentity, observed: Observed): boolean {
   return isVoting(wanted, observed) || listedOf(wanted, observed).node?.isReady === true;
 }
 

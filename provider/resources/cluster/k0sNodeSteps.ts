@@ -84,7 +84,7 @@ export function refuseClocks(
   if (seconds <= MAX_CLOCK_DIFFERENCE_SECONDS) return;
   throw new ProviderError(
     "checks",
-    `${one.name}: its clock is ${seconds} s from that of ${other.name}; nothing was changed`,
+    `${one.name}: its clock is ${seconds} s from ${other.name}'s clock; nothing was changed`,
     "Start a time service (systemd-timesyncd, chrony) in both guests.",
   );
 }

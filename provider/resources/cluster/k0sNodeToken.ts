@@ -9,7 +9,7 @@ const INVALIDATE_SECONDS = 60;
 /** The time to invalidate a token after the run was cancelled. */
 const GRACE_SECONDS = 30;
 
-/** Invalidates all join tokens of the member, including those of earlier runs. */
+/** Invalidates all join tokens of the member, including tokens from earlier runs. */
 async function invalidate({ call, cluster, wanted }: Joining): Promise<void> {
   const { name, hostName } = wanted;
   const own = withGrace(within(call, INVALIDATE_SECONDS), GRACE_SECONDS);

@@ -38,7 +38,7 @@ export async function awaitChildren(context: Context, root: Root): Promise<void>
     async look(api) {
       left = await unappliedIn(api, root);
       if (left.length === 0 || left.some(({ hasFailed }) => hasFailed)) return undefined;
-      return { why: named(left).join("; "), about: [] };
+      return { why: firstReasons(left).join("; "), about: [] };
     },
   };
   try {
@@ -49,11 +49,11 @@ export async function awaitChildren(context: Context, root: Root): Promise<void>
   }
   if (left.length === 0) return;
   const text = "Flux has the commit, but has not applied all of the tree yet. It tries again:";
-  context.log.warning(context.urn, [text, ...named(left)].join("\n  "));
+  context.log.warning(context.urn, [text, ...firstReasons(left)].join("\n  "));
 }
 
 /** The first reasons: failures first, then Kustomizations that wait. */
-function named(left: readonly Unapplied[]): string[] {
+function firstReasons(left: readonly Unapplied[]): string[] {
   const failedFirst = left.toSorted((a, b) => Number(b.hasFailed) - Number(a.hasFailed));
   const shown = failedFirst.slice(0, NAMED).map(({ why }) => why);
   const more = left.length - NAMED;

@@ -44,8 +44,8 @@ const inputs = z.object({
     .string()
     .refine(isAbsolute, "must be an absolute path")
     .describe(
-      "File with the manifests, as `flux install --export` writes it, or those of the " +
-        "flux-operator with a FluxInstance.",
+      "File with the manifests, as `flux install --export` writes it, or with the " +
+        "manifests of the flux-operator and a FluxInstance.",
     ),
   digest: z
     .string()

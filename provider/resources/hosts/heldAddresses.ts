@@ -67,7 +67,7 @@ const keyOf = ({ ip, mac, vsockCid }: VmWants): string => `${ip} ${mac} ${vsockC
 
 /**
  * The running VMs of this stack on a host. Uses the recorded addresses, which a guest gets at its
- * next start, or those of the last inputs if the record has none.
+ * next start, or the addresses in the last inputs if the record has none.
  */
 function holders(
   host: string,

@@ -218,8 +218,8 @@ export function refuseEmptied(
 
 /**
  * Records the claim. `decide` throws if the facts do not allow it. Under the lock, the host
- * compares the current claims with those of the decision. If another stack was faster, this stack
- * decides again.
+ * compares the current claims with the claims that `decide` saw. If another stack was faster, this
+ * stack decides again.
  */
 export async function claim(
   context: Context,

@@ -23,7 +23,7 @@ export const outputs = z.object({
   rebootRequired: z
     .boolean()
     .describe(
-      "The booted kernel, initrd or kernel modules differ from those of the running system.",
+      "The booted system and the running system differ in kernel, initrd or kernel modules.",
     ),
 });
 export type State = z.infer<typeof outputs>;

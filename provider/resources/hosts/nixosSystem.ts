@@ -89,7 +89,7 @@ function tell(context: Context, wanted: Inputs, state: State): void {
     context.log.warning(
       context.urn,
       `${wanted.host}: reboot required: ` +
-        `the booted kernel, initrd or kernel modules are not those of ${state.toplevel}`,
+        `the booted kernel, initrd or kernel modules differ from the system ${state.toplevel}`,
     );
   }
 }

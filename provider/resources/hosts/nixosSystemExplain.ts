@@ -70,6 +70,6 @@ export function needsReboot(
   }
   const isSame = before.bootHash === wanted.bootHash;
   if (!state.rebootRequired) return !isSame;
-  // The booted kernel is not that of the running system. It may be that of the wanted system.
+  // The booted kernel is not the running system's kernel. It may be the wanted system's kernel.
   return isSame ? true : undefined;
 }

@@ -19,7 +19,7 @@ function runningOfOthers(facts: HostFacts, urn: string): string[] {
 
 /**
  * Running VMs that are members of a cluster, and not of the site any more: they leave it after all
- * updates, so the reboot would take them down without a drain. `members`: those of the site.
+ * updates, so the reboot would take them down without a drain. `members`: the site's members.
  */
 export function leavingMembers(facts: HostFacts, members: readonly string[]): string[] {
   return [...facts.vms].flatMap(([name, vm]) => {

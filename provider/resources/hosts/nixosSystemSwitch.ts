@@ -146,7 +146,7 @@ const isOpen = ({ system: { trial }, bootId }: HostFacts): boolean =>
   trial?.bootId === bootId && ["switching", "rolling-back"].includes(trial.phase);
 
 /**
- * The limit is longer than those of the host for the step, so that the host reports its own error.
+ * The limit exceeds the host's limits for the step, so that the host reports its own error.
  * `moreSeconds`: for builds and for VMs that stop.
  */
 export function run(

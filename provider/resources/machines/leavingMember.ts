@@ -53,10 +53,10 @@ export async function mayBeMember(
 }
 
 /**
- * Refuses to stop or remove a VM that votes in etcd, but has no recorded `K0sNode`, because the run
- * was killed during its join. Its vote would remain, and two controllers have no quorum without it.
- * The only member of a cluster may be removed, because no vote remains. Such a cluster exists if
- * the run was killed while it created the cluster.
+ * Refuses to stop or remove a VM that votes in etcd but has no recorded `K0sNode`. This happens if
+ * the run was killed during its join. Its vote would remain, and two controllers have no quorum
+ * without it. The only member of a cluster may be removed, because no vote remains. Such a cluster
+ * exists if the run was killed while it created the cluster.
  */
 export async function refuseAbandonedVote(
   call: Limits,

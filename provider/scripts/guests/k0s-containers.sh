@@ -11,7 +11,7 @@ pods_run() {
   grep -qsx 'populated 1' "$K0S_PODS"*/cgroup.events
 }
 
-# Prints the processes that manage containers of k0s, but not those of Docker.
+# Prints the processes that manage containers of k0s, but not Docker's processes.
 k0s_shims() {
   grep -lsx 'containerd-shim.*' /proc/[0-9]*/comm | while IFS= read -r shim; do
     shim=${shim%/comm}

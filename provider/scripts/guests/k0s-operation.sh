@@ -3,7 +3,7 @@
 
 # require_role ROLE
 require_role() {
-  [ "$k0s_role" = "$1" ] || fail operation "the guest's unit k0s is that of a $k0s_role, not a $1"
+  [ "$k0s_role" = "$1" ] || fail operation "the guest's unit k0s runs a $k0s_role, not a $1"
 }
 
 # require_cluster: fails if the guest's system was built for another cluster. The system of an
@@ -17,7 +17,7 @@ require_cluster() {
 # data, k0s could found another cluster there.
 require_condition() {
   [ -n "$k0s_cluster" ] || fail foreign \
-    "the unit $k0s_service is not that of the module k0s-node; nothing was changed" \
+    "the unit $k0s_service does not come from the module k0s-node; nothing was changed" \
     "If k0s is stopped, start it in the guest. For anything else, the VM must first run its system \
 of the site."
 }

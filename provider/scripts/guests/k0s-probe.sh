@@ -40,7 +40,7 @@ probe_k0s_files() {
   find_ca
   [ -z "$ca" ] || fact k0s ca "$ca"
   # k0s renews all certificates of a controller at each start. The site can set different validity
-  # periods for those of the API and of etcd.
+  # periods for the API certificate and the etcd certificate.
   if [ -s "$k0s_data/pki/server.crt" ]; then
     fact k0s api-certificate "$(base64 -w 0 "$k0s_data/pki/server.crt")"
   fi

@@ -12,7 +12,8 @@ mkdir -p "$RUN/locks"
 exec 4>>"$RUN/locks/host"
 flock -w "$p_wait_seconds" 4 || fail deadline "another operation in this guest has not ended"
 [ "$k0s_role" = controller ] || fail operation "a $k0s_role cannot have the data of a cluster"
-[ -n "$k0s_cluster" ] || fail operation "the guest's unit $k0s_service is not that of k0s-node"
+[ -n "$k0s_cluster" ] ||
+  fail operation "the guest's unit $k0s_service does not come from k0s-node"
 if [ ! -e "$k0s_own/stopped" ] || ! unit_has_ended k0s.service; then
   fail operation "k0s was started in the meantime; nothing was restored"
 fi

@@ -14,9 +14,9 @@ K0S_IDENTITY=pulumi-microvm
 # Label on the Secret of a join token. Its value is the member that joins with it.
 K0S_JOINS=pulumi-microvm/joins
 
-# find_k0s: reads the unit, or that of a member whose new system has no role: it still runs, until
-# it has left the cluster. Returns false if the guest has none. Sets `k0s`, the program, and the
-# arguments of its ExecCondition: k0s_data, k0s_role, k0s_token, k0s_cluster. `k0s_own`: the
+# find_k0s: reads the unit, or the previous unit if a member's new system has no role: it still
+# runs, until it has left the cluster. Returns false if the guest has none. Sets `k0s`, the program,
+# and the arguments of its ExecCondition: k0s_data, k0s_role, k0s_token, k0s_cluster. `k0s_own`: the
 # directory of our own files beside k0s's data. `k0s_restored`: a file there, see is_restored.
 # `k0s_service`: the name of the unit. An imported VM has a unit without our condition: then
 # `k0s_cluster` is empty, and the rest comes from the arguments of k0s.
@@ -52,7 +52,7 @@ require_k0s() {
     "Import the module k0s-node in the system of this VM, then run up again."
 }
 
-# The defaults are those of k0s-nix. A cluster of a single node has no etcd: returns false.
+# The defaults come from k0s-nix. A cluster of a single node has no etcd: returns false.
 read_k0s_command() {
   k0s_data=/var/lib/k0s
   k0s_token=/etc/k0s/k0stoken

@@ -1,5 +1,5 @@
 # needs: claims
-# Removes this stack's claim on this host; those of other stacks stay. p_shared: the name of its
+# Removes this stack's claim on this host. Other stacks' claims stay. p_shared: the name of its
 # record if it shares the host.
 release_host() {
   require_our_claim host

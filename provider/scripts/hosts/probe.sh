@@ -99,7 +99,7 @@ libvirtd_answers() {
   done
 }
 
-# By netlink: /sys may be that of another network namespace. Sets `links` to ` NAME:up:MASTER ` for
+# By netlink: /sys may belong to another network namespace. Sets `links` to ` NAME:up:MASTER ` for
 # each interface. If it is down, `up` is `down`. Without a master, MASTER is empty.
 probe_links() {
   links=

@@ -119,8 +119,8 @@ reboot_once() {
 }
 
 # Operations that wait for the lock of the host must not start before it goes down. So this one
-# keeps the lock after its result, but not 7, which operate.sh waits for. If the reboot does not
-# come, the lock is free again after p_boot_seconds.
+# keeps that lock after it reports its result. It releases lock 7, which operate.sh waits for. If
+# the reboot does not come, the lock is free again after p_boot_seconds.
 await_reboot() {
   exec 7>&-
   sleep "$p_boot_seconds"

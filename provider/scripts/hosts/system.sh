@@ -48,7 +48,8 @@ disarm() {
 }
 
 # drop_bridges: removes the bridges that systemd-networkd created for $new, unless $previous has
-# them too. They would keep the host's card, and their routes would override those of $previous.
+# them too. They would keep the host's card, and their routes would override the routes of
+# $previous.
 drop_bridges() {
   # Until $new is active, a bridge with such a name belongs to $previous.
   [ "$(current_system)" = "$new" ] || return 0

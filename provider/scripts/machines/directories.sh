@@ -1,5 +1,5 @@
 # needs: lib
-# Prints those of the paths that are not directories. Only reads.
+# Prints the paths that are not directories. Only reads.
 # p_paths: separated by blanks; a path has none
 read_parameters
 for path in $p_paths; do

@@ -9,8 +9,8 @@ remove_links() {
   rmdir "./$p_name" 2>/dev/null || true
 }
 
-# Removes the record last: it stays as that of the /etc share. Without a record, the VM is not ours
-# or was removed already.
+# Removes the record last: it becomes the record of the /etc share. Without a record, the VM is not
+# ours or was removed already.
 remove_vm() {
   if [ ! -e "$record" ]; then
     [ -L "$directory/current" ] || return 0

@@ -40,7 +40,7 @@ is_active() {
 }
 
 # If the unit of the taps or of the shares fails, only its own journal contains the cause. 10 lines
-# cover one round of a unit that restarts in a loop: six of them are those of systemd.
+# cover one round of a unit that restarts in a loop: systemd writes six of them.
 last_lines() {
   lines=$(unit_log "$unit" 10)
   printf '%s\n' "$lines"
@@ -110,7 +110,7 @@ put_back() {
 # reports no error. The provider waits as long for the guest, and may then have to roll back: the
 # slot lasts a minute longer.
 # Stops the unit first, also if it is inactive: a start that failed or was skipped leaves the units
-# of its taps and shares, which would keep those of the previous runner.
+# of its taps and shares, which would keep the previous runner's taps and shares.
 start_unit() {
   order systemctl stop "$unit" || true
   renew_slot "$p_name" "$((p_start_seconds + 60))"

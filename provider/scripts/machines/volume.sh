@@ -62,7 +62,7 @@ trashed_image() {
   fi
 }
 
-# Writes the names in the current directory, that of the image, to its disk. The record may be on
+# Writes the names in the current directory (the image's directory) to disk. The record may be on
 # another disk. Without this, a power failure could leave a newer record than the name of the image.
 sync_names() {
   sync .

@@ -47,7 +47,7 @@ read_parameters() {
 # p_guest_address: only in sessions of guests
 require_guest() {
   [ -n "${p_guest_address:-}" ] || return 0
-  # The address of the client and its port, then those of the server.
+  # The client's address and port, then the server's address and port.
   reached=${SSH_CONNECTION% *}
   reached=${reached##* }
   [ "$reached" = "$p_guest_address" ] || fail wrong-machine \

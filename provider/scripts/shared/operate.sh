@@ -31,7 +31,7 @@ store_operation() {
 
 # A repeated call starts the unit too, because the first call may have been killed before it did.
 start_unit() {
-  # $1 is for the inner shell. The unit has no time limit: a script limits those of its steps that
+  # $1 is for the inner shell. The unit has no time limit: a script limits the steps that
   # may be interrupted. The operation has run if there is output.
   # shellcheck disable=SC2016
   if ! run_unit --service-type=exec \

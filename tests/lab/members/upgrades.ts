@@ -128,7 +128,7 @@ async function expectNoneEarly({ member }: Step): Promise<void> {
 /** The gate on hv2 also works while hv1 is down. */
 const gateOf = ({ at }: Step): Gate => (at === API ? new ApiGate("hv2", "c2") : new Gate(at));
 
-/** Opens the gate of a step when that of the next one is there: the run may go on at once. */
+/** Opens the gate of a step when the next step's gate is in place: the run may go on at once. */
 async function moved(gate: Gate, from: Step, { at, text }: Step): Promise<Gate> {
   if (at === from.at) {
     await gate.stopAt(1, text);

@@ -59,7 +59,7 @@ const worker = (name: string, joined: number): MemberTimes => ({
 });
 
 test("the longest path has the slowest VM, each controller in turn, and the last worker", () => {
-  // The order in which k0s has started counts, not that of the names.
+  // The order in which k0s has started counts, not the order of the names.
   const members = [
     worker("w1", 21),
     controller("c2", 13),

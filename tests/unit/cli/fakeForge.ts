@@ -45,7 +45,7 @@ export class FakeForge {
   pulls: Record<string, FakePull[]> = {};
   /** Branch -> its newest commit. */
   heads: Record<string, string> = {};
-  /** Answers that come before those of the forge: a status for each request. */
+  /** Answers that come before the forge's own answers: a status for each request. */
   failures: number[] = [];
   /** Whose token it is. */
   login: string;

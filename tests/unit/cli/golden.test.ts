@@ -1,5 +1,5 @@
 /**
- * The comments of real previews. The recordings are those of the lab; UPDATE_COMMENTS=1 writes the
+ * The comments of real previews. The recordings come from the lab; UPDATE_COMMENTS=1 writes the
  * comments again, to be looked at before they are committed.
  */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";

@@ -140,7 +140,7 @@ test("the template's Ceph stores data on one node, and leaves the default class 
   const pools = z.array(pool).parse(cephBlockPools);
   const classes = pools.map(({ storageClass }) => storageClass).filter(({ enabled }) => enabled);
   expect(classes).toEqual([expect.objectContaining({ name: "ceph-block", isDefault: false })]);
-  // Those of the chart have three copies.
+  // The chart's default file systems and object stores have three copies.
   expect([cephFileSystems, cephObjectStores]).toEqual([[], []]);
 });
 

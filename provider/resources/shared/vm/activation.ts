@@ -1,6 +1,7 @@
 /**
  * Every change of a VM goes through here. It installs the VM on its host, and then starts, stops,
- * restarts or live-switches it. `MicroVm` uses this, and `K0sNode` does for members of a cluster.
+ * restarts or live-switches it. `MicroVm` uses this module, and so does `K0sNode` for cluster
+ * members.
  */
 import type { Effect } from "../../../../contract/effects";
 import { ProviderError } from "../../../errors";
@@ -28,8 +29,8 @@ const UPDATE: Readonly<Record<Effect, string>> = {
 };
 
 /**
- * Effects of which a host runs only a few at a time, because a VM that boots or shuts down uses
- * much processor time.
+ * A host runs only a few of these effects at a time, because a VM that boots or shuts down uses a
+ * lot of CPU time.
  */
 const LOADS_HOST: readonly Effect[] = ["start", "stop", "restart"];
 
@@ -41,17 +42,17 @@ export interface FoundVm {
   isKnown: boolean;
   /**
    * Called when it is the VM's turn on its host. Must throw if the change is no longer allowed.
-   * With this function, the caller also gets the error `late` after a wait on the host, and must
-   * decide again.
+   * If this function is set, the caller also gets the error `late` after a wait on the host, and
+   * must decide again.
    */
   requireAllowed?: (() => Promise<void>) | undefined;
 }
 
-/** `context.urn` must be that of the `MicroVm`, because the host records it as the owner. */
+/** `context.urn` must be the URN of the `MicroVm`, because the host records it as the owner. */
 export async function activate(context: Context, wanted: Inputs, found: FoundVm): Promise<State> {
   const { requireAllowed } = found;
   const once = (): Promise<State> => installAndSettle(context, wanted, found);
-  // Retries happen inside of the limiter. Otherwise, a VM that waits for its turn again would keep
+  // Retries happen inside the limiter. Otherwise, a VM that waits for its turn again would keep
   // its slot on the host.
   const work = async (): Promise<State> => {
     if (requireAllowed === undefined) return untilInTime(context, once);

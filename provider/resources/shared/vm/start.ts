@@ -24,7 +24,7 @@ async function seeGuest(
 
 /**
  * Waits for the guest. If it does not respond, the error has the cause `guest` and contains the
- * last lines of its unit. Other errors are those of the hypervisor. The deadline may have passed
+ * last lines of its unit. Other errors come from the hypervisor. The deadline may have passed
  * while this machine slept, or while the hypervisor was unreachable: then the guest gets more time.
  */
 async function requireGuest(

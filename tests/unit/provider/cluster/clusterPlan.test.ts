@@ -17,7 +17,7 @@ const at = (k0sVersion: string, controllers = 1): Inputs => {
   return { ...inputs, members: Object.fromEntries(members) };
 };
 
-/** `kubelet`: the version that the node of kw1 has. `role`: that of the site. */
+/** `kubelet`: the version that the node of kw1 has. `role`: its role in the site. */
 const planTo = (k0sVersion: string, kubelet: string, role: K0sRole = "worker") => {
   const { hasLostData, runs } = member("kw1");
   const worker = { name: "kw1", role, isHealthy: true, hasLostData, runs };

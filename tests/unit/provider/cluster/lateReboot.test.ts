@@ -13,7 +13,7 @@ import { ClusterStandIn, EMPTY, GuestStandIn, member, node, observedOf } from ".
 jest.mock("../../../../provider/resources/hosts/nixosSystemBoot");
 
 const SYSTEM = storePath("system");
-/** The host has booted another kernel than that of its system. */
+/** The booted kernel differs from the kernel of the host's system. */
 const FACTS = parseFacts(
   "h",
   [

@@ -74,7 +74,7 @@ const update = () => {
 test("its system changes when its K0sNode has removed it from the cluster", async () => {
   const after = await update();
   expect(operations).toEqual([]);
-  // The state is that of the end of the run, so that the next one finds no drift.
+  // The state describes the end of the run, so that the next run finds no drift.
   expect(after).toMatchObject({ runner: path("runner-b"), member: "" });
   const nodes = [node("kw1", { addresses: [ADDRESS], isReady: false })];
   cluster.observed = { ...cluster.observed, nodes: new Map(nodes.map((one) => [one.name, one])) };

@@ -85,7 +85,7 @@ test.each<[string, Partial<K0sFacts>, number]>([
 });
 
 test("after a restart, a join that is refused stops the changes of the others", async () => {
-  const refusal = new ProviderError("checks", "kw1: its clock is 60 s from that of kc1");
+  const refusal = new ProviderError("checks", "kw1: its clock is 60 s from kc1's clock");
   jest.mocked(joinCluster).mockReset().mockRejectedValue(refusal);
   const context = contextWith({ hasData: false });
   await expect(changeMember(context, kw1, undefined)).rejects.toThrow("its clock is 60 s");

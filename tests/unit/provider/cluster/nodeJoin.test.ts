@@ -388,7 +388,7 @@ test("a controller that joined while its guest was busy is not stopped", async (
 
 test("nothing changes with clocks that differ, data of another cluster, or no quorum", async () => {
   guest.offset = 60;
-  await expect(join()).rejects.toThrow("its clock is 60 s from that of kc1");
+  await expect(join()).rejects.toThrow("its clock is 60 s from kc1's clock");
   guest.facts = { ...RUNS, unit: "inactive", stopped: "it left" };
   await expect(join()).rejects.toThrow("its clock is 60 s");
   guest.offset = 0;

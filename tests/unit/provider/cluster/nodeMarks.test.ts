@@ -1,4 +1,4 @@
-/** Labels and taints: those of the site, those that leave it, and those of others. */
+/** Labels and taints that the site sets, that leave the site, and that others set. */
 import type { NodePatch } from "../../../../provider/cluster/kube/client";
 import type { KubeNode } from "../../../../provider/cluster/kube/objects";
 import {

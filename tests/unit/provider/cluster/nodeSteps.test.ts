@@ -84,7 +84,7 @@ test("clocks that differ by more than half a minute are refused, in both directi
   refuseClocks(clock("kw1", 100), clock("kc1", 130));
   for (const offset of [-60, 60]) {
     expect(() => refuseClocks(clock("kw1", offset), clock("kc1", 0))).toThrow(
-      "kw1: its clock is 60 s from that of kc1; nothing was changed",
+      "kw1: its clock is 60 s from kc1's clock; nothing was changed",
     );
   }
 });

@@ -39,7 +39,7 @@ const before = toMap(wantedOf("kw1", own));
 const wanted = toMap(wantedOf("kw1", { ...own, labels: { disk: "nvme" } }));
 const node = bind(k0sNode);
 
-/** The VM is stopped on its host. `nodes`: those of the cluster. */
+/** The VM is stopped on its host. `nodes`: the cluster's nodes. */
 function contextWith(nodes: KubeNode[]): { context: Context; cluster: ClusterStandIn } {
   const context = contextOf(urn("K0sNode"));
   const observed = observedOf(nodes, [etcdMember("kc1")], ["kc1"]);

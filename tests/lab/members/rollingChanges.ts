@@ -13,7 +13,7 @@ async function cordonsDuring(work: () => Promise<unknown>): Promise<string[]> {
   return lines.filter((line) => line.startsWith(`${PROVIDER_USER} patch nodes `));
 }
 
-export function turns(test: Test): void {
+export function rollingChanges(test: Test): void {
   beforeAll(begin);
   test("a package: live switches, and nobody is drained", async () => {
     const boots = await Promise.all(MEMBERS.map(bootId));
