@@ -22,6 +22,8 @@ const RETRY_MS = 2_000;
  * of the second list.
  */
 const COUNTED_LISTS = 2;
+/** Requests may end this long after the drain's limit, so that the error names the pods. */
+const LAST_REQUESTS_SECONDS = 30;
 /** How many evictions run in parallel. */
 const AT_ONCE = 8;
 /** The limit for making a node schedulable again after a run was cancelled. */
@@ -50,15 +52,16 @@ export interface Drain {
  */
 export async function drain(call: Call, wanted: Drain): Promise<void> {
   const { node, rules } = wanted;
-  const limited = {
+  const limited = (seconds: number): Call => ({
     ...call,
-    deadline: Math.min(call.deadline, Date.now() + rules.timeoutSeconds * 1000),
-  };
-  const api = await wanted.api(limited);
+    deadline: Math.min(call.deadline, Date.now() + seconds * 1000),
+  });
+  const draining = limited(rules.timeoutSeconds);
+  const api = await wanted.api(limited(rules.timeoutSeconds + LAST_REQUESTS_SECONDS));
   refuseIfNotAllowed(wanted, await api.listPods(node.name));
   await cordon(api, node);
   try {
-    await evictUntilEmpty(limited, api, wanted);
+    await evictUntilEmpty(draining, api, wanted);
   } catch (error) {
     await uncordonAfterwards(call, wanted);
     throw error;

@@ -1,12 +1,15 @@
 /** Draining a node: which pods go, what holds them, and what is left after a failure. */
+import { setTimeout as sleep } from "node:timers/promises";
 import type { DrainConfig } from "../../../../provider/cluster/config";
 import { CORDONED, drain } from "../../../../provider/cluster/drain/drain";
+import type { Drain } from "../../../../provider/cluster/drain/drain";
 import { refusalOf, verdictOf } from "../../../../provider/cluster/drain/podRules";
 import type { DrainRules } from "../../../../provider/cluster/drain/podRules";
 import type { NodePatch } from "../../../../provider/cluster/kube/client";
 import { ApiFailure } from "../../../../provider/cluster/kube/failure";
 import { podOf } from "../../../../provider/cluster/kube/objects";
 import type { Budget, KubeNode, Pod } from "../../../../provider/cluster/kube/objects";
+import { ProviderError } from "../../../../provider/errors";
 import { documented } from "../../../troubleshooting";
 import { contextOf } from "../context";
 import { node, pod } from "./standIns";
@@ -190,6 +193,23 @@ test("the error at the limit names the budget; the node is schedulable again", a
       "PodDisruptionBudget default/web needs 2 healthy pods and has 2",
   });
   expect(cluster.patches).toEqual([CORDON, UNCORDON]);
+});
+
+test("the error names the budget also if the limit ends during a request", async () => {
+  const cluster = new Cluster([pod("a")]);
+  cluster.held.set("a", Infinity);
+  cluster.budgets = [budget];
+  const slowApi: Drain["api"] = ({ deadline }) => {
+    const evict = async (one: Pod): Promise<void> => {
+      await sleep(strict.timeoutSeconds * 1000 + 10);
+      if (Date.now() > deadline) throw new ProviderError("deadline", "kc1: timed out");
+      return cluster.evict(one);
+    };
+    const { patchNode, listPods, listBudgets } = cluster;
+    return Promise.resolve({ patchNode, listPods, listBudgets, evict });
+  };
+  const failure = drain(contextOf("urn"), { api: slowApi, node: node("kw1"), rules: strict });
+  await expect(failure).rejects.toThrow("did not end in 1 s: default/a: PodDisruptionBudget");
 });
 
 test("a pod with two budgets is tried again; the error at the limit names both", async () => {
