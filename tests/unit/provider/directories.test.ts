@@ -33,8 +33,8 @@ function hostWith(has: string[]): {
 }
 
 const VMS = Array.from({ length: 30 }, (_, index) => `/srv/vm${index}`);
-const later = (milliseconds: number): Promise<void> =>
-  new Promise((resolve) => setTimeout(resolve, milliseconds));
+
+afterEach(() => jest.useRealTimers());
 
 test("30 VMs ask with one run, and each gets its own answer", async () => {
   const { directories, runs } = hostWith(["/srv/all", ...VMS.slice(1)]);
@@ -47,16 +47,16 @@ test("30 VMs ask with one run, and each gets its own answer", async () => {
 });
 
 test("VMs that come during a run share the next one", async () => {
+  jest.useFakeTimers();
   const { directories, runs, most } = hostWith(VMS);
-  const first = directories.missing(call(), ["/srv/vm0"]);
-  await later(100);
-  await Promise.all(
-    VMS.slice(1).map(async (path, index) => {
-      await later(3 * index);
-      return directories.missing(call(), [path]);
-    }),
-  );
-  await first;
+  const answers = [directories.missing(call(), ["/srv/vm0"])];
+  await jest.advanceTimersByTimeAsync(100);
+  for (const path of VMS.slice(1)) {
+    answers.push(directories.missing(call(), [path]));
+    await jest.advanceTimersByTimeAsync(3);
+  }
+  await jest.advanceTimersByTimeAsync(1_000);
+  await Promise.all(answers);
   expect(runs.map(({ length }) => length)).toEqual([1, 29]);
   expect(most()).toBe(1);
 });
