@@ -17,7 +17,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
       - uses: cachix/install-nix-action@v31
         with:
           extra_nix_config: |
@@ -88,19 +88,28 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 20
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
         with:
           node-version: 22
           cache: npm
       - uses: cachix/install-nix-action@v31
       - run: npm ci
+      # For NixOS's script that updates the accounts.
+      - run: sudo apt-get update && sudo apt-get install -y libjson-perl libfile-slurp-perl
+      # The tests of the bridge and of the accounts require root.
       - name: With the stand-in for nixpkgs' lib
-        run: npx jest --selectProjects nix
+        run: sudo env "PATH=$PATH" npm run jest -- --selectProjects nix
       - name: With the real one
         run: |
-          nixpkgs=$(nix-instantiate --find-file nixpkgs -I nixpkgs=channel:nixos-unstable)
-          cp -rL "$nixpkgs/lib" "$RUNNER_TEMP/lib"
-          NIXPKGS_LIB=$RUNNER_TEMP/lib npx jest --selectProjects nix
-          git clone --depth 1 https://github.com/nix-community/k0s-nix "$RUNNER_TEMP/k0s-nix"
-          NIXPKGS_LIB=$RUNNER_TEMP/lib K0S_NIX=$RUNNER_TEMP/k0s-nix npx jest --selectProjects nix -t k0s-node
+          fetched() { nix flake prefetch --json "$1" | jq -er .storePath; }
+          nixpkgs=$(fetched github:NixOS/nixpkgs/nixos-unstable)
+          k0s=$(fetched github:nix-community/k0s-nix)
+          # The tests evaluate with an empty store, so the inputs must be outside of /nix/store.
+          mkdir -p "$RUNNER_TEMP/nixpkgs"
+          cp -r "$nixpkgs/lib" "$nixpkgs/nixos" "$RUNNER_TEMP/nixpkgs/"
+          cp -r "$k0s" "$RUNNER_TEMP/k0s-nix"
+          set -- "PATH=$PATH" "NIXPKGS_LIB=$RUNNER_TEMP/nixpkgs/lib"
+          sudo env "$@" npm run jest -- --selectProjects nix
+          sudo env "$@" "K0S_NIX=$RUNNER_TEMP/k0s-nix" \
+            npm run jest -- --selectProjects nix -t k0s-node

@@ -47,12 +47,7 @@ let
   dataDirectory = "/var/lib/k0s";
   # The file name that `k0s restore` expects in a backup. `k0s backup` keeps the file's own name.
   configuration = "/etc/k0s/k0s.yaml";
-  # Data must be on a volume, because the root file system is in memory.
-  isOnVolume =
-    path:
-    builtins.any (
-      mountPoint: mountPoint != "/" && (mountPoint == path || hasPrefix "${mountPoint}/" path)
-    ) (builtins.attrNames config.fileSystems);
+  isOnVolume = import ../lib/isOnVolume.nix { inherit config lib; };
   lostPaths = builtins.filter (path: !(isOnVolume path)) (
     [ dataDirectory ] ++ optionals isWorker cfg.persistentPaths
   );

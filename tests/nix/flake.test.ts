@@ -1,4 +1,4 @@
-/** The flake, its template, and the documentation of the options. */
+/** The flake and its template. */
 import { readFileSync, readdirSync } from "node:fs";
 import { join, relative } from "node:path";
 import { z } from "zod";
@@ -110,22 +110,4 @@ test("the shell leaves out programs that are too old, which would hide newer one
   expect(found).not.toContain("pulumi");
   expect(found).not.toContain("pulumi-nodejs");
   expect(found).not.toContain("kubernetes-helm");
-});
-
-test("docs/nixos-options.md lists exactly the options that our modules use", () => {
-  const leaves = evaluate(`
-    let
-      leavesOf = path: tree: builtins.concatMap (name:
-        let at = path ++ [ name ]; in
-        if tree.\${name}._type or null == "option"
-        then [ (builtins.concatStringsSep "." at) ]
-        else leavesOf at tree.\${name}
-      ) (builtins.attrNames tree);
-    in builtins.concatMap (part: leavesOf [ ] part.options) (with t.stubs; [
-      nixos microvm host k0s nixpkgs
-    ])
-  `);
-  const text = readFileSync(join(checkout, "docs", "nixos-options.md"), "utf8");
-  const listed = [...text.matchAll(/^\| `([^`]+)`/gm)].map(([, option]) => option);
-  expect(listed.sort()).toEqual(Array.isArray(leaves) ? leaves.map(String).sort() : []);
 });

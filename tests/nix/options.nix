@@ -1,6 +1,6 @@
 # A stand-in for NixOS, microvm.nix and k0s-nix. It declares only the options that our modules and
 # mkSite set or read, with their real types. A module that uses another option fails every test.
-# docs/nixos-options.md names the source of each option.
+# `npm run contract -- nixos` with the real inputs compares them with the real declarations.
 { lib }:
 let
   inherit (lib) mkOption types;
@@ -66,7 +66,12 @@ in
     nix.settings.experimental-features = listOf types.str;
 
     system.switch.enable = option types.bool true;
-    system.activationScripts = attrsOf types.raw;
+    system.activationScripts = attrsOf (
+      types.submodule (set {
+        deps = listOf types.str;
+        text = option types.lines "";
+      })
+    );
 
     services.logind.settings.Login = settings;
     services.openssh.enable = bool;
@@ -84,11 +89,16 @@ in
     ];
     services.openssh.settings.PasswordAuthentication = option types.bool true;
     services.openssh.settings.KbdInteractiveAuthentication = option types.bool true;
+    services.openssh.settings.PerSourcePenalties = nullOr types.str;
     services.openssh.settings.PermitRootLogin = option (types.enum [
       "yes"
       "prohibit-password"
       "no"
     ]) "prohibit-password";
+
+    services.userborn.enable = bool;
+    systemd.sysusers.enable = bool;
+    users.mutableUsers = option types.bool true;
 
     system.etc.overlay.enable = bool;
     users.users.root.openssh.authorizedKeys.keys = listOf types.str;
@@ -168,6 +178,9 @@ in
     balloon = bool;
     deflateOnOOM = option types.bool true;
     writableStoreOverlay = nullOr types.str;
+    qemu.machine = option types.str "microvm";
+    qemu.machineOpts = nullOr (types.attrsOf types.str);
+    qemu.extraArgs = listOf types.str;
     vsock.cid = nullOr types.int;
     interfaces = listOf (
       types.submodule (set {

@@ -202,9 +202,10 @@ describe("the user's own modules", () => {
           machines.kw1 = { machine, ... }: report machine;
           hypervisors.rack1-hv1 = { hypervisor, ... }: report hypervisor;
         };
-        lastOf = list: builtins.elemAt list (builtins.length list - 1);
-        last = config: builtins.fromJSON (lastOf config.warnings);
-      in { machine = last s.machines.kw1; hypervisor = last s.hypervisors.rack1-hv1; }`,
+        # The order of the definitions of a list is the library's choice.
+        reported = config:
+          builtins.fromJSON (builtins.head (builtins.filter (t.lib.hasPrefix "{") config.warnings));
+      in { machine = reported s.machines.kw1; hypervisor = reported s.hypervisors.rack1-hv1; }`,
       stackJson("example-production"),
     );
     const slice = z.record(z.string(), z.unknown());

@@ -60,6 +60,23 @@ let
   # logind shuts down by default.
   powerKey = config.services.logind.settings.Login.HandlePowerKey or "poweroff";
 
+  # microvm.nix adds a keyboard controller on x86. All machine types but `microvm` have their own,
+  # and with two of them the guest receives no keys.
+  hasTwoKeyboards =
+    let
+      inherit (config.microvm.qemu) machine machineOpts extraArgs;
+      mentions = pattern: text: builtins.match pattern text != null;
+    in
+    mentions "(q35|pc)([-,].*)?" machine
+    && (machineOpts.i8042 or "on") != "off"
+    && !(builtins.any (mentions "(.*,)?i8042=off(,.*)?") ([ machine ] ++ extraArgs));
+
+  userRecords = function: deps: {
+    inherit deps;
+    text = "(source ${./user-records.sh}; ${function})";
+  };
+
+  isOnVolume = import ../../lib/isOnVolume.nix { inherit config lib; };
   mounted = builtins.filter (volume: volume.mountPoint != null) cfg.volumes;
   hasWritableStore =
     volume: hasPrefix "${volume.mountPoint}/" "${toString config.microvm.writableStoreOverlay}/";
@@ -333,10 +350,30 @@ in
           PasswordAuthentication = false;
           KbdInteractiveAuthentication = false;
           PermitRootLogin = "prohibit-password";
+          # All logins through the hypervisor have its address. A penalty for a few refused keys
+          # would also lock out the provider, and a live switch would be rolled back.
+          PerSourcePenalties = mkDefault "no";
         };
       };
       users.users.root.openssh.authorizedKeys.keys = cfg.operatorKeys;
     }
+
+    # Userborn and systemd-sysusers replace the script `users`, and require it to be empty.
+    (mkIf (!config.services.userborn.enable && !config.systemd.sysusers.enable) {
+      system.activationScripts = {
+        pulumi-microvm-restore-users = userRecords "restore_records" [ ];
+        users.deps = [ "pulumi-microvm-restore-users" ];
+        pulumi-microvm-save-users = userRecords "save_records" [ "users" ];
+      };
+    })
+
+    (mkIf (config.services.userborn.enable && config.users.mutableUsers) {
+      warnings = optional (!(isOnVolume "/var/lib/userborn")) (
+        "VM ${cfg.name}: Userborn loses its record of the declared users at each restart, so a "
+        + "removed user can keep its login; add a volume with the mount point /var to the VM, or "
+        + "set users.mutableUsers = false."
+      );
+    })
 
     (mkIf (cfg.network != null) {
       networking.useNetworkd = mkWeakDefault true;
@@ -429,12 +466,19 @@ in
             "reboot.target"
             "poweroff.target"
           ];
+          warnIf =
+            condition: cause: remedy:
+            optional (config.microvm.hypervisor == "qemu" && condition) (
+              "VM ${cfg.name}: ${cause}, a microvm.nix older than 2026-09-05 cannot shut down the "
+              + "VM, which then loses power at each stop; ${remedy}."
+            );
         in
-        optional (config.microvm.hypervisor == "qemu" && !shutsDown) (
-          "VM ${cfg.name}: without Ctrl+Alt+Del, a microvm.nix older than 2026-09-05 cannot shut "
-          + "down the VM, which then loses power at each stop; update microvm.nix, or remove "
-          + "systemd.ctrlAltDelUnit."
-        );
+        warnIf (!shutsDown) "without Ctrl+Alt+Del"
+          "update microvm.nix, or remove systemd.ctrlAltDelUnit"
+        ++
+          warnIf hasTwoKeyboards
+            "with the keyboard controller of the machine type ${config.microvm.qemu.machine}"
+            "set microvm.qemu.extraArgs = [ \"-machine\" \"i8042=off\" ]";
 
       microvm = {
         balloon = mkDefault true;

@@ -1,5 +1,5 @@
 # For VMs with the role worker or controller+worker.
 {
-  # Pods open many files and watch many directories.
-  boot.kernel.sysctl."fs.inotify.max_user_instances" = 8192;
+  # Kernel modules that your pods need, for example for iSCSI volumes:
+  # boot.kernelModules = [ "iscsi_tcp" ];
 }

@@ -116,6 +116,7 @@ describe("microvm-guest", () => {
           PasswordAuthentication: false,
           KbdInteractiveAuthentication: false,
           PermitRootLogin: "prohibit-password",
+          PerSourcePenalties: "no",
         },
       },
       keys: ["ssh-ed25519 AAAA me"],
@@ -214,6 +215,12 @@ describe("microvm-guest", () => {
     '{ systemd.ctrlAltDelUnit = "poweroff.target"; }',
     '{ microvm.hypervisor = "cloud-hypervisor"; systemd.ctrlAltDelUnit = ""; }',
     "{ nix.gc.automatic = true; }",
+    '{ microvm.qemu.machine = "virt"; }',
+    '{ microvm.qemu.machine = "q35,i8042=off"; }',
+    '{ microvm.qemu = { machine = "q35"; machineOpts.i8042 = "off"; }; }',
+    '{ microvm.hypervisor = "cloud-hypervisor"; microvm.qemu.machine = "q35"; }',
+    '{ services.openssh.settings.PerSourcePenalties = "authfail:1s"; }',
+    "{ services.userborn.enable = true; }",
   ])("accepts %s", (module) => {
     const found = evaluate(`let c = t.guest [ ${kw1} ${module} ]; in t.failing c ++ c.warnings`);
     expect(found).toEqual([]);
@@ -228,6 +235,29 @@ describe("microvm-guest", () => {
       failing: [],
       warnings: [expect.stringContaining("update microvm.nix, or remove systemd.ctrlAltDelUnit.")],
     });
+  });
+
+  test.each(["q35", "pc", "pc-q35-9.2", "q35,smm=off"])(
+    "warns that the machine type %s ignores Ctrl+Alt+Del, until its remedy is followed",
+    (machine) => {
+      const warnings = (more: string) =>
+        evaluate(`(t.guest [ ${kw1} { microvm.qemu.machine = "${machine}"; ${more} } ]).warnings`);
+      const [warning] = z.tuple([z.string()]).parse(warnings(""));
+      expect(warning).toContain(`keyboard controller of the machine type ${machine}`);
+      const [, remedy = ""] = /; set (.*)\.$/.exec(warning) ?? [];
+      expect(warnings(`${remedy};`)).toEqual([]);
+    },
+  );
+
+  test("warns that Userborn without /var forgets the users that it has declared", () => {
+    const warnings = (more: string) =>
+      evaluate(`(t.guest [ ${kw1} {
+        microvm-guest.volumes = t.lib.mkForce [ ];
+        services.userborn.enable = true;
+        ${more}
+      } ]).warnings`);
+    expect(warnings("")).toEqual([expect.stringContaining("set users.mutableUsers = false.")]);
+    expect(warnings("users.mutableUsers = false;")).toEqual([]);
   });
 
   // NixOS may evaluate other options before the assertions.
