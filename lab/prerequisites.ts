@@ -2,11 +2,12 @@
 import { arch, platform } from "node:os";
 import { attempt, failure, isOnPath, run } from "./command";
 import { engineIsPossible } from "./engine";
+import { ensureNix } from "./nix";
 import { say, step } from "./progress";
 
 const PACKAGES = [
   ...["mmdebstrap", "debian-archive-keyring", "systemd-container", "iproute2", "e2fsprogs"],
-  ...["openssh-client", "nix-bin", "shellcheck", "curl", "ca-certificates"],
+  ...["openssh-client", "shellcheck", "curl", "ca-certificates"],
 ];
 
 const APT = ["apt-get", "-o", "DPkg::Lock::Timeout=120", "-o", "Acquire::Retries=3", "-q"];
@@ -30,8 +31,13 @@ export async function requireMachine(): Promise<void> {
   }
 }
 
-/** Installs the missing system packages. */
+/** Installs the missing system packages, and Nix. */
 export async function ensureSystemPackages(): Promise<void> {
+  await ensureDebianPackages();
+  await ensureNix();
+}
+
+async function ensureDebianPackages(): Promise<void> {
   const missing = await missingPackages();
   if (missing.length === 0) return;
   say(`  installing system packages with apt-get: ${missing.join(" ")}`);

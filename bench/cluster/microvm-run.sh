@@ -2,6 +2,7 @@
 # Replaces a VMM and its guest for the workers w001, w002, ... in the benchmark of passes over many
 # nodes: only an sshd with the VM's host key, in its own network namespace on the bridge. A pass
 # logs in to no worker. The lab's own runner follows below, for the controllers.
+export PATH=/usr/sbin:/usr/bin
 name=$(cat "$(dirname "$(dirname "$(readlink -f "$0")")")/share/microvm/name")
 if [[ $name == w* ]]; then
   set -eu

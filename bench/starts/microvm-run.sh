@@ -3,6 +3,7 @@
 # its own network namespace on the bridge, 5 s after the start. Not covered, because it would use
 # processor time: the guest's system, its volumes, its shares, and logins.
 set -eu
+export PATH=/usr/sbin:/usr/bin
 share=$(dirname "$(dirname "$(readlink -f "$0")")")/share/microvm
 name=$(cat "$share/name")
 

@@ -15,7 +15,7 @@ const OLDEST_PULUMI = [3, 256];
  * Older versions do not support relative paths in a lock file, such as the input `site` of the
  * template.
  */
-const OLDEST_NIX = [2, 26];
+export const OLDEST_NIX = [2, 26];
 
 export async function localFindings(
   directory: string,

@@ -101,6 +101,8 @@ let
     "/etc/k0s/k0stoken ${cluster.name}"
   ];
 
+  servicePath = "Environment=PATH=/usr/local/lib/pulumi-microvm-lab/path/service";
+
   unit = concatStringsSep "\n" (
     [
       "[Unit]"
@@ -120,6 +122,7 @@ let
     ++ [
       ""
       "[Service]"
+      servicePath
       "EnvironmentFile=-/run/pulumi-microvm/k0s.env"
       "ExecCondition=${condition}"
       "ExecStart=${command}"
@@ -142,6 +145,7 @@ let
         "After=k0s.service"
         ""
         "[Service]"
+        servicePath
         "Type=oneshot"
         "X-RestartIfChanged=false"
         "ExecStart=/bin/sh ${programs}/k0s-backup-timer ${recipients} ${keep}"

@@ -12,9 +12,10 @@ tree=$work/tree
 
 # busybox has most programs. Its `head -c` reads more from a pipe than it prints, its shell always
 # uses that one, its `tail` has no --pid, and it has no flock.
-PROGRAMS="/bin/busybox /bin/dash /usr/bin/head /usr/bin/tail /usr/bin/flock /usr/sbin/sshd \
+PROGRAMS="/bin/busybox /bin/bash /usr/bin/head /usr/bin/tail /usr/bin/flock /usr/sbin/sshd \
+  /usr/lib/openssh/sshd-session /usr/lib/openssh/sshd-auth \
   /usr/sbin/resize2fs /usr/sbin/blkid"
-# In the order in which they are loaded.
+# In the order in which they are loaded. The kernel may have some of them built in.
 MODULES="virtio_ring virtio virtio_pci_legacy_dev virtio_pci_modern_dev virtio_pci virtio_blk \
   failover net_failover virtio_net virtio_balloon virtio-rng fuse virtiofs"
 
@@ -37,7 +38,9 @@ add_program() {
 add_modules() {
   mkdir -p "$tree/modules"
   for module in $MODULES; do
-    find "$work/kernel/lib/modules" -name "$module.ko" -exec cp {} "$tree/modules/" \;
+    packed=$(find "$work/kernel" -name "$module.ko.xz")
+    [ -n "$packed" ] || continue
+    chroot "$root" busybox xzcat <"$packed" >"$tree/modules/$module.ko"
     echo "/modules/$module.ko" >>"$tree/modules/order"
   done
 }
@@ -48,7 +51,7 @@ make_tree() {
     mkdir -p "$tree/$directory"
   done
   for program in $PROGRAMS; do add_program "$program"; done
-  ln -s dash "$tree/bin/sh"
+  ln -s bash "$tree/bin/sh"
   install -m 0755 "$source/init.sh" "$tree/init"
   for name in systemd-run systemctl; do
     install -m 0755 "$source/$name.sh" "$tree/usr/bin/$name"

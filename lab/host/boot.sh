@@ -11,6 +11,9 @@ root=$3
 guest_root=$4
 kubernetes=$5
 
+# NixOS has only cgroup v2, whatever this machine has.
+export SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1
+
 set -- systemd-nspawn --quiet --register=no --keep-unit --machine="$namespace" --hostname="$name" \
   --network-namespace-path="/run/netns/$namespace" \
   --capability=all --system-call-filter='@keyring bpf' --kill-signal=SIGRTMIN+3 \

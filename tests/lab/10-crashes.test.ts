@@ -224,7 +224,7 @@ scenarios("the provider is killed", 1, (test) => {
   test("while its operation waits for the host's lock", async () => {
     const end = await journalEnd("hv2");
     const lock = "flock /run/pulumi-microvm/locks/host sleep infinity";
-    await on("hv2", `systemd-run --quiet --unit=test-lock ${lock}`);
+    await on("hv2", `systemd-run -q -E PATH --unit=test-lock ${lock}`);
     const operations = "systemctl list-units --plain --no-legend 'pulumi-microvm-*-*'";
     await killedWhen(async () => ((await on("hv2", operations)) === "" ? undefined : true));
     await on("hv2", "systemctl stop test-lock");
@@ -274,7 +274,7 @@ scenarios("a run is cut in another way", 1, (test) => {
     // Ends with the file: `systemctl stop` may get no answer.
     await on(
       "hv2",
-      "touch /run/re-execute; systemd-run --quiet --collect sh -c " +
+      "touch /run/re-execute; systemd-run -q -E PATH --collect sh -c " +
         "'while [ -e /run/re-execute ]; do systemctl daemon-reexec; sleep 1; done'",
     );
     try {

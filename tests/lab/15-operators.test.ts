@@ -162,7 +162,7 @@ scenarios("two runs at once", 1, (test) => {
   test("of two operations on one host, the second waits for the lock and reports it", async () => {
     await on(
       "hv2",
-      "systemd-run --quiet --unit=another-operator " +
+      "systemd-run -q -E PATH --unit=another-operator " +
         "flock /run/pulumi-microvm/locks/host sleep infinity",
     );
     await site.set({ "vms.kw2.restart": "behind another" });

@@ -56,7 +56,7 @@ async function searchAll(): Promise<Record<string, string>> {
 /** The VMs c1 and w1 run and are not members yet. At the end, c1 is one. */
 export function clusterSecrets(site: SiteCopy): void {
   test("a founding, a join and a leave leave no secret anywhere", async () => {
-    await on("w1", `systemd-run -q -u keep-tokens sh -c '${KEEP_TOKENS}'`);
+    await on("w1", `systemd-run -q -E PATH -u keep-tokens sh -c '${KEEP_TOKENS}'`);
     await site.set(clusterSite(ONE));
     const joined = await watched("up", "--yes", "--skip-preview", "--debug");
     expect(joined.code).toBe(0);

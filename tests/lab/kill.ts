@@ -72,7 +72,7 @@ export async function terminate(running: Started): Promise<void> {
 
 /** Ends every SSH session of root on a host, including the session of this call. */
 export async function cutLinks(host: string, before = "true"): Promise<void> {
-  const cut = `systemd-run --quiet sh -c '${before}; loginctl kill-user --signal=KILL root'`;
+  const cut = `systemd-run -q -E PATH sh -c '${before}; loginctl kill-user --signal=KILL root'`;
   await expect(on(host, `${cut}; sleep infinity`)).rejects.toThrow(/exit 255/);
 }
 

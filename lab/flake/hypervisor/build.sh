@@ -1,7 +1,7 @@
 #!/bin/bash
 # Builds a hypervisor's system from the variables of the derivation. It has the layout of NixOS's
-# toplevel: ./init, ./activate, ./etc, ./bin/switch-to-configuration, ./init-interface-version, and
-# links to the parts whose change requires a reboot.
+# toplevel: ./init, ./activate, ./etc, ./bin/switch-to-configuration, ./init-interface-version,
+# ./sw, and links to the parts whose change requires a reboot.
 # shellcheck disable=SC2154 # the variables are the derivation's attributes
 set -eu
 
@@ -14,6 +14,7 @@ done
 chmod 0755 "$out/bin/switch-to-configuration"
 
 for part in kernel initrd kernel-modules; do ln -s "$kernel" "$out/$part"; done
+ln -s /usr "$out/sw"
 cp "$files/init-interface-version" "$out/init-interface-version"
 
 # As in nixos/modules/virtualization.nix.
@@ -25,6 +26,7 @@ IgnoreOnIsolate=yes
 RequiresMountsFor=/var/lib/pulumi-microvm
 
 [Service]
+Environment=PATH=/usr/local/lib/pulumi-microvm-lab/path/service
 ExecStart=/bin/sh /usr/local/lib/pulumi-microvm-lab/boot-trial
 SyslogIdentifier=pulumi-microvm
 UNIT
@@ -39,6 +41,7 @@ After=systemd-networkd.service
 Before=ssh.service
 
 [Service]
+Environment=PATH=/usr/sbin:/usr/bin
 Type=oneshot
 RemainAfterExit=yes
 ExecStart=/bin/sh $start

@@ -4,6 +4,8 @@
 # covered: pre-switch checks, reloads, sockets, mounts, swap, user units, and the continuation of an
 # interrupted switch.
 set -eu
+# The real program names its tools by their store paths.
+export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin
 toplevel=$(dirname "$(dirname "$(readlink -f "$0")")")
 before=$(readlink -f /run/current-system || true)
 action=${1:-}
@@ -75,6 +77,9 @@ done
 failed=$(systemctl list-units --failed --plain --no-legend | cut -d ' ' -f 1 | tr '\n' ' ')
 if [ -n "$failed" ]; then
   echo "warning: the following units failed: $failed" >&2
+  # Words without white space.
+  # shellcheck disable=SC2086
+  systemctl status --no-pager --full $failed || true
   code=4
 fi
 exit "$code"

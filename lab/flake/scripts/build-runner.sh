@@ -4,9 +4,9 @@
 set -eu
 
 mkdir -p "$out/bin" "$out/share/microvm"
-cp "$scripts/microvm-run.sh" "$out/bin/microvm-run"
-cp "$scripts/microvm-shutdown.sh" "$out/bin/microvm-shutdown"
-chmod 0755 "$out/bin/microvm-run" "$out/bin/microvm-shutdown"
+for program in microvm-run microvm-shutdown virtiofsd-run; do
+  install -m 0755 "$scripts/$program.sh" "$out/bin/$program"
+done
 
 ln -s "$toplevel" "$out/share/microvm/system"
 printf '%s\n' "$machineName" >"$out/share/microvm/name"

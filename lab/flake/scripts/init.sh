@@ -15,6 +15,11 @@ while IFS=$tab read -r label _; do
   ln -sfn "$disk" "/dev/disk/by-label/$label"
 done <"$toplevel/volumes"
 
+# The provider's scripts extend the PATH of a unit by NixOS's directories of programs. This one gets
+# Debian's programs, because a link for each program would make every system slow to copy.
+mkdir -p /run/wrappers
+ln -sfn /usr/bin /run/wrappers/bin
+
 "$toplevel/activate"
 ln -sfn "$toplevel" /run/booted-system
 exec /lib/systemd/systemd

@@ -4,6 +4,8 @@
 # container cannot have it: an own kernel, limits of memory and vCPUs, vsock, QMP, and growing a
 # disk in use. Fails if an image or a share is missing.
 set -eu
+# The real script names its programs by their store paths.
+export PATH=/usr/sbin:/usr/bin
 runner=$(dirname "$(dirname "$(readlink -f "$0")")")
 share=$runner/share/microvm
 name=$(cat "$share/name")

@@ -131,7 +131,7 @@ export function reboots(): void {
     const asks =
       "rm -f /run/asks /run/fails; touch /run/asks; while [ -e /run/asks ]; do " +
       "k0s kubectl get nodes --request-timeout=20s >/dev/null 2>>/run/fails; sleep 1; done";
-    await on("c1", `systemd-run --quiet --collect sh -c '${asks}'`);
+    await on("c1", `systemd-run -q -E PATH --collect sh -c '${asks}'`);
     await up();
     expect(await on("c1", "rm /run/asks; cat /run/fails")).toBe("");
     expect(await bootId("hv2")).not.toBe(boot);

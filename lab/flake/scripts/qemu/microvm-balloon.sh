@@ -5,6 +5,8 @@ if [ -z "${1:-}" ]; then
   echo "Usage: $0 <balloon-size-mb>"
   exit 1
 fi
+# The real script names its programs by their store paths.
+export PATH=/usr/sbin:/usr/bin
 share=$(dirname "$(dirname "$(readlink -f "$0")")")/share/microvm
 VALUE=$(($1 * 1024 * 1024))
 SIZE=$(

@@ -3,6 +3,8 @@
 # microvm.qemu.machine = "q35": the machine `microvm` has no usable clock under TCG. Uses TCG if
 # there is no KVM. Kernel and initramfs come from the host: lab/guest.
 set -eu
+# The real script names its programs by their store paths.
+export PATH=/usr/sbin:/usr/bin
 share=$(dirname "$(dirname "$(readlink -f "$0")")")/share/microvm
 boot=/usr/local/lib/pulumi-microvm-lab/qemu
 name=$(cat "$share/name")

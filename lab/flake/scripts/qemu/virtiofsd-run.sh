@@ -1,13 +1,15 @@
 #!/bin/bash
 # Runs one virtiofsd per share, and notifies systemd when all listen. microvm.nix uses supervisord.
 set -eu
+# The real script names its programs by their store paths.
+export PATH=/usr/sbin:/usr/bin
 share=$(dirname "$(dirname "$(readlink -f "$0")")")/share/microvm
 for directory in "$share"/virtiofs/*/; do
   socket=$(cat "${directory}socket")
   rm -f "$socket"
   # virtiofsd ends with its guest. The loop restarts it for the next guest.
-  while /usr/lib/qemu/virtiofsd --socket-path="$socket" --socket-group=kvm \
-    -o "source=$(cat "${directory}source")" -o sandbox=chroot -o cache=auto -o xattr; do :; done &
+  while /usr/libexec/virtiofsd --socket-path="$socket" --socket-group=kvm \
+    --shared-dir="$(cat "${directory}source")" --sandbox=chroot --cache=auto --xattr; do :; done &
 done
 for directory in "$share"/virtiofs/*/; do
   until [ -S "$(cat "${directory}socket")" ]; do sleep 0.05; done

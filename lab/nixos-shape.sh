@@ -1,0 +1,32 @@
+#!/bin/sh
+# A hook of mmdebstrap. It gives a Debian root what scripts meet on NixOS: bash as /bin/sh, and the
+# narrow PATH of units.
+# nixos-shape.sh ROOT
+set -eu
+root=$1
+paths=/usr/local/lib/pulumi-microvm-lab/path
+
+# link_programs DIRECTORY PACKAGE...
+link_programs() {
+  directory=$root$paths/$1
+  shift
+  mkdir -p "$directory"
+  chroot "$root" dpkg-query --listfiles "$@" | grep -E '^/usr/s?bin/[^/]+$' |
+    xargs ln -sf -t "$directory"
+}
+
+ln -sfn bash "$root/usr/bin/sh"
+
+# The PATH of a unit that sets none, such as a transient unit, in NixOS 25.11 and older.
+link_programs systemd systemd
+mkdir -p "$root/etc/systemd/system.conf.d"
+printf '[Manager]\nDefaultEnvironment=PATH=%s\n' "$paths/systemd" \
+  >"$root/etc/systemd/system.conf.d/lab.conf"
+
+# The PATH that NixOS gives each service of its configuration. The lab's units set it.
+link_programs service coreutils findutils grep sed systemd
+
+# libvirtd looks for QEMU in its PATH, which NixOS extends for it.
+mkdir -p "$root/etc/systemd/system/libvirtd.service.d"
+printf '[Service]\nEnvironment=PATH=/usr/sbin:/usr/bin\n' \
+  >"$root/etc/systemd/system/libvirtd.service.d/lab.conf"
