@@ -3,8 +3,9 @@
  * and an operator who is not root.
  */
 import { scenarios } from "../selection";
+import { documented } from "../troubleshooting";
 import { journalAfter, journalEnd } from "./journal";
-import { bootId, expectNoChanges, failingUp, link, on, state, unreachableRoute, up } from "./lab";
+import { bootId, expectNoChanges, failingPreview, failingUp, lab, link, on, state, unreachableRoute, up } from "./lab";
 import { SiteCopy } from "./site";
 
 const site = new SiteCopy();
@@ -52,6 +53,20 @@ test("one up applies a new port, address and host key", async () => {
     await site.reset();
     await up();
     await on("hv1", "kill $(cat /run/second.pid); ip addr del 198.18.0.111/24 dev br0");
+  }
+});
+
+test("an sshd that blocks the operator after refused logins is named as the cause", async () => {
+  const penalty = "-o 'PerSourcePenalties noauth:10m'";
+  await on("hv2", `/usr/sbin/sshd -p 2222 ${penalty} -o PidFile=/run/strict.pid`);
+  try {
+    await lab(["exec", "ssh-keyscan", "-t", "ed25519", "-p", "2222", "198.18.0.12"]);
+    await site.set({ "hypervisors.hv2.ssh.port": 2222 });
+    const text = await failingPreview();
+    expect(text).toMatch(documented("address blocked"));
+    expect(text).toContain("PerSourcePenalties");
+  } finally {
+    await on("hv2", "kill $(cat /run/strict.pid)");
   }
 });
 

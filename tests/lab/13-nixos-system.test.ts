@@ -93,6 +93,8 @@ scenarios("a bad system is rolled back", 1, (test) => {
     await want(`echo the disk is on fire >&2; exit 1\n`);
     const text = await failingUp();
     expect(text).toMatch(/exit code 4: units failed.*The host rolled back to/s);
+    expect(text).toMatch(/\[lab-system\.service: [^\]]*the disk is on fire/);
+    expect(text).not.toMatch(/Loaded:|Main PID:/);
     expect(text).toContain(before);
     await expectToldBack();
   });

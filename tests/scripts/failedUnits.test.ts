@@ -85,6 +85,21 @@ describe("the switch of a host", () => {
     expect(output).toContain(`units failed: ${what.replace(/^\w+ /, "")}`);
   });
 
+  test("reports the lines of the broken unit, not the status that the switch prints", () => {
+    const status = Array.from({ length: 30 }, (_, line) => `echo '  CGroup: ${line}'`).join("\n");
+    const journal = `#!/bin/sh
+case $* in
+  *--unit=web.service*) echo 'port 80 is in use' ;;
+  *pulumi-microvm-switch*)
+    echo 'restarting web.service'; echo 'warning: the following units failed: web.service'
+    ${status} ;;
+esac`;
+    writeFileSync(box.path("bin", "journalctl"), journal);
+    expect(switchHost(running(WEB, 0, 900), failed(WEB)).output).toContain(
+      "units failed: web.service: restarting web.service [web.service: port 80 is in use",
+    );
+  });
+
   test("is rolled back if nothing explains the exit code", () => {
     expect(switchHost(waiting(VM), waiting(VM, 0)).code).toBe(1);
   });

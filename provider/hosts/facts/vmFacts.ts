@@ -9,6 +9,7 @@ export interface TapFact {
 export interface VmFact {
   /** Link targets. Absent without such a link. */
   current?: string;
+  /** Corrected if the link is stale. */
   booted?: string;
   old?: string;
   toplevel?: string;
@@ -71,6 +72,7 @@ export const VM_SHAPES: readonly [string, readonly RegExp[]][] = [
   ["memory-told", [PLAIN, ANY]],
   ["invocation", [PLAIN, PLAIN]],
   ["link", [IN_DIRECTORY, ANY]],
+  ["link-time", [IN_DIRECTORY, ANY]],
   ["flake", [IN_DIRECTORY]],
   ["guest-system", [PLAIN, NUMBER, SYSTEM]],
   ["guest", [PLAIN, SYSTEM, /^[0-9.-]+$/, /^[a-z0-9-]+$/]],
@@ -146,6 +148,7 @@ function addRunning(vms: Map<string, VmFact>, of: Rows): void {
     const since = started.get(`microvm@${name}.service`);
     if (since !== undefined) vm.startedSeconds = since;
   }
+  correctBooted(vms, of);
   for (const [name = "", runner, hash] of of("hardware")) {
     const vm = vms.get(name);
     if (vm === undefined || hash === undefined) continue;
@@ -164,6 +167,21 @@ function addRunning(vms: Map<string, VmFact>, of: Rows): void {
     if (vm === undefined || toplevel === undefined || systemOf(vm) !== toplevel) continue;
     if (address !== undefined && address !== NONE) vm.guestAddress = address;
     if (hostName !== undefined && hostName !== NONE) vm.guestHostName = hostName;
+  }
+}
+
+/**
+ * A start right after `systemctl stop microvm@NAME` cancels the stop of microvm-set-booted@NAME, so
+ * `booted` keeps the runner of an earlier start. The unit always starts `current`. So the VM runs
+ * `current` if that link was written after `booted` and before the start.
+ */
+function correctBooted(vms: Map<string, VmFact>, of: Rows): void {
+  const times = new Map(of("link-time").map(([path = "", seconds]) => [path, Number(seconds)]));
+  for (const [name, vm] of vms) {
+    const [booted, current] = [times.get(`${name}/booted`), times.get(`${name}/current`)];
+    if (vm.active !== "active" || vm.current === undefined) continue;
+    if (booted === undefined || current === undefined || vm.startedSeconds === undefined) continue;
+    if (booted < current && current <= vm.startedSeconds) vm.booted = vm.current;
   }
 }
 

@@ -17,7 +17,8 @@ const LOGIN_TIMEOUT_MS = 30_000;
 const KEEPALIVE_MS = 5_000;
 const CONNECT_ATTEMPTS = 3;
 /**
- * For an sshd that closes connections before its greeting, because it has too many (MaxStartups).
+ * For an sshd that closes connections before its greeting, because it has too many (MaxStartups)
+ * or has refused logins from this address (PerSourcePenalties).
  */
 const BUSY_ATTEMPTS = 10;
 const LONGEST_PAUSE_MS = 2_000;

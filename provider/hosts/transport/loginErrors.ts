@@ -95,7 +95,9 @@ export function loginError(
     return new ProviderError(
       "busy",
       `${where}: cannot be reached: it closed the connection before the SSH greeting`,
-      "Increase MaxStartups of sshd if there are many logins. Otherwise check sshd's log.",
+      "After several refused logins, sshd blocks their address for up to 10 minutes " +
+        "(PerSourcePenalties): correct the key, wait, and run up again. With many logins at once, " +
+        "increase MaxStartups. sshd's log names the cause: journalctl -u sshd",
     );
   }
   const text = /no matching.*host key/i.test(error.message)

@@ -108,6 +108,7 @@ probe_vms() {
   [ -d "$MICROVMS" ] || return 0
   look find -H "$MICROVMS" -mindepth 2 -maxdepth 2 -name '[a-z]*' ! -path "$UNSAFE" \
     \( -type l ! -lname "$UNSAFE" -printf 'link\t%P\t%l\n' \
+    \( -name current -o -name booted \) -printf 'link-time\t%P\t%Ts\n' \
     -o -name flake -type f -printf 'flake\t%P\n' \)
   probe_shares
   find_known_units

@@ -15,6 +15,7 @@
 # p_reconnect: yes if the tap of the running VM must be connected to the bridge again
 # p_update: what a running VM needs: nothing, install, restart or switch; start if it does not run
 # p_seen: the unit's InvocationID when the provider chose p_update
+# p_booted: the runner that the VM was started with in that invocation, or empty
 # p_start_seconds: how long a start may take
 # p_parallelism: slots.sh
 require_free() {
@@ -61,6 +62,22 @@ make_directories() {
   mkdir -p "$STATE/vms" "$STATE/autostart" "$GCROOTS/microvm"
   chmod 0755 "$STATE/autostart" "$GCROOTS/microvm"
   enter_own_directory
+}
+
+# The link `booted` can be stale: correctBooted in provider/hosts/facts/vmFacts.ts. The evidence for
+# that is lost when `current` changes, so the link is corrected first.
+correct_booted() {
+  [ -n "${p_booted:-}" ] && [ -L "$directory/booted" ] || return 0
+  [ "$(readlink "$directory/booted")" != "$p_booted" ] || return 0
+  if ! is_active || ! is_as_seen; then return 0; fi
+  journal "recording that $p_name was started with $p_booted"
+  set_link "$directory/booted" "$p_booted"
+}
+
+# is_as_seen: true if the VM has not restarted since the provider looked at it.
+is_as_seen() {
+  require_answer systemctl show --property=InvocationID --value "$unit"
+  [ "$answer" = "$p_seen" ]
 }
 
 # Sets `previous` to the runner for a rollback: the last confirmed one, or the running one, or the
@@ -190,7 +207,7 @@ restart_vm() {
   begin_start
   status "restarting"
   journal "restarting $p_name"
-  order systemctl stop "$unit" || start_failed "did not stop"
+  stop_unit || start_failed "did not stop"
   start_unit || start_failed "did not restart"
 }
 
@@ -204,7 +221,7 @@ start_failed() {
 stop_vm() {
   status "stopping"
   journal "stopping $p_name"
-  order systemctl stop "$unit" || fail operation "$unit did not stop: $(last_lines)"
+  stop_unit || fail operation "$unit did not stop: $(last_lines)"
 }
 
 # From here on, `old` names the runner for a rollback. If no other runner was installed, that is the
@@ -223,9 +240,7 @@ needs_restart() {
   case $p_update in
     start | restart) [ "$(readlink "$directory/booted" || true)" = "$p_runner" ] || return 0 ;;
   esac
-  [ "$p_update" = restart ] || return 1
-  require_answer systemctl show --property=InvocationID --value "$unit"
-  [ "$answer" = "$p_seen" ]
+  [ "$p_update" = restart ] && is_as_seen
 }
 
 converge_unit() {
@@ -245,7 +260,7 @@ converge_unit() {
       ask_state "$unit"
       case $unit_state in
         # A start that failed leaves the units of its taps and shares.
-        inactive | failed) order systemctl stop "$unit" || true ;;
+        inactive | failed) stop_unit || true ;;
         *)
           take_slot "$p_name"
           stop_vm
@@ -272,6 +287,7 @@ apply_vm() {
   make_directories
   [ -e "$record" ] || put_record "$phase"
   remove_files "$share_record"
+  correct_booted
   install_runner
   set_autostart
   record_memory_target "$p_name" "$p_memory_target"

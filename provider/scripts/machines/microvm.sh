@@ -75,15 +75,28 @@ make_host_key() {
   enter_vm "$p_name"
 }
 
+# stop_unit: stops the VM, and waits for the units that are part of it: taps, shares, and
+# microvm-set-booted@, which writes the link `booted` when it starts and removes it when it stops.
+# systemd stops them too, but does not wait. A start would cancel their queued stops and keep the
+# old link. Sets `parts` to their names.
+stop_unit() {
+  require_answer systemctl show --property=ConsistsOf --value "$unit"
+  parts=$answer
+  # Names contain no white space.
+  # shellcheck disable=SC2086
+  order systemctl stop "$unit" $parts
+}
+
 # stop_for_good: also if the unit is inactive, because that stops the units of its taps and shares.
 # They keep running after a start that failed.
 stop_for_good() {
   ask_state "$unit"
-  order systemctl stop "$unit" || case $unit_state in
+  stop_unit || case $unit_state in
     inactive | failed) ;;
     *) fail operation "$unit did not stop: $(last_lines)" ;;
   esac
-  systemctl reset-failed "$unit" 2>/dev/null || true
+  # shellcheck disable=SC2086
+  systemctl reset-failed "$unit" $parts 2>/dev/null || true
 }
 
 # install_previous: installs the runner that `old` names.
@@ -112,7 +125,7 @@ put_back() {
 # Stops the unit first, also if it is inactive: a start that failed or was skipped leaves the units
 # of its taps and shares, which would keep the previous runner's taps and shares.
 start_unit() {
-  order systemctl stop "$unit" || true
+  stop_unit || true
   renew_slot "$p_name" "$((p_start_seconds + 60))"
   systemctl reset-failed "$unit" 2>/dev/null || true
   code=0

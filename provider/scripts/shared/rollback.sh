@@ -25,7 +25,7 @@ start_timer() {
   # $1 is for the inner shell.
   # shellcheck disable=SC2016
   systemd-run --quiet --collect --unit="$1" --on-active="$2" --timer-property=AccuracySec=1s \
-    --service-type=exec --property=SyslogIdentifier=pulumi-microvm \
+    --service-type=exec --setenv=PATH="$PATH" --property=SyslogIdentifier=pulumi-microvm \
     --property=Restart=on-failure --property=RestartSec=5 \
     /bin/sh -c 'exec /bin/sh "$1/script" <"$1/parameters"' sh "$rollback"
 }

@@ -31,13 +31,14 @@ bus_of() {
 run_switch() {
   switches=$((switches + 1))
   broken=
+  switch_started=$(date +%s)
   unit=$SWITCH-$$-$switches.service
   rm -f "$RUN/switch"
   # $1 to $3 are for the inner shell.
   # shellcheck disable=SC2016
   run_unit --service-type=exec --unit="$unit" \
     --property="RuntimeMaxSec=$p_switch_seconds" --property=TimeoutStopSec=10 \
-    --setenv=PATH="$PATH" /bin/sh -c 'exec 7>"$3.running"; flock 7; [ ! -e "$3" ] || exit 0
+    /bin/sh -c 'exec 7>"$3.running"; flock 7; [ ! -e "$3" ] || exit 0
       "$1/bin/switch-to-configuration" "$2"; echo "$?" >"$3"' sh "$1" "$2" "$RUN/switch" ||
     fail operation "systemd did not start the switch to $1"
   until unit_has_ended "$unit"; do await_lock "$RUN/switch.running"; done
@@ -108,9 +109,20 @@ meaning() {
   esac
 }
 
+# switch_lines: prints the last lines of the switch, and of the first three units that it broke.
+# After its list of failed units, the switch prints `systemctl status` of all of them: that is cut.
 switch_lines() {
   journalctl --sync 2>/dev/null || true
-  unit_log "$unit" 12 | tr '\n' ' '
+  unit_log "$unit" all | sed '/^warning: the following units failed/,$d' | tail -n 12 | tr '\n' ' '
+  printf '%s\n' "$broken" | grep -F . | head -n 3 | while IFS= read -r broken_unit; do
+    printf '[%s: %s] ' "$broken_unit" "$(own_lines "$broken_unit")"
+  done
+}
+
+# own_lines UNIT: prints what the unit's processes wrote last, and what systemd says about their end.
+# Only lines since the start of the switch count.
+own_lines() {
+  journalctl -q -o cat -n 8 --since "@$switch_started" --unit="$1" 2>/dev/null || true
 }
 
 # Stops the switch of a killed operation, because NixOS allows one switch at a time.

@@ -85,6 +85,23 @@ describe("parseFacts", () => {
     expect(gone.vms.get("kc1")).not.toHaveProperty("old");
   });
 
+  test.each([
+    ["current was written between booted and the start", 100, 200, 203, "active", "a"],
+    ["current was written in the second of the start", 100, 200, 200, "active", "a"],
+    ["current was written after the start", 100, 200, 101, "active", "b"],
+    ["the clock was set back before current was written", 100, 50, 101, "active", "b"],
+    ["the VM is stopped", 100, 200, 203, "inactive", "b"],
+  ])("name the started runner if %s", (_, booted, current, started, state, runner) => {
+    const times = [
+      `link-time\tkc1/booted\t${booted}`,
+      `link-time\tkc1/current\t${current}`,
+      `started\tmicrovm@kc1.service\t${started}`,
+    ];
+    const others = lines.map((line) => line.replace(/(service\t)active/, `$1${state}`));
+    const { vms } = parseFacts("hv1", [...times, ...others], 0);
+    expect(vms.get("kc1")?.booted).toBe(`/nix/store/${runner}`);
+  });
+
   describe("a memory target", () => {
     const target = "memory-target\tkc1\t192";
     const pending = (...more: string[]): boolean | undefined =>

@@ -88,6 +88,7 @@ async function installAndSettle(
       reconnect: connects ? "yes" : "no",
       update: UPDATE[effect],
       seen: before.vms.get(wanted.name)?.invocation ?? "",
+      booted: before.vms.get(wanted.name)?.booted ?? "",
       known: isKnown ? "yes" : "no",
       record: recordOf(wanted, context.urn),
       ...slotParameters(context, wanted),
