@@ -4,16 +4,16 @@ import { readFileSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { messageOf } from "../contract/errors";
 import { attempt, handOver, run } from "./command";
-import { ensureDirectories, labEnvironment } from "./environment";
+import { ensureDirectories } from "./environment";
 import { ensureEngine } from "./engine";
 import { ensureHosts, isUp, rebootHost, stopHosts } from "./hosts";
-import { writeGitOpsTree } from "./gitops";
+import { stopChartRepository, writeGitOpsTree } from "./gitops";
 import { linkPrograms, writeKubeconfig } from "./kubeconfig";
 import type { GiteaVariant } from "./guestPrograms";
-import { awaitAddOn, awaitK0s, beginK0s, isK0sMade, stopMakingK0s } from "./kubernetes/background";
-import { HOSTS, ensureNetwork, inOperator, removeNetwork, type LabHost } from "./network";
+import { awaitAddOn, awaitK0s, beginK0s, stopMakingK0s } from "./kubernetes/background";
+import { HOSTS, ensureNetwork, removeNetwork, type LabHost } from "./network";
 import { serveObjects } from "./objectStore";
-import { cacheDirectory, checkout, labStack, stateDirectory } from "./paths";
+import { cacheDirectory, checkout, labStack, stackOfLab, stateDirectory } from "./paths";
 import { ensurePlugins } from "./plugins";
 import { ensureSystemPackages, requireMachine } from "./prerequisites";
 import { say, step } from "./progress";
@@ -22,9 +22,10 @@ import { ensureAgent, sshCommand, sshTarget, writeSshConfig } from "./ssh";
 import { stopProcess } from "./state";
 import { statusText } from "./status";
 import { testAll, testQuick, testSoak } from "./suite";
+import { bringUp, execute, gitOpsTree } from "./up";
 import { verify } from "./verify";
 
-const USAGE = `usage: npm run lab                              starts it and runs \`pulumi up\`
+const USAGE = `usage: npm run lab                              starts it and runs \`pulumi up\`, up to Flux
        npm run lab -- hosts-up [--gitea]        the same without \`pulumi up\`;
                                                 Gitea is a stand-in without --gitea
        npm run lab -- status                    lists hosts and VMs
@@ -39,40 +40,11 @@ const USAGE = `usage: npm run lab                              starts it and run
        npm run lab -- sdk DIRECTORY MODULE      SDKs for Go and Python of the schema on stdin
        npm run lab -- down                      removes everything but caches and system packages`;
 
-async function up(): Promise<number> {
+async function up(): Promise<void> {
   await hostsUp("gitea");
   say(`Bringing up stack ${labStack}`);
-  const select = await pulumi("stack", "select", "--create", labStack);
-  if (select !== 0) return select;
-  if (!isK0sMade()) {
-    const code = await pulumiUp(...WITHOUT_CLUSTER);
-    if (code !== 0) return code;
-    process.stdout.write(`\n${await statusText()}\n`);
-    say("The VMs are up. Their cluster needs k0s and Kubernetes, which are still being made.");
-    await awaitK0s();
-  }
-  const code = await pulumiUp();
-  if (code !== 0) return code;
-  process.stdout.write(`\n${await statusText()}\n`);
-  if (await writeKubeconfig()) await execute(["kubectl", "get", "nodes"]);
-  process.stdout.write(`${NEXT}\n`);
-  return 0;
+  await bringUp();
 }
-
-/** Only the VMs, without the cluster, so that new users see them first. */
-const WITHOUT_CLUSTER = ["--exclude", "**microvm:index:K0s*::*", "--exclude-dependents"];
-
-const pulumiUp = (...more: string[]): Promise<number> =>
-  pulumi("up", "--yes", "--stack", labStack, ...more);
-
-const NEXT = `
-What to try next:
-  npm run --silent lab -- exec pulumi preview          nothing to do
-  npm run --silent lab -- exec kubectl get nodes
-  npm run --silent lab -- ssh hv1 systemctl list-units 'microvm@*'
-  edit stacks/lab.yaml, then: npm run --silent lab -- exec pulumi up
-  npm run lab -- reboot hv1                            its VMs come back
-  npm run lab -- down`;
 
 async function hostsUp(gitea: GiteaVariant): Promise<void> {
   say("Preparing the lab");
@@ -95,6 +67,7 @@ async function down(): Promise<void> {
     await stopMakingK0s();
     await stopHosts();
     await stopProcess("ssh-agent", 5);
+    await stopChartRepository();
     await removeNetwork();
     await run(["rm", "-rf", "--one-file-system", stateDirectory]);
     await removeStackFiles();
@@ -105,6 +78,7 @@ async function down(): Promise<void> {
 /** Files in the checkout that Pulumi and the program wrote for the lab's stack, unless in git. */
 async function removeStackFiles(): Promise<void> {
   rmSync(join(checkout, ".site", labStack), { recursive: true, force: true });
+  if (labStack === stackOfLab(1)) rmSync(gitOpsTree, { recursive: true, force: true });
   const settings = `Pulumi.${labStack}.yaml`;
   const tracked = await attempt(["git", "ls-files", "--error-unmatch", settings], {
     cwd: checkout,
@@ -112,17 +86,9 @@ async function removeStackFiles(): Promise<void> {
   if (tracked.code !== 0) rmSync(join(checkout, settings), { force: true });
 }
 
-function pulumi(...words: string[]): Promise<number> {
-  return execute(["pulumi", ...words]);
-}
-
-function execute(command: string[]): Promise<number> {
-  if (command.length === 0) throw new Error(USAGE);
-  return handOver(inOperator(command), { cwd: checkout, env: labEnvironment() });
-}
-
 /** Writes the current kubeconfig of the stack first, for kubectl. */
 async function executeGiven(command: string[]): Promise<number> {
+  if (command.length === 0) throw new Error(USAGE);
   requireUp();
   if (command[0] === "kubectl" && !(await writeKubeconfig())) {
     say(`lab: stack ${labStack} has no cluster: it has no output kubeconfig`);

@@ -1,8 +1,19 @@
-/** The lab's GitOps tree: lab/gitops with Flux's own manifests. */
+/** The lab's GitOps tree, which is lab/gitops with Flux's own manifests, and Gitea's chart. */
+import { spawn } from "node:child_process";
 import { cpSync, mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { makeOnce } from "./cache";
+import { attempt, failure, run } from "./command";
+import { labEnvironment } from "./environment";
 import { awaitAddOn } from "./kubernetes/background";
-import { labSource } from "./paths";
+import { inOperator } from "./network";
+import { labSource, stateDirectory } from "./paths";
+import { waitFor } from "./progress";
+import { recordProcess, runningProcess, stopProcess } from "./state";
+
+/** As in stacks/lab.yaml. */
+const CHART_PORT = 18_878;
+const CHART_SERVER = "chart repository";
 
 /** In the tree. */
 const GOTK = join("clusters", "lab", "flux-system", "gotk-components.yaml");
@@ -15,6 +26,42 @@ export async function writeGitOpsTree(directory: string): Promise<void> {
   mkdirSync(join(directory, GOTK, ".."), { recursive: true });
   writeFileSync(join(directory, GOTK), gotkComponents(flux));
 }
+
+/** Makes a Git repository with the tree as its first commit, unless the directory exists. */
+export async function ensureGitOpsRepository(directory: string): Promise<void> {
+  await makeOnce(directory, async (partial) => {
+    await writeGitOpsTree(partial);
+    const git = (...words: string[]): Promise<string> => run(["git", "-C", partial, ...words]);
+    await git("init", "--quiet", "--initial-branch=main");
+    await git("config", "user.name", "lab");
+    await git("config", "user.email", "lab@example.org");
+    await git("add", "--all");
+    await git("commit", "--quiet", "--no-gpg-sign", "--message=The lab's tree");
+  });
+}
+
+/** Serves Gitea's chart on the operator's loopback until the lab is removed. */
+export async function ensureChartRepository(): Promise<void> {
+  const charts = join(stateDirectory, "charts");
+  const options = { env: labEnvironment() };
+  const chart = join(labSource, "gitops", "charts", "gitea");
+  await run(["helm", "package", chart, "--destination", charts], options);
+  await run(["helm", "repo", "index", charts], options);
+  if (runningProcess(CHART_SERVER) !== undefined) return;
+  const server = [process.execPath, join(labSource, "chartRepository.mjs")];
+  const [program = "", ...words] = inOperator([...server, charts, String(CHART_PORT)]);
+  const started = spawn(program, words, { detached: true, stdio: "ignore" });
+  started.unref();
+  recordProcess(CHART_SERVER, started.pid);
+  const index = `http://127.0.0.1:${CHART_PORT}/index.yaml`;
+  const ask = inOperator(["curl", "--fail", "--silent", "--noproxy", "*", index]);
+  await waitFor("the lab's chart repository", 60, async () => {
+    const answer = await attempt(ask);
+    return answer.code === 0 ? undefined : failure(ask, answer);
+  });
+}
+
+export const stopChartRepository = (): Promise<void> => stopProcess(CHART_SERVER, 5);
 
 /** CRDs first, as in the file that `flux install --export` prints. */
 function gotkComponents(flux: string): string {

@@ -120,7 +120,8 @@ async function makeRoot(host: LabHost, debian: string, root: string): Promise<vo
   const system = join(labSource, "flake", "hypervisor");
   await run(["cp", "-a", own, system, join(root, "usr/local/lib/pulumi-microvm-lab/hypervisor")]);
   write("setup.sh", readFileSync(join(labSource, "host", "setup.sh"), "utf8"));
-  await run(["chroot", root, "sh", "/setup.sh"]);
+  // Nix needs /proc.
+  await run(["unshare", "--pid", "--fork", "--mount-proc", `--root=${root}`, "sh", "/setup.sh"]);
   await run(["rm", join(root, "setup.sh")]);
 }
 

@@ -20,7 +20,17 @@ export async function verify(root = checkout): Promise<number> {
   // Recorded comments are as the program writes them.
   const documents = files.filter((file) => /^(?!tests\/fixtures\/).*\.md$/.test(file));
   const checks: [string, ...string[]][] = [
-    ["tsc", "--noEmit"],
+    // Only the source is type-checked. eslint sees the tests too.
+    [
+      "tsc",
+      "--project",
+      "tsconfig.build.json",
+      "--noEmit",
+      "--incremental",
+      "false",
+      "--tsBuildInfoFile",
+      "null",
+    ],
     ["eslint", "."],
     ["prettier", "--check", "--log-level", "warn", "."],
     ["shellcheck", ...shell],

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../site.schema.json
 #
-# The lab: two hypervisors and a k0s cluster of three VMs on this machine (npm run lab). lab/keys.ts
-# makes the keys that are pinned here. They have no use outside the lab's own network namespaces.
+# The lab (npm run lab): two hypervisors on this machine, and a k0s cluster of three VMs that Flux
+# runs. lab/keys.ts makes the keys that are pinned here. They have no use outside the lab.
 flake: path:../lab/flake
 
 ssh:
@@ -15,10 +15,21 @@ cluster:
   name: lab
   k0sVersion: "1.36"
 
-# Nodes are simulated, and are Ready without a pod network.
+# `npm run lab` makes the tree, a Git repository with a copy of lab/gitops, and serves Gitea's chart.
+# The charts are small stand-ins with the names and kinds of the real ones.
 gitops:
+  tree: ../.site/gitops
+  path: clusters/lab
+  repository: platform/cluster
+  settings: { REGION: lab, OSD_NODE: kw1 }
+  flux: { manifests: clusters/lab/flux-system/gotk-components.yaml }
   seeds:
-    cilium: { skip: true }
+    cilium: { helmRelease: kube-system/cilium }
+    openebs: { helmRelease: openebs/openebs }
+    rookCeph: { helmReleases: [rook-ceph/rook-ceph, rook-ceph/rook-ceph-cluster] }
+    gitea:
+      chart: { repository: "http://127.0.0.1:18878", name: gitea, version: 12.4.0 }
+      node: kw1
 
 profiles:
   controller:
@@ -66,6 +77,8 @@ vms:
     role: worker
     ip: 198.18.0.31
     mac: "02:00:00:00:00:31"
+    volumes:
+      osd: { size: 16MiB, fsType: none, onDelete: delete }
   kw2:
     hypervisor: hv2
     profile: worker

@@ -11,21 +11,17 @@ import { addOnSpans } from "./times";
 const NODES = 3;
 
 export async function measureBootstrap({ rounds }: Options, ours: Ours): Promise<ClusterMeasured> {
-  const { site, close } = await bootstrapSite();
+  const site = await bootstrapSite();
   let isUp = false;
-  try {
-    await ours.stack.ensure({});
-    await ours.stack.setSecret("giteaPassword", "bench-password");
-    const ups = await measured("everything from nothing", rounds, async () => {
-      if (isUp) await ours.stack.destroy();
-      isUp = true;
-      return upFromNothing(ours, site, async (cluster, ended) =>
-        bootstrapPath(cluster, await addOnSpans(), ended),
-      );
-    });
-    const passes = await measurePasses("everything", rounds, ours);
-    return { ups, nodes: new Map([[NODES, passes]]) };
-  } finally {
-    close();
-  }
+  await ours.stack.ensure({});
+  await ours.stack.setSecret("giteaPassword", "bench-password");
+  const ups = await measured("everything from nothing", rounds, async () => {
+    if (isUp) await ours.stack.destroy();
+    isUp = true;
+    return upFromNothing(ours, site, async (cluster, ended) =>
+      bootstrapPath(cluster, await addOnSpans(), ended),
+    );
+  });
+  const passes = await measurePasses("everything", rounds, ours);
+  return { ups, nodes: new Map([[NODES, passes]]) };
 }

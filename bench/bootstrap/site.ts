@@ -1,63 +1,27 @@
-/** The site of the bench with all add-ons, its tree in a repository, and the chart of Gitea. */
-import { spawn } from "node:child_process";
-import { mkdirSync, readFileSync, rmSync } from "node:fs";
+/** The site of the bench with the add-ons of the lab's site, and its tree in a repository. */
+import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { parseDocument } from "yaml";
-import { run } from "../../lab/command";
-import { labEnvironment } from "../../lab/environment";
-import { writeGitOpsTree } from "../../lab/gitops";
-import { inOperator } from "../../lab/network";
-import { checkout, labSource, stateDirectory } from "../../lab/paths";
+import { ensureChartRepository, ensureGitOpsRepository } from "../../lab/gitops";
+import { labSource, stateDirectory } from "../../lab/paths";
+import { readLabSite } from "../../lab/site";
 import { clusterPlace } from "../ours";
 import { clusterSite } from "../site";
 
 const SHAPE = { controllers: 1, workers: 2 };
-const PORT = 18_880;
+const tree = join(stateDirectory, "bench", "gitops");
 
-const directory = join(stateDirectory, "bench", "gitops");
-const tree = join(directory, "tree");
-const charts = join(directory, "charts");
-const gitea = join(labSource, "gitops", "charts", "gitea");
-
-/** Returns the site, and what ends the server of the chart. */
-export async function bootstrapSite(): Promise<{ site: string; close: () => void }> {
-  rmSync(directory, { recursive: true, force: true });
-  mkdirSync(directory, { recursive: true });
-  await writeGitOpsTree(tree);
-  const git = ["git", "-C", tree, "-c", "user.name=bench", "-c", "user.email=bench@example.org"];
-  await run([...git, "init", "--quiet", "--initial-branch=main"]);
-  await run([...git, "add", "--all"]);
-  await run([...git, "commit", "--quiet", "--message=bench"]);
-  const options = { env: labEnvironment() };
-  await run(["helm", "package", gitea, "--destination", charts], options);
-  await run(["helm", "repo", "index", charts], options);
-  const program = join(checkout, "lab", "chartRepository.mjs");
-  const [command = "", ...words] = inOperator(["node", program, charts, String(PORT)]);
-  const server = spawn(command, words, { ...options, stdio: "ignore" });
+export async function bootstrapSite(): Promise<string> {
+  rmSync(tree, { recursive: true, force: true });
+  await ensureGitOpsRepository(tree);
+  await ensureChartRepository();
+  const lab = readLabSite();
   const site = parseDocument(clusterSite(SHAPE, clusterPlace(join(labSource, "flake"))));
   // The disk that the tree names for Ceph.
-  const osd = { size: "16MiB", fsType: "none", onDelete: "delete" };
-  site.setIn(["vms", "w001", "volumes"], site.createNode({ osd }));
-  site.set("gitops", site.createNode(gitops));
-  return { site: site.toString(), close: () => server.kill() };
+  site.setIn(["vms", "w001", "volumes"], lab.getIn(["vms", "kw1", "volumes"]));
+  site.set("gitops", lab.get("gitops"));
+  site.setIn(["gitops", "tree"], tree);
+  site.setIn(["gitops", "settings", "OSD_NODE"], "w001");
+  site.setIn(["gitops", "seeds", "gitea", "node"], "w001");
+  return site.toString();
 }
-
-const versionOf = (chart: string): string | undefined =>
-  /^version: *(\S+)/m.exec(readFileSync(join(chart, "Chart.yaml"), "utf8"))?.[1];
-
-const gitops = {
-  tree,
-  path: "clusters/lab",
-  repository: "platform/cluster",
-  settings: { REGION: "bench", OSD_NODE: "w001" },
-  flux: { manifests: "clusters/lab/flux-system/gotk-components.yaml" },
-  seeds: {
-    cilium: { helmRelease: "kube-system/cilium" },
-    openebs: { helmRelease: "openebs/openebs" },
-    rookCeph: { helmReleases: ["rook-ceph/rook-ceph", "rook-ceph/rook-ceph-cluster"] },
-    gitea: {
-      chart: { repository: `http://127.0.0.1:${PORT}`, name: "gitea", version: versionOf(gitea) },
-      node: "w001",
-    },
-  },
-};

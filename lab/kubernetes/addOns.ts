@@ -18,7 +18,6 @@ export const FLUX: Source = {
   version: "2.9.0",
   programs: [...CONTROLLERS, "sops"],
   versionOf: (program) => [program, "--help"],
-  accepted: /^$/,
   packages: [
     ...CONTROLLERS.map((program) => `github.com/fluxcd/${program}`),
     "github.com/getsops/sops/v3/cmd/sops",
@@ -44,11 +43,12 @@ export const GITEA_SOURCE: Source = {
   version: GITEA,
   programs: ["gitea"],
   versionOf: (program) => [program, "--version"],
-  accepted: /^gitea version 1\.26\./i,
+  accepted: /^gitea version 1\.2[56]\./i,
   packages: ["code.gitea.io/gitea"],
   linked: { "main.Version": GITEA },
   tags: ["sqlite", "sqlite_unlock_notify"],
   assets: Object.fromEntries(["options", "templates"].map(giteaAsset)),
   minutes: 12,
   release: { kind: "files", url: () => giteaUrl, sumUrl: () => `${giteaUrl}.sha256` },
+  condaPackage: "gitea>=1.25,<1.27",
 };

@@ -1,7 +1,7 @@
 /**
  * The programs of a cluster in the lab, and the stand-in for k0s. Each program comes from PATH if
- * the version is right. Otherwise it comes from its official release, with the published checksum,
- * or is built from its Go module. Programs for pods never come from PATH.
+ * the version is right, else from its official release, with the published checksum, else from
+ * conda-forge. What is left is built from its Go module.
  */
 import { existsSync, linkSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -12,6 +12,7 @@ import { goBuild } from "../goModule";
 import { say, step } from "../progress";
 import { buildSource } from "./build";
 import { FLUX, GITEA_SOURCE } from "./addOns";
+import { copyFromCondaForge } from "./condaForge";
 import { UnavailableError, download } from "./download";
 import { copyFromPath } from "./onPath";
 import { SOURCES, moduleDirectory, programsModule, type Source } from "./programs";
@@ -85,7 +86,11 @@ async function makeAddOn(addOn: AddOn): Promise<void> {
 /** Builds in a process that holds a lock, because several labs share the cache. */
 async function inTurn(what: "programs" | "k0s" | AddOn): Promise<void> {
   mkdirSync(kubernetesDirectory, { recursive: true });
-  const lock = join(kubernetesDirectory, "lock");
+  // The long build of an add-on must not delay a changed k0s.
+  const lock = join(
+    kubernetesDirectory,
+    what === "programs" || what === "k0s" ? "lock" : `${what}.lock`,
+  );
   const main = join(checkout, "bin", "lab", "kubernetes", "main.js");
   // With `--close`, a compiler that outlives its run does not keep the lock.
   const code = await handOver(["flock", "--close", lock, process.execPath, main, what]);
@@ -115,7 +120,6 @@ export async function make(what: "programs" | "k0s" | AddOn): Promise<void> {
 }
 
 async function addSource(source: Source, target: string): Promise<void> {
-  if (await copyFromPath(source, target)) return;
   const made = await makeSource(source);
   for (const program of source.programs) linkSync(join(made, program), join(target, program));
 }
@@ -125,7 +129,11 @@ const sourceDirectory = (source: Source): string =>
 
 function makeSource(source: Source): Promise<string> {
   return makeOnce(sourceDirectory(source), async (partial) => {
-    if (!(await tryDownload(source, partial))) await buildSource(source, partial);
+    mkdirSync(partial, { recursive: true });
+    for (const take of [copyFromPath, tryDownload, copyFromCondaForge]) {
+      if (await take(source, partial)) return;
+    }
+    await buildSource(source, partial);
   });
 }
 

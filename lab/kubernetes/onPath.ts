@@ -8,9 +8,15 @@ import type { Source } from "./programs";
  * Copies all programs of a source from PATH, if all are there in the right version. Copies, since
  * the directory is also mounted where PATH is another.
  */
-export async function copyFromPath(source: Source, target: string): Promise<boolean> {
+export async function copyFromPath(
+  source: Source,
+  target: string,
+  searched = process.env["PATH"] ?? "",
+): Promise<boolean> {
+  const { accepted } = source;
+  if (accepted === undefined) return false;
   for (const program of source.programs) {
-    const path = (process.env["PATH"] ?? "")
+    const path = searched
       .split(delimiter)
       .map((place) => join(place, program))
       .find((candidate) => existsSync(candidate));
@@ -18,7 +24,7 @@ export async function copyFromPath(source: Source, target: string): Promise<bool
     const copy = join(target, program);
     copyFileSync(path, copy);
     const answer = await attempt(source.versionOf(copy), { timeoutSeconds: 30 });
-    if (answer.code !== 0 || !source.accepted.test(answer.stdout)) {
+    if (answer.code !== 0 || !accepted.test(answer.stdout)) {
       return forget(source, target);
     }
   }

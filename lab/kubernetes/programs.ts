@@ -7,9 +7,10 @@ export interface Source {
   name: "etcd" | "kubernetes" | "kwok" | "helm" | "flux" | "gitea";
   version: string;
   programs: readonly string[];
-  /** Prints the version of a program on PATH, and what that must look like. */
+  /** Prints the version of a program on PATH. */
   versionOf: (program: string) => readonly string[];
-  accepted: RegExp;
+  /** What that must look like. Without it, the programs never come from PATH. */
+  accepted?: RegExp;
   /** Go packages, in the order of `programs`, and the variables that hold the version. */
   packages: readonly string[];
   linked: Readonly<Record<string, string>>;
@@ -20,6 +21,8 @@ export interface Source {
   /** Of processor time. */
   minutes: number;
   release?: Release;
+  /** Name and version of the package on conda-forge. */
+  condaPackage?: string;
 }
 
 /** An official release with published checksums. */
@@ -109,6 +112,7 @@ export const SOURCES: readonly Source[] = [
       sumsUrl: `${helmArchive}.sha256sum`,
       root: "linux-amd64",
     },
+    condaPackage: "kubernetes-helm=4.2",
   },
 ];
 

@@ -5,7 +5,18 @@
 import { scenarios } from "../selection";
 import { documented } from "../troubleshooting";
 import { journalAfter, journalEnd } from "./journal";
-import { bootId, expectNoChanges, failingPreview, failingUp, lab, link, on, state, unreachableRoute, up } from "./lab";
+import {
+  bootId,
+  expectNoChanges,
+  failingPreview,
+  failingUp,
+  lab,
+  link,
+  on,
+  state,
+  unreachableRoute,
+  up,
+} from "./lab";
 import { SiteCopy } from "./site";
 
 const site = new SiteCopy();

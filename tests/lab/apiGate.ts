@@ -68,7 +68,10 @@ export class ApiGate extends Gate {
         `-addext subjectAltName=IP:${address} 2>/dev/null && base64 -w 0 cert`,
     );
     await put(this.host, `${DIRECTORY}/server.py`, SERVER);
-    await on(this.host, `systemd-run -q -E PATH --collect -u api-gate python3 ${DIRECTORY}/server.py`);
+    await on(
+      this.host,
+      `systemd-run -q -E PATH --collect -u api-gate python3 ${DIRECTORY}/server.py`,
+    );
     const webhook = webhookOf(`https://${address}:${PORT}/`, certificate);
     await put(this.controller, "/run/gate.json", JSON.stringify(webhook));
     await on(this.controller, "k0s kubectl apply -f /run/gate.json");

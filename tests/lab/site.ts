@@ -3,9 +3,10 @@ import { randomUUID } from "node:crypto";
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { isMap, parseDocument, type Document } from "yaml";
+import { isMap, type Document } from "yaml";
 import { z } from "zod";
 import { checkout } from "../../lab/paths";
+import { plainLabSite } from "../siteFiles";
 import { STACK, STACK_NAME, ok, prepareStack, pulumi, up } from "./lab";
 
 /**
@@ -65,7 +66,7 @@ export class FlakeCopy {
  * their own.
  */
 export function labSite(withCluster = false): Document {
-  const document = parseDocument(readFileSync(join(checkout, "stacks", "lab.yaml"), "utf8"));
+  const document = plainLabSite();
   for (const name of keysIn(document, "profiles")) {
     document.setIn(["profiles", name, "volumes", "var", "mountPoint"], "/var/lib/data");
   }

@@ -6,12 +6,11 @@ import { dirname, join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import { evaluateSite } from "../../components/evaluation/evaluate";
 import type { Run } from "../../components/evaluation/nix";
-import { checkout } from "../../lab/paths";
-import { loadSite } from "../siteFiles";
+import { plainLabModel } from "../siteFiles";
 import type { SiteModel, SystemModel } from "../../site/model";
 import { Workplace, flakeText, run } from "./flakes";
 
-const lab = loadSite(join(checkout, "stacks", "lab.yaml"));
+const lab = plainLabModel();
 let at: Workplace;
 let model: SiteModel;
 

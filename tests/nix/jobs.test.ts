@@ -5,11 +5,11 @@ import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import { evaluateSite } from "../../components/evaluation/evaluate";
 import { checkout } from "../../lab/paths";
-import { loadSite } from "../siteFiles";
+import { plainLabModel } from "../siteFiles";
 import { EvalJobs } from "./evalJobs";
 import { Workplace, flakeText, run } from "./flakes";
 
-const lab = loadSite(join(checkout, "stacks", "lab.yaml"));
+const lab = plainLabModel();
 let at: Workplace;
 let jobs: EvalJobs;
 

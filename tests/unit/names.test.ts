@@ -1,14 +1,13 @@
 /** Names that the program and the provider must spell the same way. */
-import { resolve } from "node:path";
 import type { RegisterResourceRequest } from "@pulumi/pulumi/proto/resource_pb";
 import { CHECK_NAMES, defaultImage } from "../../contract/names";
 import { CHECK } from "../../provider/resources/hosts/hypervisorChecks";
 import { hypervisor } from "../../provider/resources/hosts/hypervisor";
 import { volume } from "../../provider/resources/machines/volume";
-import { loadSite } from "../siteFiles";
+import { plainLabModel } from "../siteFiles";
 import { registerAll } from "./components/registrations";
 
-const lab = loadSite(resolve(__dirname, "../../stacks/lab.yaml"));
+const lab = plainLabModel();
 const KIND = "microvm:index:Volume";
 
 /** The imported volumes of the lab. Those with the name `var` have this image. */

@@ -1,16 +1,15 @@
 /** What `doctor` misses on this machine and on hypervisors, with stand-ins for both. */
-import { chmodSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { addOnFindings } from "../../../cli/doctor/addOns";
 import { hostFindings } from "../../../cli/doctor/hosts";
 import { proxyFindings } from "../../../cli/doctor/local";
 import { processTerminal } from "../../../cli/terminal";
 import { findProgram } from "../../../components/evaluation/nix";
-import { checkout } from "../../../lab/paths";
 import { parseFacts } from "../../../provider/hosts/facts/hostFacts";
 import { Host } from "../../../provider/hosts/host";
 import { healthyFacts } from "../../grpc/scriptedHost";
-import { parseSite } from "../../siteFiles";
+import { parseSite, plainLabSite } from "../../siteFiles";
 import { place, run, useStandIns } from "./standIns";
 
 useStandIns();
@@ -96,7 +95,7 @@ describe("a hypervisor without the units for VMs", () => {
     ["up has rolled back", "system: {}", [NIXOS, SWITCHED, ROLLED_BACK], [NOTE], []],
     ["it does not run NixOS", "system: {}", [], [], units],
   ])("%s", async (_, system, more, noted, missing) => {
-    const lab = readFileSync(join(checkout, "stacks", "lab.yaml"), "utf8");
+    const lab = plainLabSite().toString();
     const text = lab.replace("    nic: eno1\n", `    nic: eno1\n    ${system}\n`);
     const { hypervisors, ...model } = parseSite(text, "/site/stacks/lab.yaml");
     const lines = healthyFacts().map((line) => line.replace("@.service\tinstalled", "@.service\t"));

@@ -1,14 +1,14 @@
 /** The evaluation of a site's flake, with stand-ins for the commands of Nix. */
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 import { bothOf } from "../../../components/bothOf";
 import { evaluateSite } from "../../../components/evaluation/evaluate";
 import type { Run } from "../../../components/evaluation/nix";
 import * as pulumi from "../../../components/pulumi";
-import { loadSite } from "../../siteFiles";
+import { plainLabModel } from "../../siteFiles";
 
-const lab = loadSite(resolve(__dirname, "../../../stacks/lab.yaml"));
+const lab = plainLabModel();
 const { PATH } = process.env;
 let directory: string;
 

@@ -1,13 +1,12 @@
 /** A site registers its VMs after the engine has reported the result of all closures. */
-import { resolve } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import type { RegisterResourceRequest } from "@pulumi/pulumi/proto/resource_pb";
 import { allRegistered } from "../../../components/registration";
-import { loadSite } from "../../siteFiles";
+import { plainLabModel } from "../../siteFiles";
 import { propertiesOf, registerAll, registerSite, until } from "./registrations";
 import type { Answer } from "./registrations";
 
-const model = loadSite(resolve(__dirname, "../../../stacks/lab.yaml"));
+const model = plainLabModel();
 const NAMES = model.vms.map(({ name }) => name);
 const VM = "microvm:index:MicroVm";
 const CLOSURE = "microvm:index:NixClosure";

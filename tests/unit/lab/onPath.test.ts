@@ -2,6 +2,8 @@
 import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { FLUX, GITEA_SOURCE } from "../../../lab/kubernetes/addOns";
+import { copyFromCondaForge } from "../../../lab/kubernetes/condaForge";
 import { copyFromPath } from "../../../lab/kubernetes/onPath";
 import { SOURCES, type Source } from "../../../lab/kubernetes/programs";
 
@@ -59,4 +61,31 @@ test("a program that is missing makes all of them come from elsewhere", async ()
   const target = onPath({ "kube-apiserver": "Kubernetes v1.36.9" });
   expect(await copyFromPath(kubernetes(), target)).toBe(false);
   expect(readdirSync(target)).toEqual([]);
+});
+
+test("Flux's controllers never come from PATH", async () => {
+  const target = onPath(Object.fromEntries(FLUX.programs.map((program) => [program, ""])));
+  expect(await copyFromPath(FLUX, target)).toBe(false);
+});
+
+describe("conda-forge", () => {
+  function withMicromamba(script: string): string {
+    const target = onPath({ micromamba: "" });
+    writeFileSync(join(target, "..", "micromamba"), `#!/bin/sh\n${script}\n`);
+    return target;
+  }
+  const installs = (version: string) => `while [ "$1" != --prefix ]; do shift; done
+mkdir -p "$2/bin"
+printf '#!/bin/sh\\necho gitea version ${version}\\n' >"$2/bin/gitea"
+chmod +x "$2/bin/gitea"`;
+
+  test.each([
+    ["gives its program", installs("1.25.5"), ["gitea"]],
+    ["is not used for another version", installs("1.21.0"), []],
+    ["may be unreachable", "exit 1", []],
+  ])("%s", async (_, script, programs) => {
+    const target = withMicromamba(script);
+    expect(await copyFromCondaForge(GITEA_SOURCE, target)).toBe(programs.length > 0);
+    expect(readdirSync(target)).toEqual(programs);
+  });
 });

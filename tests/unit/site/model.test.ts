@@ -6,12 +6,12 @@ import { z } from "zod";
 import { checkout } from "../../../lab/paths";
 import { jsonSchema } from "../../../lab/schema/jsonSchema";
 import { siteFilePage } from "../../../lab/schema/siteFilePage";
-import { parseSite } from "../../siteFiles";
+import { parseSite, plainLabSite } from "../../siteFiles";
 import { isHostOf, parseCidr, parseIp } from "../../../site/network";
 import { siteJson } from "../../../site/siteJson";
 import { formatSize, parseDuration, parseSize } from "../../../site/units";
 
-const LAB = readFileSync(join(checkout, "stacks", "lab.yaml"), "utf8");
+const LAB = plainLabSite().toString();
 const lab = () => parseSite(LAB, "/site/stacks/lab.yaml");
 
 describe("units", () => {
