@@ -22,8 +22,8 @@ describe("docs/troubleshooting.md", () => {
   const all = mistakes();
 
   test("has each mistake once", () => {
-    expect(all).toHaveLength(25);
-    expect(new Set(all.map(({ name }) => name)).size).toBe(25);
+    expect(all).toHaveLength(26);
+    expect(new Set(all.map(({ name }) => name)).size).toBe(26);
   });
 
   test("has only messages that some test produces", () => {
