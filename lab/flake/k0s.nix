@@ -102,6 +102,17 @@ let
   ];
 
   servicePath = "Environment=PATH=/usr/local/lib/pulumi-microvm-lab/path/service";
+  # What k0s-node.nix adds to the PATH of k0s for its condition, and what k0s-nix adds.
+  unitPrograms = build {
+    name = "k0s-unit-programs";
+    args = [
+      (builtins.toFile "build.sh" ''
+        set -e
+        mkdir -p "$out/bin"
+        ln -s /usr/bin/{gzip,openssl,mount,umount} /usr/sbin/modprobe "$out/bin"
+      '')
+    ];
+  };
 
   unit = concatStringsSep "\n" (
     [
@@ -122,7 +133,7 @@ let
     ++ [
       ""
       "[Service]"
-      servicePath
+      "${servicePath}:${unitPrograms}/bin"
       "EnvironmentFile=-/run/pulumi-microvm/k0s.env"
       "ExecCondition=${condition}"
       "ExecStart=${command}"
