@@ -21,6 +21,9 @@ printf '127.0.0.1 localhost %s\n' "$hostName" >"$out/etc/hosts"
 printf '%s\n' "$operatorKeys" >"$out/authorized_keys"
 printf '%s\t%s\n' "$address" "${gateway:--}" >"$out/network"
 
+# As in nixosModules.microvm-guest. The hypervisors keep OpenSSH's default.
+echo 'PerSourcePenalties no' >"$out/etc/ssh/sshd_config.d/guest.conf"
+
 for server in $nameservers; do
   printf 'nameserver %s\n' "$server"
 done >"$out/etc/resolv.conf"

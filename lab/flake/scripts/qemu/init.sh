@@ -38,7 +38,8 @@ start_sshd() {
   cp "$system/authorized_keys" /root/.ssh/authorized_keys
   chmod 0600 /root/.ssh/authorized_keys
   /usr/sbin/sshd -o HostKey=/run/etc/ssh/ssh_host_ed25519_key -o PermitRootLogin=prohibit-password \
-    -o PasswordAuthentication=no -o KbdInteractiveAuthentication=no -o UsePAM=no -f /dev/null
+    -o PasswordAuthentication=no -o KbdInteractiveAuthentication=no -o UsePAM=no \
+    -o PerSourcePenalties=no -f /dev/null
 }
 
 # With -no-reboot, a reboot ends QEMU.
