@@ -19,7 +19,7 @@ export const gitOpsTree = join(checkout, ".site", "gitops");
 const addOnsBegun = join(stateDirectory, "add-ons-begun");
 
 const WITHOUT_CLUSTER = ["--exclude", "**microvm:index:K0s*::*", "--exclude-dependents"];
-const FLUX_OBJECTS = ["kustomizations,helmreleases", "--all-namespaces"];
+const FLUX_KINDS = ["kustomizations", "helmreleases"];
 const LAB = "npm run --silent lab --";
 
 const NEXT = `
@@ -73,8 +73,13 @@ async function handOverToFlux(): Promise<void> {
   writeFileSync(addOnsBegun, "");
   await pulumiUp();
   await writeKubeconfig();
-  await show("kubectl", "wait", "--for=condition=Ready", ...FLUX_OBJECTS, "--all", "--timeout=10m");
-  await show("kubectl", "get", ...FLUX_OBJECTS);
+  // In this order, because the Kustomizations create the HelmReleases.
+  for (const kind of FLUX_KINDS) {
+    await show("kubectl", "wait", "--for=condition=Ready", kind, "-A", "--all", "--timeout=10m");
+  }
+  // Records in the stack's outputs that Flux has taken the add-ons over.
+  await pulumiUp("--skip-preview", "--suppress-outputs");
+  await show("kubectl", "get", FLUX_KINDS.join(","), "-A");
   say("Stage 3 of 3: Flux runs the cluster from the repository in its Gitea.");
 }
 
