@@ -332,6 +332,11 @@ in
         # The activation script writes to /etc before systemd starts.
         // optionalAttrs hasMicrovm { "/etc".neededForBoot = true; };
 
+      # The provider grows file systems in the running guest. NixOS has resize2fs only for mounts.
+      environment.systemPackages = optional (builtins.any (
+        volume: volume.fsType == "ext4"
+      ) cfg.volumes) pkgs.e2fsprogs;
+
       # The provider reads this link on the hypervisor to learn which system the guest runs. /run of
       # a guest is not visible there.
       system.activationScripts.pulumi-microvm = {

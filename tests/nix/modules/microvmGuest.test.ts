@@ -260,6 +260,16 @@ describe("microvm-guest", () => {
     expect(warnings("users.mutableUsers = false;")).toEqual([]);
   });
 
+  test.each([
+    ["ext4", ["e2fsprogs"]],
+    ["none", []],
+  ])("a VM with an unmounted volume of the type %s has %j to grow it", (fsType, packages) => {
+    const found = evaluate(`(t.guest [ { microvm-guest.volumes = [
+      { name = "data"; image = "/d"; sizeMiB = 1; fsType = "${fsType}"; }
+    ]; } ]).environment.systemPackages`);
+    expect(found).toEqual(packages);
+  });
+
   // NixOS may evaluate other options before the assertions.
   test("a mounted volume without a label is still a file system", () => {
     const found = evaluate(`(t.guest [ ${kw1} { microvm-guest.volumes = [
