@@ -88,7 +88,12 @@ export async function testSoak(paths: readonly string[]): Promise<number> {
 }
 
 const contracts = async (): Promise<Result> =>
-  total([await contract("k0s"), await contract("kubernetes"), await contract("gitea")]);
+  total([
+    await contract("k0s"),
+    await contract("kubernetes"),
+    await contract("gitea"),
+    await contract("nixos"),
+  ]);
 
 const randomSeed = (): string => String(Math.floor(Math.random() * 1_000_000));
 
@@ -124,7 +129,7 @@ async function verified(): Promise<Result> {
   return { passed: 0, failed: code, code };
 }
 
-type Suite = "k0s" | "kubernetes" | "gitea";
+type Suite = "k0s" | "kubernetes" | "gitea" | "nixos";
 
 /**
  * One of the lab's stand-ins against its contract. A failed suite runs once more, because it has

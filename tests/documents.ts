@@ -1,7 +1,10 @@
 /** The documentation, taken apart: its commands, YAML, links, and the words in its text. */
 import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
+import { blocks } from "../lab/markdown";
 import { checkout } from "../lab/paths";
+
+export { blocks };
 
 const GUIDES = join("docs", "guides");
 
@@ -23,14 +26,6 @@ export const EVERY_PAGE: readonly string[] = [
 ];
 
 export const read = (page: string): string => readFileSync(join(checkout, page), "utf8");
-
-/** The fenced blocks in this language, without their indentation. "" for commands. */
-export function blocks(text: string, language: string): string[] {
-  const found = text.matchAll(/^( *)```(\w*)\n([^]*?)^\1```$/gm);
-  return [...found]
-    .filter(([, , name]) => name === language)
-    .map(([, indent = "", , body = ""]) => body.replaceAll(new RegExp(`^${indent}`, "gm"), ""));
-}
 
 /** The words of each command, without comments and without redirections. */
 export function commands(text: string): string[][] {

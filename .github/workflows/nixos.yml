@@ -18,6 +18,10 @@ jobs:
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 22
+          cache: npm
       - uses: cachix/install-nix-action@v31
         with:
           extra_nix_config: |
@@ -39,50 +43,18 @@ jobs:
         working-directory: ${{ runner.temp }}/site
         run: nix flake check --override-input pulumi-microvm "path:$GITHUB_WORKSPACE"
 
-      - name: Its output is what the program reads
-        working-directory: ${{ runner.temp }}/site
+      - run: npm ci
+      - name: The contract suite, with the inputs of that site
         run: |
-          nix eval --json --no-write-lock-file \
-            --override-input pulumi-microvm "path:$GITHUB_WORKSPACE" \
-            --override-input site "path:$PWD/site" .#pulumiMicrovm >output.json
-          jq -e '.version == 1 and (.machines | keys == ["kc1", "kw1"])
-            and (.hypervisors | keys == ["hv1"])
-            and ([.machines[] | .toplevel.outputs.out, .closureInfo.drvPath, .outputs.out]
-              | all(startswith("/nix/store/")))
-            and (.machines.kw1.packages | has("k0s") and has("linux"))
-            and ([.machines[].k0s] | all((.version | startswith("1.36."))
-              and (.unit | length == 64) and (.configuration | length == 64)))' output.json
-
-      - name: One unit of k0s for every controller
-        working-directory: ${{ runner.temp }}/site
-        run: |
-          unit=$(nix eval --raw --no-write-lock-file \
-            --override-input pulumi-microvm "path:$GITHUB_WORKSPACE" \
-            '.#nixosConfigurations.kc1.config.systemd.units."k0s.service".text')
-          printf '%s\n' "$unit"
-          printf '%s\n' "$unit" | grep -q '^ExecCondition=/bin/sh /etc/k0s/condition /var/lib/k0s controller '
-          printf '%s\n' "$unit" | grep -q '^ExecStart=.*/bin/k0s controller .*--config=/etc/k0s/k0s.yaml .*\$K0S_TOKEN_ARGUMENT$'
-          if printf '%s\n' "$unit" | grep -q '^ConditionPathExists='; then exit 1; fi
-
-      - name: An edit for one VM changes no other
-        working-directory: ${{ runner.temp }}/site
-        run: |
-          mkdir edited
-          jq '.machines.kw1.memoryMiB = 8192' site/site.json >edited/site.json
-          nix eval --json --no-write-lock-file \
-            --override-input pulumi-microvm "path:$GITHUB_WORKSPACE" \
-            --override-input site "path:$PWD/edited" .#pulumiMicrovm >edited.json
-          jq -en --slurpfile was output.json --slurpfile is edited.json \
-            '$was[0].machines.kc1 == $is[0].machines.kc1
-             and $was[0].machines.kw1 != $is[0].machines.kw1
-             and $was[0].machines.kw1.toplevel == $is[0].machines.kw1.toplevel'
-
-      - name: microvm.nix's own deployment works from the fallback
-        working-directory: ${{ runner.temp }}/site
-        run: |
-          nix eval --raw --no-write-lock-file \
-            --override-input pulumi-microvm "path:$GITHUB_WORKSPACE" \
-            .#nixosConfigurations.kw1.config.microvm.deploy.rebuild.drvPath
+          nix flake archive --json --override-input pulumi-microvm "path:$GITHUB_WORKSPACE" \
+            "$RUNNER_TEMP/site" >"$RUNNER_TEMP/inputs.json"
+          # The suite evaluates with an empty store, so the inputs must be outside of /nix/store.
+          for name in nixpkgs microvm k0s-nix; do
+            input=$(jq -er --arg name "$name" '.inputs[$name].path' "$RUNNER_TEMP/inputs.json")
+            cp -r "$input" "$RUNNER_TEMP/$name"
+            set -- "$@" "--$name" "$RUNNER_TEMP/$name"
+          done
+          sudo env "PATH=$PATH" npm run contract -- nixos "$@"
 
   modules:
     runs-on: ubuntu-latest

@@ -8,6 +8,7 @@ import { say } from "../progress";
 import { giteaSuite, type GiteaOptions } from "./gitea/suite";
 import { k0sSuite, type SuiteOptions } from "./k0s/suite";
 import { kubernetesSuite, type KubernetesOptions } from "./kubernetes/suite";
+import { nixosSuite, type NixosOptions } from "./nixos/suite";
 import { RunRecord } from "./record";
 import { Report } from "./report";
 
@@ -20,14 +21,22 @@ const USAGE = `usage: npm run contract -- k0s [--binary PATH] [--bin-dir DIR] [-
   --official      the same, built from its Go module
        npm run contract -- gitea [--binary PATH | --official] [--json FILE]
   --binary PATH   a real Gitea. Default: the stand-ins of the lab and of the unit tests
-  --official      the same, as the lab downloads or builds it`;
+  --official      the same, as the lab downloads or builds it
+       npm run contract -- nixos [--nixpkgs DIR --microvm DIR --k0s-nix DIR] [--json FILE]
+  --nixpkgs DIR, --microvm DIR, --k0s-nix DIR
+                  the real inputs: all three or none. Default: the lab's units and flake`;
 
-const SUITES = { k0s: k0sSuite, kubernetes: kubernetesSuite, gitea: giteaSuite } as const;
+const SUITES = {
+  k0s: k0sSuite,
+  kubernetes: kubernetesSuite,
+  gitea: giteaSuite,
+  nixos: nixosSuite,
+} as const;
 type Suite = keyof typeof SUITES;
 
 const isSuite = (name: string): name is Suite => Object.hasOwn(SUITES, name);
 
-interface Options extends SuiteOptions, KubernetesOptions, GiteaOptions {
+interface Options extends SuiteOptions, KubernetesOptions, GiteaOptions, NixosOptions {
   suite: Suite;
   json?: string;
 }
@@ -40,14 +49,22 @@ function parse(): Options | undefined {
       "bin-dir": { type: "string" },
       plugin: { type: "string" },
       official: { type: "boolean", default: false },
+      nixpkgs: { type: "string" },
+      microvm: { type: "string" },
+      "k0s-nix": { type: "string" },
       json: { type: "string" },
     },
   });
   const [suite = "", ...more] = positionals;
   if (!isSuite(suite) || more.length > 0) return undefined;
   const directory = values["bin-dir"];
+  const { nixpkgs, microvm, "k0s-nix": k0sNix } = values;
+  const hasInputs = nixpkgs !== undefined && microvm !== undefined && k0sNix !== undefined;
+  // With one input missing, the suite would check the lab instead, and pass.
+  if (!hasInputs && (nixpkgs ?? microvm ?? k0sNix) !== undefined) return undefined;
   return {
     suite,
+    ...(hasInputs && { inputs: { nixpkgs, microvm, k0sNix } }),
     official: values.official,
     ...(values.plugin !== undefined && { plugin: resolve(values.plugin) }),
     ...(values.binary !== undefined && { binary: resolve(values.binary) }),

@@ -1,0 +1,103 @@
+/** The sites that the suite evaluates: those of the documentation, and variants. */
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { parseDocument, type Document } from "yaml";
+import { z } from "zod";
+import { parseSiteWithWarnings } from "../../../site/load";
+import { siteJson } from "../../../site/siteJson";
+import { blocks } from "../../markdown";
+import { checkout } from "../../paths";
+
+const machine = z.looseObject({
+  name: z.string(),
+  role: z.string().optional(),
+  volumes: z.array(z.looseObject({ fsType: z.string() })),
+  cluster: z
+    .looseObject({ name: z.string(), k0sVersion: z.string(), backup: z.unknown().optional() })
+    .optional(),
+});
+const content = z.looseObject({
+  machines: z.record(z.string(), machine),
+  hypervisors: z.record(z.string(), z.unknown()),
+});
+
+/** A VM as site.json has it. */
+export type SiteMachine = z.infer<typeof machine>;
+
+export interface Site {
+  title: string;
+  json: z.infer<typeof content>;
+  /** Nix: entries that replace or extend the `modules` of the template's flake. */
+  modules: string;
+}
+
+const TEMPLATE = join("templates", "site", "stacks", "prod.yaml");
+const read = (path: string): string => readFileSync(join(checkout, path), "utf8");
+
+export const template = (): Site => siteOf("the template", read(TEMPLATE));
+
+/** The template with more memory for kw1, and with another name server for kc1. */
+export function editedTemplate(): Site {
+  const document: Document = parseDocument(read(TEMPLATE));
+  document.setIn(["vms", "kw1", "memory"], "20GiB");
+  document.setIn(["vms", "kc1", "network"], { nameservers: ["192.0.2.53"] });
+  const site = siteOf("the edited template", document.toString());
+  return { ...site, json: { ...site.json, hypervisors: {} } };
+}
+
+export function guides(): Site[] {
+  const vm = "docs/guides/first-vm.md";
+  const cluster = "docs/guides/first-cluster.md";
+  return [
+    siteOf(vm, block(vm, "yaml", "flake:")),
+    siteOf(cluster, block(cluster, "yaml", "flake:"), block(cluster, "nix", "roles.controller")),
+  ].map(oneOfEachKind);
+}
+
+export function variants(): Site {
+  const modules = `
+    machines.both = [
+      { ${block("docs/guides/full-etcd.md", "nix", "quota-backend-bytes")} }
+      ${block("docs/nixos.md", "nix", "containerd.d")}
+    ];
+    machines.kq35 = ${block("docs/nixos.md", "nix", "q35")};
+    machines.cloud-hypervisor = {
+      microvm.hypervisor = "cloud-hypervisor";
+      services.userborn.enable = true;
+      users.mutableUsers = false;
+    };`;
+  return siteOf("variants", read(join("lab", "contract", "nixos", "variants.yaml")), modules);
+}
+
+/** Writes the directory that a flake gets as its input `site`. */
+export function writeSite(site: Site, directory: string): void {
+  mkdirSync(directory, { recursive: true });
+  writeFileSync(join(directory, "site.json"), JSON.stringify(site.json));
+  writeFileSync(join(directory, "modules.nix"), `{\n${site.modules}\n}\n`);
+}
+
+function siteOf(title: string, yaml: string, modules = ""): Site {
+  const { model } = parseSiteWithWarnings(yaml, join(checkout, TEMPLATE));
+  return { title, json: content.parse(JSON.parse(siteJson(model))), modules };
+}
+
+/** The first code block of a page that contains this text. */
+function block(page: string, language: string, text: string): string {
+  const found = blocks(read(page), language).find((one) => one.includes(text));
+  if (found === undefined) throw new Error(`${page} has no ${language} block with ${text}`);
+  return found;
+}
+
+/** Keeps the first hypervisor and one VM of each role, because each real system takes 10 s. */
+function oneOfEachKind(site: Site): Site {
+  const machines = Object.entries(site.json.machines).filter(
+    ([name, { role }], _, all) => all.find(([, other]) => other.role === role)?.[0] === name,
+  );
+  const hypervisors = Object.entries(site.json.hypervisors).slice(0, 1);
+  const json = {
+    ...site.json,
+    machines: Object.fromEntries(machines),
+    hypervisors: Object.fromEntries(hypervisors),
+  };
+  return { ...site, json };
+}

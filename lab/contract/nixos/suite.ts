@@ -1,0 +1,63 @@
+/**
+ * What the provider and the lab assume about NixOS, microvm.nix and k0s-nix. The same checks run
+ * with the real inputs and against the lab. If they differ, the lab is wrong.
+ */
+import { mkdtempSync } from "node:fs";
+import { join } from "node:path";
+import type { RunRecord } from "../record";
+import type { Report } from "../report";
+import type { Facts } from "./facts";
+import { checkHostUnits } from "./hostUnits";
+import { fromTheLab } from "./lab";
+import { checkPrograms, scriptsOfGuest, scriptsOfHypervisor } from "./programs";
+import { fromRealInputs, type Inputs } from "./real";
+import { checkRunner } from "./runner";
+import { checkEdits, checkGuest, checkHypervisor, checkWarnings } from "./settings";
+import { editedTemplate, guides, template, variants, type Site } from "./sites";
+
+export interface NixosOptions {
+  /** Default: the lab. */
+  inputs?: Inputs;
+}
+
+export async function nixosSuite(
+  report: Report,
+  record: RunRecord,
+  { inputs }: NixosOptions,
+): Promise<void> {
+  const source = inputs === undefined ? await fromTheLab() : fromRealInputs(inputs);
+  /** Undefined if the evaluation has failed. The other sites are still checked. */
+  const factsOf = async (site: Site): Promise<Facts | undefined> => {
+    let facts: Facts | undefined;
+    await report.check(`${site.title} evaluates to the documented output`, async () => {
+      facts = await source(site, mkdtempSync(join(record.directory, "site-")));
+    });
+    return facts;
+  };
+  const check = async (site: Site): Promise<Facts | undefined> => {
+    const facts = await factsOf(site);
+    if (facts !== undefined) await checkSite(report, site.title, facts);
+    return facts;
+  };
+
+  const was = await check(template());
+  const is = await factsOf(editedTemplate());
+  if (was !== undefined && is !== undefined) await checkEdits(report, was, is);
+  for (const site of [...guides(), variants()]) await check(site);
+}
+
+async function checkSite(report: Report, site: string, facts: Facts): Promise<void> {
+  await checkWarnings(report, site, facts);
+  for (const host of facts.hypervisors) {
+    const title = `${site}, ${host.name}`;
+    await checkHostUnits(report, title, host);
+    await checkPrograms(report, title, host, scriptsOfHypervisor());
+    await checkHypervisor(report, title, host);
+  }
+  for (const guest of facts.guests) {
+    const title = `${site}, ${guest.name}`;
+    await checkRunner(report, title, guest);
+    await checkPrograms(report, title, guest, scriptsOfGuest(guest));
+    await checkGuest(report, title, guest);
+  }
+}
