@@ -107,7 +107,12 @@ describe("a cached evaluation", () => {
       }
       return printed;
     };
-    expect((await evaluateSite(model, at.site, racing, racing)).machines).toEqual(before);
+    // Depending on its version, Nix takes the inspected content from its store, or refuses.
+    const raced = await evaluateSite(model, at.site, racing, racing).then(
+      ({ machines }) => machines,
+      (error: unknown) => /NAR hash mismatch/.exec(String(error))?.[0] ?? error,
+    );
+    expect([before, "NAR hash mismatch"]).toContainEqual(raced);
     expect((await evaluated())["kw1"]?.liveSwitch).toBe(true);
   });
 
@@ -281,7 +286,7 @@ describe("the evaluation of a flake with an input", () => {
     expect(await processesOf()).toEqual(KEPT);
     writeFileSync(join(at.directory, "other", "flake.nix"), "{ outputs = _: { yes = false; }; }");
     expect((await evaluated())["kw1"]?.liveSwitch).toBe(true);
-    command("nix", ["flake", "update", ...lock]);
+    command("nix", ["flake", "update", "--flake", ...lock]);
     expect((await evaluated())["kw1"]?.liveSwitch).toBe(false);
   });
 });

@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { checkout } from "../../lab/paths";
-import { loadSite, parseSite } from "../siteFiles";
+import { parseSite, plainLabSite } from "../siteFiles";
 import { siteJson } from "../../site/siteJson";
 
 interface Result {
@@ -68,16 +68,21 @@ function attempt(expression: string, site: string): Result {
   return instantiate(args, { SITE_JSON: site });
 }
 
+const fileOf = (stack: string): string => join(checkout, "stacks", `${stack}.yaml`);
+
+/** The lab's add-ons require a tree that only a running lab has. */
+const yamlOf = (stack: string): string =>
+  stack === "lab" ? plainLabSite().toString() : readFileSync(fileOf(stack), "utf8");
+
 /** site.json of one of our stacks, written by the code of the program. */
 export function stackJson(name: string): string {
-  return siteJson(loadSite(join(checkout, "stacks", `${name}.yaml`)));
+  return siteJson(parseSite(yamlOf(name), fileOf(name)));
 }
 
 /** site.json of a stack after an edit of its YAML. */
 export function edited(stack: string, edit: (text: string) => string): string {
-  const file = join(checkout, "stacks", `${stack}.yaml`);
-  const text = readFileSync(file, "utf8");
+  const text = yamlOf(stack);
   const changed = edit(text);
   expect(changed).not.toBe(text);
-  return siteJson(parseSite(changed, file));
+  return siteJson(parseSite(changed, fileOf(stack)));
 }
