@@ -15,6 +15,7 @@ import { preview } from "./commands/preview";
 import type { PreviewFlags } from "./commands/preview";
 import { purge } from "./commands/purge";
 import type { PurgeFlags } from "./commands/purge";
+import { queue } from "./commands/queue";
 import { restore } from "./commands/restore";
 import { status } from "./commands/status";
 import { validate } from "./commands/validate";
@@ -103,6 +104,14 @@ function addReviewCommands(program: Command, { terminal, shared, end }: Invocati
     .option("--account <name>", "owner of the issue; default: the token's account")
     .action(async (args: string[], flags: Partial<DriftFlags>) => {
       end(await drift(terminal, { issue: false, ...flags, ...shared() }, args));
+    });
+
+  program
+    .command("queue")
+    .description("on Gitea or Forgejo, wait until earlier jobs of these workflows have ended")
+    .argument("<workflows...>", "names of their files, including that of this job")
+    .action(async (workflows: string[]) => {
+      end(await queue(terminal, workflows));
     });
 }
 

@@ -56,7 +56,7 @@ export async function apply(
   args: readonly string[],
 ): Promise<ExitCode> {
   const state = await exportedState(flags);
-  if (flags.hash === undefined) await refuseOutdatedRun(flags.account);
+  if (flags.hash === undefined) await refuseOutdatedRun(terminal, flags.account);
   const now = await takePreview(terminal, flags, args, "pulumi-microvm apply");
   terminal.print(textSummary(now.model, now.run, terminal));
   if (now.hash === undefined) {
@@ -67,7 +67,7 @@ export async function apply(
     // The engine reports new stack outputs and aliases as no change, but only an `up` records them.
     terminal.note("There is nothing to review. pulumi up records new stack outputs and aliases.");
   } else {
-    const reviewed = await reviewedPlan(flags, now);
+    const reviewed = await reviewedPlan(terminal, flags, now);
     if (!isSamePlan(reviewed.hash, now.hash.hash)) {
       terminal.print(differenceText(reviewed, now.hash, now));
       return EXIT.notReviewed;
@@ -99,11 +99,15 @@ function isSamePlan(reviewed: string, now: string): boolean {
 
 const SHORTEST_HASH = 12;
 
-async function reviewedPlan(flags: ApplyFlags, now: Reported): Promise<Reviewed> {
+async function reviewedPlan(
+  terminal: Terminal,
+  flags: ApplyFlags,
+  now: Reported,
+): Promise<Reviewed> {
   if (flags.hash !== undefined) {
     return { hash: flags.hash, entries: {}, place: "--hash", remedy: REVIEW_HERE };
   }
-  const forge = forgeOf(process.env, flags.account);
+  const forge = forgeOf(process.env, flags.account, terminal);
   const { commit, pullRequest: current } = workflowOf(process.env);
   const number = flags.pullRequest ?? current ?? (await pullRequestOf(forge, commit));
   if (number === undefined) {
@@ -130,11 +134,12 @@ async function reviewedPlan(flags: ApplyFlags, now: Reported): Promise<Reviewed>
  * A repeated run would undo what was merged after its commit. The first run of a merge may proceed:
  * the run of a newer merge follows it, and may refuse the older changes as not reviewed.
  */
-async function refuseOutdatedRun(account: string | undefined): Promise<void> {
+async function refuseOutdatedRun(terminal: Terminal, account: string | undefined): Promise<void> {
   const push = repeatedPush(process.env);
   if (push === undefined) return;
   const { branch, commit } = push;
-  if ((await newestCommit(forgeOf(process.env, account), branch)) === commit) return;
+  const forge = forgeOf(process.env, account, terminal);
+  if ((await newestCommit(forge, branch)) === commit) return;
   throw new CliError(
     `this run is outdated: ${branch} has newer commits than ${commit}; nothing was changed`,
     EXIT.notReviewed,
@@ -162,10 +167,13 @@ function requireUsable({ isSigned, hash }: Marker, place: string): void {
 
 function differenceText(reviewed: Reviewed, now: PlanHash, { model }: Reported): string {
   const urns = [...model.changes.map(({ urn }) => urn), ...model.unchanged];
-  const { added, changed, removed } = planDifference(reviewed.entries, now, urns);
+  const { added, changed, removed, unnamed } = planDifference(reviewed.entries, now, urns);
   const isListed = Object.keys(reviewed.entries).length > 0;
   const list = (what: string, names: string[]): string[] =>
-    names.map((urn) => `  ${what}: ${shortName(urn) || urn}`);
+    names.map((urn) => `  ${what}: ${shortName(urn)}`);
+  const gone =
+    `  no longer planned: ${unnamed} of the changes in the comment, for resources that are now ` +
+    "neither in the site nor in the state";
   return [
     `The plan differs from the one of ${reviewed.place}: nothing was changed.`,
     `  reviewed ${reviewed.hash}`,
@@ -175,6 +183,7 @@ function differenceText(reviewed: Reviewed, now: PlanHash, { model }: Reported):
           ...list("not reviewed", added),
           ...list("changed since", changed),
           ...list("no longer planned", removed),
+          ...(unnamed === 0 ? [] : [gone]),
         ]
       : []),
     reviewed.remedy,

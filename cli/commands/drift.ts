@@ -41,7 +41,7 @@ async function keepIssue(
   if (stack === "") throw new CliError("the stack is not known: pass --stack", EXIT.usage);
   const body = model.drift.length === 0 ? undefined : issueBody(reported);
   const issue = { title: `Drift of ${stack}`, body };
-  const done = await writeDriftIssue(forgeOf(process.env, account), stack, issue, key);
+  const done = await writeDriftIssue(forgeOf(process.env, account, terminal), stack, issue, key);
   terminal.note(`issue about drift: ${done}`);
 }
 

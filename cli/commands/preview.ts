@@ -1,5 +1,5 @@
 /** `pulumi-microvm preview`: runs a preview, and writes the report for a pull request. */
-import { appendFileSync, mkdirSync, writeFileSync } from "node:fs";
+import { appendFileSync, mkdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { CliError, EXIT, messageOf } from "../errors";
 import type { ExitCode } from "../errors";
@@ -72,9 +72,7 @@ export async function preview(
   const { model, run, hash } = reported;
   terminal.print(flags.json ? jsonOf(reported) : textSummary(model, run, terminal));
   if (flags.out !== undefined) writeFiles(flags.out, reported);
-  if (workflow.summaryFile !== undefined) {
-    appendFileSync(workflow.summaryFile, `${wholeReport(model, run)}\n`);
-  }
+  if (workflow.summaryFile !== undefined) appendSummary(terminal, workflow.summaryFile, reported);
   if (flags.comment) await publish(terminal, flags, reported);
   if (hash !== undefined) return EXIT.done;
   return model.problems.length > 0 ? EXIT.blocked : EXIT.failed;
@@ -97,6 +95,19 @@ function commentBody({ model, run, hash, stack, key }: Reported): string {
   return `${first}${comment(model, run, { longest: LONGEST_COMMENT - first.length })}`;
 }
 
+/** GitHub discards the whole summary of a step if it is larger. */
+const MOST_SUMMARY_BYTES = 1024 * 1024;
+/** The title and the overview of a report need about this. */
+const LEAST_SUMMARY_BYTES = 1024;
+
+/** The step may have written to the file before, for example for another stack. */
+function appendSummary(terminal: Terminal, file: string, { model, run }: Reported): void {
+  const used = statSync(file, { throwIfNoEntry: false })?.size ?? 0;
+  const longest = MOST_SUMMARY_BYTES - used - "\n".length;
+  if (longest < LEAST_SUMMARY_BYTES) terminal.note("The summary of this step is full.");
+  else appendFileSync(file, `${comment(model, run, { longest })}\n`);
+}
+
 function writeFiles(directory: string, reported: Reported): void {
   mkdirSync(directory, { recursive: true });
   const files = {
@@ -117,7 +128,7 @@ async function publish(
     const remedy = "Pass --pull-request NUMBER, or run it in a workflow of a pull request.";
     throw new CliError("there is no pull request to comment on", EXIT.usage, remedy);
   }
-  const forge = forgeOf(process.env, account);
+  const forge = forgeOf(process.env, account, terminal);
   const { stack, key } = reported;
   if (stack === "") throw new CliError("the stack is not known: pass --stack", EXIT.usage);
   try {

@@ -5,8 +5,8 @@
  * Link. Gitea returns all comments of one issue in a single answer without that header.
  */
 import { z } from "zod";
-import { CliError, EXIT, messageOf } from "../errors";
-import { parseJson } from "../json";
+import { ForgeError, isRefusal, send } from "./request";
+import type { Answer, Request } from "./request";
 
 export interface ForgeOptions {
   /** $GITHUB_API_URL. */
@@ -21,29 +21,20 @@ export interface ForgeOptions {
    * Actions.
    */
   fallbackAccount: string;
+  /** Waits, and tells the user why. */
+  wait: (seconds: number, why: string) => Promise<void>;
 }
 
-/** The API refused a request. */
-export class ForgeError extends CliError {
-  constructor(
-    readonly status: number,
-    what: string,
-    remedy?: string,
-  ) {
-    super(what, EXIT.failed, remedy);
-  }
-}
-
-const TIMEOUT_MS = 30_000;
+/** For a request with an uncertain result. */
 const ATTEMPTS = 3;
-const RETRY_MS = 1_000;
+/** For the rate limits of one request: how often, and how long in total. */
+const MOST_LIMITS = 5;
+const MOST_LIMITED_SECONDS = 600;
 /** An issue with more pages of comments has another problem. */
 const MOST_PAGES = 200;
 
-interface Answer {
-  body: unknown;
-  next: string | undefined;
-}
+/** The answer to a change: the comment or the issue. */
+const changed = z.union([z.object({ id: z.number() }), z.object({ number: z.number() })]);
 
 export class Forge {
   private readonly api: string;
@@ -56,11 +47,11 @@ export class Forge {
   async account(): Promise<string> {
     if (this.options.account !== undefined) return this.options.account;
     try {
-      return z.object({ login: z.string() }).parse(await this.get("/user")).login;
+      return (await this.get("/user", z.object({ login: z.string() }))).login;
     } catch (error) {
       // GitHub does not tell a workflow to which account its token belongs.
-      const isHidden = error instanceof ForgeError && [403, 404].includes(error.status);
-      if (isHidden && this.options.fallbackAccount !== "") return this.options.fallbackAccount;
+      const { fallbackAccount } = this.options;
+      if (isRefusal(error, 403, 404) && fallbackAccount !== "") return fallbackAccount;
       throw error;
     }
   }
@@ -71,27 +62,44 @@ export class Forge {
     return `/repos/${encodeURIComponent(owner)}/${encodeURIComponent(name)}${path}`;
   }
 
-  async get(path: string): Promise<unknown> {
-    return (await this.retried("GET", `${this.api}${path}`)).body;
+  async get<T>(path: string, schema: z.ZodType<T>): Promise<T> {
+    return (await this.retried({ method: "GET", url: `${this.api}${path}`, schema })).body;
   }
 
-  /** Never retried, because the first request may have created the object. */
-  async post(path: string, body: object): Promise<unknown> {
-    return (await this.request("POST", `${this.api}${path}`, body)).body;
+  /**
+   * Creates an object. A request with an uncertain result is never repeated, because the forge may
+   * still be working on it. Instead, `exists` looks for the object.
+   */
+  async post(path: string, body: object, exists?: () => Promise<boolean>): Promise<void> {
+    try {
+      await this.admitted({ method: "POST", url: `${this.api}${path}`, body, schema: changed });
+    } catch (error) {
+      if (!isUncertain(error) || exists === undefined) throw error;
+      for (let attempt = 1; attempt <= ATTEMPTS; attempt += 1) {
+        await this.wait(attempt, error.message);
+        if (await exists()) return;
+      }
+      throw error;
+    }
   }
 
-  async patch(path: string, body: object): Promise<unknown> {
-    return (await this.retried("PATCH", `${this.api}${path}`, body)).body;
+  async patch(path: string, body: object): Promise<void> {
+    await this.retried({ method: "PATCH", url: `${this.api}${path}`, body, schema: changed });
+  }
+
+  wait(seconds: number, why: string): Promise<void> {
+    return this.options.wait(seconds, why);
   }
 
   /** The items of all pages. */
   async list<T>(path: string, item: z.ZodType<T>): Promise<T[]> {
     const items: T[] = [];
+    const schema = z.array(item).nullable();
     // GitHub and Gitea name the size of a page differently. Each ignores the other's name.
     let url: string | undefined = withQuery(`${this.api}${path}`, { per_page: "100", limit: "50" });
     for (let page = 0; url !== undefined && page < MOST_PAGES; page += 1) {
-      const answer: Answer = await this.retried("GET", url);
-      items.push(...z.array(item).parse(answer.body ?? []));
+      const answer: Answer<T[] | null> = await this.retried({ method: "GET", url, schema });
+      items.push(...(answer.body ?? []));
       url = this.ownUrl(answer.next);
     }
     return items;
@@ -109,83 +117,38 @@ export class Forge {
     return `${here.origin}${path.pathname}${path.search}`;
   }
 
-  private async retried(method: string, url: string, body?: object): Promise<Answer> {
+  /** For requests that have the same effect if the forge gets them twice. */
+  private async retried<T>(request: Request<T>): Promise<Answer<T>> {
     for (let attempt = 1; ; attempt += 1) {
       try {
-        return await this.request(method, url, body);
+        return await this.admitted(request);
       } catch (error) {
-        const isTransient =
-          error instanceof ForgeError && (error.status >= 500 || error.status === 0);
-        if (!isTransient || attempt === ATTEMPTS) throw error;
-        await new Promise((wake) => setTimeout(wake, RETRY_MS * attempt));
+        if (!isUncertain(error) || attempt === ATTEMPTS) throw error;
+        await this.wait(attempt, error.message);
       }
     }
   }
 
-  private async request(method: string, url: string, body?: object): Promise<Answer> {
-    const what = `${method} ${new URL(url).pathname}`;
-    const response = await this.send(method, url, body).catch((error: unknown) => {
-      throw new ForgeError(0, `${what}: no answer from ${this.api}: ${causeOf(error)}`, NO_ANSWER);
-    });
-    const text = await response.text();
-    if (!response.ok) {
-      const why = messageIn(text);
-      throw new ForgeError(
-        response.status,
-        `${what}: ${response.status}${why === "" ? "" : `: ${why}`}`,
-        REMEDY[response.status],
-      );
+  /** Repeats a request after a rate limit. */
+  private async admitted<T>(request: Request<T>): Promise<Answer<T>> {
+    for (let limits = 1, seconds = 0; ; limits += 1) {
+      try {
+        return await send(request, this.options.token);
+      } catch (error) {
+        if (!(error instanceof ForgeError) || error.failure.kind !== "limited") throw error;
+        seconds += error.failure.seconds;
+        if (limits > MOST_LIMITS || seconds > MOST_LIMITED_SECONDS) throw error;
+        await this.wait(error.failure.seconds, error.message);
+      }
     }
-    return { body: parseJson(text), next: nextPage(response.headers.get("link")) };
-  }
-
-  private send(method: string, url: string, body: object | undefined): Promise<Response> {
-    return fetch(url, {
-      method,
-      headers: {
-        accept: "application/json",
-        authorization: `Bearer ${this.options.token}`,
-        "user-agent": "pulumi-microvm",
-        ...(body !== undefined && { "content-type": "application/json" }),
-      },
-      ...(body !== undefined && { body: JSON.stringify(body) }),
-      redirect: "error",
-      signal: AbortSignal.timeout(TIMEOUT_MS),
-    });
   }
 }
 
-/** By default, Node ignores HTTPS_PROXY and the CAs of the system. */
-const NO_ANSWER =
-  "Behind a proxy, set NODE_USE_ENV_PROXY=1 (Node 22.21 or newer); for a private CA, set " +
-  "NODE_EXTRA_CA_CERTS to its file.";
-
-const REMEDY: Readonly<Record<number, string>> = {
-  401: "The token is invalid or expired: pass the workflow's own as GITHUB_TOKEN.",
-  403: "Give the job permissions: pull-requests: write, and issues: write for drift.",
-  404: "Check GITHUB_REPOSITORY, and that the token may read the repository.",
-};
-
-function causeOf(error: unknown): string {
-  const cause = error instanceof Error ? error.cause : undefined;
-  return cause instanceof Error ? cause.message : messageOf(error);
-}
-
-function messageIn(text: string): string {
-  const found = z.object({ message: z.string() }).safeParse(parseJson(text));
-  return found.success ? found.data.message : "";
-}
+const isUncertain = (error: unknown): error is ForgeError =>
+  error instanceof ForgeError && error.failure.kind === "uncertain";
 
 function withQuery(url: string, more: Record<string, string>): string {
   const full = new URL(url);
   for (const [name, value] of Object.entries(more)) full.searchParams.set(name, value);
   return full.href;
-}
-
-/** `<URL>; rel="next", ...` (RFC 8288). */
-function nextPage(header: string | null): string | undefined {
-  for (const [, url, parameters = ""] of (header ?? "").matchAll(/<([^>]*)>([^<]*)/g)) {
-    if (/;\s*rel="?next"?(\s|;|,|$)/.test(parameters)) return url;
-  }
-  return undefined;
 }

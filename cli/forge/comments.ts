@@ -1,9 +1,9 @@
 /** Each stack has one comment on a pull request, which is updated in place. */
 import { z } from "zod";
-import { ForgeError } from "./api";
 import type { Forge } from "./api";
 import { readMarker } from "./marker";
 import type { Marker } from "./marker";
+import { isRefusal } from "./request";
 
 const commentSchema = z.object({
   id: z.number(),
@@ -45,9 +45,11 @@ export async function writeComment(
   body: string,
   key: string | undefined,
 ): Promise<"updated" | "created"> {
-  const found = await findComment(forge, pullRequest, stack, key);
+  const find = (): Promise<Found | undefined> => findComment(forge, pullRequest, stack, key);
+  const found = await find();
   if (found === undefined) {
-    await forge.post(forge.inRepository(`/issues/${pullRequest}/comments`), { body });
+    const path = forge.inRepository(`/issues/${pullRequest}/comments`);
+    await forge.post(path, { body }, async () => (await find()) !== undefined);
     return "created";
   }
   await forge.patch(forge.inRepository(`/issues/comments/${found.id}`), { body });
@@ -67,11 +69,8 @@ const pullSchema = z.object({
 export async function pullRequestOf(forge: Forge, commit: string): Promise<number | undefined> {
   const path = forge.inRepository(`/commits/${encodeURIComponent(commit)}`);
   const listed = await found(() => forge.list(`${path}/pulls`, pullSchema));
-  const one = listed ?? [(await found(() => forge.get(`${path}/pull`))) ?? []].flat();
-  const merged = z
-    .array(pullSchema)
-    .parse(one)
-    .filter(({ merged_at: at }) => typeof at === "string" && at !== "");
+  const pulls = listed ?? [(await found(() => forge.get(`${path}/pull`, pullSchema))) ?? []].flat();
+  const merged = pulls.filter(({ merged_at: at }) => typeof at === "string" && at !== "");
   const exact = merged.find(({ merge_commit_sha: sha }) => sha === commit);
   return (exact ?? merged[0])?.number;
 }
@@ -81,7 +80,7 @@ async function found<T>(request: () => Promise<T>): Promise<T | undefined> {
   try {
     return await request();
   } catch (error) {
-    if (error instanceof ForgeError && error.status === 404) return undefined;
+    if (isRefusal(error, 404)) return undefined;
     throw error;
   }
 }

@@ -24,15 +24,17 @@ export async function writeDriftIssue(
   const open = await findIssues(forge, stack, key);
   if (body === undefined) {
     for (const number of open) {
+      // First, so that a later run does not find the issue and repeat the comment.
+      await forge.patch(forge.inRepository(`/issues/${number}`), { state: "closed" });
       const comment = { body: "The drift is gone." };
       await forge.post(forge.inRepository(`/issues/${number}/comments`), comment);
-      await forge.patch(forge.inRepository(`/issues/${number}`), { state: "closed" });
     }
     return open.length === 0 ? "nothing" : "closed";
   }
   const [first] = open;
   if (first === undefined) {
-    await forge.post(forge.inRepository("/issues"), { title, body });
+    const exists = async (): Promise<boolean> => (await findIssues(forge, stack, key)).length > 0;
+    await forge.post(forge.inRepository("/issues"), { title, body }, exists);
     return "opened";
   }
   await forge.patch(forge.inRepository(`/issues/${first}`), { body });

@@ -1,7 +1,9 @@
 /** The variables of a workflow. GitHub, Gitea and Forgejo Actions set the same names. */
 import { readFileSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
 import { z } from "zod";
 import { CliError, EXIT } from "../errors";
+import type { Terminal } from "../terminal";
 import { Forge } from "./api";
 
 const eventSchema = z.object({
@@ -68,8 +70,23 @@ function jobUrl(env: NodeJS.ProcessEnv): string {
 const isGitea = (env: NodeJS.ProcessEnv): boolean =>
   setting(env, "GITEA_ACTIONS") === "true" || setting(env, "FORGEJO_ACTIONS") === "true";
 
+/** The number of this run of Gitea or Forgejo Actions. Throws elsewhere. */
+export function giteaRun(env: NodeJS.ProcessEnv): number {
+  const number = setting(env, "GITHUB_RUN_NUMBER");
+  if (isGitea(env) && /^\d+$/.test(number)) return Number(number);
+  throw new CliError(
+    "this is not a job of Gitea or Forgejo Actions",
+    EXIT.usage,
+    "On GitHub, give the workflows the same `concurrency` group instead.",
+  );
+}
+
 /** The API of the forge, with the workflow's token. `account`: whose comments are read. */
-export function forgeOf(env: NodeJS.ProcessEnv, account: string | undefined): Forge {
+export function forgeOf(
+  env: NodeJS.ProcessEnv,
+  account: string | undefined,
+  terminal: Pick<Terminal, "note">,
+): Forge {
   const required = (name: string, how: string): string => {
     const value = setting(env, name);
     if (value !== "") return value;
@@ -84,6 +101,10 @@ export function forgeOf(env: NodeJS.ProcessEnv, account: string | undefined): Fo
     ),
     account,
     fallbackAccount: defaultAccount(env),
+    wait: (seconds, why) => {
+      terminal.note(`${why}; waiting ${seconds} s`);
+      return sleep(seconds * 1000);
+    },
   });
 }
 

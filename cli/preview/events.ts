@@ -4,6 +4,7 @@
  */
 import { z } from "zod";
 import { parseJson } from "../json";
+import { isEvaluator } from "./urn";
 import { ValueReader } from "./values";
 import type { ValueMap } from "./values";
 
@@ -118,6 +119,7 @@ export function parseEventLog(text: string, reader: ValueReader): EventLog {
   const log: EventLog = { steps: [], refreshes: [], diagnostics: [], isComplete: false, hasGaps };
   for (const event of events) {
     const { resourcePreEvent: planned, resOutputsEvent: done } = event;
+    if (isEvaluator((planned ?? done)?.metadata.urn ?? "")) continue;
     if (planned !== undefined && planned.metadata.op !== REFRESH) {
       log.steps.push(step(planned.metadata, reader));
     }

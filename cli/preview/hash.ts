@@ -60,9 +60,10 @@ function whatHappens(step: Step): string | undefined {
     ({ isIntended, path }) => isIntended && !left.includes(path),
   );
   if (intended.length === 0) return undefined;
-  const paths = intended.map(
-    ({ path, kind, after: value }) => `${JSON.stringify(path)} ${kind} ${canonical(value)}`,
-  );
+  const paths = intended.map(({ path, kind, after: value }) => {
+    const covered = isMap(value) ? without(left, value, path) : value;
+    return `${JSON.stringify(path)} ${kind} ${canonical(covered)}`;
+  });
   return [op, ...paths].join(" ");
 }
 
@@ -80,8 +81,9 @@ function without(paths: readonly string[], values: ValueMap, prefix = ""): Value
 interface PlanDifference {
   added: string[];
   changed: string[];
-  /** URNs, or their short hashes if the steps do not contain them. */
   removed: string[];
+  /** How many more were removed. Their URNs are unknown, because a comment has only hashes. */
+  unnamed: number;
 }
 
 export function planDifference(
@@ -90,16 +92,16 @@ export function planDifference(
   urns: readonly string[],
 ): PlanDifference {
   const names = new Map(urns.map((urn) => [short(urn), urn]));
-  const nameOf = (key: string): string => names.get(key) ?? key;
+  const named = (keys: string[]): string[] => keys.flatMap((key) => names.get(key) ?? []);
   const keys = Object.keys(now.entries);
+  const removed = Object.keys(reviewed).filter((key) => now.entries[key] === undefined);
   return {
-    added: keys.filter((key) => reviewed[key] === undefined).map(nameOf),
-    changed: keys
-      .filter((key) => reviewed[key] !== undefined && reviewed[key] !== now.entries[key])
-      .map(nameOf),
-    removed: Object.keys(reviewed)
-      .filter((key) => now.entries[key] === undefined)
-      .map(nameOf),
+    added: named(keys.filter((key) => reviewed[key] === undefined)),
+    changed: named(
+      keys.filter((key) => reviewed[key] !== undefined && reviewed[key] !== now.entries[key]),
+    ),
+    removed: named(removed),
+    unnamed: removed.filter((key) => !names.has(key)).length,
   };
 }
 

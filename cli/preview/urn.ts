@@ -25,6 +25,16 @@ const COMPONENTS = "pulumi-microvm:components:";
 export const isComponent = (urn: string): boolean => parseUrn(urn).type.startsWith(COMPONENTS);
 
 /**
+ * Whether this is the default provider of `command`. The engine creates it in a pass that evaluates
+ * the flake, and deletes it in a pass that finds the evaluation in the cache. It has no settings
+ * and changes nothing, so it is not part of a plan. Pulumi's own output omits it too.
+ */
+export function isEvaluator(urn: string): boolean {
+  const { type, name } = parseUrn(urn);
+  return type === "pulumi:providers:command" && /^default(_\d|$)/.test(name);
+}
+
+/**
  * `MicroVm kw1`, `component MicroVm kw1`. Types of other packages keep their full name. Empty for
  * no URN.
  */

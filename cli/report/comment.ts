@@ -41,6 +41,7 @@ const WORDING = {
 type Kind = keyof typeof WORDING;
 
 export interface CommentOptions {
+  /** In bytes. */
   longest?: number;
   /** Default: preview. */
   kind?: Kind;

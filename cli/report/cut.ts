@@ -16,20 +16,25 @@ export interface Block {
   importance: number;
 }
 
-/** GitHub refuses comments over 65,536 characters, Gitea and Forgejo have larger limits. */
+/** In bytes. GitHub refuses comments over 65,536 characters. Gitea and Forgejo accept more. */
 export const LONGEST_COMMENT = 60_000;
 
-/** The blocks as one text. `where` ends the notes about omissions: `: the artifact has all`. */
+const bytes = (text: string): number => Buffer.byteLength(text);
+
+/**
+ * The blocks as one text of at most `longest` bytes. `where` ends the notes about omissions:
+ * `: the artifact has all`.
+ */
 export function fit(blocks: readonly Block[], where: string, longest: number): string {
   const kept = new Map(blocks.map((block) => [block, block.items.length]));
   const text = (): string => blocks.map((block) => render(block, kept, where)).join("");
   const byImportance = [...blocks].sort((a, b) => a.importance - b.importance);
   for (const block of byImportance) {
-    if (text().length <= longest) break;
+    if (bytes(text()) <= longest) break;
     leaveOut(block, kept, text, longest);
   }
   const whole = text();
-  return whole.length <= longest ? whole : cutOff(whole, where, longest);
+  return bytes(whole) <= longest ? whole : cutOff(whole, where, longest);
 }
 
 /** Finds the largest number of items with which the text still fits. */
@@ -44,7 +49,7 @@ function leaveOut(
   while (tooMany - fits > 1) {
     const middle = Math.floor((fits + tooMany) / 2);
     kept.set(block, middle);
-    if (text().length <= longest) fits = middle;
+    if (bytes(text()) <= longest) fits = middle;
     else tooMany = middle;
   }
   kept.set(block, fits);
@@ -62,8 +67,9 @@ function render(block: Block, kept: ReadonlyMap<Block, number>, where: string): 
 /** Only needed if the parts that must stay are too long by themselves. */
 function cutOff(text: string, where: string, longest: number): string {
   const note = `\n\n*The rest is left out${where}.*\n`;
-  const end = text.lastIndexOf("\n", longest - note.length - CLOSING.length);
-  return `${text.slice(0, Math.max(0, end))}${CLOSING}${note}`;
+  const encoded = Buffer.from(text);
+  const end = encoded.lastIndexOf("\n", Math.max(0, longest - bytes(note) - CLOSING.length));
+  return `${encoded.toString("utf8", 0, Math.max(0, end))}${CLOSING}${note}`;
 }
 
 /** Ends a block of code or folded details that the cut may have left open. */

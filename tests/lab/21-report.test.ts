@@ -9,7 +9,8 @@ import { mkdtempSync, readFileSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { z } from "zod";
-import { STACK, lab, on, program, pulumi, unreachableRoute } from "./lab";
+import { MAIN, STACK, lab, ok, on, program, pulumi, state, unreachableRoute, up } from "./lab";
+import type { Ended } from "./lab";
 import { FlakeCopy, SiteCopy } from "./site";
 import { writeRecording } from "../previewRecordings";
 import { recorded } from "./previewRecording";
@@ -91,6 +92,48 @@ test("a blocked step", async () => {
   } finally {
     await on("hv1", "systemctl start libvirtd");
   }
+});
+
+describe("a plan does not depend on the cache of evaluations", () => {
+  const reportSchema = z.object({ hash: z.string(), counts: z.unknown(), deletions: z.unknown() });
+  const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-caches-"));
+  afterAll(() => rmSync(directory, { recursive: true, force: true }));
+
+  /** Runs `pulumi-microvm` as on a machine with this cache, which is empty at first. */
+  const withCache = (name: string, ...words: string[]): Promise<Ended> => {
+    const cache = `XDG_CACHE_HOME=${join(directory, name)}`;
+    return lab(["exec", "env", cache, process.execPath, MAIN, STACK, ...words]);
+  };
+
+  async function report(cache: string): Promise<z.infer<typeof reportSchema>> {
+    const { code, stdout, text } = await withCache(cache, "preview", "--json");
+    if (code !== 0) throw new Error(text);
+    return reportSchema.parse(JSON.parse(stdout));
+  }
+
+  const evaluations = (cache: string): string[] =>
+    readdirSync(join(directory, cache, "pulumi-microvm", "evaluations"));
+
+  test("apply accepts a cold preview with a warm cache, and the reverse", async () => {
+    const isRunning = async (): Promise<unknown> =>
+      (await state()).get("MicroVm kw2")?.outputs?.["running"];
+    // With a cached evaluation, which leaves no provider of `command` in the state.
+    await up();
+
+    await site.set({ ...base, "vms.kw2.running": false });
+    const cold = await report("first");
+    expect(evaluations("first")).toHaveLength(1);
+    await ok(withCache("first", "apply", "--hash", cold.hash));
+    expect(await isRunning()).toBe(false);
+
+    await site.set(base);
+    const evaluated = await report("second");
+    const warm = await report("second");
+    expect(warm).toEqual(evaluated);
+    expect(warm).toMatchObject({ counts: { create: 0, update: 1, delete: 0 }, deletions: [] });
+    await ok(withCache("third", "apply", "--hash", warm.hash));
+    expect(await isRunning()).toBe(true);
+  });
 });
 
 describe("the program", () => {

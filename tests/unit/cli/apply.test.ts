@@ -76,6 +76,15 @@ describe("apply", () => {
     expect(out).toContain("no longer planned: Volume v");
   });
 
+  test("counts reviewed changes whose resources are no longer known", async () => {
+    pulumiPreviews([vm(1), step("Volume", "v", { op: "create" }), END]);
+    await review();
+    pulumiPreviews([vm(1), END]);
+    const { code, out } = await run("apply");
+    expect(code).toBe(4);
+    expect(out).toContain("no longer planned: 1 of the changes in the comment, for resources that");
+  });
+
   test.each([
     ["nobody reviewed it", () => Promise.resolve(), /has no comment of this workflow's account/],
     [

@@ -13,6 +13,8 @@ import { KEY, calls, forge, place, pulumiPreviews, run, useStandIns, vm } from "
 
 useStandIns();
 
+const MIB = 1024 * 1024;
+
 describe("preview", () => {
   test("writes files, the summary of the job and the comment", async () => {
     const summary = place("summary");
@@ -32,6 +34,22 @@ describe("preview", () => {
     expect(readFileSync(summary, "utf8")).toMatch(/^before\n## `site\/prod`/);
     const json: unknown = JSON.parse(readFileSync(join(place("out"), "preview.json"), "utf8"));
     expect(json).toMatchObject({ version: 1, stack: "site/prod", isWhole: true });
+  });
+
+  test.each([0, 900_000, MIB])("keeps a summary of %d bytes within 1 MiB", async (before) => {
+    const summary = place("summary");
+    writeFileSync(summary, "x".repeat(before));
+    process.env["GITHUB_STEP_SUMMARY"] = summary;
+    // Fewer characters than the limit, but more bytes.
+    const text = "€".repeat(200);
+    const warnings = Array.from({ length: 2_000 }, (_, at) => said("warning", `${at} ${text}`));
+    pulumiPreviews([vm(1), ...warnings, END]);
+    expect((await run("preview", "--out", place("out"))).code).toBe(0);
+    expect(readFileSync(join(place("out"), "report.md")).length).toBeGreaterThan(MIB);
+    const written = readFileSync(summary);
+    expect(written.length).toBeLessThanOrEqual(MIB);
+    const added = written.subarray(before).toString();
+    expect(added).toMatch(before === MIB ? /^$/ : /^## `site\/prod`[^]* warnings left out: see /);
   });
 
   test("that fails is reported too, and renews the same comment", async () => {

@@ -69,6 +69,11 @@ export const componentStep = (name: string, parts: StepParts): object => ({
   ),
 });
 
+/** Of a provider without a parent. */
+export const providerStep = (name: string, parts: StepParts, of = "command"): object => ({
+  resourcePreEvent: metadata(`urn:pulumi:prod::site::pulumi:providers:${of}::${name}`, parts),
+});
+
 export const refresh = (type: string, name: string, parts: StepParts): object => ({
   resOutputsEvent: metadata(urnOf(type, name), { op: "refresh", ...parts }),
 });

@@ -30,6 +30,27 @@ export interface FakePull {
 
 export type Kind = "github" | "gitea";
 
+/** A fault of the forge, or of a proxy in front of it. */
+export interface Failure {
+  status: number;
+  headers?: Record<string, string>;
+  /** Default: a message in JSON. */
+  text?: string;
+  /** The connection ends within the body. */
+  isCut?: boolean;
+  /** The forge has carried out the request all the same. */
+  isDone?: boolean;
+}
+
+/** A job that a runner of Gitea has taken. */
+export interface FakeTask {
+  id: number;
+  run_number: number;
+  workflow_id: string;
+  status: string;
+  created_at: string;
+}
+
 const bodySchema = z.object({
   body: z.string().optional(),
   title: z.string().optional(),
@@ -45,8 +66,9 @@ export class FakeForge {
   pulls: Record<string, FakePull[]> = {};
   /** Branch -> its newest commit. */
   heads: Record<string, string> = {};
-  /** Answers that come before the forge's own answers: a status for each request. */
-  failures: number[] = [];
+  tasks: FakeTask[] = [];
+  /** Answers instead of the forge's own, one for each request. A number is a status, 0: none. */
+  failures: (number | Failure)[] = [];
   /** Whose token it is. */
   login: string;
   private nextId = 1000;
@@ -95,11 +117,14 @@ export class FakeForge {
     for await (const chunk of request) if (Buffer.isBuffer(chunk)) chunks.push(chunk);
     const text = Buffer.concat(chunks).toString();
     const body = bodySchema.parse(text === "" ? {} : JSON.parse(text));
-    const failure = this.failures.shift();
-    const { status, data, headers } =
-      failure === undefined || failure === 0
-        ? this.route(request.method ?? "", path, url, body)
-        : { status: failure, data: { message: "as the test wants it" }, headers: {} };
+    const next = this.failures.shift() ?? 0;
+    const failure = typeof next === "number" ? { status: next } : next;
+    if (failure.status !== 0) {
+      if (failure.isDone === true) this.route(request.method ?? "", path, url, body);
+      fail(response, failure);
+      return;
+    }
+    const { status, data, headers } = this.route(request.method ?? "", path, url, body);
     response.writeHead(status, { "content-type": "application/json", ...headers });
     response.end(JSON.stringify(data));
   }
@@ -155,6 +180,11 @@ export class FakeForge {
       Object.assign(found, body);
       return plain(200, found);
     }
+    if (rest === "/actions/tasks" && this.kind === "gitea") {
+      const newestFirst = [...this.tasks].sort((a, b) => b.id - a.id);
+      const { data } = this.page(newestFirst, url);
+      return plain(200, { workflow_runs: data, total_count: this.tasks.length });
+    }
     const head = this.heads[url.searchParams.get("sha") ?? ""];
     if (rest === "/commits" && head !== undefined) return plain(200, [{ sha: head }]);
     const [, sha = "", what] = /^\/commits\/([^/]+)\/(pulls?)$/.exec(rest) ?? [];
@@ -182,6 +212,13 @@ export class FakeForge {
     const link = `<${next.href}>; rel="next", <${last.href}>; rel="last"`;
     return { status: 200, data, headers: { link } };
   }
+}
+
+function fail(response: ServerResponse, { status, headers, text, isCut }: Failure): void {
+  const body = text ?? JSON.stringify({ message: "as the test wants it" });
+  response.writeHead(status, { "content-type": "application/json", ...headers });
+  if (isCut === true) response.write(body.slice(0, 5), () => response.destroy());
+  else response.end(body);
 }
 
 function isAddress(address: AddressInfo | string | null): address is AddressInfo {

@@ -1,11 +1,12 @@
 /** The sticky comment and the issue of drift, on GitHub and on Gitea or Forgejo. */
-import { Forge, ForgeError } from "../../../cli/forge/api";
+import { Forge } from "../../../cli/forge/api";
 import { newestCommit } from "../../../cli/forge/branch";
 import { findComment, pullRequestOf, writeComment } from "../../../cli/forge/comments";
 import { writeDriftIssue } from "../../../cli/forge/driftIssue";
 import { forgeOf, workflowOf } from "../../../cli/forge/environment";
 import { marker, readMarker } from "../../../cli/forge/marker";
 import type { MarkerFacts } from "../../../cli/forge/marker";
+import { ForgeError } from "../../../cli/forge/request";
 import { FakeForge } from "./fakeForge";
 import type { Kind } from "./fakeForge";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -14,6 +15,8 @@ import { join } from "node:path";
 
 const KEY = "a key";
 const STACK = "site/prod";
+const SILENT = { note: () => undefined };
+const wait = (): Promise<void> => Promise.resolve();
 const facts = (more: Partial<MarkerFacts> = {}): MarkerFacts => ({
   kind: "preview",
   stack: STACK,
@@ -69,7 +72,7 @@ describe.each(["github", "gitea"] as const)("%s", (kind: Kind) => {
   });
   beforeEach(async () => {
     server = await FakeForge.start(kind);
-    forge = forgeOf(environment(), undefined);
+    forge = forgeOf(environment(), undefined, SILENT);
   });
   afterEach(() => server.stop());
 
@@ -99,26 +102,24 @@ describe.each(["github", "gitea"] as const)("%s", (kind: Kind) => {
 
   test("--account names another one", async () => {
     server.comment(7, "robot", bodyOf("by the robot"));
-    const named = forgeOf(environment(), "robot");
+    const named = forgeOf(environment(), "robot", SILENT);
     expect(await findComment(named, 7, STACK, KEY)).toBeDefined();
     expect(server.requests).not.toContain("GET /user");
   });
 
-  test("a server error is tried again; a comment is not posted twice", async () => {
-    server.failures = kind === "github" ? [0, 502] : [502];
+  test("a server error is tried again, and the user learns why it waits", async () => {
+    const notes: string[] = [];
+    forge = forgeOf(environment(), undefined, { note: (text) => void notes.push(text) });
+    server.failures = [0, 502];
     expect(await write(bodyOf("one"))).toBe("created");
-    server.failures = [0, 0, 502];
-    await expect(writeComment(forge, 9, STACK, bodyOf("x"), KEY)).rejects.toThrow(
-      "POST " + new URL(server.apiUrl).pathname.replace(/\/$/, "") + "/repos/me/site/issues/9",
-    );
-    expect(server.comments).toHaveLength(1);
+    expect(notes).toEqual([expect.stringMatching(/^GET .*\/comments: 502.*; waiting 1 s$/)]);
   });
 
   test("a refusal names the request and the remedy", async () => {
     server.failures = [0, 403];
     const error: unknown = await write(bodyOf("one")).catch((failure: unknown) => failure);
     if (!(error instanceof ForgeError)) throw new Error(String(error));
-    expect(error.status).toBe(403);
+    expect(error.failure).toEqual({ kind: "refused", status: 403 });
     expect(error.remedy).toContain("pull-requests: write");
   });
 
@@ -176,7 +177,7 @@ test("the token stays with the API, whatever a header names as the next page", a
     });
   });
   try {
-    const options = { apiUrl: server.apiUrl, repository: "me/site", token: "t" };
+    const options = { apiUrl: server.apiUrl, repository: "me/site", token: "t", wait };
     const forge = new Forge({ ...options, account: "a", fallbackAccount: "" });
     expect(await findComment(forge, 7, STACK, KEY)).toBeUndefined();
     expect(other.requests).toEqual([]);
@@ -189,7 +190,7 @@ test("the token stays with the API, whatever a header names as the next page", a
 });
 
 test("without an answer, the error names Node's settings for a proxy and a CA", async () => {
-  const options = { apiUrl: "http://127.0.0.1:1", repository: "me/site", token: "t" };
+  const options = { apiUrl: "http://127.0.0.1:1", repository: "me/site", token: "t", wait };
   const forge = new Forge({ ...options, account: "a", fallbackAccount: "" });
   const failed = await forge.post("/x", {}).catch((error: unknown) => error);
   if (!(failed instanceof ForgeError)) throw new Error("it did not fail");
@@ -220,6 +221,6 @@ describe("the workflow", () => {
 
   test("elsewhere nothing is known, and what is missing is named", () => {
     expect(workflowOf({})).toMatchObject({ commit: "", jobUrl: "", pullRequest: undefined });
-    expect(() => forgeOf({}, undefined)).toThrow("GITHUB_API_URL is not set");
+    expect(() => forgeOf({}, undefined, SILENT)).toThrow("GITHUB_API_URL is not set");
   });
 });

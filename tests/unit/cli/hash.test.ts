@@ -1,6 +1,7 @@
 /** The hash of a plan: what it covers, and what it does not. */
 import { planDifference } from "../../../cli/preview/hash";
 import { END, UNKNOWN, build, plain, planOf, refresh, said, secret, step, urnOf } from "./eventLog";
+import { providerStep } from "./eventLog";
 
 describe("the hash", () => {
   const hashOf = (events: object[], key?: string): string | undefined =>
@@ -61,6 +62,33 @@ describe("the hash", () => {
     }
   });
 
+  test("does not cover the place of a checkout within a value that is added as a whole", () => {
+    const adopted = (directory: string, name: string): object => {
+      const adopter = { name, source: `${directory}/cilium.yaml:3` };
+      return step("Seed", "cilium", { new: { adopter }, diff: { adopter: "input" } });
+    };
+    expect(hashOf([adopted("/here", "a")])).toBe(hashOf([adopted("/there", "a")]));
+    expect(hashOf([adopted("/here", "a")])).not.toBe(hashOf([adopted("/here", "b")]));
+  });
+
+  test.each([
+    ["create", { old: null }],
+    ["same", {}],
+    ["delete", { new: null }],
+  ])("neither it nor the report depends on the cache of evaluations: %s", (op, parts) => {
+    const provider = providerStep("default_1_2_1", { op, ...parts });
+    expect(build([provider, update(1), END])).toEqual(build([update(1), END]));
+  });
+
+  test.each([
+    ["command", "mine"],
+    ["aws", "default_7_0_0"],
+    ["microvm", "default"],
+  ])("covers the provider %s %s", (of, name) => {
+    const provider = providerStep(name, { op: "create", old: null }, of);
+    expect(hashOf([provider, update(1)])).not.toBe(hashOf([update(1)]));
+  });
+
   const protect = (op: string, isProtected: boolean): object =>
     step("Volume", "v", { op, protect: [false, isProtected] });
   const cases: [string, object[], object[]][] = [
@@ -109,6 +137,7 @@ describe("the hash", () => {
       added: [urnOf("NixClosure", "c")],
       changed: [urnOf("MicroVm", "kw1")],
       removed: [urnOf("Volume", "v")],
+      unnamed: 0,
     });
   });
 });

@@ -5,12 +5,30 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parse } from "yaml";
 import { z } from "zod";
+import { checkout } from "../../../lab/paths";
 import { SOAK } from "../../selection";
 import { parseCommandLine } from "./commandLine";
 
-const TEMPLATE = join(__dirname, "..", "..", "..", "templates", "site");
+const TEMPLATE = join(checkout, "templates", "site");
 const KINDS = [".github", ".gitea"] as const;
 const NAMES = ["apply.yml", "destroy.yml", "drift.yml", "preview.yml"];
+/** They change the stack. */
+const CHANGING = ["apply.yml", "destroy.yml"];
+const QUEUE = `npx pulumi-microvm queue ${CHANGING.join(" ")}`;
+
+/**
+ * Versions whose action.yml asks for Node 24, or for no Node. checkout@v6 fails on some runners of
+ * Gitea and Forgejo, and upload-artifact since v4 refuses these forges.
+ */
+const ACTIONS = [
+  "actions/checkout@v5",
+  "actions/setup-node@v6",
+  "actions/upload-artifact@v3.2.2",
+  "actions/upload-artifact@v6",
+  "azure/setup-helm@v5",
+  "cachix/install-nix-action@v31",
+  "pulumi/actions@v7",
+];
 
 const stepSchema = z.strictObject({
   uses: z.string().optional(),
@@ -66,12 +84,11 @@ describe.each(KINDS.flatMap((kind) => NAMES.map((name) => [kind, name] as const)
       for (const { run = "" } of steps) expect(run).not.toContain("${{");
     });
 
-    test("keeps the token out of the checkout, and gives it to one step", () => {
+    test("keeps the token out of the checkout, and gives it only to our commands", () => {
       const checkout = steps.find(({ uses = "" }) => uses.includes("actions/checkout@"));
       expect(checkout?.with).toMatchObject({ "persist-credentials": false });
       const holders = steps.filter(({ env = {} }) => "GITHUB_TOKEN" in env);
-      expect(holders).toHaveLength(name === "destroy.yml" ? 0 : 1);
-      for (const { run } of holders) expect(run).toMatch(/^npx pulumi-microvm /);
+      expect(holders).toEqual(steps.filter(({ run }) => run?.startsWith("npx pulumi-microvm ")));
       expect(Object.keys(workflow.env)).not.toContain("GITHUB_TOKEN");
     });
 
@@ -85,17 +102,23 @@ describe.each(KINDS.flatMap((kind) => NAMES.map((name) => [kind, name] as const)
     });
 
     test("changes hosts only in a protected environment, one run at a time", () => {
-      if (["preview.yml", "drift.yml"].includes(name)) return;
+      if (!CHANGING.includes(name)) return;
       expect(workflow.concurrency.group).toBe("prod");
       for (const job of jobsOf(workflow)) expect(job.environment).toBe("prod");
+      if (kind !== ".gitea") return;
+      expect(steps.at(-2)?.run).toBe(QUEUE);
+      expect(workflow.permissions["actions"]).toBe("read");
     });
 
-    test("names actions with a version, on Gitea and Forgejo with their full address", () => {
-      const prefix = kind === ".gitea" ? "https://github\\.com/" : "";
-      for (const { uses } of steps) {
-        if (uses !== undefined)
-          expect(uses).toMatch(new RegExp(`^${prefix}[\\w-]+/[\\w-]+@v\\d+$`));
-      }
+    test("installs the version of Pulumi that the repository pins", () => {
+      const pulumi = steps.find(({ uses = "" }) => uses.includes("pulumi/actions@"));
+      expect(pulumi?.with).toEqual({ "pulumi-version-file": ".pulumi.version" });
+    });
+
+    test("uses actions for Node 24, on Gitea and Forgejo with their full address", () => {
+      const prefix = kind === ".gitea" ? "https://github.com/" : "";
+      const known = ACTIONS.map((action) => `${prefix}${action}`);
+      for (const uses of steps.flatMap(({ uses }) => uses ?? [])) expect(known).toContain(uses);
     });
 
     test("calls commands and options that there are", async () => {
@@ -111,12 +134,36 @@ describe.each(KINDS.flatMap((kind) => NAMES.map((name) => [kind, name] as const)
   },
 );
 
-test.each(NAMES)("%s is the same for all forges but for the addresses of actions", (name) => {
+test.each(NAMES)("%s is the same for all forges but for actions and the queue", (name) => {
   const converted = textOf(".github", name)
     .replace(/uses: /g, "uses: https://github.com/")
     // Gitea and Forgejo have the older protocol of artifacts.
-    .replace("upload-artifact@v4", "upload-artifact@v3");
-  expect(textOf(".gitea", name)).toBe(converted);
+    .replace("upload-artifact@v6", "upload-artifact@v3.2.2");
+  const withoutQueue = textOf(".gitea", name)
+    .replace("  actions: read\n", "")
+    .replace(/^.*\n.* pulumi-microvm queue .*\n.*\n.*\n/m, "");
+  expect(withoutQueue).toBe(converted);
+});
+
+test("the template pins the version of Pulumi that the lab runs", () => {
+  const pinned = readFileSync(join(TEMPLATE, ".pulumi.version"), "utf8").trim();
+  const engine = readFileSync(join(checkout, "lab", "engine.ts"), "utf8");
+  expect(engine).toContain(`const VERSION = "${pinned}";`);
+});
+
+describe("our own workflows", () => {
+  const ownText = (name: string): string =>
+    readFileSync(join(checkout, ".github", "workflows", name), "utf8");
+
+  test.each(["release.yml", "tests.yml"])("%s uses the same actions", (name) => {
+    const used = [...ownText(name).matchAll(/uses: (\S+)/g)].map(([, action]) => action);
+    expect(used.length).toBeGreaterThan(0);
+    expect(ACTIONS).toEqual(expect.arrayContaining(used));
+  });
+
+  test("a release goes to npm's default registry", () => {
+    expect(ownText("release.yml")).not.toMatch(/registry-url|https?:/);
+  });
 });
 
 test.each(["apply.yml", "drift.yml", "preview.yml"])("%s installs what add-ons need", (name) => {

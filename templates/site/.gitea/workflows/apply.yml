@@ -8,6 +8,7 @@ on:
     branches: [main]
 
 permissions:
+  actions: read
   contents: read
   issues: read
   pull-requests: read
@@ -28,22 +29,28 @@ jobs:
     environment: prod
     timeout-minutes: 360
     steps:
-      - uses: https://github.com/actions/checkout@v4
+      - uses: https://github.com/actions/checkout@v5
         with:
           persist-credentials: false
           # With `gitops` in the site, the branch is pushed to the cluster.
           fetch-depth: 0
-      - uses: https://github.com/actions/setup-node@v4
+      - uses: https://github.com/actions/setup-node@v6
         with:
           node-version: 22
       - uses: https://github.com/cachix/install-nix-action@v31
-      - uses: https://github.com/pulumi/actions@v6
+      - uses: https://github.com/pulumi/actions@v7
+        with:
+          pulumi-version-file: .pulumi.version
       # These two steps are only for `gitops` in the site. flake.lock pins kubectl and sops.
-      - uses: https://github.com/azure/setup-helm@v4
+      - uses: https://github.com/azure/setup-helm@v5
         with:
           version: v4.2.4
       - run: nix profile install --inputs-from . nixpkgs#kubectl nixpkgs#sops
       - run: npm ci
+      # Gitea up to 1.25 ignores `concurrency`. Name all workflows that change this stack.
+      - run: npx pulumi-microvm queue apply.yml destroy.yml
+        env:
+          GITHUB_TOKEN: ${{ github.token }}
       - run: npx pulumi-microvm --stack "$STACK" apply
         env:
           GITHUB_TOKEN: ${{ github.token }}

@@ -10,6 +10,7 @@ on:
         required: true
 
 permissions:
+  actions: read
   contents: read
 
 concurrency:
@@ -28,15 +29,21 @@ jobs:
     environment: prod
     timeout-minutes: 360
     steps:
-      - uses: https://github.com/actions/checkout@v4
+      - uses: https://github.com/actions/checkout@v5
         with:
           persist-credentials: false
-      - uses: https://github.com/actions/setup-node@v4
+      - uses: https://github.com/actions/setup-node@v6
         with:
           node-version: 22
       - uses: https://github.com/cachix/install-nix-action@v31
-      - uses: https://github.com/pulumi/actions@v6
+      - uses: https://github.com/pulumi/actions@v7
+        with:
+          pulumi-version-file: .pulumi.version
       - run: npm ci
+      # Gitea up to 1.25 ignores `concurrency`. Name all workflows that change this stack.
+      - run: npx pulumi-microvm queue apply.yml destroy.yml
+        env:
+          GITHUB_TOKEN: ${{ github.token }}
       - run: pulumi destroy --yes --non-interactive --stack "$STACK"
         env:
           # Only for this step. A backend may need more secrets.

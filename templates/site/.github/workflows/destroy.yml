@@ -28,14 +28,16 @@ jobs:
     environment: prod
     timeout-minutes: 360
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v6
         with:
           node-version: 22
       - uses: cachix/install-nix-action@v31
-      - uses: pulumi/actions@v6
+      - uses: pulumi/actions@v7
+        with:
+          pulumi-version-file: .pulumi.version
       - run: npm ci
       - run: pulumi destroy --yes --non-interactive --stack "$STACK"
         env:

@@ -25,18 +25,20 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           persist-credentials: false
           # With `gitops` in the site, the branch is compared with that in the cluster.
           fetch-depth: 0
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v6
         with:
           node-version: 22
       - uses: cachix/install-nix-action@v31
-      - uses: pulumi/actions@v6
+      - uses: pulumi/actions@v7
+        with:
+          pulumi-version-file: .pulumi.version
       # These two steps are only for `gitops` in the site. flake.lock pins kubectl and sops.
-      - uses: azure/setup-helm@v4
+      - uses: azure/setup-helm@v5
         with:
           version: v4.2.4
       - run: nix profile install --inputs-from . nixpkgs#kubectl nixpkgs#sops

@@ -1,0 +1,57 @@
+/**
+ * `pulumi-microvm queue`: waits for earlier jobs of some workflows. It does the work of
+ * `concurrency`, which Gitea up to 1.25 ignores.
+ */
+import { CliError, EXIT } from "../errors";
+import type { ExitCode } from "../errors";
+import type { Forge } from "../forge/api";
+import { forgeOf, giteaRun } from "../forge/environment";
+import { runningJobs } from "../forge/jobs";
+import type { Job } from "../forge/jobs";
+import type { Terminal } from "../terminal";
+
+const POLL_SECONDS = 10;
+
+/** The time limit of the job ends the wait. */
+export async function queue(terminal: Terminal, workflows: readonly string[]): Promise<ExitCode> {
+  const run = giteaRun(process.env);
+  await awaitTurn(forgeOf(process.env, undefined, terminal), run, workflows);
+  return EXIT.done;
+}
+
+/** A job waits only for jobs that have started before it, so two never wait for each other. */
+export async function awaitTurn(
+  forge: Forge,
+  run: number,
+  workflows: readonly string[],
+): Promise<void> {
+  for (;;) {
+    const running = await runningJobs(forge);
+    const own = ownJob(running, run, workflows);
+    const earlier = running.find(
+      (job) => job.id < own.id && job.run !== run && workflows.includes(job.workflow),
+    );
+    if (earlier === undefined) return;
+    await forge.wait(POLL_SECONDS, `run ${earlier.run} of ${earlier.workflow} has not ended`);
+  }
+}
+
+function ownJob(running: readonly Job[], run: number, workflows: readonly string[]): Job {
+  const own = running.find((job) => job.run === run);
+  if (own === undefined) {
+    throw new CliError(
+      `the forge lists no running job of this run, number ${run}`,
+      EXIT.failed,
+      "The run may have been cancelled. Start it again.",
+    );
+  }
+  // Finds a renamed file, for which the other workflows would not wait.
+  if (!workflows.includes(own.workflow)) {
+    throw new CliError(
+      `this job belongs to ${own.workflow}, which is not among ${workflows.join(", ")}`,
+      EXIT.usage,
+      "Name the files of all workflows that change the stack, in each of them.",
+    );
+  }
+  return own;
+}
