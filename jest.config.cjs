@@ -39,6 +39,17 @@ const project = (name, more = {}) => ({
   modulePathIgnorePatterns: ["<rootDir>/bin"],
   ...more,
 });
+/**
+ * The other projects have the oldest supported version of Pulumi's SDK. The project `sdk` repeats
+ * the tests that depend on its behavior with the newest version.
+ */
+const newestSdk = {
+  testMatch: [
+    "<rootDir>/tests/unit/components/{cluster,project,sdkDiagnostics}.test.ts",
+    "<rootDir>/tests/grpc/{failingProgram,loading}.test.ts",
+  ],
+  moduleNameMapper: { "^@pulumi/pulumi(/.*)?$": "<rootDir>/node_modules/pulumi-newest$1" },
+};
 module.exports = {
   testSequencer: "<rootDir>/tests/sequencer.mjs",
   // A soak run records what passes: lab/soakRecord.ts.
@@ -49,6 +60,7 @@ module.exports = {
     project("unit", modules),
     project("scripts"),
     project("grpc"),
+    project("sdk", newestSdk),
     project("kube"),
     project("nix"),
     project("lab", { setupFilesAfterEnv: ["<rootDir>/tests/lab/setup.ts"] }),

@@ -9,7 +9,6 @@ import type { MicroVm } from "./microVm";
 import { ifRegistered } from "./registration";
 import { K0sCluster } from "./clusterResources";
 import type { K0sNode } from "./clusterResources";
-import { withoutSourcePosition } from "./sdkDiagnostics";
 
 /**
  * The stack output `cluster`. If the cluster has failed in this run, it contains only the values of
@@ -37,7 +36,7 @@ export class Cluster extends pulumi.ComponentResource {
   readonly nodes: ReadonlyMap<string, K0sNode>;
 
   constructor(args: ClusterArgs, opts?: pulumi.ComponentResourceOptions) {
-    super("pulumi-microvm:components:Cluster", CLUSTER, withoutSourcePosition({}), opts);
+    super("pulumi-microvm:components:Cluster", CLUSTER, {}, opts);
     const { name, endpoint } = args.cluster;
     const cluster = this.cluster(args);
     this.resource = cluster;

@@ -9,7 +9,6 @@ import { aliasesOf } from "./options";
 import { dependencyOn, ifRegistered } from "./registration";
 import { Hypervisor, HypervisorReboot, NixosSystem } from "./resources";
 import type { VmWants } from "./resources";
-import { withoutSourcePosition } from "./sdkDiagnostics";
 
 export interface HypervisorHostArgs {
   hypervisor: HypervisorModel;
@@ -55,7 +54,7 @@ export class HypervisorHost extends pulumi.ComponentResource {
     const { hypervisor } = args;
     const aliases = aliasesOf(hypervisor.renamedFrom);
     const type = "pulumi-microvm:components:HypervisorHost";
-    super(type, name, withoutSourcePosition({}), pulumi.mergeOptions(opts, aliases));
+    super(type, name, {}, pulumi.mergeOptions(opts, aliases));
     const system =
       args.system && hypervisor.system && this.system(args, args.system, hypervisor.system);
     const reboot =

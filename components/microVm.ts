@@ -9,7 +9,6 @@ import type { HypervisorHost } from "./hypervisorHost";
 import { aliasesOf, importOptions, protection, timeouts } from "./options";
 import { dependencyOn, ifRegistered } from "./registration";
 import { MicroVmResource, NixClosure, Volume } from "./resources";
-import { withoutSourcePosition } from "./sdkDiagnostics";
 import { vmInputs } from "./vmInputs";
 import type { VmSource } from "./vmInputs";
 
@@ -54,7 +53,7 @@ export class MicroVm extends pulumi.ComponentResource {
   ) {
     const aliases = aliasesOf(args.vm.renamedFrom);
     const type = "pulumi-microvm:components:MicroVm";
-    super(type, name, withoutSourcePosition({}), pulumi.mergeOptions(opts, aliases));
+    super(type, name, {}, pulumi.mergeOptions(opts, aliases));
     this.closure = this.makeClosure();
     if (args.vm.renamedFrom === undefined)
       this.volumes = this.makeVolumes(args.host.ready.then((host) => [host]));

@@ -15,7 +15,6 @@ import { evaluateSite } from "./evaluation/evaluate";
 import { treesBehindLinks } from "./links";
 import { requireNode } from "./nodeVersion";
 import { loadSite, projectDirectory } from "./project";
-import { sendNoDebugMessages } from "./sdkDiagnostics";
 import { Site, outputsOf } from "./site";
 import type { SiteArgs, SiteGitOps, SiteOutputs } from "./site";
 import type { SiteModel } from "../site/model";
@@ -58,7 +57,6 @@ async function readGitOpsOf(model: SiteModel): Promise<SiteGitOps | undefined> {
  * cluster, it also returns `cluster` and the secret `kubeconfig`, and with `gitops`, `ownership`.
  */
 export async function run(): Promise<SiteOutputs> {
-  if (process.env["PULUMI_MICROVM_DEBUG"] !== "true") sendNoDebugMessages();
   return outputsOf(new Site(pulumi.getStack(), await siteArgs()));
 }
 

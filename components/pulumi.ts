@@ -1,6 +1,6 @@
 /**
  * The parts of Pulumi's SDK that the program uses, each from its own file. The SDK's index also
- * loads TypeScript and npm's arborist, which take a sixth of a small pass (docs/performance.md).
+ * loads TypeScript, and in older versions npm's arborist: a sixth of a small pass.
  * tests/grpc/loading.test.ts checks that nothing imports the index.
  */
 export { Config } from "@pulumi/pulumi/config";

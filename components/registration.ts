@@ -1,4 +1,9 @@
-/** Waiting for resources without depending on them, and depending on resources that may fail. */
+/**
+ * Waiting for resources without depending on them, and depending on resources that may fail.
+ *
+ * Versions of the SDK report a failed or skipped resource differently. 3.259 rejects its urn and
+ * all its outputs. 3.279 resolves the urn, and makes all outputs unknown. This file hides that.
+ */
 import { AsyncLocalStorage } from "node:async_hooks";
 import * as pulumi from "./pulumi";
 
@@ -6,12 +11,12 @@ import * as pulumi from "./pulumi";
  * Resolves when the engine has reported the result of each registration: created, unchanged, failed
  * or skipped. It never rejects.
  *
- * A urn is also known in a preview, and it rejects if the registration failed. `recover` handles
- * this only for the urn, so the failure of the resource is still reported. If the engine is gone,
- * the SDK settles no promise and ends the program.
+ * A urn is also known in a preview, and it may reject if the registration failed. `recover`
+ * handles this only for the urn, so the failure of the resource is still reported. If the engine is
+ * gone, the SDK settles no promise and ends the program.
  */
 export async function allRegistered(resources: pulumi.Resource[]): Promise<void> {
-  await Promise.all(resources.map(failureOf));
+  await Promise.all(resources.map(rejectionOf));
 }
 
 /**
@@ -52,11 +57,32 @@ export function refuseInlineProgram(): void {
 
 /** The output. Undefined if a resource that it depends on has failed. */
 export function ifRegistered<T>(output: pulumi.Output<T>): pulumi.Output<T | undefined> {
-  return pulumi.recover<T | undefined>(output, () => undefined);
+  const recovered = pulumi.recover<T | undefined>(output, () => undefined);
+  if (pulumi.isDryRun()) return recovered;
+  const none: pulumi.Output<T | undefined> = pulumi.output(undefined);
+  return pulumi.output(isKnown(recovered)).apply((known) => (known ? recovered : none));
+}
+
+/** Undefined if the registration has succeeded. */
+async function failureOf(resource: pulumi.Resource): Promise<unknown> {
+  const rejection = await rejectionOf(resource);
+  if (rejection !== undefined || pulumi.isDryRun()) return rejection;
+  // If `--target` skips a creation, some outputs are unknown too, but not the plain inputs.
+  const outputs = Object.entries(resource).flatMap(([name, value]: [string, unknown]) =>
+    !["urn", "id"].includes(name) && pulumi.Output.isInstance(value) ? [value] : [],
+  );
+  const known = await Promise.all(outputs.map(isKnown));
+  return known.includes(true) ? undefined : new Error("all outputs are unknown");
+}
+
+/** The SDK has no public way to ask this: `apply` is not called for an unknown value. */
+async function isKnown(output: pulumi.Output<unknown>): Promise<boolean> {
+  const known: unknown = await Reflect.get(output, "isKnown");
+  return known !== false;
 }
 
 /** A plain promise, because an output would make the resource a dependency. */
-function failureOf({ urn }: pulumi.Resource): Promise<unknown> {
+function rejectionOf({ urn }: pulumi.Resource): Promise<unknown> {
   return new Promise((resolve) => {
     let failure: unknown;
     pulumi

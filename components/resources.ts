@@ -9,7 +9,6 @@
 import * as pulumi from "./pulumi";
 import type { CheckMode } from "../contract/names";
 import { refuseInlineProgram } from "./registration";
-import { withoutSourcePosition } from "./sdkDiagnostics";
 
 export interface ProviderArgs {
   /** Connection settings by host name, as JSON. */
@@ -64,7 +63,7 @@ function isOutput(value: unknown): value is pulumi.Output<unknown> {
  */
 export class Managed extends pulumi.CustomResource {
   constructor(type: string, name: string, args: object, opts?: pulumi.CustomResourceOptions) {
-    super(type, name, withoutSourcePosition({ ...args }), opts);
+    super(type, name, args, opts);
     for (const output of Object.values(this).filter(isOutput)) {
       pulumi.recover(output, () => undefined);
     }

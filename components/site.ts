@@ -16,7 +16,6 @@ import type { VmOutput } from "./microVm";
 import { allRegistered, ifRegistered } from "./registration";
 import { Provider } from "./resources";
 import type { ProviderArgs } from "./resources";
-import { withoutSourcePosition } from "./sdkDiagnostics";
 
 export interface SiteArgs {
   model: SiteModel;
@@ -52,7 +51,7 @@ export class Site extends pulumi.ComponentResource {
 
   constructor(name: string, args: SiteArgs, opts?: pulumi.ComponentResourceOptions) {
     requireGitOps(args);
-    super("pulumi-microvm:components:Site", name, withoutSourcePosition({}), opts);
+    super("pulumi-microvm:components:Site", name, {}, opts);
     // The option `providers`, or a parent, may provide one.
     const given = this.getProvider("microvm:index:Hypervisor");
     const microvm = given ?? new Provider(name, providerArgs(args), { parent: this });

@@ -26,7 +26,7 @@ const contractReport = z.object({ passed: z.number(), failed: z.number() });
 /** These tests require neither the lab nor Nix. They mostly wait, so several run in parallel. */
 const QUICK: Tests = {
   name: "quick",
-  projects: ["unit", "scripts", "grpc"],
+  projects: ["unit", "scripts", "grpc", "sdk"],
   workers: 6,
   // A worker keeps memory from each file, which slows down its garbage collection and its forks.
   options: ["--workerIdleMemoryLimit=250MB"],

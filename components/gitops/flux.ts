@@ -9,7 +9,6 @@ import { messageOf } from "../../contract/errors";
 import * as pulumi from "../pulumi";
 import { FluxControllers, FluxHandOver } from "./resources";
 import type { GitSeed, Writing } from "./resources";
-import { withoutSourcePosition } from "../sdkDiagnostics";
 import { KubernetesObject, secretData } from "./kubernetes";
 import type { ObjectArgs } from "./kubernetes";
 import {
@@ -52,7 +51,7 @@ export class Flux extends pulumi.ComponentResource {
   readonly writing: readonly Writing[];
 
   constructor(args: FluxArgs, opts?: pulumi.ComponentResourceOptions) {
-    super("pulumi-microvm:components:Flux", NAME, withoutSourcePosition({}), opts);
+    super("pulumi-microvm:components:Flux", NAME, {}, opts);
     const { manifests, settings, secrets, ageKey, source, path, push, kubernetes, after } = args;
     const { caFingerprint } = args;
     const controllers = new FluxControllers(

@@ -9,7 +9,6 @@ import { ClusterApi, GitSeed } from "./resources";
 import type { Writers, Writing } from "./resources";
 import type { K0sCluster } from "../clusterResources";
 import { dependencyOn, ifRegistered } from "../registration";
-import { withoutSourcePosition } from "../sdkDiagnostics";
 import type { SeedSpec } from "./addOns/addOn";
 import { Cilium } from "./addOns/cilium";
 import { GITEA_USER, Gitea } from "./addOns/gitea";
@@ -80,7 +79,7 @@ export class GitOps extends pulumi.ComponentResource {
     private readonly args: GitOpsArgs,
     opts?: pulumi.ComponentResourceOptions,
   ) {
-    super("pulumi-microvm:components:GitOps", NAME, withoutSourcePosition({}), opts);
+    super("pulumi-microvm:components:GitOps", NAME, {}, opts);
     const { cluster, resource, after } = args;
     this.seeds = new Map(args.seeds.map((seed) => [seed.name, seed]));
     const parent = { parent: this };

@@ -5,7 +5,6 @@
  */
 import * as pulumi from "../pulumi";
 import { Managed } from "../resources";
-import { withoutSourcePosition } from "../sdkDiagnostics";
 import type { Writers, Writing } from "./resources";
 
 /**
@@ -52,7 +51,7 @@ export class KubernetesProvider extends pulumi.ProviderResource {
       upsertExistingObjects: on,
       kubeClientSettings: JSON.stringify({ timeout: TIMEOUT_SECONDS }),
     };
-    super("kubernetes", name, withoutSourcePosition(inputs), { ...opts, version: PLUGIN_VERSION });
+    super("kubernetes", name, inputs, { ...opts, version: PLUGIN_VERSION });
   }
 }
 

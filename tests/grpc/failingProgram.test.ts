@@ -21,7 +21,9 @@ import {
   Result,
   SupportsFeatureResponse,
 } from "@pulumi/pulumi/proto/resource_pb";
-import { checkout } from "../../lab/paths";
+import { useInstallation } from "./installation";
+
+const installed = useInstallation();
 
 const messages: string[] = [];
 /** `TYPE NAME` of each resource that the program has registered. */
@@ -30,6 +32,8 @@ const registered: string[] = [];
 let outputs: unknown;
 /** The resource that fails: `TYPE NAME`. */
 let failing = "";
+/** The resource whose creation `--target` skips. */
+let untargeted = "";
 let engine: grpc.Server;
 let address: string;
 let directory: string;
@@ -70,6 +74,7 @@ beforeAll(async () => {
         const resource = `${request.getType()} ${request.getName()}`;
         registered.push(resource);
         if (resource === failing) response.setResult(Result.FAIL);
+        if (resource === untargeted) response.setUnknown(true).setId("").clearObject();
         return response;
       }),
       registerResourceOutputs: answer((request: RegisterResourceOutputsRequest) => {
@@ -89,6 +94,7 @@ beforeEach(() => {
   registered.length = 0;
   outputs = undefined;
   failing = "";
+  untargeted = "";
 });
 afterAll(() => {
   engine.forceShutdown();
@@ -106,13 +112,13 @@ jest.setTimeout(3 * LIMIT_MS);
 async function run(program: string, expected: number): Promise<number> {
   const file = join(directory, "index.js");
   writeFileSync(file, program);
-  const runner = join(checkout, "node_modules", "@pulumi", "pulumi", "cmd", "run");
-  const options = ["--project=p", "--stack=s", `--pwd=${checkout}`];
+  const runner = join(installed, "node_modules", "@pulumi", "pulumi", "cmd", "run");
+  const options = ["--project=p", "--stack=s", `--pwd=${installed}`];
   const words = [runner, `--monitor=${address}`, `--engine=${address}`, ...options, file];
   const env = { ...process.env, PULUMI_CONFIG: "{}", PULUMI_NODEJS_TYPESCRIPT: "false" };
   const start = Date.now();
   const code = await new Promise((done) =>
-    execFile(process.execPath, words, { env, cwd: checkout, timeout: LIMIT_MS }, (error) =>
+    execFile(process.execPath, words, { env, cwd: installed, timeout: LIMIT_MS }, (error) =>
       done(error === null ? 0 : (error.code ?? error.signal)),
     ),
   );
@@ -123,7 +129,7 @@ async function run(program: string, expected: number): Promise<number> {
 /** Runs the program as an inline program of the Automation API. Returns the error of the run. */
 async function runInline(program: string): Promise<string> {
   const file = join(directory, "inline.js");
-  const sdk = join(checkout, "node_modules", "@pulumi", "pulumi");
+  const sdk = join(installed, "node_modules", "@pulumi", "pulumi");
   const host = `
     const { LanguageServer } = require(${JSON.stringify(join(sdk, "automation", "server.js"))});
     const { RunRequest } = require(${JSON.stringify(join(sdk, "proto", "language_pb.js"))});
@@ -137,7 +143,7 @@ async function runInline(program: string): Promise<string> {
     });
   `;
   writeFileSync(file, program + host);
-  const options = { cwd: checkout, timeout: LIMIT_MS };
+  const options = { cwd: installed, timeout: LIMIT_MS };
   const { stdout } = await promisify(execFile)(process.execPath, [file], options);
   return stdout;
 }
@@ -146,7 +152,7 @@ test("ends at once, and its error contains the whole stack trace", async () => {
   const usual = await run("module.exports = async () => undefined;", 0);
   const seconds = await run(
     `
-    require(${JSON.stringify(join(checkout, "bin", "components", "sdkDiagnostics.js"))});
+    require(${JSON.stringify(join(installed, "bin", "components", "sdkDiagnostics.js"))});
     Error.stackTraceLimit = 30;
     function build() { throw new Error("no such rack"); }
     module.exports = async () => build();
@@ -175,9 +181,9 @@ vms:
 
 /** A site with an evaluated flake. The engine responds as with --continue-on-error. */
 const ofSite = (): string => `
-  require(${JSON.stringify(join(checkout, "bin", "components", "sdkDiagnostics.js"))});
-  const { Site } = require(${JSON.stringify(join(checkout, "bin", "components", "site.js"))});
-  const load = require(${JSON.stringify(join(checkout, "bin", "site", "load.js"))});
+  require(${JSON.stringify(join(installed, "bin", "components", "sdkDiagnostics.js"))});
+  const { Site } = require(${JSON.stringify(join(installed, "bin", "components", "site.js"))});
+  const load = require(${JSON.stringify(join(installed, "bin", "site", "load.js"))});
   const it = { drvPath: "/nix/store/x.drv", outPath: "/nix/store/x" };
   const machine = { runner: it, toplevel: it, closureInfo: it, hardware: "h", packages: {} };
   const hypervisors = { hv1: { toplevel: it, packages: {}, bootHash: "" } };
@@ -221,6 +227,13 @@ test("the stack outputs of a failed VM have no values, and the program succeeds"
     vms: { kw1: { address: "192.0.2.31" }, kw2: { running: true } },
   });
   expect(outputs).not.toHaveProperty("vms.kw1.running");
+});
+
+test("a creation that --target skips is no failure", async () => {
+  untargeted = "microvm:index:NixClosure kw1";
+  await run(ofSite(), 0);
+  expect(messages).toEqual([]);
+  expect(registered).toContain("microvm:index:MicroVm kw1");
 });
 
 test("an inline program is refused, because the engine would delete what it skips", async () => {

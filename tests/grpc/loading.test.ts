@@ -6,8 +6,10 @@ import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { isBuiltin } from "node:module";
 import { resolve } from "node:path";
+import { useInstallation } from "./installation";
 
-const compiled = (...path: string[]): string => resolve(__dirname, "..", "..", "bin", ...path);
+const installed = useInstallation();
+const compiled = (...path: string[]): string => resolve(installed, "bin", ...path);
 const program = compiled("index.js");
 
 /** The packages whose files Node loads with `main`. */
@@ -31,10 +33,8 @@ test("the program loads only the used part of Pulumi's SDK and no SDK of a plugi
 });
 
 test("the index of the SDK loads more packages", () => {
-  const index = resolve(__dirname, "..", "..", "node_modules", "@pulumi", "pulumi");
-  expect(packagesLoadedBy(index)).toEqual(
-    expect.arrayContaining(["typescript", "@npmcli/arborist"]),
-  );
+  const index = resolve(installed, "node_modules", "@pulumi", "pulumi");
+  expect(packagesLoadedBy(index)).toContain("typescript");
 });
 
 test("the bundles of the program and the plugin contain our libraries", () => {

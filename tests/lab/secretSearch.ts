@@ -109,7 +109,7 @@ export async function searchOperator(secrets: readonly string[]): Promise<string
  */
 export async function watched(...args: string[]): Promise<{ code: number; seen: string }> {
   const running = start([
-    ...["exec", "env", "PULUMI_MICROVM_DEBUG=true"],
+    "exec",
     "pulumi",
     ...args,
     STACK,

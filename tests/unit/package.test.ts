@@ -13,6 +13,7 @@ const manifest = z.object({
   exports: z.object({ ".": z.object({ node: z.string(), default: z.string() }) }).optional(),
   engines: z.object({ node: z.string() }),
   dependencies: versions,
+  devDependencies: versions,
   peerDependencies: versions,
 });
 const ours = manifest.parse(JSON.parse(read("package.json")));
@@ -31,6 +32,13 @@ test("the template has the SDK that the package asks for, and the same Node", ()
   expect(ours.peerDependencies["@pulumi/pulumi"]).toBeDefined();
   expect(template.dependencies["@pulumi/pulumi"]).toBe(ours.peerDependencies["@pulumi/pulumi"]);
   expect(template.engines).toEqual(ours.engines);
+});
+
+test("the tests have the oldest supported SDK, and a newer one", () => {
+  const { "@pulumi/pulumi": oldest = "", "pulumi-newest": newest = "" } = ours.devDependencies;
+  expect(ours.peerDependencies["@pulumi/pulumi"]).toBe(`^${oldest}`);
+  const minor = (version: string): number => Number(/3\.(\d+)\.\d+$/.exec(version)?.[1]);
+  expect(minor(newest)).toBeGreaterThan(minor(oldest));
 });
 
 test("the program requires the Node that the package asks for", () => {

@@ -3,7 +3,6 @@ import type { HelmAction, SeedName, SeedRelease } from "../../../contract/gitops
 import * as pulumi from "../../pulumi";
 import { Seed } from "../resources";
 import type { SeedGate } from "../resources";
-import { withoutSourcePosition } from "../../sdkDiagnostics";
 import { isMap, merged, sortedJson, textAt } from "../tree/json";
 import type { JsonMap } from "../tree/json";
 
@@ -42,7 +41,7 @@ export class AddOn extends pulumi.ComponentResource {
   constructor(type: string, args: AddOnArgs, opts?: pulumi.ComponentResourceOptions) {
     const { cluster, seed, gate, defaults = () => ({}), first, owner = "flux", after } = args;
     const { withoutHooks } = args;
-    super(`pulumi-microvm:components:${type}`, seed.name, withoutSourcePosition({}), opts);
+    super(`pulumi-microvm:components:${type}`, seed.name, {}, opts);
     seed.releases.forEach(({ release, isSecret }, index) => {
       const isLast = index === seed.releases.length - 1;
       const values = installedValues(release, defaults(release));

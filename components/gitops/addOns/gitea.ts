@@ -4,7 +4,6 @@
  */
 import type { SeedRelease } from "../../../contract/gitops";
 import * as pulumi from "../../pulumi";
-import { withoutSourcePosition } from "../../sdkDiagnostics";
 import { KubernetesObject, secretData } from "../kubernetes";
 import type { Writing } from "../resources";
 import { GITEA_ADMIN as ADMIN } from "../pulumiObjects";
@@ -38,7 +37,7 @@ export class Gitea extends pulumi.ComponentResource {
   readonly service: { namespace: string; name: string; port: number; node: string };
 
   constructor(args: GiteaArgs, opts?: pulumi.ComponentResourceOptions) {
-    super("pulumi-microvm:components:Gitea", "gitea-server", withoutSourcePosition({}), opts);
+    super("pulumi-microvm:components:Gitea", "gitea-server", {}, opts);
     const { cluster, seed, after, node, storageClass, password, api, kubernetes } = args;
     const release = releaseOf(args);
     const { namespace, releaseName } = release;

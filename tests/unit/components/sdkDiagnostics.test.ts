@@ -1,20 +1,25 @@
 /**
- * components/sdkDiagnostics.ts replaces functions of the SDK, which a new version must still have.
+ * The faults of the SDK that components/sdkDiagnostics.ts repairs. Runs with the oldest and the
+ * newest supported version.
  */
+import { existsSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { inspect } from "node:util";
 import * as pulumi from "@pulumi/pulumi";
 import { EngineClient } from "@pulumi/pulumi/proto/engine_grpc_pb";
 import { LogRequest } from "@pulumi/pulumi/proto/engine_pb";
-import type * as diagnostics from "../../../components/sdkDiagnostics";
 import { resetOptions } from "@pulumi/pulumi/runtime/settings";
+import { z } from "zod";
 
 class Thing extends pulumi.CustomResource {}
+
+const SDK = dirname(require.resolve("@pulumi/pulumi/package.json"));
+const IS_NEWEST = SDK.endsWith("pulumi-newest");
 
 /** A path as source-map-support reads it from the SDK's source maps. */
 const MAPPED = "Error: x\n    at run (/p/node_modules/@pulumi/resource.ts:1:2)";
 
-let messages = 0;
-let lastMessage = "";
+const messages: string[] = [];
 /** The lengths of the formatted stack traces. */
 const stackTraces: number[] = [];
 
@@ -22,16 +27,15 @@ beforeAll(async () => {
   // Nothing listens at the address. Only this method of the client is called.
   Object.assign(EngineClient.prototype, {
     log: (...words: unknown[]) => {
-      messages += 1;
       for (const word of words) {
-        if (word instanceof LogRequest) lastMessage = word.getMessage();
+        if (word instanceof LogRequest) messages.push(word.getMessage());
         if (typeof word === "function") word.call(undefined);
       }
     },
   });
   resetOptions("project", "stack", -1, "127.0.0.1:9", "mock", false, "");
   await pulumi.runtime.setMocks({
-    newResource: ({ name }) => ({ id: name, state: {} }),
+    newResource: ({ name }) => ({ id: name, state: { key: pulumi.secret("canary") } }),
     call: () => ({}),
   });
   Error.prepareStackTrace = (_, frames) => {
@@ -40,67 +44,44 @@ beforeAll(async () => {
   };
 });
 
-/** Stack traces that were taken, apart from empty ones. */
-const taken = (): number => stackTraces.filter((length) => length > 0).length;
-
-/** Creates a resource and counts the work of the SDK for it. */
-async function countsOf(name: string): Promise<{ messages: number; stackTraces: number }> {
-  messages = 0;
-  stackTraces.length = 0;
-  const thing = new Thing("test:index:Thing", name, { a: 1, b: [2, 3] });
+/** The debug messages of a registration whose answer has a secret. */
+async function debugMessagesOf(name: string): Promise<string> {
+  messages.length = 0;
+  const thing = new Thing("test:index:Thing", name, {});
   await new Promise((resolve) => thing.urn.apply(resolve));
-  await new Promise((resolve) => setTimeout(resolve, 100));
-  return { messages, stackTraces: taken() };
+  // The SDK sends its messages in order.
+  await pulumi.log.debug("the end");
+  expect(messages.join("\n")).toContain("RegisterResource RPC finished");
+  return messages.join("\n");
 }
 
-test("the SDK sends debug messages and takes many stack traces for a resource", async () => {
-  const counts = await countsOf("chatty");
-  expect(counts.messages).toBeGreaterThan(0);
-  expect(counts.stackTraces).toBeGreaterThan(10);
+// If one of these fails with the oldest version, remove the patch.
+describe("without sdkDiagnostics.ts", () => {
+  test("the oldest version shows secrets in debug messages, the newest does not", async () => {
+    expect((await debugMessagesOf("before")).includes("canary")).toBe(!IS_NEWEST);
+  });
+
+  test("the source maps of the SDK name files outside its directory", () => {
+    const map: unknown = JSON.parse(readFileSync(join(SDK, "resource.js.map"), "utf8"));
+    const { sources } = z.object({ sources: z.tuple([z.string()]) }).parse(map);
+    expect(sources).toEqual(["../resource.ts"]);
+    expect(existsSync(join(SDK, ...sources))).toBe(false);
+  });
 });
 
 describe("with sdkDiagnostics.ts", () => {
-  const limit = Error.stackTraceLimit;
   beforeAll(() => {
     jest.requireActual("../../../components/sdkDiagnostics");
   });
 
-  test("debug messages of a program that imports it still go to the engine", async () => {
-    messages = 0;
-    await pulumi.log.debug("of a user's program");
-    expect(messages).toBe(1);
+  test("no debug message shows a secret of the engine's answer", async () => {
+    expect(await debugMessagesOf("after")).not.toContain("canary");
   });
 
-  test("a debug message shows no answer of the engine that has a secret", async () => {
-    const finished = "RegisterResource RPC finished: x; err: null, resp: ";
-    await pulumi.log.debug(`${finished}urn,id,value,,,public`);
-    expect(lastMessage).toBe(`${finished}urn,id,value,,,public`);
-    const mark = "4dabf18193072939515e22adb298388d";
-    await pulumi.log.debug(`${finished}key,,,,,${mark},,,value,,,-----BEGIN\nPRIVATE`);
-    expect(lastMessage).toBe(`${finished}[secret]`);
-  });
-
-  test("sends no debug messages, and takes only the trace that locates the resource", async () => {
-    const { sendNoDebugMessages } = jest.requireActual<typeof diagnostics>(
-      "../../../components/sdkDiagnostics",
-    );
-    sendNoDebugMessages();
-    expect(await countsOf("quiet")).toEqual({ messages: 0, stackTraces: 1 });
-  });
-
-  test("a resource of this package has no position, so it takes no stack trace", () => {
-    const { withoutSourcePosition } = jest.requireActual<typeof diagnostics>(
-      "../../../components/sdkDiagnostics",
-    );
-    stackTraces.length = 0;
-    new Thing("test:index:Thing", "ours", withoutSourcePosition({ a: 1 }));
-    expect(taken()).toBe(0);
-    new Thing("test:index:Thing", "theirs", { a: 1 });
-    expect(taken()).toBe(1);
-  });
-
-  test("Error.stackTraceLimit does not change, also after a promise", () => {
-    expect(Error.stackTraceLimit).toBe(limit);
+  test("other debug messages reach the engine as they are", async () => {
+    const message = "RegisterResource RPC finished: x; err: null, resp: urn,id,value,,,public";
+    await pulumi.log.debug(message);
+    expect(messages.at(-1)).toBe(message);
   });
 
   test("the previous hook still formats stack traces, with the SDK's real paths", () => {
