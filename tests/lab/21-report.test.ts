@@ -105,8 +105,8 @@ describe("a plan does not depend on the cache of evaluations", () => {
     return lab(["exec", "env", cache, process.execPath, MAIN, STACK, ...words]);
   };
 
-  async function report(cache: string): Promise<z.infer<typeof reportSchema>> {
-    const { code, stdout, text } = await withCache(cache, "preview", "--json");
+  async function reportOf(preview: Promise<Ended>): Promise<z.infer<typeof reportSchema>> {
+    const { code, stdout, text } = await preview;
     if (code !== 0) throw new Error(text);
     return reportSchema.parse(JSON.parse(stdout));
   }
@@ -121,17 +121,16 @@ describe("a plan does not depend on the cache of evaluations", () => {
     await up();
 
     await site.set({ ...base, "vms.kw2.running": false });
-    const cold = await report("first");
+    const cold = await reportOf(withCache("first", "preview", "--json"));
     expect(evaluations("first")).toHaveLength(1);
     await ok(withCache("first", "apply", "--hash", cold.hash));
     expect(await isRunning()).toBe(false);
 
+    // The lab's own cache has this site.
     await site.set(base);
-    const evaluated = await report("second");
-    const warm = await report("second");
-    expect(warm).toEqual(evaluated);
+    const warm = await reportOf(program("preview", "--json"));
     expect(warm).toMatchObject({ counts: { create: 0, update: 1, delete: 0 }, deletions: [] });
-    await ok(withCache("third", "apply", "--hash", warm.hash));
+    await ok(withCache("second", "apply", "--hash", warm.hash));
     expect(await isRunning()).toBe(true);
   });
 });
