@@ -1,6 +1,5 @@
 /** What `doctor` misses on this machine and on hypervisors, with stand-ins for both. */
 import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
 import { addOnFindings } from "../../../cli/doctor/addOns";
 import { hostFindings } from "../../../cli/doctor/hosts";
 import { proxyFindings } from "../../../cli/doctor/local";
