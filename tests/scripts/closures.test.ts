@@ -38,3 +38,32 @@ test("whose build exceeds its time limit fails with a remedy, and the next run b
   wrap(box, "nix-store", "");
   expect(box.run("closure-apply", { ...parameters, build_seconds: "60" }).code).toBe(0);
 });
+
+describe("whose build fails", () => {
+  function failWith(printed: string): string {
+    box.write("printed", printed);
+    wrap(box, "nix-store", '[ "$1" != --realise ] || { cat "$BOX/printed" >&2; exit 100; }');
+    return box.run("closure-apply", closure({ derivations: "/nix/store/x.drv" })).output;
+  }
+
+  // As Nix 2.26 prints it. In a NixOS system, many derivations depend on the one that fails.
+  test("reports the failed derivation and its log, not those that depend on it", () => {
+    const dependant = "error: 1 dependencies of derivation '/nix/store/etc.drv' failed to build\n";
+    const output = failWith(`building '/nix/store/web.drv'...
+error: builder for '/nix/store/web.drv' failed with exit code 1;
+       last 2 log lines:
+       > compiling
+       > error: no such option
+       For full logs, run:
+         nix log /nix/store/web.drv
+${dependant.repeat(9)}`);
+    expect(output).toMatch(
+      /\tthe build failed on the host: error: builder for .*web\.drv.* > error: no such option /,
+    );
+    expect(output).not.toMatch(/fail operation.*etc\.drv/);
+  });
+
+  test("reports the last lines if Nix has printed no error", () => {
+    expect(failWith("terminate called\n")).toContain("failed on the host: terminate called");
+  });
+});
