@@ -85,6 +85,28 @@ describe("the switch of a host", () => {
     expect(output).toContain(`units failed: ${what.replace(/^\w+ /, "")}`);
   });
 
+  test.each([
+    ["no unit has failed", ""],
+    ["a unit failed before", waiting(VM)],
+  ])("is rolled back if the activation of a user fails, and %s", (_, units) => {
+    says("warning: user activation for alice failed");
+    const { code, output } = switchHost(units, units);
+    expect({ code, ...box.running() }).toEqual({ code: 1, current: "a", phase: "none" });
+    expect(output).toContain("units failed: user activation for alice: ");
+  });
+
+  test("reports the lines of the switch, not those of systemd about the unit of the switch", () => {
+    const journal = `#!/bin/sh
+[ "$1" != --sync ] || exit 0
+for unit do :; done
+echo 'Failed to open dbus connection'
+for line in $(seq 12); do echo "$unit: Failed to open /run/systemd/transient/$unit"; done`;
+    writeFileSync(box.path("bin", "journalctl"), journal);
+    expect(switchHost("", "").output).toContain(
+      "failed: Failed to open dbus connection . The host",
+    );
+  });
+
   test("reports the lines of the broken unit, not the status that the switch prints", () => {
     const status = Array.from({ length: 30 }, (_, line) => `echo '  CGroup: ${line}'`).join("\n");
     const journal = `#!/bin/sh

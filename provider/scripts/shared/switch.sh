@@ -63,13 +63,14 @@ has_switched() {
   journal "these units failed before the switch, and still do: $(one_line "$failed")"
 }
 
-# A unit that could not be reloaded is still active, and a failed activation script is not a unit.
-# Only the output of the switch names them.
+# A unit that could not be reloaded is still active. A failed activation script is not a unit, and
+# neither is the activation for a user who is logged in. Only the output of the switch names them.
 failed_jobs() {
   journalctl --sync 2>/dev/null || true
   journalctl -q -o cat -u "$unit" 2>/dev/null |
     sed -n -e 's/^Failed to [a-z]* \([^ :]*\.[a-z]*\).*/\1/p' \
-      -e 's/^Failed to run \(activate script\).*/\1/p'
+      -e 's/^Failed to run \(activate script\).*/\1/p' \
+      -e 's/^warning: \(user activation for [^ ]*\) failed$/\1/p'
 }
 
 # note_failed: called before a switch, for has_switched.
@@ -111,9 +112,11 @@ meaning() {
 
 # switch_lines: prints the last lines of the switch, and of the first three units that it broke.
 # After its list of failed units, the switch prints `systemctl status` of all of them: that is cut.
+# So are systemd's lines about the unit of the switch.
 switch_lines() {
   journalctl --sync 2>/dev/null || true
-  unit_log "$unit" all | sed '/^warning: the following units failed/,$d' | tail -n 12 | tr '\n' ' '
+  unit_log "$unit" all | sed '/^warning: the following units failed/,$d' | grep -vF "$unit" |
+    tail -n 12 | tr '\n' ' '
   printf '%s\n' "$broken" | grep -F . | head -n 3 | while IFS= read -r broken_unit; do
     printf '[%s: %s] ' "$broken_unit" "$(own_lines "$broken_unit")"
   done
