@@ -302,3 +302,28 @@ esac`,
     expect(output).toMatch(/did not restart: Dependency failed .* tap-up: Exec format error/);
   });
 });
+
+describe("the journal of a VM whose virtiofsd fails", () => {
+  const CAUSE = "virtiofsd-etc [2026-12-26T08:19:38Z ERROR virtiofsd] Error entering sandbox";
+  beforeEach(() =>
+    replace(
+      "journalctl",
+      `case $* in
+  *'-u microvm@kc1.service') echo 'Failed to connect to kc1-virtiofs-etc.sock' ;;
+  *'-u microvm-virtiofsd@kc1.service') echo '${CAUSE}'; echo 'INFO spawned: virtiofsd-etc' ;;
+esac`,
+    ),
+  );
+
+  test("has the error of virtiofsd if the start fails", () => {
+    const real = readFileSync(box.path("bin", "systemctl"), "utf8");
+    replace("systemctl", `[ "$1" != start ] || exit 1\n${real}`);
+    const { output } = box.run("microvm-apply", vm({ runner, update: "restart" }));
+    expect(output).toContain(`kc1-virtiofs-etc.sock ${CAUSE}`);
+  });
+
+  test("has the error of virtiofsd if the VMM ends after the start", () => {
+    const { output } = box.run("journal-tail", { name: "kc1" });
+    expect(output).toContain(`kc1-virtiofs-etc.sock\n${CAUSE}\nn0nce done`);
+  });
+});

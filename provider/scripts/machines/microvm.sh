@@ -47,6 +47,7 @@ last_lines() {
   case $lines in
     *'Dependency failed'*) unit_log "microvm-*@${unit#*@}" 10 ;;
   esac
+  share_errors "$(basename "${unit#*@}" .service)"
 }
 
 # The guest's key exists before its first boot, so the provider can pin it from the start. The key

@@ -11,6 +11,12 @@ vm_is_stopped() {
   return 1
 }
 
+# share_errors NAME: prints the last errors of the VM's virtiofsd daemons. Their unit retries them,
+# and can report a start although they fail. The VMM then says only that it cannot connect.
+share_errors() {
+  unit_log "microvm-virtiofsd@$1.service" 40 | grep -iw error | tail -n 2
+}
+
 vmm_words() {
   tr '\0' '\n' <"/proc/$vmm_pid/cmdline" 2>/dev/null || true
 }
