@@ -148,3 +148,25 @@ describe("while a program has the image of a stopped VM open", () => {
     expect(fs.readFileSync(path()).subarray(64, 80).toString()).toBe("\0".repeat(16));
   });
 });
+
+describe("the error of a failed resize2fs has its cause", () => {
+  const CAUSE = "resize2fs: Permission denied to resize filesystem";
+  // In a pipe, its standard output is buffered and follows its errors.
+  const FAILS = `echo '${CAUSE}' >&2; echo 'old_desc_blocks = 2, new_desc_blocks = 3'; exit 1`;
+
+  test("on the host", async () => {
+    await stack.up(program(1));
+    wrap(box, "resize2fs", FAILS);
+    await expect(stack.up(program(2))).rejects.toThrow(CAUSE);
+  });
+
+  test("in a guest", () => {
+    const programs = { blkid: "echo /dev/vda", blockdev: "echo 65536", resize2fs: FAILS };
+    for (const [name, text] of Object.entries(programs)) {
+      fs.rmSync(box.path("bin", name), { force: true });
+      fs.writeFileSync(box.path("bin", name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
+    }
+    const { output } = box.run("guest-grow", { label: "kc1-var", bytes: "65536" });
+    expect(output).toContain(`resize2fs failed in the guest: ${CAUSE}`);
+  });
+});

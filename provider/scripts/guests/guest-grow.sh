@@ -20,8 +20,8 @@ await_size() {
 
 grow_file_system() {
   journal "growing the file system $p_label"
-  printed=$(resize2fs "$device" 2>&1) ||
-    fail operation "resize2fs failed in the guest: $(printf '%s' "$printed" | tail -n 1)"
+  printed=$(resize2fs "$device" 2>&1 >/dev/null) ||
+    fail operation "resize2fs failed in the guest: $printed"
   sync
 }
 

@@ -191,8 +191,8 @@ grow_detached() {
     e2fsck -f -p "$image" >/dev/null || [ $? -le 1 ] ||
       fail operation "e2fsck found errors in $volume_name that it cannot repair automatically" \
         "Run e2fsck on the image by hand, then run up again."
-    printed=$(resize2fs "$image" 2>&1) ||
-      fail operation "resize2fs failed on $volume_name: $(printf '%s' "$printed" | tail -n 1)"
+    printed=$(resize2fs "$image" 2>&1 >/dev/null) ||
+      fail operation "resize2fs failed on $volume_name: $printed"
   fi
   # The order matters: if a crash leaves a hold, the record still has the phase `growing`.
   release_vm
