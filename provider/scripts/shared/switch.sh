@@ -122,7 +122,7 @@ switch_lines() {
   done
 }
 
-# own_lines UNIT: prints what the unit's processes wrote last, and what systemd says about their end.
+# own_lines UNIT: prints what its processes wrote last, and what systemd says about their end.
 # Only lines since the start of the switch count.
 own_lines() {
   journalctl -q -o cat -n 8 --since "@$switch_started" --unit="$1" 2>/dev/null || true
