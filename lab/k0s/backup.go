@@ -36,6 +36,10 @@ func runBackup(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
+	if !isDirectory(vars.DataDir) {
+		return fmt.Errorf("cannot find data-dir (%s). check your environment and/or command "+
+			"input and try again", vars.DataDir)
+	}
 	status, err := askStatus(vars.StatusSocketPath)
 	if err != nil {
 		return fmt.Errorf("unable to detect cluster status %w", err)

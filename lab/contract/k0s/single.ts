@@ -32,10 +32,9 @@ export async function beforeTheStart(report: Report, { k1 }: Cluster): Promise<v
     );
   });
   await report.check("backup without k0s: exit 1", async () => {
-    matches(
-      refusal(await k1.k0s("backup", DATA_DIR, "--save-path=-")),
-      /unable to detect cluster status/,
-    );
+    const backup = (dataDir: string) => k1.k0s("backup", dataDir, "--save-path=-");
+    matches(refusal(await backup(DATA_DIR)), /cannot find data-dir \(\/var\/lib\/k0s\)/);
+    matches(refusal(await backup(`--data-dir=${k1.directory}`)), /unable to detect cluster status/);
   });
   await report.check("kubeconfig admin without PKI: exit 1", async () => {
     matches(refusal(await k1.k0s("kubeconfig", "admin")), /admin PKI file ".*" not found/);
