@@ -6,16 +6,22 @@ import { apiReady, peersOf } from "./clusterView";
 import type { ClusterView } from "./clusterView";
 import type { Inputs } from "./k0sClusterState";
 
-/** The warnings in a preview and in `pulumi-microvm status`. */
-export function warningsOf(wanted: Inputs, view: ClusterView): string[] {
+/**
+ * The warnings in a preview and in `pulumi-microvm status`. `before`: the inputs of the last
+ * update. Its controllers that have left the site are steps of the plan, not strangers.
+ */
+export function warningsOf(wanted: Inputs, view: ClusterView, before = wanted): string[] {
+  const strangers = unknownEtcdMembers(before, view);
+  const unknown = unknownEtcdMembers(wanted, view).filter((one) => strangers.includes(one));
   return [
     ...caWarnings(wanted, view),
     ...certificateWarnings(wanted, view),
     ...alarmWarnings(wanted, view),
-    ...unknownEtcdMembers(wanted, view).map(
+    ...unknown.map(
       (address) =>
         `etcd of ${wanted.name} has the voting member ${address}, which is not a controller in ` +
-        "the site. Add it as a controller, or remove it: on a controller, run " +
+        "the site. If an earlier run began its removal, up finishes that. Otherwise, add it as a " +
+        "controller, or remove it while all other controllers are healthy: on one of them, run " +
         `k0s etcd leave --peer-address ${address}`,
     ),
   ];

@@ -36,13 +36,14 @@ export async function observeCluster(
   context: Context,
   wanted: Inputs,
   recorded: State | undefined,
+  before?: Inputs,
 ): Promise<State | undefined> {
   if (recorded !== undefined) context.pool.cluster().bind(recorded.caFingerprint);
   const whole = recorded && (await wholeView(context, wanted, recorded));
   const readAll = (): Promise<ClusterView> =>
     recorded ? readCluster(context, wanted, wanted) : readControllers(context, wanted);
   const view = whole ?? (await readAll());
-  for (const text of warningsOf(wanted, split(view, recorded).own)) {
+  for (const text of warningsOf(wanted, split(view, recorded).own, before)) {
     context.log.warning(context.urn, text);
   }
   const state = stateOf(context, wanted, view, recorded);
