@@ -10,7 +10,7 @@ import { cordon, drain, uncordonAfterwards } from "./drain/drain";
 import { gateAll } from "./gate";
 import type { GatedMember, GatedMembers, NodeCluster } from "./gate";
 import type { KubeNode } from "./kube/objects";
-import { areLastWorkers } from "./members";
+import { openWorkers } from "./members";
 import { isHealthy } from "./observed";
 import type { Action } from "./planBlockers";
 import { awaitCluster } from "./waiting";
@@ -107,30 +107,30 @@ async function requireOpen(gated: GatedMembers, action: Action): Promise<void> {
 
 /** Adds the nodes to `nodes` before it cordons them, so that the caller can uncordon them. */
 async function drainAll(disruption: Disruption, nodes: KubeNode[]): Promise<void> {
-  const { call, cluster, members } = disruption;
+  const { call, cluster } = disruption;
   nodes.push(...(await readyNodes(disruption)));
   const api = await cluster.api(call);
   // Cordons all nodes first. Otherwise, pods could move to a node that is drained next.
   const cordoned = await Promise.all(nodes.map((node) => cordon(api, node)));
-  if (await keepsPods(call, cluster, members)) return;
-  for (const node of cordoned) {
-    call.status(`draining ${node.name}`);
-    await drain(call, { api: (own) => cluster.api(own), node, rules: cluster.config.drain });
-  }
+  await drainCordoned(disruption, cordoned);
 }
 
-/**
- * Whether the pods stay on their nodes, because no other node can run them. They start again with
- * their nodes.
- */
-export async function keepsPods(
-  call: Call,
-  cluster: Pick<NodeCluster, "members">,
-  members: readonly DisruptedMember[],
-): Promise<boolean> {
-  if (!areLastWorkers(members, await cluster.members(call))) return false;
-  call.status("pods are not evicted: there is no other node for them");
-  return true;
+/** Drains nodes that come back. Pods that no other node takes start again with their nodes. */
+export async function drainCordoned(
+  { call, cluster, members, pollMs }: Omit<Disruption, "call" | "action"> & { call: Call },
+  nodes: readonly KubeNode[],
+): Promise<void> {
+  if (nodes.length === 0) return;
+  const targets = openWorkers(members, await cluster.members(call));
+  if (targets.length === 0) {
+    call.status("pods are not evicted: there is no other node for them");
+    return;
+  }
+  const { drain: rules } = cluster.config;
+  for (const node of nodes) {
+    call.status(`draining ${node.name}`);
+    await drain(call, { api: (own) => cluster.api(own), node, rules, targets, retryMs: pollMs });
+  }
 }
 
 /** The nodes to drain. Pods on a node that is not Ready cannot be evicted gracefully. */

@@ -1,8 +1,8 @@
 /** What a reboot of a hypervisor does to the members of the cluster there. Pure. */
-import { isController } from "../../contract/names";
+import { isController, isWorker } from "../../contract/names";
 import type { ClusterConfig } from "./config";
 import type { DisruptedMember } from "./disruption";
-import { areLastWorkers, drainedAsDown, hasQuorum, namesOf, quorumOf } from "./members";
+import { drainedAsDown, hasQuorum, namesOf, openWorkers, quorumOf } from "./members";
 import type { ObservedMember } from "./members";
 import { blockersOf, quorumOnHost } from "./planBlockers";
 import type { Reason } from "./planBlockers";
@@ -47,13 +47,12 @@ export function describeReboot(
     names.includes(member.name) ? { ...member, isHealthy: false } : member,
   );
   const [before, after] = [quorumOf(members), quorumOf(meanwhile)];
-  const keepsPods = areLastWorkers(running, members);
   const blockers = blockersOf({ members: [], maxUnavailable: 1 }, members, "reboot", names);
   return [
     running.length === 0
       ? "its members are stopped"
       : `${list(namesOf(running))} ${running.length === 1 ? "is" : "are"} ` +
-        (keepsPods ? "only cordoned (no other node takes their pods)" : "drained first"),
+        describeDrain(running, members),
     ...(before.healthy === after.healthy
       ? []
       : [`, healthy controllers ${before.healthy} -> ${after.healthy} of ${after.voters}`]),
@@ -61,6 +60,17 @@ export function describeReboot(
     ...(observed === undefined ? ["; the API does not answer now"] : []),
     ...blockers.map((reason) => `; blocked now: ${sentence(reason)}`),
   ].join("");
+}
+
+function describeDrain(
+  running: readonly DisruptedMember[],
+  members: readonly ObservedMember[],
+): string {
+  const targets = openWorkers(running, members);
+  const hasPods = running.some(({ role }) => isWorker(role));
+  if (!hasPods || targets.some(({ barriers }) => barriers === undefined)) return "drained first";
+  if (targets.length === 0) return "only cordoned (no other node takes their pods)";
+  return `drained first (only pods that tolerate the taints of ${list(namesOf(targets))} move)`;
 }
 
 /** Whether the API stays available while the hypervisor is off. */

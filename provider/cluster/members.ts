@@ -2,6 +2,7 @@
 import type { UpdatePolicy } from "../../contract/effects";
 import { isController, isWorker } from "../../contract/names";
 import type { K0sRole } from "../../contract/names";
+import type { Taint } from "./kube/objects";
 
 /** What a member runs. For the wanted state, the evaluation provides these values. */
 export interface Runs {
@@ -42,6 +43,8 @@ export interface ObservedMember {
   isInMaintenance?: boolean;
   /** Its node takes no more pods. */
   isCordoned?: boolean;
+  /** Its node takes only pods that tolerate these taints. Absent: it has none. */
+  barriers?: readonly Taint[];
   /**
    * A controller has lost its disk, and with it the data of its membership. Always false for
    * workers.
@@ -90,18 +93,15 @@ export function workersOf<T extends { role: K0sRole }>(members: readonly T[]): T
   return members.filter(({ role }) => !isController(role));
 }
 
-/**
- * Whether no other node can run the pods of these members. An eviction is then useless, and a
- * PodDisruptionBudget could block it forever.
- */
-export function areLastWorkers(
-  own: readonly Pick<ObservedMember, "name" | "role">[],
+/** The other members whose nodes take pods now. Each pod must also tolerate their `barriers`. */
+export function openWorkers(
+  own: readonly Pick<ObservedMember, "name">[],
   members: readonly ObservedMember[],
-): boolean {
-  const others = members.filter(({ name }) => findMember(own, name) === undefined);
-  const takesPods = ({ role, isHealthy, isCordoned }: ObservedMember): boolean =>
-    isWorker(role) && isHealthy && isCordoned !== true;
-  return own.some(({ role }) => isWorker(role)) && !others.some(takesPods);
+): ObservedMember[] {
+  return members.filter(
+    ({ name, role, isHealthy, isCordoned }) =>
+      findMember(own, name) === undefined && isWorker(role) && isHealthy && isCordoned !== true,
+  );
 }
 
 export function namesOf(members: readonly { name: string }[]): string[] {

@@ -4,6 +4,7 @@ import type { K0sRole } from "../../contract/names";
 import type { Closed } from "../configSchema";
 import { memberNames } from "./config";
 import type { ClusterConfig } from "./config";
+import { barriersOf } from "./kube/objects";
 import type { EtcdMember, KubeNode } from "./kube/objects";
 import type { ObservedMember } from "./members";
 
@@ -68,19 +69,27 @@ export function membersOf(
       role,
       ...(isVoter && { etcd: "voter" as const }),
       ...(isStopped && { isStopped }),
-      ...kubeletOf(observed.nodes.get(hostName)),
+      ...ofNode(observed.nodes.get(hostName)),
       isHealthy: isHealthy(hostName, role, observed),
       ...(drained.has(host) && { isDrained: true }),
       ...(closed(host) === "in maintenance" && { isInMaintenance: true }),
-      ...(observed.nodes.get(hostName)?.isUnschedulable === true && { isCordoned: true }),
       hasLostData: false,
       runs: undefined,
     };
   });
 }
 
-const kubeletOf = (node: KubeNode | undefined): Pick<ObservedMember, "kubelet"> =>
-  node === undefined ? {} : { kubelet: node.version };
+function ofNode(
+  node: KubeNode | undefined,
+): Pick<ObservedMember, "kubelet" | "isCordoned" | "barriers"> {
+  if (node === undefined) return {};
+  const barriers = barriersOf(node);
+  return {
+    kubelet: node.version,
+    ...(node.isUnschedulable && { isCordoned: true }),
+    ...(barriers.length > 0 && { barriers }),
+  };
+}
 
 /**
  * A controller is healthy if its API answers, and a worker if its node is Ready. A

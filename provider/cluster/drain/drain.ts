@@ -8,7 +8,17 @@ import { untilReachable } from "../waiting";
 import type { KubeApi } from "../kube/client";
 import { hasSeveralBudgets, isTooManyRequests } from "../kube/failure";
 import type { KubeNode, Pod } from "../kube/objects";
-import { describeBlocked, isLeft, nextToEnd, podName, refusalOf, verdictOf } from "./podRules";
+import {
+  canMove,
+  describeBlocked,
+  isHeld,
+  isLeft,
+  nextToEnd,
+  podName,
+  refusalOf,
+  verdictOf,
+} from "./podRules";
+import type { Target } from "./podRules";
 
 /**
  * Annotation of nodes that the provider has cordoned. Nodes that people have cordoned stay
@@ -36,6 +46,12 @@ const RETURN_SECONDS = 120;
 /** How many pods one message names. */
 const NAMED = 5;
 
+const CHANGE_BUDGET =
+  "Change the budget, add replicas elsewhere, or raise cluster.drain.timeout; then run up again.";
+const ADD_NODE =
+  "No other node takes these pods. Add a worker without taints, or remove the taints of another " +
+  "worker; then run up again.";
+
 type Api = Pick<KubeApi, "patchNode" | "listPods" | "listBudgets" | "evict">;
 
 export interface Drain {
@@ -43,7 +59,14 @@ export interface Drain {
   api: (call: Call) => Promise<Api>;
   node: KubeNode;
   rules: DrainConfig;
-  retryMs?: number;
+  /** The other nodes that take pods. */
+  targets: readonly Target[];
+  /**
+   * The node leaves the cluster, so all pods must go. Otherwise, pods that cannot move stay and
+   * start again with the node: an eviction is useless, and a budget could block it forever.
+   */
+  isLeaving?: boolean;
+  retryMs?: number | undefined;
 }
 
 /**
@@ -58,7 +81,7 @@ export async function drain(call: Call, wanted: Drain): Promise<void> {
   });
   const draining = limited(rules.timeoutSeconds);
   const api = await wanted.api(limited(rules.timeoutSeconds + LAST_REQUESTS_SECONDS));
-  refuseIfNotAllowed(wanted, await api.listPods(node.name));
+  refuseIfNotAllowed(wanted, await podsToEnd(api, wanted));
   await cordon(api, node);
   try {
     await evictUntilEmpty(draining, api, wanted);
@@ -66,6 +89,11 @@ export async function drain(call: Call, wanted: Drain): Promise<void> {
     await uncordonAfterwards(call, wanted);
     throw error;
   }
+}
+
+async function podsToEnd(api: Api, { node, rules, targets, isLeaving }: Drain): Promise<Pod[]> {
+  const pods = await api.listPods(node.name);
+  return pods.filter((pod) => !isLeft(pod, rules) && (isLeaving === true || canMove(pod, targets)));
 }
 
 function refuseIfNotAllowed({ node, rules }: Drain, pods: readonly Pod[]): void {
@@ -127,16 +155,15 @@ async function evictUntilEmpty(call: Call, api: Api, wanted: Drain): Promise<voi
   const { node, rules, retryMs = RETRY_MS } = wanted;
   const awaited = new Set<string>();
   for (let list = 1; ; list += 1) {
-    const found = (await api.listPods(node.name)).filter((pod) => !isLeft(pod, rules));
+    const found = await podsToEnd(api, wanted);
     if (list <= COUNTED_LISTS) for (const { uid } of found) awaited.add(uid);
     const pods = found.filter(({ uid }) => awaited.has(uid));
     if (pods.length === 0) return;
     refuseIfNotAllowed(wanted, pods);
     const next = nextToEnd(pods);
-    const blocked = await evictAll(
-      api,
-      next.filter((pod) => verdictOf(pod, rules) === "evict"),
-    );
+    const toEvict = (pod: Pod): boolean => verdictOf(pod, rules) === "evict";
+    const stuck = await stuckOf(api, wanted, pods.filter(toEvict));
+    const blocked = stuck.length > 0 ? stuck : await evictAll(api, next.filter(toEvict));
     call.status(
       `draining ${node.name}: ${pods.length} pods left` +
         (blocked.length === 0 ? "" : `, ${blocked.length} held by PodDisruptionBudgets`),
@@ -145,6 +172,17 @@ async function evictUntilEmpty(call: Call, api: Api, wanted: Drain): Promise<voi
     if (Date.now() + retryMs >= call.deadline) throw await timedOut(call, wanted, next, blocked);
     await pause(retryMs, call.signal);
   }
+}
+
+/**
+ * The pods that cannot move and that a budget holds. No replacement can free them, so the drain
+ * will probably fail, and evicts nothing while there are any. It still waits: k0s removes the
+ * budget of CoreDNS some seconds after the last other node has left.
+ */
+async function stuckOf(api: Api, { targets }: Drain, pods: readonly Pod[]): Promise<Pod[]> {
+  const bound = pods.filter((pod) => !canMove(pod, targets));
+  const budgets = bound.length === 0 ? [] : await api.listBudgets();
+  return bound.filter((pod) => isHeld(pod, budgets));
 }
 
 /**
@@ -170,7 +208,7 @@ async function evictAll(api: Api, pods: readonly Pod[]): Promise<Pod[]> {
 
 async function timedOut(
   call: Call,
-  { api, node, rules }: Drain,
+  { api, node, rules, targets }: Drain,
   pods: readonly Pod[],
   blocked: readonly Pod[],
 ): Promise<ProviderError> {
@@ -189,6 +227,6 @@ async function timedOut(
     "checks",
     `${node.name}: the drain did not end in ${rules.timeoutSeconds} s: ${left}` +
       (more > 0 ? `, and ${more} more` : ""),
-    "Change the budget, add replicas elsewhere, or raise cluster.drain.timeout; then run up again.",
+    blocked.every((pod) => canMove(pod, targets)) ? CHANGE_BUDGET : ADD_NODE,
   );
 }

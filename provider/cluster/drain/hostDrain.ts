@@ -6,13 +6,13 @@ import { randomUUID } from "node:crypto";
 import { ProviderError, messageOf } from "../../errors";
 import type { Call } from "../../hosts/operations/operation";
 import { withGrace, within } from "../../hosts/wait/wait";
-import { keepsPods } from "../disruption";
+import { drainCordoned } from "../disruption";
 import type { DisruptedMember } from "../disruption";
 import { gateAll } from "../gate";
 import type { MemberName, NodeCluster } from "../gate";
 import type { EtcdMember, KubeNode } from "../kube/objects";
 import { DRAINED, DRAINING, drainedHost } from "../observed";
-import { CORDONED, UNCORDON_SECONDS, drain } from "./drain";
+import { CORDONED, UNCORDON_SECONDS } from "./drain";
 
 export interface HostDrain {
   call: Call;
@@ -49,12 +49,7 @@ export async function drainHost(wanted: HostDrain): Promise<string[]> {
     const marked = await mark(wanted, undrained, run);
     const others = own.nodes.filter(({ name }) => !marked.some((node) => node.name === name));
     const ready = [...marked, ...others].filter(({ isReady }) => isReady);
-    const isKept = await keepsPods(call, cluster, members);
-    for (const node of isKept ? [] : ready) {
-      call.status(`draining ${node.name}`);
-      const { drain: rules } = cluster.config;
-      await drain(call, { api: (limits) => cluster.api(limits), node, rules });
-    }
+    await drainCordoned(wanted, ready);
     // Another member may have failed meanwhile. Or an `up` that did not see the annotations has
     // stopped one.
     await allowed();

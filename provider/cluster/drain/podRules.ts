@@ -1,7 +1,8 @@
 /** Which pods of a node a drain evicts, leaves or refuses: the rules of kubectl. Pure. */
 import type { DrainConfig } from "../config";
-import { selects } from "../kube/objects";
+import { selects, tolerates } from "../kube/objects";
 import type { Budget, Pod } from "../kube/objects";
+import type { ObservedMember } from "../members";
 
 export type DrainRules = Pick<DrainConfig, "localStorage" | "unmanagedPods">;
 
@@ -17,6 +18,24 @@ export function verdictOf(pod: Pod, { localStorage, unmanagedPods }: DrainRules)
 }
 
 export const isLeft = (pod: Pod, rules: DrainRules): boolean => verdictOf(pod, rules) === "leave";
+
+/** A node that takes evicted pods. */
+export type Target = Pick<ObservedMember, "barriers">;
+
+/**
+ * Whether the pod tolerates the taints of one of these nodes. Selectors and affinities do not
+ * count: they tie replicas such as Ceph's OSDs to their nodes, and the budgets of those must hold.
+ */
+export function canMove({ tolerations }: Pod, targets: readonly Target[]): boolean {
+  return targets.some(({ barriers = [] }) =>
+    barriers.every((taint) => tolerations.some((one) => tolerates(one, taint))),
+  );
+}
+
+/** Whether a budget forbids the eviction now. Budgets count only pods that are ready. */
+export function isHeld(pod: Pod, budgets: readonly Budget[]): boolean {
+  return pod.isReady && budgetsOf(pod, budgets).some(({ allowed }) => allowed === 0);
+}
 
 /**
  * The pods that must end next. Pods with a system-critical priority end last. Ceph's OSDs have this

@@ -137,6 +137,29 @@ export function etcdMembersOf(list: unknown): EtcdMember[] {
 /** The lowest priority of the classes system-cluster-critical and system-node-critical. */
 const SYSTEM_CRITICAL = 2_000_000_000;
 
+/** An empty key or effect matches all. `value` is undefined for the operator Exists. */
+export interface Toleration {
+  key: string;
+  value: string | undefined;
+  effect: string;
+}
+
+export function tolerates({ key, value, effect }: Toleration, taint: Taint): boolean {
+  return (
+    ["", taint.key].includes(key) &&
+    [undefined, taint.value].includes(value) &&
+    ["", taint.effect].includes(effect)
+  );
+}
+
+/** Kubernetes and Cilium set these by the state of a node, and remove them some time later. */
+const PASSING = /^node\.(kubernetes|cilium)\.io\//;
+
+/** The taints that keep pods off a node until somebody removes them. */
+export function barriersOf({ taints }: KubeNode): Taint[] {
+  return taints.filter(({ key, effect }) => effect !== "PreferNoSchedule" && !PASSING.test(key));
+}
+
 export interface Pod {
   namespace: string;
   name: string;
@@ -144,6 +167,7 @@ export interface Pod {
   labels: Labels;
   /** Succeeded or Failed. */
   isFinished: boolean;
+  isReady: boolean;
   isTerminating: boolean;
   /** The API's copy of a static pod. Only the node itself can stop that pod. */
   isMirror: boolean;
@@ -152,6 +176,7 @@ export interface Pod {
   controller: string | undefined;
   /** Names of its emptyDir volumes. */
   emptyDirs: string[];
+  tolerations: Toleration[];
 }
 
 export function podOf({ metadata, spec, status }: V1Pod): Pod {
@@ -161,6 +186,7 @@ export function podOf({ metadata, spec, status }: V1Pod): Pod {
     uid: metadata?.uid ?? "",
     labels: metadata?.labels ?? {},
     isFinished: ["Succeeded", "Failed"].includes(status?.phase ?? ""),
+    isReady: status?.conditions?.find(({ type }) => type === "Ready")?.status === "True",
     isTerminating: metadata?.deletionTimestamp !== undefined,
     isMirror: metadata?.annotations?.["kubernetes.io/config.mirror"] !== undefined,
     isSystemCritical: (spec?.priority ?? 0) >= SYSTEM_CRITICAL,
@@ -168,6 +194,11 @@ export function podOf({ metadata, spec, status }: V1Pod): Pod {
     emptyDirs: (spec?.volumes ?? []).flatMap(({ name, emptyDir }) =>
       emptyDir === undefined ? [] : [name],
     ),
+    tolerations: (spec?.tolerations ?? []).map(({ key, operator, value, effect }) => ({
+      key: key ?? "",
+      value: operator === "Exists" ? undefined : (value ?? ""),
+      effect: effect ?? "",
+    })),
   };
 }
 

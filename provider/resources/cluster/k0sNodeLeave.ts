@@ -4,7 +4,7 @@ import { memberNames } from "../../cluster/config";
 import { drain, uncordonAfterwards } from "../../cluster/drain/drain";
 import type { Drain } from "../../cluster/drain/drain";
 import type { Observed } from "../../cluster/observed";
-import { votersOf } from "../../cluster/members";
+import { openWorkers, votersOf } from "../../cluster/members";
 import { gate } from "../../cluster/gate";
 import type { NodeCluster } from "../../cluster/gate";
 import { awaitCluster } from "../../cluster/waiting";
@@ -126,7 +126,9 @@ async function drainNode(leaving: Leaving, observed: Observed): Promise<void> {
   if (node?.isReady !== true) return;
   call.status(`draining ${wanted.name}`);
   const { drain: rules } = cluster.config;
-  const drained: Drain = { api: (own) => cluster.api(own), node, rules };
+  const name = memberNames(cluster.config)(wanted.hostName);
+  const targets = openWorkers([{ name }], await cluster.members(call));
+  const drained: Drain = { api: (own) => cluster.api(own), node, rules, targets, isLeaving: true };
   await drain(call, drained);
   try {
     // A drain takes minutes, in which other members can fail.

@@ -65,6 +65,7 @@ class Cluster {
       api,
       node: of,
       rules: { ...strict, ...rules },
+      targets: [{}],
       retryMs: 50,
     });
   }
@@ -208,7 +209,8 @@ test("the error names the budget also if the limit ends during a request", async
     const { patchNode, listPods, listBudgets } = cluster;
     return Promise.resolve({ patchNode, listPods, listBudgets, evict });
   };
-  const failure = drain(contextOf("urn"), { api: slowApi, node: node("kw1"), rules: strict });
+  const wanted = { api: slowApi, node: node("kw1"), rules: strict, targets: [{}] };
+  const failure = drain(contextOf("urn"), wanted);
   await expect(failure).rejects.toThrow("did not end in 1 s: default/a: PodDisruptionBudget");
 });
 
@@ -267,9 +269,11 @@ test("a cancelled drain makes the node schedulable again", async () => {
   const call = { ...contextOf("urn"), signal: cancelled.signal };
   const api = (): Promise<Cluster> => Promise.resolve(cluster);
   const rules = { ...strict, timeoutSeconds: 60 };
-  await expect(drain(call, { api, node: node("kw1"), rules })).rejects.toMatchObject({
-    reason: "cancelled",
-  });
+  await expect(drain(call, { api, node: node("kw1"), rules, targets: [{}] })).rejects.toMatchObject(
+    {
+      reason: "cancelled",
+    },
+  );
   expect(cluster.patches).toEqual([CORDON, UNCORDON]);
 });
 

@@ -25,6 +25,7 @@ export const EMPTY: K0sFacts = {
   stoppedVersion: undefined,
   isRestored: false,
   record: undefined,
+  taints: undefined,
   caFingerprint: undefined,
   caExpires: undefined,
   identity: undefined,
@@ -42,11 +43,13 @@ export const pod = (name: string, more: Partial<Pod> = {}): Pod => ({
   uid: name,
   labels: { app: "web" },
   isFinished: false,
+  isReady: true,
   isTerminating: false,
   isMirror: false,
   isSystemCritical: false,
   controller: "ReplicaSet",
   emptyDirs: [],
+  tolerations: [],
   ...more,
 });
 
@@ -126,6 +129,11 @@ export class GuestStandIn implements ClusterGuest {
 
   async ensureIdentity() {
     await this.step("ensure identity");
+  }
+  async ensureTaints(_call: object, taints: readonly string[]) {
+    if (taints.join() === (this.facts.taints ?? "")) return;
+    this.facts = { ...this.facts, taints: taints.join() };
+    await this.step(`taints ${taints.join()}`);
   }
   async readIdentity() {
     const { hasData, identity: own } = await this.read();
