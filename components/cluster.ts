@@ -1,5 +1,5 @@
 /** The k0s cluster of a site: founded after the VMs of its controllers have started. */
-import { isController } from "../contract/names";
+import { isController, taintText } from "../contract/names";
 import * as pulumi from "./pulumi";
 import type { SiteModel, VmModel } from "../site/model";
 import { plannedMember } from "./clusterMember";
@@ -68,6 +68,7 @@ export class Cluster extends pulumi.ComponentResource {
             return member === undefined ? [] : [[vm.name, member]];
           }),
         ),
+        taints: taintsOfControllers(members),
       },
       {
         parent: this,
@@ -75,6 +76,13 @@ export class Cluster extends pulumi.ComponentResource {
       },
     );
   }
+}
+
+/** Undefined if no controller has any. */
+function taintsOfControllers(members: VmModel[]): Record<string, string[]> | undefined {
+  const tainted = members.filter(({ role, taints }) => isController(role) && taints.length > 0);
+  if (tainted.length === 0) return undefined;
+  return Object.fromEntries(tainted.map(({ name, taints }) => [name, taints.map(taintText)]));
 }
 
 /** Resolves to the VMs of the controllers after they have started. */

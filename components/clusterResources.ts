@@ -44,6 +44,8 @@ export interface K0sClusterArgs {
   maxUnavailable: pulumi.Input<number>;
   /** VM -> what it runs as a member. */
   members: pulumi.Input<Record<string, pulumi.Input<K0sMember | ImportedMember>>>;
+  /** Controller -> the taints with which it registers its node if it creates the cluster. */
+  taints?: pulumi.Input<Record<string, string[]>> | undefined;
 }
 
 /** A k0s cluster as a whole: created once, or taken over. */

@@ -14,6 +14,7 @@ export function warningsOf(site: SiteDraft): Issue[] {
     ...endpointOnOne(site, controllers),
     ...noPodNetwork(site),
     ...noWorker(site),
+    ...onlyTainted(site),
     ...noGateway(site),
   ];
 }
@@ -83,6 +84,19 @@ function noWorker({ gitOps, vms }: SiteDraft): Issue[] {
   const what = "no add-on can start, because no VM is a worker";
   const remedy = "set role: worker or role: controller+worker for a VM";
   return [{ path: [...gitOps.path, "seeds"], code: "missing", what, remedy }];
+}
+
+/** Nodes have their taints from the start, so pods without tolerations never run. */
+function onlyTainted({ vms }: SiteDraft): Issue[] {
+  const workers = vms.filter(({ role }) => isWorker(role.value));
+  const repels = ({ taints }: VmDraft): boolean =>
+    (taints.value ?? []).some(({ effect }) => effect !== "PreferNoSchedule");
+  const [first] = workers;
+  if (first === undefined || !workers.every(repels)) return [];
+  const what =
+    "all workers have taints, so pods without tolerations, such as add-ons, cannot start";
+  const remedy = "leave one worker without taints, or use PreferNoSchedule";
+  return [{ path: first.taints.path, code: "missing", what, remedy }];
 }
 
 /** The kubelet uses the address of the default route for its node. k0s sets no other one. */

@@ -122,6 +122,17 @@ export class K0sGuest {
     return parseIdentity(await this.host.ask(call, "k0s-identity-read", {}));
   }
 
+  /**
+   * Records the taints with which the kubelet registers its node. Taints that the API sets later
+   * come too late for pods that wait for a node. Restarts nothing, and skips a unit that is not
+   * ours.
+   */
+  async ensureTaints(call: Call, wanted: readonly string[]): Promise<void> {
+    const { cluster, taints: found = "" } = await this.read(call);
+    const taints = wanted.join(",");
+    if (cluster !== "" && found !== taints) await this.operate(call, "k0s-taints", { taints });
+  }
+
   /** Creates a join token on a controller, for the member with this host name. It expires soon. */
   async mintToken(call: Call, role: TokenRole, member: string): Promise<string> {
     const parameters = { role, member, expiry: TOKEN_EXPIRY };

@@ -81,6 +81,18 @@ describe("founding", () => {
     expect(message).toContain("kc2 was selected to create the cluster, but is no longer");
   });
 
+  test("records the taints of the founder before k0s starts", async () => {
+    const done: string[] = [];
+    guest.onExec = (exec) => {
+      done.push(...(exec.stdin.match(/^doing=.*$/gm) ?? []));
+      answerWell(guest)(exec);
+    };
+    const tainted = { ...cluster, taints: { kc1: ["a:NoSchedule"] } };
+    // This guest never gets the data of a cluster.
+    await failure(provider.create("K0sCluster", tainted, false, 60));
+    expect(done).toEqual(["doing=k0s-taints", "doing=k0s-found"]);
+  });
+
   test("ignores the controller that another stack has chosen", async () => {
     hv2.facts = recorded("kc2", OTHERS);
     await preview();

@@ -116,6 +116,39 @@ test("the update of the cluster removes a dead member that has left the site", a
   expect(guests.kw1.operations).toHaveLength(1);
 });
 
+test("a controller that leaves the site is a step of the plan, and no stranger", async () => {
+  const news = { ...cluster, members: { kc1: memberOf("kc1"), kw1: memberOf("kw1") } };
+  const options = { preview: true, oldInputs: cluster };
+  await provider.update("K0sCluster", "production", recorded, news, 60, options);
+  await provider.logged("kc2 is drained and leaves");
+  expect(provider.logs.join("\n")).not.toContain("k0s etcd leave");
+  // If that run ends early, the next one knows the controller only from etcd.
+  await provider.read("K0sCluster", "production", news, recorded);
+  await provider.logged("If an earlier run began its removal, up finishes that.");
+});
+
+test("changed taints are recorded in the guest, and nothing restarts", async () => {
+  const [state, oldInputs] = [stateOf("kw1"), inputsOf("kw1")];
+  const update = (more: ValueMap) =>
+    provider.update("K0sNode", "production/kw1", state, inputsOf("kw1", more), 60, { oldInputs });
+  await update({ labels: { a: "b" } });
+  expect(logins()[2]).toBe(0);
+  const sent: string[] = [];
+  const { onExec } = guests.kw1;
+  guests.kw1.onExec = (exec) => {
+    sent.push(...(exec.stdin.match(/^doing=.*$|^taints=.*NoSchedule$/gm) ?? []));
+    onExec(exec);
+  };
+  await update({ taints: ["a=b:NoSchedule"] });
+  expect(sent.sort()).toEqual(["doing=k0s-taints", "taints=a=b:NoSchedule"]);
+  expect([host.operations, events]).toEqual([[], []]);
+});
+
+test("the taints of controllers alone do not change the cluster", async () => {
+  const news = { ...cluster, taints: { kc1: ["a:NoSchedule"] } };
+  expect((await provider.diff("K0sCluster", recorded, cluster, news)).changes).toEqual({});
+});
+
 describe("the preview of an upgrade", () => {
   const previewTo = (to: string, from: string): Promise<ValueMap> => {
     const options = { preview: true, oldInputs: clusterAt(from) };

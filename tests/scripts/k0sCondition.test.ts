@@ -63,7 +63,9 @@ function start(
   role: TokenRole = "controller",
   path = process.env["PATH"] ?? "",
 ): { argument: string | undefined; said: string } {
-  const text = script("k0s-condition").replaceAll("/run/pulumi-microvm", at("run"));
+  const text = script("k0s-condition")
+    .replaceAll("/run/pulumi-microvm", at("run"))
+    .replaceAll("/etc/systemd/system", at("units"));
   fs.rmSync(at("run/k0s.env"), { force: true });
   const parameters = [at("data"), role, at(TOKEN), "production"];
   const { status, stdout, stderr } = spawnSync("/bin/sh", ["-s", ...parameters], {
@@ -278,5 +280,33 @@ describe("a token as the provider reads it", () => {
     for (const text of ["", "x", "no token", bomb, realToken("worker", "none")]) {
       expect(parseJoinToken(text)).toBeUndefined();
     }
+  });
+});
+
+describe("the recorded taints", () => {
+  const FILE = "data/pulumi-microvm/taints";
+  const TAINTS = "example.org/dedicated=gpu:NoSchedule,slow:NoExecute";
+  beforeEach(() => put(FILE, `${TAINTS}\n`));
+
+  test("are passed to a founder, and to a worker that joins", () => {
+    put(MARK, "production");
+    expect(start().argument).toBe(`--taints=${TAINTS}`);
+    put(TOKEN, realToken("worker"));
+    expect(start("worker").argument).toBe(`${withTokenFile()} --taints=${TAINTS}`);
+  });
+
+  test.each(["", "a:NoSchedule --single", 'a="b:NoSchedule', "a:NoSchedule\nK0S_TOKEN=x"])(
+    "are left out if the file has %j",
+    (text) => {
+      putData();
+      put(FILE, text);
+      expect(start().argument).toBe(withTokenFile());
+    },
+  );
+
+  test("are left out if the unit has taints of its own", () => {
+    putData();
+    put("units/k0s.service", "ExecStart=k0s controller --taints=slow:NoExecute\n");
+    expect(start().argument).toBe(withTokenFile());
   });
 });

@@ -46,6 +46,14 @@ function facts(): K0sFacts | undefined {
   return parseGuestFacts("kc1", box.ask(["guest-probe", "read"]).split("\n"), 0).k0s;
 }
 
+test("taints are recorded and removed, and k0s does not start for it", () => {
+  installK0s(box);
+  box.run("k0s-taints", { taints: "a=b:NoSchedule,c:NoExecute" });
+  expect(facts()).toMatchObject({ taints: "a=b:NoSchedule,c:NoExecute", unit: "inactive" });
+  box.run("k0s-taints", { taints: "" });
+  expect(facts()).toMatchObject({ taints: undefined, unit: "inactive" });
+});
+
 describe("the facts", () => {
   test("a guest without the unit has none", () => {
     expect(facts()).toBeUndefined();

@@ -23,6 +23,8 @@ export interface K0sFacts {
   isRestored: boolean;
   /** The text of the ownership record beside the data. */
   record: string | undefined;
+  /** The taints with which the kubelet registers its node, separated by commas. */
+  taints: string | undefined;
   /** SHA-256 of the CA's certificate: `AB:CD:...`. */
   caFingerprint: string | undefined;
   /** When the CA expires. k0s creates all CAs at the same time, and never renews them. */
@@ -82,6 +84,7 @@ export function parseK0sFacts(lines: readonly (readonly string[])[]): K0sFacts |
     stoppedVersion: field("stopped-version"),
     isRestored: field("restored") === "yes",
     record: field("record"),
+    taints: field("taints"),
     caFingerprint: certificateOf(field("ca"))?.fingerprint256,
     caExpires: expiryOf(field("ca")),
     identity: expires === undefined ? undefined : { expires },

@@ -162,6 +162,7 @@ export const k0sCluster: Resource<Inputs, State> = {
     serviceNetwork: FIXED,
     nodeLocalLoadBalancing: FIXED,
   },
+  incidental: ["taints"],
   mirrored: [],
   keepsInputs: true,
 

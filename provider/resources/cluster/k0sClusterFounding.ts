@@ -42,7 +42,9 @@ export async function foundCluster(
   }
   context.status(`${founder.name} creates the cluster ${wanted.name}`);
   await recordFounder(context, wanted, founder);
-  await guestOf(context, founder).found(context, wanted);
+  const guest = guestOf(context, founder);
+  await guest.ensureTaints(context, wanted.taints?.[founder.name] ?? []);
+  await guest.found(context, wanted);
 }
 
 async function recordFounder(

@@ -4,6 +4,18 @@ import { K0S_ROLES } from "../../../contract/names";
 import { caFingerprint, name, storePath } from "../shared/fields";
 import { memberVm } from "../shared/vm/memberVm";
 
+const WORD = "[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?";
+const LABEL = "[a-z0-9]([a-z0-9-]*[a-z0-9])?";
+const EFFECT = "(NoSchedule|PreferNoSchedule|NoExecute)";
+
+/** The syntax of Kubernetes. k0s does not start with another taint. */
+export const taint = z
+  .string()
+  .regex(
+    new RegExp(`^(${LABEL}(\\.${LABEL})*/)?${WORD}(=(${WORD})?)?:${EFFECT}$`),
+    "must be a taint of Kubernetes: key=value:Effect",
+  );
+
 const member = z
   .object({
     host: name.describe("Name of its hypervisor in the provider's configuration."),
@@ -55,6 +67,13 @@ export const inputs = z.object({
     .default(1)
     .describe("How many members may be down at the same time. Default: 1."),
   members: z.record(z.string(), member).describe("VM -> what it runs as a member."),
+  taints: z
+    .record(z.string(), z.array(taint))
+    .optional()
+    .describe(
+      "Controller -> the taints with which it registers its node if it creates the cluster. " +
+        "Default: none.",
+    ),
 });
 export type Inputs = z.infer<typeof inputs>;
 export type Member = Inputs["members"][string];

@@ -1,6 +1,7 @@
 /**
  * `K0sNode`: one member of the cluster. Reads the member from lists of the API, which all nodes
- * share, and from its hypervisor. Contacts the guest only when the member joins, changes or leaves.
+ * share, and from its hypervisor. Contacts the guest only when the member joins, changes or leaves,
+ * or gets other taints.
  */
 import { isController } from "../../../contract/names";
 import { remedyOf } from "../../../contract/changeKinds";
@@ -15,7 +16,7 @@ import { hasJoined, joinCluster } from "./k0sNodeJoin";
 import type { Joined } from "./k0sNodeJoin";
 import { RANKS, changeInTurn, changeMember, recordMember, turnOf } from "./k0sNodeChange";
 import { leaveCluster } from "./k0sNodeLeave";
-import { markNode, warnOfReplacedLabels } from "./k0sNodeMarks";
+import { markNode, recordTaints, warnOfReplacedLabels } from "./k0sNodeMarks";
 import { explainChange, refuseChange } from "./k0sNodePreview";
 import { reach } from "./k0sNodeReach";
 import { refuseImported, refuseTakenAddress, refuseTakenName } from "./k0sNodeRefusals";
@@ -59,7 +60,11 @@ async function converge(
   onBegin?: () => void,
 ): Promise<State> {
   const cluster = context.pool.cluster();
-  if (recorded !== undefined) await changeMember(context, wanted, before);
+  const change = async (): Promise<void> => {
+    await recordTaints(context, wanted, before);
+    await changeMember(context, wanted, before);
+  };
+  if (recorded !== undefined) await change();
   let observed = await cluster.observeAgain(context);
   refuseTakenAddress(wanted, observed);
   if (recorded === undefined) refuseTakenName(wanted, observed);
@@ -70,7 +75,7 @@ async function converge(
     if (joins) observed = await join(context, wanted, observed, onBegin);
     const isNew = await recordMember(context, wanted);
     // The cluster had lost this member, and its VM may need a change too.
-    if (recorded === undefined && !isNew) await changeMember(context, wanted, before);
+    if (recorded === undefined && !isNew) await change();
   }
   observed = await markNode(context, cluster, wanted, observed, recorded);
   const state = stateOf(wanted, observed, await findVm(context, wanted));

@@ -88,9 +88,10 @@ async function takeSteps(joining: Joining): Promise<Joined> {
 
 /** Does the next step. Returns undefined if more steps follow. */
 async function takeStep(joining: Joining): Promise<Joined | undefined> {
-  const { wanted } = joining;
+  const { call, guest, wanted } = joining;
   const found = await look(joining);
   refuseForeignData(wanted.name, wanted.cluster, found);
+  if (!wanted.imported) await guest.ensureTaints(call, wanted.taints);
   const step = nextStep(found);
   if (step === "wait") {
     joining.onBegin?.();

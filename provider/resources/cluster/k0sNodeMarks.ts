@@ -6,6 +6,7 @@ import type { KubeNode } from "../../cluster/kube/objects";
 import { marksPatch, replacedLabels } from "../../cluster/nodeMarks";
 import type { Observed } from "../../cluster/observed";
 import type { Context } from "../../resource";
+import { contact, guestOf } from "./clusterView";
 import { listedOf } from "./k0sNodeState";
 import type { Inputs, State } from "./k0sNodeState";
 
@@ -52,6 +53,21 @@ async function applyMarks(
       node = nodes.find(({ name }) => name === node.name) ?? node;
     }
   }
+}
+
+/**
+ * Records changed taints in the guest, for the next registration of its node. A controller that
+ * becomes a worker too registers one without a join. Skips a guest that does not answer: the API
+ * sets the taints anyway, and each join records them again.
+ */
+export async function recordTaints(
+  context: Context,
+  wanted: Inputs,
+  before: Inputs | undefined,
+): Promise<void> {
+  if (wanted.imported || wanted.taints.join() === (before?.taints ?? []).join()) return;
+  if ((await contact(context, wanted)).k0s === undefined) return;
+  await guestOf(context, wanted).ensureTaints(context, wanted.taints);
 }
 
 export function warnOfReplacedLabels(

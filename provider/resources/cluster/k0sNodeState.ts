@@ -8,6 +8,7 @@ import { CORDONED } from "../../cluster/drain/drain";
 import { marksOn } from "../../cluster/nodeMarks";
 import { DRAINED, DRAINING, isHealthy, isListed } from "../../cluster/observed";
 import type { Observed } from "../../cluster/observed";
+import { taint } from "./k0sClusterState";
 import { memberVm } from "../shared/vm/memberVm";
 import { pendingOf } from "./k0sNodeVm";
 import type { FoundVm } from "./k0sNodeVm";
@@ -30,7 +31,7 @@ export const inputs = z.object({
     .default({})
     .describe("Labels of the node. Others are left as they are."),
   taints: z
-    .array(z.string().regex(/^[^=:\s]+(=[^:\s]*)?:(NoSchedule|PreferNoSchedule|NoExecute)$/))
+    .array(taint)
     .default([])
     .describe("Taints of the node: `key=value:Effect`. Others are left as they are."),
   closure: storePath.describe("The guest's system."),

@@ -206,6 +206,7 @@ const make: Readonly<Record<string, () => pulumi.CustomResource>> = {
       caFingerprint: text,
       maxUnavailable: 1,
       members: {},
+      taints: {},
     };
     return new cluster.K0sCluster("x", args);
   },

@@ -75,6 +75,12 @@ test("a worker joins by a token, which is invalidated and replaced by a dummy", 
   expect(cluster.done).toEqual([]);
 });
 
+test("the guest has the taints before k0s starts, so no waiting pod gets its node", async () => {
+  comesUp("kw1", { taints: "a=b:NoSchedule" });
+  await join(wantedOf("kw1", { taints: ["a=b:NoSchedule"] }));
+  expect(guest.done).toEqual(["taints a=b:NoSchedule", "join TOKEN", "retire token"]);
+});
+
 test.each<[string, Partial<K0sFacts>, boolean]>([
   ["the founder", {}, true],
   ["with the token of an interrupted join", { token: "real" }, false],

@@ -16,6 +16,10 @@ import {
 describe("warnings", () => {
   const moved = (name: string, to: string) => (text: string) =>
     text.replace(new RegExp(`(  ${name}:\\n    hypervisor: )hv.`), `$1${to}`);
+  const tainted =
+    (taint: string, ...names: string[]) =>
+    (text: string) =>
+      names.reduce((site, name) => inVm(name, `taints: ["${taint}"]`)(site), text);
 
   test.each<[string, (site: string) => string, string[]]>([
     [
@@ -62,6 +66,16 @@ describe("warnings", () => {
           "Kubernetes: kw1; set network.gateway",
       ],
     ],
+    ["one of two workers with a taint", tainted("a:NoSchedule", "kw1"), []],
+    [
+      "all workers with a taint",
+      tainted("a:NoSchedule", "kw1", "kw2"),
+      [
+        "x.yaml:34:13 vms.kw1.taints: all workers have taints, so pods without tolerations, such " +
+          "as add-ons, cannot start; leave one worker without taints, or use PreferNoSchedule",
+      ],
+    ],
+    ["all workers with a preference", tainted("a:PreferNoSchedule", "kw1", "kw2"), []],
   ])("%s", (_, edit, expected) => {
     expect(warningsOf(edit(SITE))).toEqual(expected);
   });
