@@ -247,6 +247,9 @@ func (c *controller) startCluster(ctx context.Context) error {
 	}
 	logInfo("etcd-members", "%s is a voting member", c.config.memberName())
 	c.inBackground(members.run)
+	if !slices.Contains(c.flags.disabled, "coredns") {
+		c.inBackground(c.runCoreDNS)
+	}
 	c.inBackground(func(background context.Context) { approveServing(background, c.client) })
 	for name, args := range map[string][]string{
 		"kube-scheduler":          schedulerArgs(c.vars, c.config),

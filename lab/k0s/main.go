@@ -16,19 +16,21 @@
 // (podPrograms.go): then the program runs beside k0s, with the pod's service account. The pod is
 // ready when the program is ready. A port of the kubelet serves only port-forward.
 //
-// Left out: containers, CNI, konnectivity, CoreDNS, kube-proxy, metrics-server, Helm, autopilot,
+// Of CoreDNS, there are the Deployment and its budget (coredns.go), with simulated pods.
+//
+// Left out: containers, CNI, konnectivity, DNS, kube-proxy, metrics-server, Helm, autopilot,
 // the manifest deployer, dynamic configuration, single nodes, kine and external etcd, control plane
 // load balancing, k0s's own endpoints of the service `kubernetes` (with an externalAddress), system
 // users (everything runs as root), images in the configuration, the role label that k0s adds to
 // nodes of controllers after a minute, reset, install. A backup has no images and no files of Helm.
-// `--disable-components` is parsed and checked, and has no other effect. A start waits a second for
+// `--disable-components` is checked, and only `coredns` has an effect. A start waits a second for
 // the lock that a command such as `k0s status` holds for a moment; k0s fails there.
 //
 // Variables that shorten k0s's waits, in seconds. Default: as in k0s.
 //
 //	LAB_K0S_LEASE_SECONDS        a controller's lease ends this long after its last renewal (60)
 //	LAB_K0S_DEAD_MEMBER_SECONDS  a dead member is removed this long after its last renewal (300)
-//	LAB_K0S_RESYNC_SECONDS       pause of the leader between two looks at the etcd members (10)
+//	LAB_K0S_RESYNC_SECONDS       pause of the leader between looks at etcd members or nodes (10)
 package main
 
 import (

@@ -55,6 +55,30 @@ spec:
         state: { running: { startedAt: {{ $now | Quote }} } }
       {{ end }}
 ---
+# Kubernetes marks the pods of a node that is down as not ready. A kubelet that is back undoes it.
+apiVersion: kwok.x-k8s.io/v1alpha1
+kind: Stage
+metadata:
+  name: pod-ready-again
+spec:
+  resourceRef: { apiGroup: v1, kind: Pod }
+  selector:
+    matchExpressions:
+      - { key: .metadata.deletionTimestamp, operator: DoesNotExist }
+      - { key: .status.phase, operator: In, values: [Running] }
+      - key: '.status.conditions.[] | select( .type == "Ready" ) | .status'
+        operator: NotIn
+        values: ["True"]
+      - key: >-
+          .spec.containers[0].image | split("@")[0] | sub(":[^/]*$"; "") | split("/")[-2:] |
+          join("/")
+        operator: NotIn
+        values: [LAB_PROGRAMS]
+  next:
+    statusTemplate: |
+      conditions:
+      - { type: Ready, status: "True", lastTransitionTime: {{ Now | Quote }} }
+---
 apiVersion: kwok.x-k8s.io/v1alpha1
 kind: Stage
 metadata:

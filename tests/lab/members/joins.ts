@@ -5,6 +5,7 @@ import { etcdMemberObjects, kubectl, loseDisk } from "../cluster";
 import { Gate, killAt } from "../kill";
 import { journalEnd, mutations } from "../journal";
 import {
+  bootId,
   cancel,
   destroy,
   expectNoChanges,
@@ -95,10 +96,48 @@ spec: { minAvailable: 1, selector: { matchLabels: { app: web } } }
     await expectCluster("c1", CONTROLLERS, WORKERS);
   });
 
+  test("taints: no waiting pod gets a new node, and the only other worker restarts", async () => {
+    await siteOf({}, ["w2"]);
+    await up();
+    const onW2 = JSON.stringify({ spec: { nodeSelector: { "kubernetes.io/hostname": "w2" } } });
+    await kubectl("c1", `run waiting --image=web --overrides='${onW2}'`);
+    const others = WORKERS.filter((name) => name !== "w1");
+    const tainted = each(others, "taints", ["dedicated=gpu:NoSchedule"]);
+    await siteOf(tainted);
+    await up();
+    expect(await kubectl("c1", "get pod waiting -o jsonpath={.spec.nodeName}")).toBe("");
+    await kubectl("c1", "delete pod waiting");
+
+    // One pod of CoreDNS runs on w1. The other one finds no node, so the budget allows nothing.
+    await kubectl("c1", "-n kube-system delete pods -l k8s-app=kube-dns");
+    await kubectl("c1", "create deployment web --image=web");
+    await kubectl("c1", "wait --for=condition=Available deployment/web --timeout=60s");
+    const budget = "-n kube-system wait pdb/coredns --for=jsonpath={.status.currentHealthy}=1";
+    await kubectl("c1", `${budget} --timeout=60s`);
+    const limited = { ...tainted, "cluster.drain": { timeout: "10s" } };
+    const [from, boot] = [new Date(), await bootId("w1")];
+    await siteOf({ ...limited, "vms.w1.restart": "1" });
+    await up();
+    expect(await bootId("w1")).not.toBe(boot);
+    await kubectl("c1", `${budget} --timeout=60s`);
+    await siteOf(limited, ["w1"]);
+    expect(await failingUp()).toMatch(/kube-system\/coredns needs 1 .*Add a worker without/s);
+    const calls = await audited(CONTROLLERS, from, new Date());
+    expect(calls.filter((line) => line.includes(" pods/eviction "))).toEqual([]);
+
+    await siteOf({}, ["w1"]);
+    await up();
+    await kubectl("c1", "delete deployment web");
+    await siteOf();
+    await up();
+    await expectCluster("c1", CONTROLLERS, WORKERS);
+    await expectNoChanges();
+  });
+
   async function leavesAndJoins(name: string, by: string): Promise<void> {
     const before = await etcdMemberObjects(by);
     await siteOf({}, [name]);
-    await up();
+    expect(await up()).not.toContain("k0s etcd leave");
     const others = CONTROLLERS.filter((one) => one !== name);
     await expectCluster(by, others, WORKERS);
     await siteOf();
