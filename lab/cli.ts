@@ -17,6 +17,7 @@ import { cacheDirectory, checkout, labStack, stackOfLab, stateDirectory } from "
 import { ensurePlugins } from "./plugins";
 import { ensureSystemPackages, requireMachine } from "./prerequisites";
 import { say, step } from "./progress";
+import { refuseRealK0s, upWithRealK0s } from "./realK0s/up";
 import { generateSdks } from "./sdk";
 import { ensureAgent, sshCommand, sshTarget, writeSshConfig } from "./ssh";
 import { stopProcess } from "./state";
@@ -25,9 +26,10 @@ import { testAll, testQuick, testSoak } from "./suite";
 import { bringUp, execute, gitOpsTree } from "./up";
 import { verify } from "./verify";
 
-const USAGE = `usage: npm run lab                              starts it and runs \`pulumi up\`, up to Flux
-       npm run lab -- hosts-up [--gitea]        the same without \`pulumi up\`;
+const USAGE = `usage: npm run lab                              starts it, and brings it up to Flux
+       npm run lab -- hosts-up [--gitea]        starts it without \`pulumi up\`;
                                                 Gitea is a stand-in without --gitea
+       npm run lab -- --k0s PATH                starts it with a real k0s, up to a running pod
        npm run lab -- status                    lists hosts and VMs
        npm run --silent lab -- exec CMD...      a command in the lab's environment
        npm run --silent lab -- ssh HOST CMD...  a command on a host or guest, or a shell
@@ -41,9 +43,15 @@ const USAGE = `usage: npm run lab                              starts it and run
        npm run lab -- down                      removes everything but caches and system packages`;
 
 async function up(): Promise<void> {
+  refuseRealK0s();
   await hostsUp("gitea");
   say(`Bringing up stack ${labStack}`);
   await bringUp();
+}
+
+function upWithK0s([path, ...more]: string[]): Promise<void> {
+  if (path === undefined || more.length > 0) throw new Error(USAGE);
+  return upWithRealK0s(path, () => hostsUp("stand-in"));
 }
 
 async function hostsUp(gitea: GiteaVariant): Promise<void> {
@@ -144,6 +152,7 @@ type Command = (words: string[]) => Promise<unknown>;
 /** A result that is a number is the exit code. */
 const COMMANDS = new Map(
   Object.entries<Command>({
+    "--k0s": upWithK0s,
     "hosts-up": (words) => hostsUp(words.includes("--gitea") ? "gitea" : "stand-in"),
     exec: executeGiven,
     ssh,

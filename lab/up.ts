@@ -86,7 +86,7 @@ async function handOverToFlux(): Promise<void> {
 const pulumiUp = (...more: string[]): Promise<void> =>
   show("pulumi", "up", "--yes", "--stack", labStack, ...more);
 
-async function configure(key: string, value: string, ...more: string[]): Promise<void> {
+export async function configure(key: string, value: string, ...more: string[]): Promise<void> {
   const command = ["pulumi", "config", "set", "--stack", labStack, ...more, key];
   await run(inOperator(command), { cwd: checkout, env: labEnvironment(), input: value });
 }
@@ -95,7 +95,7 @@ async function configure(key: string, value: string, ...more: string[]): Promise
 export const execute = (command: readonly string[]): Promise<number> =>
   handOver(inOperator(command), { cwd: checkout, env: labEnvironment() });
 
-async function show(...command: string[]): Promise<void> {
+export async function show(...command: string[]): Promise<void> {
   const code = await execute(command);
   if (code !== 0) throw new Error(`${command.slice(0, 2).join(" ")} failed with code ${code}`);
 }

@@ -1,14 +1,22 @@
 # The k0s of a machine with a role, after nixos/modules/k0s-node.nix and the k0s-nix below it:
 # docs/decisions/0019. What differs from them:
 # - The program is the lab's stand-in (lab/k0s). A package is only a script that starts it, so a
-#   version that changes restarts k0s as a real one does.
+#   version that changes restarts k0s as a real one does. If the flake has real-k0s.json, the
+#   script starts a real k0s with the lab's images: lab/realK0s.
 # - k0s's waits are short, etcd does not wait for the disk, and k0s stops its API server sooner.
 # - A start that fails is repeated after 3 s, not 10 s.
 # - The API servers have an audit log, for tests.
 # A QEMU guest of the lab has no systemd, and ignores all of it.
 { build, machine }:
 let
-  inherit (builtins) concatStringsSep filter hashString toJSON;
+  inherit (builtins)
+    concatStringsSep
+    fromJSON
+    hashString
+    pathExists
+    readFile
+    toJSON
+    ;
 
   inherit (machine) cluster role;
   isController = role != "worker";
@@ -16,13 +24,16 @@ let
   programs = "/usr/local/lib/pulumi-microvm-lab/programs";
   data = "/var/lib/k0s";
 
-  # The lab has one build of Kubernetes, and reports the minor version that the site names.
-  version = "${cluster.k0sVersion}.3+k0s.2";
+  real = if pathExists ./real-k0s.json then fromJSON (readFile ./real-k0s.json) else null;
+
+  # The lab has one build of Kubernetes. The stand-in reports the minor version that the site names.
+  version = real.version or "${cluster.k0sVersion}.3+k0s.2";
 
   package = build {
     name = "k0s-${version}";
     args = [ ./scripts/k0s/build-package.sh ];
     inherit programs version;
+    real = real.program or "";
   };
 
   # With node-local load balancing, k0s must not use another load balancer.
@@ -60,7 +71,10 @@ let
             kubeProxy.disabled = true;
             podCIDR = cluster.podNetwork;
             serviceCIDR = cluster.serviceNetwork;
-            nodeLocalLoadBalancing.enabled = cluster.nodeLocalLoadBalancing;
+            nodeLocalLoadBalancing = {
+              enabled = cluster.nodeLocalLoadBalancing;
+            }
+            // (if real == null then { } else { inherit (real) envoyProxy; });
           };
           storage = {
             type = "etcd";
@@ -70,7 +84,8 @@ let
             };
           };
           telemetry.enabled = false;
-        };
+        }
+        // (if real == null then { } else { inherit (real) images; });
       }
     else
       "";

@@ -127,7 +127,7 @@ async function addSource(source: Source, target: string): Promise<void> {
 const sourceDirectory = (source: Source): string =>
   join(kubernetesDirectory, `${source.name}-${source.version}-${versionOf(source)}`);
 
-function makeSource(source: Source): Promise<string> {
+export function makeSource(source: Source): Promise<string> {
   return makeOnce(sourceDirectory(source), async (partial) => {
     mkdirSync(partial, { recursive: true });
     for (const take of [copyFromPath, tryDownload, copyFromCondaForge]) {

@@ -4,7 +4,7 @@ import { labSource } from "../paths";
 
 /** Programs that come together, from one release or one Go module. */
 export interface Source {
-  name: "etcd" | "kubernetes" | "kwok" | "helm" | "flux" | "gitea";
+  name: "etcd" | "kubernetes" | "kubelet" | "kwok" | "helm" | "flux" | "gitea";
   version: string;
   programs: readonly string[];
   /** Prints the version of a program on PATH. */

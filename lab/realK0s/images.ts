@@ -1,0 +1,53 @@
+/** The images for a real k0s in the lab, which has no registry. Each runs the program in pod/. */
+import { createHash } from "node:crypto";
+import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { run } from "../command";
+import { builtProgram } from "../goModule";
+
+const NAMES = ["pause", "app", "coredns", "envoy"] as const;
+type Name = (typeof NAMES)[number];
+
+/** As k0s's configuration names an image. */
+const specOf = (name: Name): { image: string; version: string } => ({
+  image: `lab.invalid/${name}`,
+  version: "1",
+});
+
+/** As a pod names an image. */
+export const imageOf = (name: Name): string => `${specOf(name).image}:${specOf(name).version}`;
+
+/** The parts of k0s's configuration that select these images. */
+export const IMAGE_SETTINGS = {
+  images: { default_pull_policy: "Never", pause: specOf("pause"), coredns: specOf("coredns") },
+  envoyProxy: { image: specOf("envoy") },
+};
+
+/** k0s's pods refuse to run as root. */
+const USER = "65532";
+
+/** Writes all images into one file, in the format of `docker save`. They share their layer. */
+export async function writeImages(archive: string): Promise<void> {
+  const program = await builtProgram({
+    module: "realK0s/pod",
+    package: ".",
+    binary: "pod",
+    duration: "some seconds",
+  });
+  const files = `${archive}.files`;
+  mkdirSync(files);
+  copyFileSync(program, join(files, "pod"));
+  await run(["tar", "-cf", "layer.tar", "--mode=0755", "pod"], { cwd: files });
+  const layer = createHash("sha256").update(readFileSync(join(files, "layer.tar")));
+  const rootfs = { type: "layers", diff_ids: [`sha256:${layer.digest("hex")}`] };
+  const manifest = NAMES.map((name) => {
+    const config = { Entrypoint: ["/pod", name], User: USER };
+    const image = { architecture: "amd64", os: "linux", config, rootfs };
+    writeFileSync(join(files, `${name}.json`), JSON.stringify(image));
+    return { Config: `${name}.json`, RepoTags: [imageOf(name)], Layers: ["layer.tar"] };
+  });
+  writeFileSync(join(files, "manifest.json"), JSON.stringify(manifest));
+  const entries = ["manifest.json", "layer.tar", ...manifest.map(({ Config }) => Config)];
+  await run(["tar", "-cf", archive, ...entries], { cwd: files });
+  rmSync(files, { recursive: true });
+}

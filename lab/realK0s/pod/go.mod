@@ -1,0 +1,3 @@
+module pulumi-microvm/lab/pod
+
+go 1.26.0
