@@ -13,6 +13,11 @@ export async function removeGroup(name: string): Promise<void> {
     await attempt(["systemctl", "stop", `${name}.scope`]);
     return;
   }
+  await removeOwnGroup(name);
+}
+
+/** The same for a cgroup at the top of the hierarchy, which systemd did not make. */
+export async function removeOwnGroup(name: string): Promise<void> {
   for (const hierarchy of ["systemd", "unified", "."]) {
     const top = join("/sys/fs/cgroup", hierarchy, name);
     await waitFor(`cgroup ${top} to be empty`, END_SECONDS, () => Promise.resolve(clear(top)));

@@ -14,6 +14,7 @@ import {
 import { join } from "node:path";
 import { z } from "zod";
 import { attempt } from "../command";
+import { removeOwnGroup } from "../leftovers";
 import { waitFor } from "../progress";
 import { isRunning, processId, startTimeOf, type ProcessId } from "../state";
 
@@ -79,7 +80,11 @@ export class RunRecord {
         Promise.resolve(isRunning(id) ? "it is still running" : undefined),
       );
     }
-    for (const name of this.content.namespaces) await attempt(["ip", "netns", "delete", name]);
+    for (const name of this.content.namespaces) {
+      // A machine for a real k0s has a cgroup with the name of its namespace.
+      await removeOwnGroup(name);
+      await attempt(["ip", "netns", "delete", name]);
+    }
     if (keepFiles) rmSync(join(this.directory, "record.json"));
     else rmSync(this.directory, { recursive: true, force: true });
   }

@@ -7,6 +7,8 @@ import { parse } from "yaml";
 import { z } from "zod";
 import type { CommandResult } from "../../command";
 import { waitFor } from "../../progress";
+import { IMAGE_SETTINGS } from "../../realK0s/images";
+import { NETWORKS } from "../../realK0s/site";
 import { matches, same } from "../report";
 import type { Limits } from "./limits";
 import type { Machine } from "./machine";
@@ -118,6 +120,8 @@ export async function memberOf(machine: Machine, name: string): Promise<Member |
   const answer = await machine.k0s(
     ...["kubectl", "get", "etcdmember", name, "--ignore-not-found", "-o", "json"],
   );
+  // A founder installs the CRD after `status` has begun to answer.
+  if (answer.stderr.includes("doesn't have a resource type")) return undefined;
   const text = output(answer);
   return text === "" ? undefined : member.parse(JSON.parse(text));
 }
@@ -201,7 +205,17 @@ export const configOf = ({ address }: Machine): string =>
     spec: {
       api: { address, sans: [address, "k0s.example.com"] },
       storage: { type: "etcd", etcd: { peerAddress: address } },
-      network: { nodeLocalLoadBalancing: { enabled: true, type: "EnvoyProxy" } },
+      network: {
+        provider: "custom",
+        podCIDR: NETWORKS.pods,
+        serviceCIDR: NETWORKS.services,
+        nodeLocalLoadBalancing: {
+          enabled: true,
+          type: "EnvoyProxy",
+          envoyProxy: IMAGE_SETTINGS.envoyProxy,
+        },
+      },
+      images: IMAGE_SETTINGS.images,
       telemetry: { enabled: false },
     },
   });

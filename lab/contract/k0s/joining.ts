@@ -43,7 +43,7 @@ async function addMember(from: Machine, to: Machine, text: string, peer: string)
   const body = JSON.stringify({ node: "ghost", peerAddress: `https://${peer}:2380` });
   const url = `https://${to.address}:9443/v1beta1/etcd/members`;
   const secret = unpackToken(text).users[0]?.user.token ?? "";
-  return output(await from.run([process.execPath, "-e", CALL, url, secret, body]));
+  return output(await from.runInNetwork([process.execPath, "-e", CALL, url, secret, body]));
 }
 
 export async function joining(report: Report, { k1, k2, k3, limits }: Cluster): Promise<void> {

@@ -1,6 +1,7 @@
 /**
  * A machine of the suite: namespaces for network, mounts, host name and processes. It has its own
- * /run and /var/lib. Everything in it ends with its first process, as in a power failure.
+ * /run and /var/lib. Everything in it ends with its first process, as in a power failure. For a
+ * real k0s it also has its own root and cgroup, like a guest of the lab.
  */
 import { spawn } from "node:child_process";
 import {
@@ -14,7 +15,10 @@ import {
 } from "node:fs";
 import { delimiter, join } from "node:path";
 import { attempt, type CommandResult } from "../../command";
+import { kubernetesDirectory } from "../../kubernetes/ensure";
+import { labSource } from "../../paths";
 import { waitFor } from "../../progress";
+import { KUBERNETES_IN_GUESTS } from "../../realK0s/ensure";
 import { isRunning, type ProcessId } from "../../state";
 import type { RunRecord } from "../record";
 
@@ -24,6 +28,8 @@ export interface Subject {
   /** With etcd and the kube-* programs. Empty where the binary contains them. */
   binDirectory: string | undefined;
   environment: Readonly<Record<string, string>>;
+  /** The root file system for a real k0s, whose worker changes its machine. */
+  root?: string;
 }
 
 export interface MachineOptions {
@@ -53,8 +59,9 @@ while :; do
   wait $!
 done`;
 
-/** `$0`: where to put the process id. */
+/** `$0`: the file that gets the process id. */
 const IN_FOREGROUND = `echo $$ >"$0"; exec "$@"`;
+const OWN_ROOT = join(labSource, "contract", "k0s", "own-root.sh");
 const MAIN_PID = "/run/k0s-main.pid";
 
 export class Machine {
@@ -76,6 +83,10 @@ export class Machine {
     return this.options.subject.binary;
   }
 
+  get isReal(): boolean {
+    return this.options.subject.root !== undefined;
+  }
+
   /** k0s's data directory, seen from outside. */
   get data(): string {
     return join(this.directory, "lib", "k0s");
@@ -92,15 +103,16 @@ export class Machine {
 
   async boot(): Promise<void> {
     const { namespace, record } = this.options;
-    const child = spawn(
-      "ip",
-      [
-        ...["netns", "exec", namespace],
-        ...["unshare", "--mount", "--uts", "--pid", "--fork", "--kill-child", "--mount-proc"],
-        ...["sh", "-c", FIRST_PROCESS, "sh", this.name, join(this.directory, "lib")],
-      ],
-      { detached: true, stdio: "ignore" },
-    );
+    const [program = "", ...words] = [
+      ...this.inGroup("."),
+      ...["ip", "netns", "exec", namespace],
+      ...["unshare", "--mount", "--uts", "--pid", "--fork", "--kill-child", "--mount-proc"],
+      ...this.inOwnRoot(),
+      ...["sh", "-c", FIRST_PROCESS, "sh", this.name, join(this.directory, "lib")],
+    ];
+    const log = openSync(join(this.directory, "boot.log"), "a");
+    const child = spawn(program, words, { detached: true, stdio: ["ignore", log, log] });
+    closeSync(log);
     child.unref();
     if (child.pid === undefined) throw new Error(`${this.name} did not start`);
     this.first = record.addProcess(child.pid);
@@ -131,6 +143,12 @@ export class Machine {
     });
   }
 
+  /** Runs a program that the machine's root may not have, with the machine's address. */
+  runInNetwork(command: readonly string[]): Promise<CommandResult> {
+    const inNetwork = ["ip", "netns", "exec", this.options.namespace, ...command];
+    return attempt(inNetwork, { timeoutSeconds: COMMAND_SECONDS });
+  }
+
   k0s(...words: string[]): Promise<CommandResult> {
     return this.run([this.binary, ...words]);
   }
@@ -143,7 +161,8 @@ export class Machine {
     const child = spawn(
       program ?? "",
       [...inside, "sh", "-c", IN_FOREGROUND, MAIN_PID, ...command],
-      { env: this.environment(), stdio: ["ignore", log, log] },
+      // Its own session, like a service. Linux then shares the processors between the machines.
+      { env: this.environment(), detached: true, stdio: ["ignore", log, log] },
     );
     closeSync(log);
     this.exitCode = undefined;
@@ -199,12 +218,33 @@ export class Machine {
   private inside(): string[] {
     // The parent of the PID namespace's first process is outside of it.
     const pid = this.first === undefined ? 0 : innerProcess(this.first.pid);
-    return ["nsenter", "-t", String(pid), "--net", "--mount", "--uts", "--pid", "--"];
+    const namespaces = ["--net", "--mount", "--uts", "--pid"];
+    if (this.options.subject.root !== undefined) namespaces.push("--cgroup", "--ipc");
+    return [...this.inGroup("init"), "nsenter", "-t", String(pid), ...namespaces, "--"];
+  }
+
+  /** The start of a command that runs in a cgroup of this machine. */
+  private inGroup(name: string): string[] {
+    const { subject, namespace } = this.options;
+    if (subject.root === undefined) return [];
+    const hybrid = "/sys/fs/cgroup/unified";
+    const group = join(existsSync(hybrid) ? hybrid : "/sys/fs/cgroup", namespace, name);
+    mkdirSync(group, { recursive: true });
+    return ["sh", "-c", IN_FOREGROUND, join(group, "cgroup.procs")];
+  }
+
+  private inOwnRoot(): string[] {
+    const { subject, record } = this.options;
+    if (subject.root === undefined) return [];
+    const { root, binDirectory } = subject;
+    const readOnly = [kubernetesDirectory, KUBERNETES_IN_GUESTS];
+    if (binDirectory !== undefined) readOnly.push(binDirectory, binDirectory);
+    return ["--cgroup", "--ipc", OWN_ROOT, root, record.directory, ...readOnly, "--"];
   }
 
   private environment(): NodeJS.ProcessEnv {
-    const { binDirectory, environment } = this.options.subject;
-    const path = process.env["PATH"] ?? "";
+    const { binDirectory, environment, root } = this.options.subject;
+    const path = root === undefined ? (process.env["PATH"] ?? "") : "/usr/sbin:/usr/bin:/bin";
     return {
       PATH: binDirectory === undefined ? path : `${binDirectory}${delimiter}${path}`,
       HOME: "/root",

@@ -2,8 +2,12 @@
  * What the provider relies on of k0s, with three controllers. Each is in network, mount, host name
  * and PID namespaces of its own.
  */
-import { ensureK0s } from "../../kubernetes/ensure";
 import { join } from "node:path";
+import { debianRoot } from "../../debian";
+import { ensureK0s } from "../../kubernetes/ensure";
+import { ensureSystemPackages } from "../../prerequisites";
+import { inspectBinary } from "../../realK0s/binary";
+import { ensureRealK0s } from "../../realK0s/ensure";
 import type { RunRecord } from "../record";
 import type { Report } from "../report";
 import { configOf, type Cluster } from "./cluster";
@@ -27,7 +31,7 @@ import { checkWorker } from "./worker";
 export interface SuiteOptions {
   /** Default: the lab's stand-in. */
   binary?: string;
-  /** Programs that the binary does not contain. */
+  /** Programs that the binary does not contain. Default: those of the lab. */
   binDirectory?: string;
 }
 
@@ -66,7 +70,7 @@ export async function k0sSuite(
   await restarting(report, cluster);
   await leaving(report, cluster);
   await killing(report, cluster);
-  if (!real) await checkWorker(report, cluster, await machine("w1", 4));
+  await checkWorker(report, cluster, await machine("w1", 4));
   const lost = await dying(report, cluster);
   await removing(report, cluster, lost);
   const rest: [Machine, Machine] = [cluster.k1, lost === cluster.k2 ? cluster.k3 : cluster.k2];
@@ -75,7 +79,12 @@ export async function k0sSuite(
 }
 
 async function subjectOf({ binary, binDirectory }: SuiteOptions): Promise<Subject> {
-  if (binary !== undefined) return { binary, binDirectory, environment: {} };
+  if (binary !== undefined) {
+    const real = await inspectBinary(binary);
+    await ensureSystemPackages();
+    const root = await debianRoot();
+    return { binary: await ensureRealK0s(real), binDirectory, environment: {}, root };
+  }
   const directory = binDirectory ?? (await ensureK0s());
   return {
     binary: join(directory, "k0s"),

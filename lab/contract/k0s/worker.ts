@@ -1,13 +1,11 @@
-/**
- * The stand-in's worker, on which the lab relies. A real worker needs containers and images, so it
- * is not checked.
- */
+/** A worker, and a controller with a worker. */
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { z } from "zod";
 import { dummyToken } from "../../../provider/cluster/joinToken";
 import { waitFor } from "../../progress";
+import { imageOf } from "../../realK0s/images";
 import { holds, matches, same, type Report } from "../report";
 import {
   json,
@@ -89,6 +87,14 @@ async function checkJoinedWorker(
     holds(!existsSync(join(w1.data, "pki", "ca.crt")), "no pki/ca.crt");
     return Promise.resolve();
   });
+  // Before any other `status`, because k0s keeps its client once it has one.
+  await report.check("the first status blocks without the kubelet's credentials", async () => {
+    await w1.run(["mv", "/run/k0s/nllb/kubeconfig.yaml", "/run/k0s/nllb/away"]);
+    // k0s does not end at the first SIGTERM.
+    const answer = await w1.run(["timeout", "-s", "KILL", "3", w1.binary, "status"]);
+    same(answer.code, 137, "exit code of timeout");
+    await w1.run(["mv", "/run/k0s/nllb/away", "/run/k0s/nllb/kubeconfig.yaml"]);
+  });
   await report.check("status of a worker", async () => {
     const text = output(await w1.k0s("status", "-o", "json"));
     const status = z
@@ -100,13 +106,6 @@ async function checkJoinedWorker(
       })
       .safeParse(JSON.parse(text));
     holds(status.success, `a worker's status: ${text}`);
-  });
-  await report.check("status blocks while the kubelet's credentials are missing", async () => {
-    await w1.run(["mv", "/run/k0s/nllb/kubeconfig.yaml", "/run/k0s/nllb/away"]);
-    // k0s does not end at the first SIGTERM.
-    const answer = await w1.run(["timeout", "-s", "KILL", "3", w1.binary, "status"]);
-    same(answer.code, 137, "exit code of timeout");
-    await w1.run(["mv", "/run/k0s/nllb/away", "/run/k0s/nllb/kubeconfig.yaml"]);
   });
   await report.check("its kubelet serves API servers, for port-forward", async () => {
     await waitFor("the kubelet's port", limits.node, async () => {
@@ -127,7 +126,7 @@ async function checkPodsAndControllers(
       const answer = await k1.k0s("kubectl", "get", "serviceaccount", "default");
       return answer.code === 0 ? undefined : answer.stderr;
     });
-    await kubectl(k1, "create", "deployment", "app", "--image=app");
+    await kubectl(k1, "create", "deployment", "app", `--image=${imageOf("app")}`);
     await kubectl(k1, "wait", "--for=condition=Available", "deployment/app", "--timeout=60s");
     await kubectl(k1, "create", "pdb", "app", "--selector=app=app", "--min-available=1");
     await kubectl(
@@ -170,7 +169,9 @@ async function checkPodsAndControllers(
       await waitFor("k1 to be Ready", limits.node, () => nodeIs(k1, "k1", "True"));
       const object = node.parse(await json(k1, "get", "node", "k1"));
       same(object.metadata.labels["node.k0sproject.io/role"], "control-plane");
-      same(object.spec.taints, undefined, "taints");
+      // Kubernetes removes this one shortly after the node is Ready.
+      const taints = object.spec.taints?.filter(({ key }) => !key.endsWith("/not-ready"));
+      same(taints ?? [], [], "taints");
       matches(output(await k1.k0s("status")), /^Role: controller\nWorkloads: true$/m);
     },
   );
@@ -207,6 +208,8 @@ async function checkRestartsOfWorker(
     await waitFor("w1 to be Ready", limits.node, () => nodeIs(k1, "w1", "True"));
     await w1.stop(limits.stop);
   });
+  // Only the stand-in can pretend another version.
+  if (w1.isReal) return;
   await report.check("a worker of another minor version finds no configuration", async () => {
     const older = ["env", "LAB_K0S_VERSION=v1.35.5+k0s.0", w1.binary, "worker"];
     const answer = await w1.run(["timeout", "-s", "KILL", "2", ...older]);
