@@ -222,8 +222,7 @@ export const configOf = ({ address }: Machine): string =>
 
 /** Components of k0s that need images or a network. Members work without them. */
 const DISABLED =
-  "konnectivity-server,metrics-server,coredns,kube-proxy,network-provider,helm,autopilot," +
-  "update-prober";
+  "konnectivity-server,metrics-server,kube-proxy,network-provider,helm,autopilot,update-prober";
 
 /**
  * Shortens the stop of the API server. It uses all of this time if workers watch it. k0s's default

@@ -19,6 +19,7 @@ import {
   tokenIdOf,
   type Cluster,
 } from "./cluster";
+import { expectBlockedDns, expectSingleDns } from "./dns";
 import type { Machine } from "./machine";
 
 const node = z.object({
@@ -29,6 +30,8 @@ const node = z.object({
     addresses: z.array(z.object({ type: z.string(), address: z.string() })),
   }),
 });
+
+const DNS_ON_W1 = ["--selector=k8s-app=kube-dns", "--field-selector=spec.nodeName=w1"];
 
 /** Returns why the node is not in this state. */
 async function nodeIs(k1: Machine, name: string, expected: string): Promise<string | undefined> {
@@ -139,6 +142,9 @@ async function checkPodsAndControllers(
     await kubectl(k1, "drain", "w1", "--timeout=60s");
     await kubectl(k1, "uncordon", "w1");
   });
+  await report.check("with one node, CoreDNS has one replica and no budget", () =>
+    expectSingleDns(k1),
+  );
   await report.check("it survives the loss of the controller by which it joined", async () => {
     await k1.stop(limits.stop);
     const restart = async (change: () => void): Promise<void> => {
@@ -175,6 +181,12 @@ async function checkPodsAndControllers(
       matches(output(await k1.k0s("status")), /^Role: controller\nWorkloads: true$/m);
     },
   );
+  await report.check("with two nodes, CoreDNS has two and a budget, despite a taint", async () => {
+    await kubectl(k1, "taint", "node", "w1", "x=y:NoSchedule");
+    // The pods from before the taint would stay on w1.
+    await kubectl(k1, "delete", "pods", "--namespace=kube-system", ...DNS_ON_W1);
+    await expectBlockedDns(k1, limits.node);
+  });
 }
 
 async function checkRestartsOfWorker(
