@@ -6,7 +6,7 @@ import { entryOf, passedEntries } from "./soak/record.mjs";
  */
 const LONGEST = [
   ...["06-qemu", "13-nixos-system", "14-live-switch", "26-gone-and-moved", "04-failures"],
-  ...["03-volumes", "15-operators", "10-crashes", "07-cost", "20-template", "09-rollback"],
+  ...["03-volumes", "15-operators", "10-crashes", "07-cost", "09-rollback"],
 ].map((name) => `lab/${name}`);
 
 /** Of the tests without a lab. */
@@ -23,7 +23,7 @@ const OTHERS = [
  * the start.
  */
 const CLUSTERS = [
-  ...["32-cluster-nodes", "35-cluster-faults", "41-bootstrap"],
+  ...["32-cluster-nodes", "35-cluster-faults", "20-template", "41-bootstrap"],
   ...["31-cluster-founding", "33-cluster-crashes", "42-gitops-crashes"],
 ].map((name) => `lab/${name}`);
 

@@ -1,19 +1,24 @@
-/** A user's own repository, from the template to the removal of its last VM. */
+/** A user's own repository, from the template to a cluster and its removal. */
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, statSync } from "node:fs";
 import { renameSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
-import { z } from "zod";
 import { checkout } from "../../lab/paths";
-import { bootId, leftOn, ok, on, releaseHosts, removeVolumes, shortName } from "./lab";
+import { FIRST_UP, LATER_STEPS, planOf } from "../../lab/walkthrough/steps";
+import type { Stage } from "../../lab/walkthrough/steps";
+import { awaitBuilt, ok, on, releaseHosts, removeVolumes } from "./lab";
 import { UserRepository } from "./userRepository";
 
 const user = new UserRepository();
 const scratch = mkdtempSync(join(tmpdir(), "pulumi-microvm-template-"));
 
+const HOSTS = ["hv1", "hv2"];
+
 beforeAll(async () => {
   await releaseHosts();
   await removeVolumes();
+  // Other tests break units on purpose.
+  await Promise.all(HOSTS.map((host) => on(host, "systemctl reset-failed")));
   await user.makeByNix();
 });
 afterAll(async () => {
@@ -22,30 +27,25 @@ afterAll(async () => {
   rmSync(scratch, { recursive: true, force: true });
 });
 
-const planSchema = z.object({
-  steps: z.array(
-    z.looseObject({
-      op: z.string(),
-      urn: z.string(),
-      detailedDiff: z.record(z.string(), z.unknown()).nullish(),
-    }),
-  ),
-});
-
-/** The planned changes: `MicroVm kw1` -> what, and which properties. */
-async function plan(...settings: string[]): Promise<Record<string, string>> {
-  const { code, stdout, text } = await user.pulumi(["preview", "--json"], settings);
+async function pulumi(words: string[], settings: string[] = []): Promise<string> {
+  const { code, stdout, text } = await user.pulumi(words, settings);
   if (code !== 0) throw new Error(text);
-  const { steps } = planSchema.parse(JSON.parse(stdout.slice(stdout.indexOf("{"))));
-  return Object.fromEntries(
-    steps
-      .filter(({ op }) => !["same", "refresh", "read"].includes(op))
-      .map(({ op, urn, detailedDiff }) => [
-        shortName(urn),
-        [op, ...Object.keys(detailedDiff ?? {}).sort()].join(" "),
-      ]),
-  );
+  return stdout;
 }
+
+const plan = (...settings: string[]): Promise<Record<string, string>> =>
+  planOf({ pulumi: (...words) => pulumi(words, settings) });
+
+/** `npm run test:nixos` takes the same steps on real NixOS. */
+const stage: Stage = {
+  pulumi: (...words) => pulumi(words),
+  on,
+  edit: (changes) => user.edit(changes),
+  changePackages: () => user.write("systems/packages.json", '{ "hello": "2.12" }\n'),
+  hypervisors: HOSTS,
+  memory: "224MiB",
+  cilium: { skip: true },
+};
 
 /** Path -> content. */
 function contents(directory: string): Record<string, string> {
@@ -117,24 +117,7 @@ test("a preview has the whole plan, and runs nothing of our checkout", async () 
   expect(ours.filter((file) => !file.includes("/node_modules/"))).toEqual([]);
 });
 
-test("up makes the VMs, and then there is nothing to do", async () => {
-  await ok(user.pulumi(["up", "--yes", "--skip-preview"]));
-  expect(await on("kw1", "cat /etc/hostname")).toBe("kw1");
-  expect(await plan()).toEqual({});
-});
-
-test("an edit of the site file changes one VM", async () => {
-  const before = { kw1: await bootId("kw1"), kw2: await bootId("kw2") };
-  user.edit({ "vms.kw1.memory": "224MiB" });
-  expect(Object.keys(await plan()).sort()).toEqual([
-    "Hypervisor hv1",
-    "MicroVm kw1",
-    "NixClosure kw1",
-  ]);
-  await ok(user.pulumi(["up", "--yes", "--skip-preview"]));
-  expect(await bootId("kw1")).not.toBe(before.kw1);
-  expect(await bootId("kw2")).toBe(before.kw2);
-});
+test(FIRST_UP.title, () => FIRST_UP.run(stage));
 
 const OWN_PROGRAM = `
 const { Site, siteArgs } = require("pulumi-microvm");
@@ -177,8 +160,7 @@ test("a link to a big tree is reported", async () => {
   expect(text).toMatch(/warning: result links to .*node_modules: .*nix build --no-link/);
 });
 
-test("destroy removes everything but the volumes", async () => {
-  await ok(user.pulumi(["destroy", "--yes", "--skip-preview"]));
-  expect(await Promise.all(["hv1", "hv2"].map(leftOn))).toEqual(["", ""]);
-  expect(await on("hv1", "ls /var/lib/microvms/kw1")).toContain("var.img");
+describe("the next steps", () => {
+  awaitBuilt("k0s");
+  for (const { title, run } of LATER_STEPS) test(title, () => run(stage));
 });

@@ -12,6 +12,7 @@ import { inOperator } from "../../lab/network";
 import { checkout } from "../../lab/paths";
 import { growingPause } from "../../lab/progress";
 import { sshCommand, sshTarget } from "../../lab/ssh";
+import { shortName } from "../../lab/walkthrough/steps";
 
 const CLI = join(checkout, "bin", "lab", "cli.js");
 /** The program `pulumi-microvm`. */
@@ -257,13 +258,6 @@ export async function preview(
       { op, diff: Object.keys(detailedDiff ?? {}).sort() },
     ]);
   return Object.fromEntries(changes);
-}
-
-/** `MicroVm kw1` for a URN. Types of other packages keep their full name. */
-export function shortName(urn: string): string {
-  const [, , path = "", name = ""] = urn.split("::");
-  const type = path.split("$").pop() ?? "";
-  return `${type.replace(/^microvm:index:/, "")} ${name}`;
 }
 
 /** Expects that a preview has no changes. */

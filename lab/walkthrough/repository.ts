@@ -1,0 +1,67 @@
+/** A repository as users have it: made from the template, with the packed npm package installed. */
+import { cpSync, mkdtempSync, readFileSync, readdirSync } from "node:fs";
+import { realpathSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { parseDocument } from "yaml";
+import { run } from "../command";
+import { checkout } from "../paths";
+
+export const STACK = "prod";
+export const SITE_FILE = join("stacks", `${STACK}.yaml`);
+
+export class Repository {
+  /** Outside the checkout. */
+  readonly root = realpathSync(mkdtempSync(join(tmpdir(), "pulumi-microvm-user-")));
+  readonly directory = join(this.root, "site");
+  /** The published part of our repository: what `nix flake new` and `pulumi new` download. */
+  readonly published = join(this.root, "published");
+
+  constructor() {
+    for (const part of ["flake.nix", "nixos", "provider/scripts", "templates"]) {
+      cpSync(join(checkout, part), join(this.published, part), { recursive: true });
+    }
+  }
+
+  /** The command that makes the repository's directory from the template. */
+  get nixFlakeNew(): string[] {
+    const flakes = ["--extra-experimental-features", "nix-command flakes"];
+    return ["nix", ...flakes, "flake", "new", this.directory, "-t", `path:${this.published}`];
+  }
+
+  /** The arguments that run Pulumi in the repository, on its stack. */
+  get pulumiFlags(): string[] {
+    return ["--cwd", this.directory, "--non-interactive", "--color=never", `--stack=${STACK}`];
+  }
+
+  /** As in docs/guides/first-vm.md: `npm pack` of the checkout, and an install of the tarball. */
+  async install(): Promise<void> {
+    await npm(checkout, "pack", "--silent", "--pack-destination", this.directory);
+    const packed = readdirSync(this.directory).find((name) => name.endsWith(".tgz")) ?? "";
+    await npm(this.directory, "install", packed, "--no-audit", "--no-fund", "--prefer-offline");
+  }
+
+  /** Sets values of the site file, by their paths; undefined removes. */
+  edit(changes: Record<string, unknown>): void {
+    const document = parseDocument(this.read(SITE_FILE));
+    for (const [path, value] of Object.entries(changes)) {
+      if (value === undefined) document.deleteIn(path.split("."));
+      else document.setIn(path.split("."), document.createNode(value));
+    }
+    this.write(SITE_FILE, document.toString());
+  }
+
+  write(file: string, text: string): void {
+    writeFileSync(join(this.directory, file), text);
+  }
+
+  read(file: string): string {
+    return readFileSync(join(this.directory, file), "utf8");
+  }
+}
+
+/** Without the variables by which an npm that runs this test tells its own directory. */
+async function npm(cwd: string, ...words: string[]): Promise<void> {
+  const own = Object.entries(process.env).filter(([name]) => !/^npm_/i.test(name));
+  await run(["npm", ...words], { cwd, env: Object.fromEntries(own), timeoutSeconds: 1200 });
+}
