@@ -4,6 +4,7 @@
  */
 import type { Source } from "./programs";
 
+/** The version that is downloaded or built. PATH and conda-forge may have an older one. */
 const GITEA = "1.26.1";
 const giteaUrl = `https://dl.gitea.com/gitea/${GITEA}/gitea-${GITEA}-linux-amd64`;
 
