@@ -116,7 +116,7 @@ export const member = {
     .array(cluster.taint)
     .optional()
     .describe(
-      "Taints of the Kubernetes node: dedicated=gpu:NoSchedule. They are set through the API. " +
+      "Taints of the Kubernetes node: dedicated=gpu:NoSchedule. A change needs no restart. " +
         "Not for pure controllers. Default: none.",
     ),
 };

@@ -72,7 +72,7 @@ let
       # These components would replace the binary in place, which the Nix store does not allow.
       "--disable-components=autopilot,update-prober"
     ]
-    # The site sets taints through the API.
+    # The node gets only the site's taints.
     ++ optional (isController && isWorker) "--enable-worker --no-taints"
     ++ [ "$K0S_TOKEN_ARGUMENT" ]
     ++ optional (config.services.k0s.extraArgs != "") config.services.k0s.extraArgs

@@ -49,8 +49,8 @@ const NAMED = 5;
 const CHANGE_BUDGET =
   "Change the budget, add replicas elsewhere, or raise cluster.drain.timeout; then run up again.";
 const ADD_NODE =
-  "No other node takes these pods. Add a worker without taints, or remove the taints of another " +
-  "worker; then run up again.";
+  "No other node takes these pods. Add a worker without taints, remove the taints of another " +
+  "worker, or remove the workers with taints in an earlier up. Then run up again.";
 
 type Api = Pick<KubeApi, "patchNode" | "listPods" | "listBudgets" | "evict">;
 
