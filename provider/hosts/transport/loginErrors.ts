@@ -96,8 +96,8 @@ export function loginError(
       "busy",
       `${where}: cannot be reached: it closed the connection before the SSH greeting`,
       "After several refused logins, sshd blocks their address for up to 10 minutes " +
-        "(PerSourcePenalties): correct the key, wait, and run up again. With many logins at once, " +
-        "increase MaxStartups. sshd's log names the cause: journalctl -u sshd",
+        "(PerSourcePenalties): correct the key, wait, and run up again. With many logins at " +
+        "once, increase MaxStartups. sshd's log names the cause: journalctl -u sshd",
     );
   }
   const text = /no matching.*host key/i.test(error.message)
