@@ -19,8 +19,8 @@ const manifest = z.object({
 const ours = manifest.parse(JSON.parse(read("package.json")));
 const template = manifest.parse(JSON.parse(read("templates", "site", "package.json")));
 
-test("the changelog starts with the version of the package", () => {
-  expect(/^## (\S+)/m.exec(read("CHANGELOG.md"))?.[1]).toBe(ours.version);
+test("the newest release in the changelog is the version of the package", () => {
+  expect(/^## (\d\S+)/m.exec(read("CHANGELOG.md"))?.[1]).toBe(ours.version);
 });
 
 test("the template uses this version, as a package and as a flake", () => {
