@@ -196,7 +196,11 @@ test("the loader throws only its own error, with any text", () => {
 test("the examples in stacks/ have no faults", () => {
   for (const name of ["lab", "example-production"]) {
     const file = join(__dirname, "..", "..", "..", "stacks", `${name}.yaml`);
-    expect(parseSite(readFileSync(file, "utf8"), file).vms.length).toBeGreaterThan(2);
+    // `npm run lab` makes the lab's tree from lab/gitops, and adds Flux's manifests.
+    const text = readFileSync(file, "utf8")
+      .replace("../.site/gitops", "../lab/gitops")
+      .replace("flux-system/gotk-components.yaml", "apps.yaml");
+    expect(parseSite(text, file).vms.length).toBeGreaterThan(2);
   }
 });
 
