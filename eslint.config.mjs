@@ -46,11 +46,7 @@ export default tseslint.config(
   ),
   boundary(["provider/**/*.ts"], up("components", "site", "cli", "lab", "bench", "tests", "index")),
   boundary(["cli/**/*.ts"], `${up("lab", "bench", "tests", "index")}|${WHOLE_SDK}`),
-  boundary(
-    ["provider/hosts/**/*.ts"],
-    `${up("cluster", "gitops", "pool", "resources", "server", "lifecycle")}|${up("site")}`,
-  ),
-  boundary(["contract/**/*.ts"], "^(?!\\./)"),
+  boundary(["contract/**/*.ts"], `^(?!\\.|zod$)|${up("site", "components", "provider", "cli", "lab")}`),
   boundary(["site/**/*.ts"], `^(\\.\\./)+(?!contract/)|^@pulumi/|^node:(fs|net|child_process)`, [
     "site/load.ts",
   ]),

@@ -5,7 +5,7 @@ import { CommanderError } from "commander";
 import { CliError, EXIT, messageOf } from "./errors";
 import type { ExitCode } from "./errors";
 import { endWithout } from "./interrupt";
-import { printableLines } from "../provider/printable";
+import { printableLines } from "../provider/base/printable";
 import { version } from "../provider/version";
 import { makeProgram } from "./program";
 import { processTerminal } from "./terminal";

@@ -1,6 +1,6 @@
 /** Asks people on the terminal. */
 import { createInterface } from "node:readline/promises";
-import { printableLines } from "../provider/printable";
+import { printableLines } from "../provider/base/printable";
 import { CliError, EXIT } from "./errors";
 
 /** `remedy`: how to answer without a terminal. Throws if `signal` is aborted. */

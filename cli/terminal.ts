@@ -1,6 +1,6 @@
 /** What the program writes to people: results to stdout, progress and errors to stderr. */
 import { styleText } from "node:util";
-import { printableLines } from "../provider/printable";
+import { printableLines } from "../provider/base/printable";
 
 type Style = "red" | "yellow" | "green" | "bold" | "dim";
 

@@ -99,7 +99,7 @@ function withColons(hex: string): string {
   return (hex.toUpperCase().match(/../g) ?? []).join(":");
 }
 
-/** The input `cluster` of the provider, as JSON. provider/cluster/config.ts parses it. */
+/** The input `cluster` of the provider, as JSON. provider/base/clusterConfig.ts parses it. */
 export function clusterJson({ cluster, vms }: SiteModel): string | undefined {
   if (cluster === undefined) return undefined;
   const { name, endpoint, nodeLocalLoadBalancing, maxUnavailable, drain, backup } = cluster;

@@ -3,7 +3,7 @@
  * classes.
  */
 import * as pulumi from "./pulumi";
-import type { UpdatePolicy } from "../contract/effects";
+import type { UpdatePolicy } from "../contract/changes/effects";
 import type { K0sRole } from "../contract/names";
 import { Managed } from "./resources";
 import type { MemberVm } from "./resources";

@@ -266,7 +266,7 @@ function forgotten({ name }: HypervisorModel, vms: VmModel[]): string {
   );
 }
 
-/** The input `hosts` of the provider, as JSON. provider/configSchema.ts parses it. */
+/** The input `hosts` of the provider, as JSON. provider/base/configSchema.ts parses it. */
 export function hostsJson(hypervisors: HypervisorModel[]): string {
   const hosts = hypervisors.map((hypervisor): [string, object] => {
     const { endpoint, renamedFrom, maintenance, forget } = hypervisor;

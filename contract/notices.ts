@@ -8,7 +8,7 @@
 export const NOTICES_FILE = "PULUMI_MICROVM_NOTICES";
 
 /**
- * What an update does to a machine, in the words of contract/effects.ts:
+ * What an update does to a machine, in the words of contract/changes/effects.ts:
  * - `nothing`: it keeps running as it is; records, links or limits change.
  * - `nextStart`: what is new holds from the machine's next start.
  * - `live`: it gets a new system while it runs.
@@ -89,7 +89,7 @@ export interface FailureNotice {
   urn: string;
   /** What failed to answer: the hypervisor of the resource, or `cluster NAME`. */
   host: string;
-  /** One of the causes in provider/errors.ts. */
+  /** One of the causes in provider/base/errors.ts. */
   cause: string;
   what: string;
   remedy?: string;

@@ -11,7 +11,7 @@
  */
 import { mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { script } from "../provider/hosts/transport/script";
+import { script } from "../provider/clients/ssh/script";
 import { addOnDirectory, k0sDirectory } from "./kubernetes/ensure";
 
 /** Which program runs in the pods of Gitea. Building the real one takes long. */

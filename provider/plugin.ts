@@ -1,11 +1,11 @@
 /** The plugin: listens on a loopback port, prints it, and ends with the engine. */
 import * as grpc from "@grpc/grpc-js";
 import { NOTICES_FILE } from "../contract/notices";
-import { watchEngine } from "./engineWatch";
-import { engineLog, onceEach, silentLog, withNotices } from "./log";
-import { SERVICE } from "./messages";
-import { RegisteredResources } from "./registeredResources";
-import { Provider } from "./server";
+import { watchEngine } from "./protocol/engineWatch";
+import { engineLog, onceEach, silentLog, withNotices } from "./base/log";
+import { SERVICE } from "./protocol/messages";
+import { RegisteredResources } from "./protocol/registeredResources";
+import { Provider } from "./protocol/server";
 import { version } from "./version";
 
 /** The engine's message limit. The default of grpc-js is 4 MiB. */

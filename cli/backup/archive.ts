@@ -5,7 +5,7 @@ import { Readable, pipeline } from "node:stream";
 import { constants, createGunzip, createGzip } from "node:zlib";
 import { parse, parseDocument } from "yaml";
 import { z } from "zod";
-import type { Origin } from "../../provider/resources/cluster/clusterRestore";
+import type { Origin } from "../../provider/resources/k0sCluster/restore";
 import { CliError, EXIT, messageOf } from "../errors";
 import { MAX_SMALL, collect, editTar, readTar } from "./tar";
 

@@ -1,8 +1,8 @@
 /** `pulumi-microvm backup`: makes, lists, fetches and checks backups of the stack's cluster. */
 import { createWriteStream, openSync, renameSync, rmSync } from "node:fs";
 import { resolve } from "node:path";
-import { backUp, fetchBackup, listBackups } from "../../provider/cluster/backups";
-import type { Backup, Backups } from "../../provider/cluster/backups";
+import { backUp, fetchBackup, listBackups } from "../../provider/backup/backups";
+import type { Backup, Backups } from "../../provider/backup/backups";
 import { verifyBackup } from "../backup/archive";
 import type { Sealed, Verified } from "../backup/archive";
 import { CliError, EXIT, messageOf } from "../errors";

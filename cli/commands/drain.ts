@@ -1,8 +1,8 @@
 /** `pulumi-microvm drain HOST` and `undrain HOST`: before and after manual work on a hypervisor. */
-import { drainHost, undrainHost } from "../../provider/cluster/drain/hostDrain";
-import type { HostDrain } from "../../provider/cluster/drain/hostDrain";
-import { describeQuorum, membersOn, refusalsOfLayout } from "../../provider/cluster/hostReboot";
-import { wordsOf } from "../../provider/cluster/planText";
+import { drainHost, undrainHost } from "../../provider/rollout/hostDrain";
+import type { HostDrain } from "../../provider/rollout/hostDrain";
+import { describeQuorum, membersOn, refusalsOfLayout } from "../../provider/rollout/hostReboot";
+import { wordsOf } from "../../provider/rollout/planText";
 import { CliError, EXIT } from "../errors";
 import type { ExitCode } from "../errors";
 import { withHosts } from "../state/hosts";

@@ -1,17 +1,17 @@
 /** `pulumi-microvm purge NAME`: removes one object that is not in the state, and its data. */
 import { CliError, EXIT } from "../errors";
 import type { ExitCode } from "../errors";
-import { parseRecord } from "../../provider/hosts/facts/record";
-import type { HostFacts } from "../../provider/hosts/facts/hostFacts";
-import type { Context } from "../../provider/resource";
+import { parseRecord } from "../../provider/clients/host/facts/record";
+import type { HostFacts } from "../../provider/clients/host/facts/hostFacts";
+import type { Context } from "../../provider/lifecycle/resource";
 import { RESOURCES } from "../../provider/resources";
-import { mayBeMember } from "../../provider/resources/machines/leavingMember";
+import { mayBeMember } from "../../provider/resources/microVm/leavingMember";
 import { ask } from "../question";
 import { withHosts } from "../state/hosts";
 import type { Orphan, StackHosts } from "../state/hosts";
 import type { StackFlags, StateResource } from "../state/state";
 import type { Terminal } from "../terminal";
-import type { ValueMap } from "../../provider/wire";
+import type { ValueMap } from "../../provider/base/wire";
 
 export interface PurgeFlags extends StackFlags {
   /** The hypervisor, if several have an object of that name. */

@@ -2,7 +2,7 @@
  * `pulumi-microvm status`: the current state of the hosts, as the provider reads it. Changes
  * nothing.
  */
-import { pause } from "../../provider/hosts/wait/wait";
+import { pause } from "../../provider/base/wait";
 import { EXIT } from "../errors";
 import type { ExitCode } from "../errors";
 import { interruptible } from "../interrupt";

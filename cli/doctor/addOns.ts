@@ -8,7 +8,7 @@ import { here } from "./finding";
 import type { Finding } from "./finding";
 import { tooOld, versionOf } from "./local";
 
-/** The provider refuses older versions: provider/gitops/helm/helm.ts. */
+/** The provider refuses older versions: provider/clients/helm/helm.ts. */
 const OLDEST_HELM = [4];
 
 export async function addOnFindings(

@@ -1,10 +1,10 @@
 /** Finds missing requirements on the hypervisors of a site, with the checks of the provider. */
 import { CHECK_NAMES } from "../../contract/names";
 import { wantsOf } from "../../components/hypervisorHost";
-import { ProviderError } from "../../provider/errors";
-import type { HostFacts } from "../../provider/hosts/facts/hostFacts";
-import { HostPool } from "../../provider/pool";
-import { CHECK, missingCard } from "../../provider/resources/hosts/hypervisorChecks";
+import { ProviderError } from "../../provider/base/errors";
+import type { HostFacts } from "../../provider/clients/host/facts/hostFacts";
+import { HostPool } from "../../provider/lifecycle/pool";
+import { CHECK, missingCard } from "../../provider/resources/hypervisor/checks";
 import type { HypervisorModel, SiteModel } from "../../site/model";
 import { messageOf } from "../errors";
 import { hostConfig } from "../state/site";

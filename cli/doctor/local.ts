@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { treesBehindLinks } from "../../components/links";
 import { OLDEST_NODE } from "../../components/nodeVersion";
-import { isInNetwork } from "../../provider/resources/gitops/proxy";
+import { isInNetwork } from "../../provider/resources/clusterApi/proxy";
 import { run as runPulumi, stackOption } from "../state/pulumi";
 import { here } from "./finding";
 import type { Finding } from "./finding";

@@ -1,6 +1,6 @@
 /** Hosts with `forget: true`: a deletion there only takes a resource out of the state. Pure. */
 import { z } from "zod";
-import { nameOf } from "../../provider/configSchema";
+import { nameOf } from "../../provider/base/configSchema";
 import { parseJson } from "../json";
 import type { EventLog, Step } from "./events";
 import { textOf } from "./plan";

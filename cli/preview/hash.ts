@@ -6,7 +6,7 @@
  */
 import { createHash } from "node:crypto";
 import { CHECKOUT_INPUTS } from "../../contract/checkouts";
-import { joinPath } from "../../provider/diff";
+import { joinPath } from "../../provider/base/diff";
 import type { Step } from "./events";
 import {
   fateOf,

@@ -1,5 +1,5 @@
 /** The planned changes: of resources, of volumes, and what is deleted. Pure. */
-import { joinPath } from "../../provider/diff";
+import { joinPath } from "../../provider/base/diff";
 import type { ResourceState, Step } from "./events";
 import type { Change, ChangedPath, Counts, Deletion, VolumeChange } from "./model";
 import { isComponent, parseUrn, shortName } from "./urn";

@@ -1,7 +1,7 @@
 /** The status of a stack, for people and as JSON. Pure. */
 import { z } from "zod";
-import type { Closed } from "../../provider/configSchema";
-import type { ValueMap } from "../../provider/wire";
+import type { Closed } from "../../provider/base/configSchema";
+import type { ValueMap } from "../../provider/base/wire";
 import type { HostStatus, Observations, ResourceStatus } from "../state/hosts";
 import type { Terminal } from "../terminal";
 import { oneLine } from "./escape";

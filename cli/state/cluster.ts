@@ -1,5 +1,5 @@
 /** The cluster of a stack, for commands that do something to it. */
-import type { Context } from "../../provider/resource";
+import type { Context } from "../../provider/lifecycle/resource";
 import { CliError, EXIT } from "../errors";
 import type { Terminal } from "../terminal";
 import { withHosts } from "./hosts";

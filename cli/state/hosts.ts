@@ -1,17 +1,17 @@
 /** Reads the hosts of a stack as a refresh does: one connection and one probe for each. */
 import type { FailureNotice } from "../../contract/notices";
-import { InitFailed, ProviderError } from "../../provider/errors";
-import type { HostFacts } from "../../provider/hosts/facts/hostFacts";
-import { parseRecord } from "../../provider/hosts/facts/record";
-import { HostPool } from "../../provider/pool";
-import { nameOf } from "../../provider/configSchema";
-import type { Closed } from "../../provider/configSchema";
-import { silentLog } from "../../provider/log";
-import { withoutParents } from "../../provider/ownership";
-import type { Context } from "../../provider/resource";
+import { InitFailed, ProviderError } from "../../provider/base/errors";
+import type { HostFacts } from "../../provider/clients/host/facts/hostFacts";
+import { parseRecord } from "../../provider/clients/host/facts/record";
+import { HostPool } from "../../provider/lifecycle/pool";
+import { nameOf } from "../../provider/base/configSchema";
+import type { Closed } from "../../provider/base/configSchema";
+import { silentLog } from "../../provider/base/log";
+import { withoutParents } from "../../provider/base/ownership";
+import type { Context } from "../../provider/lifecycle/resource";
 import { RESOURCES } from "../../provider/resources";
-import { BYTES_PER_MIB } from "../../provider/resources/machines/volumeState";
-import type { ValueMap } from "../../provider/wire";
+import { BYTES_PER_MIB } from "../../provider/resources/volume/state";
+import type { ValueMap } from "../../provider/base/wire";
 import { messageOf } from "../errors";
 import { interruptible } from "../interrupt";
 import type { Terminal } from "../terminal";

@@ -1,10 +1,10 @@
 /** The state of a stack: what the provider manages, and how it reaches the hosts. */
 import { z } from "zod";
-import { parseConfig } from "../../provider/configuration";
-import type { ProviderConfig } from "../../provider/configSchema";
-import { stackPrefix } from "../../provider/ownership";
-import { SIGNATURE_KEY, Secret, toMap, toValue } from "../../provider/wire";
-import type { Value, ValueMap } from "../../provider/wire";
+import { parseConfig } from "../../provider/protocol/configuration";
+import type { ProviderConfig } from "../../provider/base/configSchema";
+import { stackPrefix } from "../../provider/base/ownership";
+import { SIGNATURE_KEY, Secret, toMap, toValue } from "../../provider/base/wire";
+import type { Value, ValueMap } from "../../provider/base/wire";
 import type { Terminal } from "../terminal";
 import { projectName, pulumiText, selectedStack, stackOption } from "./pulumi";
 import { hostConfig, readSite, siteFile } from "./site";

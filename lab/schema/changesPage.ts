@@ -1,11 +1,11 @@
 /** Generates docs/changes.md from the tables of contract/. Pure. */
-import { NOT_SEEN, OTHER_DRIFT, VM_DRIFT } from "../../contract/drift";
-import type { DriftFact } from "../../contract/drift";
-import { EFFECTS, LIVE_NEEDS, NOT_LIVE, POLICIES, VM_STATES } from "../../contract/effects";
-import type { Effect, Kind, VmState } from "../../contract/effects";
-import { KINDS, kindOf } from "../../contract/changeKinds";
-import type { KindName } from "../../contract/changeKinds";
-import { SITE_KEYS } from "../../contract/siteKeys";
+import { NOT_SEEN, OTHER_DRIFT, VM_DRIFT } from "../../contract/changes/drift";
+import type { DriftFact } from "../../contract/changes/drift";
+import { EFFECTS, LIVE_NEEDS, NOT_LIVE, POLICIES, VM_STATES } from "../../contract/changes/effects";
+import type { Effect, Kind, VmState } from "../../contract/changes/effects";
+import { KINDS, kindOf } from "../../contract/changes/kinds";
+import type { KindName } from "../../contract/changes/kinds";
+import { SITE_KEYS } from "../../contract/changes/siteKeys";
 import { page, table } from "./markdown";
 
 const HEADS: Readonly<Record<VmState, string>> = {

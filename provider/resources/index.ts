@@ -1,19 +1,19 @@
 /** The resources by token. The provider dispatches all calls by this table. */
-import { bind } from "../lifecycle";
-import type { BoundResource } from "../resource";
-import { k0sCluster } from "./cluster/k0sCluster";
-import { k0sNode } from "./cluster/k0sNode";
-import { clusterApi } from "./gitops/clusterApi";
-import { fluxControllers } from "./gitops/fluxControllers";
-import { fluxHandOver } from "./gitops/fluxHandOver";
-import { gitSeed } from "./gitops/gitSeed";
-import { seed } from "./gitops/seed";
-import { hypervisor } from "./hosts/hypervisor";
-import { hypervisorReboot } from "./hosts/hypervisorReboot";
-import { microVm } from "./machines/microVm";
-import { nixClosure } from "./machines/nixClosure";
-import { nixosSystem } from "./hosts/nixosSystem";
-import { volume } from "./machines/volume";
+import { bind } from "../lifecycle/lifecycle";
+import type { BoundResource } from "../lifecycle/resource";
+import { k0sCluster } from "./k0sCluster";
+import { k0sNode } from "./k0sNode";
+import { clusterApi } from "./clusterApi/clusterApi";
+import { fluxControllers } from "./flux/controllers";
+import { fluxHandOver } from "./flux/handOver";
+import { gitSeed } from "./gitSeed";
+import { seed } from "./seed";
+import { hypervisor } from "./hypervisor";
+import { hypervisorReboot } from "./hypervisorReboot";
+import { microVm } from "./microVm";
+import { nixClosure } from "./nixClosure";
+import { nixosSystem } from "./nixosSystem";
+import { volume } from "./volume";
 
 export const PACKAGE = "microvm";
 

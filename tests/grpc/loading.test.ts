@@ -55,7 +55,7 @@ function packagesIn(...path: string[]): string[] {
 }
 
 test("the provider loads what only a cluster needs with the first use", () => {
-  const loaded = packagesLoadedBy(compiled("provider", "server.js"));
+  const loaded = packagesLoadedBy(compiled("provider", "protocol", "server.js"));
   expect(loaded).toEqual(expect.arrayContaining(["@grpc/grpc-js", "ssh2"]));
   for (const name of ["@kubernetes/client-node", "ws", "yaml"]) expect(loaded).not.toContain(name);
 });

@@ -10,8 +10,8 @@ import { Struct } from "google-protobuf/google/protobuf/struct_pb";
 import { ResourceProviderClient } from "@pulumi/pulumi/proto/provider_grpc_pb";
 import * as pb from "@pulumi/pulumi/proto/provider_pb";
 import { Status } from "@pulumi/pulumi/proto/status_pb";
-import { decodeStruct, encodeStruct } from "../../provider/struct";
-import type { ValueMap } from "../../provider/wire";
+import { decodeStruct, encodeStruct } from "../../provider/protocol/struct";
+import type { ValueMap } from "../../provider/base/wire";
 import { startEngine } from "./engine";
 import type { Engine } from "./engine";
 

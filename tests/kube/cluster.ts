@@ -8,13 +8,13 @@ import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { ApiServer } from "../../lab/kubernetes/apiServer";
-import { ClusterAccess } from "../../provider/cluster/access";
-import { clusterSchema } from "../../provider/cluster/config";
-import { ObjectClient } from "../../provider/cluster/kube/objectClient";
-import type { KubeObject } from "../../provider/cluster/kube/objectClient";
-import type { ApiAnswer } from "../../provider/cluster/kube/connection";
-import { EMPTY, GuestStandIn } from "../unit/provider/cluster/standIns";
-import { identity } from "../unit/provider/cluster/kube/apiServer";
+import { ClusterAccess } from "../../provider/clients/k0s/access";
+import { clusterSchema } from "../../provider/base/clusterConfig";
+import { ObjectClient } from "../../provider/clients/kube/objectClient";
+import type { KubeObject } from "../../provider/clients/kube/objectClient";
+import type { ApiAnswer } from "../../provider/clients/kube/connection";
+import { EMPTY, GuestStandIn } from "../unit/provider/clusterStandIns";
+import { identity } from "../unit/provider/clients/kube/apiServer";
 
 const ADDRESS = "198.18.0.21";
 

@@ -5,9 +5,9 @@
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { effectOn, kindOf } from "../../contract/changeKinds";
-import type { Effect, VmState } from "../../contract/effects";
-import { SITE_KEYS } from "../../contract/siteKeys";
+import { effectOn, kindOf } from "../../contract/changes/kinds";
+import type { Effect, VmState } from "../../contract/changes/effects";
+import { SITE_KEYS } from "../../contract/changes/siteKeys";
 import { checkout } from "../../lab/paths";
 import { SELECTION, SOAK, sampled } from "../selection";
 import { journalEnd, mutations } from "./journal";

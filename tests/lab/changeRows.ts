@@ -1,7 +1,7 @@
 /** The changes of 19-changes.test.ts: one of each key of the site. */
-import type { Effect, VmState } from "../../contract/effects";
-import type { KindName } from "../../contract/changeKinds";
-import { SITE_KEYS } from "../../contract/siteKeys";
+import type { Effect, VmState } from "../../contract/changes/effects";
+import type { KindName } from "../../contract/changes/kinds";
+import { SITE_KEYS } from "../../contract/changes/siteKeys";
 import { FlakeCopy, labSite } from "./site";
 
 /** The test changes a package in it. */

@@ -15,7 +15,7 @@ import {
   writeFileSync,
   writeSync,
 } from "node:fs";
-import { makeRecord, openRecord } from "../../provider/ownership";
+import { makeRecord, openRecord } from "../../provider/base/ownership";
 import { closure, host, ours, rename, storePath, system, urn, vm, volume } from "./operations";
 import { Sandbox } from "./sandbox";
 import { SELECTION, killPoints } from "../selection";

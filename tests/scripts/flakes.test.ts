@@ -1,6 +1,6 @@
 /** The probe and the check `nix` say whether Nix runs on a host, and whether flakes are enabled. */
-import { parseFacts } from "../../provider/hosts/facts/hostFacts";
-import { CHECK } from "../../provider/resources/hosts/hypervisorChecks";
+import { parseFacts } from "../../provider/clients/host/facts/hostFacts";
+import { CHECK } from "../../provider/resources/hypervisor/checks";
 import { Sandbox } from "./sandbox";
 
 const DISABLED = "flakes are not enabled in Nix";

@@ -1,8 +1,8 @@
 /** Parameters of operations as the resources send them, for a sandbox. */
 import { existsSync, mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { makeRecord, openRecord } from "../../provider/ownership";
-import { claimsDigest, sharedName } from "../../provider/resources/hosts/hostRecords";
+import { makeRecord, openRecord } from "../../provider/base/ownership";
+import { claimsDigest, sharedName } from "../../provider/resources/hypervisor/hostRecords";
 import type { Sandbox } from "./sandbox";
 
 export const urn = (stack: string, name: string): string =>

@@ -3,9 +3,9 @@
  * The tests create the critical moment deterministically.
  */
 import * as fs from "node:fs";
-import { script } from "../../provider/hosts/transport/script";
-import { parseFacts } from "../../provider/hosts/facts/hostFacts";
-import type { HostFacts } from "../../provider/hosts/facts/hostFacts";
+import { script } from "../../provider/clients/ssh/script";
+import { parseFacts } from "../../provider/clients/host/facts/hostFacts";
+import type { HostFacts } from "../../provider/clients/host/facts/hostFacts";
 import { host, storePath, volume } from "./operations";
 import { appears, operate, replace as replaceIn, runText } from "./background";
 import type { Ended } from "./background";

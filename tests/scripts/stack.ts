@@ -1,13 +1,13 @@
 /**
  * A stack as the engine drives it: programs, a state, passes. Runs the real resources in process.
  */
-import { HostPool } from "../../provider/pool";
-import { parseConfig } from "../../provider/configuration";
-import { InitFailed } from "../../provider/errors";
-import { silentLog } from "../../provider/log";
-import type { BoundResource, Context } from "../../provider/resource";
+import { HostPool } from "../../provider/lifecycle/pool";
+import { parseConfig } from "../../provider/protocol/configuration";
+import { InitFailed } from "../../provider/base/errors";
+import { silentLog } from "../../provider/base/log";
+import type { BoundResource, Context } from "../../provider/lifecycle/resource";
 import { RESOURCES } from "../../provider/resources";
-import type { ValueMap } from "../../provider/wire";
+import type { ValueMap } from "../../provider/base/wire";
 
 /** `TYPE NAME` -> inputs, in dependency order. */
 export type Program = Record<string, ValueMap>;

@@ -3,9 +3,9 @@ import { spawn } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { parseFacts } from "../../provider/hosts/facts/hostFacts";
-import type { HostFacts } from "../../provider/hosts/facts/hostFacts";
-import { tapsOf } from "../../provider/resources/shared/vm/tap";
+import { parseFacts } from "../../provider/clients/host/facts/hostFacts";
+import type { HostFacts } from "../../provider/clients/host/facts/hostFacts";
+import { tapsOf } from "../../provider/resources/vm/tap";
 import { vm } from "./operations";
 import { Sandbox } from "./sandbox";
 

@@ -4,7 +4,7 @@
  */
 import { spawn } from "node:child_process";
 import * as fs from "node:fs";
-import { encodeParameters, script } from "../../provider/hosts/transport/script";
+import { encodeParameters, script } from "../../provider/clients/ssh/script";
 import { sent, startUnitsApart } from "./background";
 import type { Sent } from "./background";
 import { vm } from "./operations";

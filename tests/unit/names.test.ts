@@ -1,9 +1,9 @@
 /** Names that the program and the provider must spell the same way. */
 import type { RegisterResourceRequest } from "@pulumi/pulumi/proto/resource_pb";
 import { CHECK_NAMES, defaultImage } from "../../contract/names";
-import { CHECK } from "../../provider/resources/hosts/hypervisorChecks";
-import { hypervisor } from "../../provider/resources/hosts/hypervisor";
-import { volume } from "../../provider/resources/machines/volume";
+import { CHECK } from "../../provider/resources/hypervisor/checks";
+import { hypervisor } from "../../provider/resources/hypervisor";
+import { volume } from "../../provider/resources/volume";
 import { plainLabModel } from "../siteFiles";
 import { registerAll } from "./components/registrations";
 

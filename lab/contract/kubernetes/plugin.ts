@@ -8,9 +8,9 @@ import { Struct } from "google-protobuf/google/protobuf/struct_pb";
 import { EngineService } from "@pulumi/pulumi/proto/engine_grpc_pb";
 import { ResourceProviderClient } from "@pulumi/pulumi/proto/provider_grpc_pb";
 import * as pb from "@pulumi/pulumi/proto/provider_pb";
-import { decodeStruct, encodeStruct } from "../../../provider/struct";
-import { Secret } from "../../../provider/wire";
-import type { ValueMap } from "../../../provider/wire";
+import { decodeStruct, encodeStruct } from "../../../provider/protocol/struct";
+import { Secret } from "../../../provider/base/wire";
+import type { ValueMap } from "../../../provider/base/wire";
 import type { ApiServer } from "../../kubernetes/apiServer";
 
 const STACK = "urn:pulumi:contract::contract";

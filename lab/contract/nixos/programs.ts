@@ -1,7 +1,7 @@
 /** Each PATH has the programs of the scripts that run with it. */
 import { readFileSync, readdirSync } from "node:fs";
 import { basename, join } from "node:path";
-import { script } from "../../../provider/hosts/transport/script";
+import { script } from "../../../provider/clients/ssh/script";
 import { SCRIPTS } from "../../../provider/scriptDirectory";
 import { holds, same, type Report } from "../report";
 import { programsCalled } from "./commands";

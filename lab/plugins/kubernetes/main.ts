@@ -12,9 +12,9 @@
  * kinds than Secret and ConfigMap whose change replaces the object.
  */
 import * as grpc from "@grpc/grpc-js";
-import { watchEngine } from "../../../provider/engineWatch";
-import { engineLog, silentLog } from "../../../provider/log";
-import { SERVICE } from "../../../provider/messages";
+import { watchEngine } from "../../../provider/protocol/engineWatch";
+import { engineLog, silentLog } from "../../../provider/base/log";
+import { SERVICE } from "../../../provider/protocol/messages";
 import { KubernetesProvider } from "./provider";
 
 function main(): void {

@@ -1,9 +1,9 @@
 /**
  * Brings closures to a host: built here and copied, or copied as derivations that the host builds.
  */
-import { build, copy } from "../../hosts/nix/nix";
-import { within } from "../../hosts/wait/wait";
-import type { Context } from "../../resource";
+import { build, copy } from "../../clients/host/nix";
+import { within } from "../../base/wait";
+import type { Context } from "../../lifecycle/resource";
 import { withLimit } from "./turn";
 
 export interface Closure {

@@ -1,7 +1,7 @@
 /** Input fields of several resources. Valid values are safe in paths and unit names. */
 import { z } from "zod";
-import { ProviderError } from "../../errors";
-import type { HostFacts } from "../../hosts/facts/hostFacts";
+import { ProviderError } from "../../base/errors";
+import type { HostFacts } from "../../clients/host/facts/hostFacts";
 
 export const name = z
   .string()

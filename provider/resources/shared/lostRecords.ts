@@ -1,10 +1,10 @@
 /**
  * Detects hosts that answer but have lost all records of a stack. Their disk may not be mounted.
  */
-import { ProviderError } from "../../errors";
-import type { HostFacts } from "../../hosts/facts/hostFacts";
-import { stackOwnership } from "../../ownership";
-import type { Context } from "../../resource";
+import { ProviderError } from "../../base/errors";
+import type { HostFacts } from "../../clients/host/facts/hostFacts";
+import { stackOwnership } from "../../base/ownership";
+import type { Context } from "../../lifecycle/resource";
 
 /**
  * Whether the host has the claim, a VM or a volume of this stack. Other records do not count.

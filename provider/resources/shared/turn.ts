@@ -1,8 +1,8 @@
 /** Waits for a limiter, and repeats operations that had to wait on the host. */
-import { isLate } from "../../errors";
-import type { Limiter } from "../../hosts/wait/limit";
-import { Wait, within } from "../../hosts/wait/wait";
-import type { Context } from "../../resource";
+import { isLate } from "../../base/errors";
+import type { Limiter } from "../../base/limit";
+import { Wait, within } from "../../base/wait";
+import type { Context } from "../../lifecycle/resource";
 
 /** The time limit for a turn. Each host or member before it may take hours. */
 export const TURN_SECONDS = 7 * 24 * 3600;

@@ -64,7 +64,7 @@ make_directories() {
   enter_own_directory
 }
 
-# The link `booted` can be stale: correctBooted in provider/hosts/facts/vmFacts.ts. The evidence for
+# The link `booted` can be stale: correctBooted in provider/clients/host/facts/vmFacts.ts. The evidence for
 # that is lost when `current` changes, so the link is corrected first.
 correct_booted() {
   [ -n "${p_booted:-}" ] && [ -L "$directory/booted" ] || return 0

@@ -8,7 +8,7 @@ import { parse } from "yaml";
 import { openBackup, verifyBackup } from "../../../cli/backup/archive";
 import { collect } from "../../../cli/backup/tar";
 import { timeOf, verifyCommand } from "../../../cli/commands/backup";
-import { identity } from "../provider/cluster/kube/apiServer";
+import { identity } from "../provider/clients/kube/apiServer";
 import { parseCommandLine } from "./commandLine";
 
 const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-backup-"));

@@ -1,9 +1,9 @@
 /** `pulumi-microvm backup fetch`: which backup it takes, and where it writes it. */
 import { readdirSync, statSync, writeFileSync } from "node:fs";
-import { fetchBackup, listBackups } from "../../../provider/cluster/backups";
+import { fetchBackup, listBackups } from "../../../provider/backup/backups";
 import { place, run, useStandIns } from "./standIns";
 
-jest.mock("../../../provider/cluster/backups");
+jest.mock("../../../provider/backup/backups");
 useStandIns();
 
 const HOST = { address: "192.0.2.1", user: "root", hostKey: "ssh-ed25519 AAAA" };

@@ -1,9 +1,9 @@
 /** `purge` and the members of the cluster. */
 import { isReplaced, refuseMember } from "../../../cli/commands/purge";
 import type { Orphan } from "../../../cli/state/hosts";
-import { ProviderError } from "../../../provider/errors";
-import { makeRecord } from "../../../provider/ownership";
-import type { Context } from "../../../provider/resource";
+import { ProviderError } from "../../../provider/base/errors";
+import { makeRecord } from "../../../provider/base/ownership";
+import type { Context } from "../../../provider/lifecycle/resource";
 import { contextOf } from "../provider/context";
 import {
   ClusterStandIn,
@@ -11,7 +11,7 @@ import {
   GuestStandIn,
   etcdMember,
   observedOf,
-} from "../provider/cluster/standIns";
+} from "../provider/clusterStandIns";
 import { urnOf } from "./eventLog";
 
 const ADDRESS = "198.18.0.22";

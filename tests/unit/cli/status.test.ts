@@ -9,8 +9,8 @@ import type { Orphan } from "../../../cli/state/hosts";
 import { parseState } from "../../../cli/state/state";
 import type { StackState } from "../../../cli/state/state";
 import { processTerminal } from "../../../cli/terminal";
-import { parseConfig } from "../../../provider/configuration";
-import { makeRecord } from "../../../provider/ownership";
+import { parseConfig } from "../../../provider/protocol/configuration";
+import { makeRecord } from "../../../provider/base/ownership";
 import { plain, urnOf } from "./eventLog";
 
 const PREFIX = "urn:pulumi:prod::site::";

@@ -4,7 +4,7 @@ import { z } from "zod";
 import * as cluster from "../../../components/clusterResources";
 import * as gitOps from "../../../components/gitops/resources";
 import * as resources from "../../../components/resources";
-import { packageSchema } from "../../../provider/schema";
+import { packageSchema } from "../../../provider/protocol/schema";
 import { parseSite } from "../../siteFiles";
 import { propertiesOf, registerAll } from "./registrations";
 

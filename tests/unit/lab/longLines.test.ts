@@ -52,7 +52,7 @@ describe("verify", () => {
   });
 });
 
-test.each(["provider/server.ts", "tests/unit/lab/longLines.test.ts", "eslint.config.mjs"])(
+test.each(["provider/protocol/server.ts", "tests/unit/lab/longLines.test.ts", "eslint.config.mjs"])(
   "ESLint limits code, comments and strings in %s",
   (file) => {
     const eslint = join(checkout, "node_modules", "eslint", "bin", "eslint.js");

@@ -1,9 +1,9 @@
 /** The context that lifecycle.ts passes to a resource, and its pool of hosts. */
-import { configSchema } from "../../../provider/configSchema";
-import { HostPool } from "../../../provider/pool";
-import { silentLog } from "../../../provider/log";
-import type { Log } from "../../../provider/log";
-import type { Context } from "../../../provider/resource";
+import { configSchema } from "../../../provider/base/configSchema";
+import { HostPool } from "../../../provider/lifecycle/pool";
+import { silentLog } from "../../../provider/base/log";
+import type { Log } from "../../../provider/base/log";
+import type { Context } from "../../../provider/lifecycle/resource";
 import type { ScriptedHost } from "../../grpc/scriptedHost";
 
 /** A pool whose hypervisor `h` is this host. `privateKey`: the key that the host accepts. */

@@ -1,0 +1,169 @@
+/**
+ * What each kind of change does to a VM in each state. Previews, updates and docs/changes.md read
+ * this table. siteKeys.ts says which kind of change each key of the site file is. Pure.
+ */
+import { POLICIES, always, onRunning } from "./effects";
+import type { Effect, Kind, UpdatePolicy, VmState } from "./effects";
+import { VM_KINDS } from "./vmKinds";
+
+export const KINDS = {
+  ...VM_KINDS,
+
+  // Kinds of changes that concern runs of Pulumi, or everything.
+  nextRun: {
+    what: "a setting that affects only how `up` works",
+    vms: always("nothing"),
+    host: "Nothing changes. The current run uses the new value.",
+  },
+  updatePolicy: {
+    what: "how a running VM gets a new system",
+    vms: onRunning("varies", "nothing"),
+    note:
+      "If you replace `onNextBoot` with another policy, `up` applies the waiting changes now. " +
+      "The VM may restart.",
+  },
+  varies: {
+    what: "this key only selects other settings",
+    vms: always("varies"),
+    note: "See the rows of those settings.",
+  },
+
+  // Kinds of changes to the k0s cluster.
+  k0sConfiguration: {
+    what: "the k0s configuration of controllers",
+    vms: always("varies"),
+    note:
+      "The system of each controller changes, and k0s restarts on one controller after another. " +
+      "Workers get the configuration from the controllers. Other VMs are not affected.",
+  },
+  clusterFixed: {
+    what: "the name, the networks or the node-local load balancing of a k0s cluster",
+    vms: always("refused"),
+    remedy:
+      "k0s cannot change it in a cluster that exists. Create another cluster in another stack, " +
+      "move the workloads, and destroy this one.",
+  },
+  backup: {
+    what: "the backups of a k0s cluster",
+    vms: always("varies"),
+    note:
+      "With a `schedule`, the system of each controller changes, and k0s keeps running. Other " +
+      "VMs are not affected.",
+  },
+  node: {
+    what: "labels or taints of a Kubernetes node",
+    vms: always("nothing"),
+    note: "They are not part of a system. A VM without a node cannot have them.",
+  },
+
+  // Kinds of changes to hypervisors.
+  access: {
+    what: "how hosts are reached",
+    vms: always("nothing"),
+    host: "Nothing changes. The current run uses the new value.",
+  },
+  hostNetwork: {
+    what: "the network of a hypervisor",
+    vms: always("nothing"),
+    host:
+      "The preflight checks require the new value. If the site manages the system of the host, " +
+      "that system is first switched on trial.",
+  },
+  hostAddress: {
+    what: "the address of a hypervisor on its bridge",
+    vms: { ...onRunning("live", "nextStart"), imported: "restart", startFailed: "restart" },
+    otherwise: "restart",
+    byPolicy: true,
+    host:
+      "If the site manages the system of the host, that system is switched on trial. Otherwise, " +
+      "nothing changes on the host, and no check compares the address.",
+    note:
+      "VMs without network.cidr use its prefix, so only a change of the prefix affects VMs. If " +
+      "the site manages the system of the host, a new address requires two runs: " +
+      "[nixos.md](nixos.md#a-new-address-of-a-hypervisor).",
+  },
+  bridge: {
+    what: "the bridge of a hypervisor",
+    vms: onRunning("live", "nothing"),
+    host: "As for `nic`. Then the taps of running VMs are connected to the new bridge.",
+  },
+  claim: {
+    what: "which stacks use a hypervisor",
+    vms: always("nothing"),
+    host: "Its ownership record changes.",
+  },
+  addOn: {
+    what: "what is installed in the cluster, and its hand-over to Flux",
+    vms: always("nothing"),
+    note:
+      "Helm installs or upgrades the add-on until Flux manages it. After that, a change in the " +
+      "site has no effect, and the preview names the file of the tree to edit. A change of " +
+      "its namespace is refused until Flux manages it or the release is uninstalled.",
+  },
+  gitServer: {
+    what: "Gitea, the Git server in the cluster",
+    vms: always("nothing"),
+    note:
+      "Pulumi always manages Gitea, and upgrades it with Helm. A change of its namespace or of " +
+      "the name of its release is refused. If both change, a second Gitea is installed, and the " +
+      "old one remains.",
+  },
+  fluxSource: {
+    what: "what Flux reads and applies",
+    vms: always("nothing"),
+    note:
+      "Pulumi always manages the GitRepository, the root Kustomization and the settings. Flux " +
+      "applies the objects that they refer to, and deletes objects that they no longer refer to.",
+  },
+  forget: {
+    what: "the hypervisor is forgotten",
+    vms: always("nothing"),
+    host: "It is not contacted. Its resources are removed from the state, and its objects remain.",
+  },
+  hostRename: {
+    what: "the name of a hypervisor",
+    vms: always("recorded"),
+    host: "Ownership records change.",
+    note: "[rename.md](rename.md)",
+  },
+  hostSystem: {
+    what: "whether the system of a hypervisor is managed",
+    vms: always("nothing"),
+    host: "The system is switched on trial. If the key is removed, the system does not change.",
+  },
+  reboot: {
+    what: "whether a hypervisor may reboot",
+    vms: onRunning("restart", "nothing"),
+    host:
+      "It reboots if the booted kernel, initrd or kernel modules differ from its system. Members " +
+      "of a cluster are drained first.",
+    note:
+      "VMs restart only if the host reboots. A reboot that would cost a cluster its quorum is " +
+      "refused: [cluster.md](cluster.md#reboots-of-hypervisors).",
+  },
+  hypervisor: {
+    what: "a hypervisor is added or removed",
+    vms: always("nothing"),
+    host: "It is checked and claimed, or the claim is released.",
+    note: "Remove its VMs first, or in the same change.",
+  },
+} as const satisfies Record<string, Kind>;
+export type KindName = keyof typeof KINDS;
+
+export function kindOf(name: KindName): Kind {
+  return KINDS[name];
+}
+
+/** The effect of a change on a VM with this policy that lacks nothing for a live change. */
+export function effectOn(name: KindName, state: VmState, policy: UpdatePolicy = "live"): Effect {
+  const { vms, byPolicy } = kindOf(name);
+  return byPolicy === true ? underPolicy(vms[state], policy) : vms[state];
+}
+
+export function underPolicy(effect: Effect, policy: UpdatePolicy): Effect {
+  const changed: Partial<Record<Effect, Effect>> = POLICIES[policy];
+  return changed[effect] ?? effect;
+}
+
+/** The remedy of a kind of change that is refused. */
+export const remedyOf = (name: KindName): string => kindOf(name).remedy ?? "";

@@ -1,0 +1,121 @@
+/**
+ * Encrypted backups of the cluster. A controller makes one, its hypervisor takes it out of the
+ * guest's reach, and a second hypervisor gets a copy: docs/decisions/0024.
+ */
+import type { Writable } from "node:stream";
+import { ProviderError, messageOf } from "../base/errors";
+import type { Call } from "../clients/host/operation";
+import { copyEarlier, copyNew } from "./copies";
+import { byName, collect, listOn } from "./hosts";
+import type { BackupHosts, Found } from "./hosts";
+import type { BackupConfig, ClusterConfig } from "../base/clusterConfig";
+
+export interface Backup {
+  /** `20261218T235800Z.tar.gz.age`. Names sort by time. */
+  name: string;
+  bytes: number;
+  /** Hypervisors that have it. */
+  hosts: string[];
+}
+
+export interface Backups {
+  backups: Backup[];
+  /** Hypervisor -> why its backups could not be listed. */
+  unread: Map<string, string>;
+}
+
+const ALL = 1_000_000;
+
+export interface NewBackup extends Backup {
+  /** Hypervisor -> why no copy from it or to it was possible. */
+  uncopied: Map<string, string>;
+}
+
+/**
+ * Makes a backup and copies it to a second hypervisor. Throws if no hypervisor has the new backup.
+ * Also copies earlier backups that are on only one hypervisor.
+ */
+export async function backUp(pool: BackupHosts, call: Call): Promise<NewBackup> {
+  const { host, name, bytes } = await makeBackup(pool, call);
+  const { keep } = requireBackup(pool.cluster().config);
+  const uncopied = new Map<string, string>();
+  const copying = { pool, call, keep, failed: uncopied };
+  const hosts = await copyNew(copying, name, host);
+  // There can be many earlier backups. They get half of the time, because the caller has more to
+  // do.
+  const deadline = (Date.now() + call.deadline) / 2;
+  await copyEarlier({ ...copying, call: { ...call, deadline } }, hosts);
+  return { name, bytes, hosts, uncopied };
+}
+
+async function makeBackup(pool: BackupHosts, call: Call): Promise<Found & { host: string }> {
+  const cluster = pool.cluster();
+  const { config } = cluster;
+  const wanted = requireBackup(config);
+  const guest = await cluster.survivor(call, "");
+  const host = config.members[guest.name]?.host ?? "";
+  const earlier = new Set((await listOn(pool, call, host)).map(({ name }) => name));
+  call.status(`${guest.name} makes a backup`);
+  await guest.backUp(call, wanted.recipients);
+  await collect(pool, call, host);
+  const made = (await listOn(pool, call, host)).findLast(
+    ({ name, isKept }) => isKept && !earlier.has(name),
+  );
+  if (made !== undefined) return { ...made, host };
+  throw new ProviderError(
+    "operation",
+    `${host} has not kept the backup that ${guest.name} has made`,
+    `Compare their clocks: the name of a backup is its time, and ${host} keeps the newest.`,
+  );
+}
+
+function requireBackup({ name, backup }: ClusterConfig): BackupConfig {
+  if (backup !== undefined) return backup;
+  throw new ProviderError(
+    "input",
+    `the site has no public key to encrypt backups of ${name} with`,
+    "Create a key with age-keygen, and do not store it on a host. Set its public key in the " +
+      "site, cluster.backup.recipients: [age1...], and run: pulumi up",
+  );
+}
+
+/**
+ * Lists all backups, the oldest first. If a hypervisor does not answer or is in maintenance, only
+ * its backups are missing.
+ */
+export async function listBackups(pool: BackupHosts, call: Call): Promise<Backups> {
+  const found = new Map<string, Backup>();
+  const unread = new Map<string, string>();
+  const hosts = pool.names().filter((host) => pool.closed(host) === undefined);
+  for (const host of pool.names()) {
+    if (pool.closed(host) === "in maintenance") unread.set(host, "in maintenance");
+  }
+  await Promise.all(
+    hosts.map(async (host) => {
+      try {
+        for (const { name, bytes } of await listOn(pool, call, host)) {
+          const known = found.get(name)?.hosts ?? [];
+          found.set(name, { name, bytes, hosts: [...known, host].sort() });
+        }
+      } catch (error) {
+        if (call.signal.aborted) throw error;
+        unread.set(host, messageOf(error));
+      }
+    }),
+  );
+  return { backups: [...found.values()].sort(byName), unread };
+}
+
+/** Writes a backup to `target`. It stays encrypted. */
+export async function fetchBackup(
+  pool: BackupHosts,
+  call: Call,
+  { name, hosts: [host = ""] }: Backup,
+  target: Writable,
+): Promise<void> {
+  const found = (await listOn(pool, call, host)).find((one) => one.name === name);
+  // Collecting must remove no old backup here, because the requested one may be the oldest.
+  if (found?.isKept === false) await collect(pool, call, host, ALL);
+  const parameters = { cluster: pool.cluster().config.name, name };
+  await pool.get(host).transfer(call, "backup-read", parameters, { output: target });
+}

@@ -1,0 +1,125 @@
+/** Ownership records: which stack created an object on a host. Pure. Scripts write the files. */
+import { createHash } from "node:crypto";
+import { ProviderError } from "./errors";
+import { parseRecord } from "../clients/host/facts/record";
+
+/**
+ * A record as JSON on one line. `digest` covers every field except itself and those that its script
+ * adds (`phase`, and `bytes` of a volume), so that manual edits are detected.
+ */
+export function makeRecord(
+  urn: string,
+  fields: Readonly<Record<string, string | boolean | object>>,
+): string {
+  const body = { version: 1, urn, ...fields };
+  return JSON.stringify({ ...body, digest: digestOf(body) });
+}
+
+const BY_SCRIPTS = ["digest", "phase", "bytes"];
+
+/** The record up to the phase, which its script adds: `{...,"phase":"`. */
+export function openRecord(
+  urn: string,
+  fields: Readonly<Record<string, string | boolean>>,
+): string {
+  return `${makeRecord(urn, fields).slice(0, -1)},"phase":"`;
+}
+
+/** The owner whose records are ours: the resource, also under its former name. */
+export interface Owner {
+  urn: string;
+  /** The URN under the former name, while the site has `renamedFrom`. */
+  formerUrn?: string | undefined;
+}
+
+/** The URN without the types of the parents: `aliases` can change the parent of a resource. */
+export function withoutParents(urn: string): string {
+  return urn.replace(/^(urn:pulumi:[^:]*::[^:]*::)([^:]|:[^:])*\$/, "$1");
+}
+
+/** The URN of the same resource under another name. */
+export function urnUnder(urn: string, name: string): string {
+  return `${urn.slice(0, urn.lastIndexOf("::"))}::${name}`;
+}
+
+/** Adds the former URN, because records under that URN also belong to the resource. */
+export function asOwner<T extends Owner>(context: T, formerName: string | undefined): T {
+  const formerUrn = formerName === undefined ? context.urn : urnUnder(context.urn, formerName);
+  return formerUrn === context.urn ? context : { ...context, formerUrn };
+}
+
+/** `urn:pulumi:STACK::PROJECT::` of a URN: how all URNs of its stack begin. */
+export function stackPrefix(urn: string): string {
+  return /^urn:pulumi:[^:]*::[^:]*::/.exec(urn)?.[0] ?? urn;
+}
+
+export interface StackName {
+  stack: string;
+  project: string;
+}
+
+/** `urn:pulumi:STACK::PROJECT::...` */
+export function stackNameOf(urn: string): StackName {
+  const [stack = "", project = ""] = urn.replace(/^urn:pulumi:/, "").split("::");
+  return { stack, project };
+}
+
+/** Ours, under the former name. The next update writes the record again. */
+export const RENAMED = "renamed";
+
+/**
+ * `owned`: ours and unchanged; `renamed`: ours under the former name; `altered`: edited or
+ * unreadable; `missing`; `owned by URN`.
+ */
+export function ownership(text: string | undefined, { urn, formerUrn }: Owner): string {
+  if (text === undefined) return "missing";
+  const record = parseRecord(text);
+  if (record === undefined) return "altered";
+  const isOf = (one: string): boolean => withoutParents(record.urn) === withoutParents(one);
+  if (formerUrn !== undefined && isOf(formerUrn)) return RENAMED;
+  if (!isOf(urn)) return `${OTHERS}${record.urn}`;
+  return record.digest === digestOf(bodyOf(text)) ? "owned" : "altered";
+}
+
+const OTHERS = "owned by ";
+
+/** The same for a record that several resources of one stack write: each of them owns it. */
+export function stackOwnership(text: string | undefined, { urn }: Owner): string {
+  if (text === undefined) return "missing";
+  const record = parseRecord(text);
+  if (record === undefined) return "altered";
+  return stackPrefix(record.urn) === stackPrefix(urn) ? "owned" : `${OTHERS}${record.urn}`;
+}
+
+/**
+ * The name of the resource that owns the object, if it belongs to this stack. `found`: a result of
+ * `ownership`.
+ */
+export function ownNameOf(found: string, urn: string): string | undefined {
+  if (!found.startsWith(OTHERS)) return undefined;
+  const owner = found.slice(OTHERS.length);
+  return stackPrefix(owner) === stackPrefix(urn) ? owner.split("::").pop() : undefined;
+}
+
+/** The records keep the old name of a stack, so its objects seem to belong to another stack. */
+export const AFTER_STACK_RENAME = "If the stack was renamed, see docs/import.md#a-renamed-stack.";
+
+/** Throws if `found`, a result of `ownership`, names another owner. */
+export function refuseOthers(
+  found: string,
+  what: string,
+  remedy = `Remove it from that stack first, or use another name here. ${AFTER_STACK_RENAME}`,
+): void {
+  if (!found.startsWith(OTHERS)) return;
+  throw new ProviderError("owned", `${what} belongs to ${found.slice(OTHERS.length)}`, remedy);
+}
+
+function bodyOf(text: string): object {
+  const parsed: unknown = JSON.parse(text);
+  if (typeof parsed !== "object" || parsed === null) return {};
+  return Object.fromEntries(Object.entries(parsed).filter(([key]) => !BY_SCRIPTS.includes(key)));
+}
+
+function digestOf(body: object): string {
+  return createHash("sha256").update(JSON.stringify(body)).digest("hex").slice(0, 32);
+}

@@ -1,0 +1,40 @@
+/**
+ * Labels of Helm's records that name the stack that created a release. Helm and helm-controller
+ * copy the labels to each new record, so they remain when Flux adopts the release. Pure.
+ */
+import { createHash } from "node:crypto";
+import { stackNameOf } from "../../base/ownership";
+
+export const STACK_LABEL = "pulumi-microvm/stack";
+const PROJECT_LABEL = "pulumi-microvm/project";
+
+const LONGEST = 63;
+const HASH = 10;
+const VALID = /^[A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?$/;
+
+export type Labels = Readonly<Record<string, string>>;
+
+/** `urn`: of any resource of the stack. */
+export function ownerLabels(urn: string): Labels {
+  const { stack, project } = stackNameOf(urn);
+  return { [STACK_LABEL]: labelValue(stack), [PROJECT_LABEL]: labelValue(project) };
+}
+
+/** Whether the stack of `urn` created the release. */
+export function isOurs(labels: Labels, urn: string): boolean {
+  return Object.entries(ownerLabels(urn)).every(([key, value]) => labels[key] === value);
+}
+
+/** `PROJECT/STACK`. Undefined if no stack created the release. */
+export function stackIn(labels: Labels): string | undefined {
+  const stack = labels[STACK_LABEL];
+  return stack && `${labels[PROJECT_LABEL] ?? ""}/${stack}`;
+}
+
+/** If the name is not a valid label, a hash replaces its end. */
+function labelValue(name: string): string {
+  if (name.length <= LONGEST && VALID.test(name)) return name;
+  const hash = createHash("sha256").update(name).digest("hex").slice(0, HASH);
+  const start = name.replace(/[^A-Za-z0-9._-]/g, "-").slice(0, LONGEST - HASH - 1);
+  return `${start.replace(/^[^A-Za-z0-9]+/, "")}-${hash}`.replace(/^-/, "");
+}

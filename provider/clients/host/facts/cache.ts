@@ -1,0 +1,110 @@
+/** The facts of a machine. All reads share one probe until something is changed. */
+import { hasReason } from "../../../base/errors";
+import type { ProviderError } from "../../../base/errors";
+import { isOutcomeUnknown } from "../operation";
+import { script } from "../../ssh/script";
+import type { Transport } from "../../ssh/transport";
+import { Shared } from "../../../base/shared";
+import type { Wait } from "../../../base/wait";
+
+/** The facts that every probe reports about itself. */
+export interface Taken {
+  /** The id of the kernel's boot. Empty if it could not be read. */
+  bootId: string;
+  /** The start of the probe, in hundredths of a second since that boot. */
+  takenAt: number;
+}
+
+/** A probe, and the parser of its lines. */
+export interface Probe<F extends Taken> {
+  /** The script that defines `probe`. */
+  script: string;
+  /** `readAtSeconds`: when the provider received the answer, in seconds since the epoch. */
+  parse(host: string, lines: string[], readAtSeconds: number): F;
+}
+
+const PROBE_TIMEOUT_MS = 60_000;
+/** For the connection and a session. */
+const START_TIMEOUT_MS = 120_000;
+const PROBE_ATTEMPTS = 3;
+
+export class FactsCache<F extends Taken> {
+  private readonly shared: Shared<F>;
+  private newest: F | undefined;
+  /** Why the machine is unreachable, and when reads may try again. */
+  private lost: { error: ProviderError; until: number } | undefined;
+
+  /** `unreachableSeconds`: how long reads share the error of an unreachable machine. */
+  constructor(
+    private readonly transport: Transport,
+    private readonly probe: Probe<F>,
+    private readonly onFacts: (facts: F) => void = () => undefined,
+    private readonly unreachableSeconds = 0,
+  ) {
+    this.shared = new Shared(transport.name, START_TIMEOUT_MS, (wait) => this.look(wait));
+  }
+
+  /** The boot ID of the newest facts, even after `forget`. Empty if there are no facts yet. */
+  get bootId(): string {
+    return this.newest?.bootId ?? "";
+  }
+
+  async read(wait: Wait): Promise<F> {
+    if (this.lost !== undefined && Date.now() < this.lost.until) throw this.lost.error;
+    try {
+      return await this.shared.join(wait);
+    } catch (error) {
+      if (hasReason(error, "unreachable")) {
+        this.lost = { error, until: Date.now() + this.unreachableSeconds * 1000 };
+      }
+      throw error;
+    }
+  }
+
+  /** A probe changes nothing, so it is repeated after a lost connection. */
+  private async look(wait: Wait): Promise<F> {
+    const text = script(this.probe.script, "read");
+    const onSent = (): void => wait.extend(Date.now() + PROBE_TIMEOUT_MS);
+    const run = { script: text, parameters: {}, wait, isBrief: true, onSent };
+    for (let attempt = 1; ; attempt++) {
+      try {
+        const facts = this.parse(await this.transport.run(run, "waiting for the probe"));
+        this.accept(facts);
+        return facts;
+      } catch (error) {
+        if (!isOutcomeUnknown(error) || attempt === PROBE_ATTEMPTS) throw error;
+      }
+    }
+  }
+
+  /** Keeps the facts after an operation. */
+  keep(lines: string[]): F {
+    const facts = this.parse(lines);
+    if (this.accept(facts)) this.shared.keep(facts);
+    return facts;
+  }
+
+  /** Probes overlap: an older one never replaces a newer one. */
+  private accept(facts: F): boolean {
+    this.lost = undefined;
+    if (this.newest !== undefined && isOlder(facts, this.newest)) return false;
+    this.newest = facts;
+    this.onFacts(facts);
+    return true;
+  }
+
+  private parse(lines: string[]): F {
+    return this.probe.parse(this.transport.name, lines, Date.now() / 1000);
+  }
+
+  /** Drops the facts, or the error of an unreachable machine. The next read probes again. */
+  forget(): void {
+    this.lost = undefined;
+    this.shared.forget();
+  }
+}
+
+/** Facts of different boots cannot be compared, so the later answer counts as newer. */
+function isOlder(facts: Taken, than: Taken): boolean {
+  return facts.bootId === than.bootId && facts.takenAt < than.takenAt;
+}

@@ -1,0 +1,100 @@
+/** Reads the provider's client certificate from a controller. Changes nothing. */
+import { X509Certificate } from "node:crypto";
+import { ProviderError, messageOf } from "../../base/errors";
+import type { Call } from "../host/operation";
+import { within } from "../../base/wait";
+import { noAnswer } from "../kube/failure";
+import type { ClusterGuest, Identity, K0sFacts } from "./k0sGuest";
+
+/**
+ * The time limit for one controller. A connection to a guest that is down would take a minute to
+ * fail.
+ */
+export const GUEST_SECONDS = 20;
+
+export interface FoundIdentity {
+  identity: Identity;
+  /** The name of the controller that the identity was read from. */
+  controllerName: string;
+}
+
+/** Why a controller is ignored. For example, its volume was restored from another cluster. */
+export const OTHER_CLUSTER = "it has the data of another cluster";
+
+export interface KnownCluster {
+  name: string;
+  /** The recorded fingerprint of the cluster's CA. Undefined if none is recorded yet. */
+  caFingerprint: string | undefined;
+}
+
+/** Asks one controller after the other, until one has a valid identity of this cluster. */
+export async function findIdentity(
+  call: Call,
+  { name: cluster, caFingerprint }: KnownCluster,
+  controllers: readonly ClusterGuest[],
+): Promise<FoundIdentity> {
+  const causes: string[] = [];
+  let lacking = 0;
+  for (const guest of controllers) {
+    try {
+      const stored = await guest.readIdentity(within(call, GUEST_SECONDS));
+      const { hasData, identity } = stored;
+      if (identity !== undefined && !isOfCluster(caFingerprint, fingerprintOf(identity))) {
+        causes.push(`${guest.name}: ${OTHER_CLUSTER}`);
+        continue;
+      }
+      if (identity !== undefined && hasIdentity(stored)) {
+        return { identity, controllerName: guest.name };
+      }
+      if (hasData) lacking += 1;
+      causes.push(`${guest.name}: ${whyNone(stored)}`);
+    } catch (error) {
+      if (call.signal.aborted) throw error;
+      causes.push(messageOf(error));
+    }
+  }
+  throw lacking === 0 ? noAnswer(cluster, causes) : noIdentity(cluster, causes);
+}
+
+type Having = Pick<K0sFacts, "hasData" | "identity">;
+
+/** Whether the controller has a valid identity. `K0sCluster` renews it before it expires. */
+export function hasIdentity({ hasData, identity }: Having): boolean {
+  return hasData && identity !== undefined && identity.expires.getTime() > Date.now();
+}
+
+/** `found`: the CA of a controller. Accepts any CA as long as none is recorded. */
+export function isOfCluster(recorded: string | undefined, found: string | undefined): boolean {
+  return recorded === undefined || found === recorded;
+}
+
+const fingerprintOf = ({ ca }: Pick<Identity, "ca">): string =>
+  new X509Certificate(ca).fingerprint256;
+
+/** Throws if the identity belongs to another cluster than the recorded one. */
+export function requireCa(cluster: string, identity: Pick<Identity, "ca">, expected: string): void {
+  const found = fingerprintOf(identity);
+  if (found === expected) return;
+  throw new ProviderError(
+    "wrong-machine",
+    `${cluster}: its CA is ${found}, not ${expected}: this is another cluster`,
+  );
+}
+
+function whyNone({ hasData, identity }: Having): string {
+  if (!hasData) return "it has no data of a cluster";
+  return identity === undefined ? "it has no identity of the provider" : "its identity has expired";
+}
+
+/**
+ * No controller has an identity, so the API cannot be used. Callers handle this like an API that
+ * does not answer.
+ */
+function noIdentity(cluster: string, causes: readonly string[]): ProviderError {
+  return new ProviderError(
+    "unreachable",
+    `${cluster}: its API cannot be read: ${causes.join("; ")}`,
+    "Run up: the update of K0sCluster makes an identity.",
+    `cluster ${cluster}`,
+  );
+}

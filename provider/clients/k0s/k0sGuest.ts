@@ -1,0 +1,292 @@
+/** Reads and changes k0s in one guest. Everything else goes through the API of the cluster. */
+import type { Readable } from "node:stream";
+import { ProviderError } from "../../base/errors";
+import type { GuestFacts } from "../host/facts/guestFacts";
+import { expiryOf, parsePeers } from "../host/facts/k0sFacts";
+import type { K0sFacts } from "../host/facts/k0sFacts";
+import type { ClusterSettings } from "../host/facts/record";
+import type { Host } from "../host/host";
+import type { Call } from "../host/operation";
+import type { Parameters } from "../ssh/script";
+import { makeRecord, stackNameOf } from "../../base/ownership";
+import { dummyToken, parseJoinToken } from "./joinToken";
+import type { TokenRole } from "./joinToken";
+
+export type { K0sFacts } from "../host/facts/k0sFacts";
+
+/** A client certificate with all rights, in PEM. Secret: it is kept only in memory. */
+export interface Identity {
+  ca: string;
+  cert: string;
+  key: string;
+  expires: Date;
+}
+
+/** The provider's client certificate on a controller, if it has one. */
+export interface StoredIdentity {
+  /** The controller has the data of a cluster. */
+  hasData: boolean;
+  identity: Identity | undefined;
+}
+
+/** The settings of a cluster that are recorded beside its data. */
+export interface RecordedCluster extends ClusterSettings {
+  name: string;
+}
+
+/** An identity is renewed this long before it expires. */
+const RENEW_DAYS = 60;
+/** Limit for the start of k0s, until its API answers. */
+const START_SECONDS = 600;
+/** Limit of k0s's own commands. */
+const COMMAND_SECONDS = 180;
+/** The default grace period of a pod in Kubernetes. */
+const POD_SECONDS = 30;
+/**
+ * The time limit for the API to answer. It may be unavailable for a moment while a controller
+ * joins.
+ */
+const API_SECONDS = 60;
+/** A snapshot of a large etcd is some GiB. */
+const BACKUP_SECONDS = 3600;
+/** How long a join token is valid. It is used at once and then invalidated. */
+const TOKEN_EXPIRY = "15m";
+
+/** The methods of `K0sGuest`. Tests replace them. */
+export type ClusterGuest = Pick<K0sGuest, keyof K0sGuest>;
+
+export class K0sGuest {
+  constructor(private readonly host: Host<GuestFacts>) {}
+
+  get name(): string {
+    return this.host.name;
+  }
+
+  /** The facts about k0s. Throws if the guest has no unit k0s. */
+  async read(call: Call): Promise<K0sFacts> {
+    return this.k0sOf(await this.host.read(call));
+  }
+
+  /** Reads the facts again, because k0s itself changes them. */
+  async readAgain(call: Call): Promise<K0sFacts> {
+    return this.k0sOf(await this.host.readAgain(call));
+  }
+
+  /** Seconds by which the guest's clock is ahead of this machine's. */
+  async clockOffset(call: Call): Promise<number> {
+    const { clockSeconds, readAtSeconds } = await this.host.read(call);
+    return clockSeconds - readAtSeconds;
+  }
+
+  /**
+   * Creates the cluster on this controller, waits until its API answers, and makes the provider's
+   * identity.
+   */
+  found(call: Call, cluster: RecordedCluster): Promise<K0sFacts> {
+    return this.begin(call, cluster, "yes", START_SECONDS);
+  }
+
+  /** Starts k0s with its existing data. Without data, it fails and does not create a cluster. */
+  resume(call: Call, cluster: RecordedCluster, seconds = START_SECONDS): Promise<K0sFacts> {
+    return this.begin(call, cluster, "no", seconds);
+  }
+
+  /** Fails if the API records another stack as the owner. `found` and `resume` check this too. */
+  async refuseOtherOwner(call: Call, cluster: string): Promise<void> {
+    const { stack, project } = stackNameOf(call.urn);
+    await this.host.ask(call, "k0s-owner-check", { cluster, stack, project });
+  }
+
+  /** The status of k0s on a controller, as JSON. Secret: its configuration can have passwords. */
+  async status(call: Call): Promise<string> {
+    const lines = await this.host.ask(call, "k0s-status", {});
+    return Buffer.from(lines[0]?.split("\t")[1] ?? "", "base64").toString();
+  }
+
+  /** The etcd members that this controller has recorded. Works without a quorum. */
+  async recordedMembers(call: Call, address: string): Promise<K0sFacts["etcdMembers"]> {
+    const lines = await this.host.ask(call, "k0s-peers", { address });
+    return parsePeers(lines[0]?.split("\t")[1]);
+  }
+
+  /** Makes the provider's identity on this controller if it is missing or expires soon. */
+  async ensureIdentity(call: Call): Promise<void> {
+    const { identity } = await this.read(call);
+    if (identity === undefined || expiresSoon(identity)) {
+      await this.operate(call, "k0s-identity", {});
+    }
+  }
+
+  /** Reads the provider's identity. Changes nothing, so it does not renew an expired one. */
+  async readIdentity(call: Call): Promise<StoredIdentity> {
+    return parseIdentity(await this.host.ask(call, "k0s-identity-read", {}));
+  }
+
+  /**
+   * Records the taints with which the kubelet registers its node. Taints that the API sets later
+   * come too late for pods that wait for a node. Restarts nothing, and skips a unit that is not
+   * ours.
+   */
+  async ensureTaints(call: Call, wanted: readonly string[]): Promise<void> {
+    const { cluster, taints: found = "" } = await this.read(call);
+    const taints = wanted.join(",");
+    if (cluster !== "" && found !== taints) await this.operate(call, "k0s-taints", { taints });
+  }
+
+  /** Creates a join token on a controller, for the member with this host name. It expires soon. */
+  async mintToken(call: Call, role: TokenRole, member: string): Promise<string> {
+    const parameters = { role, member, expiry: TOKEN_EXPIRY };
+    const lines = await this.host.ask(call, "k0s-token", parameters);
+    const [, token = ""] = lines[0]?.split("\t") ?? [];
+    if (parseJoinToken(token)?.role === role) return token.trim();
+    throw new ProviderError(
+      "operation",
+      `${this.name}: k0s created no valid join token for a ${role}`,
+    );
+  }
+
+  /**
+   * Invalidates all tokens that `mintToken` created for this member. Any controller can do this.
+   */
+  async invalidateTokens(call: Call, member: string): Promise<void> {
+    await this.operate(call, "k0s-token-invalidate", { member, seconds: String(API_SECONDS) });
+  }
+
+  /**
+   * Joins with the token, or resumes if the guest has data. Waits until k0s runs. After a restore,
+   * this also removes the objects of the old members, like `found`.
+   */
+  join(call: Call, { token, cluster }: { token: string; cluster: string }): Promise<K0sFacts> {
+    const record = makeRecord(call.urn, { cluster });
+    const seconds = String(START_SECONDS);
+    const parameters = { token, cluster, record, seconds, pod_seconds: String(POD_SECONDS) };
+    return this.operate(call, "k0s-join", parameters, START_SECONDS + COMMAND_SECONDS);
+  }
+
+  /**
+   * Replaces a used token with a dummy, because k0s may read the file again. Also makes the
+   * provider's identity on a controller.
+   */
+  async retireToken(call: Call): Promise<void> {
+    const { role } = await this.read(call);
+    await this.operate(call, "k0s-join-end", { dummy: dummyToken(role) });
+  }
+
+  /** Stops k0s and moves its state to left-ID/ in the data directory. */
+  setAside(call: Call, reason: string): Promise<K0sFacts> {
+    return this.operate(call, "k0s-set-aside", { reason, only: "" });
+  }
+
+  /**
+   * Like `setAside`, but only for data that a backup contains. Containers of a worker keep running.
+   */
+  setControlPlaneAside(call: Call, reason: string): Promise<K0sFacts> {
+    return this.operate(call, "k0s-set-aside", { reason, only: "etcd pki manifests" });
+  }
+
+  /**
+   * Stops k0s. It does not start again until `found` or `join` is called, even after a reboot.
+   * Containers keep running.
+   */
+  stopAndForbidStart(call: Call, reason: string): Promise<K0sFacts> {
+    return this.operate(call, "k0s-stop", { reason, pod_seconds: "" });
+  }
+
+  /**
+   * Like `stopAndForbidStart`, for a member that leaves. Also ends its containers:
+   * k0s-containers.sh.
+   */
+  endMembership(call: Call): Promise<K0sFacts> {
+    const parameters = { reason: "it left the cluster", pod_seconds: String(POD_SECONDS) };
+    return this.operate(call, "k0s-stop", parameters);
+  }
+
+  /** Makes an encrypted backup of the cluster, in the guest's /etc share. */
+  async backUp(call: Call, recipients: readonly string[]): Promise<void> {
+    // Without the comment of an SSH key, which can have commas.
+    const keys = recipients.map((key) => key.split(" ").slice(0, 2).join(" "));
+    const parameters = { recipients: keys.join(",") };
+    await this.operate(call, "k0s-backup", parameters, BACKUP_SECONDS);
+  }
+
+  /**
+   * Restores an unencrypted archive of k0s on a controller without data. Does not start k0s.
+   * `hostNames`: the host names of the site's members.
+   */
+  async restore(call: Call, archive: Readable, hostNames: readonly string[]): Promise<void> {
+    const { machineId } = await this.host.read(call);
+    const wait = { machine_id: machineId, operation: "restore", wait_seconds: "60" };
+    const parameters = { ...wait, names: hostNames.join(" ") };
+    await this.host.transfer(call, "k0s-restore", parameters, { input: archive });
+  }
+
+  /** Ends a restore. Until then, the next `up` continues it as an interrupted restore. */
+  async endRestore(call: Call): Promise<void> {
+    await this.operate(call, "k0s-restore-end", { pod_seconds: String(POD_SECONDS) });
+  }
+
+  /**
+   * Restarts k0s and its containers if k0s runs. `server`: the URL at which its kubelet reaches the
+   * API.
+   */
+  async restart(call: Call, server: string): Promise<void> {
+    await this.operate(call, "k0s-restart", { server, pod_seconds: String(POD_SECONDS) });
+  }
+
+  /** Removes a dead member from etcd. Runs on a surviving controller. */
+  async etcdLeave(call: Call, peerAddress: string): Promise<void> {
+    await this.operate(call, "k0s-leave", { address: peerAddress });
+  }
+
+  private begin(
+    call: Call,
+    { name: cluster, podNetwork, serviceNetwork, nodeLocalLoadBalancing }: RecordedCluster,
+    founds: "yes" | "no",
+    seconds: number,
+  ): Promise<K0sFacts> {
+    const settings = { podNetwork, serviceNetwork, nodeLocalLoadBalancing };
+    const record = makeRecord(call.urn, { cluster, settings });
+    const own = { cluster, record, founds, seconds: String(seconds) };
+    const parameters = { ...own, ...stackNameOf(call.urn) };
+    return this.operate(call, "k0s-found", parameters, seconds + COMMAND_SECONDS);
+  }
+
+  private async operate(
+    call: Call,
+    script: string,
+    parameters: Parameters,
+    seconds = COMMAND_SECONDS,
+  ): Promise<K0sFacts> {
+    const { machineId } = await this.host.read(call);
+    return this.k0sOf(await this.host.operate(call, { script, machineId, parameters, seconds }));
+  }
+
+  private k0sOf({ k0s }: GuestFacts): K0sFacts {
+    if (k0s !== undefined) return k0s;
+    throw new ProviderError(
+      "guest",
+      `${this.name}: the guest has no unit k0s`,
+      "Import the module k0s-node in the system of this VM, then run up again.",
+    );
+  }
+}
+
+/** Whether the identity should be renewed. */
+export function expiresSoon({ expires }: { expires: Date }, now = Date.now()): boolean {
+  return expires.getTime() - now < RENEW_DAYS * 24 * 3600 * 1000;
+}
+
+function parseIdentity(lines: readonly string[]): StoredIdentity {
+  const fields = new Map(
+    lines.map((line): [string, string] => {
+      const [key = "", value = ""] = line.split("\t");
+      return [key, value];
+    }),
+  );
+  const hasData = fields.get("data") === "yes";
+  const pem = (key: string): string => Buffer.from(fields.get(key) ?? "", "base64").toString();
+  const expires = expiryOf(fields.get("certificate"));
+  if (expires === undefined) return { hasData, identity: undefined };
+  const identity = { ca: pem("ca"), cert: pem("certificate"), key: pem("key"), expires };
+  return { hasData, identity };
+}

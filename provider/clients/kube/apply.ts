@@ -1,0 +1,124 @@
+/** Server-side apply of objects, at the paths that the API lists. */
+import { z } from "zod";
+import type { ApiRequest } from "./connection";
+import { isNotFound, isUnprocessable } from "./failure";
+import type { KubeRequests } from "./objectClient";
+import { ProviderError } from "../../base/errors";
+import { pause } from "../../base/wait";
+import type { Limits } from "../../base/wait";
+
+export const kubeObject = z.looseObject({
+  apiVersion: z.string().min(1),
+  kind: z.string().min(1),
+  metadata: z.looseObject({
+    name: z.string().min(1),
+    namespace: z.string().optional(),
+    labels: z.record(z.string(), z.string()).optional(),
+  }),
+});
+export type Applied = z.infer<typeof kubeObject>;
+
+const resourceList = z.looseObject({
+  resources: z.array(
+    z.looseObject({ name: z.string(), kind: z.string(), namespaced: z.boolean() }),
+  ),
+});
+type Kinds = z.infer<typeof resourceList>["resources"];
+
+/**
+ * The path of the first manager. Managers that apply come first in managedFields, the oldest at the
+ * top.
+ */
+const FIRST_MANAGER = "/metadata/managedFields/0/manager";
+
+const ATTEMPTS = 30;
+const POLL_MS = 500;
+
+export class Applier {
+  private readonly known = new Map<string, Kinds>();
+  private hasNewKinds = false;
+
+  constructor(
+    private readonly api: KubeRequests,
+    private readonly call: Limits,
+    /** The name of this manager in the objects' managedFields. */
+    private readonly manager: string,
+  ) {}
+
+  async apply(object: Applied): Promise<void> {
+    const path = await this.pathOf(object);
+    if (path === undefined) {
+      const { kind, apiVersion } = object;
+      throw new ProviderError("input", `the cluster has no kind ${kind} in ${apiVersion}`);
+    }
+    const request: ApiRequest = {
+      method: "PATCH",
+      path: `${path}?fieldManager=${this.manager}&force=true`,
+      // JSON is YAML.
+      headers: { "Content-Type": "application/apply-patch+yaml" },
+      body: JSON.stringify(object),
+    };
+    await this.api.request(this.call, request);
+    if (object.kind === "CustomResourceDefinition") this.hasNewKinds = true;
+  }
+
+  /**
+   * Transfers the fields that `from` has applied to this manager. The object itself does not
+   * change.
+   */
+  async takeOver(object: Applied, from: string): Promise<void> {
+    const path = await this.pathOf(object);
+    if (path === undefined) return;
+    const patch = [
+      { op: "test", path: FIRST_MANAGER, value: from },
+      { op: "replace", path: FIRST_MANAGER, value: this.manager },
+    ];
+    const headers = { "Content-Type": "application/json-patch+json" };
+    const request = { method: "PATCH", path, headers, body: JSON.stringify(patch) };
+    await this.api.request(this.call, request).catch((error: unknown) => {
+      // There is no such object, or `from` has not applied it.
+      if (!isNotFound(error) && !isUnprocessable(error)) throw error;
+    });
+  }
+
+  /** The API path of an object. Undefined if the cluster does not have its kind. */
+  private async pathOf({ apiVersion, kind, metadata }: Applied): Promise<string | undefined> {
+    const group = apiVersion.includes("/") ? `/apis/${apiVersion}` : `/api/${apiVersion}`;
+    const found = await this.find(group, kind);
+    if (found === undefined) return undefined;
+    const { name, namespace = "default" } = metadata;
+    const where = found.namespaced ? `/namespaces/${namespace}` : "";
+    return `${group}${where}/${found.name}/${name}`;
+  }
+
+  /** Waits for a new kind, because the API serves it a moment after its definition. */
+  private async find(group: string, kind: string): Promise<Kinds[number] | undefined> {
+    for (let attempt = 1; ; attempt++) {
+      const kinds = this.known.get(group) ?? (await this.kindsOf(group));
+      const found = kinds.find((one) => one.kind === kind && !one.name.includes("/"));
+      if (found !== undefined) this.known.set(group, kinds);
+      if (found !== undefined || !this.hasNewKinds || attempt === ATTEMPTS) return found;
+      this.known.delete(group);
+      await pause(POLL_MS, this.call.signal);
+    }
+  }
+
+  private async kindsOf(path: string): Promise<Kinds> {
+    try {
+      const { body } = await this.api.request(this.call, { method: "GET", path, headers: {} });
+      return resourceList.parse(JSON.parse(body)).resources;
+    } catch (error) {
+      if (isNotFound(error)) return [];
+      throw error;
+    }
+  }
+}
+
+/** Sorts objects so that others can depend on them: namespaces first, then definitions of kinds. */
+export function inOrder<T extends { kind: string }>(objects: readonly T[]): T[] {
+  const rank = ({ kind }: T): number => {
+    const index = ["Namespace", "CustomResourceDefinition"].indexOf(kind);
+    return index < 0 ? 2 : index;
+  };
+  return [...objects].sort((a, b) => rank(a) - rank(b));
+}

@@ -1,0 +1,210 @@
+/**
+ * The API calls that change a cluster. Listing and evicting pods uses @kubernetes/client-node over
+ * our own connections. That package is large, so it is loaded only when it is needed.
+ */
+import type * as kubernetes from "@kubernetes/client-node";
+import { z } from "zod";
+import type { Limits } from "../../base/wait";
+import type { Controllers } from "./controllers";
+import { isConflict, isNamespaceEnding, isNotFound } from "./failure";
+import { ETCD_MEMBERS, PAGE, listNodes } from "./lists";
+import { ObjectClient } from "./objectClient";
+import type { KubeObject } from "./objectClient";
+import { budgetOf, node, nodeOf, podOf } from "./objects";
+import type { Budget, KubeNode, Pod, Taint } from "./objects";
+
+type Package = typeof kubernetes;
+
+const lease = z.object({ renewTime: z.string().optional() });
+
+/** The name of the provider in an object's managedFields. */
+const MANAGER = "pulumi-microvm";
+const NODES = "/api/v1/nodes";
+/**
+ * Objects of k0s's autopilot. Our clusters do not run it, but clusters that were taken over may.
+ */
+const CONTROL_NODES = "/apis/autopilot.k0sproject.io/v1beta2/controlnodes";
+
+/** Null removes a key. */
+export type Annotations = Readonly<Record<string, string | null>>;
+
+/** Null removes a key. */
+export interface NodePatch {
+  /** The patch fails with a conflict if the node has changed since. */
+  resourceVersion?: string;
+  labels?: Readonly<Record<string, string | null>>;
+  annotations?: Annotations;
+  taints?: readonly Taint[];
+  unschedulable?: boolean;
+}
+
+/** The part of the cluster's API that the provider uses. Throws ApiFailure, or `unreachable`. */
+export interface KubeApi {
+  listNodes(): Promise<KubeNode[]>;
+  patchNode(name: string, patch: NodePatch): Promise<KubeNode>;
+  /** Does nothing if the node does not exist. The other deletions work in the same way. */
+  deleteNode(name: string): Promise<void>;
+  setLeave(member: string, leave: boolean): Promise<void>;
+  annotateEtcdMember(name: string, annotations: Annotations): Promise<void>;
+  deleteEtcdMember(name: string): Promise<void>;
+  deleteControlNode(name: string): Promise<void>;
+  /** When the kubelet of a node last renewed its lease. Changes about every 10 s while it runs. */
+  kubeletRenewal(node: string): Promise<string | undefined>;
+  listPods(node: string): Promise<Pod[]>;
+  listBudgets(): Promise<Budget[]>;
+  /**
+   * Does nothing if the pod is gone, if its namespace is being deleted, or if another pod has its
+   * name.
+   */
+  evict(pod: Pod): Promise<void>;
+}
+
+export class KubeClient implements KubeApi {
+  /**
+   * `limits`: the limits of the call that uses this client. `onChange`: called after each patch and
+   * deletion, also after a failed one, which may have had its effect.
+   */
+  constructor(
+    private readonly controllers: Controllers,
+    private readonly limits: Limits,
+    private readonly onChange: () => void = () => undefined,
+  ) {}
+
+  listNodes(): Promise<KubeNode[]> {
+    return listNodes(this.controllers, this.limits);
+  }
+
+  async patchNode(name: string, patch: NodePatch): Promise<KubeNode> {
+    const { resourceVersion, labels, annotations, taints, unschedulable } = patch;
+    const body = {
+      metadata: { resourceVersion, labels, annotations },
+      spec: { taints, unschedulable },
+    };
+    return nodeOf(node.parse(await this.patch(`${NODES}/${name}`, body)));
+  }
+
+  deleteNode(name: string): Promise<void> {
+    return this.delete(`${NODES}/${name}`);
+  }
+
+  async setLeave(name: string, leave: boolean): Promise<void> {
+    await this.patch(`${ETCD_MEMBERS}/${name}`, { spec: { leave } });
+  }
+
+  /** k0s keeps annotations, also when the controller restarts. */
+  async annotateEtcdMember(name: string, annotations: Annotations): Promise<void> {
+    await this.patch(`${ETCD_MEMBERS}/${name}`, { metadata: { annotations } });
+  }
+
+  deleteEtcdMember(name: string): Promise<void> {
+    return this.delete(`${ETCD_MEMBERS}/${name}`);
+  }
+
+  deleteControlNode(name: string): Promise<void> {
+    return this.delete(`${CONTROL_NODES}/${name}`);
+  }
+
+  async kubeletRenewal(name: string): Promise<string | undefined> {
+    const path = `/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases/${name}`;
+    const found = await new ObjectClient(this.controllers, this.limits).get(path);
+    return lease.safeParse(found?.spec).data?.renewTime;
+  }
+
+  async listPods(node: string): Promise<Pod[]> {
+    const { core } = await this.load();
+    const fieldSelector = `spec.nodeName=${node}`;
+    const pods = await pages((more) => core.listPodForAllNamespaces({ ...more, fieldSelector }));
+    return pods.map(podOf);
+  }
+
+  async listBudgets(): Promise<Budget[]> {
+    const { policy } = await this.load();
+    const budgets = await pages((more) => policy.listPodDisruptionBudgetForAllNamespaces(more));
+    return budgets.map(budgetOf);
+  }
+
+  /**
+   * The uid protects a new pod with the same name. A StatefulSet starts one on another node at
+   * once.
+   */
+  async evict({ namespace, name, uid }: Pod): Promise<void> {
+    const { core } = await this.load();
+    const body = { metadata: { namespace, name }, deleteOptions: { preconditions: { uid } } };
+    try {
+      await unlessGone(core.createNamespacedPodEviction({ namespace, name, body }));
+    } catch (error) {
+      if (!isConflict(error) && !isNamespaceEnding(error)) throw error;
+    }
+  }
+
+  private patch(path: string, body: object): Promise<KubeObject> {
+    const objects = new ObjectClient(this.controllers, this.limits);
+    return objects.patch(`${path}?fieldManager=${MANAGER}`, body).finally(this.onChange);
+  }
+
+  private delete(path: string): Promise<void> {
+    const request = { method: "DELETE", path, headers: { accept: "application/json" } };
+    return unlessGone(this.controllers.request(this.limits, request)).finally(this.onChange);
+  }
+
+  private async load(): Promise<{ core: kubernetes.CoreV1Api; policy: kubernetes.PolicyV1Api }> {
+    const loaded = await import("@kubernetes/client-node");
+    const configuration = loaded.createConfiguration({
+      // The address is not used, because `controllers` chooses the server.
+      baseServer: new loaded.ServerConfiguration("https://cluster", {}),
+      httpApi: loaded.wrapHttpLibrary({ send: sender(loaded, this.controllers, this.limits) }),
+    });
+    return {
+      core: new loaded.CoreV1Api(configuration),
+      policy: new loaded.PolicyV1Api(configuration),
+    };
+  }
+}
+
+type Send = (request: kubernetes.RequestContext) => Promise<kubernetes.ResponseContext>;
+
+/** Sends the requests of the package over our connections, with the limits of a call. */
+function sender(loaded: Package, controllers: Controllers, limits: Limits): Send {
+  return async (request) => {
+    const { pathname, search } = new URL(request.getUrl());
+    const body = request.getBody();
+    const {
+      status,
+      headers,
+      body: text,
+    } = await controllers.request(limits, {
+      method: request.getHttpMethod(),
+      path: `${pathname}${search}`,
+      headers: request.getHeaders(),
+      body: typeof body === "string" ? body : undefined,
+    });
+    const content = new loaded.SelfDecodingBody(Promise.resolve(Buffer.from(text)));
+    return new loaded.ResponseContext(status, headers, content);
+  };
+}
+
+interface Page<T> {
+  items: T[];
+  metadata?: { _continue?: string };
+}
+
+async function pages<T>(
+  list: (more: { limit: number; _continue?: string }) => Promise<Page<T>>,
+): Promise<T[]> {
+  const all: T[] = [];
+  let from: string | undefined;
+  do {
+    const page = await list({ limit: PAGE, ...(from !== undefined && { _continue: from }) });
+    all.push(...page.items);
+    from = page.metadata?._continue;
+  } while (from !== undefined && from !== "");
+  return all;
+}
+
+async function unlessGone(work: Promise<unknown>): Promise<void> {
+  try {
+    await work;
+  } catch (error) {
+    if (!isNotFound(error)) throw error;
+  }
+}

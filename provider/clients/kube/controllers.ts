@@ -1,0 +1,112 @@
+/** Sends requests to any controller whose API answers. */
+import type { Duplex } from "node:stream";
+import { messageOf } from "../../base/errors";
+import { pause, within } from "../../base/wait";
+import type { Limits } from "../../base/wait";
+import { printable } from "../../base/printable";
+import { CONNECT_SECONDS } from "./connection";
+import type { ApiAnswer, ApiConnection, ApiRequest } from "./connection";
+import { API_PORT } from "../../base/clusterConfig";
+import { failureOf, noAnswer, tellsFailure } from "./failure";
+import { forwardedStream } from "./portForward";
+import type { PodPort } from "./portForward";
+
+/** client-go uses the same number. */
+const BUSY_ATTEMPTS = 10;
+const BUSY_MS = 1_000;
+
+export class Controllers {
+  /** The controller that answered last comes first. */
+  private order: ApiConnection[];
+
+  constructor(
+    /** The name of the cluster, for messages. */
+    private readonly cluster: string,
+    connections: readonly ApiConnection[],
+  ) {
+    this.order = [...connections];
+  }
+
+  /**
+   * Sends the request to another controller if one is unreachable or has no etcd. All requests of
+   * the provider can be repeated: reads, merge patches, deletions and evictions.
+   */
+  async request(limits: Limits, request: ApiRequest): Promise<ApiAnswer> {
+    return granted(await this.first(limits, (one) => this.attempt(limits, one, request)));
+  }
+
+  /** A stream to a port of a pod. */
+  forward(limits: Limits, target: PodPort): Promise<Duplex> {
+    return this.first(limits, (one) => forwardedStream(limits, one, target));
+  }
+
+  /** A TCP stream to the API. */
+  open(limits: Limits): Promise<Duplex> {
+    return this.first(limits, ({ endpoint }) =>
+      endpoint.open(within(limits, CONNECT_SECONDS), API_PORT),
+    );
+  }
+
+  /** Tries one controller after the other, until the work succeeds. */
+  private async first<T>(
+    limits: Limits,
+    work: (connection: ApiConnection) => Promise<T>,
+  ): Promise<T> {
+    const causes: string[] = [];
+    for (const connection of [...this.order]) {
+      try {
+        const result = await work(connection);
+        this.prefer(connection);
+        return result;
+      } catch (error) {
+        if (limits.signal.aborted || Date.now() >= limits.deadline) throw error;
+        causes.push(`${connection.endpoint.name}: ${printable(messageOf(error))}`);
+      }
+    }
+    throw noAnswer(this.cluster, causes);
+  }
+
+  close(): void {
+    for (const connection of this.order) connection.close();
+  }
+
+  private async attempt(
+    limits: Limits,
+    connection: ApiConnection,
+    request: ApiRequest,
+  ): Promise<ApiAnswer> {
+    let answer = await connection.request(limits, request);
+    for (let busy = 0; isBusy(answer, request) && busy < BUSY_ATTEMPTS; busy += 1) {
+      await pause(BUSY_MS, limits.signal);
+      answer = await connection.request(limits, request);
+    }
+    if (isUnavailable(answer, request)) throw failureOf(answer.status, answer.body);
+    return answer;
+  }
+
+  private prefer(connection: ApiConnection): void {
+    this.order = [connection, ...this.order.filter((one) => one !== connection)];
+  }
+}
+
+/**
+ * The server is overloaded, or does not serve a new kind yet. For an eviction, 429 means a refusal.
+ */
+function isBusy({ status }: ApiAnswer, { method }: ApiRequest): boolean {
+  return status === 429 && method === "GET";
+}
+
+/**
+ * Without etcd, Kubernetes answers 500 to a read. It also answers 500 to a change that a webhook
+ * prevents, so that code counts only for reads.
+ */
+function isUnavailable({ status }: ApiAnswer, { method }: ApiRequest): boolean {
+  return status > 500 || (status === 500 && method === "GET");
+}
+
+/** Kubernetes can answer 201 to an eviction that it refuses. Only the body shows the refusal. */
+function granted(answer: ApiAnswer): ApiAnswer {
+  const isRefused = answer.status === 201 && tellsFailure(answer.body);
+  if (answer.status >= 200 && answer.status < 300 && !isRefused) return answer;
+  throw failureOf(answer.status, answer.body);
+}

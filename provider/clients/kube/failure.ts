@@ -1,0 +1,104 @@
+/** Errors of the Kubernetes API. */
+import { z } from "zod";
+import { ProviderError } from "../../base/errors";
+
+const cause = z.object({ reason: z.string().default("") });
+const status = z.object({
+  message: z.string().default(""),
+  reason: z.string().default(""),
+  details: z.object({ causes: z.array(cause).nullish() }).nullish(),
+});
+const failedStatus = z.object({ kind: z.literal("Status"), status: z.literal("Failure") });
+
+/** The API rejected a request. */
+export class ApiFailure extends Error {
+  constructor(
+    /**
+     * The HTTP status code. It is 201 if the API reports the refusal of an eviction as a success.
+     */
+    readonly code: number,
+    /** The reason that Kubernetes gives: `NotFound`, `Conflict`, `TooManyRequests`. */
+    readonly reason: string,
+    message: string,
+    /** More detailed reasons of Kubernetes: `NamespaceTerminating`. */
+    readonly causes: readonly string[] = [],
+  ) {
+    super(message);
+  }
+}
+
+/** `body`: a Status object of Kubernetes, or the text of a proxy. */
+export function failureOf(code: number, body: string): ApiFailure {
+  const { message, reason, details } = parsed(body);
+  const causes = (details?.causes ?? []).map((one) => one.reason);
+  return new ApiFailure(code, reason, message === "" ? `HTTP status ${code}` : message, causes);
+}
+
+/** Whether the body is a Status object that reports a failure. Ignores the HTTP status code. */
+export function tellsFailure(body: string): boolean {
+  try {
+    return failedStatus.safeParse(JSON.parse(body)).success;
+  } catch {
+    return false;
+  }
+}
+
+/**
+ * Runs the work, and turns errors of the API into errors of the provider. `what`: the object of the
+ * request.
+ */
+export async function translating<T>(
+  what: string,
+  cluster: string,
+  work: () => Promise<T>,
+): Promise<T> {
+  try {
+    return await work();
+  } catch (error) {
+    if (!(error instanceof ApiFailure)) throw error;
+    const reason = error.reason === "" ? `HTTP status ${error.code}` : error.reason;
+    const said = `${what}: Kubernetes refused a request: ${reason}: ${error.message}`;
+    throw new ProviderError("operation", said, undefined, `cluster ${cluster}`);
+  }
+}
+
+export function noAnswer(cluster: string, causes: readonly string[]): ProviderError {
+  return new ProviderError(
+    "unreachable",
+    `${cluster}: no controller of the cluster answers: ${causes.join("; ")}`,
+    "Check systemctl status k0s on the controllers. If most of them have lost their data, " +
+      "restore a backup: pulumi-microvm restore FILE --identity KEYFILE",
+    `cluster ${cluster}`,
+  );
+}
+
+function parsed(text: string): z.infer<typeof status> {
+  try {
+    const found = status.safeParse(JSON.parse(text));
+    if (found.success) return found.data;
+  } catch {
+    // Not JSON: below.
+  }
+  return { message: text.trim().slice(0, 200), reason: "" };
+}
+
+const hasCode =
+  (code: number) =>
+  (error: unknown): error is ApiFailure =>
+    error instanceof ApiFailure && error.code === code;
+
+export const isNotFound = hasCode(404);
+/** Somebody else has changed the object since it was read. */
+export const isConflict = hasCode(409);
+/** A test of a JSON patch has failed. */
+export const isUnprocessable = hasCode(422);
+/** The namespace is being deleted with all its pods. Nothing can be created or evicted there. */
+export const isNamespaceEnding = (error: unknown): boolean =>
+  error instanceof ApiFailure && error.causes.includes("NamespaceTerminating");
+/** A PodDisruptionBudget does not allow the eviction now. */
+export const isTooManyRequests = hasCode(429);
+/**
+ * The pod cannot be evicted: Kubernetes does not support several PodDisruptionBudgets for one pod.
+ * See pkg/registry/core/pod/storage/eviction.go.
+ */
+export const hasSeveralBudgets = hasCode(201);

@@ -1,0 +1,127 @@
+/**
+ * Gates: conditions that the cluster must meet before the next step. All gates of a step share one
+ * wait.
+ */
+import { ApiFailure } from "../kube/failure";
+import type { ObjectApi } from "../kube/objectClient";
+import { pauseAfter } from "../k0s/waiting";
+import { ProviderError, hasReason, isLinkLost } from "../../base/errors";
+import type { Call } from "../host/operation";
+import { pause } from "../../base/wait";
+import type { Limits } from "../../base/wait";
+import { reasonsOf } from "./reasons";
+import type { Subject } from "./reasons";
+
+const LOOK_SECONDS = 60;
+/** Additional time to find the reasons after the gate has timed out. */
+const REASONS_SECONDS = 20;
+
+export interface Gate {
+  /** The condition in words: `DaemonSet kube-system/cilium is ready`. */
+  what: string;
+  /** Checks the condition. Undefined if it is met. */
+  look: (objects: ObjectApi) => Promise<Unmet | undefined>;
+}
+
+export interface Unmet {
+  /** The reason: `2 of 3 pods are ready`. */
+  why: string;
+  /** Objects whose conditions and events can explain it. */
+  about: readonly Subject[];
+}
+
+export interface GateWait {
+  /** For messages: `cilium`. */
+  name: string;
+  gates: readonly Gate[];
+  seconds: number;
+  remedy?: string;
+  /** What the report names as failed: `cluster NAME`. */
+  place?: string;
+  pollMs?: number;
+}
+
+export interface GateCluster {
+  objects(call: Limits): ObjectApi;
+}
+
+interface Closed {
+  gate: Gate;
+  unmet: Unmet;
+}
+
+/** Waits until all gates are open. An API that does not answer for a while is not an error. */
+export async function awaitGates(
+  call: Call,
+  cluster: GateCluster,
+  { name, gates, seconds, remedy, place, pollMs }: GateWait,
+): Promise<void> {
+  const started = Date.now();
+  const deadline = Math.min(call.deadline, started + seconds * 1000);
+  const waited = (): number => Math.round((Date.now() - started) / 1000);
+  let closed: Closed[] = [];
+  for (;;) {
+    const limits = { ...call, deadline: Math.min(deadline, Date.now() + LOOK_SECONDS * 1000) };
+    closed = await look(limits, cluster, gates, closed);
+    if (call.signal.aborted) throw new ProviderError("cancelled", `${name}: cancelled`);
+    if (closed.length === 0) return;
+    const pauseMs = pollMs ?? pauseAfter(Date.now() - started);
+    if (Date.now() + pauseMs >= deadline) break;
+    call.status(`waiting, ${waited()} s: ${closed.map(lineOf).join("; ")}`);
+    await pause(pauseMs, call.signal);
+  }
+  const lines = closed.map((one) => `  ${lineOf(one)}`);
+  const about = closed.flatMap(({ unmet }) => unmet.about);
+  const reasons = (await reasonsFor(call, cluster, about)).map((reason) => `  ${reason}`);
+  throw new ProviderError(
+    "deadline",
+    [`${name}: timed out after ${waited()} s waiting until:`, ...lines, ...reasons].join("\n"),
+    remedy,
+    place,
+  );
+}
+
+const lineOf = ({ gate, unmet }: Closed): string => `${gate.what}: ${unmet.why}`;
+
+/** Returns the gates that are still closed. A gate that was open once is not checked again. */
+async function look(
+  limits: Call,
+  cluster: GateCluster,
+  gates: readonly Gate[],
+  before: readonly Closed[],
+): Promise<Closed[]> {
+  const asked = before.length === 0 ? gates : before.map(({ gate }) => gate);
+  try {
+    const objects = cluster.objects(limits);
+    const looks = asked.map(async (gate): Promise<Closed[]> => {
+      const unmet = await gate.look(objects);
+      return unmet === undefined ? [] : [{ gate, unmet }];
+    });
+    return (await Promise.all(looks)).flat();
+  } catch (error) {
+    const isOver = hasReason(error, "deadline");
+    if (limits.signal.aborted || !(isOver || isLinkLost(error) || isRefusal(error))) throw error;
+    return asked.map((gate) => ({ gate, unmet: { why: whyOf(error), about: [] } }));
+  }
+}
+
+/** The API is starting, or does not serve a new kind yet. */
+const isRefusal = (error: unknown): error is ApiFailure =>
+  error instanceof ApiFailure && error.code >= 500;
+
+const whyOf = (error: ProviderError | ApiFailure): string =>
+  error instanceof ProviderError ? error.what : error.message;
+
+async function reasonsFor(
+  call: Call,
+  cluster: GateCluster,
+  about: readonly Subject[],
+): Promise<string[]> {
+  const limits = { ...call, deadline: Date.now() + REASONS_SECONDS * 1000 };
+  try {
+    return await reasonsOf(cluster.objects(limits), about);
+  } catch (error) {
+    if (call.signal.aborted) throw error;
+    return [];
+  }
+}

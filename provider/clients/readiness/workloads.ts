@@ -1,0 +1,70 @@
+/** Gates of workloads: Deployments, DaemonSets and StatefulSets. */
+import { z } from "zod";
+import type { KubeObject } from "../kube/objectClient";
+import { objectName } from "../helm/manifests";
+import type { Workload } from "../helm/manifests";
+import type { Gate, Unmet } from "./gate";
+import { countDown } from "./platform";
+import type { Subject } from "./reasons";
+
+const count = z.number().default(0);
+
+const workload = z.object({
+  spec: z.object({
+    replicas: z.number().default(1),
+    selector: z.object({ matchLabels: z.record(z.string(), z.string()).default({}) }).prefault({}),
+  }),
+  status: z
+    .object({
+      observedGeneration: count,
+      readyReplicas: count,
+      updatedReplicas: count,
+      desiredNumberScheduled: z.number().optional(),
+      numberReady: count,
+      updatedNumberScheduled: count,
+    })
+    .prefault({}),
+});
+
+/**
+ * Open if all pods of the workload are ready and have its latest version. `stopped`: nodes that may
+ * be down.
+ */
+export function workloadReady(wanted: Workload, stopped: ReadonlySet<string> = new Set()): Gate {
+  return {
+    what: `${objectName(wanted)} is ready`,
+    async look(objects) {
+      const object = await objects.get(wanted.path);
+      if (object === undefined) return { why: "it does not exist", about: [] };
+      const down = stopped.size === 0 ? 0 : await countDown(objects, stopped);
+      return unmetBy({ ...object, kind: wanted.kind }, down);
+    },
+  };
+}
+
+/**
+ * `down`: the number of nodes that may be down. Kubernetes also counts the pods that a DaemonSet
+ * should have there. Pure.
+ */
+export function unmetBy(object: KubeObject, down = 0): Unmet | undefined {
+  const { spec, status } = workload.parse(object);
+  const isDaemonSet = object.kind === "DaemonSet";
+  const wanted = isDaemonSet ? status.desiredNumberScheduled : spec.replicas;
+  const updated = isDaemonSet ? status.updatedNumberScheduled : status.updatedReplicas;
+  const ready = isDaemonSet ? status.numberReady : status.readyReplicas;
+  const about: Subject[] = [
+    { kind: "object", object },
+    {
+      kind: "pods",
+      namespace: object.metadata.namespace,
+      selector: spec.selector.matchLabels,
+    },
+  ];
+  if (status.observedGeneration < object.metadata.generation || wanted === undefined) {
+    return { why: "its controller has not seen it yet", about };
+  }
+  const least = wanted - (isDaemonSet ? down : 0);
+  if (ready >= least && updated >= least) return undefined;
+  const old = updated < wanted ? `, ${updated} updated` : "";
+  return { why: `${ready} of ${wanted} pods are ready${old}`, about };
+}

@@ -1,0 +1,121 @@
+/** One SSH connection to a machine, opened on first use, and the scripts that run over it. */
+import type { Duplex } from "node:stream";
+import type { Client } from "ssh2";
+import { Limiter } from "../../base/limit";
+import { Shared } from "../../base/shared";
+import { pause } from "../../base/wait";
+import type { Wait } from "../../base/wait";
+import { forward } from "./connection";
+import { NothingSent, exec, openChannel } from "./exec";
+import type { Run } from "./exec";
+import type { Parameters } from "./script";
+
+/** sshd's default for MaxSessions is 10. Two stay free for people and for `nix copy`. */
+const SESSIONS = 8;
+const CONNECT_TIMEOUT_MS = 120_000;
+const OPEN_ATTEMPTS = 10;
+
+/** Opens a verified connection: directly, through jump hosts, or through another machine. */
+export type Connect = (wait: Wait) => Promise<Client>;
+
+export class Transport {
+  private readonly connection: Shared<Client>;
+  private readonly sessions: Limiter;
+  private readonly longSessions: Limiter;
+  private closed = false;
+  /** The current connection. The end of an older connection is ignored. */
+  private client: Client | undefined;
+
+  /**
+   * `user`: a user other than root runs scripts with sudo. `parameters`: parameters of every
+   * script, in addition to its own.
+   */
+  constructor(
+    readonly name: string,
+    private readonly user: string,
+    private readonly open: Connect,
+    private readonly parameters: Parameters = {},
+  ) {
+    this.connection = new Shared(name, CONNECT_TIMEOUT_MS, (wait) => this.connect(wait));
+    const what = `an SSH session on ${name}`;
+    this.sessions = new Limiter(SESSIONS, what);
+    this.longSessions = new Limiter(SESSIONS - 1, what);
+  }
+
+  /** Runs a script. Retries with another channel or connection as long as nothing was sent. */
+  async run(run: Run, doing: string): Promise<string[]> {
+    const { wait } = run;
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await this.inSession(run, () => this.runOnce(run, doing));
+      } catch (error) {
+        if (!(error instanceof NothingSent) || attempt === OPEN_ATTEMPTS) throw error;
+        if (error.refused) run.onStage?.("refused");
+        wait.doing = () => "waiting to retry";
+        wait.cause = error.what;
+        await pause(100 * attempt, wait.signal);
+      }
+    }
+  }
+
+  /** Waits until a session is free. */
+  private inSession<T>({ wait, isBrief, onStatus }: Run, task: () => Promise<T>): Promise<T> {
+    const options = { onQueue: onStatus };
+    const anySession = (): Promise<T> => this.sessions.run(wait, task, options);
+    if (isBrief === true) return anySession();
+    return this.longSessions.run(wait, anySession, options);
+  }
+
+  private async runOnce(run: Run, doing: string): Promise<string[]> {
+    run.onStage?.("connecting");
+    const client = await this.connection.join(run.wait);
+    try {
+      const channel = await openChannel(this.name, client, this.user !== "root", run.wait);
+      run.wait.doing = () => doing;
+      run.onSent?.();
+      const parameters = { ...run.parameters, ...this.parameters };
+      return await exec(this.name, channel, { ...run, parameters });
+    } catch (error) {
+      // The host allows fewer sessions than SESSIONS. The next run waits until another one ends.
+      if (error instanceof NothingSent && error.refused) {
+        this.longSessions.limitTo(this.sessions.shrink() - 1);
+      }
+      throw error;
+    }
+  }
+
+  /** A TCP stream to an address that the machine reaches. It does not count for MaxSessions. */
+  async stream(wait: Wait, address: string, port: number): Promise<Duplex> {
+    return forward(this.name, await this.connection.join(wait), address, port, wait);
+  }
+
+  private async connect(wait: Wait): Promise<Client> {
+    const client = await this.open(wait);
+    this.client = client;
+    client.once("close", () => {
+      if (this.client === client) this.connection.forget();
+    });
+    if (this.closed || wait.signal.aborted) client.end();
+    return client;
+  }
+
+  /** Closes the connection, which may be dead. The next use opens a new one. */
+  renew(): void {
+    this.disconnect();
+    this.client = undefined;
+    this.connection.forget();
+  }
+
+  /** Ends the connection. */
+  close(): void {
+    this.closed = true;
+    this.disconnect();
+  }
+
+  private disconnect(): void {
+    void this.connection.peek()?.then(
+      (client) => client.end(),
+      () => undefined,
+    );
+  }
+}

@@ -1,0 +1,269 @@
+/** Implements Pulumi's methods (check, diff, create, read, update, delete) for all resources. */
+import type { z } from "zod";
+import type { Changes } from "../base/diff";
+import { InitFailed, PartialFailure, ProviderError, isSilence, messageOf } from "../base/errors";
+import { asOwner } from "../base/ownership";
+import { checkShape, immutableFaults, isMoved } from "./inputChecks";
+import {
+  isClosed,
+  isForgotten,
+  leftBehind,
+  namingForget,
+  planOfClosed,
+  refuseIfClosed,
+} from "./closedHosts";
+import { ReportedElsewhere } from "../clients/host/failures";
+import { reported, reporting } from "./reporting";
+import type {
+  BoundResource,
+  Change,
+  ChangeRequest,
+  Checked,
+  Context,
+  Found,
+  Made,
+  Resource,
+} from "./resource";
+import { diffResource } from "./resourceDiff";
+import { ResourceValues } from "./resourceValues";
+import { containsSecret, containsUnknown, toMap } from "../base/wire";
+import type { ValueMap } from "../base/wire";
+
+const LOOK_AGAIN_MS = 20_000;
+
+export function bind<I extends object, S extends object>(resource: Resource<I, S>): BoundResource {
+  return new Lifecycle(resource);
+}
+
+class Lifecycle<I extends object, S extends object> implements BoundResource {
+  readonly type: string;
+  readonly description: string;
+  readonly inputs: z.ZodObject;
+  readonly outputs: z.ZodObject;
+  readonly secrets: readonly string[];
+  readonly timeoutSeconds: number;
+  private readonly values: ResourceValues<I, S>;
+
+  constructor(private readonly resource: Resource<I, S>) {
+    this.type = resource.type;
+    this.description = resource.description;
+    this.inputs = resource.inputs;
+    this.outputs = resource.outputs;
+    this.timeoutSeconds = resource.timeoutSeconds;
+    this.values = new ResourceValues(resource);
+    this.secrets = this.values.secrets;
+  }
+
+  objectOf(inputs: ValueMap): string | undefined {
+    const parsed = this.values.recordedInputs.parseIfValid(inputs);
+    return parsed && this.nameObject(parsed);
+  }
+
+  check(news: ValueMap, olds: ValueMap | undefined): Checked {
+    const { resource, values } = this;
+    const checked = checkShape(resource.inputs, news);
+    const faults = [...checked.faults, ...immutableFaults(resource, checked.inputs, olds)];
+    const inputs = values.markSecrets(checked.inputs);
+    if (faults.length > 0 || containsUnknown(inputs)) return { inputs, faults };
+    const wanted = values.parse(inputs);
+    if (resource.check !== undefined) {
+      const before = olds === undefined ? undefined : values.recordedInputs.parseIfValid(olds);
+      faults.push(...resource.check(wanted, before));
+    }
+    return { inputs, faults, object: this.nameObject(wanted) };
+  }
+
+  diff(state: ValueMap, oldInputs: ValueMap, news: ValueMap, ignored: string[]): Changes {
+    return diffResource(this.resource, this.values, { state, oldInputs, news, ignored });
+  }
+
+  async create(context: Context, news: ValueMap, preview: boolean): Promise<Made> {
+    refuseIfClosed(context, news, "created");
+    const properties = await reporting(context, news, () =>
+      this.apply(context, { news, preview, isNew: true }),
+    );
+    return { id: preview ? "" : this.resource.id(this.values.parse(news)), properties };
+  }
+
+  async read(
+    context: Context,
+    id: string,
+    inputs: ValueMap,
+    state: ValueMap,
+  ): Promise<Found | undefined> {
+    if (Object.keys(inputs).length === 0) return this.importObject(context, id);
+    const unchanged = this.values.markSecrets(state);
+    if (isClosed(context, inputs)) return { id, inputs, properties: unchanged };
+    try {
+      const wanted = this.values.recordedInputs.parse(context.urn, inputs);
+      const owner = this.asRecordedOwner(context, wanted);
+      const observed = await this.locate(owner, wanted, state);
+      if (observed === undefined) return undefined;
+      return { id, inputs, properties: this.values.outputs(inputs, observed) };
+    } catch (error) {
+      // An unreadable object may still exist: the recorded state stays, and the engine warns.
+      const reason = messageOf(reported(context, inputs, error));
+      throw new InitFailed(id, unchanged, inputs, [reason]);
+    }
+  }
+
+  async update(
+    context: Context,
+    before: { state: ValueMap; inputs: ValueMap },
+    news: ValueMap,
+    preview: boolean,
+  ): Promise<ValueMap> {
+    const { resource, values } = this;
+    if (isClosed(context, news)) {
+      if (isMoved(before.inputs, news, Object.keys(resource.immutable))) {
+        refuseIfClosed(context, news, "renamed");
+      }
+      if (preview) context.log.notice(planOfClosed(context, news));
+      return values.markSecrets({ ...before.state, ...toMap(resource.skipped ?? {}) });
+    }
+    const request = {
+      news,
+      recorded: values.parseState(before.state),
+      before: values.recordedInputs.parseIfValid(before.inputs),
+      preview,
+      isNew: false,
+    };
+    return reporting(context, news, () =>
+      this.apply(context, request).catch((error: unknown) => {
+        const isShown = preview && resource.isInCluster === true && isSilence(error);
+        if (!isShown || context.signal.aborted) throw error;
+        return this.previewUnseen(context, news, before.state, error);
+      }),
+    );
+  }
+
+  async remove(context: Context, inputs: ValueMap, state: ValueMap): Promise<void> {
+    const { resource, values } = this;
+    if (isForgotten(context, inputs)) {
+      await reporting(context, inputs, async () => {
+        if (resource.forget === undefined) return;
+        const wanted = values.recordedInputs.parse(context.urn, inputs);
+        await resource.forget(this.asRecordedOwner(context, wanted), wanted);
+      });
+      context.log.info(context.urn, leftBehind(resource.type, inputs, context.urn));
+      return;
+    }
+    refuseIfClosed(context, inputs, "removed");
+    await namingForget(inputs, () =>
+      reporting(context, inputs, async () => {
+        const wanted = values.recordedInputs.parse(context.urn, inputs);
+        const owner = this.asRecordedOwner(context, wanted);
+        if (resource.requireRecords !== undefined) await this.locate(owner, wanted, state);
+        await resource.remove(owner, wanted, values.parseState(state));
+      }),
+    );
+  }
+
+  private nameObject(inputs: I): string {
+    return `${this.type} ${this.resource.id(inputs)}`;
+  }
+
+  /** Only for recorded inputs. In new inputs, the name can belong to another resource. */
+  private asRecordedOwner(context: Context, recorded: I): Context {
+    const { resource } = this;
+    return asOwner(context, resource.formerName?.(recorded) ?? resource.recordedName?.(recorded));
+  }
+
+  /** The flow of a creation and an update: observe, refuse, then preview or converge. */
+  private async apply(
+    caller: Context,
+    { news, recorded, before, preview, isNew }: ChangeRequest<I, S>,
+  ): Promise<ValueMap> {
+    const { resource, values } = this;
+    if (containsUnknown(news)) return values.predicted(news, undefined);
+    const inputs = values.parse(news);
+    const secretInputs = Object.keys(news).filter((key) => containsSecret(news[key]));
+    const context = { ...asOwner(caller, resource.formerName?.(inputs)), secretInputs };
+    const observed = await resource.observe(context, inputs, recorded, before);
+    await resource.refuse?.(context, inputs, observed, recorded, before);
+    if (preview) {
+      await this.report(context, { isNew, inputs, observed, before });
+      return values.predicted(news, observed);
+    }
+    try {
+      const state = await resource.converge(context, inputs, observed, recorded, before);
+      return values.outputs(news, state);
+    } catch (error) {
+      if (!isNew && resource.keepsInputs === true) throw error;
+      const live =
+        error instanceof PartialFailure
+          ? error.live
+          : await this.lookAgain(context, inputs, recorded, isNew);
+      if (live === undefined) throw error;
+      const properties = values.outputs(news, live);
+      throw new InitFailed(resource.id(inputs), properties, news, [messageOf(error)]);
+    }
+  }
+
+  /** Reports a change in a preview: one line for people, and the plan for programs. */
+  private async report(context: Context, change: Change<I, S>): Promise<void> {
+    const { urn, log } = context;
+    const line = await this.resource.explain?.(context, change);
+    if (line !== undefined) log.info(urn, line);
+    const plan = this.resource.plan?.(change.inputs, change.observed, change.before);
+    if (plan !== undefined) log.notice({ kind: "plan", urn, ...plan });
+  }
+
+  /** Previews an update while the cluster does not answer. Logs one warning about it. */
+  private previewUnseen(
+    context: Context,
+    news: ValueMap,
+    state: ValueMap,
+    error: unknown,
+  ): ValueMap {
+    const failure = reported(context, news, error);
+    if (!(failure instanceof ReportedElsewhere)) {
+      const shown = "This preview shows the recorded state. An up fails until the cluster answers.";
+      context.log.warning(context.urn, `${messageOf(failure)}\n  ${shown}`);
+    }
+    return this.values.predicted(news, this.values.parseState(state));
+  }
+
+  /**
+   * Reads the state after a failed update. Undefined if there is no object that belongs to the
+   * resource. The next run continues from this state, so it has what only the state knows. The host
+   * goes on with a cancelled creation, so that is recorded too.
+   */
+  private async lookAgain(
+    context: Context,
+    inputs: I,
+    recorded: S | undefined,
+    isNew: boolean,
+  ): Promise<S | undefined> {
+    const { resource } = this;
+    if (resource.owned === undefined || (context.signal.aborted && !isNew)) return undefined;
+    const { signal } = new AbortController();
+    const call = { ...context, signal, deadline: Date.now() + LOOK_AGAIN_MS };
+    const state = await resource.observe(call, inputs, recorded).catch(() => undefined);
+    return state !== undefined && resource.owned(state) ? state : undefined;
+  }
+
+  /** The live state of a recorded object. Undefined only if the object is certainly gone. */
+  private async locate(context: Context, inputs: I, state: ValueMap): Promise<S | undefined> {
+    const observed = await this.resource.observe(context, inputs, this.values.parseState(state));
+    if (observed === undefined) await this.resource.requireRecords?.(context, inputs);
+    return observed;
+  }
+
+  /** A read without inputs is an import. */
+  private async importObject(context: Context, id: string): Promise<Found | undefined> {
+    const { resource, values } = this;
+    if (resource.find === undefined) {
+      throw new ProviderError(
+        "input",
+        `${id}: a ${resource.type} cannot be imported`,
+        "Remove the import: the next up creates it.",
+      );
+    }
+    const found = await resource.find(context, id);
+    if (found === undefined) return undefined;
+    const inputs = values.markSecrets(toMap(found.inputs));
+    const properties = values.outputs(inputs, found.state);
+    return { id: resource.id(found.inputs), inputs, properties };
+  }
+}

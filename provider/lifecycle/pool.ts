@@ -1,0 +1,209 @@
+/** The machines of one provider process. Each has one connection and one probe. */
+import { ClusterAccess } from "../clients/k0s/access";
+import type { MemberHosts } from "../clients/k0s/access";
+import { K0sGuest } from "../clients/k0s/k0sGuest";
+import { ProviderError, isRefused } from "../base/errors";
+import { ClusterReleases } from "../clients/helm/releases";
+import { Directories } from "../clients/host/directories";
+import { RolloutQueue } from "../clients/host/rolloutQueue";
+import { GUEST_PROBE } from "../clients/host/facts/guestFacts";
+import type { GuestFacts } from "../clients/host/facts/guestFacts";
+import { HOST_PROBE } from "../clients/host/facts/hostFacts";
+import type { HostFacts } from "../clients/host/facts/hostFacts";
+import { HostFailures } from "../clients/host/failures";
+import type { GuestAddress } from "../clients/host/guest";
+import { GuestLogin } from "../clients/host/guestLogin";
+import { Host } from "../clients/host/host";
+import type { Hypervisor } from "../clients/host/host";
+import { hostConfig, nameOf } from "../base/configSchema";
+import type { Closed, HostConfig, ProviderConfig } from "../base/configSchema";
+import { connect } from "../clients/ssh/connection";
+import { Transport } from "../clients/ssh/transport";
+import { Limiter } from "../base/limit";
+
+const BUILDS_AT_ONCE = 2;
+/** Each copy asks the host which paths it lacks. Parallel copies would send shared paths twice. */
+const COPIES_PER_HOST = 1;
+/** Long work on images leaves SSH sessions for everything else. */
+const VOLUMES_PER_HOST = 3;
+/** The engine reads a few resources at a time. Each would wait for a dead hypervisor again. */
+const UNREACHABLE_SECONDS = 60;
+
+/** Limits of one provider process for one host. */
+export interface HostLimits {
+  /** VMs that start, stop or restart. */
+  vms: Limiter;
+  /** Operations on images. */
+  volumes: Limiter;
+  builds: Limiter;
+  copies: Limiter;
+}
+
+interface KnownGuest {
+  host: Host<GuestFacts>;
+  login: GuestLogin;
+}
+
+export class HostPool {
+  private readonly hypervisors = new Map<string, Hypervisor>();
+  /** Machines by the name of their hypervisor, and guests by `NAME@ADDRESS`. */
+  private readonly guests = new Map<string, Map<string, KnownGuest>>();
+  private readonly limits = new Map<string, HostLimits>();
+  private readonly directoriesOf = new Map<string, Directories>();
+  /** Machine-id -> the name under which it was found first. */
+  private readonly machines = new Map<string, string>();
+  /** Builds on the operator's machine. */
+  readonly builds = new Limiter(BUILDS_AT_ONCE, "a build slot on this machine");
+  readonly failures = new HostFailures();
+  /** Host -> the NixOS system that this run changes it to. */
+  readonly newSystems = new Map<string, string>();
+  /** Switches and reboots of the hosts' own systems. */
+  readonly systemChanges = new RolloutQueue(new Limiter(1, "the switch of another host"), {
+    what: "the switch or the reboot",
+    remedy: (failed) => `Fix ${failed} first, or set maintenance: true for it.`,
+    isHarmless: isRefused,
+  });
+
+  /** Set before the first change of this process. Previews and refreshes only read. */
+  isChanging = false;
+
+  private access: ClusterAccess | undefined;
+  private addOns: ClusterReleases | undefined;
+
+  constructor(readonly config: ProviderConfig) {}
+
+  /** The cluster of the configuration. */
+  cluster(): ClusterAccess {
+    if (this.access !== undefined) return this.access;
+    const { cluster } = this.config;
+    if (cluster !== undefined) return (this.access = new ClusterAccess(this.members(), cluster));
+    throw new ProviderError(
+      "input",
+      "the provider's configuration has no cluster",
+      "Keep `cluster` in the site until an `up` has removed all members.",
+    );
+  }
+
+  /** The Helm releases of the cluster. */
+  gitOps(): ClusterReleases {
+    return (this.addOns ??= new ClusterReleases(this.cluster(), this.config.helm));
+  }
+
+  private members(): MemberHosts {
+    return {
+      guest: (name, { host, address }) => new K0sGuest(this.guest(host, { name, address })),
+      stream: (limits, { host, address }, port) =>
+        this.get(host).stream({ urn: "", status: () => undefined, ...limits }, address, port),
+      closed: (host) => this.closed(host),
+    };
+  }
+
+  /** A hypervisor of the configuration, by its current or its former name. */
+  get(oldOrNewName: string): Hypervisor {
+    const name = nameOf(this.config, oldOrNewName);
+    const known = this.hypervisors.get(name);
+    if (known !== undefined) return known;
+    const config = this.configOf(name);
+    const transport = new Transport(name, config.user, (wait) =>
+      connect(name, config, this.config, wait),
+    );
+    const waitSeconds = config.waitTimeoutSeconds;
+    const onFacts = (facts: HostFacts): void => this.renewGuests(name, facts);
+    const host = new Host<HostFacts>(transport, {
+      probe: HOST_PROBE,
+      waitSeconds,
+      onFacts,
+      unreachableSeconds: UNREACHABLE_SECONDS,
+    });
+    this.hypervisors.set(name, host);
+    return host;
+  }
+
+  configOf(name: string): HostConfig {
+    return hostConfig(this.config, name);
+  }
+
+  /**
+   * A guest as a host: logged in to as root, through the connection of its hypervisor. When the
+   * connection is opened, the key from the hypervisor's probe is pinned.
+   */
+  guest(hypervisor: string, guest: GuestAddress): Host<GuestFacts> {
+    const via = nameOf(this.config, hypervisor);
+    const guests = this.guests.get(via) ?? new Map<string, KnownGuest>();
+    this.guests.set(via, guests);
+    const key = `${guest.name}@${guest.address}`;
+    const known = guests.get(key);
+    if (known !== undefined) return known.host;
+    const isChanging = (): boolean => this.isChanging;
+    const login = new GuestLogin(this.get(hypervisor), guest, this.config, isChanging);
+    const parameters = { guest_address: guest.address };
+    const transport = new Transport(guest.name, "root", (wait) => login.open(wait), parameters);
+    const { waitTimeoutSeconds: waitSeconds } = this.configOf(hypervisor);
+    const host = new Host<GuestFacts>(transport, { probe: GUEST_PROBE, waitSeconds });
+    guests.set(key, { host, login });
+    return host;
+  }
+
+  /** Closes the connection to a guest whose key has changed. */
+  private renewGuests(hypervisor: string, facts: HostFacts): void {
+    for (const { host, login } of this.guests.get(hypervisor)?.values() ?? []) {
+      if (login.isStale(facts)) host.renew();
+    }
+  }
+
+  directories(oldOrNewName: string): Directories {
+    const host = this.get(oldOrNewName);
+    const known = this.directoriesOf.get(host.name) ?? new Directories(host);
+    this.directoriesOf.set(host.name, known);
+    return known;
+  }
+
+  limitsOf(oldOrNewName: string): HostLimits {
+    const name = nameOf(this.config, oldOrNewName);
+    const known = this.limits.get(name);
+    if (known !== undefined) return known;
+    const limits = {
+      vms: new Limiter(this.configOf(name).parallelism, `a slot for VMs on ${name}`),
+      volumes: new Limiter(VOLUMES_PER_HOST, `a slot for volumes on ${name}`),
+      builds: new Limiter(BUILDS_AT_ONCE, `a build slot on ${name}`),
+      copies: new Limiter(COPIES_PER_HOST, `a slot for copies to ${name}`),
+    };
+    this.limits.set(name, limits);
+    return limits;
+  }
+
+  /**
+   * Records the machine under this name. Returns the other name under which it is known, if there
+   * is one.
+   */
+  registerMachine(oldOrNewName: string, machineId: string): string | undefined {
+    const name = nameOf(this.config, oldOrNewName);
+    const first = this.machines.get(machineId) ?? name;
+    this.machines.set(machineId, first);
+    return first === name ? undefined : first;
+  }
+
+  /** The present names of the hosts of the site. */
+  names(): string[] {
+    return Object.entries(this.config.hosts).flatMap(([name, host]) => (host.retired ? [] : name));
+  }
+
+  nameOf(oldOrNewName: string): string {
+    return nameOf(this.config, oldOrNewName);
+  }
+
+  /** Why the provider may not contact the host. Undefined: it may. */
+  closed(name: string): Closed | undefined {
+    const host = this.config.hosts[nameOf(this.config, name)];
+    if (host?.forget === true) return "forgotten";
+    return host?.maintenance === true ? "in maintenance" : undefined;
+  }
+
+  close(): void {
+    this.access?.close();
+    for (const guests of this.guests.values()) {
+      for (const { host } of guests.values()) host.close();
+    }
+    for (const host of this.hypervisors.values()) host.close();
+  }
+}

@@ -1,0 +1,232 @@
+/**
+ * The interface of every resource. Create and update use the same flow, which lifecycle.ts drives:
+ * observe -> compare (pure) -> converge -> observe.
+ */
+import type { z } from "zod";
+import type { Plan } from "../../contract/notices";
+import type { Changes } from "../base/diff";
+import type { Call } from "../clients/host/operation";
+import type { HostPool } from "./pool";
+import type { Log } from "../base/log";
+import type { PlainMap, ValueMap } from "../base/wire";
+
+/** The context of a call to a resource. */
+export interface Context extends Call {
+  /**
+   * Time limit of the resource's own work, in seconds: customTimeouts, or else `timeoutSeconds` of
+   * the resource. It does not include waiting for locks, slots and limiters.
+   */
+  workSeconds: number;
+  pool: HostPool;
+  log: Log;
+  /** Inputs that are secret, also those with a secret part. Absent: none. */
+  secretInputs?: readonly string[];
+}
+
+/** A fault in the inputs of one resource: the path of the property, and the reason. */
+export interface InputFault {
+  property: string;
+  reason: string;
+}
+
+export interface Checked {
+  inputs: ValueMap;
+  faults: InputFault[];
+  /** As `objectOf` names it. */
+  object?: string;
+}
+
+/** Path of an input, or of a property in an input object: `vm.bridge`. */
+export type PathIn<I> = {
+  [K in keyof I & string]: K | `${K}.${keyof NonNullable<I[K]> & string}`;
+}[keyof I & string];
+
+/** A creation or an update of a resource. */
+export interface Change<I, S> {
+  isNew: boolean;
+  inputs: I;
+  observed: S | undefined;
+  /** The inputs of the last update. Undefined if there are none or they cannot be parsed. */
+  before: I | undefined;
+}
+
+/** A creation or an update as the engine requests it. */
+export interface ChangeRequest<I, S> {
+  news: ValueMap;
+  /** The state of the last run. */
+  recorded?: S | undefined;
+  /** As in `Change`. */
+  before?: I | undefined;
+  preview: boolean;
+  isNew: boolean;
+}
+
+/**
+ * A resource type. A resource on one host has the input `host`, a name in the provider
+ * configuration. If that host is in maintenance or forgotten, lifecycle.ts does not contact it. A
+ * resource that spans several hosts has no such input, and must check itself which hosts it may
+ * contact.
+ */
+export interface Resource<I extends object, S extends object> {
+  /** The last part of the token: `microvm:index:TYPE`. */
+  type: string;
+  description: string;
+  inputs: z.ZodObject & z.ZodType<I>;
+  /** The observed state. It contains verdicts and identities, never measurements. */
+  outputs: z.ZodObject & z.ZodType<S>;
+  /** Inputs that are always secret. Others are secret if the program marks them. */
+  secretInputs?: readonly (keyof I & string)[];
+  /** Outputs that are always secret: Pulumi encrypts them in the state and hides them in diffs. */
+  secretOutputs?: readonly (keyof S & string)[];
+  /**
+   * Default time limit for the work of a create, update or delete, in seconds. customTimeouts
+   * override it.
+   */
+  timeoutSeconds: number;
+  id(inputs: I): string;
+  /** Inputs that cannot change, each with a remedy. Resources are never replaced. */
+  immutable: Readonly<Partial<Record<keyof I & string, string>>>;
+  /**
+   * The previous name of the resource, as at the end of its URN. Undefined if it was not renamed.
+   * Pure.
+   */
+  formerName?(inputs: I): string | undefined;
+  /**
+   * The name that belongs to recorded inputs, as at the end of the URN. `refresh --run-program`
+   * stores the new URN of a rename with the old inputs, before any `up` makes the rename. Pure.
+   */
+  recordedName?(recorded: I): string;
+  /**
+   * Whether this immutable input may differ because of a rename. Other values may be unknown. Pure.
+   */
+  isRenamed?(property: string, news: PlainMap, olds: PlainMap): boolean;
+  /**
+   * A failed update leaves the recorded inputs as they were, because the next one needs to know
+   * what has changed since the last success. Absent: the new inputs are recorded.
+   */
+  keepsInputs?: true;
+  /** Faults of combinations of inputs, or of changes from the previous inputs. */
+  check?(inputs: I, previous: I | undefined): InputFault[];
+  /**
+   * Inputs that affect only how a change is applied. Alone they cause no diff. With another change
+   * they are part of the diff.
+   */
+  incidental?: readonly PathIn<I>[];
+  /**
+   * Inputs without effect in this state, for example because another resource applies them. A
+   * change of only these inputs causes no diff. `before`: see `refuse`. Pure.
+   */
+  settled?(inputs: I, state: S, before: I | undefined): readonly (keyof I & string)[];
+  /** Inputs that are also outputs with the same name. A difference between them is drift. */
+  mirrored: readonly (keyof I & keyof S & string)[];
+  /**
+   * Outputs after an update that was skipped because the host is closed. They are drift, so that
+   * the next run with the host makes the change. Absent: the old outputs are drift already.
+   */
+  skipped?: Partial<S>;
+  /** Paths of other outputs that show drift. Pure. */
+  drift(inputs: I, state: S): string[];
+  /**
+   * Predicts the outputs after an update. UNKNOWN marks outputs that a preview cannot know. Pure.
+   */
+  predict(inputs: I, state: S | undefined): ValueMap;
+  /**
+   * Explains a change in one line for the log of the preview. Undefined if the property diff is
+   * sufficient. Changes nothing. The line must not contain inputs that can be secret.
+   */
+  explain?(
+    context: Context,
+    change: Change<I, S>,
+  ): Promise<string | undefined> | string | undefined;
+  /**
+   * The same information for programs: the effect of the creation or update on the machine. Absent
+   * if there is never an effect. Must not contain inputs that can be secret. Pure.
+   */
+  plan?(inputs: I, observed: S | undefined, before: I | undefined): Plan;
+  /**
+   * The resource is observed through the Kubernetes API. If the API does not answer, a preview
+   * shows the recorded state, and an update fails.
+   */
+  isInCluster?: true;
+  /**
+   * Reads the current state. Returns undefined only if the object certainly does not exist, and
+   * throws if this is unknown. Changes nothing. `before`: see `refuse`.
+   */
+  observe(context: Context, inputs: I, recorded: S | undefined, before?: I): Promise<S | undefined>;
+  /**
+   * Called if `observe` does not find an object of the state, before the object leaves the state.
+   * Throws if the object may still exist. Changes nothing.
+   */
+  requireRecords?(context: Context, inputs: I): Promise<void>;
+  /**
+   * Throws if `converge` would fail, so that the preview reports blockers. Changes nothing.
+   * `before`: the inputs of the last update; undefined if there are none or they cannot be parsed.
+   */
+  refuse?(
+    context: Context,
+    inputs: I,
+    observed: S | undefined,
+    recorded: S | undefined,
+    before: I | undefined,
+  ): Promise<void> | void;
+  /**
+   * Applies the inputs and returns the new state. Must be repeatable after an interruption at any
+   * point. Throws PartialFailure if it fails after it has created something. `before`: see
+   * `refuse`.
+   */
+  converge(
+    context: Context,
+    inputs: I,
+    observed: S | undefined,
+    recorded: S | undefined,
+    before?: I,
+  ): Promise<S>;
+  /**
+   * Whether the ownership record names this resource. Absent for resources without a record. Pure.
+   */
+  owned?(state: S): boolean;
+  remove(context: Context, inputs: I, state: S | undefined): Promise<void>;
+  /**
+   * For an object on a host with `forget: true`: removes its traces on other machines, without
+   * contacting that host. Absent if there are none.
+   */
+  forget?(context: Context, inputs: I): Promise<void>;
+  /**
+   * For imports: finds an existing object by its ID, and returns its state and the inputs that
+   * describe it. Undefined if there is none. Changes nothing. Absent for resources that cannot be
+   * imported.
+   */
+  find?(context: Context, id: string): Promise<{ inputs: I; state: S } | undefined>;
+}
+
+export interface Made {
+  id: string;
+  properties: ValueMap;
+}
+export interface Found extends Made {
+  inputs: ValueMap;
+}
+
+/** A resource without its type parameters, for the gRPC server. */
+export interface BoundResource {
+  type: string;
+  description: string;
+  inputs: z.ZodObject;
+  outputs: z.ZodObject;
+  /** Inputs and outputs that are always secret. */
+  secrets: readonly string[];
+  timeoutSeconds: number;
+  /** The type and the id: `MicroVm hv1/kw1`. Undefined if the inputs are invalid or unknown. */
+  objectOf(inputs: ValueMap): string | undefined;
+  check(news: ValueMap, olds: ValueMap | undefined): Checked;
+  diff(state: ValueMap, oldInputs: ValueMap, news: ValueMap, ignored: string[]): Changes;
+  create(context: Context, news: ValueMap, preview: boolean): Promise<Made>;
+  read(context: Context, id: string, inputs: ValueMap, state: ValueMap): Promise<Found | undefined>;
+  update(
+    context: Context,
+    before: { state: ValueMap; inputs: ValueMap },
+    news: ValueMap,
+    preview: boolean,
+  ): Promise<ValueMap>;
+  remove(context: Context, inputs: ValueMap, state: ValueMap): Promise<void>;
+}

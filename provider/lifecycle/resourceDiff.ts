@@ -1,0 +1,94 @@
+/** The difference between a resource and its new inputs, as the engine shows it. Pure. */
+import { changesBetween, drop, isIgnored } from "../base/diff";
+import type { Changes } from "../base/diff";
+import type { Resource } from "./resource";
+import type { ResourceValues } from "./resourceValues";
+import { containsUnknown, pick } from "../base/wire";
+import type { ValueMap } from "../base/wire";
+
+interface DiffRequest {
+  state: ValueMap;
+  oldInputs: ValueMap;
+  news: ValueMap;
+  /** The paths of ignoreChanges. */
+  ignored: readonly string[];
+}
+
+export function diffResource<I extends object, S extends object>(
+  resource: Resource<I, S>,
+  values: ResourceValues<I, S>,
+  { state, oldInputs, news, ignored }: DiffRequest,
+): Changes {
+  const changes = inputChanges(values, oldInputs, news);
+  const observed = pick(state, resource.mirrored);
+  const wanted = pick(news, resource.mirrored);
+  for (const [path, change] of changesBetween(observed, wanted, false)) {
+    if (!changes.has(path)) changes.set(path, change);
+  }
+  const typed = values.parseState(state);
+  const inputs = containsUnknown(news) ? undefined : values.parse(news);
+  const before = values.recordedInputs.parseIfValid(oldInputs);
+  const silent = silentIn(resource, inputs, typed, before);
+  if (typed !== undefined && inputs !== undefined) {
+    const compared = { inputs, before, state: typed };
+    for (const path of driftOf(resource, compared, changes, [...silent, ...ignored])) {
+      if (!changes.has(path)) changes.set(path, { inputDiff: false, kind: "update" });
+    }
+  }
+  drop(changes, ignored);
+  if ([...changes.keys()].every((path) => isIgnored(path, silent))) changes.clear();
+  return changes;
+}
+
+/** Converts the old inputs to the current schema, so that a new version alone changes nothing. */
+function inputChanges<I extends object, S extends object>(
+  { recordedInputs }: ResourceValues<I, S>,
+  oldInputs: ValueMap,
+  news: ValueMap,
+): Changes {
+  const changes = changesBetween(oldInputs, news, true);
+  if (changes.size === 0) return changes;
+  const names = [...Object.keys(oldInputs), ...Object.keys(news)];
+  return changesBetween(pick(recordedInputs.upgrade(oldInputs), names), news, true);
+}
+
+interface Compared<I, S> {
+  inputs: I;
+  /** The inputs of the last update. Undefined if they cannot be parsed. */
+  before: I | undefined;
+  state: S;
+}
+
+/**
+ * The paths that have drifted. Outputs that differ only because the site has changed are not drift.
+ * The engine would show them in addition to that change, and as deletions, because it looks for
+ * their new values in the inputs.
+ */
+function driftOf<I extends object, S extends object>(
+  resource: Resource<I, S>,
+  { inputs, before, state }: Compared<I, S>,
+  changes: Changes,
+  silent: readonly string[],
+): string[] {
+  const isChanged = [...changes].some(
+    ([path, { inputDiff }]) => inputDiff && !isIgnored(path, silent),
+  );
+  const all = resource.drift(inputs, state);
+  if (before === undefined || !isChanged) return all;
+  const drifted = resource.drift(before, state);
+  return all.filter((path) => drifted.includes(path));
+}
+
+/** Inputs that cause no diff in this state. */
+function silentIn<I extends object, S extends object>(
+  resource: Resource<I, S>,
+  inputs: I | undefined,
+  state: S | undefined,
+  before: I | undefined,
+): readonly string[] {
+  const settled =
+    inputs === undefined || state === undefined
+      ? []
+      : (resource.settled?.(inputs, state, before) ?? []);
+  return [...(resource.incidental ?? []), ...settled];
+}

@@ -1,0 +1,76 @@
+/** Checks, compares and parses the configuration of the provider. Pure. */
+import { z } from "zod";
+import { changesBetween } from "../base/diff";
+import type { Changes } from "../base/diff";
+import { ProviderError } from "../base/errors";
+import { configSchema } from "../base/configSchema";
+import type { ProviderConfig } from "../base/configSchema";
+import type { Checked, InputFault } from "../lifecycle/resource";
+import { Secret, containsUnknown, reveal, withSecrets } from "../base/wire";
+import type { Value, ValueMap } from "../base/wire";
+
+/** The engine passes structured configuration as JSON text. */
+function opened(value: Value): unknown {
+  if (value instanceof Secret) return opened(value.value);
+  if (typeof value !== "string" || !/^[[{]|^(true|false)$/.test(value)) return value;
+  try {
+    return JSON.parse(value);
+  } catch {
+    return value;
+  }
+}
+
+function openedMap(inputs: ValueMap): Record<string, unknown> {
+  return Object.fromEntries(
+    Object.entries(inputs)
+      .filter(([key]) => key !== "version" && key !== "__internal")
+      .map(([key, value]) => [key, opened(value)]),
+  );
+}
+
+export function parseConfig(inputs: ValueMap): ProviderConfig {
+  const parsed = configSchema.safeParse(openedMap(reveal(inputs)));
+  if (parsed.success) return parsed.data;
+  const faults = parsed.error.issues.map((issue) => `${issue.path.join(".")}: ${issue.message}`);
+  throw new ProviderError("input", `the provider's configuration: ${faults.join("; ")}`);
+}
+
+/**
+ * Keeps hosts that left the site, because the provider gets its new configuration before it removes
+ * their resources. They are marked as `retired`. A renamed host replaces its old entry. The private
+ * key is always marked secret.
+ */
+export function checkConfig(news: ValueMap, olds: ValueMap | undefined): Checked {
+  const inputs = withSecrets(news, ["privateKey"]);
+  if (containsUnknown(inputs)) return { inputs, faults: [] };
+  const parsed = configSchema.safeParse(openedMap(reveal(inputs)));
+  if (!parsed.success) {
+    const faults = parsed.error.issues.map((issue): InputFault => {
+      return { property: issue.path.map(String).join("."), reason: issue.message };
+    });
+    return { inputs, faults };
+  }
+  const before = olds === undefined ? undefined : hostsOf(olds);
+  const hosts = hostsOf(inputs);
+  if (before === undefined || hosts === undefined) return { inputs, faults: [] };
+  const renamed = new Set(Object.values(parsed.data.hosts).map((host) => host.renamedFrom));
+  const known = Object.entries(before).filter(([name]) => !renamed.has(name));
+  const retired = known.map(([name, host]) => [name, { ...host, retired: true }] as const);
+  inputs["hosts"] = JSON.stringify({ ...Object.fromEntries(retired), ...hosts });
+  return { inputs, faults: [] };
+}
+
+const hostsSchema = z.record(z.string(), z.record(z.string(), z.unknown()));
+
+function hostsOf({ hosts }: ValueMap): z.infer<typeof hostsSchema> | undefined {
+  return hosts === undefined ? undefined : hostsSchema.safeParse(opened(hosts)).data;
+}
+
+/** Changes of the connection settings never replace the provider. */
+export function diffConfig(olds: ValueMap, news: ValueMap): Changes {
+  const structured = (map: ValueMap): ValueMap => {
+    const hosts = hostsOf(map);
+    return hosts === undefined ? map : { ...map, hosts: JSON.stringify(hosts) };
+  };
+  return changesBetween(structured(olds), structured(news), true);
+}

@@ -1,0 +1,300 @@
+/**
+ * `FluxControllers`: Flux's controllers and custom resource definitions, from the manifests in the
+ * GitOps tree. Pulumi applies them until Flux applies them itself. After that, this resource only
+ * reports them.
+ */
+import { createHash } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { isAbsolute } from "node:path";
+import { z } from "zod";
+import { requireCa } from "../../clients/k0s/identity";
+import type { KubeObject } from "../../clients/kube/objectClient";
+import { ProviderError, isSilence, messageOf } from "../../base/errors";
+import { Applier, inOrder, kubeObject } from "../../clients/kube/apply";
+import type { Applied } from "../../clients/kube/apply";
+import { hasInstance, instanceOf, instanceReady } from "../../clients/flux/fluxInstance";
+import { awaitGates } from "../../clients/readiness/gate";
+import { unmetBy, workloadReady } from "../../clients/readiness/workloads";
+import { isOurs, ownerLabels } from "../../clients/helm/ownership";
+import { PULUMI, fluxWriterIn, writersOf, writersSchema } from "../../clients/flux/writers";
+import { yamlDocuments } from "../../clients/kube/yamlDocuments";
+import { within } from "../../base/wait";
+import type { Limits } from "../../base/wait";
+import { AFTER_STACK_RENAME } from "../../base/ownership";
+import type { Context, Resource } from "../../lifecycle/resource";
+import { UNKNOWN } from "../../base/wire";
+import { caFingerprint } from "../shared/fields";
+import { translatingForFlux } from "./errors";
+import { refuseDeletedRoot } from "./loss";
+import { kubeName } from "../gitSeed/state";
+
+const LOOK_SECONDS = 60;
+/**
+ * The name of this field manager. When kustomize-controller applies the objects for the first time,
+ * it takes over all fields of a manager with this name (kustomize-controller
+ * internal/controller/kustomization_controller.go).
+ */
+const MANAGER = "kubectl";
+/** Flux needs these controllers to apply its own manifests, so it cannot restore them. */
+const NOT_RESTORED = ["source-controller", "kustomize-controller"];
+
+const inputs = z.object({
+  namespace: kubeName.describe("Namespace of the controllers."),
+  manifests: z
+    .string()
+    .refine(isAbsolute, "must be an absolute path")
+    .describe(
+      "File with the manifests, as `flux install --export` writes it, or with the " +
+        "manifests of the flux-operator and a FluxInstance.",
+    ),
+  digest: z
+    .string()
+    .regex(/^[0-9a-f]{64}$/, "must be a SHA-256 hash")
+    .describe("SHA-256 of that file."),
+  caFingerprint: caFingerprint.describe("SHA-256 of the cluster's CA: AB:CD:..."),
+});
+type Inputs = z.infer<typeof inputs>;
+
+const outputs = z.object({
+  status: z
+    .string()
+    .describe(
+      "ready; not ready: a controller is not available; incomplete: a controller was deleted, " +
+        "and Flux does not restore it.",
+    ),
+  owner: z
+    .string()
+    .describe("pulumi: the manifests are applied here; flux: Flux applies them itself; foreign."),
+  writers: writersSchema,
+});
+type State = z.infer<typeof outputs>;
+
+const pathOf = ({ namespace }: Inputs): string =>
+  `/apis/apps/v1/namespaces/${namespace}/deployments`;
+
+/** `recorded`: shows which controllers were deleted. */
+async function look(
+  context: Context,
+  limits: Limits,
+  wanted: Inputs,
+  recorded?: State,
+): Promise<State | undefined> {
+  const all = await listed(context, limits, wanted);
+  const objects = context.pool.cluster().objects(limits);
+  const instance = await instanceOf(objects, wanted.namespace, all);
+  const state = withDeleted(stateOf(context, all, instance), recorded);
+  if (state?.owner !== "flux") return state;
+  // Checks that this is the right cluster. Otherwise, Flux of another cluster would apply the tree
+  // of this site.
+  const cluster = context.pool.cluster();
+  const identity = await cluster.identity({ ...context, ...limits });
+  requireCa(`Flux runs in ${cluster.config.name}`, identity, wanted.caFingerprint);
+  return state;
+}
+
+async function listed(context: Context, limits: Limits, wanted: Inputs): Promise<KubeObject[]> {
+  const labelSelector = "app.kubernetes.io/part-of=flux";
+  const found = await context.pool
+    .cluster()
+    .objects(limits)
+    .list(pathOf(wanted), { labelSelector });
+  // The API leaves out the kind of items in a list.
+  return found.map((one) => ({ ...one, kind: "Deployment" }));
+}
+
+/** `instance`: the FluxInstance from which the flux-operator created the controllers. */
+function stateOf(
+  context: Context,
+  all: readonly KubeObject[],
+  instance: KubeObject | undefined,
+): State | undefined {
+  if (all.length === 0) return undefined;
+  const applied = instance === undefined ? all : [instance];
+  const status = all.every((one) => unmetBy(one) === undefined) ? "ready" : "not ready";
+  const isFlux = applied.some(({ metadata }) => fluxWriterIn(metadata.labels) !== undefined);
+  const areOurs = applied.some(({ metadata }) => isOurs(metadata.labels, context.urn));
+  const owner = isFlux ? "flux" : areOurs ? "pulumi" : "foreign";
+  const otherwise = owner === "foreign" ? "others" : PULUMI;
+  const writers = {
+    ...writersOf("Deployment", all, otherwise),
+    ...(instance && writersOf("FluxInstance", [instance], otherwise)),
+  };
+  return { status, owner, writers };
+}
+
+/** Adds the deleted controllers that only Pulumi can restore. They stay in `writers` until then. */
+function withDeleted(state: State | undefined, recorded: State | undefined): State | undefined {
+  if (state === undefined || recorded === undefined) return state;
+  const isHandedOver = Object.values(state.writers).some(isKustomization);
+  const deleted = Object.entries(recorded.writers).filter(
+    ([object, writer]) => !(object in state.writers) && !isRestored(object, writer, isHandedOver),
+  );
+  if (deleted.length === 0) return state;
+  const writers = { ...state.writers, ...Object.fromEntries(deleted) };
+  return { ...state, status: "incomplete", writers };
+}
+
+const isKustomization = (writer: string): boolean => writer.startsWith("kustomize-controller:");
+
+/** Whether Flux creates a deleted object again. `writer` may date from before the hand-over. */
+function isRestored(object: string, writer: string, isHandedOver: boolean): boolean {
+  const isNeeded = NOT_RESTORED.some((name) => object.endsWith(`/${name}`));
+  if (writer === PULUMI) return isHandedOver && !isNeeded;
+  return !isNeeded || !isKustomization(writer);
+}
+
+/** Whether Flux applies the manifests, and can do so. */
+const isLeftToFlux = (state: State | undefined): state is State =>
+  state?.owner === "flux" && state.status !== "incomplete";
+
+function refuseForeign(wanted: Inputs, observed: State | undefined): void {
+  if (observed?.owner !== "foreign") return;
+  throw new ProviderError(
+    "foreign",
+    `Flux runs in ${wanted.namespace} already, and neither this stack nor a Kustomization made it`,
+    "Add its manifests to the path of a Kustomization, so that Flux applies them, or remove it. " +
+      AFTER_STACK_RENAME,
+  );
+}
+
+/**
+ * The parsed objects of the last file. `refuse` and `converge` both need them, and parsing is slow.
+ */
+let parsed: { digest: string; objects: readonly Applied[] } | undefined;
+
+/** Reads the manifests. Throws if the file has changed since the program read it. */
+async function objectsIn({ manifests, digest }: Inputs): Promise<readonly Applied[]> {
+  const text = textOf(manifests);
+  if (createHash("sha256").update(text).digest("hex") !== digest) {
+    throw new ProviderError("stale", `${manifests} has changed during this run`, "Run up again.");
+  }
+  if (parsed?.digest === digest) return parsed.objects;
+  const objects = (await yamlDocuments(text)).flatMap((value, index) => {
+    if (value === null) return [];
+    const object = kubeObject.safeParse(value);
+    if (object.success) return [object.data];
+    throw new ProviderError(
+      "input",
+      `${manifests}: document ${index + 1} is not a Kubernetes object`,
+      "Create it with: flux install --export.",
+    );
+  });
+  parsed = { digest, objects };
+  return objects;
+}
+
+function textOf(file: string): string {
+  try {
+    return readFileSync(file, "utf8");
+  } catch (error) {
+    throw new ProviderError(
+      "input",
+      `${file} cannot be read: ${messageOf(error)}`,
+      "Run up on a machine that has the checkout of the site's repository.",
+    );
+  }
+}
+
+async function converge(
+  context: Context,
+  wanted: Inputs,
+  recorded: State | undefined,
+): Promise<State> {
+  const limits = within(context, context.workSeconds);
+  const before = await look(context, limits, wanted, recorded);
+  refuseForeign(wanted, before);
+  if (isLeftToFlux(before)) return before;
+  const applier = new Applier(context.pool.cluster(), limits, MANAGER);
+  const objects = inOrder(await objectsIn(wanted));
+  const isOperated = hasInstance(wanted.manifests, objects);
+  for (const object of objects) {
+    context.status(`applying ${object.kind} ${object.metadata.name}`);
+    await applier.apply(owned(object, context.urn));
+  }
+  await whenAvailable(context, limits, wanted, objects, isOperated);
+  const after = await look(context, limits, wanted);
+  return after ?? { status: "not ready", owner: "pulumi", writers: {} };
+}
+
+/**
+ * Adds labels that name this stack. kustomize-controller removes them later, because the tree does
+ * not have them.
+ */
+function owned(object: Applied, urn: string): Applied {
+  const labels = { ...object.metadata.labels, ...ownerLabels(urn) };
+  return { ...object, metadata: { ...object.metadata, labels } };
+}
+
+async function whenAvailable(
+  context: Context,
+  { deadline }: Limits,
+  wanted: Inputs,
+  applied: readonly Applied[],
+  isOperated: boolean,
+): Promise<void> {
+  const deployments = applied.filter(({ kind }) => kind === "Deployment");
+  const gates = deployments.map(({ kind, metadata: { name, namespace = wanted.namespace } }) =>
+    workloadReady({ kind, name, namespace, path: `${pathOf(wanted)}/${name}` }),
+  );
+  await awaitGates(context, context.pool.cluster(), {
+    name: "Flux",
+    gates: isOperated ? [...gates, instanceReady(wanted.namespace)] : gates,
+    seconds: Math.max(1, Math.floor((deadline - Date.now()) / 1000)),
+    remedy: "Fix the reported problems, then run up again.",
+    place: `cluster ${context.pool.cluster().config.name}`,
+  });
+}
+
+export const fluxControllers: Resource<Inputs, State> = {
+  type: "FluxControllers",
+  description:
+    "The controllers and kinds of Flux. The manifests are applied until Flux applies them " +
+    "itself. Removing the resource changes nothing.",
+  inputs,
+  outputs,
+  timeoutSeconds: 900,
+  immutable: { namespace: "Flux cannot be moved." },
+  incidental: ["manifests", "caFingerprint"],
+  mirrored: [],
+  id: ({ namespace }) => namespace,
+
+  drift: (_wanted, { status, owner }) =>
+    status === "incomplete" || (owner === "pulumi" && status !== "ready") ? ["status"] : [],
+
+  predict: (_wanted, state) => ({
+    status: "ready",
+    owner: state?.owner ?? "pulumi",
+    writers: state?.writers ?? UNKNOWN,
+  }),
+
+  explain: (_context, { inputs: { manifests }, observed }) =>
+    isLeftToFlux(observed)
+      ? `${manifests}: not applied in this run, because Flux applies its own manifests`
+      : undefined,
+
+  isInCluster: true,
+
+  async observe(context, wanted, recorded) {
+    try {
+      const limits = within(context, LOOK_SECONDS);
+      return await translatingForFlux(context, () => look(context, limits, wanted, recorded));
+    } catch (error) {
+      // The cluster does not exist yet, so this is a preview.
+      if (recorded === undefined && isSilence(error)) return undefined;
+      throw error;
+    }
+  },
+
+  async refuse(context, wanted, observed) {
+    refuseForeign(wanted, observed);
+    if (observed?.owner === "flux") {
+      await translatingForFlux(context, () => refuseDeletedRoot(context));
+    }
+    if (!isLeftToFlux(observed)) hasInstance(wanted.manifests, await objectsIn(wanted));
+  },
+
+  converge: (context, wanted, _observed, recorded) =>
+    translatingForFlux(context, () => converge(context, wanted, recorded)),
+
+  remove: () => Promise.resolve(),
+};

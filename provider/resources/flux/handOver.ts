@@ -1,0 +1,197 @@
+/**
+ * `FluxHandOver`: waits until Flux has applied the pushed commit. It changes nothing that Flux
+ * owns, except that it requests a reconciliation, like `flux reconcile`. It fails only if Flux does
+ * not apply the root Kustomization, which Pulumi creates.
+ */
+import { z } from "zod";
+import { isLinkLost } from "../../base/errors";
+import { REQUESTED_AT, commitIn, isRequested, unready } from "../../clients/flux/fluxObjects";
+import type { FluxObject } from "../../clients/flux/fluxObjects";
+import { awaitGates } from "../../clients/readiness/gate";
+import type { Gate } from "../../clients/readiness/gate";
+import type { Subject } from "../../clients/readiness/reasons";
+import { PULUMI, fluxWriterIn, writersSchema } from "../../clients/flux/writers";
+import { within } from "../../base/wait";
+import { printable } from "../../base/printable";
+import type { Context, Resource } from "../../lifecycle/resource";
+import { UNKNOWN } from "../../base/wire";
+import { awaitChildren } from "./children";
+import { translatingForFlux } from "./errors";
+import { pathsOf, readSync, suspensionOf } from "./sync";
+import type { SyncObjects } from "./sync";
+import { kubeName } from "../gitSeed/state";
+
+const LOOK_SECONDS = 60;
+
+const inputs = z.object({
+  namespace: kubeName.describe("Namespace of both objects."),
+  gitRepository: kubeName.describe("Name of the GitRepository."),
+  kustomization: kubeName.describe("Name of the root Kustomization."),
+  revision: z
+    .string()
+    .regex(/^[0-9a-f]{40,64}$/, "must be a commit")
+    .describe("The commit that was pushed. A change of it requests a reconciliation."),
+});
+type Inputs = z.infer<typeof inputs>;
+
+const outputs = z.object({
+  status: z.string().describe("ready: Flux has applied the revision; absent: an object is gone."),
+  revision: z.string().describe("The commit at which both objects were ready."),
+  writers: writersSchema,
+});
+type State = z.infer<typeof outputs>;
+
+/** Pulumi applies both objects. If the GitOps tree contains them too, they have two writers. */
+function writersIn(
+  wanted: Inputs,
+  { gitRepository, kustomization }: SyncObjects,
+): State["writers"] {
+  const writer = (object: FluxObject | undefined): string =>
+    [PULUMI, ...[fluxWriterIn(object?.metadata.labels ?? {}) ?? []].flat()].join(", and ");
+  const { namespace } = wanted;
+  return {
+    [`GitRepository ${namespace}/${wanted.gitRepository}`]: writer(gitRepository),
+    [`Kustomization ${namespace}/${wanted.kustomization}`]: writer(kustomization),
+  };
+}
+
+/** What Flux still has to do. Undefined if Flux has applied a revision. */
+function pending(wanted: Inputs, requestedAt: string, objects: SyncObjects): string | undefined {
+  const parts = [
+    ["GitRepository", wanted.gitRepository, objects.gitRepository],
+    ["Kustomization", wanted.kustomization, objects.kustomization],
+  ] as const;
+  for (const [kind, name, object] of parts) {
+    const why = object === undefined ? "it does not exist" : unready(object, requestedAt);
+    if (why !== undefined) return `${kind} ${wanted.namespace}/${name}: ${printable(why)}`;
+  }
+  const { artifact } = objects.gitRepository?.status ?? {};
+  const applied = objects.kustomization?.status.lastAppliedRevision ?? "";
+  if (artifact?.revision === applied) return undefined;
+  return `Kustomization ${wanted.namespace}/${wanted.kustomization}: it has applied ${applied}`;
+}
+
+function refuseSuspended(wanted: Inputs, objects: SyncObjects): void {
+  const suspension = suspensionOf(wanted, objects);
+  if (suspension !== undefined) throw suspension;
+}
+
+async function handOver(context: Context, wanted: Inputs): Promise<State> {
+  const limits = within(context, context.workSeconds);
+  const cluster = context.pool.cluster();
+  refuseSuspended(wanted, await readSync(cluster.objects(context), wanted));
+  await awaitGates(context, cluster, {
+    name: "Flux",
+    gates: [applied(wanted)],
+    seconds: context.workSeconds,
+    place: `cluster ${cluster.config.name}`,
+  });
+  const objects = await readSync(cluster.objects(context), wanted);
+  // The children get the remaining time of the same limit.
+  await awaitChildren(limits, { namespace: wanted.namespace, name: wanted.kustomization });
+  return reached(context, wanted, objects);
+}
+
+/**
+ * Requests a reconciliation of both objects, and waits until Flux has handled the requests. Flux
+ * handles only the latest request, so this repeats a request that somebody else has replaced.
+ */
+function applied(wanted: Inputs): Gate {
+  const requestedAt = new Date().toISOString();
+  return {
+    what: `Flux has applied ${wanted.revision.slice(0, 12)}`,
+    async look(api) {
+      const objects = await readSync(api, wanted);
+      for (const [kind, path] of Object.entries(pathsOf(wanted))) {
+        const object = kind === "kustomization" ? objects.kustomization : objects.gitRepository;
+        if (object === undefined || isRequested(object, requestedAt)) continue;
+        // The Kustomization must be reconciled after the GitRepository has the new commit.
+        if (kind === "kustomization" && !isFetched(objects, requestedAt)) continue;
+        await api.patch(path, { metadata: { annotations: { [REQUESTED_AT]: requestedAt } } });
+      }
+      const why = pending(wanted, requestedAt, objects);
+      return why === undefined ? undefined : { why, about: podsBehind(wanted) };
+    },
+  };
+}
+
+/**
+ * Pods that Flux needs to apply anything. They include the DNS, which it needs to find the Git
+ * server.
+ */
+function podsBehind({ namespace }: Inputs): Subject[] {
+  return [
+    { kind: "pods", namespace: "kube-system", selector: { "k8s-app": "kube-dns" } },
+    { kind: "pods", namespace, selector: { app: "source-controller" } },
+    { kind: "pods", namespace, selector: { app: "kustomize-controller" } },
+  ];
+}
+
+function isFetched({ gitRepository }: SyncObjects, requestedAt: string): boolean {
+  return gitRepository !== undefined && unready(gitRepository, requestedAt) === undefined;
+}
+
+/** Warns if Flux has applied another commit. Somebody may have pushed to the branch since. */
+function reached(context: Context, wanted: Inputs, objects: SyncObjects): State {
+  const applied = commitIn(objects.kustomization?.status.lastAppliedRevision ?? "");
+  if (applied !== wanted.revision) {
+    context.log.warning(context.urn, `Flux has applied ${applied}, not ${wanted.revision}`);
+  }
+  return { status: "ready", revision: wanted.revision, writers: writersIn(wanted, objects) };
+}
+
+export const fluxHandOver: Resource<Inputs, State> = {
+  type: "FluxHandOver",
+  description:
+    "The hand-over of the cluster to Flux: its GitRepository and its root Kustomization are " +
+    "ready at the pushed commit. Removing the resource changes nothing.",
+  inputs,
+  outputs,
+  timeoutSeconds: 900,
+  immutable: {},
+  mirrored: [],
+  id: ({ namespace, kustomization }) => `${namespace}/${kustomization}`,
+
+  drift: (_wanted, { status }) => (status === "ready" ? [] : ["status"]),
+
+  predict: ({ revision }, state) => ({
+    status: "ready",
+    revision,
+    writers: state?.writers ?? UNKNOWN,
+  }),
+
+  isInCluster: true,
+
+  /** Does not check readiness, because that is the responsibility of Flux after the hand-over. */
+  async observe(context, wanted, recorded) {
+    if (recorded === undefined) return undefined;
+    const objects = await look(context, wanted);
+    const exists = objects.gitRepository !== undefined && objects.kustomization !== undefined;
+    const status = exists ? "ready" : "absent";
+    return { status, revision: recorded.revision, writers: writersIn(wanted, objects) };
+  },
+
+  async refuse(context, wanted) {
+    try {
+      refuseSuspended(wanted, await look(context, wanted));
+    } catch (error) {
+      // The cluster does not exist yet, so this is a preview.
+      if (!isLinkLost(error)) throw error;
+    }
+  },
+
+  explain: (_context, { inputs: { revision }, observed }) =>
+    observed?.revision === revision
+      ? undefined
+      : `requests a reconciliation, and waits until Flux has applied ${revision.slice(0, 12)}`,
+
+  converge: (context, wanted) => translatingForFlux(context, () => handOver(context, wanted)),
+
+  remove: () => Promise.resolve(),
+};
+
+function look(context: Context, wanted: Inputs): Promise<SyncObjects> {
+  return translatingForFlux(context, async () =>
+    readSync(context.pool.cluster().objects(within(context, LOOK_SECONDS)), wanted),
+  );
+}

@@ -1,0 +1,224 @@
+/**
+ * `GitSeed`: pushes the user's repository to a branch on the Git server in the cluster, only as a
+ * fast-forward. After the hand-over, people push to the server themselves, so a branch that is
+ * ahead is not drift.
+ */
+import { FLUX_NAMESPACE, FLUX_SYNC } from "../../../contract/gitops";
+import { ProviderError, isSilence } from "../../base/errors";
+import { Commits } from "../../clients/git/commits";
+import type { Destination, Relation } from "../../clients/git/commits";
+import { within } from "../../base/wait";
+import type { Context, Resource } from "../../lifecycle/resource";
+import { UNKNOWN } from "../../base/wire";
+import { translatingForFlux } from "../flux/errors";
+import { lossOf } from "../flux/loss";
+import { readSync, suspensionOf } from "../flux/sync";
+import { isDown, mayBeDown, notPushed } from "./node";
+import {
+  LOOK_SECONDS,
+  changePassword,
+  headOf,
+  whenReachable,
+  withEitherPassword,
+  withServer,
+} from "./server";
+import { inputs, outputs } from "./state";
+import type { Inputs, State } from "./state";
+
+const SYNC = { namespace: FLUX_NAMESPACE, gitRepository: FLUX_SYNC, kustomization: FLUX_SYNC };
+
+/**
+ * Reads the branch. If somebody has moved it, this also compares the commits. `seeded` is always
+ * the recorded value, so that a plan does not depend on who has pushed the commit.
+ */
+async function stateOf(
+  { server, repository, branch }: Destination,
+  wanted: Inputs,
+  recorded: State | undefined,
+): Promise<State> {
+  const seeded = recorded?.seeded ?? "";
+  const heads = await server.heads(repository);
+  if (heads === undefined) return { status: "absent", seeded };
+  const head = heads.get(branch);
+  if (head === undefined) return { status: "empty", seeded };
+  if (recorded?.status === "behind" && head !== wanted.commit) return recorded;
+  const isContained =
+    [wanted.commit, seeded].includes(head) ||
+    (seeded !== "" && (await server.isAncestor(repository, seeded, head)));
+  return { status: isContained ? "seeded" : "differs", seeded };
+}
+
+async function observe(
+  context: Context,
+  wanted: Inputs,
+  recorded: State | undefined,
+  before: Inputs | undefined,
+): Promise<State | undefined> {
+  try {
+    return await withEitherPassword(wanted, before, (known) =>
+      withServer(context, known, LOOK_SECONDS, (to) => stateOf(to, wanted, recorded)),
+    );
+  } catch (error) {
+    if (!isSilence(error)) throw error;
+    // The server may not exist before its creation.
+    if (recorded === undefined) return undefined;
+    // An update may have restarted the server's node. `converge` waits for the server.
+    if (before !== undefined || (await mayBeDown(context, wanted))) return recorded;
+    throw error;
+  }
+}
+
+interface Compared {
+  /** Empty: the branch does not exist. */
+  head: string;
+  relation: Relation;
+  /** Why an `up` must not continue. */
+  loss: ProviderError | undefined;
+  /** Why Flux would not apply the push. */
+  suspension: ProviderError | undefined;
+}
+
+/** Compares the commit with the branch, and checks what Flux would do with the result. */
+async function compare(
+  context: Context,
+  wanted: Inputs,
+  commits: Commits,
+  to: Destination,
+  head: string,
+): Promise<Compared> {
+  const relation = head === "" ? "behind" : await commits.relation(context, to, head);
+  if (relation === "diverged") throw diverged(wanted, head);
+  const followed = { head: relation === "ahead" ? head : wanted.commit, isNew: head === "" };
+  const api = context.pool.cluster().objects(within(context, LOOK_SECONDS));
+  const sync = await translatingForFlux(context, () => readSync(api, SYNC));
+  const loss = await lossOf(context, wanted, commits, followed, sync);
+  return { head, relation, loss, suspension: suspensionOf(SYNC, sync) };
+}
+
+function diverged({ repository, branch, commit }: Inputs, head: string): ProviderError {
+  return new ProviderError(
+    "foreign",
+    `${repository}: its branch ${branch} at ${head} and the site's repository at ${commit} ` +
+      "have diverged; nothing was pushed",
+    `Fetch ${branch} from the Git server, merge it with a merge commit, and run up again. ` +
+      "Nothing is pushed by force.",
+  );
+}
+
+/**
+ * Explains what an `up` does with the branch. Throws what `refuse` would throw, so that the branch
+ * is compared only once.
+ */
+async function explain(
+  context: Context,
+  wanted: Inputs,
+  observed: State | undefined,
+  before: Inputs | undefined,
+): Promise<string> {
+  const { repository, branch } = wanted;
+  const { left, found } = await withEitherPassword(wanted, before, (known) =>
+    withServer(context, known, LOOK_SECONDS, async (to) => {
+      const head = observed && (await headOf(to));
+      return Commits.with(context, known, to.server.account, async (commits) => ({
+        left: await commits.leftOut(context),
+        found: head === undefined ? head : await compare(context, wanted, commits, to, head),
+      }));
+    }),
+  );
+  for (const line of left) context.log.warning(context.urn, `${repository}: ${line}`);
+  // FluxHandOver refuses this, but not in a preview, which does not know its inputs yet.
+  if (found?.suspension !== undefined) context.log.warning(context.urn, found.suspension.message);
+  if (found?.loss !== undefined) {
+    if (found.head !== "") throw found.loss;
+    // Only a warning: this `up` creates the repository, and people can then push to it by hand.
+    context.log.warning(context.urn, `the up will fail: ${found.loss.message}`);
+    return `${repository}: nothing is pushed`;
+  }
+  const short = wanted.commit.slice(0, 12);
+  switch (found?.relation) {
+    case "equal":
+      return `${repository}: ${branch} is at ${short} already`;
+    case "ahead":
+      return aheadOf(wanted, found.head);
+    default:
+      return `${repository}: ${short} is pushed to ${branch}`;
+  }
+}
+
+function aheadOf({ repository, branch, commit }: Inputs, head: string): string {
+  return (
+    `${repository}: ${branch} at ${head.slice(0, 12)} is ahead of the site's repository at ` +
+    `${commit.slice(0, 12)}: nothing is pushed. Merge ${branch} into the site's repository`
+  );
+}
+
+async function converge(
+  context: Context,
+  wanted: Inputs,
+  recorded: State | undefined,
+  before: Inputs | undefined,
+): Promise<State> {
+  const { commit, content, node, branch, password } = wanted;
+  if (recorded !== undefined && (await isDown(context, wanted))) {
+    context.log.warning(context.urn, notPushed(context, wanted));
+    const isSame = before?.content === content && before.node === node;
+    return isSame ? recorded : { ...recorded, status: "behind" };
+  }
+  if (before !== undefined && before.password !== password) {
+    await changePassword(context, wanted, before);
+  }
+  return withServer(context, wanted, context.workSeconds, async (to) => {
+    await whenReachable(context, to);
+    await to.server.ensureRepository(to.repository, branch);
+    const limits = within(context, context.workSeconds);
+    const head = await headOf(to);
+    await Commits.with(limits, wanted, to.server.account, async (commits) => {
+      const { relation, loss } = await compare(limits, wanted, commits, to, head);
+      if (loss !== undefined) throw loss;
+      if (relation === "ahead") context.log.warning(context.urn, aheadOf(wanted, head));
+      if (relation === "behind") await commits.push(limits, to);
+    });
+    return { status: "seeded", seeded: commit };
+  });
+}
+
+export const gitSeed: Resource<Inputs, State> = {
+  type: "GitSeed",
+  description:
+    "The user's repository as a branch of the Git server in the cluster. It is pushed as a " +
+    "fast-forward, never by force. Removing the resource leaves the repository as it is.",
+  inputs,
+  outputs,
+  secretInputs: ["password"],
+  timeoutSeconds: 900,
+  immutable: {},
+  /** They differ between machines, and between commits with the same content. */
+  incidental: ["directory", "commit"],
+  // On another node, the server has another volume. Older versions did not record these inputs.
+  settled: (_wanted, _state, before) =>
+    (["node", "notApplied", "managesFlux"] as const).filter((key) => before?.[key] === undefined),
+  mirrored: [],
+  id: ({ namespace, service, repository }) => `${namespace}/${service}/${repository}`,
+
+  drift: (_wanted, { status }) => (status === "seeded" ? [] : ["status"]),
+
+  /** The commit may change between the review of a plan and its run, but its content may not. */
+  predict: ({ commit }, state) => ({
+    status: "seeded",
+    seeded: state?.seeded === commit ? commit : UNKNOWN,
+  }),
+
+  explain: async (context, { inputs: wanted, observed, before }) =>
+    observed !== undefined && (await isDown(context, wanted))
+      ? notPushed(context, wanted)
+      : explain(context, wanted, observed, before),
+
+  isInCluster: true,
+
+  observe,
+
+  converge: (context, wanted, _observed, recorded, before) =>
+    converge(context, wanted, recorded, before),
+
+  remove: () => Promise.resolve(),
+};

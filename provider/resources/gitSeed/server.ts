@@ -1,0 +1,84 @@
+/** The connection to the Git server in the cluster. */
+import { translating } from "../../clients/kube/failure";
+import { untilReachable } from "../../clients/k0s/waiting";
+import { hasReason } from "../../base/errors";
+import type { Destination } from "../../clients/git/commits";
+import { GitServer, repositoryOf } from "../../clients/git/gitServer";
+import { ServiceStreams } from "../../clients/git/streams";
+import { within } from "../../base/wait";
+import type { Context } from "../../lifecycle/resource";
+import type { Inputs } from "./state";
+
+/** The limit for reading the server and the cluster. */
+export const LOOK_SECONDS = 60;
+
+/** Runs the work with the Git server, and closes its connection. */
+export async function withServer<T>(
+  context: Context,
+  wanted: Inputs,
+  seconds: number,
+  work: (to: Destination) => Promise<T>,
+): Promise<T> {
+  const { namespace, service, port, user, password, branch } = wanted;
+  const cluster = context.pool.cluster();
+  const title = `${namespace}/${service}`;
+  const streams = new ServiceStreams(cluster, { namespace, service, port });
+  const account = { user, password };
+  const server = new GitServer(title, streams, account, within(context, seconds));
+  try {
+    return await translating(title, cluster.config.name, () =>
+      work({ server, repository: repositoryOf(wanted.repository), branch }),
+    );
+  } finally {
+    server.close();
+  }
+}
+
+export const headOf = async ({ server, repository, branch }: Destination): Promise<string> =>
+  (await server.heads(repository))?.get(branch) ?? "";
+
+const isRejected = (error: unknown): boolean => hasReason(error, "authentication");
+
+/** Tries the previous password too. The server keeps it until `converge` has changed it. */
+export async function withEitherPassword<T>(
+  wanted: Inputs,
+  before: Inputs | undefined,
+  work: (known: Inputs) => Promise<T>,
+): Promise<T> {
+  try {
+    return await work(wanted);
+  } catch (error) {
+    if (before === undefined || !isRejected(error)) throw error;
+    return work({ ...wanted, password: before.password });
+  }
+}
+
+/** Waits for the server. A new cluster has no konnectivity agent and no ready pod for a while. */
+export async function whenReachable(
+  context: Context,
+  { server, repository }: Destination,
+): Promise<void> {
+  const doing = `waiting for the Git server ${server.title}`;
+  const call = { ...context, ...within(context, context.workSeconds) };
+  await untilReachable(call, { name: server.title, doing }, () => server.heads(repository));
+}
+
+/**
+ * Changes the password through the API, because the server reads its Secret only when it starts.
+ */
+export async function changePassword(
+  context: Context,
+  wanted: Inputs,
+  before: Inputs,
+): Promise<void> {
+  const former = { ...wanted, password: before.password };
+  try {
+    await withServer(context, former, context.workSeconds, async (to) => {
+      await whenReachable(context, to);
+      await to.server.setPassword(wanted.password);
+    });
+  } catch (error) {
+    // The server has restarted since, or an interrupted run has changed the password already.
+    if (!isRejected(error)) throw error;
+  }
+}

@@ -1,0 +1,264 @@
+/**
+ * The ownership of a host in `Hypervisor`: one stack has it exclusively, or several stacks share
+ * it. The records are on the host (hostRecords.ts, scripts/hosts/host-claim.sh).
+ * docs/decisions/0009 explains the reasons.
+ */
+import { z } from "zod";
+import { ProviderError, hasReason } from "../../base/errors";
+import type { HostFacts } from "../../clients/host/facts/hostFacts";
+import {
+  AFTER_STACK_RENAME,
+  makeRecord,
+  ownNameOf,
+  ownership,
+  refuseOthers,
+  stackOwnership,
+} from "../../base/ownership";
+import type { Owner } from "../../base/ownership";
+import type { Context } from "../../lifecycle/resource";
+import {
+  EXCLUSIVE,
+  claimsDigest,
+  coversCluster,
+  hostRecord,
+  otherStacks,
+  sharedName,
+  sharedRecord,
+  states,
+} from "./hostRecords";
+import { hasRecords, lostRecords } from "../shared/lostRecords";
+import { renameHint } from "../shared/renamed";
+import { conflicts, describeStack } from "./reservations";
+import type { StackWants, VmWants } from "./reservations";
+
+/** In a state from before claims existed, while the host has no record. */
+const UNCLAIMED = "unclaimed";
+/** How often this stack decides again because another stack changed its claim. */
+const CLAIM_ATTEMPTS = 5;
+
+export const claimOutputs = {
+  ownership: z
+    .string()
+    .default(UNCLAIMED)
+    .describe(
+      "owned, renamed, altered, missing or `owned by URN`; unclaimed until its next change.",
+    ),
+};
+type ClaimState = z.infer<z.ZodObject<typeof claimOutputs>>;
+
+/** The claim that a stack wants on the host. */
+export interface Claim {
+  host: string;
+  shared: boolean;
+  wants: readonly VmWants[];
+  cluster?: string | undefined;
+}
+
+/** The name of the stack's record, and the name that its record must not have. */
+function names(wanted: Claim, urn: string): { name: string; outdated: string } {
+  const shared = sharedName(urn);
+  return wanted.shared
+    ? { name: shared, outdated: EXCLUSIVE }
+    : { name: EXCLUSIVE, outdated: shared };
+}
+
+function claimOf(facts: HostFacts, owner: Owner, wanted: Claim): string {
+  const { urn } = owner;
+  const { name, outdated } = names(wanted, urn);
+  const found = ownership(hostRecord(facts, name), owner);
+  if (wanted.shared) {
+    const exclusive = ownership(hostRecord(facts, EXCLUSIVE), owner);
+    if (exclusive.startsWith("owned by ")) return exclusive;
+    const isStated = states(facts, urn, wanted.wants, wanted.cluster);
+    if (found === "owned" && !isStated) return "altered";
+  }
+  // Both exist if a run was killed while it replaced one of them.
+  const isHalfDone = found === "owned" && hostRecord(facts, outdated) !== undefined;
+  return isHalfDone ? "altered" : found;
+}
+
+export function claimState(
+  facts: HostFacts,
+  owner: Owner,
+  wanted: Claim,
+  recorded: ClaimState | undefined,
+): ClaimState {
+  const claim = claimOf(facts, owner, wanted);
+  const asBefore = claim === "missing" && recorded?.ownership === UNCLAIMED;
+  return { ownership: asBefore ? UNCLAIMED : claim };
+}
+
+export function claimDrift(state: ClaimState): string[] {
+  return ["owned", UNCLAIMED].includes(state.ownership) ? [] : ["ownership"];
+}
+
+/**
+ * Refuses a machine that is in the site under two names, and a host of another stack. `before`: the
+ * claim of the last update.
+ */
+export function refuseClaimed(
+  context: Context,
+  wanted: Claim,
+  facts: HostFacts,
+  before: Claim | undefined,
+): void {
+  const { host } = wanted;
+  const twin = context.pool.registerMachine(host, facts.machineId);
+  if (twin !== undefined) {
+    throw new ProviderError(
+      "owned",
+      `${host} is the same machine as ${twin}: both have the machine-id ${facts.machineId}`,
+      `${renameHint(host, twin)} Otherwise remove one of them from the site. ` +
+        "If the machines are clones, give each its own machine-id.",
+    );
+  }
+  refuseOtherNames(context, wanted, claimOf(facts, context, wanted));
+  const others = otherStacks(host, facts, context.urn);
+  if (!wanted.shared) {
+    refuseShared(host, others);
+    return;
+  }
+  const { wants, cluster } = wanted;
+  const isKnown = coversCluster(facts, context.urn, cluster, before?.cluster);
+  refuseConflicts(host, conflicts(wants, others, isKnown ? undefined : cluster));
+}
+
+/**
+ * Older versions allowed clusters of the same name on a shared host. Such a cluster cannot change
+ * its name, so it is not refused. `before`: the claim of the last update.
+ */
+export function warnOfSameCluster(
+  { log, urn }: Context,
+  wanted: Claim,
+  facts: HostFacts,
+  before: Claim | undefined,
+): void {
+  const { host, shared, cluster } = wanted;
+  if (!shared || !coversCluster(facts, urn, cluster, before?.cluster)) return;
+  for (const line of conflicts([], otherStacks(host, facts, urn), cluster)) {
+    log.warning(
+      urn,
+      `${host}: ${line}. The host keeps the backups of both clusters in one directory, and ` +
+        "removes the oldest ones. Copy the backups that you need to another machine",
+    );
+  }
+}
+
+function refuseShared(host: string, others: readonly StackWants[]): void {
+  if (others.length === 0) return;
+  throw new ProviderError(
+    "owned",
+    `${host}: this host is shared by ${others.map(({ urn }) => describeStack(urn)).join(", ")}`,
+    "Set shared: true for the hypervisor in this site too, " +
+      "or remove the host from the sites of the other stacks.",
+  );
+}
+
+/** `found`: the ownership of the claim. */
+function refuseOtherNames({ urn }: Context, { host, shared }: Claim, found: string): void {
+  const former = ownNameOf(found, urn);
+  const ofThisStack =
+    former === undefined
+      ? undefined
+      : `This stack knows the host as ${former}. ${renameHint(host, former)} ` +
+        `Otherwise give ${host} the address of another machine.`;
+  refuseOthers(found, `${host}: this host`, ofThisStack ?? remedyOfExclusive(shared));
+}
+
+/** `shared`: this site has shared: true for the host. */
+function remedyOfExclusive(shared: boolean): string {
+  const first = shared
+    ? "Set shared: true for the hypervisor in the site of that stack, and run up there first."
+    : "Remove the host from one of the two sites, and run up there first. " +
+      "Or set shared: true for it in both.";
+  return (
+    `${first} ${AFTER_STACK_RENAME} If that stack will never be used again, ` +
+    "remove /var/lib/pulumi-microvm/hosts/host.json on the host."
+  );
+}
+
+/**
+ * Refuses the host of another stack to `NixosSystem`, which changes the host before `Hypervisor`
+ * claims it. scripts/hosts/system-switch.sh checks the same under its lock.
+ */
+export function refuseOtherClaims(
+  { urn }: Owner,
+  { host, shared }: Pick<Claim, "host" | "shared">,
+  facts: HostFacts,
+): void {
+  const found = stackOwnership(hostRecord(facts, EXCLUSIVE), { urn });
+  refuseOthers(found, `${host}: this host`, remedyOfExclusive(shared));
+  if (!shared) refuseShared(host, otherStacks(host, facts, urn));
+}
+
+function refuseConflicts(host: string, lines: readonly string[]): void {
+  if (lines.length === 0) return;
+  throw new ProviderError(
+    "owned",
+    `${host}: other stacks use resources that this site wants; nothing was changed:\n` +
+      `  - ${lines.join("\n  - ")}`,
+    "Change it in one of the sites. If it is free in the other site already, run up there first.",
+  );
+}
+
+/**
+ * Refuses a host that has lost all records of this stack. If /var/lib is a disk that is not
+ * mounted, `up` would create empty volumes.
+ */
+export function refuseEmptied(
+  { urn }: Owner,
+  wanted: Claim,
+  facts: HostFacts,
+  recorded: ClaimState | undefined,
+): void {
+  const held = recorded !== undefined && recorded.ownership !== UNCLAIMED;
+  const hasVolumes = wanted.wants.some(({ volumes }) => volumes.length > 0);
+  if (held && hasVolumes && !hasRecords(facts, urn)) throw lostRecords(wanted.host);
+}
+
+/**
+ * Records the claim. `decide` throws if the facts do not allow it. Under the lock, the host
+ * compares the current claims with the claims that `decide` saw. If another stack was faster, this
+ * stack decides again.
+ */
+export async function claim(
+  context: Context,
+  wanted: Claim,
+  decide: (facts: HostFacts) => void,
+): Promise<HostFacts> {
+  const host = context.pool.get(wanted.host);
+  for (let attempt = 1; ; attempt++) {
+    const facts = await host.read(context);
+    decide(facts);
+    if (claimOf(facts, context, wanted) === "owned") return facts;
+    try {
+      return await host.operate(context, claimOperation(context, wanted, facts));
+    } catch (error) {
+      if (!hasReason(error, "stale") || attempt === CLAIM_ATTEMPTS) throw error;
+    }
+  }
+}
+
+function claimOperation(context: Context, wanted: Claim, facts: HostFacts) {
+  const { urn, workSeconds: seconds } = context;
+  const { name, outdated } = names(wanted, urn);
+  const record = wanted.shared
+    ? sharedRecord(facts, urn, wanted.wants, wanted.cluster)
+    : makeRecord(urn, {});
+  const parameters = { record, name, outdated, seen: claimsDigest(facts) };
+  return { script: "host-claim", machineId: facts.machineId, parameters, seconds };
+}
+
+/** On a reinstalled machine without our claim, nothing is left to do. */
+export async function release(context: Context, hostName: string): Promise<void> {
+  const host = context.pool.get(hostName);
+  const facts = await host.read(context);
+  const shared = sharedName(context.urn);
+  const isOurs = (name: string): boolean =>
+    ["owned", "renamed", "altered"].includes(ownership(hostRecord(facts, name), context));
+  if (![EXCLUSIVE, shared].some(isOurs)) return;
+  const { machineId } = facts;
+  const seconds = context.workSeconds;
+  const parameters = { shared };
+  await host.operate(context, { script: "host-release", machineId, parameters, seconds });
+}

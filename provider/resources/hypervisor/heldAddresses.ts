@@ -1,0 +1,155 @@
+/**
+ * Finds addresses of a VM that another running VM of this stack still uses. That VM has left the
+ * site, or its own address changes. The engine creates resources before it deletes others, and an
+ * update can be delayed by `updatePolicy` or by the turn in a cluster. Both VMs would then have the
+ * same address.
+ */
+import { remedyOf } from "../../../contract/changes/kinds";
+import { ProviderError } from "../../base/errors";
+import type { HostFacts } from "../../clients/host/facts/hostFacts";
+import { parseRecord } from "../../clients/host/facts/record";
+import { isStopped } from "../../clients/host/facts/vmFacts";
+import { within } from "../../base/wait";
+import { stackPrefix } from "../../base/ownership";
+import type { Context } from "../../lifecycle/resource";
+import { renameHint } from "../shared/renamed";
+import type { VmWants } from "./reservations";
+
+/** The time limit for reading the other hosts of the site. */
+const OTHERS_SECONDS = 20;
+/** The time limit for a host that has left the site. A failed run may have left its VMs running. */
+const RETIRED_SECONDS = 5;
+
+interface HostVms {
+  host: string;
+  wants: readonly VmWants[];
+  /** VM -> its former name. */
+  renamedVms: Readonly<Record<string, string>>;
+}
+
+/** A running VM, and its addresses, which no other VM may have at the same time. */
+interface Holder {
+  host: string;
+  name: string;
+  ip: string;
+  mac: string;
+  vsockCid: string;
+}
+
+/** Throws if another VM of this stack still uses a new address of a VM. Only reads. */
+export async function refuseHeldAddresses(
+  context: Context,
+  wanted: HostVms,
+  before: HostVms | undefined,
+): Promise<void> {
+  const isNew = vmsWithNewAddresses(wanted, before?.wants ?? []);
+  if (isNew.length === 0) return;
+  const { pool, urn } = context;
+  const facts = await pool.get(wanted.host).read(context);
+  const here = holders(wanted.host, facts, urn, before?.wants ?? []);
+  const elsewhere = await holdersElsewhere(context, wanted.host, facts.machineId);
+  const lines = isNew.flatMap((vm) => linesOf(vm, wanted, [...here, ...elsewhere]));
+  if (lines.length === 0) return;
+  throw new ProviderError(
+    "owned",
+    `${wanted.host}: running VMs still use addresses that the site gives to other VMs; ` +
+      `nothing was changed:\n  - ${lines.join("\n  - ")}`,
+  );
+}
+
+/** VMs with an address that they did not have in the last update. */
+function vmsWithNewAddresses({ wants }: HostVms, before: readonly VmWants[]): VmWants[] {
+  const old = new Map(before.map((vm) => [vm.name, keyOf(vm)]));
+  return wants.filter((vm) => old.get(vm.name) !== keyOf(vm));
+}
+
+const keyOf = ({ ip, mac, vsockCid }: VmWants): string => `${ip} ${mac} ${vsockCid ?? ""}`;
+
+/**
+ * The running VMs of this stack on a host. Uses the recorded addresses, which a guest gets at its
+ * next start, or the addresses in the last inputs if the record has none.
+ */
+function holders(
+  host: string,
+  { records, vms }: HostFacts,
+  urn: string,
+  stated: readonly VmWants[],
+): Holder[] {
+  return [...records].flatMap(([key, text]): Holder[] => {
+    const name = /^vms\/(.+)$/.exec(key)?.[1];
+    const record = parseRecord(text);
+    if (name === undefined || record === undefined) return [];
+    if (isStopped(vms.get(name)) || stackPrefix(record.urn) !== stackPrefix(urn)) return [];
+    const { address, mac, vsockCid } = record;
+    const old = stated.find((vm) => vm.name === name);
+    return [
+      {
+        host,
+        name,
+        ip: vms.get(name)?.guestAddress ?? address ?? old?.ip ?? "",
+        mac: (mac ?? old?.mac ?? "").toLowerCase(),
+        vsockCid: vsockCid ?? String(old?.vsockCid ?? ""),
+      },
+    ];
+  });
+}
+
+/**
+ * The resources of an unreachable host report it. A retired name may be the former name of this
+ * machine.
+ */
+async function holdersElsewhere(
+  context: Context,
+  host: string,
+  machineId: string,
+): Promise<Holder[]> {
+  const { pool, urn } = context;
+  const others = Object.entries(pool.config.hosts).filter(
+    ([name]) => name !== pool.nameOf(host) && pool.closed(name) === undefined,
+  );
+  const read = async ([name, { retired }]: (typeof others)[number]): Promise<Holder[]> => {
+    const limits = within(context, retired ? RETIRED_SECONDS : OTHERS_SECONDS);
+    const facts = await pool.get(name).read({ ...context, ...limits });
+    return facts.machineId === machineId ? [] : holders(name, facts, urn, []);
+  };
+  const results = await Promise.allSettled(others.map(read));
+  return results.flatMap((result) => (result.status === "fulfilled" ? result.value : []));
+}
+
+function linesOf(vm: VmWants, wanted: HostVms, all: readonly Holder[]): string[] {
+  const { host, renamedVms } = wanted;
+  const own = [vm.name, renamedVms[vm.name]];
+  const others = all.filter((one) => one.host !== host || !own.includes(one.name));
+  return others.flatMap((holder) => {
+    const held = heldOf(vm, holder, holder.host === host);
+    return held.length === 0 ? [] : [describe(vm, wanted, holder, held)];
+  });
+}
+
+/** A vsock CID is unique on a host. Addresses are unique in the network that all hosts share. */
+function heldOf(vm: VmWants, holder: Holder, isSameHost: boolean): string[] {
+  const cid = String(vm.vsockCid ?? "");
+  return [
+    ...(vm.ip !== "" && vm.ip === holder.ip ? [`the address ${vm.ip}`] : []),
+    ...(vm.mac !== "" && vm.mac.toLowerCase() === holder.mac ? [`the MAC ${vm.mac}`] : []),
+    ...(isSameHost && cid !== "" && cid === holder.vsockCid ? [`the vsock CID ${cid}`] : []),
+  ];
+}
+
+function describe(
+  { name }: VmWants,
+  { host, wants }: HostVms,
+  holder: Holder,
+  held: string[],
+): string {
+  const old = holder.name;
+  const what = `${name}: VM ${old} runs on ${holder.host} with ${held.join(" and ")}.`;
+  if (old === name) return `${what} ${remedyOf("move")}`;
+  const first = `up without this change of ${name} first: it removes or changes ${old}.`;
+  const hasLeft = holder.host === host && !wants.some((vm) => vm.name === old);
+  if (hasLeft) return `${what} ${renameHint(name, old)} Otherwise run ${first}`;
+  return (
+    `${what} Run ${first} If they swap addresses, or ${old} has updatePolicy: onNextBoot, ` +
+    `set running: false for ${old} in that up.`
+  );
+}

@@ -1,0 +1,142 @@
+/**
+ * The ownership records of a host itself. An exclusive claim is hosts/host.json. A shared claim is
+ * one record per stack, hosts/shared-HASH.json, with what that stack wants on the host. Pure.
+ */
+import { createHash } from "node:crypto";
+import { z } from "zod";
+import { ProviderError } from "../../base/errors";
+import type { HostFacts } from "../../clients/host/facts/hostFacts";
+import { parseRecord } from "../../clients/host/facts/record";
+import { makeRecord, stackPrefix } from "../../base/ownership";
+import { sorted, vmWants } from "./reservations";
+import type { StackWants, VmWants } from "./reservations";
+
+/** The name of the record of an exclusive claim. */
+export const EXCLUSIVE = "host";
+const SHARED = "shared-";
+
+/** The name of a stack's shared record. It is a hash: some stack names are not valid file names. */
+export function sharedName(urn: string): string {
+  const hash = createHash("sha256").update(stackPrefix(urn)).digest("hex");
+  return `${SHARED}${hash.slice(0, 16)}`;
+}
+
+export function hostRecord(facts: HostFacts, name: string): string | undefined {
+  return facts.records.get(`hosts/${name}`);
+}
+
+const wantsSchema = z.object({
+  wants: z.array(vmWants),
+  /** VMs that left the site but were still on the host when the record was written. */
+  leaving: z.array(vmWants).default([]),
+  /** Empty if the site has no cluster. Claims of older versions lack it. */
+  cluster: z.string().optional(),
+});
+type Wants = z.infer<typeof wantsSchema>;
+
+function wantsOf(text: string | undefined): Wants | undefined {
+  if (parseRecord(text) === undefined) return undefined;
+  return wantsSchema.safeParse(JSON.parse(text ?? "")).data;
+}
+
+/**
+ * The record of a shared claim. A VM that leaves the site is removed at the end of an `up`, after
+ * this record is written. Until its own record is gone, it counts as a VM of this stack.
+ */
+export function sharedRecord(
+  facts: HostFacts,
+  urn: string,
+  vms: readonly VmWants[],
+  cluster = "",
+): string {
+  const wants = sorted(vms);
+  const before = wantsOf(hostRecord(facts, sharedName(urn)));
+  const known = new Set(wants.map(({ name }) => name));
+  const leaving = [...(before?.wants ?? []), ...(before?.leaving ?? [])].filter(
+    ({ name }) => !known.has(name) && isThere(facts, urn, name),
+  );
+  return makeRecord(urn, { shared: true, wants, leaving, cluster });
+}
+
+function isOfStack(text: string | undefined, urn: string): boolean {
+  const record = parseRecord(text);
+  return record !== undefined && stackPrefix(record.urn) === stackPrefix(urn);
+}
+
+/** The VM has a record of this stack. */
+function isThere(facts: HostFacts, urn: string, vm: string): boolean {
+  return isOfStack(facts.records.get(`vms/${vm}`), urn);
+}
+
+/** The VMs of a host that have a record of this stack. */
+export function vmsOf(facts: HostFacts, urn: string): string[] {
+  return [...facts.records.keys()].flatMap((key) => {
+    const vm = /^vms\/(.+)$/.exec(key)?.[1];
+    return vm !== undefined && isThere(facts, urn, vm) ? [vm] : [];
+  });
+}
+
+/** Whether the stack's own shared claim states these wants. */
+export function states(
+  facts: HostFacts,
+  urn: string,
+  vms: readonly VmWants[],
+  cluster = "",
+): boolean {
+  const recorded = wantsOf(hostRecord(facts, sharedName(urn)));
+  if (recorded === undefined || (recorded.cluster ?? "") !== cluster) return false;
+  return JSON.stringify(recorded.wants) === JSON.stringify(sorted(vms));
+}
+
+/**
+ * Whether the stack's own shared claim covers this cluster. A claim of an older version covers any
+ * cluster, because it does not show whether the stack had one. Without a claim, for example after
+ * `pulumi stack rename`, the last update counts: `before` is its cluster.
+ */
+export function coversCluster(
+  facts: HostFacts,
+  urn: string,
+  cluster: string | undefined,
+  before: string | undefined,
+): boolean {
+  const recorded = wantsOf(hostRecord(facts, sharedName(urn)));
+  if (recorded === undefined) return before !== undefined && before === cluster;
+  return (recorded.cluster ?? cluster) === cluster;
+}
+
+/**
+ * The wants of the other stacks of a shared host. A record that cannot be read is an error. After
+ * `pulumi stack rename`, a record of this stack can still have its old file name.
+ */
+export function otherStacks(hostName: string, facts: HostFacts, urn: string): StackWants[] {
+  const own = `hosts/${sharedName(urn)}`;
+  return [...facts.records]
+    .filter(([key, text]) => key.startsWith(`hosts/${SHARED}`) && !isOfStack(text, urn))
+    .filter(([key]) => key !== own)
+    .map(([key, text]) => {
+      const record = parseRecord(text);
+      const claimed = wantsOf(text);
+      if (record === undefined || claimed === undefined) {
+        throw new ProviderError(
+          "foreign",
+          `${hostName}: the claim of another stack cannot be read: ` +
+            `/var/lib/pulumi-microvm/${key}.json`,
+          "Run up in that stack with this version of pulumi-microvm. " +
+            "Remove the file only if that stack will never be used again.",
+        );
+      }
+      const leaving = claimed.leaving.filter(({ name }) => isThere(facts, record.urn, name));
+      const vms = [...claimed.wants, ...leaving];
+      return { urn: record.urn, vms, cluster: claimed.cluster };
+    });
+}
+
+/** The digest of all claims. host-claim.sh computes the same digest under the lock. */
+export function claimsDigest(facts: Pick<HostFacts, "records">): string {
+  const lines = [...facts.records]
+    .filter(([key]) => key.startsWith("hosts/"))
+    .map(([key, text]): [string, string] => [`${key.slice("hosts/".length)}.json`, text])
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .map(([file, text]) => `${file}\t${text}\n`);
+  return createHash("sha256").update(lines.join("")).digest("hex");
+}

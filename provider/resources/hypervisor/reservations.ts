@@ -1,0 +1,113 @@
+/** The wants of stacks on a host, and the conflicts between them. Pure. */
+import { isIPv4 } from "node:net";
+import { z } from "zod";
+import type { HostFacts } from "../../clients/host/facts/hostFacts";
+import { absolutePath, name } from "../shared/fields";
+import { pathUnder } from "../shared/renamed";
+
+const volumeWants = z
+  .object({
+    image: absolutePath.describe("The image's path on the host."),
+    sizeMiB: z.int().min(0).describe("Size in MiB."),
+  })
+  .meta({ id: "VolumeWants" });
+
+export const vmWants = z
+  .object({
+    name: name.describe("Name of the VM."),
+    memoryMiB: z.int().min(0).describe("Memory of the guest."),
+    ip: z
+      .string()
+      .refine((text) => text === "" || isIPv4(text), "must be an IPv4 address, or empty")
+      .default("")
+      .describe("Address of the guest."),
+    mac: z
+      .string()
+      .regex(/^([0-9a-fA-F]{2}(:[0-9a-fA-F]{2}){5})?$/, "must be a MAC address, or empty")
+      .default("")
+      .describe("MAC address of its network card."),
+    vsockCid: z.int().min(3).optional().describe("Its vsock CID. Default: none."),
+    volumes: z.array(volumeWants).default([]).describe("Images of its volumes on the host."),
+  })
+  .meta({ id: "VmWants" });
+export type VmWants = z.infer<typeof vmWants>;
+
+/** The wants of one stack on a host. */
+export interface StackWants {
+  urn: string;
+  vms: readonly VmWants[];
+  /** The name of its cluster, or empty. Records of older versions lack it. */
+  cluster?: string | undefined;
+}
+
+/** Sorted by name, so that equal wants give equal records. */
+export function sorted(vms: readonly VmWants[]): VmWants[] {
+  const by = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
+  return vms
+    .map((vm) => ({ ...vm, volumes: [...vm.volumes].sort((a, b) => by(a.image, b.image)) }))
+    .sort((a, b) => by(a.name, b.name));
+}
+
+/** The wants with the paths that the images have now: the images of a renamed VM move later. */
+export function withPresentImages(
+  vms: readonly VmWants[],
+  renamedVms: Readonly<Record<string, string>>,
+  { images }: Pick<HostFacts, "images">,
+): VmWants[] {
+  return vms.map((vm) => {
+    const former = renamedVms[vm.name] ?? vm.name;
+    const volumes = vm.volumes.map((volume) => {
+      const image = pathUnder(volume.image, vm.name, former);
+      return images.has(image) ? { ...volume, image } : volume;
+    });
+    return { ...vm, volumes };
+  });
+}
+
+/** The stack of a URN, for messages. */
+export function describeStack(urn: string): string {
+  const [, stack, project] = /^urn:pulumi:([^:]*)::([^:]*)::/.exec(urn) ?? [];
+  return stack === undefined ? urn : `stack ${stack} of project ${project ?? ""}`;
+}
+
+/**
+ * Everything that this stack and another stack both use, one line each. Names of VMs are unique on
+ * a host, and so are names of clusters, because hosts keep backups by them. Addresses and MACs are
+ * unique on its bridge.
+ */
+export function conflicts(
+  own: readonly VmWants[],
+  others: readonly StackWants[],
+  cluster?: string,
+): string[] {
+  const ofClusters = others.flatMap((other) =>
+    cluster !== undefined && cluster === other.cluster
+      ? [`cluster ${cluster}: its name is used by ${describeStack(other.urn)}`]
+      : [],
+  );
+  const ofVms = others.flatMap(({ urn, vms }) =>
+    vms.flatMap((theirs) =>
+      own.flatMap((vm) =>
+        shared(vm, theirs).map(
+          (what) => `VM ${vm.name}: ${what} is used by VM ${theirs.name} of ${describeStack(urn)}`,
+        ),
+      ),
+    ),
+  );
+  return [...ofClusters, ...ofVms];
+}
+
+function shared(vm: VmWants, theirs: VmWants): string[] {
+  const images = new Set(theirs.volumes.map(({ image }) => image));
+  return [
+    ...(vm.name === theirs.name ? [`its name`] : []),
+    ...(vm.ip !== "" && vm.ip === theirs.ip ? [`its address ${vm.ip}`] : []),
+    ...(vm.mac !== "" && vm.mac.toLowerCase() === theirs.mac.toLowerCase()
+      ? [`its MAC ${vm.mac}`]
+      : []),
+    ...(vm.vsockCid !== undefined && vm.vsockCid === theirs.vsockCid
+      ? [`its vsock CID ${vm.vsockCid}`]
+      : []),
+    ...vm.volumes.filter(({ image }) => images.has(image)).map(({ image }) => `image ${image}`),
+  ];
+}

@@ -1,0 +1,193 @@
+/**
+ * `HypervisorReboot`: drains the cluster members on a hypervisor, and reboots it into another
+ * kernel. Runs after `NixosSystem` has switched the system, and after all members have been
+ * updated.
+ */
+import { awaitReady, disrupt } from "../../rollout/disruption";
+import type { Disruption } from "../../rollout/disruption";
+import { describeReboot, membersOn, refusalsOfLayout } from "../../rollout/hostReboot";
+import type { ObservedMember } from "../../clients/k0s/members";
+import { asSentence, wordsOf } from "../../rollout/planText";
+import { ProviderError, isLinkLost } from "../../base/errors";
+import type { HostFacts } from "../../clients/host/facts/hostFacts";
+import type { Change, Context, Resource } from "../../lifecycle/resource";
+import { UNKNOWN } from "../../base/wire";
+import { requireMachine } from "../shared/fields";
+import { isFormerName } from "../shared/renamed";
+import { endBoot, rebootSystem } from "../nixosSystem/boot";
+import type { BootTask } from "../nixosSystem/boot";
+import { needsReboot } from "../nixosSystem/explain";
+import { refuseReboot } from "../nixosSystem/refusals";
+import { hasBootedOnTrial } from "../nixosSystem/steps";
+import { inHostTurn, look, makeDefault } from "../nixosSystem/switch";
+import { inputs, outputs } from "./state";
+import type { Inputs, State } from "./state";
+
+function stateOf({ machineId, system }: HostFacts, wanted: Inputs): State {
+  const { current: toplevel, rebootRequired } = system;
+  const bootHash = toplevel === wanted.toplevel ? wanted.bootHash : "";
+  return { machineId, toplevel, bootHash, rebootRequired };
+}
+
+/** Whether the host must reboot. Undefined if only the switched host can tell. */
+async function reboots(
+  context: Context,
+  wanted: Inputs,
+  before: Inputs | undefined,
+): Promise<boolean | undefined> {
+  const { system } = await context.pool.get(wanted.host).read(context);
+  const { current: toplevel, rebootRequired } = system;
+  return needsReboot(wanted, { toplevel, rebootRequired }, before);
+}
+
+/** Throws if a reboot would always cost the cluster its quorum. */
+function refuseLayout({ pool }: Context, { host }: Inputs): void {
+  const [refusal] = refusalsOfLayout(pool.cluster().config, pool.nameOf(host));
+  if (refusal === undefined) return;
+  const { what, remedy } = wordsOf(refusal);
+  throw new ProviderError("checks", `${host}: cannot reboot: ${what}`, asSentence(remedy));
+}
+
+/** The text for the preview. */
+async function explain(
+  context: Context,
+  { inputs: wanted, before }: Change<Inputs, State>,
+): Promise<string | undefined> {
+  const isNeeded = await reboots(context, wanted, before);
+  if (isNeeded === false) return undefined;
+  const { config } = context.pool.cluster();
+  const members = await observed(context);
+  const drained = describeReboot(config, context.pool.nameOf(wanted.host), members);
+  if (isNeeded === undefined) return `${wanted.host}: reboots if the kernel changes: ${drained}`;
+  const reason = `reboots: kernel or initrd changes; ${drained}`;
+  const { urn } = context;
+  context.log.notice({ kind: "plan", urn, effect: "reboot", reason, packages: [] });
+  return `${wanted.host}: ${reason}`;
+}
+
+/** Undefined if no controller answers. There may be none yet. */
+async function observed(context: Context): Promise<ObservedMember[] | undefined> {
+  try {
+    return await context.pool.cluster().members(context);
+  } catch (error) {
+    if (!isLinkLost(error)) throw error;
+    return undefined;
+  }
+}
+
+/**
+ * The context with the URN of the host's `NixosSystem`, because the system's record has that owner.
+ */
+function asSystem(context: Context): Context {
+  const own = (urn: string): string =>
+    urn.replace("index:HypervisorReboot::", "index:NixosSystem::");
+  const { urn, formerUrn } = context;
+  return {
+    ...context,
+    urn: own(urn),
+    ...(formerUrn !== undefined && { formerUrn: own(formerUrn) }),
+  };
+}
+
+async function rebootIfRequired(task: BootTask): Promise<HostFacts> {
+  const facts = await look(task, task.context.deadline);
+  if (hasBootedOnTrial(facts, task.wanted.toplevel)) return finishEarlierReboot(task, facts);
+  return facts.system.rebootRequired ? rebootDrained(task, facts) : facts;
+}
+
+/**
+ * The operation of a cancelled run has rebooted the host after `NixosSystem` looked at it. Without
+ * a confirmation, the host would reboot again, and without a drain.
+ */
+async function finishEarlierReboot(task: BootTask, facts: HostFacts): Promise<HostFacts> {
+  await endBoot(task, facts);
+  const after = await makeDefault(task);
+  await awaitReady(disruptionOf(task));
+  return after;
+}
+
+function rebootDrained(task: BootTask, facts: HostFacts): Promise<HostFacts> {
+  const { context, wanted } = task;
+  requireSwitched(wanted, facts);
+  refuseReboot(context, wanted, facts);
+  return disrupt(disruptionOf(task), async () => {
+    await rebootSystem(task, facts);
+    return makeDefault(task);
+  });
+}
+
+function disruptionOf({ context, wanted }: BootTask): Disruption {
+  const cluster = context.pool.cluster();
+  return {
+    call: { ...context, workSeconds: wanted.bootTimeoutSeconds },
+    cluster,
+    members: membersOn(cluster.config, context.pool.nameOf(wanted.host)),
+    action: "reboot",
+  };
+}
+
+function requireSwitched({ host, toplevel }: BootTask["wanted"], { system }: HostFacts): void {
+  if (system.current === toplevel) return;
+  throw new ProviderError(
+    "operation",
+    `${host}: runs ${system.current}, not ${toplevel}: it was not rebooted`,
+    "Run up for the whole stack: it switches the system first.",
+  );
+}
+
+export const hypervisorReboot: Resource<Inputs, State> = {
+  type: "HypervisorReboot",
+  description:
+    "Reboots a hypervisor on which members of a k0s cluster run, if its kernel, initrd or kernel " +
+    "modules have changed. The members are drained first, and Ready again before the next " +
+    "hypervisor. Removing the resource changes nothing.",
+  inputs,
+  outputs,
+  // This limits the whole update. The inputs limit each step.
+  timeoutSeconds: 7200,
+  immutable: { host: "If the machine was renamed, set renamedFrom to its old name." },
+  formerName: ({ renamedFrom }) => renamedFrom,
+  isRenamed: isFormerName,
+  incidental: ["renamedFrom", "stopOrder", "switchTimeoutSeconds", "bootTimeoutSeconds"],
+  // A new system with the same kernel does not require a reboot.
+  settled: ({ bootHash }) => (bootHash === "" ? [] : ["toplevel"]),
+  // A difference is drift, because the host may switch to another kernel later in this run. It then
+  // needs the reboot.
+  mirrored: ["toplevel", "bootHash"],
+  id: (wanted) => wanted.host,
+
+  drift: (_wanted, { rebootRequired }) => (rebootRequired ? ["rebootRequired"] : []),
+
+  predict: (_wanted, state) => ({
+    machineId: state?.machineId ?? UNKNOWN,
+    rebootRequired: false,
+  }),
+
+  explain,
+
+  async observe(context, wanted, recorded) {
+    const facts = await context.pool.get(wanted.host).read(context);
+    if (recorded !== undefined) requireMachine(facts, wanted.host, recorded.machineId);
+    return stateOf(facts, wanted);
+  },
+
+  async refuse(context, wanted, _observed, _recorded, before) {
+    if ((await reboots(context, wanted, before)) !== true) return;
+    refuseLayout(context, wanted);
+    refuseReboot(context, wanted, await context.pool.get(wanted.host).read(context));
+  },
+
+  async converge(context, wanted, _observed, recorded) {
+    const target = context.pool.get(wanted.host);
+    const facts = await target.read(context);
+    const state = stateOf(facts, wanted);
+    if (!state.rebootRequired && !hasBootedOnTrial(facts, wanted.toplevel)) return state;
+    const { machineId } = recorded ?? state;
+    const task = { context: asSystem(context), wanted, machineId, target };
+    // After a wait on the host, the cluster must allow the reboot again.
+    return stateOf(await inHostTurn(task, () => rebootIfRequired(task)), wanted);
+  },
+
+  /** There is nothing to remove on the host. */
+  remove: () => Promise.resolve(),
+};

@@ -1,0 +1,192 @@
+/** Creates a cluster, or resumes it with the data that its controllers have. */
+import type { K0sFacts } from "../../clients/k0s/k0sGuest";
+import { quorumSize } from "../../clients/k0s/members";
+import { ProviderError, hasReason } from "../../base/errors";
+import { makeRecord, stackOwnership } from "../../base/ownership";
+import type { Context } from "../../lifecycle/resource";
+import { isImported, planOfCluster } from "./plan";
+import { apiReady, guestOf, lookForFounder, peersOf, withData } from "../member/view";
+import type { ClusterView, ControllerState } from "../member/view";
+import { refuseFounding, refuseUnknownMembers, refuseUnseen } from "./refusals";
+import type { Inputs } from "./state";
+
+/** Why `remove` stopped k0s. */
+export const DESTROYED = "the cluster was destroyed";
+/** Why `K0sNode` stopped k0s for a restart. An interrupted run does not start it again. */
+export const REGISTERS_AGAIN = "its node is registered again";
+
+/** Whether `up` resumes a member that was stopped for this reason. */
+export const isResumed = (why: string): boolean =>
+  [DESTROYED, REGISTERS_AGAIN].some((reason) => why.includes(reason));
+
+const CLAIM_SECONDS = 60;
+/** How long to wait for k0s on a controller that its `K0sNode` changes later anyway. */
+const BEFORE_CHANGE_SECONDS = 90;
+
+/**
+ * Creates the cluster. First records the founder on its hypervisor, so that a retry uses the same
+ * controller.
+ */
+export async function foundCluster(
+  context: Context,
+  wanted: Inputs,
+  seen: ClusterView,
+): Promise<void> {
+  const view = await lookForFounder(context, wanted, seen);
+  refuseUnseen(wanted, view);
+  refuseFounding(wanted, view);
+  const [first] = planOfCluster(wanted, view, undefined).steps;
+  const founder = view.controllers.find(({ name }) => name === first?.names[0]);
+  if (founder === undefined) {
+    throw new ProviderError("input", `${wanted.name}: no controller can create the cluster`);
+  }
+  context.status(`${founder.name} creates the cluster ${wanted.name}`);
+  await recordFounder(context, wanted, founder);
+  const guest = guestOf(context, founder);
+  await guest.ensureTaints(context, wanted.taints?.[founder.name] ?? []);
+  await guest.found(context, wanted);
+}
+
+async function recordFounder(
+  context: Context,
+  { name }: Inputs,
+  founder: ControllerState,
+): Promise<void> {
+  const hypervisor = context.pool.get(founder.host);
+  const { machineId } = await hypervisor.read(context);
+  const record = makeRecord(context.urn, { founder: founder.name });
+  const parameters = { name, record };
+  const operation = { script: "cluster-claim", machineId, parameters, seconds: CLAIM_SECONDS };
+  await hypervisor.operate(context, operation);
+}
+
+/**
+ * Resumes all controllers at the same time, because etcd answers only with a majority of its
+ * members.
+ */
+export async function resumeCluster(
+  context: Context,
+  wanted: Inputs,
+  view: ClusterView,
+): Promise<void> {
+  const lost = await lostQuorum(context, wanted, view);
+  if (lost !== undefined) {
+    // `K0sNode` must first install our unit on each controller, because a restore requires it.
+    if (withData(view).some((seen) => getsOurUnit(wanted, seen))) return;
+    throw lost;
+  }
+  const members = withData(view).filter((seen) => !startsLater(wanted, seen));
+  const isOurs = withData(view).some(({ k0s }) => stackOwnership(k0s?.record, context) === "owned");
+  const answers = apiReady(view) !== undefined;
+  const sleeping = members.filter(({ k0s, ...seen }) => {
+    if (k0s === undefined) return false;
+    return (sleeps(k0s) && !isImported(seen)) || (!answers && starts(k0s));
+  });
+  // On a controller where k0s runs, `resume` only writes missing ownership records.
+  const first = apiReady(view) ?? (isOurs ? undefined : members[0]);
+  const woken = first === undefined ? sleeping : [...new Set([first, ...sleeping])];
+  if (woken.length === 0) return;
+  context.status(`waiting for k0s on ${woken.map(({ name }) => name).join(", ")}`);
+  try {
+    await Promise.all(woken.map((seen) => resume(context, wanted, seen)));
+  } catch (error) {
+    const isTimeout = hasReason(error, "deadline");
+    if (isTimeout) await refuseMissing(context, wanted, view);
+    throw error;
+  }
+}
+
+/** Throws a specific error if the cluster has no quorum because members are missing in the site. */
+async function refuseMissing(context: Context, wanted: Inputs, view: ClusterView): Promise<void> {
+  // etcd can list its members now. It could not while k0s was stopped.
+  const lost = await lostQuorum(context, wanted, view);
+  if (lost !== undefined) throw lost;
+  refuseUnknownMembers(wanted, await withRecordedMembers(context, view));
+}
+
+/**
+ * The error if the cluster has lost its quorum, because controllers were on hosts with `forget:
+ * true`. Undefined if it still has one, or if an API answers.
+ */
+async function lostQuorum(
+  context: Context,
+  { name }: Inputs,
+  view: ClusterView,
+): Promise<ProviderError | undefined> {
+  if (apiReady(view) !== undefined) return undefined;
+  const { pool } = context;
+  const forgotten = Object.values(pool.config.cluster?.members ?? {}).filter(
+    ({ host }) => pool.closed(host) === "forgotten",
+  );
+  if (forgotten.length === 0) return undefined;
+  const peers = peersOf(await withRecordedMembers(context, view)) ?? [];
+  const gone = peers.filter((peer) => forgotten.some(({ address }) => address === peer));
+  if (gone.length === 0 || peers.length - gone.length >= quorumSize(peers.length)) return undefined;
+  return new ProviderError(
+    "data-loss",
+    `${name} has lost its quorum: ${gone.length} of its ${peers.length} controllers were on ` +
+      "hosts with forget: true",
+    "Restore a backup: pulumi-microvm restore FILE --identity KEYFILE",
+  );
+}
+
+/**
+ * Adds the members of etcd as a controller has recorded them. Without a quorum, k0s does not list
+ * them.
+ */
+async function withRecordedMembers(context: Context, view: ClusterView): Promise<ClusterView> {
+  for (const seen of withData(view)) {
+    const etcdMembers = await guestOf(context, seen)
+      .recordedMembers(context, seen.address)
+      .catch(() => undefined);
+    if (etcdMembers === undefined || seen.k0s === undefined) continue;
+    return { ...view, controllers: [{ ...seen, k0s: { ...seen.k0s, etcdMembers } }] };
+  }
+  return { ...view, controllers: [] };
+}
+
+/**
+ * Resumes a controller. If its `K0sNode` changes it later, a failed start is not an error: the
+ * controller may need that change.
+ */
+async function resume(context: Context, wanted: Inputs, seen: ControllerState): Promise<void> {
+  const guest = guestOf(context, seen);
+  if (!isChangedLater(wanted, seen)) {
+    await guest.resume(context, wanted);
+    return;
+  }
+  try {
+    await guest.resume(context, wanted, BEFORE_CHANGE_SECONDS);
+  } catch (error) {
+    const mayStartLater = hasReason(error, "operation", "deadline");
+    if (context.signal.aborted || !mayStartLater) throw error;
+    context.status(`${seen.name} does not answer: ${error.what}`);
+  }
+}
+
+function isChangedLater({ members }: Inputs, { name, system }: ControllerState): boolean {
+  const { closure } = members[name] ?? {};
+  return closure !== undefined && closure !== system;
+}
+
+/** The VM was imported, and its `K0sNode` will install the system of the site. */
+function getsOurUnit(wanted: Inputs, seen: ControllerState): boolean {
+  return seen.k0s?.cluster === "" && isChangedLater(wanted, seen);
+}
+
+/** k0s is stopped, and its unit is not ours. We do not start such a unit. */
+function startsLater(wanted: Inputs, seen: ControllerState): boolean {
+  const { k0s } = seen;
+  return k0s !== undefined && sleeps(k0s) && getsOurUnit(wanted, seen);
+}
+
+/** k0s is starting by itself, because the guest has just booted. */
+function starts({ stopped, isApiReady }: K0sFacts): boolean {
+  return stopped === undefined && !isApiReady;
+}
+
+function sleeps({ stopped, unit, isRestored }: K0sFacts): boolean {
+  if (isRestored) return true;
+  if (stopped !== undefined) return isResumed(stopped);
+  return ["inactive", "failed"].includes(unit);
+}

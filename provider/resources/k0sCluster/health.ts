@@ -1,0 +1,117 @@
+/** Warnings about problems that will break a cluster, with their remedies. Pure. */
+import { isController } from "../../../contract/names";
+import { expiresSoon } from "../../clients/k0s/k0sGuest";
+import { ProviderError } from "../../base/errors";
+import { apiReady, peersOf } from "../member/view";
+import type { ClusterView } from "../member/view";
+import type { Inputs } from "./state";
+
+/**
+ * The warnings in a preview and in `pulumi-microvm status`. `before`: the inputs of the last
+ * update. Its controllers that have left the site are steps of the plan, not strangers.
+ */
+export function warningsOf(wanted: Inputs, view: ClusterView, before = wanted): string[] {
+  const strangers = unknownEtcdMembers(before, view);
+  const unknown = unknownEtcdMembers(wanted, view).filter((one) => strangers.includes(one));
+  return [
+    ...caWarnings(wanted, view),
+    ...certificateWarnings(wanted, view),
+    ...alarmWarnings(wanted, view),
+    ...unknown.map(
+      (address) =>
+        `etcd of ${wanted.name} has the voting member ${address}, which is not a controller in ` +
+        "the site. If an earlier run began its removal, up finishes that. Otherwise, add it as a " +
+        "controller, or remove it while all other controllers are healthy: on one of them, run " +
+        `k0s etcd leave --peer-address ${address}`,
+    ),
+  ];
+}
+
+/**
+ * The warning comes early, because replacing the CA needs time: k0s does not do it, and the cluster
+ * stops meanwhile.
+ */
+const CA_DAYS = 180;
+export const DAY_MS = 24 * 3600 * 1000;
+const CA_GUIDE = "docs/guides/rotate-keys.md#the-cas-of-k0s";
+
+function caWarnings({ name }: Inputs, view: ClusterView): string[] {
+  const expires = caExpiryOf(view);
+  if (expires === undefined || expires.getTime() - Date.now() > CA_DAYS * DAY_MS) return [];
+  const verb = expires < new Date() ? "expired" : "expires";
+  return [
+    `the CA of ${name} ${verb} on ${day(expires)}. A restart does not renew it. ` +
+      `Plan its replacement: ${CA_GUIDE}`,
+  ];
+}
+
+/** All controllers have the same CA. */
+const caExpiryOf = ({ controllers }: ClusterView): Date | undefined =>
+  controllers.flatMap(({ k0s }) => k0s?.caExpires ?? [])[0];
+
+/** k0s renews the certificates of a controller only when it starts. */
+function certificateWarnings({ members }: Inputs, view: ClusterView): string[] {
+  return [...expiryOf(view)]
+    .filter(([name, expires]) => members[name] !== undefined && expiresSoon({ expires }))
+    .map(([name, expires]) => {
+      const verb = expires.getTime() < Date.now() ? "expired" : "expire";
+      return (
+        `${name}: its certificates of k0s ${verb} on ${day(expires)}. A restart renews them: ` +
+        `change the text of \`restart\` for ${name} in the site, and run up`
+      );
+    });
+}
+
+const ALARMS: Readonly<Record<string, string>> = {
+  NOSPACE:
+    "its database is full, and the cluster accepts no changes. Compact and defragment it, then " +
+    "disarm the alarm: docs/guides/full-etcd.md",
+  CORRUPT:
+    "the data of its members differs, and the cluster rejects all requests. Remove the member " +
+    "that the log of etcd names, then disarm the alarm: docs/guides/full-etcd.md#the-alarm-corrupt",
+};
+
+function alarmWarnings({ name }: Inputs, { controllers }: ClusterView): string[] {
+  const alarms = new Set(controllers.flatMap(({ k0s }) => k0s?.etcdAlarms ?? []));
+  return [...alarms].map(
+    (alarm) => `etcd of ${name} has the alarm ${alarm}: ${ALARMS[alarm] ?? "see its log"}`,
+  );
+}
+
+/** Addresses of etcd members that are not controllers in the site. */
+export function unknownEtcdMembers({ members }: Inputs, view: ClusterView): string[] {
+  const controllers = Object.values(members).filter(({ role }) => isController(role));
+  const known = new Set(controllers.map(({ address }) => address));
+  return (peersOf(view) ?? []).filter((address) => !known.has(address));
+}
+
+/** Throws if certificates have expired. No API answers then, and waiting for one would not help. */
+export function refuseExpired(view: ClusterView): void {
+  if (apiReady(view) !== undefined) return;
+  const now = new Date();
+  const ca = caExpiryOf(view);
+  if (ca !== undefined && ca < now) {
+    const what = `the CA of k0s has expired on ${day(ca)}, so no API answers`;
+    throw new ProviderError("guest", what, `A restart does not renew it: ${CA_GUIDE}`);
+  }
+  const expired = [...expiryOf(view)].filter(([, expires]) => expires < now).map(([name]) => name);
+  if (expired.length === 0) return;
+  throw new ProviderError(
+    "guest",
+    `the certificates of k0s have expired on ${expired.join(", ")}, so no API answers`,
+    "A restart of k0s renews them. Run on each of these: systemctl restart k0s",
+  );
+}
+
+/**
+ * Controller -> when its certificates expire. Uses the guests that were read, and the TLS
+ * connections to the others.
+ */
+function expiryOf({ controllers, certificates }: ClusterView): Map<string, Date> {
+  const seen = controllers.flatMap(({ name, k0s }): [string, Date][] =>
+    k0s?.certificatesExpire === undefined ? [] : [[name, k0s.certificatesExpire]],
+  );
+  return new Map([...(certificates ?? []), ...seen]);
+}
+
+const day = (date: Date): string => date.toISOString().slice(0, 10);

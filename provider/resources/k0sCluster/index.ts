@@ -1,0 +1,240 @@
+/**
+ * `K0sCluster`: the whole cluster. It is created once, or taken over. Its inputs come from the site
+ * and the evaluation, and contain all members. So the resource changes whenever a member changes,
+ * joins or leaves, and its preview can show the order of all steps.
+ */
+import { isController } from "../../../contract/names";
+import { remedyOf } from "../../../contract/changes/kinds";
+import { describeRemoved, removedApis } from "./deprecatedApis";
+import { OTHER_CLUSTER } from "../../clients/k0s/identity";
+import { makeKubeconfig, serverOf, withServer } from "../../clients/k0s/kubeconfig";
+import { ProviderError, isLinkLost } from "../../base/errors";
+import { ANSWER_SECONDS } from "../../clients/host/guest";
+import { within } from "../../base/wait";
+import type { Context, Resource } from "../../lifecycle/resource";
+import { UNKNOWN } from "../../base/wire";
+import { upgradesOf } from "./plan";
+import type { Upgrade } from "./plan";
+import { LOST, observeCluster, stateOf, statusOf } from "./observed";
+import { reportOf } from "./report";
+import { finishRestore } from "./restore";
+import {
+  INTERRUPTED,
+  apiReady,
+  guestOf,
+  readCluster,
+  readControllers,
+  withData,
+} from "../member/view";
+import type { ClusterView } from "../member/view";
+import { removeDead } from "./deadMembers";
+import { foundCluster, isResumed, resumeCluster } from "./founding";
+import {
+  refuseCluster,
+  refuseToLeave,
+  refuseOldMembers,
+  refuseOtherCas,
+  refuseOwner,
+  refuseUnknownMembers,
+} from "./refusals";
+import { removeCluster } from "./removal";
+import { inputs, outputs } from "./state";
+import type { Inputs, State } from "./state";
+import {
+  backUpBeforeUpgrade,
+  refuseImportedBackup,
+  warnWithoutBackup,
+} from "../member/upgradeBackup";
+
+/** Makes a new kubeconfig only if the recorded one is no longer usable. */
+async function withKubeconfig(
+  context: Context,
+  wanted: Inputs,
+  view: ClusterView,
+  state: State,
+): Promise<State> {
+  const moved = { ...state, kubeconfig: withServer(state.kubeconfig, serverOf(wanted.endpoint)) };
+  if (statusOf(wanted, moved) === "valid") return { ...moved, kubeconfigStatus: "valid" };
+  // Any controller of the cluster can sign an identity, even if its API does not answer.
+  const signer = apiReady(view) ?? withData(view)[0];
+  if (signer === undefined) {
+    const all = Object.entries(state.unavailable).map(([name, why]) => `${name}: ${why}`);
+    throw new ProviderError(
+      "guest",
+      `${wanted.name}: no controller can make a kubeconfig: ${all.join("; ")}`,
+      "Start the VMs of the controllers.",
+    );
+  }
+  const guest = guestOf(context, signer);
+  await guest.ensureIdentity(context);
+  const { identity } = await guest.readIdentity(context);
+  if (identity === undefined) {
+    throw new ProviderError("operation", `${signer.name}: k0s made no identity of the provider`);
+  }
+  const kubeconfig = makeKubeconfig(wanted.name, serverOf(wanted.endpoint), identity);
+  const renewed = { ...state, kubeconfig };
+  return { ...renewed, kubeconfigStatus: statusOf(wanted, renewed) };
+}
+
+/**
+ * Reads the controllers again. One that did not answer before may now show data of another cluster.
+ */
+async function lookAgain(
+  context: Context,
+  wanted: Inputs,
+  recorded: State | undefined,
+): Promise<ClusterView> {
+  const view = await readControllers(context, wanted);
+  refuseOtherCas(wanted, view, recorded);
+  refuseOldMembers(wanted, view);
+  return view;
+}
+
+async function converge(
+  context: Context,
+  wanted: Inputs,
+  recorded: State | undefined,
+  before: Inputs | undefined,
+): Promise<State> {
+  const found = await lookAgain(context, wanted, recorded);
+  if (withData(found).length > 0) {
+    await resumeCluster(context, wanted, found);
+    await finishRestore(context, withData(found));
+  } else if (recorded === undefined) await foundCluster(context, wanted, found);
+  await makeIdentities(context, await lookAgain(context, wanted, recorded));
+  const view = await lookAgain(context, wanted, recorded);
+  if (recorded === undefined) refuseUnknownMembers(wanted, view);
+  // If no API answers, the change of a controller may be what brings it back.
+  if (apiReady(view) !== undefined) await removeDead(context, wanted, before);
+  await backUpBeforeUpgrade(context, view);
+  const state = stateOf(context, wanted, view, recorded);
+  if (state !== undefined) return withKubeconfig(context, wanted, view, state);
+  throw new ProviderError("operation", `${wanted.name}: the cluster has no CA after its creation`);
+}
+
+/** Makes an identity on each controller, so that the loss of one controller does not lose it. */
+async function makeIdentities(context: Context, view: ClusterView): Promise<void> {
+  const running = withData(view).filter(({ k0s }) => k0s?.version !== undefined);
+  await Promise.all(running.map((seen) => guestOf(context, seen).ensureIdentity(context)));
+}
+
+/** Explains all steps in their order: as text for people, and as a notice for programs. */
+async function explain(
+  context: Context,
+  wanted: Inputs,
+  before: Inputs | undefined,
+): Promise<string | undefined> {
+  const view = await readCluster(context, wanted, before);
+  const [upgrade] = upgradesOf(wanted, view, before);
+  const remark = upgrade === undefined ? "" : await remarkOn(context, upgrade);
+  const report = reportOf(wanted, view, before, remark);
+  if (report === undefined) return undefined;
+  context.log.notice({ kind: "cluster", urn: context.urn, ...report.plan });
+  return report.text;
+}
+
+/** Lists API versions that clients still use and the upgrade removes. Empty if no API answers. */
+async function remarkOn(context: Context, { to }: Upgrade): Promise<string> {
+  try {
+    const metrics = await context.pool.cluster().metrics(within(context, ANSWER_SECONDS));
+    return describeRemoved(removedApis(metrics, to), to);
+  } catch (error) {
+    if (context.signal.aborted || !isLinkLost(error)) throw error;
+    return "";
+  }
+}
+
+function isUsable(wanted: Inputs, state: State): boolean {
+  return state.kubeconfigStatus !== LOST && statusOf(wanted, state) === "valid";
+}
+
+const FIXED = remedyOf("clusterFixed");
+
+export const k0sCluster: Resource<Inputs, State> = {
+  type: "K0sCluster",
+  description:
+    "A k0s cluster. It is created once on one controller, or taken over by the fingerprint of " +
+    "its CA. Removing the resource stops k0s on all members. Their disks are not touched.",
+  inputs,
+  outputs,
+  secretOutputs: ["kubeconfig"],
+  timeoutSeconds: 1800,
+  id: ({ name }) => name,
+  immutable: {
+    name: FIXED,
+    podNetwork: FIXED,
+    serviceNetwork: FIXED,
+    nodeLocalLoadBalancing: FIXED,
+  },
+  incidental: ["taints"],
+  mirrored: [],
+  keepsInputs: true,
+
+  check({ members }) {
+    const hasController = Object.values(members).some(({ role }) => isController(role));
+    if (hasController) return [];
+    const reason =
+      "must have a controller on a hypervisor without forget: true. If all controllers are lost, " +
+      "see docs/guides/restore-cluster.md#if-a-hypervisor-is-gone";
+    return [{ property: "members", reason }];
+  },
+
+  drift(wanted, state) {
+    const unfinished = Object.entries(state.unavailable).filter(
+      ([, why]) => isResumed(why) || [INTERRUPTED, OTHER_CLUSTER].includes(why),
+    );
+    return [
+      ...(isUsable(wanted, state) ? [] : ["kubeconfigStatus"]),
+      ...(state.ownership === "owned" ? [] : ["ownership"]),
+      ...unfinished.map(([name]) => `unavailable.${name}`),
+      // A pending upgrade counts as drift. So the run that upgrades also plans it, checks it and
+      // makes a backup.
+      ...Object.keys(state.outdated).map((name) => `outdated.${name}`),
+    ];
+  },
+
+  predict(wanted, state) {
+    if (state === undefined) {
+      return {
+        // Unknown even if the site states it. Otherwise, other resources would contact the API
+        // during the preview.
+        caFingerprint: UNKNOWN,
+        founder: UNKNOWN,
+        kubeconfig: UNKNOWN,
+        kubeconfigStatus: "valid",
+        unavailable: {},
+        outdated: {},
+        ownership: "owned",
+      };
+    }
+    const isValid = statusOf(wanted, state) === "valid";
+    return {
+      ...state,
+      kubeconfig: isValid ? state.kubeconfig : UNKNOWN,
+      kubeconfigStatus: "valid",
+      outdated: {},
+      ownership: "owned",
+    };
+  },
+
+  explain: (context, { inputs, before }) => explain(context, inputs, before),
+
+  observe: observeCluster,
+
+  async refuse(context, wanted, _observed, recorded, before) {
+    const view = await readCluster(context, wanted, before);
+    refuseCluster(context, wanted, view, recorded, before);
+    await refuseToLeave(context, wanted, before);
+    warnWithoutBackup(context, view);
+    refuseImportedBackup(context, view);
+    // For a recorded cluster, each update checks the owner.
+    if (recorded === undefined) await refuseOwner(context, wanted, view);
+  },
+
+  converge: (context, wanted, _observed, recorded, before) =>
+    converge(context, wanted, recorded, before),
+
+  owned: ({ ownership }) => ownership === "owned",
+
+  remove: (context, wanted) => removeCluster(context, wanted),
+};

@@ -1,0 +1,227 @@
+/** Derives the outputs of `K0sCluster` from what the controllers report. */
+import { OTHER_CLUSTER, hasIdentity, isOfCluster } from "../../clients/k0s/identity";
+import { translating } from "../../clients/kube/failure";
+import { kubeconfigStatus, serverOf } from "../../clients/k0s/kubeconfig";
+import { isSilence } from "../../base/errors";
+import { stackOwnership } from "../../base/ownership";
+import type { Context } from "../../lifecycle/resource";
+import { within } from "../../base/wait";
+import { systemOf } from "../../clients/host/facts/vmFacts";
+import { ANSWER_SECONDS } from "../../clients/host/guest";
+import { isController } from "../../../contract/names";
+import { membersOf } from "../../clients/k0s/observed";
+import type { Observed } from "../../clients/k0s/observed";
+import { warningsOf } from "./health";
+import { observedMembers, upgradesOf } from "./plan";
+import {
+  apiReady,
+  peersOf,
+  readCluster,
+  readController,
+  readControllers,
+  unavailability,
+  withData,
+} from "../member/view";
+import type { ClusterView, ControllerState } from "../member/view";
+import type { Inputs, Member, State } from "./state";
+
+/**
+ * The status of a kubeconfig if no controller has an identity of the provider. The API cannot be
+ * read then.
+ */
+export const LOST = "lost";
+
+/** Reads the state of the cluster. If nothing is wrong, this takes only one login. */
+export async function observeCluster(
+  context: Context,
+  wanted: Inputs,
+  recorded: State | undefined,
+  before?: Inputs,
+): Promise<State | undefined> {
+  if (recorded !== undefined) context.pool.cluster().bind(recorded.caFingerprint);
+  const whole = recorded && (await wholeView(context, wanted, recorded));
+  const readAll = (): Promise<ClusterView> =>
+    recorded ? readCluster(context, wanted, wanted) : readControllers(context, wanted);
+  const view = whole ?? (await readAll());
+  for (const text of warningsOf(wanted, split(view, recorded).own, before)) {
+    context.log.warning(context.urn, text);
+  }
+  const state = stateOf(context, wanted, view, recorded);
+  return state && { ...state, outdated: outdatedOf(context, wanted, view) };
+}
+
+/**
+ * Members that an `up` can upgrade now -> their version of k0s. Without an API there can be no
+ * backup before an upgrade, and the change of a controller may be what brings the API back. Members
+ * on closed hosts stay as they are.
+ */
+function outdatedOf(
+  { pool }: Pick<Context, "pool">,
+  wanted: Inputs,
+  view: ClusterView,
+): Record<string, string> {
+  if (apiReady(view) === undefined) return {};
+  const open = upgradesOf(wanted, view, wanted).filter(
+    ({ name }) => pool.closed(wanted.members[name]?.host ?? "") === undefined,
+  );
+  return Object.fromEntries(open.map(({ name, from }) => [name, from]));
+}
+
+/**
+ * Reads only one controller. This is enough if that controller has the data of the recorded
+ * cluster, and the API lists all controllers as healthy members. Otherwise returns undefined, and
+ * all controllers must be read.
+ */
+async function wholeView(
+  context: Context,
+  wanted: Inputs,
+  recorded: State,
+): Promise<ClusterView | undefined> {
+  const call = { ...context, ...within(context, ANSWER_SECONDS) };
+  try {
+    const cluster = context.pool.cluster();
+    const name = await cluster.controllerName(call);
+    const member = wanted.members[name];
+    if (member === undefined) return undefined;
+    const [observed, seen] = await Promise.all([
+      translating(wanted.name, cluster.config.name, () => cluster.observe(call)),
+      readController(context, name, member),
+    ]);
+    const isWhole = areWhole(wanted, observed) && shows(context, wanted, recorded, seen);
+    if (!isWhole || !(await runWanted(call, wanted))) return undefined;
+    const { certificates } = observed;
+    const workers = membersOf(cluster.config, observed);
+    return { controllers: [seen], founder: undefined, certificates, workers };
+  } catch (error) {
+    if (context.signal.aborted || !isSilence(error)) throw error;
+    return undefined;
+  }
+}
+
+/** Whether all controllers run the systems of the site, according to their hypervisors. */
+async function runWanted(context: Context, wanted: Inputs): Promise<boolean> {
+  const running = await Promise.all(
+    controllersOf(wanted).map(async ([name, { host, closure }]) => {
+      const vm = (await context.pool.get(host).read(context)).vms.get(name);
+      // An imported VM keeps its system, whatever that is.
+      return vm !== undefined && (closure === undefined || systemOf(vm) === closure);
+    }),
+  );
+  return running.every(Boolean);
+}
+
+/**
+ * Whether the members of etcd are exactly the controllers of the site, and all their APIs answer.
+ */
+export function areWhole(wanted: Inputs, { etcd, answering }: Observed): boolean {
+  const controllers = controllersOf(wanted);
+  const joined = [...etcd.values()].filter(({ isJoined }) => isJoined);
+  return (
+    joined.length === controllers.length &&
+    controllers.every(([, { address }]) =>
+      joined.some(({ name, peerAddress }) => peerAddress === address && answering.has(name)),
+    )
+  );
+}
+
+/**
+ * Whether the controller has the data of the recorded cluster, and lists only controllers of the
+ * site.
+ */
+export function shows(
+  owner: Pick<Context, "urn">,
+  wanted: Inputs,
+  recorded: State,
+  { k0s, ...seen }: ControllerState,
+): boolean {
+  if (k0s === undefined) return false;
+  const peers = peersOf({ controllers: [{ ...seen, k0s }], founder: undefined }) ?? [];
+  const addresses = controllersOf(wanted).map(([, { address }]) => address);
+  return (
+    k0s.isApiReady &&
+    hasIdentity(k0s) &&
+    k0s.caFingerprint === recorded.caFingerprint &&
+    stackOwnership(k0s.record, owner) === "owned" &&
+    peers.toSorted().join() === addresses.toSorted().join()
+  );
+}
+
+const controllersOf = ({ members }: Inputs): [string, Member][] =>
+  Object.entries(members).filter(([, { role }]) => isController(role));
+
+/** `others`: controllers with the data of another cluster. They show nothing about this one. */
+function split(
+  view: ClusterView,
+  recorded: State | undefined,
+): { own: ClusterView; others: ControllerState[] } {
+  const others = withData(view).filter(
+    ({ k0s }) => !isOfCluster(recorded?.caFingerprint, k0s?.caFingerprint),
+  );
+  const controllers = view.controllers.filter((seen) => !others.includes(seen));
+  return { own: { ...view, controllers }, others };
+}
+
+/**
+ * The state that the controllers report. Undefined if none of them has data, and none is recorded.
+ */
+export function stateOf(
+  context: Pick<Context, "urn">,
+  wanted: Inputs,
+  seen: ClusterView,
+  recorded: State | undefined,
+): State | undefined {
+  const { own: view, others } = split(seen, recorded);
+  const caFingerprint = recorded?.caFingerprint ?? withData(view)[0]?.k0s?.caFingerprint;
+  if (caFingerprint === undefined) return undefined;
+  const kubeconfig = recorded?.kubeconfig ?? "";
+  return {
+    caFingerprint,
+    founder: recorded?.founder ?? view.founder ?? "",
+    kubeconfig,
+    kubeconfigStatus: isLost(view) ? LOST : statusOf(wanted, { kubeconfig, caFingerprint }),
+    unavailable: {
+      ...unavailableOf(wanted, view, recorded),
+      ...Object.fromEntries(others.map(({ name }) => [name, OTHER_CLUSTER])),
+    },
+    // The members change after `K0sCluster`. The next refresh finds upgrades that are still
+    // pending.
+    outdated: {},
+    ownership: ownershipOf(context, view) ?? recorded?.ownership ?? "missing",
+  };
+}
+
+/** Whether no readable controller has an identity of the provider. */
+function isLost(view: ClusterView): boolean {
+  const members = withData(view);
+  return members.length > 0 && !members.some(({ k0s }) => k0s !== undefined && hasIdentity(k0s));
+}
+
+function unavailableOf(
+  wanted: Inputs,
+  view: ClusterView,
+  recorded: State | undefined,
+): Record<string, string> {
+  const before = recorded === undefined ? undefined : wanted;
+  const members = observedMembers(wanted, view, before);
+  return Object.fromEntries(
+    view.controllers.flatMap((seen): [string, string][] => {
+      const why = unavailability(seen);
+      const isMember = members.some(({ name }) => name === seen.name);
+      return why === undefined || !isMember ? [] : [[seen.name, why]];
+    }),
+  );
+}
+
+/** The record beside the data of one controller is enough. Undefined if no record could be read. */
+function ownershipOf(context: Pick<Context, "urn">, view: ClusterView): string | undefined {
+  const found = withData(view).map(({ k0s }) => stackOwnership(k0s?.record, context));
+  return found.includes("owned") ? "owned" : found[0];
+}
+
+/** The status of a kubeconfig: `valid`, `expires soon` or `outdated`. */
+export function statusOf(
+  { endpoint }: Inputs,
+  { kubeconfig, caFingerprint }: Pick<State, "kubeconfig" | "caFingerprint">,
+): string {
+  return kubeconfigStatus(kubeconfig, { server: serverOf(endpoint), caFingerprint });
+}

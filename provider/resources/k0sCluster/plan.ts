@@ -1,0 +1,198 @@
+/** Plans the steps from the observed cluster to the site's cluster. Pure. */
+import { findMember, minorOf, workersOf } from "../../clients/k0s/members";
+import type { ObservedMember, Runs, WantedMember } from "../../clients/k0s/members";
+import { planOf } from "../../rollout/plan";
+import type { Plan } from "../../rollout/plan";
+import { apiReady, peersOf, withData } from "../member/view";
+import type { ClusterView, ControllerState } from "../member/view";
+import { recordedMembers } from "./state";
+import type { Inputs, Member } from "./state";
+
+/**
+ * The cluster exists if the stack has recorded it, if the site names its CA, or if a controller has
+ * data.
+ */
+export function planOfCluster(wanted: Inputs, view: ClusterView, before: Inputs | undefined): Plan {
+  const isKnown = before !== undefined || wanted.caFingerprint !== undefined;
+  const exists = isKnown || withData(view).length > 0;
+  const observed = exists ? observedMembers(wanted, view, before) : undefined;
+  const desired = {
+    members: Object.entries(wanted.members).map(([name, member]) => {
+      const stays = isImported(member) || view.closed?.includes(member.host) === true;
+      const found = stays ? findMember(observed ?? [], name)?.runs : undefined;
+      return { ...wantedMember([name, member]), ...(found && { runs: found }) };
+    }),
+    maxUnavailable: wanted.maxUnavailable,
+    ...(view.founder !== undefined && { founder: view.founder }),
+  };
+  return planOf(desired, observed);
+}
+
+/** The site states no system for an imported VM, so the VM keeps its own. */
+export const isImported = ({ closure }: Member): boolean => closure === undefined;
+
+/** The upgrade of a member to another minor version of k0s. */
+export interface Upgrade {
+  name: string;
+  from: string;
+  to: string;
+}
+
+/**
+ * Upgrades that the site wants and that are not done yet. An earlier run may have recorded them.
+ */
+export function upgradesOf(
+  wanted: Inputs,
+  view: ClusterView,
+  before: Inputs | undefined,
+): Upgrade[] {
+  return observedMembers(wanted, view, before).flatMap(({ name, runs }) => {
+    const to = wanted.members[name]?.k0sVersion;
+    const isOlder = to !== undefined && runs !== undefined && minorOf(runs.version) < minorOf(to);
+    return isOlder ? [{ name, from: runs.version, to }] : [];
+  });
+}
+
+function wantedMember([name, member]: [string, Member]): WantedMember {
+  const { role, host } = member;
+  return { name, role, host, runs: runsAs(member) };
+}
+
+/** The members according to the controllers and the API. */
+export function observedMembers(
+  wanted: Inputs,
+  view: ClusterView,
+  before: Inputs | undefined,
+): ObservedMember[] {
+  const recorded = recordedMembers(wanted, before);
+  const peers = peersOf(view);
+  const answers = apiReady(view) !== undefined;
+  const controllers = view.controllers
+    .filter((seen) => isMember(seen, peers, recorded))
+    .map((seen): ObservedMember => {
+      const { name, k0s, absence, isForgotten = false } = seen;
+      const listed = findMember(view.workers ?? [], name);
+      return {
+        name,
+        role: recorded[name]?.role ?? seen.role,
+        etcd: "voter",
+        // A guest that is busy may answer too late, so the API counts too.
+        isHealthy: k0s?.isApiReady === true || listed?.isHealthy === true,
+        ...(listed?.isDrained === true && { isDrained: true }),
+        ...(absence === "not contacted" && !isForgotten && { isInMaintenance: true }),
+        hasLostData: k0s !== undefined && !k0s.hasData,
+        ...(isForgotten && { isForgotten }),
+        runs: runsOf(seen, wanted.members[name], recorded[name], answers),
+      };
+    });
+  return [...controllers, ...workersOfCluster(wanted, view, recorded)];
+}
+
+/**
+ * The workers according to the API. If it does not answer, recorded members and imported VMs count
+ * as healthy. The recorded role is used, because `workers` has the roles of the site.
+ *
+ * What a worker runs also comes from the record. With `onNextBoot`, the last update may only have
+ * installed it. Only the `K0sNode` of the worker shows this pending change.
+ */
+function workersOfCluster(
+  wanted: Inputs,
+  { workers }: ClusterView,
+  recorded: Inputs["members"],
+): ObservedMember[] {
+  const imported = Object.entries(wanted.members).filter(([, member]) => isImported(member));
+  const present = { ...Object.fromEntries(imported), ...recorded };
+  const known = workers ?? Object.entries(present).map(wantedMember).map(asHealthy);
+  const asRecorded = known.map((one) => ({ ...one, role: recorded[one.name]?.role ?? one.role }));
+  return workersOf(asRecorded).map((worker) => {
+    const own = wanted.members[worker.name];
+    const member = recorded[worker.name] ?? own;
+    const before = member && runsBefore(member, own);
+    return { ...worker, runs: before && withMinorOf(worker, before, own?.k0sVersion) };
+  });
+}
+
+/**
+ * Corrects the recorded version of k0s. After a failed upgrade, the record has a minor version that
+ * the node does not run yet, so the version of the node counts. The version of a stopped VM is
+ * outdated. It only shows whether the VM has ever run the recorded one. `to`: the version of the
+ * site.
+ */
+function withMinorOf({ kubelet = "", isStopped }: ObservedMember, runs: Runs, to = ""): Runs {
+  if (isStopped === true) {
+    const isReverted = goesBack(runs, to) && minorOf(kubelet) <= minorOf(to);
+    return isReverted ? { ...runs, version: to } : runs;
+  }
+  const isOther = kubelet !== "" && minorOf(kubelet) !== minorOf(runs.version);
+  return isOther ? { ...runs, version: kubelet.replace(/^v/, "") } : runs;
+}
+
+/**
+ * The site has an older minor version than the record. A failed upgrade may have left that record.
+ */
+const goesBack = ({ version }: Runs, to = ""): boolean => minorOf(to) < minorOf(version);
+
+function asHealthy(member: WantedMember): ObservedMember {
+  return { ...member, isHealthy: true, hasLostData: false };
+}
+
+/**
+ * Whether the controller belongs to the cluster. The member list of etcd decides. Without it, the
+ * controller's data decides, or the record if the guest cannot be read.
+ */
+function isMember(
+  { name, address, k0s }: ControllerState,
+  peers: readonly string[] | undefined,
+  recorded: Inputs["members"],
+): boolean {
+  if (peers !== undefined) return peers.includes(address);
+  return k0s === undefined ? recorded[name] !== undefined : k0s.hasData;
+}
+
+/**
+ * What a controller runs. The guest shows its system, and its version of k0s if k0s answers. The
+ * hypervisor shows the hardware. The rest comes from the record of the last update, unless
+ * the guest runs another system: the update may have failed, or only installed it.
+ *
+ * A failed upgrade may not have reached a controller that is off. If another controller `answers`,
+ * the site may go back to the older version.
+ */
+function runsOf(
+  { system, bootedHardware, k0s, absence, ...own }: ControllerState,
+  wanted: Member | undefined,
+  recorded: Member | undefined,
+  answers: boolean,
+): ObservedMember["runs"] {
+  const last = recorded ?? wanted ?? own;
+  const isOther = ![undefined, "", last.closure].includes(system);
+  const member = isOther ? { ...last, closure: undefined, k0sUnit: undefined } : last;
+  const before = runsBefore(member, wanted);
+  const isOff = absence === "stopped" || absence === "not contacted";
+  const isReverted = answers && isOff && goesBack(before, wanted?.k0sVersion);
+  const hasSystem = wanted !== undefined && (isReverted || system === wanted.closure);
+  const { closure, k0s: unit, version } = hasSystem ? runsAs(wanted) : before;
+  const shown = k0s?.version?.replace(/^v/, "") ?? version;
+  const hardware = bootedHardware ?? before.hardware;
+  return { ...before, closure, k0s: unit, version: shown, hardware };
+}
+
+/**
+ * What the member runs according to the last update. The record of an imported VM has no system, so
+ * any system of the site is a change. The version of k0s is unknown until k0s or the node reports
+ * it. Until then, the version of the site is used.
+ */
+function runsBefore(member: Member, wanted: Member | undefined): Runs {
+  return runsAs({ ...member, k0sVersion: member.k0sVersion ?? wanted?.k0sVersion });
+}
+
+function runsAs({
+  closure = "",
+  k0sUnit = "",
+  k0sVersion = "",
+  hardware,
+  restart,
+  running,
+  updatePolicy,
+}: Member): Runs {
+  return { closure, k0s: k0sUnit, version: k0sVersion, hardware, restart, running, updatePolicy };
+}

@@ -1,0 +1,287 @@
+/**
+ * Restores a cluster that has lost its quorum or its data. The target is the controller that made
+ * the backup, or another one if its hypervisor is gone. The data of the other controllers is set
+ * aside, and the next `up` joins them again. Each step can be repeated. See docs/decisions/0024.
+ */
+import type { Readable } from "node:stream";
+import { isController, isWorker } from "../../../contract/names";
+import { isForgotten, refuseIfClosed } from "../../lifecycle/closedHosts";
+import type { ClusterConfig, ClusterMember } from "../../base/clusterConfig";
+import { serverOf } from "../../clients/k0s/kubeconfig";
+import { ProviderError, asError, messageOf } from "../../base/errors";
+import type { Context } from "../../lifecycle/resource";
+import { untilInTime } from "../shared/turn";
+import { contact, guestOf } from "../member/view";
+import type { Contact, ControllerState, GuestPlace } from "../member/view";
+
+/** The cluster and the controller that a backup comes from. */
+export interface Origin {
+  cluster: string;
+  /** The address of the controller that made the backup. */
+  address: string;
+  /** The fingerprint of the cluster's CA: `AB:CD:...`. */
+  caFingerprint: string;
+}
+
+export type Controller = GuestPlace & Contact;
+
+export interface RestorePlan {
+  target: GuestPlace;
+  /** Controllers whose guests answer, except the target. */
+  others: GuestPlace[];
+  /** Members that run a kubelet, except the target. */
+  kubelets: GuestPlace[];
+  /**
+   * Controllers whose API answers. If there are any, the cluster has a quorum, and a restore loses
+   * data. Empty if an interrupted restore continues.
+   */
+  answering: string[];
+}
+
+/**
+ * Plans a restore. Refuses a backup of another cluster before it contacts a host. `recordedCa`:
+ * undefined if the stack has not recorded the cluster.
+ */
+export async function planRestore(
+  context: Context,
+  origin: Origin,
+  recordedCa: string | undefined,
+): Promise<RestorePlan> {
+  const { config } = context.pool.cluster();
+  refuseOther(config, origin, recordedCa);
+  const controllers = placesOf(config).filter(({ role }) => isController(role));
+  const seen = await Promise.all(
+    controllers.map(async (place): Promise<Controller> => ({
+      ...place,
+      ...(await contact(context, place)),
+    })),
+  );
+  return planOf(config, origin, seen, recordedCa !== undefined);
+}
+
+export function refuseOther(
+  { name }: ClusterConfig,
+  origin: Origin,
+  recordedCa = origin.caFingerprint,
+): void {
+  if (origin.cluster === name && origin.caFingerprint === recordedCa) return;
+  throw new ProviderError(
+    "foreign",
+    `the backup is of the cluster ${origin.cluster} with the CA ${origin.caFingerprint}, ` +
+      `not of ${name} with the CA ${recordedCa}; nothing was changed`,
+    "Use a backup of this cluster. To list them, run: pulumi-microvm backup list",
+  );
+}
+
+/** Refuses a restore if another controller may still run. */
+export function planOf(
+  config: ClusterConfig,
+  { address }: Origin,
+  controllers: readonly Controller[],
+  isRecorded = true,
+): RestorePlan {
+  const maker = controllers.find((one) => one.address === address);
+  if (maker === undefined) {
+    throw new ProviderError(
+      "input",
+      `the backup was made by the controller at ${address}, which is not in the site`,
+      "Add a controller with this address and its previous host name to the site.",
+    );
+  }
+  const target = maker.isForgotten === true ? replacementOf(maker, controllers) : maker;
+  const hasBegun = isBegun(target);
+  for (const one of controllers) {
+    refuseImported(one);
+    refuseUnseen(one, one === target);
+    if (!isRecorded && !hasBegun) refuseUnrecorded(one);
+  }
+  return {
+    target,
+    others: controllers.filter((one) => one !== target && one.k0s !== undefined),
+    kubelets: kubeletsBeside(config, target),
+    answering: hasBegun ? [] : controllers.filter(answers).map(({ name }) => name),
+  };
+}
+
+/**
+ * Selects the first usable controller of the site, so that an interrupted restore continues on the
+ * same one.
+ */
+function replacementOf({ name, host }: Controller, controllers: readonly Controller[]): Controller {
+  const found = controllers.find((one) => one.isForgotten !== true && one.absence !== "no k0s");
+  if (found !== undefined) return found;
+  throw new ProviderError(
+    "input",
+    `the backup is of ${name}, and ${host} has forget: true; the site has no other controller`,
+    "Add a controller on another hypervisor, and run pulumi up. This run fails, because no " +
+      "controller answers yet. Then run the restore again.",
+  );
+}
+
+const answers = ({ k0s }: Controller): boolean => k0s?.isApiReady === true && !k0s.isRestored;
+
+/**
+ * Whether a restore on the target has begun. k0s stops there first, and a mark stays until the
+ * restore has ended.
+ */
+const isBegun = (target: Controller): boolean =>
+  target.k0s?.isRestored === true || target.k0s?.stopped === reasonOf(target);
+
+/** Why k0s is stopped on the controllers. */
+const reasonOf = (target: { name: string }): string => `a backup is restored on ${target.name}`;
+
+/** Without the condition of our unit, k0s would create another cluster when its data is missing. */
+function refuseImported({ name, k0s }: Controller): void {
+  if (k0s?.cluster !== "") return;
+  throw new ProviderError(
+    "checks",
+    `${name} was imported, and its k0s could create another cluster without its data; nothing ` +
+      "was changed",
+    "Remove import: true from this VM, and run pulumi up to install its system. An error that no " +
+      "controller answers is expected. Then run the restore again.",
+  );
+}
+
+/** Data that the stack has not recorded can belong to another stack, or to a newer cluster. */
+function refuseUnrecorded({ name, k0s }: Controller): void {
+  if (k0s?.hasData !== true) return;
+  throw new ProviderError(
+    "foreign",
+    `${name} has data of a cluster that the stack has not recorded; nothing was changed`,
+    "Run pulumi up. It takes the cluster over, or says why it cannot.",
+  );
+}
+
+/**
+ * Refuses if a controller cannot be emptied. It would continue the old cluster, now or when its VM
+ * starts again. The same applies to a new VM with the old volume.
+ */
+function refuseUnseen({ name, absence, error, isForgotten }: Controller, isTarget: boolean): void {
+  if (absence === undefined) return;
+  if (!isTarget && (absence === "no k0s" || isForgotten === true)) return;
+  if (absence === "silent") throw asError(error);
+  throw new ProviderError(
+    "guest",
+    `${name}: ${absence}; nothing was changed`,
+    "Run pulumi up to start the VM. This run fails, because no controller answers yet. If the " +
+      "host is in maintenance, end the maintenance first. If it is gone, set forget: true for it.",
+  );
+}
+
+function kubeletsBeside(config: ClusterConfig, { name }: { name: string }): GuestPlace[] {
+  return placesOf(config).filter((one) => isWorker(one.role) && one.name !== name);
+}
+
+const placesOf = ({ members }: ClusterConfig): (ClusterMember & { name: string })[] =>
+  Object.entries(members).map(([name, member]) => ({ name, ...member }));
+
+/**
+ * Restores the backup. Returns the members whose kubelet could not be restarted, with the reason.
+ * If it throws `late`, nothing was changed, and the cluster may work again. The caller must then
+ * make a new plan.
+ */
+export async function restoreCluster(
+  context: Context,
+  { target, others, kubelets }: RestorePlan,
+  archive: () => Readable,
+): Promise<Map<string, string>> {
+  const { config } = context.pool.cluster();
+  const reason = reasonOf(target);
+  // Opens the archive before any change. The user may have to enter the key again, and may make a
+  // mistake.
+  const data = await begun(archive());
+  try {
+    context.status("stopping k0s on the controllers, and setting their data aside");
+    await guestOf(context, target).setControlPlaneAside(context, reason);
+    // The restore has begun, so a wait on another controller needs no new plan.
+    await Promise.all(
+      others.map((one) =>
+        untilInTime(context, () => guestOf(context, one).setControlPlaneAside(context, reason)),
+      ),
+    );
+  } catch (error) {
+    data.destroy();
+    throw error;
+  }
+  const guest = guestOf(context, target);
+  context.status(`restoring the backup on ${target.name}`);
+  await guest.restore(context, data, hostNamesOf(config));
+  context.status("starting k0s, and removing what belongs to members of the old cluster");
+  // k0s resumes with the restored data. Without data it would not start, so it never creates
+  // another cluster.
+  await guest.join(context, { token: "", cluster: config.name });
+  await guest.retireToken(context);
+  return restartAndEnd(context, target, kubelets);
+}
+
+/**
+ * Does the remaining steps of an interrupted restore. `resumed`: the controllers that run again.
+ */
+export async function finishRestore(
+  context: Context,
+  resumed: readonly ControllerState[],
+): Promise<void> {
+  const restored = resumed.find(({ k0s }) => k0s?.isRestored === true);
+  if (restored === undefined) return;
+  const kubelets = kubeletsBeside(context.pool.cluster().config, restored);
+  for (const [name, why] of await restartAndEnd(context, restored, kubelets)) {
+    const text = `restart ${name}, since the cluster was restored: ${why}`;
+    context.log.warning(context.urn, text);
+  }
+}
+
+/** Waits until the stream has data. Rejects if it fails before. */
+function begun(stream: Readable): Promise<Readable> {
+  return new Promise((resolve, reject) => {
+    stream.once("readable", () => resolve(stream));
+    stream.once("error", reject);
+  });
+}
+
+/**
+ * Restarts the kubelets before it ends the restore. If this is interrupted, the next `up` repeats
+ * it.
+ */
+async function restartAndEnd(
+  context: Context,
+  target: GuestPlace,
+  kubelets: readonly GuestPlace[],
+): Promise<Map<string, string>> {
+  const { endpoint = target.address } = context.pool.cluster().config;
+  const failed = await restartAll(context, kubelets, serverOf(endpoint));
+  const guest = guestOf(context, target);
+  await untilInTime(context, () => guest.endRestore(context));
+  return failed;
+}
+
+/**
+ * Restarts kubelets and containers. They have seen newer objects than the restored API has, and
+ * would wait for still newer ones. `server`: the URL of the API, because the controllers that a
+ * kubelet knows may be gone.
+ */
+async function restartAll(
+  context: Context,
+  members: readonly GuestPlace[],
+  server: string,
+): Promise<Map<string, string>> {
+  context.status("restarting the kubelets");
+  const failed = new Map<string, string>();
+  await Promise.all(
+    members.map(async (one) => {
+      const { host } = one;
+      if (isForgotten(context, { host })) return;
+      try {
+        refuseIfClosed(context, { host }, "restarted");
+        const guest = guestOf(context, one);
+        await untilInTime(context, () => guest.restart(context, server));
+      } catch (error) {
+        if (context.signal.aborted) throw error;
+        failed.set(one.name, messageOf(error));
+      }
+    }),
+  );
+  return failed;
+}
+
+const hostNamesOf = ({ members }: ClusterConfig): string[] =>
+  Object.entries(members).map(([name, { hostName }]) => hostName ?? name);

@@ -1,0 +1,206 @@
+/**
+ * Changes the VM of a member (system, hardware, restart, stop) in its turn, when the cluster allows
+ * it. See docs/decisions/0022.
+ */
+import { isController } from "../../../contract/names";
+import type { ClusterAccess } from "../../clients/k0s/access";
+import { API_PORT, ETCD_PORT } from "../../base/clusterConfig";
+import { disrupt } from "../../rollout/disruption";
+import { awaitCluster } from "../../clients/k0s/waiting";
+import { ProviderError, isLinkLost, isRefused, isTurnedAway, messageOf } from "../../base/errors";
+import { ANSWER_SECONDS, isListening } from "../../clients/host/guest";
+import type { RolloutQueue } from "../../clients/host/rolloutQueue";
+import { Wait, within } from "../../base/wait";
+import type { Context } from "../../lifecycle/resource";
+import { TURN_SECONDS, untilInTime } from "../shared/turn";
+import { asFound } from "../vm/memberVm";
+import { requireRunner } from "../vm/runner";
+import { contact, guestOf } from "../member/view";
+import { joinCluster } from "./join";
+import { k0sVersionOf } from "./preview";
+import { isUpgrade } from "./refusals";
+import { isReady } from "./state";
+import type { Inputs } from "./state";
+import { changeVm, courseOf, findVm, hasChange, pendingOf, secondsOf } from "./vm";
+import { backUpDaily } from "../member/upgradeBackup";
+
+/**
+ * The order in which waiting controllers get their turn. Those that are down come first, because
+ * others may need them.
+ */
+export const RANKS = { down: 0, joins: 1, healthy: 2 } as const;
+
+export function turnOf(context: Context, { name }: Pick<Inputs, "name">): Wait {
+  return new Wait(name, within(context, TURN_SECONDS));
+}
+
+/**
+ * Runs the work in the member's turn. Controllers change one at a time, and workers up to
+ * `maxUnavailable`. No change starts after a failure. The lowest rank comes first.
+ */
+export function changeInTurn<T>(
+  context: Context,
+  node: Inputs,
+  rank: number,
+  work: () => Promise<T>,
+): Promise<T> {
+  const options = { name: node.name, onQueue: context.status, rank };
+  return queueOf(context, node).run(turnOf(context, node), work, options);
+}
+
+function queueOf(context: Context, { role }: Pick<Inputs, "role">): RolloutQueue {
+  const { controllers, workers } = context.pool.cluster().changes;
+  return isController(role) ? controllers : workers;
+}
+
+/** Does nothing if the VM is as the site wants it. `before`: the inputs of the last change. */
+export async function changeMember(
+  context: Context,
+  node: Inputs,
+  before: Inputs | undefined,
+): Promise<void> {
+  const found = await findVm(context, node);
+  if (!hasChange(found)) return;
+  requireRunner(found.facts, found.wanted, { urn: found.owner });
+  if (pendingOf(found) === "install") return changeVm(context, node, found);
+  const cluster = context.pool.cluster();
+  // A member that is down comes first. Its change makes nothing unavailable, and may repair it.
+  const rank = (await isHealthyNow(context, cluster, node)) ? RANKS.healthy : RANKS.down;
+  // After a wait on the host, the cluster must allow the change again.
+  const isSeen = await changeInTurn(context, node, rank, () =>
+    untilInTime(context, () => changeNow(context, cluster, node, before)),
+  );
+  // This waits after the turn has ended, because the quorum may need the change of the next
+  // controller too.
+  if (!isSeen && node.vm?.running === true) await awaitApi(context, cluster, node);
+}
+
+async function isHealthyNow(
+  context: Context,
+  cluster: ClusterAccess,
+  node: Inputs,
+): Promise<boolean> {
+  return (await answers(context, cluster)) && isReady(node, await cluster.observe(context));
+}
+
+async function answers(context: Context, cluster: ClusterAccess): Promise<boolean> {
+  try {
+    await cluster.observeAgain(context);
+    return true;
+  } catch (error) {
+    if (context.signal.aborted || !isLinkLost(error)) throw error;
+    return false;
+  }
+}
+
+/** Returns false if no API answered. Then nobody has checked whether the member came back. */
+async function changeNow(
+  context: Context,
+  cluster: ClusterAccess,
+  node: Inputs,
+  before: Inputs | undefined,
+): Promise<boolean> {
+  const found = await findVm(context, node);
+  if (found === undefined) return true;
+  const change = (requireAllowed?: () => Promise<void>): Promise<void> =>
+    changeVm(context, node, found, async () => {
+      // Another change may have failed during the drain or a wait.
+      queueOf(context, node).refuseAfterFailure(node.name);
+      await requireAllowed?.();
+    });
+  if (!(await answers(context, cluster)) && (await mayBringApiBack(context, node))) {
+    await change();
+    return false;
+  }
+  // `K0sCluster` makes this backup, but with `--target` the engine may have skipped it.
+  if (isController(node.role)) {
+    const running = await k0sVersionOf(context, node, before);
+    if (isUpgrade(running, node.k0sVersion)) await backUpDaily(context);
+  }
+  const course = courseOf(found, node, before);
+  const call = { ...context, workSeconds: secondsOf(context, node) };
+  // If no API answers, this throws an error with the reason of each controller.
+  await disrupt({ call, cluster, members: [node], action: "change", course }, async (allowed) => {
+    await change(allowed);
+    if (course !== "stop") await joinIfK0sStaysOff(context, cluster, node);
+  });
+  return true;
+}
+
+/**
+ * Joins the member again if k0s does not start by itself: on a new volume, after a restore has set
+ * its data aside, or after an interrupted leave (k0s-condition.sh). Otherwise, the change would
+ * time out.
+ */
+async function joinIfK0sStaysOff(
+  context: Context,
+  cluster: ClusterAccess,
+  node: Inputs,
+): Promise<void> {
+  const guest = guestOf(context, node);
+  const k0s = await guest.readAgain(within(context, ANSWER_SECONDS)).catch(() => undefined);
+  if (k0s === undefined || (k0s.hasData && k0s.stopped === undefined)) return;
+  try {
+    const { endToken } = await joinCluster({ call: context, cluster, guest, wanted: node });
+    await endToken();
+  } catch (error) {
+    // The VM has changed already, so a refused join is a failure, and no other member may change.
+    throw isRefused(error) ? new ProviderError("operation", error.what, error.remedy) : error;
+  }
+}
+
+/**
+ * Whether to change this member although no API answers. Without an API, nothing can be drained,
+ * and the quorum is unknown. Only a controller that is down itself may change, because its API may
+ * be what is missing.
+ */
+async function mayBringApiBack(context: Context, node: Inputs): Promise<boolean> {
+  if (!isController(node.role)) return false;
+  const { absence, k0s, error } = await contact(context, node, true);
+  if (absence !== "silent") return k0s?.isApiReady !== true;
+  if (isTurnedAway(error)) throw error;
+  const [silence = ""] = messageOf(error).split("\n");
+  await refuseIfListening(context, node, silence);
+  return true;
+}
+
+/**
+ * Throws if etcd or the API of the guest listens, because its etcd may still work. `silence`: why
+ * the guest cannot be read.
+ */
+async function refuseIfListening(context: Context, node: Inputs, silence: string): Promise<void> {
+  const { name, host } = node;
+  // The ports are checked one after the other. A broken connection to the hypervisor then ends only
+  // one check.
+  for (const port of [ETCD_PORT, API_PORT]) {
+    if (!(await isListening(context.pool.get(host), context, node, port))) continue;
+    throw new ProviderError(
+      "checks",
+      `${name} is not changed: no API of the cluster answers, and etcd may need its vote. ` +
+        `Its port ${port} is open, but its guest cannot be read: ${silence}`,
+      `Check what the guest prints: journalctl -u microvm@${name} on ${host}`,
+    );
+  }
+}
+
+async function awaitApi(context: Context, cluster: ClusterAccess, node: Inputs): Promise<void> {
+  await awaitCluster(context, cluster, {
+    name: node.name,
+    what: "its API answers again",
+    seconds: secondsOf(context, node),
+    until: (observed) => isReady(node, observed),
+    remedy: `Check journalctl -u k0s in ${node.name}.`,
+  });
+}
+
+/**
+ * Records on the host that the VM has joined. From then on, `K0sNode` changes the VM. The installed
+ * system stays, because an imported VM may have another one. Returns false if this was recorded
+ * before.
+ */
+export async function recordMember(context: Context, node: Inputs): Promise<boolean> {
+  const found = await findVm(context, node);
+  if (found === undefined || pendingOf(found) !== "record") return false;
+  await changeVm(context, node, { ...found, wanted: asFound(found.wanted, found.state) });
+  return true;
+}

@@ -1,0 +1,261 @@
+/**
+ * `K0sNode`: one member of the cluster. Reads the member from lists of the API, which all nodes
+ * share, and from its hypervisor. Contacts the guest only when the member joins, changes or leaves,
+ * or gets other taints.
+ */
+import { isController } from "../../../contract/names";
+import { remedyOf } from "../../../contract/changes/kinds";
+import { translating } from "../../clients/kube/failure";
+import type { Observed } from "../../clients/k0s/observed";
+import { PartialFailure, ProviderError, asError, isLinkLost } from "../../base/errors";
+import type { Context, Resource } from "../../lifecycle/resource";
+import { UNKNOWN } from "../../base/wire";
+import type { ValueMap } from "../../base/wire";
+import { guestOf } from "../member/view";
+import { hasJoined, joinCluster } from "./join";
+import type { Joined } from "./join";
+import { RANKS, changeInTurn, changeMember, recordMember, turnOf } from "./change";
+import { leaveCluster } from "./leave";
+import { markNode, recordTaints, warnOfReplacedLabels } from "./marks";
+import { explainChange, refuseChange } from "./preview";
+import { reach } from "./reach";
+import { refuseImported, refuseTakenAddress, refuseTakenName } from "./refusals";
+import {
+  JOINING,
+  inputs,
+  isReady,
+  isWhole,
+  outputs,
+  stateAfter,
+  stateOf,
+  statusAfter,
+  vmStateOf,
+} from "./state";
+import type { Inputs, State } from "./state";
+import { changeUnreachable, findVm, hasChange } from "./vm";
+import { isFormerName, isSameMachine } from "../shared/renamed";
+import { untilInTime } from "../shared/turn";
+
+/**
+ * Creates a member. If the join fails after it has begun, the guest continues it and can get a
+ * vote. So the member is recorded anyway, and leaves etcd if the site removes it.
+ */
+async function create(context: Context, wanted: Inputs): Promise<State> {
+  const progress = { hasBegun: false };
+  const onBegin = (): void => {
+    progress.hasBegun = true;
+  };
+  try {
+    return await translated(wanted, () => converge(context, wanted, undefined, undefined, onBegin));
+  } catch (error) {
+    throw progress.hasBegun ? new PartialFailure(JOINING, asError(error)) : error;
+  }
+}
+
+async function converge(
+  context: Context,
+  wanted: Inputs,
+  recorded: State | undefined,
+  before: Inputs | undefined,
+  onBegin?: () => void,
+): Promise<State> {
+  const cluster = context.pool.cluster();
+  const change = async (): Promise<void> => {
+    await recordTaints(context, wanted, before);
+    await changeMember(context, wanted, before);
+  };
+  if (recorded !== undefined) await change();
+  let observed = await cluster.observeAgain(context);
+  refuseTakenAddress(wanted, observed);
+  if (recorded === undefined) refuseTakenName(wanted, observed);
+  if (wanted.vm?.running !== false) {
+    if (recorded === undefined) await changeUnreachable(context, wanted);
+    // Also finishes an interrupted join, which may have left its token.
+    const joins = !isWhole(recorded) || !isReady(wanted, observed);
+    if (joins) observed = await join(context, wanted, observed, onBegin);
+    const isNew = await recordMember(context, wanted);
+    // The cluster had lost this member, and its VM may need a change too.
+    if (recorded === undefined && !isNew) await change();
+  }
+  observed = await markNode(context, cluster, wanted, observed, recorded);
+  const state = stateOf(wanted, observed, await findVm(context, wanted));
+  if (state !== undefined) return state;
+  throw new ProviderError("operation", `${wanted.name}: the cluster does not list it`);
+}
+
+/** Joins the cluster. Controllers join one at a time, and no more join after a failure. */
+async function join(
+  context: Context,
+  wanted: Inputs,
+  seen: Observed,
+  onBegin?: () => void,
+): Promise<Observed> {
+  const cluster = context.pool.cluster();
+  const guest = guestOf(context, wanted);
+  const joining = { call: context, cluster, guest, wanted, onBegin };
+  // The member is complete, so it does not have to wait for its turn.
+  if (onBegin !== undefined && (await hasJoined(joining, seen))) {
+    onBegin();
+    return seen;
+  }
+  const work = (): Promise<Joined> => joinCluster(joining);
+  // Without `onBegin`, the node is a member already, or its join began in an earlier run.
+  const rank = onBegin === undefined ? RANKS.down : RANKS.joins;
+  const joined = isController(wanted.role) ? changeInTurn(context, wanted, rank, work) : work();
+  const { observed, endToken } = await joined;
+  // Must happen before the member is recorded. For a recorded member, the next run does not end the
+  // token.
+  await endToken();
+  return observed;
+}
+
+async function remove(context: Context, wanted: Inputs): Promise<void> {
+  const cluster = context.pool.cluster();
+  const limiter = isController(wanted.role) ? cluster.memberships : cluster.disruptions;
+  const leave = async (): Promise<void> =>
+    leaveCluster({ call: context, cluster, wanted, ...(await reach(context, wanted)) });
+  // The turn may come hours later, so this contacts the guest only then.
+  const work = (): Promise<void> => untilInTime(context, leave);
+  const options = { name: wanted.name, onQueue: context.status };
+  await limiter.run(turnOf(context, wanted), work, options);
+  // If the VM stays without its role, its postponed change can happen now.
+  await cluster.afterLeaving.get(wanted.name)?.(context);
+}
+
+/** Turns errors of the API into errors of the provider. */
+function translated<T>({ name: vm, cluster }: Inputs, work: () => Promise<T>): Promise<T> {
+  return translating(vm, cluster, work);
+}
+
+function lookAt(context: Context, wanted: Inputs): Promise<Observed> {
+  return translated(wanted, () => context.pool.cluster().observe(context));
+}
+
+function vmAfter({ vm, imported }: Inputs, state: State | undefined): ValueMap {
+  const { running = UNKNOWN, runner = UNKNOWN, stale = UNKNOWN } = state ?? {};
+  if (imported) return { running, runner, stale };
+  return {
+    running: vm?.running ?? true,
+    runner: vm?.runner ?? "",
+    stale: vm?.updatePolicy === "onNextBoot" ? UNKNOWN : false,
+  };
+}
+
+const REJOIN = "Remove the role of this VM, run up, then set the new value.";
+
+export const k0sNode: Resource<Inputs, State> = {
+  type: "K0sNode",
+  description:
+    "A member of a k0s cluster. Joins the cluster, sets labels and taints, and changes the VM in " +
+    "a rolling update. Drains the node before a restart and before a removal. A removal also " +
+    "takes the member out of etcd and stops k0s. The disks of the VM do not change.",
+  inputs,
+  outputs,
+  timeoutSeconds: 1800,
+  immutable: {
+    host: remedyOf("move"),
+    machineId: "This is another machine.",
+    name: REJOIN,
+    hostName: REJOIN,
+    address: REJOIN,
+    cluster: REJOIN,
+  },
+  incidental: [
+    "renamedFrom",
+    "vm.bridge",
+    "vm.mac",
+    "vm.vsockCid",
+    "vm.shareSources",
+    "vm.hardware",
+    "vm.hardwareParts",
+    "vm.closureInfo",
+    "vm.liveSwitch",
+    "vm.updatePolicy",
+    "vm.switchTimeoutSeconds",
+    "vm.startTimeoutSeconds",
+  ],
+  formerName: ({ renamedFrom }) => renamedFrom,
+  isRenamed: (property, news, olds) =>
+    property === "host" ? isSameMachine(news, olds) : isFormerName(property, news, olds),
+  settled: ({ imported }) => (imported ? ["closure", "k0sUnit", "k0sVersion", "vm"] : []),
+  mirrored: ["labels", "taints"],
+  skipped: { pending: "maintenance" },
+  id: ({ cluster, name }) => `${cluster}/${name}`,
+
+  check({ role, labels, taints }, previous) {
+    const hasMarks = Object.keys(labels).length + taints.length > 0;
+    const isFixed =
+      previous === undefined ||
+      previous.role === role ||
+      (previous.role === "controller" && role === "controller+worker");
+    return [
+      ...(isFixed ? [] : [{ property: "role", reason: `cannot change. ${REJOIN}` }]),
+      ...(role === "controller" && hasMarks
+        ? [{ property: "labels", reason: "a pure controller has no node" }]
+        : []),
+    ];
+  },
+
+  drift({ imported, vm }, { status, pending, stale }) {
+    const waits = imported || vm?.updatePolicy === "onNextBoot";
+    return [
+      ...(["ready", "stopped", "draining", "drained"].includes(status) ? [] : ["status"]),
+      ...(pending === "" ? [] : ["pending"]),
+      // `pending` depends on the recorded updatePolicy, so `stale` is checked separately.
+      ...(pending === "" && stale && !waits ? ["stale"] : []),
+    ];
+  },
+
+  predict: (wanted, state) => ({
+    status: statusAfter(wanted, state),
+    pending: "",
+    ...vmAfter(wanted, state),
+    memberId: isController(wanted.role) ? state?.memberId || UNKNOWN : "",
+    labels: wanted.labels,
+    taints: wanted.taints,
+  }),
+
+  explain: (context, { inputs, before }) => explainChange(context, inputs, before),
+
+  isInCluster: true,
+
+  /** Returns undefined for a new member if the cluster does not answer. */
+  async observe(context, wanted, recorded) {
+    const found = await findVm(context, wanted);
+    try {
+      return stateAfter(wanted, await lookAt(context, wanted), found, recorded);
+    } catch (error) {
+      if (!isLinkLost(error)) throw error;
+      if (recorded === undefined) return undefined;
+      // The pending change of a controller may be what brings the API back.
+      if (!isController(wanted.role) || !hasChange(found)) throw error;
+      return { ...recorded, ...vmStateOf(found), status: "not ready" };
+    }
+  },
+
+  async refuse(context, wanted, state, recorded, before) {
+    await refuseChange(context, wanted, before);
+    try {
+      const observed = await lookAt(context, wanted);
+      refuseTakenAddress(wanted, observed);
+      if (state === undefined) refuseImported(wanted);
+      if (recorded === undefined) refuseTakenName(wanted, observed);
+      warnOfReplacedLabels(context, wanted, observed, recorded);
+    } catch (error) {
+      if (!isLinkLost(error)) throw error;
+    }
+  },
+
+  converge: (context, wanted, _observed, recorded, before) =>
+    recorded === undefined
+      ? create(context, wanted)
+      : translated(wanted, () => converge(context, wanted, recorded, before)),
+
+  remove: (context, wanted) => translated(wanted, () => remove(context, wanted)),
+
+  /**
+   * Removes the member's vote from etcd. Throws if the member still works, because nobody can stop
+   * it.
+   */
+  forget: (context, wanted) => translated(wanted, () => remove(context, wanted)),
+};

@@ -1,0 +1,270 @@
+/** Brings a member into the cluster, from whatever state its guest is in. */
+import { X509Certificate } from "node:crypto";
+import { isController, isWorker } from "../../../contract/names";
+import type { K0sFacts, ClusterGuest } from "../../clients/k0s/k0sGuest";
+import type { Observed } from "../../clients/k0s/observed";
+import { gate } from "../../rollout/gate";
+import type { NodeCluster } from "../../rollout/gate";
+import { awaitCluster } from "../../clients/k0s/waiting";
+import { ProviderError, hasReason, isLinkLost } from "../../base/errors";
+import type { Call } from "../../clients/host/operation";
+import { untilInTime } from "../shared/turn";
+import { REGISTERS_AGAIN } from "../k0sCluster/founding";
+import { RESTART_OTHERS, isInEtcd, refuseSecondLearner } from "./etcd";
+import { refuseImported } from "./refusals";
+import { isReady, listedOf } from "./state";
+import type { Inputs } from "./state";
+import { nextStep, refuseClocks, refuseForeignData, runs } from "./steps";
+import type { Found, Step } from "./steps";
+import { retireToken, tryToInvalidate } from "./token";
+
+/** Each state needs only a few steps. More steps mean that they repeat without progress. */
+const MOST_STEPS = 6;
+/** How long a controller that runs may take to register its node. */
+const REGISTER_SECONDS = 30;
+/** The same for the founder, which may start its first kubelet on a slow machine. */
+const FOUNDER_REGISTER_SECONDS = 300;
+/** Before these steps, the clocks are compared. */
+const LEADS_TO_A_TOKEN: readonly Step[] = ["set-aside", "remove", "join"];
+
+/** What a join needs. Tests replace it. */
+export interface Joining {
+  call: Call & { workSeconds: number };
+  cluster: NodeCluster;
+  guest: ClusterGuest;
+  wanted: Inputs;
+  /** Called before k0s may join. From then on, the join continues even if this run ends. */
+  onBegin?: (() => void) | undefined;
+  pollMs?: number;
+}
+
+/** The result of a join: the member is ready. */
+export interface Joined {
+  observed: Observed;
+  /** Ends the join token. Others may join in the meantime. */
+  endToken: () => Promise<void>;
+}
+
+/** Whether the member is ready and its join is complete, as for the founder. */
+export async function hasJoined(
+  { call, cluster, guest, wanted }: Joining,
+  observed: Observed,
+): Promise<boolean> {
+  if (!isReady(wanted, observed)) return false;
+  const [{ ca }, k0s] = await Promise.all([cluster.identity(call), guest.read(call)]);
+  const isOurs = k0s.caFingerprint === new X509Certificate(ca).fingerprint256;
+  return isOurs && k0s.hasData && runs(k0s) && k0s.token !== "real";
+}
+
+/** Joins the member, and waits until it is ready: it votes, its API answers, its node is Ready. */
+export async function joinCluster(joining: Joining): Promise<Joined> {
+  const { cluster, wanted } = joining;
+  // The node is registered long before it is Ready. Other changes must wait for it, so it is in
+  // `joining`.
+  const onBegin = (): void => {
+    cluster.joining.add(wanted.name);
+    joining.onBegin?.();
+  };
+  try {
+    return await takeSteps({ ...joining, onBegin });
+  } finally {
+    cluster.joining.delete(wanted.name);
+  }
+}
+
+async function takeSteps(joining: Joining): Promise<Joined> {
+  const { call, wanted } = joining;
+  for (let count = 0; count < MOST_STEPS; count++) {
+    // If the operation had to wait for an earlier join in the guest, another step may be next.
+    const joined = await untilInTime(call, () => takeStep(joining));
+    if (joined !== undefined) return joined;
+  }
+  throw new ProviderError(
+    "operation",
+    `${wanted.name}: k0s did not get into the cluster in ${MOST_STEPS} steps`,
+    checkLog(wanted),
+  );
+}
+
+/** Does the next step. Returns undefined if more steps follow. */
+async function takeStep(joining: Joining): Promise<Joined | undefined> {
+  const { call, guest, wanted } = joining;
+  const found = await look(joining);
+  refuseForeignData(wanted.name, wanted.cluster, found);
+  if (!wanted.imported) await guest.ensureTaints(call, wanted.taints);
+  const step = nextStep(found);
+  if (step === "wait") {
+    joining.onBegin?.();
+    return finish(joining, found);
+  }
+  refuseImported(wanted);
+  if (LEADS_TO_A_TOKEN.includes(step)) await refuseClockOf(joining);
+  return ACTS[step](joining, found);
+}
+
+interface Seen extends Found {
+  k0s: K0sFacts;
+  memberId: string;
+}
+
+async function look({ call, cluster, guest, wanted }: Joining): Promise<Seen> {
+  const observing = cluster.observeAgain(call);
+  // Runs while the guest is read. The result is not needed if the guest's own API answers.
+  const listing = observing.then((observed) => isInEtcd(call, cluster, wanted, observed));
+  listing.catch(() => undefined);
+  const [observed, { ca }, k0s] = await Promise.all([
+    observing,
+    cluster.identity(call),
+    guest.readAgain(call),
+  ]);
+  const { node, etcd } = listedOf(wanted, observed);
+  return {
+    role: wanted.role,
+    isVoter: etcd?.isJoined === true,
+    isInEtcd: isController(wanted.role) && (k0s.isApiReady || (await listing)),
+    hasNode: node !== undefined,
+    k0s,
+    ca: new X509Certificate(ca).fingerprint256,
+    memberId: etcd?.memberId ?? "",
+  };
+}
+
+type Act = (joining: Joining, seen: Seen) => Promise<Joined | undefined>;
+
+const ACTS: Readonly<Record<Exclude<Step, "wait">, Act>> = {
+  async resume({ call, guest, wanted, onBegin }) {
+    call.status(`${wanted.name} resumes`);
+    onBegin?.();
+    await guest.join(call, { token: "", cluster: wanted.cluster });
+    return undefined;
+  },
+
+  async restart(joining, seen) {
+    const { call, guest, wanted, onBegin } = joining;
+    onBegin?.();
+    // The restart of a controller stops its API, which may be the only one.
+    if (isController(wanted.role) && (await registersNode(joining, seen))) return undefined;
+    await gate(joining, "change");
+    await guest.stopAndForbidStart(call, REGISTERS_AGAIN);
+    await guest.join(call, { token: "", cluster: wanted.cluster });
+    return finish(joining, seen);
+  },
+
+  async "set-aside"({ call, guest }) {
+    await guest.setAside(call, "the cluster does not list this member");
+    return undefined;
+  },
+
+  /**
+   * Removes the old membership. Its data is gone, so it cannot resume, and k0s would try that for
+   * minutes.
+   */
+  async remove(joining, { k0s }) {
+    const { call, cluster, guest, wanted } = joining;
+    await gate(joining, "remove");
+    if (runs(k0s)) await guest.stopAndForbidStart(call, "its data was lost");
+    if (isController(wanted.role)) {
+      const survivor = await cluster.survivor(call, wanted.name);
+      await survivor.etcdLeave(call, wanted.address);
+      await awaitCluster(call, cluster, {
+        ...awaiting(joining),
+        what: "etcd does not list the lost member",
+        until: (observed) => listedOf(wanted, observed).etcd?.isJoined !== true,
+      });
+    }
+    await (await cluster.api(call)).deleteNode(wanted.hostName);
+    return undefined;
+  },
+
+  join: joinByToken,
+};
+
+/** Waits until the node appears without a restart. Returns false if it does not. */
+async function registersNode(joining: Joining, { k0s }: Seen): Promise<boolean> {
+  const { call, cluster, wanted } = joining;
+  // Only the founder never had a token.
+  const seconds = k0s.token === "none" ? FOUNDER_REGISTER_SECONDS : REGISTER_SECONDS;
+  try {
+    await awaitCluster(call, cluster, {
+      ...awaiting(joining),
+      seconds: Math.min(call.workSeconds, seconds),
+      what: "its node is registered",
+      until: (observed) => listedOf(wanted, observed).node !== undefined,
+    });
+    return true;
+  } catch (error) {
+    if (hasReason(error, "deadline")) return false;
+    throw error;
+  }
+}
+
+async function joinByToken(joining: Joining, seen: Seen): Promise<Joined> {
+  const { call, cluster, guest, wanted } = joining;
+  await gate(joining, "join");
+  const controller = await cluster.survivor(call, wanted.name);
+  if (isController(wanted.role)) await refuseSecondLearner(joining, controller);
+  // A unit that runs with an old token would not read the new one.
+  if (runs(seen.k0s)) await guest.stopAndForbidStart(call, "it joins by another token");
+  const role = isController(wanted.role) ? "controller" : "worker";
+  call.status(`${wanted.name} joins by ${controller.name}`);
+  const token = await controller.mintToken(call, role, wanted.hostName);
+  joining.onBegin?.();
+  try {
+    await guest.join(call, { token, cluster: wanted.cluster });
+  } catch (error) {
+    // After an interruption, the join continues in the guest and needs the token. The next run
+    // invalidates it.
+    if (!call.signal.aborted && !isLinkLost(error)) await tryToInvalidate(joining);
+    throw error;
+  }
+  // k0s answers only after it has used the token, so the token can be invalidated now.
+  const invalidated = tryToInvalidate(joining);
+  try {
+    const observed = await ready(joining, seen);
+    return { observed, endToken: async () => retireToken(joining, await invalidated) };
+  } catch (error) {
+    await invalidated;
+    throw error;
+  }
+}
+
+async function refuseClockOf({ call, cluster, guest, wanted }: Joining): Promise<void> {
+  const controller = await cluster.survivor(call, wanted.name);
+  const of = async (one: Pick<ClusterGuest, "name" | "clockOffset">) => ({
+    name: one.name,
+    clockOffset: await one.clockOffset(call),
+  });
+  refuseClocks(await of(guest), await of(controller));
+}
+
+/** Waits until the member is ready. `endToken` also ends the token of an interrupted join. */
+async function finish(joining: Joining, seen: Seen): Promise<Joined> {
+  const observed = await ready(joining, seen);
+  const endToken = async (): Promise<void> => {
+    if (seen.k0s.token === "real") await retireToken(joining, false);
+  };
+  return { observed, endToken };
+}
+
+/** Waits until it is ready. A member that joins again has another id than before. */
+function ready(joining: Joining, { isVoter, memberId }: Seen): Promise<Observed> {
+  const { call, cluster, wanted } = joining;
+  const isNew = (observed: Observed): boolean =>
+    isVoter || !isController(wanted.role) || listedOf(wanted, observed).etcd?.memberId !== memberId;
+  return awaitCluster(call, cluster, {
+    ...awaiting(joining),
+    ...(isVoter && { remedy: checkLog(wanted) }),
+    what: isWorker(wanted.role) ? "its node is Ready" : "it votes in etcd",
+    until: (observed) => isReady(wanted, observed) && isNew(observed),
+    why: (observed) => listedOf(wanted, observed).node?.notReady ?? "",
+  });
+}
+
+const checkLog = ({ name }: Inputs): string => `Check journalctl -u k0s in ${name}.`;
+
+function awaiting({ call, wanted, pollMs }: Joining) {
+  const { name, role } = wanted;
+  const log = checkLog(wanted);
+  const remedy = isController(role) ? `${log} If etcd lists it, ${RESTART_OTHERS}` : log;
+  return { name, seconds: call.workSeconds, remedy, ...(pollMs !== undefined && { pollMs }) };
+}

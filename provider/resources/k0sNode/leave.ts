@@ -1,0 +1,230 @@
+/** Removes a member from the cluster, whether it runs or is dead. */
+import { isController, isWorker } from "../../../contract/names";
+import { memberNames } from "../../base/clusterConfig";
+import { drain, uncordonAfterwards } from "../../rollout/drain";
+import type { Drain } from "../../rollout/drain";
+import type { Observed } from "../../clients/k0s/observed";
+import { openWorkers, votersOf } from "../../clients/k0s/members";
+import { gate } from "../../rollout/gate";
+import type { NodeCluster } from "../../rollout/gate";
+import { awaitCluster } from "../../clients/k0s/waiting";
+import { ProviderError, messageOf } from "../../base/errors";
+import type { Call } from "../../clients/host/operation";
+import { within } from "../../base/wait";
+import { isInEtcd } from "./etcd";
+import type { LeavingMember, Reach } from "./reach";
+import { isVoting, isWorking, listedOf } from "./state";
+
+/** The message of k0s for a dead member that k0s can never remove by itself. */
+const NO_LEASE = "No k0s controller lease found";
+/** For the hanging k0s that k0sNodeEtcd.ts describes. Here, the leader itself may be leaving. */
+const STUCK =
+  "If etcd still lists it, restart k0s on the controllers, one at a time. Then run up again.";
+/** How long the cluster may take to detect that a machine is down. */
+const NOTICE_SECONDS = 90;
+/** The limit for revoking a leave that has failed. */
+const REVOKE_SECONDS = 30;
+
+export interface Leaving extends Reach {
+  call: Call & { workSeconds: number };
+  cluster: NodeCluster;
+  wanted: LeavingMember;
+  pollMs?: number;
+}
+
+/**
+ * Removes the member from the cluster. Can be repeated at any point, and does not change the
+ * member's disk. Only the cluster's API shows whether a member is dead, because a busy guest may
+ * answer too late.
+ */
+export async function leaveCluster(leaving: Leaving): Promise<void> {
+  const { call, cluster, guest, isStopped, wanted } = leaving;
+  const canStop = guest !== undefined || isStopped;
+  const seen = await cluster.observeAgain(call);
+  if (isReplaced(wanted, seen) || isRenamed(leaving)) {
+    await guest?.endMembership(call);
+    return;
+  }
+  const observed = canStop ? seen : await awaitDeath(leaving);
+  if (listedOf(wanted, observed).etcd?.isJoined === true) await refuseLast(leaving);
+  if (!isStopped && isWorking(wanted, observed)) {
+    await gate(leaving, "leave");
+    await drainNode(leaving, observed);
+  }
+  // Must happen before k0s stops. If the API of a controller does not answer, its etcd may still
+  // vote.
+  await leaveEtcd(leaving, !isStopped && isVoting(wanted, observed));
+  if (listedOf(wanted, observed).etcd?.isJoined !== true) await endJoin(leaving);
+  // Must happen before the node is deleted, because the cluster then starts its pods on other
+  // nodes.
+  await guest?.endMembership(call);
+  // If the controller restarted before k0s was stopped, it has revoked its leave:
+  // k0sproject/k0s#8141.
+  await leaveEtcd(leaving, false);
+  await removeObjects(leaving);
+}
+
+/**
+ * Whether another machine has joined with the same host name. The objects in the cluster then
+ * belong to that machine.
+ */
+function isReplaced(wanted: LeavingMember, observed: Observed): boolean {
+  const { node, etcd } = listedOf(wanted, observed);
+  const addresses = [etcd?.isJoined === true ? etcd.peerAddress : "", ...(node?.addresses ?? [])];
+  const known = addresses.filter((address) => address !== "");
+  return known.length > 0 && !known.includes(wanted.address);
+}
+
+/**
+ * Whether this is the old name of a VM that is still a member. A restored state can be older than
+ * the rename. The host then has no VM with the old name.
+ */
+function isRenamed({ cluster: { config }, guest, isStopped, wanted }: Leaving): boolean {
+  const { name, hostName, address } = wanted;
+  if (guest !== undefined || !isStopped) return false;
+  const vm = memberNames(config)(hostName);
+  return vm !== name && config.members[vm]?.address === address;
+}
+
+/**
+ * Waits until the cluster lists the member as down. Throws if it still works, because its
+ * containers would continue to run outside of the cluster.
+ */
+function awaitDeath({ call, cluster, wanted, silence, pollMs }: Leaving): Promise<Observed> {
+  const { name, host } = wanted;
+  return awaitCluster(call, cluster, {
+    name,
+    what: "the cluster lists it as down, since k0s cannot be stopped there",
+    seconds: Math.min(NOTICE_SECONDS, call.workSeconds),
+    ...(pollMs !== undefined && { pollMs }),
+    until: (observed) => !isWorking(wanted, observed),
+    why: () => silence ?? "",
+    remedy: `Repair its guest, or stop microvm@${name} on ${host}. Then run up again.`,
+  });
+}
+
+/** Refuses to remove the last controller. Only `K0sCluster` may end the cluster. */
+async function refuseLast({ call, cluster, wanted }: Leaving): Promise<void> {
+  const voters = votersOf(await cluster.members(call));
+  const own = memberNames(cluster.config)(wanted.hostName);
+  const others = voters.filter(({ name }) => name !== own);
+  if (others.length > 0) return;
+  throw new ProviderError(
+    "checks",
+    `${wanted.name} is the last controller of ${wanted.cluster}`,
+    "To end the cluster, remove `cluster` and all roles from the site.",
+  );
+}
+
+/**
+ * Drains the node if its kubelet works. Without a kubelet, pods cannot end, even if the
+ * controller's API answers.
+ */
+async function drainNode(leaving: Leaving, observed: Observed): Promise<void> {
+  const { call, cluster, wanted } = leaving;
+  const { node } = listedOf(wanted, observed);
+  if (node?.isReady !== true) return;
+  call.status(`draining ${wanted.name}`);
+  const { drain: rules } = cluster.config;
+  const name = memberNames(cluster.config)(wanted.hostName);
+  const targets = openWorkers([{ name }], await cluster.members(call));
+  const drained: Drain = { api: (own) => cluster.api(own), node, rules, targets, isLeaving: true };
+  await drain(call, drained);
+  try {
+    // A drain takes minutes, in which other members can fail.
+    await gate(leaving, "leave");
+  } catch (error) {
+    await uncordonAfterwards(call, drained);
+    throw error;
+  }
+}
+
+/**
+ * Removes a controller from etcd if its join was interrupted. The API may not list this controller
+ * yet. But it can get its vote at any time, and it blocks all later joins until then.
+ */
+export async function endJoin({
+  call,
+  cluster,
+  wanted,
+}: Pick<Leaving, "call" | "cluster" | "wanted">): Promise<void> {
+  const observed = await cluster.observe(call);
+  const isTaken = [...observed.etcd.values()].some(
+    ({ isJoined, peerAddress }) => isJoined && peerAddress === wanted.address,
+  );
+  if (!isController(wanted.role) || isTaken) return;
+  if (!(await isInEtcd(call, cluster, wanted, observed))) return;
+  const survivor = await cluster.survivor(call, wanted.name);
+  await survivor.etcdLeave(call, wanted.address);
+}
+
+/**
+ * Removes the member's vote. `isAlive`: the vote counts, and k0s stops etcd on the member itself.
+ */
+async function leaveEtcd(leaving: Leaving, isAlive: boolean): Promise<void> {
+  const { call, cluster, wanted } = leaving;
+  const member = listedOf(wanted, await cluster.observeAgain(call)).etcd;
+  if (member?.isJoined !== true) return;
+  if (!isAlive) await gate(leaving, "remove");
+  try {
+    await (await cluster.api(call)).setLeave(member.name, true);
+    await awaitLeave(leaving, isAlive);
+  } catch (error) {
+    // The next run continues a leave that was cancelled.
+    if (!call.signal.aborted) await revokeLeave(leaving, isAlive);
+    throw error;
+  }
+}
+
+async function awaitLeave(leaving: Leaving, isAlive: boolean): Promise<void> {
+  const { call, cluster, wanted, pollMs } = leaving;
+  const memberOf = (observed: Observed) => listedOf(wanted, observed).etcd;
+  const api = await cluster.api(call);
+  let isForced = false;
+  await awaitCluster(call, cluster, {
+    name: wanted.name,
+    what: isAlive ? "it has left etcd" : "k0s has removed the dead member (up to 6 minutes)",
+    seconds: call.workSeconds,
+    ...(pollMs !== undefined && { pollMs }),
+    until: (observed) => memberOf(observed)?.isJoined !== true,
+    why: (observed) => memberOf(observed)?.message ?? "",
+    remedy: STUCK,
+    async act(observed) {
+      const now = memberOf(observed);
+      if (now === undefined) return;
+      if (!now.isLeaving) await api.setLeave(now.name, true);
+      if (isAlive || isForced || now.message !== NO_LEASE) return;
+      isForced = true;
+      const survivor = await cluster.survivor(call, wanted.name);
+      await survivor.etcdLeave(call, now.peerAddress);
+    },
+  });
+}
+
+/**
+ * Revokes a leave that has failed. Otherwise, k0s could remove the member later, when no gate
+ * protects the quorum.
+ */
+async function revokeLeave({ call, cluster, wanted }: Leaving, wasAlive: boolean): Promise<void> {
+  const own = within(call, REVOKE_SECONDS);
+  try {
+    const observed = await cluster.observeAgain(own);
+    const { etcd } = listedOf(wanted, observed);
+    // The member has already stopped its etcd to leave, and would not start it again.
+    const isGoing = wasAlive && !isVoting(wanted, observed);
+    if (etcd?.isJoined !== true || isGoing) return;
+    await (await cluster.api(own)).setLeave(etcd.name, false);
+  } catch (error) {
+    call.status(`k0s may still remove ${wanted.name} from etcd: ${messageOf(error)}`);
+  }
+}
+
+async function removeObjects({ call, cluster, wanted }: Leaving): Promise<void> {
+  const { hostName, role } = wanted;
+  const api = await cluster.api(call);
+  if (isController(role)) {
+    await api.deleteEtcdMember(hostName);
+    await api.deleteControlNode(hostName);
+  }
+  if (isWorker(role)) await api.deleteNode(hostName);
+}

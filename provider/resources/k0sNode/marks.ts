@@ -1,0 +1,85 @@
+/** Sets the labels and taints of a member's node, and ends the cordon of a drain. */
+import type { ClusterAccess } from "../../clients/k0s/access";
+import { CORDONED, uncordon } from "../../rollout/drain";
+import { isConflict } from "../../clients/kube/failure";
+import type { KubeNode } from "../../clients/kube/objects";
+import { marksPatch, replacedLabels } from "./marksPatch";
+import type { Observed } from "../../clients/k0s/observed";
+import type { Context } from "../../lifecycle/resource";
+import { contact, guestOf } from "../member/view";
+import { listedOf } from "./state";
+import type { Inputs, State } from "./state";
+
+const CONFLICTS = 5;
+
+/** Applies labels and taints. Uncordons the node if an interrupted drain has left it cordoned. */
+export async function markNode(
+  context: Context,
+  cluster: ClusterAccess,
+  wanted: Inputs,
+  observed: Observed,
+  recorded: State | undefined,
+): Promise<Observed> {
+  const { node } = listedOf(wanted, observed);
+  if (node === undefined) return observed;
+  if (!(await applyMarks(context, cluster, wanted, node, recorded))) return observed;
+  return cluster.observe(context);
+}
+
+async function applyMarks(
+  context: Context,
+  cluster: ClusterAccess,
+  wanted: Inputs,
+  found: KubeNode,
+  recorded: State | undefined,
+): Promise<boolean> {
+  const api = await cluster.api(context);
+  let node = found;
+  let isChanged = false;
+  // If the site stops the member, the node stays cordoned until its next start.
+  if (wanted.vm?.running !== false && node.annotations[CORDONED] !== undefined) {
+    node = await uncordon(api, node.name);
+    isChanged = true;
+  }
+  for (let attempt = 1; ; attempt++) {
+    const patch = marksPatch(node, wanted, recorded);
+    if (patch === undefined) return isChanged;
+    try {
+      await api.patchNode(node.name, patch);
+      return true;
+    } catch (error) {
+      if (!isConflict(error) || attempt === CONFLICTS) throw error;
+      const nodes = await api.listNodes();
+      node = nodes.find(({ name }) => name === node.name) ?? node;
+    }
+  }
+}
+
+/**
+ * Records changed taints in the guest, for the next registration of its node. A controller that
+ * becomes a worker too registers one without a join. Skips a guest that does not answer: the API
+ * sets the taints anyway, and each join records them again.
+ */
+export async function recordTaints(
+  context: Context,
+  wanted: Inputs,
+  before: Inputs | undefined,
+): Promise<void> {
+  if (wanted.imported || wanted.taints.join() === (before?.taints ?? []).join()) return;
+  if ((await contact(context, wanted)).k0s === undefined) return;
+  await guestOf(context, wanted).ensureTaints(context, wanted.taints);
+}
+
+export function warnOfReplacedLabels(
+  context: Context,
+  wanted: Inputs,
+  observed: Observed,
+  recorded: State | undefined,
+): void {
+  const { node } = listedOf(wanted, observed);
+  const replaced = node === undefined ? [] : replacedLabels(node, wanted, recorded);
+  if (replaced.length === 0) return;
+  const what = `${wanted.name}: up replaces labels that somebody else has set on its node`;
+  const remedy = "To keep them, set them in the site.";
+  context.log.warning(context.urn, `${what}: ${replaced.join(", ")}\n  ${remedy}`);
+}

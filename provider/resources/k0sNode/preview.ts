@@ -1,0 +1,98 @@
+/** What a change of a member would do, and why it is refused. */
+import { isController } from "../../../contract/names";
+import type { Context } from "../../lifecycle/resource";
+import { refuseDeclared } from "../vm/declared";
+import { explain, plan } from "../vm/decision";
+import { warnOfKeptVolumes } from "../vm/keptVolumes";
+import { vmOf } from "../vm/memberVm";
+import { refuseWithoutShares } from "../vm/shares";
+import { contact } from "../member/view";
+import {
+  refuseDowngrade,
+  refuseUntimedUpgrade,
+  refuseUntimedWorker,
+  refuseUpgradeBefore,
+} from "./refusals";
+import type { Inputs } from "./state";
+import { effectOnMember, findVm, hasChange, pendingOf } from "./vm";
+
+/** Throws if the change would fail, so that a preview reports it. */
+export async function refuseChange(
+  context: Context,
+  node: Inputs,
+  before: Inputs | undefined,
+): Promise<void> {
+  const found = await findVm(context, node);
+  if (!hasChange(found)) return;
+  refuseDowngrade(node, await versionSeen(context, node));
+  refuseDeclared(found.facts, found.wanted, found.state);
+  if (pendingOf(found) === "install" && found.state.running) {
+    refuseUntimedWorker(node, before);
+    refuseUntimedUpgrade(node, await k0sVersionOf(context, node, before));
+  }
+  const controller = isController(node.role) ? undefined : controllerInMaintenance(context);
+  if (controller !== undefined) {
+    refuseUpgradeBefore(controller, node, await k0sVersionOf(context, node, before));
+  }
+  await refuseWithoutShares(context, found.wanted, found.state);
+}
+
+/**
+ * A controller whose version of k0s is unknown because its host is in maintenance. Only a pure
+ * controller matters: the gate knows the versions of members with a node. Controllers on forgotten
+ * hosts never come back.
+ */
+function controllerInMaintenance({ pool }: Context): { name: string; host: string } | undefined {
+  return Object.entries(pool.cluster().config.members)
+    .map(([name, member]) => ({ name, ...member }))
+    .find(({ role, host }) => role === "controller" && pool.closed(host) === "in maintenance");
+}
+
+/**
+ * The version of k0s that the member has. The node of a worker also has the last version of a
+ * stopped VM.
+ */
+async function versionSeen(context: Context, node: Inputs): Promise<string | undefined> {
+  if (isController(node.role)) return k0sVersionOf(context, node, undefined);
+  const cluster = context.pool.cluster();
+  const observed = await cluster.observe(context).catch(() => undefined);
+  return observed?.nodes.get(node.hostName)?.version;
+}
+
+/**
+ * The running version of k0s. The list of nodes shows it, but a node that is not Ready may have an
+ * old version. Then the guest is asked. The record of the last update is used last, because a
+ * failed upgrade makes it wrong.
+ */
+export async function k0sVersionOf(
+  context: Context,
+  node: Inputs,
+  before: Inputs | undefined,
+): Promise<string | undefined> {
+  const cluster = context.pool.cluster();
+  const observed = await cluster.observe(context).catch(() => undefined);
+  const listed = observed?.nodes.get(node.hostName);
+  if (listed?.isReady === true) return listed.version;
+  const seen = await contact(context, node).catch(() => undefined);
+  return seen?.k0s?.version ?? before?.k0sVersion;
+}
+
+/** Explains the change in one line for a preview, and sends the same as a notice for programs. */
+export async function explainChange(
+  context: Context,
+  node: Inputs,
+  before: Inputs | undefined,
+): Promise<string | undefined> {
+  const found = await findVm(context, node);
+  if (!hasChange(found)) return undefined;
+  const { wanted, state } = found;
+  const earlier = before && vmOf(before);
+  warnOfKeptVolumes(context, found.facts, wanted, state);
+  const { restartsOnlyK0s, text } = effectOnMember(found, node, before);
+  const ofVm = plan(wanted, state, earlier);
+  const effect = restartsOnlyK0s ? "k0sRestart" : ofVm.effect;
+  const reason = [ofVm.reason, text].filter((part) => part !== "").join("; ");
+  context.log.notice({ kind: "plan", urn: context.urn, ...ofVm, effect, reason });
+  const line = explain(wanted, state, earlier);
+  return text === "" ? line : `${line ?? node.name}; ${text}`;
+}

@@ -1,0 +1,193 @@
+/**
+ * The inputs and outputs of `K0sNode`, and the state of a member according to the cluster's API.
+ */
+import { z } from "zod";
+import { K0S_ROLES } from "../../../contract/names";
+import type { EtcdMember, KubeNode } from "../../clients/kube/objects";
+import { CORDONED } from "../../rollout/drain";
+import { marksOn } from "./marksPatch";
+import { DRAINED, DRAINING, isHealthy, isListed } from "../../clients/k0s/observed";
+import type { Observed } from "../../clients/k0s/observed";
+import { taint } from "../k0sCluster/state";
+import { memberVm } from "../vm/memberVm";
+import { pendingOf } from "./vm";
+import type { FoundVm } from "./vm";
+import { host, machineId, name, renamedFrom, storePath } from "../shared/fields";
+
+export const inputs = z.object({
+  host,
+  renamedFrom,
+  machineId,
+  name: name.describe("Name of the VM."),
+  hostName: z
+    .string()
+    .regex(/^[a-z0-9]([a-z0-9-]*[a-z0-9])?$/, "must be a host name in lower case")
+    .describe("The guest's host name: its name in Kubernetes and etcd."),
+  address: z.ipv4().describe("The guest's IPv4 address."),
+  role: z.enum(K0S_ROLES).meta({ id: "K0sRole" }).describe("What the member does."),
+  cluster: z.string().min(1).describe("Name of the cluster."),
+  labels: z
+    .record(z.string(), z.string())
+    .default({})
+    .describe("Labels of the node. Others are left as they are."),
+  taints: z
+    .array(taint)
+    .default([])
+    .describe("Taints of the node: `key=value:Effect`. Others are left as they are."),
+  closure: storePath.describe("The guest's system."),
+  k0sUnit: z.string().describe("Hash of the k0s unit: if it changes, k0s restarts."),
+  k0sVersion: z.string().describe("Version of k0s: `1.36.3+k0s.2`."),
+  vm: memberVm
+    .optional()
+    .describe("The rest of its VM, which this resource changes. Default: MicroVm changes it."),
+  imported: z
+    .boolean()
+    .default(false)
+    .describe(
+      "Its VM was imported, and is not changed: it keeps its system, and must be a member already.",
+    ),
+});
+export type Inputs = z.infer<typeof inputs>;
+
+export const outputs = z.object({
+  status: z
+    .string()
+    .describe(
+      "ready; not ready; incomplete: a join or a leave was interrupted; cordoned: a drain was " +
+        "interrupted; draining, drained: an operator drains or drained its hypervisor; stopped: " +
+        "as the site requires.",
+    ),
+  memberId: z.string().describe("Id of the member of etcd. Empty: it has no vote."),
+  labels: z.record(z.string(), z.string()).describe("The labels that the site manages."),
+  taints: z.array(z.string()).describe("The taints that the site manages."),
+  pending: z
+    .string()
+    .default("")
+    .describe(
+      "The pending change of its VM: install, live, restart, start or stop; finish: complete an " +
+        "interrupted change; record: record on the host that it has joined; maintenance: what " +
+        "the site changed while its host was in maintenance. Empty: none.",
+    ),
+  running: z.boolean().default(true).describe("Its VM runs."),
+  runner: z.string().default("").describe("The installed runner of its VM. Empty: not known."),
+  stale: z
+    .boolean()
+    .default(false)
+    .describe("Its VM runs another system or other hardware than the installed one."),
+});
+export type State = z.infer<typeof outputs>;
+
+/** The objects of a member in the cluster. */
+export interface Listed {
+  node: KubeNode | undefined;
+  etcd: EtcdMember | undefined;
+}
+
+type NodeIdentity = Pick<Inputs, "hostName">;
+
+export function listedOf({ hostName }: NodeIdentity, { nodes, etcd }: Observed): Listed {
+  return { node: nodes.get(hostName), etcd: etcd.get(hostName) };
+}
+
+export function isReady(wanted: NodeIdentity & Pick<Inputs, "role">, observed: Observed): boolean {
+  return isHealthy(wanted.hostName, wanted.role, observed);
+}
+
+/** Whether its API answers, so that its vote in etcd counts. */
+export function isVoting({ hostName }: NodeIdentity, { etcd, answering }: Observed): boolean {
+  return etcd.get(hostName)?.isJoined === true && answering.has(hostName);
+}
+
+/** Whether the member runs containers or votes. Another part of it may be down or slow. */
+export function isWorking(wanted: NodeIdentity, observed: Observed): boolean {
+  return isVoting(wanted, observed) || listedOf(wanted, observed).node?.isReady === true;
+}
+
+/**
+ * The state after a join has begun. The guest continues the join, and the cluster may not list the
+ * member yet.
+ */
+export const JOINING: State = {
+  status: "incomplete",
+  memberId: "",
+  labels: {},
+  taints: [],
+  ...vmStateOf(undefined),
+};
+
+/**
+ * Whether the last join or change was completed. An interrupted one may have left k0s stopped,
+ * while the node still counts as Ready.
+ */
+export const isWhole = (recorded: State | undefined): boolean =>
+  recorded !== undefined && recorded.status !== JOINING.status && recorded.pending === "";
+
+/**
+ * The state after a refresh. A recorded member with an interrupted join stays `incomplete` until it
+ * is ready or has left, because only its `K0sNode` removes its vote. The same applies to a
+ * controller with an interrupted leave, whose objects may remain in the API.
+ */
+export function stateAfter(
+  wanted: Inputs,
+  observed: Observed,
+  found: FoundVm | undefined,
+  recorded: State | undefined,
+): State | undefined {
+  const state = stateOf(wanted, observed, found, recorded);
+  if (state !== undefined || recorded === undefined) return state;
+  const isKnown = listedOf(wanted, observed).etcd !== undefined;
+  if (recorded.status !== JOINING.status && !isKnown) return undefined;
+  return { ...JOINING, ...vmStateOf(found) };
+}
+
+/**
+ * Undefined if the cluster does not list the member. Remaining objects of a member that left do not
+ * count.
+ */
+export function stateOf(
+  wanted: Inputs,
+  observed: Observed,
+  found?: FoundVm,
+  recorded?: State,
+): State | undefined {
+  const { node, etcd } = listedOf(wanted, observed);
+  const isAbsent = node === undefined && etcd?.isJoined !== true;
+  const isOff = isStopped(wanted, found);
+  if (isAbsent && !isOff) return undefined;
+  // A member that has not joined yet gets its labels and taints when it starts.
+  const { labels, taints } = isOff ? wanted : { labels: {}, taints: [] };
+  return {
+    status: isOff ? "stopped" : statusOf(wanted, observed),
+    memberId: etcd?.isJoined === true ? etcd.memberId : "",
+    ...(node === undefined ? { labels, taints } : marksOn(node, wanted, recorded)),
+    ...vmStateOf(found),
+  };
+}
+
+export function vmStateOf(
+  found: FoundVm | undefined,
+): Pick<State, "pending" | "running" | "runner" | "stale"> {
+  if (found === undefined) return { pending: "", running: true, runner: "", stale: false };
+  const { running, runner, stale } = found.state;
+  return { pending: pendingOf(found), running, runner, stale };
+}
+
+/** An update does not end the drain of a hypervisor, so `draining` and `drained` stay. */
+export function statusAfter({ vm }: Inputs, state: State | undefined): string {
+  if (vm?.running === false) return "stopped";
+  return ["draining", "drained"].find((status) => status === state?.status) ?? "ready";
+}
+
+function isStopped({ vm }: Inputs, found: FoundVm | undefined): boolean {
+  return vm?.running === false && found?.state.running === false;
+}
+
+function statusOf(wanted: Inputs, observed: Observed): string {
+  const { node, etcd } = listedOf(wanted, observed);
+  if (!isListed(wanted.hostName, wanted.role, observed)) return "incomplete";
+  if (!isReady(wanted, observed)) return "not ready";
+  const has = (key: string): boolean =>
+    [node, etcd].some((one) => one?.annotations[key] !== undefined);
+  if (has(DRAINED)) return has(DRAINING) ? "draining" : "drained";
+  return node?.annotations[CORDONED] === undefined ? "ready" : "cordoned";
+}

@@ -1,0 +1,164 @@
+/** The VM of a member: which change it still needs, and what that does to the cluster. */
+import { isWorker } from "../../../contract/names";
+import type { Course } from "../../rollout/disruption";
+import { PartialFailure } from "../../base/errors";
+import type { HostFacts } from "../../clients/host/facts/hostFacts";
+import { parseRecord } from "../../clients/host/facts/record";
+import { refuseOthers, stackOwnership } from "../../base/ownership";
+import type { Context } from "../../lifecycle/resource";
+import { requireMachine } from "../shared/fields";
+import { activate } from "../vm/activation";
+import { decide } from "../vm/decision";
+import { asFound, vmOf } from "../vm/memberVm";
+import { requireRunner } from "../vm/runner";
+import { stateOf } from "../vm/state";
+import type { Inputs as VmInputs, State as VmState } from "../vm/state";
+import type { Inputs } from "./state";
+
+export interface FoundVm {
+  wanted: VmInputs;
+  facts: HostFacts;
+  state: VmState;
+  /** The URN of its `MicroVm`, from the record on the host. */
+  owner: string;
+}
+
+/** Undefined if the host has no such VM of this stack yet, or if only `MicroVm` changes it. */
+export async function findVm(context: Context, node: Inputs): Promise<FoundVm | undefined> {
+  const { host, machineId, name } = node;
+  if (node.vm === undefined) return undefined;
+  const facts = await context.pool.get(host).read(context);
+  requireMachine(facts, host, machineId);
+  const text = facts.records.get(`vms/${name}`);
+  refuseOthers(stackOwnership(text, context), `${host}: VM ${name}`);
+  const record = parseRecord(text);
+  if (record === undefined) return undefined;
+  const target = facts.vms.get(name)?.memoryTargetMiB ?? 0;
+  const wanted = vmOf(node, target > 0 ? target : undefined);
+  const state = wanted && stateOf(facts, wanted, { urn: record.urn });
+  if (wanted === undefined || state === undefined) return undefined;
+  const own = node.imported ? asFound(wanted, state) : wanted;
+  return { wanted: own, facts, state, owner: record.urn };
+}
+
+/**
+ * The pending change of a VM. `record`: record that the VM has joined; until then, `MicroVm`
+ * changes it. `finish`: complete an interrupted change. `install`: install a system without
+ * disturbing the running one. Empty: no change.
+ */
+export type Pending = "" | "record" | "finish" | "install" | "live" | "restart" | "start" | "stop";
+
+export function pendingOf({ wanted, state }: Pick<FoundVm, "wanted" | "state">): Pending {
+  if (state.member !== wanted.member) return state.running ? "record" : "";
+  // An imported VM does not change. If it does not run, it may be booting.
+  if (wanted.keepsSystem === true) return "";
+  if (state.status !== "ready") return "finish";
+  const { effect } = decide(wanted, state);
+  switch (effect) {
+    case "live":
+    case "restart":
+    case "start":
+    case "stop":
+      return effect;
+    default:
+      return isInstalled(wanted, state) ? "" : "install";
+  }
+}
+
+/** Whether `K0sNode` must change the VM. Until the VM has joined, `MicroVm` changes it. */
+export function hasChange(found: FoundVm | undefined): found is FoundVm {
+  return found !== undefined && !["", "record"].includes(pendingOf(found));
+}
+
+function isInstalled(wanted: VmInputs, state: VmState): boolean {
+  return (
+    state.runner === wanted.runner &&
+    state.toplevel === wanted.toplevel &&
+    state.restart === wanted.restart &&
+    state.autostart === wanted.running
+  );
+}
+
+/** `before`: the inputs of the last change that succeeded. */
+export function courseOf(
+  { wanted, state }: Pick<FoundVm, "wanted" | "state">,
+  node: Inputs,
+  before: Inputs | undefined,
+): Course {
+  const { effect } = decide(wanted, state);
+  if (effect === "stop" || effect === "start" || effect === "restart") return effect;
+  if (["starting", "switching"].includes(state.status)) return "start";
+  return restartsK0s(state, node, before) ? "restart" : "live";
+}
+
+/**
+ * Whether the change restarts k0s. The inputs of the last successful change show what runs, if that
+ * system is still running.
+ */
+function restartsK0s({ system }: VmState, node: Inputs, before: Inputs | undefined): boolean {
+  if (before === undefined || system !== before.closure) return system !== node.closure;
+  return node.k0sUnit !== before.k0sUnit || node.k0sVersion !== before.k0sVersion;
+}
+
+/** What a change does to the member beside its effect on the VM. */
+interface MemberEffect {
+  /** k0s restarts, but the VM does not. */
+  restartsOnlyK0s: boolean;
+  /** `k0s restarts, drained first`. May be empty. */
+  text: string;
+}
+
+export function effectOnMember(
+  found: Pick<FoundVm, "wanted" | "state">,
+  node: Inputs,
+  before: Inputs | undefined,
+): MemberEffect {
+  if (pendingOf(found) === "install") return { restartsOnlyK0s: false, text: "" };
+  const course = courseOf(found, node, before);
+  const restartsVm = decide(found.wanted, found.state).effect === "restart";
+  const isK0sOnly = course === "restart" && !restartsVm;
+  const isDrained = isWorker(node.role) && (course === "restart" || course === "stop");
+  const parts = [...(isK0sOnly ? ["k0s restarts"] : []), ...(isDrained ? ["drained first"] : [])];
+  return { restartsOnlyK0s: isK0sOnly, text: parts.join(", ") };
+}
+
+/** The time limit of a start applies to k0s too, after the guest has answered. */
+export function secondsOf({ workSeconds }: Context, { vm }: Inputs): number {
+  return vm?.startTimeoutSeconds ?? workSeconds;
+}
+
+/**
+ * Installs and activates the wanted system, and records that the VM is a member. `requireAllowed`:
+ * see `activate`. Absent if the change does not disturb the cluster.
+ */
+export async function changeVm(
+  context: Context,
+  node: Inputs,
+  { wanted, facts, state, owner }: FoundVm,
+  requireAllowed?: () => Promise<void>,
+): Promise<void> {
+  const own = { ...context, urn: owner, workSeconds: secondsOf(context, node) };
+  try {
+    await activate(own, wanted, { facts, observed: state, isKnown: true, requireAllowed });
+  } catch (error) {
+    // The partial state belongs to `MicroVm`, so only the error is used.
+    throw error instanceof PartialFailure ? error.failure : error;
+  }
+}
+
+/**
+ * Changes the VM of a member that is not in the state, if its guest cannot be reached to join. On a
+ * reinstalled host, its old system may be missing. While the host was forgotten, the site may have
+ * changed its address. The node needs no drain: it is down, or not in the cluster. For the same
+ * reason, `updatePolicy` does not postpone the restart.
+ */
+export async function changeUnreachable(context: Context, node: Inputs): Promise<void> {
+  const found = await findVm(context, node);
+  if (found === undefined) return;
+  const { running, address } = found.state;
+  if (running && ["", node.address].includes(address)) return;
+  const now: FoundVm = { ...found, wanted: { ...found.wanted, updatePolicy: "restart" } };
+  if (!hasChange(now)) return;
+  requireRunner(now.facts, now.wanted, { urn: now.owner });
+  await changeVm(context, node, now);
+}

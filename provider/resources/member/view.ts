@@ -1,0 +1,255 @@
+/** Reads the state of the cluster from the guests of the controllers, in parallel. */
+import { isController } from "../../../contract/names";
+import { K0sGuest } from "../../clients/k0s/k0sGuest";
+import type { K0sFacts } from "../../clients/k0s/k0sGuest";
+import type { ObservedMember } from "../../clients/k0s/members";
+import { membersOf } from "../../clients/k0s/observed";
+import { ProviderError, messageOf } from "../../base/errors";
+import { ANSWER_SECONDS } from "../../clients/host/guest";
+import { parseRecord } from "../../clients/host/facts/record";
+import { isStopped } from "../../clients/host/facts/vmFacts";
+import { stackOwnership } from "../../base/ownership";
+import { within } from "../../base/wait";
+import type { Context } from "../../lifecycle/resource";
+import { recordedMembers } from "../k0sCluster/state";
+import type { Inputs, Member } from "../k0sCluster/state";
+
+/** The result of contacting a guest. */
+export interface Contact {
+  /** Undefined if the guest could not be read. */
+  k0s: K0sFacts | undefined;
+  /** The guest's running system. Empty or undefined if it is unknown. */
+  system?: string;
+  /** Hash of the VMM's configuration at the start of the VM. Undefined if it is unknown. */
+  bootedHardware?: string | undefined;
+  /** Why the guest could not be read. */
+  absence: "no VM" | "stopped" | "no k0s" | "not contacted" | "silent" | undefined;
+  /** The error if `absence` is `silent`. */
+  error: unknown;
+  /** The site says that its host is gone for good. */
+  isForgotten?: boolean;
+}
+
+export interface ControllerState extends Member, Contact {
+  name: string;
+}
+
+export interface ClusterView {
+  controllers: ControllerState[];
+  /**
+   * The controller that was selected to create the cluster, according to its hypervisor. It may
+   * have left the site.
+   */
+  founder: string | undefined;
+  /**
+   * Errors of hypervisors that could not be read. Each of them may have the record of the founder.
+   */
+  unread?: readonly unknown[];
+  /** Hypervisors that must not be contacted. Nothing changes there. */
+  closed?: readonly string[];
+  /** The members according to the API. Undefined if the API was not asked, or does not answer. */
+  workers?: readonly ObservedMember[] | undefined;
+  /** Controller -> when the certificate of its API expires. */
+  certificates?: ReadonlyMap<string, Date>;
+}
+
+/** Reads the controllers of the site. `more`: controllers that leave the site. */
+export async function readControllers(
+  context: Context,
+  { name, members }: Inputs,
+  more: Inputs["members"] = {},
+): Promise<ClusterView> {
+  const controllers = Object.entries({ ...more, ...members }).filter(([, { role }]) =>
+    isController(role),
+  );
+  const seen = await Promise.all(
+    controllers.map(([vm, member]) => readController(context, vm, member)),
+  );
+  const hosts = new Set(seen.filter(isReadable).map(({ host }) => host));
+  const closed = context.pool.names().filter((host) => context.pool.closed(host) !== undefined);
+  return { controllers: seen, closed, ...(await founderOf(context, name, [...hosts])) };
+}
+
+/**
+ * Looks for the founder on all hypervisors of the site. The founder may have left the site, or its
+ * hypervisor may be in maintenance. Ignores hypervisors with `forget: true`, because they do not
+ * come back.
+ */
+export async function lookForFounder(
+  context: Context,
+  { name }: Inputs,
+  view: ClusterView,
+): Promise<ClusterView> {
+  const { pool } = context;
+  const hosts = pool.names().filter((host) => pool.closed(host) !== "forgotten");
+  return { ...view, ...(await founderOf(context, name, hosts)) };
+}
+
+/** Whether its hypervisor has answered. */
+function isReadable({ absence }: ControllerState): boolean {
+  return absence !== "silent" && absence !== "not contacted";
+}
+
+/** The hypervisors that the provider may contact. */
+export function openHosts({ pool }: Context): string[] {
+  return pool.names().filter((host) => pool.closed(host) === undefined);
+}
+
+/**
+ * Reads the cluster for a plan. If the cluster exists, this adds the members that the API lists.
+ * Otherwise, it adds the founder. `before`: the inputs of the last update.
+ */
+export async function readCluster(
+  context: Context,
+  wanted: Inputs,
+  before: Inputs | undefined,
+): Promise<ClusterView> {
+  const view = await readControllers(context, wanted, recordedMembers(wanted, before));
+  if (before === undefined && withData(view).length === 0) {
+    return lookForFounder(context, wanted, view);
+  }
+  if (apiReady(view) === undefined) return view;
+  try {
+    const cluster = context.pool.cluster();
+    const observed = await cluster.observe(within(context, ANSWER_SECONDS));
+    const workers = membersOf(cluster.config, observed, (host) => context.pool.closed(host));
+    return { ...view, workers };
+  } catch (error) {
+    if (context.signal.aborted) throw error;
+    return view;
+  }
+}
+
+export interface GuestPlace {
+  name: string;
+  host: string;
+  address: string;
+}
+
+export function guestOf(context: Context, { name, host, address }: GuestPlace): K0sGuest {
+  return new K0sGuest(context.pool.guest(host, { name, address }));
+}
+
+/**
+ * Reads a controller. Throws only if the run was cancelled. If the hypervisor does not answer, the
+ * result is `silent`.
+ */
+export async function readController(
+  context: Context,
+  name: string,
+  member: Member,
+): Promise<ControllerState> {
+  const { host, address } = member;
+  try {
+    return { ...member, name, ...(await contact(context, { name, host, address })) };
+  } catch (error) {
+    if (context.signal.aborted) throw error;
+    return { ...member, name, ...absent("silent", error) };
+  }
+}
+
+/**
+ * Reads a guest through its hypervisor. Throws if the hypervisor does not answer. `isAnew`: probe
+ * both machines again.
+ */
+export async function contact(
+  context: Context,
+  { name, host, address }: GuestPlace,
+  isAnew = false,
+): Promise<Contact> {
+  const closed = context.pool.closed(host);
+  if (closed !== undefined) {
+    return { ...absent("not contacted"), isForgotten: closed === "forgotten" };
+  }
+  const hypervisor = context.pool.get(host);
+  const { vms } = await (isAnew ? hypervisor.readAgain(context) : hypervisor.read(context));
+  const vm = vms.get(name);
+  if (vm === undefined) return absent("no VM");
+  if (isStopped(vm)) return absent("stopped");
+  const guest = context.pool.guest(host, { name, address });
+  const call = within(context, ANSWER_SECONDS);
+  try {
+    const { k0s, system } = await (isAnew ? guest.readAgain(call) : guest.read(call));
+    if (k0s === undefined) return absent("no k0s");
+    const { bootedHardware } = vm;
+    return { k0s, system, bootedHardware, absence: undefined, error: undefined };
+  } catch (error) {
+    if (context.signal.aborted) throw error;
+    return absent("silent", error);
+  }
+}
+
+function absent(absence: Contact["absence"], error?: unknown): Contact {
+  return { k0s: undefined, absence, error };
+}
+
+async function founderOf(
+  context: Context,
+  cluster: string,
+  hosts: readonly string[],
+): Promise<Pick<ClusterView, "founder" | "unread">> {
+  const records = await Promise.allSettled(hosts.map((host) => founderOn(context, host, cluster)));
+  const founders = records.flatMap((one) => (one.status === "fulfilled" ? [one.value] : []));
+  const unread = records.flatMap((one): unknown[] =>
+    one.status === "rejected" ? [one.reason] : [],
+  );
+  return { founder: founders.find((one) => one !== undefined), unread };
+}
+
+async function founderOn(
+  context: Context,
+  host: string,
+  cluster: string,
+): Promise<string | undefined> {
+  if (context.pool.closed(host) !== undefined) {
+    throw new ProviderError(
+      "maintenance",
+      `${host} is in maintenance, and may have the record of a controller that creates ${cluster}`,
+      `End the maintenance first. If ${host} is gone for good, set forget: true for it.`,
+    );
+  }
+  const { records } = await context.pool.get(host).read(context);
+  const text = records.get(`clusters/${cluster}`);
+  const isOurs = stackOwnership(text, context) === "owned";
+  return isOurs ? parseRecord(text)?.founder : undefined;
+}
+
+/**
+ * Objects of the old members may remain, and kubelets may have to restart. `K0sCluster` finishes
+ * this.
+ */
+export const INTERRUPTED = "its restore was interrupted";
+
+/** Why the API of a controller is unavailable. Undefined if it answers. */
+export function unavailability({ name, k0s, absence, error }: ControllerState): string | undefined {
+  switch (absence) {
+    case "no VM":
+      return "the VM does not exist";
+    case "stopped":
+      return "the VM does not run";
+    case "no k0s":
+      return "its system has no unit k0s";
+    case "not contacted":
+      return "its host is not contacted";
+    case "silent":
+      return messageOf(error).split("\n")[0] ?? "it does not answer";
+    case undefined:
+      if (k0s?.isRestored === true) return INTERRUPTED;
+      if (k0s?.isApiReady === true) return undefined;
+      if (k0s?.stopped !== undefined) return `k0s is stopped: ${k0s.stopped}`;
+      return `k0s is ${k0s?.unit ?? "missing"} on ${name}, and its API does not answer`;
+  }
+}
+
+export const withData = ({ controllers }: ClusterView): ControllerState[] =>
+  controllers.filter(({ k0s }) => k0s?.hasData === true);
+
+/** A controller whose API answers. */
+export const apiReady = ({ controllers }: ClusterView): ControllerState | undefined =>
+  controllers.find(({ k0s }) => k0s?.isApiReady === true);
+
+/** The addresses of the etcd members, according to the first controller that lists them. */
+export function peersOf({ controllers }: ClusterView): string[] | undefined {
+  const listed = controllers.find(({ k0s }) => k0s?.etcdMembers !== undefined)?.k0s?.etcdMembers;
+  return listed && Object.values(listed).map((url) => url.replace(/^https:\/\/(.+):\d+$/, "$1"));
+}

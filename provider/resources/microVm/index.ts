@@ -1,0 +1,234 @@
+/** `MicroVm`: a VM in the layout of microvm.nix. Installs it, and starts, stops or restarts it. */
+import { remedyOf } from "../../../contract/changes/kinds";
+import type { VmFact } from "../../clients/host/facts/hostFacts";
+import type { Context, Resource } from "../../lifecycle/resource";
+import { UNKNOWN } from "../../base/wire";
+import type { Value, ValueMap } from "../../base/wire";
+import { importable, requireMachine, splitId } from "../shared/fields";
+import { isLeaving, refuseAbandonedVote } from "./leavingMember";
+import { MIRRORED, microVmDrift } from "./drift";
+import { isChangedLater, ownPart, settledFor } from "./member";
+import { refuse, requireImportable } from "./refusals";
+import { activate } from "../vm/activation";
+import { warnOfKeptVolumes } from "../vm/keptVolumes";
+import { requireRunner } from "../vm/runner";
+import { STOP_SECONDS, slotParameters } from "../vm/start";
+import { inputs, nameOnHost, outputs, stateOf } from "../vm/state";
+import type { Inputs, State } from "../vm/state";
+import { connectsTap, decide, explain, plan } from "../vm/decision";
+import { requireRecords } from "../shared/lostRecords";
+import { isFormerName, isSameMachine } from "../shared/renamed";
+import { untilInTime, withLimit } from "../shared/turn";
+import { renameFirst } from "../vm/rename";
+
+/**
+ * Predicts the outputs about the running VM. The system of the guest is unknown until it has
+ * started.
+ */
+function predictRunning(wanted: Inputs, state: State | undefined): ValueMap {
+  if (!wanted.running) {
+    return { booted: "", system: "", bootedHardware: "", address: "", hostName: "", stale: false };
+  }
+  const { effect } = decide(wanted, state);
+  if (state === undefined || effect === "start" || effect === "restart") {
+    const { runner: booted, hardware: bootedHardware } = wanted;
+    const guest = { system: UNKNOWN, address: UNKNOWN, hostName: UNKNOWN };
+    return { booted, bootedHardware, ...guest, stale: false };
+  }
+  const { booted, system, bootedHardware, address, hostName } = state;
+  return {
+    booted,
+    system: effect === "live" ? wanted.toplevel : system,
+    bootedHardware,
+    address,
+    hostName,
+    stale: effect === "nextStart",
+  };
+}
+
+/** A VM that starts gets new taps. */
+function tapsAfter(wanted: Inputs, state: State | undefined): Value {
+  if (!wanted.running) return [];
+  const { effect } = decide(wanted, state);
+  const isAsBefore = state !== undefined && !["start", "restart"].includes(effect);
+  return isAsBefore && !connectsTap(wanted, state) ? state.taps : UNKNOWN;
+}
+
+function predict(wanted: Inputs, state: State | undefined): ValueMap {
+  return {
+    runner: wanted.runner,
+    toplevel: wanted.toplevel,
+    running: wanted.running,
+    restart: wanted.restart,
+    ...predictRunning(wanted, state),
+    autostart: wanted.running,
+    guestHostKey: state === undefined || state.guestHostKey === "" ? UNKNOWN : state.guestHostKey,
+    member: wanted.member ?? "",
+    ownership: "owned",
+    status: "ready",
+    memoryTargetMiB: wanted.memoryTargetMiB ?? 0,
+    memoryPending: false,
+    taps: tapsAfter(wanted, state),
+  };
+}
+
+function warnOfMalformed({ log, urn }: Context, host: string, name: string, vm?: VmFact): void {
+  if (vm?.malformed === undefined) return;
+  log.warning(
+    urn,
+    `${host}: VM ${name}: ignored, because it is malformed: ${vm.malformed.join(", ")}. ` +
+      "Root in the guest can write it: check /etc/ssh and /etc/pulumi-microvm there",
+  );
+}
+
+/** The state after the change. A guest that starts has the values of its system. */
+function planned(wanted: Inputs, state: State): State {
+  const { toplevel: system, address, hostName } = wanted;
+  const known = Object.entries(predict(wanted, state)).filter(([, value]) => value !== UNKNOWN);
+  return outputs.parse({ ...state, system, address, hostName, ...Object.fromEntries(known) });
+}
+
+async function converge(
+  context: Context,
+  wanted: Inputs,
+  recorded: State | undefined,
+): Promise<State> {
+  const facts = await renameFirst(context, wanted);
+  const observed = stateOf(facts, wanted, context, recorded);
+  const found = { facts, observed, isKnown: recorded !== undefined };
+  try {
+    return await activate(context, ownPart(wanted, observed), found);
+  } catch (error) {
+    // If a cluster member does not come up on its old system, its K0sNode installs the new one.
+    if (context.signal.aborted || !isChangedLater(wanted, observed)) throw error;
+    const state = stateOf(await context.pool.get(wanted.host).read(context), wanted, context);
+    if (state === undefined) throw error;
+    context.status(`${wanted.name} does not come up on its installed system`);
+    return state;
+  }
+}
+
+export const microVm: Resource<Inputs, State> = {
+  type: "MicroVm",
+  description:
+    "A VM in microvm.nix's layout. Installs the runner, starts, stops and restarts the VM, or " +
+    "switches its guest to a new system while it runs. Affects no other VM. The volumes and the " +
+    "/etc share of the VM stay when it is removed.",
+  inputs,
+  outputs,
+  timeoutSeconds: 600,
+  immutable: {
+    host: remedyOf("move"),
+    machineId: "This is another machine.",
+    name: "If the VM has a new name, set renamedFrom to its old name.",
+  },
+  mirrored: MIRRORED,
+  incidental: [
+    "renamedFrom",
+    "hostName",
+    "bridge",
+    "mac",
+    "vsockCid",
+    "shareSources",
+    "hardware",
+    "hardwareParts",
+    "closureInfo",
+    "liveSwitch",
+    "updatePolicy",
+    "switchTimeoutSeconds",
+    "member",
+  ],
+  formerName: ({ renamedFrom }) => renamedFrom,
+  recordedName: ({ name }) => name,
+  isRenamed: (property, news, olds) =>
+    property === "host" ? isSameMachine(news, olds) : isFormerName(property, news, olds),
+  id: (wanted) => `${wanted.host}/${wanted.name}`,
+
+  drift: microVmDrift,
+
+  async explain(context, { isNew, inputs, observed, before }) {
+    // After the loss of the state, a VM that runs already is new to the stack.
+    if (isNew && observed === undefined) return undefined;
+    const own = ownPart(inputs, observed);
+    warnOfKeptVolumes(context, await context.pool.get(own.host).read(context), own, observed);
+    const line = explain(own, observed, before);
+    if (line === undefined || isNew || !(await isLeaving(context, inputs, observed))) return line;
+    return `${line}; it leaves ${observed?.member ?? "the cluster"} first`;
+  },
+
+  plan: (wanted, observed, before) => plan(ownPart(wanted, observed), observed, before),
+
+  settled: settledFor,
+
+  predict: (wanted, state) => predict(ownPart(wanted, state), state),
+
+  async observe(context, wanted, recorded) {
+    const facts = await context.pool.get(wanted.host).read(context);
+    requireMachine(facts, wanted.host, wanted.machineId);
+    const name = nameOnHost(facts, wanted, context);
+    warnOfMalformed(context, wanted.host, name, facts.vms.get(name));
+    return stateOf(facts, wanted, context, recorded);
+  },
+
+  requireRecords,
+
+  refuse,
+
+  owned: (state) => state.ownership === "owned",
+
+  async converge(context, wanted, observed, recorded) {
+    const facts = await context.pool.get(wanted.host).read(context);
+    requireRunner(facts, ownPart(wanted, observed), context);
+    const isKnown = observed !== undefined && recorded !== undefined;
+    const leavesFirst = isKnown && (await isLeaving(context, wanted, observed));
+    if (!leavesFirst) return converge(context, wanted, recorded);
+    const { afterLeaving } = context.pool.cluster();
+    context.log.info(context.urn, `${wanted.name} changes when it has left ${observed.member}`);
+    afterLeaving.set(wanted.name, ({ status, deadline }) =>
+      converge({ ...context, status, deadline }, wanted, recorded),
+    );
+    return planned(wanted, observed);
+  },
+
+  async remove(context, wanted, recorded) {
+    const { host, machineId } = wanted;
+    const facts = await context.pool.get(host).read(context);
+    if (wanted.member !== undefined && context.pool.config.cluster !== undefined) {
+      const { member = "" } = stateOf(facts, wanted, context, recorded) ?? {};
+      if (member === "") await refuseAbandonedVote(context, context.pool.cluster(), wanted);
+    }
+    // An interrupted rename may have moved it.
+    const name = nameOnHost(facts, wanted, context);
+    const operation = {
+      script: "microvm-remove",
+      machineId,
+      parameters: { name, ...slotParameters(context, wanted) },
+      seconds: STOP_SECONDS,
+    };
+    await withLimit(context, context.pool.limitsOf(host).vms, host, name, () =>
+      untilInTime(context, () => context.pool.get(host).operate(context, operation)),
+    );
+  },
+
+  async find(context, id) {
+    const { host: hostName, rest } = splitId(id, "HYPERVISOR/VM");
+    const facts = await context.pool.get(hostName).read(context);
+    const vm = facts.vms.get(rest);
+    if (vm?.current === undefined) return undefined;
+    requireImportable(vm, id);
+    const found = {
+      host: hostName,
+      machineId: facts.machineId,
+      name: rest,
+      runner: vm.current,
+      toplevel: vm.toplevel ?? vm.system,
+      // After a live switch, the system differs from the booted one, but the hardware does not.
+      hardware: vm.currentHardware,
+      running: vm.active === "active",
+    };
+    const wanted = importable(inputs, found, id);
+    const state = stateOf(facts, wanted, context);
+    // Keeps the `restart` text of an earlier import, because another text would restart the VM.
+    return state && { inputs: { ...wanted, restart: state.restart }, state };
+  },
+};

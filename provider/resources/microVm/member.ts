@@ -1,0 +1,54 @@
+/**
+ * A VM that has joined a k0s cluster. Its K0sNode changes its system and its hardware, restarts it
+ * and stops it, in the turn of the cluster: docs/decisions/0022. `MicroVm` starts it again if it
+ * has stopped, and owns what concerns the host: autostart, tap, memory target, the guest's key.
+ * Pure.
+ */
+import { keepsVmm } from "../vm/decision";
+import { asInstalled } from "../vm/memberVm";
+import type { Inputs, State } from "../vm/state";
+import { tapChange } from "../vm/tap";
+
+/** Inputs that K0sNode applies. */
+const APPLIED_BY_NODE = ["runner", "toplevel", "restart", "address", "hardware"] as const;
+
+/** Whether the VM has joined, and the site still gives it a role. */
+export function isMember(
+  { member }: Pick<Inputs, "member">,
+  state: State | undefined,
+): state is State {
+  const isInstalled = state !== undefined && state.runner !== "" && state.toplevel !== "";
+  return member !== undefined && isInstalled && state.member !== "";
+}
+
+/**
+ * The inputs that `K0sNode` applies to a member. `MicroVm` only starts a member that has stopped.
+ */
+export function settledFor(wanted: Inputs, state: State): (keyof Inputs)[] {
+  if (!isMember(wanted, state)) return [];
+  const starts = wanted.running && !state.running;
+  return [...APPLIED_BY_NODE, ...(starts ? [] : (["running"] as const))];
+}
+
+/**
+ * The part of the inputs that `MicroVm` applies. A member keeps its installed system, and continues
+ * to run if it runs.
+ */
+export function ownPart(wanted: Inputs, state: State | undefined): Inputs {
+  const joined = state?.member || undefined;
+  // A rename removes the runner of a member, but the VM remains a member.
+  if (!isMember(wanted, state)) return { ...wanted, member: wanted.member && joined };
+  return {
+    ...asInstalled(wanted, state),
+    getsNewVmm: !keepsVmm(wanted, state),
+    member: state.member,
+    running: wanted.running || state.running,
+    // If the tap is missing, only a restart creates it, and `MicroVm` must not restart a member.
+    bridge: tapChange(state, wanted) === "tapMissing" ? undefined : wanted.bridge,
+  };
+}
+
+/** Whether `K0sNode` will install another system in the member's turn. */
+export function isChangedLater(wanted: Inputs, state: State | undefined): boolean {
+  return isMember(wanted, state) && state.runner !== wanted.runner;
+}

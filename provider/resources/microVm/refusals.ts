@@ -1,0 +1,116 @@
+/** The blockers of a `MicroVm` and of its import. */
+import type { Effect } from "../../../contract/changes/effects";
+import { VMS_DIRECTORY } from "../../../contract/names";
+import { ProviderError } from "../../base/errors";
+import type { HostFacts, VmFact } from "../../clients/host/facts/hostFacts";
+import { requireForwarding } from "../../clients/host/guest";
+import { ownNameOf, refuseOthers, stackOwnership } from "../../base/ownership";
+import type { Context } from "../../lifecycle/resource";
+import { renameHint } from "../shared/renamed";
+import { refuseDeclared } from "../vm/declared";
+import { refuseTarget } from "../vm/memory";
+import { nameOnHost, runsInstalled } from "../vm/state";
+import type { Inputs, State } from "../vm/state";
+import { decide, keepsVmm } from "../vm/decision";
+import { refuseWithoutShares } from "../vm/shares";
+import { isLeaving, refuseAbandonedVote } from "./leavingMember";
+import { ownPart } from "./member";
+import { refuseUnmanagedMember } from "./unmanagedMember";
+import { refuseElsewhere, refuseHalfMoved, refuseRename, refuseUnrecorded } from "../vm/rename";
+
+/** They end when the guest has answered. */
+const AWAITS_GUEST: readonly Effect[] = ["start", "restart", "live"];
+
+/** Throws if the VM cannot be changed, so that a preview reports it. */
+export async function refuse(
+  context: Context,
+  wanted: Inputs,
+  observed: State | undefined,
+  recorded: State | undefined,
+): Promise<void> {
+  const own = ownPart(wanted, observed);
+  const facts = await context.pool.get(wanted.host).read(context);
+  refuseHalfMoved(facts, wanted);
+  refuseRename(facts, wanted, context.urn);
+  const name = nameOnHost(facts, wanted, context);
+  refuseElsewhere(name, wanted);
+  refuseShare(context, facts, wanted);
+  if (observed !== undefined) {
+    refuseForeign(context.urn, wanted, observed, recorded);
+    refuseDeclared(facts, own, observed, name);
+    if (keepsVmm(wanted, observed)) refuseTarget(wanted, facts.vms.get(wanted.name));
+  } else if (recorded !== undefined) {
+    refuseUnrecorded(facts, wanted, context.urn);
+  }
+  await refuseWithoutShares(context, own, observed);
+  const { effect } = decide(own, observed);
+  if (observed !== undefined && context.pool.config.cluster !== undefined) {
+    const isDown = effect === "restart" || effect === "stop";
+    if (wanted.member === undefined && isDown)
+      await refuseVoter(context, wanted, observed, recorded);
+    await refuseUnmanagedMember(context, wanted, observed);
+  }
+  if (AWAITS_GUEST.includes(effect) && own.address !== "") {
+    await requireForwarding(context.pool.get(own.host), context, own);
+  }
+}
+
+async function refuseVoter(
+  context: Context,
+  wanted: Inputs,
+  observed: State,
+  recorded: State | undefined,
+): Promise<void> {
+  if (recorded !== undefined && (await isLeaving(context, wanted, observed))) return;
+  const { address } = observed;
+  await refuseAbandonedVote(context, context.pool.cluster(), { ...wanted, address });
+}
+
+function refuseForeign(
+  urn: string,
+  wanted: Inputs,
+  observed: State,
+  recorded: State | undefined,
+): void {
+  const what = `${wanted.host}: VM ${wanted.name}`;
+  const former = ownNameOf(observed.ownership, urn);
+  const hint = former === undefined ? undefined : renameHint(wanted.name, former);
+  refuseOthers(observed.ownership, what, hint);
+  if (observed.ownership === "missing" && recorded === undefined) {
+    throw new ProviderError(
+      "foreign",
+      `${what} exists, but no stack has a record of it; nothing was changed`,
+      "To adopt it, set import: true on the VM. Otherwise give this VM another name.",
+    );
+  }
+}
+
+/** The /etc share of a removed VM has the SSH host key and the passwords of its guest. */
+function refuseShare(context: Context, { records }: HostFacts, { host, name }: Inputs): void {
+  if (records.has(`vms/${name}`)) return;
+  refuseOthers(
+    stackOwnership(records.get(`shares/${name}`), context),
+    `${host}: ${VMS_DIRECTORY}/${name}/etc of a removed VM`,
+    "Give this VM another name. If nobody needs the directory any more, delete it on the host.",
+  );
+}
+
+/** A VM that the next update would have to stop is not imported. */
+export function requireImportable(vm: VmFact, id: string): void {
+  const installed = runsInstalled(vm, vm.current ?? "", vm.toplevel ?? vm.system ?? "");
+  if (vm.active === "active" && vm.booted !== vm.current && !installed) {
+    throw new ProviderError(
+      "foreign",
+      `${id} runs ${vm.booted ?? "an unknown runner"}, ` +
+        `but ${vm.current ?? "nothing"} is installed: it cannot be imported as it is`,
+      "Restart the VM first, so that it runs the installed runner.",
+    );
+  }
+  if (vm.toplevel === undefined && vm.system === undefined) {
+    throw new ProviderError(
+      "foreign",
+      `${id}: its runner does not name the guest's system (share/microvm/system)`,
+      "Set microvm.systemSymlink = true for it, and install it again.",
+    );
+  }
+}

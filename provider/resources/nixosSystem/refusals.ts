@@ -1,0 +1,56 @@
+/** When a host is not rebooted: VMs of other stacks run there, or members that leave. Pure. */
+import { ProviderError } from "../../base/errors";
+import type { HostFacts } from "../../clients/host/facts/hostFacts";
+import { parseRecord } from "../../clients/host/facts/record";
+import { isStopped } from "../../clients/host/facts/vmFacts";
+import { stackPrefix } from "../../base/ownership";
+import type { Context } from "../../lifecycle/resource";
+import { describeStack } from "../hypervisor/reservations";
+
+/** Running VMs of other stacks by their records: `VM kw1 of stack prod of project site`. */
+function runningOfOthers(facts: HostFacts, urn: string): string[] {
+  return [...facts.vms].flatMap(([name, vm]) => {
+    const record = parseRecord(facts.records.get(`vms/${name}`));
+    if (isStopped(vm) || record === undefined) return [];
+    if (stackPrefix(record.urn) === stackPrefix(urn)) return [];
+    return [`VM ${name} of ${describeStack(record.urn)}`];
+  });
+}
+
+/**
+ * Running VMs that are members of a cluster, and not of the site any more: they leave it after all
+ * updates, so the reboot would take them down without a drain. `members`: the site's members.
+ */
+export function leavingMembers(facts: HostFacts, members: readonly string[]): string[] {
+  return [...facts.vms].flatMap(([name, vm]) => {
+    const record = parseRecord(facts.records.get(`vms/${name}`));
+    const isMember = record?.member !== undefined;
+    return isMember && !isStopped(vm) && !members.includes(name) ? [name] : [];
+  });
+}
+
+/** The host checks the VMs of others again under its lock: scripts/hosts/system-reboot.sh. */
+export function refuseReboot(
+  { urn, pool }: Pick<Context, "urn" | "pool">,
+  { host, toplevel }: { host: string; toplevel: string },
+  facts: HostFacts,
+): void {
+  const leaving = leavingMembers(facts, Object.keys(pool.config.cluster?.members ?? {}));
+  if (leaving.length > 0) {
+    throw new ProviderError(
+      "checks",
+      `${host}: cannot reboot for ${toplevel} in the run in which members of the cluster leave: ` +
+        leaving.join(", "),
+      "Set rebootPolicy: never for this hypervisor, run up, and then set it back.",
+    );
+  }
+  const running = runningOfOthers(facts, urn);
+  if (running.length === 0) return;
+  throw new ProviderError(
+    "owned",
+    `${host}: ${toplevel} requires a reboot of the host, and VMs of other stacks run there: ` +
+      running.join(", "),
+    "Stop them in their site first. Or set rebootPolicy: never for this hypervisor: the system " +
+      "is then switched without a reboot.",
+  );
+}

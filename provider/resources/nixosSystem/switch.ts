@@ -1,0 +1,183 @@
+/**
+ * A switch of a host's system: activates it on trial, confirms it through a new login, and makes it
+ * the default of the next boot. The host rolls back on its own; this code only observes and reports
+ * that.
+ */
+import { ProviderError, hasReason, messageOf } from "../../base/errors";
+import type { HostFacts } from "../../clients/host/facts/hostFacts";
+import type { Hypervisor } from "../../clients/host/host";
+import { Wait, pause, within } from "../../base/wait";
+import { makeRecord, stackPrefix } from "../../base/ownership";
+import type { Context } from "../../lifecycle/resource";
+import { requireMachine } from "../shared/fields";
+import { TURN_SECONDS, untilInTime } from "../shared/turn";
+import type { Inputs } from "./state";
+
+/** What each step with a host's system needs. */
+export interface SystemTask {
+  context: Context;
+  wanted: Pick<Inputs, "host" | "toplevel" | "switchTimeoutSeconds">;
+  machineId: string;
+  target: Hypervisor;
+}
+
+/** What the steps of one switch need. */
+export interface SwitchTask extends SystemTask {
+  wanted: Inputs;
+}
+
+export const LOOK_AGAIN_MS = 1_000;
+/** Time limit of one attempt to read or to confirm. The next attempt logs in again. */
+const ATTEMPT_MS = 20_000;
+/** Added to the limits of the host: its timers need time to react. */
+const MARGIN_SECONDS = 60;
+
+/**
+ * Activates the system and confirms it over a new connection. Throws if the host rolled back. A
+ * system that can only be booted is not activated: the phase of its trial is then `booting`.
+ */
+export async function switchSystem(task: SwitchTask): Promise<HostFacts> {
+  const { context, wanted } = task;
+  let seconds = wanted.confirmTimeoutSeconds;
+  try {
+    const parameters = {
+      step: "switch",
+      record: makeRecord(context.urn, {}),
+      stack: stackPrefix(context.urn),
+      shared: wanted.shared ? "yes" : "no",
+      may_reboot: wanted.rebootPolicy === "ifRequired" ? "yes" : "no",
+      confirm_seconds: String(wanted.confirmTimeoutSeconds),
+    };
+    const facts = await run(task, "system-switch", parameters);
+    const { trial } = facts.system;
+    // Nothing to confirm: the system ran already, or it can only be booted.
+    if (trial === undefined || trial.phase === "booting") return facts;
+  } catch (error) {
+    // The connection was lost. The switch may continue, so the confirmation waits for its end.
+    if (!mayStillRun(error)) throw error;
+    seconds += wanted.switchTimeoutSeconds;
+  }
+  try {
+    return await confirm(task, within(context, seconds).deadline);
+  } catch (error) {
+    if (context.signal.aborted) throw error;
+    return await outcome(task, messageOf(error));
+  }
+}
+
+/**
+ * One host at a time, and none after the first that fails. Repeats a reboot that had to wait on its
+ * host, within the same turn.
+ */
+export function inHostTurn(
+  { context, wanted }: SystemTask,
+  work: () => Promise<HostFacts>,
+): Promise<HostFacts> {
+  const wait = new Wait(wanted.host, within(context, TURN_SECONDS));
+  const inTime = (): Promise<HostFacts> => untilInTime(context, work);
+  const options = { name: wanted.host, onQueue: context.status };
+  return context.pool.systemChanges.run(wait, inTime, options);
+}
+
+/** Makes the running system the default of the next boot. */
+export function makeDefault(task: SystemTask): Promise<HostFacts> {
+  return run(task, "system-default", {});
+}
+
+/** Confirms the trial through a login that began after the switch. Throws the last error. */
+async function confirm(task: SwitchTask, deadline: number): Promise<HostFacts> {
+  const { context, target } = task;
+  const call = { ...context, deadline };
+  context.status("logging in again");
+  for (;;) {
+    target.renew();
+    try {
+      return await run({ ...task, context: call }, "system-confirm", {});
+    } catch (error) {
+      if (Date.now() + LOOK_AGAIN_MS > deadline || !isRetryable(error)) throw error;
+      await pause(LOOK_AGAIN_MS, context.signal);
+    }
+  }
+}
+
+/** Finds the result of an unconfirmed switch as soon as the host answers. Usually throws. */
+async function outcome(task: SwitchTask, cause: string): Promise<HostFacts> {
+  const { context, wanted } = task;
+  const seconds = 2 * wanted.switchTimeoutSeconds + wanted.confirmTimeoutSeconds + MARGIN_SECONDS;
+  const { deadline } = within(context, seconds);
+  const what = `${wanted.host}: ${wanted.toplevel} was not confirmed: ${cause}`;
+  context.status("not confirmed; waiting for the rollback");
+  for (;;) {
+    const facts = await look(task, deadline).catch((error: unknown) => messageOf(error));
+    if (typeof facts !== "string" && !isOpen(facts)) {
+      // The host was confirmed, and only the response was lost.
+      if (facts.system.current === wanted.toplevel) return facts;
+      throw new ProviderError(
+        "operation",
+        `${what}. The host rolled back to ${facts.system.current}`,
+        "The new system must accept a login at the same address. To change the address, see " +
+          "docs/nixos.md#a-new-address-of-a-hypervisor.",
+      );
+    }
+    if (context.signal.aborted || Date.now() + LOOK_AGAIN_MS > deadline) {
+      const last = typeof facts === "string" ? facts : "it still rolls back";
+      throw new ProviderError(
+        "outcome-unknown",
+        `${what}. The result of the rollback is unknown: ${last}`,
+        "A timer on the host restores the previous system. Run up again when the host answers.",
+      );
+    }
+    await pause(LOOK_AGAIN_MS, context.signal);
+  }
+}
+
+/** Reads the facts of the host over a new connection. */
+export async function look(task: SystemTask, deadline: number): Promise<HostFacts> {
+  const { context, wanted, target, machineId } = task;
+  target.renew();
+  const attempt = Math.min(deadline, Date.now() + ATTEMPT_MS);
+  const facts = await target.read({ ...context, deadline: attempt });
+  requireMachine(facts, wanted.host, machineId);
+  return facts;
+}
+
+/** A trial of an earlier boot has ended with that boot. */
+const isOpen = ({ system: { trial }, bootId }: HostFacts): boolean =>
+  trial?.bootId === bootId && ["switching", "rolling-back"].includes(trial.phase);
+
+/**
+ * The limit exceeds the host's limits for the step, so that the host reports its own error.
+ * `moreSeconds`: for builds and for VMs that stop.
+ */
+export function run(
+  { context, wanted, machineId, target }: SystemTask,
+  name: string,
+  parameters: Record<string, string>,
+  moreSeconds = 0,
+): Promise<HostFacts> {
+  return target.operate(context, {
+    script: name,
+    machineId,
+    parameters: {
+      toplevel: wanted.toplevel,
+      switch_seconds: String(wanted.switchTimeoutSeconds),
+      ...parameters,
+    },
+    seconds: moreSeconds + 2 * wanted.switchTimeoutSeconds + MARGIN_SECONDS,
+  });
+}
+
+/** The operation was sent, and its result is unknown. */
+export function mayStillRun(error: unknown): boolean {
+  return hasReason(error, "outcome-unknown", "authentication", "deadline");
+}
+
+/** The host rebooted before it reported the result: scripts/shared/operate.sh. */
+export function hasRebooted(error: unknown): boolean {
+  return hasReason(error, "stale");
+}
+
+/** Errors of a host that restarts its network or sshd. */
+function isRetryable(error: unknown): boolean {
+  return mayStillRun(error) || hasReason(error, "unreachable", "busy");
+}

@@ -1,0 +1,287 @@
+/** Installs, upgrades and unlocks the release of a seed, and waits for its gate. */
+import { isWorker } from "../../../contract/names";
+import { hostNameOf } from "../../base/clusterConfig";
+import { isConflict, translating } from "../../clients/kube/failure";
+import { ProviderError, messageOf } from "../../base/errors";
+import { Applier } from "../../clients/kube/apply";
+import { awaitGates } from "../../clients/readiness/gate";
+import type { Gate } from "../../clients/readiness/gate";
+import {
+  cephReady,
+  crdEstablished,
+  defaultStorageClass,
+  nodesReady,
+} from "../../clients/readiness/platform";
+import { workloadReady } from "../../clients/readiness/workloads";
+import { chartText, installArgs, upgradeArgs } from "../../clients/helm/commands";
+import type { Applying } from "../../clients/helm/commands";
+import { leavesOf } from "../../clients/helm/failures";
+import type { HelmCommand } from "../../clients/helm/helm";
+import { parseManifests } from "../../clients/helm/manifests";
+import type { Workload } from "../../clients/helm/manifests";
+import { recordPath, unlockPatch } from "../../clients/helm/release";
+import type { Release } from "../../clients/helm/release";
+import { ownerLabels } from "../../clients/helm/ownership";
+import { within } from "../../base/wait";
+import type { Context } from "../../lifecycle/resource";
+import { lookAt, stateOf, versionsOf, workloadsOf } from "./look";
+import { chartOf, isHandedOver, refuseFaults, refuseForeign, withFirstValues } from "./state";
+import type { Inputs, Observed, State } from "./state";
+import { stepFor } from "./steps";
+import type { Step } from "./steps";
+
+/** Helm must time out before the call does. */
+const MARGIN_SECONDS = 10;
+
+/**
+ * Names of field managers. The API removes a field only when no manager applies it any more. So a
+ * release's fields belong to Helm only while Helm runs. At all other times they belong to Flux,
+ * which may have to remove them later. Neither program has an option for the name of its manager.
+ */
+const HELM = "helm";
+const FLUX = "helm-controller";
+
+/** Installs or upgrades the release and waits for its gate, within the time limit of the seed. */
+export async function applySeed(
+  caller: Context,
+  wanted: Inputs,
+  recorded: State | undefined,
+): Promise<State> {
+  const context = limited(caller, wanted);
+  const before = await lookAt(context, wanted, { again: true });
+  if (isHandedOver(before, recorded)) return leftToFlux(context, wanted, before, recorded);
+  refuseFaults(wanted);
+  if (before.release !== undefined) refuseForeign(context, wanted, before.release);
+  try {
+    const whole = withFirstValues(wanted, before.release);
+    await take(context, whole, stepFor(wanted, before.release), before.release);
+  } catch (error) {
+    const now = await takenMeanwhile(context, wanted, error);
+    return leftToFlux(context, wanted, now, recorded);
+  }
+  const after = await lookAt(context, wanted, { again: true });
+  const { release } = after;
+  if (release === undefined) throw notListed(wanted);
+  await giveFields(context, wanted, release, { from: HELM, to: FLUX });
+  const made = await workloadsOf(release, wanted);
+  // Flux may adopt the release while this waits for the gate.
+  const versions = await translating(wanted.releaseName, wanted.cluster, () =>
+    versionsOf(context, made),
+  );
+  await passGates(context, wanted, gatesOf(wanted.gate, made, stoppedNodes(context)));
+  return { ...(await finished(context, wanted, after, recorded)), ...versions };
+}
+
+/**
+ * Leaves the release to Flux, which waits for the workloads itself. Only for Rook, this waits for
+ * the OSDs, because Rook is Ready without any.
+ */
+async function leftToFlux(
+  context: Context,
+  wanted: Inputs,
+  observed: Observed,
+  recorded: State | undefined,
+): Promise<State> {
+  if (recorded?.ready !== true) await passGates(context, wanted, cephGates(wanted.gate));
+  return finished(context, wanted, observed, recorded);
+}
+
+/**
+ * Continues if Flux has installed the release at the same time. Throws Helm's error if there is no
+ * HelmRelease.
+ */
+async function takenMeanwhile(context: Context, wanted: Inputs, error: unknown): Promise<Observed> {
+  const now = await lookAt(context, wanted, { again: true }).catch(() => undefined);
+  if (now?.helmRelease === undefined || wanted.owner === "pulumi") throw error;
+  context.log.warning(
+    context.urn,
+    `${messageOf(error)}\nIts HelmRelease exists now: it is left to Flux.`,
+  );
+  return now;
+}
+
+function limited(context: Context, { timeoutSeconds }: Inputs): Context {
+  const { deadline } = within(context, timeoutSeconds);
+  return { ...context, deadline: Math.min(deadline, context.deadline) };
+}
+
+/** The state after the gate has opened. */
+async function finished(
+  context: Context,
+  wanted: Inputs,
+  observed: Observed,
+  recorded: State | undefined,
+): Promise<State> {
+  const state = await stateOf(context, wanted, observed, recorded);
+  if (state !== undefined) return { ...state, ready: true };
+  throw notListed(wanted);
+}
+
+const notListed = ({ releaseName }: Inputs): ProviderError =>
+  new ProviderError("operation", `${releaseName}: the cluster lists no release`);
+
+async function take(
+  context: Context,
+  wanted: Inputs,
+  step: Step,
+  release: Release | undefined,
+): Promise<void> {
+  switch (step) {
+    case "install":
+      return runHelm(context, wanted, "installing", installArgs(applying(context, wanted)));
+    case "install again":
+      return runHelm(context, wanted, "installing", installArgs(applying(context, wanted), true));
+    case "unlock":
+      if (release !== undefined) await unlock(context, wanted, release);
+      return upgrade(context, wanted, release);
+    case "upgrade":
+      return upgrade(context, wanted, release);
+    case "nothing":
+      return;
+  }
+}
+
+/** `release`: the installed release, with fields that the upgrade may have to remove. */
+async function upgrade(
+  context: Context,
+  wanted: Inputs,
+  release: Release | undefined,
+): Promise<void> {
+  if (release) await giveFields(context, wanted, release, { from: FLUX, to: HELM });
+  return runHelm(context, wanted, "upgrading", upgradeArgs(applying(context, wanted)));
+}
+
+/**
+ * Moves the fields of a release to another manager. A release that stays with Pulumi keeps its
+ * manager.
+ */
+async function giveFields(
+  context: Context,
+  { owner, releaseName, namespace, cluster }: Inputs,
+  { manifest }: Release,
+  { from, to }: { from: string; to: string },
+): Promise<void> {
+  if (owner === "pulumi") return;
+  const applier = new Applier(context.pool.gitOps().cluster, context, to);
+  const objects = await parseManifests(manifest, namespace);
+  await translating(releaseName, cluster, async () => {
+    for (const { apiVersion, kind, namespace, name } of objects) {
+      await applier.takeOver({ apiVersion, kind, metadata: { namespace, name } }, from);
+    }
+  });
+}
+
+function applying(context: Context, wanted: Inputs): Applying {
+  const left = Math.floor((context.deadline - Date.now()) / 1000) - MARGIN_SECONDS;
+  return {
+    releaseName: wanted.releaseName,
+    namespace: wanted.namespace,
+    chart: chartOf(wanted),
+    needsLogin: wanted.login !== undefined,
+    labels: ownerLabels(context.urn),
+    withoutHooks: wanted.withoutHooks,
+    timeoutSeconds: Math.max(1, left),
+  };
+}
+
+async function runHelm(
+  context: Context,
+  wanted: Inputs,
+  verb: string,
+  args: string[],
+): Promise<void> {
+  context.status(`${verb} chart ${chartText(chartOf(wanted))}`);
+  const gitOps = context.pool.gitOps();
+  try {
+    await gitOps.helm.run(context, gitOps.cluster, commandOf(context, wanted, verb, args));
+  } finally {
+    gitOps.forget();
+  }
+}
+
+/** `verb`: for messages, as in `installing`. */
+export function commandOf(
+  context: Context,
+  wanted: Inputs,
+  verb: string,
+  args: string[],
+): HelmCommand {
+  const { releaseName, values, login } = wanted;
+  const chart = chartOf(wanted);
+  return {
+    args,
+    input: values,
+    secrets: [...secretsOf(context, wanted), ...(login === undefined ? [] : [login.password])],
+    doing: `${releaseName}: ${verb} chart ${chartText(chart)}`,
+    login: login && { ...login, chart },
+    ca: chart.kind === "path" ? undefined : chart.ca,
+  };
+}
+
+/** Values that an error must not contain. If any value is secret, this returns all of them. */
+function secretsOf({ secretInputs = [] }: Context, { values }: Inputs): string[] {
+  return secretInputs.includes("values") ? leavesOf(JSON.parse(values)) : [];
+}
+
+/** Marks an interrupted operation as failed. Until then, Helm refuses to change the release. */
+async function unlock(context: Context, wanted: Inputs, release: Release): Promise<void> {
+  const { namespace, name, revision } = release;
+  context.status(`revision ${revision} is ${release.status}: it was interrupted`);
+  const objects = context.pool.gitOps().cluster.objects(context);
+  const path = recordPath(namespace, name, revision);
+  await translating(wanted.releaseName, wanted.cluster, () =>
+    objects.patch(path, unlockPatch(release)).catch((error: unknown) => {
+      if (!isConflict(error)) throw error;
+      throw new ProviderError(
+        "stale",
+        `${wanted.releaseName}: somebody else is changing the release`,
+        "Wait until the other operation ends, then run up again.",
+      );
+    }),
+  );
+}
+
+async function passGates(context: Context, wanted: Inputs, gates: readonly Gate[]): Promise<void> {
+  if (gates.length === 0) return;
+  const seconds = Math.max(1, Math.floor((context.deadline - Date.now()) / 1000));
+  await translating(wanted.releaseName, wanted.cluster, () =>
+    awaitGates(context, context.pool.gitOps().cluster, {
+      name: wanted.releaseName,
+      gates,
+      seconds,
+      place: `cluster ${wanted.cluster}`,
+      remedy: "Fix the reported problems, then run up again to continue.",
+    }),
+  );
+}
+
+/** Nodes that may be down: the site stops their VMs, or closes their hypervisors. */
+export function stoppedNodes({ pool }: Context): Set<string> {
+  const { config } = pool.gitOps().cluster;
+  const workers = Object.entries(config.members).filter(([, { role }]) => isWorker(role));
+  const stopped = workers.filter(
+    ([, { running, host }]) => running === false || pool.closed(host) !== undefined,
+  );
+  return new Set(stopped.map(([vm]) => hostNameOf(config, vm)));
+}
+
+/** Pure. `stopped`: nodes that may be down. */
+export function gatesOf(
+  gate: Inputs["gate"],
+  made: readonly Workload[],
+  stopped: ReadonlySet<string> = new Set(),
+): Gate[] {
+  const { workloads, nodes, crds, defaultStorageClass: needsClass } = gate;
+  return [
+    ...(workloads ? made.map((one) => workloadReady(one, stopped)) : []),
+    ...crds.map(crdEstablished),
+    ...(nodes ? [nodesReady(stopped)] : []),
+    ...(needsClass ? [defaultStorageClass] : []),
+    ...cephGates(gate),
+  ];
+}
+
+function cephGates({ cephCluster }: Inputs["gate"]): Gate[] {
+  if (cephCluster === undefined) return [];
+  return [cephReady(cephCluster.namespace, cephCluster.name, cephCluster.osds)];
+}

@@ -1,0 +1,157 @@
+/**
+ * `Seed`: a Helm release that is installed once, in the same way as Flux would install it. It
+ * belongs to Flux as soon as its HelmRelease exists in the cluster. After that, this resource only
+ * reports it. Removing the resource does not remove the release.
+ */
+import { isSilence, ProviderError } from "../../base/errors";
+import { isPending } from "../../clients/helm/release";
+import type { Context, Resource } from "../../lifecycle/resource";
+import { UNKNOWN } from "../../base/wire";
+import { applySeed } from "./apply";
+import { lookAt, lookIfPossible, stateOf } from "./look";
+import { explainSeed, handedOverText } from "./report";
+import {
+  faultsOf,
+  inputs,
+  isHandedOver,
+  outputs,
+  refuseFaults,
+  refuseForeign,
+  releaseKey,
+} from "./state";
+import type { Inputs, Observed, State } from "./state";
+
+const ANOTHER = "Add another seed with the new value. The old release stays in the cluster.";
+
+/** Refuses a release that must stay with Pulumi if a HelmRelease manages it too. */
+function refuseFlux(wanted: Inputs, { helmRelease }: Observed): void {
+  if (wanted.owner !== "pulumi" || helmRelease === undefined) return;
+  throw new ProviderError(
+    "owned",
+    `${wanted.releaseName} stays with Pulumi, but HelmRelease ` +
+      `${helmRelease.namespace}/${helmRelease.name} in the cluster manages it too`,
+    "Remove that HelmRelease from the GitOps tree.",
+  );
+}
+
+/**
+ * Refuses a suspended HelmRelease before the hand-over, because Flux would not adopt the release.
+ * After the hand-over, a suspension is only reported.
+ */
+function refuseSuspended({ releaseName, adopter }: Inputs): void {
+  if (adopter?.isSuspended !== true) return;
+  throw new ProviderError(
+    "input",
+    `${releaseName}: HelmRelease ${adopter.namespace}/${adopter.name} is suspended in ` +
+      `${adopter.source}, so Flux would not take the release over`,
+    "Remove suspend until Flux has the release.",
+  );
+}
+
+/**
+ * Refuses another namespace while the release is installed in the old one. Helm cannot move it, and
+ * a second release would share its cluster-wide objects. `isFluxs`: Flux has the release in the new
+ * namespace, or will install it there.
+ */
+async function refuseMove(
+  context: Context,
+  wanted: Inputs,
+  before: Inputs | undefined,
+  isFluxs: boolean,
+): Promise<void> {
+  if (before === undefined || before.namespace === wanted.namespace) return;
+  const old = await lookIfPossible(context, before);
+  if (old?.release === undefined || old.release.status === "uninstalled") return;
+  // Flux removes the old release together with its HelmRelease.
+  if (isFluxs && old.helmRelease !== undefined) return;
+  throw new ProviderError(
+    "input",
+    `the Helm release ${releaseKey(before)} cannot move to the namespace ${wanted.namespace}`,
+    `Set the namespace ${before.namespace} again. To move the release, uninstall it first. This ` +
+      "deletes its objects, and may delete their data.",
+  );
+}
+
+/** Logged once, when the adoption by Flux is detected. */
+function warnOfRestarts(context: Context, { releaseName }: Inputs, state: State | undefined): void {
+  if (state === undefined || state.restarted.length === 0) return;
+  const text = `Flux has adopted ${releaseName}, and restarted the pods of`;
+  context.log.warning(context.urn, `${text} ${state.restarted.join(", ")}`);
+}
+
+export const seed: Resource<Inputs, State> = {
+  type: "Seed",
+  description:
+    "A Helm release that is installed once. Flux manages it as soon as its HelmRelease exists. " +
+    "Removing the resource leaves the release in the cluster.",
+  inputs,
+  outputs,
+  secretInputs: ["login"],
+  timeoutSeconds: 3600,
+  id: (wanted) => `${wanted.cluster}/${releaseKey(wanted)}`,
+  immutable: { cluster: ANOTHER, releaseName: ANOTHER },
+  incidental: ["adopter", "firstValues", "gate", "login", "timeoutSeconds", "withoutHooks"],
+  settled: ({ adopter }, { owner }) =>
+    owner === "flux" && adopter !== undefined ? ["chart", "values"] : [],
+  mirrored: [],
+  check: (wanted) => faultsOf(wanted),
+  drift: (_wanted, { status, ready }) => [
+    ...(["deployed", "handed over"].includes(status) ? [] : ["status"]),
+    ...(ready ? [] : ["ready"]),
+  ],
+
+  predict(_wanted, state) {
+    const ready = true;
+    if (state?.owner === "flux" || state?.status === "deployed") return { ...state, ready };
+    const versions = { revision: UNKNOWN, generations: UNKNOWN, uids: UNKNOWN };
+    const unknown = { ...versions, writers: UNKNOWN };
+    const made = { owner: "pulumi", status: "deployed", ready, adopted: false, restarted: [] };
+    return { ...made, ...unknown };
+  },
+
+  explain: (context, { isNew, inputs: wanted, observed }) =>
+    explainSeed(context, wanted, isNew ? undefined : observed),
+
+  isInCluster: true,
+
+  /** Returns undefined for a new seed if the cluster does not answer. */
+  async observe(context, wanted, recorded) {
+    try {
+      const state = await stateOf(context, wanted, await lookAt(context, wanted), recorded);
+      if (recorded?.adopted !== true) warnOfRestarts(context, wanted, state);
+      return state;
+    } catch (error) {
+      if (recorded === undefined && isSilence(error)) return undefined;
+      throw error;
+    }
+  },
+
+  async refuse(context, wanted, _observed, recorded, before) {
+    const seen = await lookIfPossible(context, wanted);
+    if (seen !== undefined) refuseFlux(wanted, seen);
+    const isFluxs = seen === undefined ? recorded?.owner === "flux" : isHandedOver(seen, recorded);
+    await refuseMove(context, wanted, before, isFluxs);
+    const wasFluxs = recorded?.owner === "flux" || seen?.helmRelease !== undefined;
+    if (isFluxs && wasFluxs) return;
+    refuseSuspended(wanted);
+    if (!isFluxs) refuseFaults(wanted);
+    if (seen?.release !== undefined) refuseForeign(context, wanted, seen.release);
+  },
+
+  async converge(context, wanted, _observed, recorded) {
+    const state = await applySeed(context, wanted, recorded);
+    if (state.owner === "flux" && recorded !== undefined) {
+      context.log.warning(context.urn, handedOverText(wanted, await lookAt(context, wanted)));
+    }
+    return state;
+  },
+
+  /** A failed installation belongs to this resource, and the next run continues it. */
+  owned: ({ owner, status }) => owner === "pulumi" && !isPending(status),
+
+  remove(context, wanted) {
+    const name = `the Helm release ${releaseKey(wanted)}`;
+    context.log.info(context.urn, `${name} left the state; it stays in the cluster`);
+    return Promise.resolve();
+  },
+};

@@ -1,0 +1,173 @@
+/** Reads the state of a seed: its release, its HelmRelease, and whether Flux has adopted it. */
+import { isSilence } from "../../base/errors";
+import { translating } from "../../clients/kube/failure";
+import {
+  parseManifests,
+  restartedBetween,
+  objectName,
+  workloadNamed,
+  workloadsIn,
+} from "../../clients/helm/manifests";
+import type { Workload } from "../../clients/helm/manifests";
+import type { HelmRelease } from "../../clients/helm/helmReleases";
+import type { Release } from "../../clients/helm/release";
+import { ROOT_KUSTOMIZATION } from "../../clients/flux/fluxObjects";
+import { releaseWriters } from "../../clients/flux/writers";
+import type { Context } from "../../lifecycle/resource";
+import { helmReleaseFor, isHandedOver, releaseKey } from "./state";
+import type { Inputs, Observed, State } from "./state";
+import { statusOf } from "./steps";
+
+/** The keys are names of workloads. */
+type Versions = Pick<State, "generations" | "uids">;
+
+/** `again`: read the cluster again, instead of sharing the observation of other seeds. */
+export async function lookAt(
+  context: Context,
+  wanted: Inputs,
+  { again = false } = {},
+): Promise<Observed> {
+  const gitOps = context.pool.gitOps();
+  const { releaseName, storageNamespace } = wanted;
+  return translating(wanted.releaseName, wanted.cluster, async () => {
+    const seen = await (again ? gitOps.observeAgain(context) : gitOps.observe(context));
+    const made = seen.made.get(releaseKey(wanted));
+    const release = made ?? (await gitOps.find(context, storageNamespace, releaseName));
+    const helmRelease = helmReleaseFor(wanted, seen);
+    // An absent release is left to Flux only if the tree has a HelmRelease for it.
+    const isGone = !release && !helmRelease && wanted.adopter !== undefined;
+    return { release, helmRelease, hasFlux: isGone && (await findsFlux(context)) };
+  });
+}
+
+/**
+ * Whether the cluster has the root Kustomization. If not, the cluster is new or was restored, and
+ * Flux does not install the release.
+ */
+async function findsFlux(context: Context): Promise<boolean> {
+  const objects = context.pool.gitOps().cluster.objects(context);
+  return (await objects.get(ROOT_KUSTOMIZATION)) !== undefined;
+}
+
+/** Undefined if the cluster does not exist yet or does not answer. */
+export async function lookIfPossible(
+  context: Context,
+  wanted: Inputs,
+): Promise<Observed | undefined> {
+  try {
+    return await lookAt(context, wanted);
+  } catch (error) {
+    if (isSilence(error)) return undefined;
+    throw error;
+  }
+}
+
+/**
+ * Undefined if there is neither a release nor a HelmRelease, and Flux never managed the release.
+ */
+export async function stateOf(
+  context: Context,
+  wanted: Inputs,
+  observed: Observed,
+  recorded: State | undefined,
+): Promise<State | undefined> {
+  const { release, helmRelease } = observed;
+  const isFluxs = isHandedOver(observed, recorded);
+  const { revision = 0, generations = {}, uids = {}, ready = false } = recorded ?? {};
+  const writers = releaseWriters(wanted, isFluxs, helmRelease, release?.status);
+  const base = { generations, uids, ready, writers };
+  if (isFluxs) {
+    const adoption = await adoptionOf(context, wanted, helmRelease, recorded);
+    return { ...base, owner: "flux", status: "handed over", revision, ...adoption };
+  }
+  if (release === undefined) return undefined;
+  const status = statusOf(wanted, release);
+  const own = { owner: "pulumi", status, revision: release.revision } as const;
+  // A new revision has other workloads, and must pass the gate.
+  const fresh = { generations: {}, uids: {}, ready: false, writers };
+  const known = release.revision === revision ? base : fresh;
+  return { ...known, ...own, adopted: false, restarted: [] };
+}
+
+/**
+ * Whether Flux has adopted the release, and which pods restarted. Decided only once, because Flux
+ * may restart pods later for other reasons.
+ */
+async function adoptionOf(
+  context: Context,
+  wanted: Inputs,
+  helmRelease: HelmRelease | undefined,
+  recorded: State | undefined,
+): Promise<Pick<State, "adopted" | "restarted">> {
+  if (recorded?.adopted === true) return { adopted: true, restarted: recorded.restarted };
+  const { revision = 0, generations = {}, uids = {} } = recorded ?? {};
+  const latest = helmRelease?.revisions[0] ?? 0;
+  if (latest <= revision) return { adopted: false, restarted: [] };
+  // A failed run has recorded no workloads.
+  const isRecorded = latest === revision + 1 && Object.keys(generations).length > 0;
+  const restarted = await translating(wanted.releaseName, wanted.cluster, () =>
+    isRecorded
+      ? changedSince(context, { generations, uids })
+      : restartedByRevision(context, wanted, revision + 1),
+  );
+  return { adopted: true, restarted };
+}
+
+/**
+ * Workloads that have changed since Pulumi's last change, or were deleted and created again by
+ * hooks of the chart. States of older versions have no UIDs.
+ */
+async function changedSince(context: Context, before: Versions): Promise<string[]> {
+  const names = Object.keys(before.generations);
+  const now = await versionsOf(context, names.map(workloadNamed));
+  return names.filter(
+    (name) =>
+      now.generations[name] !== before.generations[name] ||
+      (before.uids[name] !== undefined && now.uids[name] !== before.uids[name]),
+  );
+}
+
+/** Compares the records of both revisions. If one of them was pruned, the result is unknown. */
+async function restartedByRevision(
+  context: Context,
+  { storageNamespace, releaseName, namespace }: Inputs,
+  revision: number,
+): Promise<string[]> {
+  const gitOps = context.pool.gitOps();
+  const [before, after] = await Promise.all(
+    [revision - 1, revision].map((one) =>
+      gitOps.record(context, storageNamespace, releaseName, one),
+    ),
+  );
+  if (before === undefined || after === undefined) return [];
+  const [old, current] = await Promise.all([
+    parseManifests(before.manifest, namespace),
+    parseManifests(after.manifest, namespace),
+  ]);
+  return restartedBetween(old, current);
+}
+
+export async function workloadsOf(
+  { manifest }: Release,
+  { namespace }: Inputs,
+): Promise<Workload[]> {
+  return workloadsIn(await parseManifests(manifest, namespace));
+}
+
+export async function versionsOf(
+  context: Context,
+  workloads: readonly Workload[],
+): Promise<Versions> {
+  const objects = context.pool.gitOps().cluster.objects(context);
+  const found = await Promise.all(
+    workloads.map(async (workload) => {
+      const object = await objects.get(workload.path);
+      return object === undefined ? [] : [{ name: objectName(workload), is: object.metadata }];
+    }),
+  );
+  const all = found.flat();
+  return {
+    generations: Object.fromEntries(all.map(({ name, is }) => [name, is.generation])),
+    uids: Object.fromEntries(all.map(({ name, is }) => [name, is.uid])),
+  };
+}

@@ -1,0 +1,177 @@
+/**
+ * A renamed VM: it stops, and its directory and its records move once, before the first of its
+ * resources converges. scripts/machines/microvm-rename.sh does this. Decision 14 explains the
+ * reasons.
+ */
+import { VMS_DIRECTORY } from "../../../contract/names";
+import { ProviderError } from "../../base/errors";
+import type { HostFacts } from "../../clients/host/facts/hostFacts";
+import { parseRecord } from "../../clients/host/facts/record";
+import { isStopped } from "../../clients/host/facts/vmFacts";
+import { stackPrefix } from "../../base/ownership";
+import type { Context } from "../../lifecycle/resource";
+import { untilInTime, withLimit } from "../shared/turn";
+import { STOP_SECONDS, slotParameters } from "./start";
+import { RENAMING } from "./state";
+
+/** The names of a VM, and its host. */
+export interface NamedVm {
+  host: string;
+  machineId: string;
+  name: string;
+  renamedFrom?: string | undefined;
+}
+
+/** How the owner in each record of the same stack begins. */
+export function stackField(urn: string): string {
+  return `"urn":${JSON.stringify(stackPrefix(urn)).slice(0, -1)}`;
+}
+
+/** The former name, while this stack has records of the VM or its volumes under it. */
+function unmovedName(
+  facts: HostFacts,
+  renamedFrom: string | undefined,
+  urn: string,
+): string | undefined {
+  if (renamedFrom === undefined) return undefined;
+  const isOfVm = (key: string): boolean =>
+    key === `vms/${renamedFrom}` || key.startsWith(`volumes/${renamedFrom}.`);
+  const ours = stackField(urn);
+  const found = [...facts.records].some(([key, text]) => isOfVm(key) && text.includes(ours));
+  return found ? renamedFrom : undefined;
+}
+
+/** Throws if the script would refuse the rename, so that a preview reports it. */
+export function refuseRename(facts: HostFacts, vm: NamedVm, urn: string): void {
+  const from = unmovedName(facts, vm.renamedFrom, urn);
+  if (from === undefined) return;
+  refuseMember(facts, vm, from);
+  refuseMountPoint(facts, vm, from);
+  const haveDirectories = hasDirectory(facts, vm.name) && hasDirectory(facts, from);
+  if (!isThere(facts, vm.name) && !haveDirectories) return;
+  throw new ProviderError(
+    "foreign",
+    `${vm.host}: VM ${from} cannot be renamed to ${vm.name}: ` +
+      "the host has a VM or a directory of that name already; nothing was changed",
+    `Use another name. If nobody needs the data in ${VMS_DIRECTORY}/${vm.name}, delete that ` +
+      "directory on the host.",
+  );
+}
+
+/** A rename stops the VM, and only K0sNode stops a member in the turn of its cluster. */
+function refuseMember(facts: HostFacts, { host, name }: NamedVm, from: string): void {
+  const record = parseRecord(facts.records.get(`vms/${from}`));
+  const isMember = record?.member !== undefined;
+  if (!isMember || isStopped(facts.vms.get(from))) return;
+  throw new ProviderError(
+    "operation",
+    `${host}: VM ${from} cannot be renamed to ${name} while it runs as a member of a cluster`,
+    `Set running: false on ${from}, and run up: it is drained first. Then rename it. If it is ` +
+      `one of at most two controllers, stop it by hand instead: systemctl stop microvm@${from}`,
+  );
+}
+
+/** A mount point moves with the directory, but the next boot mounts its disk at the old path. */
+function refuseMountPoint(facts: HostFacts, { host, name }: NamedVm, from: string): void {
+  const isInside = (path: string): boolean => `${path}/`.startsWith(`${VMS_DIRECTORY}/${from}/`);
+  const found = facts.fileSystems.find(({ mountPoint }) => isInside(mountPoint));
+  if (found === undefined) return;
+  throw new ProviderError(
+    "operation",
+    `${host}: VM ${from} cannot be renamed to ${name}: ${found.mountPoint} is a mount point`,
+    `Keep the name ${from}.`,
+  );
+}
+
+/**
+ * Throws if a rename was interrupted after it had moved the directory, and the site has the old
+ * name again. The data seems to be missing there.
+ */
+export function refuseHalfMoved(facts: HostFacts, { host, name }: NamedVm): void {
+  const record = parseRecord(facts.records.get(`vms/${name}`));
+  if (record?.phase !== RENAMING) return;
+  // The record of a VM that has moved still has the URN with the former name.
+  if (!record.urn.endsWith(`::${name}`)) return;
+  const directory = `${VMS_DIRECTORY}/${name}/`;
+  const hasMoved = [...facts.records].some(([key, text]) => {
+    const volume = key.startsWith(`volumes/${name}.`) ? parseRecord(text) : undefined;
+    const image = volume?.image;
+    return image?.startsWith(directory) === true && !facts.images.has(image);
+  });
+  if (!hasMoved) return;
+  throw new ProviderError(
+    "operation",
+    `${host}: a rename of VM ${name} was interrupted after ${directory} had moved; ` +
+      "nothing was changed",
+    `Finish the rename first: in the site, use the new name with renamedFrom: ${name}, and run up.`,
+  );
+}
+
+/** Throws if only the directory has the former name, because its owner is unknown. */
+export function refuseUnrecorded(
+  facts: HostFacts,
+  { host, name, renamedFrom }: NamedVm,
+  urn: string,
+): void {
+  if (renamedFrom === undefined || unmovedName(facts, renamedFrom, urn) !== undefined) return;
+  if (!isThere(facts, renamedFrom) && !hasImages(facts, renamedFrom)) return;
+  throw new ProviderError(
+    "foreign",
+    `${host}: ${VMS_DIRECTORY}/${renamedFrom} exists, but this stack has no record of it: ` +
+      `it cannot be renamed to ${name}`,
+    `Run up with the old name ${renamedFrom} first: it writes the records again.`,
+  );
+}
+
+/** `found`: the name of the VM on the host, which an interrupted rename may have left. */
+export function refuseElsewhere(found: string, { host, name, renamedFrom }: NamedVm): void {
+  if (found === name || found === renamedFrom) return;
+  throw new ProviderError(
+    "operation",
+    `${host}: VM ${name} has the name ${found} on the host: ` +
+      "a rename was interrupted; nothing was changed",
+    `In the site, name it ${found} with renamedFrom: ${name} again, ` +
+      `or ${name} with renamedFrom: ${found}.`,
+  );
+}
+
+function isThere(facts: HostFacts, name: string): boolean {
+  const vm = facts.vms.get(name);
+  return facts.records.has(`vms/${name}`) || vm?.current !== undefined || vm?.hasFlake === true;
+}
+
+/** The directory of a removed VM stays, because the /etc share of its guest is there. */
+function hasDirectory(facts: HostFacts, name: string): boolean {
+  return facts.vms.has(name) || facts.records.has(`shares/${name}`) || hasImages(facts, name);
+}
+
+function hasImages(facts: HostFacts, name: string): boolean {
+  return [...facts.images.keys()].some((path) => path.startsWith(`${VMS_DIRECTORY}/${name}/`));
+}
+
+/** The facts after the rename. For the second caller, nothing is left to do. */
+export async function renameFirst(context: Context, vm: NamedVm): Promise<HostFacts> {
+  const { host: hostName, machineId, name } = vm;
+  const host = context.pool.get(hostName);
+  const rename = async (): Promise<HostFacts> => {
+    const facts = await host.read(context);
+    const from = unmovedName(facts, vm.renamedFrom, context.urn);
+    if (from === undefined) return facts;
+    return host.operate(context, {
+      script: "microvm-rename",
+      machineId,
+      parameters: {
+        name,
+        from,
+        stack: stackField(context.urn),
+        ...slotParameters(context, vm),
+      },
+      seconds: STOP_SECONDS,
+    });
+  };
+  const facts = await host.read(context);
+  if (unmovedName(facts, vm.renamedFrom, context.urn) === undefined) return facts;
+  return withLimit(context, context.pool.limitsOf(hostName).vms, hostName, name, () =>
+    untilInTime(context, rename),
+  );
+}

@@ -1,0 +1,281 @@
+/** The blockers of a `Volume`. The script on the host refuses the same. */
+import { remedyOf } from "../../../contract/changes/kinds";
+import { ProviderError } from "../../base/errors";
+import type { HostFacts } from "../../clients/host/facts/hostFacts";
+import { parseRecord } from "../../clients/host/facts/record";
+import { isStopped } from "../../clients/host/facts/vmFacts";
+import { image as imageOn } from "../../clients/host/reads";
+import type { ImageContent } from "../../clients/host/reads";
+import { ownNameOf, refuseOthers, stackOwnership } from "../../base/ownership";
+import type { Owner } from "../../base/ownership";
+import type { Context } from "../../lifecycle/resource";
+import { renameHint } from "../shared/renamed";
+import { refuseGrowth } from "./growth";
+import * as content from "./state";
+import { formerVolume, hasNewWipe, keyOf, placeOf } from "./state";
+import type { FormerVolume, Inputs, State } from "./state";
+import { refuseElsewhere, refuseHalfMoved, refuseRename, refuseUnrecorded } from "../vm/rename";
+import type { NamedVm } from "../vm/rename";
+
+/** The states in which an image can grow. In other states, another step comes first. */
+const HAS_IMAGE = ["ready", "unrecorded"];
+
+/** The VM of the volume, for a rename. */
+export const vmOf = ({ host, machineId, vm: name, renamedFrom }: Inputs): NamedVm => ({
+  host,
+  machineId,
+  name,
+  renamedFrom,
+});
+
+/** Throws if the script on the host would refuse, so that a preview reports it. */
+export async function refuse(
+  context: Context,
+  wanted: Inputs,
+  observed: State | undefined,
+  recorded: State | undefined,
+  before: Inputs | undefined,
+): Promise<void> {
+  const facts = await context.pool.get(wanted.host).read(context);
+  refuseHalfMoved(facts, vmOf(wanted));
+  refuseRename(facts, vmOf(wanted), context.urn);
+  refuseElsewhere(placeOf(facts, wanted, context).vm, vmOf(wanted));
+  const what = `${wanted.host}: volume ${keyOf(wanted)} (${wanted.image})`;
+  refuseOtherStack(what, facts, wanted, context);
+  if (observed === undefined) {
+    if (recorded !== undefined) refuseUnrecorded(facts, vmOf(wanted), context.urn);
+    return;
+  }
+  const former = formerVolume(facts, wanted, context);
+  refuseOthers(observed.ownership, what, renameHintOf(wanted, observed, context.urn));
+  if (former !== undefined) refuseTakeover(what, wanted, former);
+  refuseOtherImage(what, facts, wanted, context);
+  refuseLink(what, facts, placeOf(facts, wanted, context).image);
+  refuseMissing(what, wanted, observed);
+  if (recorded === undefined) refuseUnowned(what, observed);
+  refuseShrinking(what, wanted, observed);
+  refuseContent(what, wanted, observed.content, former);
+  if (observed.content === content.NO_LABEL) refuseLabelling(what, wanted, facts);
+  await refuseWipe(context, wanted, what, facts, hasNewWipe(facts, wanted, before, context));
+  // A renamed VM stops before its volumes grow.
+  const isMoved = placeOf(facts, wanted, context).vm === wanted.vm;
+  if (isMoved && observed.sizeMiB < wanted.sizeMiB && HAS_IMAGE.includes(observed.status)) {
+    refuseGrowth(facts, wanted.vm, what);
+  }
+}
+
+function refuseMissing(what: string, wanted: Inputs, { status }: State): void {
+  if (status !== "missing") return;
+  throw new ProviderError(
+    "data-loss",
+    `${what} was created earlier and is missing now`,
+    "Restore the image. For a new, empty image, remove " +
+      `/var/lib/pulumi-microvm/volumes/${keyOf(wanted)}.json on the host and run up.`,
+  );
+}
+
+/** An image that is new to the state needs a record on the host. */
+function refuseUnowned(what: string, { ownership }: State): void {
+  if (ownership !== "missing") return;
+  throw new ProviderError(
+    "foreign",
+    `${what} exists, but no stack has a record of it; nothing was changed`,
+    "To adopt it, set import: true on the VM. Otherwise use another image path for the volume.",
+  );
+}
+
+/** The image decides, not the last inputs: their growth may have failed before it began. */
+function refuseShrinking(what: string, { sizeMiB }: Inputs, observed: State): void {
+  if (observed.sizeMiB <= sizeMiB) return;
+  throw new ProviderError(
+    "data-loss",
+    `${what}: ${observed.sizeMiB} MiB cannot become ${sizeMiB} MiB: a volume never shrinks`,
+    `Set its size to ${Math.ceil(observed.sizeMiB)} MiB or more. ` +
+      "Or add a smaller volume, move the data, and remove this one.",
+  );
+}
+
+/** If the image belongs to the same volume under a former name of its VM. */
+function renameHintOf({ vm, name }: Inputs, { ownership }: State, urn: string): string | undefined {
+  const former = ownNameOf(ownership, urn);
+  const suffix = `-${name}`;
+  if (former?.endsWith(suffix) !== true) return undefined;
+  return renameHint(vm, former.slice(0, -suffix.length));
+}
+
+/**
+ * Whether the next operation erases the image. The site may have got its `wipe` long ago, while the
+ * host was in maintenance.
+ */
+export async function isErased(
+  context: Context,
+  wanted: Inputs,
+  facts: HostFacts,
+): Promise<boolean> {
+  if (wanted.wipe === undefined) return false;
+  return (await presentImage(context, wanted, facts))?.fingerprint === wanted.wipe;
+}
+
+/** In a rename, the image is still in the directory of the former name. */
+function presentImage(
+  context: Context,
+  wanted: Inputs,
+  facts: HostFacts,
+): Promise<ImageContent | undefined> {
+  const { image } = placeOf(facts, wanted, context);
+  return imageOn(context.pool.get(wanted.host), context, image);
+}
+
+/** `wipe` must identify the current image, so that an old value never erases newer data. */
+async function refuseWipe(
+  context: Context,
+  wanted: Inputs,
+  what: string,
+  facts: HostFacts,
+  isNew: boolean,
+): Promise<void> {
+  if (wanted.wipe === undefined) return;
+  const found = await presentImage(context, wanted, facts);
+  if (found === undefined) return;
+  const isNamed = found.fingerprint === wanted.wipe;
+  // An unchanged `wipe` for another image was already applied.
+  if (!isNamed && !isNew) return;
+  const keep = "To keep the data, remove wipe.";
+  if (found.fingerprint === "") {
+    throw new ProviderError(
+      "operation",
+      `${what} cannot be erased: its file system does not record when files were made`,
+      `Give the volume another image. ${keep}`,
+    );
+  }
+  if (!isNamed) {
+    throw new ProviderError(
+      "data-loss",
+      `${what} is not erased, because wipe does not name its present image`,
+      `To erase all of its data, set wipe: "${found.fingerprint}". ${keep}`,
+    );
+  }
+  if (isStopped(facts.vms.get(placeOf(facts, wanted, context).vm))) return;
+  const remedy = `${remedyOf("wipe")} ${keep}`;
+  throw new ProviderError("operation", `${what} cannot be erased while its VM runs`, remedy);
+}
+
+/** Another stack may have kept the image of a volume that left its site. */
+function refuseOtherStack(what: string, facts: HostFacts, wanted: Inputs, owner: Owner): void {
+  const { key, image } = placeOf(facts, wanted, owner);
+  if (facts.records.has(`volumes/${key}`)) return;
+  for (const [path, text] of facts.records) {
+    const record = path.startsWith("volumes/") ? parseRecord(text) : undefined;
+    if (record?.image !== image) continue;
+    refuseOthers(
+      stackOwnership(text, owner),
+      what,
+      "Use another image. To take over volumes of a deleted stack, see docs/import.md.",
+    );
+  }
+}
+
+/** A volume that left the site was kept with its image, and returns only with that one. */
+function refuseOtherImage(what: string, facts: HostFacts, wanted: Inputs, owner: Owner): void {
+  const { key, image } = placeOf(facts, wanted, owner);
+  const record = parseRecord(facts.records.get(`volumes/${key}`));
+  const kept = record?.image;
+  if (kept === undefined || kept === image) return;
+  throw new ProviderError(
+    "data-loss",
+    `${what}: the host has volume ${key} with another image: ${kept}`,
+    `To get its data back, set image: ${kept}. For a new volume, use another name. ` +
+      `Or delete the data first: pulumi-microvm purge ${key}`,
+  );
+}
+
+/**
+ * Refuses a symbolic link: a removal would delete only the link, and no record would name the data.
+ */
+function refuseLink(what: string, { images }: HostFacts, image: string): void {
+  const target = images.get(image)?.target;
+  if (target === undefined) return;
+  throw new ProviderError(
+    "foreign",
+    `${what} is a link to ${target}; nothing was changed`,
+    "Move the image to the path of the link. To keep it elsewhere, bind-mount its directory.",
+  );
+}
+
+/** A volume takes over the image of a volume that left the site. */
+function refuseTakeover(what: string, wanted: Inputs, { key, record }: FormerVolume): void {
+  const { phase = "ready", onDelete = "retain" } = record;
+  if (!["ready", "retained"].includes(phase)) {
+    throw new ProviderError(
+      "operation",
+      `${what} is the image of volume ${key}, whose last operation was interrupted (${phase})`,
+      "Run up with the old name of the volume first: it finishes that operation.",
+    );
+  }
+  if (onDelete !== "retain") {
+    throw new ProviderError(
+      "data-loss",
+      `${what} is the image of volume ${key}, which has onDelete: ${onDelete}: ` +
+        "the removal of that volume would remove the image",
+      `Add ${key} to the site again with onDelete: retain, and run up. ` +
+        `Then rename it to ${wanted.name}.`,
+    );
+  }
+}
+
+/** An image with unexpected content is not changed, because it may belong to another volume. */
+function refuseContent(
+  what: string,
+  wanted: Inputs,
+  found: string,
+  former: FormerVolume | undefined,
+): void {
+  const key = former?.key ?? keyOf(wanted);
+  const record = `/var/lib/pulumi-microvm/volumes/${key}.json`;
+  if (found.startsWith(content.TRUNCATED)) {
+    throw new ProviderError(
+      "data-loss",
+      `${what} is ${found}: a part of it is missing; nothing was changed`,
+      "Restore the whole image. If it is a backup of the smaller volume, " +
+        `remove ${record} on the host and run up.`,
+    );
+  }
+  if (found === content.NO_FILE_SYSTEM || found.startsWith(content.ANOTHER_FILE_SYSTEM)) {
+    const holds = found.slice(content.ANOTHER_FILE_SYSTEM.length);
+    throw new ProviderError(
+      "data-loss",
+      `${what} holds ${holds === "" ? "no file system that blkid knows" : holds}, ` +
+        `not ${wanted.fsType}; it is never formatted again`,
+      "Restore the right image. For an empty volume, move this image away and " +
+        `remove ${record} on the host.`,
+    );
+  }
+  if (found.startsWith(content.ANOTHER_LABEL)) {
+    const label = found.slice(content.ANOTHER_LABEL.length);
+    const stated = wanted.label === "" ? "none" : wanted.label;
+    if (former !== undefined) {
+      throw new ProviderError(
+        "data-loss",
+        `${what} is the image of volume ${former.key} and has the label ${label}, not ${stated}`,
+        `A label cannot change. Set it in the site: label: ${label}.`,
+      );
+    }
+    throw new ProviderError(
+      "data-loss",
+      `${what} has the label ${label}, not ${stated}; it may belong to another volume; ` +
+        "nothing was changed",
+      "Restore the right image. If this is the right one, run: " +
+        `e2label IMAGE '${wanted.label}'.`,
+    );
+  }
+}
+
+/** Only an imported image lacks its label. A renamed VM stops before its images are labelled. */
+function refuseLabelling(what: string, { vm, label }: Inputs, { vms }: HostFacts): void {
+  if (isStopped(vms.get(vm))) return;
+  throw new ProviderError(
+    "operation",
+    `${what} has no label, and cannot be labelled while its VM runs`,
+    `Label it in the guest ${vm}, with e2label DEVICE '${label}', or keep import: true.`,
+  );
+}

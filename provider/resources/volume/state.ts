@@ -1,0 +1,203 @@
+/** The inputs and the observed state of `Volume`. */
+import { isIPv4 } from "node:net";
+import { z } from "zod";
+import { parseRecord } from "../../clients/host/facts/record";
+import type { OwnershipRecord } from "../../clients/host/facts/record";
+import type { HostFacts, ImageFact } from "../../clients/host/facts/hostFacts";
+import { isStopped } from "../../clients/host/facts/vmFacts";
+import { printable } from "../../base/printable";
+import { RENAMED, ownership, stackPrefix } from "../../base/ownership";
+import type { Owner } from "../../base/ownership";
+import { absolutePath, host, machineId, name, renamedFrom } from "../shared/fields";
+import { keyOnHost, pathUnder } from "../shared/renamed";
+
+export const BYTES_PER_MIB = 1024 * 1024;
+
+export const inputs = z.object({
+  host,
+  renamedFrom,
+  machineId,
+  vm: name.describe("The VM that uses the volume."),
+  name,
+  image: absolutePath.describe("The image's path on the host."),
+  sizeMiB: z
+    .int()
+    .min(1)
+    .describe(
+      "Size in MiB. A volume can grow, but never shrink. With QEMU, it can grow while the VM runs.",
+    ),
+  fsType: z
+    .enum(["ext4", "none"])
+    .meta({ id: "FileSystemType" })
+    .default("ext4")
+    .describe("none is a raw device."),
+  label: z
+    .string()
+    .regex(/^[A-Za-z0-9._-]{0,16}$/, "must be at most 16 letters, digits, '.', '_' or '-'")
+    .describe("File system label. Empty only for an imported image that has none."),
+  onDelete: z
+    .enum(["retain", "trash", "delete"])
+    .meta({ id: "OnDelete" })
+    .default("retain")
+    .describe(
+      "What happens to the image when the volume is removed. retain (default): it is kept. " +
+        "trash: it is moved to the trash. delete: it is deleted.",
+    ),
+  wipe: z
+    .string()
+    .min(1)
+    .optional()
+    .describe(
+      "Identifies the image to erase. If the text is wrong, the error shows the correct text.",
+    ),
+  address: z
+    .string()
+    .refine((text) => isIPv4(text), "must be an IPv4 address")
+    .optional()
+    .describe("The guest's address. The provider logs in there to grow a mounted file system."),
+});
+export type Inputs = z.infer<typeof inputs>;
+
+/** Verdicts about the content of an image. Those with details contain a colon. */
+export const AS_STATED = "as stated";
+export const NO_LABEL = "no label";
+export const NO_FILE_SYSTEM = "no file system";
+export const ANOTHER_FILE_SYSTEM = "another file system: ";
+export const ANOTHER_LABEL = "another label: ";
+export const TRUNCATED = "truncated: it had ";
+
+export const outputs = z.object({
+  sizeMiB: z.number(),
+  status: z
+    .string()
+    .describe(
+      "ready; missing: was created and is gone; creating, growing, trashing, deleting: " +
+        "interrupted; held: interrupted work still holds its VM; retained; unrecorded.",
+    ),
+  ownership: z.string().describe("owned, renamed, altered, missing or `owned by URN`."),
+  content: z
+    .string()
+    .default(AS_STATED)
+    .describe(
+      "The content of the image: `as stated`, `no label`, `no file system`, " +
+        "`another file system: TYPE`, `another label: LABEL`, or `truncated: it had N MiB`.",
+    ),
+});
+export type State = z.infer<typeof outputs>;
+
+export const keyOf = (wanted: Inputs): string => `${wanted.vm}.${wanted.name}`;
+
+/** Not created yet, or its removal was interrupted. The script handles both. */
+const WITHOUT_IMAGE = ["creating", "trashing", "deleting"];
+
+/** Key, VM and image of a volume on a host. */
+type Place = Pick<Inputs, "vm" | "image"> & { key: string };
+
+/** Where the volume is now. In a rename, its VM can still have the former name. */
+export function placeOf(facts: HostFacts, wanted: Inputs, owner: Owner): Place {
+  const { renamedFrom } = wanted;
+  const former = renamedFrom === undefined ? undefined : `${renamedFrom}.${wanted.name}`;
+  const key = keyOnHost(facts, "volumes", keyOf(wanted), former, owner);
+  const vm = key.slice(0, key.indexOf("."));
+  return { key, vm, image: pathUnder(wanted.image, wanted.vm, vm) };
+}
+
+/** A volume that had this image before, under another name. */
+export interface FormerVolume {
+  key: string;
+  record: OwnershipRecord;
+  /** Where the image is now: its VM may still have its former name. */
+  image: string;
+}
+
+/**
+ * The record of another volume of the same VM and stack that names the image, if the volume itself
+ * has no record. That volume has left the site, because each volume of a site has its own image.
+ */
+export function formerVolume(
+  facts: HostFacts,
+  wanted: Inputs,
+  owner: Owner,
+): FormerVolume | undefined {
+  const { vm, image, renamedFrom } = wanted;
+  if (facts.records.has(`volumes/${placeOf(facts, wanted, owner).key}`)) return undefined;
+  const vms = renamedFrom === undefined ? [vm] : [vm, renamedFrom];
+  return vms
+    .flatMap((one) => volumesOf(facts, one).map((name) => ({ one, key: `${one}.${name}` })))
+    .flatMap(({ one, key }): FormerVolume[] => {
+      const record = parseRecord(facts.records.get(`volumes/${key}`));
+      const there = pathUnder(image, vm, one);
+      if (record?.image !== there) return [];
+      const isOurs = stackPrefix(record.urn) === stackPrefix(owner.urn);
+      return isOurs && facts.images.has(there) ? [{ key, record, image: there }] : [];
+    })
+    .at(0);
+}
+
+export function stateOf(facts: HostFacts, wanted: Inputs, owner: Owner): State | undefined {
+  const { key, vm, image: path } = placeOf(facts, wanted, owner);
+  const text = facts.records.get(`volumes/${key}`);
+  const former = formerVolume(facts, wanted, owner);
+  // In a rename the directory moves before the records.
+  const image =
+    facts.images.get(path) ??
+    facts.images.get(wanted.image) ??
+    facts.images.get(former?.image ?? "");
+  if (text === undefined && image === undefined) return undefined;
+  const record = parseRecord(text) ?? former?.record;
+  const phase = record === undefined ? "unrecorded" : (record.phase ?? "ready");
+  return {
+    sizeMiB: image === undefined ? 0 : image.sizeBytes / BYTES_PER_MIB,
+    status: statusOf(phase, image !== undefined, facts.held.has(key)),
+    ownership: former === undefined ? ownership(text, owner) : RENAMED,
+    content:
+      image === undefined
+        ? AS_STATED
+        : verdict(image, wanted, record?.bytes, isStopped(facts.vms.get(vm))),
+  };
+}
+
+/** The last text `wipe` that reached the host: an interrupted run may have erased the volume. */
+export function lastWipe(facts: HostFacts, wanted: Inputs, owner: Owner): string | undefined {
+  return parseRecord(facts.records.get(`volumes/${placeOf(facts, wanted, owner).key}`))?.wipe;
+}
+
+/** The site has a new text. `before`: the inputs of the last update. */
+export function hasNewWipe(
+  facts: HostFacts,
+  wanted: Inputs,
+  before: Inputs | undefined,
+  owner: Owner,
+): boolean {
+  const { wipe } = wanted;
+  return wipe !== undefined && wipe !== before?.wipe && wipe !== lastWipe(facts, wanted, owner);
+}
+
+/** The names of a VM's recorded volumes on a host. */
+export function volumesOf(facts: HostFacts, vm: string): string[] {
+  const prefix = `volumes/${vm}.`;
+  return [...facts.records.keys()].flatMap((key) =>
+    key.startsWith(prefix) ? [key.slice(prefix.length)] : [],
+  );
+}
+
+function statusOf(phase: string, hasImage: boolean, isHeld: boolean): string {
+  if (!hasImage && !WITHOUT_IMAGE.includes(phase)) return "missing";
+  return phase === "ready" && isHeld ? "held" : phase;
+}
+
+/** `hadBytes`: the recorded size of the last complete image. */
+export function verdict(
+  { sizeBytes, content }: ImageFact,
+  { fsType, label }: Pick<Inputs, "fsType" | "label">,
+  hadBytes = 0,
+  isStopped = true,
+): string {
+  if (sizeBytes < hadBytes) return `${TRUNCATED}${hadBytes / BYTES_PER_MIB} MiB`;
+  if (fsType === "none" || content === undefined) return AS_STATED;
+  // A guest may be writing its superblock, so nothing is known, and that is not a fault.
+  if (content.fsType === "") return isStopped ? NO_FILE_SYSTEM : AS_STATED;
+  if (content.fsType !== fsType) return `${ANOTHER_FILE_SYSTEM}${content.fsType}`;
+  if (content.label === label) return AS_STATED;
+  return content.label === "" ? NO_LABEL : `${ANOTHER_LABEL}${printable(content.label)}`;
+}

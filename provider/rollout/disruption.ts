@@ -1,0 +1,173 @@
+/**
+ * Every change of a member goes through these steps: check that the cluster allows it, drain the
+ * nodes, make the change, wait until the members are Ready, make the nodes schedulable.
+ */
+import { isController, isWorker } from "../../contract/names";
+import type { K0sRole } from "../../contract/names";
+import { ProviderError, isRefused } from "../base/errors";
+import type { Call } from "../clients/host/operation";
+import { cordon, drain, uncordonAfterwards } from "./drain";
+import { gateAll } from "./gate";
+import type { GatedMember, GatedMembers, NodeCluster } from "./gate";
+import type { KubeNode } from "../clients/kube/objects";
+import { openWorkers } from "../clients/k0s/members";
+import { isHealthy } from "../clients/k0s/observed";
+import type { Action } from "./planBlockers";
+import { awaitCluster } from "../clients/k0s/waiting";
+
+/** Five minutes. If the check gave up earlier, the next attempt would have to drain again. */
+const DRAINED_ATTEMPTS = 100;
+
+export interface DisruptedMember extends GatedMember {
+  role: K0sRole;
+  /** The site stops this member, so nothing waits for it to become Ready. */
+  isStopped?: boolean;
+}
+
+/**
+ * What a change does to the members. `restart`: they go down and come back. `stop`: they stay down.
+ * `live`: they keep running. `start`: they are down and come up. Only `restart` and `stop` drain
+ * the nodes.
+ */
+export type Course = "restart" | "stop" | "live" | "start";
+
+export interface Disruption {
+  /** `workSeconds` limits the wait until the members are Ready again. */
+  call: Call & { workSeconds: number };
+  cluster: NodeCluster;
+  /** The members that go down together. */
+  members: readonly DisruptedMember[];
+  /** What the gate checks. */
+  action: Action;
+  /** Default: restart. */
+  course?: Course;
+  pollMs?: number;
+}
+
+/**
+ * Makes a change that the cluster allows. Checks this before and after the drain.
+ *
+ * After a failure, the nodes become schedulable again. A member that did not come back is not
+ * Ready, so it gets no pods. After a cancellation, the nodes stay cordoned until the next `up`,
+ * because the host continues the change and may still stop the members.
+ *
+ * `change` receives a function that repeats the check. It must call this function after each wait.
+ */
+export async function disrupt<T>(
+  disruption: Disruption,
+  change: (requireAllowed: () => Promise<void>) => Promise<T>,
+): Promise<T> {
+  const { call, cluster, members, action, course = "restart" } = disruption;
+  // Other changes that pass the gate meanwhile must count these members as down.
+  const taken: string[] = [];
+  const onOpen = (names: readonly string[]): void => {
+    taken.push(...names);
+    for (const name of names) cluster.goingDown.add(name);
+  };
+  const gated = { ...disruption, wanted: members, areDown: course === "start" };
+  await gateAll({ ...gated, onOpen }, action);
+  const nodes: KubeNode[] = [];
+  let staysCordoned = false;
+  try {
+    if (course === "restart" || course === "stop") await drainAll(disruption, nodes);
+    // A drain takes minutes, in which other members can fail.
+    if (nodes.length > 0) await gateAll({ ...gated, attempts: DRAINED_ATTEMPTS }, action);
+    const result = await change(() => requireOpen(gated, action)).catch((error: unknown) => {
+      staysCordoned = call.signal.aborted;
+      throw error;
+    });
+    if (course !== "stop") await awaitReady(disruption);
+    // A node counts as Ready for a while after its VM has stopped, so it stays cordoned. The node
+    // is uncordoned when the VM next starts.
+    else staysCordoned = true;
+    return result;
+  } finally {
+    if (!staysCordoned) {
+      await Promise.all(
+        nodes.map((node) => uncordonAfterwards(call, { api: (own) => cluster.api(own), node })),
+      );
+    }
+    for (const name of taken) cluster.goingDown.delete(name);
+    cluster.forget();
+  }
+}
+
+/**
+ * Repeats the check. Waits only for members that are joining, because other members that are down
+ * may need the slot of this change. Throws `late` if the check fails, so that the caller starts
+ * again.
+ */
+async function requireOpen(gated: GatedMembers, action: Action): Promise<void> {
+  try {
+    await gateAll({ ...gated, attempts: 1 }, action);
+  } catch (error) {
+    throw isRefused(error) ? new ProviderError("late", error.what, error.remedy) : error;
+  }
+}
+
+/** Adds the nodes to `nodes` before it cordons them, so that the caller can uncordon them. */
+async function drainAll(disruption: Disruption, nodes: KubeNode[]): Promise<void> {
+  const { call, cluster } = disruption;
+  nodes.push(...(await readyNodes(disruption)));
+  const api = await cluster.api(call);
+  // Cordons all nodes first. Otherwise, pods could move to a node that is drained next.
+  const cordoned = await Promise.all(nodes.map((node) => cordon(api, node)));
+  await drainCordoned(disruption, cordoned);
+}
+
+/** Drains nodes that come back. Pods that no other node takes start again with their nodes. */
+export async function drainCordoned(
+  { call, cluster, members, pollMs }: Omit<Disruption, "call" | "action"> & { call: Call },
+  nodes: readonly KubeNode[],
+): Promise<void> {
+  if (nodes.length === 0) return;
+  const targets = openWorkers(members, await cluster.members(call));
+  if (targets.length === 0) {
+    call.status("pods are not evicted: there is no other node for them");
+    return;
+  }
+  const { drain: rules } = cluster.config;
+  for (const node of nodes) {
+    call.status(`draining ${node.name}`);
+    await drain(call, { api: (own) => cluster.api(own), node, rules, targets, retryMs: pollMs });
+  }
+}
+
+/** The nodes to drain. Pods on a node that is not Ready cannot be evicted gracefully. */
+async function readyNodes({ call, cluster, members }: Disruption): Promise<KubeNode[]> {
+  const observed = await cluster.observe(call);
+  const nodes = members.flatMap(({ hostName }) => observed.nodes.get(hostName) ?? []);
+  return nodes.filter(({ isReady }) => isReady);
+}
+
+/**
+ * Waits until the members are healthy. A node counts as Ready for a while after its kubelet has
+ * stopped, so this also waits until the kubelet renews its lease.
+ */
+export async function awaitReady(disruption: Disruption): Promise<void> {
+  const { call, cluster, members, course, pollMs } = disruption;
+  const before = new Map<string, string | undefined>();
+  const renewed = new Set<string>();
+  const isBack = (name: string, role: K0sRole): boolean =>
+    course === "live" || !isWorker(role) || renewed.has(name);
+  const expected = members.filter(({ isStopped }) => isStopped !== true);
+  await Promise.all(
+    expected.map(({ name, hostName, role }) =>
+      awaitCluster(call, cluster, {
+        name,
+        what: isController(role) ? "its API answers again" : "its node is Ready again",
+        seconds: call.workSeconds,
+        ...(pollMs !== undefined && { pollMs }),
+        until: (observed) => isHealthy(hostName, role, observed) && isBack(name, role),
+        why: ({ nodes }) => nodes.get(hostName)?.notReady ?? "",
+        act: async () => {
+          if (isBack(name, role)) return;
+          const now = await (await cluster.api(call)).kubeletRenewal(hostName);
+          if (!before.has(name)) before.set(name, now);
+          else if (now !== undefined && now !== before.get(name)) renewed.add(name);
+        },
+        remedy: `Check journalctl -u k0s in ${name}. No other member was changed after it.`,
+      }),
+    ),
+  );
+}

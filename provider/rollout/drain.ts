@@ -1,0 +1,232 @@
+/** Drains a node: cordons it and evicts its pods. Evictions respect PodDisruptionBudgets. */
+import { ProviderError, messageOf } from "../base/errors";
+import type { Call } from "../clients/host/operation";
+import { pause, withGrace, within } from "../base/wait";
+import type { DrainConfig } from "../base/clusterConfig";
+import { DRAINED } from "../clients/k0s/observed";
+import { untilReachable } from "../clients/k0s/waiting";
+import type { KubeApi } from "../clients/kube/client";
+import { hasSeveralBudgets, isTooManyRequests } from "../clients/kube/failure";
+import type { KubeNode, Pod } from "../clients/kube/objects";
+import {
+  canMove,
+  describeBlocked,
+  isHeld,
+  isLeft,
+  nextToEnd,
+  podName,
+  refusalOf,
+  verdictOf,
+} from "./podRules";
+import type { Target } from "./podRules";
+
+/**
+ * Annotation of nodes that the provider has cordoned. Nodes that people have cordoned stay
+ * cordoned.
+ */
+export const CORDONED = "pulumi-microvm/cordoned";
+
+const RETRY_MS = 2_000;
+/**
+ * The scheduler may bind pods for a moment after the cordon, so the drain also waits for the pods
+ * of the second list.
+ */
+const COUNTED_LISTS = 2;
+/** Requests may end this long after the drain's limit, so that the error names the pods. */
+const LAST_REQUESTS_SECONDS = 30;
+/** How many evictions run in parallel. */
+const AT_ONCE = 8;
+/** The limit for making a node schedulable again after a run was cancelled. */
+export const UNCORDON_SECONDS = 30;
+/**
+ * The same limit after a failure. It is longer, because the only controller may just have
+ * restarted.
+ */
+const RETURN_SECONDS = 120;
+/** How many pods one message names. */
+const NAMED = 5;
+
+const CHANGE_BUDGET =
+  "Change the budget, add replicas elsewhere, or raise cluster.drain.timeout; then run up again.";
+const ADD_NODE =
+  "No other node takes these pods. Add a worker without taints, remove the taints of another " +
+  "worker, or remove the workers with taints in an earlier up. Then run up again.";
+
+type Api = Pick<KubeApi, "patchNode" | "listPods" | "listBudgets" | "evict">;
+
+export interface Drain {
+  /** Creates a client with the limits of a call. */
+  api: (call: Call) => Promise<Api>;
+  node: KubeNode;
+  rules: DrainConfig;
+  /** The other nodes that take pods. */
+  targets: readonly Target[];
+  /**
+   * The node leaves the cluster, so all pods must go. Otherwise, pods that cannot move stay and
+   * start again with the node: an eviction is useless, and a budget could block it forever.
+   */
+  isLeaving?: boolean;
+  retryMs?: number | undefined;
+}
+
+/**
+ * Throws before any change if the rules forbid the drain. After a failure, the node is schedulable
+ * again.
+ */
+export async function drain(call: Call, wanted: Drain): Promise<void> {
+  const { node, rules } = wanted;
+  const limited = (seconds: number): Call => ({
+    ...call,
+    deadline: Math.min(call.deadline, Date.now() + seconds * 1000),
+  });
+  const draining = limited(rules.timeoutSeconds);
+  const api = await wanted.api(limited(rules.timeoutSeconds + LAST_REQUESTS_SECONDS));
+  refuseIfNotAllowed(wanted, await podsToEnd(api, wanted));
+  await cordon(api, node);
+  try {
+    await evictUntilEmpty(draining, api, wanted);
+  } catch (error) {
+    await uncordonAfterwards(call, wanted);
+    throw error;
+  }
+}
+
+async function podsToEnd(api: Api, { node, rules, targets, isLeaving }: Drain): Promise<Pod[]> {
+  const pods = await api.listPods(node.name);
+  return pods.filter((pod) => !isLeft(pod, rules) && (isLeaving === true || canMove(pod, targets)));
+}
+
+function refuseIfNotAllowed({ node, rules }: Drain, pods: readonly Pod[]): void {
+  const refusal = refusalOf(pods, rules);
+  if (refusal === undefined) return;
+  throw new ProviderError(
+    "checks",
+    `${node.name}: the node is not drained, because of ${refusal.what}`,
+    refusal.remedy,
+  );
+}
+
+/** Marks the node as cordoned by the provider, unless it is cordoned already. */
+export async function cordon(api: Pick<Api, "patchNode">, node: KubeNode): Promise<KubeNode> {
+  if (node.isUnschedulable) return node;
+  const annotations = { [CORDONED]: "draining" };
+  return api.patchNode(node.name, { unschedulable: true, annotations });
+}
+
+/**
+ * Uncordons a node that the provider has cordoned. It stays cordoned if an operator has drained its
+ * hypervisor in the meantime.
+ */
+export async function uncordon(api: Pick<Api, "patchNode">, name: string): Promise<KubeNode> {
+  const node = await api.patchNode(name, {
+    unschedulable: false,
+    annotations: { [CORDONED]: null },
+  });
+  return node.annotations[DRAINED] === undefined
+    ? node
+    : api.patchNode(name, { unschedulable: true });
+}
+
+/**
+ * Uncordons a node that the provider has cordoned, even if the call was cancelled, because nothing
+ * else would do it. If the API does not answer, the next update of the member uncordons the node.
+ */
+export async function uncordonAfterwards(
+  call: Call,
+  { api, node }: Pick<Drain, "api" | "node">,
+): Promise<void> {
+  if (node.isUnschedulable && node.annotations[CORDONED] === undefined) return;
+  const own = withGrace(within(call, RETURN_SECONDS), UNCORDON_SECONDS);
+  const doing = `waiting for the API, to make ${node.name} schedulable again`;
+  try {
+    await untilReachable(own, { name: node.name, doing }, async () =>
+      uncordon(await api(own), node.name),
+    );
+  } catch (error) {
+    call.status(`${node.name} stays cordoned: ${messageOf(error)}`);
+  }
+}
+
+/**
+ * Evicts the pods of a cordoned node, and waits until they have ended. Ignores pods that start
+ * later: pods that tolerate every taint, or name the node, come back at once.
+ */
+async function evictUntilEmpty(call: Call, api: Api, wanted: Drain): Promise<void> {
+  const { node, rules, retryMs = RETRY_MS } = wanted;
+  const awaited = new Set<string>();
+  for (let list = 1; ; list += 1) {
+    const found = await podsToEnd(api, wanted);
+    if (list <= COUNTED_LISTS) for (const { uid } of found) awaited.add(uid);
+    const pods = found.filter(({ uid }) => awaited.has(uid));
+    if (pods.length === 0) return;
+    refuseIfNotAllowed(wanted, pods);
+    const next = nextToEnd(pods);
+    const toEvict = (pod: Pod): boolean => verdictOf(pod, rules) === "evict";
+    const stuck = await stuckOf(api, wanted, pods.filter(toEvict));
+    const blocked = stuck.length > 0 ? stuck : await evictAll(api, next.filter(toEvict));
+    call.status(
+      `draining ${node.name}: ${pods.length} pods left` +
+        (blocked.length === 0 ? "" : `, ${blocked.length} held by PodDisruptionBudgets`),
+    );
+    if (call.signal.aborted) throw new ProviderError("cancelled", `${node.name}: cancelled`);
+    if (Date.now() + retryMs >= call.deadline) throw await timedOut(call, wanted, next, blocked);
+    await pause(retryMs, call.signal);
+  }
+}
+
+/**
+ * The pods that cannot move and that a budget holds. No replacement can free them, so the drain
+ * will probably fail, and evicts nothing while there are any. It still waits: k0s removes the
+ * budget of CoreDNS some seconds after the last other node has left.
+ */
+async function stuckOf(api: Api, { targets }: Drain, pods: readonly Pod[]): Promise<Pod[]> {
+  const bound = pods.filter((pod) => !canMove(pod, targets));
+  const budgets = bound.length === 0 ? [] : await api.listBudgets();
+  return bound.filter((pod) => isHeld(pod, budgets));
+}
+
+/**
+ * Returns the pods whose eviction is not allowed now. A pod may have several budgets for a short
+ * time, because Rook replaces the budgets of its OSDs while one of them is down.
+ */
+async function evictAll(api: Api, pods: readonly Pod[]): Promise<Pod[]> {
+  const blocked: Pod[] = [];
+  for (let from = 0; from < pods.length; from += AT_ONCE) {
+    await Promise.all(
+      pods.slice(from, from + AT_ONCE).map(async (pod) => {
+        try {
+          await api.evict(pod);
+        } catch (error) {
+          if (!isTooManyRequests(error) && !hasSeveralBudgets(error)) throw error;
+          blocked.push(pod);
+        }
+      }),
+    );
+  }
+  return blocked;
+}
+
+async function timedOut(
+  call: Call,
+  { api, node, rules, targets }: Drain,
+  pods: readonly Pod[],
+  blocked: readonly Pod[],
+): Promise<ProviderError> {
+  const own = within(call, UNCORDON_SECONDS);
+  const budgets = blocked.length === 0 ? [] : await (await api(own)).listBudgets();
+  const left =
+    blocked.length === 0
+      ? `pods that do not end: ${pods.slice(0, NAMED).map(podName).join(", ")}`
+      : blocked
+          .slice(0, NAMED)
+          .map((pod) => describeBlocked(pod, budgets))
+          .join("; ");
+  const more = (blocked.length === 0 ? pods : blocked).length - NAMED;
+  // This counts as a refusal: the node is as before, and other members may still change.
+  return new ProviderError(
+    "checks",
+    `${node.name}: the drain did not end in ${rules.timeoutSeconds} s: ${left}` +
+      (more > 0 ? `, and ${more} more` : ""),
+    blocked.every((pod) => canMove(pod, targets)) ? CHANGE_BUDGET : ADD_NODE,
+  );
+}

@@ -1,0 +1,178 @@
+/** Checks right before a step whether the cluster still allows it. */
+import { isController } from "../../contract/names";
+import type { K0sRole } from "../../contract/names";
+import { ProviderError } from "../base/errors";
+import type { Call } from "../clients/host/operation";
+import { pause } from "../base/wait";
+import type { ClusterAccess } from "../clients/k0s/access";
+import { memberNames } from "../base/clusterConfig";
+import type { ClusterConfig } from "../base/clusterConfig";
+import { drainedAsDown, namesOf } from "../clients/k0s/members";
+import type { ObservedMember } from "../clients/k0s/members";
+import { blockersOf, votesWithout } from "./planBlockers";
+import type { Action, Reason, Target } from "./planBlockers";
+import { list, sentence } from "./planText";
+
+/** The check is repeated, because a member that has just restarted is unhealthy for a moment. */
+const ATTEMPTS = 10;
+const POLL_MS = 3_000;
+
+/** The part of ClusterAccess that the steps of a member use. Tests replace it. */
+export type NodeCluster = Pick<
+  ClusterAccess,
+  | "config"
+  | "identity"
+  | "api"
+  | "observe"
+  | "observeAgain"
+  | "members"
+  | "survivor"
+  | "forget"
+  | "goingDown"
+  | "joining"
+>;
+
+/** `name`: the name of the VM. `hostName`: its name in Kubernetes and etcd. */
+export interface MemberName {
+  name: string;
+  hostName: string;
+}
+
+/** What the gate checks of a member. */
+export interface GatedMember extends MemberName {
+  role?: K0sRole;
+  /** The version of k0s after the step. Absent if the step does not change it. */
+  k0sVersion?: string;
+}
+
+export interface Gated {
+  call: Call;
+  cluster: NodeCluster;
+  wanted: GatedMember;
+  pollMs?: number;
+}
+
+/** Waits until the cluster allows the action. Throws if it stays blocked. */
+export function gate({ wanted, ...gated }: Gated, action: Action): Promise<void> {
+  return gateAll({ ...gated, wanted: [wanted] }, action);
+}
+
+/** Members that the step takes down together. */
+export interface GatedMembers extends Omit<Gated, "wanted"> {
+  wanted: readonly GatedMember[];
+  /** The members are already down, even if the cluster has not noticed it yet. */
+  areDown?: boolean;
+  /** How often the check runs before it fails. Default: 10. */
+  attempts?: number;
+  /** Called with the names of the members when the gate opens. */
+  onOpen?: (names: readonly string[]) => void;
+}
+
+/** Like `gate`, for members that the step takes down together. */
+export async function gateAll(gated: GatedMembers, action: Action): Promise<void> {
+  const { call, cluster, wanted, onOpen } = gated;
+  const { pollMs = POLL_MS, attempts = ATTEMPTS } = gated;
+  const nameOf = memberNames(cluster.config);
+  const names = wanted.map(({ hostName }) => nameOf(hostName));
+  let attempt = 0;
+  for (;;) {
+    cluster.forget();
+    const observed = (await cluster.members(call)).filter(
+      (member) => names.includes(member.name) || canBlock(member, cluster.config),
+    );
+    // There is no `await` from here until the gate opens. Otherwise, two steps could pass at once.
+    const counted = observed.map((member) => asCounted(gated, names, member));
+    const members = drainedAsDown(counted, names);
+    const reason = blockerOf(gated, action, names, members);
+    if (reason === undefined) {
+      onOpen?.(names);
+      return;
+    }
+    // Members that this process brings up have their own time limits. Waiting for them uses no
+    // attempt.
+    const soon = members.map((one) => ({
+      ...one,
+      ...(!names.includes(one.name) && isComing(gated, one) && { isHealthy: true }),
+    }));
+    if (blockerOf(gated, action, names, soon) !== undefined) attempt += 1;
+    if (attempt === attempts || call.signal.aborted) {
+      const who = wanted.map(({ name }) => name).join(", ");
+      const remedy = hint(cluster.config, names, members);
+      throw new ProviderError("checks", `${who}: ${sentence(reason)}`, remedy);
+    }
+    call.status(`waiting: ${sentence(reason)}`);
+    await pause(pollMs, call.signal);
+  }
+}
+
+function asCounted(
+  { cluster, areDown = false }: GatedMembers,
+  names: readonly string[],
+  member: ObservedMember,
+): ObservedMember {
+  const { name } = member;
+  const isDown = names.includes(name) ? areDown : cluster.goingDown.has(name);
+  return {
+    ...(isLeaving(member, cluster.config) ? { ...member, kubelet: "" } : member),
+    ...(isDown && { isHealthy: false }),
+  };
+}
+
+function blockerOf(
+  { cluster, wanted, areDown = false }: GatedMembers,
+  action: Action,
+  names: readonly string[],
+  members: readonly ObservedMember[],
+): Reason | undefined {
+  const present = members.filter(({ name }) => names.includes(name)).map(({ name }) => name);
+  const desired = {
+    members: wanted.flatMap(targetOf),
+    maxUnavailable: cluster.config.maxUnavailable,
+  };
+  const own = present.length === 0 ? names : present;
+  // This also applies to a removal, because a member that counts as dead may still vote.
+  const goDown = action !== "join" && !areDown;
+  const [reason] = [
+    ...blockersOf(desired, members, action, own),
+    ...(goDown ? votesWithout(members, own) : []),
+  ];
+  return reason;
+}
+
+/**
+ * Whether this process brings the member up again. Members that have passed the gate do not wait
+ * for each other, because they could block each other.
+ */
+function isComing({ cluster, onOpen }: GatedMembers, { name }: ObservedMember): boolean {
+  return cluster.joining.has(name) || (onOpen !== undefined && cluster.goingDown.has(name));
+}
+
+function hint(
+  config: ClusterConfig,
+  names: readonly string[],
+  members: readonly ObservedMember[],
+): string | undefined {
+  const others = members.filter(({ name }) => !names.includes(name));
+  const left = others.filter((member) => isLeaving(member, config));
+  if (left.length === 0) return undefined;
+  const who = `${list(namesOf(left))} ${left.length === 1 ? "is" : "are"} not in the site`;
+  return `${who}. To remove a dead member by hand: docs/cluster.md#how-members-leave`;
+}
+
+function targetOf({ name, role, k0sVersion: version }: GatedMember): Target[] {
+  return role === undefined || version === undefined ? [] : [{ name, role, runs: { version } }];
+}
+
+/**
+ * A dead worker that is not in the site blocks no step. A dead controller may still have a vote.
+ */
+const canBlock = (member: ObservedMember, config: ClusterConfig): boolean =>
+  isController(member.role) || !isLeaving(member, config);
+
+/** Whether the member is dead and not in the site. Its old kubelet version then blocks no step. */
+function isLeaving(
+  { name, isHealthy }: ObservedMember,
+  { members }: Pick<ClusterConfig, "members">,
+): boolean {
+  return !isHealthy && members[name] === undefined;
+}

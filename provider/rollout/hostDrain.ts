@@ -1,0 +1,157 @@
+/**
+ * Drains a hypervisor before an operator works on it, and undrains it afterwards. Its members get a
+ * separate annotation. Until the undrain, `up` does not uncordon them, and counts them as down.
+ */
+import { randomUUID } from "node:crypto";
+import { ProviderError, messageOf } from "../base/errors";
+import type { Call } from "../clients/host/operation";
+import { withGrace, within } from "../base/wait";
+import { drainCordoned } from "./disruption";
+import type { DisruptedMember } from "./disruption";
+import { gateAll } from "./gate";
+import type { MemberName, NodeCluster } from "./gate";
+import type { EtcdMember, KubeNode } from "../clients/kube/objects";
+import { DRAINED, DRAINING, drainedHost } from "../clients/k0s/observed";
+import { CORDONED, UNCORDON_SECONDS } from "./drain";
+
+export interface HostDrain {
+  call: Call;
+  cluster: NodeCluster;
+  host: string;
+  /** The members of the site on that hypervisor. */
+  members: readonly DisruptedMember[];
+  pollMs?: number;
+}
+
+/**
+ * Drains the members and returns their names. Throws without any change if the cluster does not
+ * allow it. After a later failure, it undoes its own changes and a killed drain's changes. Nodes
+ * that were cordoned before keep their state. It does not undo a later drain of the same members.
+ */
+export async function drainHost(wanted: HostDrain): Promise<string[]> {
+  const { call, cluster, members } = wanted;
+  const allowed = (): Promise<void> => gateAll({ ...wanted, wanted: members }, "reboot");
+  await allowed();
+  const { nodes, etcd } = await cluster.observeAgain(call);
+  const own: Marked = { nodes: ownOf(members, nodes), etcd: ownOf(members, etcd) };
+  const undrained: Marked = {
+    nodes: own.nodes.filter(
+      ({ isUnschedulable, annotations }) =>
+        !isUnschedulable || [CORDONED, DRAINING].some((key) => annotations[key] !== undefined),
+    ),
+    etcd: own.etcd.filter(
+      ({ annotations }) =>
+        annotations[DRAINED] === undefined || annotations[DRAINING] !== undefined,
+    ),
+  };
+  const run = randomUUID();
+  try {
+    const marked = await mark(wanted, undrained, run);
+    const others = own.nodes.filter(({ name }) => !marked.some((node) => node.name === name));
+    const ready = [...marked, ...others].filter(({ isReady }) => isReady);
+    await drainCordoned(wanted, ready);
+    // Another member may have failed meanwhile. Or an `up` that did not see the annotations has
+    // stopped one.
+    await allowed();
+    const kept = await markedBy(run, undrained, wanted);
+    if (kept.nodes.length < undrained.nodes.length || kept.etcd.length < undrained.etcd.length) {
+      throw new ProviderError(
+        "stale",
+        `${wanted.host}: another drain or undrain has changed the members during this drain`,
+        `Wait until the other command has ended. Then run: pulumi-microvm drain ${wanted.host}`,
+      );
+    }
+    await mark(wanted, undrained, null);
+  } catch (error) {
+    const limits = withGrace(within(call, UNCORDON_SECONDS), UNCORDON_SECONDS);
+    await markedBy(run, undrained, { call: limits, cluster })
+      .then((kept) => release(limits, cluster, kept))
+      .catch((reason: unknown) => call.status(`the nodes stay cordoned: ${messageOf(reason)}`));
+    throw error;
+  }
+  return namesOf(own);
+}
+
+/**
+ * The objects of the members that get the annotation. A controller+worker has a Node and an
+ * EtcdMember with the same name.
+ */
+interface Marked {
+  nodes: readonly KubeNode[];
+  etcd: readonly EtcdMember[];
+}
+
+const namesOf = ({ nodes, etcd }: Marked): string[] =>
+  [...new Set([...nodes, ...etcd].map(({ name }) => name))].sort();
+
+const ownOf = <T>(members: readonly MemberName[], objects: ReadonlyMap<string, T>): T[] =>
+  members.flatMap(({ hostName }) => objects.get(hostName) ?? []);
+
+/**
+ * The members that still have the mark of this run. A lost SSH session does not end a drain at
+ * once, so the operator may have repeated it, or run an undrain.
+ */
+async function markedBy(
+  run: string,
+  { nodes, etcd }: Marked,
+  { call, cluster }: Pick<HostDrain, "call" | "cluster">,
+): Promise<Marked> {
+  cluster.forget();
+  const now = await cluster.observe(call);
+  return {
+    nodes: nodes.filter(({ name }) => now.nodes.get(name)?.annotations[DRAINING] === run),
+    etcd: etcd.filter(({ name }) => now.etcd.get(name)?.annotations[DRAINING] === run),
+  };
+}
+
+/**
+ * Sets the annotations and cordons the nodes. Returns the nodes. `run`: the id of the drain. Null:
+ * the members are drained.
+ */
+async function mark(
+  { call, cluster, host }: HostDrain,
+  { nodes, etcd }: Marked,
+  run: string | null,
+): Promise<KubeNode[]> {
+  const api = await cluster.api(call);
+  const marks = { [DRAINED]: host, [DRAINING]: run };
+  await Promise.all(etcd.map(({ name }) => api.annotateEtcdMember(name, marks)));
+  const annotations = { ...marks, [CORDONED]: null };
+  return Promise.all(
+    nodes.map(({ name }) => api.patchNode(name, { unschedulable: true, annotations })),
+  );
+}
+
+/** Uncordons the drained members of a hypervisor, and returns their names. */
+export async function undrainHost({
+  call,
+  cluster,
+  host,
+}: Pick<HostDrain, "call" | "cluster" | "host">): Promise<string[]> {
+  const { nodes, etcd } = await cluster.observeAgain(call);
+  const drainedOf = <T extends KubeNode | EtcdMember>(objects: ReadonlyMap<string, T>): T[] =>
+    [...objects.values()].filter((one) => drainedHost(cluster.config, one) === host);
+  const drained = { nodes: drainedOf(nodes), etcd: drainedOf(etcd) };
+  await release(call, cluster, drained);
+  return namesOf(drained);
+}
+
+const UNMARKED = { [DRAINED]: null, [DRAINING]: null };
+
+/**
+ * Removes the annotations and uncordons the nodes. A node that an `up` had cordoned before the
+ * drain stays cordoned, because that `up` may still drain it.
+ */
+async function release(call: Call, cluster: NodeCluster, { nodes, etcd }: Marked): Promise<void> {
+  const api = await cluster.api(call);
+  await Promise.all([
+    ...nodes.map(({ name, annotations }) => {
+      const cordoned = annotations[CORDONED] ?? null;
+      return api.patchNode(name, {
+        unschedulable: cordoned !== null,
+        annotations: { ...UNMARKED, [CORDONED]: cordoned },
+      });
+    }),
+    ...etcd.map(({ name }) => api.annotateEtcdMember(name, UNMARKED)),
+  ]);
+}

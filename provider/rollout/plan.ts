@@ -1,0 +1,248 @@
+/**
+ * Plans the steps from a cluster's present members to the site's members: their order, the
+ * quorum before and after each step, and what blocks them. Pure. See docs/decisions/0019.
+ */
+import type { ClusterAction as Action } from "../../contract/notices";
+import {
+  controllersOf,
+  drainedAsDown,
+  findMember,
+  hasQuorum,
+  minorOf,
+  namesOf,
+  quorumOf,
+  workersOf,
+} from "../clients/k0s/members";
+import type { ObservedMember, Quorum, WantedMember } from "../clients/k0s/members";
+import { changeBetween } from "./memberChange";
+import type { MemberChange } from "./memberChange";
+import { blockersOf, refusalsOf, unavailable } from "./planBlockers";
+import type { DesiredCluster, Reason } from "./planBlockers";
+
+export interface Step {
+  action: Action;
+  /** Members that change in parallel. A controller always changes alone. */
+  names: string[];
+  /** What changes in the members. Empty for actions other than `change`. */
+  reasons: string[];
+  before: Quorum;
+  /** The quorum while the members are down. */
+  during: Quorum;
+  after: Quorum;
+  /** etcd has no quorum during the step, because the cluster has only one or two controllers. */
+  interruptsApi: boolean;
+}
+
+export interface Plan {
+  /** The steps in their order, up to the first blocked one. */
+  steps: Step[];
+  /** The first step that is blocked, and why. Later steps are not planned. */
+  blocked?: { step: Step; reasons: Reason[] };
+  /** Why the whole change is refused. There are no steps then. */
+  refusals: Reason[];
+}
+
+type Move = Pick<Step, "action" | "names">;
+type Members = readonly ObservedMember[];
+
+/** `members` is undefined if there is no cluster. */
+export function planOf(desired: DesiredCluster, members: Members | undefined): Plan {
+  const refusals = refusalsOf(desired, members);
+  if (refusals.length > 0) return { steps: [], refusals };
+  const steps: Step[] = [];
+  let state = members ?? [];
+  for (;;) {
+    const isNew = members === undefined && steps.length === 0;
+    const move = isNew ? found(desired) : nextMove(desired, state);
+    if (move === undefined) return { steps, refusals };
+    const counted = drainedAsDown(state, move.names);
+    const after = moved(desired, state, move);
+    const step = stepOf(desired, counted, drainedAsDown(after, move.names), move);
+    const reasons = blockersOf(desired, counted, move.action, move.names);
+    if (reasons.length > 0) return { steps, blocked: { step, reasons }, refusals };
+    steps.push(step);
+    state = after;
+  }
+}
+
+/**
+ * Returns the next step. Dead members are removed first, because they count for the quorum but do
+ * not vote. Controllers come before workers, and members that leave come last. Controllers that are
+ * down change before new ones join, because etcd may need them for the join.
+ */
+function nextMove(desired: DesiredCluster, members: Members): Move | undefined {
+  return (
+    removeController(desired, members) ??
+    removeWorkers(desired, members) ??
+    changeDownController(desired, members) ??
+    joinController(desired, members) ??
+    changeDownWorkers(desired, members) ??
+    changeController(desired, members) ??
+    joinWorkers(desired, members) ??
+    changeWorkers(desired, members) ??
+    leaveWorkers(desired, members) ??
+    leaveController(desired, members)
+  );
+}
+
+function found({ members, founder }: DesiredCluster): Move {
+  const [first] = byName(controllersOf(members));
+  return { action: "found", names: [founder ?? first?.name ?? ""] };
+}
+
+function removeController(desired: DesiredCluster, members: Members): Move | undefined {
+  return one(
+    "remove",
+    controllersOf(members).filter(
+      (member) =>
+        member.etcd !== undefined &&
+        !member.isHealthy &&
+        (member.hasLostData || isUnwanted(desired, member)),
+    ),
+  );
+}
+
+function removeWorkers(desired: DesiredCluster, members: Members): Move | undefined {
+  return all(
+    "remove",
+    workersOf(members).filter((member) => !member.isHealthy && isUnwanted(desired, member)),
+  );
+}
+
+/** Includes learners, so that their join continues. */
+function joinController(desired: DesiredCluster, members: Members): Move | undefined {
+  const isAbsent = ({ name, runs }: WantedMember): boolean =>
+    runs.running !== false && findMember(members, name)?.etcd !== "voter";
+  return one("join", controllersOf(desired.members).filter(isAbsent));
+}
+
+function joinWorkers(desired: DesiredCluster, members: Members): Move | undefined {
+  const isAbsent = ({ name, runs }: WantedMember): boolean =>
+    runs.running !== false && findMember(members, name) === undefined;
+  return all("join", workersOf(desired.members).filter(isAbsent));
+}
+
+/** This makes no other member unavailable, and may bring the controller up again. */
+function changeDownController(desired: DesiredCluster, members: Members): Move | undefined {
+  return changeController(desired, down(members));
+}
+
+function changeDownWorkers(desired: DesiredCluster, members: Members): Move | undefined {
+  const changed = workersOf(down(members)).filter((member) => isChanged(desired, member));
+  const isNoNewer = ({ name }: ObservedMember): boolean => {
+    const to = minorOf(findMember(desired.members, name)?.runs.version ?? "");
+    return controllersOf(members).every(({ runs }) => minorOf(runs?.version ?? "") >= to);
+  };
+  return all("change", changed.filter(isNoNewer));
+}
+
+function changeController(desired: DesiredCluster, members: Members): Move | undefined {
+  return one(
+    "change",
+    controllersOf(members).filter((member) => isChanged(desired, member)),
+  );
+}
+
+function changeWorkers(desired: DesiredCluster, members: Members): Move | undefined {
+  const changed = workersOf(members).filter((member) => isChanged(desired, member));
+  return some("change", changed, room(desired, members));
+}
+
+function leaveWorkers(desired: DesiredCluster, members: Members): Move | undefined {
+  const leaving = workersOf(members).filter((member) => isUnwanted(desired, member));
+  return some("leave", leaving, room(desired, members));
+}
+
+function leaveController(desired: DesiredCluster, members: Members): Move | undefined {
+  return one(
+    "leave",
+    controllersOf(members).filter((member) => isUnwanted(desired, member)),
+  );
+}
+
+function isUnwanted(desired: DesiredCluster, { name }: ObservedMember): boolean {
+  return findMember(desired.members, name) === undefined;
+}
+
+function isChanged(desired: DesiredCluster, member: ObservedMember): boolean {
+  return changeOf(desired, member).reasons.length > 0;
+}
+
+const UNCHANGED: MemberChange = { reasons: [], isDisruptive: false };
+
+/** The change that the site requires. None if it is unknown what the member runs. */
+function changeOf(desired: DesiredCluster, { name, role, runs }: ObservedMember): MemberChange {
+  const wanted = findMember(desired.members, name);
+  if (wanted === undefined || runs === undefined) return UNCHANGED;
+  const change = changeBetween(runs, wanted.runs);
+  if (wanted.role === role) return change;
+  return { reasons: [`role ${wanted.role}`, ...change.reasons], isDisruptive: true };
+}
+
+const down = (members: Members): Members => members.filter(({ isHealthy }) => !isHealthy);
+
+/** How many more members may go down. At least one, so that the plan can name the blocked step. */
+const room = ({ maxUnavailable }: DesiredCluster, members: Members): number =>
+  Math.max(1, maxUnavailable - unavailable(drainedAsDown(members, [])).length);
+
+function byName<T extends { name: string }>(members: readonly T[]): T[] {
+  return [...members].sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+function some(
+  action: Action,
+  members: readonly { name: string }[],
+  limit: number,
+): Move | undefined {
+  const names = namesOf(byName(members)).slice(0, limit);
+  return names.length === 0 ? undefined : { action, names };
+}
+
+const one = (action: Action, members: readonly { name: string }[]) => some(action, members, 1);
+const all = (action: Action, members: readonly { name: string }[]) =>
+  some(action, members, members.length);
+
+/** The members after a step that succeeds. */
+function moved(desired: DesiredCluster, members: Members, { action, names }: Move): Members {
+  const others = members.filter(({ name }) => !names.includes(name));
+  if (action === "leave" || action === "remove") return others;
+  const present = desired.members.filter(({ name }) => names.includes(name));
+  return [
+    ...others,
+    ...present.map(({ name, role, runs }): ObservedMember => ({
+      name,
+      role,
+      runs,
+      isHealthy: runs.running !== false,
+      isStopped: runs.running === false,
+      hasLostData: false,
+      ...(findMember(members, name)?.isDrained === true && { isDrained: true }),
+      ...(role !== "worker" && { etcd: "voter" }),
+    })),
+  ];
+}
+
+function stepOf(
+  desired: DesiredCluster,
+  before: Members,
+  after: Members,
+  { action, names }: Move,
+): Step {
+  const changes = before
+    .filter(({ name }) => action === "change" && names.includes(name))
+    .map((member) => changeOf(desired, member));
+  const goDown = changes.some(({ isDisruptive }) => isDisruptive);
+  const meanwhile = before.map((member) =>
+    goDown && names.includes(member.name) ? { ...member, isHealthy: false } : member,
+  );
+  const during = quorumOf(meanwhile);
+  return {
+    action,
+    names,
+    reasons: [...new Set(changes.flatMap(({ reasons }) => reasons))].sort(),
+    before: quorumOf(before),
+    during,
+    after: quorumOf(after),
+    interruptsApi: hasQuorum(quorumOf(before)) && !hasQuorum(during),
+  };
+}

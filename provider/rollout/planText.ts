@@ -1,0 +1,228 @@
+/** Describes a plan in words, for the preview. Pure. */
+import { isRefused } from "../base/errors";
+import type { RolloutWords } from "../clients/host/rolloutQueue";
+import type { ClusterAction, ClusterStep } from "../../contract/notices";
+import { quorumSize } from "../clients/k0s/members";
+import type { Quorum } from "../clients/k0s/members";
+import type { Plan, Step } from "./plan";
+import type { Down, Reason } from "./planBlockers";
+
+/** One line for each step, then the blockers or refusals. Empty if there is nothing to do. */
+export function describePlan(plan: Plan): string[] {
+  return [
+    ...stepsOf(plan).flatMap(linesOfStep),
+    ...plan.refusals.map((reason) => `refused: ${sentence(reason)}`),
+  ];
+}
+
+/** The steps in words. The last one may be blocked. */
+export function stepsOf({ steps, blocked }: Plan): ClusterStep[] {
+  const blockers = blocked?.reasons.map(sentence) ?? [];
+  return [
+    ...steps.map((step) => inWords(step, [])),
+    ...(blocked === undefined ? [] : [inWords(blocked.step, blockers)]),
+  ];
+}
+
+function inWords(step: Step, blockers: string[]): ClusterStep {
+  const { action, names } = step;
+  return { action, names, text: describeStep(step), blockers };
+}
+
+function linesOfStep({ text, blockers }: ClusterStep, index: number): string[] {
+  const blocked = blockers.length === 0 ? "" : "blocked: ";
+  return [`${index + 1}. ${blocked}${text}`, ...blockers.map((blocker) => `   ${blocker}`)];
+}
+
+/** `kc2 joins: healthy controllers 1 -> 2 of 2, quorum 1 -> 2` */
+function describeStep(step: Step): string {
+  const { action, names, reasons, before, interruptsApi } = step;
+  const verb = names.length === 1 ? VERBS[action].one : VERBS[action].many;
+  const why = reasons.length === 0 ? "" : ` (${reasons.join(", ")})`;
+  const interruption = interruptsApi
+    ? `; the API can be unavailable meanwhile: ${healthOf(before)}, ` +
+      `and ${quorumSize(before.voters)} needed`
+    : "";
+  return `${names.join(", ")} ${verb}${why}: ${course(step)}${interruption}`;
+}
+
+const VERBS: Readonly<Record<ClusterAction, { one: string; many: string }>> = {
+  found: { one: "creates the cluster", many: "create the cluster" },
+  join: { one: "joins", many: "join" },
+  change: { one: "changes", many: "change" },
+  leave: { one: "is drained and leaves", many: "are drained and leave" },
+  remove: { one: "is dead and is removed", many: "are dead and are removed" },
+};
+
+/** The healthy controllers before, during and after a step, and the quorum before and after it. */
+function course({ before, during, after }: Step): string {
+  const from = before.voters === 0 ? 0 : quorumSize(before.voters);
+  const lowest = during.healthy < before.healthy ? [during.healthy] : [];
+  const healthy = [before.healthy, ...lowest, after.healthy].join(" -> ");
+  const quorum = `quorum ${from} -> ${quorumSize(after.voters)}`;
+  return `healthy controllers ${healthy} of ${after.voters}, ${quorum}`;
+}
+
+function healthOf({ healthy, voters }: Quorum): string {
+  return `${healthy} of ${voters} controllers healthy`;
+}
+
+export function sentence(reason: Reason): string {
+  const { what, remedy } = wordsOf(reason);
+  return `${what}; ${remedy}`;
+}
+
+const versions = (members: readonly { name: string; version: string }[]): string =>
+  list(members.map(({ name, version }) => `${name} (${version})`));
+
+/** Turns a remedy into a sentence, as in errors. */
+export const asSentence = (remedy: string): string =>
+  `${remedy.charAt(0).toUpperCase()}${remedy.slice(1)}.`;
+
+/**
+ * Members in maintenance or on a drained hypervisor only count as down. They must not be repaired
+ * or removed, so their remedy is to end that state.
+ */
+function remedyFor({ inMaintenance, drained }: Down, remedy: string): string {
+  if (inMaintenance !== undefined) {
+    return `end the maintenance of the hypervisor of ${list(inMaintenance)} first`;
+  }
+  if (drained === undefined) return remedy;
+  return `undrain the hypervisor of ${list(drained)} first: pulumi-microvm undrain HYPERVISOR`;
+}
+
+/** Members that leave the site leave the cluster last, and keep their version until then. */
+const UPDATE_FIRST =
+  "update or remove them in a separate change first; one with import: true is not updated";
+
+/** k0s cannot be downgraded in place. */
+export const GO_BACK =
+  "to go back, follow docs/guides/restore-cluster.md#back-to-the-previous-minor-version";
+
+/** `remedy` is an instruction, as a part of a sentence. */
+export function wordsOf(reason: Reason): { what: string; remedy: string } {
+  switch (reason.code) {
+    case "no-controller":
+      return {
+        what: "no controller would remain",
+        remedy:
+          "keep one controller in the site; to end the cluster, remove `cluster` and all roles",
+      };
+    case "founder-gone":
+      return {
+        what: `${reason.founder} was selected to create the cluster, but is no longer a controller`,
+        remedy: `add ${reason.founder} as a controller again until the cluster exists`,
+      };
+    case "too-many-leave": {
+      const { controllers, allowed } = reason;
+      const leaving = [...reason.leaving].sort();
+      return {
+        what:
+          `${list(leaving)} would leave in one change: ${leaving.length} of ${controllers} ` +
+          `controllers, whose quorum is ${quorumSize(controllers)}`,
+        remedy: `remove at most ${allowed} in one change, and run up before the next`,
+      };
+    }
+    case "none-stays":
+      return {
+        what: `${list([...reason.controllers].sort())} would leave, and no other controller works`,
+        remedy: "add the new controllers first, run up, and remove the old ones in a second change",
+      };
+    case "too-many-stop": {
+      const { controllers, stopped } = reason;
+      return {
+        what:
+          `${list([...stopped].sort())} would be stopped: ${stopped.length} of ${controllers} ` +
+          `controllers, whose quorum is ${quorumSize(controllers)}`,
+        remedy: "remove `running: false` of a controller",
+      };
+    }
+    case "role-changes":
+      return {
+        what: `${reason.name} would change its role from ${reason.from} to ${reason.to}`,
+        remedy: `remove its role, run up, then set the new role`,
+      };
+    case "downgrade":
+      return {
+        what: `${reason.name} would go back from k0s ${reason.from} to ${reason.to}`,
+        remedy: `set the installed version or a newer one; ${GO_BACK}`,
+      };
+    case "minor-skipped":
+      return {
+        what: `${reason.name} would skip a minor version, from k0s ${reason.from} to ${reason.to}`,
+        remedy: "raise cluster.k0sVersion by one minor version, and run up before the next",
+      };
+    case "no-quorum": {
+      const { healthy, voters, needed, down } = reason;
+      const who = down.length === 0 ? "" : ` (down: ${list(down)})`;
+      return {
+        what:
+          `etcd has no quorum: ${healthy} of ${voters} controllers healthy, ` +
+          `${needed} needed${who}`,
+        remedy: remedyFor(reason, "start the controllers that are down, or restore a backup"),
+      };
+    }
+    case "too-few-to-join": {
+      const { voters, needed, down } = reason;
+      const them = down.length === 1 ? "it" : "them";
+      return {
+        what:
+          `etcd accepts a new member only while ${needed} of ${voters} controllers are healthy ` +
+          `(down: ${list(down)})`,
+        remedy: remedyFor(reason, `start ${list(down)}, or remove ${them} from the site`),
+      };
+    }
+    case "unhealthy":
+      return {
+        what: `other controllers are not healthy: ${list(reason.down)}`,
+        remedy: remedyFor(reason, "repair them first, or remove them from the site"),
+      };
+    case "too-many-down":
+      return {
+        what: `${list(reason.down)} ${reason.down.length === 1 ? "is" : "are"} down already`,
+        remedy: remedyFor(
+          reason,
+          `repair them first, or raise cluster.maxUnavailable (${reason.maxUnavailable})`,
+        ),
+      };
+    case "others-down":
+      return {
+        what: `${list(reason.down)} ${reason.down.length === 1 ? "is" : "are"} down`,
+        remedy: remedyFor(reason, "repair them first, or remove them from the site"),
+      };
+    case "quorum-on-host": {
+      const { controllers, voters } = reason;
+      return {
+        what:
+          `the cluster would lose its quorum: ${list(controllers)} are ${controllers.length} of ` +
+          `its ${voters} controllers, and ${quorumSize(voters)} must run`,
+        remedy:
+          "set rebootPolicy: never for this hypervisor, or move a controller to another hypervisor",
+      };
+    }
+    case "controllers-older":
+      return {
+        what: `controllers are older than k0s ${reason.to}: ${versions(reason.older)}`,
+        remedy: UPDATE_FIRST,
+      };
+    case "skew":
+      return {
+        what:
+          `members would be more than one minor version older than k0s ${reason.to}: ` +
+          versions(reason.older),
+        remedy: UPDATE_FIRST,
+      };
+  }
+}
+
+export const list = (names: readonly string[]): string =>
+  names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} and ${names.at(-1) ?? ""}`;
+
+/**
+ * If the gate or a drain refuses a change, nothing has changed. So other members may still change.
+ */
+export const MEMBER_CHANGE: RolloutWords = {
+  what: "the change",
+  remedy: (failed) => `Repair ${failed}, or correct what changes in it. Then run up again.`,
+  isHarmless: isRefused,
+};

@@ -1,0 +1,99 @@
+/** Which pods of a node a drain evicts, leaves or refuses: the rules of kubectl. Pure. */
+import type { DrainConfig } from "../base/clusterConfig";
+import { selects, tolerates } from "../clients/kube/objects";
+import type { Budget, Pod } from "../clients/kube/objects";
+import type { ObservedMember } from "../clients/k0s/members";
+
+export type DrainRules = Pick<DrainConfig, "localStorage" | "unmanagedPods">;
+
+/** `wait`: the pod is already ending. `leave`: the drain ignores the pod. */
+export type Verdict = "evict" | "wait" | "leave" | "local-storage" | "unmanaged";
+
+export function verdictOf(pod: Pod, { localStorage, unmanagedPods }: DrainRules): Verdict {
+  if (pod.isFinished || pod.isMirror || pod.controller === "DaemonSet") return "leave";
+  if (pod.isTerminating) return "wait";
+  if (pod.controller === undefined && unmanagedPods === "refuse") return "unmanaged";
+  if (pod.emptyDirs.length > 0 && localStorage === "refuse") return "local-storage";
+  return "evict";
+}
+
+export const isLeft = (pod: Pod, rules: DrainRules): boolean => verdictOf(pod, rules) === "leave";
+
+/** A node that takes evicted pods. */
+export type Target = Pick<ObservedMember, "barriers">;
+
+/**
+ * Whether the pod tolerates the taints of one of these nodes. Selectors and affinities do not
+ * count: they tie replicas such as Ceph's OSDs to their nodes, and the budgets of those must hold.
+ */
+export function canMove({ tolerations }: Pod, targets: readonly Target[]): boolean {
+  return targets.some(({ barriers = [] }) =>
+    barriers.every((taint) => tolerations.some((one) => tolerates(one, taint))),
+  );
+}
+
+/** Whether a budget forbids the eviction now. Budgets count only pods that are ready. */
+export function isHeld(pod: Pod, budgets: readonly Budget[]): boolean {
+  return pod.isReady && budgetsOf(pod, budgets).some(({ allowed }) => allowed === 0);
+}
+
+/**
+ * The pods that must end next. Pods with a system-critical priority end last. Ceph's OSDs have this
+ * priority, and other pods write to Ceph volumes until those pods end.
+ */
+export function nextToEnd(pods: readonly Pod[]): readonly Pod[] {
+  const others = pods.filter(({ isSystemCritical }) => !isSystemCritical);
+  return others.length === 0 ? pods : others;
+}
+
+export const podName = ({ namespace, name }: Pick<Pod, "namespace" | "name">): string =>
+  `${namespace}/${name}`;
+
+/** The pods whose eviction the site forbids, and the remedy. Undefined if there are none. */
+export function refusalOf(
+  pods: readonly Pod[],
+  rules: DrainRules,
+): { what: string; remedy: string } | undefined {
+  const those = (verdict: Verdict): string[] =>
+    pods.filter((pod) => verdictOf(pod, rules) === verdict).map(podName);
+  const local = those("local-storage");
+  const unmanaged = those("unmanaged");
+  if (local.length + unmanaged.length === 0) return undefined;
+  const part = (names: string[], why: string): string[] =>
+    names.length === 0 ? [] : [`${why}: ${names.join(", ")}`];
+  const keys = [
+    ...(local.length === 0 ? [] : ["cluster.drain.localStorage: delete"]),
+    ...(unmanaged.length === 0 ? [] : ["cluster.drain.unmanagedPods: delete"]),
+  ];
+  return {
+    what: [
+      ...part(local, "pods with data in an emptyDir volume"),
+      ...part(unmanaged, "pods that no controller creates again"),
+    ].join("; "),
+    remedy: `Remove these pods, or set ${keys.join(" and ")} in the site.`,
+  };
+}
+
+function budgetsOf(pod: Pod, budgets: readonly Budget[]): Budget[] {
+  return budgets.filter(
+    ({ namespace, selector }) =>
+      namespace === pod.namespace && selector !== undefined && selects(selector, pod.labels),
+  );
+}
+
+/** `default/web-1: PodDisruptionBudget default/web needs 2 healthy pods and has 2` */
+export function describeBlocked(pod: Pod, budgets: readonly Budget[]): string {
+  return `${podName(pod)}: ${whyBlocked(budgetsOf(pod, budgets))}`;
+}
+
+/** `budgets`: the budgets that select the pod. */
+function whyBlocked(budgets: readonly Budget[]): string {
+  const [budget, ...more] = budgets;
+  if (more.length > 0) {
+    const names = budgets.map(podName).join(", ");
+    return `Kubernetes evicts no pod with several PodDisruptionBudgets: ${names}`;
+  }
+  if (budget?.allowed !== 0) return "Kubernetes does not allow its eviction now";
+  const { needed, healthy } = budget;
+  return `PodDisruptionBudget ${podName(budget)} needs ${needed} healthy pods and has ${healthy}`;
+}

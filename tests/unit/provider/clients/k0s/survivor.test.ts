@@ -1,0 +1,31 @@
+/** A controller that runs commands of k0s for the others, also if it has started only now. */
+import { survivorOf } from "../../../../../provider/clients/k0s/survivor";
+import { documented } from "../../../../troubleshooting";
+import { contextOf } from "../../context";
+import { RUNNING } from "../../resources/k0sCluster/clusterViews";
+import { GuestStandIn } from "../../clusterStandIns";
+
+const STARTING = { ...RUNNING, isApiReady: false };
+const call = contextOf("urn");
+const cluster = { name: "production", caFingerprint: RUNNING.caFingerprint };
+
+test("one that was read while it started is read again, if no other one answers", async () => {
+  const kc1 = new GuestStandIn("kc1", STARTING);
+  const kc2 = new GuestStandIn("kc2", RUNNING);
+  expect(await survivorOf(call, cluster, [kc1, kc2])).toBe(kc2);
+  expect(kc1.reads).toBe(1);
+  kc1.readAgain = () => Promise.resolve(RUNNING);
+  expect(await survivorOf(call, cluster, [kc1])).toBe(kc1);
+});
+
+test("without one, the error names each controller and its cause", async () => {
+  const away = new GuestStandIn("kc2", RUNNING);
+  away.isSilent = true;
+  const controllers = [new GuestStandIn("kc1", STARTING), away];
+  const failure = survivorOf(call, cluster, controllers);
+  await expect(failure).rejects.toThrow(documented("lost quorum", 1));
+  await expect(failure).rejects.toThrow(
+    "production: no controller of the cluster answers: " +
+      "kc2: no answer; kc1: its API does not answer",
+  );
+});

@@ -1,0 +1,283 @@
+/** Stand-ins for a guest with k0s, and what tests of the cluster's members share. */
+import { clusterSchema } from "../../../provider/base/clusterConfig";
+import type { ClusterConfig } from "../../../provider/base/clusterConfig";
+import type { ClusterGuest, K0sFacts } from "../../../provider/clients/k0s/k0sGuest";
+import type { Annotations, KubeApi } from "../../../provider/clients/kube/client";
+import type { EtcdMember, KubeNode, Labels, Pod } from "../../../provider/clients/kube/objects";
+import type { ObservedMember } from "../../../provider/clients/k0s/members";
+import type { Observed } from "../../../provider/clients/k0s/observed";
+import { ProviderError } from "../../../provider/base/errors";
+import type { Call } from "../../../provider/clients/host/operation";
+import type { Limits } from "../../../provider/base/wait";
+import type { NodeCluster } from "../../../provider/rollout/gate";
+import { inputs } from "../../../provider/resources/k0sNode/state";
+import type { Inputs } from "../../../provider/resources/k0sNode/state";
+import { identity } from "./clients/kube/apiServer";
+
+export const EMPTY: K0sFacts = {
+  role: "worker",
+  cluster: "production",
+  unit: "inactive",
+  hasData: false,
+  token: "none",
+  mark: undefined,
+  stopped: undefined,
+  stoppedVersion: undefined,
+  isRestored: false,
+  record: undefined,
+  taints: undefined,
+  caFingerprint: undefined,
+  caExpires: undefined,
+  identity: undefined,
+  apiCertificate: undefined,
+  certificatesExpire: undefined,
+  version: undefined,
+  isApiReady: false,
+  etcdMembers: undefined,
+  etcdAlarms: [],
+};
+
+export const pod = (name: string, more: Partial<Pod> = {}): Pod => ({
+  namespace: "default",
+  name,
+  uid: name,
+  labels: { app: "web" },
+  isFinished: false,
+  isReady: true,
+  isTerminating: false,
+  isMirror: false,
+  isSystemCritical: false,
+  controller: "ReplicaSet",
+  emptyDirs: [],
+  tolerations: [],
+  ...more,
+});
+
+export function node(name: string, more: Partial<KubeNode> = {}): KubeNode {
+  return {
+    name,
+    isReady: true,
+    isUnschedulable: false,
+    labels: {},
+    annotations: {},
+    taints: [],
+    addresses: [],
+    resourceVersion: "1",
+    version: "v1.36.3+k0s",
+    ...more,
+  };
+}
+
+export function etcdMember(name: string, more: Partial<EtcdMember> = {}): EtcdMember {
+  return {
+    name,
+    annotations: {},
+    peerAddress: "",
+    memberId: `id-${name}`,
+    isJoined: true,
+    isLeaving: false,
+    message: "",
+    ...more,
+  };
+}
+
+export function observedOf(nodes: KubeNode[], etcd: EtcdMember[], answering: string[]): Observed {
+  return {
+    nodes: new Map(nodes.map((one) => [one.name, one])),
+    etcd: new Map(etcd.map((one) => [one.name, one])),
+    answering: new Set(answering),
+    certificates: new Map(),
+  };
+}
+
+export class GuestStandIn implements ClusterGuest {
+  /** What was done, in order. */
+  readonly done: string[] = [];
+  reads = 0;
+  offset = 0;
+  /** The guest does not answer. */
+  isSilent = false;
+  /** Called after each step, to change the facts. */
+  after: (step: string) => void = () => undefined;
+
+  constructor(
+    readonly name: string,
+    public facts: K0sFacts,
+  ) {}
+
+  async read(): Promise<K0sFacts> {
+    await Promise.resolve();
+    this.reads += 1;
+    if (!this.isSilent) return this.facts;
+    throw new ProviderError("unreachable", `${this.name}: no answer`);
+  }
+  readAgain = (): Promise<K0sFacts> => this.read();
+  clockOffset = (): Promise<number> => Promise.resolve(this.offset);
+  found = (): Promise<K0sFacts> => this.step("found");
+  resume = (): Promise<K0sFacts> => this.step("resume");
+  join = (_call: object, { token }: { token: string }): Promise<K0sFacts> =>
+    this.step(`join ${token}`.trim());
+  setAside = (): Promise<K0sFacts> => this.step("set aside");
+  setControlPlaneAside = (): Promise<K0sFacts> => this.step("set the control plane aside");
+  stopAndForbidStart = (_call: object, reason: string): Promise<K0sFacts> =>
+    this.step(`stop: ${reason}`);
+  endMembership = (): Promise<K0sFacts> => this.step("end k0s and its containers");
+
+  refuseOtherOwner = () => Promise.resolve();
+  status = () => Promise.resolve("{}");
+  recordedMembers = () => Promise.resolve(this.facts.etcdMembers);
+
+  async ensureIdentity() {
+    await this.step("ensure identity");
+  }
+  async ensureTaints(_call: object, taints: readonly string[]) {
+    if (taints.join() === (this.facts.taints ?? "")) return;
+    this.facts = { ...this.facts, taints: taints.join() };
+    await this.step(`taints ${taints.join()}`);
+  }
+  async readIdentity() {
+    const { hasData, identity: own } = await this.read();
+    if (own !== undefined) await this.step("present identity");
+    return { hasData, identity: own && { ...identity, expires: own.expires } };
+  }
+  async mintToken(_call: object, role: string, member: string): Promise<string> {
+    await this.step(`mint ${role} ${member}`);
+    return "TOKEN";
+  }
+  async invalidateTokens({ signal }: Limits, member: string): Promise<void> {
+    if (signal.aborted) throw new ProviderError("cancelled", `${this.name}: cancelled`);
+    await this.step(`invalidate ${member}`);
+  }
+  async retireToken(): Promise<void> {
+    await this.step("retire token");
+  }
+  async backUp(): Promise<void> {
+    await this.step("back up");
+  }
+  async restore(): Promise<void> {
+    await this.step("restore");
+  }
+  async endRestore(): Promise<void> {
+    await this.step("end the restore");
+  }
+  async restart(): Promise<void> {
+    await this.step("restart");
+  }
+  async etcdLeave(_call: object, peerAddress: string): Promise<void> {
+    await this.step(`etcd leave ${peerAddress}`);
+  }
+
+  private async step(what: string): Promise<K0sFacts> {
+    await Promise.resolve();
+    this.done.push(what);
+    this.after(what);
+    return this.facts;
+  }
+}
+
+/** As a merge patch does it. */
+function merged(before: Labels, change: Annotations = {}): Labels {
+  const all = Object.entries({ ...before, ...change });
+  return Object.fromEntries(
+    all.flatMap(([key, value]) => (value === null ? [] : [[key, value] as const])),
+  );
+}
+
+/** What a patch with this `unschedulable` does to a node. */
+function verbOf(unschedulable: boolean | undefined): string {
+  if (unschedulable === undefined) return "patch";
+  return unschedulable ? "cordon" : "uncordon";
+}
+
+/** A cluster that tests change by hand. `done`: the calls that change something. */
+export class ClusterStandIn implements NodeCluster {
+  readonly done: string[] = [];
+  readonly goingDown = new Set<string>();
+  readonly joining = new Set<string>();
+  readonly afterLeaving = new Map<string, (call: Call) => Promise<unknown>>();
+  readonly config: ClusterConfig = clusterSchema.parse({
+    name: "production",
+    members: {},
+    drain: {},
+  });
+  pods: Pod[] = [];
+  /** Of the leases of kubelets. */
+  renewals = 0;
+  /** Called after each change. */
+  after: (call: string) => void = () => undefined;
+
+  constructor(
+    public observed: Observed,
+    public healthy: ObservedMember[],
+    readonly controller: GuestStandIn,
+  ) {}
+
+  identity = () => Promise.resolve(identity);
+  observe = () => Promise.resolve(this.observed);
+  observeAgain = () => Promise.resolve(this.observed);
+  members = () => Promise.resolve(this.healthy);
+  survivor = () => Promise.resolve(this.controller);
+  forget = () => undefined;
+  api = () => Promise.resolve(this.kube);
+
+  readonly kube: KubeApi = {
+    listNodes: () => Promise.resolve([...this.observed.nodes.values()]),
+    patchNode: async (name, { unschedulable, annotations }) => {
+      await this.call(`${verbOf(unschedulable)} ${name}`);
+      const before = this.observed.nodes.get(name) ?? node(name);
+      const isUnschedulable = unschedulable ?? before.isUnschedulable;
+      return { ...before, isUnschedulable, annotations: merged(before.annotations, annotations) };
+    },
+    deleteNode: (name) => this.call(`delete node ${name}`),
+    annotateEtcdMember: async (name, annotations) => {
+      await this.call(`annotate ${name}`);
+      const before = this.observed.etcd.get(name) ?? etcdMember(name);
+      const after = { ...before, annotations: merged(before.annotations, annotations) };
+      this.observed = { ...this.observed, etcd: new Map(this.observed.etcd).set(name, after) };
+    },
+    setLeave: (name, leave) => this.call(`leave ${name} ${String(leave)}`),
+    deleteEtcdMember: (name) => this.call(`delete etcd member ${name}`),
+    deleteControlNode: (name) => this.call(`delete control node ${name}`),
+    kubeletRenewal: () => Promise.resolve(String(this.renewals++)),
+    listPods: () => Promise.resolve(this.pods),
+    listBudgets: () => Promise.resolve([]),
+    evict: ({ name }) => {
+      this.pods = this.pods.filter((pod) => pod.name !== name);
+      return this.call(`evict ${name}`);
+    },
+  };
+
+  private async call(what: string): Promise<void> {
+    await Promise.resolve();
+    this.done.push(what);
+    this.after(what);
+  }
+}
+
+/** A member as `ClusterAccess.members` has it. */
+export const member = (name: string, more: Partial<ObservedMember> = {}): ObservedMember => ({
+  name,
+  role: "controller",
+  etcd: "voter",
+  isHealthy: true,
+  hasLostData: false,
+  runs: undefined,
+  ...more,
+});
+
+/** The inputs of a `K0sNode`: a worker, if nothing else is said. */
+export function wantedOf(name: string, more: Partial<Inputs> = {}): Inputs {
+  return inputs.parse({
+    host: "h",
+    machineId: "0123456789abcdef0123456789abcdef",
+    name,
+    hostName: name,
+    address: "198.18.0.31",
+    role: "worker",
+    cluster: "production",
+    closure: `/nix/store/${"0".repeat(32)}-system`,
+    k0sUnit: "u",
+    k0sVersion: "1.36.3+k0s.2",
+    ...more,
+  });
+}

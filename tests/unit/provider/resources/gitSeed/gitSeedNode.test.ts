@@ -1,0 +1,114 @@
+/** GitSeed while the node of the Git server is stopped or drained. */
+import { bind } from "../../../../../provider/lifecycle/lifecycle";
+import type { Context } from "../../../../../provider/lifecycle/resource";
+import { gitSeed } from "../../../../../provider/resources/gitSeed";
+import { contextWith, startBench } from "../../clients/git/gitServers";
+import type { Bench } from "../../clients/git/gitServers";
+
+let bench: Bench;
+let said: string[];
+beforeEach(async () => {
+  bench = await startBench();
+  said = [];
+});
+afterEach(() => bench.close());
+
+function context(): Context {
+  const made = contextWith(bench.cluster, said);
+  Object.assign(made.pool, { gitOps: () => ({ cluster: bench.cluster }) });
+  return made;
+}
+
+const bound = bind(gitSeed);
+const NODE = { node: "worker-1" };
+const members = { "worker-1": { host: "h", role: "worker", running: false } };
+const DOWN: [string, object][] = [
+  ["stopped", { config: { name: "production", members } }],
+  ["drained", { isDrained: true }],
+];
+const WARNING = /^warning: platform\/cluster: nothing is pushed, because the node worker-1 /m;
+
+async function seeded() {
+  const commit = bench.user.commit("one");
+  const inputs = bench.user.inputs(NODE);
+  const state = await gitSeed.converge(context(), inputs, undefined, undefined);
+  return { commit, before: { inputs, state: { ...inputs, ...state } } };
+}
+
+test.each(DOWN)("without a new commit, a %s node changes nothing", async (_, down) => {
+  const { commit, before } = await seeded();
+  Object.assign(bench.cluster, { isReady: false }, down);
+  const found = await bound.read(context(), "id", before.inputs, before.state);
+  expect(found?.properties).toMatchObject({ status: "seeded", seeded: commit });
+  // The engine requests this update if an earlier refresh has failed.
+  const updated = await bound.update(context(), before, before.inputs, false);
+  expect(updated).toMatchObject({ status: "seeded", seeded: commit });
+  expect(said.join("\n")).toMatch(WARNING);
+});
+
+test.each(DOWN)("a commit is pushed when the %s node is back", async (_, down) => {
+  const { commit, before } = await seeded();
+  const next = bench.user.commit("two");
+  const news = bench.user.inputs(NODE);
+  Object.assign(bench.cluster, { isReady: false }, down);
+  await bound.update(context(), before, news, true);
+  expect(said.join("\n")).toMatch(/^platform\/cluster: nothing is pushed/m);
+  const late = await bound.update(context(), before, news, false);
+  expect(late).toMatchObject({ status: "behind", seeded: commit });
+
+  bench.cluster.isReady = true;
+  const found = await bound.read(context(), "id", news, late);
+  const state = found?.properties ?? {};
+  expect([...bound.diff(state, news, news, []).keys()]).toEqual(["status"]);
+  const updated = await bound.update(context(), { state, inputs: news }, news, false);
+  expect(updated).toMatchObject({ status: "seeded", seeded: next });
+});
+
+test("the warning about a node on a forgotten hypervisor has a remedy", async () => {
+  const { before } = await seeded();
+  Object.assign(bench.cluster, { isReady: false, config: { name: "production", members } });
+  const made = context();
+  Object.assign(made.pool, { closed: () => "forgotten" });
+  await bound.update(made, before, before.inputs, false);
+  expect(said.join("\n")).toMatch(WARNING);
+  expect(said.join("\n")).toContain("Set another worker as gitops.seeds.gitea.node");
+});
+
+describe("a server that has moved to another node, with an empty volume", () => {
+  test("is seeded, although it was silent during the refresh", async () => {
+    const { before } = await seeded();
+    bench.gitea.lose();
+    Object.assign(bench.cluster, { isReady: false, isDrained: true });
+    const found = await bound.read(context(), "id", before.inputs, before.state);
+    const state = found?.properties ?? {};
+    const news = bench.user.inputs({ node: "worker-2" });
+    expect([...bound.diff(state, before.inputs, news, []).keys()]).toEqual(["node"]);
+
+    bench.cluster.isReady = true;
+    await bound.update(context(), { state, inputs: before.inputs }, news, false);
+    const pushed = await gitSeed.observe(context(), news, undefined);
+    expect(pushed).toMatchObject({ status: "seeded" });
+  });
+
+  test("is seeded later if the new node is down", async () => {
+    const { commit, before } = await seeded();
+    const inputs = { ...before.inputs, node: "worker-2" };
+    Object.assign(bench.cluster, { isReady: false, isDrained: true });
+    const updated = await bound.update(context(), { ...before, inputs }, before.inputs, false);
+    expect(updated).toMatchObject({ status: "behind", seeded: commit });
+  });
+});
+
+test("a node that an older version did not record changes nothing", async () => {
+  const { before } = await seeded();
+  const inputs = bench.user.inputs();
+  expect([...bound.diff(before.state, inputs, before.inputs, []).keys()]).toEqual([]);
+});
+
+test("a server that is down on a running node is an error", async () => {
+  const { before } = await seeded();
+  bench.cluster.isReady = false;
+  await expect(bound.read(context(), "id", before.inputs, before.state)).rejects.toMatchObject({
+    reasons: [expect.stringContaining("none of its pods is ready")],
+  });
+});

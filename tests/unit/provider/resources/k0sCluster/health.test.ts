@@ -1,0 +1,99 @@
+/** What K0sCluster warns of, before it breaks the cluster. */
+import { warningsOf } from "../../../../../provider/resources/k0sCluster/health";
+import { refuseCluster } from "../../../../../provider/resources/k0sCluster/refusals";
+import { RUNNING, view, wanted } from "./clusterViews";
+
+const DAY_MS = 24 * 3600 * 1000;
+const inDays = (days: number): Date => new Date(Date.now() + days * DAY_MS);
+const day = (date: Date): string => date.toISOString().slice(0, 10);
+
+test("nothing is said of a healthy cluster", () => {
+  const seen = view([{ ...RUNNING, certificatesExpire: inDays(61) }]);
+  expect(warningsOf(wanted(1), seen)).toEqual([]);
+});
+
+test("certificates that expire in less than 60 days, with the restart that renews them", () => {
+  const [soon, later] = [inDays(59), inDays(300)];
+  const certificates = new Map([
+    ["kc1", later],
+    ["kc2", soon],
+    ["kc3", later],
+  ]);
+  // Only one controller is looked at while nothing is wrong.
+  const seen = view([{ ...RUNNING, certificatesExpire: later }], { certificates });
+  expect(warningsOf(wanted(3), seen)).toEqual([
+    `kc2: its certificates of k0s expire on ${day(soon)}. A restart renews them: ` +
+      "change the text of `restart` for kc2 in the site, and run up",
+  ]);
+});
+
+test("expired certificates are refused where no API answers, since waiting does not help", () => {
+  const expired = { ...RUNNING, certificatesExpire: inDays(-1) };
+  const silent = view([{ ...expired, isApiReady: false }, "silent"]);
+  expect(warningsOf(wanted(2), silent)).toEqual([
+    expect.stringContaining("kc1: its certificates of k0s expired on"),
+  ]);
+  const refuse = (seen: typeof silent) => () =>
+    refuseCluster(
+      { urn: "urn:pulumi:lab::pulumi-microvm::T::n" },
+      wanted(2),
+      seen,
+      undefined,
+      undefined,
+    );
+  expect(refuse(silent)).toThrow(/have expired on kc1, .*\n .*systemctl restart k0s/);
+  expect(refuse(view([expired, RUNNING]))).not.toThrow();
+});
+
+test("a CA that expires, once, and no restart as its remedy", () => {
+  const [soon, later] = [inDays(179), inDays(181)];
+  const bothWith = (caExpires: Date) => [
+    { ...RUNNING, caExpires },
+    { ...RUNNING, caExpires },
+  ];
+  expect(warningsOf(wanted(2), view(bothWith(later)))).toEqual([]);
+  expect(warningsOf(wanted(2), view(bothWith(soon)))).toEqual([
+    `the CA of production expires on ${day(soon)}. A restart does not renew it. ` +
+      "Plan its replacement: docs/guides/rotate-keys.md#the-cas-of-k0s",
+  ]);
+  const expired = { caExpires: inDays(-1), certificatesExpire: inDays(-1), isApiReady: false };
+  const owner = { urn: "urn:pulumi:lab::pulumi-microvm::T::n" };
+  expect(() =>
+    refuseCluster(owner, wanted(1), view([{ ...RUNNING, ...expired }]), undefined, undefined),
+  ).toThrow(/the CA of k0s has expired on .*, so no API answers\n .*does not renew it/);
+});
+
+test.each([
+  ["NOSPACE", "full-etcd.md"],
+  // With this alarm, up could not remove a member.
+  ["CORRUPT", "full-etcd.md#the-alarm-corrupt"],
+])("the alarm %s of etcd, once, with the remedy", (alarm, guide) => {
+  const alarmed = { ...RUNNING, etcdAlarms: [alarm, alarm] };
+  const [warning, ...more] = warningsOf(wanted(2), view([alarmed, alarmed]));
+  expect(warning).toMatch(new RegExp(`^etcd of production has the alarm ${alarm}: `));
+  expect(warning?.endsWith(`docs/guides/${guide}`)).toBe(true);
+  expect(more).toEqual([]);
+});
+
+describe("a member of etcd that is not in the site", () => {
+  const etcdMembers = {
+    kc1: "https://192.0.2.21:2380",
+    stranger: "https://192.0.2.99:2380",
+  };
+  const joined = (founder?: string) =>
+    view([{ ...RUNNING, etcdMembers }], founder === undefined ? {} : { founder });
+
+  test("is named, with the command that removes it", () => {
+    expect(warningsOf(wanted(1), joined())).toEqual([
+      expect.stringMatching(/192\.0\.2\.99, .*k0s etcd leave --peer-address 192\.0\.2\.99$/),
+    ]);
+  });
+
+  test("is left alone if it joined a cluster that this stack has founded", () => {
+    const owner = { urn: "urn:pulumi:lab::pulumi-microvm::T::n" };
+    const refuse = (founder?: string) => () =>
+      refuseCluster(owner, wanted(1), joined(founder), undefined, undefined);
+    expect(refuse("kc1")).not.toThrow();
+    expect(refuse()).toThrow("etcd of production has members that are not in the site");
+  });
+});

@@ -1,0 +1,139 @@
+/** A member whose join or change was interrupted: the state has it, and the next run ends it. */
+import { ok } from "node:assert";
+import { InitFailed, ProviderError } from "../../../../../provider/base/errors";
+import { MEMBER_CHANGE } from "../../../../../provider/rollout/planText";
+import { RolloutQueue } from "../../../../../provider/clients/host/rolloutQueue";
+import { Limiter } from "../../../../../provider/base/limit";
+import { bind } from "../../../../../provider/lifecycle/lifecycle";
+import type { Context } from "../../../../../provider/lifecycle/resource";
+import { k0sNode } from "../../../../../provider/resources/k0sNode";
+import { hasJoined, joinCluster } from "../../../../../provider/resources/k0sNode/join";
+import type { Joining } from "../../../../../provider/resources/k0sNode/join";
+import type { EtcdMember } from "../../../../../provider/clients/kube/objects";
+import { toMap } from "../../../../../provider/base/wire";
+import { contextOf } from "../../context";
+import {
+  ClusterStandIn,
+  EMPTY,
+  GuestStandIn,
+  etcdMember,
+  node as nodeOf,
+  observedOf,
+  wantedOf,
+} from "../../clusterStandIns";
+
+jest.mock("../../../../../provider/resources/k0sNode/join");
+
+const wanted = toMap(wantedOf("kw1"));
+const node = bind(k0sNode);
+const vmState = { pending: "", running: true, runner: "", stale: false };
+const failure = new ProviderError("deadline", "kw1: timed out");
+const endToken = (): Promise<void> => Promise.resolve();
+
+let context: Context;
+/** The run is cancelled when the join fails. */
+let run: AbortController;
+
+beforeEach(() => {
+  run = new AbortController();
+  context = { ...contextOf("urn"), signal: run.signal };
+  const observed = observedOf([], [etcdMember("kc1")], ["kc1"]);
+  const cluster = new ClusterStandIn(observed, [], new GuestStandIn("kc1", EMPTY));
+  Object.assign(context.pool, { cluster: () => cluster });
+});
+
+function joinFails(hasBegun: boolean): void {
+  jest.mocked(joinCluster).mockImplementation(({ onBegin }: Joining) => {
+    if (hasBegun) onBegin?.();
+    run.abort();
+    return Promise.reject(failure);
+  });
+}
+
+test("a join that has begun is recorded until the cluster lists it, or it leaves", async () => {
+  joinFails(true);
+  const creation = node.create(context, wanted, false);
+  const failed = await creation.catch((error: unknown) => error);
+  ok(failed instanceof InitFailed);
+  expect(failed).toMatchObject({ id: "production/kw1", reasons: ["kw1: timed out"] });
+  expect(failed.properties).toMatchObject({ status: "incomplete" });
+  const read = await node.read(context, failed.id, wanted, failed.properties);
+  expect(read?.properties).toMatchObject({ status: "incomplete" });
+  expect([...node.diff(failed.properties, wanted, wanted, []).keys()]).toEqual(["status"]);
+});
+
+test("a controller whose leave was interrupted is recorded until its object is gone", async () => {
+  const inputs = toMap(wantedOf("kc2", { role: "controller" }));
+  const state = { ...inputs, ...vmState, status: "ready", memberId: "b", labels: {}, taints: [] };
+  const seen = async (...etcd: EtcdMember[]): Promise<unknown> => {
+    const observed = observedOf([], [etcdMember("kc1"), ...etcd], ["kc1"]);
+    const cluster = new ClusterStandIn(observed, [], new GuestStandIn("kc1", EMPTY));
+    Object.assign(context.pool, { cluster: () => cluster });
+    return (await node.read(context, "production/kc2", inputs, state))?.properties["status"];
+  };
+  expect(await seen(etcdMember("kc2", { isJoined: false }))).toBe("incomplete");
+  expect(await seen()).toBeUndefined();
+});
+
+test("a join that was refused is not", async () => {
+  joinFails(false);
+  await expect(node.create(context, wanted, false)).rejects.toBe(failure);
+});
+
+test("an interrupted join goes on before another controller joins", async () => {
+  const controllers = new RolloutQueue(new Limiter(1, "its turn", 50), MEMBER_CHANGE);
+  Object.assign(context.pool.cluster(), { changes: { controllers } });
+  const order: string[] = [];
+  jest.mocked(joinCluster).mockImplementation(({ wanted: { name } }: Joining) => {
+    order.push(name);
+    return Promise.reject(new ProviderError("checks", `${name}: refused`));
+  });
+  const kc4 = toMap(wantedOf("kc4", { role: "controller" }));
+  const kc5 = toMap(wantedOf("kc5", { role: "controller" }));
+  const state = { ...kc5, ...vmState, status: "incomplete", memberId: "" };
+  await Promise.allSettled([
+    node.create(context, kc4, false),
+    node.update(context, { state, inputs: kc5 }, kc5, false),
+  ]);
+  expect(order).toEqual(["kc5", "kc4"]);
+});
+
+test("the founder is recorded without a turn among the controllers", async () => {
+  jest.mocked(joinCluster).mockReset();
+  jest.mocked(hasJoined).mockResolvedValueOnce(true);
+  const founder = toMap(wantedOf("kc1", { role: "controller" }));
+  const { properties } = await node.create(context, founder, false);
+  expect(properties).toMatchObject({ status: "ready", memberId: "id-kc1" });
+  expect(joinCluster).not.toHaveBeenCalled();
+});
+
+test("a controller joins while the token of another one ends", async () => {
+  const controllers = new RolloutQueue(new Limiter(1, "its turn", 50), MEMBER_CHANGE);
+  Object.assign(context.pool.cluster(), { changes: { controllers } });
+  const observed = observedOf([], [etcdMember("kc4"), etcdMember("kc5")], ["kc4", "kc5"]);
+  let begin = (): void => undefined;
+  const secondJoins = new Promise<void>((go) => (begin = go));
+  jest.mocked(joinCluster).mockImplementation(({ wanted: { name } }: Joining) => {
+    if (name === "kc5") begin();
+    return Promise.resolve({ observed, endToken: () => secondJoins });
+  });
+  const create = (name: string) =>
+    node.create(context, toMap(wantedOf(name, { role: "controller" })), false);
+  const created = await Promise.all(["kc4", "kc5"].map(create));
+  expect(created.map(({ id }) => id)).toEqual(["production/kc4", "production/kc5"]);
+});
+
+test.each([
+  ["install", 1],
+  ["", 0],
+])("after a change that left %j, the guest is looked at %d times", async (pending, times) => {
+  // It counts as Ready for a while after its k0s has stopped.
+  const observed = observedOf([nodeOf("kw1")], [etcdMember("kc1")], ["kc1"]);
+  const cluster = new ClusterStandIn(observed, [], new GuestStandIn("kc1", EMPTY));
+  Object.assign(context.pool, { cluster: () => cluster });
+  jest.mocked(joinCluster).mockReset().mockResolvedValue({ observed, endToken });
+  const vm = { ...vmState, pending };
+  const state = toMap({ ...wantedOf("kw1"), status: "ready", memberId: "", ...vm });
+  await node.update(context, { state, inputs: wanted }, wanted, false);
+  expect(joinCluster).toHaveBeenCalledTimes(times);
+});

@@ -1,0 +1,237 @@
+/** Who changes the VM of a member: `MicroVm` until it has joined, then its `K0sNode`. */
+import type { Notice } from "../../../../../contract/notices";
+import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts";
+import { bind } from "../../../../../provider/lifecycle/lifecycle";
+import { microVmDrift } from "../../../../../provider/resources/microVm/drift";
+import { ownPart, settledFor } from "../../../../../provider/resources/microVm/member";
+import { k0sNode } from "../../../../../provider/resources/k0sNode";
+import { courseOf, pendingOf } from "../../../../../provider/resources/k0sNode/vm";
+import { activate } from "../../../../../provider/resources/vm/activation";
+import { decide, explain } from "../../../../../provider/resources/vm/decision";
+import { asFound, asInstalled, memberVm } from "../../../../../provider/resources/vm/memberVm";
+import type { MemberVm } from "../../../../../provider/resources/vm/memberVm";
+import { stateOf } from "../../../../../provider/resources/vm/state";
+import type { Inputs, State } from "../../../../../provider/resources/vm/state";
+import { toMap } from "../../../../../provider/base/wire";
+import type { ValueMap } from "../../../../../provider/base/wire";
+import { urn } from "../../../../grpc/providerProcess";
+import { vmFacts } from "../../../../grpc/vmFacts";
+import { path, runningVm, siteVm } from "../vm/changedVm";
+import { contextOf } from "../../context";
+import { wantedOf } from "../../clusterStandIns";
+
+const MEMBER = { member: "production" };
+const site = (more: Partial<Inputs> = {}): Inputs => siteVm({ name: "w1", ...MEMBER, ...more });
+const joined = (more: Partial<State> = {}): State => runningVm({ ...MEMBER, ...more });
+
+const AS_WANTED = {
+  runner: path("runner-b"),
+  toplevel: path("system-b"),
+  booted: path("runner-b"),
+  system: path("system-b"),
+};
+const STOPPED = { running: false, booted: "", system: "", bootedHardware: "" };
+
+test("the record that a VM has joined changes nothing else, also of an imported one", () => {
+  const state = joined({ member: "", restart: "1", bootedHardware: "" });
+  const wanted = site({ restart: "2", hardware: "i" });
+  expect(pendingOf({ wanted, state })).toBe("record");
+  const recorded = asInstalled(wanted, state);
+  expect(decide(recorded, state).effect).toBe("nothing");
+  expect(recorded).toMatchObject({ runner: state.runner, restart: "1", member: "production" });
+});
+
+test.each<[string, string[]]>([
+  ["is lost", []],
+  ["is damaged", ["record\tvms\tw1\t{"]],
+])("a VM keeps its `restart` and its cluster if its record %s", (_, lines) => {
+  const vm = { name: "w1", phase: "ready", hostKey: "ssh-ed25519 AAAA", restart: "2" } as const;
+  const recorded = joined({ restart: "1" });
+  const seen = (more: string[]): State | undefined =>
+    stateOf(parseFacts("h", more, 1), site(), { urn: urn("MicroVm") }, recorded);
+  const unrecorded = vmFacts(vm).filter((line) => !/^(record\tvms|probed)/.test(line));
+  expect(seen([...unrecorded, ...lines, "probed"])).toMatchObject({ restart: "1", ...MEMBER });
+  expect(seen(vmFacts(vm))).toMatchObject({ restart: "2", member: "" });
+});
+
+test("an imported VM needs nothing, whatever the site wants of it", () => {
+  const wanted = site({ hardware: "i", restart: "2", running: false, bridge: "br0" });
+  const state = joined({ bootedHardware: "", taps: ["missing"] });
+  expect(pendingOf({ wanted, state })).toBe("stop");
+  expect(pendingOf({ wanted: asFound(wanted, state), state })).toBe("");
+});
+
+test.each<[string, Partial<State>]>([
+  ["is stopped", { ...STOPPED, autostart: false }],
+  ["has crashed, or is booting", STOPPED],
+  ["has an interrupted start", { status: "switching" }],
+])("an imported VM that %s is left alone", (_, more) => {
+  const state = joined(more);
+  expect(pendingOf({ wanted: asFound(site(), state), state })).toBe("");
+});
+
+describe("MicroVm", () => {
+  test.each<[string, Partial<Inputs>, Partial<State>]>([
+    ["another system", {}, {}],
+    ["other hardware", { hardware: "i" }, {}],
+    ["a new `restart`", { restart: "2" }, {}],
+    ["a stop", { running: false }, {}],
+    ["a missing tap", { bridge: "br0" }, { taps: ["missing"] }],
+    ["an interrupted change", {}, { status: "switching", stale: true }],
+  ])("leaves %s to K0sNode", (_, input, state) => {
+    const [wanted, found] = [site(input), joined(state)];
+    expect(decide(ownPart(wanted, found), found).effect).toBe("nothing");
+    expect(explain(ownPart(wanted, found), found)).toBeUndefined();
+    expect(microVmDrift(wanted, found)).toEqual([]);
+    expect(settledFor(wanted, found)).toEqual(
+      expect.arrayContaining(["runner", "toplevel", "restart", "running"]),
+    );
+  });
+
+  test.each<[string, Partial<Inputs>, Partial<State>, string]>([
+    ["now", {}, AS_WANTED, "without a restart"],
+    ["if K0sNode restarts it", { hardware: "i" }, {}, "from its next start at the latest"],
+  ])("sets a memory target %s", (_, input, state, when) => {
+    const [wanted, found] = [site({ memoryTargetMiB: 128, ...input }), joined(state)];
+    expect(explain(ownPart(wanted, found), found)).toBe(`w1: memory target, ${when}`);
+  });
+
+  test("starts a member on its installed system", () => {
+    const [wanted, found] = [site({ restart: "2" }), joined(STOPPED)];
+    const own = ownPart(wanted, found);
+    expect(decide(own, found).effect).toBe("start");
+    expect(own).toMatchObject({ runner: path("runner-a"), restart: "", member: "production" });
+    expect(settledFor(wanted, found)).not.toContain("running");
+  });
+
+  test("does not finish an interrupted live switch, also if it sets a memory target", async () => {
+    const vm = { name: "w1", phase: "activating", hostKey: "ssh-ed25519 AAAA", ...MEMBER } as const;
+    const facts = parseFacts("h", vmFacts(vm), 1);
+    const context = contextOf(urn("MicroVm"));
+    Object.assign(context.pool, { get: () => ({ operate: () => Promise.resolve(facts) }) });
+    const wanted = site({ host: "h", memoryTargetMiB: 128 });
+    const observed = stateOf(facts, wanted, context);
+    const found = { facts, observed, isKnown: true };
+    const state = await activate(context, ownPart(wanted, observed), found);
+    expect(state.status).toBe("activating");
+  });
+
+  test("keeps the taps and the start at boot", () => {
+    const found = joined({ taps: ["none"], autostart: false });
+    expect(microVmDrift(site({ bridge: "br0" }), found)).toEqual(["taps", "autostart"]);
+  });
+
+  test("starts a renamed member, which stays one", () => {
+    const found = joined({ ...STOPPED, runner: "", toplevel: "" });
+    expect(ownPart(site(), found)).toMatchObject({ runner: path("runner-b"), ...MEMBER });
+  });
+
+  test.each<[string, Partial<Inputs>, Partial<State>]>([
+    ["has not joined", {}, { member: "" }],
+    ["has lost its role", { member: undefined }, {}],
+  ])("changes a VM that %s", (_, input, state) => {
+    const [wanted, found] = [site(input), joined(state)];
+    expect(decide(ownPart(wanted, found), found).effect).toBe("live");
+    expect(ownPart(wanted, found).member).toBeUndefined();
+    expect(settledFor(wanted, found)).toEqual([]);
+  });
+});
+
+describe("K0sNode", () => {
+  test.each<[string, Partial<Inputs>, Partial<State>, string]>([
+    ["runs what the site wants", {}, AS_WANTED, ""],
+    ["has joined just now", {}, { member: "" }, "record"],
+    ["has never joined, and is stopped", { running: false }, { member: "", ...STOPPED }, ""],
+    ["has joined, and was read before it ran", {}, { member: "", ...STOPPED }, ""],
+    ["has another system", {}, {}, "live"],
+    ["has other hardware", { hardware: "i" }, {}, "restart"],
+    ["must stop", { running: false }, {}, "stop"],
+    ["does not run", {}, STOPPED, "start"],
+    ["waits for its next boot", { updatePolicy: "onNextBoot" }, {}, "install"],
+    [
+      "has installed it for its next boot",
+      { updatePolicy: "onNextBoot" },
+      { runner: path("runner-b"), toplevel: path("system-b") },
+      "",
+    ],
+    [
+      "is stopped with another system",
+      { running: false },
+      { ...STOPPED, autostart: false },
+      "install",
+    ],
+    [
+      "is stopped, and would start with its host",
+      { running: false },
+      { ...AS_WANTED, ...STOPPED },
+      "install",
+    ],
+    ["has an interrupted change", {}, { ...AS_WANTED, status: "activating" }, "finish"],
+  ])("a VM that %s", (_, input, state, pending) => {
+    expect(pendingOf({ wanted: site(input), state: joined(state) })).toBe(pending);
+  });
+
+  test("that does not run its installed system changes with its updatePolicy", () => {
+    const of = (updatePolicy: MemberVm["updatePolicy"], imported = false): ValueMap => {
+      const vm = memberVm.parse({ runner: path("runner-b"), updatePolicy });
+      return toMap(wantedOf("w1", { vm, imported }));
+    };
+    const state = { status: "ready", memberId: "", pending: "", stale: true };
+    const changes = (before: ValueMap, now: ValueMap): string[] =>
+      [
+        ...bind(k0sNode)
+          .diff({ ...before, ...state }, before, now, [])
+          .keys(),
+      ].sort();
+    expect(changes(of("onNextBoot"), of("onNextBoot"))).toEqual([]);
+    expect(changes(of("onNextBoot"), of("live"))).toEqual(["stale", "vm.updatePolicy"]);
+    expect(changes(of("onNextBoot", true), of("live", true))).toEqual([]);
+  });
+
+  const old = { closure: path("system-a"), k0sUnit: "u" };
+  const next = { closure: path("system-b"), k0sUnit: "u" };
+  test.each<[string, Partial<Inputs>, Partial<State>, object, object | undefined, string]>([
+    ["a package", {}, {}, next, old, "live"],
+    ["k0s's configuration", {}, {}, { ...next, k0sUnit: "v" }, old, "restart"],
+    ["k0s's version", {}, {}, { ...next, k0sVersion: "1.37.0+k0s.0" }, old, "restart"],
+    ["a system after a change that failed", {}, { system: path("system-c") }, next, old, "restart"],
+    ["a system of which nothing is recorded", {}, {}, next, undefined, "restart"],
+    ["the hardware", { hardware: "i" }, {}, old, old, "restart"],
+    ["a stop", { running: false }, {}, old, old, "stop"],
+    ["a start", {}, STOPPED, next, old, "start"],
+    ["an interrupted start", {}, { ...AS_WANTED, status: "switching" }, next, old, "start"],
+    ["an interrupted switch", {}, { ...AS_WANTED, status: "activating" }, next, old, "live"],
+  ])("the course of %s", (_, input, state, now, before, course) => {
+    const found = { wanted: site(input), state: joined(state) };
+    const earlier = before && wantedOf("w1", before);
+    expect(courseOf(found, wantedOf("w1", now), earlier)).toBe(course);
+  });
+
+  const live = "the system changes, the hardware does not";
+  test.each<[string, string, object, string, string]>([
+    ["restarts k0s", "1.37.0+k0s.0", {}, "k0sRestart", `${live}; k0s restarts, drained first`],
+    ["keeps k0s running", "1.36.3+k0s.2", {}, "live", live],
+    [
+      "waits for the next boot",
+      "1.37.0+k0s.0",
+      { updatePolicy: "onNextBoot" },
+      "nextStart",
+      "updatePolicy is onNextBoot",
+    ],
+  ])("a preview says that a change %s", async (_, k0sVersion, policy, effect, reason) => {
+    const wanted = { runner: path("runner-b"), hardware: "h", closureInfo: path("closure-info") };
+    const vm = memberVm.parse({ ...wanted, liveSwitch: true, ...policy });
+    const before = wantedOf("w1", { closure: path("system-a"), vm });
+    const inputs = wantedOf("w1", { closure: path("system-b"), vm, k0sVersion });
+    const runs = { runner: path("runner-a"), toplevel: path("system-a"), system: path("system-a") };
+    const hostKey = "ssh-ed25519 AAAA";
+    const lines = vmFacts({ name: "w1", phase: "ready", hostKey, ...runs, ...MEMBER });
+    const facts = parseFacts("h", [`hardware\tw1\t${runs.runner}\th`, ...lines], 1);
+    const notices: Notice[] = [];
+    const context = contextOf(urn("K0sNode"), { notice: (one) => notices.push(one) });
+    Object.assign(context.pool, { get: () => ({ read: () => Promise.resolve(facts) }) });
+    const change = { isNew: false, inputs, before, observed: undefined };
+    expect(await k0sNode.explain?.(context, change)).toMatch(new RegExp(`: ${reason}$`));
+    expect(notices).toMatchObject([{ kind: "plan", effect, reason }]);
+  });
+});

@@ -1,0 +1,75 @@
+/** A member whose VM the site stops: its labels follow the site all the same. */
+import { CORDONED } from "../../../../../provider/rollout/drain";
+import type { KubeNode } from "../../../../../provider/clients/kube/objects";
+import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts";
+import { bind } from "../../../../../provider/lifecycle/lifecycle";
+import type { Context } from "../../../../../provider/lifecycle/resource";
+import { k0sNode } from "../../../../../provider/resources/k0sNode";
+import { memberVm } from "../../../../../provider/resources/vm/memberVm";
+import { toMap } from "../../../../../provider/base/wire";
+import { storePath } from "../../../../grpc/inputs";
+import { urn } from "../../../../grpc/providerProcess";
+import { MACHINE_ID } from "../../../../grpc/scriptedHost";
+import { vmFacts } from "../../../../grpc/vmFacts";
+import { contextOf } from "../../context";
+import {
+  ClusterStandIn,
+  EMPTY,
+  GuestStandIn,
+  etcdMember,
+  node as nodeOf,
+  observedOf,
+  wantedOf,
+} from "../../clusterStandIns";
+
+const vm = memberVm.parse({
+  runner: storePath("runner"),
+  mac: "",
+  shareSources: [],
+  running: false,
+  restart: "",
+  hardware: "",
+  hardwareParts: {},
+  liveSwitch: false,
+  switchTimeoutSeconds: 60,
+  updatePolicy: "live",
+});
+const own = { machineId: MACHINE_ID, closure: storePath("system"), vm };
+const before = toMap(wantedOf("kw1", own));
+const wanted = toMap(wantedOf("kw1", { ...own, labels: { disk: "nvme" } }));
+const node = bind(k0sNode);
+
+/** The VM is stopped on its host. `nodes`: the cluster's nodes. */
+function contextWith(nodes: KubeNode[]): { context: Context; cluster: ClusterStandIn } {
+  const context = contextOf(urn("K0sNode"));
+  const observed = observedOf(nodes, [etcdMember("kc1")], ["kc1"]);
+  const cluster = new ClusterStandIn(observed, [], new GuestStandIn("kc1", EMPTY));
+  const lines = vmFacts({
+    name: "kw1",
+    phase: "ready",
+    active: "inactive",
+    hostKey: "ssh-ed25519 AAAA",
+  })
+    .filter((line) => !line.startsWith("autostart"))
+    .map((line) => line.replace('"running":true', '"running":false'));
+  const host = { read: () => Promise.resolve(parseFacts("h", lines, 1)) };
+  Object.assign(context.pool, { cluster: () => cluster, get: () => host });
+  return { context, cluster };
+}
+
+test("its node gets new labels, and stays cordoned until the VM starts", async () => {
+  const annotations = { [CORDONED]: "draining" };
+  const { context, cluster } = contextWith([nodeOf("kw1", { isReady: false, annotations })]);
+  const outputs = { status: "stopped", memberId: "", pending: "", running: false, stale: false };
+  const state = { ...before, ...outputs, runner: vm.runner };
+  await node.update(context, { state, inputs: before }, wanted, false);
+  expect(cluster.done).toEqual(["patch kw1"]);
+});
+
+test("before it has joined, its labels are not drift", async () => {
+  const { context, cluster } = contextWith([]);
+  const { properties } = await node.create(context, wanted, false);
+  expect(properties).toMatchObject({ status: "stopped", labels: { disk: "nvme" } });
+  expect([...node.diff(properties, wanted, wanted, []).keys()]).toEqual([]);
+  expect(cluster.done).toEqual([]);
+});

@@ -1,0 +1,87 @@
+/** A `Seed` as the engine drives it, against an API in memory. The test does the work of Helm. */
+import { clusterSchema } from "../../../../../provider/base/clusterConfig";
+import { ProviderError } from "../../../../../provider/base/errors";
+import { encodeRelease, recordPath } from "../../../../../provider/clients/helm/release";
+import { HELM_RELEASES } from "../../../../../provider/clients/helm/helmReleases";
+import { ownerLabels } from "../../../../../provider/clients/helm/ownership";
+import { ClusterReleases } from "../../../../../provider/clients/helm/releases";
+import { bind } from "../../../../../provider/lifecycle/lifecycle";
+import type { Context } from "../../../../../provider/lifecycle/resource";
+import { seed } from "../../../../../provider/resources/seed";
+import type { ValueMap } from "../../../../../provider/base/wire";
+import { FakeApi } from "../../clients/kube/fakeApi";
+import { URN, contextWith } from "../../clients/git/gitServers";
+
+export const bound = bind(seed);
+
+export const WANTED: ValueMap = {
+  cluster: "production",
+  releaseName: "demo",
+  namespace: "apps",
+  storageNamespace: "apps",
+  chart: { kind: "repository", url: "https://x", name: "demo", version: "1.0.0" },
+  values: "{}",
+};
+/** As it is recorded after an installation by Pulumi. */
+export const RECORDED: ValueMap = {
+  ...WANTED,
+  owner: "pulumi",
+  status: "deployed",
+  revision: 1,
+  generations: {},
+  adopted: false,
+  restarted: [],
+  ready: true,
+  writers: {},
+};
+
+export class FakeSeeds {
+  readonly api = new FakeApi();
+  /** What the engine got, of all passes. */
+  readonly said: string[] = [];
+  /** What Helm does. */
+  helm = (): Promise<string> => Promise.reject(new ProviderError("operation", "demo: Helm ran"));
+
+  /** A provider process that has seen nothing yet. */
+  pass(): Context {
+    const context = contextWith(this.api, this.said);
+    const config = clusterSchema.parse({ name: "production", members: {}, drain: {} });
+    const stream = () => Promise.reject(new Error("Helm does not run"));
+    const gitOps = new ClusterReleases(Object.assign(this.api, { config, stream }), undefined);
+    jest.spyOn(gitOps.helm, "run").mockImplementation(() => this.helm());
+    Object.assign(context.pool, { gitOps: () => gitOps });
+    return context;
+  }
+
+  /** The latest revision. Records of others stay. */
+  release(status: string, manifest = "", revision = 1, config: object = {}): void {
+    const chart = { metadata: { name: "demo", version: "1.0.0" } };
+    const labels = { ...ownerLabels(URN), name: "demo", version: String(revision) };
+    const data = { release: encodeRelease({ info: { status }, chart, config, manifest }) };
+    const record = { metadata: { name: "demo", namespace: "apps", labels }, data };
+    this.api.set("/api/v1/secrets/demo", record);
+    this.api.set(recordPath("apps", "demo", revision), record);
+  }
+
+  helmRelease(status = {}, spec = {}): void {
+    const metadata = { name: "demo", namespace: "apps" };
+    this.api.set(`${HELM_RELEASES}/demo`, { metadata, spec, status });
+  }
+
+  async create(more: ValueMap = {}): Promise<ValueMap> {
+    return (await bound.create(this.pass(), { ...WANTED, ...more }, false)).properties;
+  }
+
+  update(state: ValueMap, more: ValueMap = {}): Promise<ValueMap> {
+    return bound.update(this.pass(), { state, inputs: state }, { ...WANTED, ...more }, false);
+  }
+
+  async read(state: ValueMap): Promise<ValueMap | undefined> {
+    return (await bound.read(this.pass(), "", state, state))?.properties;
+  }
+}
+
+/** The paths that differ. */
+export const diff = (state: ValueMap, news = WANTED): string[] => [
+  ...bound.diff(state, news, news, []).keys(),
+];

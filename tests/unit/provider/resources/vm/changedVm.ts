@@ -1,0 +1,35 @@
+/** A VM that runs runner and system `a`, while the site has `b`, on the same hardware. */
+import { inputs, outputs } from "../../../../../provider/resources/vm/state";
+import type { Inputs, State } from "../../../../../provider/resources/vm/state";
+
+export const path = (name: string): string => `/nix/store/${"0".repeat(32)}-${name}`;
+
+export const siteVm = (more: Partial<Inputs> = {}): Inputs =>
+  inputs.parse({
+    host: "hv1",
+    machineId: "0".repeat(32),
+    name: "kw1",
+    runner: path("runner-b"),
+    toplevel: path("system-b"),
+    address: "192.0.2.31",
+    hardware: "h",
+    closureInfo: path("closure-info"),
+    liveSwitch: true,
+    ...more,
+  });
+
+export const runningVm = (more: Partial<State> = {}): State =>
+  outputs.parse({
+    runner: path("runner-a"),
+    toplevel: path("system-a"),
+    running: true,
+    restart: "",
+    booted: path("runner-a"),
+    system: path("system-a"),
+    bootedHardware: "h",
+    stale: false,
+    autostart: true,
+    guestHostKey: "ssh-ed25519 AAAA",
+    ownership: "owned",
+    ...more,
+  });
