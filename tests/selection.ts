@@ -17,6 +17,34 @@ export const SOAK = selection.soak;
 /** For test titles: the selected rows, so that a failure shows how to repeat it. */
 export const SELECTION = SOAK ? "every row" : `rows of TEST_SEED=${selection.seed}`;
 
+/** Skips a test. The closing line does not count a title with this ending: lab/jestRun.ts. */
+const leftToSoak = (title: string): void => test.skip(`${title} (soak)`, () => undefined);
+
+interface SoakTest {
+  (title: string, run: jest.ProvidesCallback, timeoutMs?: number): void;
+  each: jest.Each;
+}
+
+/** Jest's `test` in a soak run. Other runs leave the test out. */
+export const soakTest: SoakTest = SOAK
+  ? test
+  : Object.assign(leftToSoak, { each: () => leftToSoak });
+
+/** The rows in a soak run, and otherwise none. */
+export const soakOnly = <T>(rows: readonly T[], soak = SOAK): T[] => (soak ? [...rows] : []);
+
+/** All rows in a soak run, and otherwise the named ones. Throws if no row has one of the names. */
+export function byName<T>(
+  rows: readonly T[],
+  nameOf: (row: T) => string,
+  names: readonly string[],
+  soak = SOAK,
+): T[] {
+  const unknown = names.filter((name) => !rows.some((row) => nameOf(row) === name));
+  if (unknown.length > 0) throw new Error(`no row is named ${JSON.stringify(unknown)}`);
+  return rows.filter((row) => soak || names.includes(nameOf(row)));
+}
+
 export type Test = (title: string, run: () => Promise<void>) => void;
 
 /**

@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { abridged, stepsUpTo } from "../sample";
-import { sampled, sampledSteps } from "../selection";
+import { byName, sampled, sampledSteps, soakOnly } from "../selection";
 import type { Selection } from "../selection";
 
 const soak: Selection = { soak: true, seed: "1" };
@@ -54,4 +54,14 @@ test("tables have different samples for one seed, and each row is selected by so
   expect(sampledSteps("a delete", 1000, 4, seeded(7))).not.toEqual(choice);
   const seeds = Array.from({ length: 100 }, (_, seed) => seeded(seed));
   expect(new Set(seeds.flatMap((of) => sampled("cuts", ROWS, 1, of))).size).toBe(ROWS.length);
+});
+
+test("only a soak run has the rows that are not named", () => {
+  expect(byName(ROWS, String, ["d", "b"], false)).toEqual(["b", "d"]);
+  expect(byName(ROWS, String, ["d", "b"], true)).toEqual(ROWS);
+  expect([soakOnly(ROWS, false), soakOnly(ROWS, true)]).toEqual([[], ROWS]);
+});
+
+test.each([false, true])("a name that no row has is an error (soak: %s)", (isSoak) => {
+  expect(() => byName(ROWS, String, ["a", "z"], isSoak)).toThrow('no row is named ["z"]');
 });
