@@ -1,7 +1,7 @@
 /** `pulumi-microvm purge NAME`: removes one object that is not in the state, and its data. */
 import { CliError, EXIT } from "../errors";
 import type { ExitCode } from "../errors";
-import { parseRecord } from "../../provider/clients/host/facts/record";
+import { parseRecord } from "../../provider/base/record";
 import type { HostFacts } from "../../provider/clients/host/facts/hostFacts";
 import type { Context } from "../../provider/lifecycle/resource";
 import { RESOURCES } from "../../provider/resources";

@@ -2,7 +2,7 @@
 import type { FailureNotice } from "../../contract/notices";
 import { InitFailed, ProviderError } from "../../provider/base/errors";
 import type { HostFacts } from "../../provider/clients/host/facts/hostFacts";
-import { parseRecord } from "../../provider/clients/host/facts/record";
+import { parseRecord } from "../../provider/base/record";
 import { HostPool } from "../../provider/lifecycle/pool";
 import { nameOf } from "../../provider/base/configSchema";
 import type { Closed } from "../../provider/base/configSchema";

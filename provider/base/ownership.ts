@@ -1,7 +1,7 @@
 /** Ownership records: which stack created an object on a host. Pure. Scripts write the files. */
 import { createHash } from "node:crypto";
 import { ProviderError } from "./errors";
-import { parseRecord } from "../clients/host/facts/record";
+import { parseRecord } from "./record";
 
 /**
  * A record as JSON on one line. `digest` covers every field except itself and those that its script

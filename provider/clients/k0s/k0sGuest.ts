@@ -4,7 +4,7 @@ import { ProviderError } from "../../base/errors";
 import type { GuestFacts } from "../host/facts/guestFacts";
 import { expiryOf, parsePeers } from "../host/facts/k0sFacts";
 import type { K0sFacts } from "../host/facts/k0sFacts";
-import type { ClusterSettings } from "../host/facts/record";
+import type { ClusterSettings } from "../../base/record";
 import type { Host } from "../host/host";
 import type { Call } from "../host/operation";
 import type { Parameters } from "../ssh/script";

@@ -7,7 +7,7 @@
 import { remedyOf } from "../../../contract/changes/kinds";
 import { ProviderError } from "../../base/errors";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import { parseRecord } from "../../clients/host/facts/record";
+import { parseRecord } from "../../base/record";
 import { isStopped } from "../../clients/host/facts/vmFacts";
 import { within } from "../../base/wait";
 import { stackPrefix } from "../../base/ownership";

@@ -6,7 +6,7 @@ import { createHash } from "node:crypto";
 import { z } from "zod";
 import { ProviderError } from "../../base/errors";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import { parseRecord } from "../../clients/host/facts/record";
+import { parseRecord } from "../../base/record";
 import { makeRecord, stackPrefix } from "../../base/ownership";
 import { sorted, vmWants } from "./reservations";
 import type { StackWants, VmWants } from "./reservations";

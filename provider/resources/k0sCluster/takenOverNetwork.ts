@@ -5,7 +5,7 @@
 import { z } from "zod";
 import type { RecordedCluster } from "../../clients/k0s/k0sGuest";
 import { ProviderError } from "../../base/errors";
-import type { ClusterSettings } from "../../clients/host/facts/record";
+import type { ClusterSettings } from "../../base/record";
 
 /** The part of `k0s status` on a controller that is used here. */
 const statusSchema = z.object({

@@ -3,7 +3,7 @@ import { isWorker } from "../../../contract/names";
 import type { Course } from "../../rollout/disruption";
 import { PartialFailure } from "../../base/errors";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import { parseRecord } from "../../clients/host/facts/record";
+import { parseRecord } from "../../base/record";
 import { refuseOthers, stackOwnership } from "../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
 import { requireMachine } from "../shared/fields";

@@ -6,7 +6,7 @@ import type { ObservedMember } from "../../clients/k0s/members";
 import { membersOf } from "../../clients/k0s/observed";
 import { ProviderError, messageOf } from "../../base/errors";
 import { ANSWER_SECONDS } from "../../clients/host/guest";
-import { parseRecord } from "../../clients/host/facts/record";
+import { parseRecord } from "../../base/record";
 import { isStopped } from "../../clients/host/facts/vmFacts";
 import { stackOwnership } from "../../base/ownership";
 import { within } from "../../base/wait";

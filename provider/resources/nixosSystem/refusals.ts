@@ -1,7 +1,7 @@
 /** When a host is not rebooted: VMs of other stacks run there, or members that leave. Pure. */
 import { ProviderError } from "../../base/errors";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import { parseRecord } from "../../clients/host/facts/record";
+import { parseRecord } from "../../base/record";
 import { isStopped } from "../../clients/host/facts/vmFacts";
 import { stackPrefix } from "../../base/ownership";
 import type { Context } from "../../lifecycle/resource";

@@ -1,7 +1,7 @@
 /** Renamed resources: which inputs may change, and under which name a host still has them. Pure. */
 import { VMS_DIRECTORY } from "../../../contract/names";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import { parseRecord } from "../../clients/host/facts/record";
+import { parseRecord } from "../../base/record";
 import { withoutParents } from "../../base/ownership";
 import type { Owner } from "../../base/ownership";
 import type { PlainMap } from "../../base/wire";

@@ -3,7 +3,7 @@
  * are kept, and only `pulumi-microvm purge` removes them (docs/decisions/0003).
  */
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import { parseRecord } from "../../clients/host/facts/record";
+import { parseRecord } from "../../base/record";
 import { stackPrefix } from "../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
 import { decide } from "./decision";

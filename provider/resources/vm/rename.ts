@@ -6,7 +6,7 @@
 import { VMS_DIRECTORY } from "../../../contract/names";
 import { ProviderError } from "../../base/errors";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import { parseRecord } from "../../clients/host/facts/record";
+import { parseRecord } from "../../base/record";
 import { isStopped } from "../../clients/host/facts/vmFacts";
 import { stackPrefix } from "../../base/ownership";
 import type { Context } from "../../lifecycle/resource";

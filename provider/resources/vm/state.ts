@@ -2,7 +2,7 @@
 import { isIPv4 } from "node:net";
 import { z } from "zod";
 import type { HostFacts, VmFact } from "../../clients/host/facts/hostFacts";
-import { parseRecord } from "../../clients/host/facts/record";
+import { parseRecord } from "../../base/record";
 import { ownership } from "../../base/ownership";
 import type { Owner } from "../../base/ownership";
 import {

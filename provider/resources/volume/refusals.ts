@@ -2,7 +2,7 @@
 import { remedyOf } from "../../../contract/changes/kinds";
 import { ProviderError } from "../../base/errors";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import { parseRecord } from "../../clients/host/facts/record";
+import { parseRecord } from "../../base/record";
 import { isStopped } from "../../clients/host/facts/vmFacts";
 import { image as imageOn } from "../../clients/host/reads";
 import type { ImageContent } from "../../clients/host/reads";

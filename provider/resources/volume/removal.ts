@@ -1,6 +1,6 @@
 /** Removes a volume that has left the site, and reports what happened to its image. */
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import { parseRecord } from "../../clients/host/facts/record";
+import { parseRecord } from "../../base/record";
 import type { Context } from "../../lifecycle/resource";
 import { howToPurge } from "../vm/keptVolumes";
 import { onImages, parametersOf } from "./operation";

@@ -1,8 +1,8 @@
 /** The inputs and the observed state of `Volume`. */
 import { isIPv4 } from "node:net";
 import { z } from "zod";
-import { parseRecord } from "../../clients/host/facts/record";
-import type { OwnershipRecord } from "../../clients/host/facts/record";
+import { parseRecord } from "../../base/record";
+import type { OwnershipRecord } from "../../base/record";
 import type { HostFacts, ImageFact } from "../../clients/host/facts/hostFacts";
 import { isStopped } from "../../clients/host/facts/vmFacts";
 import { printable } from "../../base/printable";
