@@ -64,40 +64,41 @@ export function stackNameOf(urn: string): StackName {
   return { stack, project };
 }
 
-/** Ours, under the former name. The next update writes the record again. */
-export const RENAMED = "renamed";
+/** Whose record it is. The state stores this text in the output `ownership`. */
+export type Ownership =
+  | "owned" // ours and unchanged
+  | "renamed" // ours under the former name; the next update writes the record again
+  | "altered" // edited or unreadable
+  | "missing"
+  | `owned by ${string}`;
 
-/**
- * `owned`: ours and unchanged; `renamed`: ours under the former name; `altered`: edited or
- * unreadable; `missing`; `owned by URN`.
- */
-export function ownership(text: string | undefined, { urn, formerUrn }: Owner): string {
+/** The URN of the other owner, if there is one. `found`: an `Ownership`, or its stored text. */
+export function otherOwnerOf(found: string): string | undefined {
+  return /^owned by (.*)$/s.exec(found)?.[1];
+}
+
+export function ownership(text: string | undefined, { urn, formerUrn }: Owner): Ownership {
   if (text === undefined) return "missing";
   const record = parseRecord(text);
   if (record === undefined) return "altered";
   const isOf = (one: string): boolean => withoutParents(record.urn) === withoutParents(one);
-  if (formerUrn !== undefined && isOf(formerUrn)) return RENAMED;
-  if (!isOf(urn)) return `${OTHERS}${record.urn}`;
+  if (formerUrn !== undefined && isOf(formerUrn)) return "renamed";
+  if (!isOf(urn)) return `owned by ${record.urn}`;
   return record.digest === digestOf(bodyOf(text)) ? "owned" : "altered";
 }
 
-const OTHERS = "owned by ";
-
 /** The same for a record that several resources of one stack write: each of them owns it. */
-export function stackOwnership(text: string | undefined, { urn }: Owner): string {
+export function stackOwnership(text: string | undefined, { urn }: Owner): Ownership {
   if (text === undefined) return "missing";
   const record = parseRecord(text);
   if (record === undefined) return "altered";
-  return stackPrefix(record.urn) === stackPrefix(urn) ? "owned" : `${OTHERS}${record.urn}`;
+  return stackPrefix(record.urn) === stackPrefix(urn) ? "owned" : `owned by ${record.urn}`;
 }
 
-/**
- * The name of the resource that owns the object, if it belongs to this stack. `found`: a result of
- * `ownership`.
- */
+/** The name of the other resource that owns the object, if it belongs to this stack. */
 export function ownNameOf(found: string, urn: string): string | undefined {
-  if (!found.startsWith(OTHERS)) return undefined;
-  const owner = found.slice(OTHERS.length);
+  const owner = otherOwnerOf(found);
+  if (owner === undefined) return undefined;
   return stackPrefix(owner) === stackPrefix(urn) ? owner.split("::").pop() : undefined;
 }
 
@@ -110,8 +111,8 @@ export function refuseOthers(
   what: string,
   remedy = `Remove it from that stack first, or use another name here. ${AFTER_STACK_RENAME}`,
 ): void {
-  if (!found.startsWith(OTHERS)) return;
-  throw new ProviderError("owned", `${what} belongs to ${found.slice(OTHERS.length)}`, remedy);
+  const owner = otherOwnerOf(found);
+  if (owner !== undefined) throw new ProviderError("owned", `${what} belongs to ${owner}`, remedy);
 }
 
 function bodyOf(text: string): object {

@@ -9,6 +9,7 @@ import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import {
   AFTER_STACK_RENAME,
   makeRecord,
+  otherOwnerOf,
   ownNameOf,
   ownership,
   refuseOthers,
@@ -68,7 +69,7 @@ function claimOf(facts: HostFacts, owner: Owner, wanted: Claim): string {
   const found = ownership(hostRecord(facts, name), owner);
   if (wanted.shared) {
     const exclusive = ownership(hostRecord(facts, EXCLUSIVE), owner);
-    if (exclusive.startsWith("owned by ")) return exclusive;
+    if (otherOwnerOf(exclusive) !== undefined) return exclusive;
     const isStated = states(facts, urn, wanted.wants, wanted.cluster);
     if (found === "owned" && !isStated) return "altered";
   }

@@ -6,7 +6,7 @@ import type { OwnershipRecord } from "../../base/record";
 import type { HostFacts, ImageFact } from "../../clients/host/facts/hostFacts";
 import { isStopped } from "../../clients/host/facts/vmFacts";
 import { printable } from "../../base/printable";
-import { RENAMED, ownership, stackPrefix } from "../../base/ownership";
+import { ownership, stackPrefix } from "../../base/ownership";
 import type { Owner } from "../../base/ownership";
 import { absolutePath, host, machineId, name, renamedFrom } from "../shared/fields";
 import { keyOnHost, pathUnder } from "../shared/renamed";
@@ -149,7 +149,7 @@ export function stateOf(facts: HostFacts, wanted: Inputs, owner: Owner): State |
   return {
     sizeMiB: image === undefined ? 0 : image.sizeBytes / BYTES_PER_MIB,
     status: statusOf(phase, image !== undefined, facts.held.has(key)),
-    ownership: former === undefined ? ownership(text, owner) : RENAMED,
+    ownership: former === undefined ? ownership(text, owner) : "renamed",
     content:
       image === undefined
         ? AS_STATED
