@@ -1,6 +1,6 @@
 /** Reads the site file for a run of the program. */
 import * as pulumi from "./pulumi";
-import { SiteError, formatIssue } from "../site/issues";
+import { SiteError, formatIssue } from "../site/parse/issues";
 import { loadSiteWithWarnings } from "../site/load";
 import type { SiteModel } from "../site/model";
 

@@ -3,8 +3,8 @@
  * rule needs has its path. A value that is missing or faulty in the file is undefined.
  */
 import type { SeedName } from "../contract/gitops";
-import type { ReleaseModel, SeedModel } from "./gitOpsModel";
-import type { Path } from "./issues";
+import type { ReleaseModel, SeedModel } from "./gitops/model";
+import type { Path } from "./parse/issues";
 import type {
   BackupModel,
   ClusterModel,
@@ -15,7 +15,7 @@ import type {
   VmModel,
   VolumeModel,
 } from "./model";
-import type { Value } from "./value";
+import type { Value } from "./parse/value";
 
 /** A model in which some values can be missing or faulty. */
 type Draft<Model, Key extends keyof Model> = Omit<Model, Key> & {

@@ -2,18 +2,18 @@
 import { readFileSync, statSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { messageOf } from "../contract/errors";
-import { parseSiteDocument } from "./document";
-import type { SiteDocument } from "./document";
+import { parseSiteDocument } from "./parse/document";
+import type { SiteDocument } from "./parse/document";
 import type { FileKind, Paths } from "./draft";
 import { absoluteFlake } from "./flakePath";
-import { SiteError } from "./issues";
-import type { Issue, LocatedIssue } from "./issues";
+import { SiteError } from "./parse/issues";
+import type { Issue, LocatedIssue } from "./parse/issues";
 import type { SiteModel } from "./model";
-import { normalise } from "./normalise";
+import { normalise } from "./resolve";
 import { checkRules } from "./rules";
-import { checkSchema } from "./checkSchema";
+import { checkSchema } from "./parse/checkSchema";
 import { toModel } from "./toModel";
-import { warningsOf } from "./warnings";
+import { warningsOf } from "./cluster/warnings";
 
 /** A site and its warnings. */
 interface LoadedSite {

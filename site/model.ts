@@ -3,7 +3,7 @@
  * in, references are resolved, and sizes are in MiB. Pure data.
  */
 import type { CheckMode, CheckName, K0sRole } from "../contract/names";
-import type { GitOpsModel } from "./gitOpsModel";
+import type { GitOpsModel } from "./gitops/model";
 
 export type Checks = Record<CheckName, CheckMode>;
 

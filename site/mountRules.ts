@@ -1,7 +1,7 @@
 /** Mount points and tags that the guest needs for itself. Pure. */
 import type { VmDraft } from "./draft";
-import type { Issue } from "./issues";
-import type { Value } from "./value";
+import type { Issue } from "./parse/issues";
+import type { Value } from "./parse/value";
 
 interface Reserved {
   path: string;

@@ -1,9 +1,9 @@
 /** Rules about the Kubernetes node of one VM: labels, taints, its name. Pure. */
 import { isWorker } from "../contract/names";
 import type { VmDraft } from "./draft";
-import type { Issue } from "./issues";
+import type { Issue } from "./parse/issues";
 import { duplicates } from "./uniqueness";
-import type { Value } from "./value";
+import type { Value } from "./parse/value";
 
 /** The kubelet or k0s sets these labels, and writes them again after a change. */
 const RESERVED_LABELS = [

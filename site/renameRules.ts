@@ -1,8 +1,8 @@
 /** `renamedFrom`: the old name must be unused, and only one object may be renamed from it. Pure. */
 import type { SiteDraft, VmDraft } from "./draft";
-import type { Issue } from "./issues";
+import type { Issue } from "./parse/issues";
 import { duplicates } from "./uniqueness";
-import type { Value } from "./value";
+import type { Value } from "./parse/value";
 
 interface Renamed {
   name: string;

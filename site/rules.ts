@@ -1,17 +1,17 @@
 /** The rules that look at several values together. Pure: a draft in, issues out. */
-import { checkCapacity } from "./capacityRules";
-import { checkCluster } from "./clusterRules";
+import { checkCapacity } from "./hypervisor/rules";
+import { checkCluster } from "./cluster/rules";
 import type { Declared, HopDraft, HypervisorDraft, SiteDraft, VmDraft } from "./draft";
-import { checkGitOps } from "./gitOpsRules";
-import { checkMachine } from "./machineRules";
+import { checkGitOps } from "./gitops/rules";
+import { checkMachine } from "./vm/rules";
 import { checkMounts } from "./mountRules";
-import { isHostOf, parseCidr, parseIp } from "./network";
+import { isHostOf, parseCidr, parseIp } from "./parse/network";
 import { checkRenames } from "./renameRules";
-import { suggestion } from "./issues";
-import type { Issue } from "./issues";
+import { suggestion } from "./parse/issues";
+import type { Issue } from "./parse/issues";
 import { checkUniqueness } from "./uniqueness";
-import { required } from "./value";
-import type { Value } from "./value";
+import { required } from "./parse/value";
+import type { Value } from "./parse/value";
 
 /** Every issue that the schema cannot see, each once: a profile's issue is found in each VM. */
 export function checkRules(site: SiteDraft): Issue[] {

@@ -7,11 +7,11 @@
 import { z } from "zod";
 import { forEachCheck } from "../contract/names";
 import type { CheckName } from "../contract/names";
-import { clusterSchema, member } from "./clusterSchema";
-import { gitOpsSchema } from "./gitOpsSchema";
-import * as scalar from "./scalars";
-import { choice, demand, flag } from "./schemaParts";
-import { volume, volumeOfVm, volumesOf } from "./volumeSchema";
+import { clusterSchema, member } from "./cluster/schema";
+import { gitOpsSchema } from "./gitops/schema";
+import * as scalar from "./parse/scalars";
+import { choice, demand, flag } from "./parse/keys";
+import { volume, volumeOfVm, volumesOf } from "./vm/schema";
 
 const { duration, name, size } = scalar;
 

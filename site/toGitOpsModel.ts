@@ -1,7 +1,7 @@
 /** `gitops` of a draft that has no issues. Pure. */
 import type { ClusterDraft, GitOpsDraft, ReleaseDraft, SeedDraft } from "./draft";
-import type { GitOpsModel, NamespacedName, ReleaseModel, SeedModel } from "./gitOpsModel";
-import { certain } from "./value";
+import type { GitOpsModel, NamespacedName, ReleaseModel, SeedModel } from "./gitops/model";
+import { certain } from "./parse/value";
 
 export function toGitOpsModel(draft: GitOpsDraft, cluster: ClusterDraft): GitOpsModel {
   const { tree, root, branch, repository, settings, manifests, hasFlux } = draft;

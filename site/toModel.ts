@@ -16,9 +16,9 @@ import type {
   VolumeModel,
 } from "./model";
 import { toGitOpsModel } from "./toGitOpsModel";
-import type { GitOpsModel } from "./gitOpsModel";
-import { parseCidr } from "./network";
-import { certain } from "./value";
+import type { GitOpsModel } from "./gitops/model";
+import { parseCidr } from "./parse/network";
+import { certain } from "./parse/value";
 
 export function toModel(draft: SiteDraft): SiteModel {
   const gitOps = gitOpsOf(draft);

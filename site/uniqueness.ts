@@ -1,9 +1,9 @@
 /** What must be unique in a site or in a VM: addresses, names, images, mount points. Pure. */
 import { MAX_SERIAL, volumeSerial } from "../contract/names";
 import type { SiteDraft, VmDraft } from "./draft";
-import type { Issue, Path } from "./issues";
-import { parseIp } from "./network";
-import type { Value } from "./value";
+import type { Issue, Path } from "./parse/issues";
+import { parseIp } from "./parse/network";
+import type { Value } from "./parse/value";
 
 export interface Claim {
   path: Path;

@@ -2,7 +2,7 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { findProgram } from "../../components/evaluation/nix";
-import type { GitOpsModel, TreeModel } from "../../site/gitOpsModel";
+import type { GitOpsModel, TreeModel } from "../../site/gitops/model";
 import { stackOption, tryPulumi } from "../state/pulumi";
 import { here } from "./finding";
 import type { Finding } from "./finding";

@@ -6,7 +6,7 @@ import { nearestProject } from "../../components/upward";
 import { parseConfig } from "../../provider/protocol/configuration";
 import type { ProviderConfig } from "../../provider/base/configSchema";
 import { loadSiteWithWarnings } from "../../site/load";
-import { SiteError, formatIssue } from "../../site/issues";
+import { SiteError, formatIssue } from "../../site/parse/issues";
 import type { SiteModel } from "../../site/model";
 import type { Terminal } from "../terminal";
 import { CliError, EXIT } from "../errors";

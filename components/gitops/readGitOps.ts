@@ -1,7 +1,7 @@
 /** Reads the GitOps tree of a site once per pass, before any resource is registered. */
 import { join, relative } from "node:path";
 import * as pulumi from "../pulumi";
-import type { GitOpsModel, TreeModel } from "../../site/gitOpsModel";
+import type { GitOpsModel, TreeModel } from "../../site/gitops/model";
 import { fluxObjectsNotApplied } from "./fluxObjects";
 import { pathsRead } from "./pathsRead";
 import type { Disks } from "./releases/cephDisks";

@@ -8,7 +8,7 @@
  */
 import { z } from "zod";
 import * as pulumi from "../pulumi";
-import type { GitOpsModel } from "../../site/gitOpsModel";
+import type { GitOpsModel } from "../../site/gitops/model";
 import type { SiteModel } from "../../site/model";
 import type { SiteGitOps } from "../site";
 import type { ClusterSecrets, PushedTree } from "./gitOps";

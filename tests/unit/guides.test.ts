@@ -6,7 +6,7 @@ import { basename, dirname, join, normalize } from "node:path";
 import { parse, parseDocument } from "yaml";
 import { z } from "zod";
 import { checkout } from "../../lab/paths";
-import { formatIssue, SiteError } from "../../site/issues";
+import { formatIssue, SiteError } from "../../site/parse/issues";
 import { parseSite } from "../siteFiles";
 import { EVERY_PAGE, PAGES, blocks, commands, inlineCode, links, read } from "../documents";
 import { mistakes } from "../troubleshooting";

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { missingFlake, withHint } from "../../components/evaluation/localFlake";
 import { siteArgs } from "../../components/program";
 import { documented, mistakes } from "../troubleshooting";
-import { SITE, faultsOf } from "./site/faults/cases";
+import { SITE, faultsOf } from "./site/cases";
 
 const TESTS = join(__dirname, "..");
 

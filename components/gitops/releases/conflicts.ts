@@ -4,7 +4,7 @@
  * the tree.
  */
 import type { SeedName, SeedRelease } from "../../../contract/gitops";
-import type { GitOpsModel } from "../../../site/gitOpsModel";
+import type { GitOpsModel } from "../../../site/gitops/model";
 import {
   AGE_SECRET,
   FLUX_NAMESPACE,

@@ -13,7 +13,7 @@ import {
   visit,
 } from "yaml";
 import type { YAMLParseError } from "yaml";
-import { resolved, scalarOf } from "../../../site/goScalars";
+import { resolved, scalarOf } from "../../../site/parse/goScalars";
 import { isMap } from "./json";
 import type { Json, JsonMap } from "./json";
 

@@ -2,7 +2,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { parseState, readState } from "../../../cli/state/state";
 import { processTerminal } from "../../../cli/terminal";
-import { SITE } from "../site/faults/cases";
+import { SITE } from "../site/cases";
 import { place, useStandIns } from "./standIns";
 
 useStandIns();

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { absoluteFlake, decodePath, encodePath } from "../../../site/flakePath";
 import { parseSite } from "../../siteFiles";
-import { SITE } from "./faults/cases";
+import { SITE } from "./cases";
 
 test.each([
   ["../infra", "/srv/my site/infra"],

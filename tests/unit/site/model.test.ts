@@ -7,9 +7,9 @@ import { checkout } from "../../../lab/paths";
 import { jsonSchema } from "../../../lab/schema/jsonSchema";
 import { siteFilePage } from "../../../lab/schema/siteFilePage";
 import { parseSite, plainLabSite } from "../../siteFiles";
-import { isHostOf, parseCidr, parseIp } from "../../../site/network";
+import { isHostOf, parseCidr, parseIp } from "../../../site/parse/network";
 import { siteJson } from "../../../site/siteJson";
-import { formatSize, parseDuration, parseSize } from "../../../site/units";
+import { formatSize, parseDuration, parseSize } from "../../../site/parse/units";
 
 const LAB = plainLabSite().toString();
 const lab = () => parseSite(LAB, "/site/stacks/lab.yaml");

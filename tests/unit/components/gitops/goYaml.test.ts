@@ -6,7 +6,7 @@ import {
   parseGoYamlDocuments,
   printGoYaml,
 } from "../../../../components/gitops/tree/goYaml";
-import { resolved } from "../../../../site/goScalars";
+import { resolved } from "../../../../site/parse/goScalars";
 
 test.each([
   ["yes", true],

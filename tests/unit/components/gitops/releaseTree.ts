@@ -3,7 +3,7 @@ import { readGitOps } from "../../../../components/gitops/readGitOps";
 import type { GitOpsReading } from "../../../../components/gitops/readGitOps";
 import type { Disks } from "../../../../components/gitops/releases/cephDisks";
 import type { ReadRelease } from "../../../../components/gitops/releases/release";
-import type { GitOpsModel } from "../../../../site/gitOpsModel";
+import type { GitOpsModel } from "../../../../site/gitops/model";
 import { simplePrograms, treeOf } from "./simpleTree";
 
 export const RELEASE = `apiVersion: helm.toolkit.fluxcd.io/v2

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { readGitOps, repositoryOf } from "../../../../components/gitops/readGitOps";
 import { checkout } from "../../../../lab/paths";
-import type { GitOpsModel } from "../../../../site/gitOpsModel";
+import type { GitOpsModel } from "../../../../site/gitops/model";
 import {
   FILES,
   RELEASE,

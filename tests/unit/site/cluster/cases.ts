@@ -1,8 +1,8 @@
 /** A right site with a cluster, and edits of it. */
-import { SiteError, formatIssue } from "../../../../site/issues";
+import { SiteError, formatIssue } from "../../../../site/parse/issues";
 import { parseSiteWithWarnings } from "../../../../site/load";
 import { parseSite } from "../../../siteFiles";
-import { KEY } from "../faults/cases";
+import { KEY } from "../cases";
 
 const host = (name: string, ip: string): string =>
   `  ${name}: { address: ${ip}, ssh: { hostKey: ${KEY} }, nic: eno1, hostIp: ${ip}/24 }\n`;

@@ -1,5 +1,5 @@
 /** Warnings about a cluster. */
-import { formatIssue } from "../../../../site/issues";
+import { formatIssue } from "../../../../site/parse/issues";
 import { parseSiteWithWarnings } from "../../../../site/load";
 import {
   GATEWAY,

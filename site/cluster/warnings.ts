@@ -1,8 +1,8 @@
 /** Warnings about a valid site. They are shown once per run and do not stop it. Pure. */
-import { isWorker } from "../contract/names";
-import { controllersOf } from "./clusterRules";
-import type { SiteDraft, VmDraft } from "./draft";
-import type { Issue } from "./issues";
+import { isWorker } from "../../contract/names";
+import { controllersOf } from "./rules";
+import type { SiteDraft, VmDraft } from "../draft";
+import type { Issue } from "../parse/issues";
 
 /** The issues of a draft without faults that are only warnings. */
 export function warningsOf(site: SiteDraft): Issue[] {

@@ -1,10 +1,10 @@
 /** Rules about the k0s cluster: version, endpoint, and which VMs are its members. Pure. */
-import { isController } from "../contract/names";
-import { checkClusterNetworks } from "./clusterNetworkRules";
-import type { ClusterDraft, SiteDraft, VmDraft } from "./draft";
-import type { Issue } from "./issues";
-import { checkNode } from "./nodeRules";
-import { required } from "./value";
+import { isController } from "../../contract/names";
+import { checkClusterNetworks } from "./networks";
+import type { ClusterDraft, SiteDraft, VmDraft } from "../draft";
+import type { Issue } from "../parse/issues";
+import { checkNode } from "../nodeRules";
+import { required } from "../parse/value";
 
 /** Older versions lack learners, which controllers join as, and the leave protocol. */
 const LOWEST_MINOR = 36;

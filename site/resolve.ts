@@ -1,17 +1,17 @@
 /** The site file with every default filled in and every reference resolved, as a draft. Pure. */
 import { forEachCheck } from "../contract/names";
 import type { Declared, HopDraft, HypervisorDraft, Paths, SiteDraft } from "./draft";
-import { entries } from "./entries";
+import { entries } from "./parse/entries";
 import { isIndirect } from "./flakePath";
-import type { Path } from "./issues";
+import type { Path } from "./parse/issues";
 import type { Checks, SystemModel } from "./model";
-import { normaliseCluster } from "./normaliseCluster";
-import { normaliseGitOps } from "./normaliseGitOps";
-import { normaliseVm } from "./normaliseVm";
+import { normaliseCluster } from "./cluster/resolve";
+import { normaliseGitOps } from "./gitops/resolve";
+import { normaliseVm } from "./vm/resolve";
 import type { HypervisorFile, SiteFile } from "./schema";
-import type { FaultyPaths, ReadFile } from "./checkSchema";
-import { firstOf, levelOf, mib, seconds } from "./value";
-import type { Value } from "./value";
+import type { FaultyPaths, ReadFile } from "./parse/checkSchema";
+import { firstOf, levelOf, mib, seconds } from "./parse/value";
+import type { Value } from "./parse/value";
 
 const DEFAULT_PORT = 22;
 const DEFAULT_USER = "root";

@@ -1,13 +1,13 @@
 /** `gitops` of the site file with its defaults. Pure. */
 import { join } from "node:path";
-import { SEED_NAMES } from "../contract/gitops";
-import type { SeedName } from "../contract/gitops";
-import type { GitOpsDraft, Paths, PlaceDraft, ReleaseDraft, SeedDraft } from "./draft";
-import type { GitOpsFile, ReleaseFile, SeedFile } from "./gitOpsSchema";
-import type { Path } from "./issues";
-import type { FaultyPaths } from "./checkSchema";
-import { firstOf, levelOf, seconds } from "./value";
-import type { Value } from "./value";
+import { SEED_NAMES } from "../../contract/gitops";
+import type { SeedName } from "../../contract/gitops";
+import type { GitOpsDraft, Paths, PlaceDraft, ReleaseDraft, SeedDraft } from "../draft";
+import type { GitOpsFile, ReleaseFile, SeedFile } from "./schema";
+import type { Path } from "../parse/issues";
+import type { FaultyPaths } from "../parse/checkSchema";
+import { firstOf, levelOf, seconds } from "../parse/value";
+import type { Value } from "../parse/value";
 
 const DEFAULT_BRANCH = "main";
 const DEFAULT_TIMEOUT_SECONDS = 15 * 60;

@@ -1,5 +1,5 @@
 /** Rules about `gitops`: its tree, its repository and its seeds. Pure. */
-import { isWorker } from "../contract/names";
+import { isWorker } from "../../contract/names";
 import type {
   FileKind,
   GitOpsDraft,
@@ -8,11 +8,11 @@ import type {
   SeedDraft,
   SiteDraft,
   VmDraft,
-} from "./draft";
-import { suggestion } from "./issues";
-import type { Issue } from "./issues";
-import { WAYS } from "./normaliseGitOps";
-import { required } from "./value";
+} from "../draft";
+import { suggestion } from "../parse/issues";
+import type { Issue } from "../parse/issues";
+import { WAYS } from "./resolve";
+import { required } from "../parse/value";
 
 export function checkGitOps(site: SiteDraft): Issue[] {
   const { gitOps } = site;

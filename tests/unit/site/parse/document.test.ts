@@ -1,6 +1,6 @@
 /** Faults of the YAML itself: syntax, keys, types and names. */
-import { testFaults } from "./cases";
-import type { Case } from "./cases";
+import { testFaults } from "../cases";
+import type { Case } from "../cases";
 
 testFaults([
   [

@@ -1,10 +1,10 @@
 /** The schema of `cluster` in the site file, in zod. */
 import { z } from "zod";
-import { K0S_ROLES } from "../contract/names";
-import * as cluster from "./clusterScalars";
-import { cidr, duration, name } from "./scalars";
-import { BACKUP_SCHEDULES } from "./model";
-import { choice, demand, flag } from "./schemaParts";
+import { K0S_ROLES } from "../../contract/names";
+import * as cluster from "./scalars";
+import { cidr, duration, name } from "../parse/scalars";
+import { BACKUP_SCHEDULES } from "../model";
+import { choice, demand, flag } from "../parse/keys";
 
 const api = z
   .strictObject({

@@ -1,7 +1,7 @@
 /** A right site file, and faults that single edits of it cause. */
-import { SiteError, formatIssue } from "../../../../site/issues";
-import type { LocatedIssue } from "../../../../site/issues";
-import { parseSite } from "../../../siteFiles";
+import { SiteError, formatIssue } from "../../../site/parse/issues";
+import type { LocatedIssue } from "../../../site/parse/issues";
+import { parseSite } from "../../siteFiles";
 
 export const KEY =
   "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f";

@@ -1,9 +1,9 @@
 /** The schema of `gitops` in the site file, in zod. */
 import { z } from "zod";
-import { SEED_NAMES } from "../contract/gitops";
-import * as gitOps from "./gitOpsScalars";
-import { duration, line, name } from "./scalars";
-import { demand, flag } from "./schemaParts";
+import { SEED_NAMES } from "../../contract/gitops";
+import * as gitOps from "./scalars";
+import { duration, line, name } from "../parse/scalars";
+import { demand, flag } from "../parse/keys";
 
 const chart = demand(
   z.strictObject({

@@ -2,7 +2,7 @@
 import { z } from "zod";
 import { parseSite } from "../../../siteFiles";
 import { siteJson } from "../../../../site/siteJson";
-import { KEY } from "../faults/cases";
+import { KEY } from "../cases";
 import { AGE_KEY, SITE, inCluster, inVm, noEndpoint, without } from "./cases";
 
 describe("the model", () => {

@@ -1,9 +1,9 @@
 /** Scalars of the k0s cluster and of its nodes, with Kubernetes' own syntax. */
-import { TAINT_EFFECTS } from "./model";
-import type { Taint } from "./model";
-import { parseIp } from "./network";
-import { isAgeKey } from "./ageKey";
-import { isPublicKey, matching, text } from "./scalars";
+import { TAINT_EFFECTS } from "../model";
+import type { Taint } from "../model";
+import { parseIp } from "../parse/network";
+import { isAgeKey } from "../ageKey";
+import { isPublicKey, matching, text } from "../parse/scalars";
 
 const DNS_LABEL = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 const QUALIFIED_NAME = /^[A-Za-z0-9]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?$/;

@@ -1,6 +1,6 @@
 /** Scalars of `gitops`, with the syntax of Kubernetes, Git and Helm. */
-import { BRANCH, REPOSITORY, isOneVersion } from "../contract/gitops";
-import { matching, text } from "./scalars";
+import { BRANCH, REPOSITORY, isOneVersion } from "../../contract/gitops";
+import { matching, text } from "../parse/scalars";
 
 const DNS_LABEL = "[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?";
 

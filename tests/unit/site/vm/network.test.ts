@@ -1,5 +1,5 @@
 /** Faults of addresses, names in the network, and SSH. */
-import { KEY, testFaults } from "./cases";
+import { KEY, testFaults } from "../cases";
 
 testFaults([
   [

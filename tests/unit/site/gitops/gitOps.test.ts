@@ -1,9 +1,9 @@
 /** `gitops`: its faults with file and line, and its model. */
 import { join } from "node:path";
 import { checkout } from "../../../../lab/paths";
-import { SiteError, formatIssue } from "../../../../site/issues";
+import { SiteError, formatIssue } from "../../../../site/parse/issues";
 import { parseSite } from "../../../siteFiles";
-import { SITE as CLUSTER } from "./cases";
+import { SITE as CLUSTER } from "../cluster/cases";
 
 const FILE = join(checkout, "x.yaml");
 

@@ -1,5 +1,5 @@
 /** The add-ons and the GitOps tree of the normalised site. Pure data. */
-import type { SeedName } from "../contract/gitops";
+import type { SeedName } from "../../contract/gitops";
 
 /** An object of Kubernetes by its names. */
 export interface NamespacedName {

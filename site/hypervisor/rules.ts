@@ -1,8 +1,8 @@
 /** The VMs of a hypervisor must fit what the site states for it. Pure. */
-import type { SiteDraft } from "./draft";
-import type { Issue } from "./issues";
-import { formatSize } from "./units";
-import type { Value } from "./value";
+import type { SiteDraft } from "../draft";
+import type { Issue } from "../parse/issues";
+import { formatSize } from "../parse/units";
+import type { Value } from "../parse/value";
 
 interface Need {
   vm: string;

@@ -1,9 +1,9 @@
 /** Rules about one VM: its hardware, its network and its disks. Pure. */
-import type { VmDraft, VolumeDraft } from "./draft";
-import type { Issue, Path } from "./issues";
-import { isHostOf, parseCidr, parseIp } from "./network";
-import { formatSize } from "./units";
-import type { Value } from "./value";
+import type { VmDraft, VolumeDraft } from "../draft";
+import type { Issue, Path } from "../parse/issues";
+import { isHostOf, parseCidr, parseIp } from "../parse/network";
+import { formatSize } from "../parse/units";
+import type { Value } from "../parse/value";
 
 /** The site does not know the VMM of a VM: the flake chooses it, and QEMU is the default. */
 const HANGS_QEMU_MIB = 2048;

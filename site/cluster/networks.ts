@@ -2,12 +2,12 @@
  * Checks that the cluster's internal networks do not overlap with each other or with the networks
  * of the VMs. Pure.
  */
-import { isWorker } from "../contract/names";
-import type { ClusterDraft, SiteDraft } from "./draft";
-import type { Issue } from "./issues";
-import { formatIp, parseCidr, parseIp } from "./network";
-import type { Cidr } from "./network";
-import type { Value } from "./value";
+import { isWorker } from "../../contract/names";
+import type { ClusterDraft, SiteDraft } from "../draft";
+import type { Issue } from "../parse/issues";
+import { formatIp, parseCidr, parseIp } from "../parse/network";
+import type { Cidr } from "../parse/network";
+import type { Value } from "../parse/value";
 
 /** kube-controller-manager gives each node a network of this size. */
 const NODE_PREFIX = 24;

@@ -1,5 +1,5 @@
 /** Faults of hypervisors and VMs: references, sizes and limits. */
-import { testFaults } from "./cases";
+import { testFaults } from "../cases";
 
 testFaults([
   [

@@ -7,8 +7,8 @@ import { entryOf } from "./entries";
 import { suggestion } from "./issues";
 import type { Issue, Path } from "./issues";
 import { scalarIssue } from "./scalars";
-import { siteSchema } from "./schema";
-import type { SiteFile } from "./schema";
+import { siteSchema } from "../schema";
+import type { SiteFile } from "../schema";
 
 /** Whether the value at a path is unknown because the file has a faulty value there. */
 export type FaultyPaths = (path: Path) => boolean;

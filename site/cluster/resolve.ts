@@ -1,10 +1,10 @@
 /** The cluster of the site file with its defaults. Pure. */
-import { isController } from "../contract/names";
-import type { ClusterFile } from "./clusterSchema";
-import type { ClusterDraft, VmDraft } from "./draft";
-import type { FaultyPaths } from "./checkSchema";
-import { firstOf, levelOf, mapValue, seconds, withDefault } from "./value";
-import type { Value } from "./value";
+import { isController } from "../../contract/names";
+import type { ClusterFile } from "./schema";
+import type { ClusterDraft, VmDraft } from "../draft";
+import type { FaultyPaths } from "../parse/checkSchema";
+import { firstOf, levelOf, mapValue, seconds, withDefault } from "../parse/value";
+import type { Value } from "../parse/value";
 
 /** k0s's own defaults. */
 const DEFAULT_POD_NETWORK = "10.244.0.0/16";

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import * as fc from "fast-check";
 import { loadSite, parseSite } from "../../siteFiles";
-import { KEY, SITE, faultsOf, issuesOf } from "./faults/cases";
+import { KEY, SITE, faultsOf, issuesOf } from "./cases";
 
 test("the site that the cases edit has no faults", () => {
   expect(faultsOf(SITE)).toEqual([]);

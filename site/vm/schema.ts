@@ -1,8 +1,8 @@
 /** The schema of `volumes` in the site file, in zod. */
 import { z } from "zod";
-import { defaultImage } from "../contract/names";
-import * as scalar from "./scalars";
-import { choice, flag } from "./schemaParts";
+import { defaultImage } from "../../contract/names";
+import * as scalar from "../parse/scalars";
+import { choice, flag } from "../parse/keys";
 
 export const volume = z
   .strictObject({

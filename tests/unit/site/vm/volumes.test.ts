@@ -1,6 +1,6 @@
 /** Faults of volumes and shares. */
-import { testFaults } from "./cases";
-import type { Case } from "./cases";
+import { testFaults } from "../cases";
+import type { Case } from "../cases";
 
 testFaults([
   [

@@ -2,17 +2,25 @@
  * A VM of the site file: its own keys, then the keys of its profile, the site and its hypervisor.
  * Pure.
  */
-import { defaultImage } from "../contract/names";
-import { parseTaint } from "./clusterScalars";
-import type { ShareDraft, VmDraft, VolumeDraft } from "./draft";
-import { entries, entryOf } from "./entries";
-import type { Path } from "./issues";
-import type { Taint } from "./model";
-import type { ProfileFile, ShareFile, SiteFile, VmFile } from "./schema";
-import type { FaultyPaths } from "./checkSchema";
-import { UNKNOWN_LEVEL, firstOf, levelOf, mapValue, mib, seconds, withDefault } from "./value";
-import type { Level, Value } from "./value";
-import type { VolumeFile } from "./volumeSchema";
+import { defaultImage } from "../../contract/names";
+import { parseTaint } from "../cluster/scalars";
+import type { ShareDraft, VmDraft, VolumeDraft } from "../draft";
+import { entries, entryOf } from "../parse/entries";
+import type { Path } from "../parse/issues";
+import type { Taint } from "../model";
+import type { ProfileFile, ShareFile, SiteFile, VmFile } from "../schema";
+import type { FaultyPaths } from "../parse/checkSchema";
+import {
+  UNKNOWN_LEVEL,
+  firstOf,
+  levelOf,
+  mapValue,
+  mib,
+  seconds,
+  withDefault,
+} from "../parse/value";
+import type { Level, Value } from "../parse/value";
+import type { VolumeFile } from "./schema";
 
 const MAX_LABEL = 16;
 const DEFAULT_START_TIMEOUT_SECONDS = 600;
