@@ -47,9 +47,11 @@ export default tseslint.config(
   boundary(["provider/**/*.ts"], up("components", "site", "cli", "lab", "bench", "tests", "index")),
   boundary(["cli/**/*.ts"], `${up("lab", "bench", "tests", "index")}|${WHOLE_SDK}`),
   boundary(["contract/**/*.ts"], `^(?!\\.|zod$)|${up("site", "components", "provider", "cli", "lab")}`),
-  boundary(["site/**/*.ts"], `^(\\.\\./)+(?!contract/)|^@pulumi/|^node:(fs|net|child_process)`, [
-    "site/load.ts",
-  ]),
+  boundary(
+    ["site/**/*.ts"],
+    `${up("components", "provider", "cli", "lab")}|^@pulumi/|^node:(fs|net|child_process)`,
+    ["site/load.ts"],
+  ),
   { files: ["**/wire.ts"], rules: { "@typescript-eslint/consistent-type-assertions": "off" } },
   // This rule does not terminate on recursive union types (a bug of typescript-eslint 8.73).
   {
