@@ -1,5 +1,5 @@
 /** The k0s cluster of a site: founded after the VMs of its controllers have started. */
-import { isController, taintText } from "../contract/names";
+import { ROLES_WITHOUT_CLUSTER, isController, taintText } from "../contract/names";
 import * as pulumi from "./pulumi";
 import type { SiteModel, VmModel } from "../site/model";
 import { plannedMember } from "./clusterMember";
@@ -101,7 +101,9 @@ function withColons(hex: string): string {
 
 /** The input `cluster` of the provider, as JSON. provider/base/clusterConfig.ts parses it. */
 export function clusterJson({ cluster, vms }: SiteModel): string | undefined {
-  if (cluster === undefined) return undefined;
+  if (cluster === undefined) {
+    return vms.some(({ role }) => role !== undefined) ? ROLES_WITHOUT_CLUSTER : undefined;
+  }
   const { name, endpoint, nodeLocalLoadBalancing, maxUnavailable, drain, backup } = cluster;
   const members = vms.flatMap((vm) => {
     const { role, hypervisor: host, ip: address, hostName, running } = vm;

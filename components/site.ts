@@ -120,7 +120,8 @@ function registerHosts(
     }
     const system = hypervisor.system && requireEntry(built.hypervisors, hypervisor.name);
     const runners = vms.map((vm) => requireEntry(built.machines, vm.name).runner.drvPath);
-    const members = vms.some(({ role }) => role !== undefined) ? joined : undefined;
+    const hasMembers = cluster !== undefined && vms.some(({ role }) => role !== undefined);
+    const members = hasMembers ? joined : undefined;
     const host = new HypervisorHost(
       hypervisor.name,
       { hypervisor, vms, runners, system, members, cluster },

@@ -23,6 +23,12 @@ export type CheckName = (typeof CHECK_NAMES)[number];
 export const K0S_ROLES = ["controller", "worker", "controller+worker"] as const;
 export type K0sRole = (typeof K0S_ROLES)[number];
 
+/**
+ * The input `cluster` of the provider for a site whose VMs have roles, but that has no `cluster`.
+ * Only the provider knows whether the stack has a cluster, which would then be removed.
+ */
+export const ROLES_WITHOUT_CLUSTER = "roles without a cluster";
+
 /** It has a vote in etcd. */
 export const isController = (role: K0sRole | undefined): boolean =>
   role === "controller" || role === "controller+worker";

@@ -1,5 +1,6 @@
 /** Checks, compares and parses the configuration of the provider. Pure. */
 import { z } from "zod";
+import { ROLES_WITHOUT_CLUSTER } from "../../contract/names";
 import { changesBetween } from "../base/diff";
 import type { Changes } from "../base/diff";
 import { ProviderError } from "../base/errors";
@@ -41,6 +42,7 @@ export function parseConfig(inputs: ValueMap): ProviderConfig {
  * key is always marked secret.
  */
 export function checkConfig(news: ValueMap, olds: ValueMap | undefined): Checked {
+  if (news["cluster"] === ROLES_WITHOUT_CLUSTER) return checkWithoutCluster(news, olds);
   const inputs = withSecrets(news, ["privateKey"]);
   if (containsUnknown(inputs)) return { inputs, faults: [] };
   const parsed = configSchema.safeParse(openedMap(reveal(inputs)));
@@ -58,6 +60,22 @@ export function checkConfig(news: ValueMap, olds: ValueMap | undefined): Checked
   const retired = known.map(([name, host]) => [name, { ...host, retired: true }] as const);
   inputs["hosts"] = JSON.stringify({ ...Object.fromEntries(retired), ...hosts });
   return { inputs, faults: [] };
+}
+
+/**
+ * VMs may have roles without `cluster`, unless the stack has a cluster: the engine would remove it,
+ * and that stops k0s on all members. The marker is not stored, so it causes no diff.
+ */
+function checkWithoutCluster(news: ValueMap, olds: ValueMap | undefined): Checked {
+  const rest = Object.fromEntries(Object.entries(news).filter(([key]) => key !== "cluster"));
+  const { inputs, faults } = checkConfig(rest, olds);
+  const before = z.object({ name: z.string() }).safeParse(opened(olds?.["cluster"] ?? null)).data;
+  if (before === undefined) return { inputs, faults };
+  const reason =
+    "is missing in the site file, but VMs have a role and the stack has the cluster " +
+    `${before.name}, which would be removed. Restore cluster; to remove the cluster, remove the ` +
+    "roles too";
+  return { inputs, faults: [...faults, { property: "cluster", reason }] };
 }
 
 const hostsSchema = z.record(z.string(), z.record(z.string(), z.unknown()));
