@@ -24,18 +24,11 @@ export function checkCluster(site: SiteDraft): Issue[] {
   ];
 }
 
-/** A cluster and its members come and go together. */
+/** A cluster requires a controller. */
 function checkPresence({ cluster, clusterMap, knowsMembers, vms }: SiteDraft): Issue[] {
   const { path } = clusterMap;
   const members = vms.filter(({ role }) => role.value !== undefined);
-  if (cluster === undefined) {
-    if (clusterMap.isFaulty || members.length === 0) return [];
-    const names = members.map(({ name }) => name).join(", ");
-    const what = `is missing, but VMs have a role: ${names}`;
-    const remedy =
-      "set cluster, with name and k0sVersion; to remove a cluster, remove the roles too";
-    return [{ path, code: "missing", what, remedy }];
-  }
+  if (cluster === undefined) return [];
   const missing = [...required(cluster.name, "text"), ...required(cluster.k0sVersion, "text")];
   if (!knowsMembers || members.some(({ role }) => isController(role.value))) return missing;
   const what = "no VM has the role controller";

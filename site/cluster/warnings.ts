@@ -6,7 +6,7 @@ import type { Issue } from "../parse/issues";
 
 /** The issues of a draft without faults that are only warnings. */
 export function warningsOf(site: SiteDraft): Issue[] {
-  if (site.cluster === undefined) return [];
+  if (site.cluster === undefined) return rolesWithoutCluster(site);
   const controllers = controllersOf(site);
   return [
     ...evenNumber(site, controllers),
@@ -17,6 +17,20 @@ export function warningsOf(site: SiteDraft): Issue[] {
     ...onlyTainted(site),
     ...noGateway(site),
   ];
+}
+
+/**
+ * Earlier releases had roles and no `cluster`. The provider refuses such a site if the stack has a
+ * cluster.
+ */
+function rolesWithoutCluster({ vms }: SiteDraft): Issue[] {
+  const members = vms.filter(({ role }) => role.value !== undefined);
+  const [first] = members;
+  if (first === undefined) return [];
+  const names = members.map(({ name }) => name).join(", ");
+  const what = `the site has no cluster, so Pulumi does not manage k0s on ${names}`;
+  const remedy = "set cluster, with name and k0sVersion, and caFingerprint if k0s already runs";
+  return [{ path: first.role.path, code: "missing", what, remedy }];
 }
 
 /** How many of so many controllers may be down while etcd keeps its quorum. */

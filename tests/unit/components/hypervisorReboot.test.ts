@@ -58,3 +58,15 @@ test("a host with members reboots after all of them, and any other by its system
     },
   });
 });
+
+test("roles without a cluster make no members, and the system of a host reboots it", async () => {
+  const { requests } = await registerAll(parseSite(SITE.replace(/^cluster:.*/m, ""), "/site.yaml"));
+  const all = (type: string): Record<string, unknown>[] =>
+    requests.filter((one) => one.getType() === `microvm:index:${type}`).map(inputsOf);
+  expect(["K0sCluster", "K0sNode", "HypervisorReboot"].flatMap(all)).toEqual([]);
+  expect(all("MicroVm").map((vm) => vm["member"])).toEqual(Array(5).fill(undefined));
+  expect(all("NixosSystem").find((one) => one["host"] === "hv1")).toMatchObject({
+    rebootPolicy: "ifRequired",
+    stopOrder: ["db", "kw1", "kc1"],
+  });
+});

@@ -20,12 +20,6 @@ test("the site that the cases edit is right, and has no warnings", () => {
 type Case = [string, (site: string) => string, string];
 const FAULTS: Case[] = [
   [
-    "roles without a cluster",
-    (s) => s.replace(/cluster:\n(?: {2}.*\n)+/, ""),
-    "x.yaml:1:1 cluster: is missing, but VMs have a role: kc1, kc2, kc3, kw1, kw2; set " +
-      "cluster, with name and k0sVersion; to remove a cluster, remove the roles too",
-  ],
-  [
     "a cluster without roles",
     (s) => s.replaceAll(/ {4}role: .*\n/g, ""),
     "x.yaml:3:3 cluster: no VM has the role controller; set role: controller for one or " +

@@ -1,6 +1,7 @@
 /** Warnings about a cluster. */
 import { formatIssue } from "../../../../site/parse/issues";
 import { parseSiteWithWarnings } from "../../../../site/load";
+import { siteJson } from "../../../../site/siteJson";
 import {
   GATEWAY,
   POD_NETWORK,
@@ -120,4 +121,14 @@ describe("warnings", () => {
     const taken = inCluster(`  caFingerprint: ${Array(32).fill("AB").join(":")}`);
     expect(warnings(taken(SITE))).toEqual([]);
   });
+});
+
+test("roles without a cluster are a warning, and Nix gets the roles and no cluster", () => {
+  const text = SITE.replace(/cluster:\n(?: {2}.*\n)+/, "");
+  const { model, warnings } = parseSiteWithWarnings(text, "x.yaml");
+  expect(warnings.map(formatIssue)).toEqual([
+    expect.stringMatching(/^x.yaml:9:11 vms.kc1.role: .* no cluster.* kc1, kc2, kc3, kw1, kw2; /),
+  ]);
+  expect(siteJson(model)).toContain('"role": "controller"');
+  expect(siteJson(model)).not.toContain('"cluster"');
 });

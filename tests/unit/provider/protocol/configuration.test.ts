@@ -1,0 +1,34 @@
+/** The check of the provider's configuration, for a site with roles and without `cluster`. */
+import { providerArgs } from "../../../../components/site";
+import { checkConfig, diffConfig, parseConfig } from "../../../../provider/protocol/configuration";
+import type { ValueMap } from "../../../../provider/base/wire";
+import { parseSite } from "../../../siteFiles";
+import { SITE } from "../../site/cluster/cases";
+
+const ROLES_ALONE = SITE.replace(/cluster:\n(?: {2}.*\n)+/, "");
+const PLAIN = ROLES_ALONE.replaceAll(/ {4}role: .*\n/g, "");
+
+function check(site: string, olds?: ValueMap) {
+  const { hosts, cluster } = providerArgs({ model: parseSite(site, "x.yaml") });
+  if (typeof hosts !== "string") throw new Error("hosts is not JSON");
+  return checkConfig({ hosts, ...(typeof cluster === "string" && { cluster }) }, olds);
+}
+
+test("a stack without a cluster accepts roles, and its configuration does not change", () => {
+  const before = check(PLAIN).inputs;
+  for (const olds of [undefined, before]) {
+    const { inputs, faults } = check(ROLES_ALONE, olds);
+    expect(faults).toEqual([]);
+    expect(diffConfig(before, inputs)).toEqual(diffConfig(before, before));
+    expect(parseConfig(inputs).cluster).toBeUndefined();
+  }
+});
+
+test("a stack with a cluster refuses roles without it, and both remedies work", () => {
+  const before = check(SITE).inputs;
+  const { faults } = check(ROLES_ALONE, before);
+  expect(faults.map(({ property }) => property)).toEqual(["cluster"]);
+  expect(faults[0]?.reason).toMatch(/cluster production, which would be removed/);
+  expect(check(SITE, before).faults).toEqual([]);
+  expect(check(PLAIN, before).faults).toEqual([]);
+});
