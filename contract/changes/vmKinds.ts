@@ -18,7 +18,7 @@ export const VM_KINDS = {
     what: "it gets another name",
     vms: onRunning("restart", "recorded"),
     host: "The directory of the VM, its records and its volumes move to the new name.",
-    note: "[rename.md](rename.md)",
+    note: "[operations.md](operations.md#rename)",
   },
   restart: {
     what: "`restart` was changed",
