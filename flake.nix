@@ -1,5 +1,5 @@
 # Modules and a library for a repository that describes a site. The flake has no inputs on purpose:
-# the user's repository pins nixpkgs, microvm.nix and k0s-nix (docs/decisions/0004).
+# the user's repository pins nixpkgs, microvm.nix and k0s-nix (docs/design.md#the-package).
 {
   description =
     "Kubernetes on bare metal as microVMs: NixOS modules and lib.mkSite for pulumi-microvm";

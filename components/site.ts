@@ -137,7 +137,7 @@ function registerHosts(
   return { hosts, machines };
 }
 
-/** All closures are built and copied before the first VM changes: docs/decisions/0007. */
+/** All closures are built and copied before the first VM changes: docs/design.md#order-of-an-up. */
 function registerVms(
   machines: ReadonlyMap<string, MicroVm>,
 ): Record<string, pulumi.Output<VmOutput>> {

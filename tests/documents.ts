@@ -11,6 +11,8 @@ const GUIDES = join("docs", "guides");
 /** Paths from the checkout. */
 export const PAGES: readonly string[] = [
   ...readdirSync(join(checkout, GUIDES)).map((name) => join(GUIDES, name)),
+  join("docs", "operations.md"),
+  join("docs", "recovery.md"),
   join("docs", "troubleshooting.md"),
   join("docs", "volumes.md"),
   join("templates", "site", "README.md"),

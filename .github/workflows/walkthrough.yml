@@ -1,4 +1,4 @@
-# Boots real NixOS: a hypervisor in QEMU, its guests and the real k0s. See docs/walkthrough.md.
+# Boots real NixOS: a hypervisor in QEMU, its guests and the real k0s. See docs/design.md.
 name: walkthrough
 
 on:

@@ -2,7 +2,7 @@
  * The canonical hash of a plan. Equal plans have the same hash on any machine and at any time. It
  * covers URNs, operations, changed paths and their new values. Secrets are included as a keyed
  * hash. It does not cover drift, times, messages, or differences between checkouts with the same
- * content. docs/decisions/0017 explains why. Pure.
+ * content. docs/design.md#reviewed-plans explains why. Pure.
  */
 import { createHash } from "node:crypto";
 import { CHECKOUT_INPUTS } from "../../contract/checkouts";

@@ -1,6 +1,6 @@
 /**
  * The identity of an evaluation: the flake's tree, its inputs, site.json and the programs that
- * evaluate. docs/decisions/0008 says why nothing else matters. Pure, except that it reads the
+ * evaluate. docs/design.md#evaluation says why nothing else matters. Pure, except that it reads the
  * flake's lock file from the store.
  */
 import { createHash } from "node:crypto";

@@ -1,5 +1,5 @@
 # The k0s of a machine with a role, after nixos/modules/k0s-node.nix and the k0s-nix below it:
-# docs/decisions/0019. What differs from them:
+# docs/design.md#when-k0s-starts. What differs from them:
 # - The program is the lab's stand-in (lab/k0s). A package is only a script that starts it, so a
 #   version that changes restarts k0s as a real one does. If the flake has real-k0s.json, the
 #   script starts a real k0s with the lab's images: lab/realK0s.

@@ -1,7 +1,7 @@
 # A member of a k0s cluster. Cilium replaces k0s's own network provider and kube-proxy.
 #
 # Requires `k0s-nix.nixosModules.default` and its overlay. `lib.mkSite` sets the options from the
-# site. docs/decisions/0019 explains how k0s starts.
+# site. docs/design.md#when-k0s-starts explains how k0s starts.
 {
   config,
   lib,

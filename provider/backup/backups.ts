@@ -1,6 +1,6 @@
 /**
  * Encrypted backups of the cluster. A controller makes one, its hypervisor takes it out of the
- * guest's reach, and a second hypervisor gets a copy: docs/decisions/0024.
+ * guest's reach, and a second hypervisor gets a copy: docs/design.md#backups.
  */
 import type { Writable } from "node:stream";
 import { ProviderError, messageOf } from "../base/errors";

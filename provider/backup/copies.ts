@@ -1,6 +1,6 @@
 /**
  * Keeps each backup on two hypervisors, so that the loss of one hypervisor loses no backup:
- * docs/decisions/0024.
+ * docs/design.md#backups.
  */
 import { messageOf } from "../base/errors";
 import type { Call } from "../clients/host/operation";

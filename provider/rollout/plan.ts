@@ -1,6 +1,6 @@
 /**
  * Plans the steps from a cluster's present members to the site's members: their order, the
- * quorum before and after each step, and what blocks them. Pure. See docs/decisions/0019.
+ * quorum before and after each step, and what blocks them. Pure. See docs/design.md#the-cluster.
  */
 import type { ClusterAction as Action } from "../../contract/notices";
 import {

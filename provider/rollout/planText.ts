@@ -96,8 +96,7 @@ const UPDATE_FIRST =
   "update or remove them in a separate change first; one with import: true is not updated";
 
 /** k0s cannot be downgraded in place. */
-export const GO_BACK =
-  "to go back, follow docs/guides/restore-cluster.md#back-to-the-previous-minor-version";
+export const GO_BACK = "to go back, follow docs/recovery.md#back-to-the-previous-minor-version";
 
 /** `remedy` is an instruction, as a part of a sentence. */
 export function wordsOf(reason: Reason): { what: string; remedy: string } {

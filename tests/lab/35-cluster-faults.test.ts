@@ -198,7 +198,7 @@ scenarios("what happens in a year", 2, (test) => {
     expect(await kubeconfig()).not.toEqual(before);
   });
 
-  const guide = read(join("docs", "guides", "full-etcd.md"));
+  const guide = read(join("docs", "recovery.md"));
   const [compact = "", disarm = ""] = blocks(guide, "sh");
   const functions = compact.slice(0, compact.indexOf("revision="));
   const create = "k0s kubectl create configmap written --namespace=default";

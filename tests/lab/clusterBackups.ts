@@ -1,6 +1,6 @@
 /**
  * Backups of a cluster, and its restore after all of its data was lost. The commands come from
- * docs/guides/restore-cluster.md, and run as they stand there.
+ * docs/recovery.md, and run as they stand there.
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -40,7 +40,7 @@ import type { Ended, Started } from "./lab";
 import type { SiteCopy } from "./site";
 import { leaks, searchGuest, searchHost, searchOperator } from "./secretSearch";
 
-const GUIDE = read(join("docs", "guides", "restore-cluster.md"));
+const GUIDE = read(join("docs", "recovery.md"));
 /** Where the guide has the key. */
 const KEYS = "~/.config/pulumi-microvm/";
 const KEY = "backup-key.txt";
@@ -94,7 +94,7 @@ const killed = (words: readonly string[], step: string): Promise<void> => cutAt(
 
 /** The commands of a section of the guide, with our paths. The lab runs the program without npx. */
 function section(title: string): string[][] {
-  const text = GUIDE.split(/^## /m).find((part) => part.startsWith(title)) ?? "";
+  const text = GUIDE.split(/^#+ /m).find((part) => part.startsWith(`${title}\n`)) ?? "";
   const ours = text.replaceAll(KEYS, at("/")).replaceAll(FILE, at(FILE));
   const found = commands(ours).map((words) => words.filter((word) => word !== "npx"));
   expect(found.length).toBeGreaterThan(0);
@@ -124,7 +124,7 @@ export function clusterBackups(site: SiteCopy, shape: Shape): void {
   afterAll(() => rmSync(directory, { recursive: true }));
 
   test("a backup is on two hypervisors, encrypted, and can be checked", async () => {
-    const [, keygen = []] = section("1.");
+    const [, keygen = []] = section("Create a key");
     const recipient = /age1\w+/.exec(await ok(run(keygen)))?.[0] ?? "";
     const backup = { recipients: [recipient], keep: 2, schedule: "daily" };
     await site.set({ ...clusterSite(shape), "cluster.backup": backup });
@@ -132,7 +132,7 @@ export function clusterBackups(site: SiteCopy, shape: Shape): void {
     ca = await caFingerprint("c1");
     await kubectl("c1", "create configmap before --from-literal=a=b");
     const texts: string[] = [];
-    for (const words of section("2.")) texts.push(await ok(run(words)));
+    for (const words of section("Make a backup")) texts.push(await ok(run(words)));
     const [made = "", listed = "", , verified = ""] = texts;
     const name = /\d{8}T\d{6}Z\.tar\.gz\.age/.exec(made)?.[0] ?? "none";
     expect(made).toContain("is on hv1 and hv2");
@@ -188,7 +188,7 @@ export function clusterBackups(site: SiteCopy, shape: Shape): void {
   test("data is lost, a restore is killed, another one brings the cluster back", async () => {
     await kubectl("c1", "create configmap after --from-literal=a=b");
     for (const name of controllers) await wipeData(name);
-    const [list = [], fetch = [], again, restore = [], join] = section("3.");
+    const [list = [], fetch = [], again, restore = [], join] = section("Restore the cluster");
     expect([again, join]).toEqual([
       ["pulumi", "up"],
       ["pulumi", "up"],
@@ -237,7 +237,7 @@ export function clusterBackups(site: SiteCopy, shape: Shape): void {
 
   test("killed at the restart of the kubelets, a restore is ended by an up", async () => {
     for (const name of controllers) await wipeData(name);
-    const [, , , restore = []] = section("3.");
+    const [, , , restore = []] = section("Restore the cluster");
     await killed([...restore, "--yes"], "the kubelets");
     const [ofController, ofWorker] = [await journalEnd("c1"), await journalEnd("w1")];
     await up();

@@ -2,7 +2,7 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { basename, dirname, join, normalize } from "node:path";
+import { dirname, join, normalize } from "node:path";
 import { parse, parseDocument } from "yaml";
 import { z } from "zod";
 import { checkout } from "../../lab/paths";
@@ -88,6 +88,7 @@ const COMMON = [
   "kubectl",
   "ls",
   "mkdir",
+  "mount",
   "mv",
   "nc",
   "openssl",
@@ -98,6 +99,7 @@ const COMMON = [
   "ssh-keygen",
   "ssh-keyscan",
   "test",
+  "umount",
 ];
 
 describe.each(PAGES)("%s", (page) => {
@@ -180,16 +182,6 @@ test("the guides have commands and site files at all", () => {
 test("the README links every guide", () => {
   const linked = links(read("README.md"));
   for (const page of PAGES.filter((one) => one.startsWith("docs"))) expect(linked).toContain(page);
-});
-
-test("the index of the decisions has each of them, with its title", () => {
-  const decisions = EVERY_PAGE.filter((page) => /^docs\/decisions\/\d/.test(page));
-  expect(decisions.length).toBeGreaterThan(20);
-  const index = read(join("docs", "decisions", "README.md"));
-  for (const page of decisions) {
-    const [, number = "", title = ""] = /^# (\d+)\. (.*)/.exec(read(page)) ?? [];
-    expect(index).toContain(`| ${number} | [${title}](${basename(page)}) |`);
-  }
 });
 
 test("the comment in the guide about pull requests is one that the program writes", () => {

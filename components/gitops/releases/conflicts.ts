@@ -93,7 +93,7 @@ async function syncFaults(object: TreeObject): Promise<Fault[]> {
   const remedy =
     "remove spec.sync. If the flux-operator has applied it already, first push the annotation " +
     "fluxcd.controlplane.io/prune: disabled in spec.commonMetadata, or Flux deletes all that " +
-    "it manages: docs/gitops-tree.md#objects-that-pulumi-manages";
+    "it manages: docs/gitops.md#objects-that-pulumi-manages";
   return [{ object, path, what, remedy }];
 }
 

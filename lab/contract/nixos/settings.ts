@@ -56,7 +56,7 @@ async function checkModules(report: Report, title: string, { modules }: System):
   );
 }
 
-/** find_k0s in guests/k0s.sh reads the unit. docs/decisions/0019 explains it. */
+/** find_k0s in guests/k0s.sh reads the unit. docs/design.md#when-k0s-starts explains it. */
 async function checkK0s(report: Report, title: string, guest: Guest): Promise<void> {
   const { role, cluster } = guest.site;
   if (role === undefined || cluster === undefined) {

@@ -57,7 +57,7 @@ export function guides(): Site[] {
 export function variants(): Site {
   const modules = `
     machines.both = [
-      { ${block("docs/guides/full-etcd.md", "nix", "quota-backend-bytes")} }
+      { ${block("docs/recovery.md", "nix", "quota-backend-bytes")} }
       ${block("docs/nixos.md", "nix", "containerd.d")}
     ];
     machines.kq35 = ${block("docs/nixos.md", "nix", "q35")};

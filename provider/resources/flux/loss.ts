@@ -117,7 +117,7 @@ export async function refuseDeletedRoot(context: Context): Promise<void> {
     `the root Kustomization lacks the annotation ${applier}/prune: disabled: Flux would delete ` +
       "it, and everything that it manages, because the tree does not have it any more",
     "Push the annotation before you remove the Kustomization from the tree: " +
-      "docs/gitops-tree.md#objects-that-pulumi-manages",
+      "docs/gitops.md#objects-that-pulumi-manages",
   );
 }
 

@@ -1,7 +1,7 @@
 /**
  * The ownership of a host in `Hypervisor`: one stack has it exclusively, or several stacks share
  * it. The records are on the host (hostRecords.ts, scripts/hosts/host-claim.sh).
- * docs/decisions/0009 explains the reasons.
+ * docs/design.md#ownership explains the reasons.
  */
 import { z } from "zod";
 import { ProviderError, hasReason } from "../../base/errors";

@@ -33,7 +33,7 @@ export function warningsOf(wanted: Inputs, view: ClusterView, before = wanted): 
  */
 const CA_DAYS = 180;
 export const DAY_MS = 24 * 3600 * 1000;
-const CA_GUIDE = "docs/guides/rotate-keys.md#the-cas-of-k0s";
+const CA_GUIDE = "docs/operations.md#the-cas-of-k0s";
 
 function caWarnings({ name }: Inputs, view: ClusterView): string[] {
   const expires = caExpiryOf(view);
@@ -65,10 +65,10 @@ function certificateWarnings({ members }: Inputs, view: ClusterView): string[] {
 const ALARMS: Readonly<Record<string, string>> = {
   NOSPACE:
     "its database is full, and the cluster accepts no changes. Compact and defragment it, then " +
-    "disarm the alarm: docs/guides/full-etcd.md",
+    "disarm the alarm: docs/recovery.md#a-full-etcd",
   CORRUPT:
     "the data of its members differs, and the cluster rejects all requests. Remove the member " +
-    "that the log of etcd names, then disarm the alarm: docs/guides/full-etcd.md#the-alarm-corrupt",
+    "that the log of etcd names, then disarm the alarm: docs/recovery.md#the-alarm-corrupt",
 };
 
 function alarmWarnings({ name }: Inputs, { controllers }: ClusterView): string[] {

@@ -175,7 +175,7 @@ export const k0sCluster: Resource<Inputs, State> = {
     if (hasController) return [];
     const reason =
       "must have a controller on a hypervisor without forget: true. If all controllers are lost, " +
-      "see docs/guides/restore-cluster.md#if-a-hypervisor-is-gone";
+      "see docs/recovery.md#if-a-hypervisor-is-gone";
     return [{ property: "members", reason }];
   },
 

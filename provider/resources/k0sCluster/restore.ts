@@ -1,7 +1,7 @@
 /**
  * Restores a cluster that has lost its quorum or its data. The target is the controller that made
  * the backup, or another one if its hypervisor is gone. The data of the other controllers is set
- * aside, and the next `up` joins them again. Each step can be repeated. See docs/decisions/0024.
+ * aside, and the next `up` joins them again. Each step can be repeated. See docs/design.md#backups.
  */
 import type { Readable } from "node:stream";
 import { isController, isWorker } from "../../../contract/names";

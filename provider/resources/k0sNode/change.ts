@@ -1,6 +1,6 @@
 /**
  * Changes the VM of a member (system, hardware, restart, stop) in its turn, when the cluster allows
- * it. See docs/decisions/0022.
+ * it. See docs/design.md#who-restarts-a-member.
  */
 import { isController } from "../../../contract/names";
 import type { ClusterAccess } from "../../clients/k0s/access";

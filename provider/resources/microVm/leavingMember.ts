@@ -1,6 +1,7 @@
 /**
  * Postpones the change of a VM that loses its role. The VM keeps the system of a member until its
- * `K0sNode` has removed it from the cluster, at the end of the run. See docs/decisions/0022.
+ * `K0sNode` has removed it from the cluster, at the end of the run. See
+ * docs/design.md#who-restarts-a-member.
  */
 import type { ClusterAccess } from "../../clients/k0s/access";
 import { memberNames } from "../../base/clusterConfig";

@@ -54,7 +54,7 @@ async function runSteps(task: SwitchTask): Promise<State> {
   }
 }
 
-/** Builds the VMs first, so that a failing build is found before a reboot: docs/decisions/0007. */
+/** Builds the VMs first, so that a failing build is found before a reboot. */
 async function buildVms({ context, wanted }: SwitchTask): Promise<void> {
   if (wanted.build === "host" || wanted.vmDerivations.length === 0) return;
   const { host, buildTimeoutSeconds: seconds } = wanted;

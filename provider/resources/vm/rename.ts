@@ -1,7 +1,7 @@
 /**
  * A renamed VM: it stops, and its directory and its records move once, before the first of its
- * resources converges. scripts/machines/microvm-rename.sh does this. Decision 14 explains the
- * reasons.
+ * resources converges. scripts/machines/microvm-rename.sh does this. docs/design.md#vms explains
+ * the reasons.
  */
 import { VMS_DIRECTORY } from "../../../contract/names";
 import { ProviderError } from "../../base/errors";

@@ -4,7 +4,7 @@
 # It is next to the data, where only root can read it.
 #
 # The result is in the /etc share. So the hypervisor has it as soon as it is complete, even if the
-# guest is lost. docs/decisions/0024
+# guest is lost. docs/design.md#backups
 K0S_BACKUPS=/etc/pulumi-microvm/backups
 # A link to TMPDIR. k0s records files below its data directory by their path there, and a restore
 # finds only a snapshot at the top of the archive.

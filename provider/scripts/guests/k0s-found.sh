@@ -1,6 +1,6 @@
 # needs: k0s-operation k0s-owner k0s-forget
 # Founds a cluster on this controller, or resumes it if the data is there. Records its owner, beside
-# the data and in the API, and makes our identity. docs/decisions/0019
+# the data and in the API, and makes our identity. docs/design.md#when-k0s-starts
 # p_cluster p_record p_stack p_project
 # p_founds: yes, or no if the provider has seen data here: then only a resume is allowed
 # p_seconds: limit until the API answers

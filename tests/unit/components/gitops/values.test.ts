@@ -230,7 +230,7 @@ describe("values", () => {
 /** Any directory does. */
 const TREE = `gitops:
   tree: docs
-  path: decisions
+  path: images
   seeds:
     cilium: { helmRelease: kube-system/cilium }
     openebs: { skip: true }

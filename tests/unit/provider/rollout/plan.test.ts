@@ -377,7 +377,7 @@ describe("versions", () => {
     expect(lines(wish("kc1", at("1.36.0")), observed("kc1", at("1.37.0")))).toEqual([
       "refused: kc1 would go back from k0s 1.37.0 to 1.36.0; set the installed version or a " +
         "newer one; to go back, follow " +
-        "docs/guides/restore-cluster.md#back-to-the-previous-minor-version",
+        "docs/recovery.md#back-to-the-previous-minor-version",
     ]);
     expect(moves(wish("kc1", at("1.36.0")), observed("kc1"))).toEqual(["change kc1"]);
   });

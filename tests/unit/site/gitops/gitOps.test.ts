@@ -10,7 +10,7 @@ const FILE = join(checkout, "x.yaml");
 /** Any directories and files do for the rules. */
 const GITOPS = `gitops:
   tree: docs
-  path: ./decisions/
+  path: ./images/
   repository: platform/cluster
   settings: { REGION: eu }
   flux: { manifests: cluster.md }
@@ -38,7 +38,7 @@ function faultsOf(text: string): string[] {
 describe("the model", () => {
   test("has what the file states, and the defaults", () => {
     expect(parseSite(SITE, FILE).gitOps).toEqual({
-      tree: { directory: join(checkout, "docs"), path: "decisions" },
+      tree: { directory: join(checkout, "docs"), path: "images" },
       branch: "main",
       repository: { owner: "platform", name: "cluster" },
       settings: { CLUSTER_NAME: "production", REGION: "eu" },
@@ -145,20 +145,20 @@ const FAULTS: Case[] = [
   ],
   [
     "a path that does not exist",
-    (s) => s.replace("./decisions/", "clusters/prod"),
+    (s) => s.replace("./images/", "clusters/prod"),
     `gitops.path: ${checkout}/docs/clusters/prod does not exist; correct the path`,
   ],
   [
     "a path to a file",
-    (s) => s.replace("./decisions/", "cluster.md"),
+    (s) => s.replace("./images/", "cluster.md"),
     `gitops.path: ${checkout}/docs/cluster.md is not a directory`,
   ],
   [
     "a path out of the tree",
-    (s) => s.replace("./decisions/", "../lab"),
+    (s) => s.replace("./images/", "../lab"),
     "gitops.path: contains '..'; write the path without '..'",
   ],
-  ["a tree without a path", without("  path: ./decisions/\n"), "gitops.path: is missing; set"],
+  ["a tree without a path", without("  path: ./images/\n"), "gitops.path: is missing; set"],
   [
     "a path without a tree",
     without("  tree: docs\n"),

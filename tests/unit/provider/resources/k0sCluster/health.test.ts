@@ -54,7 +54,7 @@ test("a CA that expires, once, and no restart as its remedy", () => {
   expect(warningsOf(wanted(2), view(bothWith(later)))).toEqual([]);
   expect(warningsOf(wanted(2), view(bothWith(soon)))).toEqual([
     `the CA of production expires on ${day(soon)}. A restart does not renew it. ` +
-      "Plan its replacement: docs/guides/rotate-keys.md#the-cas-of-k0s",
+      "Plan its replacement: docs/operations.md#the-cas-of-k0s",
   ]);
   const expired = { caExpires: inDays(-1), certificatesExpire: inDays(-1), isApiReady: false };
   const owner = { urn: "urn:pulumi:lab::pulumi-microvm::T::n" };
@@ -64,14 +64,14 @@ test("a CA that expires, once, and no restart as its remedy", () => {
 });
 
 test.each([
-  ["NOSPACE", "full-etcd.md"],
+  ["NOSPACE", "recovery.md#a-full-etcd"],
   // With this alarm, up could not remove a member.
-  ["CORRUPT", "full-etcd.md#the-alarm-corrupt"],
+  ["CORRUPT", "recovery.md#the-alarm-corrupt"],
 ])("the alarm %s of etcd, once, with the remedy", (alarm, guide) => {
   const alarmed = { ...RUNNING, etcdAlarms: [alarm, alarm] };
   const [warning, ...more] = warningsOf(wanted(2), view([alarmed, alarmed]));
   expect(warning).toMatch(new RegExp(`^etcd of production has the alarm ${alarm}: `));
-  expect(warning?.endsWith(`docs/guides/${guide}`)).toBe(true);
+  expect(warning?.endsWith(`docs/${guide}`)).toBe(true);
   expect(more).toEqual([]);
 });
 

@@ -45,7 +45,7 @@ function recorded(inputs: Inputs): State {
 
 test("a cluster whose controllers are all on forgotten hosts: the error names the guide", () => {
   const [fault] = k0sCluster.check?.(wanted(0, 1), undefined) ?? [];
-  expect(fault?.reason).toContain("see docs/guides/restore-cluster.md#if-a-hypervisor-is-gone");
+  expect(fault?.reason).toContain("see docs/recovery.md#if-a-hypervisor-is-gone");
   expect(k0sCluster.check?.(wanted(1), undefined)).toEqual([]);
 });
 
@@ -120,7 +120,7 @@ describe("data that is there already", () => {
 
   test.each([
     ["v1.35.5+k0s.0", "Then upgrade."],
-    ["v1.37.0+k0s.0", "To go back, follow docs/guides/restore-cluster.md#back-to-the-previous-"],
+    ["v1.37.0+k0s.0", "To go back, follow docs/recovery.md#back-to-the-previous-"],
   ])("resumes with its version, not %s", (version, next) => {
     const kept = (stoppedVersion: string | undefined): ClusterView =>
       view([{ ...RUNNING, isApiReady: false, version: undefined, stoppedVersion }]);
