@@ -1,10 +1,10 @@
 /** Opens a backup, and checks that a cluster can be restored from it. */
-import { spawn } from "node:child_process";
 import { X509Certificate, createHash, createPrivateKey } from "node:crypto";
 import { Readable, pipeline } from "node:stream";
 import { constants, createGunzip, createGzip } from "node:zlib";
 import { parse, parseDocument } from "yaml";
 import { z } from "zod";
+import { startProgram } from "../../contract/process";
 import type { Origin } from "../../provider/resources/k0sCluster/restore";
 import { CliError, EXIT, messageOf } from "../errors";
 import { MAX_SMALL, collect, editTar, readTar } from "./tar";
@@ -69,26 +69,21 @@ function withAddress(text: string, address: string): string {
 }
 
 async function* decrypted({ file, identity }: Sealed): AsyncGenerator<Buffer, void, undefined> {
-  const age = spawn("age", ["--decrypt", "--identity", identity, "--", file], {
-    env: process.env,
-    stdio: ["inherit", "pipe", "pipe"],
-  });
-  let says = "";
-  age.stderr.setEncoding("utf8").on("data", (text: string) => (says += text));
-  const ended = new Promise<number | null>((resolve, reject) => {
-    age.on("close", resolve).on("error", () => {
-      const remedy = "Install it: https://age-encryption.org, or use the shell of your flake.";
-      reject(new CliError("age is not on PATH", EXIT.failed, remedy));
-    });
+  const args = ["--decrypt", "--identity", identity, "--", file];
+  const { child, finished } = startProgram("age", args, { output: "stream" });
+  const ended = finished.catch(() => {
+    const remedy = "Install it: https://age-encryption.org, or use the shell of your flake.";
+    throw new CliError("age is not on PATH", EXIT.failed, remedy);
   });
   ended.catch(() => undefined);
   try {
-    const chunks: AsyncIterable<Buffer> = age.stdout;
-    for await (const chunk of chunks) yield chunk;
+    const chunks: AsyncIterable<Buffer> | null = child.stdout;
+    if (chunks !== null) yield* chunks;
     // Standard output also ends if the program fails, so its exit code decides.
-    if ((await ended) !== 0) throw explained(file, identity, says);
+    const { code, stderr } = await ended;
+    if (code !== 0) throw explained(file, identity, stderr);
   } finally {
-    age.kill();
+    child.kill();
   }
 }
 

@@ -1,5 +1,5 @@
 /** `pulumi-microvm apply`: runs `pulumi up` if the plan has not changed since its review. */
-import { spawn } from "node:child_process";
+import { startProgram } from "../../contract/process";
 import { CliError, EXIT } from "../errors";
 import type { ExitCode } from "../errors";
 import { newestCommit } from "../forge/branch";
@@ -190,16 +190,12 @@ function differenceText(reviewed: Reviewed, now: PlanHash, { model }: Reported):
   ].join("\n");
 }
 
-function up({ directory, stack }: ApplyFlags, args: readonly string[]): Promise<ExitCode> {
-  return new Promise((resolve, reject) => {
-    const command = ["up", "--yes", "--skip-preview", "--non-interactive"];
-    const child = spawn("pulumi", [...command, ...stackOption(stack), ...args], {
-      cwd: directory,
-      env: process.env,
-      stdio: "inherit",
-    });
-    child.on("error", reject);
-    child.on("close", (code) => resolve(code === 0 ? EXIT.done : EXIT.failed));
-    passSignals(child);
+async function up({ directory, stack }: ApplyFlags, args: readonly string[]): Promise<ExitCode> {
+  const command = ["up", "--yes", "--skip-preview", "--non-interactive", ...stackOption(stack)];
+  const pulumi = startProgram("pulumi", [...command, ...args], {
+    cwd: directory,
+    output: "inherit",
   });
+  passSignals(pulumi.child);
+  return (await pulumi.finished).code === 0 ? EXIT.done : EXIT.failed;
 }

@@ -1,6 +1,5 @@
 /** The programs that the add-ons of a site need on this machine. */
-import { execFile } from "node:child_process";
-import { promisify } from "node:util";
+import { outputOf } from "../../contract/process";
 import { findProgram } from "../../components/evaluation/nix";
 import type { GitOpsModel, TreeModel } from "../../site/gitops/model";
 import { stackOption, tryPulumi } from "../state/pulumi";
@@ -42,10 +41,7 @@ async function treeFindings(tree: TreeModel): Promise<Finding[]> {
 async function isEncrypted({ directory }: TreeModel): Promise<boolean> {
   const search = ["grep", "--no-index", "--exclude-standard", "--quiet", "--fixed-strings"];
   try {
-    await promisify(execFile)("git", [...search, "-e", "ENC[AES256_GCM,"], {
-      cwd: directory,
-      env: process.env,
-    });
+    await outputOf("git", [...search, "-e", "ENC[AES256_GCM,"], { cwd: directory });
     return true;
   } catch {
     return false;

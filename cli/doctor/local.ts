@@ -1,7 +1,6 @@
 /** Finds missing requirements on this machine. */
-import { execFile } from "node:child_process";
 import { join } from "node:path";
-import { promisify } from "node:util";
+import { outputOf } from "../../contract/process";
 import { treesBehindLinks } from "../../components/links";
 import { OLDEST_NODE } from "../../components/nodeVersion";
 import { isInNetwork } from "../../provider/resources/clusterApi/proxy";
@@ -42,10 +41,7 @@ export async function localFindings(
 /** The first number with dots in what the program prints. Undefined without the program. */
 export async function versionOf(program: string, ...args: string[]): Promise<string | undefined> {
   try {
-    const { stdout } = await promisify(execFile)(program, args, {
-      env: process.env,
-      timeout: 30_000,
-    });
+    const stdout = await outputOf(program, args, { timeoutMs: 30_000 });
     return /\d+(\.\d+)+/.exec(stdout)?.[0] ?? "";
   } catch {
     return undefined;

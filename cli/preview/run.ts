@@ -1,8 +1,9 @@
 /** Runs `pulumi preview` and collects its output. Only the user can read files with secrets. */
-import { spawn } from "node:child_process";
+import type { ChildProcess } from "node:child_process";
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { startProgram } from "../../contract/process";
 import { NOTICES_FILE } from "../../contract/notices";
 import type { Recording } from "./build";
 
@@ -31,38 +32,19 @@ export async function runPreview({ directory, stack, args }: PreviewOptions): Pr
     const log = [`--event-log=${events}`, ...(stack === undefined ? [] : [`--stack=${stack}`])];
     // The event log contains no secrets. The plan does, so that a changed secret changes the hash.
     const secrets = [`--save-plan=${plan}`, "--show-secrets"];
-    const env = { PULUMI_DEBUG_COMMANDS: "true", [NOTICES_FILE]: notices };
+    const env = { ...process.env, PULUMI_DEBUG_COMMANDS: "true", [NOTICES_FILE]: notices };
     const words = [...command, ...log, ...secrets, ...args];
-    const { exitCode, stderr } = await silently(words, directory, env);
+    // Pulumi prints secrets to stdout.
+    const pulumi = startProgram("pulumi", words, { cwd: directory, env, output: "discard" });
+    passSignals(pulumi.child);
+    const { code, stderr } = await pulumi.finished;
     const read = (file: string): string => readFileSync(file, "utf8");
     const files = { events: read(events), notices: read(notices), plan: read(plan) };
-    return { ...files, stderr, exitCode };
+    const lastLines = stderr.split("\n").slice(-MOST_LINES).join("\n");
+    return { ...files, stderr: lastLines, exitCode: code < 0 ? 1 : code };
   } finally {
     rmSync(place, { recursive: true, force: true });
   }
-}
-
-/** Discards stdout, because Pulumi prints secrets there. */
-function silently(
-  args: readonly string[],
-  cwd: string,
-  env: NodeJS.ProcessEnv,
-): Promise<{ exitCode: number; stderr: string }> {
-  return new Promise((resolve, reject) => {
-    const child = spawn("pulumi", args, {
-      cwd,
-      env: { ...process.env, ...env },
-      stdio: ["ignore", "ignore", "pipe"],
-    });
-    let lines: string[] = [""];
-    child.stderr.setEncoding("utf8").on("data", (text: string) => {
-      const [first = "", ...more] = text.split("\n");
-      lines = [...lines.slice(0, -1), `${lines.at(-1) ?? ""}${first}`, ...more].slice(-MOST_LINES);
-    });
-    child.on("error", reject);
-    child.on("close", (code) => resolve({ exitCode: code ?? 1, stderr: lines.join("\n") }));
-    passSignals(child);
-  });
 }
 
 /**
@@ -70,7 +52,7 @@ function silently(
  * stops it at once. A terminal sends SIGINT to both processes, so this does not pass it on there.
  * SIGHUP, from a closed terminal, becomes SIGTERM.
  */
-export function passSignals(child: ReturnType<typeof spawn>): void {
+export function passSignals(child: ChildProcess): void {
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
     const pass = (): void => {
       if (signal !== "SIGINT") child.kill("SIGTERM");

@@ -1,6 +1,5 @@
 /** The name of a stack for a preview that failed before it said which it is. */
-import { execFile } from "node:child_process";
-import { promisify } from "node:util";
+import { outputOf } from "../../contract/process";
 import { projectName } from "../state/pulumi";
 
 const TIMEOUT_MS = 30_000;
@@ -23,8 +22,7 @@ function knownProject(directory: string): string {
 async function selectedStack(cwd: string): Promise<string> {
   try {
     const command = ["stack", "--show-name", "--non-interactive"];
-    const { stdout } = await promisify(execFile)("pulumi", command, { cwd, timeout: TIMEOUT_MS });
-    return stdout.trim();
+    return (await outputOf("pulumi", command, { cwd, timeoutMs: TIMEOUT_MS })).trim();
   } catch {
     return "";
   }

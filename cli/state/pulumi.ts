@@ -1,9 +1,10 @@
 /** Runs Pulumi's commands that only read. */
-import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { parse } from "yaml";
 import { z } from "zod";
+import { runProgram } from "../../contract/process";
 import { projectFile } from "../../components/upward";
+import type { Finished } from "../../contract/process";
 import { CliError, EXIT } from "../errors";
 
 /** Stdout of `pulumi ARGS`. Its own message is the error if it fails. */
@@ -30,23 +31,8 @@ export async function tryPulumi(
   return result?.code === 0 ? result.stdout.trim() : undefined;
 }
 
-export function run(
-  cwd: string,
-  args: readonly string[],
-): Promise<{ code: number; stdout: string; stderr: string }> {
-  return new Promise((resolve, reject) => {
-    const child = spawn("pulumi", [...args, "--non-interactive", "--color=never"], {
-      cwd,
-      env: process.env,
-      stdio: ["ignore", "pipe", "pipe"],
-    });
-    let [stdout, stderr] = ["", ""];
-    child.stdout.setEncoding("utf8").on("data", (text: string) => (stdout += text));
-    child.stderr.setEncoding("utf8").on("data", (text: string) => (stderr += text));
-    child.on("error", reject);
-    child.on("close", (code) => resolve({ code: code ?? 1, stdout, stderr }));
-  });
-}
+export const run = (cwd: string, args: readonly string[]): Promise<Finished> =>
+  runProgram("pulumi", [...args, "--non-interactive", "--color=never"], { cwd });
 
 export const stackOption = (stack: string | undefined): string[] =>
   stack === undefined ? [] : [`--stack=${stack}`];

@@ -1,8 +1,7 @@
 /** The two Nix commands that the program runs, and how it finds programs. */
-import { execFile } from "node:child_process";
 import { accessSync, constants, realpathSync, statSync } from "node:fs";
 import { delimiter, join } from "node:path";
-import { promisify } from "node:util";
+import { outputOf } from "../../contract/process";
 import { messageOf } from "../../contract/errors";
 import { OUTPUT } from "./output";
 
@@ -22,15 +21,10 @@ export const runLocally: Run = async (command, environment) => {
   return { stdout, stderr };
 };
 
-/** The metadata of a flake with hundreds of inputs is less than a megabyte. */
-const MAX_OUTPUT_BYTES = 16 * 1024 * 1024;
-
 /** Without a plugin, so that a pass with a cached evaluation does not start one. */
-export const runDirectly: Run = (command, environment) => {
-  return promisify(execFile)("/bin/sh", ["-c", command], {
-    env: { ...withoutConfiguration(process.env), ...environment },
-    maxBuffer: MAX_OUTPUT_BYTES,
-  });
+export const runDirectly: Run = async (command, environment) => {
+  const env = { ...withoutConfiguration(process.env), ...environment };
+  return { stdout: await outputOf("/bin/sh", ["-c", command], { env }), stderr: "" };
 };
 
 /** The engine passes the stack's configuration in the environment, with secrets decrypted. */

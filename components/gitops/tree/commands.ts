@@ -1,5 +1,6 @@
 /** The programs that read a tree: kustomize, git and sops. None of them is run by a shell. */
-import { spawn } from "node:child_process";
+import { messageOf } from "../../../contract/errors";
+import { isNotInstalled, outputOf } from "../../../contract/process";
 import { findProgram, withoutConfiguration } from "../../evaluation/nix";
 
 /** What the command has printed to stdout. Rejects with what it printed to stderr. */
@@ -15,32 +16,15 @@ export class CommandError extends Error {}
 /** Builds of kustomize may fetch bases; everything else takes less than a second. */
 const DEADLINE_MS = 120_000;
 
-export const runCommand: Command = (program, args, { environment = {} } = {}) =>
-  new Promise((resolve, reject) => {
-    const child = spawn(program, args, {
-      stdio: ["ignore", "pipe", "pipe"],
-      env: { ...withoutConfiguration(process.env), ...environment },
-      timeout: DEADLINE_MS,
-    });
-    const out: Buffer[] = [];
-    const err: Buffer[] = [];
-    child.stdout.on("data", (part: Buffer) => out.push(part));
-    child.stderr.on("data", (part: Buffer) => err.push(part));
-    child.on("error", (error) => {
-      const isAbsent = "code" in error && error.code === "ENOENT";
-      const remedy = `${program} is not on the PATH of the machine that runs Pulumi; install it`;
-      reject(new CommandError(isAbsent ? remedy : error.message));
-    });
-    child.on("close", (code, signal) => {
-      if (code === 0) {
-        resolve(Buffer.concat(out).toString());
-        return;
-      }
-      const words = Buffer.concat(err).toString().trim();
-      const why = signal === null ? `exit code ${code ?? "?"}` : `ended by ${signal}`;
-      reject(new CommandError(words === "" ? why : words));
-    });
-  });
+export const runCommand: Command = async (program, args, { environment = {} } = {}) => {
+  const env = { ...withoutConfiguration(process.env), ...environment };
+  try {
+    return await outputOf(program, args, { env, timeoutMs: DEADLINE_MS });
+  } catch (error) {
+    const remedy = `${program} is not on the PATH of the machine that runs Pulumi; install it`;
+    throw new CommandError(isNotInstalled(error) ? remedy : messageOf(error));
+  }
+};
 
 /** What reads a tree. Tests replace them. */
 export interface Programs {

@@ -3,10 +3,9 @@
  * repository that borrows the objects of the user's repository. So the user's Git configuration and
  * hooks do not apply, and the user's repository does not change.
  */
-import { execFile } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { promisify } from "node:util";
+import { outputOf } from "../../../contract/process";
 import { ProviderError, messageOf } from "../../base/errors";
 import type { Call } from "../host/operation";
 import { withPrivateDirectory } from "../../base/privateDirectory";
@@ -176,8 +175,7 @@ export class Commits {
 async function fromRepository(directory: string, question: readonly string[]): Promise<string> {
   const args = ["-C", directory, "rev-parse", "--path-format=absolute", ...question];
   try {
-    const { stdout } = await promisify(execFile)("git", args, { encoding: "utf8" });
-    return stdout.trimEnd();
+    return (await outputOf("git", args)).trimEnd();
   } catch (error) {
     throw new ProviderError(
       "input",

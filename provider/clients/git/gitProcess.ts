@@ -1,21 +1,14 @@
 /** Runs `git` without the user's configuration, hooks and credential helpers. */
-import { spawn } from "node:child_process";
 import { chmodSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { ProviderError } from "../../base/errors";
+import { isAborted, runProgram } from "../../../contract/process";
+import type { Finished } from "../../../contract/process";
+import { ProviderError, messageOf } from "../../base/errors";
 import type { Call } from "../host/operation";
 import { printable } from "../../base/printable";
 import { Wait } from "../../base/wait";
 import type { Account } from "./gitServer";
 
-export interface Finished {
-  code: number;
-  stdout: string;
-  /** The last lines of the standard error, safe for a terminal. */
-  stderr: string;
-}
-
-const MOST_PRINTED = 4_000_000;
 const LAST_LINES = 20;
 
 /** Settings that every command gets on its command line. */
@@ -42,31 +35,20 @@ export class Git {
     chmodSync(file, 0o700);
   }
 
-  /** Rejects if git cannot run or was stopped. A failure of git itself is a result. */
-  run(call: Call, doing: string, args: readonly string[]): Promise<Finished> {
+  /**
+   * Rejects if git cannot run or was stopped. A failure of git itself is a result. Its `stderr` has
+   * only the last lines, safe for a terminal.
+   */
+  async run(call: Call, doing: string, args: readonly string[]): Promise<Finished> {
     const settings = Object.entries(SETTINGS).flatMap(([key, value]) => ["-c", `${key}=${value}`]);
     const wait = new Wait(doing, call);
-    return new Promise((resolve, reject) => {
-      const child = spawn("git", [...settings, ...args], {
-        cwd: this.directory,
-        env: this.environment(),
-        stdio: ["ignore", "pipe", "pipe"],
-        signal: wait.signal,
-      });
-      const printed = { stdout: "", stderr: "" };
-      for (const name of ["stdout", "stderr"] as const) {
-        child[name].setEncoding("utf8").on("data", (chunk: string) => {
-          printed[name] = (printed[name] + chunk).slice(-MOST_PRINTED);
-        });
-      }
-      child.on("error", (error) => {
-        reject(error.name === "AbortError" ? wait.over() : cannotRun(doing, error));
-      });
-      child.on("close", (code) => {
-        const { stdout, stderr } = printed;
-        resolve({ code: code ?? -1, stdout, stderr: lastLines(stderr) });
-      });
-    });
+    const options = { cwd: this.directory, env: this.environment(), signal: wait.signal };
+    try {
+      const finished = await runProgram("git", [...settings, ...args], options);
+      return { ...finished, stderr: lastLines(finished.stderr) };
+    } catch (error) {
+      throw isAborted(error) ? wait.over() : cannotRun(doing, error);
+    }
   }
 
   /** Like `run`, but also rejects if git fails. */
@@ -99,10 +81,10 @@ Username*) exec cat "\${0%/*}/user" ;;
 esac
 `;
 
-function cannotRun(doing: string, error: Error): ProviderError {
+function cannotRun(doing: string, error: unknown): ProviderError {
   return new ProviderError(
     "operation",
-    `${doing}: cannot run git: ${error.message}`,
+    `${doing}: cannot run git: ${messageOf(error)}`,
     "Install Git on this machine.",
   );
 }

@@ -2,13 +2,13 @@
  * Runs the program `helm` on this machine against the cluster. Each call uses a private directory
  * with the provider's identity. The user's plugins, repositories and logins have no effect.
  */
-import { spawn } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { startProgram } from "../../../contract/process";
 import type { ClusterAccess } from "../k0s/access";
 import { API_SERVER_NAME, makeKubeconfig } from "../k0s/kubeconfig";
-import { ProviderError } from "../../base/errors";
+import { ProviderError, messageOf } from "../../base/errors";
 import { withPrivateDirectory } from "../../base/privateDirectory";
 import type { Call } from "../host/operation";
 import { Wait, within } from "../../base/wait";
@@ -128,45 +128,29 @@ export class Helm {
     );
   }
 
-  private execute(
+  private async execute(
     call: Call,
     { args, input, secrets, doing }: HelmCommand,
     environment: NodeJS.ProcessEnv,
   ): Promise<string> {
     const wait = new Wait(doing, call);
     wait.doing = () => "running helm";
-    return new Promise((resolve, reject) => {
-      const child = spawn(this.program, args, {
-        env: environment,
-        cwd: environment["HOME"],
-        stdio: ["pipe", "pipe", "pipe"],
-      });
-      const stop = (): void => stopGently(child);
-      wait.signal.addEventListener("abort", stop, { once: true });
-      if (wait.signal.aborted) stop();
-      let printed = "";
-      let complained = "";
-      child.stdout.setEncoding("utf8").on("data", (chunk: string) => (printed += chunk));
-      child.stderr.setEncoding("utf8").on("data", (chunk: string) => {
-        complained = (complained + chunk).slice(-MOST_PRINTED);
-      });
-      // Helm may end before it has read its input.
-      child.stdin.on("error", () => undefined);
-      child.stdin.end(input);
-      child.on("error", (error) => reject(this.missing(error)));
-      child.on("close", (code) => {
-        wait.signal.removeEventListener("abort", stop);
-        if (code === 0) resolve(printed);
-        else if (wait.signal.aborted) reject(wait.over());
-        else reject(helmFailure(doing, complained, secrets));
-      });
-    });
+    const options = { cwd: environment["HOME"], env: environment, errorLength: MOST_PRINTED };
+    const { child, finished } = startProgram(this.program, args, { ...options, input });
+    const stop = (): void => stopGently(child);
+    wait.signal.addEventListener("abort", stop, { once: true });
+    if (wait.signal.aborted) stop();
+    const { code, stdout, stderr } = await finished
+      .catch((error: unknown) => Promise.reject(this.missing(error)))
+      .finally(() => wait.signal.removeEventListener("abort", stop));
+    if (code === 0) return stdout;
+    throw wait.signal.aborted ? wait.over() : helmFailure(doing, stderr, secrets);
   }
 
-  private missing({ message }: Error): ProviderError {
+  private missing(error: unknown): ProviderError {
     return new ProviderError(
       "input",
-      `cannot run ${this.program}: ${message}`,
+      `cannot run ${this.program}: ${messageOf(error)}`,
       `Install Helm ${MAJOR} on this machine, or set the provider's \`helm\` to its path.`,
     );
   }

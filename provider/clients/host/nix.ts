@@ -1,8 +1,8 @@
 /** Builds closures on this machine and copies them to hosts, with Nix and OpenSSH. */
-import { spawn } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { ProviderError } from "../../base/errors";
+import { isAborted, runProgram } from "../../../contract/process";
+import { ProviderError, messageOf } from "../../base/errors";
 import type { Call } from "./operation";
 import { printable } from "../../base/printable";
 import { withPrivateDirectory } from "../../base/privateDirectory";
@@ -55,7 +55,7 @@ function storeOf(user: string): string {
 }
 
 /** Runs a program of Nix. An error contains the end of its standard error. */
-function run(
+async function run(
   call: Call,
   doing: string,
   program: string,
@@ -65,34 +65,22 @@ function run(
   const wait = new Wait(doing, call);
   wait.doing = () => `running ${program}`;
   wait.remedy = "Increase buildTimeout of the hypervisor.";
-  return new Promise((resolve, reject) => {
-    const child = spawn(program, args, {
-      env: { ...process.env, ...environment },
-      stdio: ["ignore", "ignore", "pipe"],
-      signal: wait.signal,
-    });
-    let printed = "";
-    child.stderr.setEncoding("utf8").on("data", (chunk: string) => {
-      printed = (printed + chunk).slice(-MOST_PRINTED);
-    });
-    child.on("error", (error) => {
-      if (error.name === "AbortError") reject(wait.over());
-      else {
-        reject(
-          new ProviderError(
-            "nix",
-            `${doing}: cannot run ${program}: ${error.message}`,
-            "Install Nix on this machine. It evaluates and builds the systems of hosts and VMs.",
-          ),
-        );
-      }
-    });
-    child.on("close", (code) => {
-      const ending = `${doing}: ${program} ended with code ${code ?? "none"}`;
-      if (code === 0) resolve();
-      else reject(new ProviderError("nix", `${ending}:\n${lastLines(printed)}`));
-    });
+  const { code, stderr } = await runProgram(program, args, {
+    env: { ...process.env, ...environment },
+    output: "discard",
+    errorLength: MOST_PRINTED,
+    signal: wait.signal,
+  }).catch((error: unknown) => {
+    if (isAborted(error)) throw wait.over();
+    throw new ProviderError(
+      "nix",
+      `${doing}: cannot run ${program}: ${messageOf(error)}`,
+      "Install Nix on this machine. It evaluates and builds the systems of hosts and VMs.",
+    );
   });
+  if (code === 0) return;
+  const ending = `${doing}: ${program} ended with code ${code < 0 ? "none" : code}`;
+  throw new ProviderError("nix", `${ending}:\n${lastLines(stderr)}`);
 }
 
 const MOST_PRINTED = 16_000;

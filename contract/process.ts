@@ -1,0 +1,85 @@
+/** The one way in which the product starts a program on this machine. No shell is involved. */
+import { spawn } from "node:child_process";
+import type { ChildProcess, StdioOptions } from "node:child_process";
+
+export interface ProgramOptions {
+  cwd?: string | undefined;
+  /** The whole environment. Default: that of this process. */
+  env?: NodeJS.ProcessEnv;
+  /** The standard input. Secrets go here, never into the arguments. Default: none. */
+  input?: string;
+  /**
+   * `text`, the default: collected. `discard`: only the standard error is collected. `stream`: the
+   * caller reads `child.stdout`, and the program can ask the user. `inherit`: nothing is collected.
+   */
+  output?: "text" | "discard" | "stream" | "inherit";
+  /** Only this many characters of the end of the standard error are kept. Default: 1 MiB. */
+  errorLength?: number;
+  /** Sends SIGTERM, and rejects at once with an `AbortError`. */
+  signal?: AbortSignal;
+  /** Sends SIGTERM after this time. Default: no limit. */
+  timeoutMs?: number;
+}
+
+export interface Finished {
+  /** -1 if a signal ended the program. */
+  code: number;
+  signal: NodeJS.Signals | null;
+  stdout: string;
+  stderr: string;
+}
+
+export interface Started {
+  child: ChildProcess;
+  /** Rejects if the program cannot start, or is aborted. Any exit code is a result. */
+  finished: Promise<Finished>;
+}
+
+export function startProgram(
+  program: string,
+  args: readonly string[],
+  options: ProgramOptions = {},
+): Started {
+  const { cwd, env = process.env, input, output = "text", errorLength = 1024 * 1024 } = options;
+  const stdin = input === undefined ? "ignore" : "pipe";
+  const stdio: Record<typeof output, StdioOptions> = {
+    text: [stdin, "pipe", "pipe"],
+    discard: [stdin, "ignore", "pipe"],
+    stream: ["inherit", "pipe", "pipe"],
+    inherit: "inherit",
+  };
+  const limits = { signal: options.signal, timeout: options.timeoutMs };
+  const child = spawn(program, args, { cwd, env, stdio: stdio[output], ...limits });
+  let [stdout, stderr] = ["", ""];
+  if (output === "text") {
+    child.stdout?.setEncoding("utf8").on("data", (text: string) => (stdout += text));
+  }
+  child.stderr?.setEncoding("utf8").on("data", (text: string) => {
+    stderr = (stderr + text).slice(-errorLength);
+  });
+  // The program may end before it has read its input.
+  child.stdin?.on("error", () => undefined).end(input);
+  const finished = new Promise<Finished>((resolve, reject) => {
+    child.on("error", reject);
+    child.on("close", (code, signal) => resolve({ code: code ?? -1, signal, stdout, stderr }));
+  });
+  return { child, finished };
+}
+
+export async function runProgram(...command: Parameters<typeof startProgram>): Promise<Finished> {
+  return startProgram(...command).finished;
+}
+
+/** The standard output. Also rejects if the program fails, with its standard error as message. */
+export async function outputOf(...command: Parameters<typeof startProgram>): Promise<string> {
+  const { code, signal, stdout, stderr } = await runProgram(...command);
+  if (code === 0) return stdout;
+  throw new Error(stderr.trim() || (signal === null ? `exit code ${code}` : `ended by ${signal}`));
+}
+
+export const isAborted = (error: unknown): boolean => codeOf(error) === "ABORT_ERR";
+
+export const isNotInstalled = (error: unknown): boolean => codeOf(error) === "ENOENT";
+
+const codeOf = (error: unknown): unknown =>
+  typeof error === "object" && error !== null && "code" in error ? error.code : undefined;
