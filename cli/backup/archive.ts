@@ -1,13 +1,16 @@
 /** Opens a backup, and checks that a cluster can be restored from it. */
 import { X509Certificate, createHash, createPrivateKey } from "node:crypto";
-import { Readable, pipeline } from "node:stream";
+import { Readable } from "node:stream";
+import { buffer } from "node:stream/consumers";
+import { finished, pipeline } from "node:stream/promises";
 import { constants, createGunzip, createGzip } from "node:zlib";
+import { extract, pack } from "tar-stream";
+import type { Header } from "tar-stream";
 import { parse, parseDocument } from "yaml";
 import { z } from "zod";
 import { startProgram } from "../../contract/process";
 import type { Origin } from "../../provider/resources/k0sCluster/restore";
 import { CliError, EXIT, messageOf } from "../errors";
-import { MAX_SMALL, collect, editTar, readTar } from "./tar";
 
 const SNAPSHOT = "etcd-snapshot.db";
 /** The path of the snapshot in older backups. `k0s restore` does not find it there. */
@@ -21,6 +24,8 @@ const KEY_PAIRS = ["pki/ca", "pki/etcd/ca", "pki/front-proxy-ca"];
 const SMALL = ["pki/sa.key", "pki/sa.pub", CONFIGURATION];
 const WANTED = new Set([...KEY_PAIRS.flatMap((name) => [`${name}.crt`, `${name}.key`]), ...SMALL]);
 const SUM_BYTES = 32;
+/** Limit for files that are read as a whole: keys and the configuration. */
+const MAX_SMALL = 1024 * 1024;
 
 const configuration = z.object({
   metadata: z.object({ name: z.string() }),
@@ -38,22 +43,47 @@ export interface Sealed {
  * fails if the key is wrong or if a part of the backup is missing.
  */
 export function openBackup(sealed: Sealed, address: string): Readable {
-  const archive = editTar(unpacked(sealed), {
-    nameOf: (name) => (isSnapshot(name) ? SNAPSHOT : name),
-    file: CONFIGURATION,
-    content: (text) => withAddress(text, address),
-  });
+  const archive = pack();
+  const copy = async (header: Header, content: Content): Promise<void> => {
+    if (header.name === CONFIGURATION) {
+      archive.entry(header, withAddress(await smallText(header, content), address));
+    } else {
+      const name = isSnapshot(header.name) ? SNAPSHOT : header.name;
+      // Without `pax`, which would keep the old name.
+      await pipeline(content, archive.entry({ ...header, name, pax: null }));
+    }
+  };
   const packed = createGzip({ level: constants.Z_BEST_SPEED });
-  pipeline(Readable.from(archive, { objectMode: false }), packed, () => undefined);
+  // The archive gets its end only when all of the backup has been read.
+  eachEntry(sealed, copy).then(
+    () => archive.finalize(),
+    (error: unknown) => packed.destroy(error instanceof Error ? error : new Error(String(error))),
+  );
+  pipeline(archive, packed).catch(() => undefined);
   return packed;
 }
 
-/** The unencrypted tar archive. */
-function unpacked(sealed: Sealed): Readable {
-  const archive = createGunzip();
-  const source = Readable.from(decrypted(sealed), { objectMode: false });
-  pipeline(source, archive, () => undefined);
-  return archive;
+type Content = AsyncIterable<Buffer>;
+
+/** Streams the files of the backup, without the disk of this machine. Skips unread content. */
+async function eachEntry(
+  sealed: Sealed,
+  visit: (header: Header, content: Content) => Promise<void>,
+): Promise<void> {
+  const archive = extract().on("entry", (header, source, next) => {
+    // The archive reports the same errors.
+    source.on("error", () => undefined);
+    const content = Readable.from(source);
+    visit(header, content)
+      .then(() => finished(content.resume()))
+      .then(() => next(), next);
+  });
+  await pipeline(decrypted(sealed), createGunzip(), archive);
+}
+
+async function smallText({ name, size }: Header, content: Content): Promise<string> {
+  if (size > MAX_SMALL) throw new Error(`${name} in it is larger than 1 MiB`);
+  return (await buffer(content)).toString("utf8");
 }
 
 const isSnapshot = (name: string): boolean => name === SNAPSHOT || OLD_SNAPSHOT.test(name);
@@ -70,20 +100,20 @@ function withAddress(text: string, address: string): string {
 
 async function* decrypted({ file, identity }: Sealed): AsyncGenerator<Buffer, void, undefined> {
   const args = ["--decrypt", "--identity", identity, "--", file];
-  const { child, finished } = startProgram("age", args, { output: "stream" });
-  const ended = finished.catch(() => {
+  const age = startProgram("age", args, { output: "stream" });
+  const ended = age.finished.catch(() => {
     const remedy = "Install it: https://age-encryption.org, or use the shell of your flake.";
     throw new CliError("age is not on PATH", EXIT.failed, remedy);
   });
   ended.catch(() => undefined);
   try {
-    const chunks: AsyncIterable<Buffer> | null = child.stdout;
+    const chunks: AsyncIterable<Buffer> | null = age.child.stdout;
     if (chunks !== null) yield* chunks;
     // Standard output also ends if the program fails, so its exit code decides.
     const { code, stderr } = await ended;
     if (code !== 0) throw explained(file, identity, stderr);
   } finally {
-    child.kill();
+    age.child.kill();
   }
 }
 
@@ -114,7 +144,7 @@ export interface Verified extends Origin {
 /** Reads the whole backup. Fails if a cluster cannot be restored from it. */
 export async function verifyBackup(sealed: Sealed): Promise<Verified> {
   try {
-    return checked(await read(unpacked(sealed)));
+    return checked(await read(sealed));
   } catch (error) {
     if (error instanceof CliError) throw error;
     const what = `${sealed.file} is incomplete or damaged: ${messageOf(error)}`;
@@ -129,24 +159,22 @@ interface Contents {
   made: Date;
 }
 
-async function read(archive: AsyncIterable<Buffer>): Promise<Contents> {
+async function read(sealed: Sealed): Promise<Contents> {
   const contents: Contents = { texts: new Map(), snapshotBytes: 0, made: new Date(0) };
-  for await (const { name, size, changed, content } of readTar(archive)) {
-    if (WANTED.has(name)) {
-      if (size > MAX_SMALL) throw new Error(`${name} in it is larger than 1 MiB`);
-      contents.texts.set(name, (await collect(content)).toString("utf8"));
-    }
+  await eachEntry(sealed, async (header, content) => {
+    const { name, size, mtime } = header;
+    if (WANTED.has(name)) contents.texts.set(name, await smallText(header, content));
     if (isSnapshot(name)) {
       await checkSnapshot(size, content);
       contents.snapshotBytes = size;
-      contents.made = changed;
+      contents.made = mtime;
     }
-  }
+  });
   return contents;
 }
 
 /** Checks the SHA-256 in the last 32 bytes of the snapshot, as etcd does. */
-async function checkSnapshot(size: number, content: AsyncIterable<Buffer>): Promise<void> {
+async function checkSnapshot(size: number, content: Content): Promise<void> {
   const hash = createHash("sha256");
   let tail = Buffer.alloc(0);
   for await (const part of content) {

@@ -4,9 +4,9 @@ import { X509Certificate, createHash, randomBytes } from "node:crypto";
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
+import { buffer } from "node:stream/consumers";
 import { parse } from "yaml";
 import { openBackup, verifyBackup } from "../../../cli/backup/archive";
-import { collect } from "../../../cli/backup/tar";
 import { timeOf, verifyCommand } from "../../../cli/commands/backup";
 import { identity } from "../provider/clients/kube/apiServer";
 import { parseCommandLine } from "./commandLine";
@@ -110,21 +110,24 @@ test.each(["gnu", "pax", "ustar"])("a whole backup, with the long names of %s", 
   });
 });
 
-test("k0s gets the address of its controller, and the snapshot where it looks for it", async () => {
-  const old = "pulumi-microvm/archiving/k0s-backup1234567890/etcd-snapshot.db";
-  const change = { "etcd-snapshot.db": undefined, [old]: snapshot() };
-  const made = backup(change, "gnu", [old, "k0s.yaml", "manifests", "pki"]);
-  expect(await verifyBackup(made)).toMatchObject({ snapshotBytes: 200_032, made: MADE });
-  const archive = openBackup(made, "2001:db8::21");
-  execFileSync("tar", ["-C", at("restored"), "-xz"], { input: await collect(archive) });
-  const read = (...name: string[]): Buffer => readFileSync(at("restored", ...name));
-  expect(read("etcd-snapshot.db")).toEqual(readFileSync(at("files", old)));
-  expect(read(LONG)).toEqual(Buffer.from("x"));
-  expect(parse(read("k0s.yaml").toString())).toEqual({
-    metadata: { name: "production" },
-    spec: { storage: { etcd: { peerAddress: "2001:db8::21" } } },
-  });
-});
+test.each(["gnu", "pax"])(
+  "k0s gets its address, and the snapshot at its path: %s",
+  async (format) => {
+    const old = "pulumi-microvm/archiving/k0s-backup1234567890/etcd-snapshot.db";
+    const change = { "etcd-snapshot.db": undefined, [old]: snapshot() };
+    const made = backup(change, format, [old, "k0s.yaml", "manifests", "pki"]);
+    expect(await verifyBackup(made)).toMatchObject({ snapshotBytes: 200_032, made: MADE });
+    const archive = openBackup(made, "2001:db8::21");
+    execFileSync("tar", ["-C", at("restored"), "-xz"], { input: await buffer(archive) });
+    const read = (...name: string[]): Buffer => readFileSync(at("restored", ...name));
+    expect(read("etcd-snapshot.db")).toEqual(readFileSync(at("files", old)));
+    expect(read(LONG)).toEqual(Buffer.from("x"));
+    expect(parse(read("k0s.yaml").toString())).toEqual({
+      metadata: { name: "production" },
+      spec: { storage: { etcd: { peerAddress: "2001:db8::21" } } },
+    });
+  },
+);
 
 test("its age is told", () => {
   const ago = (hours: number): string =>
@@ -144,6 +147,7 @@ test("one that is cut in the middle, at any place, is refused", async () => {
   for (const part of [0, 0.001, 0.3, 0.7, 0.999]) {
     writeFileSync(made.file, whole.subarray(0, Math.max(4, Math.floor(part * whole.length))));
     expect(await reasonOf(made)).toMatch(/\/backup (is incomplete or damaged|cannot be opened): /);
+    await expect(buffer(openBackup(made, "192.0.2.21"))).rejects.toThrow();
   }
 });
 
