@@ -1,4 +1,5 @@
 /** The model of a preview, from what the engine and the provider wrote. Pure. */
+import { parseUrn } from "../../provider/base/urn";
 import { driftOf } from "./drift";
 import { parseEventLog } from "./events";
 import type { EventLog } from "./events";
@@ -11,7 +12,6 @@ import { parseNotices } from "./notices";
 import { parsePlanFile, withPlannedSecrets } from "./planFile";
 import { changesOf, countsOf, deletionsOf, isChange, volumeChanges } from "./plan";
 import { problemsOf, unreadOf, warningsOf } from "./problems";
-import { parseUrn } from "./urn";
 import { ValueReader } from "./values";
 
 /** What a preview left behind. */

@@ -1,8 +1,9 @@
 /** Drift: what differs from the recorded state, apart from what the change intends. Pure. */
+import { parseUrn } from "../../provider/base/urn";
 import type { EventLog, ResourceState, Step } from "./events";
 import type { Drift } from "./model";
 import { differingPaths, isChange, textOf, valueChanges } from "./plan";
-import { parseUrn, shortName } from "./urn";
+import { shortName } from "./urn";
 import { Hidden, at } from "./values";
 import type { ValueMap } from "./values";
 

@@ -1,10 +1,10 @@
 /** Hosts with `forget: true`: a deletion there only takes a resource out of the state. Pure. */
 import { z } from "zod";
+import { parseUrn } from "../../provider/base/urn";
 import { nameOf } from "../../provider/base/configSchema";
 import { parseJson } from "../json";
 import type { EventLog, Step } from "./events";
 import { textOf } from "./plan";
-import { parseUrn } from "./urn";
 
 /** The input `hosts` of the provider: `hostsJson` in components/site.ts. */
 const schema = z.record(

@@ -5,6 +5,7 @@
  * content. docs/design.md#reviewed-plans explains why. Pure.
  */
 import { createHash } from "node:crypto";
+import { parseUrn } from "../../provider/base/urn";
 import { CHECKOUT_INPUTS } from "../../contract/checkouts";
 import { joinPath } from "../../provider/base/diff";
 import type { Step } from "./events";
@@ -19,7 +20,6 @@ import {
 } from "./plan";
 import { canonical, isMap } from "./values";
 import type { Value, ValueMap } from "./values";
-import { parseUrn } from "./urn";
 
 /** Must change if the same plan gets another hash. All plans must then be reviewed again. */
 const VERSION = "2";

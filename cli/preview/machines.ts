@@ -1,4 +1,5 @@
 /** What happens to each machine: one row for each VM and each hypervisor of the stack. Pure. */
+import { parseUrn } from "../../provider/base/urn";
 import type { PackageChange } from "../../contract/notices";
 import type { EventLog, Step } from "./events";
 import type { Machine, MachineEffect } from "./model";
@@ -16,7 +17,6 @@ import {
 } from "./plan";
 import { isUnread } from "./problems";
 import { summaryOf } from "./summary";
-import { parseUrn } from "./urn";
 
 const CLOSURE = "microvm:index:NixClosure";
 const SYSTEM = "microvm:index:NixosSystem";

@@ -1,8 +1,9 @@
 /** The planned changes: of resources, of volumes, and what is deleted. Pure. */
+import { parseUrn } from "../../provider/base/urn";
 import { joinPath } from "../../provider/base/diff";
 import type { ResourceState, Step } from "./events";
 import type { Change, ChangedPath, Counts, Deletion, VolumeChange } from "./model";
-import { isComponent, parseUrn, shortName } from "./urn";
+import { isComponent, shortName } from "./urn";
 import { Hidden, Unknown, at, canonical, isMap } from "./values";
 import type { Value, ValueMap } from "./values";
 

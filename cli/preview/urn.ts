@@ -1,22 +1,5 @@
-/** Parts of a URN: `urn:pulumi:STACK::PROJECT::PARENT_TYPE$TYPE::NAME`. Pure. */
-
-interface UrnParts {
-  stack: string;
-  project: string;
-  /** Without the types of its parents. */
-  type: string;
-  name: string;
-}
-
-export function parseUrn(urn: string): UrnParts {
-  const [head = "", project = "", types = "", ...name] = urn.split("::");
-  return {
-    stack: head.replace(/^urn:pulumi:/, ""),
-    project,
-    type: types.split("$").pop() ?? "",
-    name: name.join("::"),
-  };
-}
+/** What the URNs of a preview stand for. Pure. */
+import { parseUrn } from "../../provider/base/urn";
 
 const OWN = "microvm:index:";
 const COMPONENTS = "pulumi-microvm:components:";

@@ -1,4 +1,5 @@
 /** Reads the hosts of a stack as a refresh does: one connection and one probe for each. */
+import { withoutParents } from "../../provider/base/urn";
 import type { FailureNotice } from "../../contract/notices";
 import { InitFailed, ProviderError } from "../../provider/base/errors";
 import type { HostFacts } from "../../provider/clients/host/facts/hostFacts";
@@ -7,7 +8,6 @@ import { HostPool } from "../../provider/lifecycle/pool";
 import { nameOf } from "../../provider/base/configSchema";
 import type { Closed } from "../../provider/base/configSchema";
 import { silentLog } from "../../provider/base/log";
-import { withoutParents } from "../../provider/base/ownership";
 import type { Context } from "../../provider/lifecycle/resource";
 import { RESOURCES } from "../../provider/resources";
 import { BYTES_PER_MIB } from "../../provider/resources/volume/state";

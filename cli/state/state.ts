@@ -1,8 +1,8 @@
 /** The state of a stack: what the provider manages, and how it reaches the hosts. */
 import { z } from "zod";
+import { prefixOf, stackPrefix } from "../../provider/base/urn";
 import { parseConfig } from "../../provider/protocol/configuration";
 import type { ProviderConfig } from "../../provider/base/configSchema";
-import { stackPrefix } from "../../provider/base/ownership";
 import { SIGNATURE_KEY, Secret, toMap, toValue } from "../../provider/base/wire";
 import type { Value, ValueMap } from "../../provider/base/wire";
 import type { Terminal } from "../terminal";
@@ -85,7 +85,10 @@ async function stateOfSite(
   return {
     config: await hostConfig(directory, stack, model),
     resources: [],
-    prefix: `urn:pulumi:${await selectedStack(directory, stack)}::${projectName(directory)}::`,
+    prefix: prefixOf({
+      stack: await selectedStack(directory, stack),
+      project: projectName(directory),
+    }),
   };
 }
 

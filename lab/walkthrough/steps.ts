@@ -4,6 +4,7 @@
  */
 import { deepEqual, equal, match, notEqual } from "node:assert/strict";
 import { z } from "zod";
+import { parseUrn } from "../../provider/base/urn";
 import { waitFor } from "../progress";
 
 /** A stack without resources. Its site has the VMs kc1 and kw1 on hv1, and no cluster. */
@@ -137,7 +138,6 @@ export async function planOf(stage: Pick<Stage, "pulumi">): Promise<Record<strin
 
 /** `MicroVm kw1` for a URN. Types of other packages keep their full name. */
 export function shortName(urn: string): string {
-  const [, , path = "", name = ""] = urn.split("::");
-  const type = path.split("$").pop() ?? "";
+  const { type, name } = parseUrn(urn);
   return `${type.replace(/^microvm:index:/, "")} ${name}`;
 }

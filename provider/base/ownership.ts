@@ -1,5 +1,6 @@
 /** Ownership records: which stack created an object on a host. Pure. Scripts write the files. */
 import { createHash } from "node:crypto";
+import { parseUrn, stackPrefix, urnUnder, withoutParents } from "./urn";
 import { ProviderError } from "./errors";
 import { parseRecord } from "./record";
 
@@ -32,36 +33,10 @@ export interface Owner {
   formerUrn?: string | undefined;
 }
 
-/** The URN without the types of the parents: `aliases` can change the parent of a resource. */
-export function withoutParents(urn: string): string {
-  return urn.replace(/^(urn:pulumi:[^:]*::[^:]*::)([^:]|:[^:])*\$/, "$1");
-}
-
-/** The URN of the same resource under another name. */
-export function urnUnder(urn: string, name: string): string {
-  return `${urn.slice(0, urn.lastIndexOf("::"))}::${name}`;
-}
-
 /** Adds the former URN, because records under that URN also belong to the resource. */
 export function asOwner<T extends Owner>(context: T, formerName: string | undefined): T {
   const formerUrn = formerName === undefined ? context.urn : urnUnder(context.urn, formerName);
   return formerUrn === context.urn ? context : { ...context, formerUrn };
-}
-
-/** `urn:pulumi:STACK::PROJECT::` of a URN: how all URNs of its stack begin. */
-export function stackPrefix(urn: string): string {
-  return /^urn:pulumi:[^:]*::[^:]*::/.exec(urn)?.[0] ?? urn;
-}
-
-export interface StackName {
-  stack: string;
-  project: string;
-}
-
-/** `urn:pulumi:STACK::PROJECT::...` */
-export function stackNameOf(urn: string): StackName {
-  const [stack = "", project = ""] = urn.replace(/^urn:pulumi:/, "").split("::");
-  return { stack, project };
 }
 
 /** Whose record it is. The state stores this text in the output `ownership`. */
@@ -99,7 +74,7 @@ export function stackOwnership(text: string | undefined, { urn }: Owner): Owners
 export function ownNameOf(found: string, urn: string): string | undefined {
   const owner = otherOwnerOf(found);
   if (owner === undefined) return undefined;
-  return stackPrefix(owner) === stackPrefix(urn) ? owner.split("::").pop() : undefined;
+  return stackPrefix(owner) === stackPrefix(urn) ? parseUrn(owner).name : undefined;
 }
 
 /** The records keep the old name of a stack, so its objects seem to belong to another stack. */

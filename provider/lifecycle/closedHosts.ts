@@ -3,6 +3,7 @@
  * true` for them. Their resources keep the recorded state. Only the resources of a forgotten host
  * can be deleted, and only from the state.
  */
+import { parseUrn } from "../base/urn";
 import type { PlanNotice } from "../../contract/notices";
 import { ProviderError, hasReason } from "../base/errors";
 import type { Cause } from "../base/errors";
@@ -53,7 +54,7 @@ export function planOfClosed(context: Context, inputs: ValueMap): PlanNotice {
 /** `hv2: MicroVm kw2 left the state; the host was not contacted (forget: true)`. */
 export function leftBehind(type: string, inputs: ValueMap, urn: string): string {
   const host = hostOf(inputs) ?? "";
-  const name = urn.split("::").pop() ?? urn;
+  const { name } = parseUrn(urn);
   return `${host}: ${type} ${name} left the state; the host was not contacted (forget: true)`;
 }
 

@@ -1,5 +1,6 @@
 /** Inputs that an earlier run recorded, possibly with an older schema. Pure. */
 import { z } from "zod";
+import { parseUrn } from "../base/urn";
 import { ProviderError } from "../base/errors";
 import { markLike, reveal, toValue } from "../base/wire";
 import type { ValueMap } from "../base/wire";
@@ -38,14 +39,10 @@ export class RecordedInputs<I extends object> {
     );
     throw new ProviderError(
       "input",
-      `${this.type} ${nameOf(urn)}: this version cannot read the recorded inputs: ` +
+      `${this.type} ${parseUrn(urn).name}: this version cannot read the recorded inputs: ` +
         faults.join("; "),
       "Run `pulumi up` with the resource in the site: it records all inputs again. " +
         `If it is gone from its host, run: pulumi state delete '${urn}'`,
     );
   }
-}
-
-function nameOf(urn: string): string {
-  return urn.split("::").pop() ?? urn;
 }

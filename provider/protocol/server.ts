@@ -7,6 +7,7 @@ import { ErrorResourceInitFailed } from "@pulumi/pulumi/proto/provider_pb";
 import * as pb from "@pulumi/pulumi/proto/provider_pb";
 import { PluginInfo } from "@pulumi/pulumi/proto/plugin_pb";
 import { Status } from "@pulumi/pulumi/proto/status_pb";
+import { parseUrn } from "../base/urn";
 import { checkConfig, diffConfig, parseConfig } from "./configuration";
 import type { ChangeKind, Changes } from "../base/diff";
 import { InitFailed, ProviderError, hasReason, messageOf } from "../base/errors";
@@ -193,7 +194,7 @@ export class Provider {
 }
 
 function resourceOf(urn: string): BoundResource {
-  const token = (urn.split("::")[2] ?? "").split("$").pop() ?? "";
+  const token = parseUrn(urn).type;
   const resource = RESOURCES.get(token);
   if (resource === undefined) throw new ProviderError("input", `unknown resource type ${token}`);
   return resource;

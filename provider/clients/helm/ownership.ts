@@ -3,7 +3,7 @@
  * copy the labels to each new record, so they remain when Flux adopts the release. Pure.
  */
 import { createHash } from "node:crypto";
-import { stackNameOf } from "../../base/ownership";
+import { parseUrn } from "../../base/urn";
 
 export const STACK_LABEL = "pulumi-microvm/stack";
 const PROJECT_LABEL = "pulumi-microvm/project";
@@ -16,7 +16,7 @@ export type Labels = Readonly<Record<string, string>>;
 
 /** `urn`: of any resource of the stack. */
 export function ownerLabels(urn: string): Labels {
-  const { stack, project } = stackNameOf(urn);
+  const { stack, project } = parseUrn(urn);
   return { [STACK_LABEL]: labelValue(stack), [PROJECT_LABEL]: labelValue(project) };
 }
 

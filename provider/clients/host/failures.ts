@@ -1,4 +1,5 @@
 /** Failures of a whole host affect every resource on it. The full text is reported once. */
+import { parseUrn } from "../../base/urn";
 import { ProviderError } from "../../base/errors";
 import type { Cause } from "../../base/errors";
 
@@ -34,6 +35,6 @@ export class HostFailures {
 
 /** `Hypervisor hv1` for its URN. */
 function nameOf(urn: string): string {
-  const [, , types = "", name = ""] = urn.split("::");
-  return `${types.split(":").pop() ?? ""} ${name}`;
+  const { type, name } = parseUrn(urn);
+  return `${type.split(":").pop() ?? ""} ${name}`;
 }

@@ -1,7 +1,7 @@
 /** An operation: a script that changes something on a machine and runs there once, to its end. */
 import { randomBytes, randomUUID } from "node:crypto";
+import { withoutParents } from "../../base/urn";
 import { ProviderError, hasReason, isLinkLost } from "../../base/errors";
-import { withoutParents } from "../../base/ownership";
 import { encodeParameters, script } from "../ssh/script";
 import type { Parameters } from "../ssh/script";
 import type { Run, Stage } from "../ssh/exec";

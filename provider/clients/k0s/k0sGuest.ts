@@ -1,5 +1,6 @@
 /** Reads and changes k0s in one guest. Everything else goes through the API of the cluster. */
 import type { Readable } from "node:stream";
+import { parseUrn } from "../../base/urn";
 import { ProviderError } from "../../base/errors";
 import type { GuestFacts } from "../host/facts/guestFacts";
 import { expiryOf, parsePeers } from "../host/facts/k0sFacts";
@@ -8,7 +9,7 @@ import type { ClusterSettings } from "../../base/record";
 import type { Host } from "../host/host";
 import type { Call } from "../host/operation";
 import type { Parameters } from "../ssh/script";
-import { makeRecord, stackNameOf } from "../../base/ownership";
+import { makeRecord } from "../../base/ownership";
 import { dummyToken, parseJoinToken } from "./joinToken";
 import type { TokenRole } from "./joinToken";
 
@@ -93,7 +94,7 @@ export class K0sGuest {
 
   /** Fails if the API records another stack as the owner. `found` and `resume` check this too. */
   async refuseOtherOwner(call: Call, cluster: string): Promise<void> {
-    const { stack, project } = stackNameOf(call.urn);
+    const { stack, project } = parseUrn(call.urn);
     await this.host.ask(call, "k0s-owner-check", { cluster, stack, project });
   }
 
@@ -247,7 +248,8 @@ export class K0sGuest {
     const settings = { podNetwork, serviceNetwork, nodeLocalLoadBalancing };
     const record = makeRecord(call.urn, { cluster, settings });
     const own = { cluster, record, founds, seconds: String(seconds) };
-    const parameters = { ...own, ...stackNameOf(call.urn) };
+    const { stack, project } = parseUrn(call.urn);
+    const parameters = { ...own, stack, project };
     return this.operate(call, "k0s-found", parameters, seconds + COMMAND_SECONDS);
   }
 

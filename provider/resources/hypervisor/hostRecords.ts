@@ -4,10 +4,11 @@
  */
 import { createHash } from "node:crypto";
 import { z } from "zod";
+import { stackPrefix } from "../../base/urn";
 import { ProviderError } from "../../base/errors";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { parseRecord } from "../../base/record";
-import { makeRecord, stackPrefix } from "../../base/ownership";
+import { makeRecord } from "../../base/ownership";
 import { sorted, vmWants } from "./reservations";
 import type { StackWants, VmWants } from "./reservations";
 

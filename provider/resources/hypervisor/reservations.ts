@@ -1,6 +1,7 @@
 /** The wants of stacks on a host, and the conflicts between them. Pure. */
 import { isIPv4 } from "node:net";
 import { z } from "zod";
+import { parseUrn } from "../../base/urn";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { absolutePath, name } from "../shared/fields";
 import { pathUnder } from "../shared/renamed";
@@ -66,8 +67,8 @@ export function withPresentImages(
 
 /** The stack of a URN, for messages. */
 export function describeStack(urn: string): string {
-  const [, stack, project] = /^urn:pulumi:([^:]*)::([^:]*)::/.exec(urn) ?? [];
-  return stack === undefined ? urn : `stack ${stack} of project ${project ?? ""}`;
+  const { stack, project } = parseUrn(urn);
+  return project === "" ? urn : `stack ${stack} of project ${project}`;
 }
 
 /**

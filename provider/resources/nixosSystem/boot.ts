@@ -1,7 +1,7 @@
 /** Boots a system on trial: reboots the host and checks which system it comes back on. */
+import { stackPrefix } from "../../base/urn";
 import { ProviderError, messageOf } from "../../base/errors";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import { stackPrefix } from "../../base/ownership";
 import { pause } from "../../base/wait";
 import { hasBootedOnTrial } from "./steps";
 import { LOOK_AGAIN_MS, hasRebooted, look, mayStillRun, run } from "./switch";

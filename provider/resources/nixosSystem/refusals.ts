@@ -1,9 +1,9 @@
 /** When a host is not rebooted: VMs of other stacks run there, or members that leave. Pure. */
+import { stackPrefix } from "../../base/urn";
 import { ProviderError } from "../../base/errors";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { parseRecord } from "../../base/record";
 import { isStopped } from "../../clients/host/facts/vmFacts";
-import { stackPrefix } from "../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
 import { describeStack } from "../hypervisor/reservations";
 

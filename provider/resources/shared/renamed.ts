@@ -1,8 +1,8 @@
 /** Renamed resources: which inputs may change, and under which name a host still has them. Pure. */
+import { withoutParents } from "../../base/urn";
 import { VMS_DIRECTORY } from "../../../contract/names";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { parseRecord } from "../../base/record";
-import { withoutParents } from "../../base/ownership";
 import type { Owner } from "../../base/ownership";
 import type { PlainMap } from "../../base/wire";
 

@@ -3,12 +3,12 @@
  * resources converges. scripts/machines/microvm-rename.sh does this. docs/design.md#vms explains
  * the reasons.
  */
+import { parseUrn, stackPrefix } from "../../base/urn";
 import { VMS_DIRECTORY } from "../../../contract/names";
 import { ProviderError } from "../../base/errors";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { parseRecord } from "../../base/record";
 import { isStopped } from "../../clients/host/facts/vmFacts";
-import { stackPrefix } from "../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
 import { untilInTime, withLimit } from "../shared/turn";
 import { STOP_SECONDS, slotParameters } from "./start";
@@ -91,7 +91,7 @@ export function refuseHalfMoved(facts: HostFacts, { host, name }: NamedVm): void
   const record = parseRecord(facts.records.get(`vms/${name}`));
   if (record?.phase !== RENAMING) return;
   // The record of a VM that has moved still has the URN with the former name.
-  if (!record.urn.endsWith(`::${name}`)) return;
+  if (parseUrn(record.urn).name !== name) return;
   const directory = `${VMS_DIRECTORY}/${name}/`;
   const hasMoved = [...facts.records].some(([key, text]) => {
     const volume = key.startsWith(`volumes/${name}.`) ? parseRecord(text) : undefined;

@@ -1,12 +1,13 @@
 /** The inputs and the observed state of `Volume`. */
 import { isIPv4 } from "node:net";
 import { z } from "zod";
+import { stackPrefix } from "../../base/urn";
 import { parseRecord } from "../../base/record";
 import type { OwnershipRecord } from "../../base/record";
 import type { HostFacts, ImageFact } from "../../clients/host/facts/hostFacts";
 import { isStopped } from "../../clients/host/facts/vmFacts";
 import { printable } from "../../base/printable";
-import { ownership, stackPrefix } from "../../base/ownership";
+import { ownership } from "../../base/ownership";
 import type { Owner } from "../../base/ownership";
 import { absolutePath, host, machineId, name, renamedFrom } from "../shared/fields";
 import { keyOnHost, pathUnder } from "../shared/renamed";

@@ -1,11 +1,6 @@
 import * as fc from "fast-check";
-import {
-  makeRecord,
-  openRecord,
-  ownership,
-  urnUnder,
-  withoutParents,
-} from "../../../../provider/base/ownership";
+import { urnUnder, withoutParents } from "../../../../provider/base/urn";
+import { makeRecord, openRecord, ownership } from "../../../../provider/base/ownership";
 
 const urn = "urn:pulumi:lab::pulumi-microvm::microvm:index:MicroVm::kc1";
 

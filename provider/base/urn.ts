@@ -1,0 +1,40 @@
+/** Pulumi's URNs: `urn:pulumi:STACK::PROJECT::PARENT_TYPE$TYPE::NAME`. Pure. */
+
+export interface StackName {
+  stack: string;
+  project: string;
+}
+
+export interface Urn extends StackName {
+  /** Without the types of its parents. */
+  type: string;
+  name: string;
+}
+
+/** A part that the text lacks is empty. Only the name can contain `::`. */
+export function parseUrn(urn: string): Urn {
+  const [stack = "", project = "", types = "", ...name] = urn
+    .replace(/^urn:pulumi:/, "")
+    .split("::");
+  return { stack, project, type: types.split("$").pop() ?? "", name: name.join("::") };
+}
+
+/** How all URNs of a stack begin. */
+export const prefixOf = ({ stack, project }: StackName): string =>
+  `urn:pulumi:${stack}::${project}::`;
+
+/** The same for the stack of a URN. Other text, as in an edited record, stays as it is. */
+export function stackPrefix(urn: string): string {
+  const prefix = prefixOf(parseUrn(urn));
+  return urn.startsWith(prefix) ? prefix : urn;
+}
+
+/** The URN without the types of the parents: `aliases` can change the parent of a resource. */
+export function withoutParents(urn: string): string {
+  const { type, name } = parseUrn(urn);
+  return name === "" ? urn : `${stackPrefix(urn)}${type}::${name}`;
+}
+
+/** The URN of the same resource under another name. */
+export const urnUnder = (urn: string, name: string): string =>
+  `${urn.slice(0, urn.length - parseUrn(urn).name.length)}${name}`;
