@@ -30,6 +30,11 @@ export const soakTest: SoakTest = SOAK
   ? test
   : Object.assign(leftToSoak, { each: () => leftToSoak });
 
+/** Jest's `describe` in a soak run. Other runs leave the block out. */
+export const soakDescribe: (title: string, define: () => void) => void = SOAK
+  ? describe
+  : leftToSoak;
+
 /** The rows in a soak run, and otherwise none. */
 export const soakOnly = <T>(rows: readonly T[], soak = SOAK): T[] => (soak ? [...rows] : []);
 
@@ -43,20 +48,6 @@ export function byName<T>(
   const unknown = names.filter((name) => !rows.some((row) => nameOf(row) === name));
   if (unknown.length > 0) throw new Error(`no row is named ${JSON.stringify(unknown)}`);
   return rows.filter((row) => soak || names.includes(nameOf(row)));
-}
-
-export type Test = (title: string, run: () => Promise<void>) => void;
-
-/**
- * A `describe` whose tests are a table: `npm test` runs `count` of them, and a soak run all. Each
- * begins and ends in the same state, so that it does not need the others. `define` gets `test`.
- */
-export function scenarios(title: string, count: number, define: (test: Test) => void): void {
-  describe(`${title} (${SELECTION})`, () => {
-    const all: Parameters<Test>[] = [];
-    define((...one) => all.push(one));
-    for (const [name, run] of sampled(title, all, count)) test(name, run);
-  });
 }
 
 /** Up to `count` of the rows, in order. In a soak run, all of them. */

@@ -1,4 +1,5 @@
 /** Everyday use: first and second `up`, start, stop and restart of VMs, reboot of a host. */
+import { soakTest } from "../selection";
 import { journalEnd, mutations } from "./journal";
 import {
   STACK,
@@ -130,7 +131,7 @@ test("adding and removing a VM does not affect other VMs", async () => {
   await expectNoChanges();
 });
 
-test("a closure can be built on the host, without a copy in the operator's store", async () => {
+soakTest("a closure can be built on the host, without a copy in the operator's store", async () => {
   const before = await bootId("kw2");
   // A size whose closure does not exist yet. Other tests use even ones.
   const memory = `${201 + 2 * Math.floor(Math.random() * 100)}MiB`;

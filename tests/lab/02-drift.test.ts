@@ -11,14 +11,14 @@ import {
   up,
 } from "./lab";
 import { SiteCopy } from "./site";
-import { scenarios } from "../selection";
+import { soakTest } from "../selection";
 
 const site = new SiteCopy();
 beforeAll(() => site.converge());
 afterEach(() => site.reset());
 afterAll(() => site.release());
 
-scenarios("drift of a VM is shown and repaired", 1, (test) => {
+describe("drift of a VM is shown and repaired", () => {
   test("stopped by hand", async () => {
     await on("hv1", "systemctl stop microvm@kw1");
     const changes = await preview();
@@ -29,7 +29,7 @@ scenarios("drift of a VM is shown and repaired", 1, (test) => {
     await expectNoChanges();
   });
 
-  test("the runner's link changed", async () => {
+  soakTest("the runner's link changed", async () => {
     await on(
       "hv1",
       "ln -sfn $(readlink /var/lib/microvms/kc1/current) /var/lib/microvms/kw1/current",
@@ -40,7 +40,7 @@ scenarios("drift of a VM is shown and repaired", 1, (test) => {
     await expectNoChanges();
   });
 
-  test("the ownership record edited", async () => {
+  soakTest("the ownership record edited", async () => {
     await on(
       "hv1",
       'sed -i \'s/"running":true/"running":false/\' /var/lib/pulumi-microvm/vms/kw1.json',
@@ -64,12 +64,15 @@ scenarios("drift of a VM is shown and repaired", 1, (test) => {
     expect(await bootId("kw1")).toBe(before);
     await expectNoChanges();
   }
-  test("its tap taken off the bridge: it is connected again, and the guest keeps its boot", () =>
-    reconnected("ip link set vb-kw1 nomaster"));
-  test("its tap set down: it is connected again, and the guest keeps its boot", () =>
-    reconnected("ip link set vb-kw1 down"));
+  soakTest(
+    "its tap taken off the bridge: it is connected again, and the guest keeps its boot",
+    () => reconnected("ip link set vb-kw1 nomaster"),
+  );
+  soakTest("its tap set down: it is connected again, and the guest keeps its boot", () =>
+    reconnected("ip link set vb-kw1 down"),
+  );
 
-  test("its tap deleted: it restarts, and no other VM does", async () => {
+  soakTest("its tap deleted: it restarts, and no other VM does", async () => {
     const [mine, other] = [await bootId("kw1"), await bootId("kc1")];
     await on("hv1", "ip link delete vb-kw1");
     const text = await previewText();
@@ -80,7 +83,7 @@ scenarios("drift of a VM is shown and repaired", 1, (test) => {
     await expectNoChanges();
   });
 
-  test("a tap is not looked at if the bridge is not checked", async () => {
+  soakTest("a tap is not looked at if the bridge is not checked", async () => {
     await site.set({ "hypervisors.hv1.checks.bridge": "off" });
     await up();
     await on("hv1", "ip link set vb-kw1 nomaster");
@@ -91,7 +94,7 @@ scenarios("drift of a VM is shown and repaired", 1, (test) => {
     await expectNoChanges();
   });
 
-  test("a GC root dropped", async () => {
+  soakTest("a GC root dropped", async () => {
     await on("hv1", "rm /nix/var/nix/gcroots/pulumi-microvm/kw1/runner");
     expect(await preview()).toEqual({ "NixClosure kw1": { op: "update", diff: ["paths.runner"] } });
     await up();
@@ -99,7 +102,7 @@ scenarios("drift of a VM is shown and repaired", 1, (test) => {
   });
 });
 
-scenarios("a fault that needs the operator is an error, and nothing is changed", 1, (test) => {
+describe("a fault that needs the operator is an error, and nothing is changed", () => {
   /** Breaks the host, expects `message` from preview and up without a mutation, and repairs it. */
   async function refused(breakIt: string, message: RegExp, mendIt: string): Promise<void> {
     await on("hv1", breakIt);
@@ -124,15 +127,16 @@ scenarios("a fault that needs the operator is an error, and nothing is changed",
     );
   });
 
-  test("libvirtd is stopped", () =>
+  soakTest("libvirtd is stopped", () =>
     refused(
       "systemctl stop libvirtd.socket libvirtd-ro.socket libvirtd-admin.socket libvirtd",
       /libvirtd is inactive/,
       "systemctl start libvirtd",
-    ));
+    ),
+  );
 
   // eno1 carries the SSH connection, so the test uses another card.
-  test("the physical card is not a port of the bridge", async () => {
+  soakTest("the physical card is not a port of the bridge", async () => {
     await on("hv1", "ip link add eno9 type veth peer name eno9p && ip link set eno9 master br0");
     try {
       await site.set({ "hypervisors.hv1.nic": "eno9" });
@@ -150,7 +154,7 @@ scenarios("a fault that needs the operator is an error, and nothing is changed",
   });
 
   // br0 carries the SSH connection, so the test uses another bridge.
-  test("the bridge is down", async () => {
+  soakTest("the bridge is down", async () => {
     await site.set({ "hypervisors.hv1.bridge": "br9", "hypervisors.hv1.nic": "eno9" });
     await on(
       "hv1",

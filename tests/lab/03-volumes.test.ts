@@ -1,7 +1,6 @@
 /** Volumes: data is never lost. */
 import { destroy, expectNoChanges, failingPreview, failingUp, on, previewText, up } from "./lab";
 import { SiteCopy } from "./site";
-import { scenarios } from "../selection";
 
 const site = new SiteCopy();
 const IMAGE = "/var/lib/microvms/kw2/var.img";
@@ -81,7 +80,7 @@ test("destroy keeps retained volumes, and the next up uses them again", async ()
   await expectNoChanges();
 });
 
-scenarios("removal, adoption and erasure of a volume", 1, (test) => {
+describe("removal, adoption and erasure of a volume", () => {
   const kw4 = (volume: object): Record<string, unknown> => ({
     "vms.kw4": {
       hypervisor: "hv2",

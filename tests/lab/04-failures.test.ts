@@ -2,7 +2,7 @@
  * Unreachable hosts and wrong hosts: no resource is lost from the state. Hosts behind a jump host,
  * and an operator who is not root.
  */
-import { scenarios } from "../selection";
+import { soakTest } from "../selection";
 import { documented } from "../troubleshooting";
 import { journalAfter, journalEnd } from "./journal";
 import {
@@ -41,7 +41,7 @@ test("a wrong host key is rejected before the login; the error has both fingerpr
   expect((await state()).get("MicroVm kc1")).toBeDefined();
 });
 
-test("one up applies a new port, address and host key", async () => {
+soakTest("one up applies a new port, address and host key", async () => {
   await on(
     "hv1",
     "ssh-keygen -q -t ed25519 -N '' -f /run/second <<<y >/dev/null; " +
@@ -67,19 +67,22 @@ test("one up applies a new port, address and host key", async () => {
   }
 });
 
-test("an sshd that blocks the operator after refused logins is named as the cause", async () => {
-  const penalty = "-o 'PerSourcePenalties noauth:10m'";
-  await on("hv2", `/usr/sbin/sshd -p 2222 ${penalty} -o PidFile=/run/strict.pid`);
-  try {
-    await lab(["exec", "ssh-keyscan", "-t", "ed25519", "-p", "2222", "198.18.0.12"]);
-    await site.set({ "hypervisors.hv2.ssh.port": 2222 });
-    const text = await failingPreview();
-    expect(text).toMatch(documented("address blocked"));
-    expect(text).toContain("PerSourcePenalties");
-  } finally {
-    await on("hv2", "kill $(cat /run/strict.pid)");
-  }
-});
+soakTest(
+  "an sshd that blocks the operator after refused logins is named as the cause",
+  async () => {
+    const penalty = "-o 'PerSourcePenalties noauth:10m'";
+    await on("hv2", `/usr/sbin/sshd -p 2222 ${penalty} -o PidFile=/run/strict.pid`);
+    try {
+      await lab(["exec", "ssh-keyscan", "-t", "ed25519", "-p", "2222", "198.18.0.12"]);
+      await site.set({ "hypervisors.hv2.ssh.port": 2222 });
+      const text = await failingPreview();
+      expect(text).toMatch(documented("address blocked"));
+      expect(text).toContain("PerSourcePenalties");
+    } finally {
+      await on("hv2", "kill $(cat /run/strict.pid)");
+    }
+  },
+);
 
 describe("one hypervisor is unreachable", () => {
   beforeAll(() => link("down"));
@@ -101,7 +104,7 @@ describe("one hypervisor is unreachable", () => {
     beforeAll(() => unreachableRoute("add"));
     afterAll(() => unreachableRoute("del"));
 
-    test("with --continue-on-error the VMs of the other hypervisor converge", async () => {
+    soakTest("with --continue-on-error the VMs of the other hypervisor converge", async () => {
       const before = await bootId("kw1");
       await site.set({ "vms.kw1.restart": "while hv2 is away" });
       await failingUp("--continue-on-error");
@@ -131,48 +134,54 @@ function jump(hostKey: unknown): Record<string, unknown> {
   };
 }
 
-scenarios("another way to a host", 1, (test) => {
-  test("both hops are verified, and all connections use the jump host, also copies", async () => {
-    const before = await bootId("kw1");
-    await site.set({
-      ...jump(site.get("hypervisors.hv2.ssh.hostKey")),
-      "vms.kw1.memory": "208MiB",
-    });
-    // The refresh of this run still uses the recorded configuration.
-    await up();
-    const end = await journalEnd("hv1");
-    await site.set({
-      ...jump(site.get("hypervisors.hv2.ssh.hostKey")),
-      "vms.kw1.memory": "224MiB",
-    });
-    await up();
-    await expectNoChanges();
-    const gate = String(site.get("hypervisors.hv2.address"));
-    const logins = (await journalAfter("hv1", end, "_SYSTEMD_UNIT", "ssh.service")).filter((line) =>
-      line.startsWith("Accepted publickey"),
-    );
-    const straight = logins.filter((line) => !line.includes(` from ${gate} `));
-    // Only the login of this query.
-    expect(straight).toHaveLength(1);
-    expect(logins.length).toBeGreaterThan(2);
-    expect(await bootId("kw1")).not.toBe(before);
-  });
+describe("another way to a host", () => {
+  soakTest(
+    "both hops are verified, and all connections use the jump host, also copies",
+    async () => {
+      const before = await bootId("kw1");
+      await site.set({
+        ...jump(site.get("hypervisors.hv2.ssh.hostKey")),
+        "vms.kw1.memory": "208MiB",
+      });
+      // The refresh of this run still uses the recorded configuration.
+      await up();
+      const end = await journalEnd("hv1");
+      await site.set({
+        ...jump(site.get("hypervisors.hv2.ssh.hostKey")),
+        "vms.kw1.memory": "224MiB",
+      });
+      await up();
+      await expectNoChanges();
+      const gate = String(site.get("hypervisors.hv2.address"));
+      const logins = (await journalAfter("hv1", end, "_SYSTEMD_UNIT", "ssh.service")).filter(
+        (line) => line.startsWith("Accepted publickey"),
+      );
+      const straight = logins.filter((line) => !line.includes(` from ${gate} `));
+      // Only the login of this query.
+      expect(straight).toHaveLength(1);
+      expect(logins.length).toBeGreaterThan(2);
+      expect(await bootId("kw1")).not.toBe(before);
+    },
+  );
 
-  test("a jump host with a wrong key is rejected; the error has both fingerprints", async () => {
-    await site.set({
-      ...jump(OTHER_KEY),
-      "vms.kw1.restart": "through a jump host with a wrong key",
-    });
-    const before = await bootId("kw1");
-    const text = await failingUp();
-    expect(text).toMatch(/hv1 \(jump host\)/);
-    expect(text.match(/SHA256:[A-Za-z0-9+/]{43}/g)?.length).toBeGreaterThanOrEqual(2);
-    expect(await bootId("kw1")).toBe(before);
-    await site.reset();
-    await up();
-  });
+  soakTest(
+    "a jump host with a wrong key is rejected; the error has both fingerprints",
+    async () => {
+      await site.set({
+        ...jump(OTHER_KEY),
+        "vms.kw1.restart": "through a jump host with a wrong key",
+      });
+      const before = await bootId("kw1");
+      const text = await failingUp();
+      expect(text).toMatch(/hv1 \(jump host\)/);
+      expect(text.match(/SHA256:[A-Za-z0-9+/]{43}/g)?.length).toBeGreaterThanOrEqual(2);
+      expect(await bootId("kw1")).toBe(before);
+      await site.reset();
+      await up();
+    },
+  );
 
-  test("a user with sudo can do everything that root can", async () => {
+  soakTest("a user with sudo can do everything that root can", async () => {
     await on(
       "hv1",
       "useradd --create-home ops; install -d -m 0700 -o ops ~ops/.ssh; " +

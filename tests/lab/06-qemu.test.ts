@@ -15,7 +15,7 @@ import {
 } from "./lab";
 import { SiteCopy } from "./site";
 import { Gate, killedAt } from "./kill";
-import { SELECTION, sampled, scenarios } from "../selection";
+import { SELECTION, sampled, soakTest } from "../selection";
 
 const site = new SiteCopy();
 const HOST = "hv2";
@@ -126,8 +126,8 @@ describe("memoryTarget", () => {
     expect(await bootId("kq1")).toBe(before);
   });
 
-  scenarios("that is set", 1, (test) => {
-    test("is applied again when systemd itself restarts the VM", async () => {
+  describe("that is set", () => {
+    soakTest("is applied again when systemd itself restarts the VM", async () => {
       const before = await bootId("kq1");
       await on(HOST, "systemctl kill --signal=KILL --kill-who=main microvm@kq1");
       await until("kq1 comes back", 120, async () => {
@@ -137,14 +137,14 @@ describe("memoryTarget", () => {
       await awaitMemory(192);
     });
 
-    test("is applied again when the hypervisor boots", async () => {
+    soakTest("is applied again when the hypervisor boots", async () => {
       await reboot(HOST);
       await until("kq1 comes back", 180, () => bootId("kq1"));
       await awaitMemory(192);
       await expectNoChanges();
     });
 
-    test("that was changed on the host is drift, which up repairs", async () => {
+    soakTest("that was changed on the host is drift, which up repairs", async () => {
       await on(HOST, "echo 128 >/var/lib/pulumi-microvm/memory/kq1");
       expect(await preview()).toEqual({
         "MicroVm kq1": { op: "update", diff: ["memoryPending", "memoryTargetMiB"] },
@@ -155,7 +155,7 @@ describe("memoryTarget", () => {
     });
   });
 
-  test("can be removed, and the guest gets all of its memory back", async () => {
+  soakTest("can be removed, and the guest gets all of its memory back", async () => {
     const before = await bootId("kq1");
     await converge({ restart });
     await awaitMemory(256);
@@ -163,7 +163,7 @@ describe("memoryTarget", () => {
     expect(await bootId("kq1")).toBe(before);
   });
 
-  test("is a clear error for a VM whose runner has no control socket", async () => {
+  soakTest("is a clear error for a VM whose runner has no control socket", async () => {
     await site.set({ ...kq1({ restart }), "vms.kw2.memoryTarget": "128MiB" });
     expect(await failingUp()).toMatch(
       /memory target of kw2 cannot be applied: the VMM .* no control socket/,

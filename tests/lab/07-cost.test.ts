@@ -2,6 +2,7 @@
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { soakTest } from "../selection";
 import { benchSite } from "../../bench/site";
 import { checkout } from "../../lab/paths";
 import { hostKey } from "../../lab/ssh";
@@ -37,7 +38,7 @@ const preview = (): Promise<string> =>
 const up = (): Promise<string> =>
   ok(pulumi("up", "--yes", "--skip-preview", "--refresh", "--expect-no-changes", STACK));
 
-test("a run is one connection and one probe; 24 VMs cost as many processes as 2", async () => {
+soakTest("a run is one connection and one probe; 24 VMs cost as many processes as 2", async () => {
   const seen = new Map<number, Cost[]>();
   for (const vms of [2, 24]) {
     await converge(vms);
@@ -51,22 +52,27 @@ test("a run is one connection and one probe; 24 VMs cost as many processes as 2"
   expect(seen.get(24)).toEqual(seen.get(2));
 });
 
-test("a preview compiles nothing: all its Node processes load existing JavaScript", async () => {
-  const hook = join(directory, "loads.cjs");
-  const loads = join(directory, "loads");
-  writeFileSync(hook, RECORD_LOADS);
-  mkdirSync(loads);
-  const words = ["preview", "--refresh", "--expect-no-changes", "--non-interactive", STACK];
-  const settings = [`NODE_OPTIONS=--require=${hook}`, `LOADS=${loads}`];
-  await execute("env", ...settings, "pulumi", ...words);
+soakTest(
+  "a preview compiles nothing: all its Node processes load existing JavaScript",
+  async () => {
+    const hook = join(directory, "loads.cjs");
+    const loads = join(directory, "loads");
+    writeFileSync(hook, RECORD_LOADS);
+    mkdirSync(loads);
+    const words = ["preview", "--refresh", "--expect-no-changes", "--non-interactive", STACK];
+    const settings = [`NODE_OPTIONS=--require=${hook}`, `LOADS=${loads}`];
+    await execute("env", ...settings, "pulumi", ...words);
 
-  const files = readdirSync(loads).map((name) => readFileSync(join(loads, name), "utf8"));
-  const loaded = files.join("").split("\n");
-  expect(loaded).toContain(join(checkout, "bin", "index.js"));
-  expect(loaded).toContain(join(checkout, "bin", "provider", "main.js"));
-  // Pulumi's SDK loads typescript.js for its function serializer, but compiles nothing with it.
-  expect(loaded.filter((file) => /ts-node|\/_?tsc\b|@swc|esbuild|\.tsx?$/.test(file))).toEqual([]);
-});
+    const files = readdirSync(loads).map((name) => readFileSync(join(loads, name), "utf8"));
+    const loaded = files.join("").split("\n");
+    expect(loaded).toContain(join(checkout, "bin", "index.js"));
+    expect(loaded).toContain(join(checkout, "bin", "provider", "main.js"));
+    // Pulumi's SDK loads typescript.js for its function serializer, but compiles nothing with it.
+    expect(loaded.filter((file) => /ts-node|\/_?tsc\b|@swc|esbuild|\.tsx?$/.test(file))).toEqual(
+      [],
+    );
+  },
+);
 
 /** Records each loaded file at once, because a plugin can be ended at any time. */
 const RECORD_LOADS = `

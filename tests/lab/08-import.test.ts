@@ -12,7 +12,7 @@ import {
   up,
 } from "./lab";
 import { SiteCopy } from "./site";
-import { scenarios } from "../selection";
+import { soakTest } from "../selection";
 
 const site = new SiteCopy();
 const kw8 = {
@@ -91,7 +91,7 @@ test("import: true adopts the VM and its volumes without a stop of the VM", asyn
   await expectNoChanges();
 });
 
-scenarios("an import is refused, or undone", 1, (test) => {
+describe("an import is refused, or undone", () => {
   test("a VM that does not run its installed runner is not imported", async () => {
     await site.set({ "vms.kw8": kw8 });
     await forget();
@@ -109,22 +109,25 @@ scenarios("an import is refused, or undone", 1, (test) => {
     await expectNoChanges();
   });
 
-  test("an import is undone in the state, as the guide says; the VM goes on running", async () => {
-    const running = "systemctl show --property InvocationID --property ActiveState microvm@kw8";
-    const before = await on("hv2", running);
-    expect(before).toContain("ActiveState=active");
-    const all = await state();
-    for (const name of ["MicroVm kw8", "NixClosure kw8", "Volume kw8-var", "Volume kw8-extra"]) {
-      await ok(pulumi("state", "delete", all.get(name)?.urn ?? "", "--yes", STACK));
-    }
-    await site.reset();
-    await up();
-    await expectNoChanges();
-    expect(await on("hv2", running)).toBe(before);
+  soakTest(
+    "an import is undone in the state, as the guide says; the VM goes on running",
+    async () => {
+      const running = "systemctl show --property InvocationID --property ActiveState microvm@kw8";
+      const before = await on("hv2", running);
+      expect(before).toContain("ActiveState=active");
+      const all = await state();
+      for (const name of ["MicroVm kw8", "NixClosure kw8", "Volume kw8-var", "Volume kw8-extra"]) {
+        await ok(pulumi("state", "delete", all.get(name)?.urn ?? "", "--yes", STACK));
+      }
+      await site.reset();
+      await up();
+      await expectNoChanges();
+      expect(await on("hv2", running)).toBe(before);
 
-    // The records on the hypervisor still belong to this stack.
-    await site.set({ "vms.kw8": { ...kw8, import: true } });
-    await up();
-    expect(await on("hv2", running)).toBe(before);
-  });
+      // The records on the hypervisor still belong to this stack.
+      await site.set({ "vms.kw8": { ...kw8, import: true } });
+      await up();
+      expect(await on("hv2", running)).toBe(before);
+    },
+  );
 });

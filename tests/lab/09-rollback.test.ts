@@ -2,7 +2,7 @@
 import { journalEnd, mutations } from "./journal";
 import { bootId, expectNoChanges, failingUp, on, state, up } from "./lab";
 import { SiteCopy } from "./site";
-import { scenarios } from "../selection";
+import { soakTest } from "../selection";
 
 const site = new SiteCopy();
 beforeAll(async () => {
@@ -39,7 +39,7 @@ async function expectRolledBack(change: Record<string, unknown>, cause: RegExp):
 /** A share below a file: the VMM fails. */
 const IMPOSSIBLE = { source: "/srv/empty", mountPoint: "/usr/bin/env/lost" };
 
-scenarios("a changed VM does not come up", 1, (test) => {
+describe("a changed VM does not come up", () => {
   test("its unit fails", async () => {
     await on("hv1", "mkdir -p /srv/empty");
     await expectRolledBack(
@@ -48,7 +48,7 @@ scenarios("a changed VM does not come up", 1, (test) => {
     );
   });
 
-  test("its guest does not answer in time", async () => {
+  soakTest("its guest does not answer in time", async () => {
     await on("hv1", "mkdir -p /srv/empty");
     await expectRolledBack(
       {

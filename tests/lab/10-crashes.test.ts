@@ -21,7 +21,7 @@ import { answers, cancel, expectNoChanges, on, reboot, state, until, up } from "
 import type { Started } from "./lab";
 import { SiteCopy } from "./site";
 import { stepsUpTo } from "../sample";
-import { sampled, scenarios } from "../selection";
+import { sampled, soakTest } from "../selection";
 
 const site = new SiteCopy();
 const gate = new Gate("hv2");
@@ -146,8 +146,8 @@ const CTRL_C_TWICE: Cut = {
 };
 const LINKS_CUT: Cut = { act: () => cutLinks("hv2"), ends: false };
 
-scenarios("the provider is killed", 1, (test) => {
-  test("at each step of a create", async () => {
+describe("the provider is killed", () => {
+  soakTest("at each step of a create", async () => {
     expect(await cutAtEachStep("create", {}, there, killed(PROVIDER))).toBe(8);
   });
 
@@ -156,7 +156,7 @@ scenarios("the provider is killed", 1, (test) => {
     expect(steps).toBeGreaterThanOrEqual(2);
   });
 
-  test("at each step of a live switch", async () => {
+  soakTest("at each step of a live switch", async () => {
     const switched = { "vms.kw7": { ...kw7, network: { nameservers: ["198.18.0.53"] } } };
     const steps = await cutAtEachStep("live switch", there, switched, killed(PROVIDER));
     expect(steps).toBeGreaterThanOrEqual(3);
@@ -201,7 +201,7 @@ scenarios("the provider is killed", 1, (test) => {
     test(`at ${title}`, run);
   }
 
-  test("at each step of a delete", async () => {
+  soakTest("at each step of a delete", async () => {
     const steps = await cutAtEachStep("delete", there, {}, killed(PROVIDER));
     expect(steps).toBeGreaterThanOrEqual(3);
   });
@@ -221,7 +221,7 @@ scenarios("the provider is killed", 1, (test) => {
     await expectOnce(end);
   }
 
-  test("while its operation waits for the host's lock", async () => {
+  soakTest("while its operation waits for the host's lock", async () => {
     const end = await journalEnd("hv2");
     const lock = "flock /run/pulumi-microvm/locks/host sleep infinity";
     await on("hv2", `systemd-run -q -E PATH --unit=test-lock ${lock}`);
@@ -231,7 +231,7 @@ scenarios("the provider is killed", 1, (test) => {
     await expectCreated(end);
   });
 
-  test("while its VM starts", async () => {
+  soakTest("while its VM starts", async () => {
     const end = await journalEnd("hv2");
     const unit = "/run/systemd/system/microvm@kw7.service.d";
     const waits = 'ExecStartPre=/bin/sh -c "until [ -e /run/go ]; do sleep 0.1; done"';
@@ -248,7 +248,7 @@ scenarios("the provider is killed", 1, (test) => {
     await on("hv2", "rm /run/go");
   });
 
-  test("while a host is released, and while it is claimed again", async () => {
+  soakTest("while a host is released, and while it is claimed again", async () => {
     await killedAt(gate, "releasing this host", "destroy");
     expect([...(await state()).keys()]).toEqual([]);
     await killedAt(gate, "claiming this host");
@@ -259,17 +259,17 @@ scenarios("the provider is killed", 1, (test) => {
 /** Steps of a create: the volume, and the start of the VM. */
 const FIRST_AND_LAST = [1, 8];
 
-scenarios("a run is cut in another way", 1, (test) => {
-  test("it continues after lost connections", async () => {
+describe("a run is cut in another way", () => {
+  soakTest("it continues after lost connections", async () => {
     expect(await cutAtEachStep("links", {}, there, LINKS_CUT)).toBe(8);
   });
 
-  test("it continues after a restart of sshd", async () => {
+  soakTest("it continues after a restart of sshd", async () => {
     const restarted: Cut = { act: () => cutLinks("hv2", "systemctl restart ssh"), ends: false };
     await cutAt(8, there, restarted);
   });
 
-  test("it continues while systemd re-executes itself, and misses nothing there", async () => {
+  soakTest("it continues while systemd re-executes itself, and misses nothing there", async () => {
     await reset(there);
     // Ends with the file: `systemctl stop` may get no answer.
     await on(
@@ -296,9 +296,9 @@ scenarios("a run is cut in another way", 1, (test) => {
       ["the provider ends when the engine is killed", killed(ENGINE)],
     ];
     for (const [title, cut] of cuts) {
-      test(`${title} at step ${step}`, () => cutAt(step, there, cut));
+      soakTest(`${title} at step ${step}`, () => cutAt(step, there, cut));
     }
-    test(`the next up continues after a reboot at step ${step}`, () => rebootAt(step));
+    soakTest(`the next up continues after a reboot at step ${step}`, () => rebootAt(step));
   }
 });
 

@@ -3,7 +3,7 @@ import { CountedNix } from "../nix/countedNix";
 import { journalEnd, mutations } from "./journal";
 import { STACK, bootId, expectNoChanges, failingUp, on, preview, pulumi, up } from "./lab";
 import { FlakeCopy, SiteCopy } from "./site";
-import { scenarios } from "../selection";
+import { soakTest } from "../selection";
 
 const VMS = ["kc1", "kw1", "kw2"];
 
@@ -60,8 +60,8 @@ test("a second run evaluates nothing", async () => {
 const broken =
   'if [ "$machineName" = kw1 ]; then sleep 15; echo no such kernel module >&2; exit 3; fi';
 
-scenarios("a change of the flake", 1, (test) => {
-  test("packages alone cause no change; with a changed closure they are shown", async () => {
+describe("a change of the flake", () => {
+  soakTest("packages alone cause no change; with a changed closure they are shown", async () => {
     // Changes only the flake's output, not a system.
     const tell = (version: string): void =>
       flake.insert(
@@ -84,7 +84,7 @@ scenarios("a change of the flake", 1, (test) => {
     expect(await boots()).toEqual(before);
   });
 
-  test("a flake that does not evaluate is one error, and nothing is changed", async () => {
+  soakTest("a flake that does not evaluate is one error, and nothing is changed", async () => {
     const ends = await Promise.all(["hv1", "hv2"].map(journalEnd));
     flake.insert("flake.nix", "pulumiMicrovm = {", " version =");
     const text = await failingUp();
@@ -101,23 +101,26 @@ scenarios("a change of the flake", 1, (test) => {
     expect(await mutations("hv2", ends[1] ?? "")).toEqual([]);
   });
 
-  test("with --continue-on-error, VMs converge beside a runner that does not build", async () => {
-    const [kc1, kw1, kw2] = await installed();
-    const boot = await bootId("kw1");
-    flake.changeRunners(broken);
-    // The SDK adds an error of the program for resources that were not registered.
-    expect(failures(await failingUp("--continue-on-error"))).toContainEqual(
-      expect.stringMatching(/NixClosure \(kw1\):\n.*no such kernel module/s),
-    );
-    expect(await currentOf("kw1")).toBe(kw1);
-    expect(await bootId("kw1")).toBe(boot);
-    expect(await currentOf("kc1")).not.toBe(kc1);
-    expect(await currentOf("kw2")).not.toBe(kw2);
-    await site.reset();
-    await up();
-  });
+  soakTest(
+    "with --continue-on-error, VMs converge beside a runner that does not build",
+    async () => {
+      const [kc1, kw1, kw2] = await installed();
+      const boot = await bootId("kw1");
+      flake.changeRunners(broken);
+      // The SDK adds an error of the program for resources that were not registered.
+      expect(failures(await failingUp("--continue-on-error"))).toContainEqual(
+        expect.stringMatching(/NixClosure \(kw1\):\n.*no such kernel module/s),
+      );
+      expect(await currentOf("kw1")).toBe(kw1);
+      expect(await bootId("kw1")).toBe(boot);
+      expect(await currentOf("kc1")).not.toBe(kc1);
+      expect(await currentOf("kw2")).not.toBe(kw2);
+      await site.reset();
+      await up();
+    },
+  );
 
-  test("a full disk during a copy to a host is one error, and no VM changes", async () => {
+  soakTest("a full disk during a copy to a host is one error, and no VM changes", async () => {
     await on(
       "hv1",
       "mkdir -p /run/small && mount -t tmpfs -o size=4m tmpfs /run/small && " +
@@ -150,7 +153,7 @@ scenarios("a change of the flake", 1, (test) => {
   });
 });
 
-test("a runner that does not build fails the run with its log, and no VM changes", async () => {
+soakTest("a runner that does not build fails the run with its log, and no VM changes", async () => {
   const before = await boots();
   const runners = await installed();
   flake.changeRunners(broken);

@@ -15,7 +15,7 @@ import {
   current,
   guests,
 } from "./ownSystem";
-import { scenarios } from "../selection";
+import { soakTest } from "../selection";
 import { systemCrashes } from "./systemCrashes";
 
 const own = new OwnSystem();
@@ -61,7 +61,7 @@ test("a new login confirms a switch, which becomes the default; VMs keep running
   await expectNoChanges();
 });
 
-scenarios("a bad system is rolled back", 1, (test) => {
+describe("a bad system is rolled back", () => {
   /** The host waits so long for a login that never comes. */
   const UNREACHABLE = { confirmTimeout: "15s" };
   let before: string;
@@ -89,7 +89,7 @@ scenarios("a bad system is rolled back", 1, (test) => {
     expect(outputs?.["rolledBack"]).not.toBe(before);
   }
 
-  test("whose switch-to-configuration fails; the error explains the exit code", async () => {
+  soakTest("whose switch-to-configuration fails; the error explains the exit code", async () => {
     await want(`echo the disk is on fire >&2; exit 1\n`);
     const text = await failingUp();
     expect(text).toMatch(/exit code 4: units failed.*The host rolled back to/s);
@@ -99,7 +99,7 @@ scenarios("a bad system is rolled back", 1, (test) => {
     await expectToldBack();
   });
 
-  test("whose switch hangs", async () => {
+  soakTest("whose switch hangs", async () => {
     await want("sleep infinity\n", { switchTimeout: "20s" });
     expect(await failingUp()).toMatch(/did not end within 20 s.*The host rolled back to/s);
     await expectToldBack();
@@ -111,13 +111,13 @@ scenarios("a bad system is rolled back", 1, (test) => {
     await expectToldBack();
   });
 
-  test("that stops sshd", async () => {
+  soakTest("that stops sshd", async () => {
     await want("systemctl stop ssh.service\n", UNREACHABLE);
     expect(await failingUp()).toMatch(/was not confirmed: .*The host rolled back to/s);
     await expectToldBack();
   });
 
-  test("whose operator is killed during the switch", async () => {
+  soakTest("whose operator is killed during the switch", async () => {
     const waits = "timeout 60 sh -c 'until [ -e /run/killed ]; do sleep 0.2; done'";
     const bad = `# nobody confirms this system\n${GOOD}${waits}\n`;
     await on("hv1", "rm -f /run/killed");
@@ -155,7 +155,7 @@ scenarios("a bad system is rolled back", 1, (test) => {
 
 systemCrashes(own);
 
-scenarios("a system with another kernel", 1, (test) => {
+describe("a system with another kernel", () => {
   beforeEach(async () => {
     flake.reset();
     await want(GOOD, { rebootPolicy: "ifRequired" });
@@ -164,47 +164,53 @@ scenarios("a system with another kernel", 1, (test) => {
     await until("the guests", 120, guests);
   });
 
-  test("is activated without a reboot, and a warning says that a reboot is required", async () => {
-    const boot = await bootOf();
-    const before = await guests();
-    setKernel("lab kernel 2");
-    await want(GOOD);
-    expect((await pulumi("preview", STACK)).text).toMatch(
-      /hv1: system .* -> .*; kernel or initrd changes: reboot the host yourself/,
-    );
-    expect(await up()).toMatch(/warning: hv1: reboot required/);
-    expect((await state()).get("NixosSystem hv1")?.outputs).toMatchObject({
-      rebootRequired: true,
-    });
-    const { text } = await pulumi("preview", "--expect-no-changes", STACK);
-    expect(text).toMatch(/warning: hv1: reboot required/);
-    expect(await bootOf()).toBe(boot);
-    expect(await guests()).toEqual(before);
-  });
+  soakTest(
+    "is activated without a reboot, and a warning says that a reboot is required",
+    async () => {
+      const boot = await bootOf();
+      const before = await guests();
+      setKernel("lab kernel 2");
+      await want(GOOD);
+      expect((await pulumi("preview", STACK)).text).toMatch(
+        /hv1: system .* -> .*; kernel or initrd changes: reboot the host yourself/,
+      );
+      expect(await up()).toMatch(/warning: hv1: reboot required/);
+      expect((await state()).get("NixosSystem hv1")?.outputs).toMatchObject({
+        rebootRequired: true,
+      });
+      const { text } = await pulumi("preview", "--expect-no-changes", STACK);
+      expect(text).toMatch(/warning: hv1: reboot required/);
+      expect(await bootOf()).toBe(boot);
+      expect(await guests()).toEqual(before);
+    },
+  );
 
-  test("is booted with rebootPolicy: ifRequired; VMs stop in order and start again", async () => {
-    const boot = await bootOf();
-    const before = await guests();
-    const end = await journalEnd("hv1");
-    setKernel("lab kernel 2");
-    await want(GOOD, { rebootPolicy: "ifRequired" });
-    expect((await pulumi("preview", STACK)).text).toMatch(
-      /hv1: .*reboots: kernel or initrd changes; its VMs stop/,
-    );
-    await up();
-    expect(await bootOf()).not.toBe(boot);
-    expect(await booted()).toBe(await current());
-    expect(await on("hv1", DEFAULT_ENTRY)).toContain(`${await current()}/init`);
-    const stops = (await mutations("hv1", end)).filter((line) => line.startsWith("stopping "));
-    // VMs without a role stop in the order of their names.
-    expect(stops).toEqual(["stopping kc1 for the reboot", "stopping kw1 for the reboot"]);
-    await awaitVms();
-    const after = await until("the guests", 60, guests);
-    expect(after.every((id) => !before.includes(id))).toBe(true);
-    await expectNoChanges();
-  });
+  soakTest(
+    "is booted with rebootPolicy: ifRequired; VMs stop in order and start again",
+    async () => {
+      const boot = await bootOf();
+      const before = await guests();
+      const end = await journalEnd("hv1");
+      setKernel("lab kernel 2");
+      await want(GOOD, { rebootPolicy: "ifRequired" });
+      expect((await pulumi("preview", STACK)).text).toMatch(
+        /hv1: .*reboots: kernel or initrd changes; its VMs stop/,
+      );
+      await up();
+      expect(await bootOf()).not.toBe(boot);
+      expect(await booted()).toBe(await current());
+      expect(await on("hv1", DEFAULT_ENTRY)).toContain(`${await current()}/init`);
+      const stops = (await mutations("hv1", end)).filter((line) => line.startsWith("stopping "));
+      // VMs without a role stop in the order of their names.
+      expect(stops).toEqual(["stopping kc1 for the reboot", "stopping kw1 for the reboot"]);
+      await awaitVms();
+      const after = await until("the guests", 60, guests);
+      expect(after.every((id) => !before.includes(id))).toBe(true);
+      await expectNoChanges();
+    },
+  );
 
-  test("is not booted if a VM does not build: neither VMs nor the host stop", async () => {
+  soakTest("is not booted if a VM does not build: neither VMs nor the host stop", async () => {
     const boot = await bootOf();
     const before = await current();
     const guestsBefore = await guests();
@@ -238,7 +244,7 @@ scenarios("a system with another kernel", 1, (test) => {
     await awaitVms();
   }
 
-  test("that does not boot: the host comes back on the previous system", async () => {
+  soakTest("that does not boot: the host comes back on the previous system", async () => {
     const before = await booted();
     setKernel("lab kernel 3");
     flake.write("hypervisor/init.sh", "#!/bin/sh\necho no root >&2\nexit 1\n");
@@ -246,7 +252,7 @@ scenarios("a system with another kernel", 1, (test) => {
     await expectComeBack(before, /the boot of .* failed; it came back on /);
   });
 
-  test("that boots without SSH: the host rolls back", async () => {
+  soakTest("that boots without SSH: the host rolls back", async () => {
     const before = await booted();
     setKernel("lab kernel 4");
     const isBooted =

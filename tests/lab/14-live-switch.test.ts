@@ -3,7 +3,7 @@ import { journalEnd, mutations } from "./journal";
 import { bootId, expectNoChanges, failingUp, on, previewText, state, until, up } from "./lab";
 import type { Started } from "./lab";
 import { FlakeCopy, SiteCopy } from "./site";
-import { scenarios } from "../selection";
+import { soakTest } from "../selection";
 import { PROVIDER, gone, killOperator, signal, startUp } from "./kill";
 
 const site = new SiteCopy();
@@ -57,20 +57,23 @@ test("a changed package switches all guests live, as the preview announced", asy
   expect(await bootId("kw1")).not.toBe(before[1]);
 });
 
-test("changed memory restarts only the VMs with that memory, and the reason is shown", async () => {
-  const before = await boots();
-  await site.set({ ...base, "profiles.worker.memory": "208MiB" });
-  const text = await previewText();
-  expect(text).toContain("kw1: restarts: the hardware changes");
-  expect(text).toContain("kw2: restarts: the hardware changes");
-  expect(text).not.toMatch(/kc1: (restarts|live|closure)/);
-  await up();
-  const after = await boots();
-  expect(after.map((boot, i) => boot === before[i])).toEqual([true, false, false]);
-  await expectNoChanges();
-});
+soakTest(
+  "changed memory restarts only the VMs with that memory, and the reason is shown",
+  async () => {
+    const before = await boots();
+    await site.set({ ...base, "profiles.worker.memory": "208MiB" });
+    const text = await previewText();
+    expect(text).toContain("kw1: restarts: the hardware changes");
+    expect(text).toContain("kw2: restarts: the hardware changes");
+    expect(text).not.toMatch(/kc1: (restarts|live|closure)/);
+    await up();
+    const after = await boots();
+    expect(after.map((boot, i) => boot === before[i])).toEqual([true, false, false]);
+    await expectNoChanges();
+  },
+);
 
-scenarios("updatePolicy", 1, (test) => {
+describe("updatePolicy", () => {
   const policy = (how: string, nameserver: string): Record<string, unknown> => ({
     ...base,
     "vms.kw1.updatePolicy": how,
@@ -81,7 +84,7 @@ scenarios("updatePolicy", 1, (test) => {
     await up();
   });
 
-  test("restart: the VM restarts even if a live switch is possible", async () => {
+  soakTest("restart: the VM restarts even if a live switch is possible", async () => {
     const before = await boots();
     await site.set(policy("restart", "198.18.0.53"));
     expect(await previewText()).toContain("kw1: restarts: updatePolicy is restart");
@@ -90,7 +93,7 @@ scenarios("updatePolicy", 1, (test) => {
     await expectNoChanges();
   });
 
-  test("onNextBoot: the system is installed and runs after the VM's next start", async () => {
+  soakTest("onNextBoot: the system is installed and runs after the VM's next start", async () => {
     const before = await boots();
     const running = await systemOf("kw1");
     await site.set(policy("onNextBoot", "198.18.0.54"));
@@ -190,7 +193,7 @@ async function inTheMiddle(): Promise<Started> {
 
 const goOn = (): Promise<string> => on("kw1", "touch /run/go-on");
 
-scenarios("a switch that fails or is disturbed", 1, (test) => {
+describe("a switch that fails or is disturbed", () => {
   beforeEach(async () => {
     flake.setFaults({});
     await site.set(base);
@@ -198,10 +201,10 @@ scenarios("a switch that fails or is disturbed", 1, (test) => {
   });
 
   for (const [what, fault, limit, how, cause] of FAULTS) {
-    test(`if it ${what}, it is rolled back`, () => expectBack(fault, limit, how, cause));
+    soakTest(`if it ${what}, it is rolled back`, () => expectBack(fault, limit, how, cause));
   }
 
-  test("a switch that cannot log in restarts nothing, and the next up does it", async () => {
+  soakTest("a switch that cannot log in restarts nothing, and the next up does it", async () => {
     const before = await boots();
     const runner = await currentOf("kw1");
     // sshd does not take keys from a file that others may write.
@@ -223,7 +226,7 @@ scenarios("a switch that fails or is disturbed", 1, (test) => {
     await expectNoChanges();
   });
 
-  test("after the operator is killed during a switch, the next up continues live", async () => {
+  soakTest("after the operator is killed during a switch, the next up continues live", async () => {
     const before = await boots();
     const running = await inTheMiddle();
     await gone(signal(running, PROVIDER, "SIGKILL"));
@@ -237,7 +240,7 @@ scenarios("a switch that fails or is disturbed", 1, (test) => {
     await expectNoChanges();
   });
 
-  test("without a next up, the guest rolls back by itself", async () => {
+  soakTest("without a next up, the guest rolls back by itself", async () => {
     await site.set({ ...base, "vms.kw1.switchTimeout": "45s" });
     await up();
     const before = await boots();
@@ -261,7 +264,7 @@ scenarios("a switch that fails or is disturbed", 1, (test) => {
     await expectNoChanges();
   });
 
-  test("a guest that runs another system is drift, and up switches it back live", async () => {
+  soakTest("a guest that runs another system is drift, and up switches it back live", async () => {
     const before = await boots();
     const wanted = await systemOf("kw1");
     const other = `/nix/store/${"0".repeat(32)}-other`;

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { checkout } from "../../lab/paths";
 import { Gate, startUp } from "./kill";
 import { GOOD, bootOf, guests } from "./ownSystem";
-import { scenarios } from "../selection";
+import { soakTest } from "../selection";
 import { journalEnd, mutations } from "./journal";
 import {
   STACK_NAME,
@@ -111,7 +111,7 @@ describe("two stacks that share hv1", () => {
     await setTheirs({});
   });
 
-  test("the host is switched but not rebooted while a VM of the other stack runs", async () => {
+  soakTest("the host is switched but not rebooted while a VM of the other stack runs", async () => {
     const boot = await bootOf();
     const before = [...(await guests()), await bootId("kx1")];
     flake.write("hypervisor/start.sh", GOOD);
@@ -135,8 +135,8 @@ describe("two stacks that share hv1", () => {
   });
 });
 
-scenarios("two runs at once", 1, (test) => {
-  test("of two operators of one stack, one converges and the other is refused", async () => {
+describe("two runs at once", () => {
+  soakTest("of two operators of one stack, one converges and the other is refused", async () => {
     const gate = new Gate("hv2");
     await gate.install();
     try {
@@ -159,23 +159,26 @@ scenarios("two runs at once", 1, (test) => {
     }
   });
 
-  test("of two operations on one host, the second waits for the lock and reports it", async () => {
-    await on(
-      "hv2",
-      "systemd-run -q -E PATH --unit=another-operator " +
-        "flock /run/pulumi-microvm/locks/host sleep infinity",
-    );
-    await site.set({ "vms.kw2.restart": "behind another" });
-    const running = startUp();
-    let ended = false;
-    void running.ended.finally(() => (ended = true));
-    try {
-      await running.printed(/kw2 .*waiting for the lock of host/);
-      expect(ended).toBe(false);
-    } finally {
-      await on("hv2", "systemctl stop another-operator");
-    }
-    await ok(running.ended);
-    await expectNoChanges();
-  });
+  soakTest(
+    "of two operations on one host, the second waits for the lock and reports it",
+    async () => {
+      await on(
+        "hv2",
+        "systemd-run -q -E PATH --unit=another-operator " +
+          "flock /run/pulumi-microvm/locks/host sleep infinity",
+      );
+      await site.set({ "vms.kw2.restart": "behind another" });
+      const running = startUp();
+      let ended = false;
+      void running.ended.finally(() => (ended = true));
+      try {
+        await running.printed(/kw2 .*waiting for the lock of host/);
+        expect(ended).toBe(false);
+      } finally {
+        await on("hv2", "systemctl stop another-operator");
+      }
+      await ok(running.ended);
+      await expectNoChanges();
+    },
+  );
 });

@@ -10,7 +10,7 @@ import { Gate, PROVIDER, cutLinks, gone, processesBelow, send, startUp } from ".
 import { STACK, STACK_NAME, destroy, expectNoChanges, ok, on, pulumi, state, up } from "./lab";
 import { SiteCopy } from "./site";
 import { Command } from "./modelCommand";
-import { SOAK } from "../selection";
+import { soakDescribe } from "../selection";
 
 const ROWS = 4;
 const MOST_COMMANDS = 12;
@@ -188,7 +188,7 @@ const commands = [
     .map(([name, script]) => new Command<World>(`drift: ${name}`, () => on("hv2", script))),
 ];
 
-(SOAK ? describe : describe.skip)("one VM", () => {
+soakDescribe("one VM", () => {
   beforeAll(async () => {
     await site.converge();
     await gate.install();

@@ -9,7 +9,7 @@ import { effectOn, kindOf } from "../../contract/changes/kinds";
 import type { Effect, VmState } from "../../contract/changes/effects";
 import { SITE_KEYS } from "../../contract/changes/siteKeys";
 import { checkout } from "../../lab/paths";
-import { SELECTION, SOAK, sampled } from "../selection";
+import { soakDescribe, soakTest } from "../selection";
 import { journalEnd, mutations } from "./journal";
 import {
   STACK,
@@ -220,10 +220,9 @@ const title = ({ key, vm = "running" }: Row, index: number): string => `${key}, 
 const ofCluster = ({ key }: Row): boolean =>
   /^cluster(\.|$)/.test(key) || ["vms.*.role", "vms.*.labels.*"].includes(key);
 
-/** `table`: selects the sample, so a renamed table has another one. */
-function testRows(table: string, rows: Row[]): void {
+function testRows(rows: Row[]): void {
   const titled = rows.map((row, index): [string, Row] => [title(row, index), row]);
-  test.each(sampled(table, titled, 1))(`%s (${SELECTION})`, async (_, row) => {
+  soakTest.each(titled)("%s", async (_, row) => {
     await changeAndBack(row);
   });
 }
@@ -232,14 +231,11 @@ describe("a site without a cluster", () => {
   beforeAll(begin);
   afterAll(end);
 
-  testRows(
-    "promises",
-    ROWS.filter((row) => !ofCluster(row)),
-  );
+  testRows(ROWS.filter((row) => !ofCluster(row)));
 });
 
 // kw1 is a member of a cluster that was founded.
-(SOAK ? describe : describe.skip)("a site with a cluster", () => {
+soakDescribe("a site with a cluster", () => {
   awaitBuilt("k0s");
   beforeAll(async () => {
     await releaseHosts();
@@ -251,7 +247,7 @@ describe("a site without a cluster", () => {
     await end();
   });
 
-  testRows("changes of a cluster", ROWS.filter(ofCluster));
+  testRows(ROWS.filter(ofCluster));
 });
 
 async function changeAndBack(row: Row): Promise<void> {

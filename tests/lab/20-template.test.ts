@@ -3,6 +3,7 @@ import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, statSync } f
 import { renameSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
+import { soakTest } from "../selection";
 import { checkout } from "../../lab/paths";
 import { FIRST_UP, LATER_STEPS, planOf } from "../../lab/walkthrough/steps";
 import type { Stage } from "../../lab/walkthrough/steps";
@@ -152,7 +153,7 @@ test("a linked package works, with a copy of Pulumi's SDK of its own", async () 
   renameSync(elsewhere, installed);
 });
 
-test("a link to a big tree is reported", async () => {
+soakTest("a link to a big tree is reported", async () => {
   const link = join(user.directory, "result");
   symlinkSync(join(checkout, "node_modules"), link);
   const text = await ok(user.pulumi(["preview"]));

@@ -2,6 +2,7 @@
  * Reports of real previews. With RECORD_PREVIEWS=1 it also records them for tests/unit/cli, which
  * renders the recordings as comments.
  */
+import { soakTest } from "../selection";
 import { buildPreview } from "../../cli/preview/build";
 import type { Preview } from "../../cli/preview/build";
 import { execFileSync } from "node:child_process";
@@ -114,7 +115,7 @@ describe("a plan does not depend on the cache of evaluations", () => {
   const evaluations = (cache: string): string[] =>
     readdirSync(join(directory, cache, "pulumi-microvm", "evaluations"));
 
-  test("apply accepts a cold preview with a warm cache, and the reverse", async () => {
+  soakTest("apply accepts a cold preview with a warm cache, and the reverse", async () => {
     const isRunning = async (): Promise<unknown> =>
       (await state()).get("MicroVm kw2")?.outputs?.["running"];
     // With a cached evaluation, which leaves no provider of `command` in the state.

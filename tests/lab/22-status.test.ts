@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
+import { soakTest } from "../selection";
 import type { Status } from "../../cli/report/status";
 import { checkout } from "../../lab/paths";
 import { journalEnd, mutations } from "./journal";
@@ -39,7 +40,7 @@ test("nothing to tell, then a VM that was stopped by hand; status changes nothin
   }
 });
 
-test("a hypervisor that is away", async () => {
+soakTest("a hypervisor that is away", async () => {
   await unreachableRoute("add");
   try {
     const { code, found } = await status();

@@ -5,7 +5,7 @@
 import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { SOAK } from "../selection";
+import { soakDescribe } from "../selection";
 import { gone, signal, terminate } from "./kill";
 import { bootId, ok, releaseHosts, removeVolumes, start } from "./lab";
 import type { Started } from "./lab";
@@ -13,7 +13,7 @@ import { UserRepository } from "./userRepository";
 
 const LOCKED = /the stack is currently locked by 1 lock\(s\)[^]*\.pulumi\/locks\//;
 
-(SOAK ? describe : describe.skip)("state in an S3-compatible store", () => {
+soakDescribe("state in an S3-compatible store", () => {
   const scratch = mkdtempSync(join(tmpdir(), "pulumi-microvm-state-"));
   const passphrase = join(scratch, "passphrase");
   const user = new UserRepository();

@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { z } from "zod";
 import { checkout } from "../../lab/paths";
-import { SOAK } from "../selection";
+import { soakTest } from "../selection";
 import { execute, lab, ok } from "./lab";
 
 const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-sdk-"));
@@ -32,7 +32,7 @@ test("pulumi package get-schema prints the schema, with its types and secrets", 
   });
 });
 
-(SOAK ? test : test.skip)(
+soakTest(
   "the SDKs for Go and Python compile",
   async () => {
     await ok(lab(["sdk", directory, MODULE], await schema()));

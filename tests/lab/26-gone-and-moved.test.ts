@@ -3,7 +3,7 @@
  * hypervisors, VMs and volumes.
  */
 import { z } from "zod";
-import { scenarios } from "../selection";
+import { soakTest } from "../selection";
 import { journalEnd, mutations } from "./journal";
 import {
   STACK,
@@ -56,35 +56,38 @@ describe("forget: true", () => {
   });
 });
 
-scenarios("a VM that moves, is shared or is imported", 1, (test) => {
-  test("the address of a running VM is refused; a VM moves as the error describes", async () => {
-    const kw2 = fields.parse(site.get("vms.kw2"));
-    const before = await bootId("kw2");
-    const end = await journalEnd("hv2");
-    await site.set({ "vms.kw2": undefined, "vms.kw9": kw2 });
-    const text = await failingPreview();
-    expect(text).toContain("kw9: VM kw2 runs on hv2 with the address 198.18.0.32");
-    expect(text).toContain("renamedFrom: kw2");
-    await site.set({ "vms.kw2": { ...kw2, hypervisor: "hv1" } });
-    expect(await failingUp()).toContain("Remove the VM from the site, run up, and add it there");
-    expect(await bootId("kw2")).toBe(before);
-    expect(await mutations("hv2", end)).toEqual([]);
+describe("a VM that moves, is shared or is imported", () => {
+  soakTest(
+    "the address of a running VM is refused; a VM moves as the error describes",
+    async () => {
+      const kw2 = fields.parse(site.get("vms.kw2"));
+      const before = await bootId("kw2");
+      const end = await journalEnd("hv2");
+      await site.set({ "vms.kw2": undefined, "vms.kw9": kw2 });
+      const text = await failingPreview();
+      expect(text).toContain("kw9: VM kw2 runs on hv2 with the address 198.18.0.32");
+      expect(text).toContain("renamedFrom: kw2");
+      await site.set({ "vms.kw2": { ...kw2, hypervisor: "hv1" } });
+      expect(await failingUp()).toContain("Remove the VM from the site, run up, and add it there");
+      expect(await bootId("kw2")).toBe(before);
+      expect(await mutations("hv2", end)).toEqual([]);
 
-    await site.set({ "vms.kw2": undefined });
-    await up();
-    await site.set({ "vms.kw2": { ...kw2, hypervisor: "hv1" } });
-    await up();
-    await expectNoChanges();
-    expect(await on("hv1", "systemctl is-active microvm@kw2")).toBe("active");
-    expect(await on("hv2", "systemctl is-active microvm@kw2 || true")).toBe("inactive");
+      await site.set({ "vms.kw2": undefined });
+      await up();
+      await site.set({ "vms.kw2": { ...kw2, hypervisor: "hv1" } });
+      await up();
+      await expectNoChanges();
+      expect(await on("hv1", "systemctl is-active microvm@kw2")).toBe("active");
+      expect(await on("hv2", "systemctl is-active microvm@kw2 || true")).toBe("inactive");
 
-    // Back by the same way, to the disk that it had there.
-    await site.set({ "vms.kw2": undefined });
-    await up();
-    await site.reset();
-    await up();
-    await on("hv1", "rm -rf /var/lib/microvms/kw2 /var/lib/pulumi-microvm/volumes/kw2.*");
-  });
+      // Back by the same way, to the disk that it had there.
+      await site.set({ "vms.kw2": undefined });
+      await up();
+      await site.reset();
+      await up();
+      await on("hv1", "rm -rf /var/lib/microvms/kw2 /var/lib/pulumi-microvm/volumes/kw2.*");
+    },
+  );
 
   test("a volume gets another name and keeps its data, and gets the old one back", async () => {
     const image = "/var/lib/microvms/kw1/var.img";
@@ -103,7 +106,7 @@ scenarios("a VM that moves, is shared or is imported", 1, (test) => {
     expect(await on("hv1", "ls /var/lib/pulumi-microvm/volumes")).not.toContain("kw1.data");
   });
 
-  test("a share without its directory is told before the VM stops", async () => {
+  soakTest("a share without its directory is told before the VM stops", async () => {
     const before = await bootId("kw1");
     const share = { source: "/srv/none", mountPoint: "/mnt/none" };
     await site.set({ "vms.kw1.shares": { none: share } });
@@ -117,7 +120,7 @@ scenarios("a VM that moves, is shared or is imported", 1, (test) => {
     await expectNoChanges();
   });
 
-  test("a VM that was switched live is imported as it runs", async () => {
+  soakTest("a VM that was switched live is imported as it runs", async () => {
     const flake = new FlakeCopy();
     const base = { flake: flake.reference };
     const kw8 = {
@@ -164,7 +167,7 @@ const kw1RenamedTo = (name: string, more: object): Record<string, unknown> => ({
   [`vms.${name}`]: { ...fields.parse(site.get("vms.kw1")), ...more },
 });
 
-scenarios("a rename", 1, (test) => {
+describe("a rename", () => {
   test("a renamed VM restarts once and keeps its data, also when renamed back", async () => {
     await on("kw1", `echo precious > ${WRITTEN}; sync`);
     const others = [await bootId("kc1"), await bootId("kw2")];
@@ -206,7 +209,7 @@ scenarios("a rename", 1, (test) => {
     volumes: { var: { label: "kw1-var" } },
   });
 
-  test("a hypervisor is renamed and renamed back while its VM runs", async () => {
+  soakTest("a hypervisor is renamed and renamed back while its VM runs", async () => {
     const before = await bootId("kw2");
     const end = await journalEnd("hv2");
     const host = fields.parse(site.get("hypervisors.hv2"));

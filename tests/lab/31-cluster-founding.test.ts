@@ -28,7 +28,6 @@ import {
 } from "./lab";
 import { SiteCopy } from "./site";
 import { recorded } from "./previewRecording";
-import { scenarios } from "../selection";
 
 const site = new SiteCopy();
 const ONE = clusterSite({ controllers: 1, workers: 0 });
@@ -91,7 +90,7 @@ test("the founder comes back after a restart, and nothing is to do", async () =>
   expect(await kubeconfigOutput()).toBe(kubeconfig);
 });
 
-scenarios("a founded cluster that ends", 2, (test) => {
+describe("a founded cluster that ends", () => {
   test("a destroy stops k0s, and the kept disk brings the cluster back", async () => {
     const before = await caFingerprint("c1");
     await site.set({ ...ONE, "vms.c1.volumes.var.onDelete": "retain" });

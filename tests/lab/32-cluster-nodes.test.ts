@@ -5,7 +5,7 @@
  * the same one all the time.
  */
 import { writeRecording } from "../previewRecordings";
-import { SOAK, scenarios } from "../selection";
+import { soakDescribe } from "../selection";
 import { PROVIDER_USER, audited } from "./audit";
 import { CONTROLLER_ADDRESS, downtimes, expectNoTokens, mostDown, useCluster } from "./cluster";
 import { loggedAt } from "./journal";
@@ -75,8 +75,8 @@ recording("a preview of members that leave and change, for tests/unit/cli", asyn
   await siteOf();
 });
 
-scenarios("another change", 1, rollingChanges);
-scenarios("a founded cluster", 1, joins);
+describe("another change", rollingChanges);
+describe("a founded cluster", joins);
 describe("a hypervisor with members", reboots);
 describe("versions of k0s", upgrades);
-(SOAK ? describe : describe.skip)("with one controller, both hosts reboot in turn", rebootsInTurn);
+soakDescribe("with one controller, both hosts reboot in turn", rebootsInTurn);

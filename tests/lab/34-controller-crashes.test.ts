@@ -1,5 +1,5 @@
 /** Crash rows with three controllers: one of them joins and leaves. Only in soak runs. */
-import { SOAK } from "../selection";
+import { soakDescribe } from "../selection";
 import { clusterSite, useCluster } from "./cluster";
 import { API, crashRows, joining, site, switched } from "./members/crashes";
 import type { Passage } from "./members/crashes";
@@ -45,7 +45,7 @@ const PASSAGES: Passage[] = [
   },
 ];
 
-(SOAK ? describe : describe.skip)("with several controllers", () => {
+soakDescribe("with several controllers", () => {
   useCluster(site);
   crashRows("controller crashes", PASSAGES);
 });

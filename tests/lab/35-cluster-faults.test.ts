@@ -6,7 +6,7 @@
 import { X509Certificate } from "node:crypto";
 import { join } from "node:path";
 import { blocks, read } from "../documents";
-import { SOAK, scenarios } from "../selection";
+import { soakDescribe, soakTest } from "../selection";
 import {
   WORKER_ADDRESS,
   caFingerprint,
@@ -75,8 +75,8 @@ async function refused(): Promise<string> {
   return text;
 }
 
-scenarios("a member that wants to join", 1, (test) => {
-  test("a member whose clock is 60 s ahead does not join", async () => {
+describe("a member that wants to join", () => {
+  soakTest("a member whose clock is 60 s ahead does not join", async () => {
     await converge(PLAIN);
     const date = "/usr/local/bin/date";
     const text = `#!/bin/sh\nexec /usr/bin/date -d "60 seconds" "$@"`;
@@ -144,7 +144,7 @@ scenarios("a member that wants to join", 1, (test) => {
 
   const STRANGER = { apiVersion: "v1", kind: "Node", metadata: { name: "stranger" } };
 
-  test("an address that another member has is refused in the preview", async () => {
+  soakTest("an address that another member has is refused in the preview", async () => {
     await converge(PLAIN);
     const addresses = [{ type: "InternalIP", address: WORKER_ADDRESS(1) }];
     await on("c1", `echo '${JSON.stringify(STRANGER)}' | k0s kubectl create -f -`);
@@ -161,8 +161,8 @@ scenarios("a member that wants to join", 1, (test) => {
 
 const status = async (): Promise<string> => (await program("status")).stdout;
 
-scenarios("what happens in a year", 2, (test) => {
-  test("certificates that expire soon are shown, until the restart of the VM", async () => {
+describe("what happens in a year", () => {
+  soakTest("certificates that expire soon are shown, until the restart of the VM", async () => {
     const words = /c1: its certificates of k0s expire on \d{4}-\d\d-\d\d/;
     expect(await previewText()).not.toMatch(words);
     // For the same names, by the cluster's CA.
@@ -180,7 +180,7 @@ scenarios("what happens in a year", 2, (test) => {
     await expectSame();
   });
 
-  test("an expired identity is made anew through the guest", async () => {
+  soakTest("an expired identity is made anew through the guest", async () => {
     const kubeconfig = async () =>
       (await state()).get("K0sCluster cluster")?.outputs?.["kubeconfig"];
     const before = await kubeconfig();
@@ -203,7 +203,7 @@ scenarios("what happens in a year", 2, (test) => {
   const functions = compact.slice(0, compact.indexOf("revision="));
   const create = "k0s kubectl create configmap written --namespace=default";
 
-  test("a full etcd is shown, and the commands of the guide repair it", async () => {
+  soakTest("a full etcd is shown, and the commands of the guide repair it", async () => {
     const ask = `${functions}\netcd maintenance/status '{}'`;
     const member = /"member_id":"(\d+)"/.exec(await on("c1", ask))?.[1] ?? "";
     const alarm = { action: "ACTIVATE", memberID: member, alarm: "NOSPACE" };
@@ -239,6 +239,6 @@ describe("backups: 1 controller, 1 worker", () => clusterBackups(site, SHAPE));
 
 describe("a cluster that other tools have built", () => clusterTakeover(site));
 
-(SOAK ? describe : describe.skip)("backups: 3 controllers, 2 workers", () =>
+soakDescribe("backups: 3 controllers, 2 workers", () =>
   clusterBackups(site, { controllers: 3, workers: 2 }),
 );

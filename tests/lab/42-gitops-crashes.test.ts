@@ -14,7 +14,7 @@ import {
   treeObjects,
 } from "../fixtures/gitops-trees/trees";
 import { makeChart } from "../kube/chart";
-import { SELECTION, sampled } from "../selection";
+import { SELECTION, byName, sampled, soakTest } from "../selection";
 import { ApiGate } from "./apiGate";
 import { clusterSite, kubectl, useCluster } from "./cluster";
 import { PASSWORD, PushedRepository, apply, createRepository, withGitea } from "./flux";
@@ -78,8 +78,8 @@ test("the pods of Flux's Deployments become ready with their programs", async ()
   await withGitea((gitea) => createRepository(gitea, REPOSITORY));
 });
 
-test.each(sampled("flux trees", TREE_NAMES, 2))(
-  `the reader sees what kustomize-controller applies: %s (${SELECTION})`,
+test.each(byName(TREE_NAMES, (name) => name, ["bootstrap"]))(
+  "the reader sees what kustomize-controller applies: %s",
   async (name) => {
     const directory = join(TREES, name, "tree");
     const programs = recordedPrograms(name);
@@ -98,7 +98,7 @@ test.each(sampled("flux trees", TREE_NAMES, 2))(
   },
 );
 
-test("a controller's program ends with its pod, and the next pod has its own", async () => {
+soakTest("a controller's program ends with its pod, and the next pod has its own", async () => {
   const pod =
     "-n flux-system get pod -l app=kustomize-controller -o jsonpath={.items[*].metadata.name}";
   const before = await kubectl("c1", pod);

@@ -23,7 +23,7 @@ import { Gate, PROVIDER, gone, processesBelow, send, startUp } from "./kill";
 import { answers, cancel, expectNoChanges, lab, ok, program, reboot, up } from "./lab";
 import { SiteCopy } from "./site";
 import { Command } from "./modelCommand";
-import { SOAK } from "../selection";
+import { soakTest } from "../selection";
 
 const MOST_COMMANDS = 8;
 const CONTROLLERS = ["c1", "c2", "c3"];
@@ -156,7 +156,7 @@ const commands = [
 
 useCluster(site);
 
-(SOAK ? test : test.skip)(
+soakTest(
   "any sequence of events",
   async () => {
     const world = new World();

@@ -6,7 +6,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { commands, read } from "../documents";
-import { SOAK, sampled } from "../selection";
+import { sampled, soakTest } from "../selection";
 import {
   awaitNodes,
   caFingerprint,
@@ -160,7 +160,7 @@ export function clusterBackups(site: SiteCopy, shape: Shape): void {
     expect(await on("c1", "ls /var/lib/k0s/pulumi-microvm")).not.toContain("archiving");
   });
 
-  test("a controller makes one by its schedule, and the number is limited", async () => {
+  soakTest("a controller makes one by its schedule, and the number is limited", async () => {
     await on("c1", "systemctl start k0s-backup.service");
     const names = async (): Promise<string[]> =>
       (await ok(program("backup", "list"))).match(/\d{8}T\d{6}Z/g) ?? [];
@@ -206,7 +206,7 @@ export function clusterBackups(site: SiteCopy, shape: Shape): void {
     await expectNoChanges();
   });
 
-  (SOAK ? test : test.skip).each(Object.entries(CUTS))(
+  soakTest.each(Object.entries(CUTS))(
     "a backup and each step of a restore, when %s: the next one succeeds",
     async (_, cut) => {
       const gate = new Gate("c1");
@@ -235,7 +235,7 @@ export function clusterBackups(site: SiteCopy, shape: Shape): void {
     },
   );
 
-  test("killed at the restart of the kubelets, a restore is ended by an up", async () => {
+  soakTest("killed at the restart of the kubelets, a restore is ended by an up", async () => {
     for (const name of controllers) await wipeData(name);
     const [, , , restore = []] = section("Restore the cluster");
     await killed([...restore, "--yes"], "the kubelets");

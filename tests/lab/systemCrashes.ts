@@ -2,7 +2,7 @@
  * The provider is killed at the steps of a hypervisor's own system. The next `up` continues, and
  * nothing is done twice.
  */
-import { scenarios } from "../selection";
+import { soakTest } from "../selection";
 import { Gate, expectOnce, killAt, killedAt } from "./kill";
 import { journalEnd } from "./journal";
 import { expectNoChanges, on, state, until, up } from "./lab";
@@ -23,13 +23,13 @@ const TRIAL = [
 ];
 
 export function systemCrashes({ site, flake, want, setKernel }: OwnSystem): void {
-  scenarios("the provider is killed", 1, (test) => {
+  describe("the provider is killed", () => {
     const gate = new Gate("hv1");
     beforeAll(() => gate.install());
     afterAll(() => gate.remove());
 
     for (const text of SWITCH) {
-      test(`during a switch: ${text}`, async () => {
+      soakTest(`during a switch: ${text}`, async () => {
         const before = await guests();
         const system = await current();
         await want(`# killed at: ${text}\n${GOOD}`, { confirmTimeout: "90s" });
@@ -40,7 +40,7 @@ export function systemCrashes({ site, flake, want, setKernel }: OwnSystem): void
       });
     }
 
-    test("removing the record of the NixOS system", async () => {
+    soakTest("removing the record of the NixOS system", async () => {
       await want(GOOD);
       await up();
       const system = await current();
@@ -52,7 +52,7 @@ export function systemCrashes({ site, flake, want, setKernel }: OwnSystem): void
     });
 
     for (const text of TRIAL) {
-      test(`during a boot on trial: ${text}`, async () => {
+      soakTest(`during a boot on trial: ${text}`, async () => {
         const boot = await bootOf();
         const end = await journalEnd("hv1");
         setKernel(`lab kernel, killed at: ${text}`);

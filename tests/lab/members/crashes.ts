@@ -3,7 +3,7 @@
  * hypervisor reboots, before each change that a member makes on its host, in its guest or through
  * the API. The next `up` converges.
  */
-import { SELECTION, SOAK, sampled } from "../../selection";
+import { SELECTION, sampled, soakTest } from "../../selection";
 import { ApiGate } from "../apiGate";
 import {
   caFingerprint,
@@ -207,7 +207,7 @@ export function crashRows(table: string, passages: Passage[]): void {
     `$title (${SELECTION})`,
     ({ passage, step, cut }) => cutAt(passage, step, cut),
   );
-  (SOAK ? test : test.skip).each(passages)(
+  soakTest.each(passages)(
     `the table has every step of an undisturbed run: $title (${SELECTION})`,
     expectEveryStep,
   );

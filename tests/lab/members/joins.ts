@@ -1,5 +1,5 @@
 /** Members join, get their labels and taints, leave, and come back under their old addresses. */
-import type { Test } from "../../selection";
+import { soakTest } from "../../selection";
 import { PROVIDER_USER, audited } from "../audit";
 import { etcdMemberObjects, kubectl, loseDisk } from "../cluster";
 import { Gate, killAt } from "../kill";
@@ -22,9 +22,9 @@ const WITHOUT_W2 = WORKERS.filter((name) => name !== "w2");
 /** A cluster whose VMs are gone is still there. */
 const RETAINED = each(MEMBERS, "volumes.var.onDelete", "retain");
 
-export function joins(test: Test): void {
+export function joins(): void {
   beforeAll(begin);
-  test("labels and taints come and go by the site; those of people stay", async () => {
+  soakTest("labels and taints come and go by the site; those of people stay", async () => {
     await kubectl("c1", "label node w1 people=theirs");
     await kubectl("c1", "taint node w1 people=theirs:PreferNoSchedule");
     const labels = { "example.org/disk": "nvme", zone: "a" };
@@ -71,7 +71,7 @@ metadata: { name: web }
 spec: { minAvailable: 1, selector: { matchLabels: { app: web } } }
 `;
 
-  test("a budget blocks a drain: it is named, and the node is as before", async () => {
+  soakTest("a budget blocks a drain: it is named, and the node is as before", async () => {
     await on("c1", `k0s kubectl apply -f - <<'END'\n${DEPLOYMENT}\nEND`);
     await kubectl("c1", "wait --for=condition=Available deployment/web --timeout=60s");
     await siteOf({ "cluster.drain": { timeout: "5s" } }, ["w2"]);
@@ -86,7 +86,7 @@ spec: { minAvailable: 1, selector: { matchLabels: { app: web } } }
     await up();
   });
 
-  test("a worker leaves, and joins again under its old address", async () => {
+  soakTest("a worker leaves, and joins again under its old address", async () => {
     await siteOf({}, ["w2"]);
     await up();
     await expectCluster("c1", CONTROLLERS, WITHOUT_W2);
@@ -96,43 +96,46 @@ spec: { minAvailable: 1, selector: { matchLabels: { app: web } } }
     await expectCluster("c1", CONTROLLERS, WORKERS);
   });
 
-  test("taints: no waiting pod gets a new node, and the only other worker restarts", async () => {
-    await siteOf({}, ["w2"]);
-    await up();
-    const onW2 = JSON.stringify({ spec: { nodeSelector: { "kubernetes.io/hostname": "w2" } } });
-    await kubectl("c1", `run waiting --image=web --overrides='${onW2}'`);
-    const others = WORKERS.filter((name) => name !== "w1");
-    const tainted = each(others, "taints", ["dedicated=gpu:NoSchedule"]);
-    await siteOf(tainted);
-    await up();
-    expect(await kubectl("c1", "get pod waiting -o jsonpath={.spec.nodeName}")).toBe("");
-    await kubectl("c1", "delete pod waiting");
+  soakTest(
+    "taints: no waiting pod gets a new node, and the only other worker restarts",
+    async () => {
+      await siteOf({}, ["w2"]);
+      await up();
+      const onW2 = JSON.stringify({ spec: { nodeSelector: { "kubernetes.io/hostname": "w2" } } });
+      await kubectl("c1", `run waiting --image=web --overrides='${onW2}'`);
+      const others = WORKERS.filter((name) => name !== "w1");
+      const tainted = each(others, "taints", ["dedicated=gpu:NoSchedule"]);
+      await siteOf(tainted);
+      await up();
+      expect(await kubectl("c1", "get pod waiting -o jsonpath={.spec.nodeName}")).toBe("");
+      await kubectl("c1", "delete pod waiting");
 
-    // One pod of CoreDNS runs on w1. The other one finds no node, so the budget allows nothing.
-    await kubectl("c1", "-n kube-system delete pods -l k8s-app=kube-dns");
-    await kubectl("c1", "create deployment web --image=web");
-    await kubectl("c1", "wait --for=condition=Available deployment/web --timeout=60s");
-    const budget = "-n kube-system wait pdb/coredns --for=jsonpath={.status.currentHealthy}=1";
-    await kubectl("c1", `${budget} --timeout=60s`);
-    const limited = { ...tainted, "cluster.drain": { timeout: "10s" } };
-    const [from, boot] = [new Date(), await bootId("w1")];
-    await siteOf({ ...limited, "vms.w1.restart": "1" });
-    await up();
-    expect(await bootId("w1")).not.toBe(boot);
-    await kubectl("c1", `${budget} --timeout=60s`);
-    await siteOf(limited, ["w1"]);
-    expect(await failingUp()).toMatch(/kube-system\/coredns needs 1 .*Add a worker without/s);
-    const calls = await audited(CONTROLLERS, from, new Date());
-    expect(calls.filter((line) => line.includes(" pods/eviction "))).toEqual([]);
+      // One pod of CoreDNS runs on w1. The other one finds no node, so the budget allows nothing.
+      await kubectl("c1", "-n kube-system delete pods -l k8s-app=kube-dns");
+      await kubectl("c1", "create deployment web --image=web");
+      await kubectl("c1", "wait --for=condition=Available deployment/web --timeout=60s");
+      const budget = "-n kube-system wait pdb/coredns --for=jsonpath={.status.currentHealthy}=1";
+      await kubectl("c1", `${budget} --timeout=60s`);
+      const limited = { ...tainted, "cluster.drain": { timeout: "10s" } };
+      const [from, boot] = [new Date(), await bootId("w1")];
+      await siteOf({ ...limited, "vms.w1.restart": "1" });
+      await up();
+      expect(await bootId("w1")).not.toBe(boot);
+      await kubectl("c1", `${budget} --timeout=60s`);
+      await siteOf(limited, ["w1"]);
+      expect(await failingUp()).toMatch(/kube-system\/coredns needs 1 .*Add a worker without/s);
+      const calls = await audited(CONTROLLERS, from, new Date());
+      expect(calls.filter((line) => line.includes(" pods/eviction "))).toEqual([]);
 
-    await siteOf({}, ["w1"]);
-    await up();
-    await kubectl("c1", "delete deployment web");
-    await siteOf();
-    await up();
-    await expectCluster("c1", CONTROLLERS, WORKERS);
-    await expectNoChanges();
-  });
+      await siteOf({}, ["w1"]);
+      await up();
+      await kubectl("c1", "delete deployment web");
+      await siteOf();
+      await up();
+      await expectCluster("c1", CONTROLLERS, WORKERS);
+      await expectNoChanges();
+    },
+  );
 
   async function leavesAndJoins(name: string, by: string): Promise<void> {
     const before = await etcdMemberObjects(by);
@@ -151,10 +154,11 @@ spec: { minAvailable: 1, selector: { matchLabels: { app: web } } }
 
   test("a controller leaves, and joins again under its old address", () =>
     leavesAndJoins("c2", "c1"));
-  test("the founder leaves, and joins again under its old address", () =>
-    leavesAndJoins("c1", "c3"));
+  soakTest("the founder leaves, and joins again under its old address", () =>
+    leavesAndJoins("c1", "c3"),
+  );
 
-  test("a controller becomes a worker too, restarts after a drain, and leaves", async () => {
+  soakTest("a controller becomes a worker too, restarts after a drain, and leaves", async () => {
     const both = { "vms.c3.role": "controller+worker", "vms.c3.labels": { edge: "yes" } };
     await siteOf(both);
     await up();
@@ -195,7 +199,7 @@ spec: { minAvailable: 1, selector: { matchLabels: { app: web } } }
     await expectCluster("c1", CONTROLLERS, WORKERS);
   });
 
-  test("a node that somebody has deleted is registered again", async () => {
+  soakTest("a node that somebody has deleted is registered again", async () => {
     await kubectl("c1", "delete node w1");
     expect(await preview()).toEqual({ "K0sNode w1": { op: "create", diff: [] } });
     await up();
@@ -213,7 +217,7 @@ spec: { minAvailable: 1, selector: { matchLabels: { app: web } } }
   // The engine removes the nodes from the state before it deletes the cluster. Only a founding
   // writes the record, so no row with a destroy may come before these.
   for (const text of ["removing the record of the cluster", "removing w1"]) {
-    test(`a destroy is killed at "${text}": an up takes the members back`, async () => {
+    soakTest(`a destroy is killed at "${text}": an up takes the members back`, async () => {
       await siteOf(RETAINED);
       await up();
       const gate = new Gate("hv1");
@@ -258,7 +262,7 @@ spec: { minAvailable: 1, selector: { matchLabels: { app: web } } }
     await up();
   });
 
-  test("a worker whose VM restarts without its role is drained and leaves first", async () => {
+  soakTest("a worker whose VM restarts without its role is drained and leaves first", async () => {
     await siteOf({ "vms.w2.role": undefined, "vms.w2.memory": "272MiB" });
     const from = new Date();
     await up();

@@ -2,7 +2,7 @@
  * A hypervisor with members of a cluster reboots for another kernel: they are drained first, and
  * the cluster keeps running. People drain a hypervisor by hand.
  */
-import { SOAK } from "../../selection";
+import { soakDescribe, soakTest } from "../../selection";
 import { ApiGate } from "../apiGate";
 import { awaitNodes, clusterSite, kubectl } from "../cluster";
 import { Gate, killAt } from "../kill";
@@ -90,8 +90,6 @@ const podNodes = async (): Promise<string[]> =>
 const podEvents = async (): Promise<string[]> =>
   (await kubectl("c1", "get events --field-selector reason=SuccessfulCreate -o name")).split("\n");
 
-const soak = SOAK ? describe : describe.skip;
-
 export function reboots(): void {
   beforeAll(async () => {
     await begin();
@@ -154,30 +152,33 @@ export function reboots(): void {
     await want();
   });
 
-  test("people drain and undrain a hypervisor; an up in between leaves it drained", async () => {
-    const refused = await program("drain", "hv1");
-    expect(refused).toMatchObject({ code: 1 });
-    expect(refused.text).toMatch(/hv1 is not drained: .* c1 and c3 are 2 of its 3 controllers/);
-    expect(await heldNodes()).toBe("");
-    for (let time = 1; time <= 2; time += 1) {
-      const { code, text } = await program("drain", "hv2");
-      expect([code, text]).toEqual([0, expect.stringMatching(/hv2 is drained: c2, w2, w3\./)]);
-    }
-    await expectNoChanges();
-    await up();
-    const { text: listed } = await program("status");
-    expect(listed).toMatch(/w2 +worker +drained/);
-    // It has no node.
-    expect(listed).toMatch(/c2 +controller +drained/);
-    const marks = "get nodes w2 w3 -o jsonpath='{.items[*].spec.unschedulable}'";
-    expect(await kubectl("c1", marks)).toBe("true true");
-    for (let time = 1; time <= 2; time += 1) {
-      expect(await program("undrain", "hv2")).toMatchObject({ code: 0 });
-    }
-    await expectBack();
-  });
+  soakTest(
+    "people drain and undrain a hypervisor; an up in between leaves it drained",
+    async () => {
+      const refused = await program("drain", "hv1");
+      expect(refused).toMatchObject({ code: 1 });
+      expect(refused.text).toMatch(/hv1 is not drained: .* c1 and c3 are 2 of its 3 controllers/);
+      expect(await heldNodes()).toBe("");
+      for (let time = 1; time <= 2; time += 1) {
+        const { code, text } = await program("drain", "hv2");
+        expect([code, text]).toEqual([0, expect.stringMatching(/hv2 is drained: c2, w2, w3\./)]);
+      }
+      await expectNoChanges();
+      await up();
+      const { text: listed } = await program("status");
+      expect(listed).toMatch(/w2 +worker +drained/);
+      // It has no node.
+      expect(listed).toMatch(/c2 +controller +drained/);
+      const marks = "get nodes w2 w3 -o jsonpath='{.items[*].spec.unschedulable}'";
+      expect(await kubectl("c1", marks)).toBe("true true");
+      for (let time = 1; time <= 2; time += 1) {
+        expect(await program("undrain", "hv2")).toMatchObject({ code: 0 });
+      }
+      await expectBack();
+    },
+  );
 
-  soak("the provider is killed during a reboot: the next up ends it", () => {
+  soakDescribe("the provider is killed during a reboot: the next up ends it", () => {
     const api = new ApiGate("hv1", "c1");
     const host = new Gate("hv2");
     beforeAll(async () => {

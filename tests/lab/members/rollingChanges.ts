@@ -1,5 +1,5 @@
 /** Members change in turn. One that does not come back stops the others; the next up goes on. */
-import type { Test } from "../../selection";
+import { soakTest } from "../../selection";
 import { PROVIDER_USER, audited } from "../audit";
 import { CONTROLLER_ADDRESS, downtimes, mostDown } from "../cluster";
 import { bootId, expectNoChanges, failingPreview, failingUp, on, preview, up } from "../lab";
@@ -13,9 +13,9 @@ async function cordonsDuring(work: () => Promise<unknown>): Promise<string[]> {
   return lines.filter((line) => line.startsWith(`${PROVIDER_USER} patch nodes `));
 }
 
-export function rollingChanges(test: Test): void {
+export function rollingChanges(): void {
   beforeAll(begin);
-  test("a package: live switches, and nobody is drained", async () => {
+  soakTest("a package: live switches, and nobody is drained", async () => {
     const boots = await Promise.all(MEMBERS.map(bootId));
     flake.setPackages({ "lab-app": "2.0" });
     expect(await cordonsDuring(up)).toEqual([]);
@@ -24,7 +24,7 @@ export function rollingChanges(test: Test): void {
     await expectNoChanges();
   });
 
-  test("k0s's configuration: k0s restarts on one controller after another", async () => {
+  soakTest("k0s's configuration: k0s restarts on one controller after another", async () => {
     const boots = await Promise.all(CONTROLLERS.map(bootId));
     const api = { endpoint: CONTROLLER_ADDRESS(1), sans: ["k8s.example.org"] };
     await siteOf({ "cluster.api": api });
@@ -80,7 +80,7 @@ export function rollingChanges(test: Test): void {
     await up();
   });
 
-  test("a node that is not Ready again stops the others, and up goes on", async () => {
+  soakTest("a node that is not Ready again stops the others, and up goes on", async () => {
     const boots = await Promise.all(WORKERS.map(bootId));
     // After the next start of k0s, the lab's kubelet hangs. Any worker can be the first.
     const kubelet = "/var/lib/k0s/bin/kwok";

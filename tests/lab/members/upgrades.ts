@@ -4,7 +4,7 @@
  * of the same upgrade. The lab has one build of Kubernetes, which reports the version that its
  * closure names, so there is always another upgrade.
  */
-import { SELECTION, SOAK, sampled } from "../../selection";
+import { SELECTION, byName, sampled, soakTest } from "../../selection";
 import { AGE_KEY } from "../../unit/site/cluster/cases";
 import { ApiGate } from "../apiGate";
 import { awaitNodes, kubectl } from "../cluster";
@@ -183,7 +183,7 @@ export function upgrades(): void {
     );
   });
 
-  test.each(sampled("upgrade", CUTS, 1))(
+  test.each(byName(CUTS, ({ title }) => title, ["the provider is killed"]))(
     `an upgrade goes on when $title before a step (${SELECTION})`,
     async (cut) => {
       minor += 1;
@@ -201,7 +201,7 @@ export function upgrades(): void {
   );
 
   // Upgrades all members twice. tests/grpc/k0sNode.test.ts has the refusal for `npm test`.
-  (SOAK ? test : test.skip)("the next minor is refused while a worker is one behind", async () => {
+  soakTest("the next minor is refused while a worker is one behind", async () => {
     // Nobody would create this pod again, so w2 is not drained, and keeps its version.
     const pod = JSON.stringify({ spec: { nodeName: "w2" } });
     await kubectl("c1", `run alone --image=web --overrides='${pod}'`);
