@@ -8,7 +8,8 @@ import type { Call } from "../clients/host/operation";
 import { copyEarlier, copyNew } from "./copies";
 import { byName, collect, listOn } from "./hosts";
 import type { BackupHosts, Found } from "./hosts";
-import type { BackupConfig, ClusterConfig } from "../base/clusterConfig";
+import type { BackupConfig } from "../../contract/resources/config";
+import type { ClusterConfig } from "../base/clusterConfig";
 
 export interface Backup {
   /** `20261218T235800Z.tar.gz.age`. Names sort by time. */

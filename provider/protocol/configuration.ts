@@ -1,6 +1,7 @@
 /** Checks, compares and parses the configuration of the provider. Pure. */
 import { z } from "zod";
 import { ROLES_WITHOUT_CLUSTER } from "../../contract/names";
+import { SECRET_CONFIG } from "../../contract/resources/secrets";
 import { changesBetween } from "../base/diff";
 import type { Changes } from "../base/diff";
 import { ProviderError } from "../base/errors";
@@ -43,7 +44,7 @@ export function parseConfig(inputs: ValueMap): ProviderConfig {
  */
 export function checkConfig(news: ValueMap, olds: ValueMap | undefined): Checked {
   if (news["cluster"] === ROLES_WITHOUT_CLUSTER) return checkWithoutCluster(news, olds);
-  const inputs = withSecrets(news, ["privateKey"]);
+  const inputs = withSecrets(news, SECRET_CONFIG);
   if (containsUnknown(inputs)) return { inputs, faults: [] };
   const parsed = configSchema.safeParse(openedMap(reveal(inputs)));
   if (!parsed.success) {

@@ -1,6 +1,7 @@
 /** The package schema that GetSchema answers, made from the resources' own zod schemas. Pure. */
 import { z } from "zod";
-import { configSchema } from "../base/configSchema";
+import { config as configSchema } from "../../contract/resources/config";
+import { SECRET_CONFIG } from "../../contract/resources/secrets";
 import type { BoundResource } from "../lifecycle/resource";
 import { PACKAGE, RESOURCES } from "../resources";
 
@@ -125,7 +126,7 @@ function markSecrets(
 /** The schema as JSON, for `pulumi package get-schema` and SDK generators. */
 export function packageSchema(version: string): string {
   const config = describe("config", configSchema, "input");
-  const provider = markSecrets(config.properties, ["privateKey"]);
+  const provider = markSecrets(config.properties, SECRET_CONFIG);
   const resources = [...RESOURCES].map(
     ([token, resource]) => [token, resourceSchema(resource)] as const,
   );

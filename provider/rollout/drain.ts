@@ -2,7 +2,7 @@
 import { ProviderError, messageOf } from "../base/errors";
 import type { Call } from "../clients/host/operation";
 import { pause, withGrace, within } from "../base/wait";
-import type { DrainConfig } from "../base/clusterConfig";
+import type { DrainConfig } from "../../contract/resources/config";
 import { DRAINED } from "../clients/k0s/observed";
 import { untilReachable } from "../clients/k0s/waiting";
 import type { KubeApi } from "../clients/kube/client";

@@ -1,5 +1,5 @@
 /** Which pods of a node a drain evicts, leaves or refuses: the rules of kubectl. Pure. */
-import type { DrainConfig } from "../base/clusterConfig";
+import type { DrainConfig } from "../../contract/resources/config";
 import { selects, tolerates } from "../clients/kube/objects";
 import type { Budget, Pod } from "../clients/kube/objects";
 import type { ObservedMember } from "../clients/k0s/members";

@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { ApiServer } from "../../lab/kubernetes/apiServer";
 import { ClusterAccess } from "../../provider/clients/k0s/access";
-import { clusterSchema } from "../../provider/base/clusterConfig";
+import { clusterSchema } from "../../contract/resources/config";
 import { ObjectClient } from "../../provider/clients/kube/objectClient";
 import type { KubeObject } from "../../provider/clients/kube/objectClient";
 import type { ApiAnswer } from "../../provider/clients/kube/connection";

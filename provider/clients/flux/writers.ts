@@ -2,7 +2,7 @@
  * Finds out who changes an object in the cluster, from the labels that controllers set. Used for
  * the stack output `ownership` and for `pulumi-microvm status`. Pure.
  */
-import { z } from "zod";
+import type { Writers } from "../../../contract/resources/fields";
 import type { Labels } from "../helm/ownership";
 
 export const PULUMI = "pulumi";
@@ -31,14 +31,6 @@ export function fluxWriterIn(labels: Labels): string | undefined {
   }
   return undefined;
 }
-
-/** Object -> who changes it. */
-export const writersSchema = z
-  .record(z.string(), z.string())
-  // States of older versions do not have it.
-  .default({})
-  .describe("Object in the cluster -> who changes it: pulumi, or a controller and its object.");
-export type Writers = z.infer<typeof writersSchema>;
 
 const nameOf = (kind: string, { namespace, name }: { namespace: string; name: string }): string =>
   `${kind} ${namespace}/${name}`;

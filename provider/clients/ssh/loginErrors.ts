@@ -1,7 +1,7 @@
 /** The errors of a connection and its login, each with its remedy. Pure. */
 import { ProviderError } from "../../base/errors";
 import type { Methods } from "./authentication";
-import type { SshHop } from "../../base/configSchema";
+import type { SshHop } from "../../../contract/resources/config";
 import { fingerprint, keyBlob } from "./hostKey";
 import { printable } from "../../base/printable";
 

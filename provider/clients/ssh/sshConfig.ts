@@ -1,6 +1,7 @@
 /** Configuration files for OpenSSH with the same pinned keys as our connections. Pure. */
 import { join } from "node:path";
-import type { ProviderConfig, SshHop } from "../../base/configSchema";
+import type { ProviderConfig } from "../../base/configSchema";
+import type { SshHop } from "../../../contract/resources/config";
 
 /** How to reach a host, and with which keys. */
 export interface SshTarget {

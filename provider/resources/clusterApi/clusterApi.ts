@@ -5,7 +5,8 @@
  * drift instead. The update then waits for the API, and fails if it does not answer.
  */
 import { connect } from "node:net";
-import { z } from "zod";
+import type { Inputs, State } from "../../../contract/resources/clusterApi";
+import { declaration } from "../../../contract/resources/clusterApi";
 import { API_PORT } from "../../base/clusterConfig";
 import { requireCa } from "../../clients/k0s/identity";
 import { ApiConnection } from "../../clients/kube/connection";
@@ -16,25 +17,10 @@ import { within } from "../../base/wait";
 import type { Limits } from "../../base/wait";
 import { printable } from "../../base/printable";
 import type { Context, Resource } from "../../lifecycle/resource";
-import { caFingerprint } from "../shared/fields";
 import { usesProxy } from "./proxy";
 
 /** The time limit for one answer of the API. */
 const LOOK_SECONDS = 20;
-
-const inputs = z.object({
-  cluster: z.string().min(1).describe("Name of the cluster."),
-  endpoint: z.string().min(1).describe("Where clients reach the API: address or DNS name."),
-  caFingerprint: caFingerprint.describe("SHA-256 of the CA's certificate: AB:CD:..."),
-});
-type Inputs = z.infer<typeof inputs>;
-
-const outputs = z.object({
-  status: z
-    .string()
-    .describe("ready; unreachable: the API does not answer to this machine at its endpoint."),
-});
-type State = z.infer<typeof outputs>;
 
 /**
  * Refuses a proxy for the API. The plugin would use it, and would skip all changes if the proxy
@@ -104,12 +90,7 @@ function refuseSkipped({ cluster }: Inputs, recorded: State | undefined): void {
 }
 
 export const clusterApi: Resource<Inputs, State> = {
-  type: "ClusterApi",
-  description:
-    "The API of the cluster, as this machine reaches it at its endpoint. Objects in the cluster " +
-    "depend on it. Removing the resource changes nothing.",
-  inputs,
-  outputs,
+  ...declaration,
   timeoutSeconds: 180,
   immutable: {},
   mirrored: [],

@@ -5,8 +5,8 @@
  */
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { isAbsolute } from "node:path";
-import { z } from "zod";
+import type { Inputs, State } from "../../../contract/resources/fluxControllers";
+import { declaration } from "../../../contract/resources/fluxControllers";
 import { requireCa } from "../../clients/k0s/identity";
 import type { KubeObject } from "../../clients/kube/objectClient";
 import { ProviderError, isSilence, messageOf } from "../../base/errors";
@@ -16,17 +16,15 @@ import { hasInstance, instanceOf, instanceReady } from "../../clients/flux/fluxI
 import { awaitGates } from "../../clients/readiness/gate";
 import { unmetBy, workloadReady } from "../../clients/readiness/workloads";
 import { isOurs, ownerLabels } from "../../clients/helm/ownership";
-import { PULUMI, fluxWriterIn, writersOf, writersSchema } from "../../clients/flux/writers";
+import { PULUMI, fluxWriterIn, writersOf } from "../../clients/flux/writers";
 import { yamlDocuments } from "../../clients/kube/yamlDocuments";
 import { within } from "../../base/wait";
 import type { Limits } from "../../base/wait";
 import { AFTER_STACK_RENAME } from "../../base/ownership";
 import type { Context, Resource } from "../../lifecycle/resource";
 import { UNKNOWN } from "../../base/wire";
-import { caFingerprint } from "../shared/fields";
 import { translatingForFlux } from "./errors";
 import { refuseDeletedRoot } from "./loss";
-import { kubeName } from "../gitSeed/state";
 
 const LOOK_SECONDS = 60;
 /**
@@ -37,37 +35,6 @@ const LOOK_SECONDS = 60;
 const MANAGER = "kubectl";
 /** Flux needs these controllers to apply its own manifests, so it cannot restore them. */
 const NOT_RESTORED = ["source-controller", "kustomize-controller"];
-
-const inputs = z.object({
-  namespace: kubeName.describe("Namespace of the controllers."),
-  manifests: z
-    .string()
-    .refine(isAbsolute, "must be an absolute path")
-    .describe(
-      "File with the manifests, as `flux install --export` writes it, or with the " +
-        "manifests of the flux-operator and a FluxInstance.",
-    ),
-  digest: z
-    .string()
-    .regex(/^[0-9a-f]{64}$/, "must be a SHA-256 hash")
-    .describe("SHA-256 of that file."),
-  caFingerprint: caFingerprint.describe("SHA-256 of the cluster's CA: AB:CD:..."),
-});
-type Inputs = z.infer<typeof inputs>;
-
-const outputs = z.object({
-  status: z
-    .string()
-    .describe(
-      "ready; not ready: a controller is not available; incomplete: a controller was deleted, " +
-        "and Flux does not restore it.",
-    ),
-  owner: z
-    .string()
-    .describe("pulumi: the manifests are applied here; flux: Flux applies them itself; foreign."),
-  writers: writersSchema,
-});
-type State = z.infer<typeof outputs>;
 
 const pathOf = ({ namespace }: Inputs): string =>
   `/apis/apps/v1/namespaces/${namespace}/deployments`;
@@ -246,12 +213,7 @@ async function whenAvailable(
 }
 
 export const fluxControllers: Resource<Inputs, State> = {
-  type: "FluxControllers",
-  description:
-    "The controllers and kinds of Flux. The manifests are applied until Flux applies them " +
-    "itself. Removing the resource changes nothing.",
-  inputs,
-  outputs,
+  ...declaration,
   timeoutSeconds: 900,
   immutable: { namespace: "Flux cannot be moved." },
   incidental: ["manifests", "caFingerprint"],

@@ -3,14 +3,15 @@
  * owns, except that it requests a reconciliation, like `flux reconcile`. It fails only if Flux does
  * not apply the root Kustomization, which Pulumi creates.
  */
-import { z } from "zod";
+import type { Inputs, State } from "../../../contract/resources/fluxHandOver";
+import { declaration } from "../../../contract/resources/fluxHandOver";
 import { isLinkLost } from "../../base/errors";
 import { REQUESTED_AT, commitIn, isRequested, unready } from "../../clients/flux/fluxObjects";
 import type { FluxObject } from "../../clients/flux/fluxObjects";
 import { awaitGates } from "../../clients/readiness/gate";
 import type { Gate } from "../../clients/readiness/gate";
 import type { Subject } from "../../clients/readiness/reasons";
-import { PULUMI, fluxWriterIn, writersSchema } from "../../clients/flux/writers";
+import { PULUMI, fluxWriterIn } from "../../clients/flux/writers";
 import { within } from "../../base/wait";
 import { printable } from "../../base/printable";
 import type { Context, Resource } from "../../lifecycle/resource";
@@ -19,27 +20,8 @@ import { awaitChildren } from "./children";
 import { translatingForFlux } from "./errors";
 import { pathsOf, readSync, suspensionOf } from "./sync";
 import type { SyncObjects } from "./sync";
-import { kubeName } from "../gitSeed/state";
 
 const LOOK_SECONDS = 60;
-
-const inputs = z.object({
-  namespace: kubeName.describe("Namespace of both objects."),
-  gitRepository: kubeName.describe("Name of the GitRepository."),
-  kustomization: kubeName.describe("Name of the root Kustomization."),
-  revision: z
-    .string()
-    .regex(/^[0-9a-f]{40,64}$/, "must be a commit")
-    .describe("The commit that was pushed. A change of it requests a reconciliation."),
-});
-type Inputs = z.infer<typeof inputs>;
-
-const outputs = z.object({
-  status: z.string().describe("ready: Flux has applied the revision; absent: an object is gone."),
-  revision: z.string().describe("The commit at which both objects were ready."),
-  writers: writersSchema,
-});
-type State = z.infer<typeof outputs>;
 
 /** Pulumi applies both objects. If the GitOps tree contains them too, they have two writers. */
 function writersIn(
@@ -141,12 +123,7 @@ function reached(context: Context, wanted: Inputs, objects: SyncObjects): State 
 }
 
 export const fluxHandOver: Resource<Inputs, State> = {
-  type: "FluxHandOver",
-  description:
-    "The hand-over of the cluster to Flux: its GitRepository and its root Kustomization are " +
-    "ready at the pushed commit. Removing the resource changes nothing.",
-  inputs,
-  outputs,
+  ...declaration,
   timeoutSeconds: 900,
   immutable: {},
   mirrored: [],

@@ -13,7 +13,7 @@ import { printable } from "../../base/printable";
 import { within } from "../../base/wait";
 import type { Context } from "../../lifecycle/resource";
 import type { SyncObjects } from "./sync";
-import type { Inputs } from "../gitSeed/state";
+import type { Inputs } from "../../../contract/resources/gitSeed";
 
 const LOOK_SECONDS = 60;
 

@@ -3,6 +3,7 @@
  * fast-forward. After the hand-over, people push to the server themselves, so a branch that is
  * ahead is not drift.
  */
+import { declaration } from "../../../contract/resources/gitSeed";
 import { FLUX_NAMESPACE, FLUX_SYNC } from "../../../contract/gitops";
 import { ProviderError, isSilence } from "../../base/errors";
 import { Commits } from "../../clients/git/commits";
@@ -22,8 +23,7 @@ import {
   withEitherPassword,
   withServer,
 } from "./server";
-import { inputs, outputs } from "./state";
-import type { Inputs, State } from "./state";
+import type { Inputs, State } from "../../../contract/resources/gitSeed";
 
 const SYNC = { namespace: FLUX_NAMESPACE, gitRepository: FLUX_SYNC, kustomization: FLUX_SYNC };
 
@@ -183,13 +183,7 @@ async function converge(
 }
 
 export const gitSeed: Resource<Inputs, State> = {
-  type: "GitSeed",
-  description:
-    "The user's repository as a branch of the Git server in the cluster. It is pushed as a " +
-    "fast-forward, never by force. Removing the resource leaves the repository as it is.",
-  inputs,
-  outputs,
-  secretInputs: ["password"],
+  ...declaration,
   timeoutSeconds: 900,
   immutable: {},
   /** They differ between machines, and between commits with the same content. */

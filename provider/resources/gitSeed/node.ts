@@ -5,7 +5,7 @@ import { isSilence } from "../../base/errors";
 import { within } from "../../base/wait";
 import type { Context } from "../../lifecycle/resource";
 import { LOOK_SECONDS, headOf, withServer } from "./server";
-import type { Inputs } from "./state";
+import type { Inputs } from "../../../contract/resources/gitSeed";
 import { stoppedNodes } from "../seed/apply";
 
 /**

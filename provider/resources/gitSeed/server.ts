@@ -7,7 +7,7 @@ import { GitServer, repositoryOf } from "../../clients/git/gitServer";
 import { ServiceStreams } from "../../clients/git/streams";
 import { within } from "../../base/wait";
 import type { Context } from "../../lifecycle/resource";
-import type { Inputs } from "./state";
+import type { Inputs } from "../../../contract/resources/gitSeed";
 
 /** The limit for reading the server and the cluster. */
 export const LOOK_SECONDS = 60;

@@ -1,7 +1,8 @@
 /** Compares the memory and disk space that all stacks require on a host with what it has. Pure. */
 import type { FileSystemFact, HostFacts } from "../../clients/host/facts/hostFacts";
 import { describeStack } from "./reservations";
-import type { StackWants, VmWants } from "./reservations";
+import type { StackWants } from "./reservations";
+import type { VmWants } from "../../../contract/resources/vm";
 
 export interface Demand {
   /** VMs of this stack. */

@@ -4,8 +4,6 @@ import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { diskShortages, memoryShortage } from "./capacity";
 import type { Demand } from "./capacity";
 
-export type Verdict = "ok" | "failed" | "off";
-
 export interface Requirements extends Demand {
   bridge: string;
   nic: string;

@@ -3,7 +3,8 @@
  * it. The records are on the host (hostRecords.ts, scripts/hosts/host-claim.sh).
  * docs/design.md#ownership explains the reasons.
  */
-import { z } from "zod";
+import type { State } from "../../../contract/resources/hypervisor";
+import { UNCLAIMED } from "../../../contract/resources/hypervisor";
 import { ProviderError, hasReason } from "../../base/errors";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import {
@@ -30,22 +31,13 @@ import {
 import { hasRecords, lostRecords } from "../shared/lostRecords";
 import { renameHint } from "../shared/renamed";
 import { conflicts, describeStack } from "./reservations";
-import type { StackWants, VmWants } from "./reservations";
+import type { StackWants } from "./reservations";
+import type { VmWants } from "../../../contract/resources/vm";
 
-/** In a state from before claims existed, while the host has no record. */
-const UNCLAIMED = "unclaimed";
 /** How often this stack decides again because another stack changed its claim. */
 const CLAIM_ATTEMPTS = 5;
 
-export const claimOutputs = {
-  ownership: z
-    .string()
-    .default(UNCLAIMED)
-    .describe(
-      "owned, renamed, altered, missing or `owned by URN`; unclaimed until its next change.",
-    ),
-};
-type ClaimState = z.infer<z.ZodObject<typeof claimOutputs>>;
+type ClaimState = Pick<State, "ownership">;
 
 /** The claim that a stack wants on the host. */
 export interface Claim {

@@ -13,7 +13,7 @@ import { isStopped } from "../../clients/host/facts/vmFacts";
 import { within } from "../../base/wait";
 import type { Context } from "../../lifecycle/resource";
 import { renameHint } from "../shared/renamed";
-import type { VmWants } from "./reservations";
+import type { VmWants } from "../../../contract/resources/vm";
 
 /** The time limit for reading the other hosts of the site. */
 const OTHERS_SECONDS = 20;

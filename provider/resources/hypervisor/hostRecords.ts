@@ -9,8 +9,10 @@ import { ProviderError } from "../../base/errors";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { parseRecord } from "../../base/record";
 import { makeRecord } from "../../base/ownership";
-import { sorted, vmWants } from "./reservations";
-import type { StackWants, VmWants } from "./reservations";
+import { sorted } from "./reservations";
+import { vmWants } from "../../../contract/resources/vm";
+import type { StackWants } from "./reservations";
+import type { VmWants } from "../../../contract/resources/vm";
 
 /** The name of the record of an exclusive claim. */
 export const EXCLUSIVE = "host";

@@ -2,24 +2,17 @@
  * `Hypervisor`: checks whether a host can run VMs, and claims it for the stack. It changes nothing
  * else on the host.
  */
-import { z } from "zod";
-import { CHECK_NAMES, forEachCheck } from "../../../contract/names";
+import { declaration, inputs } from "../../../contract/resources/hypervisor";
+import type { Inputs, State, Verdict } from "../../../contract/resources/hypervisor";
+import { CHECK_NAMES } from "../../../contract/names";
 import type { CheckMode, CheckName } from "../../../contract/names";
 import { ProviderError } from "../../base/errors";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import type { Owner } from "../../base/ownership";
 import type { Context, Resource } from "../../lifecycle/resource";
 import { UNKNOWN, toMap } from "../../base/wire";
-import {
-  host,
-  importable,
-  interfaceName,
-  name,
-  notAnId,
-  renamedFrom,
-  requireMachine,
-  storePath,
-} from "../shared/fields";
+import { host } from "../../../contract/resources/placement";
+import { importable, notAnId, requireMachine } from "../shared/fields";
 import { otherStacks, vmsOf } from "./hostRecords";
 import { isFormerName } from "../shared/renamed";
 import { refuseHeldAddresses } from "./heldAddresses";
@@ -27,60 +20,14 @@ import { CHECK, missingCard } from "./checks";
 import {
   claim,
   claimDrift,
-  claimOutputs,
   claimState,
   refuseClaimed,
   refuseEmptied,
   release,
   warnOfSameCluster,
 } from "./claim";
-import type { Finding, Verdict } from "./checks";
-import { describeStack, vmWants, withPresentImages } from "./reservations";
-
-const mode = z.enum(["require", "warn", "off"]).meta({ id: "CheckMode" });
-const checkModes = z.object(forEachCheck(() => mode.default("require"))).meta({ id: "CheckModes" });
-
-const inputs = z.object({
-  host,
-  renamedFrom,
-  endpoint: z
-    .string()
-    .default("")
-    .describe("How the host is reached, for reviewers. The provider uses its own configuration."),
-  bridge: interfaceName.describe("The bridge that VMs are attached to."),
-  nic: interfaceName.describe("The physical network card. It must be a port of the bridge."),
-  shared: z
-    .boolean()
-    .default(false)
-    .describe("true: other stacks may use this host too. Each must set it. Default: false."),
-  wants: z
-    .array(vmWants)
-    .default([])
-    .describe("The VMs of this site on this host, for the checks and the claim. Default: none."),
-  cluster: name
-    .optional()
-    .describe("The cluster of this site, for the claim of a shared host. Default: none."),
-  renamedVms: z
-    .record(name, name)
-    .default({})
-    .describe("VM -> the name that it had before. Default: none."),
-  system: storePath
-    .optional()
-    .describe("The NixOS system that this host must run before the checks apply."),
-  checks: checkModes
-    .default(forEachCheck(() => "require" as const))
-    .describe("Per check: require (default) stops, warn only logs, off skips it."),
-});
-type Inputs = z.infer<typeof inputs>;
-
-const verdict = z.enum(["ok", "failed", "off"]).meta({ id: "Verdict" });
-const outputs = z.object({
-  machineId: z.string().describe("/etc/machine-id, recorded at first contact."),
-  hostname: z.string(),
-  verdicts: z.record(z.string(), verdict).describe("Check -> ok, failed or off."),
-  ...claimOutputs,
-});
-type State = z.infer<typeof outputs>;
+import type { Finding } from "./checks";
+import { describeStack, withPresentImages } from "./reservations";
 
 /** The input of the checks. `urn` distinguishes the claims of other stacks on a shared host. */
 interface CheckInputs extends Inputs {
@@ -219,13 +166,7 @@ function explainRename(wanted: Inputs, before: Inputs | undefined): string | und
 }
 
 export const hypervisor: Resource<Inputs, State> = {
-  type: "Hypervisor",
-  description:
-    "A host that runs microVMs. Checks KVM, libvirtd, the bridge, units, Nix, clock, memory and " +
-    "disk; one error reports all failing checks. Records on the host which stacks use it, and " +
-    "changes nothing else.",
-  inputs,
-  outputs,
+  ...declaration,
   timeoutSeconds: 120,
   immutable: { host: "If the machine was renamed, set renamedFrom to its old name." },
   formerName: ({ renamedFrom }) => renamedFrom,

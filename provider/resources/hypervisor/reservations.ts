@@ -1,37 +1,8 @@
 /** The wants of stacks on a host, and the conflicts between them. Pure. */
-import { isIPv4 } from "node:net";
-import { z } from "zod";
 import { parseUrn } from "../../base/urn";
+import type { VmWants } from "../../../contract/resources/vm";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import { absolutePath, name } from "../shared/fields";
 import { pathUnder } from "../shared/renamed";
-
-const volumeWants = z
-  .object({
-    image: absolutePath.describe("The image's path on the host."),
-    sizeMiB: z.int().min(0).describe("Size in MiB."),
-  })
-  .meta({ id: "VolumeWants" });
-
-export const vmWants = z
-  .object({
-    name: name.describe("Name of the VM."),
-    memoryMiB: z.int().min(0).describe("Memory of the guest."),
-    ip: z
-      .string()
-      .refine((text) => text === "" || isIPv4(text), "must be an IPv4 address, or empty")
-      .default("")
-      .describe("Address of the guest."),
-    mac: z
-      .string()
-      .regex(/^([0-9a-fA-F]{2}(:[0-9a-fA-F]{2}){5})?$/, "must be a MAC address, or empty")
-      .default("")
-      .describe("MAC address of its network card."),
-    vsockCid: z.int().min(3).optional().describe("Its vsock CID. Default: none."),
-    volumes: z.array(volumeWants).default([]).describe("Images of its volumes on the host."),
-  })
-  .meta({ id: "VmWants" });
-export type VmWants = z.infer<typeof vmWants>;
 
 /** The wants of one stack on a host. */
 export interface StackWants {

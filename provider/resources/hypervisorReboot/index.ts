@@ -3,6 +3,7 @@
  * kernel. Runs after `NixosSystem` has switched the system, and after all members have been
  * updated.
  */
+import { declaration } from "../../../contract/resources/hypervisorReboot";
 import { awaitReady, disrupt } from "../../rollout/disruption";
 import type { Disruption } from "../../rollout/disruption";
 import { describeReboot, membersOn, refusalsOfLayout } from "../../rollout/hostReboot";
@@ -20,8 +21,7 @@ import { needsReboot } from "../nixosSystem/explain";
 import { refuseReboot } from "../nixosSystem/refusals";
 import { hasBootedOnTrial } from "../nixosSystem/steps";
 import { inHostTurn, look, makeDefault } from "../nixosSystem/switch";
-import { inputs, outputs } from "./state";
-import type { Inputs, State } from "./state";
+import type { Inputs, State } from "../../../contract/resources/hypervisorReboot";
 
 function stateOf({ machineId, system }: HostFacts, wanted: Inputs): State {
   const { current: toplevel, rebootRequired } = system;
@@ -136,13 +136,7 @@ function requireSwitched({ host, toplevel }: BootTask["wanted"], { system }: Hos
 }
 
 export const hypervisorReboot: Resource<Inputs, State> = {
-  type: "HypervisorReboot",
-  description:
-    "Reboots a hypervisor on which members of a k0s cluster run, if its kernel, initrd or kernel " +
-    "modules have changed. The members are drained first, and Ready again before the next " +
-    "hypervisor. Removing the resource changes nothing.",
-  inputs,
-  outputs,
+  ...declaration,
   // This limits the whole update. The inputs limit each step.
   timeoutSeconds: 7200,
   immutable: { host: "If the machine was renamed, set renamedFrom to its old name." },

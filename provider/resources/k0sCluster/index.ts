@@ -3,6 +3,7 @@
  * and the evaluation, and contain all members. So the resource changes whenever a member changes,
  * joins or leaves, and its preview can show the order of all steps.
  */
+import { declaration } from "../../../contract/resources/k0sCluster";
 import { isController } from "../../../contract/names";
 import { remedyOf } from "../../../contract/changes/kinds";
 import { describeRemoved, removedApis } from "./deprecatedApis";
@@ -38,7 +39,6 @@ import {
   refuseUnknownMembers,
 } from "./refusals";
 import { removeCluster } from "./removal";
-import { inputs, outputs } from "./state";
 import type { Inputs, State } from "./state";
 import {
   backUpBeforeUpgrade,
@@ -151,13 +151,7 @@ function isUsable(wanted: Inputs, state: State): boolean {
 const FIXED = remedyOf("clusterFixed");
 
 export const k0sCluster: Resource<Inputs, State> = {
-  type: "K0sCluster",
-  description:
-    "A k0s cluster. It is created once on one controller, or taken over by the fingerprint of " +
-    "its CA. Removing the resource stops k0s on all members. Their disks are not touched.",
-  inputs,
-  outputs,
-  secretOutputs: ["kubeconfig"],
+  ...declaration,
   timeoutSeconds: 1800,
   id: ({ name }) => name,
   immutable: {

@@ -3,6 +3,8 @@
  * share, and from its hypervisor. Contacts the guest only when the member joins, changes or leaves,
  * or gets other taints.
  */
+import { declaration } from "../../../contract/resources/k0sNode";
+import { VM_INCIDENTAL } from "../../../contract/resources/vm";
 import { isController } from "../../../contract/names";
 import { remedyOf } from "../../../contract/changes/kinds";
 import { translating } from "../../clients/kube/failure";
@@ -20,17 +22,7 @@ import { markNode, recordTaints, warnOfReplacedLabels } from "./marks";
 import { explainChange, refuseChange } from "./preview";
 import { reach } from "./reach";
 import { refuseImported, refuseTakenAddress, refuseTakenName } from "./refusals";
-import {
-  JOINING,
-  inputs,
-  isReady,
-  isWhole,
-  outputs,
-  stateAfter,
-  stateOf,
-  statusAfter,
-  vmStateOf,
-} from "./state";
+import { JOINING, isReady, isWhole, stateAfter, stateOf, statusAfter, vmStateOf } from "./state";
 import type { Inputs, State } from "./state";
 import { changeUnreachable, findVm, hasChange } from "./vm";
 import { isFormerName, isSameMachine } from "../shared/renamed";
@@ -144,13 +136,7 @@ function vmAfter({ vm, imported }: Inputs, state: State | undefined): ValueMap {
 const REJOIN = "Remove the role of this VM, run up, then set the new value.";
 
 export const k0sNode: Resource<Inputs, State> = {
-  type: "K0sNode",
-  description:
-    "A member of a k0s cluster. Joins the cluster, sets labels and taints, and changes the VM in " +
-    "a rolling update. Drains the node before a restart and before a removal. A removal also " +
-    "takes the member out of etcd and stops k0s. The disks of the VM do not change.",
-  inputs,
-  outputs,
+  ...declaration,
   timeoutSeconds: 1800,
   immutable: {
     host: remedyOf("move"),
@@ -162,17 +148,8 @@ export const k0sNode: Resource<Inputs, State> = {
   },
   incidental: [
     "renamedFrom",
-    "vm.bridge",
-    "vm.mac",
-    "vm.vsockCid",
-    "vm.shareSources",
-    "vm.hardware",
-    "vm.hardwareParts",
-    "vm.closureInfo",
-    "vm.liveSwitch",
-    "vm.updatePolicy",
-    "vm.switchTimeoutSeconds",
     "vm.startTimeoutSeconds",
+    ...VM_INCIDENTAL.map((key) => `vm.${key}` as const),
   ],
   formerName: ({ renamedFrom }) => renamedFrom,
   isRenamed: (property, news, olds) =>

@@ -1,81 +1,14 @@
-/**
- * The inputs and outputs of `K0sNode`, and the state of a member according to the cluster's API.
- */
-import { z } from "zod";
-import { K0S_ROLES } from "../../../contract/names";
+/** The state of a member according to the cluster's API. */
+import type { Inputs, State } from "../../../contract/resources/k0sNode";
 import type { EtcdMember, KubeNode } from "../../clients/kube/objects";
 import { CORDONED } from "../../rollout/drain";
 import { marksOn } from "./marksPatch";
 import { DRAINED, DRAINING, isHealthy, isListed } from "../../clients/k0s/observed";
 import type { Observed } from "../../clients/k0s/observed";
-import { taint } from "../k0sCluster/state";
-import { memberVm } from "../vm/memberVm";
 import { pendingOf } from "./vm";
 import type { FoundVm } from "./vm";
-import { host, machineId, name, renamedFrom, storePath } from "../shared/fields";
 
-export const inputs = z.object({
-  host,
-  renamedFrom,
-  machineId,
-  name: name.describe("Name of the VM."),
-  hostName: z
-    .string()
-    .regex(/^[a-z0-9]([a-z0-9-]*[a-z0-9])?$/, "must be a host name in lower case")
-    .describe("The guest's host name: its name in Kubernetes and etcd."),
-  address: z.ipv4().describe("The guest's IPv4 address."),
-  role: z.enum(K0S_ROLES).meta({ id: "K0sRole" }).describe("What the member does."),
-  cluster: z.string().min(1).describe("Name of the cluster."),
-  labels: z
-    .record(z.string(), z.string())
-    .default({})
-    .describe("Labels of the node. Others are left as they are."),
-  taints: z
-    .array(taint)
-    .default([])
-    .describe("Taints of the node: `key=value:Effect`. Others are left as they are."),
-  closure: storePath.describe("The guest's system."),
-  k0sUnit: z.string().describe("Hash of the k0s unit: if it changes, k0s restarts."),
-  k0sVersion: z.string().describe("Version of k0s: `1.36.3+k0s.2`."),
-  vm: memberVm
-    .optional()
-    .describe("The rest of its VM, which this resource changes. Default: MicroVm changes it."),
-  imported: z
-    .boolean()
-    .default(false)
-    .describe(
-      "Its VM was imported, and is not changed: it keeps its system, and must be a member already.",
-    ),
-});
-export type Inputs = z.infer<typeof inputs>;
-
-export const outputs = z.object({
-  status: z
-    .string()
-    .describe(
-      "ready; not ready; incomplete: a join or a leave was interrupted; cordoned: a drain was " +
-        "interrupted; draining, drained: an operator drains or drained its hypervisor; stopped: " +
-        "as the site requires.",
-    ),
-  memberId: z.string().describe("Id of the member of etcd. Empty: it has no vote."),
-  labels: z.record(z.string(), z.string()).describe("The labels that the site manages."),
-  taints: z.array(z.string()).describe("The taints that the site manages."),
-  pending: z
-    .string()
-    .default("")
-    .describe(
-      "The pending change of its VM: install, live, restart, start or stop; finish: complete an " +
-        "interrupted change; record: record on the host that it has joined; maintenance: what " +
-        "the site changed while its host was in maintenance. Empty: none.",
-    ),
-  running: z.boolean().default(true).describe("Its VM runs."),
-  runner: z.string().default("").describe("The installed runner of its VM. Empty: not known."),
-  stale: z
-    .boolean()
-    .default(false)
-    .describe("Its VM runs another system or other hardware than the installed one."),
-});
-export type State = z.infer<typeof outputs>;
+export type { Inputs, State };
 
 /** The objects of a member in the cluster. */
 export interface Listed {

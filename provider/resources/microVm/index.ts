@@ -1,4 +1,6 @@
 /** `MicroVm`: a VM in the layout of microvm.nix. Installs it, and starts, stops or restarts it. */
+import { VM_INCIDENTAL } from "../../../contract/resources/vm";
+import { declaration, inputs, outputs } from "../../../contract/resources/microVm";
 import { remedyOf } from "../../../contract/changes/kinds";
 import type { VmFact } from "../../clients/host/facts/hostFacts";
 import type { Context, Resource } from "../../lifecycle/resource";
@@ -13,7 +15,7 @@ import { activate } from "../vm/activation";
 import { warnOfKeptVolumes } from "../vm/keptVolumes";
 import { requireRunner } from "../vm/runner";
 import { STOP_SECONDS, slotParameters } from "../vm/start";
-import { inputs, nameOnHost, outputs, stateOf } from "../vm/state";
+import { nameOnHost, stateOf } from "../vm/state";
 import type { Inputs, State } from "../vm/state";
 import { connectsTap, decide, explain, plan } from "../vm/decision";
 import { requireRecords } from "../shared/lostRecords";
@@ -109,13 +111,7 @@ async function converge(
 }
 
 export const microVm: Resource<Inputs, State> = {
-  type: "MicroVm",
-  description:
-    "A VM in microvm.nix's layout. Installs the runner, starts, stops and restarts the VM, or " +
-    "switches its guest to a new system while it runs. Affects no other VM. The volumes and the " +
-    "/etc share of the VM stay when it is removed.",
-  inputs,
-  outputs,
+  ...declaration,
   timeoutSeconds: 600,
   immutable: {
     host: remedyOf("move"),
@@ -123,21 +119,7 @@ export const microVm: Resource<Inputs, State> = {
     name: "If the VM has a new name, set renamedFrom to its old name.",
   },
   mirrored: MIRRORED,
-  incidental: [
-    "renamedFrom",
-    "hostName",
-    "bridge",
-    "mac",
-    "vsockCid",
-    "shareSources",
-    "hardware",
-    "hardwareParts",
-    "closureInfo",
-    "liveSwitch",
-    "updatePolicy",
-    "switchTimeoutSeconds",
-    "member",
-  ],
+  incidental: ["renamedFrom", "hostName", "member", ...VM_INCIDENTAL],
   formerName: ({ renamedFrom }) => renamedFrom,
   recordedName: ({ name }) => name,
   isRenamed: (property, news, olds) =>

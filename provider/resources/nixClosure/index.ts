@@ -1,5 +1,6 @@
 /** `NixClosure`: store paths that are valid on a host and kept by GC roots. */
-import { z } from "zod";
+import { UNRECORDED, declaration } from "../../../contract/resources/nixClosure";
+import type { Inputs, State } from "../../../contract/resources/nixClosure";
 import { remedyOf } from "../../../contract/changes/kinds";
 import { ProviderError } from "../../base/errors";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
@@ -10,52 +11,10 @@ import type { Resource } from "../../lifecycle/resource";
 import { bring } from "../shared/closures";
 import { isFormerName, isSameMachine, keyOnHost } from "../shared/renamed";
 import { withLimit } from "../shared/turn";
-import { buildPlace, host, machineId, name, renamedFrom } from "../shared/fields";
-import { requireMachine, storePath } from "../shared/fields";
-
-const root = z
-  .object({
-    drvPath: storePath.describe("The derivation."),
-    outPath: storePath.describe("Its output."),
-  })
-  .meta({ id: "ClosureRoot" });
-
-const inputs = z.object({
-  host,
-  renamedFrom,
-  machineId,
-  name: name.describe("Directory of the GC roots: /nix/var/nix/gcroots/pulumi-microvm/NAME."),
-  roots: z
-    .record(z.string().regex(/^[a-zA-Z][a-zA-Z0-9]*$/), root)
-    .describe("Name of the GC root -> what it keeps."),
-  build: buildPlace
-    .default("operator")
-    .describe(
-      "operator (default): build on the operator's machine and copy. host: build on the host.",
-    ),
-  packages: z
-    .record(z.string(), z.string())
-    .default({})
-    .describe("Package -> version, for the preview. A change of it alone causes no update."),
-});
-type Inputs = z.infer<typeof inputs>;
+import { requireMachine } from "../shared/fields";
 
 /** Time limit for the steps on the host besides the build. */
 const MARGIN_SECONDS = 600;
-
-/** In a state from before closures had records, while the host has no record. */
-const UNRECORDED = "unrecorded";
-
-const outputs = z.object({
-  paths: z.record(z.string(), z.string()).describe("GC root -> valid store path on the host."),
-  ownership: z
-    .string()
-    .default(UNRECORDED)
-    .describe(
-      "owned, renamed, altered, missing or `owned by URN`; unrecorded until its next change.",
-    ),
-});
-type State = z.infer<typeof outputs>;
 
 /** If only the record exists, there are no paths, and the next update copies them again. */
 function stateOf(
@@ -110,10 +69,7 @@ export function explainChange(
 }
 
 export const nixClosure: Resource<Inputs, State> = {
-  type: "NixClosure",
-  description: "Store paths on a host with all their dependencies, kept by GC roots.",
-  inputs,
-  outputs,
+  ...declaration,
   timeoutSeconds: 14_400,
   immutable: { host: remedyOf("move"), machineId: "This is another machine." },
   formerName: ({ renamedFrom }) => renamedFrom,

@@ -1,6 +1,7 @@
 /**
  * `NixosSystem`: the host's own system. A new login must confirm a switch, or it is rolled back.
  */
+import { declaration } from "../../../contract/resources/nixosSystem";
 import { ProviderError } from "../../base/errors";
 import { AFTER_STACK_RENAME, ownNameOf, refuseOthers } from "../../base/ownership";
 import type { Context, Resource } from "../../lifecycle/resource";
@@ -16,7 +17,7 @@ import { refuseReboot } from "./refusals";
 import { nextStep } from "./steps";
 import { inHostTurn, makeDefault, run, switchSystem } from "./switch";
 import type { SwitchTask } from "./switch";
-import { inputs, outputs, stateOf } from "./state";
+import { stateOf } from "./state";
 import type { Inputs, State } from "./state";
 
 /** Runs steps until nothing is left to do. Each step returns the facts of the host after it. */
@@ -102,13 +103,7 @@ function bootOf({ rebootPolicy, toplevel }: Inputs, state: State | undefined): V
 }
 
 export const nixosSystem: Resource<Inputs, State> = {
-  type: "NixosSystem",
-  description:
-    "The NixOS system of a hypervisor. After a switch the provider must reach the host through a " +
-    "new login. Otherwise the host rolls back and the update fails. A switch does not stop " +
-    "running VMs. Removing the resource leaves the system in place.",
-  inputs,
-  outputs,
+  ...declaration,
   // The inputs limit each step.
   timeoutSeconds: 3600,
   immutable: { host: "If the machine was renamed, set renamedFrom to its old name." },

@@ -3,6 +3,7 @@
  * belongs to Flux as soon as its HelmRelease exists in the cluster. After that, this resource only
  * reports it. Removing the resource does not remove the release.
  */
+import { declaration } from "../../../contract/resources/seed";
 import { isSilence, ProviderError } from "../../base/errors";
 import { isPending } from "../../clients/helm/release";
 import type { Context, Resource } from "../../lifecycle/resource";
@@ -10,15 +11,7 @@ import { UNKNOWN } from "../../base/wire";
 import { applySeed } from "./apply";
 import { lookAt, lookIfPossible, stateOf } from "./look";
 import { explainSeed, handedOverText } from "./report";
-import {
-  faultsOf,
-  inputs,
-  isHandedOver,
-  outputs,
-  refuseFaults,
-  refuseForeign,
-  releaseKey,
-} from "./state";
+import { faultsOf, isHandedOver, refuseFaults, refuseForeign, releaseKey } from "./state";
 import type { Inputs, Observed, State } from "./state";
 
 const ANOTHER = "Add another seed with the new value. The old release stays in the cluster.";
@@ -80,13 +73,7 @@ function warnOfRestarts(context: Context, { releaseName }: Inputs, state: State 
 }
 
 export const seed: Resource<Inputs, State> = {
-  type: "Seed",
-  description:
-    "A Helm release that is installed once. Flux manages it as soon as its HelmRelease exists. " +
-    "Removing the resource leaves the release in the cluster.",
-  inputs,
-  outputs,
-  secretInputs: ["login"],
+  ...declaration,
   timeoutSeconds: 3600,
   id: (wanted) => `${wanted.cluster}/${releaseKey(wanted)}`,
   immutable: { cluster: ANOTHER, releaseName: ANOTHER },

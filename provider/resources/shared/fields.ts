@@ -1,38 +1,8 @@
-/** Input fields of several resources. Valid values are safe in paths and unit names. */
-import { z } from "zod";
+/** Identifies what is on a host: the ids of imports, and the machine itself. */
+import type { z } from "zod";
+import { name } from "../../../contract/resources/fields";
 import { ProviderError } from "../../base/errors";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
-
-export const name = z
-  .string()
-  .regex(/^[a-z][a-z0-9-]{0,62}$/, "must be lower-case letters, digits and '-', at most 63");
-
-export const host = name.describe("Name of the hypervisor in the provider's configuration.");
-
-export const renamedFrom = name
-  .optional()
-  .describe("The previous name. Records under it belong to this resource.");
-
-export const machineId = z
-  .string()
-  .regex(/^[0-9a-f]{32}$/, "must be a machine-id: 32 hexadecimal digits")
-  .describe("/etc/machine-id of the host. The provider checks it before each change.");
-
-export const storePath = z
-  .string()
-  .regex(/^\/nix\/store\/[0-9a-z]{32}-[A-Za-z0-9+._?=-]+$/, "must be a Nix store path");
-
-export const absolutePath = z
-  .string()
-  .regex(/^(\/[A-Za-z0-9._@+-]+)+$/, "must be an absolute path of plain characters")
-  .refine((path) => !path.split("/").includes(".."), "must not have '..'");
-
-export const caFingerprint = z
-  .string()
-  .regex(/^([0-9A-F]{2}:){31}[0-9A-F]{2}$/, "must be a SHA-256 fingerprint: AB:CD:...");
-
-/** Where a closure is built: on the operator's machine, or on the host. */
-export const buildPlace = z.enum(["operator", "host"]).meta({ id: "BuildPlace" });
 
 /** Splits the id of an import, `HOST/NAME`. */
 export function splitId(id: string, shape: string): { host: string; rest: string } {
@@ -54,10 +24,6 @@ export function importable<T>(schema: z.ZodType<T>, found: object, id: string): 
   const faults = parsed.error.issues.map(({ path, message }) => `${path.join(".")} ${message}`);
   throw new ProviderError("foreign", `${id} cannot be imported as it is: ${faults.join("; ")}`);
 }
-
-export const interfaceName = z
-  .string()
-  .regex(/^[A-Za-z0-9_][A-Za-z0-9_.-]{0,14}$/, "must be the name of a network interface");
 
 /** The host key can be right although the machine is wrong, so reads check the machine-id too. */
 export function requireMachine(facts: HostFacts, hostName: string, expected: string): void {

@@ -1,33 +1,7 @@
 /** The VM of a cluster member, as `K0sNode` changes it. Has the same inputs as `MicroVm`. */
-import { z } from "zod";
-import { inputs } from "./state";
+import type { MemberVm } from "../../../contract/resources/vm";
+import { inputs } from "../../../contract/resources/microVm";
 import type { Inputs, State } from "./state";
-
-export const memberVm = inputs
-  .pick({
-    runner: true,
-    bridge: true,
-    mac: true,
-    vsockCid: true,
-    shareSources: true,
-    running: true,
-    restart: true,
-    hardware: true,
-    hardwareParts: true,
-    closureInfo: true,
-    liveSwitch: true,
-    switchTimeoutSeconds: true,
-    updatePolicy: true,
-  })
-  .extend({
-    startTimeoutSeconds: z
-      .int()
-      .min(1)
-      .default(600)
-      .describe("Time limit of a start, until the guest answers, seconds. Default: 600."),
-  })
-  .meta({ id: "MemberVm" });
-export type MemberVm = z.infer<typeof memberVm>;
 
 /** The part of a VM that `K0sNode` knows. */
 export interface Member {

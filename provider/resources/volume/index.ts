@@ -1,4 +1,5 @@
 /** `Volume`: the image of a disk. Created once, grown in place, never shrunk or replaced. */
+import { AS_STATED, declaration, inputs } from "../../../contract/resources/volume";
 import { defaultImage, volumeId } from "../../../contract/names";
 import { remedyOf } from "../../../contract/changes/kinds";
 import { PartialFailure, ProviderError, asError } from "../../base/errors";
@@ -14,17 +15,7 @@ import { isFormerName, isSameMachine, pathUnder } from "../shared/renamed";
 import { growInGuest } from "./guest";
 import { onImages, parametersOf } from "./operation";
 import { removeVolume } from "./removal";
-import * as content from "./state";
-import {
-  BYTES_PER_MIB,
-  formerVolume,
-  inputs,
-  keyOf,
-  lastWipe,
-  outputs,
-  stateOf,
-  volumesOf,
-} from "./state";
+import { BYTES_PER_MIB, formerVolume, keyOf, lastWipe, stateOf, volumesOf } from "./state";
 import type { Inputs, State } from "./state";
 import { isErased, refuse, vmOf } from "./refusals";
 import { renameFirst } from "../vm/rename";
@@ -67,12 +58,7 @@ function stated(image: ImageContent, id: string): Pick<Inputs, "sizeMiB" | "fsTy
 }
 
 export const volume: Resource<Inputs, State> = {
-  type: "Volume",
-  description:
-    "The image of a VM's disk. Created with its file system and grown in place. Never shrunk, " +
-    "formatted again or replaced. By default, it stays when it is removed from the site.",
-  inputs,
-  outputs,
+  ...declaration,
   timeoutSeconds: 86_400,
   immutable: {
     host: remedyOf("move"),
@@ -122,7 +108,7 @@ export const volume: Resource<Inputs, State> = {
     return [
       ...(state.status === "ready" ? [] : ["status"]),
       ...(state.ownership === "owned" ? [] : ["ownership"]),
-      ...(state.content === content.AS_STATED ? [] : ["content"]),
+      ...(state.content === AS_STATED ? [] : ["content"]),
     ];
   },
 
@@ -131,7 +117,7 @@ export const volume: Resource<Inputs, State> = {
     sizeMiB: wanted.sizeMiB,
     status: UNKNOWN,
     ownership: UNKNOWN,
-    content: content.AS_STATED,
+    content: AS_STATED,
   }),
 
   async explain(context, { isNew, inputs: wanted, observed, before }) {
@@ -207,7 +193,7 @@ export const volume: Resource<Inputs, State> = {
     const state = {
       status: "unrecorded",
       ownership: ownership(text, context),
-      content: content.AS_STATED,
+      content: AS_STATED,
     };
     return { inputs: wanted, state: { sizeMiB: wanted.sizeMiB, ...state } };
   },

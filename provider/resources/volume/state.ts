@@ -1,6 +1,6 @@
-/** The inputs and the observed state of `Volume`. */
-import { isIPv4 } from "node:net";
-import { z } from "zod";
+/** The observed state of `Volume`. */
+import { AS_STATED } from "../../../contract/resources/volume";
+import type { Inputs, State } from "../../../contract/resources/volume";
 import { stackPrefix } from "../../base/urn";
 import { parseRecord } from "../../base/record";
 import type { OwnershipRecord } from "../../base/record";
@@ -9,82 +9,18 @@ import { isStopped } from "../../clients/host/facts/vmFacts";
 import { printable } from "../../base/printable";
 import { ownership } from "../../base/ownership";
 import type { Owner } from "../../base/ownership";
-import { absolutePath, host, machineId, name, renamedFrom } from "../shared/fields";
 import { keyOnHost, pathUnder } from "../shared/renamed";
+
+export type { Inputs, State };
 
 export const BYTES_PER_MIB = 1024 * 1024;
 
-export const inputs = z.object({
-  host,
-  renamedFrom,
-  machineId,
-  vm: name.describe("The VM that uses the volume."),
-  name,
-  image: absolutePath.describe("The image's path on the host."),
-  sizeMiB: z
-    .int()
-    .min(1)
-    .describe(
-      "Size in MiB. A volume can grow, but never shrink. With QEMU, it can grow while the VM runs.",
-    ),
-  fsType: z
-    .enum(["ext4", "none"])
-    .meta({ id: "FileSystemType" })
-    .default("ext4")
-    .describe("none is a raw device."),
-  label: z
-    .string()
-    .regex(/^[A-Za-z0-9._-]{0,16}$/, "must be at most 16 letters, digits, '.', '_' or '-'")
-    .describe("File system label. Empty only for an imported image that has none."),
-  onDelete: z
-    .enum(["retain", "trash", "delete"])
-    .meta({ id: "OnDelete" })
-    .default("retain")
-    .describe(
-      "What happens to the image when the volume is removed. retain (default): it is kept. " +
-        "trash: it is moved to the trash. delete: it is deleted.",
-    ),
-  wipe: z
-    .string()
-    .min(1)
-    .optional()
-    .describe(
-      "Identifies the image to erase. If the text is wrong, the error shows the correct text.",
-    ),
-  address: z
-    .string()
-    .refine((text) => isIPv4(text), "must be an IPv4 address")
-    .optional()
-    .describe("The guest's address. The provider logs in there to grow a mounted file system."),
-});
-export type Inputs = z.infer<typeof inputs>;
-
-/** Verdicts about the content of an image. Those with details contain a colon. */
-export const AS_STATED = "as stated";
+/** Other verdicts about the content of an image. Those with details contain a colon. */
 export const NO_LABEL = "no label";
 export const NO_FILE_SYSTEM = "no file system";
 export const ANOTHER_FILE_SYSTEM = "another file system: ";
 export const ANOTHER_LABEL = "another label: ";
 export const TRUNCATED = "truncated: it had ";
-
-export const outputs = z.object({
-  sizeMiB: z.number(),
-  status: z
-    .string()
-    .describe(
-      "ready; missing: was created and is gone; creating, growing, trashing, deleting: " +
-        "interrupted; held: interrupted work still holds its VM; retained; unrecorded.",
-    ),
-  ownership: z.string().describe("owned, renamed, altered, missing or `owned by URN`."),
-  content: z
-    .string()
-    .default(AS_STATED)
-    .describe(
-      "The content of the image: `as stated`, `no label`, `no file system`, " +
-        "`another file system: TYPE`, `another label: LABEL`, or `truncated: it had N MiB`.",
-    ),
-});
-export type State = z.infer<typeof outputs>;
 
 export const keyOf = (wanted: Inputs): string => `${wanted.vm}.${wanted.name}`;
 

@@ -3,7 +3,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { clusterJson } from "../../../components/cluster";
 import { nodeLabels } from "../../../components/clusterMember";
 import { outputsOf } from "../../../components/site";
-import { clusterSchema } from "../../../provider/base/clusterConfig";
+import { clusterSchema } from "../../../contract/resources/config";
 import { parseSite } from "../../siteFiles";
 import type { SiteModel } from "../../../site/model";
 import { propertiesOf, registerSite, until } from "./registrations";

@@ -1,5 +1,5 @@
 /** Stand-ins for a guest with k0s, and what tests of the cluster's members share. */
-import { clusterSchema } from "../../../provider/base/clusterConfig";
+import { clusterSchema } from "../../../contract/resources/config";
 import type { ClusterConfig } from "../../../provider/base/clusterConfig";
 import type { ClusterGuest, K0sFacts } from "../../../provider/clients/k0s/k0sGuest";
 import type { Annotations, KubeApi } from "../../../provider/clients/kube/client";
@@ -10,7 +10,7 @@ import { ProviderError } from "../../../provider/base/errors";
 import type { Call } from "../../../provider/clients/host/operation";
 import type { Limits } from "../../../provider/base/wait";
 import type { NodeCluster } from "../../../provider/rollout/gate";
-import { inputs } from "../../../provider/resources/k0sNode/state";
+import { inputs } from "../../../contract/resources/k0sNode";
 import type { Inputs } from "../../../provider/resources/k0sNode/state";
 import { identity } from "./clients/kube/apiServer";
 

@@ -1,7 +1,7 @@
 /** A backup on request also copies earlier ones, which the controllers have made by a schedule. */
 import { backUp } from "../../../../provider/backup/backups";
 import type { BackupHost, BackupHosts } from "../../../../provider/backup/hosts";
-import { clusterSchema } from "../../../../provider/base/clusterConfig";
+import { clusterSchema } from "../../../../contract/resources/config";
 import { contextOf } from "../context";
 import { EMPTY, GuestStandIn } from "../clusterStandIns";
 

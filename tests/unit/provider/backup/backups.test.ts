@@ -2,7 +2,7 @@
 import { backUp, listBackups } from "../../../../provider/backup/backups";
 import { listOn } from "../../../../provider/backup/hosts";
 import type { BackupHosts } from "../../../../provider/backup/hosts";
-import { clusterSchema } from "../../../../provider/base/clusterConfig";
+import { clusterSchema } from "../../../../contract/resources/config";
 import { K0sGuest } from "../../../../provider/clients/k0s/k0sGuest";
 import { parseGuestFacts } from "../../../../provider/clients/host/facts/guestFacts";
 import { guestFacts } from "../../../grpc/vmFacts";

@@ -9,13 +9,13 @@ import { bind } from "../../../../provider/lifecycle/lifecycle";
 import { silentLog, withNotices } from "../../../../provider/base/log";
 import type { Resource } from "../../../../provider/lifecycle/resource";
 import { nixClosure } from "../../../../provider/resources/nixClosure";
-import { inputs, outputs } from "../../../../provider/resources/vm/state";
+import { inputs, outputs } from "../../../../contract/resources/microVm";
 import { plan } from "../../../../provider/resources/vm/decision";
 import { planSystem } from "../../../../provider/resources/nixosSystem/explain";
 import {
   inputs as systemInputs,
   outputs as systemOutputs,
-} from "../../../../provider/resources/nixosSystem/state";
+} from "../../../../contract/resources/nixosSystem";
 import { contextOf } from "../context";
 
 const path = (name: string): string => `/nix/store/${"0".repeat(32)}-${name}`;

@@ -1,6 +1,6 @@
 /** Draining a node: which pods go, what holds them, and what is left after a failure. */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { DrainConfig } from "../../../../provider/base/clusterConfig";
+import type { DrainConfig } from "../../../../contract/resources/config";
 import { CORDONED, drain } from "../../../../provider/rollout/drain";
 import type { Drain } from "../../../../provider/rollout/drain";
 import { refusalOf, verdictOf } from "../../../../provider/rollout/podRules";

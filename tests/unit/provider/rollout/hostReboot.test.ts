@@ -1,6 +1,6 @@
 /** What a reboot of a hypervisor does to the cluster: in words, and when it is refused. */
 import type { K0sRole } from "../../../../contract/names";
-import { clusterSchema } from "../../../../provider/base/clusterConfig";
+import { clusterSchema } from "../../../../contract/resources/config";
 import type { ClusterConfig } from "../../../../provider/base/clusterConfig";
 import {
   describeReboot,

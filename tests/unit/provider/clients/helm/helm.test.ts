@@ -28,7 +28,8 @@ import {
 } from "../../../../../provider/clients/helm/release";
 import { isOurs, ownerLabels, stackIn } from "../../../../../provider/clients/helm/ownership";
 import { helmReleaseOf } from "../../../../../provider/clients/helm/helmReleases";
-import { inputs, withFirstValues } from "../../../../../provider/resources/seed/state";
+import { inputs } from "../../../../../contract/resources/seed";
+import { withFirstValues } from "../../../../../provider/resources/seed/state";
 import type { Inputs } from "../../../../../provider/resources/seed/state";
 
 const RECORD = {

@@ -7,7 +7,8 @@ import { showArgs } from "../../../../../provider/clients/helm/commands";
 import { Helm } from "../../../../../provider/clients/helm/helm";
 import { writeLogin } from "../../../../../provider/clients/helm/login";
 import { commandOf } from "../../../../../provider/resources/seed/apply";
-import { chartOf, inputs } from "../../../../../provider/resources/seed/state";
+import { chartOf } from "../../../../../provider/resources/seed/state";
+import { inputs } from "../../../../../contract/resources/seed";
 import { contextOf } from "../../context";
 
 const LOGIN = { username: "ops", password: "a:b" };

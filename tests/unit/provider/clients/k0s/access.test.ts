@@ -1,7 +1,7 @@
 /** The cluster seen through its controllers: what is read how often, and through whom. */
 import { X509Certificate } from "node:crypto";
 import { ClusterAccess } from "../../../../../provider/clients/k0s/access";
-import { clusterSchema } from "../../../../../provider/base/clusterConfig";
+import { clusterSchema } from "../../../../../contract/resources/config";
 import type { K0sFacts } from "../../../../../provider/clients/k0s/k0sGuest";
 import type { KubeApi } from "../../../../../provider/clients/kube/client";
 import { quorumOf } from "../../../../../provider/clients/k0s/members";

@@ -1,5 +1,5 @@
 /** The members of the site and others, by what the cluster lists: their names, roles and votes. */
-import { clusterSchema } from "../../../../../provider/base/clusterConfig";
+import { clusterSchema } from "../../../../../contract/resources/config";
 import { gate } from "../../../../../provider/rollout/gate";
 import { quorumOf } from "../../../../../provider/clients/k0s/members";
 import { membersOf } from "../../../../../provider/clients/k0s/observed";

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Client } from "ssh2";
 import { parseConfig } from "../../../../../provider/protocol/configuration";
-import type { SshHop } from "../../../../../provider/base/configSchema";
+import type { SshHop } from "../../../../../contract/resources/config";
 import { acceptsOwnKey, connect } from "../../../../../provider/clients/ssh/connection";
 import { Wait } from "../../../../../provider/base/wait";
 import { Secret } from "../../../../../provider/base/wire";

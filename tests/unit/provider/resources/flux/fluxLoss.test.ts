@@ -3,7 +3,7 @@
  * pushes no commit that lacks Flux itself.
  */
 import { gitSeed } from "../../../../../provider/resources/gitSeed";
-import type { Inputs, State } from "../../../../../provider/resources/gitSeed/state";
+import type { Inputs, State } from "../../../../../contract/resources/gitSeed";
 import { documented } from "../../../../troubleshooting";
 import { contextWith, startBench } from "../../clients/git/gitServers";
 import type { Bench } from "../../clients/git/gitServers";

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync, chmodSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { bind } from "../../../../../provider/lifecycle/lifecycle";
 import { gitSeed } from "../../../../../provider/resources/gitSeed";
-import type { Inputs, State } from "../../../../../provider/resources/gitSeed/state";
+import type { Inputs, State } from "../../../../../contract/resources/gitSeed";
 import { Secret, UNKNOWN } from "../../../../../provider/base/wire";
 import type { ValueMap } from "../../../../../provider/base/wire";
 import { branch } from "../../../../../site/gitops/scalars";

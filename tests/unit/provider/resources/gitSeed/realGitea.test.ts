@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { GiteaProgram } from "../../../../../lab/gitea/program";
 import { addOnDirectory, ensureAddOn } from "../../../../../lab/kubernetes/ensure";
 import { gitSeed } from "../../../../../provider/resources/gitSeed";
-import type { Inputs, State } from "../../../../../provider/resources/gitSeed/state";
+import type { Inputs, State } from "../../../../../contract/resources/gitSeed";
 import { SOAK } from "../../../../selection";
 import {
   ClusterStandIn,

@@ -17,13 +17,11 @@ import {
 import {
   conflicts,
   describeStack,
-  vmWants,
   withPresentImages,
 } from "../../../../../provider/resources/hypervisor/reservations";
-import type {
-  StackWants,
-  VmWants,
-} from "../../../../../provider/resources/hypervisor/reservations";
+import { vmWants } from "../../../../../contract/resources/vm";
+import type { StackWants } from "../../../../../provider/resources/hypervisor/reservations";
+import type { VmWants } from "../../../../../contract/resources/vm";
 import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts";
 
 const LAB = "urn:pulumi:lab::site::microvm:index:Hypervisor::hv1";

@@ -2,7 +2,7 @@
 import { ProviderError } from "../../../../../provider/base/errors";
 import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts";
 import { hypervisorReboot } from "../../../../../provider/resources/hypervisorReboot";
-import { inputs } from "../../../../../provider/resources/hypervisorReboot/state";
+import { inputs } from "../../../../../contract/resources/hypervisorReboot";
 import { rebootSystem } from "../../../../../provider/resources/nixosSystem/boot";
 import { storePath } from "../../../../grpc/inputs";
 import { urn } from "../../../../grpc/providerProcess";

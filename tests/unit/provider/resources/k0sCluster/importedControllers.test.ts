@@ -1,5 +1,5 @@
 /** Controllers whose unit k0s is not ours yet: they make no backup, and are not woken. */
-import { clusterSchema } from "../../../../../provider/base/clusterConfig";
+import { clusterSchema } from "../../../../../contract/resources/config";
 import type { Context } from "../../../../../provider/lifecycle/resource";
 import { resumeCluster } from "../../../../../provider/resources/k0sCluster/founding";
 import { refuseImportedBackup } from "../../../../../provider/resources/member/upgradeBackup";

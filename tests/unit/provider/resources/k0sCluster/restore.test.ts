@@ -1,7 +1,7 @@
 /** When a backup is made by itself; which one may be restored, where, and beside which others. */
 import { Readable } from "node:stream";
 import { refuseWorking } from "../../../../../cli/commands/restore";
-import { clusterSchema } from "../../../../../provider/base/clusterConfig";
+import { clusterSchema } from "../../../../../contract/resources/config";
 import { K0sGuest } from "../../../../../provider/clients/k0s/k0sGuest";
 import { ProviderError } from "../../../../../provider/base/errors";
 import type { K0sFacts } from "../../../../../provider/clients/host/facts/k0sFacts";

@@ -14,7 +14,7 @@ import { joinCluster } from "../../../../../provider/resources/k0sNode/join";
 import type { Inputs } from "../../../../../provider/resources/k0sNode/state";
 import { backUpDaily } from "../../../../../provider/resources/member/upgradeBackup";
 import { activate } from "../../../../../provider/resources/vm/activation";
-import { memberVm } from "../../../../../provider/resources/vm/memberVm";
+import { memberVm } from "../../../../../contract/resources/vm";
 import { storePath } from "../../../../grpc/inputs";
 import { urn } from "../../../../grpc/providerProcess";
 import { MACHINE_ID } from "../../../../grpc/scriptedHost";

@@ -1,7 +1,7 @@
 /** What a node reports of an API that answers with a failure: of the cluster, not of its host. */
 import type { Notice } from "../../../../../contract/notices";
 import { ClusterAccess } from "../../../../../provider/clients/k0s/access";
-import { clusterSchema } from "../../../../../provider/base/clusterConfig";
+import { clusterSchema } from "../../../../../contract/resources/config";
 import { ApiFailure } from "../../../../../provider/clients/kube/failure";
 import { InitFailed } from "../../../../../provider/base/errors";
 import { configSchema } from "../../../../../provider/base/configSchema";

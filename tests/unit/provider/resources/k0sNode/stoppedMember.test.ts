@@ -5,7 +5,7 @@ import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts
 import { bind } from "../../../../../provider/lifecycle/lifecycle";
 import type { Context } from "../../../../../provider/lifecycle/resource";
 import { k0sNode } from "../../../../../provider/resources/k0sNode";
-import { memberVm } from "../../../../../provider/resources/vm/memberVm";
+import { memberVm } from "../../../../../contract/resources/vm";
 import { toMap } from "../../../../../provider/base/wire";
 import { storePath } from "../../../../grpc/inputs";
 import { urn } from "../../../../grpc/providerProcess";

@@ -1,5 +1,5 @@
 /** The retries of an upgrade do not push out the backup from before it. */
-import { clusterSchema } from "../../../../../provider/base/clusterConfig";
+import { clusterSchema } from "../../../../../contract/resources/config";
 import { backUpBeforeUpgrade } from "../../../../../provider/resources/member/upgradeBackup";
 import { contextOf } from "../../context";
 import { RUNNING, view } from "../k0sCluster/clusterViews";

@@ -6,7 +6,7 @@ import { makeRecord } from "../../../../../provider/base/ownership";
 import type { BoundResource } from "../../../../../provider/lifecycle/resource";
 import { microVm } from "../../../../../provider/resources/microVm";
 import { volume } from "../../../../../provider/resources/volume";
-import { inputs as vmInputs } from "../../../../../provider/resources/vm/state";
+import { inputs as vmInputs } from "../../../../../contract/resources/microVm";
 import type { ValueMap } from "../../../../../provider/base/wire";
 import { vm as siteVm, volume as siteVolume } from "../../../../grpc/inputs";
 import { urn } from "../../../../grpc/providerProcess";

@@ -3,7 +3,7 @@ import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts
 import type { Context } from "../../../../../provider/lifecycle/resource";
 import { k0sNode } from "../../../../../provider/resources/k0sNode";
 import { microVm } from "../../../../../provider/resources/microVm";
-import { memberVm } from "../../../../../provider/resources/vm/memberVm";
+import { memberVm } from "../../../../../contract/resources/vm";
 import { storePath } from "../../../../grpc/inputs";
 import { urn } from "../../../../grpc/providerProcess";
 import { vmFacts } from "../../../../grpc/vmFacts";

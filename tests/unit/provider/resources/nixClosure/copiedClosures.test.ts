@@ -4,7 +4,7 @@ import { copy } from "../../../../../provider/clients/host/nix";
 import { Wait, pause } from "../../../../../provider/base/wait";
 import { makeRecord } from "../../../../../provider/base/ownership";
 import { nixosSystem } from "../../../../../provider/resources/nixosSystem";
-import { inputs } from "../../../../../provider/resources/nixosSystem/state";
+import { inputs } from "../../../../../contract/resources/nixosSystem";
 import { nixClosure } from "../../../../../provider/resources/nixClosure";
 import { closure, storePath } from "../../../../grpc/inputs";
 import { urn } from "../../../../grpc/providerProcess";

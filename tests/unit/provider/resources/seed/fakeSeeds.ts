@@ -1,5 +1,5 @@
 /** A `Seed` as the engine drives it, against an API in memory. The test does the work of Helm. */
-import { clusterSchema } from "../../../../../provider/base/clusterConfig";
+import { clusterSchema } from "../../../../../contract/resources/config";
 import { ProviderError } from "../../../../../provider/base/errors";
 import { encodeRelease, recordPath } from "../../../../../provider/clients/helm/release";
 import { HELM_RELEASES } from "../../../../../provider/clients/helm/helmReleases";

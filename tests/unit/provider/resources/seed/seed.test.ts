@@ -1,5 +1,5 @@
 /** What a seed decides: its steps, its faults, and which changes are none. */
-import { clusterSchema } from "../../../../../provider/base/clusterConfig";
+import { clusterSchema } from "../../../../../contract/resources/config";
 import { parseKubeObject } from "../../../../../provider/clients/kube/objectClient";
 import { Helm } from "../../../../../provider/clients/helm/helm";
 import { encodeRelease, releaseOf } from "../../../../../provider/clients/helm/release";
@@ -7,7 +7,8 @@ import { ProviderError } from "../../../../../provider/base/errors";
 import { explainSeed } from "../../../../../provider/resources/seed/report";
 import { gatesOf, stoppedNodes } from "../../../../../provider/resources/seed/apply";
 import { workloadsOf } from "../../../../../provider/resources/seed/look";
-import { faultsOf, helmReleaseFor, inputs } from "../../../../../provider/resources/seed/state";
+import { faultsOf, helmReleaseFor } from "../../../../../provider/resources/seed/state";
+import { inputs } from "../../../../../contract/resources/seed";
 import type { Inputs } from "../../../../../provider/resources/seed/state";
 import { statusOf, stepFor } from "../../../../../provider/resources/seed/steps";
 import { seed } from "../../../../../provider/resources/seed";

@@ -1,5 +1,5 @@
 /** A VM that runs runner and system `a`, while the site has `b`, on the same hardware. */
-import { inputs, outputs } from "../../../../../provider/resources/vm/state";
+import { inputs, outputs } from "../../../../../contract/resources/microVm";
 import type { Inputs, State } from "../../../../../provider/resources/vm/state";
 
 export const path = (name: string): string => `/nix/store/${"0".repeat(32)}-${name}`;

@@ -1,6 +1,6 @@
-/** Inputs and outputs of `HypervisorReboot`. */
+/** The inputs and outputs of `HypervisorReboot`. */
 import { z } from "zod";
-import { inputs as system } from "../nixosSystem/state";
+import { inputs as system } from "./nixosSystem";
 
 /** As the host's `NixosSystem` has them. */
 export const inputs = system.pick({
@@ -27,3 +27,13 @@ export const outputs = z.object({
     ),
 });
 export type State = z.infer<typeof outputs>;
+
+export const declaration = {
+  type: "HypervisorReboot",
+  description:
+    "Reboots a hypervisor on which members of a k0s cluster run, if its kernel, initrd or kernel " +
+    "modules have changed. The members are drained first, and Ready again before the next " +
+    "hypervisor. Removing the resource changes nothing.",
+  inputs,
+  outputs,
+} as const;

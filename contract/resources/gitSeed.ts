@@ -1,21 +1,15 @@
-/** The inputs and the outputs of `GitSeed`. */
-import { isAbsolute } from "node:path";
+/** The inputs and outputs of `GitSeed`. */
 import { z } from "zod";
-import { BRANCH, REPOSITORY } from "../../../contract/gitops";
+import { BRANCH, REPOSITORY } from "../gitops";
+import { kubeName, localPath } from "./fields";
+import { SECRETS } from "./secrets";
 
 const commitId = z
   .string()
   .regex(/^([0-9a-f]{40}|[0-9a-f]{64})$/, "must be the id of a Git object");
 
-export const kubeName = z
-  .string()
-  .regex(/^[a-z0-9]([a-z0-9-]*[a-z0-9])?$/, "must be lower-case letters, digits and '-'");
-
 export const inputs = z.object({
-  directory: z
-    .string()
-    .refine(isAbsolute, "must be an absolute path")
-    .describe("The GitOps tree, a directory in the user's repository."),
+  directory: localPath.describe("The GitOps tree, a directory in the user's repository."),
   commit: commitId.describe("The commit of that repository. It is pushed."),
   content: commitId.describe("Git tree of the commit. If it changes, the commit is pushed."),
   branch: z
@@ -64,3 +58,13 @@ export const outputs = z.object({
   seeded: z.string().describe("The last commit of the site that the branch contained."),
 });
 export type State = z.infer<typeof outputs>;
+
+export const declaration = {
+  type: "GitSeed",
+  description:
+    "The user's repository as a branch of the Git server in the cluster. It is pushed as a " +
+    "fast-forward, never by force. Removing the resource leaves the repository as it is.",
+  inputs,
+  outputs,
+  ...SECRETS.GitSeed,
+} as const;

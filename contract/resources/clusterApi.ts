@@ -1,0 +1,26 @@
+/** The inputs and outputs of `ClusterApi`. */
+import { z } from "zod";
+import { caFingerprint } from "./fields";
+
+export const inputs = z.object({
+  cluster: z.string().min(1).describe("Name of the cluster."),
+  endpoint: z.string().min(1).describe("Where clients reach the API: address or DNS name."),
+  caFingerprint: caFingerprint.describe("SHA-256 of the CA's certificate: AB:CD:..."),
+});
+export type Inputs = z.infer<typeof inputs>;
+
+export const outputs = z.object({
+  status: z
+    .string()
+    .describe("ready; unreachable: the API does not answer to this machine at its endpoint."),
+});
+export type State = z.infer<typeof outputs>;
+
+export const declaration = {
+  type: "ClusterApi",
+  description:
+    "The API of the cluster, as this machine reaches it at its endpoint. Objects in the cluster " +
+    "depend on it. Removing the resource changes nothing.",
+  inputs,
+  outputs,
+} as const;

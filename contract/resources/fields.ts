@@ -1,0 +1,65 @@
+/** Fields of several resources. Valid values are safe in paths and unit names. */
+import { z } from "zod";
+import { K0S_ROLES } from "../names";
+
+export const name = z
+  .string()
+  .regex(/^[a-z][a-z0-9-]{0,62}$/, "must be lower-case letters, digits and '-', at most 63");
+
+export const kubeName = z
+  .string()
+  .regex(/^[a-z0-9]([a-z0-9-]*[a-z0-9])?$/, "must be lower-case letters, digits and '-'");
+
+export const storePath = z
+  .string()
+  .regex(/^\/nix\/store\/[0-9a-z]{32}-[A-Za-z0-9+._?=-]+$/, "must be a Nix store path");
+
+export const absolutePath = z
+  .string()
+  .regex(/^(\/[A-Za-z0-9._@+-]+)+$/, "must be an absolute path of plain characters")
+  .refine((path) => !path.split("/").includes(".."), "must not have '..'");
+
+export const caFingerprint = z
+  .string()
+  .regex(/^([0-9A-F]{2}:){31}[0-9A-F]{2}$/, "must be a SHA-256 fingerprint: AB:CD:...");
+
+/** Where a closure is built: on the operator's machine, or on the host. */
+export const buildPlace = z.enum(["operator", "host"]).meta({ id: "BuildPlace" });
+
+export const interfaceName = z
+  .string()
+  .regex(/^[A-Za-z0-9_][A-Za-z0-9_.-]{0,14}$/, "must be the name of a network interface");
+
+export const isIPv4 = (text: string): boolean => z.regexes.ipv4.test(text);
+
+export const ipv4OrEmpty = z
+  .string()
+  .refine((text) => text === "" || isIPv4(text), "must be an IPv4 address, or empty")
+  .default("");
+
+/** A path on the machine that runs Pulumi. It may contain any character. */
+export const localPath = z
+  .string()
+  .refine((path) => path.startsWith("/"), "must be an absolute path");
+
+export const role = z.enum(K0S_ROLES).meta({ id: "K0sRole" }).describe("What the member does.");
+
+const WORD = "[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?";
+const LABEL = "[a-z0-9]([a-z0-9-]*[a-z0-9])?";
+const EFFECT = "(NoSchedule|PreferNoSchedule|NoExecute)";
+
+/** The syntax of Kubernetes. k0s does not start with another taint. */
+export const taint = z
+  .string()
+  .regex(
+    new RegExp(`^(${LABEL}(\\.${LABEL})*/)?${WORD}(=(${WORD})?)?:${EFFECT}$`),
+    "must be a taint of Kubernetes: key=value:Effect",
+  );
+
+/** Object -> who changes it. */
+export const writers = z
+  .record(z.string(), z.string())
+  // States of older versions do not have it.
+  .default({})
+  .describe("Object in the cluster -> who changes it: pulumi, or a controller and its object.");
+export type Writers = z.infer<typeof writers>;

@@ -1,0 +1,40 @@
+/** The inputs and outputs of `FluxControllers`. */
+import { z } from "zod";
+import { caFingerprint, kubeName, localPath, writers } from "./fields";
+
+export const inputs = z.object({
+  namespace: kubeName.describe("Namespace of the controllers."),
+  manifests: localPath.describe(
+    "File with the manifests, as `flux install --export` writes it, or with the " +
+      "manifests of the flux-operator and a FluxInstance.",
+  ),
+  digest: z
+    .string()
+    .regex(/^[0-9a-f]{64}$/, "must be a SHA-256 hash")
+    .describe("SHA-256 of that file."),
+  caFingerprint: caFingerprint.describe("SHA-256 of the cluster's CA: AB:CD:..."),
+});
+export type Inputs = z.infer<typeof inputs>;
+
+export const outputs = z.object({
+  status: z
+    .string()
+    .describe(
+      "ready; not ready: a controller is not available; incomplete: a controller was deleted, " +
+        "and Flux does not restore it.",
+    ),
+  owner: z
+    .string()
+    .describe("pulumi: the manifests are applied here; flux: Flux applies them itself; foreign."),
+  writers,
+});
+export type State = z.infer<typeof outputs>;
+
+export const declaration = {
+  type: "FluxControllers",
+  description:
+    "The controllers and kinds of Flux. The manifests are applied until Flux applies them " +
+    "itself. Removing the resource changes nothing.",
+  inputs,
+  outputs,
+} as const;

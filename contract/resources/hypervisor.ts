@@ -1,0 +1,70 @@
+/** The inputs and outputs of `Hypervisor`. */
+import { z } from "zod";
+import { forEachCheck } from "../names";
+import { interfaceName, name, storePath } from "./fields";
+import { onHost } from "./placement";
+import { vmWants } from "./vm";
+
+const mode = z.enum(["require", "warn", "off"]).meta({ id: "CheckMode" });
+const checkModes = z.object(forEachCheck(() => mode.default("require"))).meta({ id: "CheckModes" });
+
+const verdict = z.enum(["ok", "failed", "off"]).meta({ id: "Verdict" });
+export type Verdict = z.infer<typeof verdict>;
+
+/** In a state from before claims existed, while the host has no record. */
+export const UNCLAIMED = "unclaimed";
+
+export const inputs = z.object({
+  ...onHost,
+  endpoint: z
+    .string()
+    .default("")
+    .describe("How the host is reached, for reviewers. The provider uses its own configuration."),
+  bridge: interfaceName.describe("The bridge that VMs are attached to."),
+  nic: interfaceName.describe("The physical network card. It must be a port of the bridge."),
+  shared: z
+    .boolean()
+    .default(false)
+    .describe("true: other stacks may use this host too. Each must set it. Default: false."),
+  wants: z
+    .array(vmWants)
+    .default([])
+    .describe("The VMs of this site on this host, for the checks and the claim. Default: none."),
+  cluster: name
+    .optional()
+    .describe("The cluster of this site, for the claim of a shared host. Default: none."),
+  renamedVms: z
+    .record(name, name)
+    .default({})
+    .describe("VM -> the name that it had before. Default: none."),
+  system: storePath
+    .optional()
+    .describe("The NixOS system that this host must run before the checks apply."),
+  checks: checkModes
+    .default(forEachCheck(() => "require" as const))
+    .describe("Per check: require (default) stops, warn only logs, off skips it."),
+});
+export type Inputs = z.infer<typeof inputs>;
+
+export const outputs = z.object({
+  machineId: z.string().describe("/etc/machine-id, recorded at first contact."),
+  hostname: z.string(),
+  verdicts: z.record(z.string(), verdict).describe("Check -> ok, failed or off."),
+  ownership: z
+    .string()
+    .default(UNCLAIMED)
+    .describe(
+      "owned, renamed, altered, missing or `owned by URN`; unclaimed until its next change.",
+    ),
+});
+export type State = z.infer<typeof outputs>;
+
+export const declaration = {
+  type: "Hypervisor",
+  description:
+    "A host that runs microVMs. Checks KVM, libvirtd, the bridge, units, Nix, clock, memory and " +
+    "disk; one error reports all failing checks. Records on the host which stacks use it, and " +
+    "changes nothing else.",
+  inputs,
+  outputs,
+} as const;

@@ -1,0 +1,50 @@
+/** The inputs and outputs of `NixClosure`. */
+import { z } from "zod";
+import { buildPlace, name, storePath } from "./fields";
+import { onMachine } from "./placement";
+
+const root = z
+  .object({
+    drvPath: storePath.describe("The derivation."),
+    outPath: storePath.describe("Its output."),
+  })
+  .meta({ id: "ClosureRoot" });
+
+/** In a state from before closures had records, while the host has no record. */
+export const UNRECORDED = "unrecorded";
+
+export const inputs = z.object({
+  ...onMachine,
+  name: name.describe("Directory of the GC roots: /nix/var/nix/gcroots/pulumi-microvm/NAME."),
+  roots: z
+    .record(z.string().regex(/^[a-zA-Z][a-zA-Z0-9]*$/), root)
+    .describe("Name of the GC root -> what it keeps."),
+  build: buildPlace
+    .default("operator")
+    .describe(
+      "operator (default): build on the operator's machine and copy. host: build on the host.",
+    ),
+  packages: z
+    .record(z.string(), z.string())
+    .default({})
+    .describe("Package -> version, for the preview. A change of it alone causes no update."),
+});
+export type Inputs = z.infer<typeof inputs>;
+
+export const outputs = z.object({
+  paths: z.record(z.string(), z.string()).describe("GC root -> valid store path on the host."),
+  ownership: z
+    .string()
+    .default(UNRECORDED)
+    .describe(
+      "owned, renamed, altered, missing or `owned by URN`; unrecorded until its next change.",
+    ),
+});
+export type State = z.infer<typeof outputs>;
+
+export const declaration = {
+  type: "NixClosure",
+  description: "Store paths on a host with all their dependencies, kept by GC roots.",
+  inputs,
+  outputs,
+} as const;

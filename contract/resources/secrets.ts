@@ -1,0 +1,12 @@
+/**
+ * The inputs and outputs that are always secret, by resource. The program and the provider both
+ * mark them. This file has no schemas, because the program would build them at each start.
+ */
+export const SECRETS = {
+  GitSeed: { secretInputs: ["password"] },
+  K0sCluster: { secretOutputs: ["kubeconfig"] },
+  Seed: { secretInputs: ["login"] },
+} as const;
+
+/** The same for the provider's configuration. */
+export const SECRET_CONFIG = ["privateKey"] as const;

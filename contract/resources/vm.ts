@@ -1,0 +1,148 @@
+/** A VM as inputs: of `MicroVm`, of `K0sNode` for a member, and of `Hypervisor` for its checks. */
+import { z } from "zod";
+import { absolutePath, interfaceName, ipv4OrEmpty, name, storePath } from "./fields";
+import { onMachine } from "./placement";
+
+const macOrEmpty = z
+  .string()
+  .regex(/^([0-9a-fA-F]{2}(:[0-9a-fA-F]{2}){5})?$/, "must be a MAC address, or empty")
+  .default("");
+
+export const vm = z.object({
+  ...onMachine,
+  name: name.describe("Name of the VM: /var/lib/microvms/NAME and microvm@NAME.service."),
+  runner: storePath.describe("microvm.nix's declaredRunner, valid on the host."),
+  toplevel: storePath.describe("The guest's system, valid on the host."),
+  address: ipv4OrEmpty.describe(
+    "The guest's address, where its SSH server must respond. Empty: the provider does not wait.",
+  ),
+  hostName: z
+    .string()
+    .regex(/^[a-z0-9-]{0,63}$/, "must be a host name")
+    .default("")
+    .describe("The guest's host name. Default: empty, not known."),
+  bridge: interfaceName
+    .optional()
+    .describe("The bridge of the VM's tap. Without it, the tap is not checked."),
+  mac: macOrEmpty.describe(
+    "MAC address of its network card, for its record. Default: empty, not known.",
+  ),
+  vsockCid: z.int().min(3).optional().describe("Its vsock CID, for its record. Default: none."),
+  shareSources: z
+    .array(absolutePath)
+    .default([])
+    .describe(
+      "Directories on the host that must exist before it starts: its shares. Default: none.",
+    ),
+  running: z.boolean().default(true).describe("Whether the VM runs. Persists across reboots."),
+  restart: z
+    .string()
+    .default("")
+    .describe("Any text. A running VM restarts when it changes. Default: empty."),
+  memoryTargetMiB: z
+    .int()
+    .min(1)
+    .optional()
+    .describe(
+      "The memory that the balloon leaves to the guest, MiB. Default: all of it. A change needs " +
+        "no restart. The target is sent to the VMM again after each start. The guest may take " +
+        "memory back when it runs out of it.",
+    ),
+  hardware: z
+    .string()
+    .regex(/^[A-Za-z0-9]{0,128}$/, "must be a hash")
+    .default("")
+    .describe(
+      "Hash of the VMM's configuration. A change requires a restart. Default: empty, not known.",
+    ),
+  hardwareParts: z
+    .record(z.string(), z.string())
+    .default({})
+    .describe(
+      "Known parts of the hardware, for the preview: `memory` -> `192 MiB`. Default: none.",
+    ),
+  closureInfo: storePath
+    .optional()
+    .describe("nixpkgs' closureInfo of the guest's system, with its `registration`."),
+  liveSwitch: z
+    .boolean()
+    .default(false)
+    .describe("The guest supports live switches: it mounts the host's store, runs sshd and Nix."),
+  switchTimeoutSeconds: z
+    .int()
+    .min(1)
+    .default(600)
+    .describe("Time limit of a live switch in the guest, seconds. Default: 600."),
+  updatePolicy: z
+    .enum(["live", "restart", "onNextBoot"])
+    .meta({ id: "UpdatePolicy" })
+    .default("live")
+    .describe(
+      "How a running VM gets a new system. live (default) switches it without a restart if that " +
+        "is possible and restarts it otherwise, restart always restarts, onNextBoot only installs.",
+    ),
+  member: z
+    .string()
+    .optional()
+    .describe(
+      "The k0s cluster that the VM is a member of. As soon as it has joined, K0sNode changes its " +
+        "system, restarts it and stops it. Default: none.",
+    ),
+});
+
+/** What `K0sNode` applies to the VM of a member, besides what its own inputs say. */
+export const memberVm = vm
+  .omit({
+    host: true,
+    renamedFrom: true,
+    machineId: true,
+    name: true,
+    toplevel: true,
+    address: true,
+    hostName: true,
+    memoryTargetMiB: true,
+    member: true,
+  })
+  .extend({
+    startTimeoutSeconds: z
+      .int()
+      .min(1)
+      .default(600)
+      .describe("Time limit of a start, until the guest answers, seconds. Default: 600."),
+  })
+  .meta({ id: "MemberVm" });
+export type MemberVm = z.infer<typeof memberVm>;
+
+/** Inputs of `vm` and `memberVm` that alone cause no diff. Any other input causes an update. */
+export const VM_INCIDENTAL = [
+  "bridge",
+  "mac",
+  "vsockCid",
+  "shareSources",
+  "hardware",
+  "hardwareParts",
+  "closureInfo",
+  "liveSwitch",
+  "updatePolicy",
+  "switchTimeoutSeconds",
+] as const satisfies (keyof MemberVm)[];
+
+const volumeWants = z
+  .object({
+    image: absolutePath.describe("The image's path on the host."),
+    sizeMiB: z.int().min(0).describe("Size in MiB."),
+  })
+  .meta({ id: "VolumeWants" });
+
+/** What a VM uses on its host. */
+export const vmWants = z
+  .object({
+    name: name.describe("Name of the VM."),
+    memoryMiB: z.int().min(0).describe("Memory of the guest."),
+    ip: ipv4OrEmpty.describe("Address of the guest."),
+    mac: macOrEmpty.describe("MAC address of its network card."),
+    vsockCid: z.int().min(3).optional().describe("Its vsock CID. Default: none."),
+    volumes: z.array(volumeWants).default([]).describe("Images of its volumes on the host."),
+  })
+  .meta({ id: "VmWants" });
+export type VmWants = z.infer<typeof vmWants>;

@@ -1,0 +1,78 @@
+/** The inputs and outputs of `Volume`. */
+import { z } from "zod";
+import { absolutePath, isIPv4, name } from "./fields";
+import { onMachine } from "./placement";
+
+export const inputs = z.object({
+  ...onMachine,
+  vm: name.describe("The VM that uses the volume."),
+  name,
+  image: absolutePath.describe("The image's path on the host."),
+  sizeMiB: z
+    .int()
+    .min(1)
+    .describe(
+      "Size in MiB. A volume can grow, but never shrink. With QEMU, it can grow while the VM runs.",
+    ),
+  fsType: z
+    .enum(["ext4", "none"])
+    .meta({ id: "FileSystemType" })
+    .default("ext4")
+    .describe("none is a raw device."),
+  label: z
+    .string()
+    .regex(/^[A-Za-z0-9._-]{0,16}$/, "must be at most 16 letters, digits, '.', '_' or '-'")
+    .describe("File system label. Empty only for an imported image that has none."),
+  onDelete: z
+    .enum(["retain", "trash", "delete"])
+    .meta({ id: "OnDelete" })
+    .default("retain")
+    .describe(
+      "What happens to the image when the volume is removed. retain (default): it is kept. " +
+        "trash: it is moved to the trash. delete: it is deleted.",
+    ),
+  wipe: z
+    .string()
+    .min(1)
+    .optional()
+    .describe(
+      "Identifies the image to erase. If the text is wrong, the error shows the correct text.",
+    ),
+  address: z
+    .string()
+    .refine(isIPv4, "must be an IPv4 address")
+    .optional()
+    .describe("The guest's address. The provider logs in there to grow a mounted file system."),
+});
+export type Inputs = z.infer<typeof inputs>;
+
+/** The content of an image that is as the inputs say. */
+export const AS_STATED = "as stated";
+
+export const outputs = z.object({
+  sizeMiB: z.number(),
+  status: z
+    .string()
+    .describe(
+      "ready; missing: was created and is gone; creating, growing, trashing, deleting: " +
+        "interrupted; held: interrupted work still holds its VM; retained; unrecorded.",
+    ),
+  ownership: z.string().describe("owned, renamed, altered, missing or `owned by URN`."),
+  content: z
+    .string()
+    .default(AS_STATED)
+    .describe(
+      "The content of the image: `as stated`, `no label`, `no file system`, " +
+        "`another file system: TYPE`, `another label: LABEL`, or `truncated: it had N MiB`.",
+    ),
+});
+export type State = z.infer<typeof outputs>;
+
+export const declaration = {
+  type: "Volume",
+  description:
+    "The image of a VM's disk. Created with its file system and grown in place. Never shrunk, " +
+    "formatted again or replaced. By default, it stays when it is removed from the site.",
+  inputs,
+  outputs,
+} as const;
