@@ -1,4 +1,4 @@
-/** What the npm package exports: docs/package.md. */
+/** What the npm package exports: docs/cli.md#your-own-pulumi-program. */
 import "./sdkDiagnostics";
 
 export { run, siteArgs } from "./program";

@@ -1,7 +1,7 @@
 /**
  * Repairs two faults in the diagnostics of Pulumi's SDK. Imported for its effect, before any
- * resource is created. docs/package.md describes both. Each patch depends on internals of the SDK,
- * so it goes when no supported version has its fault.
+ * resource is created. Each patch depends on internals of the SDK, so it goes when no supported
+ * version has its fault. 3.259 has both faults, and 3.279 has only that of the source maps.
  */
 // Not `import *`: a bundle would copy the module, and it is changed.
 import log = require("@pulumi/pulumi/log");

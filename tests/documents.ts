@@ -6,11 +6,11 @@ import { checkout } from "../lab/paths";
 
 export { blocks };
 
-const GUIDES = join("docs", "guides");
-
-/** Paths from the checkout. */
+/** Pages whose commands a user runs in a repository from the template. Paths from the checkout. */
 export const PAGES: readonly string[] = [
-  ...readdirSync(join(checkout, GUIDES)).map((name) => join(GUIDES, name)),
+  join("docs", "getting-started.md"),
+  join("docs", "import.md"),
+  join("docs", "ci-and-state.md"),
   join("docs", "operations.md"),
   join("docs", "recovery.md"),
   join("docs", "troubleshooting.md"),

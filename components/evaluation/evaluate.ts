@@ -2,7 +2,7 @@
  * One evaluation of the site's flake for all machines. It is cached until something that it depends
  * on changes.
  *
- * The flake has the output `pulumiMicrovm` (docs/flake-output.md) and the input `site`. That input
+ * The flake has the output `pulumiMicrovm` (docs/nixos.md) and the input `site`. That input
  * is overridden by a directory with site.json, so that the flake repeats nothing of the YAML.
  */
 import { mkdirSync, renameSync, writeFileSync } from "node:fs";

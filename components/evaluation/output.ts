@@ -1,4 +1,4 @@
-/** The flake's output `pulumiMicrovm`, version 1: docs/flake-output.md. Pure. */
+/** The flake's output `pulumiMicrovm`, version 1: docs/nixos.md#the-flake-output. Pure. */
 import { z } from "zod";
 
 export const OUTPUT = "pulumiMicrovm";
@@ -72,7 +72,7 @@ export function parseOutput(text: string): FlakeOutput | { fault: string } {
   const faults = parsed.error.issues.map((issue) => `${issue.path.join(".")}: ${issue.message}`);
   return {
     fault:
-      `its output ${OUTPUT} is not as documented in docs/flake-output.md:\n  ` +
+      `its output ${OUTPUT} is not as documented in docs/nixos.md#the-flake-output:\n  ` +
       faults.join("\n  "),
   };
 }

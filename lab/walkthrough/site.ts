@@ -1,4 +1,4 @@
-/** The template with real NixOS, set up as docs/guides/first-vm.md describes it. */
+/** The template with real NixOS, set up as docs/getting-started.md describes it. */
 import { randomUUID } from "node:crypto";
 import { mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,5 +1,5 @@
 /**
- * State in an S3-compatible store, as docs/state.md has it: the lock, a killed run, the passphrase.
+ * State in an S3-compatible store (docs/ci-and-state.md): the lock, a killed run, the passphrase.
  * Only in the soak run, since the store has to be built.
  */
 import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";

@@ -2,17 +2,21 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join, normalize } from "node:path";
+import { join } from "node:path";
 import { parse, parseDocument } from "yaml";
 import { z } from "zod";
+import { guides, variants } from "../../lab/contract/nixos/sites";
 import { checkout } from "../../lab/paths";
 import { formatIssue, SiteError } from "../../site/parse/issues";
 import { parseSite } from "../siteFiles";
-import { EVERY_PAGE, PAGES, blocks, commands, inlineCode, links, read } from "../documents";
+import { PAGES, blocks, commands, inlineCode, read } from "../documents";
+import { makeProgram } from "../../cli/program";
+import { processTerminal } from "../../cli/terminal";
 import { mistakes } from "../troubleshooting";
 import { parseCommandLine } from "./cli/commandLine";
 import { siteKeys } from "./site/keys";
 
+const FIRST_STEPS = join("docs", "getting-started.md");
 const TEMPLATE = join("templates", "site");
 const at = (...path: string[]): string => join(checkout, ...path);
 const scripts = z
@@ -28,9 +32,7 @@ const MADE = [
   "flake.lock",
   "hypervisors/hv2.nix",
   "hypervisors/hv3.nix",
-  "my-site",
   "package-lock.json",
-  "report/",
   "stack.json",
 ];
 
@@ -85,6 +87,7 @@ const COMMON = [
   "chmod",
   "cp",
   "export",
+  "grep",
   "kubectl",
   "ls",
   "mkdir",
@@ -94,6 +97,7 @@ const COMMON = [
   "openssl",
   "printf",
   "rm",
+  "sed",
   "sops",
   "ssh",
   "ssh-keygen",
@@ -142,36 +146,24 @@ describe.each(PAGES)("%s", (page) => {
   });
 });
 
-test.each([...EVERY_PAGE])("%s links to files and headings that there are", (page) => {
-  for (const target of links(read(page))) {
-    const [file = "", heading] = target.split("#");
-    const found = file === "" ? page : normalize(join(dirname(page), file));
-    expect({ target, exists: existsSync(at(found)) }).toEqual({ target, exists: true });
-    if (heading !== undefined) expect(headings(read(found))).toContain(heading);
+test("the first steps create a private passphrase, and keep it for a second stack", () => {
+  const block = blocks(read(FIRST_STEPS), "").find((one) => one.includes("openssl rand")) ?? "";
+  const script = [
+    "pulumi() { :; }; git() { :; }; umask 022",
+    block,
+    'ls -l "$PULUMI_CONFIG_PASSPHRASE_FILE" | cut -c 1-10; cat "$PULUMI_CONFIG_PASSPHRASE_FILE"',
+  ].join("\n");
+  const home = mkdtempSync(join(tmpdir(), "pulumi-microvm-home-"));
+  const follow = (): string =>
+    execFileSync("sh", ["-ec", script], { env: { ...process.env, HOME: home } }).toString();
+  try {
+    const first = follow();
+    expect(first).toMatch(/^-rw-------\n[0-9a-f]{64}\n$/);
+    expect(follow()).toBe(first);
+  } finally {
+    rmSync(home, { recursive: true });
   }
 });
-
-test.each([join("docs", "guides", "first-vm.md"), join(TEMPLATE, "README.md")])(
-  "%s creates a private passphrase, and keeps it for a second stack",
-  (page) => {
-    const block = blocks(read(page), "").find((one) => one.includes("openssl rand")) ?? "";
-    const script = [
-      "pulumi() { :; }; git() { :; }; umask 022",
-      block,
-      'ls -l "$PULUMI_CONFIG_PASSPHRASE_FILE" | cut -c 1-10; cat "$PULUMI_CONFIG_PASSPHRASE_FILE"',
-    ].join("\n");
-    const home = mkdtempSync(join(tmpdir(), "pulumi-microvm-home-"));
-    const follow = (): string =>
-      execFileSync("sh", ["-ec", script], { env: { ...process.env, HOME: home } }).toString();
-    try {
-      const first = follow();
-      expect(first).toMatch(/^-rw-------\n[0-9a-f]{64}\n$/);
-      expect(follow()).toBe(first);
-    } finally {
-      rmSync(home, { recursive: true });
-    }
-  },
-);
 
 test("the guides have commands and site files at all", () => {
   const all = PAGES.map((page) => read(page));
@@ -179,28 +171,28 @@ test("the guides have commands and site files at all", () => {
   expect(all.flatMap((text) => blocks(text, "yaml")).length).toBeGreaterThan(4);
 });
 
-test("the README links every guide", () => {
-  const linked = links(read("README.md"));
-  for (const page of PAGES.filter((one) => one.startsWith("docs"))) expect(linked).toContain(page);
+test("the pages have the sites and modules that the NixOS contract suite evaluates", () => {
+  const machines = guides().map(({ json }) => Object.keys(json.machines));
+  expect(machines).toEqual([["vm1"], ["kc1", "kw1"]]);
+  expect(variants().modules).toContain("i8042=off");
 });
 
-test("the comment in the guide about pull requests is one that the program writes", () => {
-  const [shown = ""] = blocks(read(join("docs", "guides", "pull-requests.md")), "markdown");
+test("docs/cli.md names each command and each option", () => {
+  const page = inlineCode(read(join("docs", "cli.md"))).flatMap((code) => code.split(/[ [\]]/));
+  const { commands: top } = makeProgram(processTerminal(), "0", () => undefined);
+  const words = [...top, ...top.flatMap((command) => command.commands)].flatMap((command) => [
+    command.name(),
+    ...command.options.map(({ short, long }) => short ?? long ?? ""),
+  ]);
+  expect(words.filter((word) => !page.includes(word))).toEqual([]);
+});
+
+test("the comment in the README is one that the program writes", () => {
+  const [shown = ""] = blocks(read("README.md"), "markdown");
   const comment = read(join("tests", "fixtures", "previews", "memory", "comment.md"));
   expect(shown.length).toBeGreaterThan(100);
   expect(comment).toContain(shown);
 });
-
-/** As GitHub and Gitea make anchors of headings. */
-function headings(text: string): string[] {
-  const titles = [...text.matchAll(/^#+ (.*)$/gm)].map(([, title = ""]) => title);
-  return titles.map((title) =>
-    title
-      .toLowerCase()
-      .replaceAll(/[^\w\- ]/g, "")
-      .replaceAll(" ", "-"),
-  );
-}
 
 /** A part of a site file is laid over the site of the page, or else over the template's site. */
 function faults(yaml: string): string[] {
@@ -217,7 +209,7 @@ function faults(yaml: string): string[] {
 
 /** The guide for the first VM has a site of its own. */
 function siteFor(part: string): string {
-  const [first = ""] = blocks(read(join("docs", "guides", "first-vm.md")), "yaml");
+  const [first = ""] = blocks(read(FIRST_STEPS), "yaml");
   return /^ {2}vm1:/m.test(part) ? first : read(join(TEMPLATE, "stacks", "prod.yaml"));
 }
 

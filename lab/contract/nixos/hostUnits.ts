@@ -1,4 +1,4 @@
-/** The units of a hypervisor: those of microvm.nix, with the additions of docs/host-units.md. */
+/** The units of a hypervisor: those of microvm.nix, with the additions of our modules. */
 import { same, type Report } from "../report";
 import { entry, type System } from "./facts";
 import { settingsOf, type Settings } from "./unitFile";

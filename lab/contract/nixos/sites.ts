@@ -1,7 +1,7 @@
 /** The sites that the suite evaluates: those of the documentation, and variants. */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { parseDocument, type Document } from "yaml";
+import { parse, parseDocument, stringify, type Document } from "yaml";
 import { z } from "zod";
 import { parseSiteWithWarnings } from "../../../site/load";
 import { siteJson } from "../../../site/siteJson";
@@ -45,12 +45,17 @@ export function editedTemplate(): Site {
   return { ...site, json: { ...site.json, hypervisors: {} } };
 }
 
+/** The first cluster adds its keys and hypervisors to the first site, and replaces its VMs. */
 export function guides(): Site[] {
-  const vm = "docs/guides/first-vm.md";
-  const cluster = "docs/guides/first-cluster.md";
+  const page = "docs/getting-started.md";
+  const part = z.looseObject({ hypervisors: z.looseObject({}) });
+  const first = part.parse(parse(block(page, "yaml", "flake:")));
+  const added = part.parse(parse(block(page, "yaml", "cluster:")));
+  const hypervisors = { ...first.hypervisors, ...added.hypervisors };
+  const cluster = stringify({ ...first, ...added, hypervisors });
   return [
-    siteOf(vm, block(vm, "yaml", "flake:")),
-    siteOf(cluster, block(cluster, "yaml", "flake:"), block(cluster, "nix", "roles.controller")),
+    siteOf("the first VM", stringify(first)),
+    siteOf("the first cluster", cluster, block(page, "nix", "roles.controller")),
   ].map(oneOfEachKind);
 }
 

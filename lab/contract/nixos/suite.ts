@@ -1,6 +1,15 @@
 /**
  * What the provider and the lab assume about NixOS, microvm.nix and k0s-nix. The same checks run
- * with the real inputs and against the lab. If they differ, the lab is wrong.
+ * with the real inputs and against the lab. If they differ, the lab is wrong. The real inputs are
+ * only evaluated, so they need no network and no build.
+ *
+ * The checks accept these differences of the lab:
+ * - microvm@ runs as root with Delegate=yes, and does not register VMs with systemd-machined.
+ * - A VM that is a container has no VMM, no balloon and no tap.
+ * - The system's PATH has all programs of the Debian root.
+ *
+ * The oldest inputs that pass are microvm.nix b9206e2 (2025-09), because older ones lack
+ * `shares.*.readOnly`, and k0s-nix 9b9e57b (2026-08-22), because older ones have other units.
  */
 import { mkdtempSync } from "node:fs";
 import { join } from "node:path";

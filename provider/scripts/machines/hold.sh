@@ -62,7 +62,7 @@ require_hold_condition() {
   ask systemctl cat "microvm@$p_vm.service" || true
   printf '%s\n' "$answer" | grep -Fq '/held/' || fail operation \
     "microvm@$p_vm.service has no condition that prevents a start while its images change" \
-    "Import this version's nixosModules.virtualization on the host (docs/host-units.md)."
+    "Import this version's nixosModules.virtualization on the host (docs/nixos.md)."
 }
 
 vm_has_job() {

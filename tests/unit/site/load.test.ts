@@ -203,12 +203,3 @@ test("the examples in stacks/ have no faults", () => {
     expect(parseSite(text, file).vms.length).toBeGreaterThan(2);
   }
 });
-
-test("the README's site file has no faults", () => {
-  const readme = readFileSync(join(__dirname, "..", "..", "..", "README.md"), "utf8");
-  const block = /^```yaml\n(# yaml-language-server[^]*?)^```/m.exec(readme)?.[1] ?? "";
-  expect(block).toContain("ssh-ed25519 AAAA...");
-  expect(parseSite(block.replaceAll("ssh-ed25519 AAAA...", KEY), "stacks/x.yaml").vms).toHaveLength(
-    2,
-  );
-});

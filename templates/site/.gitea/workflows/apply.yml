@@ -20,7 +20,7 @@ concurrency:
 
 env:
   STACK: prod
-  # Where the state is: docs/state.md of pulumi-microvm.
+  # Where the state is: docs/ci-and-state.md of pulumi-microvm.
   PULUMI_BACKEND_URL: ${{ vars.PULUMI_BACKEND_URL }}
 
 jobs:

@@ -120,7 +120,7 @@ describe("data that is there already", () => {
 
   test.each([
     ["v1.35.5+k0s.0", "Then upgrade."],
-    ["v1.37.0+k0s.0", "To go back, follow docs/recovery.md#back-to-the-previous-"],
+    ["v1.37.0+k0s.0", "To go back, follow docs/recovery.md#back-to-the-previous-minor-version"],
   ])("resumes with its version, not %s", (version, next) => {
     const kept = (stoppedVersion: string | undefined): ClusterView =>
       view([{ ...RUNNING, isApiReady: false, version: undefined, stoppedVersion }]);

@@ -1,0 +1,66 @@
+/** Each link of the documentation, and each page that the code names, exists with its heading. */
+import { existsSync, readdirSync } from "node:fs";
+import { dirname, join, normalize, relative } from "node:path";
+import { checkout } from "../../lab/paths";
+import { EVERY_PAGE, links, read } from "../documents";
+
+/** Installed, built or generated, or recorded from a release that had other pages. */
+const SKIPPED = ["node_modules", "bin", ".git", ".site", ".pulumi", "coverage", "fixtures"];
+/** A path from the checkout, with its anchor. Not the end of a longer path or of a URL. */
+const NAMED_PAGE = /(?<![\w./-])docs\/[\w./-]*\w(#[\w-]+)?/g;
+
+test.each([...EVERY_PAGE])("%s links to files and headings that exist", (page) => {
+  const text = read(page);
+  const pictures = [...text.matchAll(/ src(?:set)?="([^"]+)"/g)].map(([, path = ""]) => path);
+  const fromCheckout = (target: string): string =>
+    target.startsWith("#") ? page + target : normalize(join(dirname(page), target));
+  expect([...links(text), ...pictures].map(fromCheckout).filter(isBroken)).toEqual([]);
+});
+
+test("the README links every page", () => {
+  const linked = links(read("README.md"));
+  expect(EVERY_PAGE.filter((page) => page.startsWith("docs") && !linked.includes(page))).toEqual(
+    [],
+  );
+});
+
+test("the code names pages and headings that exist", () => {
+  const named = filesIn(checkout).flatMap((file) =>
+    [...read(file).matchAll(NAMED_PAGE)].map(([target]) => ({ file, target })),
+  );
+  expect(named.length).toBeGreaterThan(50);
+  expect(named.filter(({ target }) => isBroken(target))).toEqual([]);
+});
+
+test("a missing file and a missing heading count as broken", () => {
+  const targets = ["README.md#limits", "README.md#nowhere", "nowhere.md"];
+  expect(targets.map(isBroken)).toEqual([false, true, true]);
+});
+
+/** `target` is a path from the checkout, with or without an anchor. */
+function isBroken(target: string): boolean {
+  const [file = "", anchor] = target.split("#");
+  if (!existsSync(join(checkout, file))) return true;
+  return anchor !== undefined && !anchors(read(file)).includes(anchor);
+}
+
+/** As GitHub and Gitea make anchors of headings. A comment in a code block is no heading. */
+function anchors(text: string): string[] {
+  const prose = text.replaceAll(/^( *)```[^]*?^\1```$/gm, "");
+  return [...prose.matchAll(/^#+ (.*)$/gm)].map(([, title = ""]) =>
+    title
+      .toLowerCase()
+      .replaceAll(/[^\w\- ]/g, "")
+      .replaceAll(" ", "-"),
+  );
+}
+
+function filesIn(directory: string): string[] {
+  return readdirSync(directory, { withFileTypes: true })
+    .filter(({ name }) => !SKIPPED.includes(name) && !name.endsWith(".log"))
+    .flatMap((entry) => {
+      const path = join(directory, entry.name);
+      if (entry.isDirectory()) return filesIn(path);
+      return entry.isFile() ? [relative(checkout, path)] : [];
+    });
+}
