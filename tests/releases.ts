@@ -1,0 +1,44 @@
+/** Compares what a release offered with what this checkout offers. */
+import { Recording } from "../lab/release/recording";
+
+/** Rows for `test.each`: the commit and the recording of each release that has this file. */
+export const releasesWith = (name: string): [string, Recording][] =>
+  Recording.having(name).map((recording) => [recording.commit, recording]);
+
+/** Keywords of a schema that reject values. They may go, but not come or change. */
+const LIMITS = ["pattern", "minimum", "maximum", "minItems", "enum", "propertyNames"];
+/** Lists of what users must state. `required` of a resource lists its outputs instead. */
+const isDemand = (path: string): boolean =>
+  /\.required(Inputs)?$/.test(path) && !/^\.resources\.[^.]+\.required$/.test(path);
+
+const isObject = (value: unknown): value is Record<string, unknown> =>
+  typeof value === "object" && value !== null && !Array.isArray(value);
+const listOf = (value: unknown): unknown[] => (value === undefined ? [] : [value].flat());
+
+/** How the schema `now` breaks users of the schema `released`: JSON Schema, or Pulumi's. */
+export function breaksOf(released: unknown, now: unknown, path = ""): string[] {
+  if (isDemand(path)) {
+    const added = listOf(now).filter((name) => !listOf(released).includes(name));
+    return added.map((name) => `${path}: ${String(name)} is new`);
+  }
+  if (Array.isArray(released) || Array.isArray(now)) {
+    // Variants, values of an enum, or types: each must have an equivalent.
+    const isKept = (old: unknown): boolean =>
+      listOf(now).some((one) => breaksOf(old, one, path).length === 0);
+    return listOf(released).flatMap((old, index) => {
+      if (isKept(old)) return [];
+      if (path.endsWith(".anyOf")) return breaksOf(old, listOf(now)[index], path);
+      return [`${path}: ${JSON.stringify(old)} is gone`];
+    });
+  }
+  if (!isObject(released) || !isObject(now)) {
+    if (now === undefined) return [`${path} is gone`];
+    return released === now ? [] : [`${path} is now ${JSON.stringify(now)}`];
+  }
+  return Object.keys({ ...released, ...now }).flatMap((key) => {
+    const at = `${path}.${key}`;
+    const isLimit = LIMITS.includes(key);
+    if (isLimit ? !(key in now) : !(key in released) && !isDemand(at)) return [];
+    return breaksOf(released[key], now[key], at);
+  });
+}

@@ -1,0 +1,34 @@
+/** The site files of each release are valid, and work with the flake that their users have pinned. */
+import { readdirSync } from "node:fs";
+import { parseOutput } from "../../../components/evaluation/output";
+import { faultsOf } from "../../../components/evaluation/requirements";
+import { loadSiteWithWarnings } from "../../../site/load";
+import { siteJson } from "../../../site/siteJson";
+import { releasesWith } from "../../releases";
+import { loadSite } from "../../siteFiles";
+
+const examples = releasesWith("examples").flatMap(([commit, recording]) =>
+  readdirSync(recording.at("examples"), { recursive: true, encoding: "utf8" })
+    .filter((name) => name.endsWith(".yaml"))
+    .map((name) => [commit, name, recording.at(`examples/${name}`)]),
+);
+
+test.each(examples)("%s: %s is valid, and warns if it has no cluster", (_, __, file) => {
+  const { model, warnings } = loadSiteWithWarnings(file);
+  expect(model.vms.some(({ role }) => role !== undefined)).toBe(true);
+  const isWarned = JSON.stringify(warnings).includes("the site has no cluster");
+  expect(isWarned).toBe(model.cluster === undefined);
+});
+
+describe.each(releasesWith("site.yaml"))("the site of %s", (_, recording) => {
+  const model = loadSite(recording.at("site.yaml"));
+
+  test("gives its flake the same site.json, so no system changes", () => {
+    expect(siteJson(model)).toBe(recording.read("site.json"));
+  });
+
+  test("is satisfied with the output of its flake", () => {
+    const output = parseOutput(recording.read("flake-output.json"));
+    expect("fault" in output ? [output.fault] : faultsOf(output, model)).toEqual([]);
+  });
+});
