@@ -15,7 +15,7 @@ const boundary = (files, forbidden, ignores = []) => ({
     ],
   },
 });
-/** The program imports Pulumi's SDK through components/pulumi.ts, which loads only a part. */
+/** The program imports Pulumi's SDK through components/sdk/pulumi.ts, which loads only a part. */
 const WHOLE_SDK = "^@pulumi/pulumi$";
 const up = (...names) => `^(\\.\\.?/)+(${names.join("|")})(/|$)`;
 

@@ -1,4 +1,4 @@
-import * as pulumi from "./pulumi";
+import * as pulumi from "./sdk/pulumi";
 
 /** Both results, or the faults of both in one error, so that a user can fix them in one pass. */
 export async function bothOf<A, B>(

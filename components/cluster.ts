@@ -1,12 +1,12 @@
 /** The k0s cluster of a site: founded after the VMs of its controllers have started. */
 import { ROLES_WITHOUT_CLUSTER, isController, taintText } from "../contract/names";
-import * as pulumi from "./pulumi";
+import * as pulumi from "./sdk/pulumi";
 import type { SiteModel, VmModel } from "../site/model";
 import { plannedMember } from "./clusterMember";
 import { joined, registerNodes } from "./clusterNodes";
 import type { ClusterArgs } from "./clusterNodes";
 import type { MicroVm } from "./microVm";
-import { ifRegistered } from "./registration";
+import { ifRegistered } from "./sdk/registration";
 import { K0sCluster } from "./clusterResources";
 import type { K0sNode } from "./clusterResources";
 

@@ -2,7 +2,7 @@
  * The resource classes of the k0s cluster. components/resources.ts has the rules for all resource
  * classes.
  */
-import * as pulumi from "./pulumi";
+import * as pulumi from "./sdk/pulumi";
 import type { UpdatePolicy } from "../contract/changes/effects";
 import type { K0sRole } from "../contract/names";
 import { Managed } from "./resources";

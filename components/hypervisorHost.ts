@@ -2,11 +2,11 @@
  * A hypervisor of the site: its NixOS system if the site manages it, then its preflight checks. Its
  * reboot comes last if members of the cluster run there.
  */
-import * as pulumi from "./pulumi";
+import * as pulumi from "./sdk/pulumi";
 import type { HypervisorModel, SshEndpoint, SystemModel, VmModel } from "../site/model";
 import type { HypervisorSystem } from "./evaluation/evaluate";
-import { aliasesOf } from "./options";
-import { dependencyOn, ifRegistered } from "./registration";
+import { aliasesOf } from "./sdk/options";
+import { dependencyOn, ifRegistered } from "./sdk/registration";
 import { Hypervisor, HypervisorReboot, NixosSystem } from "./resources";
 import type { VmWants } from "./resources";
 

@@ -1,8 +1,8 @@
 /** What the npm package exports: docs/cli.md#your-own-pulumi-program. */
-import "./sdkDiagnostics";
+import "./sdk/diagnostics";
 
 export { run, siteArgs } from "./program";
-export { loadSite, projectDirectory } from "./project";
+export { loadSite, projectDirectory } from "./project/project";
 export { evaluateSite } from "./evaluation/evaluate";
 export type { FlakeOutput, HypervisorSystem, Machine } from "./evaluation/evaluate";
 

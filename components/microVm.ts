@@ -3,11 +3,11 @@
  * `register` the VM itself.
  */
 import { volumeId } from "../contract/names";
-import * as pulumi from "./pulumi";
+import * as pulumi from "./sdk/pulumi";
 import type { VolumeModel } from "../site/model";
 import type { HypervisorHost } from "./hypervisorHost";
-import { aliasesOf, importOptions, protection, timeouts } from "./options";
-import { dependencyOn, ifRegistered } from "./registration";
+import { aliasesOf, importOptions, protection, timeouts } from "./sdk/options";
+import { dependencyOn, ifRegistered } from "./sdk/registration";
 import { MicroVmResource, NixClosure, Volume } from "./resources";
 import { vmInputs } from "./vmInputs";
 import type { VmSource } from "./vmInputs";

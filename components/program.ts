@@ -10,11 +10,11 @@
  */
 import { join } from "node:path";
 import { bothOf } from "./bothOf";
-import * as pulumi from "./pulumi";
+import * as pulumi from "./sdk/pulumi";
 import { evaluateSite } from "./evaluation/evaluate";
-import { treesBehindLinks } from "./links";
-import { requireNode } from "./nodeVersion";
-import { loadSite, projectDirectory } from "./project";
+import { treesBehindLinks } from "./project/links";
+import { requireNode } from "./project/nodeVersion";
+import { loadSite, projectDirectory } from "./project/project";
 import { Site, outputsOf } from "./site";
 import type { SiteArgs, SiteGitOps, SiteOutputs } from "./site";
 import type { SiteModel } from "../site/model";

@@ -6,9 +6,9 @@
  *
  * A class declares only the outputs that the program reads, since each one costs time in each pass.
  */
-import * as pulumi from "./pulumi";
+import * as pulumi from "./sdk/pulumi";
 import type { CheckMode } from "../contract/names";
-import { refuseInlineProgram } from "./registration";
+import { refuseInlineProgram } from "./sdk/registration";
 
 export interface ProviderArgs {
   /** Connection settings by host name, as JSON. */

@@ -1,6 +1,6 @@
 /** A complete site: the provider with its hosts, all hypervisors, all VMs, and the cluster. */
 import { isWorker } from "../contract/names";
-import * as pulumi from "./pulumi";
+import * as pulumi from "./sdk/pulumi";
 import type { HypervisorModel, SiteModel, VmModel } from "../site/model";
 import { requireEntry } from "./evaluation/evaluate";
 import type { FlakeOutput } from "./evaluation/evaluate";
@@ -13,7 +13,7 @@ import { HypervisorHost } from "./hypervisorHost";
 import type { HypervisorOutput } from "./hypervisorHost";
 import { MicroVm } from "./microVm";
 import type { VmOutput } from "./microVm";
-import { allRegistered, ifRegistered } from "./registration";
+import { allRegistered, ifRegistered } from "./sdk/registration";
 import { Provider } from "./resources";
 import type { ProviderArgs } from "./resources";
 

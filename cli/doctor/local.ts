@@ -1,8 +1,8 @@
 /** Finds missing requirements on this machine. */
 import { join } from "node:path";
 import { outputOf } from "../../contract/process";
-import { treesBehindLinks } from "../../components/links";
-import { OLDEST_NODE } from "../../components/nodeVersion";
+import { treesBehindLinks } from "../../components/project/links";
+import { OLDEST_NODE } from "../../components/project/nodeVersion";
 import { isInNetwork } from "../../provider/resources/clusterApi/proxy";
 import { run as runPulumi, stackOption } from "../state/pulumi";
 import { here } from "./finding";

@@ -8,7 +8,7 @@
 import { mkdirSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { messageOf } from "../../contract/errors";
-import * as pulumi from "../pulumi";
+import * as pulumi from "../sdk/pulumi";
 import { encodePath } from "../../site/flakePath";
 import type { SiteModel } from "../../site/model";
 import { siteJson } from "../../site/siteJson";

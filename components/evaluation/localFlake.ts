@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { decodePath } from "../../site/flakePath";
-import { upward } from "../upward";
+import { upward } from "../project/upward";
 
 /** Undefined if the flake is elsewhere, or if its flake.nix exists. */
 export function missingFlake(flake: string): string | undefined {

@@ -6,7 +6,7 @@
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { messageOf } from "../../contract/errors";
-import * as pulumi from "../pulumi";
+import * as pulumi from "../sdk/pulumi";
 import { FluxControllers, FluxHandOver } from "./resources";
 import type { GitSeed, Writing } from "./resources";
 import { KubernetesObject, secretData } from "./kubernetes";
@@ -18,7 +18,7 @@ import {
   SECRETS,
   SETTINGS,
   rootKustomization,
-} from "./pulumiObjects";
+} from "./tree/pulumiObjects";
 
 const NAME = "flux";
 

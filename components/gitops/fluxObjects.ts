@@ -2,7 +2,7 @@
  * Finds out which of Flux's own objects the root Kustomization applies. If one of them leaves the
  * root Kustomization, Flux deletes it, and with it itself or everything that it manages. Pure.
  */
-import { FLUX_NAMESPACE, FLUX_SYNC } from "./pulumiObjects";
+import { FLUX_NAMESPACE, FLUX_SYNC } from "./tree/pulumiObjects";
 import { isSame } from "./tree/objects";
 import type { ObjectKey } from "./tree/objects";
 import type { Tree } from "./tree/walk";

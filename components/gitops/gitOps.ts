@@ -4,14 +4,14 @@
  */
 import { join } from "node:path";
 import type { SeedName } from "../../contract/gitops";
-import * as pulumi from "../pulumi";
+import * as pulumi from "../sdk/pulumi";
 import { ClusterApi, GitSeed } from "./resources";
 import type { Writers, Writing } from "./resources";
 import type { K0sCluster } from "../clusterResources";
-import { dependencyOn, ifRegistered } from "../registration";
-import type { SeedSpec } from "./addOns/addOn";
+import { dependencyOn, ifRegistered } from "../sdk/registration";
+import type { SeedSpec } from "./addOns";
 import { Cilium } from "./addOns/cilium";
-import { GITEA_USER, Gitea } from "./addOns/gitea";
+import { GITEA_USER, Gitea } from "./gitea";
 import { OpenEbs } from "./addOns/openEbs";
 import { RookCeph } from "./addOns/rookCeph";
 import { Flux } from "./flux";

@@ -1,9 +1,9 @@
 /**
  * Kubernetes objects that Pulumi always owns, with the tokens of the plugin `kubernetes`. The
  * classes of @pulumi/kubernetes are not used, because they load the whole index of Pulumi's SDK
- * (components/pulumi.ts). tests/unit/components/gitops compares the tokens with them.
+ * (components/sdk/pulumi.ts). tests/unit/components/gitops compares the tokens with them.
  */
-import * as pulumi from "../pulumi";
+import * as pulumi from "../sdk/pulumi";
 import { Managed } from "../resources";
 import type { Writers, Writing } from "./resources";
 

@@ -1,6 +1,6 @@
 /** Reads the GitOps tree of a site once per pass, before any resource is registered. */
 import { join, relative } from "node:path";
-import * as pulumi from "../pulumi";
+import * as pulumi from "../sdk/pulumi";
 import type { GitOpsModel, TreeModel } from "../../site/gitops/model";
 import { fluxObjectsNotApplied } from "./fluxObjects";
 import { pathsRead } from "./pathsRead";

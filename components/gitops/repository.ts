@@ -1,6 +1,6 @@
 /** Checks the Git repository with the GitOps tree before it is pushed to the cluster. */
 import { dirname, join, relative } from "node:path";
-import * as pulumi from "../pulumi";
+import * as pulumi from "../sdk/pulumi";
 import { KUSTOMIZATION_FILES } from "./tree/artifact";
 import { runCommand } from "./tree/commands";
 

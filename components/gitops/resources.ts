@@ -3,7 +3,7 @@
  * says what holds for all of them.
  */
 import type { ChartLogin, HelmAction, SeedAdopter, SeedChart } from "../../contract/gitops";
-import * as pulumi from "../pulumi";
+import * as pulumi from "../sdk/pulumi";
 import { Managed } from "../resources";
 
 /** Object in the cluster -> who changes it: `pulumi`, or a controller and its object. */

@@ -7,7 +7,7 @@
  * - `clusterSecrets`: an object of texts, the data of the Secret flux-system/cluster-secrets.
  */
 import { z } from "zod";
-import * as pulumi from "../pulumi";
+import * as pulumi from "../sdk/pulumi";
 import type { GitOpsModel } from "../../site/gitops/model";
 import type { SiteModel } from "../../site/model";
 import type { SiteGitOps } from "../site";

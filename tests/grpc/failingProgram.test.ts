@@ -152,7 +152,7 @@ test("ends at once, and its error contains the whole stack trace", async () => {
   const usual = await run("module.exports = async () => undefined;", 0);
   const seconds = await run(
     `
-    require(${JSON.stringify(join(installed, "bin", "components", "sdkDiagnostics.js"))});
+    require(${JSON.stringify(join(installed, "bin", "components", "sdk", "diagnostics.js"))});
     Error.stackTraceLimit = 30;
     function build() { throw new Error("no such rack"); }
     module.exports = async () => build();
@@ -181,7 +181,7 @@ vms:
 
 /** A site with an evaluated flake. The engine responds as with --continue-on-error. */
 const ofSite = (): string => `
-  require(${JSON.stringify(join(installed, "bin", "components", "sdkDiagnostics.js"))});
+  require(${JSON.stringify(join(installed, "bin", "components", "sdk", "diagnostics.js"))});
   const { Site } = require(${JSON.stringify(join(installed, "bin", "components", "site.js"))});
   const load = require(${JSON.stringify(join(installed, "bin", "site", "load.js"))});
   const it = { drvPath: "/nix/store/x.drv", outPath: "/nix/store/x" };

@@ -1,5 +1,5 @@
 /**
- * Which packages the compiled program loads at its start. components/pulumi.ts explains the
+ * Which packages the compiled program loads at its start. components/sdk/pulumi.ts explains the
  * reasons.
  */
 import { execFileSync } from "node:child_process";

@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
-import { OLDEST_NODE, requireNode } from "../../components/nodeVersion";
+import { OLDEST_NODE, requireNode } from "../../components/project/nodeVersion";
 import { checkout } from "../../lab/paths";
 
 const read = (...path: string[]): string => readFileSync(join(checkout, ...path), "utf8");

@@ -2,9 +2,9 @@
  * Cilium: the pod network. Nodes become Ready only with it. So it does not wait for them, and
  * everything else in the cluster waits for it.
  */
-import type * as pulumi from "../../pulumi";
-import { AddOn } from "./addOn";
-import type { AddOnArgs, Values } from "./addOn";
+import type * as pulumi from "../../sdk/pulumi";
+import { AddOn } from "../addOns";
+import type { AddOnArgs, Values } from "../addOns";
 
 export interface CiliumArgs extends Pick<AddOnArgs, "seed" | "after"> {
   cluster: { name: string; endpoint: string; nodeLocalLoadBalancing: boolean };

@@ -1,9 +1,9 @@
 /** OpenEBS: volumes in directories of their node, and the default StorageClass. */
 import type { HelmAction } from "../../../contract/gitops";
-import type * as pulumi from "../../pulumi";
+import type * as pulumi from "../../sdk/pulumi";
 import { isMap, isTrueAt, mapAt, textAt } from "../tree/json";
-import { AddOn, installedValues } from "./addOn";
-import type { AddOnArgs, SeedSpec, Values } from "./addOn";
+import { AddOn, installedValues } from "../addOns";
+import type { AddOnArgs, SeedSpec, Values } from "../addOns";
 
 export type OpenEbsArgs = Pick<AddOnArgs, "cluster" | "seed" | "after">;
 

@@ -1,8 +1,8 @@
 /** Rook and its Ceph cluster. Nothing else waits for it. */
 import type { SeedRelease } from "../../../contract/gitops";
-import type * as pulumi from "../../pulumi";
-import { AddOn, textIn } from "./addOn";
-import type { AddOnArgs } from "./addOn";
+import type * as pulumi from "../../sdk/pulumi";
+import { AddOn, textIn } from "../addOns";
+import type { AddOnArgs } from "../addOns";
 import { rookValues } from "../releases/k0sValues";
 
 export interface RookCephArgs extends Pick<AddOnArgs, "cluster" | "seed" | "after"> {

@@ -4,7 +4,7 @@ import { join, normalize, relative } from "node:path";
 import { messageOf } from "../../../contract/errors";
 import { isOneVersion } from "../../../contract/gitops";
 import type { ChartLogin, SeedChart } from "../../../contract/gitops";
-import { FLUX_NAMESPACE, FLUX_SYNC } from "../pulumiObjects";
+import { FLUX_NAMESPACE, FLUX_SYNC } from "../tree/pulumiObjects";
 import { parseGoYaml } from "../tree/goYaml";
 import { at, isTrueAt, listAt, mapAt, textAt } from "../tree/json";
 import type { JsonMap } from "../tree/json";

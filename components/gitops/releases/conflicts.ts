@@ -13,7 +13,7 @@ import {
   SECRETS,
   SETTINGS,
   rootKustomization,
-} from "../pulumiObjects";
+} from "../tree/pulumiObjects";
 import { at } from "../tree/json";
 import { groupOf, isSame, keyOf } from "../tree/objects";
 import type { ObjectKey, TreeObject } from "../tree/objects";

@@ -2,7 +2,7 @@
  * Kustomizations that decrypt with the Secret sops-age, which Pulumi makes from `ageKey`.
  * kustomize-controller fails without it, also if nothing is encrypted (decryptor.go, ImportKeys).
  */
-import { AGE_SECRET, FLUX_NAMESPACE } from "../pulumiObjects";
+import { AGE_SECRET, FLUX_NAMESPACE } from "../tree/pulumiObjects";
 import { textAt } from "../tree/json";
 import { FLUX_GROUPS, groupOf } from "../tree/objects";
 import { formatFault } from "./fault";

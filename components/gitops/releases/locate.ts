@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { LineCounter, isMap, isScalar, isSeq, parseAllDocuments } from "yaml";
-import { shownPath } from "../../siteFile";
+import { shownPath } from "../../project/siteFile";
 import type { TreeObject } from "../tree/objects";
 
 /** Finds FILE:LINE of a path in an object. `root` is the directory of the repository. */

@@ -7,7 +7,7 @@ import { PROGRAMS } from "./commands";
 import type { Programs } from "./commands";
 import type { Content, TreeObject } from "./objects";
 import { keyOf } from "./objects";
-import { SECRETS, SETTINGS, rootKustomization } from "../pulumiObjects";
+import { SECRETS, SETTINGS, rootKustomization } from "./pulumiObjects";
 import { walk } from "./walk";
 import type { Tree } from "./walk";
 

@@ -10,7 +10,7 @@ import { at, isTrueAt, mapAt, textAt } from "./json";
 import type { JsonMap } from "./json";
 import { FLUX_GROUPS, groupOf, keyOf, shown } from "./objects";
 import type { Content, ObjectKey, TreeObject } from "./objects";
-import { SECRETS } from "../pulumiObjects";
+import { SECRETS } from "./pulumiObjects";
 import { lookUpVariables } from "./variables";
 import type { Lookup } from "./variables";
 

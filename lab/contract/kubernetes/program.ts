@@ -7,7 +7,7 @@ import {
   KubernetesProvider,
   secretData,
 } from "../../../components/gitops/kubernetes";
-import * as pulumi from "../../../components/pulumi";
+import * as pulumi from "../../../components/sdk/pulumi";
 import * as outputs from "@pulumi/pulumi/output";
 
 /** The SDK's mark of a value that a preview does not know. Its declarations leave it out. */

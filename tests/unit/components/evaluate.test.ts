@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { bothOf } from "../../../components/bothOf";
 import { evaluateSite } from "../../../components/evaluation/evaluate";
 import type { Run } from "../../../components/evaluation/nix";
-import * as pulumi from "../../../components/pulumi";
+import * as pulumi from "../../../components/sdk/pulumi";
 import { plainLabModel } from "../../siteFiles";
 
 const lab = plainLabModel();

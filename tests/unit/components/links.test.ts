@@ -2,7 +2,7 @@
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { treesBehindLinks } from "../../../components/links";
+import { treesBehindLinks } from "../../../components/project/links";
 
 const root = mkdtempSync(join(tmpdir(), "pulumi-microvm-links-"));
 const project = join(root, "project");

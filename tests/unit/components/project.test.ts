@@ -6,7 +6,7 @@ import * as pulumi from "@pulumi/pulumi";
 import * as settings from "@pulumi/pulumi/runtime/settings";
 import { evaluateSite } from "../../../components/evaluation/evaluate";
 import { siteArgs } from "../../../components/program";
-import { loadSite, projectDirectory } from "../../../components/project";
+import { loadSite, projectDirectory } from "../../../components/project/project";
 import { documented } from "../../troubleshooting";
 
 jest.mock("../../../components/evaluation/evaluate");

@@ -2,8 +2,8 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import * as pulumi from "../../../components/pulumi";
-import { readSite } from "../../../components/readSite";
+import * as pulumi from "../../../components/sdk/pulumi";
+import { readSite } from "../../../components/project/readSite";
 
 const EXAMPLE = readFileSync(resolve(__dirname, "../../../stacks/example-production.yaml"), "utf8");
 const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-site-"));

@@ -1,5 +1,5 @@
 /**
- * The faults of the SDK that components/sdkDiagnostics.ts repairs. Runs with the oldest and the
+ * The faults of the SDK that components/sdk/diagnostics.ts repairs. Runs with the oldest and the
  * newest supported version.
  */
 import { existsSync, readFileSync } from "node:fs";
@@ -56,7 +56,7 @@ async function debugMessagesOf(name: string): Promise<string> {
 }
 
 // If one of these fails with the oldest version, remove the patch.
-describe("without sdkDiagnostics.ts", () => {
+describe("without sdk/diagnostics.ts", () => {
   test("the oldest version shows secrets in debug messages, the newest does not", async () => {
     expect((await debugMessagesOf("before")).includes("canary")).toBe(!IS_NEWEST);
   });
@@ -69,9 +69,9 @@ describe("without sdkDiagnostics.ts", () => {
   });
 });
 
-describe("with sdkDiagnostics.ts", () => {
+describe("with sdk/diagnostics.ts", () => {
   beforeAll(() => {
-    jest.requireActual("../../../components/sdkDiagnostics");
+    jest.requireActual("../../../components/sdk/diagnostics");
   });
 
   test("no debug message shows a secret of the engine's answer", async () => {
@@ -100,7 +100,7 @@ describe("with sdkDiagnostics.ts", () => {
       "/p/index.ts:1:2",
     ];
     Error.prepareStackTrace = () => paths.join(" ");
-    jest.isolateModules(() => jest.requireActual("../../../components/sdkDiagnostics"));
+    jest.isolateModules(() => jest.requireActual("../../../components/sdk/diagnostics"));
     expect(new Error("x").stack).toBe(paths.join(" "));
     Reflect.set(Error, "prepareStackTrace", before);
   });

@@ -1,7 +1,7 @@
 /** A site registers its VMs after the engine has reported the result of all closures. */
 import * as pulumi from "@pulumi/pulumi";
 import type { RegisterResourceRequest } from "@pulumi/pulumi/proto/resource_pb";
-import { allRegistered } from "../../../components/registration";
+import { allRegistered } from "../../../components/sdk/registration";
 import { plainLabModel } from "../../siteFiles";
 import { propertiesOf, registerAll, registerSite, until } from "./registrations";
 import type { Answer } from "./registrations";

@@ -1,5 +1,5 @@
 /** How often the reader of a tree looks up variables. */
-import { SETTINGS, rootKustomization } from "../../../../components/gitops/pulumiObjects";
+import { SETTINGS, rootKustomization } from "../../../../components/gitops/tree/pulumiObjects";
 import { keyOf } from "../../../../components/gitops/tree/objects";
 import { walk } from "../../../../components/gitops/tree/walk";
 import { removeTrees, simplePrograms, treeOf } from "./simpleTree";

@@ -1,8 +1,8 @@
 /** Reads the site file for a run of the program. */
-import * as pulumi from "./pulumi";
-import { SiteError, formatIssue } from "../site/parse/issues";
-import { loadSiteWithWarnings } from "../site/load";
-import type { SiteModel } from "../site/model";
+import * as pulumi from "../sdk/pulumi";
+import { SiteError, formatIssue } from "../../site/parse/issues";
+import { loadSiteWithWarnings } from "../../site/load";
+import type { SiteModel } from "../../site/model";
 
 /** Logs each warning of the site once. Throws a RunError with all its faults. */
 export function readSite(file: string): SiteModel {

@@ -2,14 +2,14 @@
  * Gitea: the Git server from which Flux reads. Pulumi always manages it. Its volume is on one node.
  * If the volume is lost, `GitSeed` pushes again.
  */
-import type { SeedRelease } from "../../../contract/gitops";
-import * as pulumi from "../../pulumi";
-import { KubernetesObject, secretData } from "../kubernetes";
-import type { Writing } from "../resources";
-import { GITEA_ADMIN as ADMIN } from "../pulumiObjects";
-import { at, isMap } from "../tree/json";
-import { AddOn, textIn } from "./addOn";
-import type { AddOnArgs, Values } from "./addOn";
+import type { SeedRelease } from "../../contract/gitops";
+import * as pulumi from "../sdk/pulumi";
+import { KubernetesObject, secretData } from "./kubernetes";
+import type { Writing } from "./resources";
+import { GITEA_ADMIN as ADMIN } from "./tree/pulumiObjects";
+import { at, isMap } from "./tree/json";
+import { AddOn, textIn } from "./addOns";
+import type { AddOnArgs, Values } from "./addOns";
 
 /** The account that pushes. Flux reads with it too. */
 export const GITEA_USER = "gitops";

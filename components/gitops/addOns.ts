@@ -1,10 +1,10 @@
 /** The common part of all add-ons: Helm releases that are installed in order. */
-import type { HelmAction, SeedName, SeedRelease } from "../../../contract/gitops";
-import * as pulumi from "../../pulumi";
-import { Seed } from "../resources";
-import type { SeedGate } from "../resources";
-import { isMap, merged, sortedJson, textAt } from "../tree/json";
-import type { JsonMap } from "../tree/json";
+import type { HelmAction, SeedName, SeedRelease } from "../../contract/gitops";
+import * as pulumi from "../sdk/pulumi";
+import { Seed } from "./resources";
+import type { SeedGate } from "./resources";
+import { isMap, merged, sortedJson, textAt } from "./tree/json";
+import type { JsonMap } from "./tree/json";
 
 /** A seed of the site, with the releases that the program has read. */
 export interface SeedSpec {

@@ -1,10 +1,10 @@
 /** The user's Pulumi project: its directory, and the site file of the stack. */
 import { isAbsolute, resolve } from "node:path";
-import * as pulumi from "./pulumi";
+import * as pulumi from "../sdk/pulumi";
 import { readSite } from "./readSite";
 import { NoSiteFile, shownPath, siteFileOf } from "./siteFile";
 import { nearestProject } from "./upward";
-import type { SiteModel } from "../site/model";
+import type { SiteModel } from "../../site/model";
 
 /**
  * The directory of Pulumi.yaml. Paths in the stack's configuration are relative to it, wherever

@@ -1,5 +1,5 @@
 /** The program requires the Node version of `engines` in package.json. npm only warns about it. */
-import * as pulumi from "./pulumi";
+import * as pulumi from "../sdk/pulumi";
 
 export const OLDEST_NODE = 22;
 

@@ -2,7 +2,7 @@
  * The objects with which Pulumi hands a cluster over to Flux. Both the reader of the tree and the
  * components use these definitions. Pure.
  */
-import { FLUX_NAMESPACE, FLUX_SYNC } from "../../contract/gitops";
+import { FLUX_NAMESPACE, FLUX_SYNC } from "../../../contract/gitops";
 
 export { FLUX_NAMESPACE, FLUX_SYNC };
 
