@@ -5,7 +5,7 @@ import { K0sGuest } from "../clients/k0s/k0sGuest";
 import { ProviderError, isRefused } from "../base/errors";
 import { ClusterReleases } from "../clients/helm/releases";
 import { Directories } from "../clients/host/directories";
-import { RolloutQueue } from "../clients/host/rolloutQueue";
+import { RolloutQueue } from "../rollout/rollout";
 import { GUEST_PROBE } from "../clients/host/facts/guestFacts";
 import type { GuestFacts } from "../clients/host/facts/guestFacts";
 import { HOST_PROBE } from "../clients/host/facts/hostFacts";

@@ -1,6 +1,6 @@
 /** Describes a plan in words, for the preview. Pure. */
 import { isRefused } from "../base/errors";
-import type { RolloutWords } from "../clients/host/rolloutQueue";
+import type { RolloutWords } from "./rollout";
 import type { ClusterAction, ClusterStep } from "../../contract/notices";
 import { quorumSize } from "../clients/k0s/members";
 import type { Quorum } from "../clients/k0s/members";

@@ -7,7 +7,7 @@ import type { Duplex } from "node:stream";
 import { isController } from "../../../contract/names";
 import { callFor } from "../host/operation";
 import type { Call } from "../host/operation";
-import { RolloutQueue } from "../host/rolloutQueue";
+import { RolloutQueue } from "../../rollout/rollout";
 import type { Closed } from "../../base/configSchema";
 import { Limiter } from "../../base/limit";
 import { Shared } from "../../base/shared";

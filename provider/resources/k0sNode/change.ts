@@ -9,7 +9,7 @@ import { disrupt } from "../../rollout/disruption";
 import { awaitCluster } from "../../clients/k0s/waiting";
 import { ProviderError, isLinkLost, isRefused, isTurnedAway, messageOf } from "../../base/errors";
 import { ANSWER_SECONDS, isListening } from "../../clients/host/guest";
-import type { RolloutQueue } from "../../clients/host/rolloutQueue";
+import type { RolloutQueue } from "../../rollout/rollout";
 import { Wait, within } from "../../base/wait";
 import type { Context } from "../../lifecycle/resource";
 import { TURN_SECONDS, untilInTime } from "../shared/turn";

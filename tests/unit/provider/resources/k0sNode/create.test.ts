@@ -2,7 +2,7 @@
 import { ok } from "node:assert";
 import { InitFailed, ProviderError } from "../../../../../provider/base/errors";
 import { MEMBER_CHANGE } from "../../../../../provider/rollout/planText";
-import { RolloutQueue } from "../../../../../provider/clients/host/rolloutQueue";
+import { RolloutQueue } from "../../../../../provider/rollout/rollout";
 import { Limiter } from "../../../../../provider/base/limit";
 import { bind } from "../../../../../provider/lifecycle/lifecycle";
 import type { Context } from "../../../../../provider/lifecycle/resource";

@@ -3,7 +3,7 @@ import { MEMBER_CHANGE } from "../../../../../provider/rollout/planText";
 import type { K0sFacts } from "../../../../../provider/clients/k0s/k0sGuest";
 import { ProviderError } from "../../../../../provider/base/errors";
 import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts";
-import { RolloutQueue } from "../../../../../provider/clients/host/rolloutQueue";
+import { RolloutQueue } from "../../../../../provider/rollout/rollout";
 import type { Closed } from "../../../../../provider/base/configSchema";
 import { Limiter } from "../../../../../provider/base/limit";
 import type { Context } from "../../../../../provider/lifecycle/resource";

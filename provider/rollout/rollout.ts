@@ -2,9 +2,9 @@
  * Changes that may break a host or member. Only a few run at the same time, and none starts after a
  * failure.
  */
-import { ProviderError } from "../../base/errors";
-import type { Limiter, QueueOptions } from "../../base/limit";
-import type { Wait } from "../../base/wait";
+import { ProviderError } from "../base/errors";
+import type { Limiter, QueueOptions } from "../base/limit";
+import type { Wait } from "../base/wait";
 
 /** How the error of a skipped change names the failed one. */
 export interface RolloutWords {
