@@ -55,7 +55,8 @@ function onHost(
     const seconds = MARGIN_SECONDS + members.length * config.drain.timeoutSeconds;
     const context = stackHosts.context(host, (line) => terminal.note(`${host}: ${line}`));
     const call = { ...context, deadline: Date.now() + seconds * 1000 };
-    await work({ call, cluster: stackHosts.pool.cluster(), host, members });
+    const { pool } = stackHosts;
+    await work({ call, cluster: pool.cluster(), rollout: pool.rollout(), host, members });
     return EXIT.done;
   });
 }

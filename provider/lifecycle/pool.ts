@@ -5,7 +5,7 @@ import { K0sGuest } from "../clients/k0s/k0sGuest";
 import { ProviderError, isRefused } from "../base/errors";
 import { ClusterReleases } from "../clients/helm/releases";
 import { Directories } from "../clients/host/directories";
-import { RolloutQueue } from "../rollout/rollout";
+import { Rollout, RolloutQueue } from "../rollout/rollout";
 import { GUEST_PROBE } from "../clients/host/facts/guestFacts";
 import type { GuestFacts } from "../clients/host/facts/guestFacts";
 import { HOST_PROBE } from "../clients/host/facts/hostFacts";
@@ -68,6 +68,7 @@ export class HostPool {
   isChanging = false;
 
   private access: ClusterAccess | undefined;
+  private memberChanges: Rollout | undefined;
   private addOns: ClusterReleases | undefined;
 
   constructor(readonly config: ProviderConfig) {}
@@ -82,6 +83,11 @@ export class HostPool {
       "the provider's configuration has no cluster",
       "Keep `cluster` in the site until an `up` has removed all members.",
     );
+  }
+
+  /** The changes of the cluster's members that are under way. */
+  rollout(): Rollout {
+    return (this.memberChanges ??= new Rollout(this.cluster().config));
   }
 
   /** The Helm releases of the cluster. */

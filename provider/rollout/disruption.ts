@@ -14,6 +14,7 @@ import { openWorkers } from "../clients/k0s/members";
 import { isHealthy } from "../clients/k0s/observed";
 import type { Action } from "./planBlockers";
 import { awaitCluster } from "../clients/k0s/waiting";
+import type { Rollout } from "./rollout";
 
 /** Five minutes. If the check gave up earlier, the next attempt would have to drain again. */
 const DRAINED_ATTEMPTS = 100;
@@ -35,6 +36,7 @@ export interface Disruption {
   /** `workSeconds` limits the wait until the members are Ready again. */
   call: Call & { workSeconds: number };
   cluster: NodeCluster;
+  rollout: Rollout;
   /** The members that go down together. */
   members: readonly DisruptedMember[];
   /** What the gate checks. */
@@ -57,12 +59,12 @@ export async function disrupt<T>(
   disruption: Disruption,
   change: (requireAllowed: () => Promise<void>) => Promise<T>,
 ): Promise<T> {
-  const { call, cluster, members, action, course = "restart" } = disruption;
+  const { call, cluster, rollout, members, action, course = "restart" } = disruption;
   // Other changes that pass the gate meanwhile must count these members as down.
   const taken: string[] = [];
   const onOpen = (names: readonly string[]): void => {
     taken.push(...names);
-    for (const name of names) cluster.goingDown.add(name);
+    for (const name of names) rollout.goingDown.add(name);
   };
   const gated = { ...disruption, wanted: members, areDown: course === "start" };
   await gateAll({ ...gated, onOpen }, action);
@@ -87,7 +89,7 @@ export async function disrupt<T>(
         nodes.map((node) => uncordonAfterwards(call, { api: (own) => cluster.api(own), node })),
       );
     }
-    for (const name of taken) cluster.goingDown.delete(name);
+    for (const name of taken) rollout.goingDown.delete(name);
     cluster.forget();
   }
 }

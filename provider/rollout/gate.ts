@@ -12,6 +12,7 @@ import type { ObservedMember } from "../clients/k0s/members";
 import { blockersOf, votesWithout } from "./planBlockers";
 import type { Action, Reason, Target } from "./planBlockers";
 import { list, sentence } from "./planText";
+import type { Rollout } from "./rollout";
 
 /** The check is repeated, because a member that has just restarted is unhealthy for a moment. */
 const ATTEMPTS = 10;
@@ -20,16 +21,7 @@ const POLL_MS = 3_000;
 /** The part of ClusterAccess that the steps of a member use. Tests replace it. */
 export type NodeCluster = Pick<
   ClusterAccess,
-  | "config"
-  | "identity"
-  | "api"
-  | "observe"
-  | "observeAgain"
-  | "members"
-  | "survivor"
-  | "forget"
-  | "goingDown"
-  | "joining"
+  "config" | "identity" | "api" | "observe" | "observeAgain" | "members" | "survivor" | "forget"
 >;
 
 /** `name`: the name of the VM. `hostName`: its name in Kubernetes and etcd. */
@@ -48,6 +40,7 @@ export interface GatedMember extends MemberName {
 export interface Gated {
   call: Call;
   cluster: NodeCluster;
+  rollout: Rollout;
   wanted: GatedMember;
   pollMs?: number;
 }
@@ -106,12 +99,12 @@ export async function gateAll(gated: GatedMembers, action: Action): Promise<void
 }
 
 function asCounted(
-  { cluster, areDown = false }: GatedMembers,
+  { cluster, rollout, areDown = false }: GatedMembers,
   names: readonly string[],
   member: ObservedMember,
 ): ObservedMember {
   const { name } = member;
-  const isDown = names.includes(name) ? areDown : cluster.goingDown.has(name);
+  const isDown = names.includes(name) ? areDown : rollout.goingDown.has(name);
   return {
     ...(isLeaving(member, cluster.config) ? { ...member, kubelet: "" } : member),
     ...(isDown && { isHealthy: false }),
@@ -143,8 +136,8 @@ function blockerOf(
  * Whether this process brings the member up again. Members that have passed the gate do not wait
  * for each other, because they could block each other.
  */
-function isComing({ cluster, onOpen }: GatedMembers, { name }: ObservedMember): boolean {
-  return cluster.joining.has(name) || (onOpen !== undefined && cluster.goingDown.has(name));
+function isComing({ rollout, onOpen }: GatedMembers, { name }: ObservedMember): boolean {
+  return rollout.joining.has(name) || (onOpen !== undefined && rollout.goingDown.has(name));
 }
 
 function hint(

@@ -13,10 +13,12 @@ import type { MemberName, NodeCluster } from "./gate";
 import type { EtcdMember, KubeNode } from "../clients/kube/objects";
 import { DRAINED, DRAINING, drainedHost } from "../clients/k0s/observed";
 import { CORDONED, UNCORDON_SECONDS } from "./drain";
+import type { Rollout } from "./rollout";
 
 export interface HostDrain {
   call: Call;
   cluster: NodeCluster;
+  rollout: Rollout;
   host: string;
   /** The members of the site on that hypervisor. */
   members: readonly DisruptedMember[];

@@ -1,6 +1,4 @@
 /** Describes a plan in words, for the preview. Pure. */
-import { isRefused } from "../base/errors";
-import type { RolloutWords } from "./rollout";
 import type { ClusterAction, ClusterStep } from "../../contract/notices";
 import { quorumSize } from "../clients/k0s/members";
 import type { Quorum } from "../clients/k0s/members";
@@ -216,12 +214,3 @@ export function wordsOf(reason: Reason): { what: string; remedy: string } {
 
 export const list = (names: readonly string[]): string =>
   names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} and ${names.at(-1) ?? ""}`;
-
-/**
- * If the gate or a drain refuses a change, nothing has changed. So other members may still change.
- */
-export const MEMBER_CHANGE: RolloutWords = {
-  what: "the change",
-  remedy: (failed) => `Repair ${failed}, or correct what changes in it. Then run up again.`,
-  isHarmless: isRefused,
-};

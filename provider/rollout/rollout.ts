@@ -1,13 +1,61 @@
 /**
- * Changes that may break a host or member. Only a few run at the same time, and none starts after a
- * failure.
+ * The changes of this process that may break a host or member. Only a few run at the same time, and
+ * none starts after a failure.
  */
-import { ProviderError } from "../base/errors";
-import type { Limiter, QueueOptions } from "../base/limit";
+import { isController } from "../../contract/names";
+import type { K0sRole } from "../../contract/names";
+import type { ClusterConfig } from "../base/clusterConfig";
+import { ProviderError, isRefused } from "../base/errors";
+import { Limiter } from "../base/limit";
+import type { QueueOptions } from "../base/limit";
 import type { Wait } from "../base/wait";
+import type { Call } from "../clients/host/operation";
+
+/**
+ * How long the first change waits for others. Changes that arrive together run in the order of the
+ * plan.
+ */
+const GATHER_MS = 500;
+
+const MEMBER_CHANGE: RolloutWords = {
+  what: "the change",
+  remedy: (failed) => `Repair ${failed}, or correct what changes in it. Then run up again.`,
+  // A change that the gate or a drain refuses has changed nothing.
+  isHarmless: isRefused,
+};
+
+/** The changes of a cluster's members that are under way. Each provider process has one. */
+export class Rollout {
+  /** Members that this process takes down. */
+  readonly goingDown = new Set<string>();
+  /** Members that this process waits for: they join, or come back by themselves. */
+  readonly joining = new Set<string>();
+  /** VM -> a change that must wait until the VM has left the cluster, because it loses its role. */
+  readonly afterLeaving = new Map<string, (call: Call) => Promise<unknown>>();
+  private readonly controllers: RolloutQueue;
+  private readonly workers: RolloutQueue;
+
+  constructor(
+    { name, maxUnavailable }: Pick<ClusterConfig, "name" | "maxUnavailable">,
+    gatherMs = GATHER_MS,
+  ) {
+    const queue = (size: number, who: string): RolloutQueue =>
+      new RolloutQueue(
+        new Limiter(size, `a change of the ${who} of ${name}`, gatherMs),
+        MEMBER_CHANGE,
+      );
+    this.controllers = queue(1, "controllers");
+    this.workers = queue(maxUnavailable, "workers");
+  }
+
+  /** Controllers join, change and leave one at a time, and workers up to `maxUnavailable`. */
+  queueOf(role: K0sRole): RolloutQueue {
+    return isController(role) ? this.controllers : this.workers;
+  }
+}
 
 /** How the error of a skipped change names the failed one. */
-export interface RolloutWords {
+interface RolloutWords {
   /** The change in words, for example `the switch`. */
   what: string;
   remedy: (failed: string) => string;
@@ -26,7 +74,8 @@ export class RolloutQueue {
   private failed: string | undefined;
 
   constructor(
-    private readonly limiter: Limiter,
+    /** Work that runs on it directly shares the slots, and ignores failures. */
+    readonly limiter: Limiter,
     private readonly words: RolloutWords,
   ) {}
 
@@ -44,7 +93,7 @@ export class RolloutQueue {
     return this.limiter.run(wait, attempt, options);
   }
 
-  /** Must be called right before a change, if the change has waited since its turn began. */
+  /** Must be called right before a change, if the change has waited since it got its slot. */
   refuseAfterFailure(name: string): void {
     if (this.failed !== undefined) throw this.skipped(name, this.failed);
   }

@@ -7,9 +7,7 @@ import type { Duplex } from "node:stream";
 import { isController } from "../../../contract/names";
 import { callFor } from "../host/operation";
 import type { Call } from "../host/operation";
-import { RolloutQueue } from "../../rollout/rollout";
 import type { Closed } from "../../base/configSchema";
-import { Limiter } from "../../base/limit";
 import { Shared } from "../../base/shared";
 import { Wait } from "../../base/wait";
 import type { Limits } from "../../base/wait";
@@ -33,18 +31,11 @@ import type { EtcdMember } from "../kube/objects";
 import { membersOf } from "./observed";
 import type { Observed } from "./observed";
 import type { ObservedMember } from "./members";
-import { MEMBER_CHANGE } from "../../rollout/planText";
 import { survivorOf } from "./survivor";
 
 const LOOK_MS = 120_000;
 /** Callers that wait for a change accept observations of at most this age. */
 const FRESH_MS = 500;
-
-/**
- * How long the first change waits for others. Changes that arrive together run in the order of the
- * plan.
- */
-const GATHER_MS = 500;
 
 export type Place = Pick<ClusterMember, "host" | "address">;
 
@@ -68,34 +59,14 @@ export class ClusterAccess {
   /** When the latest observation began, in milliseconds since the epoch. */
   private lookedAt = 0;
   private caFingerprint: string | undefined;
-  /** Controllers join, change and leave one at a time. */
-  readonly memberships: Limiter;
-  /** Limits how many workers change or leave at the same time. */
-  readonly disruptions: Limiter;
-  /** Runs the changes of controllers and of workers. No change starts after the first failure. */
-  readonly changes: Readonly<Record<"controllers" | "workers", RolloutQueue>>;
-  /** Members that this process takes down. */
-  readonly goingDown = new Set<string>();
-  /** Members that this process waits for: they join, or come back by themselves. */
-  readonly joining = new Set<string>();
-  /**
-   * VM -> a change that must wait until the VM has left the cluster, because the VM loses its role.
-   */
-  readonly afterLeaving = new Map<string, (call: Call) => Promise<unknown>>();
 
   constructor(
     private readonly hosts: MemberHosts,
     readonly config: ClusterConfig,
   ) {
-    const { name, maxUnavailable } = config;
+    const { name } = config;
     this.opened = new Shared(name, LOOK_MS, (wait) => this.open(callFor(wait)));
     this.seen = new Shared(name, LOOK_MS, (wait) => this.look(callFor(wait)));
-    this.memberships = new Limiter(1, `a change of the controllers of ${name}`, GATHER_MS);
-    this.disruptions = new Limiter(maxUnavailable, `a change of the workers of ${name}`, GATHER_MS);
-    this.changes = {
-      controllers: new RolloutQueue(this.memberships, MEMBER_CHANGE),
-      workers: new RolloutQueue(this.disruptions, MEMBER_CHANGE),
-    };
   }
 
   /**

@@ -121,6 +121,7 @@ function disruptionOf({ context, wanted }: BootTask): Disruption {
   return {
     call: { ...context, workSeconds: wanted.bootTimeoutSeconds },
     cluster,
+    rollout: context.pool.rollout(),
     members: membersOn(cluster.config, context.pool.nameOf(wanted.host)),
     action: "reboot",
   };

@@ -50,6 +50,13 @@ async function removeIfDead(context: Context, member: LeavingMember): Promise<vo
   await namingForget({ host }, async () => {
     if (!isForgotten(context, { host })) refuseIfClosed(context, { host }, "removed");
     const wanted = { ...member, hostName };
-    await leaveCluster({ call: context, cluster, wanted, ...(await reach(context, wanted)) });
+    const rollout = context.pool.rollout();
+    await leaveCluster({
+      call: context,
+      cluster,
+      rollout,
+      wanted,
+      ...(await reach(context, wanted)),
+    });
   });
 }

@@ -9,7 +9,6 @@ import { disrupt } from "../../rollout/disruption";
 import { awaitCluster } from "../../clients/k0s/waiting";
 import { ProviderError, isLinkLost, isRefused, isTurnedAway, messageOf } from "../../base/errors";
 import { ANSWER_SECONDS, isListening } from "../../clients/host/guest";
-import type { RolloutQueue } from "../../rollout/rollout";
 import { Wait, within } from "../../base/wait";
 import type { Context } from "../../lifecycle/resource";
 import { TURN_SECONDS, untilInTime } from "../shared/turn";
@@ -45,12 +44,7 @@ export function changeInTurn<T>(
   work: () => Promise<T>,
 ): Promise<T> {
   const options = { name: node.name, onQueue: context.status, rank };
-  return queueOf(context, node).run(turnOf(context, node), work, options);
-}
-
-function queueOf(context: Context, { role }: Pick<Inputs, "role">): RolloutQueue {
-  const { controllers, workers } = context.pool.cluster().changes;
-  return isController(role) ? controllers : workers;
+  return context.pool.rollout().queueOf(node.role).run(turnOf(context, node), work, options);
 }
 
 /** Does nothing if the VM is as the site wants it. `before`: the inputs of the last change. */
@@ -102,10 +96,11 @@ async function changeNow(
 ): Promise<boolean> {
   const found = await findVm(context, node);
   if (found === undefined) return true;
+  const rollout = context.pool.rollout();
   const change = (requireAllowed?: () => Promise<void>): Promise<void> =>
     changeVm(context, node, found, async () => {
       // Another change may have failed during the drain or a wait.
-      queueOf(context, node).refuseAfterFailure(node.name);
+      rollout.queueOf(node.role).refuseAfterFailure(node.name);
       await requireAllowed?.();
     });
   if (!(await answers(context, cluster)) && (await mayBringApiBack(context, node))) {
@@ -120,10 +115,13 @@ async function changeNow(
   const course = courseOf(found, node, before);
   const call = { ...context, workSeconds: secondsOf(context, node) };
   // If no API answers, this throws an error with the reason of each controller.
-  await disrupt({ call, cluster, members: [node], action: "change", course }, async (allowed) => {
-    await change(allowed);
-    if (course !== "stop") await joinIfK0sStaysOff(context, cluster, node);
-  });
+  await disrupt(
+    { call, cluster, rollout, members: [node], action: "change", course },
+    async (allowed) => {
+      await change(allowed);
+      if (course !== "stop") await joinIfK0sStaysOff(context, cluster, node);
+    },
+  );
   return true;
 }
 
@@ -141,7 +139,14 @@ async function joinIfK0sStaysOff(
   const k0s = await guest.readAgain(within(context, ANSWER_SECONDS)).catch(() => undefined);
   if (k0s === undefined || (k0s.hasData && k0s.stopped === undefined)) return;
   try {
-    const { endToken } = await joinCluster({ call: context, cluster, guest, wanted: node });
+    const rollout = context.pool.rollout();
+    const { endToken } = await joinCluster({
+      call: context,
+      cluster,
+      rollout,
+      guest,
+      wanted: node,
+    });
     await endToken();
   } catch (error) {
     // The VM has changed already, so a refused join is a failure, and no other member may change.

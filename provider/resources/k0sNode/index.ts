@@ -84,7 +84,14 @@ async function join(
 ): Promise<Observed> {
   const cluster = context.pool.cluster();
   const guest = guestOf(context, wanted);
-  const joining = { call: context, cluster, guest, wanted, onBegin };
+  const joining = {
+    call: context,
+    cluster,
+    rollout: context.pool.rollout(),
+    guest,
+    wanted,
+    onBegin,
+  };
   // The member is complete, so it does not have to wait for its turn.
   if (onBegin !== undefined && (await hasJoined(joining, seen))) {
     onBegin();
@@ -103,15 +110,15 @@ async function join(
 
 async function remove(context: Context, wanted: Inputs): Promise<void> {
   const cluster = context.pool.cluster();
-  const limiter = isController(wanted.role) ? cluster.memberships : cluster.disruptions;
+  const rollout = context.pool.rollout();
   const leave = async (): Promise<void> =>
-    leaveCluster({ call: context, cluster, wanted, ...(await reach(context, wanted)) });
+    leaveCluster({ call: context, cluster, rollout, wanted, ...(await reach(context, wanted)) });
   // The turn may come hours later, so this contacts the guest only then.
   const work = (): Promise<void> => untilInTime(context, leave);
   const options = { name: wanted.name, onQueue: context.status };
-  await limiter.run(turnOf(context, wanted), work, options);
+  await rollout.queueOf(wanted.role).limiter.run(turnOf(context, wanted), work, options);
   // If the VM stays without its role, its postponed change can happen now.
-  await cluster.afterLeaving.get(wanted.name)?.(context);
+  await rollout.afterLeaving.get(wanted.name)?.(context);
 }
 
 /** Turns errors of the API into errors of the provider. */

@@ -17,6 +17,7 @@ import type { Inputs } from "./state";
 import { nextStep, refuseClocks, refuseForeignData, runs } from "./steps";
 import type { Found, Step } from "./steps";
 import { retireToken, tryToInvalidate } from "./token";
+import type { Rollout } from "../../rollout/rollout";
 
 /** Each state needs only a few steps. More steps mean that they repeat without progress. */
 const MOST_STEPS = 6;
@@ -31,6 +32,7 @@ const LEADS_TO_A_TOKEN: readonly Step[] = ["set-aside", "remove", "join"];
 export interface Joining {
   call: Call & { workSeconds: number };
   cluster: NodeCluster;
+  rollout: Rollout;
   guest: ClusterGuest;
   wanted: Inputs;
   /** Called before k0s may join. From then on, the join continues even if this run ends. */
@@ -58,17 +60,17 @@ export async function hasJoined(
 
 /** Joins the member, and waits until it is ready: it votes, its API answers, its node is Ready. */
 export async function joinCluster(joining: Joining): Promise<Joined> {
-  const { cluster, wanted } = joining;
+  const { rollout, wanted } = joining;
   // The node is registered long before it is Ready. Other changes must wait for it, so it is in
   // `joining`.
   const onBegin = (): void => {
-    cluster.joining.add(wanted.name);
+    rollout.joining.add(wanted.name);
     joining.onBegin?.();
   };
   try {
     return await takeSteps({ ...joining, onBegin });
   } finally {
-    cluster.joining.delete(wanted.name);
+    rollout.joining.delete(wanted.name);
   }
 }
 

@@ -14,6 +14,7 @@ import { within } from "../../base/wait";
 import { isInEtcd } from "./etcd";
 import type { LeavingMember, Reach } from "./reach";
 import { isVoting, isWorking, listedOf } from "./state";
+import type { Rollout } from "../../rollout/rollout";
 
 /** The message of k0s for a dead member that k0s can never remove by itself. */
 const NO_LEASE = "No k0s controller lease found";
@@ -28,6 +29,7 @@ const REVOKE_SECONDS = 30;
 export interface Leaving extends Reach {
   call: Call & { workSeconds: number };
   cluster: NodeCluster;
+  rollout: Rollout;
   wanted: LeavingMember;
   pollMs?: number;
 }

@@ -164,7 +164,7 @@ export const microVm: Resource<Inputs, State> = {
     const isKnown = observed !== undefined && recorded !== undefined;
     const leavesFirst = isKnown && (await isLeaving(context, wanted, observed));
     if (!leavesFirst) return converge(context, wanted, recorded);
-    const { afterLeaving } = context.pool.cluster();
+    const { afterLeaving } = context.pool.rollout();
     context.log.info(context.urn, `${wanted.name} changes when it has left ${observed.member}`);
     afterLeaving.set(wanted.name, ({ status, deadline }) =>
       converge({ ...context, status, deadline }, wanted, recorded),

@@ -7,12 +7,12 @@ import type { EtcdMember, KubeNode, Labels, Pod } from "../../../provider/client
 import type { ObservedMember } from "../../../provider/clients/k0s/members";
 import type { Observed } from "../../../provider/clients/k0s/observed";
 import { ProviderError } from "../../../provider/base/errors";
-import type { Call } from "../../../provider/clients/host/operation";
 import type { Limits } from "../../../provider/base/wait";
 import type { NodeCluster } from "../../../provider/rollout/gate";
 import { inputs } from "../../../contract/resources/k0sNode";
 import type { Inputs } from "../../../provider/resources/k0sNode/state";
 import { identity } from "./clients/kube/apiServer";
+import { Rollout } from "../../../provider/rollout/rollout";
 
 export const EMPTY: K0sFacts = {
   role: "worker",
@@ -192,14 +192,12 @@ function verbOf(unschedulable: boolean | undefined): string {
 /** A cluster that tests change by hand. `done`: the calls that change something. */
 export class ClusterStandIn implements NodeCluster {
   readonly done: string[] = [];
-  readonly goingDown = new Set<string>();
-  readonly joining = new Set<string>();
-  readonly afterLeaving = new Map<string, (call: Call) => Promise<unknown>>();
   readonly config: ClusterConfig = clusterSchema.parse({
     name: "production",
     members: {},
     drain: {},
   });
+  readonly rollout = new Rollout(this.config, 0);
   pods: Pod[] = [];
   /** Of the leases of kubelets. */
   renewals = 0;

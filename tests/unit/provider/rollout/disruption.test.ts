@@ -37,7 +37,7 @@ function clusterOf(healthy: ObservedMember[]): ClusterStandIn {
 function disruptionOf(cluster: ClusterStandIn, ...names: string[]): Disruption {
   const members = names.map((name) => ({ name, hostName: name, role: "worker" as const }));
   const call = { ...contextOf("K0sNode"), workSeconds: 5 };
-  return { call, cluster, members, action: "change", pollMs: 1 };
+  return { call, cluster, rollout: cluster.rollout, members, action: "change", pollMs: 1 };
 }
 
 test("a node is drained before the change, and schedulable after it", async () => {
@@ -150,7 +150,7 @@ test("a controller that fails during the drain keeps the next one running", asyn
     /c2: other controllers are not healthy: c3/,
   );
   expect(cluster.done).toEqual(["cordon c2", "evict web-1", "uncordon c2"]);
-  expect(cluster.goingDown.size).toBe(0);
+  expect(cluster.rollout.goingDown.size).toBe(0);
 });
 
 test("a worker that fails during the drain counts for maxUnavailable", async () => {
@@ -181,7 +181,7 @@ test("a change that has waited goes on when another member has joined", async ()
   const all = [member("c1"), worker("w1")];
   const cluster = clusterOf([...all, worker("w2")]);
   await disrupt(disruptionOf(cluster, "w1"), async (requireAllowed) => {
-    cluster.joining.add("w2");
+    cluster.rollout.joining.add("w2");
     cluster.healthy = [...all, worker("w2", false)];
     setTimeout(() => {
       cluster.healthy = [...all, worker("w2")];
@@ -264,16 +264,16 @@ test("a member waits for another one that goes down at the same time", async () 
   await Promise.all([change("w1"), change("w2")]);
   const changes = cluster.done.filter((one) => /begins|ends/.test(one));
   expect(changes).toEqual(["w1 begins", "w1 ends", "w2 begins", "w2 ends"]);
-  expect(cluster.goingDown.size).toBe(0);
+  expect(cluster.rollout.goingDown.size).toBe(0);
 });
 
 test("a change waits for a member that joins, until its join ends", async () => {
   const all = [member("c1"), worker("w1")];
   const cluster = clusterOf([...all, worker("w2", false)]);
   const endJoin = (healthy: ObservedMember[]): void => {
-    cluster.joining.add("w2");
+    cluster.rollout.joining.add("w2");
     setTimeout(() => {
-      cluster.joining.clear();
+      cluster.rollout.joining.clear();
       cluster.healthy = healthy;
     }, LONG_MS);
   };

@@ -58,6 +58,7 @@ function clusterOf(...own: KubeNode[]): ClusterStandIn {
 const drainOf = (cluster: ClusterStandIn): HostDrain => ({
   call: contextOf("hv2"),
   cluster,
+  rollout: cluster.rollout,
   host: "hv2",
   members: [
     { name: "c2", hostName: "c2", role: "controller" },
@@ -84,7 +85,12 @@ test("a host that only has a controller is marked too, though it has no node", a
   expect(await drainHost(wanted)).toEqual(["c3"]);
   expect(await drainedIn(cluster)).toEqual(["c3"]);
   expect(stateOf(wantedOf("c3", { role: "controller" }), cluster.observed)?.status).toBe("drained");
-  const change = { call: contextOf("c1"), cluster, wanted: { name: "c1", hostName: "c1" } };
+  const change = {
+    call: contextOf("c1"),
+    cluster,
+    rollout: cluster.rollout,
+    wanted: { name: "c1", hostName: "c1" },
+  };
   await expect(gate({ ...change, pollMs: 1 }, "change")).rejects.toThrow(
     /c1: other controllers are not healthy: c3; .*pulumi-microvm undrain/,
   );
@@ -263,7 +269,12 @@ test("`up` keeps a drained node drained, and no other member may go down meanwhi
   const state = stateOf(wantedOf("w1"), cluster.observed);
   expect(state?.status).toBe("drained");
   expect(state && k0sNode.drift(wantedOf("w1"), state)).toEqual([]);
-  const change = { call: contextOf("c3"), cluster, wanted: { name: "c3", hostName: "c3" } };
+  const change = {
+    call: contextOf("c3"),
+    cluster,
+    rollout: cluster.rollout,
+    wanted: { name: "c3", hostName: "c3" },
+  };
   await expect(gate({ ...change, pollMs: 1 }, "change")).rejects.toThrow(
     /c3: other controllers are not healthy: c2; .*pulumi-microvm undrain/,
   );

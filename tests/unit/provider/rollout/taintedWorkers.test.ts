@@ -67,7 +67,10 @@ const evicted = ({ done }: ClusterStandIn): string[] =>
   done.filter((one) => one.startsWith("evict ")).map((one) => one.replace("evict ", ""));
 
 const disrupted = (action: "change" | "reboot") => (cluster: ClusterStandIn) =>
-  disrupt({ call: call(), cluster, members: [W1], action, pollMs: 1 }, () => Promise.resolve());
+  disrupt(
+    { call: call(), cluster, rollout: cluster.rollout, members: [W1], action, pollMs: 1 },
+    () => Promise.resolve(),
+  );
 
 function tolerating(name: string, toleration: V1Toleration): Pod {
   const { tolerations } = podOf({ spec: { containers: [], tolerations: [toleration] } });
@@ -79,7 +82,15 @@ test.each<[string, (cluster: ClusterStandIn) => Promise<unknown>]>([
   ["a reboot", disrupted("reboot")],
   [
     "a drain by hand",
-    (cluster) => drainHost({ call: call(), cluster, host: "hv1", members: [W1], pollMs: 1 }),
+    (cluster) =>
+      drainHost({
+        call: call(),
+        cluster,
+        rollout: cluster.rollout,
+        host: "hv1",
+        members: [W1],
+        pollMs: 1,
+      }),
   ],
 ])("%s evicts only the pods that the other worker takes", async (_, work) => {
   const alone = pod("alone", { controller: undefined });
@@ -133,7 +144,14 @@ test("the preview of a reboot says which pods move", () => {
 describe("the only worker without taints leaves", () => {
   const leave = (cluster: ClusterStandIn): Promise<void> => {
     const guest = new GuestStandIn("w1", EMPTY);
-    return leaveCluster({ call: call(), cluster, wanted: wantedOf("w1"), guest, isStopped: false });
+    return leaveCluster({
+      call: call(),
+      cluster,
+      rollout: cluster.rollout,
+      wanted: wantedOf("w1"),
+      guest,
+      isStopped: false,
+    });
   };
 
   test("the budget of CoreDNS stops it before any eviction", async () => {

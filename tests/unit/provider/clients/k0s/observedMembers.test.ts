@@ -46,7 +46,14 @@ describe("a new VM with the name of a member that has left the site", () => {
     };
     const call = { ...contextOf("urn"), workSeconds: 2 };
     const wanted = wantedOf("ctl1", { role: "controller", hostName: "kc1" });
-    await leaveCluster({ call, cluster, wanted, pollMs: 5, isStopped: true });
+    await leaveCluster({
+      call,
+      cluster,
+      rollout: cluster.rollout,
+      wanted,
+      pollMs: 5,
+      isStopped: true,
+    });
     expect(cluster.done).toEqual([
       "leave kc1 true",
       "delete etcd member kc1",
@@ -69,5 +76,8 @@ test("controllers that are to run workloads too do not block each other", async 
   const etcd = names.map((name) => etcdMember(name));
   const cluster = clusterOf(members, observedOf([], etcd, names));
   const wanted = { name: "kc1", hostName: "kc1", role, k0sVersion: "1.36.3+k0s.2" } as const;
-  await gate({ call: contextOf("urn"), cluster, wanted, pollMs: 1 }, "change");
+  await gate(
+    { call: contextOf("urn"), cluster, rollout: cluster.rollout, wanted, pollMs: 1 },
+    "change",
+  );
 });

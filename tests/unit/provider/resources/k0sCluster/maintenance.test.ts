@@ -84,7 +84,12 @@ test("the gate names the maintenance", async () => {
   const kc3 = member("kc3", { isHealthy: false, isInMaintenance: true });
   const all = [member("kc1"), member("kc2"), kc3];
   const cluster = new ClusterStandIn(observedOf([], [], []), all, new GuestStandIn("kc1", EMPTY));
-  const change = { call: contextOf("urn"), cluster, wanted: { name: "kc1", hostName: "kc1" } };
+  const change = {
+    call: contextOf("urn"),
+    cluster,
+    rollout: cluster.rollout,
+    wanted: { name: "kc1", hostName: "kc1" },
+  };
   await expect(gate({ ...change, pollMs: 1 }, "change")).rejects.toThrow(
     /kc1: other controllers are not healthy: kc3; end the maintenance/,
   );

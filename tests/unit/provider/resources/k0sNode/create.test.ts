@@ -1,9 +1,7 @@
 /** A member whose join or change was interrupted: the state has it, and the next run ends it. */
 import { ok } from "node:assert";
 import { InitFailed, ProviderError } from "../../../../../provider/base/errors";
-import { MEMBER_CHANGE } from "../../../../../provider/rollout/planText";
-import { RolloutQueue } from "../../../../../provider/rollout/rollout";
-import { Limiter } from "../../../../../provider/base/limit";
+import { Rollout } from "../../../../../provider/rollout/rollout";
 import { bind } from "../../../../../provider/lifecycle/lifecycle";
 import type { Context } from "../../../../../provider/lifecycle/resource";
 import { k0sNode } from "../../../../../provider/resources/k0sNode";
@@ -39,7 +37,8 @@ beforeEach(() => {
   context = { ...contextOf("urn"), signal: run.signal };
   const observed = observedOf([], [etcdMember("kc1")], ["kc1"]);
   const cluster = new ClusterStandIn(observed, [], new GuestStandIn("kc1", EMPTY));
-  Object.assign(context.pool, { cluster: () => cluster });
+  const rollout = new Rollout(cluster.config, 50);
+  Object.assign(context.pool, { cluster: () => cluster, rollout: () => rollout });
 });
 
 function joinFails(hasBegun: boolean): void {
@@ -81,8 +80,6 @@ test("a join that was refused is not", async () => {
 });
 
 test("an interrupted join goes on before another controller joins", async () => {
-  const controllers = new RolloutQueue(new Limiter(1, "its turn", 50), MEMBER_CHANGE);
-  Object.assign(context.pool.cluster(), { changes: { controllers } });
   const order: string[] = [];
   jest.mocked(joinCluster).mockImplementation(({ wanted: { name } }: Joining) => {
     order.push(name);
@@ -108,8 +105,6 @@ test("the founder is recorded without a turn among the controllers", async () =>
 });
 
 test("a controller joins while the token of another one ends", async () => {
-  const controllers = new RolloutQueue(new Limiter(1, "its turn", 50), MEMBER_CHANGE);
-  Object.assign(context.pool.cluster(), { changes: { controllers } });
   const observed = observedOf([], [etcdMember("kc4"), etcdMember("kc5")], ["kc4", "kc5"]);
   let begin = (): void => undefined;
   const secondJoins = new Promise<void>((go) => (begin = go));

@@ -51,7 +51,14 @@ async function join(
   { signal } = new AbortController(),
 ): Promise<void> {
   const call = { ...contextOf("urn"), workSeconds, signal };
-  const { endToken } = await joinCluster({ call, cluster, guest, wanted, pollMs: 5 });
+  const { endToken } = await joinCluster({
+    call,
+    cluster,
+    rollout: cluster.rollout,
+    guest,
+    wanted,
+    pollMs: 5,
+  });
   await endToken();
 }
 
@@ -88,7 +95,13 @@ test.each<[string, Partial<K0sFacts>, boolean]>([
   ["that lost its data", { hasData: false }, false],
   ["with the data of another cluster", { caFingerprint: "AA:BB" }, false],
 ])("a member that is ready has joined: %s", async (_, more, expected) => {
-  const joining = { call: contextOf("urn"), cluster, guest: kc1, wanted: founder };
+  const joining = {
+    call: contextOf("urn"),
+    cluster,
+    rollout: cluster.rollout,
+    guest: kc1,
+    wanted: founder,
+  };
   kc1.facts = { ...CONTROLLER, ...more };
   expect(await hasJoined(joining, cluster.observed)).toBe(expected);
   expect(await hasJoined(joining, observedOf([], [], []))).toBe(false);
@@ -99,7 +112,7 @@ test("others that change can see who joins, as long as it takes", async () => {
   const joins: boolean[] = [];
   const { after } = guest;
   guest.after = (step) => {
-    joins.push(cluster.joining.has("kw1"));
+    joins.push(cluster.rollout.joining.has("kw1"));
     after(step);
   };
   await join();
@@ -333,7 +346,13 @@ describe("a controller that runs without its node", () => {
     guest.facts = { ...facts, token };
     comesUp("kc1", guest.facts);
     const call = { ...contextOf("urn"), deadline: Date.now() + 900_000, workSeconds: 600 };
-    const joined = joinCluster({ call, cluster, guest, wanted: withWorker });
+    const joined = joinCluster({
+      call,
+      cluster,
+      rollout: cluster.rollout,
+      guest,
+      wanted: withWorker,
+    });
     await jest.advanceTimersByTimeAsync((seconds - 5) * 1000);
     expect(guest.done).toEqual([]);
     await jest.advanceTimersByTimeAsync(5_000);
@@ -357,7 +376,15 @@ describe("a controller that runs without its node", () => {
     const run = new AbortController();
     const onBegin = jest.fn(() => run.abort());
     const call = { ...contextOf("urn"), signal: run.signal };
-    const joined = joinCluster({ call, cluster, guest, wanted: withWorker, onBegin, pollMs: 5 });
+    const joined = joinCluster({
+      call,
+      cluster,
+      rollout: cluster.rollout,
+      guest,
+      wanted: withWorker,
+      onBegin,
+      pollMs: 5,
+    });
     await expect(joined).rejects.toThrow("kc1: cancelled");
     expect(onBegin).toHaveBeenCalledTimes(1);
     expect(guest.done).toEqual([]);

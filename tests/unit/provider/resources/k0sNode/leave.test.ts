@@ -42,7 +42,7 @@ function leave(name: string, role: K0sRole, reach?: Reach, workSeconds = 2): Pro
   const call = { ...contextOf("urn"), workSeconds };
   const wanted = wantedOf(name, { role, address: "198.18.0.22" });
   const reached = reach ?? { guest, isStopped: false };
-  return leaveCluster({ call, cluster, wanted, pollMs: 5, ...reached });
+  return leaveCluster({ call, cluster, rollout: cluster.rollout, wanted, pollMs: 5, ...reached });
 }
 
 /** The API of kc2 does not answer. */

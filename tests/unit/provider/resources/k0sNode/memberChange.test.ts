@@ -1,11 +1,8 @@
 /** Members whose VMs change: their turns end when they are back, and workers are upgraded last. */
-import { MEMBER_CHANGE } from "../../../../../provider/rollout/planText";
 import type { K0sFacts } from "../../../../../provider/clients/k0s/k0sGuest";
 import { ProviderError } from "../../../../../provider/base/errors";
 import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts";
-import { RolloutQueue } from "../../../../../provider/rollout/rollout";
 import type { Closed } from "../../../../../provider/base/configSchema";
-import { Limiter } from "../../../../../provider/base/limit";
 import type { Context } from "../../../../../provider/lifecycle/resource";
 import { k0sNode } from "../../../../../provider/resources/k0sNode";
 import { changeMember } from "../../../../../provider/resources/k0sNode/change";
@@ -60,14 +57,13 @@ function contextWith(k0s: Partial<K0sFacts>, more: readonly string[] = []): Cont
   const worker = { name: "kw1", role: "worker" as const, isHealthy: true, hasLostData, runs };
   const controller = new GuestStandIn("kc1", EMPTY);
   const cluster = new ClusterStandIn(observed, [member("kc1"), worker], controller);
-  const queue = (): RolloutQueue => new RolloutQueue(new Limiter(1), MEMBER_CHANGE);
-  const changes = { controllers: queue(), workers: queue() };
   const hostKey = "ssh-ed25519 AAAA";
   const lines = vmFacts({ name: "kw1", phase: "ready", hostKey, member: "production" });
   cluster.config.members["kc2"] = { host: "hv2", address: "192.0.2.22", role: "controller" };
   const read = () => Promise.resolve({ k0s: { ...EMPTY, ...k0s } });
   Object.assign(context.pool, {
-    cluster: () => Object.assign(cluster, { changes }),
+    cluster: () => cluster,
+    rollout: () => cluster.rollout,
     get: () => ({ read: () => Promise.resolve(parseFacts("h", [...lines, ...more], 1)) }),
     guest: () => ({ read, readAgain: read }),
   });

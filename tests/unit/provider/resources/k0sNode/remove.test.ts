@@ -3,7 +3,6 @@ import type { Cause } from "../../../../../provider/base/errors";
 import { ProviderError } from "../../../../../provider/base/errors";
 import { parseGuestFacts } from "../../../../../provider/clients/host/facts/guestFacts";
 import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts";
-import { Limiter } from "../../../../../provider/base/limit";
 import type { Context } from "../../../../../provider/lifecycle/resource";
 import { refuseToLeave } from "../../../../../provider/resources/k0sCluster/refusals";
 import { k0sNode } from "../../../../../provider/resources/k0sNode";
@@ -30,8 +29,7 @@ beforeEach(() => {
   context = { ...contextOf("urn"), workSeconds: 0.05 };
   const healthy = [member("kc1"), member("kw1", { role: "worker" })];
   cluster = new ClusterStandIn(observedOf([], [], []), healthy, new GuestStandIn("kc1", EMPTY));
-  const disruptions = new Limiter(1, "a change of the workers");
-  Object.assign(context.pool, { cluster: () => Object.assign(cluster, { disruptions }) });
+  Object.assign(context.pool, { cluster: () => cluster, rollout: () => cluster.rollout });
   const facts = parseFacts("h", vmFacts(RUNNING), 1);
   jest.spyOn(context.pool.get("h"), "readAgain").mockResolvedValue(facts);
 });

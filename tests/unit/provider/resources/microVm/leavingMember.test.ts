@@ -3,7 +3,6 @@ import { PassThrough } from "node:stream";
 import { ProviderError } from "../../../../../provider/base/errors";
 import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts";
 import type { Operation } from "../../../../../provider/clients/host/operation";
-import { Limiter } from "../../../../../provider/base/limit";
 import type { Context } from "../../../../../provider/lifecycle/resource";
 import { k0sNode } from "../../../../../provider/resources/k0sNode";
 import {
@@ -54,10 +53,8 @@ beforeEach(() => {
     if (call === "delete node kw1") cluster.observed = observedOf([], [], []);
   };
   context = { ...contextOf("urn"), workSeconds: 1 };
-  const disruptions = new Limiter(1, "a change of the workers");
   const config = { ...context.pool.config, cluster: cluster.config };
-  const access = Object.assign(cluster, { disruptions });
-  Object.assign(context.pool, { config, cluster: () => access });
+  Object.assign(context.pool, { config, cluster: () => cluster, rollout: () => cluster.rollout });
   operations = [];
   const host = context.pool.get("h");
   jest.spyOn(host, "stream").mockImplementation(() => Promise.resolve(new PassThrough()));
