@@ -9,6 +9,7 @@ import { forgeOf, giteaRun } from "../forge/environment";
 import { runningJobs } from "../forge/jobs";
 import type { Job } from "../forge/jobs";
 import type { Terminal } from "../terminal";
+import { NotYet, poll } from "../../provider/base/wait";
 
 const POLL_SECONDS = 10;
 
@@ -25,15 +26,16 @@ export async function awaitTurn(
   run: number,
   workflows: readonly string[],
 ): Promise<void> {
-  for (;;) {
+  await poll({}, async () => {
     const running = await runningJobs(forge);
     const own = ownJob(running, run, workflows);
     const earlier = running.find(
       (job) => job.id < own.id && job.run !== run && workflows.includes(job.workflow),
     );
     if (earlier === undefined) return;
-    await forge.wait(POLL_SECONDS, `run ${earlier.run} of ${earlier.workflow} has not ended`);
-  }
+    const why = `run ${earlier.run} of ${earlier.workflow} has not ended`;
+    return new NotYet(new CliError(why, EXIT.failed), () => forge.wait(POLL_SECONDS, why));
+  });
 }
 
 function ownJob(running: readonly Job[], run: number, workflows: readonly string[]): Job {

@@ -7,6 +7,7 @@
 import { z } from "zod";
 import { ForgeError, isRefusal, send } from "./request";
 import type { Answer, Request } from "./request";
+import { NotYet, poll, retry } from "../../provider/base/wait";
 
 export interface ForgeOptions {
   /** $GITHUB_API_URL. */
@@ -119,28 +120,26 @@ export class Forge {
 
   /** For requests that have the same effect if the forge gets them twice. */
   private async retried<T>(request: Request<T>): Promise<Answer<T>> {
-    for (let attempt = 1; ; attempt += 1) {
-      try {
-        return await this.admitted(request);
-      } catch (error) {
-        if (!isUncertain(error) || attempt === ATTEMPTS) throw error;
-        await this.wait(attempt, error.message);
-      }
-    }
+    return retry(
+      { attempts: ATTEMPTS },
+      () => this.admitted(request),
+      isUncertain,
+      (error, { count }) => this.wait(count, error.message),
+    );
   }
 
   /** Repeats a request after a rate limit. */
   private async admitted<T>(request: Request<T>): Promise<Answer<T>> {
-    for (let limits = 1, seconds = 0; ; limits += 1) {
-      try {
-        return await send(request, this.options.token);
-      } catch (error) {
+    let total = 0;
+    return poll({ attempts: MOST_LIMITS + 1 }, () =>
+      send(request, this.options.token).catch((error: unknown) => {
         if (!(error instanceof ForgeError) || error.failure.kind !== "limited") throw error;
-        seconds += error.failure.seconds;
-        if (limits > MOST_LIMITS || seconds > MOST_LIMITED_SECONDS) throw error;
-        await this.wait(error.failure.seconds, error.message);
-      }
-    }
+        const { seconds } = error.failure;
+        total += seconds;
+        if (total > MOST_LIMITED_SECONDS) throw error;
+        return new NotYet(error, () => this.wait(seconds, error.message));
+      }),
+    );
   }
 }
 

@@ -78,6 +78,12 @@ export class Wait {
     return this.cause === "" ? this.doing() : `${this.doing()}; last error: ${this.cause}`;
   }
 
+  /** Notes that an attempt has failed, and what the wait does until the next one. */
+  failed(doing: string, { what }: ProviderError): void {
+    this.doing = () => doing;
+    this.cause = what;
+  }
+
   /** The error of a wait that has ended. */
   over(): ProviderError {
     const when = `while ${this.now()}`;
@@ -98,15 +104,92 @@ export class Wait {
 }
 
 /** Resolves after the delay, or as soon as the signal is aborted. */
-export function pause(milliseconds: number, signal: AbortSignal): Promise<void> {
+export function pause(milliseconds: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     const done = (): void => {
       clearTimeout(timer);
-      signal.removeEventListener("abort", done);
+      signal?.removeEventListener("abort", done);
       resolve();
     };
     const timer = setTimeout(done, milliseconds);
-    signal.addEventListener("abort", done, { once: true });
-    if (signal.aborted) done();
+    signal?.addEventListener("abort", done, { once: true });
+    if (signal?.aborted === true) done();
   });
 }
+
+/** When `poll` and `retry` repeat an attempt. They read it again after each attempt. */
+export interface Pace {
+  /** Ends a pause at once. No pause begins after it. */
+  signal?: AbortSignal;
+  /** No pause begins that would reach it. Milliseconds since the epoch. */
+  deadline?: number;
+  /** The most attempts. */
+  attempts?: number;
+  /** The pause between two attempts. Default: none. */
+  pauseMs?: number | ((attempt: Attempt) => number);
+  /** With a name, a cancellation throws `NAME: cancelled` instead of the last cause. */
+  name?: string;
+  /** Throws if the signal ends a pause. Default: one more attempt follows, which reports it. */
+  endsInPause?: boolean;
+}
+
+export interface Attempt {
+  /** Starts at 1. */
+  count: number;
+  /** The time since the first attempt began. */
+  waitedMs: () => number;
+}
+
+/** The result of an attempt that must be repeated. */
+export class NotYet {
+  constructor(
+    /** The error if no attempt follows. It names the cause. */
+    private readonly error: Error | (() => Error | Promise<Error>),
+    /** Called before the pause, for example to show a status line. */
+    readonly onRetry?: () => unknown,
+  ) {}
+
+  async failure(): Promise<Error> {
+    return typeof this.error === "function" ? this.error() : this.error;
+  }
+}
+
+/** Repeats the attempt while it returns `NotYet`. An error of the attempt ends the wait. */
+export async function poll<T>(
+  pace: Pace,
+  attempt: (attempt: Attempt) => Promise<T | NotYet>,
+): Promise<T> {
+  const started = Date.now();
+  const waitedMs = (): number => Date.now() - started;
+  const isCancelled = (): boolean => pace.signal?.aborted === true;
+  for (let count = 1; ; count++) {
+    const result = await attempt({ count, waitedMs });
+    if (!(result instanceof NotYet)) return result;
+    const { name, deadline = Infinity, pauseMs = 0 } = pace;
+    if (isCancelled() && name !== undefined) throw cancelled(name);
+    const delay = typeof pauseMs === "number" ? pauseMs : pauseMs({ count, waitedMs });
+    const isLast = isCancelled() || count === pace.attempts || Date.now() + delay >= deadline;
+    if (isLast) throw await result.failure();
+    await result.onRetry?.();
+    if (pace.pauseMs !== undefined) await pause(delay, pace.signal);
+    if (isCancelled() && pace.endsInPause === true) throw await result.failure();
+  }
+}
+
+/** Repeats the work while it throws a transient error. Throws the last error. */
+export function retry<T, E extends Error>(
+  pace: Pace,
+  work: () => Promise<T>,
+  isTransient: (error: unknown) => error is E,
+  onRetry?: (error: E, attempt: Attempt) => unknown,
+): Promise<T> {
+  return poll(pace, (attempt) =>
+    work().catch((error: unknown) => {
+      if (!isTransient(error)) throw error;
+      return new NotYet(error, () => onRetry?.(error, attempt));
+    }),
+  );
+}
+
+export const cancelled = (name: string): ProviderError =>
+  new ProviderError("cancelled", `${name}: cancelled`);

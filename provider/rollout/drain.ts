@@ -1,8 +1,8 @@
 /** Drains a node: cordons it and evicts its pods. Evictions respect PodDisruptionBudgets. */
 import { ProviderError, messageOf } from "../base/errors";
 import type { Call } from "../clients/host/operation";
-import { pause, withGrace, within } from "../base/wait";
 import type { DrainConfig } from "../../contract/resources/config";
+import { NotYet, poll, withGrace, within } from "../base/wait";
 import { DRAINED } from "../clients/k0s/observed";
 import { untilReachable } from "../clients/k0s/waiting";
 import type { KubeApi } from "../clients/kube/client";
@@ -154,9 +154,10 @@ export async function uncordonAfterwards(
 async function evictUntilEmpty(call: Call, api: Api, wanted: Drain): Promise<void> {
   const { node, rules, retryMs = RETRY_MS } = wanted;
   const awaited = new Set<string>();
-  for (let list = 1; ; list += 1) {
+  const { signal, deadline } = call;
+  await poll({ name: node.name, signal, deadline, pauseMs: retryMs }, async ({ count }) => {
     const found = await podsToEnd(api, wanted);
-    if (list <= COUNTED_LISTS) for (const { uid } of found) awaited.add(uid);
+    if (count <= COUNTED_LISTS) for (const { uid } of found) awaited.add(uid);
     const pods = found.filter(({ uid }) => awaited.has(uid));
     if (pods.length === 0) return;
     refuseIfNotAllowed(wanted, pods);
@@ -168,10 +169,8 @@ async function evictUntilEmpty(call: Call, api: Api, wanted: Drain): Promise<voi
       `draining ${node.name}: ${pods.length} pods left` +
         (blocked.length === 0 ? "" : `, ${blocked.length} held by PodDisruptionBudgets`),
     );
-    if (call.signal.aborted) throw new ProviderError("cancelled", `${node.name}: cancelled`);
-    if (Date.now() + retryMs >= call.deadline) throw await timedOut(call, wanted, next, blocked);
-    await pause(retryMs, call.signal);
-  }
+    return new NotYet(() => timedOut(call, wanted, next, blocked));
+  });
 }
 
 /**

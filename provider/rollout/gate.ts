@@ -3,7 +3,7 @@ import { isController } from "../../contract/names";
 import type { K0sRole } from "../../contract/names";
 import { ProviderError } from "../base/errors";
 import type { Call } from "../clients/host/operation";
-import { pause } from "../base/wait";
+import { NotYet, poll } from "../base/wait";
 import type { ClusterAccess } from "../clients/k0s/access";
 import { memberNames } from "../base/clusterConfig";
 import type { ClusterConfig } from "../base/clusterConfig";
@@ -68,7 +68,7 @@ export async function gateAll(gated: GatedMembers, action: Action): Promise<void
   const nameOf = memberNames(cluster.config);
   const names = wanted.map(({ hostName }) => nameOf(hostName));
   let attempt = 0;
-  for (;;) {
+  await poll({ signal: call.signal, pauseMs: pollMs }, async () => {
     cluster.forget();
     const observed = (await cluster.members(call)).filter(
       (member) => names.includes(member.name) || canBlock(member, cluster.config),
@@ -88,14 +88,12 @@ export async function gateAll(gated: GatedMembers, action: Action): Promise<void
       ...(!names.includes(one.name) && isComing(gated, one) && { isHealthy: true }),
     }));
     if (blockerOf(gated, action, names, soon) !== undefined) attempt += 1;
-    if (attempt === attempts || call.signal.aborted) {
-      const who = wanted.map(({ name }) => name).join(", ");
-      const remedy = hint(cluster.config, names, members);
-      throw new ProviderError("checks", `${who}: ${sentence(reason)}`, remedy);
-    }
-    call.status(`waiting: ${sentence(reason)}`);
-    await pause(pollMs, call.signal);
-  }
+    const who = wanted.map(({ name }) => name).join(", ");
+    const remedy = hint(cluster.config, names, members);
+    const blocked = new ProviderError("checks", `${who}: ${sentence(reason)}`, remedy);
+    if (attempt === attempts) throw blocked;
+    return new NotYet(blocked, () => call.status(`waiting: ${sentence(reason)}`));
+  });
 }
 
 function asCounted(

@@ -7,7 +7,7 @@ import { fingerprint, keyBlob } from "../ssh/hostKey";
 import type { Hypervisor } from "./host";
 import type { Call } from "./operation";
 import { printable } from "../../base/printable";
-import { Wait, pause, within } from "../../base/wait";
+import { NotYet, Wait, poll, within } from "../../base/wait";
 
 /** The address of a guest, as seen from its hypervisor. */
 export interface GuestAddress {
@@ -69,30 +69,25 @@ export async function isListening(
 
 /** Waits until the guest's sshd proves that it holds the pinned key. Does not log in. */
 export async function awaitGuest(host: Hypervisor, call: Call, guest: Guest): Promise<void> {
-  const started = Date.now();
   let cause = "";
-  for (;;) {
-    try {
-      await shakeHands(host, call, guest);
-      return;
-    } catch (error) {
+  await poll({ name: guest.name, signal: call.signal, pauseMs: RETRY_MS }, ({ waitedMs }) =>
+    shakeHands(host, call, guest).catch((error: unknown) => {
       if (hasReason(error, ...ENDS_WAIT)) throw error;
+      const isLast = Date.now() >= call.deadline;
       // The attempt that the deadline interrupts has a less useful cause than the previous one.
-      const isLast = Date.now() >= call.deadline && cause !== "";
-      if (!isLast) cause = printable(messageOf(error));
-    }
-    const seconds = Math.round((Date.now() - started) / 1000);
-    if (call.signal.aborted) throw new ProviderError("cancelled", `${guest.name}: cancelled`);
-    if (Date.now() >= call.deadline) {
-      throw new ProviderError(
+      if (!isLast || cause === "") cause = printable(messageOf(error));
+      const seconds = Math.round(waitedMs() / 1000);
+      const silent = new ProviderError(
         "guest",
         `${guest.name} (${guest.address}) runs, but its SSH server did not answer ` +
           `in ${seconds} s: ${cause}`,
       );
-    }
-    call.status(`waiting for the guest's SSH server, ${seconds} s`);
-    await pause(RETRY_MS, call.signal);
-  }
+      if (isLast && !call.signal.aborted) throw silent;
+      return new NotYet(silent, () =>
+        call.status(`waiting for the guest's SSH server, ${seconds} s`),
+      );
+    }),
+  );
 }
 
 async function shakeHands(host: Hypervisor, call: Call, guest: Guest): Promise<void> {

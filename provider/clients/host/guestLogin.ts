@@ -12,7 +12,7 @@ import type { Call } from "./operation";
 import type { ProviderConfig } from "../../base/configSchema";
 import { login } from "../ssh/connection";
 import type { Advice } from "../ssh/loginErrors";
-import { pause, within } from "../../base/wait";
+import { NotYet, poll, within } from "../../base/wait";
 import type { Wait } from "../../base/wait";
 
 const PORT = 22;
@@ -48,21 +48,15 @@ export class GuestLogin {
   async open(wait: Wait): Promise<Client> {
     this.pin = undefined;
     if (!this.isChanging()) await this.refuseSilent(wait);
-    const started = Date.now();
-    for (;;) {
-      try {
-        return await this.openOnce(wait);
-      } catch (error) {
-        const isSilent = hasReason(error, "unreachable", "busy");
-        const { aborted } = wait.signal;
-        const waitedMs = Date.now() - started;
-        if (isSilent && waitedMs >= SILENT_AFTER_MS) this.keepSilence(wait);
-        if (!isSilent || waitedMs >= CONNECT_MS || aborted) throw error;
-        wait.doing = () => `waiting for the SSH server of ${where(this.guest)}`;
-        wait.cause = error.what;
-        await pause(RETRY_MS, wait.signal);
-      }
-    }
+    return poll({ signal: wait.signal, pauseMs: RETRY_MS }, ({ waitedMs }) =>
+      this.openOnce(wait).catch((error: unknown) => {
+        if (!hasReason(error, "unreachable", "busy")) throw error;
+        if (waitedMs() >= SILENT_AFTER_MS) this.keepSilence(wait);
+        if (waitedMs() >= CONNECT_MS) throw error;
+        const doing = `waiting for the SSH server of ${where(this.guest)}`;
+        return new NotYet(error, () => wait.failed(doing, error));
+      }),
+    );
   }
 
   /** Fails at once if the VM does not run, or if the guest was silent a moment ago. */

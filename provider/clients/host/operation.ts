@@ -6,7 +6,7 @@ import { encodeParameters, script } from "../ssh/script";
 import type { Parameters } from "../ssh/script";
 import type { Run, Stage } from "../ssh/exec";
 import type { Transport } from "../ssh/transport";
-import { Wait, pause } from "../../base/wait";
+import { NotYet, Wait, poll } from "../../base/wait";
 import type { Limits } from "../../base/wait";
 
 /** The context of a call: the resource, the deadline, and the cancellation. */
@@ -174,10 +174,9 @@ async function untilAnswered(
     if (stage === "waiting" || stage === "working") lost = undefined;
     onStage?.(stage);
   };
-  for (;;) {
-    try {
-      return await transport.run({ ...next(), onStage: reached }, `running ${name}`);
-    } catch (error) {
+  const pauseMs = (): number => Math.min(500 * (lost?.attempts ?? 1), LONGEST_PAUSE_MS);
+  return poll({ signal: wait.signal, pauseMs }, () =>
+    transport.run({ ...next(), onStage: reached }, `running ${name}`).catch((error: unknown) => {
       if (isOutcomeUnknown(error)) lost ??= { at: Date.now(), attempts: 0 };
       if (lost === undefined || !isLinkLost(error)) throw error;
       lost.attempts += 1;
@@ -187,11 +186,10 @@ async function untilAnswered(
       }
       call.status("the connection was lost; reconnecting");
       onLost();
-      wait.doing = () => "waiting to reconnect";
-      wait.cause = error.what;
-      await pause(Math.min(500 * lost.attempts, LONGEST_PAUSE_MS), wait.signal);
-    }
-  }
+      wait.failed("waiting to reconnect", error);
+      return new NotYet(() => wait.over());
+    }),
+  );
 }
 
 /** What is sent. Called once per operation, so that all attempts have the same id. */

@@ -1,9 +1,10 @@
 /** Waits until the cluster reaches a state. */
 import { ProviderError, hasReason, isLinkLost, isSilence } from "../../base/errors";
 import type { Call } from "../host/operation";
-import { Wait, pause } from "../../base/wait";
+import { NotYet, Wait, poll } from "../../base/wait";
 import type { ClusterAccess } from "./access";
 import type { Observed } from "./observed";
+import type { Attempt } from "../../base/wait";
 
 /** Most changes take seconds, and some take minutes. */
 const SHORTEST_POLL_MS = 250;
@@ -16,8 +17,8 @@ const LONGEST_POLL_MS = 2_000;
 const AFTER_SLEEP_MS = 60_000;
 
 /** The pauses become longer with the duration of the wait. */
-export const pauseAfter = (waitedMs: number): number =>
-  Math.min(LONGEST_POLL_MS, Math.max(SHORTEST_POLL_MS, waitedMs / 20));
+export const growingPause = ({ waitedMs }: Attempt): number =>
+  Math.min(LONGEST_POLL_MS, Math.max(SHORTEST_POLL_MS, waitedMs() / 20));
 
 export interface ClusterWait {
   /** For the error: `kc2: waiting until ...`. */
@@ -42,13 +43,17 @@ export async function awaitCluster(
   cluster: Pick<ClusterAccess, "observeAgain">,
   { name, what, seconds, until, act, why, remedy, pollMs }: ClusterWait,
 ): Promise<Observed> {
-  const started = Date.now();
-  let deadline = Math.min(call.deadline, started + seconds * 1000);
+  const pace = {
+    name,
+    signal: call.signal,
+    deadline: Math.min(call.deadline, Date.now() + seconds * 1000),
+    pauseMs: pollMs ?? growingPause,
+  };
   let hasSlept = false;
   let last = "";
-  for (;;) {
+  return poll(pace, async ({ waitedMs }) => {
     try {
-      const observed = await cluster.observeAgain({ ...call, deadline });
+      const observed = await cluster.observeAgain({ ...call, deadline: pace.deadline });
       if (until(observed)) return observed;
       last = why?.(observed) ?? "";
       await act?.(observed);
@@ -58,21 +63,18 @@ export async function awaitCluster(
       if (!isOver && !isLinkLost(error)) throw error;
       if (isLinkLost(error)) last = error.what;
     }
-    const suffix = last === "" ? "" : `: ${last}`;
-    if (call.signal.aborted) throw new ProviderError("cancelled", `${name}: cancelled`);
-    if (!hasSlept && Date.now() - deadline > AFTER_SLEEP_MS) {
+    if (!hasSlept && Date.now() - pace.deadline > AFTER_SLEEP_MS) {
       hasSlept = true;
-      deadline = Date.now() + AFTER_SLEEP_MS;
+      pace.deadline = Date.now() + AFTER_SLEEP_MS;
     }
-    const pauseMs = pollMs ?? pauseAfter(Date.now() - started);
-    if (Date.now() + pauseMs >= deadline) {
-      const took = Math.round((Date.now() - started) / 1000);
-      const text = `${name}: timed out after ${took} s waiting until ${what}${suffix}`;
-      throw new ProviderError("deadline", text, remedy);
-    }
-    call.status(`waiting until ${what}, ${Math.round((Date.now() - started) / 1000)} s${suffix}`);
-    await pause(pauseMs, call.signal);
-  }
+    const suffix = last === "" ? "" : `: ${last}`;
+    const took = Math.round(waitedMs() / 1000);
+    const text = `${name}: timed out after ${took} s waiting until ${what}${suffix}`;
+    return new NotYet(
+      () => new ProviderError("deadline", text, remedy),
+      () => call.status(`waiting until ${what}, ${took} s${suffix}`),
+    );
+  });
 }
 
 const RETRY_MS = 2_000;
@@ -87,17 +89,13 @@ export async function untilReachable<T>(
   work: () => Promise<T>,
 ): Promise<T> {
   const wait = new Wait(name, call);
-  wait.doing = () => doing;
-  for (;;) {
-    try {
-      return await work();
-    } catch (error) {
+  return poll({ signal: wait.signal, pauseMs: RETRY_MS, endsInPause: true }, () =>
+    work().catch((error: unknown) => {
       if (!isSilence(error)) throw error;
-      wait.cause = error.what;
+      wait.failed(doing, error);
       wait.remedy = error.remedy;
-    }
-    call.status(doing);
-    await pause(RETRY_MS, wait.signal);
-    if (wait.signal.aborted) throw wait.over();
-  }
+      call.status(doing);
+      return new NotYet(() => wait.over());
+    }),
+  );
 }

@@ -4,7 +4,7 @@ import type { ApiRequest } from "./connection";
 import { isNotFound, isUnprocessable } from "./failure";
 import type { KubeRequests } from "./objectClient";
 import { ProviderError } from "../../base/errors";
-import { pause } from "../../base/wait";
+import { NotYet, cancelled, poll } from "../../base/wait";
 import type { Limits } from "../../base/wait";
 
 export const kubeObject = z.looseObject({
@@ -93,14 +93,14 @@ export class Applier {
 
   /** Waits for a new kind, because the API serves it a moment after its definition. */
   private async find(group: string, kind: string): Promise<Kinds[number] | undefined> {
-    for (let attempt = 1; ; attempt++) {
+    return poll({ signal: this.call.signal, pauseMs: POLL_MS }, async ({ count }) => {
       const kinds = this.known.get(group) ?? (await this.kindsOf(group));
       const found = kinds.find((one) => one.kind === kind && !one.name.includes("/"));
       if (found !== undefined) this.known.set(group, kinds);
-      if (found !== undefined || !this.hasNewKinds || attempt === ATTEMPTS) return found;
+      if (found !== undefined || !this.hasNewKinds || count === ATTEMPTS) return found;
       this.known.delete(group);
-      await pause(POLL_MS, this.call.signal);
-    }
+      return new NotYet(cancelled(kind));
+    });
   }
 
   private async kindsOf(path: string): Promise<Kinds> {

@@ -1,7 +1,7 @@
 /** Sends requests to any controller whose API answers. */
 import type { Duplex } from "node:stream";
 import { messageOf } from "../../base/errors";
-import { pause, within } from "../../base/wait";
+import { NotYet, poll, within } from "../../base/wait";
 import type { Limits } from "../../base/wait";
 import { printable } from "../../base/printable";
 import { CONNECT_SECONDS } from "./connection";
@@ -75,13 +75,13 @@ export class Controllers {
     connection: ApiConnection,
     request: ApiRequest,
   ): Promise<ApiAnswer> {
-    let answer = await connection.request(limits, request);
-    for (let busy = 0; isBusy(answer, request) && busy < BUSY_ATTEMPTS; busy += 1) {
-      await pause(BUSY_MS, limits.signal);
-      answer = await connection.request(limits, request);
-    }
-    if (isUnavailable(answer, request)) throw failureOf(answer.status, answer.body);
-    return answer;
+    return poll({ signal: limits.signal, pauseMs: BUSY_MS }, async ({ count }) => {
+      const answer = await connection.request(limits, request);
+      const failure = (): Error => failureOf(answer.status, answer.body);
+      if (isBusy(answer, request) && count <= BUSY_ATTEMPTS) return new NotYet(failure);
+      if (isUnavailable(answer, request)) throw failure();
+      return answer;
+    });
   }
 
   private prefer(connection: ApiConnection): void {

@@ -4,10 +4,10 @@
  */
 import { ApiFailure } from "../kube/failure";
 import type { ObjectApi } from "../kube/objectClient";
-import { pauseAfter } from "../k0s/waiting";
+import { growingPause } from "../k0s/waiting";
 import { ProviderError, hasReason, isLinkLost } from "../../base/errors";
 import type { Call } from "../host/operation";
-import { pause } from "../../base/wait";
+import { NotYet, cancelled, poll } from "../../base/wait";
 import type { Limits } from "../../base/wait";
 import { reasonsOf } from "./reasons";
 import type { Subject } from "./reasons";
@@ -56,29 +56,25 @@ export async function awaitGates(
   cluster: GateCluster,
   { name, gates, seconds, remedy, place, pollMs }: GateWait,
 ): Promise<void> {
-  const started = Date.now();
-  const deadline = Math.min(call.deadline, started + seconds * 1000);
-  const waited = (): number => Math.round((Date.now() - started) / 1000);
+  const deadline = Math.min(call.deadline, Date.now() + seconds * 1000);
+  const pace = { signal: call.signal, deadline, pauseMs: pollMs ?? growingPause };
   let closed: Closed[] = [];
-  for (;;) {
+  await poll(pace, async ({ waitedMs }) => {
     const limits = { ...call, deadline: Math.min(deadline, Date.now() + LOOK_SECONDS * 1000) };
     closed = await look(limits, cluster, gates, closed);
-    if (call.signal.aborted) throw new ProviderError("cancelled", `${name}: cancelled`);
+    if (call.signal.aborted) throw cancelled(name);
     if (closed.length === 0) return;
-    const pauseMs = pollMs ?? pauseAfter(Date.now() - started);
-    if (Date.now() + pauseMs >= deadline) break;
-    call.status(`waiting, ${waited()} s: ${closed.map(lineOf).join("; ")}`);
-    await pause(pauseMs, call.signal);
-  }
-  const lines = closed.map((one) => `  ${lineOf(one)}`);
-  const about = closed.flatMap(({ unmet }) => unmet.about);
-  const reasons = (await reasonsFor(call, cluster, about)).map((reason) => `  ${reason}`);
-  throw new ProviderError(
-    "deadline",
-    [`${name}: timed out after ${waited()} s waiting until:`, ...lines, ...reasons].join("\n"),
-    remedy,
-    place,
-  );
+    const waited = (): number => Math.round(waitedMs() / 1000);
+    const timedOut = async (): Promise<Error> => {
+      const about = closed.flatMap(({ unmet }) => unmet.about);
+      const lines = [...closed.map(lineOf), ...(await reasonsFor(call, cluster, about))];
+      const text = [`${name}: timed out after ${waited()} s waiting until:`, ...lines].join("\n  ");
+      return new ProviderError("deadline", text, remedy, place);
+    };
+    return new NotYet(timedOut, () =>
+      call.status(`waiting, ${waited()} s: ${closed.map(lineOf).join("; ")}`),
+    );
+  });
 }
 
 const lineOf = ({ gate, unmet }: Closed): string => `${gate.what}: ${unmet.why}`;

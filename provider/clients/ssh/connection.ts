@@ -9,7 +9,8 @@ import type { SshHop } from "../../../contract/resources/config";
 import { fingerprint, keyBlob } from "./hostKey";
 import { HOST_ADVICE, loginError } from "./loginErrors";
 import type { Advice, Progress, Stage } from "./loginErrors";
-import { Wait, pause } from "../../base/wait";
+import { NotYet, Wait, poll } from "../../base/wait";
+import type { Attempt } from "../../base/wait";
 
 /** Until the host has proved its key. */
 const CONNECT_TIMEOUT_MS = 10_000;
@@ -39,17 +40,13 @@ export async function connect(
   config: ProviderConfig,
   wait: Wait,
 ): Promise<Client> {
-  for (let attempt = 1; ; attempt++) {
-    try {
-      return await connectOnce(name, hop, config, wait);
-    } catch (error) {
-      if (!(error instanceof ProviderError) || attempt >= attemptsFor(error)) throw error;
-      wait.doing = () => "waiting to connect again";
-      wait.cause = error.what;
-      await pause(jitter(attempt), wait.signal);
-      if (wait.signal.aborted) throw error;
-    }
-  }
+  return poll({ signal: wait.signal, pauseMs: jitter, endsInPause: true }, ({ count }) =>
+    connectOnce(name, hop, config, wait).catch((error: unknown) => {
+      if (!(error instanceof ProviderError) || count >= attemptsFor(error)) throw error;
+      wait.failed("waiting to connect again", error);
+      return new NotYet(error);
+    }),
+  );
 }
 
 function attemptsFor(error: ProviderError): number {
@@ -58,8 +55,8 @@ function attemptsFor(error: ProviderError): number {
 }
 
 /** 0.5 s to 1 s, doubled each time up to a limit. Random, so that hosts do not retry together. */
-function jitter(attempt: number): number {
-  return Math.min(LONGEST_PAUSE_MS, (250 + Math.random() * 250) * 2 ** attempt);
+function jitter({ count }: Attempt): number {
+  return Math.min(LONGEST_PAUSE_MS, (250 + Math.random() * 250) * 2 ** count);
 }
 
 async function connectOnce(

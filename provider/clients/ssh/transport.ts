@@ -3,7 +3,7 @@ import type { Duplex } from "node:stream";
 import type { Client } from "ssh2";
 import { Limiter } from "../../base/limit";
 import { Shared } from "../../base/shared";
-import { pause } from "../../base/wait";
+import { retry } from "../../base/wait";
 import type { Wait } from "../../base/wait";
 import { forward } from "./connection";
 import { NothingSent, exec, openChannel } from "./exec";
@@ -45,17 +45,15 @@ export class Transport {
   /** Runs a script. Retries with another channel or connection as long as nothing was sent. */
   async run(run: Run, doing: string): Promise<string[]> {
     const { wait } = run;
-    for (let attempt = 1; ; attempt++) {
-      try {
-        return await this.inSession(run, () => this.runOnce(run, doing));
-      } catch (error) {
-        if (!(error instanceof NothingSent) || attempt === OPEN_ATTEMPTS) throw error;
+    return retry(
+      { signal: wait.signal, attempts: OPEN_ATTEMPTS, pauseMs: ({ count }) => 100 * count },
+      () => this.inSession(run, () => this.runOnce(run, doing)),
+      (error) => error instanceof NothingSent,
+      (error) => {
         if (error.refused) run.onStage?.("refused");
-        wait.doing = () => "waiting to retry";
-        wait.cause = error.what;
-        await pause(100 * attempt, wait.signal);
-      }
-    }
+        wait.failed("waiting to retry", error);
+      },
+    );
   }
 
   /** Waits until a session is free. */

@@ -33,6 +33,7 @@ import { renameHint } from "../shared/renamed";
 import { conflicts, describeStack } from "./reservations";
 import type { StackWants } from "./reservations";
 import type { VmWants } from "../../../contract/resources/vm";
+import { NotYet, poll } from "../../base/wait";
 
 /** How often this stack decides again because another stack changed its claim. */
 const CLAIM_ATTEMPTS = 5;
@@ -220,16 +221,15 @@ export async function claim(
   decide: (facts: HostFacts) => void,
 ): Promise<HostFacts> {
   const host = context.pool.get(wanted.host);
-  for (let attempt = 1; ; attempt++) {
+  return poll({ attempts: CLAIM_ATTEMPTS }, async () => {
     const facts = await host.read(context);
     decide(facts);
     if (claimOf(facts, context, wanted) === "owned") return facts;
-    try {
-      return await host.operate(context, claimOperation(context, wanted, facts));
-    } catch (error) {
-      if (!hasReason(error, "stale") || attempt === CLAIM_ATTEMPTS) throw error;
-    }
-  }
+    return host.operate(context, claimOperation(context, wanted, facts)).catch((error: unknown) => {
+      if (!hasReason(error, "stale")) throw error;
+      return new NotYet(error);
+    });
+  });
 }
 
 function claimOperation(context: Context, wanted: Claim, facts: HostFacts) {

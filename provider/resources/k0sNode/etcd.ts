@@ -8,7 +8,7 @@ import type { ClusterGuest } from "../../clients/k0s/k0sGuest";
 import type { Observed } from "../../clients/k0s/observed";
 import { ProviderError } from "../../base/errors";
 import type { Call } from "../../clients/host/operation";
-import { pause } from "../../base/wait";
+import { NotYet, poll } from "../../base/wait";
 import type { Joining } from "./join";
 import { listedOf } from "./state";
 import type { Inputs } from "./state";
@@ -61,28 +61,28 @@ export async function refuseSecondLearner(
   { call, cluster, wanted, pollMs = VOTE_POLL_MS }: Joining,
   controller: Pick<ClusterGuest, "read" | "readAgain">,
 ): Promise<void> {
-  for (let attempt = 1; ; attempt++) {
-    // This step has just read the list to find out whether the member is in it.
-    const k0s = attempt === 1 ? await controller.read(call) : await controller.readAgain(call);
-    const { etcd } = await cluster.observeAgain(call);
-    const voters = [...etcd.values()].filter(({ isJoined }) => isJoined);
-    // Compares addresses. A name in etcd can have capital letters, but the name of the object
-    // cannot.
-    const url = Object.values(k0s.etcdMembers ?? {}).find(
-      (one) => !voters.some(({ peerAddress }) => one.startsWith(`https://${peerAddress}:`)),
-    );
-    if (url === undefined) return;
-    const members = Object.entries(cluster.config.members);
-    const other = members.find(([, { address }]) => url.startsWith(`https://${address}:`));
-    const name = other?.[0] ?? url;
-    if (attempt === VOTE_ATTEMPTS || call.signal.aborted) {
-      throw new ProviderError(
+  await poll(
+    { signal: call.signal, attempts: VOTE_ATTEMPTS, pauseMs: pollMs },
+    async ({ count }) => {
+      // This step has just read the list to find out whether the member is in it.
+      const k0s = count === 1 ? await controller.read(call) : await controller.readAgain(call);
+      const { etcd } = await cluster.observeAgain(call);
+      const voters = [...etcd.values()].filter(({ isJoined }) => isJoined);
+      // Compares addresses. A name in etcd can have capital letters, but the name of the object
+      // cannot.
+      const url = Object.values(k0s.etcdMembers ?? {}).find(
+        (one) => !voters.some(({ peerAddress }) => one.startsWith(`https://${peerAddress}:`)),
+      );
+      if (url === undefined) return;
+      const members = Object.entries(cluster.config.members);
+      const other = members.find(([, { address }]) => url.startsWith(`https://${address}:`));
+      const name = other?.[0] ?? url;
+      const blocked = new ProviderError(
         "checks",
         `${wanted.name}: etcd accepts no other controller until ${name} has its vote`,
         `Start ${name}, or remove it from the site. If k0s runs there, ${RESTART_OTHERS}`,
       );
-    }
-    call.status(`waiting until ${name} votes in etcd`);
-    await pause(pollMs, call.signal);
-  }
+      return new NotYet(blocked, () => call.status(`waiting until ${name} votes in etcd`));
+    },
+  );
 }

@@ -9,6 +9,7 @@ import type { Context } from "../../lifecycle/resource";
 import { contact, guestOf } from "../member/view";
 import { listedOf } from "./state";
 import type { Inputs, State } from "./state";
+import { retry } from "../../base/wait";
 
 const CONFLICTS = 5;
 
@@ -41,18 +42,14 @@ async function applyMarks(
     node = await uncordon(api, node.name);
     isChanged = true;
   }
-  for (let attempt = 1; ; attempt++) {
+  const patchOnce = async (): Promise<boolean> => {
     const patch = marksPatch(node, wanted, recorded);
-    if (patch === undefined) return isChanged;
-    try {
-      await api.patchNode(node.name, patch);
-      return true;
-    } catch (error) {
-      if (!isConflict(error) || attempt === CONFLICTS) throw error;
-      const nodes = await api.listNodes();
-      node = nodes.find(({ name }) => name === node.name) ?? node;
-    }
-  }
+    if (patch !== undefined) await api.patchNode(node.name, patch);
+    return isChanged || patch !== undefined;
+  };
+  return retry({ attempts: CONFLICTS }, patchOnce, isConflict, async () => {
+    node = (await api.listNodes()).find(({ name }) => name === node.name) ?? node;
+  });
 }
 
 /**

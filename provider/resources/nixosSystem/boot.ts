@@ -2,7 +2,7 @@
 import { stackPrefix } from "../../base/urn";
 import { ProviderError, messageOf } from "../../base/errors";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import { pause } from "../../base/wait";
+import { NotYet, poll } from "../../base/wait";
 import { hasBootedOnTrial } from "./steps";
 import { LOOK_AGAIN_MS, hasRebooted, look, mayStillRun, run } from "./switch";
 import type { SystemTask } from "./switch";
@@ -61,20 +61,20 @@ export async function settleFailedBoot(task: SystemTask): Promise<never> {
 async function awaitBoot(task: BootTask, before: HostFacts): Promise<HostFacts> {
   const { context, wanted } = task;
   const deadline = Math.min(context.deadline, Date.now() + 2 * wanted.bootTimeoutSeconds * 1000);
-  for (;;) {
+  const pace = { name: wanted.host, signal: context.signal, deadline, pauseMs: LOOK_AGAIN_MS };
+  return poll(pace, async () => {
     const facts = await look(task, deadline).catch((error: unknown) => {
       if (context.signal.aborted) throw error;
       return messageOf(error);
     });
     if (typeof facts !== "string" && facts.bootId !== before.bootId) return facts;
-    if (Date.now() + LOOK_AGAIN_MS > deadline) {
-      const last = typeof facts === "string" ? facts : "the host has not rebooted yet";
-      throw new ProviderError(
+    const last = typeof facts === "string" ? facts : "the host has not rebooted yet";
+    return new NotYet(
+      new ProviderError(
         "outcome-unknown",
         `${wanted.host}: timed out while booting ${wanted.toplevel}: ${last}`,
         "Reset the host: it then boots its default, the previous system.",
-      );
-    }
-    await pause(LOOK_AGAIN_MS, context.signal);
-  }
+      ),
+    );
+  });
 }

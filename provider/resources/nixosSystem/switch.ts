@@ -7,7 +7,7 @@ import { stackPrefix } from "../../base/urn";
 import { ProviderError, hasReason, messageOf } from "../../base/errors";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import type { Hypervisor } from "../../clients/host/host";
-import { Wait, pause, within } from "../../base/wait";
+import { NotYet, Wait, poll, retry, within } from "../../base/wait";
 import { makeRecord } from "../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
 import { requireMachine } from "../shared/fields";
@@ -90,15 +90,11 @@ async function confirm(task: SwitchTask, deadline: number): Promise<HostFacts> {
   const { context, target } = task;
   const call = { ...context, deadline };
   context.status("logging in again");
-  for (;;) {
+  const logIn = (): Promise<HostFacts> => {
     target.renew();
-    try {
-      return await run({ ...task, context: call }, "system-confirm", {});
-    } catch (error) {
-      if (Date.now() + LOOK_AGAIN_MS > deadline || !isRetryable(error)) throw error;
-      await pause(LOOK_AGAIN_MS, context.signal);
-    }
-  }
+    return run({ ...task, context: call }, "system-confirm", {});
+  };
+  return retry({ signal: context.signal, deadline, pauseMs: LOOK_AGAIN_MS }, logIn, isRetryable);
 }
 
 /** Finds the result of an unconfirmed switch as soon as the host answers. Usually throws. */
@@ -108,7 +104,7 @@ async function outcome(task: SwitchTask, cause: string): Promise<HostFacts> {
   const { deadline } = within(context, seconds);
   const what = `${wanted.host}: ${wanted.toplevel} was not confirmed: ${cause}`;
   context.status("not confirmed; waiting for the rollback");
-  for (;;) {
+  return poll({ signal: context.signal, deadline, pauseMs: LOOK_AGAIN_MS }, async () => {
     const facts = await look(task, deadline).catch((error: unknown) => messageOf(error));
     if (typeof facts !== "string" && !isOpen(facts)) {
       // The host was confirmed, and only the response was lost.
@@ -120,16 +116,15 @@ async function outcome(task: SwitchTask, cause: string): Promise<HostFacts> {
           "docs/nixos.md#a-new-address-of-a-hypervisor.",
       );
     }
-    if (context.signal.aborted || Date.now() + LOOK_AGAIN_MS > deadline) {
-      const last = typeof facts === "string" ? facts : "it still rolls back";
-      throw new ProviderError(
+    const last = typeof facts === "string" ? facts : "it still rolls back";
+    return new NotYet(
+      new ProviderError(
         "outcome-unknown",
         `${what}. The result of the rollback is unknown: ${last}`,
         "A timer on the host restores the previous system. Run up again when the host answers.",
-      );
-    }
-    await pause(LOOK_AGAIN_MS, context.signal);
-  }
+      ),
+    );
+  });
 }
 
 /** Reads the facts of the host over a new connection. */
@@ -179,6 +174,6 @@ export function hasRebooted(error: unknown): boolean {
 }
 
 /** Errors of a host that restarts its network or sshd. */
-function isRetryable(error: unknown): boolean {
+function isRetryable(error: unknown): error is ProviderError {
   return mayStillRun(error) || hasReason(error, "unreachable", "busy");
 }

@@ -1,7 +1,7 @@
 /** Waits for a limiter, and repeats operations that had to wait on the host. */
 import { isLate } from "../../base/errors";
 import type { Limiter } from "../../base/limit";
-import { Wait, within } from "../../base/wait";
+import { Wait, retry, within } from "../../base/wait";
 import type { Context } from "../../lifecycle/resource";
 
 /** The time limit for a turn. Each host or member before it may take hours. */
@@ -33,11 +33,5 @@ export async function untilInTime<T>(
   { signal }: Pick<Context, "signal">,
   work: () => Promise<T>,
 ): Promise<T> {
-  for (;;) {
-    try {
-      return await work();
-    } catch (error) {
-      if (!isLate(error) || signal.aborted) throw error;
-    }
-  }
+  return retry({ signal }, work, isLate);
 }

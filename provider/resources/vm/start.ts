@@ -3,7 +3,7 @@ import { PartialFailure, ProviderError, asError, hasReason, messageOf } from "..
 import { awaitGuest } from "../../clients/host/guest";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { journalTail } from "../../clients/host/reads";
-import { within } from "../../base/wait";
+import { NotYet, poll, within } from "../../base/wait";
 import { printable } from "../../base/printable";
 import type { Context } from "../../lifecycle/resource";
 import { stateOf } from "./state";
@@ -34,19 +34,17 @@ async function requireGuest(
   deadline: number,
 ): Promise<void> {
   let until = deadline;
-  for (let looks = 1; ; looks++) {
-    try {
-      await seeGuest({ ...context, deadline: until }, wanted, state);
-      return;
-    } catch (error) {
+  await poll({ attempts: MAX_LOOKS }, () =>
+    seeGuest({ ...context, deadline: until }, wanted, state).catch(async (error: unknown) => {
       if (context.signal.aborted) throw error;
       await context.pool.get(wanted.host).readAgain(context);
-      if (looks === MAX_LOOKS || Date.now() < until + LATE_MS) {
-        throw new ProviderError("guest", await withJournal(context, wanted, asError(error)));
-      }
+      const silent = async (): Promise<Error> =>
+        new ProviderError("guest", await withJournal(context, wanted, asError(error)));
+      if (Date.now() < until + LATE_MS) throw await silent();
       until = within(context, Math.min(LOOK_SECONDS, context.workSeconds)).deadline;
-    }
-  }
+      return new NotYet(silent);
+    }),
+  );
 }
 
 /**

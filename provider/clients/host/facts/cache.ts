@@ -6,6 +6,7 @@ import { script } from "../../ssh/script";
 import type { Transport } from "../../ssh/transport";
 import { Shared } from "../../../base/shared";
 import type { Wait } from "../../../base/wait";
+import { retry } from "../../../base/wait";
 
 /** The facts that every probe reports about itself. */
 export interface Taken {
@@ -66,15 +67,12 @@ export class FactsCache<F extends Taken> {
     const text = script(this.probe.script, "read");
     const onSent = (): void => wait.extend(Date.now() + PROBE_TIMEOUT_MS);
     const run = { script: text, parameters: {}, wait, isBrief: true, onSent };
-    for (let attempt = 1; ; attempt++) {
-      try {
-        const facts = this.parse(await this.transport.run(run, "waiting for the probe"));
-        this.accept(facts);
-        return facts;
-      } catch (error) {
-        if (!isOutcomeUnknown(error) || attempt === PROBE_ATTEMPTS) throw error;
-      }
-    }
+    const probe = async (): Promise<F> => {
+      const facts = this.parse(await this.transport.run(run, "waiting for the probe"));
+      this.accept(facts);
+      return facts;
+    };
+    return retry({ attempts: PROBE_ATTEMPTS }, probe, isOutcomeUnknown);
   }
 
   /** Keeps the facts after an operation. */
