@@ -90,19 +90,35 @@ bundle() {
     --target="node$NODE_MAJOR" --format=cjs --log-level=warning "$@" >&2
 }
 
-# The stamp has the time at which the compilation started: an edit during it counts as new.
+# The files that a compilation reads. Arguments are more tests for `find`.
+sources() {
+  find ./*.ts contract site components provider cli lab bench tsconfig*.json package-lock.json \
+    \( -name '*.ts' -o -name '*.json' -o -path 'provider/scripts/*' \) "$@"
+}
+
+# tsc leaves the output of a source that was moved or deleted.
+remove_stale_output() {
+  find bin -type f \( -name '*.js' -o -name '*.d.ts' \) | while read -r output; do
+    module=${output#bin/}
+    module=${module%.js}
+    [ -e "${module%.d.ts}.ts" ] || rm "$output"
+  done
+  find bin -mindepth 1 -type d -empty -delete
+}
+
+# The stamp has the time at which the compilation started: an edit during it counts as new. It
+# contains a sum of the names of the sources, because a moved file keeps its time.
 ensure_compiled() {
   stamp=bin/.compiled
-  if [ -e "$stamp" ] && [ -z "$(
-    find ./*.ts contract site components provider cli lab bench tsconfig*.json package-lock.json \
-      -newer "$stamp" \
-      \( -name '*.ts' -o -name '*.json' -o -path 'provider/scripts/*' \) -print -quit
-  )" ]; then
+  names=$(sources | LC_ALL=C sort | cksum)
+  if [ "$(cat "$stamp" 2>/dev/null)" = "$names" ] && [ -z "$(sources -newer "$stamp")" ]; then
     return
   fi
   mkdir -p bin
   echo "lab: compiling" >&2
-  touch "$stamp.new"
+  rm -f "$stamp"
+  echo "$names" >"$stamp.new"
+  remove_stale_output
   tsc -p tsconfig.build.json >&2
   bundle_modules
   # The scripts must be of the same version as the compiled code that sends them.
