@@ -2,14 +2,7 @@
  * Unit and gRPC tests require only Node. tests/kube runs an API server of the lab's cache.
  * tests/nix requires `nix`. tests/lab requires the lab, which installs Nix (lab/run).
  */
-const { env, stderr } = process;
-
-// The seed of the samples (tests/selection.ts). Workers inherit it, so all files have the same
-// seed.
-if (env.TEST_SEED === undefined && env.TEST_SOAK !== "1") {
-  env.TEST_SEED = String(Math.floor(Math.random() * 1_000_000));
-  stderr.write(`rows by TEST_SEED=${env.TEST_SEED}\n`);
-}
+const { env } = process;
 
 const transform = {
   "^.+\\.ts$": [
@@ -35,6 +28,7 @@ const project = (name, more = {}) => ({
   displayName: name,
   testMatch: [`<rootDir>/tests/${name}/**/*.test.ts`],
   transform,
+  setupFilesAfterEnv: ["<rootDir>/tests/setup.ts"],
   testEnvironment: env.SOAK_RECORD ? "<rootDir>/tests/soak/environment.mjs" : "node",
   modulePathIgnorePatterns: ["<rootDir>/bin"],
   ...more,

@@ -22,7 +22,7 @@ import { generateSdks } from "./sdk";
 import { ensureAgent, sshCommand, sshTarget, writeSshConfig } from "./ssh";
 import { stopProcess } from "./state";
 import { statusText } from "./status";
-import { testAll, testQuick, testSoak } from "./suite";
+import { testDefault, testLab, testSoak } from "./suite";
 import { bringUp, execute, gitOpsTree } from "./up";
 import { verify } from "./verify";
 
@@ -165,9 +165,9 @@ const COMMANDS = new Map(
     "object-store": objectStore,
     sdk,
     down,
-    verify: () => verify(),
-    quick: testQuick,
-    test: testAll,
+    verify,
+    test: testDefault,
+    "test-lab": testLab,
     soak: testSoak,
   }),
 );

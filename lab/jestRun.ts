@@ -1,7 +1,7 @@
 /**
- * Runs Jest and reads its report. Failed files run a second time, without other tests, because many
- * tests observe real programs in parallel on few processors. A test that passes only then is
- * reported as unstable.
+ * Runs Jest and reads its report. In the lab, failed files run a second time, without other tests,
+ * because these tests observe real programs in parallel on few processors. The closing lines name
+ * such files.
  */
 import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -14,6 +14,10 @@ import { say } from "./progress";
 export interface Result {
   passed: number;
   failed: number;
+  /** Tests and checks that this machine cannot run. Default: 0. */
+  skipped?: number;
+  /** The files and suites that failed and ran a second time. Default: none. */
+  repeated?: readonly string[];
   /** The exit code of the command that ran the part. */
   code: number;
 }
@@ -38,6 +42,8 @@ export interface Tests {
   workers: number;
   /** More options for Jest. Default: none. */
   options?: readonly string[];
+  /** A command that starts Jest, with its options. Default: none. */
+  launcher?: readonly string[];
   /** Called first. An exit code other than 0 fails the run without tests. Default: nothing. */
   prepare?: () => Promise<number>;
 }
@@ -64,20 +70,24 @@ const report = z.object({
     .default([]),
 });
 
+/** In the titles of the tests that are left to the soak run: tests/selection.ts. */
+const LEFT_TO_SOAK = "(soak)";
+
 /** If more files fail, there is probably one common cause, and a second run would not help. */
 const MOST_FILES = 6;
 
 /**
- * Runs all tests in parallel. `prepareAgain`: called before the second run, for example to create a
- * new lab.
+ * Runs all tests in parallel. `prepareAgain`: called before failed files run a second time, to
+ * create a new lab. Without it, nothing runs twice.
  */
 export async function runTests(
   tests: readonly Tests[],
   { env, files = [] }: Choice,
-  prepareAgain: () => Promise<void>,
+  prepareAgain?: () => Promise<void>,
 ): Promise<Result> {
   const runs = await Promise.all(tests.map((one) => firstRun(one, env, files)));
   const first = joined(runs);
+  if (prepareAgain === undefined) return first;
   const paths = first.files.map(({ path }) => path);
   // A run without failed files has failed as a whole.
   const isBroken = runs.some(({ code, files }) => code !== 0 && files.length === 0);
@@ -86,27 +96,29 @@ export async function runTests(
   await prepareAgain();
   const projects = tests.flatMap((one) => one.projects);
   const alone = ["--runInBand", "--runTestsByPath", ...paths];
-  const second = await jest("alone", projects, env, alone);
+  const second = await jest({ name: "alone", projects }, env, alone);
   for (const title of unstable(first, second)) say(`tests: unstable, passed alone: ${title}`);
   return combined(first, second);
 }
 
 async function firstRun(
-  { name, projects, workers, options = [], prepare }: Tests,
+  tests: Tests,
   env: Record<string, string>,
   chosen: readonly string[],
 ): Promise<Run> {
+  const { workers, options = [], prepare } = tests;
   const code = (await prepare?.()) ?? 0;
   if (code !== 0) return { passed: 0, failed: 1, code, files: [] };
-  return jest(name, projects, env, [`--maxWorkers=${workers}`, ...options, ...chosen]);
+  return jest(tests, env, [`--maxWorkers=${workers}`, ...options, ...chosen]);
 }
 
 /** The sums of runs. The exit code comes from the first run that failed. */
-export function total(results: readonly Result[]): Result {
-  const sum = (of: "passed" | "failed"): number =>
-    results.reduce((counted, result) => counted + result[of], 0);
+export function total(results: readonly Result[]): Required<Result> {
+  const sum = (of: "passed" | "failed" | "skipped"): number =>
+    results.reduce((counted, result) => counted + (result[of] ?? 0), 0);
   const code = results.find((result) => result.code !== 0)?.code ?? 0;
-  return { passed: sum("passed"), failed: sum("failed"), code };
+  const repeated = results.flatMap((result) => result.repeated ?? []);
+  return { passed: sum("passed"), failed: sum("failed"), skipped: sum("skipped"), repeated, code };
 }
 
 const joined = (runs: readonly Run[]): Run => ({
@@ -118,7 +130,9 @@ const joined = (runs: readonly Run[]): Run => ({
 export function combined(first: Run, second: Run): Result {
   const before = first.files.reduce((sum, { passed }) => sum + passed, 0);
   const { failed, code } = second;
-  return { passed: first.passed - before + second.passed, failed, code };
+  const passed = first.passed - before + second.passed;
+  const repeated = first.files.map(({ path }) => path);
+  return { passed, failed, skipped: first.skipped ?? 0, repeated, code };
 }
 
 /** Tests that failed only in the first run. Empty if the second run was killed. */
@@ -133,8 +147,7 @@ export function unstable(first: Run, second: Run): string[] {
 
 /** The report stays in the cache as tests-NAME.json. It has the duration of each test. */
 async function jest(
-  name: string,
-  projects: readonly string[],
+  { name, projects, launcher = [] }: Omit<Tests, "workers">,
   env: Record<string, string>,
   options: readonly string[],
 ): Promise<Run> {
@@ -142,7 +155,7 @@ async function jest(
   const output = join(scratch, "report.json");
   const command = ["jest", "--json", `--outputFile=${output}`, "--selectProjects", ...projects];
   try {
-    const code = await handOver([...command, ...options], {
+    const code = await handOver([...launcher, ...command, ...options], {
       cwd: checkout,
       env: { ...process.env, ...env },
     });
@@ -160,7 +173,11 @@ export function resultsIn(output: string): Omit<Run, "code"> {
   const text = existsSync(output) ? readFileSync(output, "utf8") : "";
   if (text === "") return { passed: 0, failed: 1, files: [] };
   const { testResults, ...sums } = report.parse(JSON.parse(text));
+  const skipped = testResults
+    .flatMap(({ assertionResults }) => assertionResults)
+    .filter(({ status, fullName }) => status === "pending" && !fullName.includes(LEFT_TO_SOAK));
   return {
+    skipped: skipped.length,
     passed: sums.numPassedTests,
     failed: sums.numFailedTests + sums.numRuntimeErrorTestSuites,
     files: testResults

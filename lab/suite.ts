@@ -1,9 +1,9 @@
-/** `lab/run quick | test | soak`: runs the checks and tests, and prints their sum in one line. */
+/** `lab/run test | test-lab | soak`: runs checks and tests, and prints their sum in one line. */
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { z } from "zod";
-import { handOver } from "./command";
+import { attempt, handOver } from "./command";
 import { isUp } from "./hosts";
 import { runTests, total } from "./jestRun";
 import type { Choice, Result, Tests } from "./jestRun";
@@ -12,12 +12,10 @@ import { checkout, labDirectories, stackOfLab, stateDirectory } from "./paths";
 import { ensureSystemPackages, requireMachine } from "./prerequisites";
 import { say } from "./progress";
 import { passedIn, soakRecord } from "./soakRecord";
-import { verify } from "./verify";
+import { ensureTools } from "./tools";
+import { verifyNixAndGo, verifySource } from "./verify";
 
-/** Environment variables of tests/sample.ts, tests/selection.ts and the models. */
-type Selection = Record<string, string>;
-
-/** The files in which a soak run differs from `npm test`. */
+/** The files in which a soak run differs from the other runs. */
 const SELECTED = ["--findRelatedTests", "tests/selection.ts"];
 
 /** What `lab/run contract --json` writes. */
@@ -41,49 +39,80 @@ const OTHERS: Tests = { name: "others", projects: QUICK.projects, workers: 2 };
 /** They use programs that the contract suites build. */
 const PROGRAMS: Tests = { name: "programs", projects: ["kube", "nix"], workers: 1 };
 
-/** Types, lint, unit tests, scripts in a sandbox, gRPC. Long tables are abridged. */
-export function testQuick(): Promise<number> {
-  const selection = { ...bySeed(), TEST_QUICK: "1" };
-  const tests = (): Promise<Result> =>
-    runTests([QUICK], { env: selection }, () => Promise.resolve());
-  return summed(selection, verified, tests);
+/** The script tests with GUARD of tests/selection.ts in their titles. */
+const GUARDS: Tests = {
+  name: "guards",
+  projects: ["scripts"],
+  workers: 1,
+  options: ["--testNamePattern=guards data", ...SELECTED],
+};
+
+/**
+ * `npm test`: lint, unit tests, gRPC, scripts in a sandbox. lab/run has checked the types while it
+ * compiled.
+ */
+export async function testDefault(): Promise<number> {
+  await ensureTools();
+  const launcher = await namespace();
+  return summed(verifySource(), runTests([{ ...QUICK, launcher }], { env: {} }));
 }
 
-/** All parts, with a sample of each table of crash rows. */
-export async function testAll(): Promise<number> {
+/** Script tests mount file systems. An ordinary user can do that in a user namespace. */
+async function namespace(): Promise<string[]> {
+  if (process.getuid?.() === 0) return [];
+  const unshare = ["unshare", "--map-root-user", "--mount"];
+  return (await attempt([...unshare, "true"])).code === 0 ? unshare : [];
+}
+
+/** `npm run test:lab`: the contract suites, Nix, Go, the lab, and every step that guards data. */
+export async function testLab(): Promise<number> {
   await requireMachine();
   await ensureSystemPackages();
-  const selection = bySeed();
-  const checks = Promise.all([verified(), contracts()]).then(total);
-  return summed(
-    selection,
-    () => checks,
-    () => inLabs({ env: selection }, checks),
-  );
+  await ensureTools();
+  const checks = Promise.all([verifyNixAndGo(), contracts()]).then(total);
+  // Jest reports the tests with other titles as skipped.
+  const guards = runTests([GUARDS], { env: { TEST_GUARDS: "1" } }).then((result) => ({
+    ...result,
+    skipped: 0,
+  }));
+  return summed(checks, guards, inLabs({ env: {} }, checks));
 }
 
 /**
- * What testAll leaves out: every row of every table, and longer runs of the models. An interrupted
- * run continues, unless MODEL_SEED is set. `paths`: only the files whose path contains one of them.
+ * `npm run test:soak`: every row of every table, and longer runs of the models. An interrupted run
+ * continues, unless MODEL_SEED is set. `words`: `--shard=2/6` for a part of the files, and paths
+ * for only the files whose path contains one of them.
  */
-export async function testSoak(paths: readonly string[]): Promise<number> {
+export async function testSoak(words: readonly string[]): Promise<number> {
+  const shard = words.filter((word) => /^--shard=\d+\/\d+$/.test(word));
+  const paths = words.filter((word) => !shard.includes(word));
   // With `-t`, a file would be recorded as passed although most of its tests did not run.
-  if (paths.some((path) => path.startsWith("-"))) throw new Error("soak takes paths, no options");
+  if (paths.some((path) => path.startsWith("-"))) {
+    throw new Error("soak takes paths and --shard=N/COUNT, no other options");
+  }
   await requireMachine();
   await ensureSystemPackages();
+  await ensureTools();
   const record = await soakRecord();
   if (process.env["MODEL_SEED"] !== undefined) rmSync(record, { force: true });
   const passed = passedIn(record);
   if (passed > 0) say(`tests: ${passed} have passed in an earlier run of this commit`);
-  const selection = { TEST_SOAK: "1", MODEL_SEED: process.env["MODEL_SEED"] ?? randomSeed() };
-  const isWhole = paths.length === 0;
-  const files = ["--passWithNoTests", ...(isWhole ? SELECTED : ["--testPathPatterns", ...paths])];
-  const choice = { env: { ...selection, SOAK_RECORD: record }, files };
-  const code = await summed(selection, async () => {
-    const result = await inLabs(choice, Promise.resolve(total([])));
-    return { ...result, passed: passedIn(record) };
-  });
-  if (code === 0 && isWhole) rmSync(record, { force: true });
+  const seed = process.env["MODEL_SEED"] ?? randomSeed();
+  say(`tests: to repeat the sequences of the models, set MODEL_SEED=${seed}`);
+  const chosen = paths.length === 0 ? SELECTED : ["--testPathPatterns", ...paths];
+  const choice = {
+    env: { TEST_SOAK: "1", MODEL_SEED: seed, SOAK_RECORD: record },
+    files: ["--passWithNoTests", ...shard, ...chosen],
+  };
+  const isFirst = paths.length === 0 && shard.every((word) => word.startsWith("--shard=1/"));
+  const checks = isFirst ? verifyNixAndGo(true) : Promise.resolve(total([]));
+  const result = await inLabs(choice, checks);
+  // Jest reports the rows that passed in an earlier run as skipped.
+  const code = await summed(
+    checks,
+    Promise.resolve({ ...result, passed: passedIn(record), skipped: 0 }),
+  );
+  if (code === 0 && words.length === 0) rmSync(record, { force: true });
   return code;
 }
 
@@ -97,36 +126,19 @@ const contracts = async (): Promise<Result> =>
 
 const randomSeed = (): string => String(Math.floor(Math.random() * 1_000_000));
 
-/** Selects the same rows on each machine, until a commit changes the seed. */
-function bySeed(): Selection {
-  const seed = process.env["TEST_SEED"] ?? readFileSync(join(checkout, "tests", "seed"), "utf8");
-  return { TEST_SEED: seed.trim() };
-}
-
-/**
- * Runs all parts in parallel, because some compute while others wait. Prints the sum in the last
- * line.
- */
-async function summed(selection: Selection, ...parts: (() => Promise<Result>)[]): Promise<number> {
-  const assignments = Object.entries(selection).map(([name, value]) => `${name}=${value}`);
-  const repeat = `to repeat this sample, run it with ${assignments.join(" ")}`;
-  say(`tests: ${repeat}`);
-  const { good, line } = summary(await Promise.all(parts.map((part) => part())));
-  if (!good) say(`tests: ${repeat}`);
-  process.stdout.write(`${line}\n`);
+/** Waits for all parts, and prints the closing lines. Returns the exit code. */
+async function summed(...parts: Promise<Result>[]): Promise<number> {
+  const { good, lines } = summary(await Promise.all(parts));
+  process.stdout.write(`${lines.join("\n")}\n`);
   return good ? 0 : 1;
 }
 
-/** `good`: no test and no command failed. */
-export function summary(results: readonly Result[]): { good: boolean; line: string } {
-  const { passed, failed, code } = total(results);
-  return { good: failed === 0 && code === 0, line: `${passed} passed, ${failed} failed` };
-}
-
-/** Counts as one test only if it fails. */
-async function verified(): Promise<Result> {
-  const code = await verify();
-  return { passed: 0, failed: code, code };
+/** `good`: no test and no command failed. The last line is the sum, which .ci/run reads. */
+export function summary(results: readonly Result[]): { good: boolean; lines: string[] } {
+  const { passed, failed, skipped, repeated, code } = total(results);
+  const sum = `${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ""}`;
+  const lines = [...repeated.map((name) => `failed and ran a second time: ${name}`), sum];
+  return { good: failed === 0 && code === 0, lines };
 }
 
 type Suite = "k0s" | "kubernetes" | "gitea" | "nixos";
@@ -139,9 +151,7 @@ async function contract(suite: Suite): Promise<Result> {
   const first = await contractRun(suite);
   if (first.code === 0 || CANCELLED.includes(first.code)) return first;
   say(`tests: the contract suite ${suite} failed, and runs once more`);
-  const second = await contractRun(suite);
-  if (second.code === 0) say(`tests: unstable, passed in the second run: contract ${suite}`);
-  return second;
+  return { ...(await contractRun(suite)), repeated: [`contract ${suite}`] };
 }
 
 async function contractRun(suite: Suite): Promise<Result> {
@@ -170,12 +180,13 @@ const CANCELLED = [130, 143];
 const inTests = join(stateDirectory, "in-tests");
 
 /**
- * Runs all tests. Each worker has a separate lab. If the user has started a lab, it is used, and
- * gets its own site back afterwards. The other labs are created and removed. Most tests without a
- * lab start at once. The others start after the checks, because they would slow them down.
+ * Runs the tests. Each worker has a separate lab. If the user has started a lab, it is used, and
+ * gets its own site back afterwards. The other labs are created and removed. The tests start after
+ * the checks, because they would slow them down. A soak run also has the tests without a lab.
  */
 async function inLabs(choice: Choice, checks: Promise<Result>): Promise<Result> {
-  const more = choice.env["TEST_SOAK"] === "1" ? ["--gitea"] : [];
+  const isSoak = choice.env["TEST_SOAK"] === "1";
+  const more = isSoak ? ["--gitea"] : [];
   const isKept = HOSTS.every((host) => isUp(host)) && !existsSync(inTests);
   const labs = labDirectories(LABS.workers).map((directory, index) => ({
     PULUMI_MICROVM_LAB_DIR: directory,
@@ -194,7 +205,11 @@ async function inLabs(choice: Choice, checks: Promise<Result>): Promise<Result> 
     };
     const directories = labs.map((lab) => lab.PULUMI_MICROVM_LAB_DIR).join(":");
     const env = { ...choice.env, PULUMI_MICROVM_LAB_DIRS: directories };
-    const tests = [{ ...LABS, prepare: hostsUp }, { ...PROGRAMS, prepare: () => checked }, OTHERS];
+    const tests = [
+      { ...LABS, prepare: hostsUp },
+      { ...PROGRAMS, prepare: () => checked },
+      ...(isSoak ? [OTHERS] : []),
+    ];
     return await runTests(tests, { ...choice, env }, async () => {
       // The failure may have left something behind, and the other labs use processors.
       await labCommand(["down"], labs);

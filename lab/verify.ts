@@ -1,77 +1,94 @@
-/** `lab/run verify`: the checks that do not run the product. */
+/**
+ * `lab/run verify`: the checks that do not run the product. lab/run has checked the types of the
+ * source while it compiled.
+ */
 import { closeSync, openSync, readFileSync, readSync, readdirSync } from "node:fs";
-import { join } from "node:path";
-import { attempt, handOver, isOnPath } from "./command";
+import { dirname, join } from "node:path";
+import { attempt, isOnPath } from "./command";
+import { total } from "./jestRun";
+import type { Result } from "./jestRun";
 import { longLines } from "./longLines";
 import { checkout } from "./paths";
 import { say } from "./progress";
+import { ensureTools } from "./tools";
 
 const SKIPPED = new Set(["node_modules", "bin", ".git", ".site", "coverage"]);
 
-/** Programs that need not be installed, and the files that they check. */
-const OPTIONAL: Readonly<Record<string, string>> = { "nix-instantiate": "*.nix", gofmt: "*.go" };
+/** Their dependencies take many minutes to compile, so only a soak run vets them. */
+const LARGE_MODULES = ["lab/contract/kubernetes/official", "lab/sdk"];
 
-/** Runs all checks of the tree at `root`, also after one failed. Returns an exit code. */
-export async function verify(root = checkout): Promise<number> {
+const TIMEOUT_SECONDS = 3600;
+
+type Check = [program: string, ...words: string[]];
+
+/** All checks, also after one failed. Returns an exit code. */
+export async function verify(): Promise<number> {
+  await ensureTools();
+  const { code } = total([await verifySource(), await verifyNixAndGo()]);
+  say(code === 0 ? "verify: passed" : "verify: failed");
+  return code;
+}
+
+/** The checks of `npm test`, for the tree at `root`. Only one that does not pass is counted. */
+export async function verifySource(root = checkout): Promise<Result> {
   const files = filesBelow(root, "");
   const shell = files.filter((file) => isShellScript(join(root, file)));
-  const nix = files.filter((file) => file.endsWith(".nix"));
-  const go = files.filter((file) => file.endsWith(".go"));
   // Recorded comments are as the program writes them.
-  const documents = files.filter((file) => /^(?!tests\/fixtures\/).*\.md$/.test(file));
-  const checks: [string, ...string[]][] = [
-    // Only the source is type-checked. eslint sees the tests too.
-    [
-      "tsc",
-      "--project",
-      "tsconfig.build.json",
-      "--noEmit",
-      "--incremental",
-      "false",
-      "--tsBuildInfoFile",
-      "null",
-    ],
+  const others = files.filter((file) => /\.(nix|go)$|^(?!tests\/fixtures\/).*\.md$/.test(file));
+  const long = [...shell, ...others].flatMap((file) =>
+    longLines(file, readFileSync(join(root, file), "utf8")),
+  );
+  const checks: Check[] = [
     ["eslint", "."],
     ["prettier", "--check", "--log-level", "warn", "."],
     ["shellcheck", ...shell],
-    ["nix-instantiate", "--parse", ...nix],
   ];
-  // Without files gofmt reads its standard input.
-  if (go.length > 0) checks.push(["gofmt", "-l", ...go]);
-  const failed: string[] = [];
-  for (const check of checks) {
-    const [program] = check;
-    const optional = OPTIONAL[program];
-    if (optional !== undefined && !isOnPath(program)) {
-      say(`verify: ${program} is not installed: skipping ${optional} files`);
-    } else if (!isOnPath(program)) {
-      say(`verify: ${program} is not installed: apt-get install ${program}`);
-      failed.push(program);
-    } else if (!(await passes(check, root))) {
-      failed.push(program);
-    }
-  }
-  const long = [...shell, ...nix, ...go, ...documents].flatMap((file) =>
-    longLines(file, readFileSync(join(root, file), "utf8")),
-  );
-  if (long.length > 0) {
-    say(`verify: lines over 100 columns:\n  ${long.join("\n  ")}`);
-    failed.push("line lengths");
-  }
-  say(failed.length === 0 ? "verify: all passed" : `verify: failed: ${failed.join(", ")}`);
-  return failed.length === 0 ? 0 : 1;
+  return total([
+    await runChecks(checks, root),
+    verdict("the limit of 100 columns", long.length === 0, long.join("\n")),
+  ]);
 }
 
-async function passes(check: [string, ...string[]], root: string): Promise<boolean> {
-  const [program] = check;
-  if (OPTIONAL[program] === undefined) return (await handOver(check, { cwd: root })) === 0;
-  const result = await attempt(check, { cwd: root });
-  // nix-instantiate prints the parsed files. gofmt prints the names of unformatted files, and
-  // succeeds.
-  const unformatted = program === "gofmt" ? result.stdout : "";
-  const passed = result.code === 0 && unformatted === "";
-  if (!passed) say(`${result.stderr}${unformatted}`);
-  return passed;
+/** The checks that need the lab's Nix and Go. `isThorough`: also vets the large Go modules. */
+export function verifyNixAndGo(isThorough = false): Promise<Result> {
+  const files = filesBelow(checkout, "");
+  const go = files.filter((file) => file.endsWith(".go"));
+  const folders = [...new Set(go.map((file) => dirname(file)))];
+  const vetted = folders.filter((folder) => isThorough || !LARGE_MODULES.includes(folder));
+  const checks: Check[] = [
+    ["nix-instantiate", "--parse", ...files.filter((file) => file.endsWith(".nix"))],
+    ["gofmt", "-l", ...go],
+    // With the flags of the lab's builds, so that both use the same cache.
+    ...vetted.map((folder): Check => ["go", "-C", folder, "vet", "-trimpath", "."]),
+  ];
+  return runChecks(checks, checkout);
+}
+
+async function runChecks(checks: readonly Check[], root: string): Promise<Result> {
+  // With a larger heap for young objects, ESLint collects less garbage.
+  const nodeOptions = `${process.env["NODE_OPTIONS"] ?? ""} --max-semi-space-size=64`;
+  const env = { ...process.env, CGO_ENABLED: "0", NODE_OPTIONS: nodeOptions };
+  const results: Result[] = [];
+  for (const check of checks) {
+    const [program] = check;
+    if (!isOnPath(program)) {
+      say(`verify: skipped: ${program} is not installed`);
+      results.push({ passed: 0, failed: 0, skipped: 1, code: 0 });
+      continue;
+    }
+    const ran = await attempt(check, { cwd: root, env, timeoutSeconds: TIMEOUT_SECONDS });
+    // nix-instantiate prints the parsed files. gofmt prints the names of unformatted files, and
+    // succeeds.
+    const faults = program === "nix-instantiate" ? "" : ran.stdout;
+    const hasPassed = ran.code === 0 && (program !== "gofmt" || faults === "");
+    results.push(verdict(program, hasPassed, faults + ran.stderr));
+  }
+  return total(results);
+}
+
+function verdict(name: string, hasPassed: boolean, output: string): Result {
+  if (!hasPassed) say(`verify: ${name} failed:\n${output}`);
+  return { passed: 0, failed: Number(!hasPassed), code: Number(!hasPassed) };
 }
 
 /** Recognises a shell script by its extension or its first line. */

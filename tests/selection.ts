@@ -1,8 +1,8 @@
 /**
- * Selects which rows of a table are tested. `npm test` runs a sample and prints its seed.
- * `npm run test:soak` runs all rows. TEST_SEED=NUMBER repeats a sample.
+ * Which tests run. `npm test` and `npm run test:lab` choose rows by name or at fixed distances.
+ * Only the kill points of the lab are sampled. `npm run test:soak` runs everything.
  */
-import { SEED, abridged, sample, stepsUpTo } from "./sample";
+import { SEED, sample, stepsUpTo } from "./sample";
 
 export interface Selection {
   soak: boolean;
@@ -14,11 +14,18 @@ const selection: Selection = { soak: process.env["TEST_SOAK"] === "1", seed: SEE
 /** Whether every row and the long models run. */
 export const SOAK = selection.soak;
 
-/** For test titles: the selected rows, so that a failure shows how to repeat it. */
-export const SELECTION = SOAK ? "every row" : `rows of TEST_SEED=${selection.seed}`;
+/** For the title of a row. A soak run records such a test by itself: tests/soak/record.mjs. */
+export const SELECTION = SOAK ? "every row" : "some rows";
 
-/** Skips a test. The closing line does not count a title with this ending: lab/jestRun.ts. */
-const leftToSoak = (title: string): void => test.skip(`${title} (soak)`, () => undefined);
+/** For the title of a script test. `npm run test:lab` runs it again, with every row and step. */
+export const GUARD = "(guards data)";
+
+/** Whether script tests have every row and step. */
+export const THOROUGH = SOAK || process.env["TEST_GUARDS"] === "1";
+
+/** The closing line does not count a skipped test with this in its title: lab/jestRun.ts. */
+const LEFT_TO_SOAK = "(soak)";
+const leftToSoak = (title: string): void => test.skip(`${title} ${LEFT_TO_SOAK}`, () => undefined);
 
 interface SoakTest {
   (title: string, run: jest.ProvidesCallback, timeoutMs?: number): void;
@@ -50,7 +57,7 @@ export function byName<T>(
   return rows.filter((row) => soak || names.includes(nameOf(row)));
 }
 
-/** Up to `count` of the rows, in order. In a soak run, all of them. */
+/** For kill points of the lab: up to `count` of the rows, in order. In a soak run, all. */
 export function sampled<T>(
   table: string,
   rows: readonly T[],
@@ -72,6 +79,11 @@ export function sampledSteps(
   return [1, ...sampled(table, steps.slice(1, -1), between, of), last];
 }
 
-/** Where a script in the sandbox is interrupted: up to eight steps, or two in a quick run. */
-export const killPoints = (table: string, last: number): number[] =>
-  abridged(table, sampledSteps(table, last, 6), 2);
+/** `count` of the rows at even distances, or all of them in a thorough run. */
+export function spread<T>(rows: readonly T[], count: number, thorough = THOROUGH): T[] {
+  const middles = stepsUpTo(count).map((part) => Math.floor(((part - 0.5) * rows.length) / count));
+  return rows.filter((_, index) => thorough || middles.includes(index));
+}
+
+/** Where a script in the sandbox is interrupted: `count` of the steps 1 to `last`, or all. */
+export const killPoints = (last: number, count = 2): number[] => spread(stepsUpTo(last), count);

@@ -1,3 +1,4 @@
+import { statSync } from "node:fs";
 import { entryOf, passedEntries } from "./soak/record.mjs";
 
 /**
@@ -9,13 +10,8 @@ const LONGEST = [
   ...["03-volumes", "15-operators", "10-crashes", "07-cost", "09-rollback"],
 ].map((name) => `lab/${name}`);
 
-/** Of the tests without a lab. */
-const OTHERS = [
-  ...["scripts/claims", "scripts/crash", "scripts/rename", "scripts/model", "grpc/hostile"],
-  ...["grpc/k0sNode", "grpc/heldAddresses", "kube/faults", "grpc/sharedHost", "scripts/silence"],
-  ...["gitSeed", "fluxLoss", "flux", "realGitea"].map((name) => `unit/provider/gitops/${name}`),
-  ...["unit/provider/cluster/disruption", "unit/components/gitops/gitOps"],
-];
+/** Of the other tests, those that start processes are the longest. */
+const FOLDERS = ["scripts", "kube", "grpc", "unit/provider", "unit/components"];
 
 /**
  * Those with a cluster are spread over the run: each controller has an API server, so two of these
@@ -38,13 +34,16 @@ const LONGEST_IN_SOAK = [
 const indexIn = (names, { path }) =>
   names.findIndex((name) => path.endsWith(`/tests/${name}.test.ts`));
 
-/** Those in `names` first, in that order. */
+/** Those in `names` first, in that order. Then by folder, and the large files first. */
 function ordered(tests, names) {
-  const rank = (test) => {
-    const index = indexIn(names, test);
-    return index === -1 ? names.length : index;
-  };
-  return [...tests].sort((a, b) => rank(a) - rank(b) || (a.path < b.path ? -1 : 1));
+  const orLast = (index) => (index === -1 ? Number.MAX_SAFE_INTEGER : index);
+  const rank = (test) => orLast(indexIn(names, test));
+  const folder = ({ path }) => orLast(FOLDERS.findIndex((one) => path.includes(`/tests/${one}/`)));
+  const size = ({ path }) => statSync(path).size;
+  return [...tests].sort(
+    (a, b) =>
+      rank(a) - rank(b) || folder(a) - folder(b) || size(b) - size(a) || (a.path < b.path ? -1 : 1),
+  );
 }
 
 /** Merges two lists so that both last until the end. */
@@ -58,23 +57,21 @@ export default class {
     if (process.env["TEST_SOAK"] === "1") {
       const passed = passedEntries();
       const open = tests.filter(({ path }) => !passed.has(entryOf(path)));
-      return ordered(open, [...LONGEST_IN_SOAK, "scripts/model", ...OTHERS]);
+      return ordered(open, LONGEST_IN_SOAK);
     }
     const isCluster = (test) => indexIn(CLUSTERS, test) !== -1;
     const others = tests.filter((test) => !isCluster(test));
-    return spread(
-      ordered(tests.filter(isCluster), CLUSTERS),
-      ordered(others, [...LONGEST, ...OTHERS]),
-    );
+    return spread(ordered(tests.filter(isCluster), CLUSTERS), ordered(others, LONGEST));
   }
 
-  /** Without a record of earlier runs, `--onlyFailures` and `--shard` select all tests. */
+  /** Without a record of earlier runs, `--onlyFailures` selects all tests. */
   allFailedTests(tests) {
     return tests;
   }
 
-  shard(tests) {
-    return tests;
+  /** Deals the files out, the longest first, so that the shards take about the same time. */
+  shard(tests, { shardIndex, shardCount }) {
+    return ordered(tests, LONGEST_IN_SOAK).filter((_, at) => at % shardCount === shardIndex - 1);
   }
 
   cacheResults() {}

@@ -28,7 +28,6 @@ jobs:
       - run: npm run build
       - name: Types, lint, unit tests
         run: |
-          sudo apt-get update && sudo apt-get install -y --no-install-recommends shellcheck
           npm run verify
           npm run test:unit
       # npm compares it with the repository of the workflow.

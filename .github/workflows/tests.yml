@@ -1,5 +1,5 @@
-# Types, lint, unit tests, the scripts in a sandbox, and the provider through gRPC. The scenarios of
-# the lab require a separate machine: .ci/run.
+# Types, lint, unit tests, the scripts in a sandbox, and the provider through gRPC. The lab requires
+# a machine that keeps its caches: .ci/run.
 name: tests
 
 on:
@@ -11,7 +11,7 @@ permissions:
   contents: read
 
 jobs:
-  quick:
+  test:
     runs-on: ubuntu-latest
     timeout-minutes: 20
     steps:
@@ -20,6 +20,5 @@ jobs:
         with:
           node-version: 22
           cache: npm
-      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends shellcheck
-      # Requires root: the tests mount small and read-only file systems.
-      - run: sudo env "PATH=$PATH" npm run test:quick
+      # As root, because Ubuntu restricts user namespaces: the tests that mount would be skipped.
+      - run: sudo env "PATH=$PATH" npm test

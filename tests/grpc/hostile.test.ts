@@ -5,7 +5,7 @@ import { join } from "node:path";
 import type { Writable } from "node:stream";
 import { Secret } from "../../provider/base/wire";
 import type { ValueMap } from "../../provider/base/wire";
-import { SELECTION, sampled } from "../selection";
+import { SELECTION, spread } from "../selection";
 import { configOf, volume } from "./inputs";
 import { ProviderProcess, SLACK_MS, failure } from "./providerProcess";
 import type { Failure } from "./providerProcess";
@@ -96,9 +96,7 @@ describe.each(["observe", "create", "update", "remove"])("%s, if the host", (cal
     ],
   ];
 
-  const some = (how: string): typeof stages => sampled(`hostile ${call} ${how}`, stages, 2);
-
-  test.each(some("stalls"))(`stalls before it %s (${SELECTION})`, async (_, set, doing) => {
+  test.each(spread(stages, 2))(`stalls before it %s (${SELECTION})`, async (_, set, doing) => {
     set("hold");
     const failed = await failsInTime(call);
     expect(failed.message).toContain("timed out while");
@@ -106,14 +104,17 @@ describe.each(["observe", "create", "update", "remove"])("%s, if the host", (cal
     await worksAgain();
   });
 
-  test.each(some("drops"))(`drops the link before it %s (${SELECTION})`, async (_, set, doing) => {
-    set("drop");
-    const { message } = await failsInTime(call);
-    expect(message).toMatch(doing);
-    // The other calls of the run share the error of an unreachable host for a minute.
-    if (message.includes("cannot be reached")) await provider.configure(config());
-    await worksAgain();
-  });
+  test.each(spread(stages, 3))(
+    `drops the link before it %s (${SELECTION})`,
+    async (_, set, doing) => {
+      set("drop");
+      const { message } = await failsInTime(call);
+      expect(message).toMatch(doing);
+      // The other calls of the run share the error of an unreachable host for a minute.
+      if (message.includes("cannot be reached")) await provider.configure(config());
+      await worksAgain();
+    },
+  );
 });
 
 describe.each<[string, (act: (exec: Exec) => void) => void]>([

@@ -7,7 +7,7 @@ import { script } from "../../provider/clients/ssh/script";
 import { installK0s } from "./fakeK0s";
 import { MACHINE, NONCE, Sandbox } from "./sandbox";
 import type { Ran } from "./sandbox";
-import { abridgedSteps } from "../sample";
+import { GUARD, killPoints } from "../selection";
 
 let box: Sandbox;
 beforeEach(() => {
@@ -65,10 +65,10 @@ describe("in a guest", () => {
     expect(filesWith("PLAINTEXT")).toEqual([]);
   });
 
-  test("killed at any step, it leaves no half of a backup under a name", () => {
+  test(`killed at any step, it leaves no half of a backup under a name ${GUARD}`, () => {
     const { steps } = backUp();
     expect(steps).toBeGreaterThan(5);
-    for (const killAt of abridgedSteps("backup", steps)) {
+    for (const killAt of killPoints(steps)) {
       fs.rmSync(box.path(...SHARE), { recursive: true });
       backUp(killAt);
       for (const name of namesIn(...SHARE).filter((one) => one.endsWith(".age"))) {
@@ -211,14 +211,14 @@ describe("in a guest", () => {
       expect(deleted()).toEqual([]);
     });
 
-    test("the next start ends that, if it was killed at any step", () => {
+    test(`the next start ends that, if it was killed at any step ${GUARD}`, () => {
       setAside();
       restore();
       fill();
       box.save();
       const { steps } = join();
       expect(steps).toBeGreaterThan(5);
-      for (const killAt of abridgedSteps("end of a restore", steps)) {
+      for (const killAt of killPoints(steps)) {
         box.restore();
         expect(join(killAt).killed).toBe(true);
         expect(join()).toMatchObject({ code: 0 });
@@ -342,11 +342,11 @@ describe("on a hypervisor", () => {
     expect(namesIn("elsewhere")).toEqual([nameOf(10)]);
   });
 
-  test("killed at any step, it loses no backup", () => {
+  test(`killed at any step, it loses no backup ${GUARD}`, () => {
     put(10, 11);
     box.save();
     const { steps } = collect(2);
-    for (const killAt of abridgedSteps("collect", steps)) {
+    for (const killAt of killPoints(steps)) {
       box.restore();
       collect(2, killAt);
       expect(collect(2)).toMatchObject({ code: 0 });

@@ -12,7 +12,7 @@ import {
   volume,
 } from "./operations";
 import { Sandbox } from "./sandbox";
-import { abridged } from "../sample";
+import { spread } from "../selection";
 
 let box: Sandbox;
 beforeEach(() => (box = new Sandbox()));
@@ -194,8 +194,8 @@ const HOSTILE: ((command: string) => string)[] = [
  */
 function expectNoneExecuted(name: string, parameters: Record<string, string>): (number | null)[] {
   const canary = box.path("canary");
-  const cases = Object.keys(parameters).flatMap((key) => HOSTILE.map((wrap) => ({ key, wrap })));
-  return abridged(name, cases, 6).map(({ key, wrap }) => {
+  const cases = HOSTILE.flatMap((wrap) => Object.keys(parameters).map((key) => ({ key, wrap })));
+  return spread(cases, 5).map(({ key, wrap }) => {
     box.restore();
     const { code } = box.run(name, { ...parameters, [key]: wrap(`: >${canary}`) });
     expect({ key, executed: existsSync(canary) }).toEqual({ key, executed: false });

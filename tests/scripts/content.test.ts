@@ -10,7 +10,10 @@ import { Sandbox } from "./sandbox";
 import type { Ran } from "./sandbox";
 import { startSandboxStack } from "./sandboxStack";
 import type { Stack } from "./stack";
-import { abridgedSteps } from "../sample";
+import { HAS_E2FSPROGS, testIf } from "../machine";
+import { GUARD, killPoints } from "../selection";
+
+const test = testIf(HAS_E2FSPROGS);
 
 const MIB = 1024 * 1024;
 let box: Sandbox;
@@ -73,11 +76,11 @@ describe("a truncated image is not grown", () => {
     expect(apply(16, raw)).toMatchObject({ code: 0 });
   });
 
-  test("an interrupted growth continues, and after a removal the volume may be smaller", () => {
+  test(`an interrupted growth continues; a removed volume may be smaller ${GUARD}`, () => {
     expect(apply(16)).toMatchObject({ code: 0 });
     const { steps } = apply(32);
     expect(fs.readFileSync(record, "utf8")).toContain(`"phase":"ready","bytes":${32 * MIB}}`);
-    for (const killAt of abridgedSteps("growth", steps)) {
+    for (const killAt of killPoints(steps)) {
       const more = { bytes: String((32 + killAt) * MIB), known: "yes" };
       box.run("volume-apply", volume(box, more), killAt);
       expect(box.run("volume-apply", volume(box, more))).toMatchObject({ code: 0 });

@@ -18,7 +18,7 @@ import {
 import { makeRecord, openRecord } from "../../provider/base/ownership";
 import { closure, host, ours, rename, storePath, system, urn, vm, volume } from "./operations";
 import { Sandbox } from "./sandbox";
-import { SELECTION, killPoints } from "../selection";
+import { GUARD, SELECTION, killPoints } from "../selection";
 
 type Step = [script: string, parameters: (box: Sandbox) => Record<string, string>];
 
@@ -256,9 +256,12 @@ const DECIDED_BEFORE = [
   "a system is booted once",
 ];
 
-const KILLED = `%s, killed at any point (${SELECTION})`;
+const ROWS = Object.entries(SCENARIOS).map(([name, scenario]) => {
+  const movesData = name.includes("volume") || scenario === renameVm;
+  return [movesData ? `${name} ${GUARD}` : name, name, scenario] as const;
+});
 
-test.each(Object.entries(SCENARIOS))(KILLED, (scenario, { before, run }) => {
+test.each(ROWS)(`%s, killed at any point (${SELECTION})`, (_, scenario, { before, run }) => {
   inSandbox((box) => {
     for (const step of before) whole(box, step);
     box.save();
@@ -270,7 +273,7 @@ test.each(Object.entries(SCENARIOS))(KILLED, (scenario, { before, run }) => {
       whole(box, run);
       expect(repeated(box)).toEqual([]);
     }
-    for (const killAt of killPoints(scenario, steps)) {
+    for (const killAt of killPoints(steps)) {
       box.restore();
       expect(perform(box, run, killAt)).toMatchObject({ killed: true, steps: killAt });
       whole(box, run);
@@ -294,7 +297,7 @@ test("the VMM receives a new disk size and a new memory target", () => {
 
 const AGAIN = "a volume is created again after its removal was killed at any point";
 
-describe(`${AGAIN} (${SELECTION})`, () => {
+describe(`${AGAIN} ${GUARD} (${SELECTION})`, () => {
   const withData = (box: Sandbox): string => {
     const path = box.path("microvms", "kc1", "var.img");
     whole(box, applyVolume);
@@ -312,7 +315,7 @@ describe(`${AGAIN} (${SELECTION})`, () => {
       const path = withData(box);
       const { run } = removeVolume(how);
       const steps = whole(box, run);
-      for (const killAt of killPoints(`${AGAIN}: ${how}`, steps)) {
+      for (const killAt of killPoints(steps)) {
         box.restore();
         perform(box, run, killAt);
         // The removal finished, so the volume is a new one.

@@ -11,7 +11,8 @@ import { installK0s } from "./fakeK0s";
 import { closure, host, storePath, system, urn, vm, volume } from "./operations";
 import { Sandbox } from "./sandbox";
 import type { Ran } from "./sandbox";
-import { abridged } from "../sample";
+import { CAN_MOUNT, HAS_E2FSPROGS, testIf } from "../machine";
+import { GUARD, THOROUGH, byName } from "../selection";
 
 type Step = [script: string, parameters: (box: Sandbox) => Record<string, string>];
 
@@ -52,7 +53,14 @@ const SCENARIOS: Record<string, Scenario> = {
   "a system is confirmed": { before: [step("switch")], run: step("confirm") },
   "a host is claimed": { before: [], run: ["host-claim", host] },
 };
-const EACH = abridged("full disks", Object.entries(SCENARIOS), 3);
+const EACH = byName(
+  Object.entries(SCENARIOS),
+  ([name]) => name,
+  ["a volume grows", "a VM gets another runner"],
+  THOROUGH,
+).map(
+  ([name, scenario]) => [name.includes("volume") ? `${name} ${GUARD}` : name, scenario] as const,
+);
 
 const onSmallDisk = <T>(
   { before, run }: Scenario,
@@ -116,7 +124,11 @@ const BLOCKS = [512, 16, 3, 1, 0];
 const INODES = [4, 2, 1, 0];
 
 describe.each(EACH)("%s", (_, scenario) => {
-  const expected = undisturbed(scenario);
+  const test = testIf(CAN_MOUNT && HAS_E2FSPROGS);
+  let expected: ReturnType<typeof undisturbed>;
+  beforeAll(() => {
+    expected = undisturbed(scenario);
+  });
 
   test.each([
     ["blocks", BLOCKS],

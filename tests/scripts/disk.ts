@@ -1,4 +1,4 @@
-/** A small disk for a sandbox: a tmpfs that can be filled up and made read-only. Requires root. */
+/** A small disk for a sandbox: a tmpfs that can be filled up and made read-only. */
 import { execFileSync } from "node:child_process";
 import * as fs from "node:fs";
 import { join } from "node:path";
@@ -65,7 +65,8 @@ export class SmallDisk {
   }
 
   mount(how: "ro" | "rw"): void {
-    execFileSync("mount", ["-o", `remount,${how}`, this.directory]);
+    // Without `bind`, mount repeats the option uid, which is not valid in a user namespace.
+    execFileSync("mount", ["-o", `remount,bind,${how}`, this.directory]);
   }
 
   remove(): void {

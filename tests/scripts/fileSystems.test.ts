@@ -10,7 +10,10 @@ import { DataDisk, SmallDisk } from "./disk";
 import { volume } from "./operations";
 import { Sandbox } from "./sandbox";
 import type { Ran } from "./sandbox";
-import { abridgedSteps } from "../sample";
+import { CAN_MOUNT, HAS_E2FSPROGS, testIf } from "../machine";
+import { GUARD, killPoints } from "../selection";
+
+const test = testIf(CAN_MOUNT && HAS_E2FSPROGS);
 
 const MIB = 1024 * 1024;
 const IMAGE_MIB = 8;
@@ -110,10 +113,10 @@ describe("a volume that is moved to the trash from another file system", () => {
     return ran.steps;
   }
 
-  test("and is killed before any step, is completely moved by the next run", () => {
+  test(`and is killed before any step, is completely moved by the next run ${GUARD}`, () => {
     const all = steps();
     expect(all).toBeGreaterThan(5);
-    for (const [index, killAt] of abridgedSteps("to the trash", all).entries()) {
+    for (const [index, killAt] of killPoints(all).entries()) {
       if (index > 0) end();
       const hash = made();
       const before = inode();
@@ -123,9 +126,9 @@ describe("a volume that is moved to the trash from another file system", () => {
     }
   });
 
-  test("and is killed before any step, is intact if the site wants it again", () => {
+  test(`and is killed before any step, is intact if the site wants it again ${GUARD}`, () => {
     const all = steps();
-    for (const [index, killAt] of abridgedSteps("wanted again", all).entries()) {
+    for (const [index, killAt] of killPoints(all).entries()) {
       if (index > 0) end();
       const hash = made();
       expect(toTrash(killAt)).toMatchObject({ killed: true });

@@ -5,7 +5,7 @@ import { replace } from "./background";
 import { guestSwitch, guestSystem } from "./operations";
 import { MACHINE, NONCE, Sandbox } from "./sandbox";
 import type { Ran } from "./sandbox";
-import { abridgedSteps } from "../sample";
+import { killPoints } from "../selection";
 
 const ROLLBACK = "pulumi-microvm-guest-rollback";
 const UNCONFIRMED = "pulumi-microvm-guest-unconfirmed";
@@ -194,7 +194,7 @@ test("after a kill at any step, the next run finishes the switch, and a timer is
   box.save();
   const steps = switchTo(toplevel).steps;
   expect(steps).toBeGreaterThan(10);
-  for (const killAt of abridgedSteps("live switch", steps)) {
+  for (const killAt of killPoints(steps)) {
     box.restore();
     expect({ killAt, ...switchTo(toplevel, {}, killAt) }).toMatchObject({ killAt, killed: true });
     const left = current();

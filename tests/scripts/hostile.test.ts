@@ -111,13 +111,13 @@ const CASES = Object.entries(OPERATIONS).flatMap(([operation, steps]) =>
 
 const AT_ANY_POINT = `%s while %s becomes a link, at any point (${SELECTION})`;
 
-test.each(CASES)(AT_ANY_POINT, (operation, name, { before, run }, text) => {
+test.each(CASES)(AT_ANY_POINT, (_operation, _name, { before, run }, text) => {
   const box = prepared(before);
   try {
     const untouched = outside(box);
     box.save();
     const { steps } = perform(box, run);
-    for (const point of killPoints(`${operation}: ${name}`, steps)) {
+    for (const point of killPoints(steps)) {
       box.restore();
       box.write("attack", `[ "$count" != ${point} ] || ${attack(text)}`);
       const ran = perform(box, run);

@@ -3,9 +3,12 @@ import { spawn, spawnSync } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import * as fs from "node:fs";
+import { CAN_MOUNT, testIf } from "../machine";
 import { installK0s } from "./fakeK0s";
 import { Sandbox } from "./sandbox";
 import type { Ran } from "./sandbox";
+
+const test = testIf(CAN_MOUNT);
 
 const IDLE = "while :; do sleep 0.1; done";
 const VOLUME = "data/kubelet/pods/volume";

@@ -9,7 +9,8 @@ import type { K0sFacts } from "../../provider/clients/host/facts/k0sFacts";
 import { CA, CA_FINGERPRINT, EXPIRED, installK0s } from "./fakeK0s";
 import { NONCE, Sandbox } from "./sandbox";
 import type { Ran } from "./sandbox";
-import { abridgedSteps } from "../sample";
+import { CAN_MOUNT, testIf } from "../machine";
+import { GUARD, killPoints } from "../selection";
 
 let box: Sandbox;
 beforeEach(() => {
@@ -262,10 +263,10 @@ describe("founding", () => {
     expect(read("run/k0s-found")).toBeUndefined();
   });
 
-  test("ends right after it was killed at any step, and founds one cluster", () => {
+  test(`ends right after it was killed at any step, and founds one cluster ${GUARD}`, () => {
     box.save();
     const { steps } = found();
-    for (const killAt of abridgedSteps("founding", steps)) {
+    for (const killAt of killPoints(steps)) {
       box.restore();
       expect(found({}, killAt).killed).toBe(true);
       expect(found()).toMatchObject({ code: 0 });
@@ -422,7 +423,7 @@ describe("stopping", () => {
     expect(read(`data/${left}/pulumi-microvm/cluster.json`)).toBe(RECORD);
   });
 
-  test("a mount below the data is named, and nothing is moved", () => {
+  testIf(CAN_MOUNT)("a mount below the data is named, and nothing is moved", () => {
     fs.mkdirSync(box.path("data/kubelet/pod"), { recursive: true });
     spawnSync("mount", ["-t", "tmpfs", "none", box.path("data/kubelet/pod")]);
     try {
@@ -434,10 +435,10 @@ describe("stopping", () => {
     }
   });
 
-  test("setting aside continues after a kill at any step", () => {
+  test(`setting aside continues after a kill at any step ${GUARD}`, () => {
     box.save();
     const { steps } = box.run("k0s-set-aside", { reason: "r", only: "" });
-    for (const killAt of abridgedSteps("setting aside", steps)) {
+    for (const killAt of killPoints(steps)) {
       box.restore();
       box.run("k0s-set-aside", { reason: "r", only: "" }, killAt);
       expect(box.run("k0s-set-aside", { reason: "r", only: "" })).toMatchObject({ code: 0 });

@@ -9,14 +9,13 @@ import { Command } from "../lab/modelCommand";
 import { storePath } from "./operations";
 import { World, programOf } from "./world";
 import type { DeletePolicy, Site } from "./world";
-import { QUICK, abridged } from "../sample";
-import { SELECTION, SOAK, sampled } from "../selection";
+import { SELECTION, SOAK, byName, spread } from "../selection";
 
 /**
  * A number, not a time: a time limit of fast-check ends the test during a sequence, while the host
  * and its processes continue, and jest cannot exit.
  */
-const ROWS = SOAK ? 40 : QUICK ? 1 : 3;
+const ROWS = SOAK ? 40 : 1;
 const MOST_COMMANDS = SOAK ? 24 : 12;
 jest.setTimeout(SOAK ? 7_200_000 : 600_000);
 
@@ -141,28 +140,27 @@ const commands = [
   ),
 ];
 
-const SOME_DRIFTS = sampled("drifts", ["without drift", ...Object.keys(DRIFTS)], 4);
+const SOME_DRIFTS = byName(["without drift", ...Object.keys(DRIFTS)], String, [
+  "a volume's record is gone",
+]);
 
-test.each(abridged("drifts", SOME_DRIFTS, 1))(
-  `a destroy and another up: %s (${SELECTION})`,
-  async (name) => {
-    const world = new World();
-    await world.start();
-    try {
-      const { site } = world;
-      DRIFTS[name]?.(world);
-      await world.destroy();
-      await world.expectConverged();
-      await world.check();
-      await world.up(site);
-      await world.check();
-    } finally {
-      await world.stop();
-    }
-  },
-);
+test.each(SOME_DRIFTS)(`a destroy and another up: %s (${SELECTION})`, async (name) => {
+  const world = new World();
+  await world.start();
+  try {
+    const { site } = world;
+    DRIFTS[name]?.(world);
+    await world.destroy();
+    await world.expectConverged();
+    await world.check();
+    await world.up(site);
+    await world.check();
+  } finally {
+    await world.stop();
+  }
+});
 
-test.each(sampled("lost answers", [0, 1, 2], 1))(
+test.each(spread([0, 1, 2], 1))(
   "operation %i does not run again if its answer is lost",
   async (pass) => {
     const world = new World();
@@ -183,8 +181,6 @@ test("any sequence of commands", async () => {
     // Without `max`, most sequences are short and commands rarely affect each other.
     fc.asyncProperty(fc.commands(commands, { maxCommands: MOST_COMMANDS, size: "max" }), runRow),
     {
-      // Each run has the same sequences, unless MODEL_SEED is set. A soak run sets it.
-      seed: Number(process.env["MODEL_SEED"] ?? 20261125),
       numRuns: ROWS,
       endOnFailure: true,
       verbose: true,

@@ -10,7 +10,7 @@ import { startSandboxHost } from "./sandboxHost";
 import type { SandboxHost } from "./sandboxHost";
 import { Stack } from "./stack";
 import type { Program } from "./stack";
-import { abridged } from "../sample";
+import { GUARD, spread } from "../selection";
 
 const CHECKS = ["kvm", "libvirtd", "bridge", "units", "nix", "clock", "memory", "disk"];
 const checks = Object.fromEntries(CHECKS.map((check) => [check, "off"]));
@@ -178,8 +178,8 @@ describe("a VM with two volumes", () => {
     await expectRenamed(back);
   });
 
-  test.each(abridged("rename", [5, 8, 14, 20, 26], 1))(
-    "is renamed by the next up if the rename is killed at step %i",
+  test.each(spread([5, 8, 14, 20, 26], 1))(
+    `is renamed by the next up if the rename is killed at step %i ${GUARD}`,
     async (killAt) => {
       aliasVm("kc1", "kc9");
       // After the update of its closure.

@@ -8,7 +8,7 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { encodeParameters, script } from "../../provider/clients/ssh/script";
-import { COUNTED, E2FSPROGS, REAL, STUBS, UNCOUNTED } from "./stubs";
+import { COUNTED, REAL, STUBS, UNCOUNTED, e2fsprogs } from "./stubs";
 
 export const MACHINE = "0123456789abcdef0123456789abcdef";
 export const NONCE = "n0nce";
@@ -64,9 +64,9 @@ export class Sandbox {
     fs.writeFileSync(this.path("process", "cgroup"), "0::/system.slice/microvm@kc1.service\n");
     fs.writeFileSync(this.path("machine-id"), `${MACHINE}\n`);
     for (const name of ["journal", "mounts", "cpuinfo"]) fs.writeFileSync(this.path(name), "");
-    const e2fsprogs = realFileSystems ? E2FSPROGS : {};
+    const fileSystems = realFileSystems ? e2fsprogs() : {};
     for (const [name, text] of REAL) this.stub(name, COUNTED + text);
-    for (const [name, text] of Object.entries({ ...STUBS, ...e2fsprogs })) {
+    for (const [name, text] of Object.entries({ ...STUBS, ...fileSystems })) {
       this.stub(name, `${COUNTED}PATH=$REAL_PATH\n${text}`);
     }
     for (const [name, text] of Object.entries(UNCOUNTED)) this.stub(name, text);

@@ -43,7 +43,8 @@ export const REAL = real([
 ]);
 
 /** Replacements for the stubs of the same names. */
-export const E2FSPROGS = Object.fromEntries(real(["mkfs.ext4", "e2fsck", "e2label", "resize2fs"]));
+export const e2fsprogs = (): Record<string, string> =>
+  Object.fromEntries(real(["mkfs.ext4", "e2fsck", "e2label", "resize2fs"]));
 
 export const STUBS: Record<string, string> = {
   logger: `# The journal: writes the text to a file, without tag and time.

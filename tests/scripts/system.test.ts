@@ -27,14 +27,14 @@ const armed = (): boolean =>
   );
 
 /** Runs the switch, kills it before one of its steps each time, and checks the result. */
-function killedAnywhere(test: string, look: (killAt: number) => void): void {
+function killedAnywhere(look: (killAt: number) => void): void {
   system(box);
   box.save();
   const { code, steps } = box.run("system-switch", system(box));
   expect(code).toBe(0);
   expect(steps).toBeGreaterThan(8);
-  // Each sample needs a step after the switch.
-  for (const killAt of new Set([...killPoints(test, steps), steps])) {
+  // At least one step must come after the switch.
+  for (const killAt of new Set([...killPoints(steps), steps])) {
     box.restore();
     expect(box.run("system-switch", system(box), killAt)).toMatchObject({ killed: true });
     look(killAt);
@@ -43,7 +43,7 @@ function killedAnywhere(test: string, look: (killAt: number) => void): void {
 
 test(`no other system runs without a timer for the rollback (${SELECTION})`, () => {
   let switched = 0;
-  killedAnywhere("timer", (killAt) => {
+  killedAnywhere((killAt) => {
     if (box.running().current === "a") return;
     switched += 1;
     expect({ killAt, armed: armed() }).toEqual({ killAt, armed: true });
@@ -52,14 +52,14 @@ test(`no other system runs without a timer for the rollback (${SELECTION})`, () 
 });
 
 test(`after a kill at any step, the timer restores the previous system (${SELECTION})`, () => {
-  killedAnywhere("roll back", (killAt) => {
+  killedAnywhere((killAt) => {
     expect(box.run("system-switch", system(box, ROLL_BACK)).code).toBe(0);
     expect({ killAt, ...box.running() }).toEqual({ killAt, current: "a", phase: "none" });
   });
 });
 
 test(`after a kill at any step, the next run switches again (${SELECTION})`, () => {
-  killedAnywhere("next run", (killAt) => {
+  killedAnywhere((killAt) => {
     expect(box.run("system-switch", system(box)).code).toBe(0);
     expect({ killAt, ...box.running() }).toEqual({ killAt, current: "b", phase: "switching" });
   });
@@ -73,7 +73,7 @@ test(`a system that waits for a login is not switched again; its timer runs (${S
   box.save();
   const { steps } = box.run("system-switch", system(box));
   expect(steps).toBeGreaterThan(2);
-  for (const killAt of killPoints("waits for a login", steps)) {
+  for (const killAt of killPoints(steps)) {
     box.restore();
     expect(box.run("system-switch", system(box), killAt).killed).toBe(true);
     expect(armed()).toBe(true);
@@ -117,7 +117,7 @@ test(`a rollback that is killed at any step is finished by the next one (${SELEC
   box.save();
   const { steps } = box.run("system-switch", system(box, ROLL_BACK));
   expect(steps).toBeGreaterThan(3);
-  for (const killAt of killPoints("the way back", steps)) {
+  for (const killAt of killPoints(steps)) {
     box.restore();
     expect(box.run("system-switch", system(box, ROLL_BACK), killAt).killed).toBe(true);
     expect(box.run("system-switch", system(box, ROLL_BACK)).code).toBe(0);

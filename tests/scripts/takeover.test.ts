@@ -6,7 +6,7 @@ import { Sandbox } from "./sandbox";
 import type { SandboxHost } from "./sandboxHost";
 import { startSandboxStack } from "./sandboxStack";
 import type { Program, Stack } from "./stack";
-import { abridged } from "../sample";
+import { GUARD, spread } from "../selection";
 
 const IMAGE = "/var/lib/microvms/kc1/var.img";
 let box: Sandbox;
@@ -78,9 +78,9 @@ test("an image that is taken over can grow in the same up", async () => {
   expect(hasRecord("var")).toBe(false);
 });
 
-const KILL_POINTS = abridged("takeover", [8, 11, 14, 17], 1);
+const KILL_POINTS = spread([8, 11, 14, 17], 1);
 
-test.each(KILL_POINTS)("killed at step %i, the next up finishes it", async (killAt) => {
+test.each(KILL_POINTS)(`killed at step %i, the next up finishes it ${GUARD}`, async (killAt) => {
   Object.assign(host, { pass: 0, killAt });
   await expect(stack.up(program("data"))).rejects.toThrow();
   await stack.up(program("data"));

@@ -5,10 +5,13 @@
 import { spawn } from "node:child_process";
 import * as fs from "node:fs";
 import { encodeParameters, script } from "../../provider/clients/ssh/script";
+import { CAN_MOUNT, testIf } from "../machine";
 import { sent, startUnitsApart } from "./background";
 import type { Sent } from "./background";
 import { vm } from "./operations";
 import { MACHINE, NONCE, Sandbox } from "./sandbox";
+
+const test = testIf(CAN_MOUNT);
 
 const SECONDS = 3;
 

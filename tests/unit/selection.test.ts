@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
-import { abridged, stepsUpTo } from "../sample";
-import { byName, sampled, sampledSteps, soakOnly } from "../selection";
+import { stepsUpTo } from "../sample";
+import { byName, sampled, sampledSteps, soakOnly, spread } from "../selection";
 import type { Selection } from "../selection";
 
 const soak: Selection = { soak: true, seed: "1" };
@@ -12,9 +12,15 @@ test("a soak run has every row and every step", () => {
   expect(sampledSteps("a create", 9, 1, soak)).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9]);
 });
 
-test("only a quick run abridges a table", () => {
-  expect(abridged("cuts", stepsUpTo(5), 2, false)).toEqual([1, 2, 3, 4, 5]);
-  expect(abridged("cuts", stepsUpTo(5), 2, true)).toHaveLength(2);
+test("rows at even distances need no seed", () => {
+  expect(spread(stepsUpTo(20), 2, false)).toEqual([6, 16]);
+  expect(spread(ROWS, 1, false)).toEqual(["c"]);
+  expect(spread(ROWS, 9, false)).toEqual(ROWS);
+  expect(spread(ROWS, 1, true)).toEqual(ROWS);
+});
+
+test("property tests have a seed that does not depend on the time", () => {
+  expect(fc.sample(fc.nat())).toEqual(fc.sample(fc.nat()));
 });
 
 test("a small table has every row", () => {

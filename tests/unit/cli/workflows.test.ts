@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { parse } from "yaml";
 import { z } from "zod";
 import { checkout } from "../../../lab/paths";
-import { SOAK } from "../../selection";
+import { soakTest } from "../../selection";
 import { parseCommandLine } from "./commandLine";
 
 const TEMPLATE = join(checkout, "templates", "site");
@@ -155,7 +155,7 @@ describe("our own workflows", () => {
   const ownText = (name: string): string =>
     readFileSync(join(checkout, ".github", "workflows", name), "utf8");
 
-  test.each(["release.yml", "tests.yml"])("%s uses the same actions", (name) => {
+  test.each(["release.yml", "soak.yml", "tests.yml"])("%s uses the same actions", (name) => {
     const used = [...ownText(name).matchAll(/uses: (\S+)/g)].map(([, action]) => action);
     expect(used.length).toBeGreaterThan(0);
     expect(ACTIONS).toEqual(expect.arrayContaining(used));
@@ -190,7 +190,7 @@ test("destroy runs by hand only", () => {
 });
 
 // Built from its Go module: minutes on a machine that has nothing of it.
-(SOAK ? test : test.skip)(
+soakTest(
   "actionlint finds nothing",
   () => {
     const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-actionlint-"));

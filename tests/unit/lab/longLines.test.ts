@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { z } from "zod";
 import { longLines } from "../../../lab/longLines";
 import { checkout } from "../../../lab/paths";
-import { verify } from "../../../lab/verify";
+import { verifySource } from "../../../lab/verify";
 
 test("a line over 100 columns is found, with any content", () => {
   const text = [`# ${"a".repeat(98)}`, `# ${"a".repeat(99)}`, "é".repeat(100), "é".repeat(101)];
@@ -29,7 +29,7 @@ describe("verify", () => {
   beforeEach(() => {
     root = mkdtempSync(join(tmpdir(), "pulumi-microvm-verify-"));
     mkdirSync(join(root, "programs"));
-    for (const program of ["tsc", "eslint", "prettier", "shellcheck", "nix-instantiate"]) {
+    for (const program of ["eslint", "prettier", "shellcheck"]) {
       writeFileSync(join(root, "programs", program), "#!/bin/sh\n", { mode: 0o755 });
     }
     process.env["PATH"] = `${join(root, "programs")}:${path ?? ""}`;
@@ -46,9 +46,15 @@ describe("verify", () => {
     ["program", "#!/bin/sh\n"],
   ])("fails if %s has a line over 100 columns", async (file, head) => {
     writeFileSync(join(root, file), `${head}# ${"a".repeat(98)}\n`);
-    expect(await verify(root)).toBe(0);
+    expect(await verifySource(root)).toMatchObject({ failed: 0, code: 0 });
     writeFileSync(join(root, file), `${head}# ${"a".repeat(99)}\n`);
-    expect(await verify(root)).toBe(1);
+    expect(await verifySource(root)).toMatchObject({ failed: 1, code: 1 });
+  });
+
+  test("counts a program that is not installed as skipped", async () => {
+    rmSync(join(root, "programs", "shellcheck"));
+    process.env["PATH"] = join(root, "programs");
+    expect(await verifySource(root)).toMatchObject({ failed: 0, skipped: 1, code: 0 });
   });
 });
 

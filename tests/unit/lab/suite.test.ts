@@ -1,8 +1,9 @@
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { combined, resultsIn, unstable } from "../../../lab/jestRun";
 import type { Result, Run } from "../../../lab/jestRun";
+import { checkout } from "../../../lab/paths";
 import { passedIn } from "../../../lab/soakRecord";
 import { contractCounts, summary } from "../../../lab/suite";
 
@@ -18,15 +19,47 @@ test("the last line contains the sum of all parts", () => {
     { passed: 120, failed: 0, code: 0 },
     { passed: 3, failed: 0, code: 0 },
   ];
-  expect(summary(results)).toEqual({ good: true, line: "123 passed, 0 failed" });
+  expect(summary(results)).toEqual({ good: true, lines: ["123 passed, 0 failed"] });
+});
+
+test("the closing lines name what ran twice, and count what was skipped", () => {
+  const repeated = ["tests/lab/13.test.ts"];
+  const { good, lines } = summary([
+    verified,
+    { passed: 3, failed: 0, skipped: 4, repeated, code: 0 },
+  ]);
+  expect(good).toBe(true);
+  expect(lines).toEqual([
+    expect.stringContaining("lab/13.test.ts"),
+    "3 passed, 0 failed, 4 skipped",
+  ]);
+});
+
+test("a test that is left to the soak run does not count as skipped", () => {
+  const assertionResults = ["mounts", "long (soak) row"].map((fullName) => ({
+    fullName,
+    status: "pending",
+  }));
+  const sums = { numPassedTests: 0, numFailedTests: 0, numRuntimeErrorTestSuites: 0 };
+  const testResults = [{ name: "a.test.ts", status: "skipped", assertionResults }];
+  writeFileSync(report, JSON.stringify({ ...sums, testResults }));
+  expect(resultsIn(report).skipped).toBe(1);
+});
+
+test("the sequencer names only files that exist", () => {
+  const text = readFileSync(join(checkout, "tests", "sequencer.mjs"), "utf8");
+  const names = text.match(/(?<=")\d\d-[\w-]+(?=")/g) ?? [];
+  expect(names.length).toBeGreaterThan(10);
+  const exists = (name: string): boolean => existsSync(join(checkout, `tests/lab/${name}.test.ts`));
+  expect(names.filter((name) => !exists(name))).toEqual([]);
 });
 
 test.each<[string, Result]>([
   ["a test failed", { passed: 5, failed: 2, code: 1 }],
   ["a command failed", { passed: 5, failed: 0, code: 1 }],
 ])("the suite fails if %s", (_, result) => {
-  const { good, line } = summary([verified, result]);
-  expect({ good, line }).toEqual({ good: false, line: `5 passed, ${result.failed} failed` });
+  const lines = [`5 passed, ${result.failed} failed`];
+  expect(summary([verified, result])).toEqual({ good: false, lines });
 });
 
 test("a test file that does not load counts as a failure", () => {
@@ -34,7 +67,7 @@ test("a test file that does not load counts as a failure", () => {
     report,
     JSON.stringify({ numPassedTests: 4, numFailedTests: 1, numRuntimeErrorTestSuites: 2 }),
   );
-  expect(resultsIn(report)).toEqual({ passed: 4, failed: 3, files: [] });
+  expect(resultsIn(report)).toEqual({ passed: 4, failed: 3, skipped: 0, files: [] });
 });
 
 test("a soak run counts the files of earlier runs", () => {
@@ -60,14 +93,14 @@ describe("files that failed run once more", () => {
 
   test("their results replace those of the first run", () => {
     const second: Run = { passed: 10, failed: 0, code: 0, files: [] };
-    expect(combined(first, second)).toEqual({ passed: 102, failed: 0, code: 0 });
+    expect(combined(first, second)).toMatchObject({ passed: 102, failed: 0, repeated: [path] });
     expect(unstable(first, second)).toEqual([`${path}: reboots`, `${path}: goes back`]);
   });
 
   test("a test that fails again has failed", () => {
     const files = [{ path, passed: 9, failed: ["reboots"] }];
     const second: Run = { passed: 9, failed: 1, code: 1, files };
-    expect(combined(first, second)).toEqual({ passed: 101, failed: 1, code: 1 });
+    expect(combined(first, second)).toMatchObject({ passed: 101, failed: 1, code: 1 });
     expect(unstable(first, second)).toEqual([`${path}: goes back`]);
   });
 

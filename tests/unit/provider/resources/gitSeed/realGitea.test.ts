@@ -1,15 +1,15 @@
 /**
- * GitSeed against the real Gitea, if the lab has built it on this machine. A soak run waits for
- * the build. lab/contract/gitea compares the stand-ins with it.
+ * GitSeed against the real Gitea, in a soak run, which waits for the build. lab/contract/gitea
+ * compares the stand-ins with it.
  */
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { GiteaProgram } from "../../../../../lab/gitea/program";
 import { addOnDirectory, ensureAddOn } from "../../../../../lab/kubernetes/ensure";
 import { gitSeed } from "../../../../../provider/resources/gitSeed";
 import type { Inputs, State } from "../../../../../contract/resources/gitSeed";
-import { SOAK } from "../../../../selection";
+import { soakDescribe } from "../../../../selection";
 import {
   ClusterStandIn,
   PASSWORD,
@@ -19,11 +19,10 @@ import {
 } from "../../clients/git/gitServers";
 
 const built = addOnDirectory("gitea");
-const withGitea = SOAK || existsSync(built) ? describe : describe.skip;
 /** The build has a low priority, and waits for the lab's other builds. */
 const BUILD_TIMEOUT_MS = 7_200_000;
 
-withGitea("the real Gitea", () => {
+soakDescribe("the real Gitea", () => {
   let directory: string;
   let gitea: GiteaProgram;
   let cluster: ClusterStandIn;

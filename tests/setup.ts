@@ -1,0 +1,9 @@
+/** Runs before each test file. Property tests have a fixed seed; a soak run sets MODEL_SEED. */
+import type * as FastCheck from "fast-check";
+
+// A factory, so that only the files with property tests load the library.
+jest.mock("fast-check", () => {
+  const fc = jest.requireActual<typeof FastCheck>("fast-check");
+  fc.configureGlobal({ seed: Number(process.env["MODEL_SEED"] ?? 20261125) });
+  return fc;
+});
