@@ -9,6 +9,8 @@ export interface Limits {
   signal: AbortSignal;
 }
 
+export const DAY_MS = 24 * 3600 * 1000;
+
 /** The longest delay of setTimeout. */
 const MAX_DELAY_MS = 2 ** 31 - 1;
 

@@ -13,7 +13,6 @@ import {
   refuseIfClosed,
 } from "./closedHosts";
 import { ReportedElsewhere } from "../clients/host/failures";
-import { reported, reporting } from "./reporting";
 import type {
   BoundResource,
   Change,
@@ -266,4 +265,28 @@ class Lifecycle<I extends object, S extends object> implements BoundResource {
     const properties = values.outputs(inputs, found.state);
     return { id: resource.id(found.inputs), inputs, properties };
   }
+}
+
+/** The work of a call. Its failure is reported. */
+async function reporting<T>(
+  context: Context,
+  inputs: ValueMap,
+  work: () => Promise<T>,
+): Promise<T> {
+  try {
+    return await work();
+  } catch (error) {
+    throw reported(context, inputs, error);
+  }
+}
+
+/** The error as the engine shows it. The notice has it in full, with its cause. */
+function reported(context: Context, { host }: ValueMap, error: unknown): unknown {
+  if (error instanceof ProviderError) {
+    const { reason: cause, what, remedy, place } = error;
+    const name = place ?? (typeof host === "string" ? host : "");
+    const notice = { kind: "failure", urn: context.urn, host: name, cause, what } as const;
+    context.log.notice({ ...notice, ...(remedy !== undefined && { remedy }) });
+  }
+  return context.pool.failures.shorten(context.urn, error);
 }

@@ -8,6 +8,8 @@ import { z } from "zod";
 import { chartName, isOneVersion } from "../../../contract/gitops";
 import type { SeedChart, SeedRelease } from "../../../contract/gitops";
 import type { KubeObject } from "../kube/objectClient";
+import { isMap } from "../../../contract/json";
+import type { JsonMap } from "../../../contract/json";
 
 const GZIP_MAGIC = Buffer.from([0x1f, 0x8b, 0x08]);
 
@@ -139,4 +141,20 @@ export function isRange({ kind, version }: SeedChart): boolean {
  */
 export function plainVersion(version: string): string {
   return version.replace(/^v/, "").replace(/\+.*$/, "");
+}
+
+export function parseValues(json: string): JsonMap {
+  const values: unknown = JSON.parse(json);
+  return isMap(values) ? values : {};
+}
+
+/** The part of `from` that has the same keys as `shape`. */
+export function sameKeys(from: JsonMap, shape: JsonMap): JsonMap {
+  const entries = Object.entries(from).filter(([key]) => Object.hasOwn(shape, key));
+  return Object.fromEntries(
+    entries.map(([key, value]) => {
+      const inner = shape[key];
+      return [key, isMap(value) && isMap(inner) ? sameKeys(value, inner) : value];
+    }),
+  );
 }

@@ -9,17 +9,16 @@ import { callFor } from "../host/operation";
 import type { Call } from "../host/operation";
 import type { Closed } from "../../base/configSchema";
 import { Shared } from "../../base/shared";
-import { Wait } from "../../base/wait";
+import { Wait, within } from "../../base/wait";
 import type { Limits } from "../../base/wait";
-import { answeringOf } from "./answering";
 import { hostNameOf } from "../../base/clusterConfig";
 import type { ClusterConfig } from "../../base/clusterConfig";
 import type { ClusterMember } from "../../../contract/resources/config";
-import { findIdentity } from "./identity";
+import { findIdentity, survivorOf } from "./identity";
 import type { FoundIdentity, KnownCluster } from "./identity";
-import type { ClusterGuest, Identity } from "./k0sGuest";
+import type { ClusterGuest } from "./k0sGuest";
 import { ApiConnection } from "../kube/connection";
-import type { ApiAnswer, ApiRequest, Endpoint } from "../kube/connection";
+import type { ApiAnswer, ApiRequest, Endpoint, Identity } from "../kube/connection";
 import { KubeClient } from "../kube/client";
 import type { KubeApi } from "../kube/client";
 import { Controllers } from "../kube/controllers";
@@ -31,7 +30,6 @@ import type { EtcdMember } from "../kube/objects";
 import { membersOf } from "./observed";
 import type { Observed } from "./observed";
 import type { ObservedMember } from "./members";
-import { survivorOf } from "./survivor";
 
 const LOOK_MS = 120_000;
 /** Callers that wait for a change accept observations of at most this age. */
@@ -244,5 +242,23 @@ export class ClusterAccess {
       .map(({ name, peerAddress: address }) => {
         return new ApiConnection(this.endpointOf(name, { host, address }), identity);
       });
+  }
+}
+
+const READY_SECONDS = 10;
+
+/** Which controllers have an API that answers. */
+async function answeringOf(connections: readonly ApiConnection[], call: Limits): Promise<string[]> {
+  const names = await Promise.all(connections.map((one) => answers(one, call)));
+  return names.flat();
+}
+
+async function answers(connection: ApiConnection, call: Limits): Promise<string[]> {
+  try {
+    const request = { method: "GET", path: "/readyz", headers: {} };
+    const { status } = await connection.request(within(call, READY_SECONDS), request);
+    return status === 200 ? [connection.endpoint.name] : [];
+  } catch {
+    return [];
   }
 }

@@ -12,16 +12,9 @@ import type { Parameters } from "../ssh/script";
 import { makeRecord } from "../../base/ownership";
 import { dummyToken, parseJoinToken } from "./joinToken";
 import type { TokenRole } from "./joinToken";
+import type { Identity } from "../kube/connection";
 
 export type { K0sFacts } from "../host/facts/k0sFacts";
-
-/** A client certificate with all rights, in PEM. Secret: it is kept only in memory. */
-export interface Identity {
-  ca: string;
-  cert: string;
-  key: string;
-  expires: Date;
-}
 
 /** The provider's client certificate on a controller, if it has one. */
 export interface StoredIdentity {

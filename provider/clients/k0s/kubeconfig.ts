@@ -2,7 +2,7 @@
 import { expiryOf, certificateOf } from "../host/facts/k0sFacts";
 import { API_PORT } from "../../base/clusterConfig";
 import { expiresSoon } from "./k0sGuest";
-import type { Identity } from "./k0sGuest";
+import type { Identity } from "../kube/connection";
 
 /** The URL of the API at the endpoint of the site. */
 export function serverOf(endpoint: string): string {

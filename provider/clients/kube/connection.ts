@@ -12,7 +12,6 @@ import { asError } from "../../base/errors";
 import { Wait, within } from "../../base/wait";
 import type { Limits } from "../../base/wait";
 import { API_PORT } from "../../base/clusterConfig";
-import type { Identity } from "../k0s/k0sGuest";
 
 /**
  * The time limit for one controller. A controller that is down drops packets, and must leave time
@@ -39,6 +38,14 @@ export interface ApiAnswer {
 }
 
 /** A controller, and how to reach its API. */
+/** A client certificate with all rights, in PEM. Secret: it is kept only in memory. */
+export interface Identity {
+  ca: string;
+  cert: string;
+  key: string;
+  expires: Date;
+}
+
 export interface Endpoint {
   name: string;
   address: string;

@@ -5,7 +5,6 @@ import { finished } from "node:stream";
 import type { Readable, Writable } from "node:stream";
 import type { Client, ClientChannel } from "ssh2";
 import { ProviderError, causeOf } from "../../base/errors";
-import { Output } from "./output";
 import { printable } from "../../base/printable";
 import { COMMAND, encodeStdin } from "./script";
 import type { Parameters } from "./script";
@@ -270,4 +269,31 @@ const FAILURE = /^\S+ fail (\S+)\t([^\t]*)(?:\t([^\t]*))?$/;
 function failed(name: string, cause: string, what: string, remedy = ""): ProviderError {
   const text = `${name}: ${printable(what)}`;
   return new ProviderError(causeOf(cause), text, remedy === "" ? undefined : printable(remedy));
+}
+
+/** The output of a host, collected from chunks up to a limit. */
+class Output {
+  private bytes = Buffer.alloc(4096);
+  private size = 0;
+
+  constructor(private readonly limit: number) {}
+
+  /** Appends the chunk up to the limit. Returns false if part of it did not fit. */
+  append(chunk: Buffer): boolean {
+    const kept = Math.min(chunk.length, this.limit - this.size);
+    if (this.size + kept > this.bytes.length) this.grow(this.size + kept);
+    chunk.copy(this.bytes, this.size, 0, kept);
+    this.size += kept;
+    return kept === chunk.length;
+  }
+
+  private grow(wanted: number): void {
+    const larger = Buffer.alloc(Math.min(this.limit, Math.max(wanted, 2 * this.bytes.length)));
+    this.bytes.copy(larger, 0, 0, this.size);
+    this.bytes = larger;
+  }
+
+  content(): Buffer {
+    return this.bytes.subarray(0, this.size);
+  }
 }

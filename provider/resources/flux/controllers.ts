@@ -23,8 +23,8 @@ import type { Limits } from "../../base/wait";
 import { AFTER_STACK_RENAME } from "../../base/ownership";
 import type { Context, Resource } from "../../lifecycle/resource";
 import { UNKNOWN } from "../../base/wire";
-import { translatingForFlux } from "./errors";
 import { refuseDeletedRoot } from "./loss";
+import { translatingForFlux } from "./sync";
 
 const LOOK_SECONDS = 60;
 /**

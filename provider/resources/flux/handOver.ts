@@ -17,8 +17,7 @@ import { printable } from "../../base/printable";
 import type { Context, Resource } from "../../lifecycle/resource";
 import { UNKNOWN } from "../../base/wire";
 import { awaitChildren } from "./children";
-import { translatingForFlux } from "./errors";
-import { pathsOf, readSync, suspensionOf } from "./sync";
+import { pathsOf, readSync, suspensionOf, translatingForFlux } from "./sync";
 import type { SyncObjects } from "./sync";
 
 const LOOK_SECONDS = 60;

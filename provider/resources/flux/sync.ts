@@ -3,6 +3,8 @@ import type { ObjectApi } from "../../clients/kube/objectClient";
 import { ProviderError } from "../../base/errors";
 import { fluxObject, gitRepositoryPath, kustomizationPath } from "../../clients/flux/fluxObjects";
 import type { FluxObject } from "../../clients/flux/fluxObjects";
+import { translating } from "../../clients/kube/failure";
+import type { Context } from "../../lifecycle/resource";
 
 export interface SyncNames {
   namespace: string;
@@ -54,4 +56,9 @@ export function suspensionOf(wanted: SyncNames, objects: SyncObjects): ProviderE
     `Flux is suspended: ${names.join(", ")}: it does not apply what was pushed`,
     `Run ${commands.join(" && ")}.`,
   );
+}
+
+/** An answer of the API as an error of the provider that names Flux and the cluster. */
+export function translatingForFlux<T>({ pool }: Context, work: () => Promise<T>): Promise<T> {
+  return translating("Flux", pool.cluster().config.name, work);
 }

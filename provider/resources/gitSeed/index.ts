@@ -11,14 +11,15 @@ import type { Destination, Relation } from "../../clients/git/commits";
 import { within } from "../../base/wait";
 import type { Context, Resource } from "../../lifecycle/resource";
 import { UNKNOWN } from "../../base/wire";
-import { translatingForFlux } from "../flux/errors";
 import { lossOf } from "../flux/loss";
-import { readSync, suspensionOf } from "../flux/sync";
-import { isDown, mayBeDown, notPushed } from "./node";
+import { readSync, suspensionOf, translatingForFlux } from "../flux/sync";
 import {
   LOOK_SECONDS,
   changePassword,
   headOf,
+  isDown,
+  mayBeDown,
+  notPushed,
   whenReachable,
   withEitherPassword,
   withServer,

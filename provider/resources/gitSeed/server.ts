@@ -1,13 +1,16 @@
-/** The connection to the Git server in the cluster. */
+/** The Git server in the cluster: the connection to it, and its node. */
 import { translating } from "../../clients/kube/failure";
 import { untilReachable } from "../../clients/k0s/waiting";
-import { hasReason } from "../../base/errors";
+import { hasReason, isSilence } from "../../base/errors";
 import type { Destination } from "../../clients/git/commits";
 import { GitServer, repositoryOf } from "../../clients/git/gitServer";
 import { ServiceStreams } from "../../clients/git/streams";
 import { within } from "../../base/wait";
 import type { Context } from "../../lifecycle/resource";
 import type { Inputs } from "../../../contract/resources/gitSeed";
+import { memberNames } from "../../base/clusterConfig";
+import { DRAINED } from "../../clients/k0s/observed";
+import { stoppedNodes } from "../member/view";
 
 /** The limit for reading the server and the cluster. */
 export const LOOK_SECONDS = 60;
@@ -81,4 +84,40 @@ export async function changePassword(
     // The server has restarted since, or an interrupted run has changed the password already.
     if (!isRejected(error)) throw error;
   }
+}
+
+/**
+ * Whether the site stops the node or closes its hypervisor, or an operator has drained the node. If
+ * the API does not answer, the node does not count as drained.
+ */
+export async function mayBeDown(context: Context, { node }: Inputs): Promise<boolean> {
+  if (node === undefined) return false;
+  if (stoppedNodes(context).has(node)) return true;
+  const api = context.pool.cluster().objects(within(context, LOOK_SECONDS));
+  const found = await api.get(`/api/v1/nodes/${node}`).catch(() => undefined);
+  return found?.metadata.annotations[DRAINED] !== undefined;
+}
+
+/** Whether the server does not answer because of its node. */
+export async function isDown(context: Context, wanted: Inputs): Promise<boolean> {
+  if (!(await mayBeDown(context, wanted))) return false;
+  try {
+    await withServer(context, wanted, LOOK_SECONDS, headOf);
+    return false;
+  } catch (error) {
+    return isSilence(error);
+  }
+}
+
+export function notPushed({ pool }: Context, { repository, node = "" }: Inputs): string {
+  const { config } = pool.gitOps().cluster;
+  const host = config.members[memberNames(config)(node)]?.host;
+  const what = `${repository}: nothing is pushed, because the node ${node} of the Git server`;
+  if (host === undefined || pool.closed(host) !== "forgotten") {
+    return `${what} is stopped or drained. An up pushes as soon as the node is back`;
+  }
+  return (
+    `${what} was on ${host}, which has forget: true. Set another worker as ` +
+    "gitops.seeds.gitea.node, and see docs/gitops.md#a-lost-volume-of-gitea"
+  );
 }

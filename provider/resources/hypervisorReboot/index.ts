@@ -19,9 +19,9 @@ import { endBoot, rebootSystem } from "../nixosSystem/boot";
 import type { BootTask } from "../nixosSystem/boot";
 import { needsReboot } from "../nixosSystem/explain";
 import { refuseReboot } from "../nixosSystem/refusals";
-import { hasBootedOnTrial } from "../nixosSystem/steps";
 import { inHostTurn, look, makeDefault } from "../nixosSystem/switch";
 import type { Inputs, State } from "../../../contract/resources/hypervisorReboot";
+import { hasBootedOnTrial } from "../nixosSystem/state";
 
 function stateOf({ machineId, system }: HostFacts, wanted: Inputs): State {
   const { current: toplevel, rebootRequired } = system;

@@ -8,11 +8,10 @@ import { isForgotten, namingForget, refuseIfClosed } from "../../lifecycle/close
 import { translating } from "../../clients/kube/failure";
 import { hostNameAt, isHealthy } from "../../clients/k0s/observed";
 import type { Context } from "../../lifecycle/resource";
-import type { Inputs } from "./state";
 import { untilInTime } from "../shared/turn";
-import { endJoin, leaveCluster } from "../k0sNode/leave";
-import { reach } from "../k0sNode/reach";
-import type { LeavingMember } from "../k0sNode/reach";
+import { endJoin, leaveCluster, reach } from "../k0sNode/leave";
+import type { LeavingMember } from "../k0sNode/leave";
+import type { Inputs } from "../../../contract/resources/k0sCluster";
 
 /**
  * Removes dead members that are in `before`, the inputs of the last update, but not in the site.

@@ -8,16 +8,8 @@ import { isImported, planOfCluster } from "./plan";
 import { apiReady, guestOf, lookForFounder, peersOf, withData } from "../member/view";
 import type { ClusterView, ControllerState } from "../member/view";
 import { refuseFounding, refuseUnknownMembers, refuseUnseen } from "./refusals";
-import type { Inputs } from "./state";
-
-/** Why `remove` stopped k0s. */
-export const DESTROYED = "the cluster was destroyed";
-/** Why `K0sNode` stopped k0s for a restart. An interrupted run does not start it again. */
-export const REGISTERS_AGAIN = "its node is registered again";
-
-/** Whether `up` resumes a member that was stopped for this reason. */
-export const isResumed = (why: string): boolean =>
-  [DESTROYED, REGISTERS_AGAIN].some((reason) => why.includes(reason));
+import { isResumed } from "../member/data";
+import type { Inputs } from "../../../contract/resources/k0sCluster";
 
 const CLAIM_SECONDS = 60;
 /** How long to wait for k0s on a controller that its `K0sNode` changes later anyway. */

@@ -4,7 +4,9 @@ import { expiresSoon } from "../../clients/k0s/k0sGuest";
 import { ProviderError } from "../../base/errors";
 import { apiReady, peersOf } from "../member/view";
 import type { ClusterView } from "../member/view";
-import type { Inputs } from "./state";
+import { minorOf } from "../../clients/k0s/members";
+import { DAY_MS } from "../../base/wait";
+import type { Inputs } from "../../../contract/resources/k0sCluster";
 
 /**
  * The warnings in a preview and in `pulumi-microvm status`. `before`: the inputs of the last
@@ -32,7 +34,6 @@ export function warningsOf(wanted: Inputs, view: ClusterView, before = wanted): 
  * stops meanwhile.
  */
 const CA_DAYS = 180;
-export const DAY_MS = 24 * 3600 * 1000;
 const CA_GUIDE = "docs/operations.md#the-cas-of-k0s";
 
 function caWarnings({ name }: Inputs, view: ClusterView): string[] {
@@ -115,3 +116,44 @@ function expiryOf({ controllers, certificates }: ClusterView): Map<string, Date>
 }
 
 const day = (date: Date): string => date.toISOString().slice(0, 10);
+
+// Finds API versions that clients still use, although a later Kubernetes removes them. Each API
+// server counts such requests since its start, in the metric `apiserver_requested_deprecated_apis`.
+
+const METRIC = "apiserver_requested_deprecated_apis{";
+
+/**
+ * `metrics`: one text per API server. `to`: the new version of k0s. Returns names such as
+ * `policy/v1beta1 evictions`.
+ */
+export function removedApis(metrics: readonly string[], to: string): string[] {
+  const found = metrics
+    .flatMap((text) => text.split("\n"))
+    .filter((line) => line.startsWith(METRIC))
+    .map(metricLabelsOf)
+    .filter((labels) => minorOf(labels.get("removed_release") ?? "") <= minorOf(to))
+    .map(apiNameOf);
+  return [...new Set(found)].sort();
+}
+
+function metricLabelsOf(line: string): Map<string, string> {
+  const pairs = line.matchAll(/([a-z_]+)="([^"]*)"/g);
+  return new Map([...pairs].map(([, key = "", value = ""]) => [key, value]));
+}
+
+function apiNameOf(labels: Map<string, string>): string {
+  const [group = "", version = "", resource = ""] = ["group", "version", "resource"].map(
+    (key) => labels.get(key) ?? "",
+  );
+  return `${group === "" ? version : `${group}/${version}`} ${resource}`;
+}
+
+/** The warning in the preview of an upgrade. Empty if clients use no removed API version. */
+export function describeRemoved(names: readonly string[], to: string): string {
+  if (names.length === 0) return "";
+  const version = `Kubernetes 1.${minorOf(to)}`;
+  return (
+    `Clients use API versions that ${version} does not have: ${names.join(", ")}. ` +
+    "Change their manifests before the upgrade."
+  );
+}

@@ -4,9 +4,9 @@
  * joins or leaves, and its preview can show the order of all steps.
  */
 import { declaration } from "../../../contract/resources/k0sCluster";
+import type { Inputs, State } from "../../../contract/resources/k0sCluster";
 import { isController } from "../../../contract/names";
 import { remedyOf } from "../../../contract/changes/kinds";
-import { describeRemoved, removedApis } from "./deprecatedApis";
 import { OTHER_CLUSTER } from "../../clients/k0s/identity";
 import { makeKubeconfig, serverOf, withServer } from "../../clients/k0s/kubeconfig";
 import { ProviderError, isLinkLost } from "../../base/errors";
@@ -14,10 +14,9 @@ import { ANSWER_SECONDS } from "../../clients/host/guest";
 import { within } from "../../base/wait";
 import type { Context, Resource } from "../../lifecycle/resource";
 import { UNKNOWN } from "../../base/wire";
-import { upgradesOf } from "./plan";
+import { reportOf, upgradesOf } from "./plan";
 import type { Upgrade } from "./plan";
 import { LOST, observeCluster, stateOf, statusOf } from "./observed";
-import { reportOf } from "./report";
 import { finishRestore } from "./restore";
 import {
   INTERRUPTED,
@@ -29,7 +28,7 @@ import {
 } from "../member/view";
 import type { ClusterView } from "../member/view";
 import { removeDead } from "./deadMembers";
-import { foundCluster, isResumed, resumeCluster } from "./founding";
+import { foundCluster, resumeCluster } from "./founding";
 import {
   refuseCluster,
   refuseToLeave,
@@ -39,12 +38,13 @@ import {
   refuseUnknownMembers,
 } from "./refusals";
 import { removeCluster } from "./removal";
-import type { Inputs, State } from "./state";
 import {
   backUpBeforeUpgrade,
   refuseImportedBackup,
   warnWithoutBackup,
 } from "../member/upgradeBackup";
+import { describeRemoved, removedApis } from "./health";
+import { isResumed } from "../member/data";
 
 /** Makes a new kubeconfig only if the recorded one is no longer usable. */
 async function withKubeconfig(

@@ -22,8 +22,8 @@ import {
   unavailability,
   withData,
 } from "../member/view";
-import type { ClusterView, ControllerState } from "../member/view";
-import type { Inputs, Member, State } from "./state";
+import type { ClusterView, ControllerState, Member } from "../member/view";
+import type { Inputs, State } from "../../../contract/resources/k0sCluster";
 
 /**
  * The status of a kubeconfig if no controller has an identity of the provider. The API cannot be

@@ -1,7 +1,10 @@
 /** Checks of `K0sCluster` that refuse a change before it begins. */
+import { z } from "zod";
+import { isIP } from "node:net";
+import type { X509Certificate } from "node:crypto";
 import { isForgotten, refuseIfClosed } from "../../lifecycle/closedHosts";
-import { minorOf } from "../../clients/k0s/members";
-import { GO_BACK, asSentence, wordsOf } from "../../rollout/planText";
+import { controllersOf, minorOf, namesOf, workersOf } from "../../clients/k0s/members";
+import { GO_BACK, asSentence, list, wordsOf } from "../../rollout/planText";
 import { ProviderError, asError } from "../../base/errors";
 import { parseRecord } from "../../base/record";
 import type { ClusterSettings } from "../../base/record";
@@ -14,16 +17,16 @@ import {
   guestOf,
   peersOf,
   readController,
+  recordedMembers,
   unavailability,
   withData,
 } from "../member/view";
 import type { ClusterView, ControllerState } from "../member/view";
 import { refuseExpired, unknownEtcdMembers } from "./health";
-import { refuseEndpoint } from "./endpointChange";
-import { recordedMembers } from "./state";
-import type { Inputs, State } from "./state";
 import { refuseImportedLeave } from "../k0sNode/refusals";
-import { refuseOtherNetwork, refuseOtherSettings } from "./takenOverNetwork";
+import type { RecordedCluster } from "../../clients/k0s/k0sGuest";
+import { foreignData } from "../member/data";
+import type { Inputs, State } from "../../../contract/resources/k0sCluster";
 
 const LAGGING: ReadonlySet<string> = new Set(["skew", "controllers-older"]);
 
@@ -95,25 +98,6 @@ export function refuseOldMembers({ name }: Inputs, view: ClusterView): void {
         "and restart their VMs.",
     );
   }
-}
-
-export interface ForeignData {
-  /** The member with the data. */
-  name: string;
-  /** The fingerprint of the CA in the data. */
-  found: string | undefined;
-  expected: string | undefined;
-  cluster: string;
-}
-
-/** The error for data of another cluster. The provider never moves or removes such data. */
-export function foreignData({ name, found, expected, cluster }: ForeignData): ProviderError {
-  return new ProviderError(
-    "foreign",
-    `${name} has data of a cluster with the CA ${found ?? "(unreadable)"}, ` +
-      `not ${expected ?? ""} of ${cluster}; nothing was changed`,
-    `Restore the right volume of ${name}, or move /var/lib/k0s there to another place.`,
-  );
 }
 
 /** Refuses to take over a cluster, unless it belongs to this stack or the site states its CA. */
@@ -271,3 +255,135 @@ export function refuseUnseen({ name }: Inputs, view: ClusterView): void {
 }
 
 const words = (seen: ControllerState): string => `${seen.name}: ${unavailability(seen) ?? ""}`;
+
+/** Throws if nodes would lose the API. `before`: the inputs of the last update. */
+// The endpoint. Nodes use it in clusters without node-local load balancing.
+
+function refuseEndpoint(wanted: Inputs, view: ClusterView, before: Inputs | undefined): void {
+  if (wanted.nodeLocalLoadBalancing || before === undefined) return;
+  if (wanted.endpoint === before.endpoint) return;
+  refuseLostEndpoint(wanted, before);
+  refuseNewEndpoint(wanted, view);
+}
+
+/**
+ * Refuses to remove the previous endpoint from the API certificate while there are workers. A
+ * worker keeps the endpoint with which it joined: k0sproject/k0s#8019.
+ */
+function refuseLostEndpoint({ name, sans, members }: Inputs, before: Inputs): void {
+  const names = [...sans, ...addressesOf(members)];
+  const hasWorkers = workersOf(Object.values(members)).length > 0;
+  if (!hasWorkers || names.includes(before.endpoint)) return;
+  throw new ProviderError(
+    "input",
+    `${name}: its workers would lose the API: they reach it at ${before.endpoint}, which is no ` +
+      "longer a name of the API",
+    `Add ${before.endpoint} to cluster.api.sans, and make sure that it reaches the controllers.`,
+  );
+}
+
+/**
+ * Refuses a new endpoint that is not in the certificates of the running controllers. Cilium uses it
+ * as soon as `K0sCluster` has changed, but k0s renews a certificate only when the controller
+ * restarts, which is later in the run.
+ */
+function refuseNewEndpoint(
+  { name, endpoint, members }: Inputs,
+  { controllers }: ClusterView,
+): void {
+  // The certificate of each controller contains its own address.
+  if (addressesOf(members).includes(endpoint)) return;
+  const outdated = controllers.filter(
+    ({ k0s }) =>
+      k0s?.isApiReady === true &&
+      k0s.apiCertificate !== undefined &&
+      !isValidFor(k0s.apiCertificate, endpoint),
+  );
+  if (outdated.length === 0) return;
+  throw new ProviderError(
+    "input",
+    `${name}: Cilium would lose the API: the new endpoint ${endpoint} is not in the certificates ` +
+      `of ${list(namesOf(outdated))} yet`,
+    `Revert the change, add ${endpoint} to cluster.api.sans, and run up. With updatePolicy: ` +
+      "onNextBoot, also change `restart` of each controller. Then make the change again.",
+  );
+}
+
+const addressesOf = (members: Inputs["members"]): string[] =>
+  controllersOf(Object.values(members)).map(({ address }) => address);
+
+function isValidFor(certificate: X509Certificate, name: string): boolean {
+  const found = isIP(name) === 0 ? certificate.checkHost(name) : certificate.checkIP(name);
+  return found !== undefined;
+}
+
+// Compares the network of an existing cluster with the site. It cannot change, but the systems of
+// the site would configure it differently.
+
+/** The part of `k0s status` on a controller that is used here. */
+const statusSchema = z.object({
+  ClusterConfig: z.object({
+    spec: z.object({
+      network: z.object({
+        provider: z.string(),
+        podCIDR: z.string(),
+        serviceCIDR: z.string(),
+        kubeProxy: z.object({ disabled: z.boolean().optional() }).optional(),
+        nodeLocalLoadBalancing: z.object({ enabled: z.boolean().optional() }).optional(),
+      }),
+    }),
+  }),
+});
+
+/** Key in the site -> setting of the cluster. */
+const SETTINGS = [
+  ["network.pods", "podNetwork"],
+  ["network.services", "serviceNetwork"],
+  ["nodeLocalLoadBalancing", "nodeLocalLoadBalancing"],
+] as const;
+
+/** The parsers' errors can quote the status, which is secret. So they are dropped. */
+function networkOf(status: string) {
+  try {
+    return statusSchema.parse(JSON.parse(status)).ClusterConfig.spec.network;
+  } catch {
+    return undefined;
+  }
+}
+
+/** `status`: the JSON of `k0s status` on a controller. */
+export function refuseOtherNetwork(wanted: RecordedCluster, status: string): void {
+  const { name } = wanted;
+  const network = networkOf(status);
+  if (network === undefined) {
+    throw new ProviderError(
+      "operation",
+      `${name}: k0s does not show how its network is configured`,
+    );
+  }
+  if (network.provider !== "custom" || network.kubeProxy?.disabled !== true) {
+    throw new ProviderError(
+      "foreign",
+      `${name} uses network components of k0s, which the systems of the site do not have; ` +
+        "nothing was changed",
+      "Replace kube-proxy and the network provider of k0s by Cilium first.",
+    );
+  }
+  refuseOtherSettings(wanted, {
+    podNetwork: network.podCIDR,
+    serviceNetwork: network.serviceCIDR,
+    nodeLocalLoadBalancing: network.nodeLocalLoadBalancing?.enabled === true,
+  });
+}
+
+/** `found`: the settings of the existing cluster. */
+function refuseOtherSettings(wanted: RecordedCluster, found: ClusterSettings): void {
+  const others = SETTINGS.filter(([, setting]) => found[setting] !== wanted[setting]);
+  if (others.length === 0) return;
+  throw new ProviderError(
+    "foreign",
+    `${wanted.name} has other settings than the site, and they cannot change`,
+    "Set in the site: " +
+      others.map(([key, setting]) => `cluster.${key}: ${String(found[setting])}`).join(", "),
+  );
+}

@@ -9,8 +9,9 @@ import type { Context } from "../../lifecycle/resource";
 import { untilInTime } from "../shared/turn";
 import { isImported } from "./plan";
 import { guestOf, openHosts, readController } from "../member/view";
-import { DESTROYED } from "./founding";
-import type { Inputs, Member } from "./state";
+import type { Member } from "../member/view";
+import { DESTROYED } from "../member/data";
+import type { Inputs } from "../../../contract/resources/k0sCluster";
 
 const RELEASE_SECONDS = 60;
 

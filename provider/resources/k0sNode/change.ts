@@ -13,7 +13,6 @@ import { Wait, within } from "../../base/wait";
 import type { Context } from "../../lifecycle/resource";
 import { TURN_SECONDS, untilInTime } from "../shared/turn";
 import { asFound } from "../vm/memberVm";
-import { requireRunner } from "../vm/runner";
 import { contact, guestOf } from "../member/view";
 import { joinCluster } from "./join";
 import { k0sVersionOf } from "./preview";
@@ -22,6 +21,7 @@ import { isReady } from "./state";
 import type { Inputs } from "./state";
 import { changeVm, courseOf, findVm, hasChange, pendingOf, secondsOf } from "./vm";
 import { backUpDaily } from "../member/upgradeBackup";
+import { requireRunner } from "../vm/refusals";
 
 /**
  * The order in which waiting controllers get their turn. Those that are down come first, because

@@ -5,19 +5,19 @@ import type { K0sFacts, ClusterGuest } from "../../clients/k0s/k0sGuest";
 import type { Observed } from "../../clients/k0s/observed";
 import { gate } from "../../rollout/gate";
 import type { NodeCluster } from "../../rollout/gate";
-import { awaitCluster } from "../../clients/k0s/waiting";
-import { ProviderError, hasReason, isLinkLost } from "../../base/errors";
+import { awaitCluster, untilReachable } from "../../clients/k0s/waiting";
+import { ProviderError, hasReason, isLinkLost, messageOf } from "../../base/errors";
 import type { Call } from "../../clients/host/operation";
 import { untilInTime } from "../shared/turn";
-import { REGISTERS_AGAIN } from "../k0sCluster/founding";
-import { RESTART_OTHERS, isInEtcd, refuseSecondLearner } from "./etcd";
+import { RESTART_OTHERS, isInEtcd } from "./etcd";
 import { refuseImported } from "./refusals";
 import { isReady, listedOf } from "./state";
 import type { Inputs } from "./state";
 import { nextStep, refuseClocks, refuseForeignData, runs } from "./steps";
 import type { Found, Step } from "./steps";
-import { retireToken, tryToInvalidate } from "./token";
 import type { Rollout } from "../../rollout/rollout";
+import { NotYet, poll, withGrace, within } from "../../base/wait";
+import { REGISTERS_AGAIN } from "../member/data";
 
 /** Each state needs only a few steps. More steps mean that they repeat without progress. */
 const MOST_STEPS = 6;
@@ -27,6 +27,13 @@ const REGISTER_SECONDS = 30;
 const FOUNDER_REGISTER_SECONDS = 300;
 /** Before these steps, the clocks are compared. */
 const LEADS_TO_A_TOKEN: readonly Step[] = ["set-aside", "remove", "join"];
+
+/**
+ * How long another new controller may take to get its vote: one minute. k0s usually needs seconds.
+ */
+const VOTE_ATTEMPTS = 20;
+
+const VOTE_POLL_MS = 3_000;
 
 /** What a join needs. Tests replace it. */
 export interface Joining {
@@ -269,4 +276,84 @@ function awaiting({ call, wanted, pollMs }: Joining) {
   const log = checkLog(wanted);
   const remedy = isController(role) ? `${log} If etcd lists it, ${RESTART_OTHERS}` : log;
   return { name, seconds: call.workSeconds, remedy, ...(pollMs !== undefined && { pollMs }) };
+}
+
+/** The time limit for invalidating a token. Tokens also expire by themselves after some minutes. */
+const INVALIDATE_SECONDS = 60;
+/** The time to invalidate a token after the run was cancelled. */
+const GRACE_SECONDS = 30;
+
+/** Invalidates all join tokens of the member, including tokens from earlier runs. */
+async function invalidate({ call, cluster, wanted }: Joining): Promise<void> {
+  const { name, hostName } = wanted;
+  const own = withGrace(within(call, INVALIDATE_SECONDS), GRACE_SECONDS);
+  const doing = `waiting for a controller, to invalidate the join token of ${name}`;
+  await untilReachable(own, { name, doing }, async () => {
+    const controller = await cluster.survivor(own, name);
+    await controller.invalidateTokens(own, hostName);
+  });
+}
+
+/** Returns false after a failure. It is only reported, so that it hides no error of the join. */
+async function tryToInvalidate(joining: Joining): Promise<boolean> {
+  try {
+    await invalidate(joining);
+    return true;
+  } catch (error) {
+    const { call, wanted } = joining;
+    call.status(`the join token of ${wanted.name} is still valid: ${messageOf(error)}`);
+    return false;
+  }
+}
+
+/**
+ * Replaces the token in the guest by a dummy. Throws if the token cannot be invalidated first,
+ * because only the token in the guest shows the next run that it may still be valid.
+ */
+async function retireToken(joining: Joining, isInvalidated: boolean): Promise<void> {
+  const { call, guest, wanted } = joining;
+  try {
+    if (!isInvalidated) await invalidate(joining);
+  } catch (error) {
+    if (call.signal.aborted) throw error;
+    const cause = error instanceof ProviderError ? error.what : messageOf(error);
+    throw new ProviderError(
+      "operation",
+      `${wanted.name} has joined, but its join token is still valid: ${cause}`,
+      "Run up again. It invalidates the token.",
+    );
+  }
+  await guest.retireToken(call);
+}
+
+/**
+ * Throws if another member still has no vote, because etcd then accepts no new member. k0s would
+ * retry until the join times out, and its message would not name the other member.
+ */
+async function refuseSecondLearner(
+  { call, cluster, wanted, pollMs = VOTE_POLL_MS }: Joining,
+  controller: Pick<ClusterGuest, "read" | "readAgain">,
+): Promise<void> {
+  const pace = { signal: call.signal, attempts: VOTE_ATTEMPTS, pauseMs: pollMs };
+  await poll(pace, async ({ count }) => {
+    // This step has just read the list to find out whether the member is in it.
+    const k0s = count === 1 ? await controller.read(call) : await controller.readAgain(call);
+    const { etcd } = await cluster.observeAgain(call);
+    const voters = [...etcd.values()].filter(({ isJoined }) => isJoined);
+    // Compares addresses. A name in etcd can have capital letters, but the name of the object
+    // cannot.
+    const url = Object.values(k0s.etcdMembers ?? {}).find(
+      (one) => !voters.some(({ peerAddress }) => one.startsWith(`https://${peerAddress}:`)),
+    );
+    if (url === undefined) return;
+    const members = Object.entries(cluster.config.members);
+    const other = members.find(([, { address }]) => url.startsWith(`https://${address}:`));
+    const name = other?.[0] ?? url;
+    const blocked = new ProviderError(
+      "checks",
+      `${wanted.name}: etcd accepts no other controller until ${name} has its vote`,
+      `Start ${name}, or remove it from the site. If k0s runs there, ${RESTART_OTHERS}`,
+    );
+    return new NotYet(blocked, () => call.status(`waiting until ${name} votes in etcd`));
+  });
 }

@@ -8,17 +8,22 @@ import { openWorkers, votersOf } from "../../clients/k0s/members";
 import { gate } from "../../rollout/gate";
 import type { NodeCluster } from "../../rollout/gate";
 import { awaitCluster } from "../../clients/k0s/waiting";
-import { ProviderError, messageOf } from "../../base/errors";
+import { ProviderError, isSilence, messageOf } from "../../base/errors";
 import type { Call } from "../../clients/host/operation";
 import { within } from "../../base/wait";
 import { isInEtcd } from "./etcd";
-import type { LeavingMember, Reach } from "./reach";
 import { isVoting, isWorking, listedOf } from "./state";
+import type { Inputs } from "./state";
 import type { Rollout } from "../../rollout/rollout";
+import type { ClusterGuest } from "../../clients/k0s/k0sGuest";
+import { isStopped } from "../../clients/host/facts/vmFacts";
+import type { Context } from "../../lifecycle/resource";
+import { contact, guestOf } from "../member/view";
+import { refuseImportedLeave } from "./refusals";
 
 /** The message of k0s for a dead member that k0s can never remove by itself. */
 const NO_LEASE = "No k0s controller lease found";
-/** For the hanging k0s that k0sNodeEtcd.ts describes. Here, the leader itself may be leaving. */
+/** For the hanging k0s that etcd.ts describes. Here, the leader itself may be leaving. */
 const STUCK =
   "If etcd still lists it, restart k0s on the controllers, one at a time. Then run up again.";
 /** How long the cluster may take to detect that a machine is down. */
@@ -229,4 +234,37 @@ async function removeObjects({ call, cluster, wanted }: Leaving): Promise<void> 
     await api.deleteControlNode(hostName);
   }
   if (isWorker(role)) await api.deleteNode(hostName);
+}
+
+/** The inputs of `K0sNode` that a leave needs. */
+export type LeavingMember = Pick<
+  Inputs,
+  "cluster" | "name" | "hostName" | "host" | "address" | "role"
+>;
+
+export interface Reach {
+  /** Absent if k0s cannot be stopped there. */
+  guest?: Pick<ClusterGuest, "endMembership">;
+  /** It is certain that k0s or its VM is stopped. */
+  isStopped: boolean;
+  /** Why the guest cannot be reached. */
+  silence?: string;
+}
+
+/** Asks the guest whether its k0s can be stopped, or has stopped already. */
+export async function reach(context: Context, wanted: LeavingMember): Promise<Reach> {
+  const { absence, k0s, error } = await contact(context, wanted, true);
+  if (k0s !== undefined) {
+    refuseImportedLeave(wanted.name, k0s);
+    return { guest: guestOf(context, wanted), isStopped: isStopped({ active: k0s.unit }) };
+  }
+  if (absence === "not contacted") {
+    return { isStopped: false, silence: `${wanted.host} is not contacted` };
+  }
+  // The VM has restarted without its role and has no unit k0s any more. The former member is dead.
+  if (absence !== "silent") return { isStopped: true };
+  if (!isSilence(error)) throw error;
+  // Throws if the hypervisor does not answer, and not the guest.
+  await context.pool.get(wanted.host).readAgain(context);
+  return { isStopped: false, silence: error.what };
 }

@@ -1,11 +1,9 @@
 /** What a change of a member would do, and why it is refused. */
 import { isController } from "../../../contract/names";
 import type { Context } from "../../lifecycle/resource";
-import { refuseDeclared } from "../vm/declared";
 import { explain, plan } from "../vm/decision";
 import { warnOfKeptVolumes } from "../vm/keptVolumes";
 import { vmOf } from "../vm/memberVm";
-import { refuseWithoutShares } from "../vm/shares";
 import { contact } from "../member/view";
 import {
   refuseDowngrade,
@@ -15,6 +13,7 @@ import {
 } from "./refusals";
 import type { Inputs } from "./state";
 import { effectOnMember, findVm, hasChange, pendingOf } from "./vm";
+import { refuseDeclared, refuseWithoutShares } from "../vm/refusals";
 
 /** Throws if the change would fail, so that a preview reports it. */
 export async function refuseChange(

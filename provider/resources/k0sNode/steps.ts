@@ -3,8 +3,7 @@ import { isController, isWorker } from "../../../contract/names";
 import type { K0sRole } from "../../../contract/names";
 import type { K0sFacts } from "../../clients/k0s/k0sGuest";
 import { ProviderError } from "../../base/errors";
-import { isResumed } from "../k0sCluster/founding";
-import { foreignData } from "../k0sCluster/refusals";
+import { foreignData, isResumed } from "../member/data";
 
 /**
  * `wait`: k0s runs and needs more time.

@@ -10,10 +10,10 @@ import { requireMachine } from "../shared/fields";
 import { activate } from "../vm/activation";
 import { decide } from "../vm/decision";
 import { asFound, vmOf } from "../vm/memberVm";
-import { requireRunner } from "../vm/runner";
 import { stateOf } from "../vm/state";
 import type { Inputs as VmInputs, State as VmState } from "../vm/state";
-import type { Inputs } from "./state";
+import type { Inputs } from "../../../contract/resources/k0sNode";
+import { requireRunner } from "../vm/refusals";
 
 export interface FoundVm {
   wanted: VmInputs;

@@ -1,5 +1,5 @@
 /** Reads the state of the cluster from the guests of the controllers, in parallel. */
-import { isController } from "../../../contract/names";
+import { isController, isWorker } from "../../../contract/names";
 import { K0sGuest } from "../../clients/k0s/k0sGuest";
 import type { K0sFacts } from "../../clients/k0s/k0sGuest";
 import type { ObservedMember } from "../../clients/k0s/members";
@@ -11,8 +11,8 @@ import { isStopped } from "../../clients/host/facts/vmFacts";
 import { stackOwnership } from "../../base/ownership";
 import { within } from "../../base/wait";
 import type { Context } from "../../lifecycle/resource";
-import { recordedMembers } from "../k0sCluster/state";
-import type { Inputs, Member } from "../k0sCluster/state";
+import { hostNameOf } from "../../base/clusterConfig";
+import type { Inputs } from "../../../contract/resources/k0sCluster";
 
 /** The result of contacting a guest. */
 export interface Contact {
@@ -252,4 +252,34 @@ export const apiReady = ({ controllers }: ClusterView): ControllerState | undefi
 export function peersOf({ controllers }: ClusterView): string[] | undefined {
   const listed = controllers.find(({ k0s }) => k0s?.etcdMembers !== undefined)?.k0s?.etcdMembers;
   return listed && Object.values(listed).map((url) => url.replace(/^https:\/\/(.+):\d+$/, "$1"));
+}
+
+/** Nodes that may be down: the site stops their VMs, or closes their hypervisors. */
+export function stoppedNodes({ pool }: Context): Set<string> {
+  const { config } = pool.gitOps().cluster;
+  const workers = Object.entries(config.members).filter(([, { role }]) => isWorker(role));
+  const stopped = workers.filter(
+    ([, { running, host }]) => running === false || pool.closed(host) !== undefined,
+  );
+  return new Set(stopped.map(([vm]) => hostNameOf(config, vm)));
+}
+
+export type Member = Inputs["members"][string];
+
+/**
+ * The members of the last update, by their present names. A renamed VM keeps its address, and
+ * remains the same member. `before`: the inputs of that update.
+ */
+export function recordedMembers(
+  { members }: Pick<Inputs, "members">,
+  before: Pick<Inputs, "members"> | undefined,
+): Inputs["members"] {
+  const recorded = before?.members ?? {};
+  const added = Object.entries(members).filter(([vm]) => recorded[vm] === undefined);
+  const names = new Map(added.map(([vm, { address }]) => [address, vm]));
+  const nameNow = (vm: string, { address }: Member): string =>
+    members[vm] === undefined ? (names.get(address) ?? vm) : vm;
+  return Object.fromEntries(
+    Object.entries(recorded).map(([vm, member]) => [nameNow(vm, member), member]),
+  );
 }

@@ -8,20 +8,21 @@ import { UNKNOWN } from "../../base/wire";
 import type { Value, ValueMap } from "../../base/wire";
 import { importable, requireMachine, splitId } from "../shared/fields";
 import { isLeaving, refuseAbandonedVote } from "./leavingMember";
-import { MIRRORED, microVmDrift } from "./drift";
-import { isChangedLater, ownPart, settledFor } from "./member";
+import { isChangedLater, isMember, ownPart, settledFor } from "./member";
 import { refuse, requireImportable } from "./refusals";
 import { activate } from "../vm/activation";
 import { warnOfKeptVolumes } from "../vm/keptVolumes";
-import { requireRunner } from "../vm/runner";
 import { STOP_SECONDS, slotParameters } from "../vm/start";
-import { nameOnHost, stateOf } from "../vm/state";
+import { RENAMING, nameOnHost, stateOf } from "../vm/state";
 import type { Inputs, State } from "../vm/state";
 import { connectsTap, decide, explain, plan } from "../vm/decision";
 import { requireRecords } from "../shared/lostRecords";
 import { isFormerName, isSameMachine } from "../shared/renamed";
 import { untilInTime, withLimit } from "../shared/turn";
 import { renameFirst } from "../vm/rename";
+import type { VmDrift } from "../../../contract/changes/drift";
+import { tapChange } from "../vm/tap";
+import { requireRunner } from "../vm/refusals";
 
 /**
  * Predicts the outputs about the running VM. The system of the guest is unknown until it has
@@ -108,6 +109,46 @@ async function converge(
     context.status(`${wanted.name} does not come up on its installed system`);
     return state;
   }
+}
+
+// Which observed values of a VM are drift. contract/changes/drift.ts lists and explains them.
+
+/** These are inputs too: lifecycle.ts compares them. */
+const MIRRORED = ["runner", "toplevel", "running", "restart"] as const;
+type Compared = Exclude<VmDrift, (typeof MIRRORED)[number]>;
+
+/** The guest will run another system from its next start on. */
+const waits = ({ updatePolicy }: Inputs): boolean => updatePolicy === "onNextBoot";
+
+const IS_DRIFT: Readonly<Record<Compared, (state: State, wanted: Inputs) => boolean>> = {
+  ownership: ({ ownership }) => ownership !== "owned",
+  stale: ({ stale }, wanted) => stale && !waits(wanted),
+  system: ({ running, system }, wanted) =>
+    running && system !== "" && system !== wanted.toplevel && !waits(wanted),
+  taps: (state, wanted) => tapChange(state, wanted) !== undefined,
+  autostart: ({ autostart }, wanted) => autostart !== wanted.running,
+  // The key of a running guest cannot be created: the provider creates it before a start.
+  guestHostKey: ({ guestHostKey, running }) => guestHostKey === "" && !running,
+  status: ({ status }) => status !== "ready",
+  memoryTargetMiB: ({ memoryTargetMiB }, wanted) =>
+    memoryTargetMiB !== (wanted.memoryTargetMiB ?? 0),
+  memoryPending: ({ memoryPending }) => memoryPending,
+};
+
+/** The same for members of a cluster. K0sNode reports what it applies. */
+const OF_MEMBERS: Readonly<Record<Compared, (state: State, wanted: Inputs) => boolean>> = {
+  ...IS_DRIFT,
+  stale: () => false,
+  system: () => false,
+  taps: (state, wanted) => tapChange(state, wanted) === "tap",
+  autostart: ({ autostart }, wanted) => wanted.running && !autostart,
+  status: ({ status }) => status === RENAMING,
+};
+
+export function microVmDrift(wanted: Inputs, state: State): string[] {
+  return Object.entries(isMember(wanted, state) ? OF_MEMBERS : IS_DRIFT)
+    .filter(([, isDrift]) => isDrift(state, wanted))
+    .map(([property]) => property);
 }
 
 export const microVm: Resource<Inputs, State> = {

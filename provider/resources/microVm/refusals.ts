@@ -1,22 +1,22 @@
 /** The blockers of a `MicroVm` and of its import. */
 import type { Effect } from "../../../contract/changes/effects";
 import { VMS_DIRECTORY } from "../../../contract/names";
-import { ProviderError } from "../../base/errors";
+import { ProviderError, messageOf } from "../../base/errors";
 import type { HostFacts, VmFact } from "../../clients/host/facts/hostFacts";
-import { requireForwarding } from "../../clients/host/guest";
+import { ANSWER_SECONDS, requireForwarding } from "../../clients/host/guest";
 import { ownNameOf, refuseOthers, stackOwnership } from "../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
 import { renameHint } from "../shared/renamed";
-import { refuseDeclared } from "../vm/declared";
 import { refuseTarget } from "../vm/memory";
 import { nameOnHost, runsInstalled } from "../vm/state";
 import type { Inputs, State } from "../vm/state";
-import { decide, keepsVmm } from "../vm/decision";
-import { refuseWithoutShares } from "../vm/shares";
+import { decide, keepsVmm, vmStateOf } from "../vm/decision";
 import { isLeaving, refuseAbandonedVote } from "./leavingMember";
 import { ownPart } from "./member";
-import { refuseUnmanagedMember } from "./unmanagedMember";
 import { refuseElsewhere, refuseHalfMoved, refuseRename, refuseUnrecorded } from "../vm/rename";
+import { isStopped } from "../../clients/host/facts/vmFacts";
+import { within } from "../../base/wait";
+import { refuseDeclared, refuseWithoutShares } from "../vm/refusals";
 
 /** They end when the guest has answered. */
 const AWAITS_GUEST: readonly Effect[] = ["start", "restart", "live"];
@@ -111,6 +111,44 @@ export function requireImportable(vm: VmFact, id: string): void {
       "foreign",
       `${id}: its runner does not name the guest's system (share/microvm/system)`,
       "Set microvm.systemSymlink = true for it, and install it again.",
+    );
+  }
+}
+
+/**
+ * Checks a VM that another tool has started, because it can already be a member of a cluster. Only
+ * `K0sNode` drains a member and waits for its turn. `MicroVm` must not restart the VM before
+ * `K0sNode` manages it. Otherwise, all such VMs would go down at the same time.
+ */
+export async function refuseUnmanagedMember(
+  context: Context,
+  wanted: Inputs,
+  state: State,
+): Promise<void> {
+  const { effect } = decide(wanted, state);
+  const isKnown = state.member !== "" || vmStateOf(state) !== "imported";
+  if (wanted.member === undefined || isKnown || !["restart", "stop"].includes(effect)) return;
+  if (!(await runsK0s(context, wanted))) return;
+  throw new ProviderError(
+    "checks",
+    `${wanted.name} runs k0s with the data of a cluster, and the stack has not taken it over; ` +
+      "nothing was changed",
+    "Set import: true on the VM and cluster.caFingerprint, and run up. Then remove import: true.",
+  );
+}
+
+async function runsK0s(context: Context, { host, name, address }: Inputs): Promise<boolean> {
+  const guest = context.pool.guest(host, { name, address });
+  try {
+    const { k0s } = await guest.read(within(context, ANSWER_SECONDS));
+    return k0s?.hasData === true && !isStopped({ active: k0s.unit });
+  } catch (error) {
+    if (context.signal.aborted) throw error;
+    const cause = error instanceof ProviderError ? error.what : messageOf(error);
+    throw new ProviderError(
+      "guest",
+      `${name} may run k0s as a member of a cluster, and its guest cannot be read: ${cause}`,
+      `Repair the access to the guest, or stop microvm@${name} on ${host}.`,
     );
   }
 }

@@ -3,10 +3,10 @@ import { stackPrefix } from "../../base/urn";
 import { ProviderError, messageOf } from "../../base/errors";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { NotYet, poll } from "../../base/wait";
-import { hasBootedOnTrial } from "./steps";
 import { LOOK_AGAIN_MS, hasRebooted, look, mayStillRun, run } from "./switch";
 import type { SystemTask } from "./switch";
 import type { Inputs } from "./state";
+import { hasBootedOnTrial } from "./state";
 
 /** What a boot on trial needs. */
 export interface BootTask extends SystemTask {

@@ -14,10 +14,9 @@ import { refuseOtherClaims } from "../hypervisor/claim";
 import { confirmBoot, rebootSystem, settleFailedBoot } from "./boot";
 import { explainSystem, needsReboot, planSystem } from "./explain";
 import { refuseReboot } from "./refusals";
-import { nextStep } from "./steps";
 import { inHostTurn, makeDefault, run, switchSystem } from "./switch";
 import type { SwitchTask } from "./switch";
-import { stateOf } from "./state";
+import { nextStep, stateOf } from "./state";
 import type { Inputs, State } from "./state";
 
 /** Runs steps until nothing is left to do. Each step returns the facts of the host after it. */

@@ -1,6 +1,4 @@
 /** Installs, upgrades and unlocks the release of a seed, and waits for its gate. */
-import { isWorker } from "../../../contract/names";
-import { hostNameOf } from "../../base/clusterConfig";
 import { isConflict, translating } from "../../clients/kube/failure";
 import { ProviderError, messageOf } from "../../base/errors";
 import { Applier } from "../../clients/kube/apply";
@@ -25,10 +23,16 @@ import { ownerLabels } from "../../clients/helm/ownership";
 import { within } from "../../base/wait";
 import type { Context } from "../../lifecycle/resource";
 import { lookAt, stateOf, versionsOf, workloadsOf } from "./look";
-import { chartOf, isHandedOver, refuseFaults, refuseForeign, withFirstValues } from "./state";
-import type { Inputs, Observed, State } from "./state";
-import { stepFor } from "./steps";
-import type { Step } from "./steps";
+import {
+  chartOf,
+  isHandedOver,
+  refuseFaults,
+  refuseForeign,
+  stepFor,
+  withFirstValues,
+} from "./state";
+import type { Inputs, Observed, State, Step } from "./state";
+import { stoppedNodes } from "../member/view";
 
 /** Helm must time out before the call does. */
 const MARGIN_SECONDS = 10;
@@ -253,16 +257,6 @@ async function passGates(context: Context, wanted: Inputs, gates: readonly Gate[
       remedy: "Fix the reported problems, then run up again to continue.",
     }),
   );
-}
-
-/** Nodes that may be down: the site stops their VMs, or closes their hypervisors. */
-export function stoppedNodes({ pool }: Context): Set<string> {
-  const { config } = pool.gitOps().cluster;
-  const workers = Object.entries(config.members).filter(([, { role }]) => isWorker(role));
-  const stopped = workers.filter(
-    ([, { running, host }]) => running === false || pool.closed(host) !== undefined,
-  );
-  return new Set(stopped.map(([vm]) => hostNameOf(config, vm)));
 }
 
 /** Pure. `stopped`: nodes that may be down. */

@@ -14,9 +14,8 @@ import type { Release } from "../../clients/helm/release";
 import { ROOT_KUSTOMIZATION } from "../../clients/flux/fluxObjects";
 import { releaseWriters } from "../../clients/flux/writers";
 import type { Context } from "../../lifecycle/resource";
-import { helmReleaseFor, isHandedOver, releaseKey } from "./state";
+import { helmReleaseFor, isHandedOver, releaseKey, statusOf } from "./state";
 import type { Inputs, Observed, State } from "./state";
-import { statusOf } from "./steps";
 
 /** The keys are names of workloads. */
 type Versions = Pick<State, "generations" | "uids">;

@@ -9,10 +9,8 @@ import { within } from "../../base/wait";
 import type { Context } from "../../lifecycle/resource";
 import { commandOf } from "./apply";
 import { lookIfPossible } from "./look";
-import { chartOf, isHandedOver, withFirstValues } from "./state";
-import type { Inputs, Observed, State } from "./state";
-import { stepFor } from "./steps";
-import type { Step } from "./steps";
+import { chartOf, isHandedOver, stepFor, withFirstValues } from "./state";
+import type { Inputs, Observed, State, Step } from "./state";
 
 const MOST_LINES = 40;
 /** The time limit for downloading a chart. */

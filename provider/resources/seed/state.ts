@@ -4,7 +4,7 @@ import type { SeedChart } from "../../../contract/gitops";
 import { isMap, merged } from "../../../contract/json";
 import type { HelmRelease } from "../../clients/helm/helmReleases";
 import type { Release } from "../../clients/helm/release";
-import { parseValues, sameKeys } from "../../clients/helm/values";
+import { isAsWanted, isPending, parseValues, sameKeys } from "../../clients/helm/release";
 import { isOurs, ownerLabels, stackIn } from "../../clients/helm/ownership";
 import type { Releases } from "../../clients/helm/releases";
 import { ProviderError } from "../../base/errors";
@@ -128,4 +128,31 @@ export function withFirstValues(wanted: Inputs, release: Release | undefined): I
   const first = parseValues(wanted.firstValues);
   const kept = isMap(release?.values) ? sameKeys(release.values, first) : first;
   return { ...wanted, values: JSON.stringify(merged(kept, parseValues(wanted.values))) };
+}
+
+/** The next step for a release that Pulumi still manages. */
+export type Step = "install" | "install again" | "unlock" | "upgrade" | "nothing";
+
+export function stepFor(wanted: Inputs, release: Release | undefined): Step {
+  if (release === undefined) return "install";
+  if (release.status === "uninstalled") return "install again";
+  if (isPending(release.status) || release.status === "uninstalling") return "unlock";
+  const { values } = withFirstValues(wanted, release);
+  const isDone =
+    release.status === "deployed" && isAsWanted(release, { chart: chartOf(wanted), values });
+  return isDone ? "nothing" : "upgrade";
+}
+
+/** The output `status`. */
+export function statusOf(wanted: Inputs, release: Release): string {
+  switch (stepFor(wanted, release)) {
+    case "nothing":
+      return "deployed";
+    case "unlock":
+      return "pending";
+    case "upgrade":
+      return release.status === "deployed" ? "changed" : "failed";
+    default:
+      return release.status;
+  }
 }

@@ -3,8 +3,7 @@ import { ProviderError, messageOf } from "../../base/errors";
 import { ANSWER_SECONDS } from "../../clients/host/guest";
 import { readGuest } from "../../clients/host/guestLogin";
 import type { Context } from "../../lifecycle/resource";
-
-const BYTES_PER_MIB = 1024 * 1024;
+import { BYTES_PER_MIB } from "./state";
 
 export interface GrowingVolume {
   host: string;

@@ -1,5 +1,5 @@
 /** The blockers of a `Volume`. The script on the host refuses the same. */
-import { remedyOf } from "../../../contract/changes/kinds";
+import { effectOn, kindOf, remedyOf } from "../../../contract/changes/kinds";
 import { ProviderError } from "../../base/errors";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { parseRecord } from "../../base/record";
@@ -10,12 +10,12 @@ import { ownNameOf, refuseOthers, stackOwnership } from "../../base/ownership";
 import type { Owner } from "../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
 import { renameHint } from "../shared/renamed";
-import { refuseGrowth } from "./growth";
 import * as content from "./state";
 import { formerVolume, hasNewWipe, keyOf, placeOf } from "./state";
 import type { FormerVolume, Inputs, State } from "./state";
 import { refuseElsewhere, refuseHalfMoved, refuseRename, refuseUnrecorded } from "../vm/rename";
 import type { NamedVm } from "../vm/rename";
+import type { Effect } from "../../../contract/changes/effects";
 
 /** The states in which an image can grow. In other states, another step comes first. */
 const HAS_IMAGE = ["ready", "unrecorded"];
@@ -277,5 +277,23 @@ function refuseLabelling(what: string, { vm, label }: Inputs, { vms }: HostFacts
     "operation",
     `${what} has no label, and cannot be labelled while its VM runs`,
     `Label it in the guest ${vm}, with e2label DEVICE '${label}', or keep import: true.`,
+  );
+}
+
+function growthOf({ vms }: HostFacts, vm: string): Effect {
+  const found = vms.get(vm);
+  const effect = effectOn("volumeSize", isStopped(found) ? "stopped" : "running");
+  return effect === "live" && found?.vmm !== "qemu"
+    ? (kindOf("volumeSize").otherwise ?? effect)
+    : effect;
+}
+
+/** The script on the host refuses this too. Here it shows in a preview. `what`: the volume. */
+function refuseGrowth(facts: HostFacts, vm: string, what: string): void {
+  if (growthOf(facts, vm) !== "refused") return;
+  throw new ProviderError(
+    "operation",
+    `${what} cannot grow while its VM runs: this takes QEMU and microvm.socket`,
+    remedyOf("volumeSize"),
   );
 }

@@ -1,9 +1,9 @@
 /** A controller that runs commands of k0s for the others, also if it has started only now. */
-import { survivorOf } from "../../../../../provider/clients/k0s/survivor";
 import { documented } from "../../../../troubleshooting";
 import { contextOf } from "../../context";
 import { RUNNING } from "../../resources/k0sCluster/clusterViews";
 import { GuestStandIn } from "../../clusterStandIns";
+import { survivorOf } from "../../../../../provider/clients/k0s/identity";
 
 const STARTING = { ...RUNNING, isApiReady: false };
 const call = contextOf("urn");

@@ -3,9 +3,9 @@ import { X509Certificate } from "node:crypto";
 import type { K0sFacts } from "../../../../../provider/clients/host/facts/k0sFacts";
 import { makeRecord } from "../../../../../provider/base/ownership";
 import type { ClusterView, ControllerState } from "../../../../../provider/resources/member/view";
-import type { Inputs } from "../../../../../provider/resources/k0sCluster/state";
 import { CA_FINGERPRINT } from "../../../../scripts/fakeK0s";
 import { EMPTY as WORKER } from "../../clusterStandIns";
+import type { Inputs } from "../../../../../contract/resources/k0sCluster";
 
 const NODE = "urn:pulumi:lab::pulumi-microvm::microvm:index:K0sNode::kc1";
 const closure = `/nix/store/${"0".repeat(32)}-system`;

@@ -3,7 +3,6 @@ import { ProviderError } from "../../../../../provider/base/errors";
 import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts";
 import type { Context } from "../../../../../provider/lifecycle/resource";
 import { removeDead } from "../../../../../provider/resources/k0sCluster/deadMembers";
-import type { Inputs } from "../../../../../provider/resources/k0sCluster/state";
 import { healthyFacts } from "../../../../grpc/scriptedHost";
 import { contextOf } from "../../context";
 import { address, wanted } from "./clusterViews";
@@ -16,6 +15,7 @@ import {
   node,
   observedOf,
 } from "../../clusterStandIns";
+import type { Inputs } from "../../../../../contract/resources/k0sCluster";
 
 const before = onHost(wanted(3, 2));
 const KW1 = { addresses: [address(11)] };

@@ -1,8 +1,5 @@
 /** API versions that an upgrade removes, from the metrics of API servers. */
-import {
-  describeRemoved,
-  removedApis,
-} from "../../../../../provider/resources/k0sCluster/deprecatedApis";
+import { describeRemoved, removedApis } from "../../../../../provider/resources/k0sCluster/health";
 
 const line = (group: string, version: string, resource: string, removed: string): string =>
   `apiserver_requested_deprecated_apis{group="${group}",removed_release="${removed}",` +

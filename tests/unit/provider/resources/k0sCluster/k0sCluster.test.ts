@@ -10,19 +10,16 @@ import {
   stateOf,
 } from "../../../../../provider/resources/k0sCluster/observed";
 import { k0sCluster } from "../../../../../provider/resources/k0sCluster";
-import {
-  DESTROYED,
-  REGISTERS_AGAIN,
-  resumeCluster,
-} from "../../../../../provider/resources/k0sCluster/founding";
+import { resumeCluster } from "../../../../../provider/resources/k0sCluster/founding";
 import { refuseCluster, refuseUnseen } from "../../../../../provider/resources/k0sCluster/refusals";
-import type { Inputs, State } from "../../../../../provider/resources/k0sCluster/state";
 import { describePlan } from "../../../../../provider/rollout/planText";
 import { UNKNOWN } from "../../../../../provider/base/wire";
 import { CA, CA_FINGERPRINT } from "../../../../scripts/fakeK0s";
 import { contextOf } from "../../context";
 import { API_CERTIFICATE, EMPTY, RUNNING, address, view, wanted } from "./clusterViews";
 import { etcdMember, observedOf } from "../../clusterStandIns";
+import { DESTROYED, REGISTERS_AGAIN } from "../../../../../provider/resources/member/data";
+import type { Inputs, State } from "../../../../../contract/resources/k0sCluster";
 
 const URN = "urn:pulumi:lab::pulumi-microvm::microvm:index:K0sCluster::cluster";
 const FOREIGN = "urn:pulumi:other::pulumi-microvm::microvm:index:K0sCluster::cluster";

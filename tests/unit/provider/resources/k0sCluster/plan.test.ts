@@ -2,12 +2,12 @@
 import type { K0sRole } from "../../../../../contract/names";
 import { planOfCluster } from "../../../../../provider/resources/k0sCluster/plan";
 import { readCluster } from "../../../../../provider/resources/member/view";
-import type { ControllerState } from "../../../../../provider/resources/member/view";
-import type { Inputs, Member } from "../../../../../provider/resources/k0sCluster/state";
+import type { ControllerState, Member } from "../../../../../provider/resources/member/view";
 import { contextOf } from "../../context";
 import { RUNNING, view, wanted } from "./clusterViews";
 import type { Given } from "./clusterViews";
 import { member } from "../../clusterStandIns";
+import type { Inputs } from "../../../../../contract/resources/k0sCluster";
 
 const at = (k0sVersion: string, controllers = 1): Inputs => {
   const inputs = wanted(controllers, 1);

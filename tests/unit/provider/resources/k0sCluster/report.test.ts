@@ -1,11 +1,15 @@
 /** What a preview reports of the cluster: to people as text, and to programs as a notice. */
 import type { Notice } from "../../../../../contract/notices";
-import { reportOf } from "../../../../../provider/resources/k0sCluster/report";
-import type { ClusterView, ControllerState } from "../../../../../provider/resources/member/view";
+import type {
+  ClusterView,
+  ControllerState,
+  Member,
+} from "../../../../../provider/resources/member/view";
 import { k0sCluster } from "../../../../../provider/resources/k0sCluster";
-import type { Inputs, Member } from "../../../../../provider/resources/k0sCluster/state";
 import { contextOf } from "../../context";
 import { EMPTY, RUNNING, view, wanted } from "./clusterViews";
+import { reportOf } from "../../../../../provider/resources/k0sCluster/plan";
+import type { Inputs } from "../../../../../contract/resources/k0sCluster";
 
 const NEXT = `/nix/store/${"1".repeat(32)}-system`;
 

@@ -1,6 +1,6 @@
 /** The settings of a running cluster that the site must have too, before it is taken over. */
-import { refuseOtherNetwork } from "../../../../../provider/resources/k0sCluster/takenOverNetwork";
 import { wanted } from "./clusterViews";
+import { refuseOtherNetwork } from "../../../../../provider/resources/k0sCluster/refusals";
 
 const NETWORK = {
   provider: "custom",

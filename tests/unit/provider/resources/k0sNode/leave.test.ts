@@ -1,7 +1,7 @@
 /** Leaves against stand-ins: the order of what is done, dead members, revoked leaves. */
 import type { K0sRole } from "../../../../../contract/names";
 import { leaveCluster } from "../../../../../provider/resources/k0sNode/leave";
-import type { Reach } from "../../../../../provider/resources/k0sNode/reach";
+import type { Reach } from "../../../../../provider/resources/k0sNode/leave";
 import type { EtcdMember } from "../../../../../provider/clients/kube/objects";
 import { contextOf } from "../../context";
 import {

@@ -2,7 +2,6 @@
 import type { Notice } from "../../../../../contract/notices";
 import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts";
 import { bind } from "../../../../../provider/lifecycle/lifecycle";
-import { microVmDrift } from "../../../../../provider/resources/microVm/drift";
 import { ownPart, settledFor } from "../../../../../provider/resources/microVm/member";
 import { k0sNode } from "../../../../../provider/resources/k0sNode";
 import { courseOf, pendingOf } from "../../../../../provider/resources/k0sNode/vm";
@@ -20,6 +19,7 @@ import { vmFacts } from "../../../../grpc/vmFacts";
 import { path, runningVm, siteVm } from "../vm/changedVm";
 import { contextOf } from "../../context";
 import { wantedOf } from "../../clusterStandIns";
+import { microVmDrift } from "../../../../../provider/resources/microVm";
 
 const MEMBER = { member: "production" };
 const site = (more: Partial<Inputs> = {}): Inputs => siteVm({ name: "w1", ...MEMBER, ...more });

@@ -1,7 +1,6 @@
 /** The next step of a member, from what its guest and the cluster say. */
 import type { K0sRole } from "../../../../../contract/names";
 import type { K0sFacts } from "../../../../../provider/clients/k0s/k0sGuest";
-import { DESTROYED, REGISTERS_AGAIN } from "../../../../../provider/resources/k0sCluster/founding";
 import {
   nextStep,
   refuseClocks,
@@ -9,6 +8,7 @@ import {
 } from "../../../../../provider/resources/k0sNode/steps";
 import type { Found, Step } from "../../../../../provider/resources/k0sNode/steps";
 import { EMPTY } from "../../clusterStandIns";
+import { DESTROYED, REGISTERS_AGAIN } from "../../../../../provider/resources/member/data";
 
 const CA = "AA:BB";
 const RUNS: Partial<K0sFacts> = { hasData: true, unit: "active", caFingerprint: CA };

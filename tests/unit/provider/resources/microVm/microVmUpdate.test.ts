@@ -3,10 +3,10 @@ import * as fc from "fast-check";
 import { KINDS, kindOf } from "../../../../../contract/changes/kinds";
 import type { VmState } from "../../../../../contract/changes/effects";
 import type { KindName } from "../../../../../contract/changes/kinds";
-import { microVmDrift } from "../../../../../provider/resources/microVm/drift";
 import type { Inputs, State } from "../../../../../provider/resources/vm/state";
 import { decide, explain, vmStateOf } from "../../../../../provider/resources/vm/decision";
 import { path, runningVm as running, siteVm as wanted } from "../vm/changedVm";
+import { microVmDrift } from "../../../../../provider/resources/microVm";
 
 const AS_INSTALLED = { runner: path("runner-a"), toplevel: path("system-a") };
 

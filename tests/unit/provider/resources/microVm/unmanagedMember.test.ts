@@ -1,10 +1,10 @@
 /** A VM that another tool has started: it may be a member that nobody has taken over yet. */
 import { ProviderError } from "../../../../../provider/base/errors";
 import { parseGuestFacts } from "../../../../../provider/clients/host/facts/guestFacts";
-import { refuseUnmanagedMember } from "../../../../../provider/resources/microVm/unmanagedMember";
 import type { Inputs, State } from "../../../../../provider/resources/vm/state";
 import { runningVm, siteVm } from "../vm/changedVm";
 import { contextOf } from "../../context";
+import { refuseUnmanagedMember } from "../../../../../provider/resources/microVm/refusals";
 
 /** The facts of a guest. `unit`: the state of its k0s, which has data. Undefined: it has none. */
 function guestFacts(unit: string | undefined): ReturnType<typeof parseGuestFacts> {

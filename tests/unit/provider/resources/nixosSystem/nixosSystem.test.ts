@@ -4,9 +4,8 @@ import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts
 import type { HostFacts } from "../../../../../provider/clients/host/facts/hostFacts";
 import { nixosSystem } from "../../../../../provider/resources/nixosSystem";
 import { explainSystem } from "../../../../../provider/resources/nixosSystem/explain";
-import { nextStep } from "../../../../../provider/resources/nixosSystem/steps";
 import { inputs } from "../../../../../contract/resources/nixosSystem";
-import { stateOf } from "../../../../../provider/resources/nixosSystem/state";
+import { nextStep, stateOf } from "../../../../../provider/resources/nixosSystem/state";
 import { RESOURCES } from "../../../../../provider/resources";
 import { toMap } from "../../../../../provider/base/wire";
 import { contextOf } from "../../context";

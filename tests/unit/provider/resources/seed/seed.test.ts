@@ -5,16 +5,21 @@ import { Helm } from "../../../../../provider/clients/helm/helm";
 import { encodeRelease, releaseOf } from "../../../../../provider/clients/helm/release";
 import { ProviderError } from "../../../../../provider/base/errors";
 import { explainSeed } from "../../../../../provider/resources/seed/report";
-import { gatesOf, stoppedNodes } from "../../../../../provider/resources/seed/apply";
+import { gatesOf } from "../../../../../provider/resources/seed/apply";
 import { workloadsOf } from "../../../../../provider/resources/seed/look";
-import { faultsOf, helmReleaseFor } from "../../../../../provider/resources/seed/state";
+import {
+  faultsOf,
+  helmReleaseFor,
+  statusOf,
+  stepFor,
+} from "../../../../../provider/resources/seed/state";
 import { inputs } from "../../../../../contract/resources/seed";
 import type { Inputs } from "../../../../../provider/resources/seed/state";
-import { statusOf, stepFor } from "../../../../../provider/resources/seed/steps";
 import { seed } from "../../../../../provider/resources/seed";
 import { toMap } from "../../../../../provider/base/wire";
 import { bind } from "../../../../../provider/lifecycle/lifecycle";
 import { contextOf } from "../../context";
+import { stoppedNodes } from "../../../../../provider/resources/member/view";
 
 const REPOSITORY = { kind: "repository", url: "https://x", name: "demo", version: "1.0.0" };
 

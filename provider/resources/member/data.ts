@@ -1,0 +1,31 @@
+/** The data of k0s in a member: why k0s was stopped on it, and data of another cluster. Pure. */
+import { ProviderError } from "../../base/errors";
+
+/** Why `remove` stopped k0s. */
+export const DESTROYED = "the cluster was destroyed";
+
+/** Why `K0sNode` stopped k0s for a restart. An interrupted run does not start it again. */
+export const REGISTERS_AGAIN = "its node is registered again";
+
+/** Whether `up` resumes a member that was stopped for this reason. */
+export const isResumed = (why: string): boolean =>
+  [DESTROYED, REGISTERS_AGAIN].some((reason) => why.includes(reason));
+
+export interface ForeignData {
+  /** The member with the data. */
+  name: string;
+  /** The fingerprint of the CA in the data. */
+  found: string | undefined;
+  expected: string | undefined;
+  cluster: string;
+}
+
+/** The error for data of another cluster. The provider never moves or removes such data. */
+export function foreignData({ name, found, expected, cluster }: ForeignData): ProviderError {
+  return new ProviderError(
+    "foreign",
+    `${name} has data of a cluster with the CA ${found ?? "(unreadable)"}, ` +
+      `not ${expected ?? ""} of ${cluster}; nothing was changed`,
+    `Restore the right volume of ${name}, or move /var/lib/k0s there to another place.`,
+  );
+}

@@ -1,0 +1,84 @@
+/** Checks that `MicroVm` and `K0sNode` share before they change a VM. */
+import { ProviderError } from "../../base/errors";
+import type { HostFacts } from "../../clients/host/facts/hostFacts";
+import type { Inputs, State } from "./state";
+import { nameOnHost } from "./state";
+import type { Owner } from "../../base/ownership";
+import type { Effect } from "../../../contract/changes/effects";
+import type { Context } from "../../lifecycle/resource";
+import { decide } from "./decision";
+
+/**
+ * For a VM in the host's option `microvm.vms`. At each boot, the host installs the declared runner
+ * again, so another runner would be lost. `present`: the name of the VM on the host.
+ */
+export function refuseDeclared(
+  { units }: HostFacts,
+  { host, name, runner }: Inputs,
+  observed: State | undefined,
+  present = name,
+): void {
+  const isKept = observed === undefined || (observed.runner === runner && present === name);
+  if (isKept || units?.has(`install-microvm-${present}.service`) !== true) return;
+  throw new ProviderError(
+    "checks",
+    `${host}: VM ${present} is declared in the host's configuration, which installs its runner ` +
+      "again at each boot; nothing was changed",
+    `Remove microvm.vms.${present} from the configuration of ${host}, and activate it. The VM ` +
+      "keeps running. Then run up again.",
+  );
+}
+
+/**
+ * With `--target`, the engine skips the `NixClosure` of the VM. The VM would stop, and could not
+ * start without its new runner.
+ */
+export function requireRunner(facts: HostFacts, wanted: Inputs, owner: Owner): void {
+  const { host, name, renamedFrom = name, runner } = wanted;
+  const closure = facts.closures?.get(name) ?? facts.closures?.get(renamedFrom);
+  const copied = closure?.["runner"];
+  const { current, booted, old } = facts.vms.get(nameOnHost(facts, wanted, owner)) ?? {};
+  if (copied === undefined || [copied, current, booted, old].includes(runner)) return;
+  throw new ProviderError(
+    "operation",
+    `${host}: VM ${name} needs ${runner}, which was not copied to the host; nothing was changed`,
+    "Run up for the whole stack: it copies the runner first.",
+  );
+}
+
+const STARTS: readonly Effect[] = ["start", "restart"];
+
+/** A VM with a share whose directory is missing does not start. So it is not stopped either. */
+export async function refuseWithoutShares(
+  context: Context,
+  wanted: Inputs,
+  observed: State | undefined,
+): Promise<void> {
+  if (!STARTS.includes(decide(wanted, observed).effect)) return;
+  const directories = context.pool.directories(wanted.host);
+  const missing = await directories.missing(context, wanted.shareSources);
+  if (missing.length === 0) return;
+  const what =
+    `${wanted.host}: VM ${wanted.name} shares ${missing.join(", ")}, ` +
+    "and the host has no such directory";
+  if (await awaitsSystem(context, wanted.host)) {
+    const condition = "The up fails unless the new system of the host creates it";
+    context.log.warning(context.urn, `${what}. ${condition}`);
+    return;
+  }
+  throw new ProviderError(
+    "operation",
+    `${what}; nothing was changed`,
+    `Create it on ${wanted.host}: mkdir -p ${missing.join(" ")}. Or correct the share's source ` +
+      "in the site.",
+  );
+}
+
+/** Only in a preview: an `up` changes the system of a host before its VMs. */
+async function awaitsSystem(context: Context, host: string): Promise<boolean> {
+  const { pool } = context;
+  const awaited = pool.newSystems.get(pool.nameOf(host));
+  if (awaited === undefined) return false;
+  const { system } = await pool.get(host).read(context);
+  return system.current !== awaited;
+}
