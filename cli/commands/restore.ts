@@ -2,7 +2,7 @@
 import { list } from "../../provider/rollout/planText";
 import { planRestore, restoreCluster } from "../../provider/resources/k0sCluster/restore";
 import type { RestorePlan } from "../../provider/resources/k0sCluster/restore";
-import { untilInTime } from "../../provider/resources/shared/turn";
+import { untilInTime } from "../../provider/resources/shared/slots";
 import { openBackup, verifyBackup } from "../backup/archive";
 import type { Sealed, Verified } from "../backup/archive";
 import { CliError, EXIT } from "../errors";

@@ -8,7 +8,7 @@ import { isForgotten, namingForget, refuseIfClosed } from "../../lifecycle/close
 import { translating } from "../../clients/kube/failure";
 import { hostNameAt, isHealthy } from "../../clients/k0s/observed";
 import type { Context } from "../../lifecycle/resource";
-import { untilInTime } from "../shared/turn";
+import { untilInTime } from "../shared/slots";
 import { endJoin, leaveCluster, reach } from "../k0sNode/leave";
 import type { LeavingMember } from "../k0sNode/leave";
 import type { Inputs } from "../../../contract/resources/k0sCluster";

@@ -6,7 +6,7 @@ import { ProviderError, isSilence, messageOf } from "../../base/errors";
 import { isStopped } from "../../clients/host/facts/vmFacts";
 import { stackOwnership } from "../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
-import { untilInTime } from "../shared/turn";
+import { untilInTime } from "../shared/slots";
 import { isImported } from "./plan";
 import { guestOf, openHosts, readController } from "../member/view";
 import type { Member } from "../member/view";

@@ -11,7 +11,7 @@ import type { ClusterMember } from "../../../contract/resources/config";
 import { serverOf } from "../../clients/k0s/kubeconfig";
 import { ProviderError, asError, messageOf } from "../../base/errors";
 import type { Context } from "../../lifecycle/resource";
-import { untilInTime } from "../shared/turn";
+import { untilInTime } from "../shared/slots";
 import { contact, guestOf } from "../member/view";
 import type { Contact, ControllerState, GuestPlace } from "../member/view";
 

@@ -11,7 +11,7 @@ import { ProviderError, isLinkLost, isRefused, isTurnedAway, messageOf } from ".
 import { ANSWER_SECONDS, isListening } from "../../clients/host/guest";
 import { Wait, within } from "../../base/wait";
 import type { Context } from "../../lifecycle/resource";
-import { TURN_SECONDS, untilInTime } from "../shared/turn";
+import { TURN_SECONDS, untilInTime } from "../shared/slots";
 import { asFound } from "../vm/memberVm";
 import { contact, guestOf } from "../member/view";
 import { joinCluster } from "./join";

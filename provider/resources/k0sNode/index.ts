@@ -18,14 +18,14 @@ import { hasJoined, joinCluster } from "./join";
 import type { Joined } from "./join";
 import { RANKS, changeInTurn, changeMember, recordMember, turnOf } from "./change";
 import { leaveCluster, reach } from "./leave";
-import { markNode, recordTaints, warnOfReplacedLabels } from "./marks";
+import { markNode, recordTaints, warnOfReplacedLabels } from "./nodeObject";
 import { explainChange, refuseChange } from "./preview";
 import { refuseImported, refuseTakenAddress, refuseTakenName } from "./refusals";
 import { JOINING, isReady, isWhole, stateAfter, stateOf, statusAfter, vmStateOf } from "./state";
 import type { Inputs, State } from "./state";
 import { changeUnreachable, findVm, hasChange } from "./vm";
 import { isFormerName, isSameMachine } from "../shared/renamed";
-import { untilInTime } from "../shared/turn";
+import { untilInTime } from "../shared/slots";
 
 /**
  * Creates a member. If the join fails after it has begun, the guest continues it and can get a

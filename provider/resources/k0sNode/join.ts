@@ -8,7 +8,7 @@ import type { NodeCluster } from "../../rollout/gate";
 import { awaitCluster, untilReachable } from "../../clients/k0s/waiting";
 import { ProviderError, hasReason, isLinkLost, messageOf } from "../../base/errors";
 import type { Call } from "../../clients/host/operation";
-import { untilInTime } from "../shared/turn";
+import { untilInTime } from "../shared/slots";
 import { RESTART_OTHERS, isInEtcd } from "./etcd";
 import { refuseImported } from "./refusals";
 import { isReady, listedOf } from "./state";

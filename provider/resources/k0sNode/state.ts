@@ -2,7 +2,7 @@
 import type { Inputs, State } from "../../../contract/resources/k0sNode";
 import type { EtcdMember, KubeNode } from "../../clients/kube/objects";
 import { CORDONED } from "../../rollout/drain";
-import { marksOn } from "./marksPatch";
+import { marksOn } from "./labelsAndTaints";
 import { DRAINED, DRAINING, isHealthy, isListed } from "../../clients/k0s/observed";
 import type { Observed } from "../../clients/k0s/observed";
 import { pendingOf } from "./vm";

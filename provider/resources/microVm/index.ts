@@ -18,7 +18,7 @@ import type { Inputs, State } from "../vm/state";
 import { connectsTap, decide, explain, plan } from "../vm/decision";
 import { requireRecords } from "../shared/lostRecords";
 import { isFormerName, isSameMachine } from "../shared/renamed";
-import { untilInTime, withLimit } from "../shared/turn";
+import { untilInTime, withLimit } from "../shared/slots";
 import { renameFirst } from "../vm/rename";
 import type { VmDrift } from "../../../contract/changes/drift";
 import { tapChange } from "../vm/tap";

@@ -10,7 +10,7 @@ import { knownChanges, knownPackageChanges } from "../shared/packages";
 import type { Resource } from "../../lifecycle/resource";
 import { bring } from "../shared/closures";
 import { isFormerName, isSameMachine, keyOnHost } from "../shared/renamed";
-import { withLimit } from "../shared/turn";
+import { withLimit } from "../shared/slots";
 import { requireMachine } from "../shared/fields";
 
 /** Time limit for the steps on the host besides the build. */

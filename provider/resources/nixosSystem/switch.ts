@@ -11,7 +11,7 @@ import { NotYet, Wait, poll, retry, within } from "../../base/wait";
 import { makeRecord } from "../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
 import { requireMachine } from "../shared/fields";
-import { TURN_SECONDS, untilInTime } from "../shared/turn";
+import { TURN_SECONDS, untilInTime } from "../shared/slots";
 import type { Inputs } from "./state";
 
 /** What each step with a host's system needs. */

@@ -4,7 +4,7 @@
 import { build, copy } from "../../clients/host/nix";
 import { within } from "../../base/wait";
 import type { Context } from "../../lifecycle/resource";
-import { withLimit } from "./turn";
+import { withLimit } from "./slots";
 
 export interface Closure {
   drvPath: string;

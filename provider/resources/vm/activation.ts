@@ -8,7 +8,7 @@ import { ProviderError } from "../../base/errors";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { openRecord } from "../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
-import { untilInTime, withLimit } from "../shared/turn";
+import { untilInTime, withLimit } from "../shared/slots";
 import { connectsTap, decide } from "./decision";
 import { switchLive } from "./liveSwitch";
 import { confirmTap, restartSeconds, settle, slotParameters, startDeadline } from "./start";

@@ -10,7 +10,7 @@ import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { parseRecord } from "../../base/record";
 import { isStopped } from "../../clients/host/facts/vmFacts";
 import type { Context } from "../../lifecycle/resource";
-import { untilInTime, withLimit } from "../shared/turn";
+import { untilInTime, withLimit } from "../shared/slots";
 import { STOP_SECONDS, slotParameters } from "./start";
 import { RENAMING } from "./state";
 

@@ -2,7 +2,7 @@
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { openRecord } from "../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
-import { untilInTime, withLimit } from "../shared/turn";
+import { untilInTime, withLimit } from "../shared/slots";
 import { BYTES_PER_MIB, formerVolume, keyOf, lastWipe, placeOf } from "./state";
 import type { FormerVolume, Inputs, State } from "./state";
 import { stackField } from "../vm/rename";

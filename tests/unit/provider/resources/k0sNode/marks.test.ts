@@ -6,8 +6,8 @@ import {
   marksOn,
   marksPatch,
   replacedLabels,
-} from "../../../../../provider/resources/k0sNode/marksPatch";
-import type { Marks } from "../../../../../provider/resources/k0sNode/marksPatch";
+} from "../../../../../provider/resources/k0sNode/labelsAndTaints";
+import type { Marks } from "../../../../../provider/resources/k0sNode/labelsAndTaints";
 import { stateAfter, stateOf } from "../../../../../provider/resources/k0sNode/state";
 import { node, observedOf, wantedOf } from "../../clusterStandIns";
 

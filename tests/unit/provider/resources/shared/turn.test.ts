@@ -2,7 +2,7 @@
 import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts";
 import { Limiter } from "../../../../../provider/base/limit";
 import { inHostTurn } from "../../../../../provider/resources/nixosSystem/switch";
-import { withLimit } from "../../../../../provider/resources/shared/turn";
+import { withLimit } from "../../../../../provider/resources/shared/slots";
 import { healthyFacts } from "../../../../grpc/scriptedHost";
 import { contextOf } from "../../context";
 

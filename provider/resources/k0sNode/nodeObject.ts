@@ -3,7 +3,7 @@ import type { ClusterAccess } from "../../clients/k0s/access";
 import { CORDONED, uncordon } from "../../rollout/drain";
 import { isConflict } from "../../clients/kube/failure";
 import type { KubeNode } from "../../clients/kube/objects";
-import { marksPatch, replacedLabels } from "./marksPatch";
+import { marksPatch, replacedLabels } from "./labelsAndTaints";
 import type { Observed } from "../../clients/k0s/observed";
 import type { Context } from "../../lifecycle/resource";
 import { contact, guestOf } from "../member/view";
