@@ -14,7 +14,7 @@ interface Waiting {
   enter: () => void;
 }
 
-/** How a task waits for its turn. */
+/** How a task waits for a slot. */
 export interface QueueOptions {
   /** The task's name in messages. */
   name?: string;
@@ -52,7 +52,7 @@ export class Limiter {
     if (hasRoom && this.gatherMs === undefined) this.running.push(name);
     else {
       if (hasRoom) setTimeout(() => this.admit(), this.gatherMs);
-      await this.turn(wait, { name, rank, onQueue });
+      await this.enqueue(wait, { name, rank, onQueue });
     }
     try {
       return await work();
@@ -82,7 +82,7 @@ export class Limiter {
     return names.length === 0 ? "" : ` (in use by ${names.join(", ")})`;
   }
 
-  private turn(wait: Wait, task: Omit<Waiting, "enter">): Promise<void> {
+  private enqueue(wait: Wait, task: Omit<Waiting, "enter">): Promise<void> {
     return new Promise((resolve, reject) => {
       const enter = (): void => {
         wait.signal.removeEventListener("abort", leave);

@@ -30,7 +30,7 @@ export interface DisruptedMember extends GatedMember {
  * `live`: they keep running. `start`: they are down and come up. Only `restart` and `stop` drain
  * the nodes.
  */
-export type Course = "restart" | "stop" | "live" | "start";
+export type MemberEffect = "restart" | "stop" | "live" | "start";
 
 export interface Disruption {
   /** `workSeconds` limits the wait until the members are Ready again. */
@@ -42,7 +42,7 @@ export interface Disruption {
   /** What the gate checks. */
   action: Action;
   /** Default: restart. */
-  course?: Course;
+  effect?: MemberEffect;
   pollMs?: number;
 }
 
@@ -59,26 +59,26 @@ export async function disrupt<T>(
   disruption: Disruption,
   change: (requireAllowed: () => Promise<void>) => Promise<T>,
 ): Promise<T> {
-  const { call, cluster, rollout, members, action, course = "restart" } = disruption;
+  const { call, cluster, rollout, members, action, effect = "restart" } = disruption;
   // Other changes that pass the gate meanwhile must count these members as down.
   const taken: string[] = [];
   const onOpen = (names: readonly string[]): void => {
     taken.push(...names);
     for (const name of names) rollout.goingDown.add(name);
   };
-  const gated = { ...disruption, wanted: members, areDown: course === "start" };
+  const gated = { ...disruption, wanted: members, areDown: effect === "start" };
   await gateAll({ ...gated, onOpen }, action);
   const nodes: KubeNode[] = [];
   let staysCordoned = false;
   try {
-    if (course === "restart" || course === "stop") await drainAll(disruption, nodes);
+    if (effect === "restart" || effect === "stop") await drainAll(disruption, nodes);
     // A drain takes minutes, in which other members can fail.
     if (nodes.length > 0) await gateAll({ ...gated, attempts: DRAINED_ATTEMPTS }, action);
     const result = await change(() => requireOpen(gated, action)).catch((error: unknown) => {
       staysCordoned = call.signal.aborted;
       throw error;
     });
-    if (course !== "stop") await awaitReady(disruption);
+    if (effect !== "stop") await awaitReady(disruption);
     // A node counts as Ready for a while after its VM has stopped, so it stays cordoned. The node
     // is uncordoned when the VM next starts.
     else staysCordoned = true;
@@ -147,11 +147,11 @@ async function readyNodes({ call, cluster, members }: Disruption): Promise<KubeN
  * stopped, so this also waits until the kubelet renews its lease.
  */
 export async function awaitReady(disruption: Disruption): Promise<void> {
-  const { call, cluster, members, course, pollMs } = disruption;
+  const { call, cluster, members, effect, pollMs } = disruption;
   const before = new Map<string, string | undefined>();
   const renewed = new Set<string>();
   const isBack = (name: string, role: K0sRole): boolean =>
-    course === "live" || !isWorker(role) || renewed.has(name);
+    effect === "live" || !isWorker(role) || renewed.has(name);
   const expected = members.filter(({ isStopped }) => isStopped !== true);
   await Promise.all(
     expected.map(({ name, hostName, role }) =>

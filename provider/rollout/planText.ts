@@ -41,7 +41,7 @@ function describeStep(step: Step): string {
     ? `; the API can be unavailable meanwhile: ${healthOf(before)}, ` +
       `and ${quorumSize(before.voters)} needed`
     : "";
-  return `${names.join(", ")} ${verb}${why}: ${course(step)}${interruption}`;
+  return `${names.join(", ")} ${verb}${why}: ${quorumChange(step)}${interruption}`;
 }
 
 const VERBS: Readonly<Record<ClusterAction, { one: string; many: string }>> = {
@@ -53,7 +53,7 @@ const VERBS: Readonly<Record<ClusterAction, { one: string; many: string }>> = {
 };
 
 /** The healthy controllers before, during and after a step, and the quorum before and after it. */
-function course({ before, during, after }: Step): string {
+function quorumChange({ before, during, after }: Step): string {
   const from = before.voters === 0 ? 0 : quorumSize(before.voters);
   const lowest = during.healthy < before.healthy ? [during.healthy] : [];
   const healthy = [before.healthy, ...lowest, after.healthy].join(" -> ");

@@ -1,14 +1,14 @@
 /** Compares the memory and disk space that all stacks require on a host with what it has. Pure. */
 import type { FileSystemFact, HostFacts } from "../../clients/host/facts/hostFacts";
 import { describeStack } from "./reservations";
-import type { StackWants } from "./reservations";
+import type { StackReservations } from "./reservations";
 import type { VmWants } from "../../../contract/resources/vm";
 
 export interface Demand {
   /** VMs of this stack. */
   own: readonly VmWants[];
   /** VMs of the other stacks of a shared host. */
-  others: readonly StackWants[];
+  others: readonly StackReservations[];
 }
 
 /** The demand of one stack for one resource: MiB per VM. */

@@ -31,7 +31,7 @@ import {
 import { hasRecords, lostRecords } from "../shared/lostRecords";
 import { renameHint } from "../shared/renamed";
 import { conflicts, describeStack } from "./reservations";
-import type { StackWants } from "./reservations";
+import type { StackReservations } from "./reservations";
 import type { VmWants } from "../../../contract/resources/vm";
 import { NotYet, poll } from "../../base/wait";
 
@@ -138,7 +138,7 @@ export function warnOfSameCluster(
   }
 }
 
-function refuseShared(host: string, others: readonly StackWants[]): void {
+function refuseShared(host: string, others: readonly StackReservations[]): void {
   if (others.length === 0) return;
   throw new ProviderError(
     "owned",

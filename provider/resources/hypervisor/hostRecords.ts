@@ -11,7 +11,7 @@ import { parseRecord } from "../../base/record";
 import { makeRecord } from "../../base/ownership";
 import { sorted } from "./reservations";
 import { vmWants } from "../../../contract/resources/vm";
-import type { StackWants } from "./reservations";
+import type { StackReservations } from "./reservations";
 import type { VmWants } from "../../../contract/resources/vm";
 
 /** The name of the record of an exclusive claim. */
@@ -28,18 +28,18 @@ export function hostRecord(facts: HostFacts, name: string): string | undefined {
   return facts.records.get(`hosts/${name}`);
 }
 
-const wantsSchema = z.object({
+const reservationsSchema = z.object({
   wants: z.array(vmWants),
   /** VMs that left the site but were still on the host when the record was written. */
   leaving: z.array(vmWants).default([]),
   /** Empty if the site has no cluster. Claims of older versions lack it. */
   cluster: z.string().optional(),
 });
-type Wants = z.infer<typeof wantsSchema>;
+type Reservations = z.infer<typeof reservationsSchema>;
 
-function wantsOf(text: string | undefined): Wants | undefined {
+function reservationsOf(text: string | undefined): Reservations | undefined {
   if (parseRecord(text) === undefined) return undefined;
-  return wantsSchema.safeParse(JSON.parse(text ?? "")).data;
+  return reservationsSchema.safeParse(JSON.parse(text ?? "")).data;
 }
 
 /**
@@ -53,7 +53,7 @@ export function sharedRecord(
   cluster = "",
 ): string {
   const wants = sorted(vms);
-  const before = wantsOf(hostRecord(facts, sharedName(urn)));
+  const before = reservationsOf(hostRecord(facts, sharedName(urn)));
   const known = new Set(wants.map(({ name }) => name));
   const leaving = [...(before?.wants ?? []), ...(before?.leaving ?? [])].filter(
     ({ name }) => !known.has(name) && isThere(facts, urn, name),
@@ -86,7 +86,7 @@ export function states(
   vms: readonly VmWants[],
   cluster = "",
 ): boolean {
-  const recorded = wantsOf(hostRecord(facts, sharedName(urn)));
+  const recorded = reservationsOf(hostRecord(facts, sharedName(urn)));
   if (recorded === undefined || (recorded.cluster ?? "") !== cluster) return false;
   return JSON.stringify(recorded.wants) === JSON.stringify(sorted(vms));
 }
@@ -102,7 +102,7 @@ export function coversCluster(
   cluster: string | undefined,
   before: string | undefined,
 ): boolean {
-  const recorded = wantsOf(hostRecord(facts, sharedName(urn)));
+  const recorded = reservationsOf(hostRecord(facts, sharedName(urn)));
   if (recorded === undefined) return before !== undefined && before === cluster;
   return (recorded.cluster ?? cluster) === cluster;
 }
@@ -111,14 +111,14 @@ export function coversCluster(
  * The wants of the other stacks of a shared host. A record that cannot be read is an error. After
  * `pulumi stack rename`, a record of this stack can still have its old file name.
  */
-export function otherStacks(hostName: string, facts: HostFacts, urn: string): StackWants[] {
+export function otherStacks(hostName: string, facts: HostFacts, urn: string): StackReservations[] {
   const own = `hosts/${sharedName(urn)}`;
   return [...facts.records]
     .filter(([key, text]) => key.startsWith(`hosts/${SHARED}`) && !isOfStack(text, urn))
     .filter(([key]) => key !== own)
     .map(([key, text]) => {
       const record = parseRecord(text);
-      const claimed = wantsOf(text);
+      const claimed = reservationsOf(text);
       if (record === undefined || claimed === undefined) {
         throw new ProviderError(
           "foreign",

@@ -5,7 +5,7 @@ import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { pathUnder } from "../shared/renamed";
 
 /** The wants of one stack on a host. */
-export interface StackWants {
+export interface StackReservations {
   urn: string;
   vms: readonly VmWants[];
   /** The name of its cluster, or empty. Records of older versions lack it. */
@@ -49,7 +49,7 @@ export function describeStack(urn: string): string {
  */
 export function conflicts(
   own: readonly VmWants[],
-  others: readonly StackWants[],
+  others: readonly StackReservations[],
   cluster?: string,
 ): string[] {
   const ofClusters = others.flatMap((other) =>

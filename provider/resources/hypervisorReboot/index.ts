@@ -19,7 +19,7 @@ import { endBoot, rebootSystem } from "../nixosSystem/boot";
 import type { BootTask } from "../nixosSystem/boot";
 import { needsReboot } from "../nixosSystem/explain";
 import { refuseReboot } from "../nixosSystem/refusals";
-import { inHostTurn, look, makeDefault } from "../nixosSystem/switch";
+import { inHostSlot, look, makeDefault } from "../nixosSystem/switch";
 import type { Inputs, State } from "../../../contract/resources/hypervisorReboot";
 import { hasBootedOnTrial } from "../nixosSystem/state";
 
@@ -180,7 +180,7 @@ export const hypervisorReboot: Resource<Inputs, State> = {
     const { machineId } = recorded ?? state;
     const task = { context: asSystem(context), wanted, machineId, target };
     // After a wait on the host, the cluster must allow the reboot again.
-    return stateOf(await inHostTurn(task, () => rebootIfRequired(task)), wanted);
+    return stateOf(await inHostSlot(task, () => rebootIfRequired(task)), wanted);
   },
 
   /** There is nothing to remove on the host. */

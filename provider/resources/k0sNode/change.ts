@@ -1,5 +1,5 @@
 /**
- * Changes the VM of a member (system, hardware, restart, stop) in its turn, when the cluster allows
+ * Changes the VM of a member (system, hardware, restart, stop) in its slot, when the cluster allows
  * it. See docs/design.md#who-restarts-a-member.
  */
 import { isController } from "../../../contract/names";
@@ -11,7 +11,7 @@ import { ProviderError, isLinkLost, isRefused, isTurnedAway, messageOf } from ".
 import { ANSWER_SECONDS, isListening } from "../../clients/host/guest";
 import { Wait, within } from "../../base/wait";
 import type { Context } from "../../lifecycle/resource";
-import { TURN_SECONDS, untilInTime } from "../shared/slots";
+import { SLOT_SECONDS, untilInTime } from "../shared/slots";
 import { asFound } from "../vm/memberVm";
 import { contact, guestOf } from "../member/view";
 import { joinCluster } from "./join";
@@ -19,32 +19,32 @@ import { k0sVersionOf } from "./preview";
 import { isUpgrade } from "./refusals";
 import { isReady } from "./state";
 import type { Inputs } from "./state";
-import { changeVm, courseOf, findVm, hasChange, pendingOf, secondsOf } from "./vm";
+import { changeVm, effectOf, findVm, hasChange, pendingOf, secondsOf } from "./vm";
 import { backUpDaily } from "../member/upgradeBackup";
 import { requireRunner } from "../vm/refusals";
 
 /**
- * The order in which waiting controllers get their turn. Those that are down come first, because
+ * The order in which waiting controllers get the slot. Those that are down come first, because
  * others may need them.
  */
 export const RANKS = { down: 0, joins: 1, healthy: 2 } as const;
 
-export function turnOf(context: Context, { name }: Pick<Inputs, "name">): Wait {
-  return new Wait(name, within(context, TURN_SECONDS));
+export function slotWaitOf(context: Context, { name }: Pick<Inputs, "name">): Wait {
+  return new Wait(name, within(context, SLOT_SECONDS));
 }
 
 /**
- * Runs the work in the member's turn. Controllers change one at a time, and workers up to
+ * Runs the work in the member's slot. Controllers change one at a time, and workers up to
  * `maxUnavailable`. No change starts after a failure. The lowest rank comes first.
  */
-export function changeInTurn<T>(
+export function changeInSlot<T>(
   context: Context,
   node: Inputs,
   rank: number,
   work: () => Promise<T>,
 ): Promise<T> {
   const options = { name: node.name, onQueue: context.status, rank };
-  return context.pool.rollout().queueOf(node.role).run(turnOf(context, node), work, options);
+  return context.pool.rollout().queueOf(node.role).run(slotWaitOf(context, node), work, options);
 }
 
 /** Does nothing if the VM is as the site wants it. `before`: the inputs of the last change. */
@@ -61,10 +61,10 @@ export async function changeMember(
   // A member that is down comes first. Its change makes nothing unavailable, and may repair it.
   const rank = (await isHealthyNow(context, cluster, node)) ? RANKS.healthy : RANKS.down;
   // After a wait on the host, the cluster must allow the change again.
-  const isSeen = await changeInTurn(context, node, rank, () =>
+  const isSeen = await changeInSlot(context, node, rank, () =>
     untilInTime(context, () => changeNow(context, cluster, node, before)),
   );
-  // This waits after the turn has ended, because the quorum may need the change of the next
+  // This waits after the slot is free, because the quorum may need the change of the next
   // controller too.
   if (!isSeen && node.vm?.running === true) await awaitApi(context, cluster, node);
 }
@@ -112,14 +112,14 @@ async function changeNow(
     const running = await k0sVersionOf(context, node, before);
     if (isUpgrade(running, node.k0sVersion)) await backUpDaily(context);
   }
-  const course = courseOf(found, node, before);
+  const effect = effectOf(found, node, before);
   const call = { ...context, workSeconds: secondsOf(context, node) };
   // If no API answers, this throws an error with the reason of each controller.
   await disrupt(
-    { call, cluster, rollout, members: [node], action: "change", course },
+    { call, cluster, rollout, members: [node], action: "change", effect },
     async (allowed) => {
       await change(allowed);
-      if (course !== "stop") await joinIfK0sStaysOff(context, cluster, node);
+      if (effect !== "stop") await joinIfK0sStaysOff(context, cluster, node);
     },
   );
   return true;

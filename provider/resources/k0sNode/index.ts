@@ -16,9 +16,9 @@ import type { ValueMap } from "../../base/wire";
 import { guestOf } from "../member/view";
 import { hasJoined, joinCluster } from "./join";
 import type { Joined } from "./join";
-import { RANKS, changeInTurn, changeMember, recordMember, turnOf } from "./change";
+import { RANKS, changeInSlot, changeMember, recordMember, slotWaitOf } from "./change";
 import { leaveCluster, reach } from "./leave";
-import { markNode, recordTaints, warnOfReplacedLabels } from "./nodeObject";
+import { updateNode, recordTaints, warnOfReplacedLabels } from "./nodeObject";
 import { explainChange, refuseChange } from "./preview";
 import { refuseImported, refuseTakenAddress, refuseTakenName } from "./refusals";
 import { JOINING, isReady, isWhole, stateAfter, stateOf, statusAfter, vmStateOf } from "./state";
@@ -68,7 +68,7 @@ async function converge(
     // The cluster had lost this member, and its VM may need a change too.
     if (recorded === undefined && !isNew) await change();
   }
-  observed = await markNode(context, cluster, wanted, observed, recorded);
+  observed = await updateNode(context, cluster, wanted, observed, recorded);
   const state = stateOf(wanted, observed, await findVm(context, wanted));
   if (state !== undefined) return state;
   throw new ProviderError("operation", `${wanted.name}: the cluster does not list it`);
@@ -91,7 +91,7 @@ async function join(
     wanted,
     onBegin,
   };
-  // The member is complete, so it does not have to wait for its turn.
+  // The member is complete, so it does not have to wait for a slot.
   if (onBegin !== undefined && (await hasJoined(joining, seen))) {
     onBegin();
     return seen;
@@ -99,7 +99,7 @@ async function join(
   const work = (): Promise<Joined> => joinCluster(joining);
   // Without `onBegin`, the node is a member already, or its join began in an earlier run.
   const rank = onBegin === undefined ? RANKS.down : RANKS.joins;
-  const joined = isController(wanted.role) ? changeInTurn(context, wanted, rank, work) : work();
+  const joined = isController(wanted.role) ? changeInSlot(context, wanted, rank, work) : work();
   const { observed, endToken } = await joined;
   // Must happen before the member is recorded. For a recorded member, the next run does not end the
   // token.
@@ -112,10 +112,10 @@ async function remove(context: Context, wanted: Inputs): Promise<void> {
   const rollout = context.pool.rollout();
   const leave = async (): Promise<void> =>
     leaveCluster({ call: context, cluster, rollout, wanted, ...(await reach(context, wanted)) });
-  // The turn may come hours later, so this contacts the guest only then.
+  // The wait for a slot may take hours, so this contacts the guest only afterwards.
   const work = (): Promise<void> => untilInTime(context, leave);
   const options = { name: wanted.name, onQueue: context.status };
-  await rollout.queueOf(wanted.role).limiter.run(turnOf(context, wanted), work, options);
+  await rollout.queueOf(wanted.role).limiter.run(slotWaitOf(context, wanted), work, options);
   // If the VM stays without its role, its postponed change can happen now.
   await rollout.afterLeaving.get(wanted.name)?.(context);
 }
@@ -166,14 +166,14 @@ export const k0sNode: Resource<Inputs, State> = {
   id: ({ cluster, name }) => `${cluster}/${name}`,
 
   check({ role, labels, taints }, previous) {
-    const hasMarks = Object.keys(labels).length + taints.length > 0;
+    const hasLabelsAndTaints = Object.keys(labels).length + taints.length > 0;
     const isFixed =
       previous === undefined ||
       previous.role === role ||
       (previous.role === "controller" && role === "controller+worker");
     return [
       ...(isFixed ? [] : [{ property: "role", reason: `cannot change. ${REJOIN}` }]),
-      ...(role === "controller" && hasMarks
+      ...(role === "controller" && hasLabelsAndTaints
         ? [{ property: "labels", reason: "a pure controller has no node" }]
         : []),
     ];

@@ -9,7 +9,7 @@ import type { NodePatch } from "../../clients/kube/client";
 import { parseTaint } from "../../clients/kube/objects";
 import type { KubeNode, Taint } from "../../clients/kube/objects";
 
-export interface Marks {
+export interface LabelsAndTaints {
   labels: Readonly<Record<string, string>>;
   /** `key=value:Effect` or `key:Effect`. */
   taints: readonly string[];
@@ -18,17 +18,18 @@ export interface Marks {
 /** Marks nodes with labels or taints of the site. A restore removes such nodes: k0s-forget.sh. */
 export const MANAGED = "pulumi-microvm/managed";
 
-const NONE: Marks = { labels: {}, taints: [] };
+const NONE: LabelsAndTaints = { labels: {}, taints: [] };
 
 /** A key and an effect identify a taint. */
 const idOf = ({ key, effect }: Taint): string => `${key}:${effect}`;
 
-const idsOf = ({ taints }: Marks): string[] => taints.map((text) => idOf(parseTaint(text)));
+const idsOf = ({ taints }: LabelsAndTaints): string[] =>
+  taints.map((text) => idOf(parseTaint(text)));
 
 /** The labels and taints on the node that the site sets, or has set according to the state. */
-export function marksOn(
+export function labelsAndTaintsOn(
   node: KubeNode,
-  wanted: Marks,
+  wanted: LabelsAndTaints,
   recorded = NONE,
 ): { labels: Record<string, string>; taints: string[] } {
   const keys = new Set([...Object.keys(wanted.labels), ...Object.keys(recorded.labels)]);
@@ -50,24 +51,28 @@ export function marksOn(
  * The patch that applies the labels and taints, and removes recorded ones that have left the site.
  * Undefined if nothing changes.
  */
-export function marksPatch(node: KubeNode, wanted: Marks, recorded = NONE): NodePatch | undefined {
+export function labelsAndTaintsPatch(
+  node: KubeNode,
+  wanted: LabelsAndTaints,
+  recorded = NONE,
+): NodePatch | undefined {
   const labels = changedLabels(node, wanted, recorded);
   const taints = changedTaints(node, wanted, recorded);
-  const hasMarks = Object.keys(wanted.labels).length + wanted.taints.length > 0;
+  const isManaged = Object.keys(wanted.labels).length + wanted.taints.length > 0;
   const isMarked = node.annotations[MANAGED] !== undefined;
-  if (Object.keys(labels).length === 0 && taints === undefined && isMarked === hasMarks) {
+  if (Object.keys(labels).length === 0 && taints === undefined && isMarked === isManaged) {
     return undefined;
   }
   return {
     resourceVersion: node.resourceVersion,
     labels,
-    annotations: { [MANAGED]: hasMarks ? "true" : null },
+    annotations: { [MANAGED]: isManaged ? "true" : null },
     ...(taints !== undefined && { taints }),
   };
 }
 
 /** Labels that somebody else has set and the site would replace: `zone=room-a`. */
-export function replacedLabels(node: KubeNode, wanted: Marks, recorded = NONE): string[] {
+export function replacedLabels(node: KubeNode, wanted: LabelsAndTaints, recorded = NONE): string[] {
   return Object.entries(node.labels)
     .filter(([key]) => recorded.labels[key] === undefined)
     .filter(([key, value]) => (wanted.labels[key] ?? value) !== value)
@@ -76,8 +81,8 @@ export function replacedLabels(node: KubeNode, wanted: Marks, recorded = NONE): 
 
 function changedLabels(
   node: KubeNode,
-  wanted: Marks,
-  recorded: Marks,
+  wanted: LabelsAndTaints,
+  recorded: LabelsAndTaints,
 ): Record<string, string | null> {
   const gone = Object.keys(recorded.labels).filter(
     (key) => wanted.labels[key] === undefined && node.labels[key] !== undefined,
@@ -86,7 +91,11 @@ function changedLabels(
   return Object.fromEntries([...gone.map((key): [string, null] => [key, null]), ...set]);
 }
 
-function changedTaints(node: KubeNode, wanted: Marks, recorded: Marks): Taint[] | undefined {
+function changedTaints(
+  node: KubeNode,
+  wanted: LabelsAndTaints,
+  recorded: LabelsAndTaints,
+): Taint[] | undefined {
   const replaced = new Set([...idsOf(recorded), ...idsOf(wanted)]);
   const others = node.taints.filter((taint) => !replaced.has(idOf(taint)));
   const next = [...others, ...wanted.taints.map(parseTaint)];

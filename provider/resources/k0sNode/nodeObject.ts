@@ -3,7 +3,7 @@ import type { ClusterAccess } from "../../clients/k0s/access";
 import { CORDONED, uncordon } from "../../rollout/drain";
 import { isConflict } from "../../clients/kube/failure";
 import type { KubeNode } from "../../clients/kube/objects";
-import { marksPatch, replacedLabels } from "./labelsAndTaints";
+import { labelsAndTaintsPatch, replacedLabels } from "./labelsAndTaints";
 import type { Observed } from "../../clients/k0s/observed";
 import type { Context } from "../../lifecycle/resource";
 import { contact, guestOf } from "../member/view";
@@ -14,7 +14,7 @@ import { retry } from "../../base/wait";
 const CONFLICTS = 5;
 
 /** Applies labels and taints. Uncordons the node if an interrupted drain has left it cordoned. */
-export async function markNode(
+export async function updateNode(
   context: Context,
   cluster: ClusterAccess,
   wanted: Inputs,
@@ -23,11 +23,11 @@ export async function markNode(
 ): Promise<Observed> {
   const { node } = listedOf(wanted, observed);
   if (node === undefined) return observed;
-  if (!(await applyMarks(context, cluster, wanted, node, recorded))) return observed;
+  if (!(await patchNode(context, cluster, wanted, node, recorded))) return observed;
   return cluster.observe(context);
 }
 
-async function applyMarks(
+async function patchNode(
   context: Context,
   cluster: ClusterAccess,
   wanted: Inputs,
@@ -43,7 +43,7 @@ async function applyMarks(
     isChanged = true;
   }
   const patchOnce = async (): Promise<boolean> => {
-    const patch = marksPatch(node, wanted, recorded);
+    const patch = labelsAndTaintsPatch(node, wanted, recorded);
     if (patch !== undefined) await api.patchNode(node.name, patch);
     return isChanged || patch !== undefined;
   };

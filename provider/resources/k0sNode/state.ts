@@ -2,7 +2,7 @@
 import type { Inputs, State } from "../../../contract/resources/k0sNode";
 import type { EtcdMember, KubeNode } from "../../clients/kube/objects";
 import { CORDONED } from "../../rollout/drain";
-import { marksOn } from "./labelsAndTaints";
+import { labelsAndTaintsOn } from "./labelsAndTaints";
 import { DRAINED, DRAINING, isHealthy, isListed } from "../../clients/k0s/observed";
 import type { Observed } from "../../clients/k0s/observed";
 import { pendingOf } from "./vm";
@@ -92,7 +92,7 @@ export function stateOf(
   return {
     status: isOff ? "stopped" : statusOf(wanted, observed),
     memberId: etcd?.isJoined === true ? etcd.memberId : "",
-    ...(node === undefined ? { labels, taints } : marksOn(node, wanted, recorded)),
+    ...(node === undefined ? { labels, taints } : labelsAndTaintsOn(node, wanted, recorded)),
     ...vmStateOf(found),
   };
 }

@@ -1,6 +1,6 @@
 /** The VM of a member: which change it still needs, and what that does to the cluster. */
 import { isWorker } from "../../../contract/names";
-import type { Course } from "../../rollout/disruption";
+import type { MemberEffect } from "../../rollout/disruption";
 import { PartialFailure } from "../../base/errors";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { parseRecord } from "../../base/record";
@@ -80,11 +80,11 @@ function isInstalled(wanted: VmInputs, state: VmState): boolean {
 }
 
 /** `before`: the inputs of the last change that succeeded. */
-export function courseOf(
+export function effectOf(
   { wanted, state }: Pick<FoundVm, "wanted" | "state">,
   node: Inputs,
   before: Inputs | undefined,
-): Course {
+): MemberEffect {
   const { effect } = decide(wanted, state);
   if (effect === "stop" || effect === "start" || effect === "restart") return effect;
   if (["starting", "switching"].includes(state.status)) return "start";
@@ -114,10 +114,10 @@ export function effectOnMember(
   before: Inputs | undefined,
 ): MemberEffect {
   if (pendingOf(found) === "install") return { restartsOnlyK0s: false, text: "" };
-  const course = courseOf(found, node, before);
+  const effect = effectOf(found, node, before);
   const restartsVm = decide(found.wanted, found.state).effect === "restart";
-  const isK0sOnly = course === "restart" && !restartsVm;
-  const isDrained = isWorker(node.role) && (course === "restart" || course === "stop");
+  const isK0sOnly = effect === "restart" && !restartsVm;
+  const isDrained = isWorker(node.role) && (effect === "restart" || effect === "stop");
   const parts = [...(isK0sOnly ? ["k0s restarts"] : []), ...(isDrained ? ["drained first"] : [])];
   return { restartsOnlyK0s: isK0sOnly, text: parts.join(", ") };
 }

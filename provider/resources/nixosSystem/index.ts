@@ -14,7 +14,7 @@ import { refuseOtherClaims } from "../hypervisor/claim";
 import { confirmBoot, rebootSystem, settleFailedBoot } from "./boot";
 import { explainSystem, needsReboot, planSystem } from "./explain";
 import { refuseReboot } from "./refusals";
-import { inHostTurn, makeDefault, run, switchSystem } from "./switch";
+import { inHostSlot, makeDefault, run, switchSystem } from "./switch";
 import type { SwitchTask } from "./switch";
 import { nextStep, stateOf } from "./state";
 import type { Inputs, State } from "./state";
@@ -35,10 +35,10 @@ async function runSteps(task: SwitchTask): Promise<State> {
     switch (step) {
       case "switch":
         if (state.toplevel !== wanted.toplevel) await bringSystem(task);
-        facts = await inHostTurn(task, () => switchSystem(task));
+        facts = await inHostSlot(task, () => switchSystem(task));
         break;
       case "reboot":
-        facts = await inHostTurn(task, async () => rebootSystem(task, await target.read(context)));
+        facts = await inHostSlot(task, async () => rebootSystem(task, await target.read(context)));
         break;
       case "confirm":
         facts = await confirmBoot(task);

@@ -11,7 +11,7 @@ import { NotYet, Wait, poll, retry, within } from "../../base/wait";
 import { makeRecord } from "../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
 import { requireMachine } from "../shared/fields";
-import { TURN_SECONDS, untilInTime } from "../shared/slots";
+import { SLOT_SECONDS, untilInTime } from "../shared/slots";
 import type { Inputs } from "./state";
 
 /** What each step with a host's system needs. */
@@ -70,11 +70,11 @@ export async function switchSystem(task: SwitchTask): Promise<HostFacts> {
  * One host at a time, and none after the first that fails. Repeats a reboot that had to wait on its
  * host, within the same turn.
  */
-export function inHostTurn(
+export function inHostSlot(
   { context, wanted }: SystemTask,
   work: () => Promise<HostFacts>,
 ): Promise<HostFacts> {
-  const wait = new Wait(wanted.host, within(context, TURN_SECONDS));
+  const wait = new Wait(wanted.host, within(context, SLOT_SECONDS));
   const inTime = (): Promise<HostFacts> => untilInTime(context, work);
   const options = { name: wanted.host, onQueue: context.status };
   return context.pool.systemChanges.run(wait, inTime, options);

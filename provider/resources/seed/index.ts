@@ -43,20 +43,20 @@ function refuseSuspended({ releaseName, adopter }: Inputs): void {
 
 /**
  * Refuses another namespace while the release is installed in the old one. Helm cannot move it, and
- * a second release would share its cluster-wide objects. `isFluxs`: Flux has the release in the new
+ * a second release would share its cluster-wide objects. `isOwnedByFlux`: Flux has the release in the new
  * namespace, or will install it there.
  */
 async function refuseMove(
   context: Context,
   wanted: Inputs,
   before: Inputs | undefined,
-  isFluxs: boolean,
+  isOwnedByFlux: boolean,
 ): Promise<void> {
   if (before === undefined || before.namespace === wanted.namespace) return;
   const old = await lookIfPossible(context, before);
   if (old?.release === undefined || old.release.status === "uninstalled") return;
   // Flux removes the old release together with its HelmRelease.
-  if (isFluxs && old.helmRelease !== undefined) return;
+  if (isOwnedByFlux && old.helmRelease !== undefined) return;
   throw new ProviderError(
     "input",
     `the Helm release ${releaseKey(before)} cannot move to the namespace ${wanted.namespace}`,
@@ -116,12 +116,13 @@ export const seed: Resource<Inputs, State> = {
   async refuse(context, wanted, _observed, recorded, before) {
     const seen = await lookIfPossible(context, wanted);
     if (seen !== undefined) refuseFlux(wanted, seen);
-    const isFluxs = seen === undefined ? recorded?.owner === "flux" : isHandedOver(seen, recorded);
-    await refuseMove(context, wanted, before, isFluxs);
-    const wasFluxs = recorded?.owner === "flux" || seen?.helmRelease !== undefined;
-    if (isFluxs && wasFluxs) return;
+    const isOwnedByFlux =
+      seen === undefined ? recorded?.owner === "flux" : isHandedOver(seen, recorded);
+    await refuseMove(context, wanted, before, isOwnedByFlux);
+    const wasOwnedByFlux = recorded?.owner === "flux" || seen?.helmRelease !== undefined;
+    if (isOwnedByFlux && wasOwnedByFlux) return;
     refuseSuspended(wanted);
-    if (!isFluxs) refuseFaults(wanted);
+    if (!isOwnedByFlux) refuseFaults(wanted);
     if (seen?.release !== undefined) refuseForeign(context, wanted, seen.release);
   },
 

@@ -71,11 +71,11 @@ export async function stateOf(
   recorded: State | undefined,
 ): Promise<State | undefined> {
   const { release, helmRelease } = observed;
-  const isFluxs = isHandedOver(observed, recorded);
+  const isOwnedByFlux = isHandedOver(observed, recorded);
   const { revision = 0, generations = {}, uids = {}, ready = false } = recorded ?? {};
-  const writers = releaseWriters(wanted, isFluxs, helmRelease, release?.status);
+  const writers = releaseWriters(wanted, isOwnedByFlux, helmRelease, release?.status);
   const base = { generations, uids, ready, writers };
-  if (isFluxs) {
+  if (isOwnedByFlux) {
     const adoption = await adoptionOf(context, wanted, helmRelease, recorded);
     return { ...base, owner: "flux", status: "handed over", revision, ...adoption };
   }

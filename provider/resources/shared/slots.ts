@@ -1,11 +1,11 @@
-/** Waits for a limiter, and repeats operations that had to wait on the host. */
+/** Waits for a slot of a limiter, and repeats operations that had to wait on the host. */
 import { isLate } from "../../base/errors";
 import type { Limiter } from "../../base/limit";
 import { Wait, retry, within } from "../../base/wait";
 import type { Context } from "../../lifecycle/resource";
 
-/** The time limit for a turn. Each host or member before it may take hours. */
-export const TURN_SECONDS = 7 * 24 * 3600;
+/** How long a change waits for its slot. Each host or member before it may take hours. */
+export const SLOT_SECONDS = 7 * 24 * 3600;
 
 /**
  * Runs the work when the limiter has room. Waits at most for waitTimeout of the host. The wait does

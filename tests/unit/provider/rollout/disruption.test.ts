@@ -114,7 +114,7 @@ describe("a controller gets another minor version", () => {
     cluster.config.maxUnavailable = 2;
     delete cluster.config.members["w9"];
     const own = { name: "c1", hostName: "c1", role: "controller" as const, k0sVersion };
-    const disruption = { ...disruptionOf(cluster), members: [own], course: "live" as const };
+    const disruption = { ...disruptionOf(cluster), members: [own], effect: "live" as const };
     const change = (): Promise<string> => Promise.resolve("changed");
     cluster.observed = { ...cluster.observed, etcd: new Map([["c1", etcdMember("c1")]]) };
     return disrupt(disruption, change);
@@ -211,11 +211,11 @@ test.each([
   ["live", ["change"]],
   // Its next start makes it schedulable: until then it may count as Ready.
   ["stop", ["cordon w1", "evict web-1", "change"]],
-] as const)("a change of the course `%s`", async (course, done) => {
+] as const)("a change of the effect `%s`", async (effect, done) => {
   const cluster = clusterOf([member("c1"), worker("w1"), worker("w2")]);
   // A stopped kubelet renews nothing, and one that keeps running must not do so first.
   cluster.kube.kubeletRenewal = () => Promise.resolve("12:00");
-  await disrupt({ ...disruptionOf(cluster, "w1"), course }, () => {
+  await disrupt({ ...disruptionOf(cluster, "w1"), effect }, () => {
     cluster.done.push("change");
     return Promise.resolve();
   });
@@ -224,7 +224,7 @@ test.each([
 
 test("a member that starts is not drained, and is down for the gate at once", async () => {
   const cluster = clusterOf([member("c1"), worker("w1"), worker("w2", false)]);
-  await disrupt({ ...disruptionOf(cluster, "w1"), course: "start" }, () => Promise.resolve());
+  await disrupt({ ...disruptionOf(cluster, "w1"), effect: "start" }, () => Promise.resolve());
   expect(cluster.done).toEqual([]);
 });
 
@@ -237,7 +237,7 @@ test("a controller that is not healthy may have a vote that the others need", as
     /c2: other controllers are not healthy: c3/,
   );
   // Its VM does not run, so its vote is lost already.
-  const start = { ...disruption, course: "start" as const, call: { ...disruption.call } };
+  const start = { ...disruption, effect: "start" as const, call: { ...disruption.call } };
   start.call.workSeconds = 0.05;
   await expect(disrupt(start, () => Promise.resolve())).rejects.toThrow(/c2: timed out/);
 });

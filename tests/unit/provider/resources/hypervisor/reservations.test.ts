@@ -20,7 +20,7 @@ import {
   withPresentImages,
 } from "../../../../../provider/resources/hypervisor/reservations";
 import { vmWants } from "../../../../../contract/resources/vm";
-import type { StackWants } from "../../../../../provider/resources/hypervisor/reservations";
+import type { StackReservations } from "../../../../../provider/resources/hypervisor/reservations";
 import type { VmWants } from "../../../../../contract/resources/vm";
 import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts";
 
@@ -31,7 +31,7 @@ const GIB = 1024;
 const vm = (name: string, more: object = {}): VmWants =>
   vmWants.parse({ name, memoryMiB: GIB, ...more });
 const disk = (image: string, sizeMiB: number): object => ({ volumes: [{ image, sizeMiB }] });
-const prod = (...vms: VmWants[]): StackWants[] => [{ urn: PROD, vms }];
+const prod = (...vms: VmWants[]): StackReservations[] => [{ urn: PROD, vms }];
 
 function facts(...lines: string[]): HostFacts {
   const always = ["machine-id\t0123456789abcdef0123456789abcdef", "hostname\thv1", "clock\t1"];
@@ -169,7 +169,7 @@ test("each conflict is one line", () => {
 });
 
 test("clusters conflict only by name, and not with a stack without one", () => {
-  const others = (cluster?: string): StackWants[] => [{ urn: PROD, vms: [], cluster }];
+  const others = (cluster?: string): StackReservations[] => [{ urn: PROD, vms: [], cluster }];
   expect(conflicts([], others("production"), "production")).toEqual([
     "cluster production: its name is used by stack prod of project site",
   ]);

@@ -3,16 +3,16 @@ import type { NodePatch } from "../../../../../provider/clients/kube/client";
 import type { KubeNode } from "../../../../../provider/clients/kube/objects";
 import {
   MANAGED,
-  marksOn,
-  marksPatch,
+  labelsAndTaintsOn,
+  labelsAndTaintsPatch,
   replacedLabels,
 } from "../../../../../provider/resources/k0sNode/labelsAndTaints";
-import type { Marks } from "../../../../../provider/resources/k0sNode/labelsAndTaints";
+import type { LabelsAndTaints } from "../../../../../provider/resources/k0sNode/labelsAndTaints";
 import { stateAfter, stateOf } from "../../../../../provider/resources/k0sNode/state";
 import { node, observedOf, wantedOf } from "../../clusterStandIns";
 
-const NONE: Marks = { labels: {}, taints: [] };
-const WANTED: Marks = {
+const NONE: LabelsAndTaints = { labels: {}, taints: [] };
+const WANTED: LabelsAndTaints = {
   labels: { zone: "a", "example.org/disk": "nvme" },
   taints: ["dedicated=gpu:NoSchedule", "slow:NoExecute"],
 };
@@ -45,12 +45,12 @@ function patched(from: KubeNode, patch: NodePatch | undefined): KubeNode {
   };
 }
 
-const apply = (from: KubeNode, wanted: Marks, recorded?: Marks): KubeNode =>
-  patched(from, marksPatch(from, wanted, recorded));
+const apply = (from: KubeNode, wanted: LabelsAndTaints, recorded?: LabelsAndTaints): KubeNode =>
+  patched(from, labelsAndTaintsPatch(from, wanted, recorded));
 
 test("nothing is to do on a node without marks of ours", () => {
-  expect(marksPatch(node("kw1", THEIRS), NONE)).toBeUndefined();
-  expect(marksOn(node("kw1", THEIRS), NONE)).toEqual(NONE);
+  expect(labelsAndTaintsPatch(node("kw1", THEIRS), NONE)).toBeUndefined();
+  expect(labelsAndTaintsOn(node("kw1", THEIRS), NONE)).toEqual(NONE);
 });
 
 test("labels of others that the site replaces are known", () => {
@@ -61,7 +61,7 @@ test("labels of others that the site replaces are known", () => {
 
 test("marks come, and what others set stays with its time", () => {
   const from = node("kw1", { ...THEIRS, resourceVersion: "7" });
-  expect(marksPatch(from, WANTED)?.resourceVersion).toBe("7");
+  expect(labelsAndTaintsPatch(from, WANTED)?.resourceVersion).toBe("7");
   const after = apply(from, WANTED);
   expect(after.labels).toEqual({ ...THEIRS.labels, ...WANTED.labels });
   expect(after.taints).toEqual([
@@ -69,22 +69,22 @@ test("marks come, and what others set stays with its time", () => {
     { key: "dedicated", value: "gpu", effect: "NoSchedule" },
     { key: "slow", value: "", effect: "NoExecute" },
   ]);
-  expect(marksOn(after, WANTED)).toEqual(WANTED);
-  expect(marksPatch(after, WANTED)).toBeUndefined();
+  expect(labelsAndTaintsOn(after, WANTED)).toEqual(WANTED);
+  expect(labelsAndTaintsPatch(after, WANTED)).toBeUndefined();
 });
 
 test("marks that leave the site are removed, and no others", () => {
   const marked = apply(node("kw1", THEIRS), WANTED);
   // A person's label with a key that the site does not manage.
   const theirs = { ...marked, labels: { ...marked.labels, people: "x" } };
-  const one: Marks = { labels: { zone: "b" }, taints: ["slow:NoExecute"] };
-  expect(marksOn(theirs, one, WANTED)).toEqual({
+  const one: LabelsAndTaints = { labels: { zone: "b" }, taints: ["slow:NoExecute"] };
+  expect(labelsAndTaintsOn(theirs, one, WANTED)).toEqual({
     labels: WANTED.labels,
     taints: ["slow:NoExecute", "dedicated=gpu:NoSchedule"],
   });
   const after = apply(theirs, one, WANTED);
   expect(after.labels).toEqual({ ...THEIRS.labels, zone: "b", people: "x" });
-  expect(marksOn(after, one, WANTED)).toEqual(one);
+  expect(labelsAndTaintsOn(after, one, WANTED)).toEqual(one);
   const cleared = apply(after, NONE, one);
   expect(cleared).toEqual({ ...node("kw1", THEIRS), labels: { ...THEIRS.labels, people: "x" } });
 });
@@ -92,7 +92,7 @@ test("marks that leave the site are removed, and no others", () => {
 test("a changed value is drift, and a label of the same key is taken over", () => {
   const marked = apply(node("kw1", { labels: { zone: "old" } }), WANTED);
   const changed = { ...marked, labels: { ...marked.labels, zone: "b" }, taints: [] };
-  expect(marksOn(changed, WANTED)).toEqual({
+  expect(labelsAndTaintsOn(changed, WANTED)).toEqual({
     labels: { ...WANTED.labels, zone: "b" },
     taints: [],
   });
@@ -100,10 +100,10 @@ test("a changed value is drift, and a label of the same key is taken over", () =
 });
 
 test("both spellings of a taint without a value are the same", () => {
-  const spelled: Marks = { labels: {}, taints: ["slow=:NoExecute"] };
+  const spelled: LabelsAndTaints = { labels: {}, taints: ["slow=:NoExecute"] };
   const marked = apply(node("kw1"), spelled);
-  expect(marksOn(marked, spelled)).toEqual(spelled);
-  expect(marksPatch(marked, { ...spelled, taints: ["slow:NoExecute"] })).toBeUndefined();
+  expect(labelsAndTaintsOn(marked, spelled)).toEqual(spelled);
+  expect(labelsAndTaintsPatch(marked, { ...spelled, taints: ["slow:NoExecute"] })).toBeUndefined();
 });
 
 test("the state lists marks that have left the site, until they are removed", () => {
@@ -120,7 +120,7 @@ test("a kubelet cannot change its annotations to remove what others have set", (
     labels: { people: "x" },
     taints: [{ key: "quarantine", value: "", effect: "NoExecute" }],
   });
-  expect(marksOn(from, WANTED, WANTED)).toEqual(NONE);
+  expect(labelsAndTaintsOn(from, WANTED, WANTED)).toEqual(NONE);
   const after = apply(from, WANTED, WANTED);
   expect(after.labels).toEqual({ ...from.labels, ...WANTED.labels });
   expect(after.taints).toContainEqual(from.taints[0]);

@@ -4,7 +4,7 @@ import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts
 import { bind } from "../../../../../provider/lifecycle/lifecycle";
 import { ownPart, settledFor } from "../../../../../provider/resources/microVm/member";
 import { k0sNode } from "../../../../../provider/resources/k0sNode";
-import { courseOf, pendingOf } from "../../../../../provider/resources/k0sNode/vm";
+import { effectOf, pendingOf } from "../../../../../provider/resources/k0sNode/vm";
 import { activate } from "../../../../../provider/resources/vm/activation";
 import { decide, explain } from "../../../../../provider/resources/vm/decision";
 import { asFound, asInstalled } from "../../../../../provider/resources/vm/memberVm";
@@ -202,10 +202,10 @@ describe("K0sNode", () => {
     ["a start", {}, STOPPED, next, old, "start"],
     ["an interrupted start", {}, { ...AS_WANTED, status: "switching" }, next, old, "start"],
     ["an interrupted switch", {}, { ...AS_WANTED, status: "activating" }, next, old, "live"],
-  ])("the course of %s", (_, input, state, now, before, course) => {
+  ])("the effect of %s", (_, input, state, now, before, effect) => {
     const found = { wanted: site(input), state: joined(state) };
     const earlier = before && wantedOf("w1", before);
-    expect(courseOf(found, wantedOf("w1", now), earlier)).toBe(course);
+    expect(effectOf(found, wantedOf("w1", now), earlier)).toBe(effect);
   });
 
   const live = "the system changes, the hardware does not";

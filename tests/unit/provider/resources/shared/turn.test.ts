@@ -1,7 +1,7 @@
 /** How long hosts and VMs wait for those before them. */
 import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts";
 import { Limiter } from "../../../../../provider/base/limit";
-import { inHostTurn } from "../../../../../provider/resources/nixosSystem/switch";
+import { inHostSlot } from "../../../../../provider/resources/nixosSystem/switch";
 import { withLimit } from "../../../../../provider/resources/shared/slots";
 import { healthyFacts } from "../../../../grpc/scriptedHost";
 import { contextOf } from "../../context";
@@ -22,7 +22,7 @@ test("a host waits for all hosts before it, however long they take", async () =>
   const context = contextOf("u");
   const wanted = { host: "h", toplevel: "", switchTimeoutSeconds: 1 };
   const task = { context, wanted, machineId: "", target: context.pool.get("h") };
-  const both = Promise.all([inHostTurn(task, sevenHours), inHostTurn(task, sevenHours)]);
+  const both = Promise.all([inHostSlot(task, sevenHours), inHostSlot(task, sevenHours)]);
   await jest.advanceTimersByTimeAsync(15 * HOUR_MS);
   await expect(both).resolves.toEqual([FACTS, FACTS]);
 });
