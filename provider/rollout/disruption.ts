@@ -30,7 +30,7 @@ export interface DisruptedMember extends GatedMember {
  * `live`: they keep running. `start`: they are down and come up. Only `restart` and `stop` drain
  * the nodes.
  */
-export type MemberEffect = "restart" | "stop" | "live" | "start";
+export type DisruptionEffect = "restart" | "stop" | "live" | "start";
 
 export interface Disruption {
   /** `workSeconds` limits the wait until the members are Ready again. */
@@ -42,7 +42,7 @@ export interface Disruption {
   /** What the gate checks. */
   action: Action;
   /** Default: restart. */
-  effect?: MemberEffect;
+  effect?: DisruptionEffect;
   pollMs?: number;
 }
 

@@ -32,6 +32,12 @@ export function fluxWriterIn(labels: Labels): string | undefined {
   return undefined;
 }
 
+/** The controller that a writer names. Undefined if it is none of Flux. */
+export function controllerOf(writer: string): (typeof CONTROLLERS)[number][1] | undefined {
+  const [name] = writer.split(":");
+  return CONTROLLERS.find(([, controller]) => controller === name)?.[1];
+}
+
 const nameOf = (kind: string, { namespace, name }: { namespace: string; name: string }): string =>
   `${kind} ${namespace}/${name}`;
 

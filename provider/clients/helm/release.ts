@@ -96,7 +96,8 @@ export function encodeRelease(record: object): string {
 }
 
 /** Helm is working on the release, or was killed meanwhile. */
-export const isPending = (status: string): boolean => status.startsWith("pending-");
+export const isPending = (status: string): boolean =>
+  ["pending-install", "pending-upgrade", "pending-rollback"].includes(status);
 
 /**
  * A merge patch that marks a pending release as failed, as helm-controller does

@@ -16,7 +16,7 @@ import { hasInstance, instanceOf, instanceReady } from "../../clients/flux/fluxI
 import { awaitGates } from "../../clients/readiness/gate";
 import { unmetBy, workloadReady } from "../../clients/readiness/workloads";
 import { isOurs, ownerLabels } from "../../clients/helm/ownership";
-import { PULUMI, fluxWriterIn, writersOf } from "../../clients/flux/writers";
+import { PULUMI, controllerOf, fluxWriterIn, writersOf } from "../../clients/flux/writers";
 import { yamlDocuments } from "../../clients/kube/yamlDocuments";
 import { within } from "../../base/wait";
 import type { Limits } from "../../base/wait";
@@ -101,7 +101,8 @@ function withDeleted(state: State | undefined, recorded: State | undefined): Sta
   return { ...state, status: "incomplete", writers };
 }
 
-const isKustomization = (writer: string): boolean => writer.startsWith("kustomize-controller:");
+const isKustomization = (writer: string): boolean =>
+  controllerOf(writer) === "kustomize-controller";
 
 /** Whether Flux creates a deleted object again. `writer` may date from before the hand-over. */
 function isRestored(object: string, writer: string, isHandedOver: boolean): boolean {

@@ -89,7 +89,9 @@ export const CHECK: Record<CheckName, (facts: HostFacts, required: Requirements)
         ),
       ),
       ...unless(
-        (units.get("pulumi-microvm-autostart.service") ?? "").startsWith("enabled"),
+        ["enabled", "enabled-runtime"].includes(
+          units.get("pulumi-microvm-autostart.service") ?? "",
+        ),
         "pulumi-microvm-autostart.service is not enabled: VMs would not return after a reboot",
         "Import nixosModules.virtualization.",
       ),

@@ -16,7 +16,7 @@ import {
   refuseOthers,
   stackOwnership,
 } from "../../base/ownership";
-import type { Owner } from "../../base/ownership";
+import type { Owner, Ownership } from "../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
 import {
   EXCLUSIVE,
@@ -56,7 +56,7 @@ function names(wanted: Claim, urn: string): { name: string; outdated: string } {
     : { name: EXCLUSIVE, outdated: shared };
 }
 
-function claimOf(facts: HostFacts, owner: Owner, wanted: Claim): string {
+function claimOf(facts: HostFacts, owner: Owner, wanted: Claim): Ownership {
   const { urn } = owner;
   const { name, outdated } = names(wanted, urn);
   const found = ownership(hostRecord(facts, name), owner);

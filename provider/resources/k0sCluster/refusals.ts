@@ -256,9 +256,10 @@ export function refuseUnseen({ name }: Inputs, view: ClusterView): void {
 
 const words = (seen: ControllerState): string => `${seen.name}: ${unavailability(seen) ?? ""}`;
 
-/** Throws if nodes would lose the API. `before`: the inputs of the last update. */
-// The endpoint. Nodes use it in clusters without node-local load balancing.
-
+/**
+ * Throws if nodes would lose the API. They use the endpoint in clusters without node-local load
+ * balancing. `before`: the inputs of the last update.
+ */
 function refuseEndpoint(wanted: Inputs, view: ClusterView, before: Inputs | undefined): void {
   if (wanted.nodeLocalLoadBalancing || before === undefined) return;
   if (wanted.endpoint === before.endpoint) return;

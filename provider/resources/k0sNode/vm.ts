@@ -1,6 +1,6 @@
 /** The VM of a member: which change it still needs, and what that does to the cluster. */
 import { isWorker } from "../../../contract/names";
-import type { MemberEffect } from "../../rollout/disruption";
+import type { DisruptionEffect } from "../../rollout/disruption";
 import { PartialFailure } from "../../base/errors";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { parseRecord } from "../../base/record";
@@ -84,7 +84,7 @@ export function effectOf(
   { wanted, state }: Pick<FoundVm, "wanted" | "state">,
   node: Inputs,
   before: Inputs | undefined,
-): MemberEffect {
+): DisruptionEffect {
   const { effect } = decide(wanted, state);
   if (effect === "stop" || effect === "start" || effect === "restart") return effect;
   if (["starting", "switching"].includes(state.status)) return "start";

@@ -43,8 +43,8 @@ function refuseSuspended({ releaseName, adopter }: Inputs): void {
 
 /**
  * Refuses another namespace while the release is installed in the old one. Helm cannot move it, and
- * a second release would share its cluster-wide objects. `isOwnedByFlux`: Flux has the release in the new
- * namespace, or will install it there.
+ * a second release would share its cluster-wide objects. `isOwnedByFlux`: Flux has the release in
+ * the new namespace, or will install it there.
  */
 async function refuseMove(
   context: Context,

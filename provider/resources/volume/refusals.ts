@@ -10,8 +10,7 @@ import { ownNameOf, refuseOthers, stackOwnership } from "../../base/ownership";
 import type { Owner } from "../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
 import { renameHint } from "../shared/renamed";
-import * as content from "./state";
-import { formerVolume, hasNewWipe, keyOf, placeOf } from "./state";
+import { formerVolume, hasNewWipe, keyOf, parseContent, placeOf } from "./state";
 import type { FormerVolume, Inputs, State } from "./state";
 import { refuseElsewhere, refuseHalfMoved, refuseRename, refuseUnrecorded } from "../vm/rename";
 import type { NamedVm } from "../vm/rename";
@@ -55,7 +54,7 @@ export async function refuse(
   if (recorded === undefined) refuseUnowned(what, observed);
   refuseShrinking(what, wanted, observed);
   refuseContent(what, wanted, observed.content, former);
-  if (observed.content === content.NO_LABEL) refuseLabelling(what, wanted, facts);
+  if (parseContent(observed.content).kind === "no label") refuseLabelling(what, wanted, facts);
   await refuseWipe(context, wanted, what, facts, hasNewWipe(facts, wanted, before, context));
   // A renamed VM stops before its volumes grow.
   const isMoved = placeOf(facts, wanted, context).vm === wanted.vm;
@@ -232,7 +231,8 @@ function refuseContent(
 ): void {
   const key = former?.key ?? keyOf(wanted);
   const record = `/var/lib/pulumi-microvm/volumes/${key}.json`;
-  if (found.startsWith(content.TRUNCATED)) {
+  const { kind, detail } = parseContent(found);
+  if (kind === "truncated") {
     throw new ProviderError(
       "data-loss",
       `${what} is ${found}: a part of it is missing; nothing was changed`,
@@ -240,18 +240,17 @@ function refuseContent(
         `remove ${record} on the host and run up.`,
     );
   }
-  if (found === content.NO_FILE_SYSTEM || found.startsWith(content.ANOTHER_FILE_SYSTEM)) {
-    const holds = found.slice(content.ANOTHER_FILE_SYSTEM.length);
+  if (kind === "no file system" || kind === "another file system") {
     throw new ProviderError(
       "data-loss",
-      `${what} holds ${holds === "" ? "no file system that blkid knows" : holds}, ` +
+      `${what} holds ${detail === "" ? "no file system that blkid knows" : detail}, ` +
         `not ${wanted.fsType}; it is never formatted again`,
       "Restore the right image. For an empty volume, move this image away and " +
         `remove ${record} on the host.`,
     );
   }
-  if (found.startsWith(content.ANOTHER_LABEL)) {
-    const label = found.slice(content.ANOTHER_LABEL.length);
+  if (kind === "another label") {
+    const label = detail;
     const stated = wanted.label === "" ? "none" : wanted.label;
     if (former !== undefined) {
       throw new ProviderError(

@@ -15,12 +15,24 @@ export type { Inputs, State };
 
 export const BYTES_PER_MIB = 1024 * 1024;
 
-/** Other verdicts about the content of an image. Those with details contain a colon. */
-export const NO_LABEL = "no label";
-export const NO_FILE_SYSTEM = "no file system";
-export const ANOTHER_FILE_SYSTEM = "another file system: ";
-export const ANOTHER_LABEL = "another label: ";
-export const TRUNCATED = "truncated: it had ";
+/** The verdicts about the content of an image. */
+const CONTENTS = [
+  AS_STATED,
+  "no label",
+  "no file system",
+  "another file system",
+  "another label",
+  "truncated",
+] as const;
+type ContentKind = (typeof CONTENTS)[number];
+
+/** The text of the output `content`. Some verdicts have a detail. */
+export type Content = ContentKind | `${ContentKind}: ${string}`;
+
+export function parseContent(text: string): { kind: ContentKind | undefined; detail: string } {
+  const [head, ...rest] = text.split(": ");
+  return { kind: CONTENTS.find((kind) => kind === head), detail: rest.join(": ") };
+}
 
 export const keyOf = (wanted: Inputs): string => `${wanted.vm}.${wanted.name}`;
 
@@ -129,12 +141,12 @@ export function verdict(
   { fsType, label }: Pick<Inputs, "fsType" | "label">,
   hadBytes = 0,
   isStopped = true,
-): string {
-  if (sizeBytes < hadBytes) return `${TRUNCATED}${hadBytes / BYTES_PER_MIB} MiB`;
+): Content {
+  if (sizeBytes < hadBytes) return `truncated: it had ${hadBytes / BYTES_PER_MIB} MiB`;
   if (fsType === "none" || content === undefined) return AS_STATED;
   // A guest may be writing its superblock, so nothing is known, and that is not a fault.
-  if (content.fsType === "") return isStopped ? NO_FILE_SYSTEM : AS_STATED;
-  if (content.fsType !== fsType) return `${ANOTHER_FILE_SYSTEM}${content.fsType}`;
+  if (content.fsType === "") return isStopped ? "no file system" : AS_STATED;
+  if (content.fsType !== fsType) return `another file system: ${content.fsType}`;
   if (content.label === label) return AS_STATED;
-  return content.label === "" ? NO_LABEL : `${ANOTHER_LABEL}${printable(content.label)}`;
+  return content.label === "" ? "no label" : `another label: ${printable(content.label)}`;
 }
