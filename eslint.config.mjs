@@ -1,3 +1,4 @@
+import { readdirSync } from "node:fs";
 import js from "@eslint/js";
 import tseslint from "typescript-eslint";
 
@@ -18,6 +19,50 @@ const boundary = (files, forbidden, ignores = []) => ({
 /** The program imports Pulumi's SDK through components/sdk/pulumi.ts, which loads only a part. */
 const WHOLE_SDK = "^@pulumi/pulumi$";
 const up = (...names) => `^(\\.\\.?/)+(${names.join("|")})(/|$)`;
+
+/** The provider's folders. Each line imports only from itself and from the lines below it. */
+const LAYERS = [
+  ["main", "plugin"],
+  ["protocol"],
+  ["resources"],
+  ["lifecycle"],
+  ["rollout"],
+  ["backup"],
+  ["clients/git", "clients/flux", "clients/helm", "clients/readiness"],
+  ["clients/k0s"],
+  ["clients/kube"],
+  ["clients/host"],
+  ["clients/ssh"],
+  ["base"],
+];
+/** The folders of provider/resources that all resources may import. */
+const COMMON = ["vm", "member", "shared"];
+/** The other folders there that one may import, because it works on the same object. */
+const BUILDS_ON = {
+  hypervisorReboot: ["nixosSystem"],
+  nixosSystem: ["hypervisor"],
+  k0sCluster: ["k0sNode"],
+  gitSeed: ["flux"],
+};
+const RESOURCES = readdirSync(`${import.meta.dirname}/provider/resources`).filter(
+  (name) => !name.endsWith(".ts"),
+);
+const OUTSIDE = ["components", "site", "cli", "lab", "bench", "tests", "index"];
+
+function layer(folder, line, more = []) {
+  const above = LAYERS.slice(
+    0,
+    LAYERS.findIndex((names) => names.includes(line)),
+  ).flat();
+  const names = above.map((name) => name.replace("clients/", "(clients/)?"));
+  return boundary([`provider/${folder}/**/*.ts`], up(...OUTSIDE, ...names, ...more));
+}
+
+function resource(name) {
+  const allowed = [name, ...(name === "shared" ? [] : COMMON), ...(BUILDS_ON[name] ?? [])];
+  const others = RESOURCES.filter((other) => !allowed.includes(other));
+  return layer(`resources/${name}`, "resources", others);
+}
 
 export default tseslint.config(
   { ignores: ["bin/", "node_modules/", ".site/", "templates/"] },
@@ -44,9 +89,16 @@ export default tseslint.config(
     ["components/**/*.ts"],
     `${up("provider", "cli", "lab", "bench", "tests", "index", "library")}|${WHOLE_SDK}`,
   ),
-  boundary(["provider/**/*.ts"], up("components", "site", "cli", "lab", "bench", "tests", "index")),
+  boundary(["provider/**/*.ts"], up(...OUTSIDE)),
+  ...LAYERS.slice(1)
+    .flat()
+    .map((folder) => layer(folder, folder)),
+  ...RESOURCES.map(resource),
   boundary(["cli/**/*.ts"], `${up("lab", "bench", "tests", "index")}|${WHOLE_SDK}`),
-  boundary(["contract/**/*.ts"], `^(?!\\.|zod$)|${up("site", "components", "provider", "cli", "lab")}`),
+  boundary(
+    ["contract/**/*.ts"],
+    `^(?!\\.|zod$)|${up("site", "components", "provider", "cli", "lab")}`,
+  ),
   boundary(
     ["site/**/*.ts"],
     `${up("components", "provider", "cli", "lab")}|^@pulumi/|^node:(fs|net|child_process)`,

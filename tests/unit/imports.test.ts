@@ -1,0 +1,41 @@
+/** No file of the product imports itself through others. Imports of types count too. */
+import { existsSync, readFileSync, readdirSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { preProcessFile } from "typescript";
+
+const ROOT = join(__dirname, "..", "..");
+const FOLDERS = ["cli", "components", "contract", "provider", "site"];
+
+function importsOf(file: string): string[] {
+  return preProcessFile(readFileSync(join(ROOT, file), "utf8"), true, true)
+    .importedFiles.filter(({ fileName }) => fileName.startsWith("."))
+    .map(({ fileName }) => join(dirname(file), fileName.replace(/\.js$/, "")))
+    .flatMap((path) => [`${path}.ts`, join(path, "index.ts")])
+    .filter((path) => existsSync(join(ROOT, path)));
+}
+
+function circlesOf(files: readonly string[], imports: (file: string) => string[]): string[] {
+  const done = new Set<string>();
+  const visit = (file: string, path: readonly string[]): string[] => {
+    if (path.includes(file)) return [[...path.slice(path.indexOf(file)), file].join(" -> ")];
+    if (done.has(file)) return [];
+    done.add(file);
+    return imports(file).flatMap((next) => visit(next, [...path, file]));
+  };
+  return files.flatMap((file) => visit(file, []));
+}
+
+test("the product has no import circles", () => {
+  const files = FOLDERS.flatMap((folder) =>
+    readdirSync(join(ROOT, folder), { recursive: true, encoding: "utf8" })
+      .filter((name) => name.endsWith(".ts"))
+      .map((name) => join(folder, name)),
+  );
+  expect(circlesOf(files, importsOf)).toEqual([]);
+});
+
+test("the check finds a circle that an import of a type closes", () => {
+  const [wait, limit] = ["provider/base/wait.ts", "provider/base/limit.ts"];
+  const imports = (file: string): string[] => (file === wait ? [limit] : importsOf(file));
+  expect(circlesOf([wait], imports)).toEqual([`${wait} -> ${limit} -> ${wait}`]);
+});
