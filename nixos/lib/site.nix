@@ -65,15 +65,6 @@ let
         filter (name: parts.k0s or null == null && site.machines.${name} ? role) (
           attrNames site.machines
         )
-      )
-      ++ map (
-        name:
-        "machine ${name} has the role ${site.machines.${name}.role}, but site.json has no cluster "
-        + "for it; set cluster in the site"
-      ) (
-        filter (name: site.machines.${name} ? role && !(site.machines.${name} ? cluster)) (
-          attrNames site.machines
-        )
       );
 
   # Entries that select no machine, most likely because of a typo. They are only warnings: one flake
@@ -147,12 +138,15 @@ let
             enable = true;
             inherit (machine) role;
             address = machine.network.ip;
+          }
+          # Sites of the first release have roles and no cluster. k0s-node warns about it.
+          // lib.optionalAttrs (machine ? cluster) {
             clusterName = machine.cluster.name;
             version = machine.cluster.k0sVersion;
           }
           # A worker gets all other settings from the controllers.
           // (
-            if machine.cluster ? endpoint then
+            if machine ? cluster.endpoint then
               {
                 inherit (machine.cluster)
                   endpoint

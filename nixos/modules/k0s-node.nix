@@ -92,9 +92,21 @@ in
       example = "worker";
     };
 
+    isLeader = mkOption {
+      type = types.nullOr types.bool;
+      default = null;
+      visible = false;
+      description = "Obsolete, and without effect. The provider selects the founder of a cluster.";
+      example = null;
+    };
+
     version = mkOption {
-      type = types.strMatching "1\\.[0-9]+";
-      description = "The minor version of k0s.";
+      type = types.nullOr (types.strMatching "1\\.[0-9]+");
+      default = null;
+      description = ''
+        The minor version of k0s. null: the default package of k0s-nix, whose minor version changes
+        with an update of that flake.
+      '';
       example = "1.36";
     };
 
@@ -123,7 +135,9 @@ in
 
     nodeLocalLoadBalancing = mkOption {
       type = types.bool;
-      default = true;
+      # The clusters of the first release have neither a version nor these load balancers.
+      default = cfg.version != null;
+      defaultText = "config.k0s-node.version != null";
       description = ''
         Whether each worker has a load balancer for the API. It must be the same on all controllers.
         Do not change it in a cluster that exists.
@@ -252,6 +266,16 @@ in
         }
       ];
 
+      warnings =
+        optional (cfg.isLeader != null) (
+          "${node}: k0s-node.isLeader has no effect any more; remove it. A cluster that exists "
+          + "keeps running. To create a cluster, set cluster in the site."
+        )
+        ++ optional (cfg.version == null) (
+          "${node}: an update of k0s-nix can change the minor version of k0s; set cluster, with "
+          + "name and k0sVersion, in the site, or k0s-node.version without mkSite."
+        );
+
       # Warnings and guides have commands with k0s and openssl. Backups on request use age.
       environment.systemPackages = [
         config.services.k0s.package
@@ -339,7 +363,7 @@ in
       services.k0s = {
         enable = true;
         inherit (cfg) role tokenFile clusterName;
-        package = mkDefault package;
+        package = mkIf (cfg.version != null) (mkDefault package);
         spec = {
           api = {
             inherit (cfg) address;

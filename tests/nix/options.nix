@@ -221,7 +221,10 @@ in
   # K0S_NIX=/path/to/k0s-nix takes the real module (tests/nix/evaluate.nix).
   k0s.options.services.k0s = {
     enable = bool;
-    package = option types.raw null;
+    package = option types.raw {
+      name = "k0s-1.35.5+k0s.0";
+      outPath = "/nix/store/default-k0s";
+    };
     role = option types.str "single";
     tokenFile = option types.path "/etc/k0s/k0stoken";
     clusterName = option types.str "k0s";

@@ -107,14 +107,6 @@ describe("pulumiMicrovm", () => {
     expect(sans["kw1"]).toEqual(was["kw1"]);
   });
 
-  test("a role without a cluster is an error that names the machine", () => {
-    const old = site.replaceAll(/ {6}"cluster": \{[^}]*\},\n/g, "");
-    expect(old).not.toBe(site);
-    expect(complaint(`${output(old)}.pulumiMicrovm`)).toContain(
-      "machine kw1 has the role worker, but site.json has no cluster for it; set cluster",
-    );
-  });
-
   test("`liveSwitch` is true if microvm.nix's deploy.rebuild would switch the guest", () => {
     const found = evaluate(
       `let live = module:

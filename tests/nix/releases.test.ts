@@ -1,0 +1,92 @@
+/** The flake still accepts what users of each release have written. */
+import { nixOffers, offers } from "../../lab/release/offers";
+import type { Offers } from "../../lab/release/offers";
+import { checkout } from "../../lab/paths";
+import { Recording } from "../../lab/release/recording";
+import { releasesWith } from "../releases";
+import { evaluate } from "./nix";
+
+const NIX = "offers/nix.json";
+
+/** Options whose type accepts less than in a release. The error of Nix names the pattern. */
+const NARROWED: Record<string, string[]> = {
+  // They are words of a unit's command now.
+  eafcc107: ["option k0s-node.clusterName", "option k0s-node.tokenFile"],
+};
+
+/** Whether an offer such as `optional boolean` accepts all that the released one accepted. */
+function accepts(now: string | undefined, released: string): boolean {
+  const type = released.replace(/^(optional|required) /, "");
+  const wider = [released, `optional ${type}`, `optional null or ${type}`];
+  return now !== undefined && (wider.includes(now) || now === "optional");
+}
+
+describe.each(releasesWith(NIX))(
+  "the outputs, arguments and options of %s",
+  (commit, recording) => {
+    const released = recording.readJson(NIX, offers);
+    let now: Offers;
+    beforeAll(async () => {
+      now = await nixOffers(checkout);
+    });
+
+    test("are still there", () => {
+      const broken = Object.entries(released).filter(([name, was]) => !accepts(now[name], was));
+      expect(broken.map(([name]) => name)).toEqual(NARROWED[commit] ?? []);
+    });
+
+    test("are all that is required", () => {
+      const added = Object.entries(now).filter(([name]) => !(name in released));
+      expect(added.filter(([, offer]) => offer.startsWith("required"))).toEqual([]);
+    });
+  },
+);
+
+/** `expression` for the configuration `c` of kc1 in the site of a release, with a user's module. */
+const ofKc1 = (recording: Recording, module: string, expression: string): unknown =>
+  evaluate(
+    `let c = (t.systems site { machines.kc1 = { ${module} }; }).machines.kc1; in ${expression}`,
+    recording.read("site.json"),
+  );
+
+test.each(releasesWith("site.json"))("the site.json of %s has no faults", (_, recording) => {
+  const failing = "map t.failing (builtins.attrValues (t.systems site { }).machines)";
+  expect(evaluate(`builtins.concatLists (${failing})`, recording.read("site.json"))).toEqual([]);
+});
+
+describe("a user of eafcc107", () => {
+  const recording = new Recording("eafcc107");
+  const said = (module: string): unknown =>
+    ofKc1(recording, module, "{ inherit (c) warnings; errors = t.failing c; }");
+  const noCluster: unknown = expect.stringMatching(
+    /^kc1: .* set cluster, with name and k0sVersion/,
+  );
+
+  test("keeps the k0s and the network of a role without a cluster, with a warning", () => {
+    expect(said("")).toEqual({ warnings: [noCluster], errors: [] });
+    const k0s = `with c.services.k0s; {
+      inherit enable clusterName;
+      package = package.name;
+      balances = spec.network.nodeLocalLoadBalancing.enabled;
+    }`;
+    const kept = { enable: true, clusterName: "k0s", package: "k0s-1.35.5+k0s.0", balances: false };
+    expect(ofKc1(recording, "", k0s)).toEqual(kept);
+  });
+
+  test.each([
+    ["k0s-node.isLeader", "true"],
+    ["k0s-node.isLeader", "false"],
+    ["microvm-guest.persistentEtc", "true"],
+  ])("is told to remove %s = %s", (option, value) => {
+    const warning: unknown = expect.stringMatching(`kc1: ${option} has no effect .* remove it`);
+    const warnings: unknown = expect.arrayContaining([warning]);
+    expect(said(`${option} = ${value};`)).toEqual({ warnings, errors: [] });
+  });
+
+  test("gets the upgrade step for microvm-guest.persistentEtc = false", () => {
+    const error: unknown = expect.stringMatching(
+      /kc1: .*persistentEtc = false .* remove the option/,
+    );
+    expect(said("microvm-guest.persistentEtc = false;")).toMatchObject({ errors: [error] });
+  });
+});
