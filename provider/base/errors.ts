@@ -14,6 +14,7 @@ export type Cause =
   | "wrong-machine" // the host key matches, the machine-id does not
   | "owned" // the object belongs to another stack
   | "foreign" // the object exists, and no stack has recorded that it owns it
+  | "newer-release" // a newer release has written a record, which this one cannot read
   | "data-loss" // the change would lose data, or data is missing already
   | "stale" // the facts have changed since the decision; decide again
   | "late" // nothing was changed after a wait, because the provider may have ended; send it again

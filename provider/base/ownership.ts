@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { parseUrn, stackPrefix, urnUnder, withoutParents } from "./urn";
 import { ProviderError } from "./errors";
-import { parseRecord } from "./record";
+import { RECORD_VERSION, parseRecord } from "./record";
 
 /**
  * A record as JSON on one line. `digest` covers every field except itself and those that its script
@@ -12,7 +12,7 @@ export function makeRecord(
   urn: string,
   fields: Readonly<Record<string, string | boolean | object>>,
 ): string {
-  const body = { version: 1, urn, ...fields };
+  const body = { version: RECORD_VERSION, urn, ...fields };
   return JSON.stringify({ ...body, digest: digestOf(body) });
 }
 

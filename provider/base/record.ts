@@ -1,5 +1,9 @@
 /** Parses ownership records of a host. Pure. */
 import { z } from "zod";
+import { ProviderError } from "./errors";
+
+/** A release raises it if older releases would misread its records. */
+export const RECORD_VERSION = 1;
 
 const clusterSettings = z.object({
   podNetwork: z.string(),
@@ -10,7 +14,7 @@ const clusterSettings = z.object({
 export type ClusterSettings = z.infer<typeof clusterSettings>;
 
 const recordSchema = z.object({
-  version: z.literal(1),
+  version: z.literal(RECORD_VERSION),
   urn: z.string(),
   digest: z.string(),
   phase: z.string().optional(),
@@ -36,9 +40,29 @@ export type OwnershipRecord = z.infer<typeof recordSchema>;
 
 /** Undefined if there is no record, or if it cannot be read. */
 export function parseRecord(text: string | undefined): OwnershipRecord | undefined {
+  return parsed(recordSchema, text);
+}
+
+const newerRecord = z.object({ version: z.int().gt(RECORD_VERSION) });
+
+/**
+ * Throws if a newer release has written the record, for any stack: it can claim the host, an image
+ * or an address in a way that this release does not know. `what`: the machine and the record.
+ */
+export function refuseNewer(what: string, text: string | undefined): void {
+  const record = parsed(newerRecord, text);
+  if (record === undefined) return;
+  throw new ProviderError(
+    "newer-release",
+    `${what} has version ${record.version}, but this release reads only version ${RECORD_VERSION}`,
+    "A newer release has written it: upgrade pulumi-microvm in this project.",
+  );
+}
+
+function parsed<T>(schema: z.ZodType<T>, text: string | undefined): T | undefined {
   if (text === undefined) return undefined;
   try {
-    return recordSchema.safeParse(JSON.parse(text)).data;
+    return schema.safeParse(JSON.parse(text)).data;
   } catch {
     return undefined;
   }

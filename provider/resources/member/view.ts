@@ -4,7 +4,7 @@ import { K0sGuest } from "../../clients/k0s/k0sGuest";
 import type { K0sFacts } from "../../clients/k0s/k0sGuest";
 import type { ObservedMember } from "../../clients/k0s/members";
 import { membersOf } from "../../clients/k0s/observed";
-import { ProviderError, messageOf } from "../../base/errors";
+import { ProviderError, hasReason, messageOf } from "../../base/errors";
 import { ANSWER_SECONDS } from "../../clients/host/guest";
 import { parseRecord } from "../../base/record";
 import { isStopped } from "../../clients/host/facts/vmFacts";
@@ -131,8 +131,8 @@ export function guestOf(context: Context, { name, host, address }: GuestPlace): 
 }
 
 /**
- * Reads a controller. Throws only if the run was cancelled. If the hypervisor does not answer, the
- * result is `silent`.
+ * Reads a controller. Throws only if the run was cancelled, or for a record of a newer release. If
+ * the hypervisor does not answer, the result is `silent`.
  */
 export async function readController(
   context: Context,
@@ -143,7 +143,7 @@ export async function readController(
   try {
     return { ...member, name, ...(await contact(context, { name, host, address })) };
   } catch (error) {
-    if (context.signal.aborted) throw error;
+    if (context.signal.aborted || hasReason(error, "newer-release")) throw error;
     return { ...member, name, ...absent("silent", error) };
   }
 }
@@ -174,7 +174,7 @@ export async function contact(
     const { bootedHardware } = vm;
     return { k0s, system, bootedHardware, absence: undefined, error: undefined };
   } catch (error) {
-    if (context.signal.aborted) throw error;
+    if (context.signal.aborted || hasReason(error, "newer-release")) throw error;
     return absent("silent", error);
   }
 }

@@ -1,6 +1,7 @@
 /** Parses the probe of a guest, which scripts/guests/guest-probe.sh prints. Pure. */
 import { ProviderError } from "../../../base/errors";
 import { printable } from "../../../base/printable";
+import { refuseNewer } from "../../../base/record";
 import type { Probe, Taken } from "./cache";
 import { parseK0sFacts } from "./k0sFacts";
 import type { K0sFacts } from "./k0sFacts";
@@ -41,6 +42,8 @@ export function parseGuestFacts(name: string, lines: string[], readAtSeconds: nu
   const missing = Object.keys(FIELDS).filter((key) => !fields.has(key));
   if (missing.length > 0) throw malformed(name, `lacks ${missing.join(", ")}`);
   const field = (key: string): string => fields.get(key) ?? "";
+  const k0sFacts = parseK0sFacts(k0s);
+  refuseNewer(`${name}: the record of the cluster`, k0sFacts?.record);
   return {
     bootId: field("boot-id"),
     takenAt: Number(field("taken")),
@@ -49,7 +52,7 @@ export function parseGuestFacts(name: string, lines: string[], readAtSeconds: nu
     clockSeconds: Number(field("clock")),
     readAtSeconds,
     system: field("system"),
-    k0s: parseK0sFacts(k0s),
+    k0s: k0sFacts,
   };
 }
 

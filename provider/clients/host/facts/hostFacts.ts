@@ -2,6 +2,7 @@
 import { VMS_DIRECTORY } from "../../../../contract/names";
 import { ProviderError } from "../../../base/errors";
 import { printable } from "../../../base/printable";
+import { refuseNewer } from "../../../base/record";
 import type { Probe, Taken } from "./cache";
 import { SYSTEM_SHAPES, parseSystem } from "./systemFacts";
 import type { SystemFact } from "./systemFacts";
@@ -137,6 +138,9 @@ export function parseFacts(host: string, lines: string[], readAtSeconds: number)
     (key === undefined ? of(kind)[0]?.[0] : of(kind).find((row) => row[0] === key)?.[1]) ?? "";
   if (ONCE.some((kind) => of(kind).length !== 1)) {
     throw new ProviderError("operation", `${host}: the probe's answer is incomplete`);
+  }
+  for (const [kind, name, text] of of("record")) {
+    refuseNewer(`${host}: the record /var/lib/pulumi-microvm/${kind}/${name}.json`, text);
   }
   const silent = new Set(of("silent").map((row) => row[0]));
   const unlessSilent = <T>(what: string, read: () => T): T | undefined =>
