@@ -64,10 +64,20 @@ function ofRefresh(refresh: Step, isRepaired: boolean): Found[] {
   // The log contains no secrets, so only the provider knows whether a secret differs.
   const changedPaths = Object.keys(refresh.changes ?? {});
   const secrets = changedPaths.filter((path) => at(was, path) instanceof Hidden);
-  return [...new Set([...differingPaths(was, is), ...secrets])].map((path) => {
+  const paths = differingPaths(was, is).filter((path) => !isAddedOutput(refresh, before, path));
+  return [...new Set([...paths, ...secrets])].map((path) => {
     const [recorded, observed] = [textOf(at(was, path)), textOf(at(is, path))];
     return { resource, path, recorded, observed, isRepaired };
   });
+}
+
+/**
+ * Whether the recorded outputs lack this property, because an older release wrote them. If its value
+ * is wrong, the provider names it in the plan. A new element of a list is a difference.
+ */
+function isAddedOutput(refresh: Step, before: ResourceState, path: string): boolean {
+  const isOutput = valuesOf(refresh, before) === before.outputs;
+  return isOutput && at(before.outputs, path) === undefined && !/\[\d+\]$/.test(path);
 }
 
 /** Drift that the plan repairs. An earlier refresh may have recorded it. */

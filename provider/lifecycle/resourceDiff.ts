@@ -21,7 +21,8 @@ export function diffResource<I extends object, S extends object>(
 ): Changes {
   const changes = inputChanges(values, oldInputs, news);
   const observed = pick(state, resource.mirrored);
-  const wanted = pick(news, resource.mirrored);
+  // The state of an older release lacks the outputs that were added since.
+  const wanted = pick(news, Object.keys(observed));
   for (const [path, change] of changesBetween(observed, wanted, false)) {
     if (!changes.has(path)) changes.set(path, change);
   }
