@@ -9,7 +9,6 @@ import { ensureEngine } from "./engine";
 import { ensureHosts, isUp, rebootHost, stopHosts } from "./hosts";
 import { stopChartRepository, writeGitOpsTree } from "./gitops";
 import { linkPrograms, writeKubeconfig } from "./kubeconfig";
-import type { GiteaVariant } from "./guestPrograms";
 import { awaitAddOn, awaitK0s, beginK0s, stopMakingK0s } from "./kubernetes/background";
 import { HOSTS, ensureNetwork, removeNetwork, type LabHost } from "./network";
 import { serveObjects } from "./objectStore";
@@ -27,8 +26,7 @@ import { bringUp, execute, gitOpsTree } from "./up";
 import { verify } from "./verify";
 
 const USAGE = `usage: npm run lab                              starts it, and brings it up to Flux
-       npm run lab -- hosts-up [--gitea]        starts it without \`pulumi up\`;
-                                                Gitea is a stand-in without --gitea
+       npm run lab -- hosts-up                  starts it without \`pulumi up\`
        npm run lab -- --k0s PATH                starts it with a real k0s, up to a running pod
        npm run lab -- status                    lists hosts and VMs
        npm run --silent lab -- exec CMD...      a command in the lab's environment
@@ -44,29 +42,29 @@ const USAGE = `usage: npm run lab                              starts it, and br
 
 async function up(): Promise<void> {
   refuseRealK0s();
-  await hostsUp("gitea");
+  await hostsUp();
   say(`Bringing up stack ${labStack}`);
   await bringUp();
 }
 
 function upWithK0s([path, ...more]: string[]): Promise<void> {
   if (path === undefined || more.length > 0) throw new Error(USAGE);
-  return upWithRealK0s(path, () => hostsUp("stand-in"));
+  return upWithRealK0s(path, hostsUp);
 }
 
-async function hostsUp(gitea: GiteaVariant): Promise<void> {
+async function hostsUp(): Promise<void> {
   say("Preparing the lab");
   await requireMachine();
   await ensureSystemPackages();
   ensureDirectories();
   linkPrograms();
-  beginK0s(["stand-in", "flux", ...(gitea === "gitea" ? ([gitea] as const) : [])]);
+  beginK0s();
   await ensureEngine();
   await ensurePlugins();
   await ensureNetwork();
   await ensureAgent();
   writeSshConfig();
-  await ensureHosts(gitea);
+  await ensureHosts();
   say(`  up: ${HOSTS.map((host) => `${host.name} ${host.address}`).join(", ")}`);
 }
 
@@ -153,7 +151,7 @@ type Command = (words: string[]) => Promise<unknown>;
 const COMMANDS = new Map(
   Object.entries<Command>({
     "--k0s": upWithK0s,
-    "hosts-up": (words) => hostsUp(words.includes("--gitea") ? "gitea" : "stand-in"),
+    "hosts-up": hostsUp,
     exec: executeGiven,
     ssh,
     status,

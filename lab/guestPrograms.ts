@@ -5,7 +5,7 @@
  *   kubernetes/              the lab's cache on this machine
  *   programs/k0s             a link to the directory with k0s, in kubernetes/
  *   programs/flux            the same for Flux's controllers
- *   programs/gitea           the same for Gitea, or for the lab's stand-in of it
+ *   programs/gitea           the same for Gitea
  *   programs/k0s-condition, programs/k0s-backup-timer
  * The programs may be built after the hosts. Until then, their links are broken.
  */
@@ -14,17 +14,14 @@ import { basename, join } from "node:path";
 import { script } from "../provider/clients/ssh/script";
 import { addOnDirectory, k0sDirectory } from "./kubernetes/ensure";
 
-/** Which program runs in the pods of Gitea. Building the real one takes long. */
-export type GiteaVariant = "gitea" | "stand-in";
-
 /** Brings the programs below the root of a host up to date. Its running guests see them too. */
-export function ensureGuestPrograms(root: string, gitea: GiteaVariant): void {
+export function ensureGuestPrograms(root: string): void {
   const programs = join(root, "usr", "local", "lib", "pulumi-microvm-lab", "programs");
   mkdirSync(programs, { recursive: true });
   const targets = {
     k0s: k0sDirectory(),
     flux: addOnDirectory("flux"),
-    gitea: addOnDirectory(gitea),
+    gitea: addOnDirectory("gitea"),
   };
   for (const [name, target] of Object.entries(targets)) {
     const link = join(programs, name);

@@ -7,7 +7,7 @@ import { script } from "../provider/clients/ssh/script";
 import { hashOf, hashOfFiles, makeOnce } from "./cache";
 import { failure, run } from "./command";
 import { debianRoot } from "./debian";
-import { ensureGuestPrograms, type GiteaVariant } from "./guestPrograms";
+import { ensureGuestPrograms } from "./guestPrograms";
 import { labKey } from "./keys";
 import { kubernetesDirectory } from "./kubernetes/ensure";
 import { forgetMachine, removeGroup } from "./leftovers";
@@ -32,12 +32,12 @@ const UNIT_SCRIPTS = {
 const processOf = (host: LabHost): string => `host ${host.name}`;
 
 /** Makes and boots the missing hosts, and waits until each one is up. */
-export async function ensureHosts(gitea: GiteaVariant): Promise<void> {
+export async function ensureHosts(): Promise<void> {
   allowWatches();
   const debian = await debianRoot();
   for (const host of HOSTS) {
     await ensureRoot(host, debian);
-    ensureGuestPrograms(join(directoryOf(host), "root"), gitea);
+    ensureGuestPrograms(join(directoryOf(host), "root"));
   }
   await Promise.all(
     HOSTS.map(async (host) => {

@@ -19,9 +19,8 @@ const USAGE = `usage: npm run contract -- k0s [--binary PATH] [--bin-dir DIR] [-
        npm run contract -- kubernetes [--plugin PATH | --official] [--json FILE]
   --plugin PATH   the official pulumi-resource-kubernetes. Default: the lab's stand-in
   --official      the same, built from its Go module
-       npm run contract -- gitea [--binary PATH | --official] [--json FILE]
-  --binary PATH   a real Gitea. Default: the stand-ins of the lab and of the unit tests
-  --official      the same, as the lab downloads or builds it
+       npm run contract -- gitea [--binary PATH] [--json FILE]
+  --binary PATH   another Gitea than the lab's. The stand-in of the unit tests is checked too
        npm run contract -- nixos [--nixpkgs DIR --microvm DIR --k0s-nix DIR] [--json FILE]
   --nixpkgs DIR, --microvm DIR, --k0s-nix DIR
                   the real inputs: all three or none. Default: the lab's units and flake`;

@@ -1,6 +1,6 @@
 /**
- * Gitea, or the stand-in of the lab's guests, as a process on this machine. Settings and commands
- * are the same as in the lab's pods: lab/k0s/gitea.ini, lab/k0s/gitea.go.
+ * Gitea as a process on this machine. Settings and commands are the same as in the lab's pods:
+ * lab/k0s/gitea.ini, lab/k0s/gitea.go.
  */
 import { spawn } from "node:child_process";
 import type { ChildProcess } from "node:child_process";

@@ -3,7 +3,7 @@
  * a password, and the calls of Gitea's API (v1) that the provider makes. Left out: everything else
  * of the API, rights (each user may do everything), tokens, SSH, LFS, web pages, and limits. A
  * protected branch refuses all pushes, with Gitea's words. lab/contract/gitea compares it with a
- * real Gitea. The lab's guests have another one: lab/gitea/guest.
+ * real Gitea.
  */
 import { execFileSync, spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";

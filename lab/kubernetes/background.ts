@@ -8,7 +8,14 @@ import { join } from "node:path";
 import { checkout, stateDirectory } from "../paths";
 import { say, step, waitFor } from "../progress";
 import { recordProcess, runningProcess, stopProcess } from "../state";
-import { addOnDirectory, ensureAddOn, ensureK0s, k0sDirectory, type AddOn } from "./ensure";
+import {
+  ADD_ONS,
+  addOnDirectory,
+  ensureAddOn,
+  ensureK0s,
+  k0sDirectory,
+  type AddOn,
+} from "./ensure";
 
 const PROCESS = "k0s build";
 const LIMIT_SECONDS = 4 * 3600;
@@ -18,22 +25,22 @@ export const isK0sMade = (): boolean => existsSync(k0sDirectory());
 const isMade = (addOn: AddOn): boolean => existsSync(addOnDirectory(addOn));
 
 /**
- * Starts the process if something must be built: first k0s, then these add-ons in their order. It
- * continues after this command has ended.
+ * Starts the process if something must be built: first k0s, then the add-ons. It continues
+ * after this command has ended.
  */
-export function beginK0s(addOns: readonly AddOn[]): void {
-  const missing = addOns.filter((addOn) => !isMade(addOn));
+export function beginK0s(): void {
+  const missing = ADD_ONS.filter((addOn) => !isMade(addOn));
   if ((isK0sMade() && missing.length === 0) || runningProcess(PROCESS) !== undefined) return;
   const output = openSync(log, "w", 0o600);
   const main = join(checkout, "bin", "lab", "kubernetes", "main.js");
-  const made = spawn(process.execPath, [main, "background", ...missing], {
+  const made = spawn(process.execPath, [main, "background"], {
     detached: true,
     stdio: ["ignore", output, output],
   });
   closeSync(output);
   made.unref();
   recordProcess(PROCESS, made.pid);
-  const what = ["k0s", "Kubernetes", ...missing.filter((addOn) => addOn !== "stand-in")].join(", ");
+  const what = ["k0s", "Kubernetes", ...missing].join(", ");
   say(`  ${what}: made in the background, with low priority: ${log}`);
 }
 

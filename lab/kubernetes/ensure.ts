@@ -55,32 +55,17 @@ export async function ensureK0s(): Promise<string> {
   return k0sDirectory();
 }
 
-/** What runs in pods. `stand-in` is the lab's own Gitea: lab/gitea/guest. */
-export type AddOn = "flux" | "gitea" | "stand-in";
-
-const giteaSource = join(labSource, "gitea", "guest");
+/** What runs in pods. */
+const ADD_ON_SOURCES = { gitea: GITEA_SOURCE, flux: FLUX } as const;
+export type AddOn = keyof typeof ADD_ON_SOURCES;
+export const ADD_ONS: readonly AddOn[] = ["flux", "gitea"];
 
 /** The result of `ensureAddOn`. The directory may not exist yet. */
-export function addOnDirectory(addOn: AddOn): string {
-  if (addOn === "stand-in") {
-    return join(kubernetesDirectory, `gitea-stand-in-${hashOfFiles(giteaSource)}`);
-  }
-  return sourceDirectory(addOn === "flux" ? FLUX : GITEA_SOURCE);
-}
+export const addOnDirectory = (addOn: AddOn): string => sourceDirectory(ADD_ON_SOURCES[addOn]);
 
 export async function ensureAddOn(addOn: AddOn): Promise<string> {
   if (!existsSync(addOnDirectory(addOn))) await inTurn(addOn);
   return addOnDirectory(addOn);
-}
-
-async function makeAddOn(addOn: AddOn): Promise<void> {
-  if (addOn !== "stand-in") {
-    await makeSource(addOn === "flux" ? FLUX : GITEA_SOURCE);
-    return;
-  }
-  await makeOnce(addOnDirectory(addOn), (partial) =>
-    step("building the lab's Gitea", () => goBuild(giteaSource, ".", join(partial, "gitea"), LOW)),
-  );
 }
 
 /** Builds in a process that holds a lock, because several labs share the cache. */
@@ -99,7 +84,10 @@ async function inTurn(what: "programs" | "k0s" | AddOn): Promise<void> {
 
 /** What `inTurn` runs. */
 export async function make(what: "programs" | "k0s" | AddOn): Promise<void> {
-  if (what !== "programs" && what !== "k0s") return makeAddOn(what);
+  if (what !== "programs" && what !== "k0s") {
+    await makeSource(ADD_ON_SOURCES[what]);
+    return;
+  }
   await makeOnce(programsDirectory(), async (partial) => {
     mkdirSync(partial, { recursive: true });
     for (const source of SOURCES) await addSource(source, partial);

@@ -40,6 +40,7 @@ const RELEASES: readonly (readonly [string, string])[] = [
 ];
 
 awaitBuilt("flux");
+awaitBuilt("gitea");
 useCluster(site);
 beforeAll(async () => {
   await gitOps.serve(GITEA_CHART);

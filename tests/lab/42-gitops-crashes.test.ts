@@ -1,8 +1,7 @@
 /**
- * A cluster with Gitea (in `npm test` its stand-in). The reader of GitOps trees is compared with
- * the real kustomize-controller. Then the provider or the engine is killed before each change that
- * an add-on, a push and the hand-over to Flux make in the cluster. The next `up` ends right.
- * `npm test` runs a sample of the trees and of the rows.
+ * A cluster with Gitea. The reader of GitOps trees is compared with the real kustomize-controller.
+ * Then the provider or the engine is killed before each change that an add-on, a push and the
+ * hand-over to Flux make in the cluster. The next `up` ends right.
  */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -35,6 +34,7 @@ const REPOSITORY = "platform/trees";
 const repository = new PushedRepository(REPOSITORY);
 
 awaitBuilt("flux");
+awaitBuilt("gitea");
 // Its webhook is in the cluster.
 afterAll(() => gate.remove());
 useCluster(site);

@@ -115,7 +115,7 @@ export async function failing(command: Promise<Ended>): Promise<string> {
 }
 
 /** Before the tests: waits until the lab has built this. The first build takes long. */
-export function awaitBuilt(what: "k0s" | "flux"): void {
+export function awaitBuilt(what: "k0s" | "flux" | "gitea"): void {
   beforeAll(() => ok(start([what], "", BUILD_TIMEOUT_MS).ended), BUILD_TIMEOUT_MS);
 }
 

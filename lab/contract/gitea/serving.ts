@@ -17,8 +17,7 @@ export interface Subject {
   client: Client;
   /** The directory for working copies. */
   directory: string;
-  /** Undefined if the server does not support protected branches. */
-  protect: ((repository: string, branch: string) => Promise<void> | void) | undefined;
+  protect: (repository: string, branch: string) => Promise<void> | void;
 }
 
 const OWNER = "platform";
@@ -140,7 +139,6 @@ async function comparing(report: Report, subject: Subject, first: string): Promi
 
 async function protecting(report: Report, subject: Subject): Promise<void> {
   const { title, client, directory, protect } = subject;
-  if (protect === undefined) return;
   await report.check(`${title}: says that a branch is protected`, async () => {
     const repository = `${client.account.user}/own`;
     const remote = client.remote(repository);

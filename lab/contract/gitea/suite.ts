@@ -1,7 +1,7 @@
 /**
  * Checks the behavior of Gitea on which the provider, the lab and the tests rely: commands,
- * settings, the API, and Git over HTTP. By default, this checks both stand-ins: the server of the
- * unit tests, and the program in the lab's guests. `--official` checks the real Gitea.
+ * settings, the API, and Git over HTTP. The same checks run against the stand-in of the unit tests
+ * and against the real Gitea.
  */
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
@@ -15,10 +15,8 @@ import { Client, succeeded } from "./client";
 import { REPOSITORY, serving } from "./serving";
 
 export interface GiteaOptions {
-  /** Default: the stand-ins. */
+  /** Default: the Gitea that the lab downloads or builds. */
   binary?: string;
-  /** The lab's real Gitea. */
-  official: boolean;
 }
 
 const ACCOUNT = { user: "gitops", password: "contract-password" };
@@ -26,11 +24,10 @@ const ACCOUNT = { user: "gitops", password: "contract-password" };
 export async function giteaSuite(
   report: Report,
   record: RunRecord,
-  { binary, official }: GiteaOptions,
+  { binary }: GiteaOptions,
 ): Promise<void> {
-  const isReal = official || binary !== undefined;
-  if (!isReal) await serverOfTests(report, join(record.directory, "tests"));
-  const path = binary ?? join(await ensureAddOn(official ? "gitea" : "stand-in"), "gitea");
+  await serverOfTests(report, join(record.directory, "tests"));
+  const path = binary ?? join(await ensureAddOn("gitea"), "gitea");
   const directory = join(record.directory, "program");
   const place = { directory, process: (pid: number) => record.addProcess(pid) };
   const program = await GiteaProgram.prepare(path, place);
@@ -46,7 +43,7 @@ export async function giteaSuite(
       title: "program",
       client,
       directory: join(record.directory, "copies"),
-      protect: isReal ? protect : undefined,
+      protect,
     });
     await report.check("program: has its users and repositories after a crash", async () => {
       const before = await client.heads(REPOSITORY);

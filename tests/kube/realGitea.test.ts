@@ -1,28 +1,24 @@
-/**
- * GitSeed against the real Gitea, in a soak run, which waits for the build. lab/contract/gitea
- * compares the stand-ins with it.
- */
+/** GitSeed against the real Gitea. lab/contract/gitea compares the stand-in with it. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { GiteaProgram } from "../../../../../lab/gitea/program";
-import { addOnDirectory, ensureAddOn } from "../../../../../lab/kubernetes/ensure";
-import { gitSeed } from "../../../../../provider/resources/gitSeed";
-import type { Inputs, State } from "../../../../../contract/resources/gitSeed";
-import { soakDescribe } from "../../../../selection";
+import { GiteaProgram } from "../../lab/gitea/program";
+import { addOnDirectory, ensureAddOn } from "../../lab/kubernetes/ensure";
+import { gitSeed } from "../../provider/resources/gitSeed";
+import type { Inputs, State } from "../../contract/resources/gitSeed";
 import {
   ClusterStandIn,
   PASSWORD,
   USER,
   UserRepository,
   contextWith,
-} from "../../clients/git/gitServers";
+} from "../unit/provider/clients/git/gitServers";
 
 const built = addOnDirectory("gitea");
 /** The build has a low priority, and waits for the lab's other builds. */
 const BUILD_TIMEOUT_MS = 7_200_000;
 
-soakDescribe("the real Gitea", () => {
+describe("the real Gitea", () => {
   let directory: string;
   let gitea: GiteaProgram;
   let cluster: ClusterStandIn;

@@ -1,3 +1,0 @@
-module pulumi-microvm/lab/gitea/guest
-
-go 1.26.0
