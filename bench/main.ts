@@ -34,7 +34,7 @@ async function figures(options: Options, ours: Ours): Promise<string> {
       await lab("k0s");
       return print(clusterFiguresOf(await measureCluster(options, ours)), clusterTable);
     case "bootstrap":
-      for (const programs of ["k0s", "flux"]) await lab(programs);
+      for (const programs of ["k0s", "flux", "gitea"]) await lab(programs);
       return print(clusterFiguresOf(await measureBootstrap(options, ours)), clusterTable);
   }
 }

@@ -201,7 +201,7 @@ async function expectEveryStep(passage: Passage): Promise<void> {
   await expectRight(passage, before);
 }
 
-/** The tests of these passages. `npm test` runs one row. `table`: selects that row. */
+/** The tests of these passages. `test:lab` runs one row. `table`: selects that row. */
 export function crashRows(table: string, passages: Passage[]): void {
   test.each(sampled(table, rowsOf(passages), 1))(
     `$title (${SELECTION})`,
