@@ -1,5 +1,15 @@
-/** Local paths in flake references. Pure. */
+/** Local paths of the site file, above all those in flake references. Pure. */
 import { resolve } from "node:path";
+
+export type FileKind = "directory" | "file" | "none";
+
+/** Makes the paths of the site file absolute. Only the loader accesses the file system. */
+export interface Paths {
+  flake: (reference: string) => string;
+  file: (path: string) => string;
+  /** What is at an absolute path. */
+  kindOf: (path: string) => FileKind;
+}
 
 /**
  * The absolute form of `../x`, `path:../x` and `git+file:../x`, which are relative to `directory`.

@@ -2,18 +2,19 @@
 import { readFileSync, statSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { messageOf } from "../contract/errors";
+import { warningsOf } from "./cluster/warnings";
+import { absoluteFlake } from "./flakePath";
+import type { FileKind, Paths } from "./flakePath";
+import type { SiteModel } from "./model";
+import { checkSchema } from "./parse/checkSchema";
 import { parseSiteDocument } from "./parse/document";
 import type { SiteDocument } from "./parse/document";
-import type { FileKind, Paths } from "./draft";
-import { absoluteFlake } from "./flakePath";
 import { SiteError } from "./parse/issues";
 import type { Issue, LocatedIssue } from "./parse/issues";
-import type { SiteModel } from "./model";
-import { normalise } from "./resolve";
+import { modelOf } from "./parse/value";
+import { resolveSite } from "./resolve";
 import { checkRules } from "./rules";
-import { checkSchema } from "./parse/checkSchema";
-import { toModel } from "./toModel";
-import { warningsOf } from "./cluster/warnings";
+import { siteSchema } from "./schema";
 
 /** A site and its warnings. */
 interface LoadedSite {
@@ -59,12 +60,12 @@ function read(
   paths: Paths,
 ): { model?: SiteModel; issues: readonly Issue[] } {
   if (document.value === undefined) return { issues: document.issues };
-  const read = checkSchema(document.value, document.issues);
+  const read = checkSchema(siteSchema, document.value, document.issues);
   const issues = [...document.issues, ...read.issues];
   if (read.file === undefined) return { issues };
-  const draft = normalise(read, paths);
+  const draft = resolveSite(read.file, paths);
   issues.push(...checkRules(draft));
-  return issues.length === 0 ? { model: toModel(draft), issues: warningsOf(draft) } : { issues };
+  return issues.length === 0 ? { model: modelOf(draft), issues: warningsOf(draft) } : { issues };
 }
 
 function locate(issue: Issue, document: SiteDocument, file: string): LocatedIssue {

@@ -1,119 +1,159 @@
 /** The rules that look at several values together. Pure: a draft in, issues out. */
-import { checkCapacity } from "./hypervisor/rules";
 import { checkCluster } from "./cluster/rules";
-import type { Declared, HopDraft, HypervisorDraft, SiteDraft, VmDraft } from "./draft";
 import { checkGitOps } from "./gitops/rules";
-import { checkMachine } from "./vm/rules";
-import { checkMounts } from "./mountRules";
-import { isHostOf, parseCidr, parseIp } from "./parse/network";
-import { checkRenames } from "./renameRules";
-import { suggestion } from "./parse/issues";
-import type { Issue } from "./parse/issues";
-import { checkUniqueness } from "./uniqueness";
-import { required } from "./parse/value";
+import { checkHypervisors } from "./hypervisor/rules";
+import { claim, duplicates } from "./parse/issues";
+import type { Claim, Issue } from "./parse/issues";
+import { parseIp } from "./parse/network";
+import { checkRequired } from "./parse/value";
 import type { Value } from "./parse/value";
+import type { SiteDraft } from "./resolve";
+import type { VmDraft } from "./vm/resolve";
+import { checkGuest, checkVm } from "./vm/rules";
 
 /** Every issue that the schema cannot see, each once: a profile's issue is found in each VM. */
 export function checkRules(site: SiteDraft): Issue[] {
-  const all = issuesOf(site).map(
-    (issue) => [JSON.stringify([issue.path, issue.what]), issue] as const,
-  );
-  return [...new Map(all).values()];
-}
-
-function issuesOf(site: SiteDraft): Issue[] {
-  return [
-    ...required(site.flake, "text"),
+  const all = [
+    ...checkRequired(site),
     ...checkFlake(site),
-    ...required(site.hypervisorMap, "a map"),
-    ...checkJumpHosts(site),
-    ...site.hypervisors.flatMap((hypervisor) => checkHypervisor(site, hypervisor)),
-    ...site.vms.flatMap((vm) => [
-      ...required(vm.hypervisor, "text"),
-      ...required(vm.ip, "text"),
-      ...required(vm.mac, "text"),
-      ...(site.hypervisorMap.value === undefined
-        ? []
-        : reference(vm.hypervisor, "hypervisor", site.declared.hypervisors)),
-      ...reference(vm.profile, "profile", site.declared.profiles),
-      ...vm.shares.flatMap(({ path, source, mountPoint }) => [
-        ...required({ ...source, path: [...path, "source"] }, "text"),
-        ...required({ ...mountPoint, path: [...path, "mountPoint"] }, "text"),
-      ]),
-      ...checkRemovals(vm),
-      ...checkMachine(vm),
-      ...checkMounts(vm),
-    ]),
+    ...checkHypervisors(site),
+    ...site.vms.flatMap((vm) => checkVm(site.origin.file, vm)),
     ...checkUniqueness(site),
-    ...checkRenames(site),
-    ...checkCapacity(site),
+    ...checkRenames("VM", site.vms),
+    ...checkRenames("hypervisor", site.hypervisors),
+    ...site.vms.flatMap((vm) => checkImport(site, vm)),
     ...checkCluster(site),
     ...checkGitOps(site),
   ];
+  return [...new Map(all.map((one) => [JSON.stringify([one.path, one.what]), one])).values()];
 }
 
-function reference({ path, value }: Value<string>, kind: string, declared: Declared): Issue[] {
-  if (value === undefined || declared.has(value)) return [];
-  const remedy = suggestion(value, declared.names);
-  return [{ path, code: "unknown-reference", what: `there is no ${kind} ${value}`, remedy }];
-}
-
-function checkFlake({ flake: { path, value }, looksLikeDirectory }: SiteDraft): Issue[] {
-  if (value === undefined || !looksLikeDirectory) return [];
+function checkFlake({ flake: { path, value }, origin }: SiteDraft): Issue[] {
+  if (value === undefined || !origin.looksLikeDirectory) return [];
   const what = `Nix looks up ${value} in its registry, not beside this file`;
   return [{ path, code: "malformed", what, remedy: `write ./${value}` }];
 }
 
-function checkRemovals({ idleRemovals }: VmDraft): Issue[] {
-  return idleRemovals.map(({ path, name, known }) => ({
+function checkUniqueness(site: SiteDraft): Issue[] {
+  const { hypervisors, vms } = site;
+  const onHost = (vm: VmDraft): string => `${vm.hypervisor.value ?? ""} `;
+  const hasHost = vms.filter((vm) => vm.hypervisor.value !== undefined);
+  const hostNames = hypervisors.map(({ origin: { path }, name }) => ({
     path,
-    code: "unknown-reference",
-    what: `is null, but the profile has no ${name} to remove`,
-    remedy: suggestion(name, known),
+    value: name,
+    what: `host name ${name}`,
   }));
-}
-
-function checkHop({ declared }: SiteDraft, { address, hostKey, jumpHost }: HopDraft): Issue[] {
   return [
-    ...required(address, "text"),
-    ...required(hostKey, "text"),
-    ...reference(jumpHost, "jump host", declared.jumpHosts),
+    ...duplicates(endpoints(site), "give each hypervisor its own address"),
+    ...duplicates(addresses(site), "give each its own address"),
+    ...duplicates(
+      vms.flatMap((vm) => claim(vm.mac, "MAC")),
+      "give each VM its own MAC",
+    ),
+    ...duplicates(
+      hasHost.flatMap((vm) => claim(vm.vsockCid, "vsock CID", onHost(vm))),
+      "give each VM of a hypervisor its own vsock CID",
+    ),
+    ...duplicates(
+      [...hostNames, ...vms.flatMap((vm) => claim(vm.hostName, "host name"))],
+      "give each machine its own host name",
+    ),
+    ...duplicates(
+      hasHost.flatMap((vm) => vm.volumes.flatMap(({ image }) => claim(image, "image", onHost(vm)))),
+      "give each volume its own image",
+    ),
+    ...duplicates(vms.flatMap(resourceNames), "rename the volume"),
+    ...vms.flatMap(checkGuest),
   ];
 }
 
-function checkJumpHosts(site: SiteDraft): Issue[] {
-  return site.jumpHosts.flatMap((hop) => {
-    const loop: Issue = {
-      path: hop.jumpHost.path,
-      code: "loop",
-      what: "the jump hosts form a loop",
-      remedy: "remove one jumpHost",
-    };
-    return [...checkHop(site, hop), ...(isLoop(site, hop.name) ? [loop] : [])];
+function endpoints({ hypervisors }: SiteDraft): Claim[] {
+  return hypervisors.flatMap(({ endpoint: { address, port, origin } }) => {
+    const { jumpHost } = origin;
+    if (address.value === undefined || port.value === undefined || jumpHost.isFaulty) return [];
+    const at = `${address.value}:${port.value}`;
+    const value = `${at} ${jumpHost.value ?? ""}`.trim();
+    return [{ path: address.path, value, what: `SSH address ${value}` }];
   });
 }
 
-function isLoop({ jumpHosts }: SiteDraft, start: string): boolean {
-  const seen = new Set<string>();
-  const next = (name: string): string | undefined =>
-    jumpHosts.find((hop) => hop.name === name)?.jumpHost.value;
-  for (let name: string | undefined = start; name !== undefined; name = next(name)) {
-    if (seen.has(name)) return name === start;
-    seen.add(name);
-  }
-  return false;
+/** The IP addresses of hypervisors, gateways and VMs in the VMs' networks. */
+function addresses({ hypervisors, vms }: SiteDraft): Claim[] {
+  const hostIps = hypervisors.flatMap(({ hostIp: { path, value } }) =>
+    claim({ path, value: value?.split("/")[0] }, "address"),
+  );
+  const isHostIp = (value: string | undefined): boolean =>
+    hostIps.some((host) => host.value === value);
+  // Hypervisors behind different jump hosts may share an SSH address. No VM may have it.
+  const reached = hypervisors.flatMap(({ endpoint: { address } }) => {
+    const isVm = vms.some(({ ip }) => ip.value !== undefined && ip.value === address.value);
+    const isIp = parseIp(address.value ?? "") !== undefined;
+    return isVm && isIp && !isHostIp(address.value) ? claim(address, "address") : [];
+  });
+  // A VM may be the gateway of other VMs, but not its own.
+  const own = vms.filter(({ ip, gateway }) => ip.value === gateway.value);
+  const gateways = [...new Set(own.flatMap(({ gateway }) => gateway.value ?? []))]
+    .filter((value) => !isHostIp(value))
+    .map((value) => ({ path: ["network", "gateway"], value, what: `address ${value}` }));
+  return [...hostIps, ...reached, ...gateways, ...vms.flatMap(({ ip }) => claim(ip, "address"))];
 }
 
-function checkHypervisor(site: SiteDraft, { endpoint, nic, hostIp }: HypervisorDraft): Issue[] {
-  const issues = [
-    ...checkHop(site, endpoint),
-    ...required(nic, "text"),
-    ...required(hostIp, "text"),
+/** Pulumi knows a volume as `<vm>-<volume>`, also with the previous name of its VM. */
+function resourceNames({ name, renamedFrom, volumes }: VmDraft): Claim[] {
+  return volumes.flatMap((volume) =>
+    [name, renamedFrom.value ?? []].flat().map((vm) => {
+      const value = `${vm}-${volume.name}`;
+      return { path: volume.origin.path, value, what: `the resource name ${value} of the volume` };
+    }),
+  );
+}
+
+interface Renamed {
+  name: string;
+  renamedFrom: Value<string>;
+}
+
+/** The old name must be unused, and only one object may be renamed from it. */
+function checkRenames(kind: string, all: readonly Renamed[]): Issue[] {
+  const names = all.map(({ name }) => name);
+  const claims = all.flatMap(({ name, renamedFrom: { path, value } }) =>
+    value === undefined || value === name ? [] : [{ path, value, what: `the old name ${value}` }],
+  );
+  return [
+    ...all.flatMap((one) => checkOldName(kind, one, names)),
+    ...duplicates(claims, "keep one of the two"),
   ];
-  const network = parseCidr(hostIp.value ?? "");
-  const ip = parseIp(hostIp.value?.split("/")[0] ?? "");
-  if (network === undefined || ip === undefined || isHostOf(network, ip)) return issues;
-  const what = "is the network or broadcast address";
-  const remedy = "write the host's own address: 192.0.2.11/24";
-  return [...issues, { path: hostIp.path, code: "network", what, remedy }];
+}
+
+function checkOldName(
+  kind: string,
+  { name, renamedFrom: { path, value } }: Renamed,
+  names: readonly string[],
+): Issue[] {
+  if (value === name) {
+    const what = "is the present name";
+    return [{ path, code: "rename", what, remedy: "set the previous name, or remove it" }];
+  }
+  if (value === undefined || !names.includes(value)) return [];
+  const what = `the ${kind} ${value} is still in the site`;
+  const remedy = `remove ${value} if ${name} replaces it; else remove renamedFrom`;
+  return [{ path, code: "rename", what, remedy }];
+}
+
+/**
+ * Refuses `import: true` together with a rename. The engine imports a resource under its new id,
+ * but knows it under the old one.
+ */
+function checkImport({ hypervisors }: SiteDraft, vm: VmDraft): Issue[] {
+  if (vm.import.value !== true) return [];
+  const host = hypervisors.find(({ name }) => name === vm.hypervisor.value);
+  const renamed = [
+    { of: vm.renamedFrom, what: "a VM with import: true cannot be renamed" },
+    { of: host?.renamedFrom, what: `${vm.name} has import: true, so its host cannot be renamed` },
+  ];
+  return renamed.flatMap(({ of, what }): Issue[] => {
+    if (of?.value === undefined) return [];
+    const remedy = "remove import first, and run up; if the rename is done, remove renamedFrom";
+    return [{ path: of.path, code: "rename", what, remedy }];
+  });
 }

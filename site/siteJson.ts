@@ -1,7 +1,7 @@
 /** The part of the site that Nix gets: `site.json`, an input of the user's flake. Pure. */
 import { sorted } from "../contract/json";
 import { isController } from "../contract/names";
-import type { SiteModel, VmModel } from "./model";
+import type { SiteModel, VmModel, VolumeModel } from "./model";
 
 /**
  * The site as JSON with sorted keys. Each machine has its own slice with only what its closure
@@ -24,8 +24,25 @@ export function siteJson(site: SiteModel): string {
   return `${JSON.stringify(sorted(json), undefined, 2)}\n`;
 }
 
+/** A key of a VM is either in its slice or listed here. Otherwise, the slice does not compile. */
+type NotForNix =
+  | "renamedFrom"
+  | "labels"
+  | "taints"
+  | "memoryTargetMiB"
+  | "updatePolicy"
+  | "running"
+  | "restart"
+  | "import"
+  | "protect"
+  | `${string}TimeoutSeconds`;
+
+/** `Slice<VmModel, "a">` has each key of the model except `a`, and can have further keys. */
+type Slice<Of, Without> = Record<Exclude<keyof Of, Without>, unknown> & Record<string, unknown>;
+
 function machineSlice(site: SiteModel, vm: VmModel): object {
   const { ip, prefixLength, gateway, nameservers, mac } = vm;
+  const network = { ip, prefixLength, gateway, nameservers, mac };
   return {
     name: vm.name,
     hostName: vm.hostName,
@@ -35,19 +52,17 @@ function machineSlice(site: SiteModel, vm: VmModel): object {
     profile: vm.profile,
     vcpu: vm.vcpu,
     memoryMiB: vm.memoryMiB,
-    network: { ip, prefixLength, gateway, nameservers, mac },
+    network,
     vsockCid: vm.vsockCid,
-    volumes: vm.volumes.map(({ name, image, sizeMiB, fsType, label, mountPoint }) => ({
-      name,
-      image,
-      sizeMiB,
-      fsType,
-      label,
-      mountPoint,
-    })),
+    volumes: vm.volumes.map(volumeSlice),
     shares: vm.shares,
     operatorKeys: site.operatorKeys,
-  };
+  } satisfies Slice<VmModel, NotForNix | keyof typeof network>;
+}
+
+function volumeSlice(volume: VolumeModel): Slice<VolumeModel, "onDelete" | "protect" | "wipe"> {
+  const { name, image, sizeMiB, fsType, label, mountPoint } = volume;
+  return { name, image, sizeMiB, fsType, label, mountPoint };
 }
 
 /**

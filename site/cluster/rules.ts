@@ -1,41 +1,41 @@
-/** Rules about the k0s cluster: version, endpoint, and which VMs are its members. Pure. */
-import { isController } from "../../contract/names";
-import { checkClusterNetworks } from "./networks";
-import type { ClusterDraft, SiteDraft, VmDraft } from "../draft";
+/** Rules about the k0s cluster: its version, its endpoint, its networks and its nodes. Pure. */
+import { isController, isWorker } from "../../contract/names";
+import { duplicates } from "../parse/issues";
 import type { Issue } from "../parse/issues";
-import { checkNode } from "../nodeRules";
-import { required } from "../parse/value";
+import { formatIp, parseCidr, parseIp } from "../parse/network";
+import type { Cidr } from "../parse/network";
+import type { Value } from "../parse/value";
+import type { SiteDraft } from "../resolve";
+import type { VmDraft } from "../vm/resolve";
+import type { ClusterDraft } from "./resolve";
 
 /** Older versions lack learners, which controllers join as, and the leave protocol. */
 const LOWEST_MINOR = 36;
 
 export function checkCluster(site: SiteDraft): Issue[] {
+  const { cluster, vms } = site;
+  const ofNodes = vms.flatMap((vm) => [
+    ...checkRole(vm),
+    ...checkLabels(vm),
+    ...checkTaints(vm),
+    ...checkName(vm),
+  ]);
+  if (cluster === undefined) return ofNodes;
   return [
-    ...checkPresence(site),
-    ...site.vms.flatMap(checkNode),
-    ...(site.cluster === undefined
-      ? []
-      : [
-          ...checkVersion(site.cluster),
-          ...checkEndpoint(site, site.cluster),
-          ...checkBackup(site.cluster),
-          ...checkClusterNetworks(site, site.cluster),
-        ]),
+    ...ofNodes,
+    ...checkControllers(site, cluster),
+    ...checkVersion(cluster),
+    ...checkEndpoint(site, cluster),
+    ...checkBackup(cluster),
+    ...checkNetworks(site, cluster),
   ];
 }
 
-/** A cluster requires a controller. */
-function checkPresence({ cluster, clusterMap, knowsMembers, vms }: SiteDraft): Issue[] {
-  const { path } = clusterMap;
-  const members = vms.filter(({ role }) => role.value !== undefined);
-  if (cluster === undefined) return [];
-  const missing = [...required(cluster.name, "text"), ...required(cluster.k0sVersion, "text")];
-  if (!knowsMembers || members.some(({ role }) => isController(role.value))) return missing;
-  const what = "no VM has the role controller";
+function checkControllers(site: SiteDraft, { origin }: ClusterDraft): Issue[] {
+  if (!site.origin.knowsMembers || origin.controllers.length > 0) return [];
   const remedy =
-    "set role: controller for one or three VMs; to remove a cluster, " +
-    "remove cluster and all roles";
-  return [...missing, { path, code: "missing", what, remedy }];
+    "set role: controller for one or three VMs; to remove a cluster, remove cluster and all roles";
+  return [{ path: origin.path, code: "missing", what: "no VM has the role controller", remedy }];
 }
 
 function checkVersion({ k0sVersion: { path, value } }: ClusterDraft): Issue[] {
@@ -46,9 +46,9 @@ function checkVersion({ k0sVersion: { path, value } }: ClusterDraft): Issue[] {
 
 function checkEndpoint(site: SiteDraft, cluster: ClusterDraft): Issue[] {
   const { path, value, isFaulty } = cluster.endpoint;
-  const controllers = controllersOf(site);
+  const { controllers } = cluster.origin;
   if (value === undefined) {
-    if (isFaulty || !site.knowsMembers || controllers.length < 2) return [];
+    if (isFaulty || !site.origin.knowsMembers || controllers.length < 2) return [];
     const what = `is missing, but the cluster has ${controllers.length} controllers`;
     const remedy =
       "set a virtual IP, a load balancer, or the address of one controller: " +
@@ -62,13 +62,14 @@ function checkEndpoint(site: SiteDraft, cluster: ClusterDraft): Issue[] {
     return [{ path, code: "inconsistent", what, remedy }];
   }
   const isOne = owner !== undefined && isController(owner.role.value);
-  if (cluster.nodeLocalLoadBalancing || !isOne || controllers.length < 2) return [];
+  const isBalanced = cluster.nodeLocalLoadBalancing.value !== false;
+  if (isBalanced || !isOne || controllers.length < 2) return [];
   const what = `without nodeLocalLoadBalancing, all nodes would depend on ${owner.name} (${value})`;
   const remedy = "set a virtual IP or a load balancer, or remove nodeLocalLoadBalancing: false";
   return [{ path, code: "inconsistent", what, remedy }];
 }
 
-/** A backup that nobody can open is none. */
+/** A backup requires at least one recipient. */
 function checkBackup({ backup }: ClusterDraft): Issue[] {
   if (backup === undefined) return [];
   const { path, value, isFaulty } = backup.recipients;
@@ -78,6 +79,188 @@ function checkBackup({ backup }: ClusterDraft): Issue[] {
   return [{ path, code: "missing", what, remedy }];
 }
 
-export function controllersOf({ vms }: SiteDraft): VmDraft[] {
-  return vms.filter(({ role }) => isController(role.value));
+/** kube-controller-manager gives each node a network of this size. */
+const NODE_PREFIX = 24;
+/** kube-apiserver takes at most 2^20 service addresses; k0s's DNS is the tenth of them. */
+const SERVICE_PREFIXES = { shortest: 12, longest: 28 };
+
+interface Network {
+  /** With its owner, for the message. */
+  name: string;
+  cidr: Cidr;
+}
+
+/** The networks inside the cluster must not overlap each other or those of the VMs. */
+function checkNetworks(site: SiteDraft, cluster: ClusterDraft): Issue[] {
+  const pods = networkOf("the network of the pods", cluster.podNetwork.value);
+  const services = networkOf("the network of the services", cluster.serviceNetwork.value);
+  const outside = networksOutside(site);
+  return [
+    ...checkBase(cluster.podNetwork),
+    ...checkBase(cluster.serviceNetwork),
+    ...checkPodSize(site, cluster.podNetwork),
+    ...checkServiceSize(cluster.serviceNetwork),
+    ...overlaps(cluster.podNetwork, outside),
+    ...overlaps(cluster.serviceNetwork, [...pods, ...outside]),
+    ...[...pods, ...services].flatMap((network) => [
+      ...inside(cluster.endpoint, network, "the endpoint"),
+      ...nameserversInside(site, network),
+    ]),
+  ];
+}
+
+function networkOf(name: string, value = ""): Network[] {
+  const cidr = parseCidr(value);
+  return cidr === undefined ? [] : [{ name: `${name} ${value}`, cidr }];
+}
+
+/** The networks of VMs and hypervisors. Each appears once, with the name of its first owner. */
+function networksOutside({ vms, hypervisors }: SiteDraft): Network[] {
+  const all = [
+    ...hypervisors.flatMap(({ name, hostIp }) => networkOf(`the network of ${name}`, hostIp.value)),
+    ...vms.flatMap(({ name, origin }) => networkOf(`the network of ${name}`, origin.cidr)),
+  ];
+  return all.filter(
+    ({ cidr }, index) =>
+      all.findIndex(
+        ({ cidr: other }) =>
+          other.network === cidr.network && other.prefixLength === cidr.prefixLength,
+      ) === index,
+  );
+}
+
+function checkBase({ path, value }: Value<string>): Issue[] {
+  const cidr = parseCidr(value ?? "");
+  if (cidr === undefined || value === undefined) return [];
+  const base = `${formatIp(cidr.network)}/${cidr.prefixLength}`;
+  if (base === value) return [];
+  const what = `${value} is not the first address of its network`;
+  return [{ path, code: "network", what, remedy: `write ${base}` }];
+}
+
+function checkPodSize({ vms }: SiteDraft, { path, value }: Value<string>): Issue[] {
+  const cidr = parseCidr(value ?? "");
+  if (cidr === undefined) return [];
+  const nodes = vms.filter(({ role }) => isWorker(role.value)).length;
+  const room = Math.floor(2 ** (NODE_PREFIX - cidr.prefixLength));
+  if (nodes <= room) return [];
+  const what = `${String(value)} has room for ${room} nodes, but the site has ${nodes}`;
+  const remedy = `use a shorter prefix; each node takes a /${NODE_PREFIX}`;
+  return [{ path, code: "capacity", what, remedy }];
+}
+
+function checkServiceSize({ path, value }: Value<string>): Issue[] {
+  const { shortest, longest } = SERVICE_PREFIXES;
+  const prefix = parseCidr(value ?? "")?.prefixLength ?? longest;
+  if (prefix >= shortest && prefix <= longest) return [];
+  const what = `Kubernetes accepts no network of services with a prefix of ${prefix}`;
+  return [{ path, code: "network", what, remedy: `use /${shortest} to /${longest}` }];
+}
+
+function overlaps({ path, value }: Value<string>, others: readonly Network[]): Issue[] {
+  const own = parseCidr(value ?? "");
+  if (own === undefined) return [];
+  return others
+    .filter(({ cidr }) => own.network <= cidr.broadcast && cidr.network <= own.broadcast)
+    .map(({ name }) => ({
+      path,
+      code: "network",
+      what: `${String(value)} overlaps ${name}`,
+      remedy: "use a network that nothing else has",
+    }));
+}
+
+function inside(
+  { path, value }: Pick<Value<string>, "path" | "value">,
+  { name, cidr }: Network,
+  whose: string,
+): Issue[] {
+  const ip = parseIp(value ?? "");
+  if (ip === undefined || ip < cidr.network || ip > cidr.broadcast) return [];
+  const what = `${whose} ${String(value)} is in ${name}, which exists only inside the cluster`;
+  return [{ path, code: "network", what, remedy: "use an address outside it" }];
+}
+
+/** Name servers that are inside the cluster's network. Members could not reach them. */
+function nameserversInside({ vms }: SiteDraft, network: Network): Issue[] {
+  const members = vms.filter(({ role }) => role.value !== undefined);
+  const seen = new Set<string>();
+  return members.flatMap(({ name, origin: { place }, nameservers }) =>
+    (nameservers.value ?? [])
+      .filter((server) => !seen.has(server) && seen.add(server).has(server))
+      .flatMap((value) =>
+        inside({ path: place.path, value }, network, `the name server of ${name}`),
+      ),
+  );
+}
+
+/** The kubelet or k0s sets these labels, and writes them again after a change. */
+const RESERVED_LABELS = [
+  "kubernetes.io/hostname",
+  "kubernetes.io/os",
+  "kubernetes.io/arch",
+  "node.k0sproject.io/role",
+];
+/** Kubernetes sets these taints by the state of a node: not-ready, unreachable, unschedulable. */
+const RESERVED_TAINTS = "node.kubernetes.io/";
+
+function checkRole({ role, labels, taints }: VmDraft): Issue[] {
+  if (role.isFaulty || isWorker(role.value)) return [];
+  const hasLabels = Object.keys(labels.value ?? {}).length > 0;
+  const hasTaints = (taints.value ?? []).length > 0;
+  const refused = (key: string, { path }: Value<unknown>): Issue => {
+    const [what, remedy] =
+      role.value === undefined
+        ? [`${key} need a role`, `set role, or remove ${key}`]
+        : [
+            `a pure controller has no Kubernetes node, so it cannot have ${key}`,
+            `remove ${key}, or set role: controller+worker`,
+          ];
+    return { path, code: "inconsistent", what, remedy };
+  };
+  return [
+    ...(hasLabels ? [refused("labels", labels)] : []),
+    ...(hasTaints ? [refused("taints", taints)] : []),
+  ];
+}
+
+function checkLabels({ labels: { path, value } }: VmDraft): Issue[] {
+  return Object.keys(value ?? {})
+    .filter((key) => RESERVED_LABELS.includes(key))
+    .map((key) => ({
+      path: [...path, key],
+      code: "reserved",
+      what: "the kubelet and k0s set this label themselves",
+      remedy: "use another key",
+    }));
+}
+
+function checkTaints({ taints: { path, value } }: VmDraft): Issue[] {
+  const all = value ?? [];
+  const reserved = all.filter(({ key }) => key.startsWith(RESERVED_TAINTS));
+  return [
+    ...reserved.map(({ key }): Issue => ({
+      path,
+      code: "reserved",
+      what: `Kubernetes sets the taint ${key} itself`,
+      remedy: "remove it",
+    })),
+    ...duplicates(
+      all.map(({ key, effect }) => ({
+        path,
+        value: `${key}:${effect}`,
+        what: `the taint ${key}:${effect}`,
+      })),
+      "keep one of the two",
+    ),
+  ];
+}
+
+/** k0s and etcd know a member by its host name, which its data contains. */
+function checkName({ name, role, renamedFrom, hostName }: VmDraft): Issue[] {
+  const old = renamedFrom.value;
+  if (role.value === undefined || old === undefined || hostName.isStated) return [];
+  const what = `the node would become ${name}, which is another member of the cluster`;
+  const remedy = `set the host name that the VM has: hostName: ${old}`;
+  return [{ path: renamedFrom.path, code: "rename", what, remedy }];
 }

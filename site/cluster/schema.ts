@@ -1,124 +1,150 @@
-/** The schema of `cluster` in the site file, in zod. */
+/** The keys of `cluster`. */
 import { z } from "zod";
-import { K0S_ROLES } from "../../contract/names";
-import * as cluster from "./scalars";
-import { cidr, duration, name } from "../parse/scalars";
-import { BACKUP_SCHEDULES } from "../model";
-import { choice, demand, flag } from "../parse/keys";
+import { choice, defaulted, duration, flag, key, section } from "../parse/keys";
+import { parseIp } from "../parse/network";
+import { cidr, isDnsName, isPublicKey, matching, name, text } from "../parse/scalars";
 
-const api = z
-  .strictObject({
-    endpoint: cluster.apiName
-      .optional()
-      .describe(
-        "Address or DNS name at which clients reach the API, port 6443: a virtual IP, a load " +
-          "balancer, or a controller. Without nodeLocalLoadBalancing, a load balancer must also " +
-          "forward the ports 8132 and 9443. Default: the address of the only controller; " +
-          "required with more than one.",
-      ),
-    sans: z
-      .array(cluster.apiName)
-      .optional()
-      .describe("Additional names in the API certificate, besides the endpoint. Default: none."),
-  })
-  .describe("How clients reach the API.");
+/** k0s takes a name of digits and dots for an address. */
+const apiName = text({
+  test: (value) => parseIp(value) !== undefined || (isDnsName(value) && !/^[0-9.]+$/.test(value)),
+  what: "is neither an IPv4 address nor a DNS name",
+  remedy: "write it without port: 192.0.2.20, k8s.example.org",
+});
 
-const networks = z
-  .strictObject({
-    pods: cidr
-      .optional()
-      .describe("Network of the pods; each node takes a /24 of it. Default: 10.244.0.0/16."),
-    services: cidr.optional().describe("Network of the services. Default: 10.96.0.0/12."),
-  })
-  .describe("Networks inside the cluster. They cannot change once the cluster exists.");
+const k0sMinor = matching(
+  /^1\.(0|[1-9][0-9]{0,2})$/,
+  "is not a minor version of k0s",
+  'write the minor version in quotes: "1.36"',
+);
 
-const drain = z
-  .strictObject({
-    timeout: duration.optional().describe("Time limit for draining one node. Default: 10m."),
-    localStorage: choice("refuse", "delete").describe(
-      "Pods with an emptyDir volume. Its content is lost with the pod. delete (default): the " +
-        "drain evicts them, including pods of k0s itself; refuse: the drain fails and names them.",
-    ),
-    unmanagedPods: choice("refuse", "delete").describe(
-      "Pods that no controller creates again. refuse (default): the drain fails and names them; " +
-        "delete: they are evicted.",
-    ),
-  })
-  .describe(
-    "How a node is drained. PodDisruptionBudgets are always respected; pods of DaemonSets stay.",
-  );
+/** As openssl prints it, or without colons. */
+const fingerprint = matching(
+  /^([0-9a-fA-F]{2}:?){31}[0-9a-fA-F]{2}$/,
+  "is not a SHA-256 fingerprint",
+  "write 32 bytes, as printed by `openssl x509 -noout -fingerprint -sha256 -in ca.crt`",
+);
 
-const backup = demand(
-  z.strictObject({
-    recipients: z
-      .array(cluster.recipient)
-      .optional()
-      .describe(
-        "Public keys of age (age1...) or SSH. Each backup is encrypted for all of them, and each " +
-          "of their owners can restore it.",
-      ),
-    keep: z
-      .int()
-      .min(1)
-      .max(1000)
-      .optional()
-      .describe("How many backups each hypervisor keeps. Default: 7."),
-    schedule: choice(...BACKUP_SCHEDULES).describe(
-      "How often a controller makes a scheduled backup. Default: none.",
-    ),
-  }),
-  "recipients",
-).describe("Encrypted backups of the cluster, on the hypervisors of controllers. Default: none.");
+/** A public key of age is bech32 with the prefix `age` (BIP 173). */
+const CHARACTERS = "qpzry9x8gf2tvdw0s3jn54khce6mua7l";
+const GENERATOR = [0x3b6a57b2, 0x26508e6d, 0x1ea119fa, 0x3d4233dd, 0x2a1462b3] as const;
+/** The prefix as bech32 counts it: the high bits of its characters, a zero, their low bits. */
+const PREFIX = [3, 3, 3, 0, 1, 7, 5];
 
-export const clusterSchema = demand(
-  z.strictObject({
-    name: name.optional().describe("Name of the cluster, also in the kubeconfig. Cannot change."),
-    k0sVersion: cluster.k0sMinor
-      .optional()
-      .describe('Minor version of k0s, in quotes: "1.36". The flake pins the patch version.'),
-    api: api.optional(),
-    network: networks.optional(),
-    nodeLocalLoadBalancing: flag.describe(
-      "A load balancer on each worker for the API and for konnectivity, so that workers survive " +
-        "the loss of a controller. Cannot change once the cluster exists. Default: true.",
-    ),
-    caFingerprint: cluster.fingerprint
-      .optional()
-      .describe(
-        "SHA-256 fingerprint of the cluster's CA certificate (/var/lib/k0s/pki/ca.crt). Takes " +
-          "over a running cluster that Pulumi did not create. Default: none.",
-      ),
-    maxUnavailable: z
-      .int()
-      .min(1)
-      .max(1000)
-      .optional()
-      .describe("How many members may be down at the same time. Default: 1."),
-    drain: drain.optional(),
-    backup: backup.optional(),
-  }),
-  "name",
-  "k0sVersion",
-).describe("The k0s cluster of the VMs that have a role. Required if a VM has one.");
+/** Checks the checksum too, so that a typing error does not make backups that nobody can open. */
+function isAgeKey(value: string): boolean {
+  if (!/^age1[a-z0-9]{58}$/.test(value)) return false;
+  const values = Array.from(value.slice(4), (character) => CHARACTERS.indexOf(character));
+  return !values.includes(-1) && checksum([...PREFIX, ...values]) === 1;
+}
 
-/** Keys of a VM for its membership in the cluster. */
-export const member = {
-  role: choice(...K0S_ROLES).describe("k0s role. Default: none."),
-  labels: z
-    .record(cluster.labelKey, cluster.labelValue)
-    .optional()
-    .describe(
-      "Labels of the Kubernetes node. They are set through the API; a change restarts nothing. " +
-        "Not for pure controllers, which have no node. Default, without topology labels: " +
-        "topology.kubernetes.io/zone is the hypervisor.",
-    ),
-  taints: z
-    .array(cluster.taint)
-    .optional()
-    .describe(
-      "Taints of the Kubernetes node: dedicated=gpu:NoSchedule. A change needs no restart. " +
-        "Not for pure controllers. Default: none.",
-    ),
+function checksum(values: readonly number[]): number {
+  return values.reduce((sum, value) => {
+    const next = ((sum & 0x1ffffff) << 5) ^ value;
+    return GENERATOR.reduce(
+      (result, part, bit) => (((sum >> 25) >> bit) & 1 ? result ^ part : result),
+      next,
+    );
+  }, 1);
+}
+
+/** The types of SSH keys that age supports. */
+const AGE_SSH_KEY = /^ssh-(ed25519|rsa) /;
+
+const recipient = text({
+  test: (value) => isAgeKey(value) || (AGE_SSH_KEY.test(value) && isPublicKey(value)),
+  what: "is not a public key of age or SSH",
+  remedy: "write the line that age-keygen prints (age1...), or a .pub file's: ssh-ed25519 AAAA...",
+});
+
+export const API = {
+  endpoint: key(
+    apiName,
+    "Address or DNS name at which clients reach the API, port 6443: a virtual IP, a load " +
+      "balancer, or a controller. Without nodeLocalLoadBalancing, a load balancer must also " +
+      "forward the ports 8132 and 9443. Default: the address of the only controller; " +
+      "required with more than one.",
+  ),
+  sans: defaulted(
+    z.array(apiName),
+    [],
+    "Additional names in the API certificate, besides the endpoint. Default: none.",
+  ),
 };
 
-export type ClusterFile = z.infer<typeof clusterSchema>;
+/** The defaults are those of k0s. */
+export const NETWORKS = {
+  pods: defaulted(
+    cidr,
+    "10.244.0.0/16",
+    "Network of the pods; each node takes a /24 of it. Default: 10.244.0.0/16.",
+  ),
+  services: defaulted(cidr, "10.96.0.0/12", "Network of the services. Default: 10.96.0.0/12."),
+};
+
+export const DRAIN = {
+  timeout: duration("10m", "Time limit for draining one node."),
+  localStorage: defaulted(
+    z.enum(["refuse", "delete"]),
+    "delete",
+    "Pods with an emptyDir volume. Its content is lost with the pod. delete (default): the " +
+      "drain evicts them, including pods of k0s itself; refuse: the drain fails and names them.",
+  ),
+  unmanagedPods: choice(
+    ["refuse", "delete"],
+    "Pods that no controller creates again. refuse (default): the drain fails and names them; " +
+      "delete: they are evicted.",
+  ),
+};
+
+/** The intervals of scheduled backups. */
+export const BACKUP_SCHEDULES = ["none", "hourly", "daily", "weekly"] as const;
+
+const count = z.int().min(1).max(1000);
+
+export const BACKUP = {
+  recipients: key(
+    z.array(recipient),
+    "Public keys of age (age1...) or SSH. Each backup is encrypted for all of them, and each " +
+      "of their owners can restore it.",
+  ).requiredByRule(),
+  keep: defaulted(count, 7, "How many backups each hypervisor keeps. Default: 7."),
+  schedule: choice(
+    BACKUP_SCHEDULES,
+    "How often a controller makes a scheduled backup. Default: none.",
+  ),
+};
+
+export const CLUSTER = {
+  name: key(name, "Name of the cluster, also in the kubeconfig. Cannot change.").required(),
+  k0sVersion: key(
+    k0sMinor,
+    'Minor version of k0s, in quotes: "1.36". The flake pins the patch version.',
+  ).required(),
+  api: section(API).describe("How clients reach the API.").optional(),
+  network: section(NETWORKS)
+    .describe("Networks inside the cluster. They cannot change once the cluster exists.")
+    .optional(),
+  nodeLocalLoadBalancing: flag(
+    true,
+    "A load balancer on each worker for the API and for konnectivity, so that workers survive " +
+      "the loss of a controller. Cannot change once the cluster exists.",
+  ),
+  caFingerprint: key(
+    fingerprint,
+    "SHA-256 fingerprint of the cluster's CA certificate (/var/lib/k0s/pki/ca.crt). Takes " +
+      "over a running cluster that Pulumi did not create. Default: none.",
+  ).map((value) => value.replaceAll(":", "").toLowerCase()),
+  maxUnavailable: defaulted(count, 1, "How many members may be down at the same time. Default: 1."),
+  drain: section(DRAIN)
+    .describe(
+      "How a node is drained. PodDisruptionBudgets are always respected; pods of DaemonSets stay.",
+    )
+    .optional(),
+  backup: section(BACKUP, "recipients")
+    .describe("Encrypted backups of the cluster, on the hypervisors of controllers. Default: none.")
+    .optional(),
+};
+
+export const clusterSchema = section(CLUSTER).describe(
+  "The k0s cluster of the VMs that have a role. Required if a VM has one.",
+);

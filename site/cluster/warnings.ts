@@ -1,18 +1,19 @@
 /** Warnings about a valid site. They are shown once per run and do not stop it. Pure. */
 import { isWorker } from "../../contract/names";
-import { controllersOf } from "./rules";
-import type { SiteDraft, VmDraft } from "../draft";
 import type { Issue } from "../parse/issues";
+import type { SiteDraft } from "../resolve";
+import type { VmDraft } from "../vm/resolve";
+import type { ClusterDraft } from "./resolve";
 
 /** The issues of a draft without faults that are only warnings. */
 export function warningsOf(site: SiteDraft): Issue[] {
-  if (site.cluster === undefined) return rolesWithoutCluster(site);
-  const controllers = controllersOf(site);
+  const { cluster } = site;
+  if (cluster === undefined) return rolesWithoutCluster(site);
   return [
-    ...evenNumber(site, controllers),
-    ...hostsWithQuorum(site, controllers),
-    ...endpointOnOne(site, controllers),
-    ...noPodNetwork(site),
+    ...evenNumber(cluster),
+    ...hostsWithQuorum(cluster),
+    ...endpointOnOne(cluster),
+    ...noPodNetwork(site, cluster),
     ...noWorker(site),
     ...onlyTainted(site),
     ...noGateway(site),
@@ -36,7 +37,8 @@ function rolesWithoutCluster({ vms }: SiteDraft): Issue[] {
 /** How many of so many controllers may be down while etcd keeps its quorum. */
 const tolerated = (controllers: number): number => Math.floor((controllers - 1) / 2);
 
-function evenNumber({ clusterMap: { path } }: SiteDraft, { length }: readonly VmDraft[]): Issue[] {
+function evenNumber({ origin: { path, controllers } }: ClusterDraft): Issue[] {
+  const { length } = controllers;
   if (length % 2 === 1) return [];
   const loss = tolerated(length);
   const what =
@@ -50,10 +52,7 @@ function evenNumber({ clusterMap: { path } }: SiteDraft, { length }: readonly Vm
  * Finds hosts whose loss would cost the quorum. With two controllers, another warning already
  * covers this.
  */
-function hostsWithQuorum(
-  { clusterMap: { path } }: SiteDraft,
-  controllers: readonly VmDraft[],
-): Issue[] {
+function hostsWithQuorum({ origin: { path, controllers } }: ClusterDraft): Issue[] {
   if (controllers.length < 3) return [];
   const hosts = [...new Set(controllers.flatMap(({ hypervisor }) => hypervisor.value ?? []))];
   return hosts.flatMap((host): Issue[] => {
@@ -68,10 +67,9 @@ function hostsWithQuorum(
   });
 }
 
-function endpointOnOne({ cluster }: SiteDraft, controllers: readonly VmDraft[]): Issue[] {
-  const endpoint = cluster?.endpoint;
-  const owner = controllers.find(({ ip }) => ip.value === endpoint?.value);
-  if (endpoint === undefined || owner === undefined || controllers.length < 2) return [];
+function endpointOnOne({ endpoint, origin: { controllers } }: ClusterDraft): Issue[] {
+  const owner = controllers.find(({ ip }) => ip.value === endpoint.value);
+  if (owner === undefined || controllers.length < 2) return [];
   const what = `while ${owner.name} is down, kubeconfigs of this cluster reach no API`;
   const remedy = "use a virtual IP or a load balancer";
   return [{ path: endpoint.path, code: "endpoint", what, remedy }];
@@ -81,23 +79,23 @@ function endpointOnOne({ cluster }: SiteDraft, controllers: readonly VmDraft[]):
  * Warns if nothing installs a pod network. k0s does not install one here. A cluster that is taken
  * over already has one.
  */
-function noPodNetwork({ cluster, clusterMap: { path }, gitOps, vms }: SiteDraft): Issue[] {
+function noPodNetwork({ origin: { gitOps }, vms }: SiteDraft, cluster: ClusterDraft): Issue[] {
   const workers = vms.filter(({ role }) => isWorker(role.value));
-  const isStated = gitOps?.seeds.some(({ name }) => name === "cilium") === true;
-  if (workers.length === 0 || isStated || cluster?.caFingerprint.value !== undefined) return [];
+  const isStated = gitOps?.origin.seeds.some(({ name }) => name === "cilium") === true;
+  if (workers.length === 0 || isStated || cluster.caFingerprint.value !== undefined) return [];
   const what = "nothing installs a pod network, and without one the workers never become Ready";
   const remedy =
     "add gitops.seeds.cilium, with a chart, or with `skip: true` if you install a network yourself";
-  return [{ path, code: "pod-network", what, remedy }];
+  return [{ path: cluster.origin.path, code: "pod-network", what, remedy }];
 }
 
 /** A pure controller runs no pods, so an `up` would wait for the add-ons until it times out. */
 function noWorker({ gitOps, vms }: SiteDraft): Issue[] {
-  if (gitOps === undefined || gitOps.seeds.every(({ skip }) => skip)) return [];
+  if (gitOps === undefined || gitOps.seeds.length === 0) return [];
   if (vms.some(({ role }) => isWorker(role.value))) return [];
   const what = "no add-on can start, because no VM is a worker";
   const remedy = "set role: worker or role: controller+worker for a VM";
-  return [{ path: [...gitOps.path, "seeds"], code: "missing", what, remedy }];
+  return [{ path: [...gitOps.origin.path, "seeds"], code: "missing", what, remedy }];
 }
 
 /** Nodes have their taints from the start, so pods without tolerations never run. */

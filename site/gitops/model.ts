@@ -1,62 +1,20 @@
-/** The add-ons and the GitOps tree of the normalised site. Pure data. */
-import type { SeedName } from "../../contract/gitops";
+/** The add-ons and the GitOps tree of the model. Like site/model.ts, but not exported. */
+import type { Model } from "../parse/value";
+import type { GitOpsDraft, ReleaseDraft, SeedDraft } from "./resolve";
+
+/**
+ * `settings` has CLUSTER_NAME. `seeds` has those that are not skipped, in the order of SEED_NAMES.
+ * `flux.manifests` is relative to the tree.
+ */
+export type GitOpsModel = Model<GitOpsDraft>;
+
+/** `directory` is absolute. `path` is the directory in it that Flux applies. */
+export type TreeModel = NonNullable<GitOpsModel["tree"]>;
+
+/** It has either `helmReleases` of the tree, or `releases` that the site states by itself. */
+export type SeedModel = Model<SeedDraft>;
+
+export type ReleaseModel = Model<ReleaseDraft>;
 
 /** An object of Kubernetes by its names. */
-export interface NamespacedName {
-  namespace: string;
-  name: string;
-}
-
-interface ChartModel {
-  /** https://..., http://... or oci://... */
-  repository: string;
-  name: string;
-  /** One version. */
-  version: string;
-}
-
-/** A release that the site states by itself. */
-export interface ReleaseModel {
-  chart: ChartModel;
-  namespace: string;
-  releaseName: string;
-  values: Record<string, unknown>;
-}
-
-export interface SeedModel {
-  name: SeedName;
-  /** HelmReleases of the tree. Empty if the site states the releases. */
-  helmReleases: NamespacedName[];
-  /** Empty if the tree has the HelmReleases. */
-  releases: ReleaseModel[];
-  /** Time limit until it is ready, from its installation. */
-  timeoutSeconds: number;
-  /** How many OSDs must be up. Only for rookCeph. */
-  osds?: number;
-  /** The worker that has the volume. Only for gitea, which always has it. */
-  node?: string;
-}
-
-export interface TreeModel {
-  /** Absolute path of the tree. */
-  directory: string;
-  /** What Flux applies: a directory in the tree, relative to it. */
-  path: string;
-}
-
-export interface GitOpsModel {
-  /** Absent: the site states all add-ons by itself. */
-  tree?: TreeModel;
-  branch: string;
-  /** In the Gitea of the cluster. Absent: nothing is pushed. */
-  repository?: { owner: string; name: string };
-  /** Data of the ConfigMap flux-system/cluster-settings, with CLUSTER_NAME. */
-  settings: Record<string, string>;
-  /** Absent: Flux is not installed. */
-  flux?: {
-    /** File in the tree with Flux's manifests, relative to the tree. */
-    manifests: string;
-  };
-  /** The seeds that are not skipped, in the order of SEED_NAMES. */
-  seeds: SeedModel[];
-}
+export type NamespacedName = SeedModel["helmReleases"][number];

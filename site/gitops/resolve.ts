@@ -1,16 +1,26 @@
-/** `gitops` of the site file with its defaults. Pure. */
+/** `gitops` of the site file. Pure. */
 import { join } from "node:path";
 import { SEED_NAMES } from "../../contract/gitops";
 import type { SeedName } from "../../contract/gitops";
-import type { GitOpsDraft, Paths, PlaceDraft, ReleaseDraft, SeedDraft } from "../draft";
-import type { GitOpsFile, ReleaseFile, SeedFile } from "./schema";
+import type { ClusterDraft } from "../cluster/resolve";
+import type { FileKind, Paths } from "../flakePath";
 import type { Path } from "../parse/issues";
-import type { FaultyPaths } from "../parse/checkSchema";
-import { firstOf, levelOf, seconds } from "../parse/value";
+import { read } from "../parse/keys";
+import type { Place } from "../parse/place";
+import { mapValue, withDefault } from "../parse/value";
 import type { Value } from "../parse/value";
+import { CHART, FLUX, GITEA, GITOPS, RELEASE, ROOK_CEPH, SEED, SOURCES } from "./schema";
 
-const DEFAULT_BRANCH = "main";
-const DEFAULT_TIMEOUT_SECONDS = 15 * 60;
+export type GitOpsDraft = ReturnType<typeof resolveGitOps>;
+export type SeedDraft = ReturnType<typeof resolveSeed>;
+export type ReleaseDraft = ReturnType<typeof resolveRelease>;
+
+/** A path of the site file, and what is there. */
+export interface Found extends Value<string> {
+  /** Empty if it is not known. */
+  absolute: string;
+  kind: FileKind;
+}
 
 /** Where the charts' own documentation installs them. */
 const DEFAULT_NAMESPACES: Readonly<Record<SeedName, string>> = {
@@ -20,93 +30,87 @@ const DEFAULT_NAMESPACES: Readonly<Record<SeedName, string>> = {
   gitea: "gitea",
 };
 
-/** The keys of a seed that say what is installed. A right seed states one of them. */
-export const WAYS = ["skip", "helmRelease", "helmReleases", "chart", "releases"] as const;
-
-const OF_CHART = ["namespace", "releaseName", "values"] as const;
-
-export function normaliseGitOps(
-  file: GitOpsFile,
-  isFaulty: FaultyPaths,
-  paths: Paths,
-): GitOpsDraft {
-  const path: Path = ["gitops"];
-  const stated = <T>(keys: readonly string[], value: T | undefined): Value<T> =>
-    firstOf([...path, ...keys], [levelOf(isFaulty, [...path, ...keys], value)]);
-  const place = (value: Value<string>, absolute: string | undefined): PlaceDraft => ({
-    stated: value,
-    absolute: absolute ?? "",
-    kind: absolute === undefined ? "none" : paths.kindOf(absolute),
-  });
-  const tree = file.tree === undefined ? undefined : paths.file(file.tree);
-  const inTree = (name: string | undefined): string | undefined =>
-    tree === undefined || name === undefined ? undefined : join(tree, name);
-  return {
-    path,
-    tree: place(stated(["tree"], file.tree), tree),
-    root: place(stated(["path"], file.path), inTree(file.path)),
-    branch: file.branch ?? DEFAULT_BRANCH,
-    repository: stated(["repository"], file.repository),
-    settings: file.settings ?? {},
-    hasFlux: file.flux !== undefined,
-    manifests: place(
-      stated(["flux", "manifests"], file.flux?.manifests),
-      inTree(file.flux?.manifests),
-    ),
-    seeds: SEED_NAMES.flatMap((name) => {
-      const seed = file.seeds?.[name];
-      return seed === undefined ? [] : [seedOf(name, seed, isFaulty)];
-    }),
+export function resolveGitOps(place: Place, cluster: ClusterDraft | undefined, paths: Paths) {
+  const { tree, path, ...keys } = read(GITOPS, place);
+  const { manifests } = read(FLUX, place.at("flux"));
+  const directory = mapValue(tree, paths.file).value;
+  const found = (stated: Value<string>, inTree = stated.value): Found => {
+    if (directory === undefined || inTree === undefined) {
+      return { ...stated, absolute: "", kind: "none" };
+    }
+    const absolute = join(directory, inTree);
+    return { ...stated, absolute, kind: paths.kindOf(absolute) };
   };
-}
-
-function seedOf(name: SeedName, file: SeedFile, isFaulty: FaultyPaths): SeedDraft {
-  const path = ["gitops", "seeds", name];
-  const has = (key: keyof SeedFile): boolean => file[key] !== undefined || isFaulty([...path, key]);
-  const { osds, skip = false } = file;
+  const seeds = SEED_NAMES.flatMap(
+    (name) =>
+      place
+        .at("seeds")
+        .at(name)
+        .ifPresent((seed) => resolveSeed(seed, name)) ?? [],
+  );
   return {
-    path,
-    name,
-    skip,
-    ways: WAYS.filter((key) => has(key) && !(key === "skip" && file.skip === false)),
-    helmReleases: [
-      ...(file.helmRelease === undefined
-        ? []
-        : [{ path: [...path, "helmRelease"], text: file.helmRelease }]),
-      ...(file.helmReleases ?? []).map((text, index) => ({
-        path: [...path, "helmReleases", index],
-        text,
-      })),
-    ],
-    releases: [
-      ...(file.chart === undefined ? [] : [releaseOf(name, path, file, isFaulty)]),
-      ...(file.releases ?? []).map((release, index) =>
-        releaseOf(name, [...path, "releases", index], release, isFaulty),
-      ),
-    ],
-    ofChart: OF_CHART.filter((key) => file[key] !== undefined),
-    timeoutSeconds: seconds(file.timeout, DEFAULT_TIMEOUT_SECONDS),
-    ...(osds !== undefined && { osds }),
-    node: firstOf([...path, "node"], [levelOf(isFaulty, [...path, "node"], file.node)]),
-  };
-}
-
-function releaseOf(
-  seed: SeedName,
-  path: Path,
-  { chart, namespace, releaseName, values }: ReleaseFile,
-  isFaulty: FaultyPaths,
-): ReleaseDraft {
-  const stated = (key: string, value: string | undefined): Value<string> =>
-    firstOf([...path, "chart", key], [levelOf(isFaulty, [...path, "chart", key], value)]);
-  return {
-    chart: {
-      repository: stated("repository", chart?.repository),
-      name: stated("name", chart?.name),
-      version: stated("version", chart?.version),
+    ...keys,
+    tree: directory === undefined ? undefined : { directory, path: mapValue(path, plain) },
+    settings: mapValue(keys.settings, (stated) => ({ ...defaultSettings(cluster), ...stated })),
+    flux: place.at("flux").ifPresent(() => ({ manifests: mapValue(manifests, plain) })),
+    seeds: seeds.filter(({ origin }) => !origin.isSkipped),
+    origin: {
+      path: place.path,
+      tree: found(tree, ""),
+      root: found(path),
+      manifests: found(manifests),
+      /** Also those that are skipped. */
+      seeds,
     },
-    namespace: namespace ?? DEFAULT_NAMESPACES[seed],
-    releaseName: releaseName ?? chart?.name ?? "",
-    values: values ?? {},
+  };
+}
+
+/** `./a//b/` is `a/b`. */
+function plain(path: string): string {
+  const parts = path.split("/").filter((part) => part !== "" && part !== ".");
+  return parts.join("/");
+}
+
+/**
+ * The default variables for Flux. There must be at least one, because Flux otherwise substitutes
+ * nothing, not even defaults. So the name of the cluster is always included. The template's Cilium
+ * also reads the API's address. Its default is the load balancer on each node.
+ */
+function defaultSettings(cluster: ClusterDraft | undefined): Record<string, string> {
+  const api = { API_HOST: cluster?.endpoint.value ?? "", API_PORT: "6443" };
+  return {
+    CLUSTER_NAME: cluster?.name.value ?? "",
+    ...(cluster?.nodeLocalLoadBalancing.value === false && api),
+  };
+}
+
+function resolveSeed(place: Place, name: SeedName) {
+  const { skip, helmRelease: one, helmReleases: list } = read(SOURCES, place);
+  const releases = [place.at("chart").ifPresent(() => place) ?? [], place.at("releases").items];
+  return {
+    name,
+    helmReleases: [
+      ...(one.value === undefined ? [] : [helmReleaseOf(one.value, one.path)]),
+      ...(list.value ?? []).map((text, index) => helmReleaseOf(text, [...list.path, index])),
+    ],
+    releases: releases.flat().map((release) => resolveRelease(release, name)),
+    ...read({ ...SEED, ...ROOK_CEPH, ...GITEA }, place),
+    origin: { place, isSkipped: skip.value === true },
+  };
+}
+
+function helmReleaseOf(text: string, path: Path) {
+  const [namespace = "", name = ""] = text.split("/");
+  return { namespace, name, origin: { path, text } };
+}
+
+function resolveRelease(place: Place, seed: SeedName) {
+  const chart = read(CHART, place.at("chart"));
+  const keys = read(RELEASE, place);
+  return {
+    chart,
+    ...keys,
+    namespace: withDefault(keys.namespace, DEFAULT_NAMESPACES[seed]),
+    releaseName: withDefault(keys.releaseName, chart.name.value),
   };
 }

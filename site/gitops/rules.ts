@@ -1,81 +1,75 @@
 /** Rules about `gitops`: its tree, its repository and its seeds. Pure. */
 import { isWorker } from "../../contract/names";
-import type {
-  FileKind,
-  GitOpsDraft,
-  PlaceDraft,
-  ReleaseDraft,
-  SeedDraft,
-  SiteDraft,
-  VmDraft,
-} from "../draft";
+import type { FileKind } from "../flakePath";
 import { suggestion } from "../parse/issues";
 import type { Issue } from "../parse/issues";
-import { WAYS } from "./resolve";
-import { required } from "../parse/value";
+import { missing } from "../parse/value";
+import type { SiteDraft } from "../resolve";
+import type { VmDraft } from "../vm/resolve";
+import type { Found, GitOpsDraft, ReleaseDraft, SeedDraft } from "./resolve";
+
+/** The keys of a seed that say what is installed. A valid seed states one of them. */
+const WAYS = ["skip", "helmRelease", "helmReleases", "chart", "releases"];
+
+/** The keys of a seed that require `chart`. */
+const OF_CHART = ["namespace", "releaseName", "values"];
 
 export function checkGitOps(site: SiteDraft): Issue[] {
-  const { gitOps } = site;
+  const { gitOps } = site.origin;
   if (gitOps === undefined) return [];
   return [
     ...checkPresence(site, gitOps),
     ...checkTree(gitOps),
     ...checkHandOver(gitOps),
-    ...gitOps.seeds.flatMap((seed) => checkSeed(site, gitOps, seed)),
+    ...gitOps.origin.seeds.flatMap((seed) => checkSeed(site, gitOps, seed)),
   ];
 }
 
-function checkPresence({ cluster, clusterMap }: SiteDraft, { path }: GitOpsDraft): Issue[] {
-  if (cluster !== undefined || clusterMap.isFaulty) return [];
+function checkPresence(site: SiteDraft, { origin: { path } }: GitOpsDraft): Issue[] {
+  if (site.origin.file.at("cluster").isStated) return [];
   const what = "the site has no cluster";
   return [{ path, code: "missing", what, remedy: "set cluster, or remove gitops" }];
 }
 
-const isStated = ({ stated }: PlaceDraft): boolean => stated.value !== undefined || stated.isFaulty;
-
-function checkTree({ tree, root, manifests, hasFlux }: GitOpsDraft): Issue[] {
-  if (!isStated(tree)) {
-    return [root, manifests].filter(isStated).map(({ stated: { path } }) => {
+function checkTree({ flux, origin: { tree, root, manifests } }: GitOpsDraft): Issue[] {
+  if (!tree.isStated) {
+    return [root, manifests].flatMap(({ path, isStated }): Issue[] => {
       const what = "is a path in the tree, but gitops.tree is missing";
-      return { path, code: "missing", what, remedy: "set gitops.tree" };
+      return isStated ? [{ path, code: "missing", what, remedy: "set gitops.tree" }] : [];
     });
   }
   const isKnown = tree.kind === "directory";
   return [
-    ...checkPlace(tree, "directory"),
-    ...(isStated(root) ? [] : [missing(root, "set the directory that Flux applies")]),
-    ...(hasFlux && !isStated(manifests) ? [missing(manifests, "set Flux's manifests")] : []),
-    ...(isKnown ? [...checkPlace(root, "directory"), ...checkPlace(manifests, "file")] : []),
+    ...checkFound(tree, "directory"),
+    ...(root.isStated ? [] : [missing(root.path, "set the directory that Flux applies")]),
+    ...(flux && !manifests.isStated ? [missing(manifests.path, "set Flux's manifests")] : []),
+    ...(isKnown ? [...checkFound(root, "directory"), ...checkFound(manifests, "file")] : []),
   ];
 }
 
-function missing({ stated: { path } }: PlaceDraft, remedy: string): Issue {
-  return { path, code: "missing", what: "is missing", remedy };
-}
-
-function checkPlace({ stated, absolute, kind }: PlaceDraft, wanted: FileKind): Issue[] {
-  if (stated.value === undefined || kind === wanted) return [];
+function checkFound({ path, value, absolute, kind }: Found, wanted: FileKind): Issue[] {
+  if (value === undefined || kind === wanted) return [];
   const what = kind === "none" ? `${absolute} does not exist` : `${absolute} is not a ${wanted}`;
-  return [{ path: stated.path, code: "unknown-reference", what, remedy: "correct the path" }];
+  return [{ path, code: "unknown-reference", what, remedy: "correct the path" }];
 }
 
 /**
  * Checks the chain of requirements: Flux needs a repository, the repository needs a tree, and Gitea
  * stores it.
  */
-function checkHandOver({ path, tree, repository, hasFlux, seeds }: GitOpsDraft): Issue[] {
+function checkHandOver({ repository, flux, seeds, origin: { tree } }: GitOpsDraft): Issue[] {
   const issues: Issue[] = [];
-  if (hasFlux && repository.value === undefined && !repository.isFaulty) {
+  if (flux !== undefined && !repository.isStated) {
     const remedy = "set OWNER/NAME of the repository that Flux follows, or remove flux";
-    issues.push({ path: [...path, "repository"], code: "missing", what: "is missing", remedy });
+    issues.push(missing(repository.path, remedy));
   }
   if (repository.value === undefined) return issues;
-  if (!isStated(tree)) {
+  if (!tree.isStated) {
     const what = "there is no tree to push";
     const remedy = "set gitops.tree, or remove repository";
     issues.push({ path: repository.path, code: "inconsistent", what, remedy });
   }
-  if (!seeds.some(({ name, skip }) => name === "gitea" && !skip)) {
+  if (!seeds.some(({ name }) => name === "gitea")) {
     const what = "the site has no Gitea to push to";
     const remedy = "set gitops.seeds.gitea, or remove repository";
     issues.push({ path: repository.path, code: "inconsistent", what, remedy });
@@ -87,14 +81,15 @@ function checkSeed(site: SiteDraft, gitOps: GitOpsDraft, seed: SeedDraft): Issue
   return [
     ...checkWays(seed),
     ...checkHelmReleases(gitOps, seed),
-    ...seed.releases.flatMap(checkRelease),
-    ...(seed.name === "gitea" && !seed.skip
+    ...(seed.name === "gitea" && !seed.origin.isSkipped
       ? [...checkGitea(site, seed), ...seed.releases.flatMap(checkNamesOfGitea)]
       : []),
   ];
 }
 
-function checkWays({ name, path, ways, ofChart }: SeedDraft): Issue[] {
+function checkWays({ name, origin: { place } }: SeedDraft): Issue[] {
+  const { path } = place;
+  const ways = WAYS.filter((key) => place.at(key).isStated && place.at(key).value !== false);
   const known = WAYS.filter((key) => name !== "gitea" || !key.startsWith("helmRelease"));
   const keys = known.map((key) => (key === "skip" ? "skip: true" : key)).join(", ");
   const remedy = `set exactly one of ${keys}`;
@@ -105,36 +100,34 @@ function checkWays({ name, path, ways, ofChart }: SeedDraft): Issue[] {
     return [{ path, code: "inconsistent", what: `sets ${ways.join(" and ")}`, remedy }];
   }
   if (ways[0] === "chart") return [];
-  return ofChart.map((key) => {
+  return OF_CHART.filter((key) => place.at(key).value !== undefined).map((key) => {
     const what = "goes with chart alone";
     return { path: [...path, key], code: "inconsistent", what, remedy: "remove it" };
   });
 }
 
-function checkHelmReleases({ tree }: GitOpsDraft, { helmReleases }: SeedDraft): Issue[] {
-  return helmReleases.flatMap(({ path, text }, index): Issue[] => {
-    if (!isStated(tree)) {
+function checkHelmReleases(
+  { origin: { tree } }: GitOpsDraft,
+  { helmReleases }: SeedDraft,
+): Issue[] {
+  return helmReleases.flatMap(({ origin: { path, text } }, index): Issue[] => {
+    if (!tree.isStated) {
       const what = "names a HelmRelease of the tree, but gitops.tree is missing";
       return [{ path, code: "missing", what, remedy: "set gitops.tree, or set chart" }];
     }
-    if (helmReleases.findIndex((other) => other.text === text) === index) return [];
+    if (helmReleases.findIndex(({ origin }) => origin.text === text) === index) return [];
     const what = `${text} is there twice`;
     return [{ path, code: "not-unique", what, remedy: "keep one of the two" }];
   });
 }
 
-function checkRelease({ chart }: ReleaseDraft): Issue[] {
-  return [chart.repository, chart.name, chart.version].flatMap((value) => required(value, "text"));
-}
-
 /** The provider finds Gitea's service by the name of the release. */
-function checkNamesOfGitea({ chart, values }: ReleaseDraft): Issue[] {
-  const release = chart.repository.path.slice(0, -2);
+function checkNamesOfGitea({ values }: ReleaseDraft): Issue[] {
   return ["nameOverride", "fullnameOverride"].flatMap((key): Issue[] => {
-    if (values[key] === undefined) return [];
+    if (values.value?.[key] === undefined) return [];
     const what = "names Gitea's objects, which have the name of the release";
     const remedy = "remove it, or set releaseName";
-    return [{ path: [...release, "values", key], code: "unsupported", what, remedy }];
+    return [{ path: [...values.path, key], code: "unsupported", what, remedy }];
   });
 }
 
@@ -148,13 +141,13 @@ function checkGitea(site: SiteDraft, seed: SeedDraft): Issue[] {
   if (value === undefined) {
     if (isFaulty) return [];
     const remedy = `set the worker that has Gitea's volume: ${workers.join(", ")}`;
-    return [{ path, code: "missing", what: "is missing", remedy }];
+    return [missing(path, remedy)];
   }
   const vm = site.vms.find(({ name }) => name === value);
   if (vm?.role.isFaulty === true) return [];
   if (vm !== undefined && workers.includes(value)) return checkTaints(vm, seed);
   if (vm === undefined) {
-    if (!site.knowsMembers) return [];
+    if (!site.origin.knowsMembers) return [];
     const remedy = suggestion(value, workers);
     return [{ path, code: "unknown-reference", what: `there is no VM ${value}`, remedy }];
   }
@@ -166,7 +159,7 @@ function checkGitea(site: SiteDraft, seed: SeedDraft): Issue[] {
 /** The chart of Gitea tolerates no taint by default. */
 function checkTaints({ name, taints }: VmDraft, { node, releases }: SeedDraft): Issue[] {
   const taint = taints.value?.find(({ effect }) => effect !== "PreferNoSchedule");
-  const isTolerated = releases.some(({ values }) => values["tolerations"] !== undefined);
+  const isTolerated = releases.some(({ values }) => values.value?.["tolerations"] !== undefined);
   if (taint === undefined || isTolerated) return [];
   const what = `Gitea does not tolerate the taint ${taint.key}:${taint.effect} of ${name}`;
   const remedy =

@@ -1,145 +1,200 @@
-/** The schema of `gitops` in the site file, in zod. */
+/** The keys of `gitops`, with the syntax of Kubernetes, Git and Helm. */
 import { z } from "zod";
-import { SEED_NAMES } from "../../contract/gitops";
-import * as gitOps from "./scalars";
-import { duration, line, name } from "../parse/scalars";
-import { demand, flag } from "../parse/keys";
+import { BRANCH, REPOSITORY, isOneVersion } from "../../contract/gitops";
+import type { SeedName } from "../../contract/gitops";
+import { defaulted, duration, flag, key, section } from "../parse/keys";
+import { line, matching, name, text } from "../parse/scalars";
 
-const chart = demand(
-  z.strictObject({
-    repository: gitOps.chartRepository
-      .optional()
-      .describe("Address of the Helm repository: https://HOST/PATH, or oci://HOST/PATH."),
-    name: gitOps.chartName.optional().describe("Name of the chart in the repository."),
-    version: gitOps.chartVersion.optional().describe("Version of the chart."),
-  }),
-  "repository",
-  "name",
-  "version",
-).describe("The chart, if no HelmRelease in the tree names it.");
+const DNS_LABEL = "[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?";
 
-const values = z.record(z.string(), z.unknown());
+const namespace = matching(
+  new RegExp(`^${DNS_LABEL}$`),
+  "is not the name of a namespace",
+  "use a-z, 0-9 and '-', at most 63 characters",
+);
 
-const release = {
-  chart: chart.optional(),
-  namespace: gitOps.namespace
-    .optional()
-    .describe("Namespace of the release. Default: kube-system, openebs, rook-ceph or gitea."),
-  releaseName: gitOps.releaseName.optional().describe("Default: the name of the chart."),
-  values: values
-    .optional()
-    .describe(
-      "Values of the chart. They override the defaults that pulumi-microvm sets for k0s. Do not " +
-        "put passwords here.",
-    ),
+/** A Kubernetes object: NAMESPACE/NAME. */
+const namespacedName = matching(
+  new RegExp(`^${DNS_LABEL}/[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?$`),
+  "is not the namespace and the name of an object",
+  "write NAMESPACE/NAME: kube-system/cilium",
+);
+
+/** Helm's own limit for the name of a release. */
+const releaseName = matching(
+  /^[a-z0-9]([a-z0-9.-]{0,51}[a-z0-9])?$/,
+  "is not the name of a Helm release",
+  "use a-z, 0-9, '-' and '.', at most 53 characters",
+);
+
+const repository = matching(
+  REPOSITORY,
+  "is not a repository",
+  "write OWNER/NAME: platform/cluster",
+);
+
+export const branch = matching(
+  BRANCH,
+  "is not the name of a branch",
+  "use letters, digits, '.', '_', '-' and '/': main",
+);
+
+/** Relative to the directory that the key names; `/` separates its parts. */
+const inside = text(
+  {
+    test: (value) => /^[A-Za-z0-9._/@+-]+$/.test(value) && !value.startsWith("/"),
+    what: "is not a plain relative path",
+    remedy: "write it relative to the tree: clusters/prod",
+  },
+  {
+    test: (value) => !value.split("/").includes(".."),
+    what: "contains '..'",
+    remedy: "write the path without '..'",
+  },
+);
+
+/** As kustomize-controller checks the names of variables. */
+const variable = matching(
+  /^[_A-Za-z][_A-Za-z0-9]*$/,
+  "is not the name of a variable",
+  "use letters, digits and '_', starting with a letter: REGION",
+);
+
+const chartRepository = matching(
+  /^(https?|oci):\/\/[^\s/@?#]+(\/[^\s@?#]*)?$/,
+  "is not the address of a chart repository",
+  "write https://HOST/PATH or oci://HOST/PATH, without user and password",
+);
+
+const chartName = matching(
+  /^[A-Za-z0-9][A-Za-z0-9._-]{0,249}$/,
+  "is not the name of a chart",
+  "write the name as in its Chart.yaml: cilium",
+);
+
+const chartVersion = text({
+  test: isOneVersion,
+  what: "is not one version of a chart",
+  remedy: 'pin one, in quotes: "1.19.3"',
+});
+
+export const CHART = {
+  repository: key(
+    chartRepository,
+    "Address of the Helm repository: https://HOST/PATH, or oci://HOST/PATH.",
+  ).required(),
+  name: key(chartName, "Name of the chart in the repository.").required(),
+  version: key(chartVersion, "Version of the chart.").required(),
 };
 
-const seed = {
-  skip: flag.describe("true: the add-on is not installed. Default: false."),
-  helmRelease: gitOps.namespacedName
-    .optional()
-    .describe(
-      "NAMESPACE/NAME of the HelmRelease in the tree. The add-on is installed as Flux would " +
-        "install it, and Flux takes it over later.",
-    ),
-  helmReleases: z
-    .array(gitOps.namespacedName)
-    .min(1)
-    .optional()
-    .describe(
-      "Like helmRelease, for several HelmReleases. They are installed in this order, unless " +
-        "`dependsOn` in the tree requires another one.",
-    ),
-  ...release,
+export const RELEASE = {
+  chart: section(CHART).describe("The chart, if no HelmRelease in the tree names it.").optional(),
+  namespace: key(
+    namespace,
+    "Namespace of the release. Default: kube-system, openebs, rook-ceph or gitea.",
+  ),
+  releaseName: key(releaseName, "Default: the name of the chart."),
+  values: defaulted(
+    z.record(z.string(), z.unknown()),
+    {},
+    "Values of the chart. They override the defaults that pulumi-microvm sets for k0s. Do not " +
+      "put passwords here.",
+  ),
+};
+
+export const SOURCES = {
+  skip: flag(false, "true: the add-on is not installed."),
+  helmRelease: key(
+    namespacedName,
+    "NAMESPACE/NAME of the HelmRelease in the tree. The add-on is installed as Flux would " +
+      "install it, and Flux takes it over later.",
+  ),
+  helmReleases: key(
+    z.array(namespacedName).min(1),
+    "Like helmRelease, for several HelmReleases. They are installed in this order, unless " +
+      "`dependsOn` in the tree requires another one.",
+  ),
+};
+
+export const SEED = {
   releases: z
-    .array(demand(z.strictObject(release), "chart"))
+    .array(section(RELEASE, "chart"))
     .min(1)
     .optional()
     .describe(
       "Several releases, each with chart and, if necessary, namespace, releaseName and values. " +
         "They are installed in this order.",
     ),
-  timeout: duration
-    .optional()
-    .describe("Time limit for the installation, until the add-on is ready. Default: 15m."),
+  timeout: duration("15m", "Time limit for the installation, until the add-on is ready."),
 };
 
-const seedSchema = z.strictObject(seed);
-
-const osds = z
-  .int()
-  .min(1)
-  .max(10000)
-  .optional()
-  .describe(
+export const ROOK_CEPH = {
+  osds: key(
+    z.int().min(1).max(10000),
     "How many OSDs must be up. Default: the number of disks in the values of the CephCluster, or " +
       "1 if they do not name each disk.",
-  );
-
-const node = name
-  .optional()
-  .describe("The worker VM that has Gitea's volume. Required: the volume is local to a node.");
-
-const seeds = z
-  .strictObject({
-    cilium: seedSchema.optional().describe("The network of the pods."),
-    openebs: seedSchema.optional().describe("Local volumes, and the default StorageClass."),
-    rookCeph: z
-      .strictObject({ ...seed, osds })
-      .optional()
-      .describe("Rook and its Ceph cluster."),
-    // Flux cannot run the Git server that it reads from.
-    gitea: seedSchema
-      .omit({ helmRelease: true, helmReleases: true })
-      .extend({ node })
-      .optional()
-      .describe("The Git server in the cluster. Pulumi always manages it."),
-  } satisfies Record<(typeof SEED_NAMES)[number], z.ZodType>)
-  .describe(
-    "The add-ons that are installed before Flux takes over. Each has exactly one of skip: true, " +
-      "helmRelease, helmReleases, chart and releases.",
-  );
-
-export const gitOpsSchema = z
-  .strictObject({
-    tree: line
-      .optional()
-      .describe("Directory of the GitOps tree, relative to this file. Default: none."),
-    path: gitOps.inside
-      .optional()
-      .describe("Directory in the tree that Flux applies for this cluster. Required with tree."),
-    branch: gitOps.branch.optional().describe("Branch that Flux follows. Default: main."),
-    repository: gitOps.repository
-      .optional()
-      .describe("OWNER/NAME of the repository in the Gitea of the cluster. Default: none."),
-    settings: z
-      .record(gitOps.variable, z.string())
-      .optional()
-      .describe(
-        "Data of the ConfigMap flux-system/cluster-settings, for postBuild.substituteFrom. " +
-          "CLUSTER_NAME is added, and without nodeLocalLoadBalancing API_HOST and API_PORT. " +
-          "Default: none.",
-      ),
-    flux: demand(
-      z.strictObject({
-        manifests: gitOps.inside
-          .optional()
-          .describe(
-            "File in the tree with Flux's own manifests, as `flux install --export` writes it, " +
-              "or with the manifests of the flux-operator and a FluxInstance.",
-          ),
-      }),
-      "manifests",
-    )
-      .optional()
-      .describe("Installs Flux, which takes over the cluster. Default: Flux is not installed."),
-    seeds: seeds.optional(),
-  })
-  .describe("The add-ons of the cluster, and its hand-over to Flux. Requires cluster.");
-
-export type GitOpsFile = z.infer<typeof gitOpsSchema>;
-export type SeedFile = z.infer<typeof seedSchema> & {
-  osds?: number | undefined;
-  node?: string | undefined;
+  ),
 };
-export type ReleaseFile = Pick<SeedFile, "chart" | "namespace" | "releaseName" | "values">;
+
+export const GITEA = {
+  node: key(
+    name,
+    "The worker VM that has Gitea's volume. Required: the volume is local to a node.",
+  ),
+};
+
+const seed = { ...SOURCES, ...RELEASE, ...SEED };
+
+const seeds = section({
+  cilium: section(seed).optional().describe("The network of the pods."),
+  openebs: section(seed).optional().describe("Local volumes, and the default StorageClass."),
+  rookCeph: section({ ...seed, ...ROOK_CEPH })
+    .optional()
+    .describe("Rook and its Ceph cluster."),
+  // Flux cannot run the Git server that it reads from.
+  gitea: section({ skip: SOURCES.skip, ...RELEASE, ...SEED, ...GITEA })
+    .optional()
+    .describe("The Git server in the cluster. Pulumi always manages it."),
+} satisfies Record<SeedName, z.ZodType>).describe(
+  "The add-ons that are installed before Flux takes over. Each has exactly one of skip: true, " +
+    "helmRelease, helmReleases, chart and releases.",
+);
+
+export const FLUX = {
+  manifests: key(
+    inside,
+    "File in the tree with Flux's own manifests, as `flux install --export` writes it, " +
+      "or with the manifests of the flux-operator and a FluxInstance.",
+  ).requiredByRule(),
+};
+
+export const GITOPS = {
+  tree: key(line, "Directory of the GitOps tree, relative to this file. Default: none."),
+  path: key(
+    inside,
+    "Directory in the tree that Flux applies for this cluster. Required with tree.",
+  ).requiredByRule(),
+  branch: defaulted(branch, "main", "Branch that Flux follows. Default: main."),
+  repository: key(
+    repository,
+    "OWNER/NAME of the repository in the Gitea of the cluster. Default: none.",
+  ).map((value) => {
+    const [owner = "", name = ""] = value.split("/");
+    return { owner, name };
+  }),
+  settings: defaulted(
+    z.record(variable, z.string()),
+    {},
+    "Data of the ConfigMap flux-system/cluster-settings, for postBuild.substituteFrom. " +
+      "CLUSTER_NAME is added, and without nodeLocalLoadBalancing API_HOST and API_PORT. " +
+      "Default: none.",
+  ),
+  flux: section(FLUX, "manifests")
+    .optional()
+    .describe("Installs Flux, which takes over the cluster. Default: Flux is not installed."),
+  seeds: seeds.optional(),
+};
+
+export const gitOpsSchema = section(GITOPS).describe(
+  "The add-ons of the cluster, and its hand-over to Flux. Requires cluster.",
+);

@@ -1,24 +1,53 @@
-/** The VMs of a hypervisor must fit what the site states for it. Pure. */
-import type { SiteDraft } from "../draft";
+/** Rules about hypervisors: their hops, their address, and the room for their VMs. Pure. */
 import type { Issue } from "../parse/issues";
+import { isHostOf, parseCidr, parseIp } from "../parse/network";
 import { formatSize } from "../parse/units";
+import { checkReference, missing } from "../parse/value";
 import type { Value } from "../parse/value";
+import type { SiteDraft } from "../resolve";
+import type { HopDraft, HypervisorDraft } from "./resolve";
+
+export function checkHypervisors(site: SiteDraft): Issue[] {
+  const { file, jumpHosts } = site.origin;
+  const map = file.at("hypervisors");
+  const hops = [...jumpHosts, ...site.hypervisors.map(({ endpoint }) => endpoint)];
+  return [
+    ...(map.isStated ? [] : [missing(map.path, "set it (a map)")]),
+    ...hops.flatMap(({ origin }) =>
+      checkReference(origin.jumpHost, "jump host", file.at("ssh").at("jumpHosts")),
+    ),
+    ...jumpHosts.flatMap(checkLoop),
+    ...site.hypervisors.flatMap((one) => [...checkHostIp(one), ...checkCapacity(site, one)]),
+  ];
+}
+
+function checkLoop({ origin: { jumpHost, isInLoop } }: HopDraft): Issue[] {
+  if (!isInLoop) return [];
+  const what = "the jump hosts form a loop";
+  return [{ path: jumpHost.path, code: "loop", what, remedy: "remove one jumpHost" }];
+}
+
+function checkHostIp({ hostIp: { path, value = "" } }: HypervisorDraft): Issue[] {
+  const network = parseCidr(value);
+  const ip = parseIp(value.split("/")[0] ?? "");
+  if (network === undefined || ip === undefined || isHostOf(network, ip)) return [];
+  const what = "is the network or broadcast address";
+  return [{ path, code: "network", what, remedy: "write the host's own address: 192.0.2.11/24" }];
+}
 
 interface Need {
   vm: string;
   mib: number;
 }
 
-export function checkCapacity(site: SiteDraft): Issue[] {
-  return site.hypervisors.flatMap(({ name, memoryMiB, diskMiB }) => {
-    const vms = site.vms.filter((vm) => vm.hypervisor.value === name);
-    const memory = vms.map((vm) => ({ vm: vm.name, mib: vm.memoryMiB.value ?? 0 }));
-    const disk = vms.map((vm) => ({
-      vm: vm.name,
-      mib: sum(vm.volumes.map(({ sizeMiB }) => sizeMiB.value ?? 0)),
-    }));
-    return [...exceeded(memoryMiB, "memory", memory), ...exceeded(diskMiB, "disk", disk)];
-  });
+function checkCapacity(site: SiteDraft, { name, memoryMiB, diskMiB }: HypervisorDraft): Issue[] {
+  const vms = site.vms.filter((vm) => vm.hypervisor.value === name);
+  const memory = vms.map((vm) => ({ vm: vm.name, mib: vm.memoryMiB.value ?? 0 }));
+  const disk = vms.map((vm) => ({
+    vm: vm.name,
+    mib: sum(vm.volumes.map(({ sizeMiB }) => sizeMiB.value ?? 0)),
+  }));
+  return [...exceeded(memoryMiB, "memory", memory), ...exceeded(diskMiB, "disk", disk)];
 }
 
 function exceeded({ path, value: limit }: Value<number>, key: string, needs: Need[]): Issue[] {

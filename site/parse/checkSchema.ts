@@ -3,50 +3,39 @@
  * and the issues. Pure.
  */
 import { z } from "zod";
-import { entryOf } from "./entries";
 import { suggestion } from "./issues";
 import type { Issue, Path } from "./issues";
+import { Place } from "./place";
+import type { Faults } from "./place";
 import { scalarIssue } from "./scalars";
-import { siteSchema } from "../schema";
-import type { SiteFile } from "../schema";
-
-/** Whether the value at a path is unknown because the file has a faulty value there. */
-export type FaultyPaths = (path: Path) => boolean;
-
-export interface ReadFile {
-  file: SiteFile;
-  issues: Issue[];
-  isFaulty: FaultyPaths;
-  /** Whether the value at the path, a value that contains it, or a value inside it is faulty. */
-  hasFaultBelow: FaultyPaths;
-}
 
 /**
  * `known`: issues of the YAML syntax; the values at their paths are ignored. `file` is undefined if
  * the value is not a map.
  */
 export function checkSchema(
+  schema: z.ZodType,
   value: unknown,
   known: readonly Issue[],
-): ReadFile | { file: undefined; issues: Issue[] } {
+): { file: Place | undefined; issues: Issue[] } {
   const issues: Issue[] = [];
   const faulty = known.map(({ path }) => path);
-  let parsed = siteSchema.safeParse(value, { reportInput: true });
+  let parsed = schema.safeParse(value, { reportInput: true });
   const rest: unknown = parsed.success ? value : structuredClone(value);
   while (!parsed.success) {
-    const found = parsed.error.issues.flatMap((issue) => issuesOf(issue));
+    const found = parsed.error.issues.flatMap((issue) => issuesOf(schema, issue));
     // An alias without an anchor is parsed as null, and `known` already has an issue for it.
     issues.push(...found.filter(({ path }) => !known.some((one) => isSame(one.path, path))));
     const wholes = found.map(({ path }) => path.slice(0, indexOfItem(path)));
     faulty.push(...wholes);
     if (!wholes.map((path) => remove(rest, path)).includes(true))
       return { file: undefined, issues };
-    parsed = siteSchema.safeParse(rest, { reportInput: true });
+    parsed = schema.safeParse(rest, { reportInput: true });
   }
-  const isFaulty = faultyPaths(faulty);
-  const hasFaultBelow: FaultyPaths = (path) =>
-    isFaulty(path) || faulty.some((one) => isSame(one.slice(0, path.length), path));
-  return { file: parsed.data, issues, isFaulty, hasFaultBelow };
+  const at = faultyPaths(faulty);
+  const below = (path: Path): boolean =>
+    at(path) || faulty.some((one) => isSame(one.slice(0, path.length), path));
+  return { file: new Place([], parsed.data, { at, below }), issues };
 }
 
 /**
@@ -64,7 +53,7 @@ const isSame = (a: Path, b: Path): boolean => JSON.stringify(a) === JSON.stringi
  * A path is faulty if it or one of its parents is faulty, or if its value may come from a faulty
  * merge key.
  */
-function faultyPaths(paths: readonly Path[]): FaultyPaths {
+function faultyPaths(paths: readonly Path[]): Faults["at"] {
   const keys = new Set(
     paths.filter(({ length }) => length > 0).map((path) => JSON.stringify(path)),
   );
@@ -77,11 +66,12 @@ function faultyPaths(paths: readonly Path[]): FaultyPaths {
     );
 }
 
-function issuesOf(issue: z.core.$ZodIssue): Issue[] {
+function issuesOf(root: z.ZodType, issue: z.core.$ZodIssue): Issue[] {
   const path = issue.path.filter((part) => typeof part !== "symbol");
   switch (issue.code) {
     case "unrecognized_keys": {
-      const known = knownKeys(path);
+      const map = schemaAt(root, path);
+      const known = map instanceof z.ZodObject ? Object.keys(map.shape) : [];
       return issue.keys.map((key) => ({
         path: [...path, key],
         code: "unknown-key",
@@ -90,9 +80,9 @@ function issuesOf(issue: z.core.$ZodIssue): Issue[] {
       }));
     }
     case "invalid_key":
-      return issue.issues.flatMap((inner) => issuesOf({ ...inner, path }));
+      return issue.issues.flatMap((inner) => issuesOf(root, { ...inner, path }));
     case "invalid_type": {
-      const remedy = remedyFor(issue.expected, path, issue.input);
+      const remedy = remedyFor(issue.expected, schemaAt(root, path), issue.input);
       return [{ path, code: "wrong-type", what: `must be ${wordFor(issue.expected)}`, remedy }];
     }
     case "invalid_value": {
@@ -115,7 +105,7 @@ function outOfRange(path: Path, remedy: string): Issue {
 }
 
 /** What to write where the value has another type. */
-function remedyFor(expected: string, path: Path, value: unknown): string {
+function remedyFor(expected: string, schema: z.core.$ZodType, value: unknown): string {
   const remedies: Readonly<Record<string, string>> = {
     record: "write {}, or keys below it",
     object: "write {}, or keys below it",
@@ -124,14 +114,14 @@ function remedyFor(expected: string, path: Path, value: unknown): string {
     number: "write digits only, without quotes: 2",
     boolean: "write one of them, without quotes",
   };
-  return remedies[expected] ?? remedyForText(path, value);
+  return remedies[expected] ?? remedyForText(schema, value);
 }
 
 /** Suggests quotes only if the quoted text would be valid. For `memory: 4096` it would not. */
-function remedyForText(path: Path, value: unknown): string {
+function remedyForText(schema: z.core.$ZodType, value: unknown): string {
   if (typeof value !== "number" && typeof value !== "boolean") return "write a text";
   // Does not suggest a fraction, because YAML has turned a version 1.40 into 1.4.
-  const parsed = Number.isInteger(value) ? z.safeParse(schemaAt(path), String(value)) : undefined;
+  const parsed = Number.isInteger(value) ? z.safeParse(schema, String(value)) : undefined;
   const own = scalarIssue.safeParse(parsed?.error?.issues.flatMap(paramsOf)[0]);
   return own.success ? own.data.remedy : "write it in quotes";
 }
@@ -154,18 +144,12 @@ function wordFor(type: string): string {
   return words[type] ?? `a ${type}`;
 }
 
-/** The keys that the schema allows in the map at `path`. */
-function knownKeys(path: Path): string[] {
-  const schema = schemaAt(path);
-  return schema instanceof z.ZodObject ? Object.keys(schema.shape) : [];
-}
-
-function schemaAt(path: Path): z.core.$ZodType {
-  let schema: z.core.$ZodType = siteSchema;
+function schemaAt(root: z.ZodType, path: Path): z.core.$ZodType {
+  let schema: z.core.$ZodType = root;
   for (const part of path) {
     if (schema instanceof z.ZodObject) {
       const shape: Readonly<Record<string, z.core.$ZodType>> = schema.shape;
-      schema = entryOf(shape, String(part)) ?? z.unknown();
+      schema = new Map(Object.entries(shape)).get(String(part)) ?? z.unknown();
     } else if (schema instanceof z.ZodRecord) schema = schema.valueType;
     else if (schema instanceof z.ZodArray) schema = schema.element;
     else return z.unknown();

@@ -114,3 +114,43 @@ function editDistance(a: string, b: string): number {
   }
   return row[b.length] ?? 0;
 }
+
+export interface Claim {
+  path: Path;
+  /** Equal values are a conflict. */
+  value: string;
+  what: string;
+}
+
+/** Reports each value that is claimed more than once. The issue names the first claim. */
+export function duplicates(claims: readonly Claim[], remedy: string): Issue[] {
+  const owners = new Map<string, Claim>();
+  return claims.flatMap(({ path, value, what }): Issue[] => {
+    const owner = owners.get(value);
+    if (owner === undefined) {
+      owners.set(value, { path, value, what });
+      return [];
+    }
+    const used = `${what} is already used by ${ownerName(owner.path, path)}`;
+    return [{ path, code: "not-unique", what: used, remedy }];
+  });
+}
+
+/**
+ * The entry that has the first claim. If both claims are in the same entry, the part of that entry,
+ * such as `volumes.var`.
+ */
+function ownerName(owner: Path, claim: Path): string {
+  const isSame = owner[0] === claim[0] && owner[1] === claim[1];
+  return owner.slice(isSame ? 2 : 0, isSame ? 4 : 2).join(".");
+}
+
+/** Values conflict only within one `scope`. */
+export function claim(
+  { path, value }: { path: Path; value: string | number | undefined },
+  what: string,
+  scope = "",
+): Claim[] {
+  if (value === undefined) return [];
+  return [{ path, value: `${scope}${value}`, what: `${what} ${value}` }];
+}

@@ -169,3 +169,10 @@ export const address = matching(
   "write the address at which SSH reaches the host",
 );
 export const port = z.int().min(1).max(65535);
+
+const DNS_LABEL = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
+const MAX_DNS_NAME = 253;
+
+export function isDnsName(value: string): boolean {
+  return value.length <= MAX_DNS_NAME && value.split(".").every((part) => DNS_LABEL.test(part));
+}

@@ -1,65 +1,95 @@
-/** Values of the draft: taken from the first level that states them. Pure. */
+/**
+ * A draft is the model during the checks: each value has its path, and can be missing or faulty.
+ * The key `origin` of a draft holds what only rules need. Pure.
+ */
+import { suggestion } from "./issues";
 import type { Issue, Path } from "./issues";
-import type { FaultyPaths } from "./checkSchema";
-import { parseDuration, parseSize } from "./units";
+import { Place } from "./place";
 
-export interface Value<T> {
+export interface Value<T, Always extends boolean = boolean> {
   path: Path;
   /** The path at which the value is stated. It is in the profile if the VM inherits the value. */
   statedAt: Path;
-  /** Undefined if the file does not state it, or if it is faulty there. */
+  /** Undefined if it is faulty, or if the file does not state it and it has no default. */
   value: T | undefined;
-  /** The value in the file is faulty and has its own issue. */
+  /** The value in the file is faulty, and has its own issue. */
   isFaulty: boolean;
+  /** The file states a value, which can be faulty. */
+  isStated: boolean;
+  /** The file must state it. */
+  isRequired: boolean;
+  /** Each model has it. */
+  isAlways: Always;
 }
 
-/** The value at one place of the file. */
-export interface Level<T> {
-  path?: Path;
-  value: T | undefined;
-  isFaulty: boolean;
-}
-
-/** The value at an unknown place, because the reference to that place is faulty. */
-export const UNKNOWN_LEVEL = { value: undefined, isFaulty: true };
-
-export function levelOf<T>(isFaulty: FaultyPaths, path: Path, value: T | undefined): Level<T> {
-  return { path, value, isFaulty: value === undefined && isFaulty(path) };
-}
-
-/** The first level that states a value, or that has a faulty one. */
-export function firstOf<T>(path: Path, levels: readonly Level<T>[]): Value<T> {
-  const first = levels.find(({ value, isFaulty }) => value !== undefined || isFaulty);
-  const statedAt = first?.path ?? path;
-  return { path, statedAt, value: first?.value, isFaulty: first?.isFaulty ?? false };
-}
-
-export function mapValue<T, U>(from: Value<T>, convert: (value: T) => U | undefined): Value<U> {
+export function mapValue<T, U, Always extends boolean>(
+  from: Value<T, Always>,
+  convert: (value: T) => U | undefined,
+): Value<U, Always> {
   return { ...from, value: from.value === undefined ? undefined : convert(from.value) };
 }
 
-export function withDefault<T>(from: Value<T>, otherwise: T): Value<T> {
-  return from.isFaulty ? from : { ...from, value: from.value ?? otherwise };
+/** For a default that depends on other values. */
+export function withDefault<T>(from: Value<T>, otherwise: T | undefined): Value<T, true> {
+  return { ...from, isAlways: true, value: from.isStated ? from.value : otherwise };
 }
 
-/** MiB of a size that passed the schema. */
-export function mib(size: Value<string>): Value<number> {
-  return mapValue(size, parseSize);
+/** An issue if the value is not a name of the map. A faulty entry has its own issue. */
+export function checkReference({ path, value }: Value<string>, kind: string, map: Place): Issue[] {
+  if (value === undefined || map.at(value).isStated) return [];
+  const remedy = suggestion(value, map.names);
+  return [{ path, code: "unknown-reference", what: `there is no ${kind} ${value}`, remedy }];
 }
 
-/** Seconds of a duration that passed the schema. */
-export function seconds(duration: string | undefined, otherwise: number): number {
-  return duration === undefined ? otherwise : (parseDuration(duration) ?? otherwise);
+/** An issue for each required key of the draft that the file does not state. */
+export function checkRequired(draft: unknown): Issue[] {
+  if (typeof draft !== "object" || draft === null || draft instanceof Place) return [];
+  if (!isValue(draft)) return Object.values(draft).flatMap(checkRequired);
+  return draft.isRequired && !draft.isStated ? [missing(draft.statedAt, "set it (text)")] : [];
 }
 
-/** An issue if the file does not state the value. `type`: what to write there. */
-export function required({ path, value, isFaulty }: Value<unknown>, type: string): Issue[] {
-  if (value !== undefined || isFaulty) return [];
-  return [{ path, code: "missing", what: "is missing", remedy: `set it (${type})` }];
+export function missing(path: Path, remedy: string): Issue {
+  return { path, code: "missing", what: "is missing", remedy };
 }
 
-/** Only for a draft without issues. */
-export function certain<T>({ path, value }: Value<T>): T {
-  if (value === undefined) throw new Error(`${path.join(".")} has no value, and no rule noticed`);
-  return value;
+const isValue = (draft: object): draft is Value<unknown> => "statedAt" in draft;
+
+/** The model of a draft: plain values, without `origin`. What can be undefined is optional. */
+export type Model<Draft> =
+  Draft extends Value<infer T>
+    ? T
+    : Draft extends readonly (infer Item)[]
+      ? Model<Item>[]
+      : Draft extends object
+        ? Flat<
+            { [K in Exclude<keyof Draft, OptionalKey<Draft> | "origin">]: Model<Draft[K]> } & {
+              [K in OptionalKey<Draft>]?: Model<Exclude<Draft[K], undefined>>;
+            }
+          >
+        : Draft;
+
+type OptionalKey<Draft> = {
+  [K in keyof Draft]: undefined extends Draft[K]
+    ? K
+    : Draft[K] extends { isAlways: false }
+      ? K
+      : never;
+}[keyof Draft];
+
+type Flat<T> = { [K in keyof T]: T[K] } & {};
+
+/** Only for a draft without issues. A map with the user's own keys must be inside a Value. */
+export function modelOf<Draft>(draft: Draft): Model<Draft>;
+export function modelOf(draft: unknown): unknown {
+  if (typeof draft !== "object" || draft === null) return draft;
+  if (Array.isArray(draft)) return draft.map(modelOf);
+  if (isValue(draft)) {
+    if (draft.value !== undefined || !draft.isAlways) return draft.value;
+    throw new Error(`${draft.path.join(".")} has no value, and no rule noticed`);
+  }
+  const entries = Object.entries(draft).flatMap(([key, part]: [string, unknown]) => {
+    const value = key === "origin" ? undefined : modelOf(part);
+    return value === undefined ? [] : [[key, value] as const];
+  });
+  return Object.fromEntries(entries);
 }

@@ -1,25 +1,46 @@
-/** Rules about one VM: its hardware, its network and its disks. Pure. */
-import type { VmDraft, VolumeDraft } from "../draft";
+/** Rules about one VM: its references, its hardware, its network, its disks and mounts. Pure. */
+import { MAX_SERIAL, volumeSerial } from "../../contract/names";
+import { claim, duplicates, suggestion } from "../parse/issues";
 import type { Issue, Path } from "../parse/issues";
 import { isHostOf, parseCidr, parseIp } from "../parse/network";
+import type { Place } from "../parse/place";
 import { formatSize } from "../parse/units";
+import { checkReference } from "../parse/value";
 import type { Value } from "../parse/value";
+import type { VmDraft, VolumeDraft } from "./resolve";
 
 /** The site does not know the VMM of a VM: the flake chooses it, and QEMU is the default. */
 const HANGS_QEMU_MIB = 2048;
 
-export function checkMachine(vm: VmDraft): Issue[] {
+export function checkVm(file: Place, vm: VmDraft): Issue[] {
+  const hypervisors = file.at("hypervisors");
   return [
+    ...(hypervisors.ifPresent((map) => checkReference(vm.hypervisor, "hypervisor", map)) ?? []),
+    ...checkReference(vm.profile, "profile", file.at("profiles")),
+    ...["volumes", "shares"].flatMap((kind) => checkRemovals(vm, kind)),
     ...statedSomewhere(vm.vcpu, "vcpu"),
     ...statedSomewhere(vm.memoryMiB, "memory"),
     ...checkMemory(vm),
     ...checkNetwork(vm),
-    ...vm.volumes.flatMap((volume) => checkVolume(vm, volume)),
+    ...vm.volumes.flatMap((volume) => [...checkVolume(vm, volume), ...checkWipe(volume)]),
+    ...[...vm.volumes, ...vm.shares].flatMap(({ mountPoint }) => checkMountPoint(mountPoint)),
+    ...vm.shares.flatMap(({ origin, tag }) => checkTag(origin.path, tag)),
   ];
 }
 
-function statedSomewhere({ path, value, isFaulty }: Value<number>, key: string): Issue[] {
-  if (value !== undefined || isFaulty) return [];
+/** Volumes or shares that the VM sets to null although its profile does not have them. */
+function checkRemovals({ origin: { place, profile } }: VmDraft, kind: string): Issue[] {
+  const base = profile.at(kind);
+  return place.at(kind).names.flatMap((name): Issue[] => {
+    const { path, value, hasFaultBelow } = place.at(kind).at(name);
+    if (value !== null || hasFaultBelow || base.at(name).isStated) return [];
+    const what = `is null, but the profile has no ${name} to remove`;
+    return [{ path, code: "unknown-reference", what, remedy: suggestion(name, base.names) }];
+  });
+}
+
+function statedSomewhere({ path, isStated }: Value<number>, key: string): Issue[] {
+  if (isStated) return [];
   const what = `neither the VM nor its profile sets ${key}`;
   return [{ path, code: "missing", what, remedy: `set ${key}` }];
 }
@@ -54,8 +75,8 @@ function placeOf({ path, statedAt }: Value<unknown>, other: Value<unknown>): Pat
   return isTogether ? statedAt : path;
 }
 
-function checkNetwork({ ip, cidr, gateway }: VmDraft): Issue[] {
-  const network = parseCidr(cidr.value ?? "");
+function checkNetwork({ ip, gateway, origin: { cidr = "" } }: VmDraft): Issue[] {
+  const network = parseCidr(cidr);
   const address = parseIp(ip.value ?? "");
   if (network === undefined || address === undefined) return [];
   const issues: Issue[] = [];
@@ -63,7 +84,7 @@ function checkNetwork({ ip, cidr, gateway }: VmDraft): Issue[] {
     issues.push({
       path: ip.path,
       code: "network",
-      what: `${String(ip.value)} is not a host address of the network ${String(cidr.value)}`,
+      what: `${String(ip.value)} is not a host address of the network ${cidr}`,
       remedy: "use an address of that network, neither its first nor its last",
     });
   }
@@ -72,7 +93,7 @@ function checkNetwork({ ip, cidr, gateway }: VmDraft): Issue[] {
     issues.push({
       path: ip.path,
       code: "network",
-      what: `the gateway ${String(gateway.value)} is not in the VM's network ${String(cidr.value)}`,
+      what: `the gateway ${String(gateway.value)} is not in the VM's network ${cidr}`,
       remedy: "correct gateway or cidr",
     });
   }
@@ -82,7 +103,7 @@ function checkNetwork({ ip, cidr, gateway }: VmDraft): Issue[] {
 function checkVolume(vm: VmDraft, volume: VolumeDraft): Issue[] {
   const { name, sizeMiB, fsType, mountPoint } = volume;
   const issues: Issue[] = [];
-  if (sizeMiB.value === undefined && !sizeMiB.isFaulty) {
+  if (!sizeMiB.isStated) {
     issues.push({
       path: sizeMiB.path,
       code: "missing",
@@ -90,7 +111,7 @@ function checkVolume(vm: VmDraft, volume: VolumeDraft): Issue[] {
       remedy: "set size: 20GiB",
     });
   }
-  if (fsType === "none" && mountPoint.value !== undefined) {
+  if (fsType.value === "none" && mountPoint.value !== undefined) {
     issues.push({
       path: mountPoint.path,
       code: "inconsistent",
@@ -98,15 +119,90 @@ function checkVolume(vm: VmDraft, volume: VolumeDraft): Issue[] {
       remedy: "remove mountPoint or set fsType: ext4",
     });
   }
-  return [...issues, ...checkWipe(volume)];
+  return issues;
 }
 
-function checkWipe({ path, name, fsType, protect, wipe }: VolumeDraft): Issue[] {
-  if (wipe === undefined || (fsType === "none" && !protect)) return [];
-  const [why, remedy] =
-    fsType === "none"
-      ? ["is protected", "remove protect for the run that erases it, or remove wipe"]
-      : ["has a file system, and only raw volumes are erased", "remove wipe"];
-  const what = `the volume ${name} ${why}`;
-  return [{ path: [...path, "wipe"], code: "inconsistent", what, remedy }];
+function checkWipe({ name, fsType, protect, wipe: { path, value } }: VolumeDraft): Issue[] {
+  const isRaw = fsType.value === "none";
+  if (value === undefined || fsType.isFaulty || (isRaw && protect.value !== true)) return [];
+  const [why, remedy] = isRaw
+    ? ["is protected", "remove protect for the run that erases it, or remove wipe"]
+    : ["has a file system, and only raw volumes are erased", "remove wipe"];
+  return [{ path, code: "inconsistent", what: `the volume ${name} ${why}`, remedy }];
+}
+
+/** A mount point that the guest needs for itself. */
+interface Reserved {
+  path: string;
+  /** Directories below it are reserved too. */
+  below: boolean;
+  why: string;
+}
+
+const STORE = "the guest mounts the Nix store there";
+const API = "it is a virtual file system of the kernel";
+/**
+ * /etc, /run and /nix may have mounts below them: /etc/kubernetes, /run/secrets, /nix/.rw-store
+ * (microvm.nix's writable store). /etc/ssh may not: the guest's host key is there.
+ */
+const RESERVED: readonly Reserved[] = [
+  { path: "/", below: false, why: "the root file system of the guest is in memory" },
+  { path: "/etc", below: false, why: "the guest's own /etc with its SSH host key is there" },
+  { path: "/etc/ssh", below: true, why: "the SSH host key that the provider pins is there" },
+  { path: "/nix", below: false, why: STORE },
+  { path: "/nix/store", below: true, why: STORE },
+  { path: "/nix/.ro-store", below: true, why: STORE },
+  { path: "/proc", below: true, why: API },
+  { path: "/sys", below: true, why: API },
+  { path: "/dev", below: true, why: API },
+  { path: "/run", below: false, why: "it holds the runtime state of the guest's services" },
+];
+
+/** The tags of the shares that the guest's NixOS module has. */
+const RESERVED_TAGS: Readonly<Record<string, string>> = {
+  etc: "the share of the guest's own /etc",
+  "ro-store": "the share of the Nix store",
+};
+
+function checkMountPoint({ statedAt: path, value }: Value<string>): Issue[] {
+  if (value === undefined) return [];
+  const reserved = RESERVED.find(
+    (one) => value === one.path || (one.below && value.startsWith(`${one.path}/`)),
+  );
+  if (reserved === undefined) return [];
+  const what = `nothing can be mounted at ${value}: ${reserved.why}`;
+  return [{ path, code: "reserved", what, remedy: "use another mount point: /var, /srv/data" }];
+}
+
+function checkTag(path: Path, tag: string): Issue[] {
+  const use = new Map(Object.entries(RESERVED_TAGS)).get(tag);
+  if (use === undefined) return [];
+  const what = `the tag ${tag} is reserved for ${use}`;
+  return [{ path, code: "reserved", what, remedy: "use another tag" }];
+}
+
+/**
+ * Checks values that must be unique within one guest: those by which it finds its disks, and mount
+ * points.
+ */
+export function checkGuest({ volumes, shares }: VmDraft): Issue[] {
+  const formatted = volumes.filter(({ fsType }) => fsType.value !== "none");
+  const serials = volumes.map(({ origin: { path }, name }) => {
+    const serial = volumeSerial(name);
+    return { path, value: serial, what: `serial number ${serial}` };
+  });
+  return [
+    ...duplicates(
+      formatted.flatMap(({ label }) => claim(label, "label")),
+      "set another label, of at most 16 characters",
+    ),
+    ...duplicates(
+      serials,
+      `give the volume a name that differs in its first ${MAX_SERIAL} letters`,
+    ),
+    ...duplicates(
+      [...volumes, ...shares].flatMap(({ mountPoint }) => claim(mountPoint, "mount point")),
+      "mount each at its own path",
+    ),
+  ];
 }

@@ -1,59 +1,160 @@
-/** The schema of `volumes` in the site file, in zod. */
+/** The keys of VMs and profiles, with their volumes, shares and network settings. */
 import { z } from "zod";
-import { defaultImage } from "../../contract/names";
+import { K0S_ROLES, defaultImage } from "../../contract/names";
+import { choice, defaulted, duration, flag, key, section, size } from "../parse/keys";
 import * as scalar from "../parse/scalars";
-import { choice, flag } from "../parse/keys";
+import { labelKey, labelValue, parseTaint, taint } from "./nodeScalars";
 
-export const volume = z
-  .strictObject({
-    size: scalar.size
-      .optional()
-      .describe("Required, here or in the profile. Can grow, never shrink. Grows live in QEMU."),
-    fsType: choice("ext4", "none").describe("Default: ext4. none: a raw device (Ceph)."),
-    mountPoint: scalar.path
-      .optional()
-      .describe("Where the guest mounts it. Default: not mounted. Not for a raw device."),
-    label: scalar.label
-      .optional()
-      .describe(
-        "Label of the file system. Default: VM-VOLUME. If that is longer than 16 characters: the " +
-          "first 16 characters of VOLUME. While the VM has renamedFrom, VM is its old name. " +
-          "Cannot change.",
-      ),
-    image: scalar.imagePath
-      .optional()
-      .describe(
-        `Path of the image on the hypervisor. Default: ${defaultImage("VM", "VOLUME")}. ` +
-          "A volume with a new name gets a new, empty disk. To keep the data, set image and " +
-          "label to the old volume's values.",
-      ),
-    onDelete: choice("retain", "trash", "delete").describe(
-      "What happens to the image when the volume is removed from the site. retain (default) " +
-        "keeps it, trash moves it to the trash directory, delete deletes it.",
-    ),
-    protect: flag.describe(
-      "true: Pulumi refuses to delete this volume until protect is false. Default: false.",
-    ),
-  })
-  .describe("A disk of the VM.");
+const VOLUME_OF_PROFILE = {
+  size: size(
+    "Required, here or in the profile. Can grow, never shrink. Grows live in QEMU.",
+  ).requiredByRule(),
+  fsType: choice(["ext4", "none"], "Default: ext4. none: a raw device (Ceph)."),
+  mountPoint: key(
+    scalar.path,
+    "Where the guest mounts it. Default: not mounted. Not for a raw device.",
+  ),
+  label: key(
+    scalar.label,
+    "Label of the file system. Default: VM-VOLUME. If that is longer than 16 characters: the " +
+      "first 16 characters of VOLUME. While the VM has renamedFrom, VM is its old name. " +
+      "Cannot change.",
+  ),
+  image: key(
+    scalar.imagePath,
+    `Path of the image on the hypervisor. Default: ${defaultImage("VM", "VOLUME")}. ` +
+      "A volume with a new name gets a new, empty disk. To keep the data, set image and " +
+      "label to the old volume's values.",
+  ),
+  onDelete: choice(
+    ["retain", "trash", "delete"],
+    "What happens to the image when the volume is removed from the site. retain (default) " +
+      "keeps it, trash moves it to the trash directory, delete deletes it.",
+  ),
+  protect: flag(false, "true: Pulumi refuses to delete this volume until protect is false."),
+};
 
 /** A profile has no `wipe`, so that one text cannot erase the disks of several VMs. */
-export const volumeOfVm = volume
-  .extend({
-    wipe: scalar.line
-      .optional()
-      .describe(
-        "Erases a raw volume, for example the disk of an old Ceph cluster. First set any text: " +
-          "the preview refuses it and shows the correct text. The VM must be stopped. " +
-          "Default: nothing is erased.",
-      ),
-  })
-  .describe("A disk of the VM.");
+export const VOLUME = {
+  ...VOLUME_OF_PROFILE,
+  wipe: key(
+    scalar.line,
+    "Erases a raw volume, for example the disk of an old Ceph cluster. First set any text: " +
+      "the preview refuses it and shows the correct text. The VM must be stopped. " +
+      "Default: nothing is erased.",
+  ),
+};
 
-export const volumesOf = <T extends z.ZodType>(one: T) =>
+const volumesOf = (volume: z.ZodType) =>
   z
-    .record(scalar.name, one.nullable())
+    .record(scalar.name, volume.describe("A disk of the VM.").nullable())
     .optional()
     .describe("By name. null removes a volume of the profile.");
 
-export type VolumeFile = z.infer<typeof volumeOfVm>;
+export const SHARE = {
+  source: key(scalar.path, "Directory on the hypervisor.").required(),
+  mountPoint: key(scalar.path, "Where the guest mounts it.").required(),
+  readOnly: flag(false),
+};
+const share = section(SHARE).describe("A directory of the hypervisor, shared by virtiofs.");
+
+export const NETWORK = {
+  cidr: key(scalar.cidr, "Network of the VMs. Default: the network of the hypervisor's hostIp."),
+  gateway: key(
+    scalar.ip.nullable(),
+    "Default gateway. null ignores the gateway of the profile and the site. Default: none.",
+  ).map((address) => address ?? undefined),
+  nameservers: defaulted(z.array(scalar.ip), [], "Default: none."),
+};
+
+export const networkSchema = section(NETWORK).describe(
+  "Network settings. The VM overrides its profile, and the profile overrides the site.",
+);
+
+/** The keys that a VM inherits from its profile. */
+export const PROFILE = {
+  vcpu: key(
+    z.int().min(1).max(512),
+    "Number of virtual CPUs. Required, here or in the profile.",
+  ).requiredByRule(),
+  memory: size(
+    "Memory of the guest. Required, here or in the profile. Not exactly 2GiB, because QEMU " +
+      "hangs with it.",
+  ).requiredByRule(),
+  memoryTarget: size(
+    "Memory that the balloon leaves to the guest; at most memory. A change needs no restart. " +
+      "Default: all of it.",
+  ),
+  startTimeout: duration(
+    "10m",
+    "Time limit for a start, from the start of the unit until SSH answers.",
+  ),
+  switchTimeout: duration("10m", "Time limit for a live switch to a new system in the guest."),
+  volumeTimeout: duration("24h", "Time limit for work on the image of one volume."),
+  updatePolicy: choice(
+    ["live", "restart", "onNextBoot"],
+    "How a running VM gets a new system. live (default): no restart if possible. restart: always " +
+      "restarts the VM. onNextBoot: waits for its next start, and refuses a new minor version of " +
+      "k0s.",
+  ),
+  volumes: volumesOf(section(VOLUME_OF_PROFILE)),
+  shares: z
+    .record(scalar.name, share.nullable())
+    .optional()
+    .describe("By virtiofs tag. null removes a share of the profile."),
+  network: networkSchema.optional(),
+};
+
+export const profileSchema = section(PROFILE).describe("Defaults for VMs.");
+
+/** The keys that only a VM has. Labels and taints are sorted, so their order changes nothing. */
+export const VM = {
+  hypervisor: key(scalar.name, "The hypervisor that it runs on.").required(),
+  profile: key(scalar.name, "A name of profiles. Default: none."),
+  ip: key(scalar.ip, "IPv4 address of the guest.").required(),
+  mac: key(scalar.mac, "MAC address of the guest.")
+    .map((mac) => mac.toLowerCase())
+    .required(),
+  vsockCid: key(z.int().min(3).max(0xfffffffe), "Default: no vsock."),
+  hostName: key(scalar.name, "Default: the VM's name."),
+  role: key(z.enum(K0S_ROLES), "k0s role. Default: none."),
+  labels: defaulted(
+    z.record(labelKey, labelValue),
+    {},
+    "Labels of the Kubernetes node. They are set through the API; a change restarts nothing. " +
+      "Not for pure controllers, which have no node. Default, without topology labels: " +
+      "topology.kubernetes.io/zone is the hypervisor.",
+  ).map((labels) =>
+    Object.fromEntries(Object.entries(labels).sort(([a], [b]) => (a < b ? -1 : 1))),
+  ),
+  taints: defaulted(
+    z.array(taint),
+    [],
+    "Taints of the Kubernetes node: dedicated=gpu:NoSchedule. A change needs no restart. " +
+      "Not for pure controllers. Default: none.",
+  ).map((taints) => taints.toSorted().flatMap((text) => parseTaint(text) ?? [])),
+  running: flag(true, "false stops the VM."),
+  restart: defaulted(scalar.line, "", "Any text. The VM restarts when it changes. Default: empty."),
+  import: flag(
+    false,
+    "true: take over the VM and the volumes that exist on the hypervisor, without changing them.",
+  ),
+  protect: flag(
+    false,
+    "true: Pulumi refuses to delete this VM until protect is false. It does not cover its " +
+      "volumes: set protect on each.",
+  ),
+  renamedFrom: key(
+    scalar.name,
+    "The previous name of this VM. The VM stops and starts once; its directory and its " +
+      "volumes move to the new name. The default labels of its volumes keep the old name. " +
+      "Before you remove or change this key, set `label` of each volume to its current " +
+      "label. Labels cannot change. The old name must not be in the site.",
+  ),
+};
+
+export const vmSchema = section({
+  ...VM,
+  ...PROFILE,
+  volumes: volumesOf(section(VOLUME)),
+}).describe("A virtual machine.");

@@ -7,7 +7,7 @@ import { gitSeed } from "../../../../../provider/resources/gitSeed";
 import type { Inputs, State } from "../../../../../contract/resources/gitSeed";
 import { Secret, UNKNOWN } from "../../../../../provider/base/wire";
 import type { ValueMap } from "../../../../../provider/base/wire";
-import { branch } from "../../../../../site/gitops/scalars";
+import { branch } from "../../../../../site/gitops/schema";
 import { documented } from "../../../../troubleshooting";
 import { PASSWORD, contextWith, startBench } from "../../clients/git/gitServers";
 import type { Bench } from "../../clients/git/gitServers";

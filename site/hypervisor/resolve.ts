@@ -1,0 +1,48 @@
+/** A hypervisor of the site file, with the hops through which SSH reaches it. Pure. */
+import { read } from "../parse/keys";
+import type { Draft } from "../parse/keys";
+import type { Place } from "../parse/place";
+import type { Value } from "../parse/value";
+import { ADDRESS, CHECKS, HOP, HYPERVISOR, LOGIN, SYSTEM } from "./schema";
+
+export type HypervisorDraft = ReturnType<typeof resolveHypervisor>;
+
+export function resolveHypervisor(site: Place, name: string) {
+  const place = site.at("hypervisors").at(name);
+  return {
+    name,
+    endpoint: resolveHop(site, place, place.at("ssh"), []),
+    ...read(HYPERVISOR, place),
+    checks: read(CHECKS, place.at("checks")),
+    system: place.at("system").ifPresent((system) => read(SYSTEM, system)),
+    origin: { path: place.path },
+  };
+}
+
+export interface HopDraft extends Draft<
+  typeof ADDRESS & typeof LOGIN & Omit<typeof HOP, "jumpHost">
+> {
+  jump: HopDraft | undefined;
+  origin: { jumpHost: Value<string>; isInLoop: boolean };
+}
+
+/** `passed`: the jump hosts that are reached through this one. */
+export function resolveJumpHost(site: Place, name: string, passed: readonly string[] = []) {
+  const place = site.at("ssh").at("jumpHosts").at(name);
+  if (place.value === undefined || passed.includes(name)) return undefined;
+  return resolveHop(site, place, place, [...passed, name]);
+}
+
+function resolveHop(site: Place, host: Place, ssh: Place, passed: readonly string[]): HopDraft {
+  const { jumpHost, ...keys } = read(HOP, ssh);
+  const next = jumpHost.value;
+  const jump = next === undefined ? undefined : resolveJumpHost(site, next, passed);
+  const isInLoop = jump?.origin.isInLoop ?? (next !== undefined && next === passed[0]);
+  return {
+    ...read(ADDRESS, host),
+    ...read(LOGIN, ssh, site.at("ssh")),
+    ...keys,
+    jump,
+    origin: { jumpHost, isInLoop },
+  };
+}
