@@ -30,16 +30,25 @@ test("the comparison of types finds each kind of break", () => {
     export interface NarrowedArgs { a: string }
     export interface WidenedArgs { a: "x" }
     export interface WidenedOutput { a: "x" }
+    export type Mapped = { [K in "a" | "b"]?: string };
     export interface NestedArgs { list: { a?: string; b?: string }[] }
     export declare function f(a: string): void;`;
   const now = `
     export interface NarrowedArgs { a: "x" }
     export interface WidenedArgs { a: string; b?: string }
     export interface WidenedOutput { a: string }
+    export type Mapped = { [K in "a"]?: string };
     export interface NestedArgs { list: { a?: string }[] }
     export declare function f(a: string, b: string): void;`;
   const names = typeBreaks(library(released), library(now)).map((text) => text.split(":")[0]);
-  expect(names.sort()).toEqual(["Gone", "NarrowedArgs", "NestedArgs.list.b", "WidenedOutput", "f"]);
+  expect(names.sort()).toEqual([
+    "Gone",
+    "Mapped.b",
+    "NarrowedArgs",
+    "NestedArgs.list.b",
+    "WidenedOutput",
+    "f",
+  ]);
 });
 
 type Declarations = Record<string, string>;
@@ -96,8 +105,13 @@ function propertiesOf(checker: ts.TypeChecker, whole: ts.Type): ts.Symbol[] {
   }
   return [...types]
     .filter(({ flags }) => flags & (ts.TypeFlags.Object | ts.TypeFlags.Intersection))
-    .flatMap((type) => type.getProperties())
-    .filter(({ declarations: places = [] }) => places.length > 0 && !places.some(isOfDependency));
+    .flatMap((type) =>
+      type.getProperties().filter(({ declarations }) => {
+        // A property of a mapped type can lack a declaration of its own.
+        const places = declarations ?? type.getSymbol()?.declarations ?? [];
+        return places.length > 0 && !places.some(isOfDependency);
+      }),
+    );
 }
 
 const isOfDependency = (place: ts.Node): boolean =>
