@@ -2,7 +2,7 @@
 import { statSync } from "node:fs";
 import { resolve } from "node:path";
 import { Command, InvalidArgumentError } from "commander";
-import { nearestProject } from "../components/project/upward";
+import { nearestProject } from "../components/project/siteFile";
 import { apply } from "./commands/apply";
 import type { ApplyFlags } from "./commands/apply";
 import { backup, backupFetch, backupList, backupVerify } from "./commands/backup";

@@ -1,14 +1,20 @@
-/** The k0s cluster of a site: founded after the VMs of its controllers have started. */
-import { ROLES_WITHOUT_CLUSTER, isController, taintText } from "../contract/names";
+/**
+ * The k0s cluster of a site: founded after the VMs of its controllers have started. Its members
+ * follow: controllers, then workers. The provider decides when each one changes. A destroy ends the
+ * whole cluster, so members do not leave it one by one.
+ */
+import { ROLES_WITHOUT_CLUSTER, isController, isWorker, taintText } from "../contract/names";
 import * as pulumi from "./sdk/pulumi";
-import type { SiteModel, VmModel } from "../site/model";
-import { plannedMember } from "./clusterMember";
-import { joined, registerNodes } from "./clusterNodes";
-import type { ClusterArgs } from "./clusterNodes";
+import type { ClusterModel, SiteModel, VmModel } from "../site/model";
 import type { MicroVm } from "./microVm";
-import { ifRegistered } from "./sdk/registration";
-import { K0sCluster } from "./clusterResources";
-import type { K0sNode } from "./clusterResources";
+import { dependencyOn, ifRegistered } from "./sdk/registration";
+import { K0sCluster, K0sNode } from "./clusterResources";
+import type { ImportedMember, K0sMember } from "./clusterResources";
+import type { FlakeOutput } from "./evaluation/evaluate";
+import type { HypervisorHost } from "./hypervisorHost";
+import { aliasesOf } from "./sdk/options";
+import { vmInputs } from "./vmInputs";
+import { requireEntry } from "./evaluation/evaluate";
 
 /**
  * The stack output `cluster`. If the cluster has failed in this run, it contains only the values of
@@ -119,4 +125,120 @@ export function clusterJson({ cluster, vms }: SiteModel): string | undefined {
     drain,
     backup: backup && { recipients: backup.recipients, keep: backup.keep },
   });
+}
+
+export interface ClusterArgs {
+  cluster: ClusterModel;
+  /** The VMs with a role. */
+  members: VmModel[];
+  built: FlakeOutput;
+  /** The registered VMs of the site. */
+  machines: ReadonlyMap<string, MicroVm>;
+  hosts: ReadonlyMap<string, HypervisorHost>;
+}
+
+export interface NodesArgs extends ClusterArgs {
+  parent: pulumi.Resource;
+  resource: K0sCluster;
+}
+
+type Dependencies = Promise<pulumi.Resource>[];
+
+/** VM -> its member. */
+function registerNodes(args: NodesArgs): Map<string, K0sNode> {
+  const cluster = dependencyOn(args.resource, `The cluster ${args.cluster.name}`);
+  const register = (vms: readonly VmModel[], after: Dependencies): [string, K0sNode][] =>
+    vms.flatMap((vm): [string, K0sNode][] => {
+      const node = registerNode(args, vm, after);
+      return node === undefined ? [] : [[vm.name, node]];
+    });
+  const controllers = register(
+    args.members.filter(({ role }) => isController(role)),
+    [cluster],
+  );
+  const workers = register(
+    args.members.filter(({ role }) => !isController(role)),
+    [cluster, ...joined(controllers)],
+  );
+  return new Map([...controllers, ...workers]);
+}
+
+/** For `dependsOn`. Each rejects if it has failed. */
+export function joined(nodes: Iterable<[string, K0sNode]>): Promise<K0sNode>[] {
+  return [...nodes].map(([name, node]) => dependencyOn(node, `The member ${name}`));
+}
+
+function registerNode(args: NodesArgs, vm: VmModel, after: Dependencies): K0sNode | undefined {
+  const { cluster, built, machines, hosts, parent, resource } = args;
+  const member = memberOf(vm, built);
+  const machine = machines.get(vm.name);
+  const host = hosts.get(vm.hypervisor);
+  if (member === undefined || machine === undefined || host === undefined) return undefined;
+  const { host: hypervisor, address, role, closure, k0sUnit, k0sVersion } = member;
+  return new K0sNode(
+    vm.name,
+    {
+      host: hypervisor,
+      address,
+      role,
+      closure,
+      k0sUnit,
+      k0sVersion,
+      renamedFrom: vm.renamedFrom,
+      machineId: host.machineId,
+      name: vm.name,
+      hostName: vm.hostName,
+      cluster: cluster.name,
+      labels: nodeLabels(vm),
+      taints: vm.taints.map(taintText),
+      vm: { ...vmInputs(machine.args), startTimeoutSeconds: vm.startTimeoutSeconds },
+      imported: vm.import ? true : undefined,
+    },
+    {
+      parent,
+      dependsOn: neededBy(machine, after),
+      deletedWith: resource,
+      ...aliasesOf(vm.renamedFrom),
+    },
+  );
+}
+
+/**
+ * The VM and its volumes. If a volume leaves the site together with the role, it must be removed
+ * after the VM has changed.
+ */
+async function neededBy(machine: MicroVm, after: Dependencies): Promise<pulumi.Resource[]> {
+  const made = await Promise.all([machine.started, ...after]);
+  return [...made, ...(machine.volumes ?? [])];
+}
+
+const ZONE = "topology.kubernetes.io/zone";
+
+/**
+ * The labels of its node. The default zone is the hypervisor: the scheduler and Ceph spread copies
+ * over zones. Rook refuses labels that contradict each other, so a site that states one label of
+ * the topology states all of them. The node of an imported VM keeps its zone.
+ */
+export function nodeLabels(vm: VmModel): Record<string, string> {
+  const { role, labels, hypervisor } = vm;
+  const hasTopology = Object.keys(labels).some((key) => key.startsWith("topology."));
+  return !isWorker(role) || vm.import || hasTopology ? labels : { [ZONE]: hypervisor, ...labels };
+}
+
+/** The evaluation requires `k0s` of each machine with a role. */
+export function memberOf(vm: VmModel, { machines }: FlakeOutput): K0sMember | undefined {
+  const { name, role, hypervisor: host, ip: address, restart, running } = vm;
+  const { toplevel, k0s, hardware } = requireEntry(machines, name);
+  if (role === undefined || k0s === undefined) return undefined;
+  const runs = { closure: toplevel.outPath, k0sUnit: k0s.unit, k0sVersion: k0s.version };
+  const updatePolicy = vm.updatePolicy === "live" ? undefined : vm.updatePolicy;
+  return { host, address, role, ...runs, hardware, restart, running, updatePolicy };
+}
+
+/** The member as the cluster plans it: an imported VM does not change. */
+function plannedMember(vm: VmModel, built: FlakeOutput): K0sMember | ImportedMember | undefined {
+  const member = memberOf(vm, built);
+  if (member === undefined || !vm.import) return member;
+  const { host, address, role } = member;
+  return { host, address, role };
 }

@@ -9,14 +9,14 @@
  * - Secrets of the add-ons: components/gitops/siteGitOps.ts.
  */
 import { join } from "node:path";
-import { bothOf } from "./bothOf";
 import * as pulumi from "./sdk/pulumi";
 import { evaluateSite } from "./evaluation/evaluate";
 import { treesBehindLinks } from "./project/links";
 import { requireNode } from "./project/nodeVersion";
 import { loadSite, projectDirectory } from "./project/project";
 import { Site, outputsOf } from "./site";
-import type { SiteArgs, SiteGitOps, SiteOutputs } from "./site";
+import type { SiteArgs, SiteOutputs } from "./site";
+import type { SiteGitOps } from "./gitops/gitOps";
 import type { SiteModel } from "../site/model";
 
 /**
@@ -67,4 +67,19 @@ function warnOfLinks(project: string): void {
         `seconds. Remove the link with \`rm ${link}\`. \`nix build --no-link\` makes none`,
     );
   }
+}
+
+/** Both results, or the faults of both in one error, so that a user can fix them in one pass. */
+export async function bothOf<A, B>(
+  one: Promise<A>,
+  other: Promise<B>,
+): Promise<[Awaited<A>, Awaited<B>]> {
+  const results = await Promise.allSettled([one, other]);
+  const faults = results.flatMap((result) =>
+    result.status === "rejected" && pulumi.RunError.isInstance(result.reason)
+      ? [result.reason.message]
+      : [],
+  );
+  if (faults.length > 1) throw new pulumi.RunError(faults.join("\n"));
+  return Promise.all([one, other]);
 }

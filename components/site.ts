@@ -8,7 +8,7 @@ import { Cluster, clusterJson } from "./cluster";
 import type { ClusterOutput } from "./cluster";
 import type { K0sNode } from "./clusterResources";
 import { GitOps } from "./gitops/gitOps";
-import type { GitOpsArgs } from "./gitops/gitOps";
+import type { SiteGitOps } from "./gitops/gitOps";
 import { HypervisorHost } from "./hypervisorHost";
 import type { HypervisorOutput } from "./hypervisorHost";
 import { MicroVm } from "./microVm";
@@ -31,9 +31,6 @@ export interface SiteArgs {
   /** Add-ons and GitOps settings of the cluster. Required if the site has `gitops`. */
   gitOps?: SiteGitOps | undefined;
 }
-
-/** The part of GitOpsArgs that the program reads from the site, the tree and the secrets. */
-export type SiteGitOps = Pick<GitOpsArgs, "seeds" | "tree" | "settings" | "manifests" | "secrets">;
 
 export class Site extends pulumi.ComponentResource {
   /** Stack output by the name of the hypervisor. */

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { parse } from "yaml";
 import { z } from "zod";
 import { runProgram } from "../../contract/process";
-import { projectFile } from "../../components/project/upward";
+import { projectFile } from "../../components/project/siteFile";
 import type { Finished } from "../../contract/process";
 import { CliError, EXIT } from "../errors";
 

@@ -1,8 +1,12 @@
 /** The site file of a stack, and the flake of it. */
 import { resolve } from "node:path";
 import { hostsJson } from "../../components/site";
-import { NoSiteFile, shownPath, siteFileOf } from "../../components/project/siteFile";
-import { nearestProject } from "../../components/project/upward";
+import {
+  NoSiteFile,
+  nearestProject,
+  shownPath,
+  siteFileOf,
+} from "../../components/project/siteFile";
 import { parseConfig } from "../../provider/protocol/configuration";
 import type { ProviderConfig } from "../../provider/base/configSchema";
 import { loadSiteWithWarnings } from "../../site/load";

@@ -5,24 +5,23 @@
  * The flake has the output `pulumiMicrovm` (docs/nixos.md) and the input `site`. That input
  * is overridden by a directory with site.json, so that the flake repeats nothing of the YAML.
  */
-import { mkdirSync, renameSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { messageOf } from "../../contract/errors";
 import * as pulumi from "../sdk/pulumi";
-import { encodePath } from "../../site/flakePath";
+import { decodePath, encodePath } from "../../site/flakePath";
 import type { SiteModel } from "../../site/model";
 import { siteJson } from "../../site/siteJson";
 import { identityOf, lacksSite } from "./identity";
 import type { Identity } from "./identity";
 import { cacheDirectory, readCache, readIfExists, writeCache } from "./cache";
 import { EVAL_JOBS, parseEvalJobs, runEvalJobs, supportsEvalJobs } from "./evalJobs";
-import { missingFlake, withHint } from "./localFlake";
 import { evaluateOutput, findProgram, metadata, nixMessage, runDirectly, runLocally } from "./nix";
 import type { Printed, Program, References, Run } from "./nix";
-import { parseOutput, withWarnings } from "./output";
+import { faultsOf, parseOutput, withWarnings } from "./output";
 import type { FlakeOutput } from "./output";
-import { faultsOf } from "./requirements";
 import { parseWarnings, secretLines, warningsOf, withoutSecrets } from "./warnings";
+import { upward } from "../project/siteFile";
 
 export type { FlakeOutput, HypervisorSystem, Machine } from "./output";
 
@@ -164,4 +163,32 @@ function writeSite(directory: string, text: string): void {
   const unfinished = `${directory}.${process.pid}`;
   writeFileSync(unfinished, text);
   renameSync(unfinished, file);
+}
+
+/** Undefined if the flake is elsewhere, or if its flake.nix exists. */
+export function missingFlake(flake: string): string | undefined {
+  const [, prefix, stated] = /^(path:)?(\/[^?#]*)$/.exec(flake) ?? [];
+  if (stated === undefined) return undefined;
+  const path = prefix === undefined ? stated : decodePath(stated);
+  // Nix looks for the flake of a plain path upward too.
+  const places = prefix === undefined ? upward(path) : [path];
+  if (places.some((place) => existsSync(join(place, "flake.nix")))) return undefined;
+  return (
+    `${flake} has no flake.nix; correct \`flake\` in the site file: it is the directory of your ` +
+    "flake.nix, relative to the site file"
+  );
+}
+
+const NO_FILE = /No such file or directory|does not exist|not tracked by Git/;
+
+/** Nix's message, with what to do where a file is missing that may only be unknown to git. */
+export function withHint(flake: string, message: string): string {
+  const [, prefix, stated] = /^(git\+file:(?:\/\/)?)?(\/[^?#]*)/.exec(flake) ?? [];
+  if (stated === undefined || !NO_FILE.test(message)) return message;
+  const path = prefix === undefined ? stated : decodePath(stated);
+  const directory = path.includes(" ") ? `'${path}'` : path;
+  return (
+    `${message}\n  If the file exists, git does not know it: Nix sees only files of the ` +
+    `repository. Run: git -C ${directory} add -A`
+  );
 }

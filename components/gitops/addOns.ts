@@ -1,10 +1,11 @@
-/** The common part of all add-ons: Helm releases that are installed in order. */
+/** The add-ons: Helm releases that are installed in order. gitea.ts builds on them. */
 import type { HelmAction, SeedName, SeedRelease } from "../../contract/gitops";
 import * as pulumi from "../sdk/pulumi";
 import { Seed } from "./resources";
 import type { SeedGate } from "./resources";
-import { isMap, merged, sortedJson, textAt } from "./tree/json";
+import { isMap, isTrueAt, mapAt, merged, sortedJson, textAt } from "./tree/json";
 import type { JsonMap } from "./tree/json";
+import { rookValues } from "./releases/k0sValues";
 
 /** A seed of the site, with the releases that the program has read. */
 export interface SeedSpec {
@@ -81,8 +82,115 @@ export function textIn({ values }: SeedRelease, key: string): string {
  * The values as JSON. For releases of the site, defaults are added. Values from the tree do not
  * change.
  */
-export function installedValues({ adopter, values }: SeedRelease, defaults: JsonMap): string {
+function installedValues({ adopter, values }: SeedRelease, defaults: JsonMap): string {
   if (adopter !== undefined) return values;
   const stated: unknown = JSON.parse(values);
   return sortedJson(isMap(stated) ? merged(defaults, stated) : defaults);
+}
+
+export interface CiliumArgs extends Pick<AddOnArgs, "seed" | "after"> {
+  cluster: { name: string; endpoint: string; nodeLocalLoadBalancing: boolean };
+}
+
+/** k0s's load balancer on each node. */
+const LOCAL = { k8sServiceHost: "localhost", k8sServicePort: 7443 };
+const API_PORT = 6443;
+
+/**
+ * The pod network. Nodes become Ready only with it. So it does not wait for them, and everything
+ * else in the cluster waits for it.
+ */
+export class Cilium extends AddOn {
+  constructor({ cluster, ...args }: CiliumArgs, opts?: pulumi.ComponentResourceOptions) {
+    const defaults = () => ciliumValues(cluster);
+    const more = { cluster: cluster.name, gate: { nodes: true }, defaults };
+    super("Cilium", { ...args, ...more }, opts);
+  }
+}
+
+/** What k0s without kube-proxy and NixOS require. */
+function ciliumValues({ endpoint, nodeLocalLoadBalancing }: CiliumArgs["cluster"]): Values {
+  const api = nodeLocalLoadBalancing
+    ? LOCAL
+    : { k8sServiceHost: endpoint, k8sServicePort: API_PORT };
+  return {
+    ...api,
+    kubeProxyReplacement: true,
+    // Otherwise, Cilium would use a separate pod network.
+    ipam: { mode: "kubernetes" },
+    // Each replica needs its own running node without taints. If it tolerated all taints, it would
+    // return to a node that is being drained (cilium#28549).
+    operator: { replicas: 1 },
+    // systemd has mounted it. `bpf.autoMount` stays enabled, although systemd has mounted that file
+    // system too: without it, the pods of Envoy do not see Cilium's maps.
+    cgroup: { autoMount: { enabled: false }, hostRoot: "/sys/fs/cgroup" },
+  };
+}
+
+export type OpenEbsArgs = Pick<AddOnArgs, "cluster" | "seed" | "after">;
+
+/** OpenEBS's other engines, and what the chart installs beside them since 4.3. */
+const OPENEBS_VALUES: Values = {
+  "localpv-provisioner": {
+    hostpathClass: { isDefaultClass: true, basePath: "/var/openebs/local" },
+  },
+  engines: {
+    local: { lvm: { enabled: false }, zfs: { enabled: false }, rawfile: { enabled: false } },
+    replicated: { mayastor: { enabled: false } },
+  },
+  loki: { enabled: false },
+  alloy: { enabled: false },
+  minio: { enabled: false },
+};
+
+/** The hook is for upgrades from OpenEBS 3, and deletes the provisioner in each upgrade. */
+const WITHOUT_HOOKS: HelmAction[] = ["upgrade"];
+
+/** The StorageClass name that the chart uses by default. */
+const OPENEBS_CLASS = "openebs-hostpath";
+
+/** Volumes in directories of their node, and the default StorageClass. */
+export class OpenEbs extends AddOn {
+  /** The StorageClass that it makes the default one. Undefined: it makes none. */
+  readonly defaultClass: string | undefined;
+
+  constructor(args: OpenEbsArgs, opts?: pulumi.ComponentResourceOptions) {
+    const more = { gate: { defaultStorageClass: true }, defaults: () => OPENEBS_VALUES };
+    super("OpenEbs", { ...args, ...more, withoutHooks: WITHOUT_HOOKS }, opts);
+    this.defaultClass = defaultClassOf(args.seed);
+  }
+}
+
+function defaultClassOf({ releases }: SeedSpec): string | undefined {
+  const classes = releases.map(({ release }) =>
+    mapAt(parsed(installedValues(release, OPENEBS_VALUES)), "localpv-provisioner", "hostpathClass"),
+  );
+  const found = classes.find((one) => isTrueAt(one, "isDefaultClass"));
+  return found && (textAt(found, "name") || OPENEBS_CLASS);
+}
+
+function parsed(values: string): Values {
+  const all: unknown = JSON.parse(values);
+  return isMap(all) ? all : {};
+}
+
+export interface RookCephArgs extends Pick<AddOnArgs, "cluster" | "seed" | "after"> {
+  /** How many OSDs must be up. Absent: it is not checked. */
+  osds?: number | undefined;
+}
+
+/** Rook and its Ceph cluster. Nothing else waits for it. */
+export class RookCeph extends AddOn {
+  constructor({ osds, ...args }: RookCephArgs, opts?: pulumi.ComponentResourceOptions) {
+    const release = args.seed.releases.at(-1)?.release;
+    const isChecked = osds !== undefined && release !== undefined;
+    const gate = isChecked && { gate: { cephCluster: { ...cephClusterOf(release), osds } } };
+    super("RookCeph", { ...args, ...gate, defaults: rookValues }, opts);
+  }
+}
+
+/** As the chart rook-ceph-cluster names it. */
+function cephClusterOf(release: SeedRelease): { namespace: string; name: string } {
+  const { namespace } = release;
+  return { namespace, name: textIn(release, "clusterName") || namespace };
 }

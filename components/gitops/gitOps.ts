@@ -10,10 +10,8 @@ import type { Writers, Writing } from "./resources";
 import type { K0sCluster } from "../clusterResources";
 import { dependencyOn, ifRegistered } from "../sdk/registration";
 import type { SeedSpec } from "./addOns";
-import { Cilium } from "./addOns/cilium";
+import { Cilium, OpenEbs, RookCeph } from "./addOns";
 import { GITEA_USER, Gitea } from "./gitea";
-import { OpenEbs } from "./addOns/openEbs";
-import { RookCeph } from "./addOns/rookCeph";
 import { Flux } from "./flux";
 import { KubernetesProvider } from "./kubernetes";
 import type { SiteRepository } from "./repository";
@@ -63,6 +61,9 @@ export interface GitOpsArgs {
   manifests?: string | undefined;
   secrets: ClusterSecrets;
 }
+
+/** The part of GitOpsArgs that the program reads from the site, the tree and the secrets. */
+export type SiteGitOps = Pick<GitOpsArgs, "seeds" | "tree" | "settings" | "manifests" | "secrets">;
 
 /** The API of the cluster, as this machine reaches it without the hypervisors. */
 interface DirectAccess {

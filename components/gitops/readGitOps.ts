@@ -2,19 +2,21 @@
 import { join, relative } from "node:path";
 import * as pulumi from "../sdk/pulumi";
 import type { GitOpsModel, TreeModel } from "../../site/gitops/model";
-import { fluxObjectsNotApplied } from "./fluxObjects";
-import { pathsRead } from "./pathsRead";
 import type { Disks } from "./releases/cephDisks";
-import { keysMissing } from "./releases/decryption";
-import { locator } from "./releases/locate";
+import { formatFault, locator } from "./releases/fault";
 import { readSeeds } from "./releases/seeds";
-import type { ReadSeed, SeedsReading } from "./releases/seeds";
+import type { ReadSeed, SeedsReading, TreeContext } from "./releases/seeds";
 import { conflictFaults } from "./releases/conflicts";
 import { repositoryRoot } from "./tree/artifact";
 import { CommandError, PROGRAMS } from "./tree/commands";
 import type { Programs } from "./tree/commands";
 import { withTree } from "./tree/tree";
 import type { Tree } from "./tree/walk";
+import { pathOf } from "./tree/build";
+import { textAt, textsAt } from "./tree/json";
+import { FLUX_GROUPS, groupOf, isSame } from "./tree/objects";
+import { AGE_SECRET, FLUX_NAMESPACE, FLUX_SYNC } from "./tree/pulumiObjects";
+import type { ObjectKey } from "./tree/objects";
 
 /** From the stack's secrets. */
 export interface GitOpsSecrets {
@@ -96,4 +98,107 @@ function required({ seeds, faults, untilAdopted, warnings }: SeedsReading): Read
   const more = ["Also, unless Flux has the release already:", ...untilAdopted];
   const all = untilAdopted.length === 0 ? faults : [...faults, ...more];
   throw new pulumi.RunError(`the GitOps tree cannot be seeded:\n${all.join("\n")}`);
+}
+
+// Which paths of the repository are read for a site. An `up` installs what is there, but pushes the
+// commit, so they must be committed.
+
+/** Relative to the root. `path`: the root Kustomization's path. */
+async function pathsRead(
+  { tree: { objects, unread } }: TreeContext,
+  path: string,
+  seeds: readonly ReadSeed[],
+): Promise<string[]> {
+  const skipped = unread.filter(({ isFault }) => !isFault).map((one) => one.kustomization);
+  const followed = objects.filter(
+    (one) =>
+      one.kind === "Kustomization" &&
+      groupOf(one) === FLUX_GROUPS.kustomize &&
+      !skipped.includes(`${one.namespace}/${one.name}`),
+  );
+  const built = followed.map(async ({ read }) => {
+    const { object } = await read();
+    const directory = pathOf(object);
+    return [directory, ...textsAt(object, "spec", "components").map((one) => join(directory, one))];
+  });
+  const ofCharts = seeds.flatMap(({ releases }) => releases.flatMap(({ paths }) => paths ?? []));
+  return [...new Set([path, ...(await Promise.all(built)).flat(), ...ofCharts])];
+}
+
+// Finds out which of Flux's own objects the root Kustomization applies. If one of them leaves the
+// root Kustomization, Flux deletes it, and with it itself or everything that it manages. Pure.
+
+const ROOT = `${FLUX_NAMESPACE}/${FLUX_SYNC}`;
+
+interface FluxObject extends ObjectKey {
+  /** In the API. */
+  path: string;
+}
+
+const definition = (name: string): FluxObject => ({
+  kind: "CustomResourceDefinition",
+  namespace: "",
+  name,
+  path: `/apis/apiextensions.k8s.io/v1/customresourcedefinitions/${name}`,
+});
+
+/** Flux's own objects, from `flux install` or from the flux-operator. */
+const FLUX_OBJECTS: readonly FluxObject[] = [
+  {
+    kind: "Namespace",
+    namespace: "",
+    name: FLUX_NAMESPACE,
+    path: `/api/v1/namespaces/${FLUX_NAMESPACE}`,
+  },
+  definition("kustomizations.kustomize.toolkit.fluxcd.io"),
+  definition("helmreleases.helm.toolkit.fluxcd.io"),
+  {
+    kind: "Deployment",
+    namespace: FLUX_NAMESPACE,
+    name: "kustomize-controller",
+    path: `/apis/apps/v1/namespaces/${FLUX_NAMESPACE}/deployments/kustomize-controller`,
+  },
+  definition("fluxinstances.fluxcd.controlplane.io"),
+  {
+    kind: "FluxInstance",
+    namespace: FLUX_NAMESPACE,
+    name: "flux",
+    path: `/apis/fluxcd.controlplane.io/v1/namespaces/${FLUX_NAMESPACE}/fluxinstances/flux`,
+  },
+];
+
+/**
+ * API paths of the objects that the root Kustomization does not contain. Undefined if it cannot be
+ * read. An object that has moved to another Kustomization is among them, because the root one can
+ * delete it before the other one applies it.
+ */
+export function fluxObjectsNotApplied({ objects, excluded, unread }: Tree): string[] | undefined {
+  if (unread.some(({ kustomization }) => kustomization === ROOT)) return undefined;
+  const applied = objects.filter(({ origin }) => origin.kustomization === ROOT);
+  const kept = [...applied, ...excluded];
+  const missing = FLUX_OBJECTS.filter((own) => !kept.some((one) => isSame(own, one)));
+  return missing.map(({ path }) => path);
+}
+
+// Kustomizations that decrypt with the Secret sops-age, which Pulumi makes from `ageKey`.
+// kustomize-controller fails without it, also if nothing is encrypted (decryptor.go, ImportKeys).
+
+const PATH = ["spec", "decryption", "secretRef", "name"];
+
+/** For a stack without `ageKey`. Others may have made the Secret, so this is not a fault. */
+async function keysMissing({ tree, locate }: TreeContext): Promise<string[]> {
+  const all = tree.objects.filter(
+    (one) => groupOf(one) === FLUX_GROUPS.kustomize && one.namespace === FLUX_NAMESPACE,
+  );
+  const faults = await Promise.all(
+    all.map(async (object): Promise<string[]> => {
+      if (textAt((await object.read()).object, ...PATH) !== AGE_SECRET) return [];
+      const what =
+        `Flux can apply it only if somebody makes the Secret ${AGE_SECRET}: ` +
+        "the stack has no ageKey";
+      const remedy = "run pulumi config set --secret ageKey, or remove spec.decryption";
+      return [formatFault(locate, { object, path: PATH, what, remedy })];
+    }),
+  );
+  return faults.flat();
 }

@@ -1,10 +1,10 @@
 /** The user's Pulumi project: its directory, and the site file of the stack. */
 import { isAbsolute, resolve } from "node:path";
 import * as pulumi from "../sdk/pulumi";
-import { readSite } from "./readSite";
-import { NoSiteFile, shownPath, siteFileOf } from "./siteFile";
-import { nearestProject } from "./upward";
+import { NoSiteFile, nearestProject, shownPath, siteFileOf } from "./siteFile";
 import type { SiteModel } from "../../site/model";
+import { SiteError, formatIssue } from "../../site/parse/issues";
+import { loadSiteWithWarnings } from "../../site/load";
 
 /**
  * The directory of Pulumi.yaml. Paths in the stack's configuration are relative to it, wherever
@@ -34,6 +34,18 @@ function fileOfStack(project: string): string {
     return siteFileOf(project, pulumi.getStack(), new pulumi.Config().get("site"));
   } catch (error) {
     if (error instanceof NoSiteFile) throw new pulumi.RunError(error.message);
+    throw error;
+  }
+}
+
+/** Logs each warning of the site once. Throws a RunError with all its faults. */
+export function readSite(file: string): SiteModel {
+  try {
+    const { model, warnings } = loadSiteWithWarnings(file);
+    for (const warning of warnings) void pulumi.log.warn(formatIssue(warning));
+    return model;
+  } catch (error) {
+    if (error instanceof SiteError) throw new pulumi.RunError(error.message);
     throw error;
   }
 }

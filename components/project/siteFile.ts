@@ -1,6 +1,9 @@
-/** Where the site file of a stack is. Imports nothing of Pulumi: the program and the CLI use it. */
+/**
+ * Where a project and the site file of a stack are. Imports nothing of Pulumi: the program and the
+ * CLI use it.
+ */
 import { existsSync, readdirSync } from "node:fs";
-import { join, relative, resolve } from "node:path";
+import { dirname, join, relative, resolve } from "node:path";
 
 const SITES = "stacks";
 
@@ -35,4 +38,21 @@ function siteFiles(directory: string): string[] {
 export function shownPath(file: string): string {
   const inside = relative(process.cwd(), file);
   return inside.startsWith("..") ? file : inside;
+}
+
+/** A directory and all its parents, the nearest first. */
+export function upward(directory: string): string[] {
+  const parent = dirname(directory);
+  return parent === directory ? [directory] : [directory, ...upward(parent)];
+}
+
+/** The nearest directory with a Pulumi project: `directory` or one of its parents. */
+export function nearestProject(directory: string): string | undefined {
+  return upward(directory).find((one) => projectFile(one) !== undefined);
+}
+
+/** The project file in `directory` itself. */
+export function projectFile(directory: string): string | undefined {
+  const names = ["Pulumi.yaml", "Pulumi.yml"];
+  return names.map((name) => join(directory, name)).find((file) => existsSync(file));
 }

@@ -2,7 +2,7 @@
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { missingFlake, withHint } from "../../components/evaluation/localFlake";
+import { missingFlake, withHint } from "../../components/evaluation/evaluate";
 import { siteArgs } from "../../components/program";
 import { documented, mistakes } from "../troubleshooting";
 import { SITE, faultsOf } from "./site/cases";

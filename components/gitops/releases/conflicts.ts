@@ -19,8 +19,7 @@ import { groupOf, isSame, keyOf } from "../tree/objects";
 import type { ObjectKey, TreeObject } from "../tree/objects";
 import { formatFault } from "./fault";
 import type { Fault } from "./fault";
-import { namesOf } from "./pins";
-import { isHelmRelease } from "./release";
+import { isHelmRelease, namesOf } from "./release";
 import type { ReadSeed, TreeContext } from "./seeds";
 
 /** The Secrets that the program creates. */

@@ -10,9 +10,8 @@ import { diskFaults, osdsOf } from "./cephDisks";
 import type { Disks } from "./cephDisks";
 import type { Sources } from "./chart";
 import { formatFault } from "./fault";
-import type { ValueFault } from "./fault";
+import type { Locate, ValueFault } from "./fault";
 import { k0sFaults, needsDriversChart } from "./k0sValues";
-import type { Locate } from "./locate";
 import { isHelmRelease, readRelease } from "./release";
 import type { ReadRelease } from "./release";
 

@@ -5,14 +5,13 @@
  */
 import { messageOf } from "../../../contract/errors";
 import { build } from "./build";
-import type { Workspace } from "./build";
-import { at, isTrueAt, mapAt, textAt } from "./json";
+import type { Variable, Variables, Workspace } from "./build";
+import { at, isTrueAt, listAt, mapAt, textAt, textMapAt } from "./json";
 import type { JsonMap } from "./json";
-import { FLUX_GROUPS, groupOf, keyOf, shown } from "./objects";
+import { FLUX_GROUPS, dataOf, groupOf, isSame, keyOf, shown } from "./objects";
 import type { Content, ObjectKey, TreeObject } from "./objects";
 import { SECRETS } from "./pulumiObjects";
-import { lookUpVariables } from "./variables";
-import type { Lookup } from "./variables";
+import { CommandError } from "./commands";
 
 export interface Tree {
   objects: TreeObject[];
@@ -188,4 +187,55 @@ function sourceOf(kustomization: JsonMap): string {
   const source = mapAt(kustomization, "spec", "sourceRef");
   const namespace = textAt(source, "namespace") || keyOf(kustomization).namespace;
   return `${textAt(source, "kind")} ${namespace}/${textAt(source, "name")}`;
+}
+
+// The variables of a Flux Kustomization: LoadVariables of fluxcd/pkg kustomize_varsub.go.
+
+export interface Lookup {
+  variables: Variables;
+  missing: { what: string; isOptional: boolean }[];
+}
+
+const NAME = /^[_a-zA-Z][_a-zA-Z0-9]*$/;
+/** Replaces each character of a secret. */
+const REDACTED = "\uFFFD";
+
+/**
+ * The variables of `substituteFrom` in their order, then the variables of `substitute`. Rejects if
+ * a Secret cannot be decrypted, or if Flux would not accept a name.
+ */
+async function lookUpVariables(
+  { object: kustomization, redacted }: Content,
+  objects: readonly TreeObject[],
+): Promise<Lookup> {
+  const variables = new Map<string, Variable>();
+  const missing: Lookup["missing"] = [];
+  const { namespace } = keyOf(kustomization);
+  for (const reference of listAt(kustomization, "spec", "postBuild", "substituteFrom")) {
+    const key = { kind: textAt(reference, "kind"), namespace, name: textAt(reference, "name") };
+    const found = objects.find((one) => isSame(one, key));
+    if (found === undefined) {
+      missing.push({ what: shown(key), isOptional: isTrueAt(reference, "optional") });
+      continue;
+    }
+    const content = await found.read();
+    add(variables, dataOf(content.object), dataOf(content.redacted));
+  }
+  const own = ["spec", "postBuild", "substitute"];
+  add(variables, textMapAt(kustomization, ...own), textMapAt(redacted, ...own));
+  return { variables, missing };
+}
+
+type Texts = Readonly<Record<string, string>>;
+
+/** Line breaks are removed, as Flux does. */
+function add(into: Map<string, Variable>, data: Texts, redacted: Texts): void {
+  for (const [name, text] of Object.entries(data)) {
+    if (!NAME.test(name)) {
+      throw new CommandError(`'${name}' is not a variable name for postBuild.substituteFrom`);
+    }
+    const value = text.replaceAll("\n", "");
+    const isSecret = redacted[name] !== text;
+    into.set(name, { value, redacted: isSecret ? REDACTED.repeat(value.length) : value });
+  }
 }

@@ -1,7 +1,6 @@
 /** The cluster of a site: what waits for what, and which outputs the stack gets. */
 import * as pulumi from "@pulumi/pulumi";
-import { clusterJson } from "../../../components/cluster";
-import { nodeLabels } from "../../../components/clusterMember";
+import { clusterJson, nodeLabels } from "../../../components/cluster";
 import { outputsOf } from "../../../components/site";
 import { clusterSchema } from "../../../contract/resources/config";
 import { parseSite } from "../../siteFiles";

@@ -2,7 +2,7 @@
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { bothOf } from "../../../components/bothOf";
+import { bothOf } from "../../../components/program";
 import { evaluateSite } from "../../../components/evaluation/evaluate";
 import type { Run } from "../../../components/evaluation/nix";
 import * as pulumi from "../../../components/sdk/pulumi";

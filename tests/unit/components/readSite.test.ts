@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import * as pulumi from "../../../components/sdk/pulumi";
-import { readSite } from "../../../components/project/readSite";
+import { readSite } from "../../../components/project/project";
 
 const EXAMPLE = readFileSync(resolve(__dirname, "../../../stacks/example-production.yaml"), "utf8");
 const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-site-"));

@@ -4,7 +4,7 @@ import type { RegisterResourceRequest } from "@pulumi/pulumi/proto/resource_pb";
 import { getMonitor } from "@pulumi/pulumi/runtime/settings";
 import { z } from "zod";
 import { Site } from "../../../components/site";
-import type { SiteGitOps } from "../../../components/site";
+import type { SiteGitOps } from "../../../components/gitops/gitOps";
 import type { SiteModel } from "../../../site/model";
 
 /** The test's response to a registration: an answer at once, or later. */

@@ -1,7 +1,6 @@
 /** The site files of each release are valid, and work with the flake that their users have pinned. */
 import { readdirSync } from "node:fs";
-import { parseOutput } from "../../../components/evaluation/output";
-import { faultsOf } from "../../../components/evaluation/requirements";
+import { faultsOf, parseOutput } from "../../../components/evaluation/output";
 import { loadSiteWithWarnings } from "../../../site/load";
 import { siteJson } from "../../../site/siteJson";
 import { releasesWith } from "../../releases";

@@ -1,5 +1,5 @@
 /** Which of Flux's own objects the root Kustomization does not apply. */
-import { fluxObjectsNotApplied } from "../../../../components/gitops/fluxObjects";
+import { fluxObjectsNotApplied } from "../../../../components/gitops/readGitOps";
 import { FILES, reading } from "./releaseTree";
 import type { Files } from "./releaseTree";
 import { removeTrees } from "./simpleTree";

@@ -10,7 +10,7 @@ import * as pulumi from "@pulumi/pulumi";
 import type { RegisterResourceRequest } from "@pulumi/pulumi/proto/resource_pb";
 import { PLUGIN_VERSION, tokenOf } from "../../../../components/gitops/kubernetes";
 import { at, isMap, merged } from "../../../../components/gitops/tree/json";
-import type { SiteGitOps } from "../../../../components/site";
+import type { SiteGitOps } from "../../../../components/gitops/gitOps";
 import { parseSite } from "../../../siteFiles";
 import { propertiesOf, registerSite, until } from "../registrations";
 import type { Answer } from "../registrations";
