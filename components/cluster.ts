@@ -3,13 +3,14 @@
  * follow: controllers, then workers. The provider decides when each one changes. A destroy ends the
  * whole cluster, so members do not leave it one by one.
  */
+import type { ClusterConfig } from "../contract/resources/config";
 import { ROLES_WITHOUT_CLUSTER, isController, isWorker, taintText } from "../contract/names";
 import * as pulumi from "./sdk/pulumi";
 import type { ClusterModel, SiteModel, VmModel } from "../site/model";
 import type { MicroVm } from "./microVm";
 import { dependencyOn, ifRegistered } from "./sdk/registration";
-import { K0sCluster, K0sNode } from "./clusterResources";
-import type { ImportedMember, K0sMember } from "./clusterResources";
+import { K0sCluster, K0sNode } from "./resources";
+import type { K0sMember, PlannedMember } from "./resources";
 import type { FlakeOutput } from "./evaluation/evaluate";
 import type { HypervisorHost } from "./hypervisorHost";
 import { aliasesOf } from "./sdk/options";
@@ -105,7 +106,7 @@ function withColons(hex: string): string {
   return (hex.toUpperCase().match(/../g) ?? []).join(":");
 }
 
-/** The input `cluster` of the provider, as JSON. provider/base/clusterConfig.ts parses it. */
+/** The input `cluster` of the provider, as JSON. */
 export function clusterJson({ cluster, vms }: SiteModel): string | undefined {
   if (cluster === undefined) {
     return vms.some(({ role }) => role !== undefined) ? ROLES_WITHOUT_CLUSTER : undefined;
@@ -124,7 +125,7 @@ export function clusterJson({ cluster, vms }: SiteModel): string | undefined {
     maxUnavailable,
     drain,
     backup: backup && { recipients: backup.recipients, keep: backup.keep },
-  });
+  } satisfies ClusterConfig);
 }
 
 export interface ClusterArgs {
@@ -236,7 +237,7 @@ export function memberOf(vm: VmModel, { machines }: FlakeOutput): K0sMember | un
 }
 
 /** The member as the cluster plans it: an imported VM does not change. */
-function plannedMember(vm: VmModel, built: FlakeOutput): K0sMember | ImportedMember | undefined {
+function plannedMember(vm: VmModel, built: FlakeOutput): PlannedMember | undefined {
   const member = memberOf(vm, built);
   if (member === undefined || !vm.import) return member;
   const { host, address, role } = member;

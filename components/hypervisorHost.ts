@@ -2,13 +2,14 @@
  * A hypervisor of the site: its NixOS system if the site manages it, then its preflight checks. Its
  * reboot comes last if members of the cluster run there.
  */
+import type { Verdict } from "../contract/resources/hypervisor";
 import * as pulumi from "./sdk/pulumi";
 import type { HypervisorModel, SshEndpoint, SystemModel, VmModel } from "../site/model";
 import type { HypervisorSystem } from "./evaluation/evaluate";
 import { aliasesOf } from "./sdk/options";
 import { dependencyOn, ifRegistered } from "./sdk/registration";
 import { Hypervisor, HypervisorReboot, NixosSystem } from "./resources";
-import type { VmWants } from "./resources";
+import type { VmWants } from "../contract/resources/vm";
 
 export interface HypervisorHostArgs {
   hypervisor: HypervisorModel;
@@ -38,7 +39,7 @@ interface HypervisorValues {
    */
   rebootRequired?: boolean;
   /** Result of each preflight check. */
-  verdicts: Record<string, "ok" | "failed" | "off">;
+  verdicts: Record<string, Verdict>;
 }
 
 export class HypervisorHost extends pulumi.ComponentResource {

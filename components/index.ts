@@ -17,6 +17,8 @@ export type { ClusterOutput } from "./cluster";
 export {
   Hypervisor,
   HypervisorReboot,
+  K0sCluster,
+  K0sNode,
   MicroVmResource,
   NixClosure,
   NixosSystem,
@@ -26,15 +28,17 @@ export {
 export type {
   HypervisorArgs,
   HypervisorRebootArgs,
+  K0sClusterArgs,
+  K0sMember,
+  K0sNodeArgs,
   MicroVmResourceArgs,
   NixClosureArgs,
   NixosSystemArgs,
   ProviderArgs,
-  VmWants,
   VolumeArgs,
 } from "./resources";
-export { K0sCluster, K0sNode } from "./clusterResources";
-export type { K0sClusterArgs, K0sMember, K0sNodeArgs } from "./clusterResources";
+export type { VmWants } from "../contract/resources/vm";
 export { Seed } from "./gitops/resources";
-export type { SeedArgs, SeedGate } from "./gitops/resources";
+export type { SeedArgs } from "./gitops/resources";
+export type { SeedGate } from "../contract/resources/seed";
 export type * from "../site/model";

@@ -1,4 +1,5 @@
 /** A complete site: the provider with its hosts, all hypervisors, all VMs, and the cluster. */
+import type { HostConfig } from "../contract/resources/config";
 import { isWorker } from "../contract/names";
 import * as pulumi from "./sdk/pulumi";
 import type { HypervisorModel, SiteModel, VmModel } from "../site/model";
@@ -6,7 +7,7 @@ import { requireEntry } from "./evaluation/evaluate";
 import type { FlakeOutput } from "./evaluation/evaluate";
 import { Cluster, clusterJson } from "./cluster";
 import type { ClusterOutput } from "./cluster";
-import type { K0sNode } from "./clusterResources";
+import type { K0sNode, ProviderArgs } from "./resources";
 import { GitOps } from "./gitops/gitOps";
 import type { SiteGitOps } from "./gitops/gitOps";
 import { HypervisorHost } from "./hypervisorHost";
@@ -15,7 +16,6 @@ import { MicroVm } from "./microVm";
 import type { VmOutput } from "./microVm";
 import { allRegistered, ifRegistered } from "./sdk/registration";
 import { Provider } from "./resources";
-import type { ProviderArgs } from "./resources";
 
 export interface SiteArgs {
   model: SiteModel;
@@ -264,9 +264,9 @@ function forgotten({ name }: HypervisorModel, vms: VmModel[]): string {
   );
 }
 
-/** The input `hosts` of the provider, as JSON. provider/base/configSchema.ts parses it. */
+/** The input `hosts` of the provider, as JSON. */
 export function hostsJson(hypervisors: HypervisorModel[]): string {
-  const hosts = hypervisors.map((hypervisor): [string, object] => {
+  const hosts = hypervisors.map((hypervisor): [string, Omit<HostConfig, "retired">] => {
     const { endpoint, renamedFrom, maintenance, forget } = hypervisor;
     const { parallelism, waitTimeoutSeconds } = hypervisor;
     const limits = { parallelism, waitTimeoutSeconds };

@@ -2,9 +2,10 @@
  * What the site and the evaluation say about a VM. `MicroVm` applies it, and `K0sNode` does so for
  * a member that has joined.
  */
+import type { Complete } from "./sdk/managed";
 import type { HypervisorModel, VmModel } from "../site/model";
 import type { Machine } from "./evaluation/evaluate";
-import type { MemberVm } from "./resources";
+import type { MemberVm } from "../contract/resources/vm";
 
 export interface VmSource {
   vm: VmModel;
@@ -16,7 +17,7 @@ export function vmInputs({
   vm,
   hypervisor,
   machine,
-}: VmSource): Omit<MemberVm, "startTimeoutSeconds"> {
+}: VmSource): Complete<Omit<MemberVm, "startTimeoutSeconds">> {
   return {
     runner: machine.runner.outPath,
     bridge: hypervisor.checks.bridge === "off" ? undefined : hypervisor.bridge,

@@ -60,50 +60,6 @@ export function chartName(chart: SeedChart): string {
   return chart.kind === "oci" ? (chart.url.split("/").at(-1) ?? "") : chart.name;
 }
 
-/** Login to a private Helm repository or registry. */
-export interface ChartLogin {
-  username: string;
-  password: string;
-  /** The repository's index may name charts on other hosts, which get the login too. */
-  passCredentials?: boolean | undefined;
-}
-
-/** The HelmRelease that takes a seed over. */
-export interface SeedAdopter {
-  namespace: string;
-  name: string;
-  /** FILE:LINE in the GitOps tree. */
-  source: string;
-  /** Flux would not adopt the release. Refused until it has done so. */
-  isSuspended?: boolean;
-  /**
-   * Why Helm cannot install the release as Flux would, with FILE:LINE. The seed is refused until
-   * Flux manages the release. Lists the faults of all refused seeds, so that the first error shows
-   * them all.
-   */
-  faults?: string[];
-  /** Flux appends the digest or the commit to the version of its chart. */
-  extendsVersion?: boolean;
-}
-
 /** Helm runs hooks of the chart for them. */
 export const HELM_ACTIONS = ["install", "upgrade"] as const;
 export type HelmAction = (typeof HELM_ACTIONS)[number];
-
-/** A Helm release as Flux would install it. */
-export interface SeedRelease {
-  releaseName: string;
-  /** Namespace of the release's objects. */
-  namespace: string;
-  /** Namespace of Helm's records of the release. */
-  storageNamespace: string;
-  chart: SeedChart;
-  /** Login to the chart's source. A Pulumi secret. Absent: the source is public. */
-  login?: ChartLogin;
-  /** JSON. A Pulumi secret if a part of it comes from a secret. */
-  values: string;
-  /** Actions for which Helm runs no hooks. Absent: none. */
-  withoutHooks?: HelmAction[];
-  /** Absent: no HelmRelease in the tree, and the release stays with Pulumi. */
-  adopter?: SeedAdopter;
-}

@@ -50,7 +50,8 @@ export function taintText({ key, value, effect }: NodeTaint): string {
 }
 
 /** What a failed check does: stops the run or warns. `off`: not checked. */
-export type CheckMode = "require" | "warn" | "off";
+export const CHECK_MODES = ["require", "warn", "off"] as const;
+export type CheckMode = (typeof CHECK_MODES)[number];
 
 /** Path of a volume's image if the site states none: where microvm.nix looks for `VOLUME.img`. */
 export function defaultImage(vm: string, volume: string): string {

@@ -1,8 +1,8 @@
 /** The add-ons: Helm releases that are installed in order. gitea.ts builds on them. */
-import type { HelmAction, SeedName, SeedRelease } from "../../contract/gitops";
+import type { HelmAction, SeedName } from "../../contract/gitops";
+import type { SeedGate, SeedRelease } from "../../contract/resources/seed";
 import * as pulumi from "../sdk/pulumi";
 import { Seed } from "./resources";
-import type { SeedGate } from "./resources";
 import { isMap, isTrueAt, mapAt, merged, sortedJson, textAt } from "./tree/json";
 import type { JsonMap } from "./tree/json";
 import { rookValues } from "./releases/k0sValues";

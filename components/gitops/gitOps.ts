@@ -6,8 +6,8 @@ import { join } from "node:path";
 import type { SeedName } from "../../contract/gitops";
 import * as pulumi from "../sdk/pulumi";
 import { ClusterApi, GitSeed } from "./resources";
-import type { Writers, Writing } from "./resources";
-import type { K0sCluster } from "../clusterResources";
+import type { Writers } from "../../contract/resources/fields";
+import type { Writing } from "./resources";
 import { dependencyOn, ifRegistered } from "../sdk/registration";
 import type { SeedSpec } from "./addOns";
 import { Cilium, OpenEbs, RookCeph } from "./addOns";
@@ -48,7 +48,8 @@ export interface ClusterSecrets {
 
 export interface GitOpsArgs {
   cluster: { name: string; endpoint: string; nodeLocalLoadBalancing: boolean };
-  resource: K0sCluster;
+  /** The K0sCluster. */
+  resource: pulumi.Resource & Record<"caFingerprint" | "kubeconfig", pulumi.Output<string>>;
   /** The joined members and the rebooted hypervisors. Everything except Cilium waits for them. */
   after: pulumi.Input<pulumi.Resource>[];
   /** VM -> its name in the cluster, for those that have a node. */

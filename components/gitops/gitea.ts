@@ -2,7 +2,7 @@
  * Gitea: the Git server from which Flux reads. Pulumi always manages it. Its volume is on one node.
  * If the volume is lost, `GitSeed` pushes again.
  */
-import type { SeedRelease } from "../../contract/gitops";
+import type { SeedRelease } from "../../contract/resources/seed";
 import * as pulumi from "../sdk/pulumi";
 import { KubernetesObject, secretData } from "./kubernetes";
 import type { Writing } from "./resources";

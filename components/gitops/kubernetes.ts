@@ -4,8 +4,9 @@
  * (components/sdk/pulumi.ts). tests/unit/components/gitops compares the tokens with them.
  */
 import * as pulumi from "../sdk/pulumi";
-import { Managed } from "../resources";
-import type { Writers, Writing } from "./resources";
+import { Managed } from "../sdk/managed";
+import type { Writers } from "../../contract/resources/fields";
+import type { Writing } from "./resources";
 
 /**
  * The version of @pulumi/kubernetes in package.json. The engine installs the plugin with this

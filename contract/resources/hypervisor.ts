@@ -1,11 +1,11 @@
 /** The inputs and outputs of `Hypervisor`. */
 import { z } from "zod";
-import { forEachCheck } from "../names";
+import { CHECK_MODES, forEachCheck } from "../names";
 import { interfaceName, name, storePath } from "./fields";
 import { onHost } from "./placement";
 import { vmWants } from "./vm";
 
-const mode = z.enum(["require", "warn", "off"]).meta({ id: "CheckMode" });
+const mode = z.enum(CHECK_MODES).meta({ id: "CheckMode" });
 const checkModes = z.object(forEachCheck(() => mode.default("require"))).meta({ id: "CheckModes" });
 
 const verdict = z.enum(["ok", "failed", "off"]).meta({ id: "Verdict" });

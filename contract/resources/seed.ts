@@ -1,6 +1,7 @@
 /** The inputs and outputs of `Seed`. */
 import { z } from "zod";
 import { HELM_ACTIONS } from "../gitops";
+import type { SeedChart } from "../gitops";
 import { writers } from "./fields";
 import { SECRETS } from "./secrets";
 
@@ -45,6 +46,7 @@ const login = z
   })
   .meta({ id: "SeedLogin" });
 
+// `faults` has the faults of all refused seeds, so that the first error shows them all.
 const adopter = z
   .object({
     namespace: label.describe("Its namespace."),
@@ -126,6 +128,17 @@ export const inputs = z.object({
     .describe("Time limit of an installation with its gate. Default: 600."),
 });
 export type Inputs = z.infer<typeof inputs>;
+
+export type ChartLogin = z.infer<typeof login>;
+export type SeedGate = z.input<typeof gate>;
+
+/** A Helm release as Flux would install it. Without `adopter`, it stays with Pulumi. */
+export interface SeedRelease extends Pick<
+  Inputs,
+  "releaseName" | "namespace" | "storageNamespace" | "login" | "values" | "withoutHooks" | "adopter"
+> {
+  chart: SeedChart;
+}
 
 export const outputs = z.object({
   owner: owner.describe("The manager of the release: flux as soon as its HelmRelease exists."),

@@ -3,7 +3,8 @@
  * it is in the tree, Flux changes what Pulumi has created, and deletes the object when it leaves
  * the tree.
  */
-import type { SeedName, SeedRelease } from "../../../contract/gitops";
+import type { SeedName } from "../../../contract/gitops";
+import type { SeedRelease } from "../../../contract/resources/seed";
 import type { GitOpsModel } from "../../../site/gitops/model";
 import {
   AGE_SECRET,

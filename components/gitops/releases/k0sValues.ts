@@ -3,7 +3,8 @@
  * installs but does not work. Pure.
  */
 import { chartName, isOneVersion } from "../../../contract/gitops";
-import type { SeedChart, SeedRelease } from "../../../contract/gitops";
+import type { SeedChart } from "../../../contract/gitops";
+import type { SeedRelease } from "../../../contract/resources/seed";
 import { at, listAt, merged, textAt } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";
 import type { ValueFault } from "./fault";

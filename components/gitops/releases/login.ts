@@ -3,7 +3,7 @@
  * its `secretRef` names (`username` and `password`, or Docker's configuration for a registry), and
  * the CA from the Secret that its `certSecretRef` names.
  */
-import type { ChartLogin } from "../../../contract/gitops";
+import type { ChartLogin } from "../../../contract/resources/seed";
 import { at, isMap, isTrueAt, mapAt, textAt } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";
 import { dataOf, isSame, shown } from "../tree/objects";

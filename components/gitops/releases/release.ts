@@ -1,6 +1,7 @@
 /** HelmRelease v2 -> the release as Flux would install it, and all that is against it. */
 import { HELM_ACTIONS } from "../../../contract/gitops";
-import type { SeedChart, SeedRelease } from "../../../contract/gitops";
+import type { SeedChart } from "../../../contract/gitops";
+import type { SeedRelease } from "../../../contract/resources/seed";
 import { at, isTrueAt, listAt, merged, sortedJson, textAt } from "../tree/json";
 import type { JsonMap } from "../tree/json";
 import { FLUX_GROUPS, groupOf, isSecretAt } from "../tree/objects";

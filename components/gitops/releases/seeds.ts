@@ -1,6 +1,7 @@
 /** Reads the releases of all seeds, from the tree or from the site. */
 import { chartName } from "../../../contract/gitops";
-import type { SeedChart, SeedName, SeedRelease } from "../../../contract/gitops";
+import type { SeedChart, SeedName } from "../../../contract/gitops";
+import type { SeedRelease } from "../../../contract/resources/seed";
 import type { NamespacedName, ReleaseModel, SeedModel } from "../../../site/gitops/model";
 import { isMap, sortedJson } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";

@@ -15,7 +15,8 @@ import { Wait, within } from "../../base/wait";
 import { withLocalPort } from "../kube/localPort";
 import { CA_FILE, PRIVATE_REPOSITORY } from "./commands";
 import { helmFailure } from "./failures";
-import type { ChartLogin, SeedChart } from "../../../contract/gitops";
+import type { ChartLogin } from "../../../contract/resources/seed";
+import type { SeedChart } from "../../../contract/gitops";
 
 /**
  * Helm 3 applies a release on the client side. This never changes, even if Flux upgrades the

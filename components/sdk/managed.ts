@@ -1,0 +1,77 @@
+/** Makes the classes of resources, and their types, from the declarations in contract/resources. */
+import type { OutputsOf, ResourceType } from "../../contract/resources";
+import { SECRETS } from "../../contract/resources/secrets";
+import * as pulumi from "./pulumi";
+
+/**
+ * The arguments for these inputs. An input with a default is required, so that the program cannot
+ * forget it, unless `Optional` names it. An input that a release adds must be optional.
+ */
+export type ArgsOf<Inputs, Optional extends keyof Inputs = never> = {
+  [K in keyof Omit<Inputs, Optional>]: Argument<Inputs[K]>;
+} & { [K in keyof Pick<Inputs, Optional>]?: Argument<Inputs[K] | undefined> };
+
+type Argument<T> = pulumi.Input<WithInputs<T>>;
+
+/** The elements of a list or a map may be outputs too. */
+type WithInputs<T> = T extends (infer Element)[]
+  ? pulumi.Input<Element>[]
+  : string extends keyof T
+    ? Record<string, pulumi.Input<T[keyof T]>>
+    : T;
+
+/** Every key must be stated, also an optional one. Its value may still be undefined. */
+export type Complete<T> = { [K in keyof Required<T>]: T[K] };
+
+function isOutput(value: unknown): value is pulumi.Output<unknown> {
+  return pulumi.Output.isInstance(value);
+}
+
+/**
+ * Base class that handles rejected outputs. The engine already reports the failure of a resource.
+ * Otherwise, the SDK would report it again as an unhandled exception for each output that the
+ * program does not read.
+ */
+export class Managed extends pulumi.CustomResource {
+  constructor(type: string, name: string, args: object, opts?: pulumi.CustomResourceOptions) {
+    super(type, name, args, opts);
+    for (const output of Object.values(this).filter(isOutput)) {
+      pulumi.recover(output, () => undefined);
+    }
+  }
+}
+
+export interface ResourceClass<State> extends Pick<typeof Managed, "isInstance"> {
+  new <Args extends object>(
+    name: string,
+    args: Args,
+    opts?: pulumi.CustomResourceOptions,
+  ): Managed & { readonly [K in keyof State]: pulumi.Output<State[K]> };
+}
+
+type Secrets = Partial<Record<"secretInputs" | "secretOutputs", readonly string[]>>;
+const secrets: Partial<Record<ResourceType, Secrets>> = SECRETS;
+
+/**
+ * The base class of a resource. `outputs`: only those that the program reads, since each one costs
+ * time in each pass.
+ */
+export function resourceClass<T extends ResourceType, Name extends keyof OutputsOf<T> = never>(
+  type: T,
+  ...outputs: Name[]
+): ResourceClass<Pick<OutputsOf<T>, Name>>;
+export function resourceClass(type: ResourceType, ...outputs: string[]): ResourceClass<object> {
+  const { secretInputs = [], secretOutputs } = secrets[type] ?? {};
+  const marked = ([key, value]: [string, unknown]): [string, unknown] =>
+    secretInputs.includes(key) && value !== undefined ? [key, pulumi.secret(value)] : [key, value];
+  // The SDK makes an output for each property that it gets.
+  const unset = outputs.map((key): [string, unknown] => [key, undefined]);
+  const secret = secretOutputs && { additionalSecretOutputs: [...secretOutputs] };
+  return class extends Managed {
+    constructor(name: string, args: object, opts?: pulumi.CustomResourceOptions) {
+      const properties = Object.fromEntries([...unset, ...Object.entries(args).map(marked)]);
+      const options = secret ? pulumi.mergeOptions(opts, secret) : opts;
+      super(`microvm:index:${type}`, name, properties, options);
+    }
+  };
+}
