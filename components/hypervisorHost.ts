@@ -2,6 +2,7 @@
  * A hypervisor of the site: its NixOS system if the site manages it, then its preflight checks. Its
  * reboot comes last if members of the cluster run there.
  */
+import { wantsOf } from "./vmInputs";
 import type { Verdict } from "../contract/resources/hypervisor";
 import * as pulumi from "./sdk/pulumi";
 import type { HypervisorModel, SshEndpoint, SystemModel, VmModel } from "../site/model";
@@ -9,7 +10,6 @@ import type { HypervisorSystem } from "./evaluation/evaluate";
 import { aliasesOf } from "./sdk/options";
 import { dependencyOn, ifRegistered } from "./sdk/registration";
 import { Hypervisor, HypervisorReboot, NixosSystem } from "./resources";
-import type { VmWants } from "../contract/resources/vm";
 
 export interface HypervisorHostArgs {
   hypervisor: HypervisorModel;
@@ -158,15 +158,6 @@ export class HypervisorHost extends pulumi.ComponentResource {
  */
 function drainsMembers({ hypervisor, members }: HypervisorHostArgs): boolean {
   return members !== undefined && hypervisor.system?.rebootPolicy === "ifRequired";
-}
-
-/**
- * The resources that a VM uses on its host. On a shared host, other stacks compare them with their
- * own VMs.
- */
-export function wantsOf({ name, memoryMiB, ip, mac, vsockCid, volumes }: VmModel): VmWants {
-  const images = volumes.map(({ image, sizeMiB }) => ({ image, sizeMiB }));
-  return { name, memoryMiB, ip, mac, ...(vsockCid !== undefined && { vsockCid }), volumes: images };
 }
 
 function outputOf(

@@ -1,11 +1,11 @@
 /**
  * What the site and the evaluation say about a VM. `MicroVm` applies it, and `K0sNode` does so for
- * a member that has joined.
+ * a member that has joined. `Hypervisor` checks what the VM uses.
  */
+import type { MemberVm, VmWants } from "../contract/resources/vm";
 import type { Complete } from "./sdk/managed";
 import type { HypervisorModel, VmModel } from "../site/model";
 import type { Machine } from "./evaluation/evaluate";
-import type { MemberVm } from "../contract/resources/vm";
 
 export interface VmSource {
   vm: VmModel;
@@ -49,4 +49,13 @@ function hardwareParts(vm: VmModel): Record<string, string> {
     volumes: none(vm.volumes.map(({ name, image }) => `${name} (${image})`).join(", ")),
     shares: none(vm.shares.map(({ tag, source }) => `${tag} (${source})`).join(", ")),
   };
+}
+
+/**
+ * The resources that a VM uses on its host. On a shared host, other stacks compare them with their
+ * own VMs.
+ */
+export function wantsOf({ name, memoryMiB, ip, mac, vsockCid, volumes }: VmModel): VmWants {
+  const images = volumes.map(({ image, sizeMiB }) => ({ image, sizeMiB }));
+  return { name, memoryMiB, ip, mac, ...(vsockCid !== undefined && { vsockCid }), volumes: images };
 }

@@ -1,6 +1,6 @@
 /** Finds missing requirements on the hypervisors of a site, with the checks of the provider. */
 import { CHECK_NAMES } from "../../contract/names";
-import { wantsOf } from "../../components/hypervisorHost";
+import { wantsOf } from "../../components/vmInputs";
 import { ProviderError } from "../../provider/base/errors";
 import type { HostFacts } from "../../provider/clients/host/facts/hostFacts";
 import { HostPool } from "../../provider/lifecycle/pool";

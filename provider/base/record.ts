@@ -1,5 +1,6 @@
 /** Parses ownership records of a host. Pure. */
 import { z } from "zod";
+import { recordedAddresses } from "./addresses";
 import { ProviderError } from "./errors";
 
 /** A release raises it if older releases would misread its records. */
@@ -23,10 +24,7 @@ const recordSchema = z.object({
   onDelete: z.string().optional(),
   /** The last text of `wipe` in the site. Only volumes have it. */
   wipe: z.string().optional(),
-  /** The VM's addresses, which no other machine may use. Records of older versions lack them. */
-  address: z.string().optional(),
-  mac: z.string().optional(),
-  vsockCid: z.string().optional(),
+  ...recordedAddresses.shape,
   /** The k0s cluster that a VM has joined. */
   member: z.string().optional(),
   /** The path of a volume's image. */

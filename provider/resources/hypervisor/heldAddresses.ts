@@ -4,6 +4,8 @@
  * update can be delayed by `updatePolicy` or by the turn in a cluster. Both VMs would then have the
  * same address.
  */
+import type { Addresses } from "../../base/addresses";
+import { addressesOf, commonAddresses, wantedAddresses } from "../../base/addresses";
 import { stackPrefix } from "../../base/urn";
 import { remedyOf } from "../../../contract/changes/kinds";
 import { ProviderError } from "../../base/errors";
@@ -27,13 +29,11 @@ interface HostVms {
   renamedVms: Readonly<Record<string, string>>;
 }
 
-/** A running VM, and its addresses, which no other VM may have at the same time. */
+/** A running VM. */
 interface Holder {
   host: string;
   name: string;
-  ip: string;
-  mac: string;
-  vsockCid: string;
+  addresses: Addresses;
 }
 
 /** Throws if another VM of this stack still uses a new address of a VM. Only reads. */
@@ -63,7 +63,7 @@ function vmsWithNewAddresses({ wants }: HostVms, before: readonly VmWants[]): Vm
   return wants.filter((vm) => old.get(vm.name) !== keyOf(vm));
 }
 
-const keyOf = ({ ip, mac, vsockCid }: VmWants): string => `${ip} ${mac} ${vsockCid ?? ""}`;
+const keyOf = (vm: VmWants): string => JSON.stringify(wantedAddresses(vm));
 
 /**
  * The running VMs of this stack on a host. Uses the recorded addresses, which a guest gets at its
@@ -80,17 +80,10 @@ function holders(
     const record = parseRecord(text);
     if (name === undefined || record === undefined) return [];
     if (isStopped(vms.get(name)) || stackPrefix(record.urn) !== stackPrefix(urn)) return [];
-    const { address, mac, vsockCid } = record;
     const old = stated.find((vm) => vm.name === name);
-    return [
-      {
-        host,
-        name,
-        ip: vms.get(name)?.guestAddress ?? address ?? old?.ip ?? "",
-        mac: (mac ?? old?.mac ?? "").toLowerCase(),
-        vsockCid: vsockCid ?? String(old?.vsockCid ?? ""),
-      },
-    ];
+    const recorded = { ...(old && wantedAddresses(old)), ...addressesOf(record) };
+    const address = vms.get(name)?.guestAddress ?? recorded.address;
+    return [{ host, name, addresses: { ...recorded, address } }];
   });
 }
 
@@ -121,19 +114,9 @@ function linesOf(vm: VmWants, wanted: HostVms, all: readonly Holder[]): string[]
   const own = [vm.name, renamedVms[vm.name]];
   const others = all.filter((one) => one.host !== host || !own.includes(one.name));
   return others.flatMap((holder) => {
-    const held = heldOf(vm, holder, holder.host === host);
+    const held = commonAddresses(wantedAddresses(vm), holder.addresses, holder.host === host);
     return held.length === 0 ? [] : [describe(vm, wanted, holder, held)];
   });
-}
-
-/** A vsock CID is unique on a host. Addresses are unique in the network that all hosts share. */
-function heldOf(vm: VmWants, holder: Holder, isSameHost: boolean): string[] {
-  const cid = String(vm.vsockCid ?? "");
-  return [
-    ...(vm.ip !== "" && vm.ip === holder.ip ? [`the address ${vm.ip}`] : []),
-    ...(vm.mac !== "" && vm.mac.toLowerCase() === holder.mac ? [`the MAC ${vm.mac}`] : []),
-    ...(isSameHost && cid !== "" && cid === holder.vsockCid ? [`the vsock CID ${cid}`] : []),
-  ];
 }
 
 function describe(
@@ -143,7 +126,7 @@ function describe(
   held: string[],
 ): string {
   const old = holder.name;
-  const what = `${name}: VM ${old} runs on ${holder.host} with ${held.join(" and ")}.`;
+  const what = `${name}: VM ${old} runs on ${holder.host} with the ${held.join(" and the ")}.`;
   if (old === name) return `${what} ${remedyOf("move")}`;
   const first = `up without this change of ${name} first: it removes or changes ${old}.`;
   const hasLeft = holder.host === host && !wants.some((vm) => vm.name === old);

@@ -1,4 +1,5 @@
 /** The wants of stacks on a host, and the conflicts between them. Pure. */
+import { commonAddresses, wantedAddresses } from "../../base/addresses";
 import { parseUrn } from "../../base/urn";
 import type { VmWants } from "../../../contract/resources/vm";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
@@ -70,16 +71,11 @@ export function conflicts(
 }
 
 function shared(vm: VmWants, theirs: VmWants): string[] {
+  const addresses = commonAddresses(wantedAddresses(vm), wantedAddresses(theirs), true);
   const images = new Set(theirs.volumes.map(({ image }) => image));
   return [
     ...(vm.name === theirs.name ? [`its name`] : []),
-    ...(vm.ip !== "" && vm.ip === theirs.ip ? [`its address ${vm.ip}`] : []),
-    ...(vm.mac !== "" && vm.mac.toLowerCase() === theirs.mac.toLowerCase()
-      ? [`its MAC ${vm.mac}`]
-      : []),
-    ...(vm.vsockCid !== undefined && vm.vsockCid === theirs.vsockCid
-      ? [`its vsock CID ${vm.vsockCid}`]
-      : []),
+    ...addresses.map((address) => `its ${address}`),
     ...vm.volumes.filter(({ image }) => images.has(image)).map(({ image }) => `image ${image}`),
   ];
 }

@@ -3,6 +3,7 @@
  * restarts or live-switches it. `MicroVm` uses this module, and so does `K0sNode` for cluster
  * members.
  */
+import { addressesOf } from "../../base/addresses";
 import type { Effect } from "../../../contract/changes/effects";
 import { ProviderError } from "../../base/errors";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
@@ -125,13 +126,11 @@ function guestParameters(wanted: Inputs, observed: State | undefined): Record<st
 }
 
 function recordOf(wanted: Inputs, urn: string): string {
-  const { running, restart, address, mac, vsockCid, member = "" } = wanted;
+  const { running, restart, member = "" } = wanted;
   return openRecord(urn, {
     running,
     restart,
-    ...(address !== "" && { address }),
-    ...(mac !== "" && { mac }),
-    ...(vsockCid !== undefined && { vsockCid: String(vsockCid) }),
+    ...addressesOf(wanted),
     ...(member !== "" && { member }),
   });
 }
