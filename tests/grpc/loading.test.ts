@@ -45,6 +45,13 @@ test("the bundles of the program and the plugin contain our libraries", () => {
   expect(packagesIn("provider", "plugin.js").sort()).toEqual(plugin);
 });
 
+test("the program has only the types of the resources, not their schemas", () => {
+  // A bundle names each of its modules, and every schema imports this one.
+  const fields = "// contract/resources/fields.ts";
+  expect(readFileSync(compiled("provider", "plugin.js"), "utf8")).toContain(fields);
+  expect(readFileSync(compiled("components", "index.js"), "utf8")).not.toContain(fields);
+});
+
 /** The packages that a compiled file names. */
 function packagesIn(...path: string[]): string[] {
   const text = readFileSync(compiled(...path), "utf8");

@@ -1,5 +1,5 @@
 /** The package, the flake's tag and the template are released together, with one version. */
-import { readFileSync } from "node:fs";
+import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
 import { OLDEST_NODE, requireNode } from "../../components/project/nodeVersion";
@@ -46,6 +46,34 @@ test("the program requires the Node that the package asks for", () => {
   expect(read("lab", "prepare.sh")).toContain(`\nNODE_MAJOR=${OLDEST_NODE}\n`);
   expect(() => requireNode(`${OLDEST_NODE}.0.0`)).not.toThrow();
   expect(() => requireNode("20.20.2")).toThrow("Node 20.20.2 is too old; install Node");
+});
+
+test("the workflows and the types are those of that Node", () => {
+  expect(ours.devDependencies["@types/node"]).toMatch(new RegExp(`^\\^${OLDEST_NODE}\\.`));
+  const versions = [".github", "templates/site/.github", "templates/site/.gitea"]
+    .map((forge) => join(forge, "workflows"))
+    .flatMap((folder) => readdirSync(join(checkout, folder)).map((file) => read(folder, file)))
+    .flatMap((text) => [...text.matchAll(/node-version: (\S+)/g)].map(([, version]) => version));
+  expect([...new Set(versions)]).toEqual([String(OLDEST_NODE)]);
+});
+
+test.each([
+  ["templates/site/.pulumi.version", "@pulumi/pulumi", "VERSION\n"],
+  ["lab/engine.ts", "@pulumi/pulumi", '"VERSION"'],
+  ["lab/programs/go.mod", "@pulumi/pulumi", "github.com/pulumi/pulumi/pkg/v3 vVERSION\n"],
+  ["lab/plugins.ts", "@pulumi/kubernetes", '"VERSION"'],
+  ["lab/plugins/kubernetes/provider.ts", "@pulumi/kubernetes", '"VERSION"'],
+])("%s has the version of %s", (file, name, text) => {
+  expect(read(file)).toContain(text.replace("VERSION", ours.devDependencies[name] ?? "none"));
+});
+
+test("the manual names each class and function that the package exports", () => {
+  const names = [...read("components", "index.ts").matchAll(/^export \{([^}]*)\}/gm)].flatMap(
+    ([, list = ""]) => list.match(/\w+/g) ?? [],
+  );
+  const page = read("docs", "cli.md");
+  expect(names).toContain("Site");
+  expect(names.filter((name) => !new RegExp(`\`${name}[\`(]`).test(page))).toEqual([]);
 });
 
 test("the SDK is the user's, so that a program has one copy", () => {

@@ -35,7 +35,7 @@ export async function conflictFaults(
   secrets: MadeSecrets,
   seeds: readonly ReadSeed[],
 ): Promise<string[]> {
-  const made = [...(gitOps.flux === undefined ? [] : forFlux(secrets)), ...forGitea(seeds)];
+  const made = objectsOfPulumi(gitOps.flux !== undefined, secrets, seeds);
   // Objects without a Kustomization belong to Pulumi.
   const applied = tree.objects.filter(({ origin }) => origin.kustomization !== "");
   const objects = applied.filter((one) => made.some((own) => isSame(own, one))).map(objectFault);
@@ -48,6 +48,13 @@ export async function conflictFaults(
     ...toCompare.map((one) => releaseFaults(one, stated)),
   ]);
   return [...objects, ...read.flat()].map((fault) => formatFault(locate, fault));
+}
+
+type Seeds = readonly { name: SeedName; releases: { release: SeedRelease }[] }[];
+
+/** The objects that the program creates in the cluster. */
+export function objectsOfPulumi(hasFlux: boolean, secrets: MadeSecrets, seeds: Seeds): ObjectKey[] {
+  return [...(hasFlux ? forFlux(secrets) : []), ...forGitea(seeds)];
 }
 
 function forFlux({ ageKey, clusterSecrets }: MadeSecrets): ObjectKey[] {
@@ -64,7 +71,7 @@ function forFlux({ ageKey, clusterSecrets }: MadeSecrets): ObjectKey[] {
   ];
 }
 
-function forGitea(seeds: readonly ReadSeed[]): ObjectKey[] {
+function forGitea(seeds: Seeds): ObjectKey[] {
   const gitea = seeds.find(({ name }) => name === "gitea");
   return (gitea?.releases ?? []).flatMap(({ release: { namespace } }) => [
     { kind: "Namespace", namespace: "", name: namespace },

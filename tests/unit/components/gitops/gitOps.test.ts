@@ -8,6 +8,9 @@ import { Namespace } from "@pulumi/kubernetes/core/v1/namespace";
 import { ConfigMap } from "@pulumi/kubernetes/core/v1/configMap";
 import * as pulumi from "@pulumi/pulumi";
 import type { RegisterResourceRequest } from "@pulumi/pulumi/proto/resource_pb";
+import { CHECKOUT_INPUTS } from "../../../../contract/checkouts";
+import { objectsOfPulumi } from "../../../../components/gitops/releases/conflicts";
+import { keyOf, shown } from "../../../../components/gitops/tree/objects";
 import { PLUGIN_VERSION, tokenOf } from "../../../../components/gitops/kubernetes";
 import { at, isMap, merged } from "../../../../components/gitops/tree/json";
 import type { SiteGitOps } from "../../../../components/gitops/gitOps";
@@ -30,6 +33,7 @@ vms:
 `;
 const SITE = parseSite(SITE_TEXT, "/site.yaml");
 const MANIFESTS = "# Flux\n";
+const COMMIT = "a".repeat(40);
 const CANARY = "hunter2-gitops";
 
 let directory: string;
@@ -89,7 +93,7 @@ const gitOps = (): SiteGitOps => ({
     path: "gitops/clusters/prod",
     branch: "main",
     repository: "platform/cluster",
-    commit: "a".repeat(40),
+    commit: COMMIT,
     content: "b".repeat(40),
     faults: [],
     notApplied: ["/api/v1/namespaces/flux-system"],
@@ -192,6 +196,25 @@ test("every object is kept when it is forgotten, and waits for the API", async (
       .join() ?? "";
   expect(dependencies("Namespace gitea")).toContain("ClusterApi");
   expect(dependencies("FluxControllers flux")).toContain("ClusterApi");
+});
+
+test("the reader of the tree knows each object that the program creates", async () => {
+  const { requests } = await complete();
+  const { secrets, seeds } = gitOps();
+  const objects = requests.filter((one) => one.getType().startsWith("kubernetes:")).map(inputsOf);
+  const keys = objects.filter(isMap).map(keyOf);
+  expect(objectsOfPulumi(true, secrets, seeds).map(shown).sort()).toEqual(keys.map(shown).sort());
+});
+
+test("the hash of a plan omits each input with the path or the commit of a checkout", async () => {
+  const { requests } = await complete();
+  const found = requests.flatMap((one) =>
+    Object.entries(inputsOf(one))
+      .filter(([, value]) => [directory, COMMIT].some((it) => JSON.stringify(value).includes(it)))
+      .map(([key]) => [one.getType(), key] as const),
+  );
+  expect(found).not.toEqual([]);
+  expect(found.filter(([type, key]) => CHECKOUT_INPUTS[type]?.includes(key) !== true)).toEqual([]);
 });
 
 test("Flux gets its source, its path, and what was pushed", async () => {
