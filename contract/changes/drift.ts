@@ -1,8 +1,7 @@
 /**
  * What counts as drift: facts of a host that differ from the site or from the records of an earlier
- * run. A preview shows each of them under the name of the property. tests/unit/contract/changeKinds.test.ts
- * compares the tables with `drift` and `mirrored` of the resources. docs/changes.md shows them.
- * Pure.
+ * run. A preview shows each of them under the name of the property. A test compares the tables with
+ * `drift` and `mirrored` of the resources. docs/changes.md shows them. Pure.
  */
 
 /** What `up` does about a fact. */

@@ -34,7 +34,7 @@ export function strongest(effects: readonly Effect[]): Effect {
   );
 }
 
-/** A kind of change. changeKinds.ts lists them. */
+/** A kind of change. kinds.ts lists them. */
 export interface Kind {
   /** What changes. In previews, this is the reason. */
   what: string;

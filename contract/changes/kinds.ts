@@ -124,7 +124,7 @@ export const KINDS = {
     what: "the name of a hypervisor",
     vms: always("recorded"),
     host: "Ownership records change.",
-    note: "[operations.md](operations.md#rename)",
+    note: "See [operations.md](operations.md#rename).",
   },
   hostSystem: {
     what: "whether the system of a hypervisor is managed",

@@ -1,7 +1,7 @@
 /**
  * Each key of the site file, as a path, and the kind of change that an edit of it is. A path that
- * ends with `.*` is an entry of a map that is added or removed. tests/unit/contract/changeKinds.test.ts
- * compares the table with the schema. Pure.
+ * ends with `.*` is an entry of a map that is added or removed. A test compares the table with the
+ * schema. Pure.
  */
 import type { SeedName } from "../gitops";
 import { CHECK_NAMES } from "../names";

@@ -1,4 +1,4 @@
-/** The kinds of changes to VMs and their volumes, as part of the table in changeKinds.ts. Pure. */
+/** The kinds of changes to VMs and their volumes, as part of the table in kinds.ts. Pure. */
 import { always, onRunning } from "./effects";
 import type { Kind } from "./effects";
 
@@ -18,7 +18,7 @@ export const VM_KINDS = {
     what: "it gets another name",
     vms: onRunning("restart", "recorded"),
     host: "The directory of the VM, its records and its volumes move to the new name.",
-    note: "[operations.md](operations.md#rename)",
+    note: "See [operations.md](operations.md#rename).",
   },
   restart: {
     what: "`restart` was changed",

@@ -46,41 +46,34 @@ function cell(kind: Kind, state: VmState): string {
   return mayDiffer ? `${word}, else ${WORDS[otherwise]}` : word;
 }
 
-function keyRow([key, name]: [string, KindName], cut: string): string[] {
-  const kind = kindOf(name);
-  const shown = `\`${key.slice(cut.length)}\``;
-  return [shown, ...states().map((state) => cell(kind, state)), `[${name}](#${anchor(name)})`];
+/** Whether the nearest listed key that contains this one has the same kind. */
+function isImplied(key: string): boolean {
+  const parts = key.split(".");
+  const around = parts.map((_, length) => SITE_KEYS[parts.slice(0, length).join(".")]);
+  return around.findLast((kind) => kind !== undefined) === SITE_KEYS[key];
 }
 
-const anchor = (name: string): string => name.toLowerCase();
-
-function keyTable(isOurs: (key: string) => boolean, cut = ""): string {
-  const rows = Object.entries(SITE_KEYS).filter(([key]) => isOurs(key));
-  const heads = ["key", ...states().map((state) => HEADS[state]), "kind"];
-  return table(
-    heads,
-    rows.map((row) => keyRow(row, cut)),
-  );
+/** One row for each kind. */
+function keyTable(isOurs: (key: string) => boolean): string {
+  const keys = Object.entries(SITE_KEYS).filter(([key]) => isOurs(key) && !isImplied(key));
+  const rows = [...new Set(keys.map(([, name]) => name))].map((name) => [
+    keys.flatMap(([key, kind]) => (kind === name ? [`\`${key}\``] : [])).join(", "),
+    ...states().map((state) => cell(kindOf(name), state)),
+    `[${name}](#the-kinds-of-changes)`,
+  ]);
+  return table(["keys", ...states().map((state) => HEADS[state]), "kind"], rows);
 }
 
-function kindSections(): string {
-  return keysOf(KINDS)
-    .map((name) => {
-      const { what, host, remedy, note, byPolicy } = kindOf(name);
-      const keys = Object.entries(SITE_KEYS).filter(([, kind]) => kind === name);
-      const lines = [
-        `### ${name}`,
-        "",
-        `${capital(what)}.`,
-        ...(keys.length === 0 ? ["This is drift. There is no such key in the site file."] : []),
-        ...(host === undefined ? [] : ["", `On the hypervisor: ${host}`]),
-        ...(remedy === undefined ? [] : ["", `If it is refused: ${remedy}`]),
-        ...(note === undefined ? [] : ["", note]),
-        ...(byPolicy === true ? ["", "`updatePolicy` changes the effect."] : []),
-      ];
-      return lines.join("\n");
-    })
-    .join("\n\n");
+function kindRow(name: KindName): string[] {
+  const { what, host = "–", remedy = "–", note, byPolicy } = kindOf(name);
+  const isDrift = !Object.values(SITE_KEYS).includes(name);
+  const sentences = [
+    `${capital(what)}.`,
+    isDrift && "This is drift. There is no such key in the site file.",
+    note,
+    byPolicy && "`updatePolicy` changes the effect.",
+  ];
+  return [name, sentences.filter(Boolean).join(" "), host, remedy];
 }
 
 function capital(text: string): string {
@@ -109,7 +102,8 @@ const INTRO = `<!-- \`npm run schema\` generates this page from contract/. -->
 
 This page lists the effect of a change of each key in the site file, depending on the state of the
 VM. The preview shows the same effect and its reason. If several keys change, the strongest effect
-applies. The first table lists the effects from the weakest to the strongest.`;
+applies. A key without a row has the effect of the key that contains it. The first table lists the
+effects from the weakest to the strongest.`;
 
 /** Text of docs/changes.md. */
 export function changesPage(): string {
@@ -153,7 +147,10 @@ export function changesPage(): string {
     "`updatePolicy` of the VM:",
     table(["policy", "effect"], policies),
     "## The kinds of changes",
-    kindSections(),
+    table(
+      ["kind", "what changes", "on the hypervisor", "if it is refused"],
+      keysOf(KINDS).map(kindRow),
+    ),
     "## Drift\n\nEach preview compares these facts with the site, and shows a difference under " +
       "the name of the property.",
     driftTable(),

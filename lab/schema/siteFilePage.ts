@@ -21,16 +21,38 @@ function typeOf({ type = [], enum: values, properties }: Schema): string {
   return type === "array" ? "list" : [type].flat().join(" or ");
 }
 
-/** The row of a key, and the rows of the keys below it. */
-function rowsOf(path: string, schema: Schema, isRequired: boolean): string[][] {
+/** A key with its schema -> the path of the first map that has it. */
+type Described = Map<string, string>;
+
+/** The row of a key, and the rows of the keys below it. Keys that are repeated share one row. */
+function rowsOf(
+  path: string,
+  schema: Schema,
+  isRequired: boolean,
+  described: Described,
+): string[][] {
   const value = valueOf(schema);
   const description = schema.description ?? value.description ?? "";
-  const text = isRequired ? `${description} Required.` : description;
-  const own = [`\`${path}\``, typeOf(value), text];
-  const below = keysBelow(value).flatMap(([key, schemaBelow]) =>
-    rowsOf(`${path}.${key}`, schemaBelow, value.required?.includes(key) ?? false),
-  );
-  return [own, ...below];
+  const own = [`\`${path}\``, typeOf(value), isRequired ? `${description} Required.` : description];
+  const keys = keysBelow(value).map(([key, below]) => {
+    const isDemanded = value.required?.includes(key) ?? false;
+    const id = JSON.stringify([key, below, isDemanded]);
+    return { key, below, isDemanded, id, first: described.get(id) };
+  });
+  // A reference to a single key would not make the table shorter.
+  const firsts = keys.flatMap(({ first }) => first ?? []);
+  const model = firsts.find((first, index) => firsts.lastIndexOf(first) > index);
+  const repeated = keys.filter(({ first }) => model !== undefined && first === model);
+  const names = repeated.map(({ key }) => `\`${key}\``).join(", ");
+  const rest = keys.filter((one) => !repeated.includes(one));
+  for (const { id, first = path } of rest) described.set(id, first);
+  return [
+    own,
+    ...(model === undefined ? [] : [[`\`${path}\`: ${names}`, "–", `As in \`${model}\`.`]]),
+    ...rest.flatMap(({ key, below, isDemanded }) =>
+      rowsOf(`${path}.${key}`, below, isDemanded, described),
+    ),
+  ];
 }
 
 const INTRO = `<!-- \`npm run schema\` generates this page from the schema in site/. -->
@@ -44,8 +66,13 @@ name of a VM. Sizes are written as \`512MiB\`, \`20GiB\` or \`1TiB\`. Durations 
 /** Text of docs/site-file.md. */
 export function siteFilePage(): string {
   const site = schemaOfSite();
-  const sections = keysBelow(site).map(([key, schema]) => {
-    const rows = rowsOf(key, schema, site.required?.includes(key) ?? false);
+  const described: Described = new Map();
+  // Profiles come last, so that their keys are described with the VMs.
+  const keys = keysBelow(site).sort(
+    ([a], [b]) => Number(a === "profiles") - Number(b === "profiles"),
+  );
+  const sections = keys.map(([key, schema]) => {
+    const rows = rowsOf(key, schema, site.required?.includes(key) ?? false, described);
     return `## ${key}\n\n${table(["key", "type", "description and default"], rows)}`;
   });
   return page([INTRO, ...sections]);
