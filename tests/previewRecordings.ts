@@ -1,14 +1,16 @@
 /**
  * Recordings of real previews in tests/fixtures/previews: tests/lab/21-report.test.ts and
- * 32-cluster-nodes.test.ts make them.
+ * 32-cluster-nodes.test.ts make them, and check that they are current.
  */
 import { mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { buildPreview } from "../cli/preview/build";
 import type { Recording } from "../cli/preview/build";
+import { comment } from "../cli/report/comment";
 
 export const RECORDINGS = join(__dirname, "fixtures", "previews");
 
-export function writeRecording(name: string, { events, notices, exitCode }: Recording): void {
+function writeRecording(name: string, { events, notices, exitCode }: Recording): void {
   const directory = join(RECORDINGS, name);
   mkdirSync(directory, { recursive: true });
   writeFileSync(join(directory, "events.jsonl"), events);
@@ -27,4 +29,48 @@ export function readRecording(name: string): Recording {
     stderr: "",
     exitCode: Number(read("exit-code")),
   };
+}
+
+export function commentOf(recording: Recording): string {
+  const { model, hash } = buildPreview(recording, "key");
+  return comment(model, {
+    stack: "",
+    commit: "5f1c2b0a9d8e7f6a5b4c3d2e1f0a9b8c7d6e5f4a",
+    jobUrl: "https://git.example/me/site/actions/runs/7",
+    command: "pulumi-microvm preview --stack lab",
+    hash: hash?.hash ?? "",
+    ignoresSecrets: false,
+  });
+}
+
+/** Fails if the recording has text that this preview lacks. RECORD_PREVIEWS=1 records it again. */
+export function checkRecording(name: string, preview: Recording): void {
+  if (process.env["RECORD_PREVIEWS"] === "1") writeRecording(name, preview);
+  const outdated = outdatedLines(readRecording(name), preview);
+  if (outdated.length === 0) return;
+  throw new Error(
+    `the recording ${name} is outdated; record it again with RECORD_PREVIEWS=1. It has:\n` +
+      `${outdated.join("\n")}\n\nThe preview has:\n${commentOf(preview)}`,
+  );
+}
+
+/** Lines that depend on the processor, on store paths, or on the size of the lab's cluster. */
+const VARYING = /^(commit |Resources: |### Warnings)|`kvm: /;
+
+/** The lines in the recording's comment that the comment of the preview does not have. */
+export function outdatedLines(recording: Recording, preview: Recording): string[] {
+  // A failed preview ends at any point, so its table of machines varies.
+  const end = recording.exitCode === 0 ? "### Details" : "### Machines";
+  const [head = ""] = commentOf(recording).split(end);
+  const current = new Set(commentOf(preview).split("\n").map(wordsOf));
+  return head.split("\n").filter((line) => !VARYING.test(line) && !current.has(wordsOf(line)));
+}
+
+/** Sorted, because the engine reports resources in any order. Without positions in the site. */
+function wordsOf(line: string): string {
+  return line
+    .replace(/\.yaml:\d+:\d+/, "")
+    .split(/[ ,]+/)
+    .sort()
+    .join(" ");
 }

@@ -13,7 +13,7 @@ import { z } from "zod";
 import { MAIN, STACK, lab, ok, on, program, pulumi, state, unreachableRoute, up } from "./lab";
 import type { Ended } from "./lab";
 import { FlakeCopy, SiteCopy } from "./site";
-import { writeRecording } from "../previewRecordings";
+import { checkRecording } from "../previewRecordings";
 import { recorded } from "./previewRecording";
 
 const site = new SiteCopy();
@@ -29,7 +29,7 @@ afterAll(async () => {
 
 async function preview(name: string): Promise<Preview> {
   const recording = await recorded();
-  if (process.env["RECORD_PREVIEWS"] === "1") writeRecording(name, recording);
+  checkRecording(name, recording);
   return buildPreview(recording, "key");
 }
 

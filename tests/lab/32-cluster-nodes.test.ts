@@ -4,7 +4,7 @@
  * maxUnavailable, drained where they go down, also when their hypervisor reboots. The cluster stays
  * the same one all the time.
  */
-import { writeRecording } from "../previewRecordings";
+import { checkRecording } from "../previewRecordings";
 import { soakDescribe } from "../selection";
 import { PROVIDER_USER, audited } from "./audit";
 import { CONTROLLER_ADDRESS, downtimes, expectNoTokens, mostDown, useCluster } from "./cluster";
@@ -15,6 +15,7 @@ import {
   CONTROLLERS,
   MEMBERS,
   WORKERS,
+  begin,
   each,
   expectCluster,
   expectWhole,
@@ -66,12 +67,13 @@ test("memory: controllers one at a time, workers two at once; a second up is emp
   await expectNoChanges();
 });
 
-const recording = process.env["RECORD_PREVIEWS"] === "1" ? test : test.skip;
-
-recording("a preview of members that leave and change, for tests/unit/cli", async () => {
+test("a preview of members that leave and change is as recorded", async () => {
+  await begin();
+  // After a rolling change, the comment shows the members as drift until the next up.
+  await up();
   const api = { endpoint: CONTROLLER_ADDRESS(1), sans: ["k8s.example.org"] };
   await siteOf({ "cluster.api": api }, ["c3", "w2"]);
-  writeRecording("cluster", await recorded());
+  checkRecording("cluster", await recorded());
   await siteOf();
 });
 

@@ -88,6 +88,6 @@ function withoutPaths(text: string): string {
   return text
     .replaceAll(checkout, "/project")
     .replaceAll(tmpdir(), "/tmp")
-    .replace(/\/pulumi-microvm-test-[A-Za-z0-9]+/g, "/site")
+    .replace(/\/pulumi-microvm-test-[\w-]+/g, "/site")
     .replaceAll(homedir(), "/home/me");
 }
