@@ -204,7 +204,7 @@ export async function refuseOwner(
 
 /**
  * Refuses to take over data whose etcd has members outside of the site, because they would keep
- * their votes. For a cluster that this stack has created, clusterHealth.ts only warns about them.
+ * their votes. For a cluster that this stack has created, health.ts only warns about them.
  */
 export function refuseUnknownMembers(wanted: Inputs, view: ClusterView): void {
   const unknown = unknownEtcdMembers(wanted, view);

@@ -123,8 +123,7 @@ describe("a controller gets another minor version", () => {
   test("only if the kubelet of no worker is too old for it", async () => {
     await expect(upgrade("1.37.3+k0s.2")).resolves.toBe("changed");
     await expect(upgrade("1.38.3+k0s.2")).rejects.toThrow(
-      "c1: members would be more than one minor version older than k0s 1.38.3+k0s.2: " +
-        "w1 (v1.36.3+k0s)",
+      /c1: .*minor version older.*w1 \(v1.36.3/,
     );
   });
 

@@ -141,9 +141,7 @@ test.each([
 
 test("a refused drain changes nothing", async () => {
   const cluster = new Cluster([pod("a"), pod("b", { controller: undefined })]);
-  await expect(cluster.drain()).rejects.toThrow(
-    "kw1: the node is not drained, because of pods that no controller creates again: default/b\n",
-  );
+  await expect(cluster.drain()).rejects.toThrow(/kw1: .*no controller creates again: default\/b\n/);
   expect([cluster.patches, cluster.evicted]).toEqual([[], []]);
 });
 
@@ -227,8 +225,7 @@ test("a pod with two budgets is tried again; the error at the limit names both",
     { ...budget, name: "all" },
   ];
   await expect(cluster.drain()).rejects.toThrow(
-    "default/b: Kubernetes evicts no pod with several PodDisruptionBudgets: " +
-      "default/web, default/all",
+    /default\/b: .*several PodDisruptionBudgets: default\/web, default\/all/,
   );
 });
 

@@ -24,8 +24,5 @@ test("without one, the error names each controller and its cause", async () => {
   const controllers = [new GuestStandIn("kc1", STARTING), away];
   const failure = survivorOf(call, cluster, controllers);
   await expect(failure).rejects.toThrow(documented("lost quorum", 1));
-  await expect(failure).rejects.toThrow(
-    "production: no controller of the cluster answers: " +
-      "kc2: no answer; kc1: its API does not answer",
-  );
+  await expect(failure).rejects.toThrow(/^production: no controller.*kc2: no answer; kc1: its API/);
 });

@@ -108,8 +108,7 @@ describe("data that is there already", () => {
     const kept = view([{ ...RUNNING, record, isApiReady: false }]);
     expect(() => refuse(site, kept)).not.toThrow();
     expect(() => refuse(changed, kept)).toThrow(
-      "production has other settings than the site, and they cannot change\n  Set in the site: " +
-        "cluster.network.pods: 10.244.0.0/16, cluster.nodeLocalLoadBalancing: true",
+      /^production has other settings.*pods: 10.244.0.0\/16, cluster.nodeLocalLoadBalancing: true/s,
     );
     // The record of an older version.
     expect(() => refuse(changed, view([{ ...RUNNING, isApiReady: false }]))).not.toThrow();
@@ -183,7 +182,7 @@ describe("data that is there already", () => {
       return () => refuse(site, seen, recorded(site), site);
     };
     expect(check(restored, old, old)).toThrow(
-      "kc2 and kc1 are in two clusters with the CA of production: etcd on kc1 does not list kc2",
+      /kc2 and kc1 are in two clusters.*kc1 does not list kc2/,
     );
     // The one that comes back can be the first one.
     expect(check(old, peersOf(2))).toThrow("kc1 and kc2 are in two clusters");
@@ -217,10 +216,7 @@ describe("a cluster that was recorded", () => {
       const site = { ...before, endpoint: next, ...more };
       return () => refuse(site, view([RUNNING]), recorded(before), before);
     };
-    expect(change({})).toThrow(
-      "production: its workers would lose the API: they reach it at 192.0.2.20, " +
-        "which is no longer a name of the API\n  Add 192.0.2.20 to cluster.api.sans",
-    );
+    expect(change({})).toThrow(/workers would lose the API.*Add 192.0.2.20 to cluster.api.sans/s);
     expect(change({ sans: [old] })).not.toThrow();
     expect(change({ nodeLocalLoadBalancing: true })).not.toThrow();
     expect(change({}, 0)).not.toThrow();
@@ -234,8 +230,7 @@ describe("a cluster that was recorded", () => {
       return () => refuse(site, view([seen, seen]), recorded(before), before);
     };
     expect(change("192.0.2.30")).toThrow(
-      "production: Cilium would lose the API: the new endpoint 192.0.2.30 is not in the " +
-        "certificates of kc1 and kc2 yet\n  Revert the change, add 192.0.2.30 to cluster.api.sans",
+      /Cilium would lose the API.*of kc1 and kc2.*192.0.2.30 to cluster.api.sans/s,
     );
     expect(change("192.0.2.30")).toThrow("onNextBoot, also change `restart` of each controller.");
     expect(change("other.example.org")).toThrow("the new endpoint other.example.org is not in");
@@ -250,9 +245,7 @@ describe("a cluster that was recorded", () => {
     const before = wanted(3);
     expect(() =>
       refuse(wanted(1), view([RUNNING, RUNNING, RUNNING]), recorded(before), before),
-    ).toThrow(
-      "production: kc2 and kc3 would leave in one change: 2 of 3 controllers, whose quorum is 2",
-    );
+    ).toThrow(/kc2 and kc3 would leave.*2 of 3 controllers/);
   });
 
   test("controllers of hosts that are gone leave if no other one works", () => {

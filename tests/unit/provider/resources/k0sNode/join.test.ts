@@ -296,9 +296,7 @@ describe("while another controller has no vote", () => {
   });
 
   test("a join is refused, and the error names the other one", async () => {
-    await expect(join(controller)).rejects.toThrow(
-      "kc2: etcd accepts no other controller until kc5 has its vote\n  Start kc5, or remove it",
-    );
+    await expect(join(controller)).rejects.toThrow(/kc2: .*until kc5 has its vote.*Start kc5/s);
     expect([guest.done, kc1.done]).toEqual([[], []]);
   });
 

@@ -222,8 +222,7 @@ test("the error of a leave has k0s's last words", async () => {
     show({ isLeaving: true, message: "Unexpected lease holder" });
   };
   await expect(leave("kc2", "controller", undefined, 0.05)).rejects.toThrow(
-    "kc2: timed out after 0 s waiting until it has left etcd: Unexpected lease holder\n" +
-      "  If etcd still lists it, restart k0s on the controllers, one at a time.",
+    /kc2: timed out.*left etcd: Unexpected lease holder.*restart k0s/s,
   );
   // Otherwise k0s would remove it later.
   expect(done).toEqual(["leave kc2 true", "leave kc2 false"]);

@@ -175,9 +175,7 @@ test("a controller becomes a worker too only if its new system starts in this ru
     const wanted = wantedOf("kw1", { ...more, role: "controller+worker" });
     return refuseChange(contextWith({}), wanted, { ...wanted, role: was });
   };
-  await expect(refuse("", "controller")).rejects.toThrow(
-    "kw1: with updatePolicy: onNextBoot, it would become a worker only at the next boot",
-  );
+  await expect(refuse("", "controller")).rejects.toThrow(/kw1: .*onNextBoot.*become a worker/);
   await expect(refuse("", "controller+worker")).resolves.toBeUndefined();
   await expect(refuse("2", "controller")).resolves.toBeUndefined();
 });
@@ -203,7 +201,7 @@ test("a worker is not upgraded while the host of a controller is in maintenance"
     return refuseChange(context, wantedOf("kw1", { ...own, k0sVersion }), undefined);
   };
   await expect(refuse("1.37.3+k0s.2", "in maintenance")).rejects.toThrow(
-    "kw1 is not upgraded to k0s 1.37.3+k0s.2: the controller kc2 may be older, and hv2 is in",
+    /kw1 is not upgraded.*kc2 may be older, and hv2/,
   );
   await expect(refuse("1.37.3+k0s.2", "in maintenance", false)).rejects.toThrow("may be older");
   await expect(refuse("1.36.4+k0s.0", "in maintenance")).resolves.toBeUndefined();

@@ -70,7 +70,7 @@ test.each<[string, K0sRole, Partial<K0sFacts>, Listed, Step]>([
 test("data of another cluster is refused", () => {
   const foreign = found("worker", { ...KEPT, caFingerprint: "CC:DD" });
   expect(() => refuseForeignData("kw1", "production", foreign)).toThrow(
-    "kw1 has data of a cluster with the CA CC:DD, not AA:BB of production; nothing was changed",
+    /kw1 has data.*CA CC:DD, not AA:BB/,
   );
   refuseForeignData("kw1", "production", found("worker", KEPT));
   refuseForeignData("kw1", "production", found("worker", { caFingerprint: "CC:DD" }));

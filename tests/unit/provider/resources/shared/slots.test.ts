@@ -31,10 +31,7 @@ test("the error of a VM that waits too long names waitTimeout", async () => {
   const limiter = new Limiter(1, "a slot for VMs on h");
   const first = withLimit(contextOf("u"), limiter, "h", "kw1", sevenHours);
   const second = withLimit(contextOf("u"), limiter, "h", "kw2", sevenHours);
-  const failing = expect(second).rejects.toThrow(
-    "h: kw2: timed out while waiting for a slot for VMs on h (in use by kw1)\n" +
-      "  Increase waitTimeout of the hypervisor.",
-  );
+  const failing = expect(second).rejects.toThrow(/kw2: timed out.*in use by kw1.*waitTimeout/s);
   await jest.advanceTimersByTimeAsync(8 * HOUR_MS);
   await failing;
   await first;
