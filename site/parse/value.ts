@@ -82,7 +82,7 @@ type Flat<T> = { [K in keyof T]: T[K] } & {};
 export function modelOf<Draft>(draft: Draft): Model<Draft>;
 export function modelOf(draft: unknown): unknown {
   if (typeof draft !== "object" || draft === null) return draft;
-  if (Array.isArray(draft)) return draft.map(modelOf);
+  if (Array.isArray(draft)) return draft.map((item: unknown) => modelOf(item));
   if (isValue(draft)) {
     if (draft.value !== undefined || !draft.isAlways) return draft.value;
     throw new Error(`${draft.path.join(".")} has no value, and no rule noticed`);
