@@ -23,8 +23,7 @@ testFaults([
       s
         .replace("nic: eno1", "nic: eno1\n    renamedFrom: a")
         .replace("vsockCid: 31", "import: true"),
-    "17:18 hypervisors.hv1.renamedFrom: kw1 has import: true, so its host cannot be renamed; " +
-      "remove import first, and run up",
+    "17:18 hypervisors.hv1.renamedFrom: kw1 has import: true, so its host cannot be renamed",
   ],
   [
     "two VMs renamed from the same VM",

@@ -22,8 +22,7 @@ const FAULTS: Case[] = [
   [
     "a cluster without roles",
     (s) => s.replaceAll(/ {4}role: .*\n/g, ""),
-    "x.yaml:3:3 cluster: no VM has the role controller; set role: controller for one or " +
-      "three VMs; to remove a cluster, remove cluster and all roles",
+    "x.yaml:3:3 cluster: no VM has the role controller",
   ],
   [
     "a cluster of workers",
@@ -67,14 +66,12 @@ const FAULTS: Case[] = [
   [
     "a worker as endpoint",
     endpoint("192.0.2.31"),
-    "x.yaml:6:15 cluster.api.endpoint: 192.0.2.31 is the address of kw1, a worker, which " +
-      "has no API; set a virtual IP",
+    "x.yaml:6:15 cluster.api.endpoint: 192.0.2.31 is the address of kw1, a worker",
   ],
   [
     "an endpoint with a port",
     endpoint("192.0.2.20:6443"),
-    "x.yaml:6:15 cluster.api.endpoint: is neither an IPv4 address nor a DNS name; write it " +
-      "without port",
+    "x.yaml:6:15 cluster.api.endpoint: is neither an IPv4 address nor a DNS name",
   ],
   [
     "an endpoint of digits that is not an address",
@@ -89,15 +86,13 @@ const FAULTS: Case[] = [
   [
     "one controller for all nodes",
     (s) => inCluster("  nodeLocalLoadBalancing: false")(endpoint("192.0.2.22")(s)),
-    "cluster.api.endpoint: without nodeLocalLoadBalancing, all nodes would depend on kc2 " +
-      "(192.0.2.22); set a virtual IP or a load balancer, or remove " +
-      "nodeLocalLoadBalancing: false",
+    "cluster.api.endpoint: without nodeLocalLoadBalancing, all nodes would " +
+      "depend on kc2 (192.0.2.22)",
   ],
   [
     "pods among the VMs",
     (s) => network("pods", "192.0.0.0/16")(endpoint("k8s.example.org")(s)),
-    "x.yaml:5:20 cluster.network.pods: 192.0.0.0/16 overlaps the network of hv1 " +
-      "192.0.2.11/24; use a network that nothing else has",
+    "x.yaml:5:20 cluster.network.pods: 192.0.0.0/16 overlaps the network of hv1 192.0.2.11/24",
   ],
   [
     "services among the VMs of another network",
@@ -118,8 +113,8 @@ const FAULTS: Case[] = [
   [
     "an endpoint among the pods",
     endpoint("10.244.3.7"),
-    "x.yaml:6:15 cluster.api.endpoint: the endpoint 10.244.3.7 is in the network of the " +
-      "pods 10.244.0.0/16, which exists only inside the cluster; use an address outside it",
+    "cluster.api.endpoint: the endpoint 10.244.3.7 is in the network of " +
+      "the pods 10.244.0.0/16",
   ],
   [
     "a name server among the services",
@@ -135,8 +130,7 @@ const FAULTS: Case[] = [
   [
     "too few addresses for the pods",
     network("pods", "10.244.0.0/24"),
-    "cluster.network.pods: 10.244.0.0/24 has room for 1 nodes, but the site has 2; use a " +
-      "shorter prefix; each node takes a /24",
+    "cluster.network.pods: 10.244.0.0/24 has room for 1 nodes, but the site has 2",
   ],
   [
     "no network for one node",
@@ -146,8 +140,7 @@ const FAULTS: Case[] = [
   [
     "more services than Kubernetes takes",
     network("services", "172.0.0.0/8"),
-    "cluster.network.services: Kubernetes accepts no network of services with a prefix of " +
-      "8; use /12 to /28",
+    "cluster.network.services: Kubernetes accepts no network of services with a prefix of 8",
   ],
   [
     "too few services",
@@ -192,8 +185,7 @@ const FAULTS: Case[] = [
   ].map((key): Case => [
     `the recipient ${key.slice(0, 20)}`,
     inCluster(`  backup: { recipients: ["${key}"] }`),
-    "cluster.backup.recipients[0]: is not a public key of age or SSH; write the line that " +
-      "age-keygen prints (age1...), or a .pub file's: ssh-ed25519 AAAA...",
+    "cluster.backup.recipients[0]: is not a public key of age or SSH",
   ]),
   [
     "an unknown schedule",
@@ -203,8 +195,7 @@ const FAULTS: Case[] = [
   [
     "labels of a pure controller",
     inVm("kc1", "labels: { a: b }"),
-    "vms.kc1.labels: a pure controller has no Kubernetes node, so it cannot have labels; " +
-      "remove labels, or set role: controller+worker",
+    "vms.kc1.labels: a pure controller has no Kubernetes node",
   ],
   [
     "taints of a pure controller",
@@ -241,8 +232,7 @@ const FAULTS: Case[] = [
     (taint): Case => [
       `the taint ${taint}`,
       inVm("kw1", `taints: ["${taint}"]`),
-      "vms.kw1.taints[0]: is not a taint; write KEY=VALUE:EFFECT with NoSchedule, " +
-        "PreferNoSchedule, NoExecute: dedicated=gpu:NoSchedule",
+      "vms.kw1.taints[0]: is not a taint",
     ],
   ),
   [

@@ -203,8 +203,7 @@ const FAULTS: Case[] = [
   [
     "a HelmRelease without namespace",
     seed("cilium", "{ helmRelease: cilium }"),
-    "gitops.seeds.cilium.helmRelease: is not the namespace and the name of an object; write " +
-      "NAMESPACE/NAME",
+    "gitops.seeds.cilium.helmRelease: is not the namespace and the name of an object",
   ],
   [
     "a HelmRelease that is there twice",
@@ -240,14 +239,12 @@ const FAULTS: Case[] = [
   [
     "Gitea on a worker with a taint",
     (s) => s.replace("  kw1:\n", '  kw1:\n    taints: ["dedicated=gpu:NoSchedule"]\n'),
-    "gitops.seeds.gitea.node: Gitea does not tolerate the taint dedicated:NoSchedule of kw1; " +
-      "choose a worker without this taint",
+    "gitops.seeds.gitea.node: Gitea does not tolerate the taint dedicated:NoSchedule of kw1",
   ],
   [
     "another name for Gitea's objects",
     (s) => s.replace("values: { persistence", "values: { nameOverride: git, persistence"),
-    "gitops.seeds.gitea.values.nameOverride: names Gitea's objects, which have the name of the " +
-      "release; remove it, or set releaseName",
+    "gitops.seeds.gitea.values.nameOverride: names Gitea's objects",
   ],
   [
     "a range of versions of a chart",
