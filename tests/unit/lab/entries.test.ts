@@ -1,0 +1,53 @@
+/** The shell scripts around the tests: .ci/run, and the compilation of lab/prepare.sh. */
+import { spawnSync } from "node:child_process";
+import * as fs from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { checkout } from "../../../lab/paths";
+
+let root: string;
+beforeEach(() => (root = fs.mkdtempSync(join(tmpdir(), "pulumi-microvm-entries-"))));
+afterEach(() => fs.rmSync(root, { recursive: true }));
+
+function write(path: string, text = ""): void {
+  fs.mkdirSync(dirname(join(root, path)), { recursive: true });
+  fs.writeFileSync(join(root, path), text, { mode: 0o755 });
+}
+
+const stub = (name: string, text: string): void => write(`stubs/${name}`, `#!/bin/sh\n${text}\n`);
+
+function run(program: string, ...words: string[]): { status: number | null; stdout: string } {
+  const env = { PATH: `${join(root, "stubs")}:/usr/bin:/bin` };
+  return spawnSync(program, words, { cwd: root, env, encoding: "utf8" });
+}
+
+test.each([
+  ["both pass", "echo 3 passed, 0 failed", "7 passed, 0 failed", 0],
+  ["a test fails", "echo 3 passed, 2 failed; exit 1", "7 passed, 2 failed", 1],
+  ["a command fails", "echo 3 passed, 0 failed; exit 1", "7 passed, 1 failed", 1],
+  ["a sum is missing", "echo compiling", "4 passed, 1 failed", 1],
+  ["a test is skipped", "echo 3 passed, 0 failed, 2 skipped", "7 passed, 1 failed, 2 skipped", 1],
+])(".ci/run ends with the sum of npm test and test:lab if %s", (_, first, sum, code) => {
+  stub("npm", `case $* in test) ${first} ;; 'run test:lab') echo 4 passed, 0 failed ;; esac`);
+  const { status, stdout } = run(join(checkout, ".ci", "run"));
+  expect([stdout.trimEnd().split("\n").at(-1), status]).toEqual([sum, code]);
+});
+
+test("a moved source is compiled again, and its old output is removed", () => {
+  const files = ["index.ts", "tsconfig.json", "package-lock.json", "provider/scripts/a.sh"];
+  const folders = ["contract", "site", "components", "cli", "lab", "bench"];
+  for (const file of [...files, ...folders.map((folder) => `${folder}/a.ts`)]) write(file);
+  const outputs = ["site/a.js", "site/a.d.ts", "cli/a.js", "cli/a.d.ts"].map((one) => `bin/${one}`);
+  for (const file of outputs) write(file);
+  stub("tsc", "echo x >>compilations; mkdir -p bin/provider");
+  stub("esbuild", "");
+  const compile = (): number => {
+    const script = 'set -eu; cache=cache; . "$1"; ensure_compiled';
+    expect(run("sh", "-c", script, "sh", join(checkout, "lab", "prepare.sh")).status).toBe(0);
+    return fs.readFileSync(join(root, "compilations"), "utf8").length / 2;
+  };
+  expect([compile(), compile()]).toEqual([1, 1]);
+  fs.renameSync(join(root, "site/a.ts"), join(root, "site/b.ts"));
+  expect(compile()).toBe(2);
+  expect(outputs.filter((one) => fs.existsSync(join(root, one)))).toEqual(outputs.slice(2));
+});
