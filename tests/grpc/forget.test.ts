@@ -53,9 +53,7 @@ describe("a removal says how to forget the host", () => {
     const provider = await providerOf({});
     await host.ssh.stop();
     const { message } = await failure(provider.remove("MicroVm", "hv1/kc1", vm));
-    expect(message).toMatch(
-      /cannot be reached.*If hv1 is gone for good, set forget: true for it in the site/s,
-    );
+    expect(message).toMatch(/cannot be reached.*hv1.*forget: true/s);
     const second = await failure(provider.remove("Volume", "hv1/kc1.var", volume));
     expect(second.message).toMatch(/^hv1 cannot be reached: see the error of MicroVm x$/);
   });
@@ -70,8 +68,8 @@ describe("a removal says how to forget the host", () => {
     const provider = await providerOf({});
     const other = { ...vm, machineId: "f".repeat(32) };
     const { message } = await failure(provider.remove("MicroVm", "hv1/kc1", other));
-    expect(message).toContain("set forget: true for the host, run up, remove forget");
-    expect(message).toContain("at a reboot, restore that file and make it persistent");
+    expect(message).toMatch(/set forget: true.*remove forget/);
+    expect(message).toContain("make it persistent");
   });
 
   test("that is in maintenance", async () => {

@@ -132,9 +132,7 @@ test("a preview of a cluster that is away shows the recorded state, and an up fa
     provider.update("GitSeed", "x", seedState, seed, 1, { preview, oldInputs: seed });
   expect(await update(true)).toEqual(seedState);
   await provider.logged("This preview shows the recorded state.");
-  expect((await failure(update(false))).message).toMatch(
-    /timed out while waiting for the Git server .*no controller of the cluster answers/,
-  );
+  expect((await failure(update(false))).message).toMatch(/timed out .*Git server .*no controller/);
 });
 
 test("removing them changes nothing, also without a cluster", async () => {

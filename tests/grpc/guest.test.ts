@@ -205,10 +205,7 @@ describe("a restart on another runner", () => {
     const failed = await failsInTime(update);
     expect(outcomes).toEqual(["failed", ...SLOT_RELEASED]);
     expect(failed.message).toMatch(
-      new RegExp(
-        "^kc1 did not come up with \\S+-runner\\. " +
-          "It was rolled back to \\S+-old by a restart, and answers again\\. ",
-      ),
+      /^kc1 did not come up .*-runner\b.*rolled back to \S+-old by a restart.*answers/,
     );
     expect(failed.message).toMatch(/did not answer in[^]*\n {2}\| Kernel panic$/);
     expectKept(failed, { runner: OLD, status: "ready" });

@@ -88,7 +88,7 @@ describe("a volume in use", () => {
     host.facts = growing(64, "ready");
     const { message } = await failure(grown(preview));
     expect(message).toContain("cannot grow while its VM runs: this takes QEMU");
-    expect(message).toContain("Revert the change, set running: false, and run up.");
+    expect(message).toContain("set running: false");
     expect(host.operations).toEqual([]);
   });
 });

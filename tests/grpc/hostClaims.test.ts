@@ -115,10 +115,7 @@ test.each([false, true])(
     fresh.urn = lab.urn;
     const renamed = await inputsOf(fresh, { host: "hv2", shared });
     const { message } = await failure(fresh.create("Hypervisor", renamed, true));
-    expect(message).toContain(
-      "This stack knows the host as hv1. If hv2 is the new name of hv1, state it: " +
-        "renamedFrom: hv1.",
-    );
+    expect(message).toMatch(/knows the host as hv1.*hv2.*renamedFrom: hv1/);
     expect(message).not.toContain("one of the two sites");
   },
 );

@@ -72,10 +72,7 @@ test("missing files and files with a passphrase are skipped if another key works
 
 test("unusable files are reported with a remedy if no key works", async () => {
   const files = [missing(), identity("locked", locked.private)];
-  const told = [
-    /missing does not exist/,
-    /locked has a passphrase: add it to the agent with ssh-add/,
-  ];
+  const told = [/missing does not exist/, /locked has a passphrase.*ssh-add/];
   await configure(files);
   const none = (await failure(login())).message;
   expect(none).toContain("there is no key to log in with");

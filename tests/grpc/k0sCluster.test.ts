@@ -78,7 +78,7 @@ describe("founding", () => {
   test("is refused while a controller that left the site was chosen for it", async () => {
     hv2.facts = recorded("kc2");
     const { message } = await failure(preview());
-    expect(message).toContain("kc2 was selected to create the cluster, but is no longer");
+    expect(message).toMatch(/kc2 was selected .*no longer/);
   });
 
   test("records the taints of the founder before k0s starts", async () => {

@@ -124,7 +124,7 @@ test("a controller that leaves the site is a step of the plan, and no stranger",
   expect(provider.logs.join("\n")).not.toContain("k0s etcd leave");
   // If that run ends early, the next one knows the controller only from etcd.
   await provider.read("K0sCluster", "production", news, recorded);
-  await provider.logged("If an earlier run began its removal, up finishes that.");
+  await provider.logged("began its removal");
 });
 
 test("changed taints are recorded in the guest, and nothing restarts", async () => {

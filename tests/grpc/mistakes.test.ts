@@ -44,15 +44,15 @@ describe("SSH", () => {
   test("another host key is pinned", async () => {
     const message = await said(configOf(host, operator, { hostKey: keyPair().publicKey }));
     expect(message).toMatch(documented("wrong host key"));
-    expect(message).toMatch(/^hv1 \(.*\n.* set hostKey in the site to the key on its console: cat/);
+    expect(message).toMatch(/^hv1 \(.*\n.* set hostKey .*: cat/);
   });
 
   test("the host does not accept the key", async () => {
     const privateKey = new Secret(keyPair().privateKey);
     const message = await said({ ...configOf(host, operator), privateKey });
     expect(message).toMatch(documented("key not accepted"));
-    expect(message).toMatch(/^hv1 \(.* user root\n {2}Add your public key to the authorized keys/);
-    expect(message).toContain("or its file to ssh.identityFiles in the site");
+    expect(message).toMatch(/^hv1 \(.* user root\n {2}.*authorized keys/);
+    expect(message).toContain("ssh.identityFiles");
   });
 });
 

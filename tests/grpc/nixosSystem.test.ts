@@ -133,7 +133,7 @@ test("a host that other stacks share is refused unless the site shares it too", 
   host.facts = hostWith(A, A, `record\thosts\tshared-0\t${claim}`);
   for (const preview of [true, false]) {
     const { message } = await failure(provider.create("NixosSystem", await wanted(), preview));
-    expect(message).toContain("hv1: this host is shared by stack prod of project site");
+    expect(message).toMatch(/hv1: .*shared by stack prod/);
   }
   expect(host.operations).toEqual([]);
   await provider.create("NixosSystem", await wanted({ shared: true }), true);

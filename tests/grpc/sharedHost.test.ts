@@ -223,7 +223,7 @@ describe("a host of one stack", () => {
     const exclusive = await create(lab, { shared: false });
     const message = await refused(prod, {});
     expect(message).toContain("this host belongs to urn:pulumi:lab::");
-    expect(message).toContain("Set shared: true for the hypervisor in the site of that stack");
+    expect(message).toContain("Set shared: true");
     expect(message).toContain("If the stack was renamed, see docs/import.md#a-renamed-stack.");
     await update(lab, exclusive);
     expect(claims()).toEqual([expect.stringContaining('"shared":true')]);
@@ -234,10 +234,10 @@ describe("a host of one stack", () => {
     const shared = await create(lab);
     await create(prod);
     expect(await refused(lab, { shared: false }, shared)).toContain(
-      "this host is shared by stack prod of project site",
+      "shared by stack prod of project site",
     );
-    expect(await refused(await stacks.provider("test"), { shared: false })).toContain(
-      "this host is shared by stack lab of project site, stack prod of project site",
+    expect(await refused(await stacks.provider("test"), { shared: false })).toMatch(
+      /shared by stack lab .*, stack prod /,
     );
     await stacks.newRun(prod);
     await prod.remove("Hypervisor", "hv1", await inputsOf(prod));

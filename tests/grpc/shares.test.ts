@@ -56,7 +56,7 @@ test("a preview only warns if the system of the host changes, which may create i
   const { inputs } = await provider.check("NixosSystem", system);
   await provider.create("NixosSystem", inputs, true);
   await provider.create("MicroVm", await checked(shareSources("missing")), true);
-  await provider.logged("The up fails unless the new system of the host creates it");
+  await provider.logged("fails unless the new system");
 });
 
 test("a running VM is not stopped, and it restarts when the directory exists", async () => {

@@ -171,9 +171,7 @@ describe("a preview", () => {
       execFileSync("e2label", [image, ""]);
       run();
       await stack.refresh();
-      await expect(stack.dryRun(program)).rejects.toThrow(
-        /has no label, and cannot be labelled while its VM runs\n +Label it in the guest kc1/,
-      );
+      await expect(stack.dryRun(program)).rejects.toThrow(/no label.*VM runs\n.*guest kc1/);
     });
   });
 

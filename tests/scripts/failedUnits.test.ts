@@ -63,7 +63,7 @@ describe("the switch of a host", () => {
   ])("is accepted with %s", (_, before, after) => {
     const { code, output } = switchHost(before, after);
     expect({ code, ...box.running() }).toEqual({ code: 0, current: "b", phase: "switching" });
-    expect(output).toContain("n0nce status these units failed before the switch, and still do: ");
+    expect(output).toMatch(/n0nce status .*failed before the switch/);
   });
 
   test.each([

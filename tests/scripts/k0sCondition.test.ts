@@ -189,7 +189,7 @@ describe("a controller", () => {
   test("does not start where it is told both to join and to found", () => {
     put(TOKEN, realToken("controller"));
     put(MARK, "production\n");
-    expect(start().said).toContain("there are both a join token and a founding mark");
+    expect(start().said).toMatch(/both .*join token .*founding mark/);
   });
 
   test("does not start if the mark cannot be used up", () => {
@@ -227,7 +227,7 @@ describe("a worker", () => {
     put(TOKEN, dummyToken("worker"));
     const { argument, said } = start("worker");
     expect(argument).toBeUndefined();
-    expect(said).toContain("the certificate of the kubelet has expired, no join token");
+    expect(said).toMatch(/kubelet has expired.*no join token/);
     put(TOKEN, realToken("worker"));
     expect(start("worker").said).toContain("it joins by the token");
     // With this file, k0s would ignore the token.

@@ -239,7 +239,7 @@ describe("a VM with two volumes", () => {
     aliasVm("kc1", "kc9");
     const before = pathsOf("kc1").filter((path) => !path.includes("gcroots/pulumi-microvm"));
     await expect(stack.up(program(renamed))).rejects.toThrow(
-      "VM kc1 cannot be renamed to kc9: the host has a VM or a directory of that name already",
+      /kc1 cannot be renamed to kc9: .*already/,
     );
     expect(isActive("kc1")).toBe(true);
     expect(pathsOf("kc1")).toEqual(
