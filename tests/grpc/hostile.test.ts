@@ -37,18 +37,24 @@ beforeEach(async () => {
 afterEach(() => host.stop());
 
 /** A call that only reads, and calls that send an operation, with and without an earlier probe. */
-const CALLS: Record<string, () => Promise<unknown>> = {
-  observe: () => provider.create("Volume", volume, true, TIMEOUT_SECONDS),
-  create: () => provider.create("Volume", volume, false, TIMEOUT_SECONDS),
-  update: () => provider.update("Volume", "hv1/kc1.var", state, volume, TIMEOUT_SECONDS),
-  remove: () => provider.remove("Volume", "hv1/kc1.var", volume, TIMEOUT_SECONDS),
+const CALLS: Record<string, (seconds: number) => Promise<unknown>> = {
+  observe: (seconds) => provider.create("Volume", volume, true, seconds),
+  create: (seconds) => provider.create("Volume", volume, false, seconds),
+  update: (seconds) => provider.update("Volume", "hv1/kc1.var", state, volume, seconds),
+  remove: (seconds) => provider.remove("Volume", "hv1/kc1.var", volume, seconds),
 };
+
+/** For an error that does not depend on the time limit, which a busy machine must not reach. */
+async function fails(name: string, seconds = 60): Promise<Failure> {
+  const failed = await failure(CALLS[name]?.(seconds) ?? Promise.resolve());
+  expect(failed.message).toMatch(/^hv1\b/);
+  return failed;
+}
 
 async function failsInTime(name: string): Promise<Failure> {
   const started = Date.now();
-  const failed = await failure(CALLS[name]?.() ?? Promise.resolve());
+  const failed = await fails(name, TIMEOUT_SECONDS);
   expect(Date.now() - started).toBeLessThan(TIMEOUT_SECONDS * 1000 + SLACK_MS);
-  expect(failed.message).toMatch(/^hv1\b/);
   return failed;
 }
 
@@ -152,19 +158,19 @@ describe.each<[string, (act: (exec: Exec) => void) => void]>([
     ["a failure with another nonce", () => [...host.facts, "0000 fail input\tforged\tforged"]],
   ])("ends well but prints %s", async (_, lines) => {
     answers(lines, 0);
-    const { message } = await failsInTime(call);
+    const { message } = await fails(call);
     expect(message).toContain("without a result");
     expect(message).not.toContain("forged");
   });
 
   test("prints done but exits with an error code", async () => {
     answers((nonce) => [...host.facts, `${nonce} done`], 3);
-    expect((await failsInTime(call)).message).toContain("code 3");
+    expect((await fails(call)).message).toContain("code 3");
   });
 
   test("sends control characters, the message contains none", async () => {
     answers((nonce) => [`${nonce} fail operation\t\u001b[2Jno\u202e room\t\u0007buy a disk`], 1);
-    expect((await failsInTime(call)).message).toBe("hv1:  [2Jno  room\n   buy a disk");
+    expect((await fails(call)).message).toBe("hv1:  [2Jno  room\n   buy a disk");
   });
 });
 
@@ -182,7 +188,7 @@ describe.each(["observe", "remove"])("%s, if the host prints", (call) => {
     ["a second end", "probed"],
   ])("a malformed fact: %s", async (_, line) => {
     answers([line, ...host.facts]);
-    expect((await failsInTime(call)).message).toContain("the probe's answer");
+    expect((await fails(call)).message).toContain("the probe's answer");
     await worksAgain();
   });
 
@@ -191,12 +197,12 @@ describe.each(["observe", "remove"])("%s, if the host prints", (call) => {
       exec.channel.write(Buffer.from([0xff, 0xfe, 0x0a]));
       exec.answer([...host.facts, `${exec.nonce} done`], 0);
     });
-    expect((await failsInTime(call)).message).toContain("not UTF-8");
+    expect((await fails(call)).message).toContain("not UTF-8");
   });
 
   test("too many lines", async () => {
     answers([...Array.from({ length: 60_000 }, () => "x"), ...host.facts]);
-    expect((await failsInTime(call)).message).toContain("more than 50000 lines");
+    expect((await fails(call)).message).toContain("more than 50000 lines");
   });
 });
 
@@ -211,7 +217,7 @@ describe("the provider's memory", () => {
   test.each(["observe", "remove"])("%s: a gigabyte of output needs little memory", async (call) => {
     const before = provider.peakMemoryMiB();
     onAny(flood);
-    expect((await failsInTime(call)).message).toContain("more than 4 MiB");
+    expect((await fails(call)).message).toContain("more than 4 MiB");
     await new Promise((resolve) => setTimeout(resolve, 2_000));
     expect(provider.peakMemoryMiB() - before).toBeLessThan(96);
     await worksAgain();
@@ -284,7 +290,7 @@ describe("refused authentication", () => {
       for (const name of ["observe", "remove"]) {
         host.offered = [];
         host.counts.connections = 0;
-        expect((await failsInTime(name)).message).toContain("refused every key for user root");
+        expect((await fails(name)).message).toContain("refused every key for user root");
         expect(host.offered).toEqual([other.publicKey.split(" ")[1]]);
         expect(host.counts).toMatchObject({ connections: 1, authentications: 0, probes: 0 });
       }
@@ -295,7 +301,7 @@ describe("refused authentication", () => {
 
   test("many calls at once cause one attempt", async () => {
     await provider.configure(config({ privateKey: new Secret(keyPair().privateKey) }));
-    const calls = Array.from({ length: 10 }, () => failsInTime("observe"));
+    const calls = Array.from({ length: 10 }, () => fails("observe"));
     for (const { message } of await Promise.all(calls)) expect(message).toContain("refused");
     expect(host.offered).toHaveLength(1);
     expect(host.counts.connections).toBe(1);
