@@ -64,8 +64,8 @@ make_directories() {
   enter_own_directory
 }
 
-# The link `booted` can be stale: correctBooted in provider/clients/host/facts/vmFacts.ts. The evidence for
-# that is lost when `current` changes, so the link is corrected first.
+# The link `booted` can be stale: correctBooted in provider/clients/host/facts/vmFacts.ts. The
+# evidence for that is lost when `current` changes, so the link is corrected first.
 correct_booted() {
   [ -n "${p_booted:-}" ] && [ -L "$directory/booted" ] || return 0
   [ "$(readlink "$directory/booted")" != "$p_booted" ] || return 0
