@@ -64,26 +64,26 @@ export function verifyNixAndGo(isThorough = false): Promise<Result> {
   return runChecks(checks, checkout);
 }
 
+/** In parallel: beside the workers of Jest, one check after another would end last. */
 async function runChecks(checks: readonly Check[], root: string): Promise<Result> {
+  return total(await Promise.all(checks.map((check) => runCheck(check, root))));
+}
+
+async function runCheck(check: Check, root: string): Promise<Result> {
+  const [program] = check;
+  if (!isOnPath(program)) {
+    say(`verify: skipped: ${program} is not installed`);
+    return { passed: 0, failed: 0, skipped: 1, code: 0 };
+  }
   // With a larger heap for young objects, ESLint collects less garbage.
   const nodeOptions = `${process.env["NODE_OPTIONS"] ?? ""} --max-semi-space-size=64`;
   const env = { ...process.env, CGO_ENABLED: "0", NODE_OPTIONS: nodeOptions };
-  const results: Result[] = [];
-  for (const check of checks) {
-    const [program] = check;
-    if (!isOnPath(program)) {
-      say(`verify: skipped: ${program} is not installed`);
-      results.push({ passed: 0, failed: 0, skipped: 1, code: 0 });
-      continue;
-    }
-    const ran = await attempt(check, { cwd: root, env, timeoutSeconds: TIMEOUT_SECONDS });
-    // nix-instantiate prints the parsed files. gofmt prints the names of unformatted files, and
-    // succeeds.
-    const faults = program === "nix-instantiate" ? "" : ran.stdout;
-    const hasPassed = ran.code === 0 && (program !== "gofmt" || faults === "");
-    results.push(verdict(program, hasPassed, faults + ran.stderr));
-  }
-  return total(results);
+  const ran = await attempt(check, { cwd: root, env, timeoutSeconds: TIMEOUT_SECONDS });
+  // nix-instantiate prints the parsed files. gofmt prints the names of unformatted files, and
+  // succeeds.
+  const faults = program === "nix-instantiate" ? "" : ran.stdout;
+  const hasPassed = ran.code === 0 && (program !== "gofmt" || faults === "");
+  return verdict(program, hasPassed, faults + ran.stderr);
 }
 
 function verdict(name: string, hasPassed: boolean, output: string): Result {
