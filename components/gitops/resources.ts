@@ -36,8 +36,8 @@ export type FluxHandOverArgs = ArgsOf<InputsOf<"FluxHandOver">>;
 export class FluxHandOver extends resourceClass("FluxHandOver", "writers")<FluxHandOverArgs> {}
 
 export type SeedArgs = ArgsOf<
-  Omit<InputsOf<"Seed">, "chart" | "gate"> & { chart: SeedChart; gate?: SeedGate },
-  "timeoutSeconds"
+  Omit<InputsOf<"Seed">, "chart" | "gate"> & { chart: SeedChart; gate: SeedGate },
+  "gate" | "timeoutSeconds"
 >;
 
 /** A Helm release that is installed once. Flux manages it as soon as its HelmRelease exists. */

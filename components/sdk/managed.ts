@@ -41,13 +41,13 @@ export class Managed extends pulumi.CustomResource {
   }
 }
 
-export interface ResourceClass<State> extends Pick<typeof Managed, "isInstance"> {
-  new <Args extends object>(
+/** A subclass states its arguments: `extends resourceClass("Volume")<VolumeArgs>`. */
+export type ResourceClass<State> = typeof Managed &
+  (new <Args extends object>(
     name: string,
     args: Args,
     opts?: pulumi.CustomResourceOptions,
-  ): Managed & { readonly [K in keyof State]: pulumi.Output<State[K]> };
-}
+  ) => Managed & { readonly [K in keyof State]: pulumi.Output<State[K]> });
 
 type Secrets = Partial<Record<"secretInputs" | "secretOutputs", readonly string[]>>;
 const secrets: Partial<Record<ResourceType, Secrets>> = SECRETS;
@@ -60,7 +60,7 @@ export function resourceClass<T extends ResourceType, Name extends keyof Outputs
   type: T,
   ...outputs: Name[]
 ): ResourceClass<Pick<OutputsOf<T>, Name>>;
-export function resourceClass(type: ResourceType, ...outputs: string[]): ResourceClass<object> {
+export function resourceClass(type: ResourceType, ...outputs: string[]): object {
   const { secretInputs = [], secretOutputs } = secrets[type] ?? {};
   const marked = ([key, value]: [string, unknown]): [string, unknown] =>
     secretInputs.includes(key) && value !== undefined ? [key, pulumi.secret(value)] : [key, value];
