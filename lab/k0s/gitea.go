@@ -11,8 +11,8 @@ import (
 	"strings"
 )
 
-// Gitea, or the lab's stand-in of it. The init containers of its chart write the configuration and
-// make the administrator; here this process does that, by the same commands.
+// The init containers of Gitea's chart write the configuration and make the administrator. Here
+// this process does that, by the same commands.
 
 const giteaPort = 3000
 

@@ -1,5 +1,5 @@
 # needs: facts k0s-probe
-# Reads all facts of a guest. Changes nothing. Parsed by hosts/facts/guestFacts.ts.
+# Reads all facts of a guest. Changes nothing. Parsed by clients/host/facts/guestFacts.ts.
 probe() {
   probe_identity
   system=

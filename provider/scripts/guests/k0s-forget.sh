@@ -47,7 +47,7 @@ forget_addresses() {
   done
 }
 
-# Each line has a name, and our annotation (cluster/nodeMarks.ts) if the node has it.
+# Each line has a name, and our annotation (k0sNode/labelsAndTaints.ts) if the node has it.
 forget_nodes() {
   names=$(cat "$k0s_restored")
   nodes=$(

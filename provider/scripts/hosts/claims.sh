@@ -2,7 +2,7 @@
 # The claims of stacks on this host: $STATE/hosts/host.json of a stack that has the host for itself,
 # or shared-HASH.json of each stack that shares it.
 
-# The digest of all claims, as resources/hosts/hostRecords.ts computes it.
+# The digest of all claims, as resources/hypervisor/hostRecords.ts computes it.
 claims_digest() {
   for claim in "$STATE"/hosts/*.json; do
     first_line "$claim" || continue

@@ -1,6 +1,6 @@
 # needs: facts probe-vms
 # Reads all facts of a hypervisor at once. Changes nothing and writes no file, so it also works on a
-# full disk. Parsed by hosts/facts/hostFacts.ts. Starts a fixed number of processes, independent of
+# full disk. Parsed by facts/hostFacts.ts. Starts a fixed number of processes, independent of
 # the number of VMs. Runs without a lock: files that an operation removes during the probe count as
 # absent.
 

@@ -4,7 +4,7 @@
 # slots of a killed provider. A start keeps its slot until the guest has answered. p_parallelism:
 # number of slots, from the site
 SLOTS=$RUN/slots
-# The longest stop of a VM, as in resources/shared/vm/start.ts.
+# The longest stop of a VM, as in resources/vm/start.ts.
 STOP_SECONDS=900
 
 # take_slot VM: takes a slot that lasts for a stop. start_unit renews it for the start. Only one
