@@ -12,10 +12,10 @@ import { vmFacts } from "./vmFacts";
 const operator = keyPair();
 let provider: ProviderProcess;
 
-beforeEach(async () => {
+beforeAll(async () => {
   provider = await ProviderProcess.start();
 });
-afterEach(() => provider.stop());
+afterAll(() => provider.stop());
 
 const configure = (host: ScriptedHost): Promise<unknown> =>
   provider.configure(configOf(host, operator));

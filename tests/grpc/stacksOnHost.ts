@@ -12,6 +12,10 @@ export const CHECKS = ["kvm", "libvirtd", "bridge", "units", "nix", "clock", "me
 export const urnOf = (stack: string, type: string): string =>
   `urn:pulumi:${stack}::site::microvm:index:${type}::hv1`;
 
+/** The next test of the file uses these processes again: a start costs more than most tests. */
+const idle: ProviderProcess[] = [];
+afterAll(() => Promise.all(idle.map((provider) => provider.stop())));
+
 export class StacksOnHost {
   private readonly providers: ProviderProcess[] = [];
 
@@ -30,7 +34,8 @@ export class StacksOnHost {
 
   /** A provider of this stack, which reaches the host by each of the names. */
   async provider(stack: string, names?: string[]): Promise<ProviderProcess> {
-    const provider = await ProviderProcess.start();
+    const provider = idle.pop() ?? (await ProviderProcess.start());
+    provider.engine.logs.length = 0;
     this.providers.push(provider);
     provider.urn = (type) => urnOf(stack, type);
     await this.newRun(provider, names);
@@ -49,7 +54,7 @@ export class StacksOnHost {
   }
 
   async stop(): Promise<void> {
-    for (const provider of this.providers) await provider.stop();
+    idle.push(...this.providers);
     await this.host.ssh.stop();
     this.box.remove();
   }
