@@ -15,6 +15,9 @@ import { identity, startApiServer } from "./apiServer";
 import type { ApiServer } from "./apiServer";
 import { pod } from "../../clusterStandIns";
 
+// With an empty cache, Jest compiles this package for longer than the deadline of a call.
+beforeAll(() => import("@kubernetes/client-node"), 600_000);
+
 const servers: ApiServer[] = [];
 const opened: Controllers[] = [];
 afterEach(async () => {
