@@ -1,9 +1,33 @@
-/** Compares what a release offered with what this checkout offers. */
+/** Reads the recordings of releases, and compares their schemas with those of this checkout. */
+import { z } from "zod";
 import { Recording } from "../lab/release/recording";
+import { SECRET_SIGNATURE, SIGNATURE_KEY } from "../provider/base/wire";
 
 /** Rows for `test.each`: the commit and the recording of each release that has this file. */
 export const releasesWith = (name: string): [string, Recording][] =>
   Recording.having(name).map((recording) => [recording.commit, recording]);
+
+const properties = z.record(z.string(), z.unknown()).default({});
+const resource = z.object({
+  urn: z.string(),
+  type: z.string(),
+  id: z.string().default(""),
+  modified: z.string(),
+  inputs: properties,
+  outputs: properties,
+});
+const state = z.object({ deployment: z.object({ resources: z.array(resource) }) });
+
+const secret = z.object({ [SIGNATURE_KEY]: z.literal(SECRET_SIGNATURE), plaintext: z.string() });
+
+function revealed(_key: string, value: unknown): unknown {
+  const plaintext = secret.safeParse(value).data?.plaintext;
+  return plaintext === undefined ? value : JSON.parse(plaintext, revealed);
+}
+
+/** The resources in the recorded state, with secrets as plain values. */
+export const stateOf = (recording: Recording): z.infer<typeof resource>[] =>
+  state.parse(JSON.parse(recording.read("state.json"), revealed)).deployment.resources;
 
 /** Keywords of a schema that reject values. They may go, but not come or change. */
 const LIMITS = ["pattern", "minimum", "maximum", "minItems", "enum", "propertyNames"];

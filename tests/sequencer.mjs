@@ -20,7 +20,7 @@ const FOLDERS = ["scripts", "kube", "grpc", "unit/provider", "unit/components"];
  */
 const CLUSTERS = [
   ...["32-cluster-nodes", "35-cluster-faults", "20-template", "41-bootstrap"],
-  ...["31-cluster-founding", "33-cluster-crashes", "42-gitops-crashes"],
+  ...["31-cluster-founding", "33-cluster-crashes", "45-releases", "42-gitops-crashes"],
 ].map((name) => `lab/${name}`);
 
 /** With every row, other files are the longest. */

@@ -72,8 +72,8 @@ function ofRefresh(refresh: Step, isRepaired: boolean): Found[] {
 }
 
 /**
- * Whether the recorded outputs lack this property, because an older release wrote them. If its value
- * is wrong, the provider names it in the plan. A new element of a list is a difference.
+ * Whether the recorded outputs lack this property, because an older release wrote them. If its
+ * value is wrong, the provider names it in the plan. A new element of a list is a difference.
  */
 function isAddedOutput(refresh: Step, before: ResourceState, path: string): boolean {
   const isOutput = valuesOf(refresh, before) === before.outputs;

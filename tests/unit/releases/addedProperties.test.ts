@@ -1,4 +1,4 @@
-/** The state of an older release lacks the properties that later releases add. That is not drift. */
+/** The state of an older release lacks what later releases add. That is not drift. */
 import { RESOURCES } from "../../../provider/resources";
 import { volume } from "../../grpc/inputs";
 import { END, build, refresh, step } from "../cli/eventLog";

@@ -1,10 +1,12 @@
-/** The site files of each release are valid, and work with the flake that their users have pinned. */
-import { readdirSync } from "node:fs";
+/** The site files of each release are valid, and work with the flake that users have pinned. */
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { faultsOf, parseOutput } from "../../../components/evaluation/output";
 import { loadSiteWithWarnings } from "../../../site/load";
 import { siteJson } from "../../../site/siteJson";
 import { releasesWith } from "../../releases";
-import { loadSite } from "../../siteFiles";
+import { parseSite } from "../../siteFiles";
 
 const examples = releasesWith("examples").flatMap(([commit, recording]) =>
   readdirSync(recording.at("examples"), { recursive: true, encoding: "utf8" })
@@ -19,8 +21,15 @@ test.each(examples)("%s: %s is valid, and warns if it has no cluster", (_, __, f
   expect(isWarned).toBe(model.cluster === undefined);
 });
 
+/** Has the paths that a recorded site names. */
+const project = mkdtempSync(join(tmpdir(), "pulumi-microvm-release-"));
+const flux = join(project, "gitops", "clusters", "lab", "flux-system");
+mkdirSync(flux, { recursive: true });
+writeFileSync(join(flux, "gotk-components.yaml"), "");
+afterAll(() => rmSync(project, { recursive: true }));
+
 describe.each(releasesWith("site.yaml"))("the site of %s", (_, recording) => {
-  const model = loadSite(recording.at("site.yaml"));
+  const model = parseSite(recording.read("site.yaml"), join(project, "site.yaml"));
 
   test("gives its flake the same site.json, so no system changes", () => {
     expect(siteJson(model)).toBe(recording.read("site.json"));

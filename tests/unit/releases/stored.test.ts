@@ -1,0 +1,124 @@
+/** Today's code reads what each release has stored. tests/lab/45 does the same on real hosts. */
+import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { delimiter, join } from "node:path";
+import { z } from "zod";
+import { verifyBackup } from "../../../cli/backup/archive";
+import { Forge } from "../../../cli/forge/api";
+import { findComment } from "../../../cli/forge/comments";
+import { planKey } from "../../../cli/preview/planKey";
+import { machineFiles } from "../../../lab/release/machineFiles";
+import { ownership } from "../../../provider/base/ownership";
+import { parseRecord } from "../../../provider/base/record";
+import { toMap } from "../../../provider/base/wire";
+import { isOurs } from "../../../provider/clients/helm/ownership";
+import { checkConfig } from "../../../provider/protocol/configuration";
+import { RESOURCES } from "../../../provider/resources";
+import { MANAGED } from "../../../provider/resources/k0sNode/labelsAndTaints";
+import { releasesWith, stateOf } from "../../releases";
+import { FakeForge } from "../cli/fakeForge";
+import { decrypted } from "./age";
+
+const map = z.record(z.string(), z.unknown());
+const texts = z.record(z.string(), z.string());
+
+describe.each(releasesWith("state.json"))("%s", (_, recording) => {
+  const state = stateOf(recording);
+  const ours = state.filter(({ type }) => type.startsWith("microvm:"));
+  const cluster = ours.find(({ type }) => type === "microvm:index:K0sCluster");
+  afterEach(() => jest.restoreAllMocks());
+
+  test("has a resource of each type of its provider", () => {
+    const schema = recording.readJson("offers/provider-schema.json", z.object({ resources: map }));
+    expect(new Set(ours.map(({ type }) => type))).toEqual(new Set(Object.keys(schema.resources)));
+  });
+
+  test.each(ours)("the state of $type $id is read, and causes no change", (recorded) => {
+    // The certificate in the kubeconfig lasts a year.
+    jest.spyOn(Date, "now").mockReturnValue(Date.parse(recorded.modified));
+    const resource = RESOURCES.get(recorded.type);
+    if (resource === undefined) throw new Error(`there is no resource ${recorded.type}`);
+    const [inputs, outputs] = [toMap(recorded.inputs), toMap(recorded.outputs)];
+    expect(resource.outputs.safeParse(outputs).error).toBeUndefined();
+    const checked = resource.check(inputs, inputs);
+    expect(checked.faults).toEqual([]);
+    expect([...resource.diff(outputs, inputs, checked.inputs, []).keys()]).toEqual([]);
+  });
+
+  test("the configuration of its provider is valid", () => {
+    const provider = state.find(({ type }) => type === "pulumi:providers:microvm");
+    const inputs = toMap(provider?.inputs ?? {});
+    expect(checkConfig(inputs, inputs)).toMatchObject({ faults: [] });
+  });
+
+  test("each record on a host or a guest is unchanged, and belongs to its resource", () => {
+    const records = readdirSync(recording.at("files"))
+      .flatMap((name) => Object.entries(recording.readJson(`files/${name}`, machineFiles)))
+      .flatMap(([path, file]) => {
+        const kind = /pulumi-microvm\/(\w+)(\/.*)?\.json$/.exec(path)?.[1];
+        return kind !== undefined && "text" in file ? [{ path, kind, text: file.text }] : [];
+      });
+    const kinds = [
+      "hosts",
+      "systems",
+      "closures",
+      "volumes",
+      "trash",
+      "vms",
+      "clusters",
+      "cluster",
+    ];
+    expect(records.map(({ kind }) => kind)).toEqual(expect.arrayContaining(kinds));
+    for (const { path, kind, text } of records) {
+      const urn = parseRecord(text)?.urn ?? "";
+      const found = {
+        path,
+        is: ownership(text, { urn }),
+        isKnown: ours.some((r) => r.urn === urn),
+      };
+      expect(found).toEqual({ path, is: "owned", isKnown: kind !== "trash" });
+    }
+  });
+
+  test("the labels in its cluster name this stack", () => {
+    const metadata = z.object({ labels: texts, annotations: texts });
+    const objects = recording.readJson("cluster.json", z.array(z.object({ metadata })));
+    const all = objects.map((object) => object.metadata);
+    const releases = all.filter(({ labels }) => labels["owner"] === "helm");
+    const owned = releases.map(({ labels }) => isOurs(labels, cluster?.urn ?? ""));
+    expect(new Set(owned)).toEqual(new Set([true]));
+    expect(all.filter(({ annotations }) => MANAGED in annotations)).toHaveLength(1);
+  });
+
+  test("its comment is found, with its signature and the hash of its plan", async () => {
+    const preview = z.object({ stack: z.string(), hash: z.string() });
+    const { stack, hash } = recording.readJson("preview.json", preview);
+    const server = await FakeForge.start("github");
+    try {
+      const { id } = server.comment(7, "robot", recording.read("comment.txt"));
+      const options = { apiUrl: server.apiUrl, repository: "me/site", token: "t" };
+      const wait = (): Promise<void> => Promise.resolve();
+      const forge = new Forge({ ...options, account: "robot", fallbackAccount: "", wait });
+      const key = planKey({ PULUMI_CONFIG_PASSPHRASE: "lab" });
+      const found = await findComment(forge, 7, stack, key);
+      expect(found).toMatchObject({ id, marker: { hash, isSigned: true } });
+    } finally {
+      await server.stop();
+    }
+  });
+
+  test("its backup is whole, and of its cluster", async () => {
+    const sealed = { file: recording.at("backup.tar.gz.age"), identity: "unused" };
+    const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-age-"));
+    const archive = decrypted(readFileSync(sealed.file), recording.read("backup-key.txt"));
+    writeFileSync(join(directory, "age.out"), archive);
+    writeFileSync(join(directory, "age"), '#!/bin/sh\nexec cat "$0.out"\n', { mode: 0o755 });
+    const PATH = [directory, process.env["PATH"]].join(delimiter);
+    jest.replaceProperty(process, "env", { ...process.env, PATH });
+    const verified = await verifyBackup(sealed).finally(() =>
+      rmSync(directory, { recursive: true }),
+    );
+    const { name, caFingerprint } = cluster?.outputs ?? {};
+    expect(verified).toMatchObject({ cluster: name, caFingerprint });
+  });
+});
