@@ -98,6 +98,7 @@ export default tseslint.config(
   boundary(
     ["contract/**/*.ts"],
     `^(?!\\.|zod$)|${up("site", "components", "provider", "cli", "lab")}`,
+    ["contract/process.ts"],
   ),
   boundary(
     ["site/**/*.ts"],

@@ -186,7 +186,6 @@ const inTests = join(stateDirectory, "in-tests");
  */
 async function inLabs(choice: Choice, checks: Promise<Result>): Promise<Result> {
   const isSoak = choice.env["TEST_SOAK"] === "1";
-  const more = isSoak ? ["--gitea"] : [];
   const isKept = HOSTS.every((host) => isUp(host)) && !existsSync(inTests);
   const labs = labDirectories(LABS.workers).map((directory, index) => ({
     PULUMI_MICROVM_LAB_DIR: directory,
@@ -199,7 +198,7 @@ async function inLabs(choice: Choice, checks: Promise<Result>): Promise<Result> 
     await labCommand(["down"], left);
     const checked = checks.then(({ code }) => (CANCELLED.includes(code) ? code : 0));
     const hostsUp = async (): Promise<number> => {
-      const code = await labCommand(["hosts-up", ...more], labs);
+      const code = await labCommand(["hosts-up"], labs);
       if (code === 0) writeFileSync(inTests, "");
       return code === 0 ? checked : code;
     };
@@ -213,7 +212,7 @@ async function inLabs(choice: Choice, checks: Promise<Result>): Promise<Result> 
     return await runTests(tests, { ...choice, env }, async () => {
       // The failure may have left something behind, and the other labs use processors.
       await labCommand(["down"], labs);
-      await labCommand(["hosts-up", ...more], labs.slice(0, 1));
+      await labCommand(["hosts-up"], labs.slice(0, 1));
       writeFileSync(inTests, "");
     });
   } finally {
