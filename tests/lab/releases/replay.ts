@@ -6,6 +6,7 @@
 import { mkdirSync } from "node:fs";
 import { z } from "zod";
 import { run } from "../../../lab/command";
+import { inOperator } from "../../../lab/network";
 import { machineFiles, writingScript } from "../../../lab/release/machineFiles";
 import { SETTINGS } from "../../../lab/release/project";
 import type { Project } from "../../../lab/release/project";
@@ -55,6 +56,8 @@ export async function clearHosts(): Promise<void> {
   const clear = `systemctl stop 'microvm@*'; systemctl reset-failed; rm -rf ${contents} ${STAGE}
     mkdir /var/lib/pulumi-microvm/autostart`;
   await Promise.all(Object.keys(VMS).map((host) => on(host, clear)));
+  // Other sites have kw1 on hv1. The operator's bridge learns that only from a broadcast of ARP.
+  await run(inOperator(["ip", "neighbour", "flush", "all"]));
 }
 
 /** The texts that differ at equal places of two JSON values. */
