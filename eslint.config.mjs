@@ -98,8 +98,8 @@ export default tseslint.config(
   boundary(
     ["contract/**/*.ts"],
     `^(?!\\.|zod$)|${up("site", "components", "provider", "cli", "lab")}`,
-    ["contract/process.ts"],
   ),
+  boundary(["contract/process.ts"], "^(?!node:child_process$)"),
   boundary(
     ["site/**/*.ts"],
     `${up("components", "provider", "cli", "lab")}|^@pulumi/|^node:(fs|net|child_process)`,

@@ -41,6 +41,7 @@ export function startProgram(
   options: ProgramOptions = {},
 ): Started {
   const { cwd, env = process.env, input, output = "text", errorLength = 1024 * 1024 } = options;
+  const { signal, timeoutMs } = options;
   const stdin = input === undefined ? "ignore" : "pipe";
   const stdio: Record<typeof output, StdioOptions> = {
     text: [stdin, "pipe", "pipe"],
@@ -48,8 +49,9 @@ export function startProgram(
     stream: ["inherit", "pipe", "pipe"],
     inherit: "inherit",
   };
-  const limits = { signal: options.signal, timeout: options.timeoutMs };
-  const child = spawn(program, args, { cwd, env, stdio: stdio[output], ...limits });
+  const child = spawn(program, args, { cwd, env, stdio: stdio[output], signal });
+  // The timer of `spawn` would keep this process alive if the program cannot start.
+  if (timeoutMs !== undefined) setTimeout(() => child.kill(), timeoutMs).unref();
   let [stdout, stderr] = ["", ""];
   if (output === "text") {
     child.stdout?.setEncoding("utf8").on("data", (text: string) => (stdout += text));
@@ -61,7 +63,7 @@ export function startProgram(
   child.stdin?.on("error", () => undefined).end(input);
   const finished = new Promise<Finished>((resolve, reject) => {
     child.on("error", reject);
-    child.on("close", (code, signal) => resolve({ code: code ?? -1, signal, stdout, stderr }));
+    child.on("close", (code, by) => resolve({ code: code ?? -1, signal: by, stdout, stderr }));
   });
   return { child, finished };
 }

@@ -42,9 +42,6 @@ export const soakDescribe: (title: string, define: () => void) => void = SOAK
   ? describe
   : leftToSoak;
 
-/** The rows in a soak run, and otherwise none. */
-export const soakOnly = <T>(rows: readonly T[], soak = SOAK): T[] => (soak ? [...rows] : []);
-
 /** All rows in a soak run, and otherwise the named ones. Throws if no row has one of the names. */
 export function byName<T>(
   rows: readonly T[],

@@ -46,7 +46,9 @@ export function openBackup(sealed: Sealed, address: string): Readable {
   const archive = pack();
   const copy = async (header: Header, content: Content): Promise<void> => {
     if (header.name === CONFIGURATION) {
-      archive.entry(header, withAddress(await smallText(header, content), address));
+      const text = withAddress(await smallText(header, content), address);
+      // It fails only if the reader has closed the stream.
+      archive.entry(header, text).on("error", () => undefined);
     } else {
       const name = isSnapshot(header.name) ? SNAPSHOT : header.name;
       // Without `pax`, which would keep the old name.

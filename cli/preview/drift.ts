@@ -1,10 +1,12 @@
 /** Drift: what differs from the recorded state, apart from what the change intends. Pure. */
+import { z } from "zod";
 import { parseUrn } from "../../provider/base/urn";
+import { RESOURCES } from "../../provider/resources";
 import type { EventLog, ResourceState, Step } from "./events";
 import type { Drift } from "./model";
 import { differingPaths, isChange, textOf, valueChanges } from "./plan";
 import { shortName } from "./urn";
-import { Hidden, at } from "./values";
+import { Hidden, at, keysOf } from "./values";
 import type { ValueMap } from "./values";
 
 /** `isWhole`: the plan is complete, so its updates repair the drift that they touch. */
@@ -72,12 +74,22 @@ function ofRefresh(refresh: Step, isRepaired: boolean): Found[] {
 }
 
 /**
- * Whether the recorded outputs lack this property, because an older release wrote them. If its
- * value is wrong, the provider names it in the plan. A new element of a list is a difference.
+ * Whether the recorded outputs lack this property, because an older release wrote them. A new
+ * element of a list or of a map is a difference.
  */
 function isAddedOutput(refresh: Step, before: ResourceState, path: string): boolean {
-  const isOutput = valuesOf(refresh, before) === before.outputs;
-  return isOutput && at(before.outputs, path) === undefined && !/\[\d+\]$/.test(path);
+  const { outputs } = before;
+  if (valuesOf(refresh, before) !== outputs || at(outputs, path) !== undefined) return false;
+  const [output = ""] = keysOf(path);
+  if (outputs[output] === undefined) return true;
+  return !/\[\d+\]$/.test(path) && !isMapOfObjects(refresh, output);
+}
+
+/** Whether the keys of this output name real objects. Those of `verdicts` name our own checks. */
+function isMapOfObjects({ urn }: Step, output: string): boolean {
+  const schema: unknown = RESOURCES.get(parseUrn(urn).type)?.outputs.shape[output];
+  const plain = schema instanceof z.ZodDefault ? schema.unwrap() : schema;
+  return plain instanceof z.ZodRecord && output !== "verdicts";
 }
 
 /** Drift that the plan repairs. An earlier refresh may have recorded it. */

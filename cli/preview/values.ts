@@ -110,7 +110,7 @@ export function at(whole: Value | undefined, path: string): Value | undefined {
 
 const KEY = /\["((?:[^"\\]|\\.)*)"\]|\[(\d+)\]|\.?([^.[]+)/gy;
 
-function keysOf(path: string): string[] {
+export function keysOf(path: string): string[] {
   return [...path.matchAll(KEY)].map(([, quoted, index, name]) =>
     quoted === undefined ? (index ?? name ?? "") : unquoted(quoted),
   );

@@ -1,5 +1,4 @@
-/** Crash rows with three controllers: one of them joins and leaves. Only in soak runs. */
-import { soakDescribe } from "../selection";
+/** Crash rows with three controllers: one of them joins and leaves. */
 import { clusterSite, useCluster } from "./cluster";
 import { API, crashRows, joining, site, switched } from "./members/crashes";
 import type { Passage } from "./members/crashes";
@@ -45,7 +44,7 @@ const PASSAGES: Passage[] = [
   },
 ];
 
-soakDescribe("with several controllers", () => {
+describe("with several controllers", () => {
   useCluster(site);
   crashRows("controller crashes", PASSAGES);
 });

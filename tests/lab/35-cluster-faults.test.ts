@@ -235,10 +235,9 @@ describe("what happens in a year", () => {
   });
 });
 
-describe("backups: 1 controller, 1 worker", () => clusterBackups(site, SHAPE));
+soakDescribe("backups: 1 controller, 1 worker", () => clusterBackups(site, SHAPE));
 
 describe("a cluster that other tools have built", () => clusterTakeover(site));
 
-soakDescribe("backups: 3 controllers, 2 workers", () =>
-  clusterBackups(site, { controllers: 3, workers: 2 }),
-);
+describe("backups: 3 controllers, 2 workers", () =>
+  clusterBackups(site, { controllers: 3, workers: 2 }));

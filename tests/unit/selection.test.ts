@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { stepsUpTo } from "../sample";
-import { byName, sampled, sampledSteps, soakOnly, spread } from "../selection";
+import { byName, sampled, sampledSteps, spread } from "../selection";
 import type { Selection } from "../selection";
 
 const soak: Selection = { soak: true, seed: "1" };
@@ -65,7 +65,6 @@ test("tables have different samples for one seed, and each row is selected by so
 test("only a soak run has the rows that are not named", () => {
   expect(byName(ROWS, String, ["d", "b"], false)).toEqual(["b", "d"]);
   expect(byName(ROWS, String, ["d", "b"], true)).toEqual(ROWS);
-  expect([soakOnly(ROWS, false), soakOnly(ROWS, true)]).toEqual([[], ROWS]);
 });
 
 test.each([false, true])("a name that no row has is an error (soak: %s)", (isSoak) => {

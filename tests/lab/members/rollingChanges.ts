@@ -24,7 +24,7 @@ export function rollingChanges(): void {
     await expectNoChanges();
   });
 
-  soakTest("k0s's configuration: k0s restarts on one controller after another", async () => {
+  test("k0s's configuration: k0s restarts on one controller after another", async () => {
     const boots = await Promise.all(CONTROLLERS.map(bootId));
     const api = { endpoint: CONTROLLER_ADDRESS(1), sans: ["k8s.example.org"] };
     await siteOf({ "cluster.api": api });
@@ -80,7 +80,7 @@ export function rollingChanges(): void {
     await up();
   });
 
-  soakTest("a node that is not Ready again stops the others, and up goes on", async () => {
+  test("a node that is not Ready again stops the others, and up goes on", async () => {
     const boots = await Promise.all(WORKERS.map(bootId));
     // After the next start of k0s, the lab's kubelet hangs. Any worker can be the first.
     const kubelet = "/var/lib/k0s/bin/kwok";

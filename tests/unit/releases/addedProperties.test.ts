@@ -3,9 +3,13 @@ import { RESOURCES } from "../../../provider/resources";
 import { volume } from "../../grpc/inputs";
 import { END, build, refresh, step } from "../cli/eventLog";
 
-function driftOf(oldOutputs: Record<string, unknown>, newOutputs: Record<string, unknown>) {
-  const read = refresh("MicroVm", "kw1", { oldOutputs, newOutputs });
-  const { model } = build([read, step("MicroVm", "kw1", { op: "same" }), END]);
+function driftOf(
+  oldOutputs: Record<string, unknown>,
+  newOutputs: Record<string, unknown>,
+  type = "MicroVm",
+) {
+  const read = refresh(type, "kw1", { oldOutputs, newOutputs });
+  const { model } = build([read, step(type, "kw1", { op: "same" }), END]);
   return model.drift.map(({ path }) => path);
 }
 
@@ -13,10 +17,22 @@ test.each([
   ["an empty output", {}, { hostName: "" }],
   ["an output with a value", {}, { hostName: "kw1" }],
   ["a list", {}, { taps: ["vm-kw1"] }],
-  ["a part of an output", { verdicts: { kvm: "ok" } }, { verdicts: { kvm: "ok", "a.b": "ok" } }],
   ["a part of an element", { volumes: [{ a: 1 }] }, { volumes: [{ a: 1, b: 2 }] }],
 ])("%s that a refresh adds is not drift", (_, recorded, observed) => {
   expect(driftOf(recorded, observed)).toEqual([]);
+});
+
+test("a new check is not drift, but a new entry of another map is", () => {
+  const verdicts = { kvm: "ok" };
+  expect(driftOf({ verdicts }, { verdicts: { ...verdicts, "a.b": "ok" } }, "Hypervisor")).toEqual(
+    [],
+  );
+  const observed = { unavailable: { kc2: "k0s is failed" }, outdated: { kw1: "1.35.0" } };
+  expect(driftOf({ unavailable: {}, outdated: {} }, observed, "K0sCluster")).toEqual([
+    "outdated.kw1",
+    "unavailable.kc2",
+  ]);
+  expect(driftOf({}, observed, "K0sCluster")).toEqual([]);
 });
 
 test("a changed value, a new element and a lost property are drift", () => {
