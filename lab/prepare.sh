@@ -119,7 +119,8 @@ ensure_compiled() {
   rm -f "$stamp"
   echo "$names" >"$stamp.new"
   remove_stale_output
-  tsc -p tsconfig.build.json >&2
+  # With a larger heap for young objects, tsc collects less garbage.
+  NODE_OPTIONS="${NODE_OPTIONS:-} --max-semi-space-size=64" tsc -p tsconfig.build.json >&2
   bundle_modules
   # The scripts must be of the same version as the compiled code that sends them.
   rm -rf bin/provider/scripts

@@ -53,12 +53,7 @@ const SCENARIOS: Record<string, Scenario> = {
   "a system is confirmed": { before: [step("switch")], run: step("confirm") },
   "a host is claimed": { before: [], run: ["host-claim", host] },
 };
-const EACH = byName(
-  Object.entries(SCENARIOS),
-  ([name]) => name,
-  ["a volume grows", "a VM gets another runner"],
-  THOROUGH,
-).map(
+const EACH = byName(Object.entries(SCENARIOS), ([name]) => name, ["a volume grows"], THOROUGH).map(
   ([name, scenario]) => [name.includes("volume") ? `${name} ${GUARD}` : name, scenario] as const,
 );
 
