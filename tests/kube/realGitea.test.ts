@@ -107,6 +107,18 @@ describe("the real Gitea", () => {
     await expect(converge(user.inputs(), state)).rejects.toThrow(/have diverged; nothing was/);
   });
 
+  test("a branch that is replaced by another history is drift", async () => {
+    const wanted = user.inputs({ repository: `${USER}/replaced` });
+    const state = await converge(wanted);
+    const other = user.git("commit-tree", "-m", "another history", "HEAD^{tree}");
+    const remote = `${gitea.url}/${USER}/replaced.git`.replace(
+      "//",
+      `//${USER}:${encodeURIComponent(PASSWORD)}@`,
+    );
+    user.git("push", "--force", remote, `${other}:refs/heads/main`);
+    expect(await observe(wanted, state)).toMatchObject({ status: "differs" });
+  });
+
   test("a changed password is changed by the API", async () => {
     const before = user.inputs({ repository: `${USER}/own` });
     const wanted = { ...before, password: `${PASSWORD}-2` };

@@ -129,12 +129,16 @@ async function comparing(report: Report, subject: Subject, first: string): Promi
     holds((await count(first, main)) > 0, "later commits");
     same(await client.status("GET", path(main, "1".repeat(40))), 404, "an unknown commit");
   });
-  await report.check(`${title}: also those of another history`, async () => {
-    const other = await WorkingCopy.create(join(directory, "other"));
-    const commit = await other.commit("other");
-    succeeded(await other.push(client.remote(REPOSITORY), "other"));
-    same(await count(main, commit), 1);
-  });
+  await report.check(
+    `${title}: counts another history in both directions, or in none`,
+    async () => {
+      const other = await WorkingCopy.create(join(directory, "other"));
+      const commit = await other.commit("other");
+      succeeded(await other.push(client.remote(REPOSITORY), "other"));
+      // Gitea 1.26 counts its commits, and 1.25 does not.
+      same((await count(main, commit)) === 0, (await count(commit, main)) === 0);
+    },
+  );
 }
 
 async function protecting(report: Report, subject: Subject): Promise<void> {
