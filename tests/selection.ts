@@ -64,18 +64,6 @@ export function sampled<T>(
   return soak ? [...rows] : sample(table, rows, count, seed);
 }
 
-/** Some of the steps 1 to `last`: the first, the last, and up to `between` of the others. */
-export function sampledSteps(
-  table: string,
-  last: number,
-  between: number,
-  of: Selection = selection,
-): number[] {
-  const steps = stepsUpTo(last);
-  if (last <= 2) return steps;
-  return [1, ...sampled(table, steps.slice(1, -1), between, of), last];
-}
-
 /** `count` of the rows at even distances, or all of them in a thorough run. */
 export function spread<T>(rows: readonly T[], count: number, thorough = THOROUGH): T[] {
   const middles = stepsUpTo(count).map((part) => Math.floor(((part - 0.5) * rows.length) / count));
