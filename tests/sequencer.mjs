@@ -6,8 +6,7 @@ import { entryOf, passedEntries } from "./soak/record.mjs";
  * ~/.cache/pulumi-microvm/tests-*.json has their durations.
  */
 const LONGEST = [
-  ...["06-qemu", "13-nixos-system", "14-live-switch", "26-gone-and-moved", "04-failures"],
-  ...["03-volumes", "15-operators", "10-crashes", "07-cost", "09-rollback"],
+  ...["03-volumes", "06-qemu", "26-gone-and-moved", "15-operators", "10-crashes", "04-failures"],
 ].map((name) => `lab/${name}`);
 
 /** Of the other tests, those that start processes are the longest. */
@@ -15,12 +14,12 @@ const FOLDERS = ["scripts", "kube", "grpc", "unit/provider", "unit/components"];
 
 /**
  * Those with a cluster are spread over the run: each controller has an API server, so two of these
- * files at once overload two processors. 41 and 42 also need Flux, which the lab may still build at
- * the start.
+ * files at once overload two processors. 41 also needs Flux, which the lab may still build at the
+ * start.
  */
 const CLUSTERS = [
   ...["32-cluster-nodes", "35-cluster-faults", "20-template", "41-bootstrap"],
-  ...["31-cluster-founding", "33-cluster-crashes", "45-releases", "42-gitops-crashes"],
+  ...["31-cluster-founding", "33-cluster-crashes", "34-controller-crashes", "45-releases"],
 ].map((name) => `lab/${name}`);
 
 /** With every row, other files are the longest. */

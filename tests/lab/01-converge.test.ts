@@ -144,7 +144,7 @@ soakTest("a closure can be built on the host, without a copy in the operator's s
   await expectNoChanges();
 });
 
-test("running: false stops a VM, and a reboot of its host starts only the others", async () => {
+soakTest("running: false stops a VM, and a reboot of its host starts only the others", async () => {
   await site.set({ "vms.kw1.running": false });
   await up();
   expect(await on("hv1", "systemctl is-active microvm@kw1 || true")).toBe("inactive");
@@ -157,7 +157,7 @@ test("running: false stops a VM, and a reboot of its host starts only the others
   expect(await on("hv1", "systemctl is-active microvm@kw1 || true")).toBe("inactive");
 });
 
-test("running: true starts a VM, and restart restarts it", async () => {
+soakTest("running: true starts a VM, and restart restarts it", async () => {
   await site.reset();
   await up();
   const boots = await bootIds();

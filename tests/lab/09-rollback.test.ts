@@ -40,7 +40,7 @@ async function expectRolledBack(change: Record<string, unknown>, cause: RegExp):
 const IMPOSSIBLE = { source: "/srv/empty", mountPoint: "/usr/bin/env/lost" };
 
 describe("a changed VM does not come up", () => {
-  test("its unit fails", async () => {
+  soakTest("its unit fails", async () => {
     await on("hv1", "mkdir -p /srv/empty");
     await expectRolledBack(
       { "vms.kw1.shares": { lost: IMPOSSIBLE }, "vms.kw1.startTimeout": "40s" },
@@ -66,7 +66,7 @@ describe("a changed VM does not come up", () => {
   });
 });
 
-test("if a new VM does not start, the error shows its journal", async () => {
+soakTest("if a new VM does not start, the error shows its journal", async () => {
   await on("hv2", "mkdir -p /srv/empty");
   await site.set({
     "vms.kw9": {

@@ -43,7 +43,7 @@ const onlyError = (words: string): unknown =>
     new RegExp(`NixClosure \\(kw1\\):\\n {4}error: 1 error occurred:\\n\\s+\\* ${words}`, "s"),
   );
 
-test("a second run evaluates nothing", async () => {
+soakTest("a second run evaluates nothing", async () => {
   const nix = new CountedNix();
   try {
     flake.insert("flake.nix", "{\n", `  # ${Date.now()}\n`);

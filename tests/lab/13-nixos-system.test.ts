@@ -27,7 +27,7 @@ const PREVIOUS = `# the previous system\n${GOOD}`;
 beforeAll(use);
 afterAll(release);
 
-test("a new login confirms a switch, which becomes the default; VMs keep running", async () => {
+soakTest("a new login confirms a switch, which becomes the default; VMs keep running", async () => {
   const before = await guests();
   const first = await current();
   await want(PREVIOUS);
@@ -105,7 +105,7 @@ describe("a bad system is rolled back", () => {
     await expectToldBack();
   });
 
-  test("that takes the bridge down", async () => {
+  soakTest("that takes the bridge down", async () => {
     await want("ip link set br0 down\n", UNREACHABLE);
     expect(await failingUp()).toMatch(/was not confirmed: .*The host rolled back to/s);
     await expectToldBack();

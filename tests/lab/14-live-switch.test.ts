@@ -26,7 +26,7 @@ async function outputsOf(vm: string): Promise<Record<string, unknown> | undefine
   return (await state()).get(`MicroVm ${vm}`)?.outputs;
 }
 
-test("a changed package switches all guests live, as the preview announced", async () => {
+soakTest("a changed package switches all guests live, as the preview announced", async () => {
   const before = await boots();
   const end = await journalEnd("hv1");
   flake.setPackages({ "lab-app": "1.1", "lab-tool": "3" });

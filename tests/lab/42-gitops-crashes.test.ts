@@ -13,7 +13,7 @@ import {
   treeObjects,
 } from "../fixtures/gitops-trees/trees";
 import { makeChart } from "../kube/chart";
-import { SELECTION, byName, sampled, soakTest } from "../selection";
+import { SELECTION, soakTest } from "../selection";
 import { ApiGate } from "./apiGate";
 import { clusterSite, kubectl, useCluster } from "./cluster";
 import { PASSWORD, PushedRepository, apply, createRepository, withGitea } from "./flux";
@@ -71,32 +71,29 @@ function setSite({ seeds, ...more }: More = {}): Promise<void> {
   return site.set({ ...clusterSite(ONE), gitops: { ...tree, seeds: { gitea, ...seeds } } });
 }
 
-test("the pods of Flux's Deployments become ready with their programs", async () => {
+soakTest("the pods of Flux's Deployments become ready with their programs", async () => {
   await apply("c1", readFileSync(join(gitOps.tree, MANIFESTS), "utf8"));
   await kubectl("c1", "-n flux-system wait --for=condition=Available deploy --all --timeout=120s");
   await prepareTrees("c1");
   await withGitea((gitea) => createRepository(gitea, REPOSITORY));
 });
 
-test.each(byName(TREE_NAMES, (name) => name, ["bootstrap"]))(
-  "the reader sees what kustomize-controller applies: %s",
-  async (name) => {
-    const directory = join(TREES, name, "tree");
-    const programs = recordedPrograms(name);
-    const expected = await treeObjects(directory, "cluster", settingsOf(name), programs);
-    repository.fill(directory);
-    let commit = "";
-    await withGitea(async (gitea) => {
-      commit = await repository.push(gitea, name);
-    });
-    await reconcileTree("c1", name, REPOSITORY, commit);
-    try {
-      await awaitObjects("c1", commit, expected);
-    } finally {
-      await removeTree("c1");
-    }
-  },
-);
+soakTest.each(TREE_NAMES)("the reader sees what kustomize-controller applies: %s", async (name) => {
+  const directory = join(TREES, name, "tree");
+  const programs = recordedPrograms(name);
+  const expected = await treeObjects(directory, "cluster", settingsOf(name), programs);
+  repository.fill(directory);
+  let commit = "";
+  await withGitea(async (gitea) => {
+    commit = await repository.push(gitea, name);
+  });
+  await reconcileTree("c1", name, REPOSITORY, commit);
+  try {
+    await awaitObjects("c1", commit, expected);
+  } finally {
+    await removeTree("c1");
+  }
+});
 
 soakTest("a controller's program ends with its pod, and the next pod has its own", async () => {
   const pod =
@@ -223,7 +220,7 @@ const rows = [SEED, PUSH, HAND_OVER].flatMap((passage) =>
 
 let count = 0;
 
-test.each(sampled("gitops crashes", rows, 1))(
+soakTest.each(rows)(
   `$title: $cut at "$step" $number (${SELECTION})`,
   async ({ passage, step, number, program }) => {
     const name = `row-${++count}`;

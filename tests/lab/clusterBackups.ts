@@ -235,7 +235,7 @@ export function clusterBackups(site: SiteCopy, shape: Shape): void {
     },
   );
 
-  test("killed at the restart of the kubelets, a restore is ended by an up", async () => {
+  soakTest("killed at the restart of the kubelets, a restore is ended by an up", async () => {
     for (const name of controllers) await wipeData(name);
     const [, , , restore = []] = section("Restore the cluster");
     await killed([...restore, "--yes"], "the kubelets");

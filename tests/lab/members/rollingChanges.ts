@@ -38,7 +38,7 @@ export function rollingChanges(): void {
     await up();
   });
 
-  test("a member that the site stops is drained, and starts again", async () => {
+  soakTest("a member that the site stops is drained, and starts again", async () => {
     await siteOf({ "vms.w2.running": false });
     // The provider's configuration says which members run.
     expect(Object.keys(await preview()).sort()).toEqual([
@@ -49,14 +49,18 @@ export function rollingChanges(): void {
     expect(cordons[0]).toBe(`${PROVIDER_USER} patch nodes w2`);
     expect(await on("hv2", "systemctl is-active microvm@w2 || true")).toBe("inactive");
     await expectNoChanges();
+    await siteOf();
+    await up();
+    await expectWhole();
+    await expectNoChanges();
+  });
+
+  test("two of three controllers cannot be stopped", async () => {
     await siteOf({ "vms.c1.running": false, "vms.c2.running": false });
     expect(await failingPreview()).toMatch(
       /c1 and c2 would be stopped: 2 of 3 controllers, whose quorum is 2/,
     );
     await siteOf();
-    await up();
-    await expectWhole();
-    await expectNoChanges();
   });
 
   test("a VM that does not come up is rolled back, and the cluster stays whole", async () => {
@@ -80,7 +84,7 @@ export function rollingChanges(): void {
     await up();
   });
 
-  test("a node that is not Ready again stops the others, and up goes on", async () => {
+  soakTest("a node that is not Ready again stops the others, and up goes on", async () => {
     const boots = await Promise.all(WORKERS.map(bootId));
     // After the next start of k0s, the lab's kubelet hangs. Any worker can be the first.
     const kubelet = "/var/lib/k0s/bin/kwok";
