@@ -9,7 +9,7 @@ import { z } from "zod";
 import { NOTICES_FILE } from "../../contract/notices";
 import type { Recording } from "../../cli/preview/build";
 import { checkout } from "../../lab/paths";
-import { STACK, lab } from "./lab";
+import { STACK, STACK_NAME, lab } from "./lab";
 
 /** Runs a preview as `pulumi-microvm preview` does, and returns what it wrote. */
 export async function recorded(...args: string[]): Promise<Recording> {
@@ -84,8 +84,10 @@ function scrubbed(text: string): string {
     .join("");
 }
 
+/** Also gives the stack of each lab the same name. */
 function withoutPaths(text: string): string {
   return text
+    .replace(new RegExp(`\\b${STACK_NAME}\\b`, "g"), "lab")
     .replaceAll(checkout, "/project")
     .replaceAll(tmpdir(), "/tmp")
     .replace(/\/pulumi-microvm-test-[\w-]+/g, "/site")
