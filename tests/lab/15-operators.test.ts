@@ -111,7 +111,7 @@ describe("two stacks that share hv1", () => {
     await setTheirs({});
   });
 
-  soakTest("the host is switched but not rebooted while a VM of the other stack runs", async () => {
+  test("the host is switched but not rebooted while a VM of the other stack runs", async () => {
     const boot = await bootOf();
     const before = [...(await guests()), await bootId("kx1")];
     flake.write("hypervisor/start.sh", GOOD);

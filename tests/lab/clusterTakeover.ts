@@ -2,7 +2,6 @@
  * A cluster that other tools have built: it is taken over as it runs. Its members change in turn
  * when the site does not import them any more.
  */
-import { soakTest } from "../selection";
 import { awaitNodes, caFingerprint, clusterSite, expectMembers, kubectl } from "./cluster";
 import { STACK, bootId, expectNoChanges, ok, on, pulumi, state, up } from "./lab";
 import type { SiteCopy } from "./site";
@@ -75,7 +74,7 @@ export function clusterTakeover(site: SiteCopy): void {
     await expectMembers("c1", { controllers: ["c1"], workers: ["w1"], ca });
   });
 
-  soakTest("a member that is not imported any more restarts, and no other one does", async () => {
+  test("a member that is not imported any more restarts, and no other one does", async () => {
     const [c1, w1] = await starts();
     await site.set(siteOf(["c1"]));
     await up();
