@@ -1,5 +1,5 @@
 #!/bin/sh
-# Provides what everything else requires: Node, npm's dependencies and the compiled program.
+# Provides what everything else requires: Node and npm's dependencies.
 # Sourced by lab/run in the checkout, with the cache's directory in `cache`.
 : "${cache:?}"
 
@@ -68,62 +68,8 @@ ensure_dependencies() {
   installed=node_modules/.package-lock.json
   if [ ! -e "$installed" ] || [ -n "$(find package-lock.json -newer "$installed")" ]; then
     echo "lab: npm ci" >&2
-    npm ci --no-audit --no-fund >&2
+    # No dependency needs its script, and our own would compile without checking the types.
+    npm ci --ignore-scripts --no-audit --no-fund >&2
     touch "$installed"
   fi
-}
-
-# Puts the plugins and the program into one file each. An `up` starts a plugin twice, and one file
-# takes half the time of 400 modules. What is rarely needed stays outside, and so do the program's
-# SDK, which must be the one of Pulumi's language host, and native code that ssh2 can do without.
-bundle_modules() {
-  bundle provider/plugin --external:@kubernetes/client-node --external:ws --external:yaml \
-    --external:cpu-features --external:'*.node'
-  bundle components/index --external:'@pulumi/*'
-  bundle lab/plugins/command/main
-}
-
-bundle() {
-  module=$1
-  shift
-  esbuild "$module.ts" --outfile="bin/$module.js" --allow-overwrite --bundle --platform=node \
-    --target="node$NODE_MAJOR" --format=cjs --log-level=warning "$@" >&2
-}
-
-# The files that a compilation reads. Arguments are more tests for `find`.
-sources() {
-  find ./*.ts contract site components provider cli lab bench tsconfig*.json package-lock.json \
-    \( -name '*.ts' -o -name '*.json' -o -path 'provider/scripts/*' \) "$@"
-}
-
-# tsc leaves the output of a source that was moved or deleted.
-remove_stale_output() {
-  find bin -type f \( -name '*.js' -o -name '*.d.ts' \) | while read -r output; do
-    module=${output#bin/}
-    module=${module%.js}
-    [ -e "${module%.d.ts}.ts" ] || rm "$output"
-  done
-  find bin -mindepth 1 -type d -empty -delete
-}
-
-# The stamp has the time at which the compilation started: an edit during it counts as new. It
-# contains a sum of the names of the sources, because a moved file keeps its time.
-ensure_compiled() {
-  stamp=bin/.compiled
-  names=$(sources | LC_ALL=C sort | cksum)
-  if [ "$(cat "$stamp" 2>/dev/null)" = "$names" ] && [ -z "$(sources -newer "$stamp")" ]; then
-    return
-  fi
-  mkdir -p bin
-  echo "lab: compiling" >&2
-  rm -f "$stamp"
-  echo "$names" >"$stamp.new"
-  remove_stale_output
-  # With a larger heap for young objects, tsc collects less garbage.
-  NODE_OPTIONS="${NODE_OPTIONS:-} --max-semi-space-size=64" tsc -p tsconfig.build.json >&2
-  bundle_modules
-  # The scripts must be of the same version as the compiled code that sends them.
-  rm -rf bin/provider/scripts
-  cp -R provider/scripts bin/provider/scripts
-  mv "$stamp.new" "$stamp"
 }

@@ -1,4 +1,4 @@
-/** The shell scripts around the tests: .ci/run, and the compilation of lab/prepare.sh. */
+/** The shell scripts around the tests: .ci/run, and lab/compile. */
 import { spawnSync } from "node:child_process";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
@@ -33,21 +33,35 @@ test.each([
   expect([stdout.trimEnd().split("\n").at(-1), status]).toEqual([sum, code]);
 });
 
-test("a moved source is compiled again, and its old output is removed", () => {
-  const files = ["index.ts", "tsconfig.json", "package-lock.json", "provider/scripts/a.sh"];
-  const folders = ["contract", "site", "components", "cli", "lab", "bench"];
-  for (const file of [...files, ...folders.map((folder) => `${folder}/a.ts`)]) write(file);
+describe("lab/compile", () => {
   const outputs = ["site/a.js", "site/a.d.ts", "cli/a.js", "cli/a.d.ts"].map((one) => `bin/${one}`);
-  for (const file of outputs) write(file);
-  stub("tsc", "echo x >>compilations; mkdir -p bin/provider");
-  stub("esbuild", "");
-  const compile = (): number => {
-    const script = 'set -eu; cache=cache; . "$1"; ensure_compiled';
-    expect(run("sh", "-c", script, "sh", join(checkout, "lab", "prepare.sh")).status).toBe(0);
-    return fs.readFileSync(join(root, "compilations"), "utf8").length / 2;
-  };
-  expect([compile(), compile()]).toEqual([1, 1]);
-  fs.renameSync(join(root, "site/a.ts"), join(root, "site/b.ts"));
-  expect(compile()).toBe(2);
-  expect(outputs.filter((one) => fs.existsSync(join(root, one)))).toEqual(outputs.slice(2));
+
+  beforeEach(() => {
+    const files = ["index.ts", "tsconfig.json", "package-lock.json", "provider/scripts/a.sh"];
+    const folders = ["contract", "site", "components", "cli", "lab", "bench"];
+    for (const file of [...files, ...folders.map((folder) => `${folder}/a.ts`)]) write(file);
+    for (const file of [...outputs, "templates/site/.gitignore"]) write(file);
+    stub("tsc", 'echo "$*" >>compilations; mkdir -p bin/provider bin/cli');
+    stub("esbuild", "");
+  });
+
+  /** Returns for each compilation so far whether it checked the types. */
+  function compile(...options: string[]): boolean[] {
+    expect(run(join(checkout, "lab", "compile"), ...options).status).toBe(0);
+    const lines = fs.readFileSync(join(root, "compilations"), "utf8").trimEnd().split("\n");
+    return lines.map((line) => !line.includes("--noCheck"));
+  }
+
+  test("compiles a moved source again, and removes its old output", () => {
+    expect([compile(), compile()]).toEqual([[true], [true]]);
+    fs.renameSync(join(root, "site/a.ts"), join(root, "site/b.ts"));
+    expect(compile()).toEqual([true, true]);
+    expect(outputs.filter((one) => fs.existsSync(join(root, one)))).toEqual(outputs.slice(2));
+  });
+
+  test("checks the types of what npm has compiled without a check", () => {
+    expect([compile("--no-check"), compile("--no-check")]).toEqual([[false], [false]]);
+    expect(compile()).toEqual([false, true]);
+    expect(compile("--no-check")).toEqual([false, true]);
+  });
 });
