@@ -10,6 +10,7 @@ import type { Place } from "./parse/place";
 import { mapValue } from "./parse/value";
 import { SITE } from "./schema";
 import { resolveVm } from "./vm/resolve";
+import { NETWORK } from "./vm/schema";
 
 export type SiteDraft = ReturnType<typeof resolveSite>;
 
@@ -29,6 +30,8 @@ export function resolveSite(file: Place, paths: Paths) {
     credentials: { agent, identityFiles: mapValue(identityFiles, (all) => all.map(paths.file)) },
     cluster,
     gitOps: gitOps?.tree === undefined && gitOps?.seeds.length === 0 ? undefined : gitOps,
+    /** What VMs inherit. Modules of hypervisors can read it too. */
+    network: file.at("network").ifPresent((place) => read(NETWORK, place)),
     hypervisors,
     vms,
     origin: {

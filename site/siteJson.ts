@@ -1,7 +1,36 @@
-/** The part of the site that Nix gets: `site.json`, an input of the user's flake. Pure. */
+/** The part of the site that Nix gets: the files of the input `site` of the user's flake. Pure. */
 import { sorted } from "../contract/json";
 import { isController } from "../contract/names";
-import type { SiteModel, VmModel, VolumeModel } from "./model";
+import type { HypervisorModel, SiteModel, VmModel, VolumeModel } from "./model";
+import { isHostOf, parseCidr, parseIp } from "./parse/network";
+
+/** File name -> text. */
+export function siteFiles(site: SiteModel): Record<string, string> {
+  return { "site.json": siteJson(site), "hosts.json": hostsJson(site) };
+}
+
+/**
+ * What the modules of each hypervisor can read besides its part of site.json. It is a separate
+ * file, because flakes without mkSite may build a system from that whole part.
+ */
+function hostsJson(site: SiteModel): string {
+  const { operatorKeys, network } = site;
+  const hosts = site.hypervisors.map((host): [string, object] => [
+    host.name,
+    { operatorKeys, gateway: gatewayOf(site, host), nameservers: network?.nameservers ?? [] },
+  ]);
+  return textOf(Object.fromEntries(hosts));
+}
+
+/** The gateway of the site, if the host reaches it on its bridge and is not that gateway itself. */
+function gatewayOf({ network }: SiteModel, { hostIp }: HypervisorModel): string | null {
+  const gateway = network?.gateway ?? "";
+  const [ip, lan] = [parseIp(gateway), parseCidr(hostIp)];
+  const isOnLink = ip !== undefined && lan !== undefined && isHostOf(lan, ip);
+  return isOnLink && !hostIp.startsWith(`${gateway}/`) ? gateway : null;
+}
+
+const textOf = (json: object): string => `${JSON.stringify(sorted(json), undefined, 2)}\n`;
 
 /**
  * The site as JSON with sorted keys. Each machine has its own slice with only what its closure
@@ -21,7 +50,7 @@ export function siteJson(site: SiteModel): string {
     machines: Object.fromEntries(machines),
     hypervisors: Object.fromEntries(hypervisors),
   };
-  return `${JSON.stringify(sorted(json), undefined, 2)}\n`;
+  return textOf(json);
 }
 
 /** A key of a VM is either in its slice or listed here. Otherwise, the slice does not compile. */

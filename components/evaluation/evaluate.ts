@@ -11,7 +11,7 @@ import { messageOf } from "../../contract/errors";
 import * as pulumi from "../sdk/pulumi";
 import { decodePath, encodePath } from "../../site/flakePath";
 import type { SiteModel } from "../../site/model";
-import { siteJson } from "../../site/siteJson";
+import { siteFiles } from "../../site/siteJson";
 import { identityOf, lacksSite } from "./identity";
 import type { Identity } from "./identity";
 import { cacheDirectory, readCache, readIfExists, writeCache } from "./cache";
@@ -37,8 +37,9 @@ export async function evaluateSite(
   run: Run = runLocally,
   inspect: Run = runDirectly,
 ): Promise<FlakeOutput> {
-  const site = siteJson(model);
-  writeSite(directory, site);
+  const files = siteFiles(model);
+  for (const [name, text] of Object.entries(files)) writeSiteFile(directory, name, text);
+  const site = Object.values(files).join("");
   const evaluators = requireEvaluators();
   const fault = missingFlake(model.flake);
   if (fault !== undefined) throw new pulumi.RunError(fault);
@@ -85,8 +86,8 @@ async function identify(
 
 const withoutInput = (flake: string): string =>
   `${flake}: its flake.nix has no input \`site\`, so the site file would have no effect; add ` +
-  '`inputs.site = { url = "path:./site"; flake = false; };`, commit a site/site.json as its ' +
-  "fallback, and pass `site` to mkSite";
+  '`inputs.site = { url = "path:./site"; flake = false; };`, commit the empty site of the ' +
+  "template as site/site.json, and pass `site` to mkSite";
 
 function cached(identity: Identity | undefined): FlakeOutput | undefined {
   return identity === undefined ? undefined : readCache(cacheDirectory(), identity.key);
@@ -155,9 +156,9 @@ function requireAll(output: FlakeOutput, model: SiteModel): void {
 }
 
 /** Writes only if the text differs, and atomically. */
-function writeSite(directory: string, text: string): void {
+function writeSiteFile(directory: string, name: string, text: string): void {
   mkdirSync(directory, { recursive: true });
-  const file = join(directory, "site.json");
+  const file = join(directory, name);
   if (readIfExists(file) === text) return;
   // Beside the directory, since Nix hashes everything in it.
   const unfinished = `${directory}.${process.pid}`;

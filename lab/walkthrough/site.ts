@@ -56,9 +56,8 @@ export class NixosSite extends Repository {
   /** Evaluates the members of the cluster and the hypervisor. Returns the derivation of QEMU. */
   async evaluate(): Promise<string> {
     await this.run(["node_modules/.bin/pulumi-microvm", "validate", "--site", SITE_FILE]);
-    this.write("site/site.json", this.read(".site/.validate/site.json"));
-    await this.run(["git", "add", "--all"]);
-    return this.run(["nix", "eval", "--raw", `${VM}.drvPath`]);
+    const site = ["--override-input", "site", "path:.site/.validate"];
+    return this.run(["nix", "eval", "--raw", `${VM}.drvPath`, ...site]);
   }
 
   /** Returns the program that starts the hypervisor. */
@@ -106,8 +105,9 @@ export class NixosSite extends Repository {
       "network.nameservers": [NAME_SERVER],
       profiles: { controller: sized("2560MiB", "4GiB"), worker: sized("3GiB", "10GiB") },
       "hypervisors.hv1.nic": "eth0",
+      // QEMU starts the system. It has no boot loader that a switch could install.
+      "hypervisors.hv1.system": undefined,
     });
-    this.replace("modules/host.nix", /ssh-ed25519 [^"]*/, key);
     const hardware = readFileSync(join(labSource, "walkthrough", "hardware.nix"), "utf8");
     this.write("hypervisors/hv1-hardware.nix", hardware);
   }

@@ -2,7 +2,7 @@
 # logic.
 #
 # nixpkgs, microvm, k0s-nix  the user's flake inputs; k0s-nix is required if a machine has a role
-# site                       the flake input `site`, a directory with site.json
+# site                       the flake input `site`, a directory with site.json and hosts.json
 # modules                    the user's modules, see docs/nixos.md
 # system                     the platform of machines that do not set nixpkgs.hostPlatform
 # specialArgs                as in nixosSystem
@@ -19,9 +19,35 @@ let
   inherit (nixpkgs) lib;
   ours = import ../modules;
 
+  readJson = name: builtins.fromJSON (builtins.readFile "${site}/${name}");
+
+  # NAME -> NAME.nix of a directory. Git has no empty directories, so it may be missing.
+  modulesIn =
+    directory:
+    let
+      files = if builtins.pathExists directory then builtins.readDir directory else { };
+      entryOf =
+        file:
+        map (name: {
+          inherit name;
+          value = directory + "/${file}";
+        }) (namesOf file);
+      namesOf =
+        file:
+        let
+          found = builtins.match "([a-z0-9][a-z0-9-]*)[.]nix" file;
+        in
+        if found == null || builtins.match ".*-hardware[.]nix" file != null then [ ] else found;
+    in
+    builtins.listToAttrs (builtins.concatMap entryOf (builtins.attrNames files));
+
   plan = import ./site.nix {
-    inherit lib modules;
-    site = builtins.fromJSON (builtins.readFile "${site}/site.json");
+    inherit lib;
+    modules = builtins.mapAttrs (
+      kind: value: if kind == "hypervisors" && builtins.isPath value then modulesIn value else value
+    ) modules;
+    site = readJson "site.json";
+    hosts = if builtins.pathExists "${site}/hosts.json" then readJson "hosts.json" else { };
     parts = {
       inherit (ours) virtualization k0s-node;
       guest = ours.microvm-guest;

@@ -2,6 +2,7 @@
 # module.
 #
 # site     the parsed site.json, as site/siteJson.ts writes it
+# hosts    the parsed hosts.json: more values for the argument `hypervisor`. They set no option
 # modules  the user's modules, see docs/nixos.md
 # parts    our modules and the modules of the user's inputs: guest, bridge, virtualization,
 #          k0s-node, microvm, host, k0s (null without k0s-nix)
@@ -9,6 +10,7 @@
   lib,
   site,
   parts,
+  hosts ? { },
   modules ? { },
 }:
 let
@@ -94,6 +96,18 @@ let
       ) (filter (name: !(elem name targets.${kind})) (attrNames (modules.${kind} or { })))
     ) (attrNames targets);
 
+  # The template's own input `site` is empty. No entry can match then.
+  warnings =
+    if site.machines == { } && site.hypervisors == { } then
+      [
+        (
+          "mkSite: the site is empty, so the flake has no systems; outside Pulumi, run a preview, "
+          + "and give Nix `--override-input site path:.site/STACK`"
+        )
+      ]
+    else
+      unmatched;
+
   # Nix has builtins.warn since 2.23.
   warn =
     builtins.warn or (message: value: builtins.trace "evaluation warning: ${message}" value);
@@ -101,7 +115,7 @@ let
   checked =
     result:
     if faults == [ ] then
-      builtins.foldl' (value: message: warn message value) result unmatched
+      builtins.foldl' (value: message: warn message value) result warnings
     else
       throw "mkSite: the site cannot be built:\n  ${concatStringsSep "\n  " faults}";
 
@@ -205,7 +219,7 @@ let
       parts.bridge
       parts.virtualization
       (hypervisorSettings host)
-      { _module.args.hypervisor = host; }
+      { _module.args.hypervisor = hosts.${host.name} or { } // host; }
     ]
     ++ concatLists [
       (listOf (modules.all or [ ]))

@@ -3,5 +3,6 @@
   microvm-guest = ./microvm/guest.nix;
   microvm-bridge = ./microvm/bridge.nix;
   virtualization = ./virtualization.nix;
+  hypervisor = ./hypervisor.nix;
   k0s-node = ./k0s-node.nix;
 }

@@ -15,8 +15,8 @@
     # Replace the URL with the location of pulumi-microvm. The tag is the npm package's version.
     pulumi-microvm.url = "git+https://git.example.org/platform/pulumi-microvm?ref=refs/tags/v0.1.0";
 
-    # Each preview overrides this input with the stack's site file. The copy here is the fallback
-    # for evaluations without Pulumi.
+    # Each preview overrides this input with the stack's site file. Leave the site in ./site empty:
+    # a stale copy could reach a host.
     site.url = "path:./site";
     site.flake = false;
   };
@@ -44,8 +44,8 @@
           hosts = ./modules/host.nix;
           roles.worker = ./modules/worker.nix;
 
-          # A hypervisor is built only if it has an entry with its hardware here.
-          hypervisors.hv1 = ./hypervisors/hv1.nix;
+          # The system of the hypervisor NAME is built here if hypervisors/NAME.nix exists.
+          hypervisors = ./hypervisors;
         };
       };
     in

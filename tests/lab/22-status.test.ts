@@ -111,7 +111,7 @@ describe("what no state knows", () => {
 
 test("validate: the site and the flake; all faults of a site at once", async () => {
   expect((await program("validate")).stdout).toMatch(/no errors\n.*: evaluates, 3 VMs/);
-  // The guides copy it to the user's fallback.
+  // The guides pass it to Nix as the input `site`.
   const written = readFileSync(join(checkout, ".site", ".validate", "site.json"), "utf8");
   expect(JSON.parse(written)).toHaveProperty("hypervisors.hv1.nic", "eno1");
   await site.set({ "vms.kw1.ip": "192.0.3.31", "vms.kc1.memory": "a lot" });

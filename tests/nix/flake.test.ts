@@ -1,12 +1,13 @@
 /** The flake and its template. */
-import { readFileSync, readdirSync } from "node:fs";
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { z } from "zod";
 import { parseEvaluation } from "../../components/evaluation/evaluate";
 import { checkout } from "../../lab/paths";
 import { loadSite } from "../siteFiles";
-import { siteJson } from "../../site/siteJson";
-import { evaluate, instantiate } from "./nix";
+import { siteFiles } from "../../site/siteJson";
+import { evaluate, evaluateWithWarnings, instantiate } from "./nix";
 
 const SKIPPED = new Set(["node_modules", "bin", ".git", ".site"]);
 
@@ -38,6 +39,7 @@ test("the flake has no inputs, and the documented outputs", () => {
   expect(found).toEqual({
     inputs: [],
     modules: {
+      hypervisor: [true],
       "k0s-node": [true],
       "microvm-bridge": [true],
       "microvm-guest": [true],
@@ -51,9 +53,56 @@ test("the flake has no inputs, and the documented outputs", () => {
 describe("the template", () => {
   const template = join(checkout, "templates", "site");
 
-  test("the fallback is the site.json of the template's site file", () => {
-    const made = siteJson(loadSite(join(template, "stacks", "prod.yaml")));
-    expect(readFileSync(join(template, "site", "site.json"), "utf8")).toBe(made);
+  const model = loadSite(join(template, "stacks", "prod.yaml"));
+  const site = mkdtempSync(join(tmpdir(), "pulumi-microvm-site-"));
+  beforeAll(() => {
+    for (const [name, text] of Object.entries(siteFiles(model))) {
+      writeFileSync(join(site, name), text);
+    }
+  });
+  afterAll(() => rmSync(site, { recursive: true }));
+
+  test("has no system without the site of a preview, and says how to pass that", () => {
+    expect(evaluateWithWarnings(`(t.template "${template}/site").nixosConfigurations`)).toEqual({
+      value: {},
+      warnings: expect.arrayContaining([
+        expect.stringMatching(/site is empty.*--override-input site/),
+      ]) as unknown,
+    });
+  });
+
+  test("gives a hypervisor the keys, the gateway and the name servers of the site", () => {
+    const found = evaluateWithWarnings(
+      `with (t.template "${site}").nixosConfigurations.hv1.config; {
+        inherit (users.users.root.openssh.authorizedKeys) keys;
+        inherit (systemd.network.networks."10-br0") gateway dns;
+      }`,
+    );
+    const value = { keys: model.operatorKeys, gateway: ["192.0.2.1"], dns: ["192.0.2.1"] };
+    // hv1-hardware.nix would cause a warning if it counted as a hypervisor.
+    expect(found).toEqual({ value, warnings: [] });
+  });
+
+  test.each([
+    ["a directory with its module", `${template}/hypervisors`, ["hv1"]],
+    ["a directory with other modules", `${template}/modules`, []],
+    ["no directory", `${template}/missing`, []],
+  ])("the hypervisors that are built from %s", (_, directory, names) => {
+    const built = evaluate(`builtins.attrNames (t.mkSite {
+      inherit (t.inputs) nixpkgs microvm k0s-nix;
+      site = "${site}";
+      modules.hypervisors = ${directory};
+    }).pulumiMicrovm.hypervisors`);
+    expect(built).toEqual(names);
+  });
+
+  test("the keys of the site reach no hypervisor whose modules do not ask for them", () => {
+    const keys = evaluate(`(t.mkSite {
+      inherit (t.inputs) nixpkgs microvm k0s-nix;
+      site = "${site}";
+      modules.hypervisors.hv1 = { };
+    }).nixosConfigurations.hv1.config.users.users.root.openssh.authorizedKeys.keys`);
+    expect(keys).toEqual([]);
   });
 
   test("an older hypervisor keeps its stateVersion", () => {
@@ -67,7 +116,7 @@ describe("the template", () => {
 
   test("the flake provides all systems, and a shell with the tools", () => {
     const found = evaluate(
-      `let o = t.template "${template}/site"; in {
+      `let o = t.template "${site}"; in {
         inherit (o) pulumiMicrovm;
         configurations = builtins.mapAttrs
           (_: { config, ... }: t.failing config)

@@ -184,7 +184,7 @@ describe("the user's own modules", () => {
       unused("machines.kw9", "the site has no VM kw9"),
       unused("profiles.large", "no VM in the site has the profile large"),
     ]);
-    const noWorkers = JSON.stringify({ version: 1, machines: {}, hypervisors: {} });
+    const noWorkers = JSON.stringify({ version: 1, machines: {}, hypervisors: { hv1: {} } });
     const roles = evaluateWithWarnings(
       "(t.systems site { roles.worker = { }; }).machines",
       noWorkers,

@@ -32,15 +32,17 @@ const system = z.object({
 });
 const evaluation = z.object({ output: z.unknown(), systems: z.record(z.string(), system) });
 
+export const directoriesOf = (inputs: Inputs) => ({
+  nixpkgs: flakeAt(inputs.nixpkgs, "--nixpkgs"),
+  microvm: flakeAt(inputs.microvm, "--microvm"),
+  k0s: flakeAt(inputs.k0sNix, "--k0s-nix"),
+});
+
 export function fromRealInputs(inputs: Inputs): Source {
-  const directories = {
-    nixpkgs: flakeAt(inputs.nixpkgs, "--nixpkgs"),
-    microvm: flakeAt(inputs.microvm, "--microvm"),
-    k0s: flakeAt(inputs.k0sNix, "--k0s-nix"),
-  };
+  const directories = directoriesOf(inputs);
   return async (site, scratch) => {
     writeSite(site, scratch);
-    const found = await evaluate({ ...directories, site: scratch });
+    const found = evaluation.parse(await evaluate("real.nix", { ...directories, site: scratch }));
     const output = outputOf(JSON.stringify(found.output));
     const systemOf = (name: string): System => toSystem(name, entry(found.systems, name));
     const guests = Object.values(site.json.machines).map(async (machine) => ({
@@ -60,14 +62,14 @@ function flakeAt(directory: string, option: string): string {
 }
 
 /** With the empty store `dummy://`, an import from a derivation fails instead of building it. */
-async function evaluate(paths: Record<string, string>): Promise<z.infer<typeof evaluation>> {
-  const file = join(labSource, "contract", "nixos", "real.nix");
+export async function evaluate(nixFile: string, paths: Record<string, string>): Promise<unknown> {
+  const file = join(labSource, "contract", "nixos", nixFile);
   const values = Object.entries(paths).flatMap(([name, path]) => ["--argstr", name, path]);
   const text = await run(["nix-instantiate", "--eval", "--strict", "--json", file, ...values], {
     env: { ...process.env, NIX_REMOTE: "dummy://" },
     timeoutSeconds: EVALUATION_SECONDS,
   });
-  return evaluation.parse(JSON.parse(text));
+  return JSON.parse(text);
 }
 
 function toSystem(name: string, found: z.infer<typeof system>): System {

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { parse, parseDocument, stringify, type Document } from "yaml";
 import { z } from "zod";
 import { parseSiteWithWarnings } from "../../../site/load";
-import { siteJson } from "../../../site/siteJson";
+import { siteFiles, siteJson } from "../../../site/siteJson";
 import { blocks } from "../../markdown";
 import { checkout } from "../../paths";
 
@@ -27,6 +27,8 @@ export type SiteMachine = z.infer<typeof machine>;
 export interface Site {
   title: string;
   json: z.infer<typeof content>;
+  /** The files of the input `site`. `json` replaces site.json. */
+  files: Record<string, string>;
   /** Nix: entries that replace or extend the `modules` of the template's flake. */
   modules: string;
 }
@@ -77,13 +79,15 @@ export function variants(): Site {
 /** Writes the directory that a flake gets as its input `site`. */
 export function writeSite(site: Site, directory: string): void {
   mkdirSync(directory, { recursive: true });
-  writeFileSync(join(directory, "site.json"), JSON.stringify(site.json));
+  const files = { ...site.files, "site.json": JSON.stringify(site.json) };
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text);
   writeFileSync(join(directory, "modules.nix"), `{\n${site.modules}\n}\n`);
 }
 
 function siteOf(title: string, yaml: string, modules = ""): Site {
   const { model } = parseSiteWithWarnings(yaml, join(checkout, TEMPLATE));
-  return { title, json: content.parse(JSON.parse(siteJson(model))), modules };
+  const json = content.parse(JSON.parse(siteJson(model)));
+  return { title, json, files: siteFiles(model), modules };
 }
 
 /** The first code block of a page that contains this text. */

@@ -1,4 +1,5 @@
-# The hypervisor hv1, except for its hardware.
+# The hypervisor hv1, except for its hardware. `pulumi up` replaces the whole configuration of the
+# host with it, so add the users and services that you want to keep.
 {
   imports = [ ./hv1-hardware.nix ];
 
@@ -8,7 +9,6 @@
   boot.loader.systemd-boot.enable = true;
   boot.loader.efi.canTouchEfiVariables = true;
 
-  # The default route uses the bridge. If it uses another card, remove these two lines.
-  microvm-bridge.gateway = "192.0.2.1";
-  microvm-bridge.nameservers = [ "192.0.2.1" ];
+  # If the default route uses a card that is not in the bridge:
+  # microvm-bridge.gateway = null;
 }

@@ -1,10 +1,13 @@
-# For all hypervisors. The bridge, its card and its address come from the site file.
+# For all hypervisors. The bridge, its card and its address come from the site file, and so does
+# the argument `hypervisor`.
+{ hypervisor, lib, ... }:
 {
   services.openssh.enable = true;
   services.openssh.settings.PasswordAuthentication = false;
 
-  # `pulumi up` logs in to the hypervisors as root.
-  users.users.root.openssh.authorizedKeys.keys = [
-    "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIK1BP2FxcZgl/MDbgbNVrmHOgZKU28m9OepzjxrxIP6q alice"
-  ];
+  # `pulumi up` logs in to the hypervisors as root, with one of ssh.operatorKeys.
+  users.users.root.openssh.authorizedKeys.keys = hypervisor.operatorKeys;
+
+  microvm-bridge.gateway = lib.mkDefault hypervisor.gateway;
+  microvm-bridge.nameservers = lib.mkDefault hypervisor.nameservers;
 }

@@ -4,6 +4,7 @@
 flake: ..
 
 ssh:
+  # May log in as root, to the VMs and to the hypervisors.
   operatorKeys:
     - ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIK1BP2FxcZgl/MDbgbNVrmHOgZKU28m9OepzjxrxIP6q alice
 
@@ -44,6 +45,8 @@ hypervisors:
       hostKey: ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIL9BMpfPJUyeDm3J0ha/7EHgOm4H1z4N/fTJBTV1vGuF
     nic: eno1
     hostIp: 192.0.2.11/24
+    # `up` installs hypervisors/hv1.nix, and rolls back if it cannot log in afterwards.
+    system: {}
 
 vms:
   kc1:

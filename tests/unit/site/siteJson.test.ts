@@ -1,6 +1,6 @@
 /** site.json for Nix: the content of a slice decides which closures an edit changes. */
 import { parseSite } from "../../siteFiles";
-import { siteJson } from "../../../site/siteJson";
+import { siteFiles, siteJson } from "../../../site/siteJson";
 
 const KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIK1BP2FxcZgl/MDbgbNVrmHOgZKU28m9OepzjxrxIP6q";
 const yaml = `
@@ -36,4 +36,17 @@ test("values that are not part of a closure are in no slice", () => {
         "renamedFrom: old, buildTimeout: 1h, waitTimeout: 1h",
     );
   expect(jsonOf(edited)).toBe(jsonOf(yaml));
+});
+
+test.each([
+  ["in the network of hostIp", "gateway: 192.0.2.1", "192.0.2.1"],
+  ["the host itself", "gateway: 192.0.2.11", null],
+  ["in another network", "gateway: 192.0.3.1, cidr: 192.0.2.0/23", null],
+  ["missing", "gateway: null", null],
+])("the gateway of a hypervisor, if that of the site is %s", (_, keys, gateway) => {
+  const more = `network: { ${keys}, nameservers: [192.0.2.53] }\nssh: { operatorKeys: [${KEY}] }`;
+  const files = siteFiles(parseSite(yaml + more, "/site.yaml"));
+  expect(JSON.parse(files["hosts.json"] ?? "")).toEqual({
+    hv1: { gateway, nameservers: ["192.0.2.53"], operatorKeys: [KEY] },
+  });
 });

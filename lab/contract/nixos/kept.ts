@@ -1,0 +1,34 @@
+/** The module `hypervisor` beside the network settings that hosts have, with the real inputs. */
+import { z } from "zod";
+import { holds, same, type Report } from "../report";
+import { entry } from "./facts";
+import { directoriesOf, evaluate, type Inputs } from "./real";
+
+const strings = z.array(z.string());
+const hosts = z.record(
+  z.string(),
+  z.object({
+    faults: strings,
+    address: strings,
+    gateways: strings,
+    otherGateways: strings,
+    unmanaged: strings,
+  }),
+);
+
+export async function checkKeptHosts(report: Report, inputs: Inputs): Promise<void> {
+  await report.check("the module hypervisor fits into a host's own configuration", async () => {
+    const { nixpkgs, microvm } = directoriesOf(inputs);
+    const found = hosts.parse(await evaluate("kept.nix", { nixpkgs, microvm }));
+    const of = (name: string) => entry(found, name);
+    for (const name of ["dhcp", "networkManager", "static", "otherUplink"]) {
+      same(of(name).faults, [], `warnings and failed assertions of ${name}`);
+    }
+    holds(of("networkManager").unmanaged.includes("interface-name:eno1"), "an unmanaged card");
+    same(of("static").address.sort(), ["192.0.2.11/24", "2001:db8::11/64"], "moved addresses");
+    same(of("static").gateways.sort(), ["192.0.2.1", "fe80::1"], "moved gateways");
+    same(of("otherUplink").gateways, [], "gateways of the bridge");
+    same(of("otherUplink").otherGateways, ["198.51.100.1"], "gateways of the other card");
+    holds(/replace eno1 with br0/.test(of("firewall").faults.join()), "a refused firewall rule");
+  });
+}
