@@ -6,13 +6,9 @@
 import * as pulumi from "../sdk/pulumi";
 import { Managed } from "../sdk/managed";
 import type { Writers } from "../../contract/resources/fields";
+import { PLUGIN_VERSION } from "./pluginVersion";
 import type { Writing } from "./resources";
 
-/**
- * The version of @pulumi/kubernetes in package.json. The engine installs the plugin with this
- * version.
- */
-export const PLUGIN_VERSION = "4.34.2";
 /**
  * The time limit of a request. The plugin's default is 32 s. It makes several requests before it
  * gives up, so a preview could take more than a minute if the network drops packets.

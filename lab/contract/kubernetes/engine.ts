@@ -2,7 +2,7 @@
 import { chmodSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
-import { PLUGIN_VERSION } from "../../../components/gitops/kubernetes";
+import { PLUGIN_VERSION } from "../../../components/gitops/pluginVersion";
 import { attempt } from "../../command";
 import { ensureEngine, pathWithEngine } from "../../engine";
 import { checkout } from "../../paths";
