@@ -10,6 +10,7 @@ import { parse, parseDocument } from "yaml";
 import { z } from "zod";
 import { startProgram } from "../../contract/process";
 import type { Origin } from "../../provider/resources/k0sCluster/restore";
+import { install } from "../doctor/programs";
 import { CliError, EXIT, messageOf } from "../errors";
 
 const SNAPSHOT = "etcd-snapshot.db";
@@ -104,8 +105,7 @@ async function* decrypted({ file, identity }: Sealed): AsyncGenerator<Buffer, vo
   const args = ["--decrypt", "--identity", identity, "--", file];
   const age = startProgram("age", args, { output: "stream" });
   const ended = age.finished.catch(() => {
-    const remedy = "Install it: https://age-encryption.org, or use the shell of your flake.";
-    throw new CliError("age is not on PATH", EXIT.failed, remedy);
+    throw new CliError("age is not on PATH", EXIT.failed, install("age"));
   });
   ended.catch(() => undefined);
   try {

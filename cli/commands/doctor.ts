@@ -10,6 +10,8 @@ import { here } from "../doctor/finding";
 import type { Finding } from "../doctor/finding";
 import { localFindings } from "../doctor/local";
 import { hostFindings } from "../doctor/hosts";
+import { pluginFindings } from "../doctor/plugins";
+import { optionalPrograms } from "../doctor/programs";
 import { readSite, siteFile } from "../state/site";
 import type { StackFlags } from "../state/state";
 import type { Terminal } from "../terminal";
@@ -43,7 +45,13 @@ async function siteFindings(
   try {
     const model = readSite(terminal, await siteFile(directory, stack, site));
     const { gitOps } = model;
-    const programs = gitOps === undefined ? [] : await addOnFindings(directory, stack, gitOps);
+    const programs = [
+      ...(await pluginFindings(directory, model)),
+      ...(gitOps === undefined ? [] : await addOnFindings(directory, stack, gitOps)),
+    ];
+    for (const { what, remedy } of optionalPrograms(model)) {
+      terminal.note(`optional: ${what}\n  ${remedy}`);
+    }
     if (!hosts) return programs;
     const onHosts = await terminal.during("looking at the hosts", () =>
       hostFindings(terminal, directory, stack, model),
@@ -51,6 +59,9 @@ async function siteFindings(
     return [...programs, ...onHosts];
   } catch (error) {
     const remedy = error instanceof CliError ? error.remedy : undefined;
-    return [here(messageOf(error), remedy ?? "Correct the site file: pulumi-microvm validate")];
+    return [
+      ...(await pluginFindings(directory, undefined)),
+      here(messageOf(error), remedy ?? "Correct the site file: pulumi-microvm validate"),
+    ];
   }
 }

@@ -6,6 +6,7 @@ import { stackOption, tryPulumi } from "../state/pulumi";
 import { here } from "./finding";
 import type { Finding } from "./finding";
 import { tooOld, versionOf } from "./local";
+import { fromNixpkgs, install } from "./programs";
 
 /** The provider refuses older versions: provider/clients/helm/helm.ts. */
 const OLDEST_HELM = [4];
@@ -18,7 +19,7 @@ export async function addOnFindings(
   const configured = await tryPulumi(directory, ["config", "get", "helm", ...stackOption(stack)]);
   const helm = await versionOf(configured ?? "helm", "version", "--short");
   return [
-    ...tooOld("Helm", helm, OLDEST_HELM, "https://helm.sh/docs/intro/install/"),
+    ...tooOld("Helm", helm, OLDEST_HELM, `Run: ${fromNixpkgs("kubernetes-helm")}`),
     ...(tree === undefined ? [] : await treeFindings(tree)),
   ];
 }
@@ -26,12 +27,11 @@ export async function addOnFindings(
 async function treeFindings(tree: TreeModel): Promise<Finding[]> {
   const findings: Finding[] = [];
   if (!["kubectl", "kustomize"].some((name) => findProgram(name) !== undefined)) {
-    const remedy =
-      "Install kubectl, or kustomize 5.7 or newer: one of them builds the GitOps tree.";
+    const remedy = `One of them builds the GitOps tree. ${install("kubectl")}`;
     findings.push(here("neither kubectl nor kustomize is on PATH", remedy));
   }
   if (findProgram("sops") === undefined && (await isEncrypted(tree))) {
-    const remedy = "Install sops: files of the GitOps tree are encrypted with it.";
+    const remedy = `Files of the GitOps tree are encrypted with it. ${install("sops")}`;
     findings.push(here("sops is not on PATH", remedy));
   }
   return findings;

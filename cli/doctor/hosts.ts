@@ -65,7 +65,8 @@ async function findingsOf(
     if (!(error instanceof ProviderError)) {
       return [{ where: name, what: messageOf(error), remedy: "Check its network and its logs." }];
     }
-    const remedy = error.remedy ?? "Check the host's log: journalctl -t pulumi-microvm";
+    const remedy =
+      error.remedy ?? `Check its log: pulumi-microvm ssh ${name} journalctl -t pulumi-microvm`;
     return [{ where: name, what: error.what, remedy }];
   }
 }

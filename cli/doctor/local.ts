@@ -7,6 +7,8 @@ import { isInNetwork } from "../../provider/resources/clusterApi/proxy";
 import { run as runPulumi, stackOption } from "../state/pulumi";
 import { here } from "./finding";
 import type { Finding } from "./finding";
+import { languageHostFindings } from "./plugins";
+import { GET_NIX, GET_PULUMI, install, missing } from "./programs";
 
 /** With older versions, the S3 backend fails with some compatible stores. */
 const OLDEST_PULUMI = [3, 256];
@@ -20,18 +22,17 @@ export async function localFindings(
   directory: string,
   stack: string | undefined,
 ): Promise<Finding[]> {
-  const [pulumi, nix, git] = await Promise.all([
+  const [pulumi, nix] = await Promise.all([
     versionOf("pulumi", "version"),
     versionOf("nix", "--version"),
-    versionOf("git", "--version"),
   ]);
   return [
-    ...tooOld("Node", process.versions.node, [OLDEST_NODE], "https://nodejs.org/en/download"),
-    ...tooOld("Pulumi", pulumi, OLDEST_PULUMI, "https://www.pulumi.com/docs/install/"),
-    ...tooOld("Nix", nix, OLDEST_NIX, "https://nixos.org/download/"),
-    ...(git === undefined
-      ? [here("git is not on PATH", "Install git: Nix reads the flake with it.")]
-      : []),
+    ...tooOld("Node", process.versions.node, [OLDEST_NODE], install("nodejs")),
+    ...tooOld("Pulumi", pulumi, OLDEST_PULUMI, `Run: ${GET_PULUMI}`),
+    ...tooOld("Nix", nix, OLDEST_NIX, GET_NIX),
+    ...missing("git", "git", "Nix reads the flake with it"),
+    ...missing("ssh", "openssh", "Nix copies systems to the hosts with it"),
+    ...(pulumi === undefined ? [] : await languageHostFindings(directory)),
     ...proxyFindings(process.env),
     ...(pulumi === undefined ? [] : await stackFindings(directory, stack)),
     ...bigLinks(directory),
@@ -52,18 +53,18 @@ export function tooOld(
   name: string,
   version: string | undefined,
   oldest: readonly number[],
-  source: string,
+  remedy: string,
 ): Finding[] {
-  const needed = oldest.join(".");
+  const advice = `${name} ${oldest.join(".")} or newer is required. ${remedy}`;
   if (version === undefined) {
-    return [here(`${name} is not on PATH`, `Install ${name} ${needed} or newer: ${source}`)];
+    return [here(`${name} is not on PATH`, advice)];
   }
   const parts = version.split(".").map(Number);
   const difference = oldest
     .map((part, index) => (parts[index] ?? 0) - part)
     .find((one) => one !== 0);
   if (difference === undefined || difference > 0) return [];
-  return [here(`${name} ${version} is too old`, `Install ${name} ${needed} or newer: ${source}`)];
+  return [here(`${name} ${version} is too old`, advice)];
 }
 
 /**

@@ -22,6 +22,9 @@ pkgs.mkShell {
     # secrets
     pkgs.age
     pkgs.sops
+    pkgs.openssl
+    # runs the installer of Pulumi, if nixpkgs has only an older version
+    pkgs.curl
     # the checks
     pkgs.jq
     pkgs.shellcheck
@@ -34,8 +37,9 @@ pkgs.mkShell {
   # nixos-26.05 has Helm 3
   ++ since "4" pkgs.kubernetes-helm [ ];
 
-  # `pulumi-microvm` is a program of the project's npm packages.
+  # `pulumi-microvm` is a program of the project's npm packages. Pulumi's installer writes to
+  # ~/.pulumi/bin.
   shellHook = ''
-    export PATH="$PATH:$PWD/node_modules/.bin"
+    export PATH="$PATH:$PWD/node_modules/.bin:$HOME/.pulumi/bin"
   '';
 }

@@ -235,6 +235,8 @@ rec {
       "cilium-cli"
       "age"
       "sops"
+      "openssl"
+      "curl"
       "jq"
       "shellcheck"
     ]

@@ -3,12 +3,17 @@ import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
 import { addOnFindings } from "../../../cli/doctor/addOns";
 import { hostFindings } from "../../../cli/doctor/hosts";
 import { proxyFindings } from "../../../cli/doctor/local";
+import { languageHostFindings, pluginFindings } from "../../../cli/doctor/plugins";
+import { optionalPrograms } from "../../../cli/doctor/programs";
 import { processTerminal } from "../../../cli/terminal";
 import { findProgram } from "../../../components/evaluation/nix";
+import { PLUGIN_VERSION } from "../../../components/gitops/pluginVersion";
+import { labSiteFile } from "../../../lab/site";
 import { parseFacts } from "../../../provider/clients/host/facts/hostFacts";
 import { Host } from "../../../provider/clients/host/host";
+import type { SiteModel } from "../../../site/model";
 import { healthyFacts } from "../../grpc/scriptedHost";
-import { parseSite, plainLabSite } from "../../siteFiles";
+import { loadSite, parseSite, plainLabSite } from "../../siteFiles";
 import { place, run, useStandIns } from "./standIns";
 
 useStandIns();
@@ -45,6 +50,46 @@ test("a tree needs kubectl, and sops if files of it are encrypted", async () => 
   expect(await missing(tree)).toEqual(["neither kubectl nor kustomize is on PATH"]);
   writeFileSync(place("tree/secret.yaml"), "data: ENC[AES256_GCM,data:x]\n");
   expect(await missing(tree)).toContain("sops is not on PATH");
+});
+
+describe("plugins", () => {
+  const lab = (): SiteModel => loadSite(labSiteFile);
+
+  /** A Pulumi alone in a directory, which prints this. */
+  function pulumiPrints(name: string, data: unknown): string {
+    mkdirSync(place(name));
+    program(`${name}/pulumi`, `echo '${JSON.stringify(data)}'`);
+    return (process.env["PATH"] = place(name));
+  }
+
+  test("only the exact version counts, and the remedy also works without access", async () => {
+    const directory = pulumiPrints("old", [
+      { name: "command", kind: "resource", version: "0.9.0" },
+    ]);
+    const [finding, ...others] = await pluginFindings(directory, undefined);
+    expect(finding?.remedy).toMatch(/install resource command (\S+) --file \S+-v\1-\S+\.tar\.gz$/);
+    expect(others).toEqual([]);
+  });
+
+  test("Gitea needs kubernetes; PATH and Pulumi.yaml can provide a plugin", async () => {
+    const directory = pulumiPrints("empty", []);
+    program("empty/pulumi-resource-command", "");
+    expect((await pluginFindings(directory, lab())).map(({ what }) => what)).toEqual([
+      expect.stringContaining(`plugin kubernetes ${PLUGIN_VERSION} is not installed`),
+    ]);
+    writeFileSync(place("empty/Pulumi.yaml"), "plugins: { providers: [{ name: kubernetes }] }");
+    expect(await pluginFindings(directory, lab())).toEqual([]);
+  });
+
+  test("the language host, and the programs of the operator", async () => {
+    const errors = ["no language plugin pulumi-language-nodejs found"];
+    const directory = pulumiPrints("bare", { errors });
+    expect(await languageHostFindings(directory)).toHaveLength(1);
+    program("bare/pulumi-language-nodejs", "");
+    expect(await languageHostFindings(directory)).toEqual([]);
+    const packages = optionalPrograms(lab()).map(({ remedy }) => /#(.*)'/.exec(remedy)?.[1]);
+    expect(packages).toEqual(["kubectl", "age", "fluxcd"]);
+  });
 });
 
 test("without a project, it names the cause and its remedy, and not the site file", async () => {

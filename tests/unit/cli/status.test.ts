@@ -334,8 +334,8 @@ describe("doctor", () => {
   });
 
   test("a program that is not there", () => {
-    expect(tooOld("X", undefined, [1], "https://x")).toMatchObject([
-      { what: "X is not on PATH", remedy: "Install X 1 or newer: https://x" },
+    expect(tooOld("X", undefined, [1], "Run: get-x")).toMatchObject([
+      { what: "X is not on PATH", remedy: "X 1 or newer is required. Run: get-x" },
     ]);
   });
 });

@@ -1,0 +1,90 @@
+/** The plugins that Pulumi would have to download in the first preview. */
+import { readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { parse } from "yaml";
+import { z } from "zod";
+import { findProgram } from "../../components/evaluation/nix";
+import { PLUGIN_VERSION } from "../../components/gitops/pluginVersion";
+import { projectFile } from "../../components/project/siteFile";
+import type { SiteModel } from "../../site/model";
+import { tryPulumi } from "../state/pulumi";
+import { here } from "./finding";
+import type { Finding } from "./finding";
+import { GET_PULUMI } from "./programs";
+
+interface Plugin {
+  name: string;
+  version: string;
+}
+
+const cached = z.array(z.object({ name: z.string(), kind: z.string(), version: z.unknown() }));
+const project = z.object({
+  plugins: z.object({ providers: z.array(z.object({ name: z.string() })) }),
+});
+
+/** Pulumi takes a plugin from Pulumi.yaml, from PATH, or in the exact version from its cache. */
+export async function pluginFindings(
+  directory: string,
+  model: Pick<SiteModel, "gitOps"> | undefined,
+): Promise<Finding[]> {
+  const listed = await tryPulumi(directory, ["plugin", "ls", "--json"]);
+  const installed = cached.safeParse(dataOf(listed)).data;
+  if (installed === undefined) return [];
+  const file = projectFile(directory);
+  const settings = dataOf(file === undefined ? undefined : readFileSync(file, "utf8"));
+  const own = project.safeParse(settings).data?.plugins.providers ?? [];
+  const isPresent = ({ name, version }: Plugin): boolean =>
+    own.some((one) => one.name === name) ||
+    findProgram(`pulumi-resource-${name}`) !== undefined ||
+    installed.some(
+      (one) => one.kind === "resource" && one.name === name && one.version === version,
+    );
+  return needed(model?.gitOps)
+    .filter((plugin) => !isPresent(plugin))
+    .map(notInstalled);
+}
+
+function needed(gitOps: SiteModel["gitOps"]): Plugin[] {
+  const manifest = readFileSync(require.resolve("@pulumi/command/package.json"), "utf8");
+  const { version } = z.object({ version: z.string() }).parse(JSON.parse(manifest));
+  // Only Gitea and Flux have objects that Pulumi owns.
+  const hasObjects = gitOps?.seeds.some(({ name }) => name === "gitea") === true;
+  const kubernetes = hasObjects ? [{ name: "kubernetes", version: PLUGIN_VERSION }] : [];
+  return [{ name: "command", version }, ...kubernetes];
+}
+
+function notInstalled({ name, version }: Plugin): Finding {
+  const platform = `${process.platform}-${process.arch === "x64" ? "amd64" : process.arch}`;
+  const file = `pulumi-resource-${name}-v${version}-${platform}.tar.gz`;
+  const command = `pulumi plugin install resource ${name} ${version}`;
+  return here(
+    `the Pulumi plugin ${name} ${version} is not installed: a preview must download it, and ` +
+      "fails without access",
+    [
+      `Run: ${command}`,
+      "Without access, download this file on another machine, and copy it here:",
+      `  https://github.com/pulumi/pulumi-${name}/releases/download/v${version}/${file}`,
+      `Then run: ${command} --file ${file}`,
+    ].join("\n  "),
+  );
+}
+
+/** Some distributions package it separately. Pulumi looks on PATH, and beside its own file. */
+export async function languageHostFindings(directory: string): Promise<Finding[]> {
+  const name = "pulumi-language-nodejs";
+  const beside = dirname(findProgram("pulumi")?.file ?? join("/", name));
+  if ((findProgram(name) ?? findProgram(name, beside)) !== undefined) return [];
+  // The shim of a version manager hides the real directory.
+  const about = await tryPulumi(directory, ["about", "--json"]);
+  if (about?.includes(name) !== true) return [];
+  return [here(`Pulumi has no language host for Node (${name})`, `Run: ${GET_PULUMI}`)];
+}
+
+/** JSON or YAML. Undefined if it is neither: other checks report a broken project. */
+function dataOf(text: string | undefined): unknown {
+  try {
+    return parse(text ?? "");
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,39 @@
+/** The programs that a site needs on this machine, and the commands that install them. */
+import { findProgram } from "../../components/evaluation/nix";
+import type { SiteModel } from "../../site/model";
+import { here } from "./finding";
+import type { Finding } from "./finding";
+
+/** nixpkgs has only older versions. The installer includes the language host for Node. */
+export const GET_PULUMI =
+  'curl -fsSL https://get.pulumi.com | sh && export PATH="$HOME/.pulumi/bin:$PATH"';
+
+export const GET_NIX =
+  "Install it with: curl -fsSL https://nixos.org/nix/install | sh -s -- --daemon\n  " +
+  "To upgrade it, run as root: nix upgrade-nix. On NixOS, upgrade the system instead.";
+
+/** The command for a package of nixpkgs. Not from nixos-26.05, which has only Helm 3. */
+export const fromNixpkgs = (attribute: string): string =>
+  "nix --extra-experimental-features 'nix-command flakes' profile install " +
+  `'github:NixOS/nixpkgs/nixos-unstable#${attribute}'`;
+
+/** The remedy for a package of nixos/lib/mkDevShell.nix. */
+export const install = (attribute: string): string =>
+  `Enter the site's shell with nix develop, or run: ${fromNixpkgs(attribute)}`;
+
+/** A finding if the program is not on PATH. `use` completes "PROGRAM is not on PATH: ". */
+export function missing(program: string, attribute: string, use: string): Finding[] {
+  if (findProgram(program) !== undefined) return [];
+  return [here(`${program} is not on PATH: ${use}`, install(attribute))];
+}
+
+/** Programs that `up` does not run, but the operator of this site does. */
+export function optionalPrograms({ cluster, gitOps }: SiteModel): Finding[] {
+  const hasTree = gitOps?.tree !== undefined;
+  const needsAge = cluster?.backup !== undefined || hasTree;
+  return [
+    ...(cluster === undefined ? [] : missing("kubectl", "kubectl", "it operates the cluster")),
+    ...(needsAge ? missing("age", "age", "it opens backups, and age-keygen makes keys") : []),
+    ...(hasTree ? missing("flux", "fluxcd", "it writes the manifests of Flux") : []),
+  ];
+}
