@@ -2,17 +2,17 @@
 /** Entry point of the CLI `pulumi-microvm`, for operators and CI workflows. */
 import "../compileCache";
 import { CommanderError } from "commander";
+import { GET_PULUMI } from "./doctor/programs";
 import { CliError, EXIT, messageOf } from "./errors";
-import type { ExitCode } from "./errors";
 import { endWithout } from "./interrupt";
 import { printableLines } from "../provider/base/printable";
 import { version } from "../provider/version";
 import { makeProgram } from "./program";
 import { processTerminal } from "./terminal";
 
-async function main(): Promise<ExitCode> {
+async function main(): Promise<number> {
   endWithout(process.stdout, process.stderr);
-  const result: { code: ExitCode } = { code: EXIT.done };
+  const result: { code: number } = { code: EXIT.done };
   const program = makeProgram(processTerminal(), version(), (code) => (result.code = code));
   try {
     await program.parseAsync(process.argv);
@@ -31,7 +31,7 @@ function explain(error: unknown): string {
   }
   // Node's error for a program that is not on the PATH.
   if (error instanceof Error && "path" in error && error.path === "pulumi") {
-    return "pulumi is not on PATH\n  Install it: https://www.pulumi.com/docs/install/";
+    return `pulumi is not on PATH\n  Install it: ${GET_PULUMI}`;
   }
   return messageOf(error);
 }

@@ -1,7 +1,8 @@
 /** The command line: its commands, options and help. */
 import { statSync } from "node:fs";
 import { resolve } from "node:path";
-import { Command, InvalidArgumentError } from "commander";
+import { InvalidArgumentError } from "commander";
+import type { Command } from "commander";
 import { nearestProject } from "../components/project/siteFile";
 import { apply } from "./commands/apply";
 import type { ApplyFlags } from "./commands/apply";
@@ -11,27 +12,21 @@ import { drain, undrain } from "./commands/drain";
 import { drift } from "./commands/drift";
 import type { DriftFlags } from "./commands/drift";
 import { kubeconfig } from "./commands/kubeconfig";
+import { logs } from "./commands/logs";
 import { preview } from "./commands/preview";
 import type { PreviewFlags } from "./commands/preview";
 import { purge } from "./commands/purge";
 import type { PurgeFlags } from "./commands/purge";
 import { queue } from "./commands/queue";
 import { restore } from "./commands/restore";
+import { ssh } from "./commands/ssh";
 import { status } from "./commands/status";
 import { validate } from "./commands/validate";
 import { CliError, EXIT } from "./errors";
-import type { ExitCode } from "./errors";
+import { addHelp } from "./help";
+import { Program } from "./remoteCommand";
 import type { StackFlags } from "./state/state";
 import type { Terminal } from "./terminal";
-
-const EXIT_CODES = `
-Exit codes:
-  0  done
-  1  failed: Pulumi, the network or a host
-  2  wrong arguments, or a setting is missing
-  3  the preview has errors
-  4  the plan differs from the reviewed plan
-  5  there are findings, such as drift or an error in the site file`;
 
 /** What each command needs, besides its own arguments. */
 interface Invocation {
@@ -39,20 +34,19 @@ interface Invocation {
   /** The options of the program, which come before the command. */
   shared: () => StackFlags;
   /** Takes the exit code of the command. */
-  end: (code: ExitCode) => void;
+  end: (code: number) => void;
 }
 
 export function makeProgram(
   terminal: Terminal,
   version: string,
-  end: (code: ExitCode) => void,
+  end: (code: number) => void,
 ): Command {
-  const program = new Command("pulumi-microvm")
-    .description("Reviews and applies changes of a pulumi-microvm site.")
+  const program = new Program("pulumi-microvm")
+    .description("Sets up, changes and operates a site of microVMs on NixOS hypervisors.")
     .version(version)
     .option("-C, --cwd <directory>", "the Pulumi project; default: the current directory")
     .option("-s, --stack <name>", "the stack; default: the selected one")
-    .addHelpText("after", EXIT_CODES)
     .showHelpAfterError("(pulumi-microvm --help lists commands and options)")
     .exitOverride();
   const shared = (): StackFlags => {
@@ -60,13 +54,15 @@ export function makeProgram(
     return { directory: projectAt(resolve(cwd)), ...(stack !== undefined && { stack }) };
   };
 
-  // In the order of --help.
+  // In the order of use, which is that of --help.
   const invocation = { terminal, shared, end };
-  addReviewCommands(program, invocation);
-  addHostCommands(program, invocation);
-  addClusterCommands(program, invocation);
+  addCheckCommands(program.commandsGroup("Set up:"), invocation);
+  addDailyCommands(program.commandsGroup("After pulumi up:"), invocation);
+  addReviewCommands(program.commandsGroup("Review changes:"), invocation);
+  addMaintenanceCommands(program.commandsGroup("Maintain:"), invocation);
   addBackupCommands(program, invocation);
-  addCheckCommands(program, invocation);
+  program.commandsGroup("Help:").helpCommand(true);
+  addHelp(program);
   return program;
 }
 
@@ -115,7 +111,15 @@ function addReviewCommands(program: Command, { terminal, shared, end }: Invocati
     });
 }
 
-function addHostCommands(program: Command, { terminal, shared, end }: Invocation): void {
+function addDailyCommands(program: Command, { terminal, shared, end }: Invocation): void {
+  program
+    .command("kubeconfig")
+    .description("write the kubeconfig of the stack's cluster to a file with mode 0600")
+    .argument("[file]", "where to write it", "kubeconfig")
+    .action(async (file: string) => {
+      end(await kubeconfig(terminal, file, shared()));
+    });
+
   program
     .command("status")
     .description("list hypervisors, VMs, and objects that are missing from the state")
@@ -127,6 +131,30 @@ function addHostCommands(program: Command, { terminal, shared, end }: Invocation
     });
 
   program
+    .command("ssh")
+    .description("open a shell or run a command on a VM or a hypervisor")
+    .argument("<name>", "a VM or a hypervisor")
+    .argument("[command...]", "with its options; the exit code is that of the command")
+    .option("-t, --tty", "give the command a terminal, as ssh -t does")
+    .action(async (name: string, command: string[], { tty = false }: { tty?: boolean }) => {
+      end(await ssh(terminal, name, command, { tty, ...shared() }));
+    });
+
+  program
+    .command("logs")
+    .description("print the console of a VM, also of one that does not boot")
+    .argument("<name>", "a VM")
+    .option("-f, --follow", "print new lines until interrupted")
+    .option("-n, --lines <number>", "how many of the last lines", wholeNumber, 1000)
+    .action(
+      async (name: string, { follow = false, lines }: { follow?: boolean; lines: number }) => {
+        end(await logs(terminal, name, { follow, lines, ...shared() }));
+      },
+    );
+}
+
+function addMaintenanceCommands(program: Command, { terminal, shared, end }: Invocation): void {
+  program
     .command("purge")
     .description("remove one retained volume or orphan of this stack for good")
     .argument("<name>", "VM, or VM.VOLUME, as status lists it")
@@ -135,9 +163,7 @@ function addHostCommands(program: Command, { terminal, shared, end }: Invocation
     .action(async (name: string, flags: Omit<PurgeFlags, "directory" | "stack">) => {
       end(await purge(terminal, name, { ...flags, ...shared() }));
     });
-}
 
-function addClusterCommands(program: Command, { terminal, shared, end }: Invocation): void {
   program
     .command("drain")
     .description("drain all nodes on a hypervisor before maintenance")
@@ -152,14 +178,6 @@ function addClusterCommands(program: Command, { terminal, shared, end }: Invocat
     .argument("<hypervisor>")
     .action(async (host: string) => {
       end(await undrain(terminal, host, shared()));
-    });
-
-  program
-    .command("kubeconfig")
-    .description("write the kubeconfig of the stack's cluster to a file with mode 0600")
-    .argument("[file]", "where to write it", "kubeconfig")
-    .action(async (file: string) => {
-      end(await kubeconfig(terminal, file, shared()));
     });
 }
 

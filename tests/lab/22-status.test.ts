@@ -1,4 +1,4 @@
-/** `pulumi-microvm status`, `purge`, `validate` and `doctor` against real hosts. */
+/** `pulumi-microvm status`, `purge`, `validate`, `doctor`, `ssh` and `logs` on real hosts. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
@@ -6,7 +6,7 @@ import { soakTest } from "../selection";
 import type { Status } from "../../cli/report/status";
 import { checkout } from "../../lab/paths";
 import { journalEnd, mutations } from "./journal";
-import { STACK, on, program, pulumi, unreachableRoute, up } from "./lab";
+import { MAIN, STACK, lab, on, program, pulumi, start, unreachableRoute, until, up } from "./lab";
 import { SiteCopy } from "./site";
 
 const site = new SiteCopy();
@@ -34,10 +34,33 @@ test("nothing to tell, then a VM that was stopped by hand; status changes nothin
       ["kw2", "ok", []],
     ]);
     expect((await program("status")).stdout).toMatch(/kw1 +hv1 +stopped +drifted: running/);
+    expect((await program("ssh", "kw1")).text).toMatch(/does not run on hv1\n.* logs kw1/);
     expect(await mutations("hv1", end)).toEqual([]);
   } finally {
     await on("hv1", "systemctl start microvm@kw1");
   }
+});
+
+test("ssh passes on input, options and the exit code; logs leaves nothing behind", async () => {
+  const cli = ["exec", process.execPath, MAIN, STACK];
+  const command = ["uname", "-s", "-n", "; cat; exit 7"];
+  expect(await lab([...cli, "ssh", "kw2", ...command], "piped")).toMatchObject({
+    code: 7,
+    stdout: "Linux kw2\npiped",
+  });
+
+  const readers = "pgrep -c -f 'journalct[l] .*--follow' || true";
+  const following = start([...cli, "logs", "kw2", "-f"]);
+  try {
+    await following.printed(/Started microvm@kw2/);
+    expect((await program("ssh", "hv2", readers)).stdout).toBe("1\n");
+  } finally {
+    process.kill(-following.pid, "SIGINT");
+    await following.ended;
+  }
+  await until("the end of journalctl", 30, async () =>
+    (await on("hv2", readers)) === "0" ? true : undefined,
+  );
 });
 
 soakTest("a hypervisor that is away", async () => {

@@ -1,6 +1,7 @@
 /** Logs in to a guest through its hypervisor, with the key that the hypervisor's probe reports. */
 import type { Duplex } from "node:stream";
 import type { Client } from "ssh2";
+import type { SshHop } from "../../../contract/resources/config";
 import { ProviderError, hasReason, isSilence } from "../../base/errors";
 import type { GuestFacts } from "./facts/guestFacts";
 import type { HostFacts } from "./facts/hostFacts";
@@ -79,6 +80,11 @@ export class GuestLogin {
   }
 
   private async openOnce(wait: Wait): Promise<Client> {
+    return (await this.attempt(wait)).client;
+  }
+
+  /** One login, without retries. `hop` has the pinned key. */
+  async attempt(wait: Wait): Promise<{ client: Client; hop: SshHop }> {
     const { name, address } = this.guest;
     const hostKey = await this.requirePin(wait);
     const sock = await this.tunnel(wait);
@@ -87,7 +93,7 @@ export class GuestLogin {
       const client = await login(name, hop, this.config, wait, sock, adviceOf(this.via.name, name));
       this.pin = hostKey;
       this.silence = undefined;
-      return client;
+      return { client, hop };
     } catch (error) {
       sock.destroy();
       throw error;
@@ -150,7 +156,7 @@ export async function readGuest(
     throw new ProviderError(
       "guest",
       `${where(guest)} runs, but its SSH server did not answer in ${took} s: ${error.what}`,
-      error.remedy ?? `Check what the guest prints: journalctl -u microvm@${guest.name}`,
+      error.remedy ?? `Check what the guest prints: pulumi-microvm logs ${guest.name}`,
     );
   }
 }
@@ -168,6 +174,6 @@ function adviceOf(hypervisor: string, name: string): Advice {
     refused:
       "Load the operator's key into the SSH agent, " +
       "and check that the guest's root accepts that key.",
-    unreachable: `Check what the guest prints: journalctl -u microvm@${name} on ${hypervisor}`,
+    unreachable: `Check what the guest prints: pulumi-microvm logs ${name}`,
   };
 }

@@ -1,0 +1,120 @@
+/** `pulumi-microvm ssh`: runs OpenSSH for a VM or a hypervisor, with the pinned host keys. */
+import { writeFileSync } from "node:fs";
+import { constants } from "node:os";
+import { join } from "node:path";
+import { findProgram } from "../../components/evaluation/nix";
+import { startProgram } from "../../contract/process";
+import type { SshHop } from "../../contract/resources/config";
+import { hostConfig } from "../../provider/base/configSchema";
+import { hasReason } from "../../provider/base/errors";
+import {
+  sweepPrivateDirectories,
+  withPrivateDirectory,
+} from "../../provider/base/privateDirectory";
+import { Wait } from "../../provider/base/wait";
+import { isStopped } from "../../provider/clients/host/facts/vmFacts";
+import { GuestLogin } from "../../provider/clients/host/guestLogin";
+import type { Call } from "../../provider/clients/host/operation";
+import { acceptsOwnKey, connect } from "../../provider/clients/ssh/connection";
+import { alias, sshFiles } from "../../provider/clients/ssh/sshConfig";
+import type { SshTarget } from "../../provider/clients/ssh/sshConfig";
+import { HostPool } from "../../provider/lifecycle/pool";
+import { install } from "../doctor/programs";
+import { CliError, EXIT } from "../errors";
+import { interruptible } from "../interrupt";
+import { findMachine } from "../state/machines";
+import type { KnownVm, Machine } from "../state/machines";
+import type { StackFlags } from "../state/state";
+import type { Terminal } from "../terminal";
+
+const LOGIN_SECONDS = 60;
+
+export interface SshFlags extends StackFlags {
+  tty: boolean;
+}
+
+/** Returns the exit code of OpenSSH, which is that of the command. */
+export async function ssh(
+  terminal: Terminal,
+  name: string,
+  command: readonly string[],
+  flags: SshFlags,
+): Promise<number> {
+  if (findProgram("ssh") === undefined) {
+    throw new CliError("ssh is not on PATH", EXIT.failed, install("openssh"));
+  }
+  const machine = await findMachine(terminal, flags, name);
+  const { config, vm } = machine;
+  return interruptible(async (signal) => {
+    const deadline = Date.now() + LOGIN_SECONDS * 1000;
+    const call = { urn: name, deadline, signal, status: () => undefined };
+    const hop = await (vm === undefined ? hostHop(machine, call) : guestHop(machine, vm, call));
+    const words = [...(flags.tty ? ["-t"] : []), "--", alias(0), ...command];
+    return runOpenSsh({ hop, config }, words, signal);
+  });
+}
+
+/**
+ * Logs in once before OpenSSH does. Our errors have remedies, and the login shows whether OpenSSH
+ * needs the agent, whose keys could use up the attempts that sshd allows.
+ */
+async function hostHop({ config, host }: Machine, call: Call): Promise<SshHop> {
+  const hop = hostConfig(config, host);
+  try {
+    (await connect(host, hop, config, new Wait(host, call))).end();
+  } catch (error) {
+    // OpenSSH supports more kinds of keys.
+    if (!hasReason(error, "authentication")) throw error;
+  }
+  return hop;
+}
+
+/** The hypervisor has the key of a VM before its first start, and knows its present address. */
+async function guestHop({ config, host }: Machine, vm: KnownVm, call: Call): Promise<SshHop> {
+  const { name } = vm;
+  const pool = new HostPool(config);
+  try {
+    const via = pool.get(host);
+    const facts = (await via.read(call)).vms.get(name);
+    if (isStopped(facts)) {
+      const remedy = `Start it with pulumi up. If that fails: pulumi-microvm logs ${name}`;
+      throw new CliError(`${name} does not run on ${host}`, EXIT.failed, remedy);
+    }
+    const guest = { name, address: facts?.guestAddress ?? vm.address };
+    const login = new GuestLogin(via, guest, config, () => false);
+    const { client, hop } = await login.attempt(new Wait(name, call));
+    client.end();
+    // Not a copy: `acceptsOwnKey` knows this object.
+    return Object.assign(hop, { jump: pool.configOf(host) });
+  } finally {
+    pool.close();
+  }
+}
+
+/**
+ * OpenSSH runs this after the login. A session can last for days, and then be killed: the file
+ * with the secret key must not wait for its end.
+ */
+const REMOVE_KEY = ["PermitLocalCommand=yes", 'LocalCommand=rm -f "$PULUMI_MICROVM_IDENTITY"'];
+
+export function runOpenSsh(
+  target: SshTarget,
+  words: readonly string[],
+  signal: AbortSignal,
+): Promise<number> {
+  sweepPrivateDirectories();
+  return withPrivateDirectory(async (directory) => {
+    for (const [name, text] of sshFiles(directory, target, acceptsOwnKey)) {
+      writeFileSync(join(directory, name), text, { mode: 0o600 });
+    }
+    const options = ["-F", join(directory, "config"), ...REMOVE_KEY.flatMap((one) => ["-o", one])];
+    const env = { ...process.env, PULUMI_MICROVM_IDENTITY: join(directory, "identity") };
+    const openSsh = startProgram("ssh", [...options, ...words], { env, output: "inherit" });
+    // Waits for its end also after a signal, because it restores the terminal.
+    const stop = (): void => void openSsh.child.kill();
+    if (signal.aborted) stop();
+    else signal.addEventListener("abort", stop, { once: true });
+    const { code, signal: by } = await openSsh.finished;
+    return by === null ? code : 128 + constants.signals[by];
+  });
+}

@@ -1,0 +1,49 @@
+/** The examples and exit codes in `--help`. */
+import type { Command } from "commander";
+
+const OVERVIEW = `
+Examples:
+  pulumi-microvm init root@192.0.2.11     write a site for this host
+  pulumi-microvm doctor                   list what is missing
+  pulumi up                               create the VMs and the cluster
+  pulumi-microvm kubeconfig               write the file for kubectl
+  pulumi-microvm ssh kw1                  open a shell in a VM
+  pulumi-microvm logs kw1 -f              watch it boot
+
+pulumi-microvm COMMAND --help has more examples.
+
+Exit codes:
+  0  done
+  1  failed: Pulumi, the network or a host
+  2  wrong arguments, or a setting is missing
+  3  the preview has errors
+  4  the plan differs from the reviewed plan
+  5  there are findings, such as drift or an error in the site file`;
+
+/** By command: what follows its name. */
+const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
+  validate: ["", "--site stacks/test.yaml --no-flake"],
+  doctor: ["", "--no-hosts"],
+  kubeconfig: ["", "~/.kube/prod"],
+  status: ["--stack prod", "--watch 5"],
+  ssh: ["hv1", "kw1 journalctl -u k0s -n 50", "kw1 'cat > /root/notes' < notes", "-t kw1 top"],
+  logs: ["kw1", "kw1 -f -n 20"],
+  preview: ["", "--out report -- --parallel 4"],
+  apply: ["--hash 3f2a9c81d04e", "--pull-request 12"],
+  drift: ["", "--issue"],
+  queue: ["apply.yml destroy.yml"],
+  purge: ["kw2.var", "kw2 --host hv2 --confirm kw2"],
+  drain: ["hv2"],
+  undrain: ["hv2"],
+  backup: ["", "list", "fetch -o prod.age", "verify prod.age --identity key.txt"],
+  restore: ["prod.age --identity key.txt"],
+};
+
+export function addHelp(program: Command): void {
+  program.addHelpText("after", OVERVIEW);
+  for (const command of program.commands) {
+    const name = command.name();
+    const lines = EXAMPLES[name]?.map((rest) => `  pulumi-microvm ${name} ${rest}`.trimEnd());
+    if (lines !== undefined) command.addHelpText("after", `\nExamples:\n${lines.join("\n")}`);
+  }
+}

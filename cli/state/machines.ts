@@ -1,0 +1,109 @@
+/** Finds a hypervisor or a VM by its name, in the site file and in the state. */
+import type { ProviderConfig } from "../../provider/base/configSchema";
+import { nameOf } from "../../provider/base/configSchema";
+import { reveal } from "../../provider/base/wire";
+import { CliError, EXIT, messageOf } from "../errors";
+import type { Terminal } from "../terminal";
+import { hostConfig, readSite, siteFile } from "./site";
+import { readRecorded } from "./state";
+import type { StackFlags, StackState } from "./state";
+
+const VM = "microvm:index:MicroVm";
+
+export interface KnownVm {
+  name: string;
+  host: string;
+  address: string;
+}
+
+/** What the site file or the state knows. */
+export interface Inventory {
+  config: ProviderConfig;
+  vms: KnownVm[];
+}
+
+export interface Machine {
+  /** It has `host`. */
+  config: ProviderConfig;
+  /** The hypervisor itself, or that of the VM. */
+  host: string;
+  vm?: KnownVm;
+}
+
+/** One of the two sources is enough: a broken site file must not lock the operator out. */
+export async function findMachine(
+  terminal: Terminal,
+  { directory, stack }: StackFlags,
+  name: string,
+): Promise<Machine> {
+  const silent: Terminal = { ...terminal, note: () => undefined, during: (_, work) => work() };
+  const sources = await Promise.allSettled([
+    ofSite(silent, directory, stack),
+    readRecorded(silent, directory, stack).then((state) => state && ofState(state)),
+  ]);
+  const [site, state] = sources.map((one) => (one.status === "fulfilled" ? one.value : undefined));
+  const failed = sources.find((one) => one.status === "rejected");
+  const machine = machineOf(name, site, state);
+  if (machine === undefined)
+    throw failed === undefined ? unknown(name, site, state) : failed.reason;
+  if (failed !== undefined) {
+    const source = site === undefined ? "the state" : "the site file";
+    terminal.note(`warning: using only ${source}: ${messageOf(failed.reason)}`);
+  }
+  return machine;
+}
+
+/**
+ * The site file says how to reach a hypervisor, as in the next `up`. The state says where a VM is,
+ * because a change of the site may not be applied yet. Pure.
+ */
+export function machineOf(
+  name: string,
+  site: Inventory | undefined,
+  state: Inventory | undefined,
+): Machine | undefined {
+  const newest = site ?? state;
+  if (newest === undefined) return undefined;
+  const hosts = { ...state?.config.hosts, ...site?.config.hosts };
+  const config = { ...state?.config, ...newest.config, hosts };
+  const currentName = (host: string): string => nameOf(newest.config, host);
+  const vms = [state, site].flatMap((one) => one?.vms.filter((vm) => vm.name === name) ?? []);
+  const vm = vms.find(({ host }) => hosts[currentName(host)]?.forget === false) ?? vms.at(-1);
+  if (vm !== undefined) return { config, host: currentName(vm.host), vm };
+  return Object.hasOwn(hosts, name) ? { config, host: currentName(name) } : undefined;
+}
+
+async function ofSite(
+  terminal: Terminal,
+  directory: string,
+  stack: string | undefined,
+): Promise<Inventory> {
+  const model = readSite(terminal, await siteFile(directory, stack, undefined));
+  return {
+    config: await hostConfig(directory, stack, model),
+    vms: model.vms.map(({ name, hypervisor, ip }) => ({ name, host: hypervisor, address: ip })),
+  };
+}
+
+function ofState({ config, resources }: StackState): Inventory {
+  const vms = resources
+    .filter(({ type }) => type === VM)
+    .flatMap(({ inputs }) => {
+      const { name, host, address } = reveal(inputs);
+      const isVm = typeof name === "string" && typeof host === "string";
+      return isVm && typeof address === "string" ? [{ name, host, address }] : [];
+    });
+  return { config, vms };
+}
+
+function unknown(name: string, ...sources: (Inventory | undefined)[]): CliError {
+  const names = sources.flatMap((one) => [
+    ...Object.entries(one?.config.hosts ?? {}).flatMap(([host, is]) => (is.retired ? [] : host)),
+    ...(one?.vms.map((vm) => vm.name) ?? []),
+  ]);
+  return new CliError(
+    `the stack has no VM or hypervisor ${name}`,
+    EXIT.usage,
+    `Use one of: ${[...new Set(names)].sort().join(", ")}`,
+  );
+}
