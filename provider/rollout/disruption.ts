@@ -2,6 +2,7 @@
  * Every change of a member goes through these steps: check that the cluster allows it, drain the
  * nodes, make the change, wait until the members are Ready, make the nodes schedulable.
  */
+import { checkK0sLog } from "../base/remedies";
 import { isController, isWorker } from "../../contract/names";
 import type { K0sRole } from "../../contract/names";
 import { ProviderError, isRefused } from "../base/errors";
@@ -168,7 +169,7 @@ export async function awaitReady(disruption: Disruption): Promise<void> {
           if (!before.has(name)) before.set(name, now);
           else if (now !== undefined && now !== before.get(name)) renewed.add(name);
         },
-        remedy: `Check journalctl -u k0s in ${name}. No other member was changed after it.`,
+        remedy: `No other member was changed after it. ${checkK0sLog(name)}`,
       }),
     ),
   );

@@ -44,7 +44,7 @@ export const CHECK: Record<CheckName, (facts: HostFacts, required: Requirements)
     return unless(
       facts.libvirtdAnswers,
       "libvirtd does not answer virsh within 10 s",
-      "Check its log on the host: journalctl -u libvirtd",
+      "Check its log: pulumi-microvm ssh HYPERVISOR journalctl -u libvirtd",
     );
   },
   bridge: (facts, required) => {

@@ -2,6 +2,7 @@
  * Changes the VM of a member (system, hardware, restart, stop) in its slot, when the cluster allows
  * it. See docs/design.md#who-restarts-a-member.
  */
+import { checkK0sLog } from "../../base/remedies";
 import { isController } from "../../../contract/names";
 import type { ClusterAccess } from "../../clients/k0s/access";
 import { API_PORT, ETCD_PORT } from "../../base/clusterConfig";
@@ -183,7 +184,7 @@ async function refuseIfListening(context: Context, node: Inputs, silence: string
       "checks",
       `${name} is not changed: no API of the cluster answers, and etcd may need its vote. ` +
         `Its port ${port} is open, but its guest cannot be read: ${silence}`,
-      `Check what the guest prints: journalctl -u microvm@${name} on ${host}`,
+      `Check what the guest prints: pulumi-microvm logs ${name}`,
     );
   }
 }
@@ -194,7 +195,7 @@ async function awaitApi(context: Context, cluster: ClusterAccess, node: Inputs):
     what: "its API answers again",
     seconds: secondsOf(context, node),
     until: (observed) => isReady(node, observed),
-    remedy: `Check journalctl -u k0s in ${node.name}.`,
+    remedy: checkK0sLog(node.name),
   });
 }
 

@@ -2,6 +2,7 @@
  * Finds members of etcd. Members without a vote have no EtcdMember object, so this asks a
  * controller.
  */
+import { checkK0sLog } from "../../base/remedies";
 import { isController } from "../../../contract/names";
 import type { NodeCluster } from "../../rollout/gate";
 import type { Observed } from "../../clients/k0s/observed";
@@ -41,6 +42,6 @@ export async function isInEtcd(
   throw new ProviderError(
     "operation",
     `${name}: k0s on ${survivor.name} did not list the members of etcd in time`,
-    `Run up again. If it persists, check journalctl -u k0s in ${survivor.name}.`,
+    `Run up again. ${checkK0sLog(survivor.name)}`,
   );
 }

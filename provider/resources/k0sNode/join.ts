@@ -1,4 +1,5 @@
 /** Brings a member into the cluster, from whatever state its guest is in. */
+import { checkK0sLog } from "../../base/remedies";
 import { X509Certificate } from "node:crypto";
 import { isController, isWorker } from "../../../contract/names";
 import type { K0sFacts, ClusterGuest } from "../../clients/k0s/k0sGuest";
@@ -269,7 +270,7 @@ function ready(joining: Joining, { isVoter, memberId }: Seen): Promise<Observed>
   });
 }
 
-const checkLog = ({ name }: Inputs): string => `Check journalctl -u k0s in ${name}.`;
+const checkLog = ({ name }: Inputs): string => checkK0sLog(name);
 
 function awaiting({ call, wanted, pollMs }: Joining) {
   const { name, role } = wanted;

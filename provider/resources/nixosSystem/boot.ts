@@ -50,7 +50,7 @@ export async function settleFailedBoot(task: SystemTask): Promise<never> {
   throw new ProviderError(
     "operation",
     `${wanted.host}: the boot of ${wanted.toplevel} failed; it came back on ${system.current}`,
-    "Run journalctl -b -1 on the host: it shows the failed boot.",
+    `Check the log of the failed boot: pulumi-microvm ssh ${wanted.host} journalctl -b -1`,
   );
 }
 

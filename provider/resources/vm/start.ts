@@ -54,7 +54,8 @@ async function requireGuest(
 export async function withJournal(context: Context, wanted: Inputs, error: Error): Promise<string> {
   const host = context.pool.get(wanted.host);
   const tail = await journalTail(host, context, wanted.name).catch(() => []);
-  return [messageOf(error), ...tail.map((line) => `  | ${printable(line)}`)].join("\n");
+  const more = tail.length === 0 ? [] : [`  For more lines: pulumi-microvm logs ${wanted.name}`];
+  return [messageOf(error), ...tail.map((line) => `  | ${printable(line)}`), ...more].join("\n");
 }
 
 /** TimeoutStopSec of the unit limits a stop. After this time the provider only stops waiting. */

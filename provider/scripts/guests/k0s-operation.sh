@@ -72,7 +72,7 @@ await_k0s() {
   until "$@" >/dev/null 2>&1; do
     [ "$(date +%s)" -lt "$until_seconds" ] || fail deadline \
       "timed out after $p_seconds s waiting until $awaited: $(k0s_lines)" \
-      "Check journalctl -u k0s in the guest.${await_hint:+ $await_hint}"
+      "${await_hint:+$await_hint }Check the log of k0s: pulumi-microvm ssh VM journalctl -u k0s"
     sleep 0.5
   done
 }

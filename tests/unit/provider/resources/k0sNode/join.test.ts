@@ -390,7 +390,9 @@ describe("a controller that runs without its node", () => {
 
   test("restarts only once, and the error does not blame the other controllers", async () => {
     const failure = join(withWorker, 0.05);
-    await expect(failure).rejects.toThrow(/until its node is Ready\n *Check journalctl [^.]*\.$/);
+    await expect(failure).rejects.toThrow(
+      /until its node is Ready\n *Check the log of k0s: [^.]*$/,
+    );
     expect(guest.done).toEqual(["stop: its node is registered again", "join"]);
   });
 });
