@@ -1,5 +1,6 @@
 /** What `doctor` misses on this machine and on hypervisors, with stand-ins for both. */
-import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { parseDocument } from "yaml";
 import { addOnFindings } from "../../../cli/doctor/addOns";
 import { hostFindings } from "../../../cli/doctor/hosts";
 import { proxyFindings } from "../../../cli/doctor/local";
@@ -13,7 +14,7 @@ import { parseFacts } from "../../../provider/clients/host/facts/hostFacts";
 import { Host } from "../../../provider/clients/host/host";
 import type { SiteModel } from "../../../site/model";
 import { healthyFacts } from "../../grpc/scriptedHost";
-import { loadSite, parseSite, plainLabSite } from "../../siteFiles";
+import { parseSite, plainLabSite } from "../../siteFiles";
 import { place, run, useStandIns } from "./standIns";
 
 useStandIns();
@@ -53,7 +54,13 @@ test("a tree needs kubectl, and sops if files of it are encrypted", async () => 
 });
 
 describe("plugins", () => {
-  const lab = (): SiteModel => loadSite(labSiteFile);
+  function lab(): SiteModel {
+    const site = parseDocument(readFileSync(labSiteFile, "utf8"));
+    site.setIn(["gitops", "tree"], place(""));
+    site.setIn(["gitops", "path"], ".");
+    site.setIn(["gitops", "flux", "manifests"], "pulumi");
+    return parseSite(site.toString(), labSiteFile);
+  }
 
   /** A Pulumi alone in a directory, which prints this. */
   function pulumiPrints(name: string, data: unknown): string {
