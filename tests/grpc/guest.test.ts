@@ -86,7 +86,7 @@ describe("a start", () => {
   test("fails at once and frees its slot if the VM stops by itself", async () => {
     scripted.next = [vmFacts({ phase: "starting", active: "inactive", hostKey: guest.hostKey })];
     const failed = await failure(create(60));
-    expect(failed.message).toMatch(/^kc1 stopped by itself\n {2}\| Kernel panic$/);
+    expect(failed.message).toMatch(/^kc1 stopped by itself\n {2}\| Kernel panic\n.* logs kc1$/);
     expectKept(failed, { running: false, status: "starting" });
     expect(outcomes).toEqual(SLOT_RELEASED);
   });
@@ -207,7 +207,7 @@ describe("a restart on another runner", () => {
     expect(failed.message).toMatch(
       /^kc1 did not come up .*-runner\b.*rolled back to \S+-old by a restart.*answers/,
     );
-    expect(failed.message).toMatch(/did not answer in[^]*\n {2}\| Kernel panic$/);
+    expect(failed.message).toMatch(/did not answer in[^]*\n {2}\| Kernel panic\n.* logs kc1$/);
     expectKept(failed, { runner: OLD, status: "ready" });
   });
 
@@ -218,7 +218,9 @@ describe("a restart on another runner", () => {
     expect(outcomes).toEqual(["failed"]);
     expect(failed.message).toContain(`The rollback failed: hv1: ${words}`);
     expect(failed.message).toContain("did not come up with");
-    expect(failed.message).toMatch(/SSH server did not answer in[^]*\n {2}\| Kernel panic$/);
+    expect(failed.message).toMatch(
+      /SSH server did not answer in[^]*\n {2}\| Kernel panic\n.* logs kc1$/,
+    );
     expectKept(failed, { runner: storePath("runner"), status: "switching" });
   });
 
