@@ -3,6 +3,7 @@ import "./sdk/diagnostics";
 
 export { run, siteArgs } from "./program";
 export { loadSite, projectDirectory } from "./project/project";
+export { withStackMacs } from "./macs";
 export { evaluateSite } from "./evaluation/evaluate";
 export type { FlakeOutput, HypervisorSystem, Machine } from "./evaluation/evaluate";
 

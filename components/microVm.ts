@@ -27,6 +27,8 @@ export type VmOutput = VmAddress & Partial<VmValues>;
 interface VmAddress {
   address: string;
   hypervisor: string;
+  /** Only if the site states none. */
+  mac?: string;
 }
 
 export interface VmValues {
@@ -68,7 +70,7 @@ export class MicroVm extends pulumi.ComponentResource {
 
   /** Registers the VM itself. `ready` resolves when VMs may be changed. */
   register(ready: Promise<void>): pulumi.Output<VmOutput> {
-    const { name, ip, hypervisor } = this.args.vm;
+    const { name, ip, hypervisor, mac, isMacDerived } = this.args.vm;
     const closure = dependencyOn(this.closure, `The closure of ${name}`);
     // The first volume of a renamed VM stops the VM, so it waits for all closures, as a start does.
     this.volumes ??= this.makeVolumes(
@@ -84,7 +86,7 @@ export class MicroVm extends pulumi.ComponentResource {
         return { running, runner, stale, guestHostKey };
       });
     const output = ifRegistered(values).apply((known): VmOutput => {
-      return { address: ip, hypervisor, ...known };
+      return { address: ip, hypervisor, ...(isMacDerived && { mac }), ...known };
     });
     this.registerOutputs({ output });
     return output;

@@ -11,6 +11,7 @@
 import { join } from "node:path";
 import * as pulumi from "./sdk/pulumi";
 import { evaluateSite } from "./evaluation/evaluate";
+import { withStackMacs } from "./macs";
 import { treesBehindLinks } from "./project/links";
 import { requireNode } from "./project/nodeVersion";
 import { loadSite, projectDirectory } from "./project/project";
@@ -28,7 +29,7 @@ export async function siteArgs(file?: string): Promise<SiteArgs> {
   requireNode();
   const project = projectDirectory();
   warnOfLinks(project);
-  const model = loadSite(file);
+  const model = await withStackMacs(loadSite(file));
   const [built, gitOps] = await bothOf(
     evaluateSite(model, join(project, ".site", evaluationName(file))),
     readGitOpsOf(model),

@@ -181,9 +181,9 @@ function withMember(vm: pulumi.Output<VmOutput>, node?: K0sNode): pulumi.Output<
     .all([running, runner, stale])
     .apply(([isRunning, now, isStale]) => ({ running: isRunning, runner: now, stale: isStale }));
   return pulumi.all([vm, ifRegistered(values)]).apply(([{ address, hypervisor, ...more }, now]) => {
-    const { guestHostKey } = more;
+    const { guestHostKey, mac } = more;
     const key = guestHostKey === undefined ? {} : { guestHostKey };
-    return { address, hypervisor, ...key, ...now };
+    return { address, hypervisor, ...(mac !== undefined && { mac }), ...key, ...now };
   });
 }
 

@@ -31,7 +31,10 @@ export type Checks = HypervisorModel["checks"];
 /** How the host's own NixOS system is switched. */
 export type SystemModel = NonNullable<HypervisorModel["system"]>;
 
-/** It has the values of its profile and of `network`. `mac` is in lower case. */
+/**
+ * It has the values of its profile and of `network`. `mac` is in lower case. With `isMacDerived`,
+ * it is provisional until `withStackMacs` has replaced it.
+ */
 export type VmModel = Model<VmDraft>;
 
 /** How a running VM gets a new system. */

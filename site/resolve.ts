@@ -9,7 +9,7 @@ import { read } from "./parse/keys";
 import type { Place } from "./parse/place";
 import { mapValue } from "./parse/value";
 import { SITE } from "./schema";
-import { resolveVm } from "./vm/resolve";
+import { resolveVms } from "./vm/resolve";
 import { NETWORK } from "./vm/schema";
 
 export type SiteDraft = ReturnType<typeof resolveSite>;
@@ -19,7 +19,7 @@ export function resolveSite(file: Place, paths: Paths) {
   const flake = keys.flake.value;
   const { agent, identityFiles, ...ssh } = read(SSH, file.at("ssh"));
   const hypervisors = file.at("hypervisors").names.map((name) => resolveHypervisor(file, name));
-  const vms = file.at("vms").names.map((name) => resolveVm(file, name, hypervisors));
+  const vms = resolveVms(file, hypervisors);
   const cluster = file.at("cluster").ifPresent((place) => resolveCluster(place, vms));
   const gitOps = file.at("gitops").ifPresent((place) => resolveGitOps(place, cluster, paths));
   const jumpHosts = file.at("ssh").at("jumpHosts").names;

@@ -1,7 +1,8 @@
 /** The part of the site that Nix gets: the files of the input `site` of the user's flake. Pure. */
 import { sorted } from "../contract/json";
 import { isController } from "../contract/names";
-import type { HypervisorModel, SiteModel, VmModel, VolumeModel } from "./model";
+import { routerIdOf, vrrpPassword } from "./cluster/virtualIp";
+import type { ClusterModel, HypervisorModel, SiteModel, VmModel, VolumeModel } from "./model";
 import { isHostOf, parseCidr, parseIp } from "./parse/network";
 
 /** File name -> text. */
@@ -56,6 +57,7 @@ export function siteJson(site: SiteModel): string {
 /** A key of a VM is either in its slice or listed here. Otherwise, the slice does not compile. */
 type NotForNix =
   | "renamedFrom"
+  | "isMacDerived"
   | "labels"
   | "taints"
   | "memoryTargetMiB"
@@ -98,7 +100,8 @@ function volumeSlice(volume: VolumeModel): Slice<VolumeModel, "onDelete" | "prot
  * What k0s is configured with. A worker gets its configuration from the controllers, so it depends
  * only on the version. No slice names other members: who joins or leaves restarts nobody.
  */
-function clusterSlice({ cluster }: SiteModel, { role }: VmModel): object | undefined {
+function clusterSlice({ cluster }: SiteModel, vm: VmModel): object | undefined {
+  const { role } = vm;
   if (cluster === undefined || role === undefined) return undefined;
   const { name, k0sVersion } = cluster;
   if (!isController(role)) return { name, k0sVersion };
@@ -106,5 +109,19 @@ function clusterSlice({ cluster }: SiteModel, { role }: VmModel): object | undef
   const network = { nodeLocalLoadBalancing, podNetwork, serviceNetwork };
   // Other backups are made from outside, and need nothing in the system.
   const isScheduled = backup !== undefined && backup.schedule !== "none";
-  return { name, k0sVersion, endpoint, sans, ...network, ...(isScheduled && { backup }) };
+  const api = { endpoint, sans, virtualIp: virtualIpSlice(cluster, vm) };
+  return { name, k0sVersion, ...api, ...network, ...(isScheduled && { backup }) };
+}
+
+function virtualIpSlice(cluster: ClusterModel, vm: VmModel): object | undefined {
+  if (cluster.virtualIp === undefined) return undefined;
+  const { address, prefixLength = vm.prefixLength } = cluster.virtualIp;
+  return {
+    address,
+    prefixLength,
+    routerId: cluster.virtualRouterId ?? routerIdOf(address),
+    password: vrrpPassword(cluster.name),
+    // By default, k0s uses the card of the default route, and fails without one.
+    interface: vm.gateway === undefined ? vm.mac : undefined,
+  };
 }

@@ -10,11 +10,12 @@ export const isComponent = (urn: string): boolean => parseUrn(urn).type.startsWi
 /**
  * Whether this is the default provider of `command`. The engine creates it in a pass that evaluates
  * the flake, and deletes it in a pass that finds the evaluation in the cache. It has no settings
- * and changes nothing, so it is not part of a plan. Pulumi's own output omits it too.
+ * and changes nothing, so it is not part of a plan. Pulumi's own output omits it too. The same
+ * holds for the engine's own provider `pulumi`, through which the program reads the last state.
  */
 export function isEvaluator(urn: string): boolean {
   const { type, name } = parseUrn(urn);
-  return type === "pulumi:providers:command" && /^default(_\d|$)/.test(name);
+  return /^pulumi:providers:(command|pulumi)$/.test(type) && /^default(_\d|$)/.test(name);
 }
 
 /**

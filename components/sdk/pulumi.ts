@@ -6,8 +6,8 @@
 export { Config } from "@pulumi/pulumi/config";
 export { RunError } from "@pulumi/pulumi/errors";
 export * as log from "@pulumi/pulumi/log";
-export { getRootDirectory, getStack } from "@pulumi/pulumi/metadata";
-export { isDryRun } from "@pulumi/pulumi/runtime/settings";
+export { getOrganization, getProject, getRootDirectory, getStack } from "@pulumi/pulumi/metadata";
+export { getMonitor, isDryRun } from "@pulumi/pulumi/runtime/settings";
 export { all, jsonStringify, Output, output, recover, secret } from "@pulumi/pulumi/output";
 export type { Input } from "@pulumi/pulumi/output";
 export {

@@ -89,6 +89,8 @@ const CLUSTER: Rows = {
   k0sVersion: "system",
   "api.endpoint": "k0sConfiguration",
   "api.sans": "k0sConfiguration",
+  "api.virtualIp": "k0sConfiguration",
+  "api.virtualRouterId": "k0sConfiguration",
   "network.pods": "clusterFixed",
   "network.services": "clusterFixed",
   nodeLocalLoadBalancing: "clusterFixed",

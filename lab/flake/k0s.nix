@@ -47,6 +47,25 @@ let
     else
       { };
 
+  virtualIp =
+    if cluster ? virtualIp then
+      {
+        controlPlaneLoadBalancing = {
+          enabled = true;
+          type = "Keepalived";
+          keepalived.vrrpInstances = [
+            (with cluster.virtualIp; {
+              virtualIPs = [ "${address}/${toString prefixLength}" ];
+              virtualRouterID = routerId;
+              authPass = password;
+              interface = cluster.virtualIp.interface or "";
+            })
+          ];
+        };
+      }
+    else
+      { };
+
   configuration =
     if isController then
       toJSON {
@@ -75,7 +94,8 @@ let
               enabled = cluster.nodeLocalLoadBalancing;
             }
             // (if real == null then { } else { inherit (real) envoyProxy; });
-          };
+          }
+          // virtualIp;
           storage = {
             type = "etcd";
             etcd = {

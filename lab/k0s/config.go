@@ -40,6 +40,12 @@ type clusterConfig struct {
 			NodeLocalLoadBalancing struct {
 				Enabled bool `json:"enabled"`
 			} `json:"nodeLocalLoadBalancing"`
+			ControlPlaneLoadBalancing struct {
+				Enabled    bool `json:"enabled"`
+				Keepalived struct {
+					VRRPInstances []vrrpInstance `json:"vrrpInstances"`
+				} `json:"keepalived"`
+			} `json:"controlPlaneLoadBalancing"`
 		} `json:"network"`
 		ControllerManager struct {
 			ExtraArgs map[string]string `json:"extraArgs"`

@@ -161,6 +161,9 @@ func (c *controller) startControlPlane(ctx context.Context, join *joinClient) er
 	if err := c.startEtcd(ctx, join); err != nil {
 		return err
 	}
+	if err := c.startVirtualIPs(); err != nil {
+		return err
+	}
 	grace := c.flags.apiStopTimeout
 	args := apiServerArgs(c.vars, c.config, grace)
 	server, err := supervise(c.vars, "kube-apiserver", args, grace)

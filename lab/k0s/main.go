@@ -19,8 +19,8 @@
 // Of CoreDNS, there are the Deployment and its budget (coredns.go), with simulated pods.
 //
 // Left out: containers, CNI, konnectivity, DNS, kube-proxy, metrics-server, Helm, autopilot,
-// the manifest deployer, dynamic configuration, single nodes, kine and external etcd, control plane
-// load balancing, k0s's own endpoints of the service `kubernetes` (with an externalAddress), system
+// the manifest deployer, dynamic configuration, single nodes, kine and external etcd, the proxy of
+// a virtual IP, k0s's own endpoints of the service `kubernetes` (with an externalAddress), system
 // users (everything runs as root), images in the configuration, the role label that k0s adds to
 // nodes of controllers after a minute, reset, install. A backup has no images and no files of Helm.
 // `--disable-components` is checked, and only `coredns` has an effect. A start waits a second for

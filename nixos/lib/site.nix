@@ -169,6 +169,7 @@ let
                   serviceNetwork
                   ;
                 apiNames = machine.cluster.sans;
+                virtualIp = machine.cluster.virtualIp or { };
                 backup = machine.cluster.backup or { };
               }
             else

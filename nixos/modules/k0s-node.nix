@@ -34,6 +34,13 @@ let
   hasK0s = options ? services && options.services ? k0s;
   isController = cfg.role != "worker";
   isWorker = cfg.role != "controller";
+  inherit (cfg) virtualIp;
+  hasVirtualIp = isController && virtualIp.address != null;
+  balancing = config.services.k0s.spec.network.controlPlaneLoadBalancing or { };
+  isVirtualIp = hasPrefix "${virtualIp.address}/";
+  holders = builtins.filter (router: builtins.any isVirtualIp router.virtualIPs) (
+    balancing.keepalived.vrrpInstances or [ ]
+  );
 
   scriptOf = import ../lib/scripts.nix { inherit lib; };
   # The path is constant, so that a new version of the script does not restart k0s. Only a start of
@@ -124,6 +131,43 @@ in
         the addresses of the controllers.
       '';
       example = "192.0.2.20";
+    };
+
+    # Except for `interface`, all controllers must have the same values.
+    virtualIp = {
+      address = mkOption {
+        type = types.nullOr types.str;
+        default = null;
+        description = ''
+          A free address in the network of the controllers. k0s keeps it on a running controller,
+          with VRRP, and serves the API there.
+        '';
+        example = "192.0.2.20";
+      };
+      prefixLength = mkOption {
+        type = types.ints.between 1 32;
+        default = 32;
+        description = "The prefix of that network, or 32.";
+        example = 24;
+      };
+      routerId = mkOption {
+        type = types.ints.between 1 255;
+        default = 51;
+        description = "No other VRRP router in the LAN may have it.";
+        example = 20;
+      };
+      password = mkOption {
+        type = types.strMatching "[A-Za-z0-9]{1,8}";
+        default = "k0s";
+        description = "Keeps the VRRP routers of two clusters apart. It is not a secret.";
+        example = "prod";
+      };
+      interface = mkOption {
+        type = types.str;
+        default = "";
+        description = "The name or the MAC of the network card. Empty: that of the default route.";
+        example = "eth0";
+      };
     };
 
     apiNames = mkOption {
@@ -340,6 +384,30 @@ in
       };
     })
 
+    (mkIf hasVirtualIp {
+      assertions = [
+        {
+          assertion = builtins.length holders < 2;
+          message =
+            "${node}: cluster.api.virtualIp and your modules both set the virtual IP "
+            + "${virtualIp.address}; remove controlPlaneLoadBalancing from your modules.";
+        }
+      ];
+
+      # Otherwise, a live switch can remove the virtual IP.
+      systemd.network.networks = mkIf (config.microvm-guest.network or null != null) {
+        "10-site".networkConfig.KeepConfiguration = mkDefault "static";
+      };
+
+      # For users who enable the firewall. Protocol 112 is VRRP.
+      networking.firewall = {
+        # k0s redirects the API's port of the virtual IP to its proxy.
+        allowedTCPPorts = [ 6444 ];
+        extraInputRules = mkIf nftables.enable "meta l4proto 112 accept";
+        extraCommands = mkIf (!nftables.enable) "iptables -w -A nixos-fw -p 112 -j nixos-fw-accept";
+      };
+    })
+
     (mkIf isWorker {
       # systemd sets rp_filter of each new interface: cilium/cilium#10645.
       boot.kernel.sysctl = {
@@ -368,7 +436,10 @@ in
           api = {
             inherit (cfg) address;
             sans = unique (
-              [ cfg.address ] ++ optional (cfg.endpoint != null) cfg.endpoint ++ cfg.apiNames
+              [ cfg.address ]
+              ++ optional (cfg.endpoint != null) cfg.endpoint
+              ++ cfg.apiNames
+              ++ optional hasVirtualIp virtualIp.address
             );
           }
           # With node-local load balancing, k0s must not use another load balancer. The only
@@ -382,6 +453,19 @@ in
             podCIDR = cfg.podNetwork;
             serviceCIDR = cfg.serviceNetwork;
             nodeLocalLoadBalancing.enabled = cfg.nodeLocalLoadBalancing;
+          }
+          // optionalAttrs hasVirtualIp {
+            controlPlaneLoadBalancing = {
+              enabled = true;
+              keepalived.vrrpInstances = [
+                {
+                  virtualIPs = [ "${virtualIp.address}/${toString virtualIp.prefixLength}" ];
+                  virtualRouterID = virtualIp.routerId;
+                  authPass = virtualIp.password;
+                  inherit (virtualIp) interface;
+                }
+              ];
+            };
           };
           # The default of k0s-nix is the loopback address, which other controllers cannot reach.
           storage.etcd.peerAddress = cfg.address;

@@ -9,14 +9,20 @@ import { API, BACKUP, CLUSTER, DRAIN, NETWORKS } from "./schema";
 export type ClusterDraft = ReturnType<typeof resolveCluster>;
 
 export function resolveCluster(place: Place, vms: readonly VmDraft[]) {
-  const { endpoint, sans } = read(API, place.at("api"));
+  const { endpoint, sans, virtualIp, virtualRouterId } = read(API, place.at("api"));
   const { pods, services } = read(NETWORKS, place.at("network"));
   const controllers = vms.filter(({ role }) => isController(role.value));
   const only = controllers.length === 1 ? controllers[0] : undefined;
+  const virtual = virtualIp.value?.address;
+  const stated = endpoint.value ?? virtual;
   return {
     ...read(CLUSTER, place),
-    endpoint: withDefault(endpoint, only?.ip.value),
-    sans: mapValue(sans, (all) => [...new Set(all)].filter((one) => one !== endpoint.value).sort()),
+    endpoint: withDefault(endpoint, virtual ?? only?.ip.value),
+    sans: mapValue(sans, (all) =>
+      [...new Set(all.concat(virtual ?? []))].filter((one) => one !== stated).sort(),
+    ),
+    virtualIp,
+    virtualRouterId,
     podNetwork: pods,
     serviceNetwork: services,
     drain: read(DRAIN, place.at("drain")),

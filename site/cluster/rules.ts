@@ -8,6 +8,7 @@ import type { Value } from "../parse/value";
 import type { SiteDraft } from "../resolve";
 import type { VmDraft } from "../vm/resolve";
 import type { ClusterDraft } from "./resolve";
+import { checkVirtualIp } from "./virtualIp";
 
 /** Older versions lack learners, which controllers join as, and the leave protocol. */
 const LOWEST_MINOR = 36;
@@ -25,6 +26,7 @@ export function checkCluster(site: SiteDraft): Issue[] {
     ...ofNodes,
     ...checkControllers(site, cluster),
     ...checkVersion(cluster),
+    ...checkVirtualIp(site, cluster),
     ...checkEndpoint(site, cluster),
     ...checkBackup(cluster),
     ...checkNetworks(site, cluster),
@@ -45,14 +47,17 @@ function checkVersion({ k0sVersion: { path, value } }: ClusterDraft): Issue[] {
 }
 
 function checkEndpoint(site: SiteDraft, cluster: ClusterDraft): Issue[] {
-  const { path, value, isFaulty } = cluster.endpoint;
+  const { path, value, isFaulty, isStated } = cluster.endpoint;
   const { controllers } = cluster.origin;
+  // The virtual IP has its own rules.
+  if (!isStated && cluster.virtualIp.isStated) return [];
   if (value === undefined) {
     if (isFaulty || !site.origin.knowsMembers || controllers.length < 2) return [];
     const what = `is missing, but the cluster has ${controllers.length} controllers`;
     const remedy =
       "set a virtual IP, a load balancer, or the address of one controller: " +
-      controllers.map(({ name, ip }) => `${ip.value ?? "?"} (${name})`).join(", ");
+      controllers.map(({ name, ip }) => `${ip.value ?? "?"} (${name})`).join(", ") +
+      ". To let k0s run a virtual IP, set cluster.api.virtualIp instead";
     return [{ path, code: "missing", what, remedy }];
   }
   const owner = site.vms.find(({ ip }) => ip.value === value);
@@ -95,6 +100,7 @@ function checkNetworks(site: SiteDraft, cluster: ClusterDraft): Issue[] {
   const pods = networkOf("the network of the pods", cluster.podNetwork.value);
   const services = networkOf("the network of the services", cluster.serviceNetwork.value);
   const outside = networksOutside(site);
+  const isVirtual = cluster.virtualIp.isStated && !cluster.endpoint.isStated;
   return [
     ...checkBase(cluster.podNetwork),
     ...checkBase(cluster.serviceNetwork),
@@ -103,7 +109,7 @@ function checkNetworks(site: SiteDraft, cluster: ClusterDraft): Issue[] {
     ...overlaps(cluster.podNetwork, outside),
     ...overlaps(cluster.serviceNetwork, [...pods, ...outside]),
     ...[...pods, ...services].flatMap((network) => [
-      ...inside(cluster.endpoint, network, "the endpoint"),
+      ...(isVirtual ? [] : inside(cluster.endpoint, network, "the endpoint")),
       ...nameserversInside(site, network),
     ]),
   ];

@@ -11,6 +11,18 @@ const apiName = text({
   remedy: "write it without port: 192.0.2.20, k8s.example.org",
 });
 
+function parseVirtualIp(value: string): { address: string; prefixLength?: number } | undefined {
+  const [, address = "", prefix] = /^([^/]*)(?:\/([1-9]|[12][0-9]|3[0-2]))?$/.exec(value) ?? [];
+  if (parseIp(address) === undefined) return undefined;
+  return prefix === undefined ? { address } : { address, prefixLength: Number(prefix) };
+}
+
+const virtualIp = text({
+  test: (value) => parseVirtualIp(value) !== undefined,
+  what: "is not an IPv4 address",
+  remedy: "write four numbers, without port: 192.0.2.20",
+});
+
 const k0sMinor = matching(
   /^1\.(0|[1-9][0-9]{0,2})$/,
   "is not a minor version of k0s",
@@ -57,12 +69,23 @@ const recipient = text({
 });
 
 export const API = {
+  virtualIp: key(
+    virtualIp,
+    "A free IPv4 address in the network of the controllers. k0s keeps it on a running controller, " +
+      "with VRRP. It is in the API certificate. A prefix is optional: that of the network " +
+      "(default), or /32. Default: none.",
+  ).map(parseVirtualIp),
+  virtualRouterId: key(
+    z.int().min(1).max(255),
+    "VRRP router id of virtualIp. No other VRRP router in the LAN may have it. Default: the " +
+      "last number of virtualIp, or 255 if that is 0.",
+  ),
   endpoint: key(
     apiName,
     "Address or DNS name at which clients reach the API, port 6443: a virtual IP, a load " +
       "balancer, or a controller. Without nodeLocalLoadBalancing, a load balancer must also " +
-      "forward the ports 8132 and 9443. Default: the address of the only controller; " +
-      "required with more than one.",
+      "forward the ports 8132 and 9443. Default: virtualIp, or else the address of the only " +
+      "controller. Several controllers require one of the two keys.",
   ),
   sans: defaulted(
     z.array(apiName),

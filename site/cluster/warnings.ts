@@ -13,6 +13,7 @@ export function warningsOf(site: SiteDraft): Issue[] {
     ...evenNumber(cluster),
     ...hostsWithQuorum(cluster),
     ...endpointOnOne(cluster),
+    ...unbalancedVirtualIp(cluster),
     ...noPodNetwork(site, cluster),
     ...noWorker(site),
     ...onlyTainted(site),
@@ -73,6 +74,19 @@ function endpointOnOne({ endpoint, origin: { controllers } }: ClusterDraft): Iss
   const what = `while ${owner.name} is down, kubeconfigs of this cluster reach no API`;
   const remedy = "use a virtual IP or a load balancer";
   return [{ path: endpoint.path, code: "endpoint", what, remedy }];
+}
+
+/** k0s balances only the API's port of a virtual IP, but konnectivity must reach each controller. */
+function unbalancedVirtualIp(cluster: ClusterDraft): Issue[] {
+  const { endpoint, virtualIp, nodeLocalLoadBalancing, origin } = cluster;
+  if (nodeLocalLoadBalancing.value !== false || origin.controllers.length < 2) return [];
+  if (endpoint.value !== virtualIp.value?.address) return [];
+  const what =
+    "without nodeLocalLoadBalancing, only the controller with the virtual IP reaches the nodes, " +
+    "so `kubectl logs` and webhooks can fail";
+  const remedy =
+    "for a new cluster, remove nodeLocalLoadBalancing: false; else set endpoint to a load balancer";
+  return [{ path: virtualIp.path, code: "endpoint", what, remedy }];
 }
 
 /**

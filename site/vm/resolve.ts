@@ -7,14 +7,30 @@ import { NOWHERE, UNKNOWN } from "../parse/place";
 import type { Place } from "../parse/place";
 import { withDefault } from "../parse/value";
 import type { Value } from "../parse/value";
+import { deriveMacs } from "./macs";
 import { NETWORK, PROFILE, SHARE, VM, VOLUME } from "./schema";
 
-export type VmDraft = ReturnType<typeof resolveVm>;
+export type VmDraft = ReturnType<typeof resolveVms>[number];
 export type VolumeDraft = ReturnType<typeof resolveVolume>;
 
 const MAX_LABEL = 16;
 
-export function resolveVm(site: Place, name: string, hypervisors: readonly HypervisorDraft[]) {
+/** Derived MACs are provisional here, because they depend on the stack: components/macs.ts. */
+export function resolveVms(site: Place, hypervisors: readonly HypervisorDraft[]) {
+  const vms = site.at("vms").names.map((name) => resolveVm(site, name, hypervisors));
+  const macs = deriveMacs(
+    vms.map(({ name, renamedFrom, mac }) => {
+      return { name, renamedFrom: renamedFrom.value, stated: mac.value };
+    }),
+  );
+  return vms.map((vm) => ({
+    ...vm,
+    mac: withDefault(vm.mac, macs.get(vm.name)),
+    isMacDerived: vm.mac.isStated ? undefined : true,
+  }));
+}
+
+function resolveVm(site: Place, name: string, hypervisors: readonly HypervisorDraft[]) {
   const place = site.at("vms").at(name);
   const own = read(VM, place);
   const profile = profileOf(site, own.profile);

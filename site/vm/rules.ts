@@ -22,6 +22,7 @@ export function checkVm(file: Place, vm: VmDraft): Issue[] {
     ...statedSomewhere(vm.memoryMiB, "memory"),
     ...checkMemory(vm),
     ...checkNetwork(vm),
+    ...checkMac(vm),
     ...vm.volumes.flatMap((volume) => [...checkVolume(vm, volume), ...checkWipe(volume)]),
     ...[...vm.volumes, ...vm.shares].flatMap(({ mountPoint }) => checkMountPoint(mountPoint)),
     ...vm.shares.flatMap(({ origin, tag }) => checkTag(origin.path, tag)),
@@ -98,6 +99,14 @@ function checkNetwork({ ip, gateway, origin: { cidr = "" } }: VmDraft): Issue[] 
     });
   }
   return issues;
+}
+
+/** An import changes nothing, so the site must have the MAC with which the VM runs. */
+function checkMac({ mac, import: isImported }: VmDraft): Issue[] {
+  if (mac.isStated || isImported.value !== true) return [];
+  const what = "is missing, but a VM with import: true already has a MAC";
+  const remedy = "set the MAC that `ip link` shows in the guest";
+  return [{ path: mac.path, code: "missing", what, remedy }];
 }
 
 function checkVolume(vm: VmDraft, volume: VolumeDraft): Issue[] {

@@ -112,9 +112,12 @@ export const VM = {
   hypervisor: key(scalar.name, "The hypervisor that it runs on.").required(),
   profile: key(scalar.name, "A name of profiles. Default: none."),
   ip: key(scalar.ip, "IPv4 address of the guest.").required(),
-  mac: key(scalar.mac, "MAC address of the guest.")
-    .map((mac) => mac.toLowerCase())
-    .required(),
+  mac: key(
+    scalar.mac,
+    "MAC address of the guest. Required with import: true. Default: a deployed VM keeps its MAC, " +
+      "also with a new name or address. A new VM gets one that derives from the names of the " +
+      "project, the stack and the VM.",
+  ).map((mac) => mac.toLowerCase()),
   vsockCid: key(z.int().min(3).max(0xfffffffe), "Default: no vsock."),
   hostName: key(scalar.name, "Default: the VM's name."),
   role: key(z.enum(K0S_ROLES), "k0s role. Default: none."),

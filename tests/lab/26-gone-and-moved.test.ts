@@ -201,6 +201,35 @@ describe("a rename", () => {
     await expectNoChanges();
   });
 
+  test("a VM without mac keeps its MAC, also when a new VM takes its old name", async () => {
+    const vm = (last: number, more = {}): object => ({
+      hypervisor: "hv2",
+      vcpu: 1,
+      memory: "192MiB",
+      ip: `198.18.0.${last}`,
+      ...more,
+    });
+    const macOf = (name: string): Promise<string> => on(name, "cat /sys/class/net/host0/address");
+    const deploy = async (vms: Record<string, unknown>): Promise<void> => {
+      await site.set({ "vms.kw2.mac": undefined, ...vms });
+      await up();
+    };
+    const kw2 = await bootId("kw2");
+    await deploy({ "vms.first": vm(37) });
+    const mac = await macOf("first");
+    expect(mac).toMatch(/^02(:[0-9a-f]{2}){5}$/);
+    await deploy({ "vms.second": vm(38, { renamedFrom: "first" }) });
+    await deploy({ "vms.third": vm(38, { renamedFrom: "second" }) });
+    const third = await bootId("third");
+    await deploy({ "vms.third": vm(38), "vms.first": vm(39) });
+    expect(await macOf("third")).toBe(mac);
+    expect(await macOf("first")).not.toBe(mac);
+    expect([await bootId("third"), await bootId("kw2")]).toEqual([third, kw2]);
+    await expectNoChanges();
+    await site.reset();
+    await up();
+  });
+
   /** The label of its volume and the name of its k0s node do not change. */
   const backAs = (renamedFrom: string): object => ({
     ...fields.parse(site.get("vms.kw1")),

@@ -146,6 +146,8 @@ export const ROWS: readonly Row[] = [
     ...settings(["k0sConfiguration"], {
       "cluster.api.endpoint": "k8s.example.org",
       "cluster.api.sans": ["more.example.org"],
+      "cluster.api.virtualIp": "198.18.0.20",
+      "cluster.api.virtualRouterId": 51,
     }),
     expected: "nothing",
   },

@@ -52,6 +52,8 @@ in
     networking.firewall.checkReversePath = option types.bool true;
     networking.firewall.allowedTCPPorts = listOf types.int;
     networking.firewall.allowedUDPPorts = listOf types.int;
+    networking.firewall.extraCommands = option types.lines "";
+    networking.firewall.extraInputRules = option types.lines "";
     networking.nftables.enable = bool;
     networking.nftables.flushRuleset = bool;
     networking.proxy.httpProxy = nullOr types.str;
@@ -237,6 +239,10 @@ in
     spec.network.podCIDR = option types.str "10.244.0.0/16";
     spec.network.serviceCIDR = option types.str "10.96.0.0/12";
     spec.network.nodeLocalLoadBalancing.enabled = bool;
+    spec.network.controlPlaneLoadBalancing = option (types.submodule (set {
+      enabled = bool;
+      keepalived.vrrpInstances = listOf types.raw;
+    })) { };
     spec.storage.etcd.peerAddress = option types.str "127.0.0.1";
   };
   # What k0s-nix sets of its unit and configuration, as far as our module changes or reads it.

@@ -12,6 +12,7 @@ network:
 cluster:
   name: variants
   k0sVersion: "1.36"
+  api: { virtualIp: 192.0.2.20 }
   backup:
     schedule: daily
     recipients:

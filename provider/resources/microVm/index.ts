@@ -2,7 +2,8 @@
 import { VM_INCIDENTAL } from "../../../contract/resources/vm";
 import { declaration, inputs, outputs } from "../../../contract/resources/microVm";
 import { remedyOf } from "../../../contract/changes/kinds";
-import type { VmFact } from "../../clients/host/facts/hostFacts";
+import { parseRecord } from "../../base/record";
+import type { HostFacts, VmFact } from "../../clients/host/facts/hostFacts";
 import type { Context, Resource } from "../../lifecycle/resource";
 import { UNKNOWN } from "../../base/wire";
 import type { Value, ValueMap } from "../../base/wire";
@@ -81,6 +82,17 @@ function warnOfMalformed({ log, urn }: Context, host: string, name: string, vm?:
     urn,
     `${host}: VM ${name}: ignored, because it is malformed: ${vm.malformed.join(", ")}. ` +
       "Root in the guest can write it: check /etc/ssh and /etc/pulumi-microvm there",
+  );
+}
+
+/** Only the state knows the MAC of a VM that states none, so a lost state can change it. */
+function warnOfNewMac({ log, urn }: Context, { records }: HostFacts, wanted: Inputs): void {
+  const { name, mac } = wanted;
+  const recorded = parseRecord(records.get(`vms/${name}`))?.mac?.toLowerCase();
+  if (recorded === undefined || mac === "" || recorded === mac.toLowerCase()) return;
+  log.warning(
+    urn,
+    `${name} has the MAC ${recorded}, and would get ${mac}. To keep it, set mac: "${recorded}"`,
   );
 }
 
@@ -173,7 +185,9 @@ export const microVm: Resource<Inputs, State> = {
     // After the loss of the state, a VM that runs already is new to the stack.
     if (isNew && observed === undefined) return undefined;
     const own = ownPart(inputs, observed);
-    warnOfKeptVolumes(context, await context.pool.get(own.host).read(context), own, observed);
+    const facts = await context.pool.get(own.host).read(context);
+    warnOfKeptVolumes(context, facts, own, observed);
+    if (isNew) warnOfNewMac(context, facts, inputs);
     const line = explain(own, observed, before);
     if (line === undefined || isNew || !(await isLeaving(context, inputs, observed))) return line;
     return `${line}; it leaves ${observed?.member ?? "the cluster"} first`;

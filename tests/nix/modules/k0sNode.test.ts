@@ -65,6 +65,47 @@ describe("k0s-node", () => {
     });
   });
 
+  const VIRTUAL = `{ k0s-node.virtualIp =
+    { address = "192.0.2.20"; prefixLength = 24; routerId = 20; password = "prod"; }; }`;
+
+  test("a virtual IP is a SAN and a VRRP router, and passes either firewall", () => {
+    const found = evaluate(`let
+      c = t.k0sNode ${node("controller", VIRTUAL)};
+      nft = t.k0sNode ${node("controller", `${VIRTUAL} { networking.nftables.enable = true; }`)};
+      balancing = c.services.k0s.spec.network.controlPlaneLoadBalancing;
+      rules = c: { inherit (c.networking.firewall) extraCommands extraInputRules; };
+    in {
+      failing = t.failing c;
+      inherit (c.services.k0s.spec.api) sans externalAddress;
+      inherit (balancing) enabled;
+      routers = balancing.keepalived.vrrpInstances;
+      proxy = builtins.elem 6444 c.networking.firewall.allowedTCPPorts;
+      rules = map rules [ c nft ];
+    }`);
+    expect(found).toMatchObject({
+      failing: [],
+      sans: ["192.0.2.21", "192.0.2.20"],
+      externalAddress: "",
+      enabled: true,
+      routers: [{ virtualIPs: ["192.0.2.20/24"], virtualRouterID: 20, authPass: "prod" }],
+      proxy: true,
+      rules: [
+        { extraCommands: "iptables -w -A nixos-fw -p 112 -j nixos-fw-accept", extraInputRules: "" },
+        { extraCommands: "", extraInputRules: "meta l4proto 112 accept" },
+      ],
+    });
+  });
+
+  test("a virtual IP that the user's modules also set is refused", () => {
+    const own = `{ services.k0s.spec.network.controlPlaneLoadBalancing = { enabled = true;
+      keepalived.vrrpInstances = [ { virtualIPs = [ "192.0.2.20/24" ]; authPass = "a"; } ]; }; }`;
+    const failing = (more: string) => evaluate(`t.failing (t.k0sNode ${node("controller", more)})`);
+    expect(failing(own)).toEqual([]);
+    expect(failing(`${own} ${VIRTUAL}`)).toEqual([
+      expect.stringMatching(/^k1: .*192\.0\.2\.20; remove controlPlaneLoadBalancing/),
+    ]);
+  });
+
   const ARGUMENTS = "--data-dir=/var/lib/k0s";
   const CONTROLLER = "--config=/etc/k0s/k0s.yaml --disable-components=autopilot,update-prober";
   test.each([

@@ -96,7 +96,7 @@ describe("a fault does not hide other faults", () => {
   });
 
   test("and the values of a merge key do not count as missing", () => {
-    const text = SITE.replace('    mac: "02:00:00:00:00:32"\n', "    <<: {}\n");
+    const text = SITE.replace("    ip: 192.0.2.32\n", "    <<: {}\n");
     expect(paths(text)).toEqual(['vms.kw2."<<"']);
   });
 

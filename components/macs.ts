@@ -1,0 +1,96 @@
+/** The MACs of VMs that state none, from the stack's last state: docs/design.md#derived-macs. */
+import { createRequire } from "node:module";
+import { ResourceInvokeRequest } from "@pulumi/pulumi/proto/resource_pb";
+import type { InvokeResponse } from "@pulumi/pulumi/proto/provider_pb";
+import type * as structs from "google-protobuf/google/protobuf/struct_pb";
+import { z } from "zod";
+import { messageOf } from "../contract/errors";
+import type { SiteModel, VmModel } from "../site/model";
+import { deriveMacs } from "../site/vm/macs";
+import * as pulumi from "./sdk/pulumi";
+
+/**
+ * The site with the MACs of this stack. A deployed VM without `mac` keeps the MAC that it has, and
+ * a new VM gets one that derives from the names of the project, the stack and the VM. Rejects with
+ * a RunError if the state cannot be read, or if a stated MAC is that of such a deployed VM.
+ */
+export async function withStackMacs(model: SiteModel): Promise<SiteModel> {
+  if (!model.vms.some(({ isMacDerived }) => isMacDerived)) return model;
+  const stack = `${pulumi.getProject()}/${pulumi.getStack()}`;
+  const resources = await lastResources(fullStackName());
+  const macs = deriveMacs(
+    model.vms.map(({ name, renamedFrom, mac, isMacDerived }) => {
+      return { name, renamedFrom, stated: isMacDerived ? undefined : mac };
+    }),
+    stack,
+    recordedMacs(resources),
+  );
+  refuseTaken(model.vms, macs);
+  return { ...model, vms: model.vms.map((vm) => ({ ...vm, mac: macs.get(vm.name) ?? vm.mac })) };
+}
+
+/** The SDK's mocks have no organization by default. */
+function fullStackName(): string {
+  try {
+    return `${pulumi.getOrganization()}/${pulumi.getProject()}/${pulumi.getStack()}`;
+  } catch {
+    return pulumi.getStack();
+  }
+}
+
+function refuseTaken(vms: readonly VmModel[], macs: ReadonlyMap<string, string>): void {
+  const owners = new Map([...macs].map(([name, mac]) => [mac, name]));
+  const faults = vms.flatMap(({ name, mac, isMacDerived }) => {
+    const owner = isMacDerived ? undefined : owners.get(mac);
+    if (owner === undefined) return [];
+    return `vms.${name}.mac: MAC ${mac} is already used by vms.${owner}; give each VM its own MAC`;
+  });
+  if (faults.length > 0) throw new pulumi.RunError(faults.join("\n"));
+}
+
+const vm = z.object({ name: z.string(), mac: z.string() });
+const ofVm = z.object({ type: z.literal("microvm:index:MicroVm"), outputs: vm });
+const ofHost = z.object({
+  type: z.literal("microvm:index:Hypervisor"),
+  outputs: z.object({ wants: z.array(vm) }),
+});
+
+/**
+ * VM -> MAC. A hypervisor lists the VMs of the last run, also one that a refresh has dropped. Only
+ * `MicroVm` has a VM whose removal or rename has failed.
+ */
+function recordedMacs(resources: readonly unknown[]): Map<string, string> {
+  const all = [
+    ...resources.flatMap((one) => ofVm.safeParse(one).data?.outputs ?? []),
+    ...resources.flatMap((one) => ofHost.safeParse(one).data?.outputs.wants ?? []),
+  ];
+  return new Map(all.flatMap(({ name, mac }) => (mac === "" ? [] : [[name, mac.toLowerCase()]])));
+}
+
+const answer = z.object({ outputs: z.record(z.string(), z.unknown()).default({}) });
+
+/**
+ * The type and the outputs of each resource in the state. The SDK's `invoke` would construct each
+ * resource that an output refers to, which fails before this run has registered it.
+ */
+async function lastResources(stackName: string): Promise<unknown[]> {
+  // The SDK's copy, which is loaded already. An import would add a second one to the bundle.
+  const load: (id: string) => typeof structs = createRequire(require.resolve("@pulumi/pulumi"));
+  const { Struct } = load("google-protobuf/google/protobuf/struct_pb");
+  const request = new ResourceInvokeRequest();
+  request.setTok("pulumi:pulumi:readStackResourceOutputs");
+  request.setArgs(Struct.fromJavaScript({ stackName }));
+  try {
+    const response = await new Promise<InvokeResponse>((resolve, reject) => {
+      const monitor = pulumi.getMonitor();
+      if (monitor === undefined) throw new Error("Pulumi does not run this program");
+      monitor.invoke(request, (error, result) => (error ? reject(error) : resolve(result)));
+    });
+    return Object.values(answer.parse(response.getReturn()?.toJavaScript() ?? {}).outputs);
+  } catch (error) {
+    throw new pulumi.RunError(
+      `the state of ${stackName}, which has the MACs of its VMs, cannot be read: ` +
+        `${messageOf(error)}; try again, or set mac of each VM`,
+    );
+  }
+}

@@ -1,0 +1,65 @@
+/** The virtual IP of the API: its derived VRRP settings, and its rules. Pure. */
+import { createHash } from "node:crypto";
+import type { Issue } from "../parse/issues";
+import { isHostOf, parseCidr, parseIp } from "../parse/network";
+import type { SiteDraft } from "../resolve";
+import type { ClusterDraft } from "./resolve";
+
+/** The last byte, so that two clusters in one /24 differ. VRRP has no id 0. */
+export function routerIdOf(address: string): number {
+  return (parseIp(address) ?? 0) % 256 || 255;
+}
+
+/** VRRP sends its 8 characters in plain text. They only keep two clusters apart. */
+export function vrrpPassword(cluster: string): string {
+  return createHash("sha256").update(`vrrp ${cluster}`).digest("hex").slice(0, 8);
+}
+
+export function checkVirtualIp(site: SiteDraft, cluster: ClusterDraft): Issue[] {
+  const { virtualIp, virtualRouterId: id } = cluster;
+  if (!virtualIp.isStated && id.isStated && !id.isFaulty) {
+    const remedy = "set virtualIp, or remove virtualRouterId";
+    return [{ path: id.path, code: "inconsistent", what: "needs a virtual IP", remedy }];
+  }
+  if (virtualIp.value === undefined) return [];
+  const { path, value } = virtualIp;
+  const owner = ownerOf(site, value.address);
+  if (owner !== undefined) {
+    const what = `${value.address} is the address of ${owner}`;
+    return [{ path, code: "not-unique", what, remedy: "use an address that no machine has" }];
+  }
+  return checkNetwork(cluster, value).slice(0, 1);
+}
+
+function ownerOf({ vms, hypervisors, origin }: SiteDraft, address: string): string | undefined {
+  const machine =
+    vms.find(({ ip }) => ip.value === address) ??
+    hypervisors.find(
+      ({ hostIp, endpoint }) =>
+        hostIp.value?.split("/")[0] === address || endpoint.address.value === address,
+    );
+  if (machine !== undefined) return machine.name;
+  if (vms.some(({ gateway }) => gateway.value === address)) return "the gateway";
+  if (vms.some(({ nameservers }) => nameservers.value?.includes(address))) return "a name server";
+  const isJumpHost = origin.jumpHosts.some((hop) => hop.address.value === address);
+  return isJumpHost ? "a jump host" : undefined;
+}
+
+/** With another prefix than 32 or that of the network, the holder would get a wrong route. */
+function checkNetwork(
+  { virtualIp: { path }, origin }: ClusterDraft,
+  { address, prefixLength }: NonNullable<ClusterDraft["virtualIp"]["value"]>,
+): Issue[] {
+  return origin.controllers.flatMap(({ name, origin: { cidr = "" } }): Issue[] => {
+    const network = parseCidr(cidr);
+    if (network === undefined) return [];
+    if (!isHostOf(network, parseIp(address) ?? 0)) {
+      const what = `${address} is not a host address of ${cidr}, the network of ${name}`;
+      const remedy = "use a free address of a network that all controllers are in";
+      return [{ path, code: "network", what, remedy }];
+    }
+    if ([undefined, 32, network.prefixLength].includes(prefixLength)) return [];
+    const what = `has another prefix than ${cidr}, the network of ${name}`;
+    return [{ path, code: "network", what, remedy: `write ${address}` }];
+  });
+}

@@ -1,0 +1,84 @@
+/** The MACs of VMs that state none, with the stack's last state. */
+import * as pulumi from "@pulumi/pulumi";
+import { withStackMacs } from "../../../components/macs";
+import { parseSite } from "../../siteFiles";
+import { KEY } from "../site/cases";
+
+const [A, B] = ["02:00:00:00:00:0a", "02:00:00:00:00:0b"];
+const vmOf = (name: string, mac: string) => ({
+  type: "microvm:index:MicroVm",
+  outputs: { name, mac },
+});
+const hostOf = (name: string, mac: string) => ({
+  type: "microvm:index:Hypervisor",
+  outputs: { wants: [{ name, mac }] },
+});
+
+/** `vms`: name -> further keys. */
+async function macsOf(
+  vms: Record<string, object>,
+  state: object[] | Error = [],
+  [project, stack] = ["site", "prod"],
+): Promise<Record<string, string>> {
+  const call = (): object => {
+    if (state instanceof Error) throw state;
+    return { outputs: Object.fromEntries(state.entries()) };
+  };
+  const newResource = () => ({ id: "", state: {} });
+  await pulumi.runtime.setMocks({ newResource, call }, project, stack);
+  const hv1 = { address: "hv1", ssh: { hostKey: KEY }, nic: "eno1", hostIp: "192.0.2.11/24" };
+  const entries = Object.entries(vms).map(([name, more], index): [string, object] => [
+    name,
+    { hypervisor: "hv1", vcpu: 1, memory: "1GiB", ip: `192.0.2.${31 + index}`, ...more },
+  ]);
+  const site = { flake: "path:/flake", hypervisors: { hv1 }, vms: Object.fromEntries(entries) };
+  const model = await withStackMacs(parseSite(JSON.stringify(site), "/site.yaml"));
+  return Object.fromEntries(model.vms.map(({ name, mac }) => [name, mac]));
+}
+
+test("a new VM has another MAC in another stack or project", async () => {
+  const all = [
+    await macsOf({ a: {} }),
+    await macsOf({ a: {} }, [], ["site", "test"]),
+    await macsOf({ a: {} }, [], ["other", "prod"]),
+  ];
+  expect(new Set(all.map(({ a }) => a)).size).toBe(3);
+  expect(await macsOf({ a: {} })).toEqual(all[0]);
+});
+
+test.each<[string, object, object[]]>([
+  ["without its stated MAC", {}, [vmOf("a", A), hostOf("a", A)]],
+  ["with a new name", { renamedFrom: "old" }, [vmOf("old", A), hostOf("old", A)]],
+  ["after its rename", { renamedFrom: "old" }, [vmOf("a", A), hostOf("a", A)]],
+  ["after a failed rename is reverted", {}, [vmOf("a", A), hostOf("new", A)]],
+  ["if a refresh has dropped it", {}, [hostOf("a", A)]],
+])("a deployed VM keeps its MAC %s", async (_, keys, state) => {
+  expect(await macsOf({ a: keys }, state)).toEqual({ a: A });
+});
+
+test("a new VM does not get the MAC of the VM that had its name, even if that leaves", async () => {
+  const { a: mac = "" } = await macsOf({ a: {} });
+  const both = await macsOf({ a: {}, b: {} }, [vmOf("b", mac)]);
+  expect(both["b"]).toBe(mac);
+  expect(both["a"]).not.toBe(mac);
+  expect(await macsOf({ a: {} }, [vmOf("b", mac)])).toEqual({ a: both["a"] });
+});
+
+test("both names of an interrupted rename do not share a MAC", async () => {
+  const { a, b } = await macsOf({ a: {}, b: {} }, [vmOf("a", A), hostOf("b", A)]);
+  expect(a).not.toBe(b);
+});
+
+test("a stated MAC wins over the VM's last one, but not over that of another VM", async () => {
+  const state = [vmOf("a", A)];
+  expect(await macsOf({ a: { mac: B }, b: {} }, state)).toMatchObject({ a: B });
+  await expect(macsOf({ a: {}, b: { mac: A } }, state)).rejects.toThrow(
+    `vms.b.mac: MAC ${A} is already used by vms.a`,
+  );
+});
+
+test("an unreadable state is an error, and is not read if all MACs are stated", async () => {
+  const fault = new Error("no access");
+  await expect(macsOf({ a: {} }, fault)).rejects.toThrow(/prod.*cannot be read: no access/);
+  expect(await macsOf({ a: { mac: A } }, fault)).toEqual({ a: A });
+});
