@@ -11,8 +11,9 @@ export interface ProgramOptions {
   /**
    * `text`, the default: collected. `discard`: only the standard error is collected. `stream`: the
    * caller reads `child.stdout`, and the program can ask the user. `inherit`: nothing is collected.
+   * `duplex`: the caller writes `child.stdin` and reads `child.stdout`.
    */
-  output?: "text" | "discard" | "stream" | "inherit";
+  output?: "text" | "discard" | "stream" | "inherit" | "duplex";
   /** Only this many characters of the end of the standard error are kept. Default: 1 MiB. */
   errorLength?: number;
   /** Sends SIGTERM, and rejects at once with an `AbortError`. */
@@ -48,6 +49,7 @@ export function startProgram(
     discard: [stdin, "ignore", "pipe"],
     stream: ["inherit", "pipe", "pipe"],
     inherit: "inherit",
+    duplex: "pipe",
   };
   const child = spawn(program, args, { cwd, env, stdio: stdio[output], signal });
   // The timer of `spawn` would keep this process alive if the program cannot start.
@@ -60,7 +62,8 @@ export function startProgram(
     stderr = (stderr + text).slice(-errorLength);
   });
   // The program may end before it has read its input.
-  child.stdin?.on("error", () => undefined).end(input);
+  child.stdin?.on("error", () => undefined);
+  if (output !== "duplex") child.stdin?.end(input);
   const finished = new Promise<Finished>((resolve, reject) => {
     child.on("error", reject);
     child.on("close", (code, by) => resolve({ code: code ?? -1, signal: by, stdout, stderr }));

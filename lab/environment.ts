@@ -37,6 +37,7 @@ export function labEnvironment(): NodeJS.ProcessEnv {
     // the rest again.
     PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION: "true",
     SSH_AUTH_SOCK: agentSocket,
+    PULUMI_MICROVM_SSH_CONFIG: "none",
     // The same settings as on the hosts. The machine's own settings stay as they are.
     NIX_CONF_DIR: join(labSource, "flake", "etc", "nix"),
   };

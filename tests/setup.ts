@@ -1,6 +1,9 @@
 /** Runs before each test file. Property tests have a fixed seed; a soak run sets MODEL_SEED. */
 import type * as FastCheck from "fast-check";
 
+// Tests never read the SSH configuration or the keys of the user.
+process.env["PULUMI_MICROVM_SSH_CONFIG"] = "none";
+
 // A factory, so that only the files with property tests load the library.
 jest.mock("fast-check", () => {
   const fc = jest.requireActual<typeof FastCheck>("fast-check");

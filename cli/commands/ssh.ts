@@ -15,7 +15,7 @@ import { Wait } from "../../provider/base/wait";
 import { isStopped } from "../../provider/clients/host/facts/vmFacts";
 import { GuestLogin } from "../../provider/clients/host/guestLogin";
 import type { Call } from "../../provider/clients/host/operation";
-import { acceptsOwnKey, connect } from "../../provider/clients/ssh/connection";
+import { connect } from "../../provider/clients/ssh/connection";
 import { alias, sshFiles } from "../../provider/clients/ssh/sshConfig";
 import type { SshTarget } from "../../provider/clients/ssh/sshConfig";
 import { HostPool } from "../../provider/lifecycle/pool";
@@ -55,8 +55,8 @@ export async function ssh(
 }
 
 /**
- * Logs in once before OpenSSH does. Our errors have remedies, and the login shows whether OpenSSH
- * needs the agent, whose keys could use up the attempts that sshd allows.
+ * Logs in once before OpenSSH does. Our errors have remedies, and the login finds the route and the
+ * key for OpenSSH.
  */
 async function hostHop({ config, host }: Machine, call: Call): Promise<SshHop> {
   const hop = hostConfig(config, host);
@@ -84,7 +84,7 @@ async function guestHop({ config, host }: Machine, vm: KnownVm, call: Call): Pro
     const login = new GuestLogin(via, guest, config, () => false);
     const { client, hop } = await login.attempt(new Wait(name, call));
     client.end();
-    // Not a copy: `acceptsOwnKey` knows this object.
+    // Not a copy: `sshFiles` finds the login by this object.
     return Object.assign(hop, { jump: pool.configOf(host) });
   } finally {
     pool.close();
@@ -104,7 +104,7 @@ export function runOpenSsh(
 ): Promise<number> {
   sweepPrivateDirectories();
   return withPrivateDirectory(async (directory) => {
-    for (const [name, text] of sshFiles(directory, target, acceptsOwnKey)) {
+    for (const [name, text] of sshFiles(directory, target)) {
       writeFileSync(join(directory, name), text, { mode: 0o600 });
     }
     const options = ["-F", join(directory, "config"), ...REMOVE_KEY.flatMap((one) => ["-o", one])];

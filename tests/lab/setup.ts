@@ -10,5 +10,8 @@ if (worker > 1) {
   process.env["PULUMI_MICROVM_LAB_STACK"] = `lab${worker}`;
 }
 
+// Tests never read the SSH configuration or the keys of the user.
+process.env["PULUMI_MICROVM_SSH_CONFIG"] = "none";
+
 // More than the time limit of a command in lab.ts, so that a command that hangs shows its output.
 jest.setTimeout(1_200_000);

@@ -2,7 +2,7 @@
 import { Client } from "ssh2";
 import { ProviderError, hasReason, isSilence, messageOf } from "../../base/errors";
 import type { Cause } from "../../base/errors";
-import { pinned } from "../ssh/connection";
+import { pinned } from "../ssh/handshake";
 import { fingerprint, keyBlob } from "../ssh/hostKey";
 import type { Hypervisor } from "./host";
 import type { Call } from "./operation";

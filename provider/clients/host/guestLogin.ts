@@ -87,17 +87,14 @@ export class GuestLogin {
   async attempt(wait: Wait): Promise<{ client: Client; hop: SshHop }> {
     const { name, address } = this.guest;
     const hostKey = await this.requirePin(wait);
-    const sock = await this.tunnel(wait);
     const hop = { address, port: PORT, user: "root", hostKey };
-    try {
-      const client = await login(name, hop, this.config, wait, sock, adviceOf(this.via.name, name));
-      this.pin = hostKey;
-      this.silence = undefined;
-      return { client, hop };
-    } catch (error) {
-      sock.destroy();
-      throw error;
-    }
+    const via = this.config.hosts[this.via.name];
+    const advice = adviceOf(this.via.name, name);
+    const open = (): Promise<Duplex> => this.tunnel(wait);
+    const client = await login({ name, hop, via, advice, open }, this.config, wait);
+    this.pin = hostKey;
+    this.silence = undefined;
+    return { client, hop };
   }
 
   /** The guest was recreated with another key, so the connection leads to the previous guest. */

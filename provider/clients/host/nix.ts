@@ -6,7 +6,7 @@ import { ProviderError, messageOf } from "../../base/errors";
 import type { Call } from "./operation";
 import { printable } from "../../base/printable";
 import { withPrivateDirectory } from "../../base/privateDirectory";
-import { acceptsOwnKey } from "../ssh/connection";
+import { logins } from "../ssh/routes";
 import { alias, sshFiles } from "../ssh/sshConfig";
 import type { SshTarget } from "../ssh/sshConfig";
 import { Wait } from "../../base/wait";
@@ -33,9 +33,9 @@ export async function copy(
 ): Promise<void> {
   call.status(`copying to ${host.name}`);
   const kind = what === "derivations" ? ["--derivation"] : [];
-  const to = ["--to", storeOf(host.hop.user)];
+  const to = ["--to", storeOf((logins.get(host.hop)?.route ?? host.hop).user)];
   await withPrivateDirectory(async (directory) => {
-    for (const [name, text] of sshFiles(directory, host, acceptsOwnKey)) {
+    for (const [name, text] of sshFiles(directory, host)) {
       writeFileSync(join(directory, name), text, { mode: 0o600 });
     }
     await run(

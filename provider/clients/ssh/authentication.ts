@@ -1,141 +1,200 @@
-/** The operator's keys in the order in which SSH tries them. Each key is tried once. */
-import { readFileSync } from "node:fs";
-import { isNativeError } from "node:util/types";
-import { createAgent, utils } from "ssh2";
-import type { AnyAuthMethod, BaseAgent, ParsedKey } from "ssh2";
+/** The operator's keys and certificates, in the order in which a login offers them. */
 import { ProviderError, messageOf } from "../../base/errors";
 import type { ProviderConfig } from "../../base/configSchema";
+import { agentKeys, agentSignature } from "./agent";
+import type { SignRequest } from "./agent";
+import { MISSING, parseKeyFile, readKeyFile, readPublicKey, signature } from "./keyFiles";
+import type { KeyFile } from "./keyFiles";
+import { isSecurityKey, lineOf } from "./keyFormat";
+import type { PublicKey } from "./keyFormat";
+import type { KeySettings } from "./userConfig";
 
-/** How many keys there are to log in with. The agent's keys count once it has listed them. */
-export interface UsableKeys {
-  count: number;
+/** The name of the stack's secret key. */
+export const SECRET = "privateKey";
+
+export interface Identity {
+  /** The key or the certificate that the host is offered. */
+  key: PublicKey;
+  /** Who has the private key: a file, SECRET, or the agent at a socket. */
+  holder: { file: string } | { agent: string };
+  sign: (request: SignRequest) => Promise<Buffer>;
 }
 
-/** The authentication methods, one after the other. */
-export class Methods {
-  tried = 0;
-  constructor(
-    private readonly all: readonly AnyAuthMethod[],
-    /** Identity files that cannot be used, each with the reason. */
-    readonly skipped: readonly string[],
-    readonly keys: UsableKeys,
-  ) {}
-
-  /** Whether the last method was a key of the agent. */
-  get usesAgent(): boolean {
-    return this.all[this.tried - 1]?.type === "agent";
-  }
-
-  /** The next method. ssh2 requires `false` if there is none left. */
-  next(): AnyAuthMethod | false {
-    return this.all[this.tried++] ?? false;
-  }
+/** The sockets of the agents. A site that works with SSH_AUTH_SOCK must not lose it. */
+export function agentsOf(config: ProviderConfig, { agent, isExclusive }: KeySettings): string[] {
+  if (!config.agent) return [];
+  const usual = process.env["SSH_AUTH_SOCK"] ?? "";
+  const sockets = isExclusive ? [agent ?? usual] : [agent ?? usual, usual];
+  return [...new Set(sockets)].filter((socket) => socket !== "");
 }
 
 /**
- * The secret key, the identity files, and then the other keys of the agent. A missing or encrypted
- * file is skipped: it may exist for another operator, or the agent may have its key. Like OpenSSH,
- * this tries the agent's keys of such files before its other keys.
+ * The keys of one login. Each is offered once, also over several connections:
+ * 1. the key that was accepted before;
+ * 2. the secret key and the site's files, or else the files of the user's configuration;
+ * 3. the agent's keys of those files that cannot sign, and then its other keys;
+ * 4. OpenSSH's default files;
+ * 5. FIDO keys, because each login needs a touch.
+ * A certificate follows its key. The agent is asked only if no file was accepted.
  */
-export function authMethods(username: string, config: ProviderConfig): Methods {
-  const methods: AnyAuthMethod[] = [];
-  const known = new Set<string>();
-  const skipped: string[] = [];
-  const preferred = new Set<string>();
-  const add = (key: string, blob: string): void => {
-    if (known.has(blob)) return;
-    known.add(blob);
-    methods.push({ type: "publickey", username, key });
-  };
-  if (config.privateKey !== undefined) {
-    add(config.privateKey, publicBlob(config.privateKey, "privateKey"));
+export class Keyring {
+  /** How many keys were offered. */
+  count = 0;
+  /** The key that was offered last. */
+  current: Identity | undefined;
+  /** Whether the login waits for the agent, or has offered one of its keys last. */
+  usesAgent = false;
+  /** Why an agent did not list its keys. */
+  agentError: string | undefined;
+
+  private readonly named: KeyFile[];
+  private readonly defaults: KeyFile[];
+  private readonly agents: string[];
+  private readonly certificates: PublicKey[] = [];
+  private readonly notes = new Set<string>();
+  private readonly offered = new Set<string>();
+  private readonly queue: Identity[];
+  private hasAskedAgents = false;
+
+  constructor(
+    config: ProviderConfig,
+    private readonly settings: KeySettings,
+    accepted?: Identity,
+  ) {
+    const site = siteKeys(config);
+    const isSilent = site.every(({ problem }) => problem === MISSING);
+    const own = isSilent ? settings.identityFiles.map(readKeyFile) : [];
+    this.named = [...site, ...(settings.areDefaults ? [] : own)];
+    this.defaults = settings.areDefaults ? own.filter(({ problem }) => problem !== MISSING) : [];
+    this.agents = agentsOf(config, settings);
+    this.readCertificates();
+    this.queue = [...(accepted === undefined ? [] : [accepted]), ...this.signersOf(this.named)];
+    if (this.queue.length + this.agents.length + this.signersOf(this.defaults).length > 0) return;
+    throw new ProviderError(
+      "authentication",
+      ["there is no key to log in with", ...this.skipped].join("; "),
+      config.agent
+        ? "Start an SSH agent with your key, or add a key file to ssh.identityFiles in the site."
+        : "Add a private key file to ssh.identityFiles in the site, or remove ssh.agent: false.",
+    );
   }
-  for (const file of config.identityFiles) {
-    const identity = readIdentity(file);
-    if ("skipped" in identity) {
-      skipped.push(`${file} ${identity.skipped}`);
-      preferred.add(blobBeside(file));
-    } else add(identity.key, publicBlob(identity.key, file));
+
+  /** What could not be used, each with the reason. */
+  get skipped(): string[] {
+    const files = [...this.named, ...this.defaults].flatMap(({ name, publicKey, problem }) => {
+      const wasOffered = publicKey !== undefined && this.offered.has(lineOf(publicKey));
+      if (problem === undefined || (wasOffered && problem !== MISSING)) return [];
+      return [`${name} ${problem}`];
+    });
+    return [...files, ...this.notes];
   }
-  const keys: UsableKeys = { count: methods.length };
-  const socket = process.env["SSH_AUTH_SOCK"];
-  if (config.agent && socket !== undefined && socket !== "") {
-    const agent = agentWith(socket, { known, preferred }, keys);
-    methods.push({ type: "agent", username, agent });
+
+  note(text: string): void {
+    this.notes.add(text);
   }
-  if (methods.length > 0) return new Methods(methods, skipped, keys);
+
+  async hasNext(signal: AbortSignal): Promise<boolean> {
+    const isNew = ({ key }: Identity): boolean => !this.offered.has(lineOf(key));
+    if (!this.queue.some(isNew) && !this.hasAskedAgents) {
+      this.usesAgent = this.agents.length > 0;
+      this.queue.push(...(await this.others(signal)));
+      this.hasAskedAgents = true;
+    }
+    while (this.queue[0] !== undefined && !isNew(this.queue[0])) this.queue.shift();
+    return this.queue.length > 0;
+  }
+
+  async next(signal: AbortSignal): Promise<Identity | undefined> {
+    const identity = (await this.hasNext(signal)) ? this.queue.shift() : undefined;
+    if (identity === undefined) return undefined;
+    this.offered.add(lineOf(identity.key));
+    this.count += 1;
+    this.usesAgent = "agent" in identity.holder;
+    return (this.current = identity);
+  }
+
+  private async others(signal: AbortSignal): Promise<Identity[]> {
+    const held: Identity[] = [];
+    for (const agent of this.agents) {
+      const keys = await agentKeys(agent, signal).catch((error: unknown) => {
+        this.agentError = messageOf(error);
+        return [];
+      });
+      for (const key of keys) {
+        this.noteExpiry("a certificate in the agent", key);
+        const sign = (request: SignRequest): Promise<Buffer> => agentSignature(agent, key, request);
+        held.push(...this.withCertificates({ key, holder: { agent }, sign }));
+      }
+    }
+    const of = (files: KeyFile[]): Identity[] =>
+      files.flatMap(({ publicKey }) => held.filter(({ key }) => isSameKey(key, publicKey)));
+    const isLimited = this.settings.identitiesOnly && this.settings.isExclusive;
+    if (isLimited && of([...this.named, ...this.defaults]).length < held.length) {
+      this.note("IdentitiesOnly in your SSH configuration excludes other keys of the agent");
+    }
+    const rest = isLimited ? of(this.defaults) : held;
+    const all = [...of(this.named), ...rest, ...this.signersOf(this.defaults)];
+    const rank = ({ key }: Identity): number => Number(isSecurityKey(key.type));
+    return all.sort((a, b) => rank(a) - rank(b));
+  }
+
+  private signersOf(files: KeyFile[]): Identity[] {
+    return files.flatMap(({ name, publicKey: key, privateKey }) => {
+      if (key === undefined || privateKey === undefined) return [];
+      const sign = (request: SignRequest): Promise<Buffer> =>
+        Promise.resolve(signature(privateKey, request));
+      return this.withCertificates({ key, holder: { file: name }, sign });
+    });
+  }
+
+  private withCertificates(identity: Identity): Identity[] {
+    const own = this.certificates.filter((one) => isSameKey(one, identity.key));
+    return [identity, ...own.map((key) => ({ ...identity, key }))];
+  }
+
+  private readCertificates(): void {
+    const { certificateFiles } = this.settings;
+    const beside = [...this.named, ...this.defaults]
+      .filter(({ name }) => name !== SECRET)
+      .map(({ name }) => `${name.replace(/(-cert)?\.pub$/, "")}-cert.pub`);
+    for (const file of new Set([...certificateFiles, ...beside])) {
+      const key = readPublicKey(file);
+      if (key?.certifies !== undefined) {
+        this.certificates.push(key);
+        this.noteExpiry(`the certificate ${file}`, key);
+      } else if (certificateFiles.includes(file)) {
+        this.note(`CertificateFile ${file} is missing, or is not a certificate`);
+      }
+    }
+  }
+
+  private noteExpiry(name: string, { certifies }: PublicKey): void {
+    if (certifies === undefined || certifies.until > Date.now()) return;
+    this.note(`${name} expired at ${new Date(certifies.until).toISOString()}: renew it`);
+  }
+}
+
+/** A missing file is no error: it may exist for another operator. */
+function siteKeys({ privateKey, identityFiles }: ProviderConfig): KeyFile[] {
+  const secret = privateKey === undefined ? [] : [parseKeyFile(SECRET, privateKey)];
+  if (secret.some((key) => key.privateKey === undefined)) {
+    throw new ProviderError(
+      "authentication",
+      `${SECRET} is not a usable private key`,
+      "Set sshPrivateKey to a private key without a passphrase. It cannot be a FIDO key.",
+    );
+  }
+  const files = identityFiles.map(readKeyFile);
+  const broken = files.find(({ isBroken }) => isBroken === true);
+  if (broken === undefined) return [...secret, ...files];
   throw new ProviderError(
     "authentication",
-    ["there is no key to log in with", ...skipped].join("; "),
-    "Start an SSH agent with your key, or add a key file to ssh.identityFiles in the site.",
+    `identity file ${broken.name} ${broken.problem ?? ""}`,
+    "Correct the file, or remove it from ssh.identityFiles in the site.",
   );
 }
 
-/**
- * The agent without keys that were tried already, and with the preferred keys first: sshd limits
- * the number of attempts. ssh2 leaves out security keys.
- */
-function agentWith(
-  socket: string,
-  { known, preferred }: Record<"known" | "preferred", ReadonlySet<string>>,
-  usable: UsableKeys,
-): BaseAgent {
-  const agent = createAgent(socket);
-  const all = agent.getIdentities.bind(agent);
-  agent.getIdentities = (callback) => {
-    all((error, keys) => {
-      const rank = (key: AgentKey): number => (preferred.has(blobOf(key)) ? 0 : 1);
-      const others = keys?.filter((key) => !known.has(blobOf(key))) ?? [];
-      others.sort((a, b) => rank(a) - rank(b));
-      usable.count += others.length;
-      if (error) callback(error);
-      else callback(undefined, others);
-    });
-  };
-  return agent;
-}
-
-type AgentKey = string | Buffer | ParsedKey | { pubKey: unknown };
-
-function blobOf(key: AgentKey): string {
-  const parsed = typeof key === "string" || Buffer.isBuffer(key) ? utils.parseKey(key) : key;
-  if ("pubKey" in parsed) return "";
-  return parsed instanceof Error ? "" : parsed.getPublicSSH().toString("base64");
-}
-
-function readIdentity(file: string): { key: string } | { skipped: string } {
-  let key: string;
-  try {
-    key = readFileSync(file, "utf8");
-  } catch (error) {
-    if (isMissing(error)) return { skipped: "does not exist" };
-    throw new ProviderError(
-      "authentication",
-      `identity file ${file} cannot be read: ${messageOf(error)}`,
-    );
-  }
-  const parsed = utils.parseKey(key);
-  return parsed instanceof Error && /^Encrypted .*no passphrase/.test(parsed.message)
-    ? { skipped: "has a passphrase: add it to the agent with ssh-add" }
-    : { key };
-}
-
-/** The key in FILE.pub, which ssh-keygen writes. Empty without such a file. */
-function blobBeside(file: string): string {
-  try {
-    return blobOf(readFileSync(`${file}.pub`));
-  } catch {
-    return "";
-  }
-}
-
-function isMissing(error: unknown): boolean {
-  return isNativeError(error) && "code" in error && error.code === "ENOENT";
-}
-
-function publicBlob(key: string, origin: string): string {
-  const blob = blobOf(key);
-  if (blob !== "") return blob;
-  // The parser's message may quote the key, so the error names only its origin.
-  throw new ProviderError("authentication", `${origin} is not a usable private key`);
+/** A certificate counts as its key. */
+function isSameKey(a: PublicKey, b: PublicKey | undefined): boolean {
+  return b !== undefined && (a.certifies?.key ?? a).blob.equals((b.certifies?.key ?? b).blob);
 }

@@ -1,22 +1,25 @@
 /** One verified SSH connection to a host, through its jump hosts. */
 import type { Duplex } from "node:stream";
-import { Client } from "ssh2";
-import type { ConnectConfig, ServerHostKeyAlgorithm } from "ssh2";
-import { ProviderError, isSilence } from "../../base/errors";
-import { authMethods } from "./authentication";
+import { isDeepStrictEqual } from "node:util";
+import type { Client } from "ssh2";
+import { ProviderError, hasReason, isSilence } from "../../base/errors";
+import { Keyring } from "./authentication";
+import type { Identity } from "./authentication";
 import type { ProviderConfig } from "../../base/configSchema";
 import type { SshHop } from "../../../contract/resources/config";
-import { fingerprint, keyBlob } from "./hostKey";
-import { HOST_ADVICE, loginError } from "./loginErrors";
-import type { Advice, Progress, Stage } from "./loginErrors";
+import { LOGIN_TIMEOUT_MS, handshake } from "./handshake";
+import { HOST_ADVICE, routesError } from "./loginErrors";
+import type { Advice } from "./loginErrors";
+import { proxyStream } from "./proxy";
+import { isSamePath, logins, refusals, routesTo } from "./routes";
+import type { Route } from "./routes";
+import { NO_KEYS, readSettings } from "./userConfig";
+import type { KeySettings } from "./userConfig";
 import { NotYet, Wait, poll } from "../../base/wait";
 import type { Attempt } from "../../base/wait";
 
 /** Until the host has proved its key. */
 const CONNECT_TIMEOUT_MS = 10_000;
-/** The agent may wait until its user enters a PIN or touches a hardware key. */
-const LOGIN_TIMEOUT_MS = 30_000;
-const KEEPALIVE_MS = 5_000;
 const CONNECT_ATTEMPTS = 3;
 /**
  * For an sshd that closes connections before its greeting, because it has too many (MaxStartups)
@@ -26,12 +29,6 @@ const BUSY_ATTEMPTS = 10;
 const LONGEST_PAUSE_MS = 2_000;
 /** RFC 4254, section 5.1. A closed port has another reason. */
 const ADMINISTRATIVELY_PROHIBITED = 1;
-
-/** The hops whose last login used the secret key or an identity file. */
-const ownKeyAccepted = new WeakSet<SshHop>();
-
-/** Whether OpenSSH can log in to this hop without the agent. */
-export const acceptsOwnKey = (hop: SshHop): boolean => ownKeyAccepted.has(hop);
 
 /** Connects to `hop`. Retries transient errors, never a rejected key or a wrong host key. */
 export async function connect(
@@ -65,12 +62,12 @@ async function connectOnce(
   config: ProviderConfig,
   wait: Wait,
 ): Promise<Client> {
-  if (hop.jump === undefined) return handshake(name, hop, config, wait, undefined);
+  if (hop.jump === undefined) return byAnyRoute(name, hop, config, wait, undefined);
   const via = `${name} (jump host)`;
   const jump = await connectOnce(via, hop.jump, config, wait);
   try {
-    const sock = await tunnel(name, hop, via, jump, wait);
-    const client = await handshake(name, hop, config, wait, sock);
+    const through = (route: Route): Promise<Duplex> => tunnel(name, route, via, jump, wait);
+    const client = await byAnyRoute(name, hop, config, wait, through);
     client.on("close", () => jump.end());
     return client;
   } catch (error) {
@@ -79,10 +76,90 @@ async function connectOnce(
   }
 }
 
+/** Each route must lead to the pinned key. The first that works is kept for this process. */
+async function byAnyRoute(
+  name: string,
+  hop: SshHop,
+  config: ProviderConfig,
+  wait: Wait,
+  through: ((route: Route) => Promise<Duplex>) | undefined,
+): Promise<Client> {
+  const last = logins.get(hop);
+  wait.doing = () => `reading your SSH configuration with ssh -G ${hop.address}`;
+  const routes = last === undefined ? await wait.until(routesTo(hop, config)) : [last.route];
+  const failures: { route: Route; error: ProviderError }[] = [];
+  for (const route of routes) {
+    // Another user helps only where the login was refused.
+    const closed = failures.filter(({ error }) => error.reason !== "authentication");
+    if (closed.some((failure) => isSamePath(failure.route, route))) continue;
+    const { proxy } = route;
+    const open = proxy
+      ? () => Promise.resolve(proxyStream(proxy))
+      : through && (() => through(route));
+    // A proxy has a login of its own.
+    const timeoutMs = proxy ? LOGIN_TIMEOUT_MS : CONNECT_TIMEOUT_MS;
+    const peer = { name, hostKey: hop.hostKey, route, advice: HOST_ADVICE, timeoutMs, open };
+    try {
+      const keys = new Keyring(config, route.keys, last?.identity);
+      const client = await handshake(peer, keys, wait);
+      if (keys.current !== undefined) logins.set(hop, { route, identity: keys.current });
+      return client;
+    } catch (error) {
+      if (!(error instanceof ProviderError) || wait.signal.aborted) throw error;
+      failures.push({ route, error });
+    }
+  }
+  const refused = failures.find(({ error }) => error.reason === "authentication");
+  if (refused !== undefined) refusals.set(hop, refused.route);
+  const errors = failures.map(({ error }) => error);
+  throw routesError(errors, routes[0]?.notes ?? []);
+}
+
+/** A guest, and the hypervisor through which it is reached. */
+export interface GuestPeer {
+  name: string;
+  hop: SshHop;
+  via: SshHop | undefined;
+  advice: Advice;
+  open: () => Promise<Duplex>;
+}
+
+/** The key that a guest of the site has accepted last. All guests have the same operator keys. */
+const guestKeys = new WeakMap<ProviderConfig, Identity>();
+
+/**
+ * Logs in to a guest with the keys for its hypervisor. Only if it refuses them, the user's
+ * configuration is read for its own address: a site can have hundreds of guests.
+ */
+export async function login(guest: GuestPeer, config: ProviderConfig, wait: Wait): Promise<Client> {
+  const { hop, via } = guest;
+  const withKeys = async (settings: KeySettings): Promise<Client> => {
+    const { address, port, user, hostKey } = hop;
+    const route = { address, port, user, keys: settings, notes: [] };
+    const keys = new Keyring(config, settings, guestKeys.get(config));
+    const peer = { ...guest, hostKey, route, timeoutMs: LOGIN_TIMEOUT_MS };
+    const client = await handshake(peer, keys, wait);
+    if (keys.current === undefined) return client;
+    guestKeys.set(config, keys.current);
+    logins.set(hop, { route, identity: keys.current });
+    return client;
+  };
+  const inherited = { ...((via && logins.get(via))?.route.keys ?? NO_KEYS), isExclusive: false };
+  try {
+    return await withKeys(inherited);
+  } catch (error) {
+    if (!hasReason(error, "authentication")) throw error;
+    const read = readSettings({ host: hop.address, user: hop.user }).catch(() => undefined);
+    const own = (await wait.until(read))?.keys;
+    if (own === undefined || isDeepStrictEqual(own, inherited)) throw error;
+    return withKeys(own);
+  }
+}
+
 /** A host that is down drops packets, so the jump host would wait for minutes. */
 async function tunnel(
   name: string,
-  { address, port }: SshHop,
+  { address, port }: Route,
   via: string,
   jump: Client,
   wait: Wait,
@@ -131,131 +208,4 @@ function notForwarded(via: string, to: string, error: Error): ProviderError {
     `${via}: its SSH server forbids TCP forwarding, which is required to reach ${to}`,
     "Set AllowTcpForwarding yes in its sshd_config (NixOS: services.openssh.settings).",
   );
-}
-
-/** The options that pin a host: the algorithm of its key, and a synchronous verifier. */
-export function pinned(
-  hop: { hostKey: string },
-  onKey: (blob: Buffer, right: boolean) => void,
-): Pick<ConnectConfig, "hostVerifier" | "algorithms"> {
-  const expected = keyBlob(hop.hostKey);
-  return {
-    algorithms: { serverHostKey: serverHostKeyAlgorithms(hop.hostKey) },
-    hostVerifier: (shown: Buffer): boolean => {
-      const right = shown.equals(expected);
-      onKey(shown, right);
-      return right;
-    },
-  };
-}
-
-const DOING: Record<Stage, string> = {
-  connecting: "connecting to",
-  connected: "waiting for an SSH server's greeting from",
-  authenticating: "logging in to",
-};
-
-/** Logs in over an existing stream, for example to a guest through its hypervisor. */
-export function login(
-  name: string,
-  hop: SshHop,
-  config: ProviderConfig,
-  wait: Wait,
-  sock: Duplex,
-  advice: Advice,
-): Promise<Client> {
-  return handshake(name, hop, config, wait, sock, LOGIN_TIMEOUT_MS, advice);
-}
-
-function handshake(
-  name: string,
-  hop: SshHop,
-  config: ProviderConfig,
-  wait: Wait,
-  sock: Duplex | undefined,
-  timeoutMs = CONNECT_TIMEOUT_MS,
-  advice = HOST_ADVICE,
-): Promise<Client> {
-  const methods = authMethods(hop.user, config);
-  const where = `${hop.address}:${hop.port}`;
-  const progress: Progress = {
-    stage: sock === undefined ? "connecting" : "connected",
-    shown: undefined,
-    refused: false,
-    methods,
-  };
-  wait.doing = () => `${DOING[progress.stage]} ${where}`;
-  return new Promise((resolve, reject) => {
-    const client = new Client();
-    const limit = (milliseconds: number): NodeJS.Timeout =>
-      setTimeout(() => {
-        const error = new Error(`timed out while ${wait.doing()}`);
-        fail(Object.assign(error, { level: "client-timeout" }));
-      }, milliseconds);
-    let timer = limit(timeoutMs);
-    const fail = (error: Error): void => {
-      clearTimeout(timer);
-      wait.signal.removeEventListener("abort", abort);
-      client.destroy();
-      reject(loginError(`${name} (${where})`, hop, error, progress, advice));
-    };
-    const abort = (): void => {
-      clearTimeout(timer);
-      client.destroy();
-      reject(wait.over());
-    };
-    wait.signal.addEventListener("abort", abort, { once: true });
-    if (wait.signal.aborted) {
-      abort();
-      return;
-    }
-    client.on("connect", () => (progress.stage = "connected"));
-    // Not `on`: a connection exchanges its keys again later.
-    client.once("handshake", () => {
-      progress.stage = "authenticating";
-      clearTimeout(timer);
-      timer = limit(LOGIN_TIMEOUT_MS);
-    });
-    client.on("ready", () => {
-      clearTimeout(timer);
-      wait.signal.removeEventListener("abort", abort);
-      client.removeListener("error", fail);
-      if (methods.usesAgent) ownKeyAccepted.delete(hop);
-      else ownKeyAccepted.add(hop);
-      client.on("error", () => undefined); // A later loss of the connection closes its channels.
-      resolve(client);
-    });
-    client.on("error", fail);
-    client.on("close", () => fail(new Error("the host closed the connection")));
-    client.connect({
-      host: hop.address,
-      port: hop.port,
-      username: hop.user,
-      readyTimeout: 0, // `timer` has the time limit.
-      keepaliveInterval: KEEPALIVE_MS,
-      // ssh2 asks for the next method only after the host has rejected the previous method.
-      authHandler: () => {
-        progress.refused ||= methods.tried > 0;
-        return methods.next();
-      },
-      ...(sock === undefined ? {} : { sock }),
-      ...pinned(hop, (shown, right) => {
-        if (!right) progress.shown = fingerprint(shown);
-      }),
-    });
-  });
-}
-
-function serverHostKeyAlgorithms(hostKey: string): ServerHostKeyAlgorithm[] {
-  const type = hostKey.split(" ")[0];
-  switch (type) {
-    case "ssh-rsa":
-      return ["rsa-sha2-512", "rsa-sha2-256"];
-    case "ecdsa-sha2-nistp256":
-    case "ecdsa-sha2-nistp384":
-    case "ecdsa-sha2-nistp521":
-      return [type];
-    default:
-      return ["ssh-ed25519"];
-  }
 }

@@ -1,8 +1,9 @@
 /** The errors of a connection and its login, each with its remedy. Pure. */
-import { ProviderError } from "../../base/errors";
-import type { Methods } from "./authentication";
+import { ProviderError, isTurnedAway } from "../../base/errors";
+import type { Keyring } from "./authentication";
 import type { SshHop } from "../../../contract/resources/config";
 import { fingerprint, keyBlob } from "./hostKey";
+import { ProxyEnded } from "./proxy";
 import { printable } from "../../base/printable";
 
 /** How far a connection has come. It determines what an error means. */
@@ -14,7 +15,11 @@ export interface Progress {
   shown: string | undefined;
   /** The host has rejected at least one of the operator's keys. */
   refused: boolean;
-  methods: Pick<Methods, "skipped" | "keys" | "usesAgent">;
+  /** The host has ended the connection because of MaxAuthTries. */
+  hasTooManyKeys?: boolean;
+  /** The methods that the host asks for, if a key is not among them. */
+  demanded?: string[];
+  keys: Pick<Keyring, "skipped" | "count" | "usesAgent" | "agentError">;
 }
 
 /** The remedies of login errors, and the origin of the pinned key. */
@@ -40,7 +45,7 @@ export const HOST_ADVICE: Advice = {
 /** The error that the caller sees. `progress` tells what an error of ssh2 means. */
 export function loginError(
   where: string,
-  hop: SshHop,
+  hop: Pick<SshHop, "user" | "hostKey">,
   error: Error & { level?: string; code?: unknown },
   progress: Progress,
   advice: Advice,
@@ -54,14 +59,25 @@ export function loginError(
       advice.wrongKey,
     );
   }
-  if (error.level === "agent") {
+  if (error instanceof ProxyEnded && !progress.refused) return proxyError(where, error.message);
+  const { skipped, count, usesAgent, agentError } = progress.keys;
+  if (progress.demanded !== undefined) {
     return new ProviderError(
       "authentication",
-      `${where}: the SSH agent cannot be used: ${printable(error.message)}`,
-      "Start the agent at SSH_AUTH_SOCK, or set ssh.agent: false in the site.",
+      `${where}: the host requires ${printable(progress.demanded.join(" or "))} for user ` +
+        `${hop.user}, but only keys and certificates are supported`,
+      "Let a key suffice for this user: PubkeyAuthentication and AuthenticationMethods of sshd.",
     );
   }
-  const { skipped, keys, usesAgent } = progress.methods;
+  if (error.level === "client-authentication" && agentError !== undefined) {
+    const what = `${where}: the SSH agent cannot be used: ${printable(agentError)}`;
+    const refused = count === 0 ? [] : [`the host refused every key for user ${hop.user}`];
+    return new ProviderError(
+      "authentication",
+      [what, ...refused, ...skipped].join("; "),
+      "Start the agent at SSH_AUTH_SOCK or IdentityAgent, or set ssh.agent: false in the site.",
+    );
+  }
   if (error.level === "client-timeout" && progress.stage === "authenticating") {
     const what = `${where}: the login timed out`;
     if (!usesAgent) return new ProviderError("unreachable", what, advice.unreachable);
@@ -72,9 +88,8 @@ export function loginError(
         `Otherwise: ${advice.unreachable}`,
     );
   }
-  // ssh2 has tried everything.
-  if (error.level === "client-authentication" && keys.count === 0) {
-    const what = `${where}: the SSH agent has no usable key (security keys are not supported)`;
+  if (error.level === "client-authentication" && count === 0) {
+    const what = `${where}: the SSH agent has no usable key`;
     return new ProviderError(
       "authentication",
       [what, ...skipped].join("; "),
@@ -108,6 +123,39 @@ export function loginError(
     `${where}: cannot be reached: ${text}`,
     advice.unreachable,
   );
+}
+
+function proxyError(where: string, cause: string): ProviderError {
+  const what = `${where}: cannot be reached: ${cause}`;
+  if (cause.includes("Host key verification failed")) {
+    return new ProviderError(
+      "host-key",
+      what,
+      "The jump host of your SSH configuration must be in your known_hosts: log in to it once " +
+        "with ssh, and compare its key. Or pin it in ssh.jumpHosts of the site.",
+    );
+  }
+  if (cause.includes("Permission denied (")) {
+    return new ProviderError(
+      "authentication",
+      what,
+      "The jump host of your SSH configuration must accept a key without a prompt: add the key " +
+        "to the agent with ssh-add.",
+    );
+  }
+  return new ProviderError(
+    "unreachable",
+    what,
+    `Check this setting in your SSH configuration. Otherwise: ${HOST_ADVICE.unreachable}`,
+  );
+}
+
+/** One error for all routes to a host. A host that answered says more than one that did not. */
+export function routesError(errors: ProviderError[], notes: string[]): ProviderError {
+  const main = errors.find(isTurnedAway) ?? errors[0];
+  if (main === undefined) throw new Error("no route was tried");
+  const all = new Set([main.what, ...errors.map(({ what }) => what), ...notes]);
+  return new ProviderError(main.reason, [...all].join("; "), main.remedy);
 }
 
 /**

@@ -8,6 +8,7 @@ import type { Wait } from "../../base/wait";
 import { forward } from "./connection";
 import { NothingSent, exec, openChannel } from "./exec";
 import type { Run } from "./exec";
+import { userOf } from "./handshake";
 import type { Parameters } from "./script";
 
 /** sshd's default for MaxSessions is 10. Two stay free for people and for `nix copy`. */
@@ -68,7 +69,8 @@ export class Transport {
     run.onStage?.("connecting");
     const client = await this.connection.join(run.wait);
     try {
-      const channel = await openChannel(this.name, client, this.user !== "root", run.wait);
+      const needsSudo = (userOf(client) ?? this.user) !== "root";
+      const channel = await openChannel(this.name, client, needsSudo, run.wait);
       run.wait.doing = () => doing;
       run.onSent?.();
       const parameters = { ...run.parameters, ...this.parameters };

@@ -36,6 +36,7 @@ beforeEach(() => {
   context = { ...contextOf("urn"), pool, deadline: Date.now() + 5_000 };
   hypervisor = pool.get("h");
   logins = [];
+  jest.mocked(login).mockImplementation(({ open }) => open().then(() => new Client()));
   jest.spyOn(hypervisor, "stream").mockImplementation((call, address) => {
     logins.push(address);
     return new Wait("h", call).until(new Promise<never>(() => undefined));
@@ -77,6 +78,7 @@ test("resources share the silence of a guest until the process changes something
   /** The number of logins that were tried for a read. */
   const loginsOfRead = async (): Promise<number> => {
     logins = [];
+    jest.mocked(login).mockImplementation(({ open }) => open().then(() => new Client()));
     const reading = guest.read(within(context, 20));
     await Promise.all([
       expect(reading).rejects.toBeInstanceOf(ProviderError),
@@ -98,7 +100,7 @@ test("a guest whose login is slow is not silent", async () => {
   const client = new Client();
   const slowLogin = (): Promise<Client> =>
     new Promise((resolve) => setTimeout(() => resolve(client), 25_000));
-  jest.mocked(login).mockImplementation((_name, _hop, _config, wait) => wait.until(slowLogin()));
+  jest.mocked(login).mockImplementation((_guest, _config, wait) => wait.until(slowLogin()));
   const guest = { name: "kc1", address: members.kc1.address };
   const guestLogin = new GuestLogin(hypervisor, guest, context.pool.config, () => false);
   const open = (seconds: number): Promise<Client> =>

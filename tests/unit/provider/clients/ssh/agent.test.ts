@@ -7,7 +7,8 @@ import { join } from "node:path";
 import type { Client } from "ssh2";
 import { parseConfig } from "../../../../../provider/protocol/configuration";
 import type { SshHop } from "../../../../../contract/resources/config";
-import { acceptsOwnKey, connect } from "../../../../../provider/clients/ssh/connection";
+import { connect } from "../../../../../provider/clients/ssh/connection";
+import { sshFiles } from "../../../../../provider/clients/ssh/sshConfig";
 import { Wait } from "../../../../../provider/base/wait";
 import { Secret } from "../../../../../provider/base/wire";
 import { keyPair, startScriptedHost } from "../../../../grpc/scriptedHost";
@@ -76,13 +77,18 @@ const securityKey = Buffer.concat([
   text("ssh:"),
 ]);
 
-test.each<[string, Buffer[]]>([
-  ["no key", []],
-  ["a security key", [securityKey]],
-])("an agent with %s has no usable key", async (_, keys) => {
-  await agentHas(...keys);
+test("an agent without keys has no usable key", async () => {
+  await agentHas();
   await expect(login()).rejects.toThrow(documented("key not accepted", 1));
   expect(host.offered).toEqual([]);
+});
+
+test("a FIDO key is offered last, because it needs a touch", async () => {
+  const [, blob = ""] = (host.accepted = keyPair().publicKey).split(" ");
+  await agentHas(securityKey, Buffer.from(blob, "base64"));
+  onSign = (socket) => socket.end();
+  await expect(login()).rejects.toThrow(/accepts SHA256:\S+, but the SSH agent did not sign/);
+  expect(host.offered[0]).toBe(blob);
 });
 
 test("a key that the host does not know is refused", async () => {
@@ -108,9 +114,10 @@ test("a host that accepts the secret key needs no key of the agent, also for cop
   const { privateKey, publicKey } = keyPair();
   host.accepted = publicKey;
   const hv1 = hop();
-  expect(acceptsOwnKey(hv1)).toBe(false);
+  const target = { hop: hv1, config: parseConfig({ hosts: "{}" }) };
+  expect(sshFiles("/run", target).get("config")).not.toContain("IdentityAgent none");
   (await login(hv1, { privateKey: new Secret(privateKey) })).end();
-  expect(acceptsOwnKey(hv1)).toBe(true);
+  expect(sshFiles("/run", target).get("config")).toContain("IdentityAgent none");
 });
 
 test("an agent has 30 s to sign, because it may wait for a PIN or a touch", async () => {

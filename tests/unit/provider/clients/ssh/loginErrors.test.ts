@@ -7,7 +7,7 @@ const progress: Progress = {
   stage: "authenticating",
   shown: undefined,
   refused: true,
-  methods: { skipped: ["/id has a passphrase"], keys: { count: 7 }, usesAgent: false },
+  keys: { skipped: ["/id has a passphrase"], count: 7, usesAgent: false, agentError: undefined },
 };
 
 test("the reason that the host gives is in the error", () => {
@@ -26,7 +26,7 @@ test("a login that times out was not refused", () => {
 
 test("a login that times out with an agent may have another cause than its PIN", () => {
   const error = Object.assign(new Error("timed out"), { level: "client-timeout" });
-  const withAgent = { ...progress, methods: { ...progress.methods, usesAgent: true } };
+  const withAgent = { ...progress, keys: { ...progress.keys, usesAgent: true } };
   const { remedy } = loginError("hv1", hop, error, withAgent, HOST_ADVICE);
   expect(remedy).toMatch(/^Run up again, and enter the PIN .* Otherwise: Check the address/);
 });

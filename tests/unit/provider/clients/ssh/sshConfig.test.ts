@@ -95,15 +95,6 @@ test("with the agent, its keys are offered too; without a secret, no file is nam
   expect([...files.keys()].sort()).toEqual(["config", "known_hosts"]);
 });
 
-test("keys of the agent are not offered to a hop that accepted a key file", () => {
-  const target = { hop: jumped, config: { ...config, agent: true, identityFiles: ["/id"] } };
-  const files = sshFiles("/run/private", target, ({ user }) => user === "inner");
-  const withoutAgent = [...stanzas(files.get("config"))].flatMap(([head, lines]) =>
-    lines.includes("IdentityAgent none") ? [head] : [],
-  );
-  expect(withoutAgent).toEqual(["Host pulumi-microvm-jump1"]);
-});
-
 /** Each of them is alone on its line and unchanged: OpenSSH expands `%` and `${`. */
 const LINES: Record<string, (value: string) => string> = {
   address: (value) => `HostName ${value.replaceAll("%", "%%")}`,
