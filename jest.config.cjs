@@ -1,6 +1,7 @@
 /**
  * Unit and gRPC tests require only Node. tests/kube runs an API server of the lab's cache.
- * tests/nix requires `nix`. tests/lab requires the lab, which installs Nix (lab/run).
+ * tests/nix requires `nix`, and tests/ssh the sshd of the lab's Debian root.
+ * tests/lab requires the lab, which installs Nix (lab/run).
  */
 const { env } = process;
 
@@ -57,6 +58,7 @@ module.exports = {
     project("sdk", newestSdk),
     project("kube"),
     project("nix"),
+    project("ssh", modules),
     project("lab", { setupFilesAfterEnv: ["<rootDir>/tests/lab/setup.ts"] }),
   ],
 };

@@ -37,7 +37,7 @@ const LABS: Tests = { name: "lab", projects: ["lab"], workers: 3 };
 const OTHERS: Tests = { name: "others", projects: QUICK.projects, workers: 2 };
 
 /** They use programs that the contract suites build. */
-const PROGRAMS: Tests = { name: "programs", projects: ["kube", "nix"], workers: 1 };
+const PROGRAMS: Tests = { name: "programs", projects: ["kube", "nix", "ssh"], workers: 1 };
 
 /** The script tests with GUARD of tests/selection.ts in their titles. */
 const GUARDS: Tests = {
