@@ -135,6 +135,8 @@ describe("the template", () => {
       "cilium-cli",
       "age",
       "sops",
+      "openssl",
+      "curl",
       "jq",
       "shellcheck",
       "pulumi",
