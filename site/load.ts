@@ -1,5 +1,5 @@
 /** Reads a site file. This is the only file in `site/` with side effects. */
-import { readFileSync, statSync } from "node:fs";
+import { closeSync, fstatSync, openSync, readSync, statSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { messageOf } from "../contract/errors";
 import { warningsOf } from "./cluster/warnings";
@@ -7,10 +7,15 @@ import { absoluteFlake } from "./flakePath";
 import type { FileKind, Paths } from "./flakePath";
 import type { SiteModel } from "./model";
 import { checkSchema } from "./parse/checkSchema";
+import { causeOf, suspectsOf } from "./parse/damage";
 import { parseSiteDocument } from "./parse/document";
 import type { SiteDocument } from "./parse/document";
+import { decode, withPlainLines } from "./parse/encoding";
+import type { Decoded } from "./parse/encoding";
 import { SiteError } from "./parse/issues";
 import type { Issue, LocatedIssue } from "./parse/issues";
+import { LIMITS, TOO_LARGE } from "./parse/limits";
+import { cleanValue } from "./parse/spelling";
 import { modelOf } from "./parse/value";
 import { resolveSite } from "./resolve";
 import { checkRules } from "./rules";
@@ -27,49 +32,88 @@ interface LoadedSite {
  * Reads the site at `file`. Throws a SiteError with all issues, each with its position and remedy.
  */
 export function loadSiteWithWarnings(file: string): LoadedSite {
-  let text: string;
+  let bytes: Buffer | undefined;
   try {
-    text = readFileSync(file, "utf8");
+    bytes = readUpTo(file, LIMITS.bytes);
   } catch (error) {
     const cause = messageOf(error);
     const what = `the site file cannot be read: ${cause}`;
     const remedy = "correct its path: `pulumi config set site FILE`";
     throw new SiteError([{ file, path: [], code: "unreadable", what, remedy }]);
   }
-  return parseSiteWithWarnings(text, file);
+  if (bytes === undefined) throw tooLarge(file);
+  return load(decode(bytes), file);
 }
+
+/** Undefined if the file is larger. A pipe or a device has no size, so the reading stops too. */
+function readUpTo(file: string, limit: number): Buffer | undefined {
+  const descriptor = openSync(file, "r");
+  try {
+    if (fstatSync(descriptor).size > limit) return undefined;
+    const bytes = Buffer.allocUnsafe(limit + 1);
+    for (let length = 0; length <= limit;) {
+      const count = readSync(descriptor, bytes, length, bytes.length - length, null);
+      if (count === 0) return bytes.subarray(0, length);
+      length += count;
+    }
+    return undefined;
+  } finally {
+    closeSync(descriptor);
+  }
+}
+
+const START = { line: 1, column: 1 };
+
+const tooLarge = (file: string) => new SiteError([{ file, position: START, ...TOO_LARGE }]);
 
 /**
  * Like loadSiteWithWarnings, but parses `text`. Messages name `file`, and relative paths start at
  * its directory.
  */
 export function parseSiteWithWarnings(text: string, file: string): LoadedSite {
-  const document = parseSiteDocument(text);
-  const { model, issues } = read(document, pathsFrom(dirname(resolve(file))));
-  const located = inOrder(issues.map((issue) => locate(issue, document, file)));
-  if (model === undefined) throw new SiteError(located);
-  return { model, warnings: located };
+  if (Buffer.byteLength(text) > LIMITS.bytes) throw tooLarge(file);
+  return load({ text, isLossy: false }, file);
+}
+
+/** If damage of the text causes the issues, it is reported instead of them. */
+function load({ text: raw, isLossy }: Decoded, file: string): LoadedSite {
+  const paths = pathsFrom(dirname(resolve(file)));
+  const readText = (text: string) => {
+    const document = parseSiteDocument({ text, isLossy });
+    const { model, issues } = read(document, paths);
+    return { model, issues: inOrder(issues.map((issue) => locate(issue, document, file))) };
+  };
+  const text = withPlainLines(raw);
+  const { model, issues } = readText(text);
+  if (model !== undefined) {
+    const suspects = suspectsOf(text).map((issue) => ({ file, ...issue }));
+    return { model, warnings: inOrder([...issues, ...suspects]) };
+  }
+  if (issues[0]?.code === "limit") throw new SiteError(issues);
+  const cause = causeOf({ text, isLossy }, issues, (repaired) => readText(repaired).issues);
+  throw new SiteError(cause === undefined ? issues : [{ file, position: START, ...cause }]);
 }
 
 /**
- * The steps are: YAML, schema, draft, rules, model. Each step adds its issues. If there is a model,
- * the issues are warnings.
+ * The steps are: YAML, spellings, schema, draft, rules, model. Each step adds its issues. If there
+ * is a model, the issues are warnings.
  */
 function read(
   document: SiteDocument,
   paths: Paths,
 ): { model?: SiteModel; issues: readonly Issue[] } {
-  if (document.value === undefined) return { issues: document.issues };
-  const read = checkSchema(siteSchema, document.value, document.issues);
-  const issues = [...document.issues, ...read.issues];
-  if (read.file === undefined) return { issues };
-  const draft = resolveSite(read.file, paths);
-  issues.push(...checkRules(draft));
+  if (document.tree === undefined) return { issues: document.issues };
+  const clean = cleanValue(siteSchema, document.tree);
+  const known = [...document.issues, ...clean.issues];
+  const checked = checkSchema(siteSchema, clean.value, known);
+  if (checked.file === undefined) return { issues: [...known, ...checked.issues] };
+  const draft = resolveSite(checked.file, paths);
+  const issues = [...known, ...checked.issues, ...checkRules(draft)];
   return issues.length === 0 ? { model: modelOf(draft), issues: warningsOf(draft) } : { issues };
 }
 
 function locate(issue: Issue, document: SiteDocument, file: string): LocatedIssue {
-  const ofKey = issue.code === "unknown-key";
+  const ofKey = issue.code === "unknown-key" || issue.code === "no-value";
   return { file, ...issue, position: issue.position ?? document.positionOf(issue.path, ofKey) };
 }
 
@@ -91,7 +135,10 @@ function pathsFrom(directory: string): Paths {
 }
 
 function kindOf(path: string): FileKind {
-  const status = statSync(path, { throwIfNoEntry: false });
-  if (status === undefined) return "none";
-  return status.isDirectory() ? "directory" : "file";
+  try {
+    return statSync(path).isDirectory() ? "directory" : "file";
+  } catch {
+    // Also a name that is too long, a loop of links, or a directory without permission.
+    return "none";
+  }
 }

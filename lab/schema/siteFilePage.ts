@@ -1,4 +1,5 @@
 /** Generates docs/site-file.md from the schema of the site file. Pure. */
+import { LIMITS, formatLimit } from "../../site/parse/limits";
 import { schemaOfSite } from "./jsonSchema";
 import type { Schema } from "./jsonSchema";
 import { page, table } from "./markdown";
@@ -63,6 +64,48 @@ This page lists all keys of the site file. \`*\` stands for a name that you choo
 name of a VM. Sizes are written as \`512MiB\`, \`20GiB\` or \`1TiB\`. Durations are written as
 \`90s\`, \`5m\` or \`2h\`. [changes.md](changes.md) lists the effect of a change of each key.`;
 
+const SPELLINGS = table(
+  ["value", "also accepted", "refused"],
+  [
+    ["size", "`4Gi`, `4 gib`, `4194304Ki`", "`4G` and `4GB`, which are ambiguous; `4096`"],
+    ["duration", "`10min`, `1h30m`, `1h 30min`, `1.5h`, `2d`", "`90`, `10M`"],
+    ["number, flag", '`"2"`, `2000m` for `vcpu`; `yes`, `off`, `"true"`', "–"],
+    ["one of several words", "any case: `Retain`, `if-required`", "–"],
+    ["text", "without quotes, as written: `1.40`; a block after `>`", "–"],
+    ["`address`", "`[2001:db8::11]`, `192.0.2.11/24`, `hv1.example.org.`", "a user or a port"],
+    ["`hostIp`, networks", "a netmask, a line of `ip address`", "leading zeros, no prefix"],
+    ["`ip`", "`192.0.2.21/24`", "a prefix length that its network does not have"],
+    ["`mac`", "`02-00-C0-00-02-21`, `0200.c000.0221`, a line of `ip link`", "–"],
+    ["`hostKey`", "a line of `ssh-keyscan` or known_hosts", "several keys, a fingerprint"],
+    ["`operatorKeys`", "the lines of authorized_keys as one block", "options, such as `from=`"],
+    ["`nameservers`", "`192.0.2.1 192.0.2.2`", "–"],
+    ["`taints`", "`{ key: gpu, effect: NoSchedule }`", "–"],
+    ["`k0sVersion`", "`v1.36`, `v1.36.3+k0s.0`: only the minor version counts", "`1.36.3`"],
+    ["`endpoint`", "`https://k8s.example.org:6443`", "another port"],
+    ["`caFingerprint`, `recipients`", "the line of openssl or age-keygen", "a private key"],
+  ],
+);
+
+const FORMAT = [
+  "## Other spellings",
+  SPELLINGS,
+  "The file is UTF-8, UTF-16 or UTF-32, with any line ends. Anchors, aliases and merge keys " +
+    "(`<<: *name`) work everywhere. Top-level keys that start with `x-` only hold anchors.",
+  "## Limits",
+  table(
+    ["what", "limit"],
+    [
+      ["size of the file (1,000 VMs take about 200 KiB)", formatLimit(LIMITS.bytes)],
+      ["levels of maps and lists, also through aliases", formatLimit(LIMITS.depth)],
+      [
+        "keys and values that all aliases repeat, at least one each",
+        formatLimit(LIMITS.aliasNodes),
+      ],
+      ["text that all aliases repeat", formatLimit(LIMITS.aliasCharacters)],
+    ],
+  ),
+];
+
 /** Text of docs/site-file.md. */
 export function siteFilePage(): string {
   const site = schemaOfSite();
@@ -75,5 +118,5 @@ export function siteFilePage(): string {
     const rows = rowsOf(key, schema, site.required?.includes(key) ?? false, described);
     return `## ${key}\n\n${table(["key", "type", "description and default"], rows)}`;
   });
-  return page([INTRO, ...sections]);
+  return page([INTRO, ...sections, ...FORMAT]);
 }

@@ -2,14 +2,24 @@
 import { z } from "zod";
 import { choice, defaulted, duration, flag, key, section } from "../parse/keys";
 import { parseIp } from "../parse/network";
-import { cidr, isDnsName, isPublicKey, matching, name, text } from "../parse/scalars";
+import { cidr, isDnsName, matching, name, text } from "../parse/scalars";
+import { spelled } from "../parse/spelling";
+import { cleanKey, faultOfKey } from "../parse/sshKeys";
 
 /** k0s takes a name of digits and dots for an address. */
-const apiName = text({
-  test: (value) => parseIp(value) !== undefined || (isDnsName(value) && !/^[0-9.]+$/.test(value)),
-  what: "is neither an IPv4 address nor a DNS name",
-  remedy: "write it without port: 192.0.2.20, k8s.example.org",
-});
+const apiName = spelled(
+  text({
+    test: (value) => parseIp(value) !== undefined || (isDnsName(value) && !/^[0-9.]+$/.test(value)),
+    what: "is neither an IPv4 address nor a DNS name",
+    remedy: "write it without port: 192.0.2.20, k8s.example.org",
+  }),
+  {
+    // As a kubeconfig, dig or `openssl x509 -text` prints it.
+    clean: (value) =>
+      value.toLowerCase().replace(/^(https:\/\/|dns:|ip address:)|(?<=[a-z])\.$|(:6443)?\/?$/g, ""),
+    separator: /[,\n]/,
+  },
+);
 
 function parseVirtualIp(value: string): { address: string; prefixLength?: number } | undefined {
   const [, address = "", prefix] = /^([^/]*)(?:\/([1-9]|[12][0-9]|3[0-2]))?$/.exec(value) ?? [];
@@ -23,17 +33,33 @@ const virtualIp = text({
   remedy: "write four numbers, without port: 192.0.2.20",
 });
 
-const k0sMinor = matching(
-  /^1\.(0|[1-9][0-9]{0,2})$/,
-  "is not a minor version of k0s",
-  'write the minor version in quotes: "1.36"',
-);
+const MINOR = /^1\.(0|[1-9][0-9]{0,2})$/;
 
-/** As openssl prints it, or without colons. */
-const fingerprint = matching(
-  /^([0-9a-fA-F]{2}:?){31}[0-9a-fA-F]{2}$/,
-  "is not a SHA-256 fingerprint",
-  "write 32 bytes, as printed by `openssl x509 -noout -fingerprint -sha256 -in ca.crt`",
+/** `k0s version` prints v1.36.3+k0s.0. A plain 1.36.3 is refused: it would not pin the patch. */
+const k0sMinor = spelled(
+  text((value) => {
+    if (MINOR.test(value)) return undefined;
+    const [, minor = "1.36"] = /^v?(1\.[1-9]\d{0,2})\./.exec(value) ?? [];
+    const remedy = `write the minor version in quotes: "${minor}"; the flake pins the patch version`;
+    return { what: "is not a minor version of k0s", remedy };
+  }),
+  {
+    clean: (value) => value.replace(/^v?(1\.\d+)(\.\d+[+-]k0s(\.\d+)?)?$/, "$1"),
+    pattern: /^\s*v?1\.[0-9]+(\.[0-9]+[+-]k0s(\.[0-9]+)?)?\s*$/,
+  },
+).meta({ pattern: MINOR.source });
+
+/** As openssl prints it, or without colons. kubeadm's `sha256:...` is the hash of another thing. */
+const fingerprint = spelled(
+  matching(
+    /^([0-9a-fA-F]{2}:?){31}[0-9a-fA-F]{2}$/,
+    "is not a SHA-256 fingerprint",
+    "write 32 bytes, as printed by `openssl x509 -noout -fingerprint -sha256 -in ca.crt`",
+  ),
+  {
+    clean: (value) => value.replace(/^sha-?256 fingerprint=|\s/gi, ""),
+    pattern: /^\s*([Ss][Hh][Aa][^=]*=)?[0-9a-fA-F:\s]{64,}$/,
+  },
 );
 
 /** A public key of age is bech32 with the prefix `age` (BIP 173). */
@@ -60,12 +86,29 @@ function checksum(values: readonly number[]): number {
 }
 
 /** The types of SSH keys that age supports. */
-const AGE_SSH_KEY = /^ssh-(ed25519|rsa) /;
+const AGE_SSH_TYPES = ["ssh-ed25519", "ssh-rsa"];
 
-const recipient = text({
-  test: (value) => isAgeKey(value) || (AGE_SSH_KEY.test(value) && isPublicKey(value)),
-  what: "is not a public key of age or SSH",
-  remedy: "write the line that age-keygen prints (age1...), or a .pub file's: ssh-ed25519 AAAA...",
+function faultOfRecipient(value: string) {
+  if (isAgeKey(value)) return undefined;
+  if (/^ssh-(ed25519|rsa) AAAA\w/.test(value)) return faultOfKey(value, AGE_SSH_TYPES);
+  if (/AGE-SECRET-KEY-|PRIVATE KEY/.test(value)) {
+    const remedy = "remove it from the file, and write its public key: age-keygen -y KEYFILE";
+    return { what: "is a private key", remedy };
+  }
+  const why = value.startsWith("age1") ? ": it is incomplete, mistyped, or of a plugin" : "";
+  return {
+    what: `is not a public key of age or SSH${why}`,
+    remedy:
+      "write the line that age-keygen prints (age1...), or a .pub file's: ssh-ed25519 AAAA...",
+  };
+}
+
+/** A list of recipients may be written as in a recipients file of age. */
+const recipient = spelled(text(faultOfRecipient), {
+  clean: (value) => cleanKey(value.replace(/^(# )?public key: /i, "")),
+  // Without quotes, YAML reads the line of age-keygen as a map.
+  structure: z.strictObject({ "Public key": z.string() }).transform((line) => line["Public key"]),
+  separator: /\n/,
 });
 
 export const API = {
@@ -141,7 +184,7 @@ export const CLUSTER = {
   name: key(name, "Name of the cluster, also in the kubeconfig. Cannot change.").required(),
   k0sVersion: key(
     k0sMinor,
-    'Minor version of k0s, in quotes: "1.36". The flake pins the patch version.',
+    'Minor version of k0s: "1.36". The flake pins the patch version.',
   ).required(),
   api: section(API).describe("How clients reach the API.").optional(),
   network: section(NETWORKS)

@@ -66,16 +66,20 @@ const chartRepository = matching(
   "write https://HOST/PATH or oci://HOST/PATH, without user and password",
 );
 
-const chartName = matching(
-  /^[A-Za-z0-9][A-Za-z0-9._-]{0,249}$/,
-  "is not the name of a chart",
-  "write the name as in its Chart.yaml: cilium",
-);
+const CHART_NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,249}$/;
+
+/** `helm search` prints the local name of the repository before it. In OCI, that would be a path. */
+const chartName = text((value) => {
+  if (CHART_NAME.test(value)) return undefined;
+  const last = value.slice(value.lastIndexOf("/") + 1);
+  const remedy = `write the name as in its Chart.yaml: ${CHART_NAME.test(last) ? last : "cilium"}`;
+  return { what: "is not the name of a chart", remedy };
+}).meta({ pattern: CHART_NAME.source });
 
 const chartVersion = text({
   test: isOneVersion,
   what: "is not one version of a chart",
-  remedy: 'pin one, in quotes: "1.19.3"',
+  remedy: 'pin one, with all three numbers: "1.19.3"',
 });
 
 export const CHART = {

@@ -3,11 +3,13 @@
  * and the issues. Pure.
  */
 import { z } from "zod";
+import { isMap } from "../../contract/json";
 import { suggestion } from "./issues";
-import type { Issue, Path } from "./issues";
+import type { Fault, Issue, Path } from "./issues";
 import { Place } from "./place";
 import type { Faults } from "./place";
 import { scalarIssue } from "./scalars";
+import { schemaBelow, spellingOf } from "./spelling";
 
 /**
  * `known`: issues of the YAML syntax; the values at their paths are ignored. `file` is undefined if
@@ -18,23 +20,24 @@ export function checkSchema(
   value: unknown,
   known: readonly Issue[],
 ): { file: Place | undefined; issues: Issue[] } {
-  const issues: Issue[] = [];
-  const faulty = known.map(({ path }) => path);
+  let issues: Issue[] = [];
+  let faulty = known.map(({ path }) => path);
+  const reported = new Set(faulty.map(idOf));
   let parsed = schema.safeParse(value, { reportInput: true });
   const rest: unknown = parsed.success ? value : structuredClone(value);
   while (!parsed.success) {
     const found = parsed.error.issues.flatMap((issue) => issuesOf(schema, issue));
     // An alias without an anchor is parsed as null, and `known` already has an issue for it.
-    issues.push(...found.filter(({ path }) => !known.some((one) => isSame(one.path, path))));
+    issues = issues.concat(found.filter(({ path }) => !reported.has(idOf(path))));
     const wholes = found.map(({ path }) => path.slice(0, indexOfItem(path)));
-    faulty.push(...wholes);
+    faulty = faulty.concat(wholes);
     if (!wholes.map((path) => remove(rest, path)).includes(true))
       return { file: undefined, issues };
     parsed = schema.safeParse(rest, { reportInput: true });
   }
   const at = faultyPaths(faulty);
-  const below = (path: Path): boolean =>
-    at(path) || faulty.some((one) => isSame(one.slice(0, path.length), path));
+  const parents = new Set(faulty.flatMap((path) => path.map((_, end) => idOf(path.slice(0, end)))));
+  const below = (path: Path): boolean => at(path) || parents.has(idOf(path));
   return { file: new Place([], parsed.data, { at, below }), issues };
 }
 
@@ -47,22 +50,19 @@ function indexOfItem(path: Path): number {
   return index < 0 ? path.length : index;
 }
 
-const isSame = (a: Path, b: Path): boolean => JSON.stringify(a) === JSON.stringify(b);
+const idOf = (path: Path): string => JSON.stringify(path);
 
 /**
  * A path is faulty if it or one of its parents is faulty, or if its value may come from a faulty
  * merge key.
  */
 function faultyPaths(paths: readonly Path[]): Faults["at"] {
-  const keys = new Set(
-    paths.filter(({ length }) => length > 0).map((path) => JSON.stringify(path)),
-  );
+  const keys = new Set(paths.filter(({ length }) => length > 0).map(idOf));
   if (keys.size === 0) return () => false;
   return (path) =>
     path.some(
       (_, index) =>
-        keys.has(JSON.stringify(path.slice(0, index + 1))) ||
-        keys.has(JSON.stringify([...path.slice(0, index), "<<"])),
+        keys.has(idOf(path.slice(0, index + 1))) || keys.has(idOf([...path.slice(0, index), "<<"])),
     );
 }
 
@@ -82,8 +82,16 @@ function issuesOf(root: z.ZodType, issue: z.core.$ZodIssue): Issue[] {
     case "invalid_key":
       return issue.issues.flatMap((inner) => issuesOf(root, { ...inner, path }));
     case "invalid_type": {
-      const remedy = remedyFor(issue.expected, schemaAt(root, path), issue.input);
-      return [{ path, code: "wrong-type", what: `must be ${wordFor(issue.expected)}`, remedy }];
+      const fault = wrongType(issue.expected, issue.input);
+      const { remedy } = spellingOf(schemaAt(root, path));
+      return [
+        {
+          path,
+          code: "wrong-type",
+          ...fault,
+          ...(remedy && { what: "is not in a known form", remedy }),
+        },
+      ];
     }
     case "invalid_value": {
       const remedy = `write ${issue.values.map(String).join(", ")}`;
@@ -104,30 +112,30 @@ function outOfRange(path: Path, remedy: string): Issue {
   return { path, code: "out-of-range", what: "is out of range", remedy };
 }
 
-/** What to write where the value has another type. */
-function remedyFor(expected: string, schema: z.core.$ZodType, value: unknown): string {
+function wrongType(expected: string, value: unknown): Fault {
+  const what = `must be ${wordFor(expected)}`;
   const remedies: Readonly<Record<string, string>> = {
     record: "write {}, or keys below it",
     object: "write {}, or keys below it",
     array: "write it as a list: [...]",
     int: "write digits only: 2",
-    number: "write digits only, without quotes: 2",
-    boolean: "write one of them, without quotes",
+    number: "write digits only: 2",
+    boolean: "write one of them",
   };
-  return remedies[expected] ?? remedyForText(schema, value);
-}
-
-/** Suggests quotes only if the quoted text would be valid. For `memory: 4096` it would not. */
-function remedyForText(schema: z.core.$ZodType, value: unknown): string {
-  if (typeof value !== "number" && typeof value !== "boolean") return "write a text";
-  // Does not suggest a fraction, because YAML has turned a version 1.40 into 1.4.
-  const parsed = Number.isInteger(value) ? z.safeParse(schema, String(value)) : undefined;
-  const own = scalarIssue.safeParse(parsed?.error?.issues.flatMap(paramsOf)[0]);
-  return own.success ? own.data.remedy : "write it in quotes";
-}
-
-function paramsOf(issue: z.core.$ZodIssue): unknown[] {
-  return issue.code === "custom" ? [issue.params] : [];
+  const remedy = remedies[expected];
+  if (remedy !== undefined) return { what, remedy };
+  if (value === null) {
+    const remedy = "write one, in quotes if it starts with # or is ~ or null, or delete the line";
+    return { what: "has no value", remedy };
+  }
+  if (typeof value === "boolean") {
+    return { what: `${what}, not a flag`, remedy: "write the value itself, or delete the line" };
+  }
+  if (Array.isArray(value)) {
+    return { what: "must be one value, not a list", remedy: "write it without [ ] or -" };
+  }
+  const why = isMap(value) ? ', but YAML reads ": " and { } as a map' : "";
+  return { what: `${what}${why}`, remedy: "put the whole value in quotes" };
 }
 
 /** The term that YAML users know for a zod type. */
@@ -144,31 +152,14 @@ function wordFor(type: string): string {
   return words[type] ?? `a ${type}`;
 }
 
-function schemaAt(root: z.ZodType, path: Path): z.core.$ZodType {
-  let schema: z.core.$ZodType = root;
-  for (const part of path) {
-    if (schema instanceof z.ZodObject) {
-      const shape: Readonly<Record<string, z.core.$ZodType>> = schema.shape;
-      schema = new Map(Object.entries(shape)).get(String(part)) ?? z.unknown();
-    } else if (schema instanceof z.ZodRecord) schema = schema.valueType;
-    else if (schema instanceof z.ZodArray) schema = schema.element;
-    else return z.unknown();
-    schema = unwrap(schema);
-  }
-  return schema;
-}
-
-function unwrap(schema: z.core.$ZodType): z.core.$ZodType {
-  return schema instanceof z.ZodOptional || schema instanceof z.ZodNullable
-    ? unwrap(schema.unwrap())
-    : schema;
-}
+const schemaAt = (root: z.ZodType, path: Path) => path.reduce<z.core.$ZodType>(schemaBelow, root);
 
 /** Removes the value at the path. Returns whether it existed. */
 function remove(value: unknown, path: Path): boolean {
   const parent = path.slice(0, -1).reduce<unknown>((inner, part) => {
     if (typeof inner !== "object" || inner === null) return undefined;
-    return new Map<string, unknown>(Object.entries(inner)).get(String(part));
+    const below: unknown = Object.getOwnPropertyDescriptor(inner, part)?.value;
+    return below;
   }, value);
   const key = path.at(-1);
   if (typeof parent !== "object" || parent === null || key === undefined) return false;

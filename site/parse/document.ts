@@ -1,39 +1,22 @@
 /** Parses the YAML text, and finds the position of each path in it. Pure. */
-import {
-  LineCounter,
-  Scalar,
-  isMap,
-  isPair,
-  isScalar,
-  isSeq,
-  parseAllDocuments,
-  visit,
-} from "yaml";
-import type { Document, Node } from "yaml";
-import { scalarOf } from "./goScalars";
+import { Composer, Lexer, LineCounter, Parser, isScalar } from "yaml";
+import type { CST, Document, ErrorCode, YAMLError } from "yaml";
+import type { Decoded } from "./encoding";
 import type { Issue, Path, Position } from "./issues";
-
-/**
- * The number of nodes to which all aliases together may expand. A larger number is an attack
- * ("alias bomb").
- */
-const MAX_ALIAS_COUNT = 10_000;
+import { BeyondLimit, LIMITS, TOO_DEEP } from "./limits";
+import { TreeBuilder, offsetOf } from "./tree";
+import type { Tree } from "./tree";
 
 export interface SiteDocument {
-  /**
-   * The parsed value, without keys and aliases that have issues. Undefined if nothing could be
-   * read.
-   */
-  value: unknown;
+  /** Without keys and aliases that have issues. Undefined if nothing could be read. */
+  tree: Tree | undefined;
   issues: Issue[];
   /**
    * The position of a value or its key. If the path does not exist, the position of its nearest
    * parent.
    */
-  positionOf: (path: Path, ofKey?: boolean) => Position;
+  positionOf: (path: Path, ofKey: boolean) => Position;
 }
-
-type At = (offset: number) => Position;
 
 const EMPTY: Issue = {
   path: [],
@@ -42,198 +25,86 @@ const EMPTY: Issue = {
   remedy: "set flake, hypervisors and vms",
 };
 
-export function parseSiteDocument(text: string): SiteDocument {
-  const lineCounter = new LineCounter();
-  const documents = parseAllDocuments(text, {
-    lineCounter,
-    prettyErrors: false,
-    uniqueKeys: false,
-    version: "1.2",
-  });
-  const at: At = (offset) => {
-    const { line, col } = lineCounter.linePos(offset);
+const SECOND_DOCUMENT: Issue = {
+  path: [],
+  code: "documents",
+  what: "there is a second YAML document",
+  remedy: "keep one document in the file",
+};
+
+export function parseSiteDocument(file: Decoded): SiteDocument {
+  const lines = new LineCounter();
+  const at = (offset: number): Position => {
+    const { line, col } = lines.linePos(offset);
     return { line: Math.max(1, line), column: Math.max(1, col) };
   };
-  const list = Array.isArray(documents) ? documents : [];
-  const document = list[0];
-  if (document === undefined) {
-    return { value: undefined, issues: [EMPTY], positionOf: () => ({ line: 1, column: 1 }) };
-  }
-  const syntax = document.errors.map((error): Issue => {
-    const position = at(error.pos[0]);
-    const remedy = "correct the YAML here";
-    return { path: [], code: "syntax", position, what: error.message, remedy };
+  const refused = (issue: Issue, offset: number): SiteDocument => ({
+    tree: undefined,
+    issues: [issue],
+    positionOf: () => at(offset),
   });
-  readChartValues(document);
-  const issues = [...syntax, ...secondDocument(list[1], at), ...removeFaultyKeys(document, at)];
-  issues.push(...removeOpenAliases(document, at));
-  return {
-    value: syntax.length === 0 ? toPlain(document, issues, at) : undefined,
-    issues,
-    positionOf: (path, ofKey) => at(offsetOf(document, path, ofKey ?? false)),
-  };
-}
-
-function secondDocument(second: Document.Parsed | undefined, at: At): Issue[] {
-  if (second === undefined) return [];
-  const position = at(second.range[0]);
-  const what = "there is a second YAML document";
-  return [{ path: [], code: "documents", position, what, remedy: "keep one document in the file" }];
-}
-
-/** Values of charts are read as Helm reads them: `0400` is octal, and `no` is false. */
-function readChartValues(document: Document.Parsed): void {
-  visit(document, {
-    Scalar(_, scalar, ancestors) {
-      const [top, section, ...rest] = pathOf([...ancestors, scalar]);
-      const isOfChart = top === "gitops" && section === "seeds" && rest.includes("values");
-      if (isOfChart) scalar.value = scalarOf(scalar);
-    },
-  });
-}
-
-/**
- * Keys that occur twice, keys that JavaScript or YAML 1.1 would treat specially, and volumes and
- * shares without a value.
- */
-function removeFaultyKeys(document: Document.Parsed, at: At): Issue[] {
-  const issues: Issue[] = [];
-  visit(document, {
-    Map(_, map, ancestors) {
-      const around = pathOf([...ancestors, map]);
-      const first = new Map<string, Position>();
-      map.items = map.items.filter((pair) => {
-        if (!isScalar(pair.key)) return true;
-        const key = String(pair.key.value);
-        const position = at(startOf(pair.key) ?? 0);
-        const lacksValue = holdsDisks(around) && isEmpty(pair.value);
-        const issue = issueOfKey(key, first.get(key)) ?? (lacksValue ? NO_VALUE : undefined);
-        first.set(key, first.get(key) ?? position);
-        if (issue !== undefined) issues.push({ path: [...around, key], position, ...issue });
-        return issue === undefined;
-      });
-    },
-  });
-  return issues;
-}
-
-/** A key without a value is refused. YAML reads it as null, and null would detach the disk. */
-const NO_VALUE = {
-  code: "missing",
-  what: "has no value",
-  remedy: "write null to remove it, or delete the line to keep it",
-} as const;
-
-/** Whether the path points to the volumes or shares of a VM or profile. */
-function holdsDisks([kind, , key, ...rest]: Path): boolean {
-  const isMachine = kind === "vms" || kind === "profiles";
-  return isMachine && (key === "volumes" || key === "shares") && rest.length === 0;
-}
-
-function isEmpty(value: unknown): boolean {
-  return value === null || (isScalar(value) && value.value === null && value.source === "");
-}
-
-function issueOfKey(
-  key: string,
-  first: Position | undefined,
-): Pick<Issue, "code" | "what" | "remedy"> | undefined {
-  const forbidden = { code: "forbidden-key", what: "is not allowed as a key" } as const;
-  if (key === "__proto__") return { ...forbidden, remedy: "use another name" };
-  if (key === "<<") {
-    return { ...forbidden, remedy: "use a profile, or an alias for a whole value" };
-  }
-  if (first === undefined) return undefined;
-  const what = `is a duplicate of the key in line ${first.line}`;
-  return { code: "duplicate-key", what, remedy: "keep one of the two" };
-}
-
-/** The path through nested nodes. */
-function pathOf(nodes: readonly unknown[]): Path {
-  return nodes.flatMap((node, index): Path => {
-    if (isPair(node)) return isScalar(node.key) ? [String(node.key.value)] : [];
-    return isSeq(node) ? [node.items.indexOf(nodes[index + 1])] : [];
-  });
-}
-
-/** Replaces aliases without an anchor with null, so that the rest of the file can be checked. */
-function removeOpenAliases(document: Document.Parsed, at: At): Issue[] {
-  const issues: Issue[] = [];
-  visit(document, {
-    Alias(_, alias, ancestors) {
-      if (alias.resolve(document) !== undefined) return undefined;
-      issues.push({
-        path: pathOf([...ancestors, alias]),
-        code: "alias",
-        position: at(startOf(alias) ?? 0),
-        what: `the alias *${alias.source} has no anchor`,
-        remedy: `write the value out, or set the anchor &${alias.source} before it`,
-      });
-      const nothing = new Scalar(null);
-      if (alias.range) nothing.range = alias.range;
-      return nothing;
-    },
-  });
-  return issues;
-}
-
-/** Returns the value. If that fails, adds an issue and returns undefined. */
-function toPlain(document: Document.Parsed, issues: Issue[], at: At): unknown {
   try {
-    const value: unknown = document.toJS({ maxAliasCount: MAX_ALIAS_COUNT });
-    if (value !== null) return value;
-    issues.push(EMPTY);
+    const [first, second] = documentsOf(file.text, lines);
+    if (first === undefined) return refused(EMPTY, 0);
+    // The errors after the first are mostly its consequences.
+    const [error] = first.errors.toSorted((a, b) => a.pos[0] - b.pos[0]);
+    if (error !== undefined) {
+      const line = file.text.split("\n")[at(error.pos[0]).line - 1] ?? "";
+      return refused(syntaxIssue(error, line), error.pos[0]);
+    }
+    const builder = new TreeBuilder(file, at);
+    const tree = builder.build(first.contents, [], 0);
+    const more =
+      second === undefined ? [] : [{ ...SECOND_DOCUMENT, position: at(second.range[0]) }];
+    const issues = [...builder.issues, ...more];
+    return { tree, issues, positionOf: (path, ofKey) => at(offsetOf(tree, path, ofKey)) };
   } catch (error) {
-    const isBomb = error instanceof ReferenceError;
-    issues.push({
-      path: [],
-      code: "alias",
-      what: isBomb ? "aliases expand to too many nodes" : "the YAML cannot be read",
-      remedy: `write it out; at most ${MAX_ALIAS_COUNT} nodes may come from aliases`,
-      ...(isBomb && { position: at(firstAlias(document)) }),
-    });
+    if (error instanceof BeyondLimit) return refused(error.issue, error.offset);
+    throw error;
   }
-  return undefined;
 }
 
-function firstAlias(document: Document.Parsed): number {
-  let offset: number | undefined;
-  visit(document, {
-    Alias(_, alias) {
-      offset ??= startOf(alias);
-    },
-  });
-  return offset ?? 0;
-}
-
-/** Offset of the value at the path, or of its key; follows the path as far as it exists. */
-function offsetOf(document: Document.Parsed, path: Path, ofKey: boolean): number {
-  let node: unknown = document.contents;
-  let offset = document.contents?.range[0] ?? 0;
-  for (const [index, part] of path.entries()) {
-    const last = index === path.length - 1;
-    if (isSeq(node) && typeof part === "number") {
-      node = node.items[part];
-    } else if (isMap(node)) {
-      const pair = node.items.find(
-        (item) => isPair(item) && isScalar(item.key) && String(item.key.value) === String(part),
-      );
-      if (pair === undefined) return offset;
-      const key = startOf(pair.key);
-      const value = startOf(pair.value);
-      offset = (last && ofKey ? key : (value ?? key)) ?? offset;
-      node = pair.value;
-      continue;
-    } else return offset;
-    offset = startOf(node) ?? offset;
+/** Without empty documents, as kubectl reads a file. */
+function* documentsOf(text: string, lines: LineCounter): Generator<Document.Parsed, void> {
+  const composer = new Composer({ uniqueKeys: false, version: "1.2" });
+  for (const document of composer.compose(tokensOf(text, lines))) {
+    const { contents, errors } = document;
+    const isEmpty = contents === null || (isScalar(contents) && contents.value === null);
+    if (!isEmpty || errors.length > 0) yield document;
   }
-  return offset;
 }
 
-function startOf(node: unknown): number | undefined {
-  return isNodeWithRange(node) ? node.range[0] : undefined;
+/** Stops at the limit of nesting, before the library's recursion reaches the end of the stack. */
+function* tokensOf(text: string, lines: LineCounter): Generator<CST.Token, void> {
+  const parser = new Parser(lines.addNewLine);
+  lines.addNewLine(0);
+  for (const lexeme of new Lexer().lex(text)) {
+    yield* parser.next(lexeme);
+    // The stack also has the document and a scalar.
+    if (parser.stack.length > LIMITS.depth + 2) throw new BeyondLimit(TOO_DEEP, parser.offset);
+  }
+  yield* parser.end();
 }
 
-function isNodeWithRange(node: unknown): node is Node & { range: [number, number, number] } {
-  return typeof node === "object" && node !== null && "range" in node && Array.isArray(node.range);
+const INDENT = "indent the keys of a map equally, and write each as `key: value`";
+
+const REMEDIES: Partial<Record<ErrorCode, string>> = {
+  BAD_DQ_ESCAPE: "use single quotes for a text with backslashes",
+  BAD_INDENT: `close each bracket and quote, and ${INDENT}`,
+  BAD_SCALAR_START: "put the value in quotes",
+  BLOCK_AS_IMPLICIT_KEY: `put a value that contains ": " in quotes, or ${INDENT}`,
+  MULTILINE_IMPLICIT_KEY: `${INDENT}, with a space after the colon`,
+};
+
+/** Lines of known_hosts, and addresses with a port, that start with a character of YAML. */
+const NEEDS_QUOTES = /(?::|^ *-) +(?:\|1\||\[[\w.:-]+\]:\d)/;
+
+function syntaxIssue({ code, message }: YAMLError, line: string): Issue {
+  if (NEEDS_QUOTES.test(line)) {
+    const what = "the value starts with a character that has a meaning in YAML";
+    return { path: [], code: "syntax", what, remedy: "put the value in quotes" };
+  }
+  const hint = REMEDIES[code];
+  const remedy = `correct the YAML here${hint === undefined ? "" : `: ${hint}`}`;
+  return { path: [], code: "syntax", what: message.split("\n", 1)[0]?.slice(0, 200) ?? "", remedy };
 }

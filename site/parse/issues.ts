@@ -6,6 +6,9 @@ export type Path = readonly (string | number)[];
 type IssueCode =
   /** The file cannot be read or is not one YAML document. */
   | "unreadable"
+  | "limit"
+  | "encoding"
+  | "damage"
   | "empty"
   | "syntax"
   | "documents"
@@ -14,6 +17,7 @@ type IssueCode =
   | "forbidden-key"
   | "duplicate-key"
   | "unknown-key"
+  | "no-value"
   /** A value that the schema rejects. */
   | "wrong-type"
   | "not-one-of"
@@ -45,6 +49,8 @@ export interface Issue {
   /** 1-based. Default: the position of the value at `path`. */
   position?: Position;
 }
+
+export type Fault = Pick<Issue, "what" | "remedy">;
 
 export interface Position {
   line: number;
@@ -82,23 +88,29 @@ function formatPath(path: Path): string {
     .join("");
 }
 
+const SHOWN_WORDS = 40;
+
 /** `did you mean x? Known: a, b` */
 export function suggestion(word: string, known: readonly string[]): string {
   const near = nearest(word, known);
-  const list = known.length === 0 ? "there are none" : `known: ${known.join(", ")}`;
+  const shown = known.length > SHOWN_WORDS ? [...known.slice(0, SHOWN_WORDS), "..."] : known;
+  const list = known.length === 0 ? "there are none" : `known: ${shown.join(", ")}`;
   return near === undefined ? list : `did you mean ${near}? ${list}`;
 }
 
 /** The known word that is nearest to a mistyped one, if any is near. */
 function nearest(word: string, known: readonly string[]): string | undefined {
+  const limit = Math.max(1, Math.floor(word.length / 3));
+  // Comparing each of many faults with each of many names would take quadratic time.
   const scored = known
+    .filter(({ length }) => Math.abs(length - word.length) <= limit)
+    .slice(0, 2 * SHOWN_WORDS)
     .map((candidate) => ({
       candidate,
       distance: editDistance(word.toLowerCase(), candidate.toLowerCase()),
     }))
     .sort((a, b) => a.distance - b.distance);
   const best = scored[0];
-  const limit = Math.max(1, Math.floor(word.length / 3));
   return best !== undefined && best.distance <= limit ? best.candidate : undefined;
 }
 

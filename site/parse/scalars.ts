@@ -1,23 +1,29 @@
 /** The scalars of a site file, in zod. Each rule carries its issue as data. */
 import { z } from "zod";
-import type { Issue } from "./issues";
-import { parseCidr, parseIp } from "./network";
-import { DURATION_PATTERN, SIZE_PATTERN, parseDuration, parseSize } from "./units";
+import { cleanAddress, cleanCidr, cleanMac } from "./addresses";
+import { faultOfAddress, faultOfCidr, faultOfIp } from "./addresses";
+import type { Fault } from "./issues";
+import { spelled } from "./spelling";
+import { HOST_KEY_TYPES, OPERATOR_KEY_TYPES } from "./sshKeys";
+import { cleanHostKey, cleanKey, faultOfKey, severalKeys } from "./sshKeys";
+import { DURATION_PATTERN, SIZE_PATTERN } from "./units";
+import { cleanDuration, cleanSize, faultOfDuration, faultOfSize } from "./units";
 
 /** What a rule of this file says, in the `params` of zod's custom issue. */
 export const scalarIssue = z.object({ what: z.string(), remedy: z.string() });
 
-interface Rule extends Pick<Issue, "what" | "remedy"> {
-  test: (text: string) => boolean;
-}
+/** A test with one message, or a function that returns the fault of a text. */
+type Rule = (Fault & { test: (text: string) => boolean }) | ((text: string) => Fault | undefined);
 
 /** Text that must pass all rules. The first rule that fails becomes the issue. */
 export function text(...rules: Rule[]) {
   return z.string().superRefine((value, context) => {
-    const broken = rules.find(({ test }) => !test(value));
-    if (broken === undefined) return;
-    const { what, remedy } = broken;
-    context.addIssue({ code: "custom", params: { what, remedy } });
+    for (const rule of rules) {
+      const fault = typeof rule === "function" ? rule(value) : rule.test(value) ? undefined : rule;
+      if (fault === undefined) continue;
+      context.addIssue({ code: "custom", params: { what: fault.what, remedy: fault.remedy } });
+      return;
+    }
   });
 }
 
@@ -33,42 +39,51 @@ export const name = matching(
   "use a-z, 0-9 and '-', at most 63 characters, starting with a letter",
 );
 
-const SIZE_REMEDY = "write a number and MiB, GiB or TiB: 20GiB";
-export const size = matching(SIZE_PATTERN, "is not a size", SIZE_REMEDY, {
-  test: (value) => parseSize(value) !== undefined,
-  what: "is not a whole number of MiB above 0",
-  remedy: SIZE_REMEDY,
-}).describe("A size: 512MiB, 20GiB, 1TiB.");
+export const size = spelled(text(faultOfSize), {
+  clean: cleanSize,
+  pattern: /^\s*[0-9.]+ ?([KMGTPkmgtp][iI][bB]?|[bB])\s*$/,
+}).meta({ pattern: SIZE_PATTERN.source, description: "A size: 512MiB, 20GiB, 1TiB." });
 
-const DURATION_REMEDY = "write a number and s, m or h: 90s";
-export const duration = matching(DURATION_PATTERN, "is not a duration", DURATION_REMEDY, {
-  test: (value) => parseDuration(value) !== undefined,
-  what: "is not above 0",
-  remedy: DURATION_REMEDY,
-}).describe("A duration: 90s, 5m, 2h.");
+export const duration = spelled(text(faultOfDuration), {
+  clean: cleanDuration,
+  pattern: /^\s*([0-9.]+ ?[A-Za-z]+\s*)+$/,
+}).meta({ pattern: DURATION_PATTERN.source, description: "A duration: 90s, 5m, 2h." });
 
-export const ip = text({
-  test: (value) => parseIp(value) !== undefined,
-  what: "is not an IPv4 address",
-  remedy: "write four numbers: 192.0.2.21",
-});
+/** A list of addresses may be written as in systemd's `DNS=`. */
+export const ip = spelled(text(faultOfIp), { separator: /[\s,]+/ });
 
-export const cidr = text({
-  test: (value) => parseCidr(value) !== undefined,
-  what: "is not an IPv4 network",
-  remedy: "write address/prefix: 192.0.2.0/24",
-});
+export const cidr = spelled(text(faultOfCidr), { clean: cleanCidr });
 
-export const mac = matching(
-  /^[0-9a-fA-F]{2}(:[0-9a-fA-F]{2}){5}$/,
-  "is not a MAC address",
-  "write six bytes: 02:00:00:00:00:21",
-  {
-    test: (value) => (Number.parseInt(value.slice(0, 2), 16) & 1) === 0,
-    what: "is a multicast address",
-    remedy: "make the second digit even: 02:...",
-  },
+/** An address that may have its prefix length, as `ip address` prints it. */
+export const ipWithPrefix = spelled(
+  text((value) => (faultOfCidr(value) === undefined ? undefined : faultOfIp(value))),
+  { clean: cleanCidr },
 );
+
+export const mac = spelled(
+  matching(
+    /^[0-9a-fA-F]{2}(:[0-9a-fA-F]{2}){5}$/,
+    "is not a MAC address",
+    "write six bytes: 02:00:00:00:00:21",
+    {
+      test: (value) => (Number.parseInt(value.slice(0, 2), 16) & 1) === 0,
+      what: "is a multicast address",
+      remedy: "make the second digit even: 02:...",
+    },
+    {
+      test: (value) => /[^0:]/.test(value),
+      what: "is all zeros, which no network card can have",
+      remedy: "write another one: 02:00:00:00:00:21",
+    },
+  ),
+  { clean: cleanMac, pattern: /^\s*((link\/)?ether\s|[0-9a-fA-F:.-]{11,17}\s*$)/ },
+);
+
+/** Kubernetes also counts processors in thousandths: 2000m. */
+export const processors = spelled(z.int().min(1).max(512), {
+  clean: (value) => value.replace(/^(\d+)000m$/, "$1"),
+  pattern: /^\s*[0-9]+(000m)?\s*$/,
+});
 
 const PATH_PATTERN = /^\/[A-Za-z0-9._/@+-]*$/;
 function pathText(...more: Rule[]) {
@@ -89,7 +104,11 @@ function pathText(...more: Rule[]) {
     ...more,
   );
 }
-export const path = pathText();
+export const path = spelled(pathText(), {
+  // A shell completes a directory with a slash.
+  clean: (value) => value.replace(/(?<=[^/])\/$/, ""),
+  pattern: /^\s*\/[A-Za-z0-9._/@+-]*\s*$/,
+});
 
 /** The JSON schema can have only one pattern, so this one covers both rules. */
 export const imagePath = pathText({
@@ -111,63 +130,49 @@ const printable: Rule = {
 };
 export const line = text(printable);
 
-export const flakeReference = text(printable, {
-  test: (value) => value !== "",
-  what: "is empty",
-  remedy: "write a flake reference: path:../cluster",
-});
+export const flakeReference = text(
+  printable,
+  {
+    test: (value) => value !== "",
+    what: "is empty",
+    remedy: "write a flake reference: path:../cluster",
+  },
+  {
+    test: (value) => !/\p{Cs}/u.test(value),
+    what: "is not valid Unicode",
+    remedy: "correct its escapes",
+  },
+);
 
-const KEY_TYPES = [
-  "ssh-ed25519",
-  "ssh-rsa",
-  "ecdsa-sha2-nistp256",
-  "ecdsa-sha2-nistp384",
-  "ecdsa-sha2-nistp521",
-];
+const keyOf = (types: readonly string[]) =>
+  text(severalKeys, (value) => faultOfKey(value, types), printable);
 
-/** The types of security keys (FIDO2). Only people have them. */
-const SECURITY_KEY_TYPES = ["sk-ssh-ed25519@openssh.com", "sk-ecdsa-sha2-nistp256@openssh.com"];
+export const publicKey = spelled(keyOf(HOST_KEY_TYPES), { clean: cleanHostKey });
+/** A list of keys may be written as in authorized_keys. */
+export const operatorKey = spelled(keyOf(OPERATOR_KEY_TYPES), { clean: cleanKey, separator: /\n/ });
 
-/**
- * Whether the text is an SSH public key. The type in the decoded key must match the type before it.
- */
-export function isPublicKey(value: string, types = KEY_TYPES): boolean {
-  const [type = "", base64 = ""] = value.split(" ");
-  if (!types.includes(type) || !/^[A-Za-z0-9+/]+={0,2}$/.test(base64)) return false;
-  const blob = Buffer.from(base64, "base64");
-  if (blob.length < 8 + type.length || blob.toString("base64") !== base64) return false;
-  return (
-    blob.readUInt32BE(0) === type.length && blob.toString("latin1", 4, 4 + type.length) === type
-  );
-}
-const AS_IN_FILE = {
-  what: "is not an SSH public key",
-  remedy: "write it as in a .pub file: ssh-ed25519 AAAA...",
-};
-export const publicKey = text(printable, {
-  ...AS_IN_FILE,
-  test: (value) => isPublicKey(value),
-});
-export const operatorKey = text(printable, {
-  ...AS_IN_FILE,
-  test: (value) => isPublicKey(value, [...KEY_TYPES, ...SECURITY_KEY_TYPES]),
-});
-
-export const interfaceName = matching(
-  /^[A-Za-z0-9_][A-Za-z0-9_.-]{0,14}$/,
-  "is not the name of a network interface",
-  "use at most 15 of A-Z a-z 0-9 _ . -",
+export const interfaceName = spelled(
+  matching(
+    /^[A-Za-z0-9_][A-Za-z0-9_.-]{0,14}$/,
+    "is not the name of a network interface",
+    "use at most 15 of A-Z a-z 0-9 _ . -",
+  ),
+  {
+    // `ip link` prints a VLAN with its parent: `eno1.10@eno1:`.
+    clean: (value) => value.replace(/^([\w.-]+)(@[\w.-]+)?:?$/, "$1"),
+    pattern: /^\s*[A-Za-z0-9_.-]{1,15}(@[A-Za-z0-9_.-]+)?:?\s*$/,
+  },
 );
 export const user = matching(
   /^[A-Za-z_][A-Za-z0-9_.-]{0,31}$/,
   "is not a user name",
   "use letters, digits, '_', '.' and '-'",
 );
-export const address = matching(
-  /^[A-Za-z0-9]([A-Za-z0-9.:-]*[A-Za-z0-9])?$/,
-  "is neither an IP address nor a DNS name",
-  "write the address at which SSH reaches the host",
-);
+export const address = spelled(text(faultOfAddress), {
+  clean: cleanAddress,
+  // Without quotes, YAML reads [2001:db8::11] as a list.
+  structure: z.tuple([z.ipv6()]).transform(([one]) => one),
+});
 export const port = z.int().min(1).max(65535);
 
 const DNS_LABEL = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;

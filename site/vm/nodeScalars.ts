@@ -1,5 +1,7 @@
 /** Labels and taints of a Kubernetes node, with Kubernetes' own syntax. Pure. */
+import { z } from "zod";
 import { isDnsName, text } from "../parse/scalars";
+import { spelled } from "../parse/spelling";
 
 export const TAINT_EFFECTS = ["NoSchedule", "PreferNoSchedule", "NoExecute"] as const;
 
@@ -43,8 +45,21 @@ export function parseTaint(value: string): Taint | undefined {
   return isLabelKey(key) && isLabelValue(content) ? { key, value: content, effect } : undefined;
 }
 
-export const taint = text({
-  test: (value) => parseTaint(value) !== undefined,
-  what: "is not a taint",
-  remedy: `write KEY=VALUE:EFFECT with ${TAINT_EFFECTS.join(", ")}: dedicated=gpu:NoSchedule`,
-});
+/** As in the `spec.taints` of a node. */
+const taintMap = z
+  .strictObject({ key: z.string(), value: z.string().nullish(), effect: z.string() })
+  .transform(({ key, value, effect }) => `${key}=${value ?? ""}:${effect}`);
+
+/** A list of taints may be written as in the kubelet's --register-with-taints. */
+export const taint = spelled(
+  text({
+    test: (value) => parseTaint(value) !== undefined,
+    what: "is not a taint",
+    remedy: `write KEY=VALUE:EFFECT with ${TAINT_EFFECTS.join(", ")}: dedicated=gpu:NoSchedule`,
+  }),
+  {
+    structure: taintMap,
+    remedy: "write KEY=VALUE:EFFECT, or a map with key, value and effect",
+    separator: /[\s,]+/,
+  },
+);

@@ -9,9 +9,6 @@ import { checkReference } from "../parse/value";
 import type { Value } from "../parse/value";
 import type { VmDraft, VolumeDraft } from "./resolve";
 
-/** The site does not know the VMM of a VM: the flake chooses it, and QEMU is the default. */
-const HANGS_QEMU_MIB = 2048;
-
 export function checkVm(file: Place, vm: VmDraft): Issue[] {
   const hypervisors = file.at("hypervisors");
   return [
@@ -22,6 +19,7 @@ export function checkVm(file: Place, vm: VmDraft): Issue[] {
     ...statedSomewhere(vm.memoryMiB, "memory"),
     ...checkMemory(vm),
     ...checkNetwork(vm),
+    ...checkPrefix(vm),
     ...checkMac(vm),
     ...vm.volumes.flatMap((volume) => [...checkVolume(vm, volume), ...checkWipe(volume)]),
     ...[...vm.volumes, ...vm.shares].flatMap(({ mountPoint }) => checkMountPoint(mountPoint)),
@@ -46,19 +44,10 @@ function statedSomewhere({ path, isStated }: Value<number>, key: string): Issue[
   return [{ path, code: "missing", what, remedy: `set ${key}` }];
 }
 
-/** Source of the hang: https://github.com/microvm-nix/microvm.nix/issues/171. */
 function checkMemory({ memoryMiB, memoryTargetMiB }: VmDraft): Issue[] {
   const issues: Issue[] = [];
   const memory = memoryMiB.value;
   const target = memoryTargetMiB.value;
-  if (memory === HANGS_QEMU_MIB) {
-    issues.push({
-      path: memoryMiB.statedAt,
-      code: "unsupported",
-      what: "QEMU hangs with exactly 2GiB of memory",
-      remedy: "set another size: 2047MiB, 3GiB",
-    });
-  }
   if (memory !== undefined && target !== undefined && target > memory) {
     issues.push({
       path: placeOf(memoryTargetMiB, memoryMiB),
@@ -99,6 +88,16 @@ function checkNetwork({ ip, gateway, origin: { cidr = "" } }: VmDraft): Issue[] 
     });
   }
   return issues;
+}
+
+/** `ip` may repeat the prefix length of the VM's network. It cannot set it. */
+function checkPrefix({ ip, prefixLength, origin: { place, cidr } }: VmDraft): Issue[] {
+  const { value } = place.at("ip");
+  const stated = typeof value === "string" ? parseCidr(value)?.prefixLength : undefined;
+  if (stated === undefined || cidr === undefined || stated === prefixLength) return [];
+  const what = `has the prefix length ${stated}, but the VM's network is ${cidr}`;
+  const remedy = `write ${String(ip.value)}, or set network.cidr`;
+  return [{ path: ip.path, code: "network", what, remedy }];
 }
 
 /** An import changes nothing, so the site must have the MAC with which the VM runs. */

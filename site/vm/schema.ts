@@ -74,12 +74,12 @@ export const networkSchema = section(NETWORK).describe(
 /** The keys that a VM inherits from its profile. */
 export const PROFILE = {
   vcpu: key(
-    z.int().min(1).max(512),
+    scalar.processors,
     "Number of virtual CPUs. Required, here or in the profile.",
   ).requiredByRule(),
   memory: size(
-    "Memory of the guest. Required, here or in the profile. Not exactly 2GiB, because QEMU " +
-      "hangs with it.",
+    "Memory of the guest. Required, here or in the profile. With QEMU not exactly 2GiB, because " +
+      "it hangs with that.",
   ).requiredByRule(),
   memoryTarget: size(
     "Memory that the balloon leaves to the guest; at most memory. A change needs no restart. " +
@@ -111,7 +111,9 @@ export const profileSchema = section(PROFILE).describe("Defaults for VMs.");
 export const VM = {
   hypervisor: key(scalar.name, "The hypervisor that it runs on.").required(),
   profile: key(scalar.name, "A name of profiles. Default: none."),
-  ip: key(scalar.ip, "IPv4 address of the guest.").required(),
+  ip: key(scalar.ipWithPrefix, "IPv4 address of the guest.")
+    .map((ip) => ip.split("/")[0])
+    .required(),
   mac: key(
     scalar.mac,
     "MAC address of the guest. Required with import: true. Default: a deployed VM keeps its MAC, " +

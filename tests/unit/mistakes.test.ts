@@ -39,11 +39,6 @@ test.each<[RegExp, (site: string) => string, string]>([
   [documented("duplicate address"), (s) => s.replace("192.0.2.32", "192.0.2.31"), "vms.kw2.ip"],
   [documented("duplicate address"), (s) => s.replace("00:00:32", "00:00:31"), "vms.kw2.mac"],
   [documented("wrong subnet"), (s) => s.replace("192.0.2.31", "192.0.3.31"), "vms.kw1.ip"],
-  [
-    documented("memory of 2 GiB"),
-    (s) => s.replace("vsockCid: 31", "memory: 2GiB"),
-    "vms.kw1.memory",
-  ],
 ])("a fault of the site file is %s", (message, edit, where) => {
   const fault = faultsOf(edit(SITE)).find((one) => one.includes(` ${where}: `));
   expect(fault).toMatch(/^stacks\/x\.yaml:\d+:\d+ /);

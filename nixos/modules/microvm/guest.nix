@@ -460,6 +460,13 @@ in
             + "microvm-guest.storeShare = \"virtiofs\".";
         }
         {
+          # https://github.com/microvm-nix/microvm.nix/issues/171
+          assertion = config.microvm.hypervisor != "qemu" || config.microvm.mem != 2048;
+          message =
+            "VM ${cfg.name}: QEMU hangs with exactly 2GiB of memory; set another size, such as "
+            + "2047MiB or 3GiB.";
+        }
+        {
           assertion = builtins.elem config.microvm.hypervisor supportedVmms;
           message =
             "VM ${cfg.name}: pulumi-microvm does not support microvm.hypervisor = "

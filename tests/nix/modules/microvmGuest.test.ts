@@ -1,4 +1,5 @@
 /** The module microvm-guest: the system of a VM. options.nix declares the options that it uses. */
+import { documented } from "../../troubleshooting";
 import { execFileSync } from "node:child_process";
 import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -210,10 +211,16 @@ describe("microvm-guest", () => {
     expect(String(failing)).toMatch(/^VM kw1: .*;.*\.$/);
   });
 
+  test("refuses 2GiB with QEMU as the manual says", () => {
+    const failing = evaluate(`t.failing (t.guest [ ${kw1} { microvm.mem = 2048; } ])`);
+    expect(failing).toEqual([expect.stringMatching(documented("memory of 2 GiB"))]);
+  });
+
   test.each([
     '{ services.logind.settings.Login.HandlePowerKey = "poweroff"; }',
     '{ systemd.ctrlAltDelUnit = "poweroff.target"; }',
     '{ microvm.hypervisor = "cloud-hypervisor"; systemd.ctrlAltDelUnit = ""; }',
+    '{ microvm.hypervisor = "cloud-hypervisor"; microvm.mem = 2048; }',
     "{ nix.gc.automatic = true; }",
     '{ microvm.qemu.machine = "virt"; }',
     '{ microvm.qemu.machine = "q35,i8042=off"; }',

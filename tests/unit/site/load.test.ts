@@ -1,7 +1,6 @@
 /** Faults of a site file as a whole: all are reported together, and each one once. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import * as fc from "fast-check";
 import { loadSite, parseSite } from "../../siteFiles";
 import { KEY, SITE, faultsOf, issuesOf } from "./cases";
 
@@ -51,7 +50,7 @@ describe("a fault does not hide other faults", () => {
     ],
     ["a missing flake", (s) => s.replace("flake: ../lab/flake\n", ""), "flake"],
     ["a whole entry", (s) => `${s}  kw3: 5\n`, "vms.kw3"],
-    ["a merge key", (s) => s.replace("    nic:", "    <<: {}\n    nic:"), 'hypervisors.hv1."<<"'],
+    ["a merge key", (s) => s.replace("    nic:", "    <<: 1\n    nic:"), 'hypervisors.hv1."<<"'],
     ["a second document", (s) => `${s}---\n{}\n`, "stacks/x.yaml"],
   ])("%s", (_, edit, path) => {
     const found = paths(more(edit(SITE)));
@@ -95,8 +94,8 @@ describe("a fault does not hide other faults", () => {
     ]);
   });
 
-  test("and the values of a merge key do not count as missing", () => {
-    const text = SITE.replace("    ip: 192.0.2.32\n", "    <<: {}\n");
+  test("and the values of a faulty merge key do not count as missing", () => {
+    const text = SITE.replace("    ip: 192.0.2.32\n", "    <<: *gone\n");
     expect(paths(text)).toEqual(['vms.kw2."<<"']);
   });
 
@@ -110,7 +109,7 @@ describe("a fault does not hide other faults", () => {
 
   test("and a fault of a profile is reported once, in the profile", () => {
     const shares = "shares: { etc: { source: /srv } }";
-    const text = SITE.replace("memory: 1GiB", `memory: 2GiB\n    ${shares}`).replace(
+    const text = SITE.replace("memory: 1GiB", `memory: 2GB\n    ${shares}`).replace(
       "mountPoint: /var",
       "mountPoint: /proc",
     );
@@ -132,7 +131,7 @@ describe("a fault does not hide other faults", () => {
 });
 
 test("issues are data with a closed set of codes", () => {
-  const text = `${SITE.replace("vcpu: 1", 'vcpu: 1\n    "a; b": 1')}---\n`;
+  const text = `${SITE.replace("vcpu: 1", 'vcpu: 1\n    "a; b": 1')}---\n{}\n`;
   expect(issuesOf(text)).toEqual([
     expect.objectContaining({
       path: ["profiles", "worker", "a; b"],
@@ -170,27 +169,6 @@ test("empty maps are valid", () => {
       ),
     ),
   ).toEqual([]);
-});
-
-test("the loader throws only its own error, with any text", () => {
-  const lines = SITE.split("\n");
-  const mutated = fc
-    .array(fc.tuple(fc.nat(lines.length - 1), fc.string({ maxLength: 12 }), fc.boolean()), {
-      minLength: 1,
-      maxLength: 4,
-    })
-    .map((edits) => {
-      const copy = [...lines];
-      for (const [at, text, replace] of edits)
-        copy[at] = replace ? text : `${copy[at] ?? ""}${text}`;
-      return copy.join("\n");
-    });
-  fc.assert(
-    fc.property(fc.oneof(fc.string(), mutated), (text) => {
-      expect(Array.isArray(faultsOf(text))).toBe(true);
-    }),
-    { numRuns: 400 },
-  );
 });
 
 test("the examples in stacks/ have no faults", () => {

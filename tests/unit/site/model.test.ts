@@ -41,7 +41,10 @@ describe("units", () => {
 
 test("what people from other tools write is accepted", () => {
   const type = "sk-ssh-ed25519@openssh.com";
-  const blob = Buffer.concat([Buffer.from([0, 0, 0, type.length]), Buffer.from(`${type}1234`)]);
+  const fields = [type, "k".repeat(32), "ssh:"];
+  const blob = Buffer.from(
+    fields.map((one) => `\0\0\0${String.fromCharCode(one.length)}${one}`).join(""),
+  );
   const aliases = Array.from({ length: 150 }, () => "*key").join(", ");
   const more = `ssh:
   user: Alice.Smith

@@ -36,9 +36,9 @@ const FAULTS: Case[] = [
     "cluster.k0sVersion: is missing; set it",
   ],
   [
-    "a version that is a number",
-    (s) => s.replace('"1.36"', "1.36"),
-    "x.yaml:4:15 cluster.k0sVersion: must be text; write it in quotes",
+    "a version whose zero YAML would drop",
+    (s) => s.replace('"1.36"', "1.30"),
+    "x.yaml:4:15 cluster.k0sVersion: k0s 1.30 is not supported",
   ],
   [
     "a patch version",
@@ -70,7 +70,7 @@ const FAULTS: Case[] = [
   ],
   [
     "an endpoint with a port",
-    endpoint("192.0.2.20:6443"),
+    endpoint("192.0.2.20:8443"),
     "x.yaml:6:15 cluster.api.endpoint: is neither an IPv4 address nor a DNS name",
   ],
   [
@@ -177,16 +177,13 @@ const FAULTS: Case[] = [
     inCluster("  backup: { recipients: [] }"),
     "x.yaml:5:25 cluster.backup.recipients: is empty; make a key with age-keygen",
   ],
-  ...[
-    `${AGE_KEY.slice(0, -1)}q`,
-    "AGE-SECRET-KEY-1QQQ",
-    "ecdsa-sha2-nistp256 AAAA",
-    "ssh-ed25519 AAAA",
-  ].map((key): Case => [
-    `the recipient ${key.slice(0, 20)}`,
-    inCluster(`  backup: { recipients: ["${key}"] }`),
-    "cluster.backup.recipients[0]: is not a public key of age or SSH",
-  ]),
+  ...[`${AGE_KEY.slice(0, -1)}q`, "ecdsa-sha2-nistp256 AAAA", "ssh-ed25519 AAAA"].map(
+    (key): Case => [
+      `the recipient ${key.slice(0, 20)}`,
+      inCluster(`  backup: { recipients: ["${key}"] }`),
+      "cluster.backup.recipients[0]: is not a public key of age or SSH",
+    ],
+  ),
   [
     "an unknown schedule",
     inCluster(`  backup: { recipients: [${AGE_KEY}], schedule: yearly }`),
@@ -225,8 +222,8 @@ const FAULTS: Case[] = [
   ]),
   [
     "a label value that is not a text",
-    inVm("kw1", "labels: { a: true }"),
-    "vms.kw1.labels.a: must be text; write it in quotes",
+    inVm("kw1", "labels: { a: [b] }"),
+    "vms.kw1.labels.a: must be one value, not a list",
   ],
   ...["a", "a=b", "a=b:Never", "a=b=c:NoExecute", ":NoExecute", "a b:NoExecute"].map(
     (taint): Case => [

@@ -20,15 +20,15 @@ testFaults([
     (s) => s.replace("    nic: eno1\n", ""),
     "14:5 hypervisors.hv1.nic: is missing; set it (text)",
   ],
-  ...["many", '"2"'].map((value): Case => [
+  ...["many", "2 cores"].map((value): Case => [
     `the number ${value}`,
     (s) => s.replace("vcpu: 1", `vcpu: ${value}`),
-    "7:11 profiles.worker.vcpu: must be a number; write digits only, without quotes: 2",
+    "7:11 profiles.worker.vcpu: must be a number; write digits only: 2",
   ]),
   [
     "a size without a unit",
     (s) => s.replace("memory: 1GiB", "memory: 4096"),
-    "8:13 profiles.worker.memory: must be text; write a number and MiB, GiB or TiB: 20GiB",
+    "8:13 profiles.worker.memory: has no unit; write a number and MiB, GiB or TiB: 20GiB",
   ],
   [
     "a map without keys",
@@ -41,14 +41,14 @@ testFaults([
     "3:18 ssh.identityFiles: must be a list; write it as a list: [...]",
   ],
   [
-    "a number in a list of texts",
-    (s) => s.replace("ssh:\n", "ssh:\n  identityFiles: [5]\n"),
-    "ssh.identityFiles[0]: must be text; write it in quotes",
+    "a map in a list of texts",
+    (s) => s.replace("ssh:\n", "ssh:\n  identityFiles: [a: b]\n"),
+    "ssh.identityFiles[0]: must be text, but YAML reads",
   ],
   [
-    "a flag in quotes",
-    (s) => s.replace("vsockCid: 32", 'running: "false"'),
-    "vms.kw2.running: must be true or false; write one of them, without quotes",
+    "a word that is no flag",
+    (s) => s.replace("vsockCid: 32", "running: maybe"),
+    "vms.kw2.running: must be true or false; write one of them",
   ],
   [
     "an alias without anchor",
@@ -75,9 +75,9 @@ testFaults([
     "27:3 vms.__proto__: is not allowed as a key",
   ],
   [
-    "merge key",
-    (s) => s.replace("    vsockCid: 32", "    <<: { vsockCid: 32 }"),
-    '32:5 vms.kw2."<<": is not allowed as a key',
+    "a merge key without a map",
+    (s) => s.replace("    vsockCid: 32", "    <<: worker"),
+    '32:9 vms.kw2."<<": merges a value that is not a map',
   ],
   ["no flake", (s) => s.replace("flake: ../lab/flake\n", ""), "flake: is missing; set it (text)"],
   ["an empty flake", (s) => s.replace("../lab/flake", '""'), "1:8 flake: is empty"],

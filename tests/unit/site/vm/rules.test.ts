@@ -15,7 +15,7 @@ testFaults([
   [
     "malformed duration",
     (s) => s.replace("vcpu: 1", "vcpu: 1\n    startTimeout: 90"),
-    "8:19 profiles.worker.startTimeout: must be text; write a number and s, m or h: 90s",
+    "8:19 profiles.worker.startTimeout: has no unit; write a number and s, m or h: 90s",
   ],
   [
     "a duration of 0",
@@ -47,16 +47,6 @@ testFaults([
     "no hypervisors, reported once and not for each VM",
     (s) => s.replace(/hypervisors:[^]*?\nvms:/, "vms:"),
     "1:1 hypervisors: is missing; set it (a map)",
-  ],
-  [
-    "2GiB of memory",
-    (s) => s.replace("vsockCid: 32", "memory: 2GiB"),
-    "32:13 vms.kw2.memory: QEMU hangs with exactly 2GiB of memory; set another size",
-  ],
-  [
-    "2048MiB of memory",
-    (s) => s.replace("vsockCid: 32", "memory: 2048MiB"),
-    "32:13 vms.kw2.memory: QEMU hangs with exactly 2GiB of memory",
   ],
   [
     "parallelism above the maximum",

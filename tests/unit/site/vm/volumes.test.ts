@@ -105,7 +105,7 @@ testFaults([
   [
     "malformed size",
     (s) => s.replace("10GiB", "10GB"),
-    "profiles.worker.volumes.var.size: is not a size; write a number and MiB, GiB or TiB: 20GiB",
+    "profiles.worker.volumes.var.size: has an ambiguous unit",
   ],
   [
     "size with a part of a MiB",

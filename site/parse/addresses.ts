@@ -1,0 +1,99 @@
+/** Addresses as tools print them, and why a text is none. Pure. */
+import { isIPv6 } from "node:net";
+import type { Fault } from "./issues";
+import { formatIp, parseCidr, parseIp } from "./network";
+
+const FIRST_MULTICAST = 224 * 2 ** 24;
+const QUAD = /^\d{1,3}(?:\.\d{1,3}){3}(?![\d.])/;
+
+/** The fault of the address with which the text starts. */
+function faultOfQuad(text: string, what: string): Fault | undefined {
+  const [quad] = QUAD.exec(text) ?? [];
+  if (quad === undefined) {
+    if (!isIPv6(text.replace(/[[\]]|\/\d+$/g, ""))) return undefined;
+    return { what: `${what}: IPv6 is not supported here`, remedy: "use IPv4" };
+  }
+  const decimal = quad.split(".").map(Number).join(".");
+  const ip = parseIp(decimal);
+  if (ip === undefined) return { what: `${what}: a number is above 255`, remedy: "correct it" };
+  if (ip >= FIRST_MULTICAST) {
+    const remedy = "write an address below 224.0.0.0";
+    return { what: `${what} that a machine can have: it is multicast or reserved`, remedy };
+  }
+  if (decimal === quad) return undefined;
+  const why = "some programs read a number with a leading zero as octal";
+  return { what: `${what}: ${why}`, remedy: `write ${decimal}${text.slice(quad.length)}` };
+}
+
+export function faultOfIp(text: string): Fault | undefined {
+  const what = "is not an IPv4 address";
+  const fault = faultOfQuad(text, what);
+  if (fault !== undefined || parseIp(text) !== undefined) return fault;
+  const [quad] = QUAD.exec(text) ?? [];
+  if (quad === undefined) return { what, remedy: "write four numbers: 192.0.2.21" };
+  return { what, remedy: `write only the address: ${quad}` };
+}
+
+export function faultOfCidr(text: string): Fault | undefined {
+  const what = "is not an IPv4 network";
+  const fault = faultOfQuad(text, what);
+  if (fault !== undefined || parseCidr(text) !== undefined) return fault;
+  const [quad] = QUAD.exec(text) ?? [];
+  if (quad === undefined) return { what, remedy: "write address/prefix: 192.0.2.0/24" };
+  const why = quad === text ? "it has no prefix length" : "its prefix length must be 1 to 30";
+  const example = `${quad}/${quad.endsWith(".0.0") ? 16 : 24}`;
+  return { what: `${what}: ${why}`, remedy: `write that of your network, such as ${example}` };
+}
+
+/** From a line of `ip address` or ifconfig, or with a netmask. */
+export function cleanCidr(text: string): string {
+  const bare = text.replace(/^inet\s+/, "").replace(/\s(?:brd|broadcast|metric|scope) .*/s, "");
+  const [, address, mask] = /^([\d.]+)(?:\/|\s+(?:netmask )?)([\d.]{7,15})\s*$/.exec(bare) ?? [];
+  const prefix = Array.from({ length: 33 }, (_, length) => length).find(
+    (length) => formatIp(2 ** 32 - 2 ** (32 - length)) === mask,
+  );
+  return address === undefined || prefix === undefined ? bare.trim() : `${address}/${prefix}`;
+}
+
+/** From `ip link`, Windows (02-00-...), Cisco (0200.c000.0221), arp of BSD (2:0:...), or bare. */
+export function cleanMac(text: string): string {
+  const bare = text.replace(/^(?:link\/)?ether\s+(\S+).*/s, "$1");
+  if (/^[0-9a-f]{1,2}([:-])[0-9a-f]{1,2}(\1[0-9a-f]{1,2}){4}$/i.test(bare)) {
+    // A short last byte alone is rather a cut address than the form of arp.
+    const bytes = bare.split(/[:-]/);
+    const isCut = bytes.findIndex(({ length }) => length === 1) === 5;
+    return isCut ? text : bytes.map((byte) => byte.padStart(2, "0")).join(":");
+  }
+  if (!/^[0-9a-f]{4}([.-]?)[0-9a-f]{4}\1[0-9a-f]{4}$/i.test(bare)) return text;
+  return bare.replace(/[.-]/g, "").replace(/..(?!$)/g, "$&:");
+}
+
+/** Without the brackets of a URL, the prefix length of `ip address`, and the last dot of dig. */
+export function cleanAddress(text: string): string {
+  const bare = text.replace(/^\[([^\]]*)\]$/, "$1").replace(/(?<=[a-z])\.$/i, "");
+  const [, ip = ""] = /^([^/]*)\/\d{1,3}$/.exec(bare) ?? [];
+  return parseIp(ip) !== undefined || isIPv6(ip) ? ip : bare;
+}
+
+const HOST_NAME = /^[A-Za-z0-9]([\w.-]*[A-Za-z0-9])?$/;
+
+/** For the address at which SSH reaches a host. */
+export function faultOfAddress(text: string): Fault | undefined {
+  if (isIPv6(text) && !text.includes("%")) return undefined;
+  const what = "is neither an IP address nor a DNS name";
+  if (/^[\d.]+$/.test(text)) {
+    const fault = faultOfIp(text);
+    return fault && { ...fault, what: fault.what.replace("is not an IPv4 address", what) };
+  }
+  if (HOST_NAME.test(text) && !text.includes("..")) return undefined;
+  const [, user, host, port] =
+    /^(?:ssh:\/\/)?(?:([\w.-]+)@)?([\w.-]+|\[[\w.:]+\])(?::(\d+))?\/?$/.exec(text) ?? [];
+  const bare = cleanAddress(host ?? "");
+  if (host === undefined || host === text || faultOfAddress(bare) !== undefined) {
+    return { what, remedy: "write the address at which SSH reaches the host" };
+  }
+  const keys = Object.entries({ user, port }).flatMap(([key, value]) =>
+    value === undefined ? [] : [`, and set ssh.${key}: ${value} (${key} in a jump host)`],
+  );
+  return { what: "has more than the address", remedy: `write ${bare}${keys.join("")}` };
+}

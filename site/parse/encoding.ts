@@ -1,0 +1,44 @@
+/** The text of a file in one of YAML's encodings: UTF-8, UTF-16 or UTF-32. Pure. */
+import { isUtf8 } from "node:buffer";
+
+export const REPLACEMENT = "\uFFFD";
+
+export const NOT_UTF8 = {
+  code: "encoding",
+  what: "there are bytes that are not UTF-8: the file has another encoding, such as Latin-1",
+  remedy: "save it as UTF-8",
+} as const;
+
+export interface Decoded {
+  text: string;
+  /** Some bytes are not valid in the encoding. The text has REPLACEMENT in their place. */
+  isLossy: boolean;
+}
+
+/** Detects the encoding by the byte order mark, else by the zeros of the first character. */
+export function decode(bytes: Buffer): Decoded {
+  const start = bytes.toString("hex", 0, 4);
+  if (/^0000(feff|00..)/.test(start)) return fromUtf32(bytes, "readUInt32BE");
+  if (/^(fffe|..00)0000/.test(start)) return fromUtf32(bytes, "readUInt32LE");
+  if (/^(feff|00)/.test(start)) return fromUtf16(bytes, "utf-16be");
+  if (/^(fffe|..00)/.test(start)) return fromUtf16(bytes, "utf-16le");
+  return { text: bytes.toString("utf8"), isLossy: !isUtf8(bytes) };
+}
+
+function fromUtf16(bytes: Buffer, encoding: string): Decoded {
+  const text = new TextDecoder(encoding).decode(bytes);
+  return { text, isLossy: text.includes(REPLACEMENT) };
+}
+
+function fromUtf32(bytes: Buffer, read: "readUInt32BE" | "readUInt32LE"): Decoded {
+  const text = Array.from({ length: Math.ceil(bytes.length / 4) }, (_, index) => {
+    const point = 4 * index + 4 <= bytes.length ? bytes[read](4 * index) : Infinity;
+    return point <= 0x10ffff ? String.fromCodePoint(point) : REPLACEMENT;
+  }).join("");
+  return { text, isLossy: text.includes(REPLACEMENT) };
+}
+
+/** Without a byte order mark, and with LF for each line break of YAML: CR LF, CR and LF. */
+export function withPlainLines(text: string): string {
+  return text.replace(/^\uFEFF+/, "").replace(/\r{1,2}\n|\r/g, "\n");
+}

@@ -1,0 +1,48 @@
+/** The limits of a site file. A site with 1,000 VMs has about 200 KiB. */
+import type { Issue } from "./issues";
+
+const MIB = 1024 * 1024;
+
+export const LIMITS = {
+  bytes: 4 * MIB,
+  /** Maps and lists inside each other, also through aliases. */
+  depth: 100,
+  /** The keys and values that all aliases together repeat. */
+  aliasNodes: 250_000,
+  aliasCharacters: 16 * MIB,
+} as const;
+
+export const formatLimit = (limit: number): string =>
+  limit % MIB === 0 ? `${limit / MIB} MiB` : limit.toLocaleString("en-US");
+
+const beyond = (what: string, remedy: string): Issue => ({ path: [], code: "limit", what, remedy });
+
+export const TOO_LARGE = beyond(
+  `the file is too large: the limit is ${formatLimit(LIMITS.bytes)}`,
+  "check that this is the site file, and move large values of charts to the GitOps tree",
+);
+
+export const TOO_DEEP = beyond(
+  `maps and lists are nested too deeply: the limit is ${LIMITS.depth} levels`,
+  "close the brackets, or use fewer levels",
+);
+
+export const TOO_MANY_NODES = beyond(
+  `aliases expand to too many nodes: the limit is ${formatLimit(LIMITS.aliasNodes)} in all`,
+  "use fewer aliases inside anchors, and profiles for what VMs share",
+);
+
+export const TOO_MUCH_TEXT = beyond(
+  `aliases expand to too much text: the limit is ${formatLimit(LIMITS.aliasCharacters)} in all`,
+  "use fewer aliases of long values",
+);
+
+/** Ends the reading of a file at once. */
+export class BeyondLimit extends Error {
+  constructor(
+    readonly issue: Issue,
+    readonly offset: number,
+  ) {
+    super(issue.what);
+  }
+}

@@ -1,0 +1,146 @@
+/**
+ * Other spellings of a value: as a tool prints it, or as Kubernetes, systemd or Go write it. Only a
+ * value that its schema rejects is read as one, so a new spelling changes no valid file. Pure.
+ */
+import { z } from "zod";
+import { resolved } from "./goScalars";
+import type { Issue, Path } from "./issues";
+import { isExtension, isInChart, nameOf } from "./tree";
+import type { Leaf, Tree } from "./tree";
+
+export interface Spelling {
+  /** The clean form of a text without space around it. Returns other texts as they are. */
+  clean?: (text: string) => string;
+  /** For editors: matches all that `clean` accepts. Default: any text. */
+  pattern?: RegExp;
+  /** The text for a map or a list that also spells the value. */
+  structure?: z.ZodType<string>;
+  /** What to write instead of another map or list. */
+  remedy?: string;
+  /** A list of these values may be one text with this separator. */
+  separator?: RegExp;
+}
+
+const spellings = new WeakMap<z.core.$ZodType, Spelling>();
+
+export function spelled<Schema extends z.ZodType>(schema: Schema, spelling: Spelling): Schema {
+  spellings.set(schema, spelling);
+  return schema;
+}
+
+/** A copy of a schema, as `describe` makes one, has the spelling of the original. */
+export function spellingOf(schema: z.core.$ZodType): Spelling {
+  const { parent } = schema._zod;
+  return spellings.get(schema) ?? (parent === undefined ? {} : spellingOf(parent));
+}
+
+const ANY = z.unknown();
+const TEXT = z.string();
+
+/** The schema of a key or an item. */
+export function schemaBelow(schema: z.core.$ZodType, part: string | number): z.core.$ZodType {
+  if (schema instanceof z.ZodRecord) return unwrap(schema.valueType);
+  if (schema instanceof z.ZodArray) return unwrap(schema.element);
+  if (!(schema instanceof z.ZodObject)) return ANY;
+  const shape: Readonly<Record<string, z.core.$ZodType>> = schema.shape;
+  return unwrap((Object.hasOwn(shape, part) ? shape[part] : undefined) ?? ANY);
+}
+
+function unwrap(schema: z.core.$ZodType): z.core.$ZodType {
+  return schema instanceof z.ZodOptional || schema instanceof z.ZodNullable
+    ? unwrap(schema.unwrap())
+    : schema;
+}
+
+/** The plain value of a file, with each value in its clean form. */
+export function cleanValue(root: z.ZodType, file: Tree): { value: unknown; issues: Issue[] } {
+  const issues: Issue[] = [];
+  const plain = (tree: Tree, schema: z.core.$ZodType, path: Path, isData = false): unknown => {
+    if (tree.kind === "scalar") {
+      return schema instanceof z.ZodUnknown ? tree.chartValue : cleanScalar(tree, schema, isData);
+    }
+    const { structure } = spellingOf(schema);
+    const holdsData = structure !== undefined || schema instanceof z.ZodRecord;
+    const below = (inner: Tree, part: string | number): unknown =>
+      plain(inner, structure ? TEXT : schemaBelow(schema, part), [...path, part], holdsData);
+    if (tree.kind === "list") return fromStructure(tree.items.map(below), schema);
+    const entries = [...tree.entries].flatMap(([name, { key, value }]) => {
+      if (path.length === 0 && isExtension([name])) return [];
+      if (!holdsDisks(path) || !isEmpty(value)) {
+        return [[isInChart(path) ? nameOf(key.chartValue) : name, below(value, name)] as const];
+      }
+      issues.push({ path: [...path, name], ...NO_VALUE });
+      return [];
+    });
+    return fromStructure(Object.fromEntries(entries), schema);
+  };
+  return { value: plain(file, root, []), issues };
+}
+
+/** A key without a value is refused. YAML reads it as null, and null would detach the disk. */
+const NO_VALUE = {
+  code: "no-value",
+  what: "has no value",
+  remedy: "write null to remove it, or delete the line to keep it",
+} as const;
+
+/** Whether the path points to the volumes or shares of a VM or profile. */
+function holdsDisks([kind, , key, ...rest]: Path): boolean {
+  const isMachine = kind === "vms" || kind === "profiles";
+  return isMachine && (key === "volumes" || key === "shares") && rest.length === 0;
+}
+
+const isEmpty = (tree: Tree): boolean =>
+  tree.kind === "scalar" && tree.value === null && tree.source === "";
+
+function fromStructure(value: object, schema: z.core.$ZodType): unknown {
+  return spellingOf(schema).structure?.safeParse(value).data ?? value;
+}
+
+/**
+ * A number where text belongs is read from the source, so that 1.40 stays 1.40. A flag is text only
+ * in data such as labels: `restart: false` must not be a new text, which would restart the VM.
+ */
+function cleanScalar({ value, source }: Leaf, schema: z.core.$ZodType, isData: boolean): unknown {
+  if (value === null || z.safeParse(schema, value).success) return value;
+  if (typeof value === "boolean" && !isData) return value;
+  return cleanText(source.trim(), schema) ?? value;
+}
+
+function cleanText(text: string, schema: z.core.$ZodType): unknown {
+  const clean = spellingOf(schema).clean?.(text) ?? text;
+  if (schema instanceof z.ZodString) return clean;
+  if (schema instanceof z.ZodNumber) return DIGITS.test(clean) ? Number(clean) : undefined;
+  if (schema instanceof z.ZodBoolean) return flagOf(clean);
+  if (schema instanceof z.ZodEnum) {
+    return schema.options.find((word) => wordPattern(String(word)).test(clean));
+  }
+  if (!(schema instanceof z.ZodArray)) return undefined;
+  const item = schemaBelow(schema, 0);
+  const { separator } = spellingOf(item);
+  if (separator === undefined || text === "") return undefined;
+  return withoutComments(text.split(separator)).map((one) => cleanText(one, item));
+}
+
+export const DIGITS = /^(0|[1-9][0-9]*)$/;
+
+/** As YAML 1.1 and systemd write it: yes, on, 1. */
+function flagOf(text: string): boolean | undefined {
+  const value = text === "1" || text === "0" ? text === "1" : resolved(text.toLowerCase());
+  return typeof value === "boolean" ? value : undefined;
+}
+
+/** Matches `ifRequired` in any case, and as `if-required` or `if_required`. */
+export function wordPattern(word: string): RegExp {
+  const parts = Array.from(word, (character) => {
+    const [lower, upper] = [character.toLowerCase(), character.toUpperCase()];
+    if (lower === upper) return `[${character}]`;
+    return `${character === upper ? "[-_]?" : ""}[${lower}${upper}]`;
+  });
+  return new RegExp(`^\\s*${parts.join("")}\\s*$`);
+}
+
+/** The lines that say something, without space around them. */
+export function withoutComments(lines: readonly string[]): string[] {
+  return lines.map((line) => line.trim()).filter((line) => line !== "" && !line.startsWith("#"));
+}
