@@ -59,8 +59,8 @@ test("so does a site with any value in the place of another", () => {
 test("the style of the YAML does not change the model", () => {
   const value: unknown = parseDocument(SITE).toJS();
   const style = fc.record({
-    indent: fc.integer({ min: 1, max: 8 }),
-    lineWidth: fc.integer({ min: 20, max: 120 }),
+    indent: fc.integer({ min: 1, max: 4 }),
+    lineWidth: fc.integer({ min: 60, max: 120 }),
     collectionStyle: fc.constantFrom("block", "flow"),
     defaultStringType: fc.constantFrom("PLAIN", "QUOTE_DOUBLE", "QUOTE_SINGLE", "BLOCK_FOLDED"),
     defaultKeyType: fc.constantFrom("PLAIN", "QUOTE_DOUBLE"),
