@@ -132,8 +132,36 @@ function explained(file: string, identity: string, says: string): CliError {
       .trim()
       .split("\n")[0]
       ?.replace(/^age: error: /, "") ?? "";
-  return new CliError(`${file} cannot be opened: ${reason}`, EXIT.findings, TAKE_ANOTHER);
+  if (reason.includes("unexpected intro")) {
+    // age repeats the first line of the file, which is a key if the arguments are swapped.
+    return new CliError(
+      `${file} is not a backup: age did not encrypt it`,
+      EXIT.findings,
+      PASS_FILE,
+    );
+  }
+  const [, what = `${file} cannot be opened`, remedy = TAKE_ANOTHER] =
+    causesOf(file, identity).find(([pattern]) => pattern.test(reason)) ?? [];
+  return new CliError(`${what}: ${reason}`, EXIT.findings, remedy);
 }
+
+const PASS_FILE = "Pass the file that `pulumi-microvm backup fetch` wrote.";
+
+/** Failures of age with which another backup would not help. */
+const causesOf = (file: string, identity: string): [RegExp, string, string][] => [
+  [
+    /^reading "/,
+    `the key in ${identity} cannot be read`,
+    "Correct --identity: it is the file with the private key, from age-keygen or ssh-keygen.",
+  ],
+  [/^failed to open input file|is a directory$/, `${file} cannot be read`, PASS_FILE],
+  [
+    /passphrase for|incorrect passphrase|failed to decrypt (SSH key|identity) file/,
+    `the key in ${identity} cannot be unlocked`,
+    "Run the command on a terminal, and enter the passphrase of the key.",
+  ],
+  [/ plugin: /, `the key in ${identity} cannot be used`, "Install its plugin of age, and retry."],
+];
 
 const TAKE_ANOTHER = "Take another backup: pulumi-microvm backup list";
 

@@ -12,6 +12,7 @@ import * as pulumi from "../sdk/pulumi";
 import { decodePath, encodePath } from "../../site/flakePath";
 import type { SiteModel } from "../../site/model";
 import { siteFiles } from "../../site/siteJson";
+import { withHint } from "./hint";
 import { identityOf, lacksSite } from "./identity";
 import type { Identity } from "./identity";
 import { cacheDirectory, readCache, readIfExists, writeCache } from "./cache";
@@ -177,19 +178,5 @@ export function missingFlake(flake: string): string | undefined {
   return (
     `${flake} has no flake.nix; correct \`flake\` in the site file: it is the directory of your ` +
     "flake.nix, relative to the site file"
-  );
-}
-
-const NO_FILE = /No such file or directory|does not exist|not tracked by Git/;
-
-/** Nix's message, with what to do where a file is missing that may only be unknown to git. */
-export function withHint(flake: string, message: string): string {
-  const [, prefix, stated] = /^(git\+file:(?:\/\/)?)?(\/[^?#]*)/.exec(flake) ?? [];
-  if (stated === undefined || !NO_FILE.test(message)) return message;
-  const path = prefix === undefined ? stated : decodePath(stated);
-  const directory = path.includes(" ") ? `'${path}'` : path;
-  return (
-    `${message}\n  If the file exists, git does not know it: Nix sees only files of the ` +
-    `repository. Run: git -C ${directory} add -A`
   );
 }

@@ -6,18 +6,23 @@ import { existsSync, readdirSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 
 const SITES = "stacks";
+/** The first one wins, as for Pulumi.yaml. */
+const ENDINGS = [".yaml", ".yml"];
 
 /** The stack has no site file. */
 export class NoSiteFile extends Error {}
 
 /**
- * `site` of the stack's configuration, relative to the project, or else stacks/STACK.yaml of the
- * project. Throws NoSiteFile if nothing is configured and that file does not exist.
+ * `site` of the stack's configuration, relative to the project, or else stacks/STACK.yaml or
+ * .yml of the project. Throws NoSiteFile if nothing is configured and neither file exists.
  */
 export function siteFileOf(project: string, stack: string, configured: string | undefined): string {
   if (configured !== undefined) return resolve(project, configured);
   const file = join(SITES, `${stack}.yaml`);
-  if (existsSync(join(project, file))) return join(project, file);
+  const found = ENDINGS.map((end) => join(project, SITES, stack + end)).find((one) =>
+    existsSync(one),
+  );
+  if (found !== undefined) return found;
   const others = siteFiles(join(project, SITES));
   throw new NoSiteFile(
     `stack ${stack} has no site file: ${file} does not exist. ` +
@@ -30,7 +35,7 @@ export function siteFileOf(project: string, stack: string, configured: string | 
 function siteFiles(directory: string): string[] {
   if (!existsSync(directory)) return [];
   return readdirSync(directory)
-    .filter((name) => name.endsWith(".yaml"))
+    .filter((name) => /\.ya?ml(\.|$)/i.test(name))
     .sort();
 }
 

@@ -241,7 +241,7 @@ describe("the evaluation of a git repository", () => {
     at.write(flakeText("import ./new.nix"));
     const missing = evaluated().catch((error: unknown) => String(error));
     expect(await missing).toMatch(
-      /could not be evaluated:\n.*new\.nix.*Nix sees only files .*Run: git -C \S+\/flake add -A$/s,
+      /could not be evaluated:\n.*new\.nix.*Nix sees only files .*run: git -C \S+\/flake add -A$/s,
     );
     git("add", "-A");
     expect(await evaluated().catch((error: unknown) => String(error))).not.toContain("git -C");

@@ -2,7 +2,8 @@
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { missingFlake, withHint } from "../../components/evaluation/evaluate";
+import { missingFlake } from "../../components/evaluation/evaluate";
+import { withHint } from "../../components/evaluation/hint";
 import { siteArgs } from "../../components/program";
 import { documented, mistakes } from "../troubleshooting";
 import { SITE, faultsOf } from "./site/cases";
@@ -90,11 +91,15 @@ describe("flake not found", () => {
     "error: path '/nix/store/x-source/new.nix' does not exist",
     "error: Path 'new.nix' in the repository \"/srv/site\" is not tracked by Git.",
   ])("a file that git does not know: %s", (message) => {
-    for (const flake of ["/srv/site", "git+file:/srv/site?dir=a", "git+file:///srv/site"]) {
+    mkdirSync(join(root, ".git"));
+    // A mistyped name.
+    expect(withHint(root, message)).toBe(message);
+    writeFileSync(join(root, "new.nix"), "");
+    for (const flake of [join(root, "systems"), `git+file:${root}?dir=a`, `git+file://${root}`]) {
       expect(withHint(flake, message)).toMatch(documented("flake not found", 1));
-      expect(withHint(flake, message)).toMatch(/^error: .*\n.*Run: git -C \/srv\/site add -A$/s);
+      expect(withHint(flake, message)).toContain(`run: git -C ${root} add -A`);
     }
-    expect(withHint("path:/srv/site", message)).toBe(message);
+    expect(withHint(`path:${root}`, message)).toBe(message);
     expect(withHint("github:me/site", message)).toBe(message);
   });
 
@@ -104,9 +109,17 @@ describe("flake not found", () => {
     expect(missingFlake(`path:${root}/my%20systems`)).toBeDefined();
     writeFileSync(join(flake, "flake.nix"), "");
     expect(missingFlake(`path:${root}/my%20systems`)).toBeUndefined();
-    expect(withHint("git+file:/srv/my%20site", "error: path '/x' does not exist")).toContain(
-      "git -C '/srv/my site' add -A",
-    );
+    mkdirSync(join(flake, ".git"));
+    const message = "error: path '/nix/store/x-source/flake.nix' does not exist";
+    expect(withHint(`git+file:${root}/my%20systems`, message)).toContain(`git -C '${flake}' add`);
+  });
+
+  test("a machine without a network is not a matter of git", () => {
+    const message =
+      "warning: the group 'nixbld' specified in 'build-users-group' does not exist\nerror:\n" +
+      "  error: unable to download 'https://example.org/a': Could not resolve hostname (6)";
+    expect(withHint(root, message)).toContain("Check the network");
+    expect(withHint(root, message)).not.toContain("git -C");
   });
 
   test("another error of Nix has no hint", () => {

@@ -21,6 +21,7 @@ afterAll(() => {
 
 /** Its files begin with the name of their key. As with the real one, a cut shows at the end. */
 const AGE = `#!/bin/sh
+[ ! -e "$3.says" ] || { cat "$3.says" >&2; exit 1; }
 read -r key <"$3"
 read -r for <"$5"
 [ "$key" = "$for" ] || { echo 'age: error: no identity matched any of the recipients' >&2; exit 1; }
@@ -155,6 +156,23 @@ test("one that is encrypted for another key is refused", async () => {
   const made = backup();
   writeFileSync(made.identity, "OTHER\n");
   expect(await reasonOf(made)).toContain("/backup is not encrypted for the key in /key");
+});
+
+// The messages are those of age 1.
+test.each([
+  ['reading "k": failed to open file: open k: no such file or directory', "Correct --identity"],
+  ['reading "k": failed to read "k": error at line 1: unknown identity type', "Correct --identity"],
+  ['failed to open input file "b": open b: no such file or directory', "backup fetch"],
+  ['failed to read header: parsing age header: unexpected intro: "AGE-SECRET"', "backup fetch"],
+  ['failed to obtain passphrase: could not read passphrase for "k"', "on a terminal"],
+  ["failed to decrypt and authenticate payload chunk", "another backup"],
+])("the remedy fits the cause: %s", async (says, remedy) => {
+  const made = backup();
+  writeFileSync(`${made.identity}.says`, `age: error: ${says}\n`);
+  const error: unknown = await verifyBackup(made).catch((failure: unknown) => failure);
+  rmSync(`${made.identity}.says`);
+  expect(error).toHaveProperty("remedy", expect.stringContaining(remedy));
+  expect(String(error)).not.toContain("AGE-SECRET");
 });
 
 test.each<[string, Record<string, string | Buffer | undefined>]>([

@@ -1,0 +1,42 @@
+/** The remedy for an evaluation that failed, if Nix's message shows a known cause. */
+import { existsSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { decodePath } from "../../site/flakePath";
+import { upward } from "../project/siteFile";
+
+const NO_NETWORK =
+  /unable to download '.*(resolve|connect|timeout|timed out|proxy|SSL)|Could not resolve host|Failed to connect to|Network is unreachable/i;
+
+/** How versions of Nix name a file that the copy of a repository lacks. */
+const NO_FILE = [
+  /error: .*'(?:\/nix\/store\/[^/']+-source|«[^»]*»)?(\/[^']+)'(?:: No such file or directory| does not exist)/,
+  /error: Path '([^']+)' in the repository .* is not tracked by Git/,
+];
+
+/** Nix's message, followed by the remedy. */
+export function withHint(flake: string, message: string): string {
+  // Warnings before the error are about other things, such as substituters and channels.
+  const error = message.slice(Math.max(0, message.search(/^\s*error:/m)));
+  const hint = NO_NETWORK.test(error)
+    ? "Nix cannot download an input of the flake. Check the network and the proxy of this " +
+      "machine. `pulumi-microvm validate --no-flake` checks the site file without them."
+    : untrackedHint(flake, error);
+  return hint === undefined ? message : `${message}\n  ${hint}`;
+}
+
+/** Only for a file that is on the disk: `git add` does not help with a mistyped name. */
+function untrackedHint(flake: string, error: string): string | undefined {
+  const [, prefix, stated] = /^(git\+file:(?:\/\/)?)?(\/[^?#]*)/.exec(flake) ?? [];
+  const [missing] = NO_FILE.flatMap((pattern) => pattern.exec(error)?.[1] ?? []);
+  if (stated === undefined || missing === undefined) return undefined;
+  const path = resolve(prefix === undefined ? stated : decodePath(stated));
+  const root = upward(path).find((one) => existsSync(join(one, ".git")));
+  if (root === undefined) return undefined;
+  const file = missing.startsWith(`${root}/`) ? missing : join(root, missing);
+  if (!existsSync(file)) return undefined;
+  const directory = /^[\w./-]+$/.test(root) ? root : `'${root.replaceAll("'", "'\\''")}'`;
+  return (
+    `${file} exists, but Nix sees only files of the repository. If .gitignore does not list it, ` +
+    `run: git -C ${directory} add -A`
+  );
+}
