@@ -1,6 +1,7 @@
 /** `pulumi-microvm backup`: makes, lists, fetches and checks backups of the stack's cluster. */
 import { createWriteStream, openSync, renameSync, rmSync } from "node:fs";
 import { resolve } from "node:path";
+import { plural } from "../../contract/plural";
 import { backUp, fetchBackup, listBackups } from "../../provider/backup/backups";
 import type { Backup, Backups } from "../../provider/backup/backups";
 import { verifyBackup } from "../backup/archive";
@@ -114,7 +115,7 @@ export function timeOf({ made }: Pick<Verified, "made">): string {
   const hours = Math.max(0, Math.floor((Date.now() - made.getTime()) / 3_600_000));
   const [count, unit] = hours < 48 ? [hours, "hour"] : [Math.floor(hours / 24), "day"];
   const time = made.toISOString().slice(0, 16).replace("T", " ");
-  return `${time} UTC (${count} ${unit}${count === 1 ? "" : "s"} ago)`;
+  return `${time} UTC (${plural(count, unit)} ago)`;
 }
 
 const sizeOf = ({ bytes }: Backup): string => mebibytes(bytes);

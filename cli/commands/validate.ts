@@ -1,5 +1,6 @@
 /** `pulumi-microvm validate`: checks the site file and its flake. Contacts no host. */
 import { join } from "node:path";
+import { plural } from "../../contract/plural";
 import { evaluateSite } from "../../components/evaluation/evaluate";
 import { runDirectly } from "../../components/evaluation/nix";
 import { CliError, EXIT, messageOf } from "../errors";
@@ -18,7 +19,8 @@ export async function validate(terminal: Terminal, flags: ValidateFlags): Promis
   const file = await siteFile(directory, stack, site);
   const model = readSite(terminal, file);
   const { vms, hypervisors } = model;
-  terminal.print(`${file}: ${hypervisors.length} hypervisors, ${vms.length} VMs: no errors`);
+  const counts = `${plural(hypervisors.length, "hypervisor")}, ${plural(vms.length, "VM")}`;
+  terminal.print(`${file}: ${counts}: no errors`);
   if (!flake) return EXIT.done;
   // A separate directory, so that a faulty site does not replace the site.json of a stack.
   const place = join(directory, ".site", ".validate");
@@ -27,7 +29,7 @@ export async function validate(terminal: Terminal, flags: ValidateFlags): Promis
       evaluateSite(model, place, runDirectly),
     );
     const machines = Object.keys(output.machines).length;
-    terminal.print(`${model.flake}: evaluates, ${machines} VMs`);
+    terminal.print(`${model.flake}: evaluates, ${plural(machines, "VM")}`);
     return EXIT.done;
   } catch (error) {
     throw new CliError(messageOf(error), EXIT.findings);

@@ -2,6 +2,7 @@
  * The overview at the top of a comment: one line for each thing that a reviewer must not miss, so
  * that deletions, restarts and blockers are always among the first lines. Pure.
  */
+import { plural } from "../../contract/plural";
 import type { Machine, MachineEffect, PreviewModel, Problem, UnreadHost } from "../preview/model";
 import { summaryOf } from "../preview/summary";
 import { clusterHeadline, clusterOverview } from "./cluster";
@@ -37,10 +38,6 @@ export function headline(model: PreviewModel): string {
 /** `3 restarts`. Empty if there are none. */
 function counted(items: readonly unknown[], noun: string): string[] {
   return items.length === 0 ? [] : [plural(items.length, noun)];
-}
-
-export function plural(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? "" : "s"}`;
 }
 
 export function machinesWith({ machines }: PreviewModel, ...effects: MachineEffect[]): Machine[] {

@@ -3,6 +3,7 @@ import { accessSync, constants, realpathSync, statSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { outputOf } from "../../contract/process";
 import { messageOf } from "../../contract/errors";
+import { plural } from "../../contract/plural";
 import { OUTPUT } from "./output";
 
 /** What a command has printed. */
@@ -105,6 +106,6 @@ export function nixMessage(error: unknown): string {
   const lines = words.split("\n");
   const left = lines.length - FIRST_LINES - LAST_LINES;
   if (left <= 0) return words;
-  const gap = `... ${left} lines of the trace are left out ...`;
+  const gap = `... ${plural(left, "line")} of the trace left out ...`;
   return [...lines.slice(0, FIRST_LINES), gap, ...lines.slice(-LAST_LINES)].join("\n");
 }

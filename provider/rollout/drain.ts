@@ -1,4 +1,5 @@
 /** Drains a node: cordons it and evicts its pods. Evictions respect PodDisruptionBudgets. */
+import { plural } from "../../contract/plural";
 import { ProviderError, messageOf } from "../base/errors";
 import type { Call } from "../clients/host/operation";
 import type { DrainConfig } from "../../contract/resources/config";
@@ -166,7 +167,7 @@ async function evictUntilEmpty(call: Call, api: Api, wanted: Drain): Promise<voi
     const stuck = await stuckOf(api, wanted, pods.filter(toEvict));
     const blocked = stuck.length > 0 ? stuck : await evictAll(api, next.filter(toEvict));
     call.status(
-      `draining ${node.name}: ${pods.length} pods left` +
+      `draining ${node.name}: ${plural(pods.length, "pod")} left` +
         (blocked.length === 0 ? "" : `, ${blocked.length} held by PodDisruptionBudgets`),
     );
     return new NotYet(() => timedOut(call, wanted, next, blocked));

@@ -191,7 +191,8 @@ export function wordsOf(reason: Reason): { what: string; remedy: string } {
       const { controllers, voters } = reason;
       return {
         what:
-          `the cluster would lose its quorum: ${list(controllers)} are ${controllers.length} of ` +
+          `the cluster would lose its quorum: ${list(controllers)} ` +
+          `${controllers.length === 1 ? "is" : "are"} ${controllers.length} of ` +
           `its ${voters} controllers, and ${quorumSize(voters)} must run`,
         remedy:
           "set rebootPolicy: never for this hypervisor, or move a controller to another hypervisor",

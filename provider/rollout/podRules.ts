@@ -1,4 +1,5 @@
 /** Which pods of a node a drain evicts, leaves or refuses: the rules of kubectl. Pure. */
+import { plural } from "../../contract/plural";
 import type { DrainConfig } from "../../contract/resources/config";
 import { selects, tolerates } from "../clients/kube/objects";
 import type { Budget, Pod } from "../clients/kube/objects";
@@ -95,5 +96,6 @@ function whyBlocked(budgets: readonly Budget[]): string {
   }
   if (budget?.allowed !== 0) return "Kubernetes does not allow its eviction now";
   const { needed, healthy } = budget;
-  return `PodDisruptionBudget ${podName(budget)} needs ${needed} healthy pods and has ${healthy}`;
+  const pods = plural(needed, "healthy pod");
+  return `PodDisruptionBudget ${podName(budget)} needs ${pods} and has ${healthy}`;
 }

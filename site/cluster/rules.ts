@@ -1,5 +1,6 @@
 /** Rules about the k0s cluster: its version, its endpoint, its networks and its nodes. Pure. */
 import { isController, isWorker } from "../../contract/names";
+import { plural } from "../../contract/plural";
 import { duplicates } from "../parse/issues";
 import type { Issue } from "../parse/issues";
 import { formatIp, parseCidr, parseIp } from "../parse/network";
@@ -150,7 +151,7 @@ function checkPodSize({ vms }: SiteDraft, { path, value }: Value<string>): Issue
   const nodes = vms.filter(({ role }) => isWorker(role.value)).length;
   const room = Math.floor(2 ** (NODE_PREFIX - cidr.prefixLength));
   if (nodes <= room) return [];
-  const what = `${String(value)} has room for ${room} nodes, but the site has ${nodes}`;
+  const what = `${String(value)} has room for ${plural(room, "node")}, but the site has ${nodes}`;
   const remedy = `use a shorter prefix; each node takes a /${NODE_PREFIX}`;
   return [{ path, code: "capacity", what, remedy }];
 }

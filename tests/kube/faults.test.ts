@@ -239,7 +239,7 @@ describe("pods that do not run", () => {
     });
     const error = await failed(seeds.create("s", news));
     expect(error.message).toContain(
-      "CephCluster s/s is Ready with 1 OSDs: it is Ready, with 0 OSDs up",
+      "CephCluster s/s is Ready with 1 OSD: it is Ready, with 0 OSDs up",
     );
     await makeOsd("s");
     expect(await again("s", error, news)).toMatchObject({ status: "deployed", revision: 1 });

@@ -1,5 +1,6 @@
 /** Gates of the cluster itself: nodes, kinds, storage. */
 import { z } from "zod";
+import { plural } from "../../../contract/plural";
 import type { KubeObject, ObjectApi } from "../kube/objectClient";
 import type { Gate } from "./gate";
 import { isTrue } from "./reasons";
@@ -60,7 +61,7 @@ const ceph = z.object({
 
 /** Also checks the OSDs, because a CephCluster is Ready even without any OSD. */
 export const cephReady = (namespace: string, name: string, osds: number): Gate => ({
-  what: `CephCluster ${namespace}/${name} is Ready with ${osds} OSDs`,
+  what: `CephCluster ${namespace}/${name} is Ready with ${plural(osds, "OSD")}`,
   async look(objects) {
     const path = `/apis/ceph.rook.io/v1/namespaces/${namespace}/cephclusters/${name}`;
     const object = await objects.get(path);
@@ -74,7 +75,7 @@ export const cephReady = (namespace: string, name: string, osds: number): Gate =
     const phase = `it is ${status.phase}${status.message === "" ? "" : `: ${status.message}`}`;
     if (status.phase !== "Ready") return { why: phase, about };
     const found = await upOsds(objects.list.bind(objects), namespace);
-    return found >= osds ? undefined : { why: `${phase}, with ${found} OSDs up`, about };
+    return found >= osds ? undefined : { why: `${phase}, with ${plural(found, "OSD")} up`, about };
   },
 });
 

@@ -1,5 +1,6 @@
 /** Explains in a preview what creating or updating a seed does to the cluster. Changes nothing. */
 import { z } from "zod";
+import { plural } from "../../../contract/plural";
 import { ProviderError } from "../../base/errors";
 import { chartText, renderArgs, showArgs } from "../../clients/helm/commands";
 import { changesOf, labelledWith, parseManifests } from "../../clients/helm/manifests";
@@ -117,7 +118,7 @@ function shortened(lines: readonly string[]): string[] {
   if (lines.length === 0) return ["  no object changes"];
   const more = lines.length - MOST_LINES;
   const shown = lines.slice(0, MOST_LINES).map((line) => `  ${line}`);
-  return more > 0 ? [...shown, `  and ${more} more objects`] : shown;
+  return more > 0 ? [...shown, `  and ${plural(more, "more object")}`] : shown;
 }
 
 /** Renders the manifests on the server, because charts may look up objects there. */

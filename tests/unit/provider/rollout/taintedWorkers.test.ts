@@ -158,7 +158,7 @@ describe("the only worker without taints leaves", () => {
     const cluster = clusterOf([pod("web-1"), coreDns], GPU);
     cluster.config.drain.timeoutSeconds = 1;
     await expect(leave(cluster)).rejects.toThrow(
-      /kube-system\/coredns needs 1 healthy pods and has 1\n.*Add a worker without taints/,
+      /kube-system\/coredns needs 1 healthy pod and has 1\n.*Add a worker without taints/,
     );
     expect(cluster.done).toEqual(["cordon w1", "uncordon w1"]);
   });

@@ -130,7 +130,7 @@ const FAULTS: Case[] = [
   [
     "too few addresses for the pods",
     network("pods", "10.244.0.0/24"),
-    "cluster.network.pods: 10.244.0.0/24 has room for 1 nodes, but the site has 2",
+    "cluster.network.pods: 10.244.0.0/24 has room for 1 node, but the site has 2",
   ],
   [
     "no network for one node",
