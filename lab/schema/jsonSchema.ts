@@ -1,6 +1,7 @@
 /** The JSON schema that gives editors completion, made from the zod schema. Pure. */
 import { z } from "zod";
 import { spellingOf, schemaBelow, wordPattern } from "../../site/parse/spelling";
+import type { Spelling } from "../../site/parse/spelling";
 import { EXTENSION } from "../../site/parse/tree";
 import { siteSchema } from "../../site/schema";
 
@@ -37,38 +38,40 @@ function widened(schema: z.core.$ZodType, json: Schema): Schema {
 
 const FLAG_WORDS = ["true", "false", "yes", "no", "on", "off", "y", "n", "1", "0"];
 
+const matching = (pattern: string): Schema => ({ type: "string", pattern });
+
+const words = (all: readonly unknown[]): Schema =>
+  matching(all.map((word) => wordPattern(String(word)).source).join("|"));
+
 function widenedScalar(schema: z.core.$ZodType, json: Schema): Schema {
-  const { clean, pattern: spelling, structure } = spellingOf(schema);
-  const words = (all: readonly unknown[]): string =>
-    all.map((word) => wordPattern(String(word)).source).join("|");
+  const { enum: values, ...rest } = json;
+  if (values) return { ...rest, anyOf: [{ enum: values }, words(values)] };
   if (schema instanceof z.ZodBoolean) {
-    const anyOf: Schema[] = [
-      { type: "boolean" },
-      { enum: [0, 1] },
-      { type: "string", pattern: words(FLAG_WORDS) },
-    ];
+    const anyOf: Schema[] = [{ type: "boolean" }, { enum: [0, 1] }, words(FLAG_WORDS)];
     return withTypes({ ...json, anyOf }, ["string", "integer"]);
   }
   if (schema instanceof z.ZodNumber) {
-    return withTypes({ ...json, anyOf: [{ pattern: (spelling ?? /^\s*[0-9]+\s*$/).source }] }, [
-      "string",
-    ]);
+    const { pattern = /^\s*[0-9]+\s*$/ } = spellingOf(schema);
+    const anyOf: Schema[] = [{ type: "number" }, matching(pattern.source)];
+    return withTypes({ ...json, anyOf }, ["string"]);
   }
-  const { enum: values, pattern, ...rest } = json;
-  if (values) return { ...rest, anyOf: [{ enum: values }, { pattern: words(values) }] };
-  if (!(schema instanceof z.ZodString)) return json;
-  const shape = structure && z.toJSONSchema(structure, { io: "input" }).type;
-  // A size or a duration is never a bare number.
-  const isNumber =
-    pattern === undefined ||
-    ["1", "1.36", "020000000021", "true"].some(
-      (text) => spelling?.test(text) ?? new RegExp(pattern).test(text),
-    );
-  const types = [...(isNumber ? ["number", "boolean"] : []), ...[shape ?? []].flat()];
-  if (pattern === undefined || (clean && !spelling)) return withTypes(rest, types);
+  return schema instanceof z.ZodString ? widenedText(spellingOf(schema), json) : json;
+}
+
+/** Texts that are numbers in YAML unless they have quotes: a name, a version, a MAC. */
+const NUMBERS = ["1", "1.36", "020000000021"];
+
+function widenedText({ pattern: spelling, structure }: Spelling, json: Schema): Schema {
+  const { pattern, ...rest } = json;
+  if (pattern === undefined) {
+    const shape = structure && z.toJSONSchema(structure, { io: "input" }).type;
+    return withTypes(json, ["number", "boolean", shape ?? []].flat());
+  }
   // A block scalar ends with a line break.
   const other = spelling?.source ?? pattern.replace(/^\^/, "^\\s*").replace(/\$$/, "\\s*$");
-  return withTypes({ ...rest, anyOf: [{ pattern }, { pattern: other }] }, types);
+  const anyOf = [matching(pattern), matching(other)];
+  if (!NUMBERS.some((text) => new RegExp(other).test(text))) return { ...rest, anyOf };
+  return withTypes({ ...rest, anyOf: [...anyOf, { type: "number" }] }, ["number"]);
 }
 
 function withTypes(json: Schema, more: readonly string[]): Schema {

@@ -11,7 +11,7 @@ import type { Leaf, Tree } from "./tree";
 export interface Spelling {
   /** The clean form of a text without space around it. Returns other texts as they are. */
   clean?: (text: string) => string;
-  /** For editors: matches all that `clean` accepts. Default: any text. */
+  /** For editors: matches all that `clean` accepts. Required if the schema has a pattern. */
   pattern?: RegExp;
   /** The text for a map or a list that also spells the value. */
   structure?: z.ZodType<string>;
