@@ -22,6 +22,11 @@ Exit codes:
 
 /** By command: what follows its name. */
 const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
+  init: [
+    "root@192.0.2.11 root@192.0.2.12 root@192.0.2.13",
+    "-C my-site --no-cluster --addresses 192.0.2.20-192.0.2.29 --yes alice@nas",
+    "--add --manage-system hv4",
+  ],
   validate: ["", "--site stacks/test.yaml --no-flake"],
   doctor: ["", "--no-hosts"],
   kubeconfig: ["", "~/.kube/prod"],

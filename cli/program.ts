@@ -11,6 +11,7 @@ import { doctor } from "./commands/doctor";
 import { drain, undrain } from "./commands/drain";
 import { drift } from "./commands/drift";
 import type { DriftFlags } from "./commands/drift";
+import { init } from "./commands/init";
 import { kubeconfig } from "./commands/kubeconfig";
 import { logs } from "./commands/logs";
 import { preview } from "./commands/preview";
@@ -24,6 +25,7 @@ import { status } from "./commands/status";
 import { validate } from "./commands/validate";
 import { CliError, EXIT } from "./errors";
 import { addHelp } from "./help";
+import type { InitFlags } from "./init/request";
 import { Program } from "./remoteCommand";
 import type { StackFlags } from "./state/state";
 import type { Terminal } from "./terminal";
@@ -56,7 +58,8 @@ export function makeProgram(
 
   // In the order of use, which is that of --help.
   const invocation = { terminal, shared, end };
-  addCheckCommands(program.commandsGroup("Set up:"), invocation);
+  addInitCommand(program.commandsGroup("Set up:"), invocation);
+  addCheckCommands(program, invocation);
   addDailyCommands(program.commandsGroup("After pulumi up:"), invocation);
   addReviewCommands(program.commandsGroup("Review changes:"), invocation);
   addMaintenanceCommands(program.commandsGroup("Maintain:"), invocation);
@@ -64,6 +67,30 @@ export function makeProgram(
   program.commandsGroup("Help:").helpCommand(true);
   addHelp(program);
   return program;
+}
+
+function addInitCommand(program: Command, { terminal, end }: Invocation): void {
+  const collect = (value: string, values: string[] = []): string[] => [...values, value];
+  program
+    .command("init")
+    .description("read NixOS hosts, and write the repository of a site that fits them")
+    .argument("<hosts...>", "[USER@]HOST, as for ssh")
+    .option("-y, --yes", "accept the proposal; never trusts a host key")
+    .option("--cluster", "a Kubernetes cluster; default: if the hosts have room for one")
+    .option("--no-cluster", "only VMs")
+    .option("--manage-system", "replace the hosts' own configuration with one in the repository")
+    .option("--add", "add the hosts to the existing site")
+    .option("--name <name>", "of the project; default: that of the directory")
+    .option("--operator-key <file>", "may log in to the VMs; default: your own keys", collect)
+    .option("--addresses <range>", "for the VMs: FIRST-LAST, or ADDRESS/PREFIX")
+    .option("--host-key <fingerprint>", "trust this key, which known_hosts lacks", collect)
+    .option("--state-version <release>", "with --manage-system, if /etc/nixos does not have it")
+    .action(async (hosts: string[], flags: Omit<InitFlags, "directory" | "stack">) => {
+      // The directory may be missing, and a project in a parent directory is another one.
+      const { cwd = ".", stack } = program.opts<{ cwd?: string; stack?: string }>();
+      const place = { directory: resolve(cwd), ...(stack !== undefined && { stack }) };
+      end(await init(terminal, hosts, { ...flags, ...place }));
+    });
 }
 
 function addReviewCommands(program: Command, { terminal, shared, end }: Invocation): void {

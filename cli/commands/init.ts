@@ -1,0 +1,141 @@
+/**
+ * `pulumi-microvm init`: reads NixOS hosts, and writes the repository of a site that fits them. It
+ * changes no host. Every refusal comes before the first file, and a second run resumes.
+ */
+import { mkdtempSync, readFileSync, realpathSync, rmSync, statSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { SiteModel } from "../../site/model";
+import { CliError, EXIT } from "../errors";
+import type { ExitCode } from "../errors";
+import { agrees } from "../init/dialog";
+import type { Host } from "../init/hosts";
+import { operatorKeys } from "../init/operatorKeys";
+import { tarballOf } from "../init/pin";
+import { chooseVms, notesOf, place, planOf } from "../init/plan";
+import { readHosts } from "../init/reading";
+import { proposalText, remainingText } from "../init/report";
+import {
+  TARBALL,
+  checkFiles,
+  linesFile,
+  ownPaths,
+  packagesToInstall,
+  writeFiles,
+  writeWhole,
+} from "../init/repository";
+import { requestOf } from "../init/request";
+import type { InitFlags, Request } from "../init/request";
+import { setUp } from "../init/setUp";
+import { passphraseFile, requireUnusedName } from "../init/stack";
+import type { Terminal } from "../terminal";
+
+export async function init(
+  terminal: Terminal,
+  destinations: readonly string[],
+  flags: InitFlags,
+): Promise<ExitCode> {
+  const request = requestOf(destinations, flags);
+  const { site, project, stack } = request;
+  const keys = site === undefined ? await operatorKeys(flags.operatorKey ?? []) : [];
+  const scratch = mkdtempSync(join(tmpdir(), "pulumi-microvm-init-"));
+  try {
+    if (site === undefined && !request.hasProject) await requireUnusedName(scratch, project, stack);
+    const { known, fresh } = await readHosts(terminal, destinations, request, scratch);
+    const isResumed = site !== undefined && fresh.length === 0;
+    if (isResumed)
+      terminal.note(`${request.sitePath} already has these hosts, and stays as it is.`);
+    const model = isResumed ? site.model : await write(terminal, fresh, request, { keys, scratch });
+    await finish(terminal, [...known, ...fresh], request, model);
+    return EXIT.done;
+  } finally {
+    rmSync(scratch, { recursive: true, force: true });
+  }
+}
+
+/** Proposes a site, and writes it if the user agrees. */
+async function write(
+  terminal: Terminal,
+  hosts: readonly Host[],
+  request: Request,
+  { keys, scratch }: { keys: readonly string[]; scratch: string },
+): Promise<SiteModel> {
+  const { flags, directory, site, siteFile, root } = request;
+  const vms = await chooseVms(hosts, request);
+  const proposal = await terminal.during("looking for free addresses", () =>
+    place(hosts, vms, request),
+  );
+  const plan = planOf(proposal, request, keys);
+  const kept = checkFiles(directory, plan.files);
+
+  terminal.print(proposalText(proposal));
+  for (const key of keys)
+    terminal.print(`May log in to the VMs: ${key.replace(/ \S+(\S{8})/, " ...$1")}`);
+  for (const note of notesOf(proposal, request, plan, kept)) {
+    terminal.print(`${terminal.paint("yellow", "Note")}: ${note}`);
+  }
+  const question = `${site === undefined ? "Write" : "Add"} this to ${siteFile}?`;
+  if (
+    flags.yes !== true &&
+    !(await agrees(question, "Pass --yes to accept this proposal.", true))
+  ) {
+    throw new CliError(
+      "nothing was written",
+      EXIT.failed,
+      "init --help lists what you can choose.",
+    );
+  }
+
+  if (!request.hasProject && request.pin === undefined) {
+    const content = await terminal.during("packing pulumi-microvm", () => tarballOf(root, scratch));
+    plan.files.set(TARBALL, { content });
+  }
+  writeFiles(directory, plan.files);
+  // Last, because a second run takes a site with these hosts for a complete repository.
+  if (site === undefined) {
+    writeFiles(directory, new Map([[request.sitePath, { content: plan.siteText }]]));
+  } else if (readFileSync(siteFile, "utf8") === site.text) {
+    writeWhole(realpathSync(siteFile), plan.siteText, statSync(siteFile).mode);
+  } else {
+    throw new CliError(`${siteFile} was edited meanwhile`, EXIT.failed, "Run init again.");
+  }
+  terminal.print(`Wrote ${siteFile}.\n`);
+  return plan.model;
+}
+
+/** Installs what the repository needs, and prints the commands that remain. */
+async function finish(
+  terminal: Terminal,
+  hosts: readonly Host[],
+  request: Request,
+  model: SiteModel,
+): Promise<void> {
+  const { directory, stack, pin } = request;
+  const isManaged = (host: Host): boolean =>
+    model.hypervisors.some(({ name, system }) => name === host.name && system !== undefined);
+  const kept = hosts.filter((host) => !isManaged(host));
+  const paths = ownPaths(request, hosts);
+  const packages = packagesToInstall(directory);
+  const failures = await setUp(terminal, { directory, stack, paths, packages, kept, pin });
+  if (failures.length > 0) {
+    throw new CliError(
+      `the site is written, but not ready:\n  ${failures.join("\n  ")}`,
+      EXIT.failed,
+      "Correct that, and run the same command again: it keeps the files, and resumes.",
+    );
+  }
+  const isHere = realpathSync(directory) === process.cwd();
+  const linesOf = ({ name }: Host): string =>
+    readFileSync(join(directory, linesFile(name)), "utf8");
+  terminal.print(
+    remainingText({
+      directory: isHere ? undefined : directory,
+      kept: kept.map((host) => ({ host, lines: linesOf(host) })),
+      managed: hosts.filter(isManaged),
+      pin,
+      passphraseFile: passphraseFile(),
+      hasCluster: model.cluster !== undefined,
+      firstVm: model.vms[0]?.name,
+    }),
+  );
+}

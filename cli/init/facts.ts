@@ -1,0 +1,212 @@
+/** Parses the answer of survey.sh. Pure. Every text in it is the host's, and is not trusted. */
+import { z } from "zod";
+import { parseIp } from "../../site/parse/network";
+
+/** The lines of each fact. */
+export type Answer = ReadonlyMap<string, readonly string[]>;
+
+export interface Address {
+  ip: string;
+  prefixLength: number;
+  /** From DHCP or a router advertisement. */
+  isDynamic: boolean;
+}
+
+export interface Link {
+  name: string;
+  /** `card`, `wireless`, or the kernel's name of a virtual link: `bridge`, `bond`, `vlan`. */
+  kind: string;
+  master: string | undefined;
+  mtu: number;
+  /** The global ones, of IPv4 and IPv6. */
+  addresses: Address[];
+}
+
+export interface Mount {
+  source: string;
+  type: string;
+  options: string[];
+  freeMiB: number;
+}
+
+export type BootLoader =
+  | { kind: "systemd-boot"; esp: string }
+  | { kind: "grub"; devices: string[]; efi?: { esp: string; isRemovable: boolean } };
+
+export type Facts = ReturnType<typeof parseFacts>;
+
+/** Lines without the nonce are from the start-up files of a shell, and are ignored. */
+export function parseAnswer(output: string, nonce: string): Answer {
+  const answer = new Map<string, string[]>();
+  for (const line of output.split(/\r?\n/)) {
+    if (!line.startsWith(`${nonce} `)) continue;
+    const [, name = "", ...words] = line.split(" ");
+    answer.set(name, [...(answer.get(name) ?? []), words.join(" ")]);
+  }
+  return answer;
+}
+
+export function parseFacts(answer: Answer) {
+  const lines = (name: string): readonly string[] => answer.get(name) ?? [];
+  const first = (name: string): string => lines(name)[0]?.trim() ?? "";
+  const memoryMiB = (name: string): number =>
+    Math.floor(Number(matches(lines("memory"), new RegExp(`^${name}:\\s*(\\d+)`))[0] ?? 0) / 1024);
+  const versions = matches(lines("state-version"), /system\.stateVersion\s*=[^"]*"(\d\d\.\d\d)"/);
+  return {
+    isNixos: answer.has("nixos"),
+    release: /^\d\d\.\d\d/.exec(first("release"))?.[0],
+    hostName: first("name"),
+    platform: `${first("platform")}-linux`,
+    processors: Number(first("processors")) || 1,
+    memoryMiB: memoryMiB("MemTotal"),
+    availableMiB: memoryMiB("MemAvailable"),
+    hasKvm: answer.has("kvm"),
+    hasGit: answer.has("git"),
+    volumes: mountOf(lines("volumes")),
+    store: mountOf(lines("store")),
+    /** The host already has the module `virtualization`. */
+    isPrepared: answer.has("prepared"),
+    vmNames: lines("vms"),
+    /** Also those of VMs that are stopped, and so do not answer. */
+    vmAddresses: matches(lines("guests"), /^\S+ (\S+)/),
+    /** The host's own address in our connection. */
+    reachedAt: first("connection").split(" ")[2],
+    links: linksOf(lines("links"), matches(lines("wireless"), /^\/sys\/class\/net\/([^/]+)/)),
+    routes: json(routes, lines("routes")) ?? [],
+    routes6: json(routes, lines("routes6")) ?? [],
+    nameservers: matches(lines("resolvers"), /^nameserver\s+(\S+)/).filter(servesVms),
+    hasNetworkManager: answer.has("network-manager"),
+    /** The module `microvm-bridge` configures the bridge. */
+    hasOurBridge: answer.has("our-bridge"),
+    stateVersion: versions.length === 1 ? versions[0] : undefined,
+    bootLoader: bootLoaderOf(answer),
+    hostId: /^[0-9a-f]{8}$/.exec(first("host-id"))?.[0],
+    hardware: answer.has("hardware") ? `${lines("hardware").join("\n")}\n` : undefined,
+    login: loginOf(lines),
+  };
+}
+
+/** The addresses that a device has answered for. */
+export function parseNeighbours(answer: Answer): string[] | undefined {
+  const neighbours = z.array(z.object({ dst: z.string(), lladdr: z.string().optional() }));
+  return json(neighbours, answer.get("neighbours") ?? [])
+    ?.filter(({ lladdr }) => lladdr !== undefined)
+    .map(({ dst }) => dst);
+}
+
+/** The first group of each line that matches, without repeats. */
+function matches(lines: readonly string[], pattern: RegExp): string[] {
+  return [...new Set(lines.flatMap((line) => pattern.exec(line)?.[1] ?? []))];
+}
+
+function json<T>(schema: z.ZodType<T>, lines: readonly string[]): T | undefined {
+  try {
+    return schema.parse(JSON.parse(lines.join("\n")));
+  } catch {
+    return undefined;
+  }
+}
+
+/** Only the host itself reaches a loopback address, or the resolver of Tailscale. */
+const servesVms = (ip: string): boolean =>
+  parseIp(ip) !== undefined && !ip.startsWith("127.") && ip !== "100.100.100.100";
+
+const routes = z.array(
+  z.object({
+    dst: z.string(),
+    gateway: z.union([z.ipv4(), z.ipv6()]).optional(),
+    dev: z.string().optional(),
+    protocol: z.string().optional(),
+  }),
+);
+
+const links = z.array(
+  z.object({
+    ifname: z.string(),
+    link_type: z.string().optional(),
+    master: z.string().optional(),
+    mtu: z.number(),
+    linkinfo: z.object({ info_kind: z.string().optional() }).optional(),
+    addr_info: z.array(
+      z.object({
+        local: z.union([z.ipv4(), z.ipv6()]),
+        prefixlen: z.number(),
+        scope: z.string(),
+        dynamic: z.boolean().optional(),
+      }),
+    ),
+  }),
+);
+
+function linksOf(lines: readonly string[], wireless: readonly string[]): Link[] {
+  return (json(links, lines) ?? []).map(({ ifname, link_type, linkinfo, ...link }) => {
+    const physical = link_type === "ether" ? "card" : (link_type ?? "none");
+    return {
+      name: ifname,
+      kind: wireless.includes(ifname) ? "wireless" : (linkinfo?.info_kind ?? physical),
+      master: link.master,
+      mtu: link.mtu,
+      addresses: link.addr_info
+        .filter(({ scope }) => scope === "global")
+        .map(({ local, prefixlen, dynamic = false }) => ({
+          ip: local,
+          prefixLength: prefixlen,
+          isDynamic: dynamic,
+        })),
+    };
+  });
+}
+
+function mountOf(lines: readonly string[]): Mount | undefined {
+  const mount = z.object({
+    source: z.string(),
+    fstype: z.string(),
+    options: z.string(),
+    avail: z.coerce.number(),
+  });
+  // Of several mounts at one place, the last one is visible.
+  const found = json(z.object({ filesystems: z.array(mount) }), lines)?.filesystems.at(-1);
+  if (found === undefined) return undefined;
+  return {
+    // A bind mount, such as /nix/store, has its directory in brackets.
+    source: found.source.replace(/\[.*\]$/, ""),
+    type: found.fstype,
+    options: found.options.split(","),
+    freeMiB: Math.floor(found.avail / 2 ** 20),
+  };
+}
+
+/** The running system's installer decides: the files of a previous boot loader stay in /boot. */
+function bootLoaderOf(answer: Answer): BootLoader | undefined {
+  const installer = answer.get("installer")?.join("\n");
+  if (installer?.includes("install-grub") === true) {
+    // As install-grub.pl of NixOS writes it.
+    const [, , target, devices = "", esp = "/boot"] = answer.get("grub") ?? [];
+    if (target === undefined) return undefined;
+    const grub = { kind: "grub", devices: devices.split(",").filter(Boolean) } as const;
+    if (!["only", "both"].includes(target)) return grub;
+    const hasEntry = (answer.get("efi-entries") ?? []).some((name) => /^nixos-/i.test(name));
+    return { ...grub, efi: { esp, isRemovable: !hasEntry } };
+  }
+  if (!(installer?.includes("systemd-boot") ?? answer.has("systemd-boot"))) return undefined;
+  return { kind: "systemd-boot", esp: answer.get("esp")?.[0] ?? "/boot" };
+}
+
+function loginOf(lines: (name: string) => readonly string[]) {
+  const [, , uid = "", , , home = ""] = lines("account")[0]?.split(":") ?? [];
+  const keys = (name: string): string[] => matches(lines(name), /^\s*([^#\s].*?)\s*$/);
+  return {
+    uid: Number(uid),
+    home,
+    ports: matches(lines("sshd"), /^listenaddress .*:(\d+)$/).map(Number),
+    allowsForwarding: !lines("sshd").some((line) =>
+      /^(allowtcpforwarding (no|remote)|disableforwarding yes)$/.test(line),
+    ),
+    authorizedKeys: keys("authorized"),
+    authorities: keys("authorities"),
+    hostKeys: lines("host-key").flatMap((line) => {
+      const [, path, type] = /^(\/\S+) (?:ssh-)?(ed25519|rsa|ecdsa)/.exec(line) ?? [];
+      return path === undefined || type === undefined ? [] : [{ path, type }];
+    }),
+  };
+}

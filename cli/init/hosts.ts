@@ -1,0 +1,137 @@
+/** The hosts of a proposal: their names, what rules them out, and what the user must know. Pure. */
+import { CliError, EXIT } from "../errors";
+import type { Facts } from "./facts";
+import { firstFree, formatAddress } from "./lan";
+import type { Uplink } from "./lan";
+import { shellWord } from "./quote";
+import type { Hop } from "./ssh";
+
+export interface Host {
+  name: string;
+  hop: Hop;
+  facts: Facts;
+  uplink: Uplink;
+}
+
+export const PLATFORMS = { default: "x86_64-linux", arm: "aarch64-linux" };
+
+/** The nearest valid name of a site. Empty if there is none. */
+export const validName = (text: string): string =>
+  text
+    .toLowerCase()
+    .replace(/[^a-z0-9]+/g, "-")
+    .replace(/^[^a-z]+/, "")
+    .slice(0, 50)
+    .replace(/-$/, "");
+
+/** The host's own name if that is usable, else hv1, hv2 and so on. */
+export function nameOf(hostName: string, taken: readonly string[]): string {
+  const name = validName(hostName.split(".")[0] ?? "");
+  // The flake takes hypervisors/NAME-hardware.nix for a part of another host.
+  const isUsable = !["", "nixos", "localhost", ...taken].includes(name) && !/-hardware$/.test(name);
+  return isUsable ? name : firstFree(taken, (number) => `hv${number}`);
+}
+
+export function requireHypervisor({ destination }: Hop, facts: Facts): void {
+  const refuse = (what: string, remedy: string): never => {
+    throw new CliError(`${destination}: ${what}`, EXIT.usage, remedy);
+  };
+  if (!facts.isNixos) {
+    refuse("the host does not run NixOS", "Install NixOS on it: https://nixos.org/download/");
+  }
+  if (!Object.values(PLATFORMS).includes(facts.platform)) {
+    refuse(`the platform ${facts.platform} is not supported`, "Use a host with x86_64 or aarch64.");
+  }
+  if (facts.volumes?.type === "tmpfs") {
+    refuse(
+      "/var/lib/microvms would be in memory, so a reboot would erase the volumes",
+      "Make /var/lib/microvms, /var/lib/pulumi-microvm and /var/lib/nixos persistent.",
+    );
+  }
+  if (!facts.login.allowsForwarding) {
+    refuse(
+      "its sshd forwards no connections, but Pulumi reaches the VMs through it",
+      "Set services.openssh.settings.AllowTcpForwarding = true on the host, without " +
+        "DisableForwarding.",
+    );
+  }
+}
+
+/** A system that we write must boot, and keep the way by which we came. */
+export function requireManageable({ name, hop, facts, uplink }: Host): void {
+  const refuse = (what: string, remedy = ""): never => {
+    throw new CliError(
+      `${name}: --manage-system cannot write its system: ${what}`,
+      EXIT.usage,
+      remedy || "Run init without --manage-system: the host then keeps its own configuration.",
+    );
+  };
+  const { bootLoader, hardware, stateVersion, login, links, routes, reachedAt } = facts;
+  if (bootLoader === undefined) refuse("its boot loader is neither systemd-boot nor GRUB");
+  if (hardware === undefined) refuse("nixos-generate-config printed no hardware configuration");
+  if (["bond", "vlan"].includes(uplink.nic.kind)) {
+    refuse(`its uplink ${uplink.nic.name} is a ${uplink.nic.kind}`);
+  }
+  // The new system gives other cards only DHCP.
+  const route = routes.find(({ dst }) => dst === "default");
+  const lost = links.find(
+    ({ name: other, kind, addresses }) =>
+      other !== uplink.link.name &&
+      (other === route?.dev || addresses.some(({ ip }) => ip === reachedAt)) &&
+      kind !== "loopback" &&
+      (kind !== "card" || addresses.some(({ isDynamic }) => !isDynamic)),
+  );
+  if (lost !== undefined) refuse(`its default route or this login depends on ${lost.name}`);
+  if (login.ports.length === 0 || login.hostKeys.length === 0)
+    refuse("sshd -T printed no settings");
+  const volatile = login.hostKeys.find(({ path }) => /^\/(run|nix)\//.test(path));
+  if (volatile !== undefined) refuse(`its present configuration creates ${volatile.path}`);
+  if (login.authorizedKeys.length + login.authorities.length === 0) {
+    refuse(`the keys of ${hop.user} are not in an authorized_keys file`);
+  }
+  if (stateVersion === undefined) {
+    refuse(
+      "/etc/nixos does not have exactly one system.stateVersion",
+      "Look it up in the host's configuration, and pass it: --state-version 25.11",
+    );
+  }
+}
+
+/** What may need the user's attention, but does not prevent a site. */
+export function warningsOf({ name, facts, uplink }: Host): string[] {
+  const { address, link, gateway } = uplink;
+  const routes = facts.routes.filter(
+    ({ dst, dev, gateway: via }) => dev === link.name && dst !== "default" && via !== undefined,
+  );
+  const isMoved = link.kind !== "bridge";
+  const warnings = [
+    !facts.hasKvm &&
+      "has no /dev/kvm, which VMs require. Enable virtualization in its firmware, or nested " +
+        "virtualization if it is a VM.",
+    isMoved &&
+      address.isDynamic &&
+      `has ${formatAddress(address)} from DHCP, and keeps it as a static address of the bridge. ` +
+        "Exclude it from the range of the DHCP server.",
+    isMoved &&
+      routes.length > 0 &&
+      `has routes through ${link.name} to ${routes.map(({ dst }) => dst).join(", ")}. Add them ` +
+        `to networking.interfaces.${uplink.bridge}.ipv4.routes.`,
+    gateway === undefined &&
+      `has no default route through ${link.name}, so its VMs reach only the LAN. If the LAN has ` +
+        "a router, set network.gateway in the site.",
+    gateway !== undefined &&
+      facts.nameservers.length === 0 &&
+      "has no name server that VMs can reach, so they ask the gateway. Check network.nameservers.",
+    link.mtu < 1500 &&
+      `has an MTU of ${link.mtu}. Set it for the VMs too: see microvm-bridge in docs/nixos.md.`,
+  ];
+  return warnings.flatMap((text) => (text === false ? [] : [`${name} ${text}`]));
+}
+
+/** Without POSIX ACLs, only the owner of a shared file can use it in a VM. */
+export function zfsCommands({ volumes, store }: Facts): string[] {
+  const datasets = [store, volumes].flatMap((mount) =>
+    mount?.type === "zfs" && !mount.options.includes("posixacl") ? [mount.source] : [],
+  );
+  return [...new Set(datasets)].map((one) => `zfs set acltype=posixacl xattr=sa ${shellWord(one)}`);
+}

@@ -1,0 +1,157 @@
+/** Chooses the LAN of the VMs, and how each host connects them to it. Pure. */
+import { formatIp, isHostOf, parseCidr, parseIp } from "../../site/parse/network";
+import type { Cidr } from "../../site/parse/network";
+import { CliError, EXIT } from "../errors";
+import type { Address, Facts, Link } from "./facts";
+
+export interface Range {
+  first: number;
+  last: number;
+}
+
+/** The place of one host in a LAN. */
+export interface Uplink {
+  network: Cidr;
+  /** The link that has the host's address now. */
+  link: Link;
+  address: Address;
+  /** `link`, or its port if it is a bridge. */
+  nic: Link;
+  bridge: string;
+  gateway: string | undefined;
+}
+
+/** These can be the port of a bridge. A host that is a container has a veth as its card. */
+const PORTS = ["card", "bond", "vlan", "veth"];
+
+/** Networks that are not routed in the internet (RFC 6890). */
+const NOT_PUBLIC = [
+  ...["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "198.18.0.0/15"],
+  ...["192.0.2.0/24", "198.51.100.0/24", "203.0.113.0/24"],
+].flatMap((text) => parseCidr(text) ?? []);
+
+export const formatNetwork = ({ network, prefixLength }: Cidr): string =>
+  `${formatIp(network)}/${prefixLength}`;
+
+export const formatAddress = ({ ip, prefixLength }: Address): string => `${ip}/${prefixLength}`;
+
+export const overlap = (a: Cidr, b: Cidr): boolean =>
+  a.network <= b.broadcast && b.network <= a.broadcast;
+
+/** FIRST-LAST, or a network. */
+export function parseRange(text: string): Range | undefined {
+  const cidr = parseCidr(text);
+  if (cidr !== undefined) return { first: cidr.network, last: cidr.broadcast };
+  const [first, last, ...rest] = text.split("-").map(parseIp);
+  const isRange = first !== undefined && last !== undefined && first <= last && rest.length === 0;
+  return isRange ? { first, last } : undefined;
+}
+
+/** Gives each host its uplink to one LAN that all of them have. */
+export function connect<Host extends { name: string; facts: Facts }>(
+  hosts: readonly Host[],
+  range: Range | undefined,
+): (Host & { uplink: Uplink })[] {
+  if (hosts.length === 0) return [];
+  const offers = hosts.map((host) => ({ host, uplinks: usableUplinks(host, range) }));
+  for (const { network } of offers[0]?.uplinks ?? []) {
+    const connected = offers.flatMap(({ host, uplinks }) => {
+      const uplink = uplinks.find((one) => formatNetwork(one.network) === formatNetwork(network));
+      return uplink === undefined ? [] : [{ ...host, uplink }];
+    });
+    if (connected.length === hosts.length) return connected;
+  }
+  const places = offers.map(
+    ({ host, uplinks }) =>
+      `${host.name} is in ${uplinks.map(({ network }) => formatNetwork(network)).join(" and ")}`,
+  );
+  throw differentLans(places.join(", "));
+}
+
+export const differentLans = (why: string): CliError =>
+  new CliError(
+    `the hosts are not in one LAN: ${why}`,
+    EXIT.usage,
+    "Run init with the hosts of one LAN. Then add the others with init --add.",
+  );
+
+/** The best one first: that of the default route, then the one by which we came. */
+function usableUplinks({ name, facts }: { name: string; facts: Facts }, range: Range | undefined) {
+  const verdicts = facts.links.flatMap((link) =>
+    link.addresses
+      .filter(({ ip }) => parseIp(ip) !== undefined)
+      .map((address) => ({ link, address, verdict: uplinkOf(facts, link, address, range) })),
+  );
+  const rank = ({ gateway, address }: Uplink): number =>
+    (gateway === undefined ? 0 : 2) + (address.ip === facts.reachedAt ? 1 : 0);
+  const usable = verdicts.flatMap(({ verdict }) => (typeof verdict === "string" ? [] : [verdict]));
+  if (usable.length > 0) return usable.sort((a, b) => rank(b) - rank(a));
+  const reasons = verdicts.flatMap(({ link, address, verdict }) =>
+    typeof verdict === "string" ? [`${formatAddress(address)} on ${link.name} ${verdict}`] : [],
+  );
+  throw new CliError(
+    `${name} has no LAN for VMs: ${reasons.join("; ") || "it has no IPv4 address"}`,
+    EXIT.usage,
+    "VMs need their own addresses in a wired network of the host. Connect a card or a VLAN to a " +
+      "private network, or name addresses that you own there with --addresses FIRST-LAST.",
+  );
+}
+
+/** A text says why the VMs cannot use this network. */
+function uplinkOf(
+  facts: Facts,
+  link: Link,
+  address: Address,
+  range: Range | undefined,
+): Uplink | string {
+  if (link.kind === "wireless") return "is Wi-Fi, which cannot be a port of a bridge";
+  const isBridge = link.kind === "bridge";
+  const gateway = facts.routes.find(
+    ({ dst, dev }) => dst === "default" && dev === link.name,
+  )?.gateway;
+  const ports = isBridge ? facts.links.filter(({ master }) => master === link.name) : [link];
+  // The other veths lead to containers, as on the bridge of Docker.
+  const nic = ports.find(
+    ({ kind, name }) => PORTS.includes(kind) && (kind !== "veth" || /^(en|eth|host)/.test(name)),
+  );
+  if (nic === undefined) return "has no wired card";
+  const network = parseCidr(formatAddress(address));
+  if (network === undefined) return "leaves no address for a VM";
+  if (range === undefined && !NOT_PUBLIC.some((one) => overlap(one, network))) {
+    return "is public, so its neighbours may belong to others";
+  }
+  if (range !== undefined && (range.first < network.network || range.last > network.broadcast)) {
+    return "is not in the network of --addresses";
+  }
+  if (gateway !== undefined && !isHostOf(network, parseIp(gateway) ?? 0)) {
+    return `has its gateway ${gateway} in another network`;
+  }
+  const taken = facts.links.map(({ name }) => name);
+  const bridge = isBridge ? link.name : firstFree(taken, (number) => `br${number - 1}`);
+  return { network, link, address, nic, bridge, gateway };
+}
+
+/** The first of name(1), name(2) and so on that is not taken. */
+export function firstFree(taken: readonly string[], name: (number: number) => string): string {
+  let number = 1;
+  while (taken.includes(name(number))) number += 1;
+  return name(number);
+}
+
+/** The most addresses that are tried. */
+const MAX_CANDIDATES = 256;
+
+/**
+ * The addresses to try, in order. Without a range they are near the host's own, and begin at .200:
+ * most DHCP servers give out lower ones first.
+ */
+export function candidates({ network, address }: Uplink, range: Range | undefined): string[] {
+  const near = parseCidr(`${address.ip}/${Math.max(24, network.prefixLength)}`) ?? network;
+  const { first, last } = range ?? { first: near.network, last: near.broadcast };
+  const size = last - first + 1;
+  const start = range === undefined ? Math.floor((size * 200) / 256) : 0;
+  return Array.from({ length: Math.min(size, MAX_CANDIDATES) }, (_, index) => index)
+    .map((index) => first + ((start + index) % size))
+    .filter((ip) => isHostOf(network, ip))
+    .map(formatIp);
+}

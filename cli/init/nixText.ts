@@ -1,0 +1,235 @@
+/** The NixOS modules of a host, in both ways of keeping it. Pure. */
+import { z } from "zod";
+import type { BootLoader } from "./facts";
+import { PLATFORMS } from "./hosts";
+import type { Host } from "./hosts";
+import { formatAddress } from "./lan";
+import type { GitPin } from "./pin";
+import { nixList, nixString } from "./quote";
+
+type Line = string | false;
+
+function moduleText(comment: string, head: Line[], ...groups: Line[][]): string {
+  const stated = (lines: Line[]): string[] => lines.filter((line) => line !== false);
+  const body = groups
+    .map((lines) =>
+      stated(lines)
+        .map((line) => `  ${line}\n`)
+        .join(""),
+    )
+    .filter(Boolean);
+  return `${[`# ${comment}`, ...stated(head), "{"].join("\n")}\n${body.join("\n")}}\n`;
+}
+
+/** The folder with our modules beside the module of a host that cannot fetch them. */
+export const COPY = "pulumi-microvm";
+
+/** Nix needs the program git for this, and root on a host has no key for a Git server. */
+export const fetchable = ({ facts }: Host, pin: GitPin | undefined): GitPin | undefined =>
+  facts.hasGit && pin?.url.startsWith("https://") === true ? pin : undefined;
+
+/**
+ * For a host that keeps its own configuration. The sources are pinned, so that it evaluates in a
+ * flake as in a configuration.nix. `microvm`: a Nix expression for the source of microvm.nix.
+ */
+export function hostLines(host: Host, microvm: string, pin: GitPin | undefined): string {
+  const { name, facts, uplink } = host;
+  const ours = fetchable(host, pin);
+  const hasOwnBridge = uplink.link.kind === "bridge" && !facts.hasOurBridge;
+  return moduleText(
+    `Makes ${name} a hypervisor. The host's own configuration imports this file.`,
+    [
+      hasOwnBridge && "{ pkgs, ... }:",
+      "let",
+      `  microvm = ${microvm};`,
+      `  pulumi-microvm = ${ours === undefined ? `./${COPY}` : fetchGit(ours.url, ours.rev)};`,
+      "in",
+    ],
+    [
+      "imports = [",
+      '  (microvm + "/nixos-modules/host")',
+      '  (pulumi-microvm + "/nixos/modules/hypervisor.nix")',
+      "];",
+    ],
+    hasOwnBridge ? ownBridge(host) : ourBridge(host),
+  );
+}
+
+function ownBridge({ facts, uplink: { bridge } }: Host): Line[] {
+  return [
+    "# The host already has a bridge. This connects the VMs to it.",
+    "microvm-bridge.enable = false;",
+    "services.udev.extraRules = ''",
+    '  ACTION=="add", SUBSYSTEM=="net", KERNEL=="vm-*", \\',
+    // The site accepts only letters, digits and `_.-` in this name.
+    `    RUN+="\${pkgs.iproute2}/bin/ip link set dev %k master ${bridge} up"`,
+    "'';",
+    'networking.dhcpcd.denyInterfaces = [ "vm-*" ];',
+    facts.hasNetworkManager && 'networking.networkmanager.unmanaged = [ "interface-name:vm-*" ];',
+  ];
+}
+
+function ourBridge(host: Host): Line[] {
+  const { nic, bridge, address } = host.uplink;
+  return [
+    "# The card becomes a port of a bridge, which takes over its addresses and its default route.",
+    `microvm-bridge.name = ${nixString(bridge)};`,
+    `microvm-bridge.physicalNic = ${nixString(nic.name)};`,
+    `microvm-bridge.address = ${nixString(formatAddress(address))};`,
+    ...bridgeSettings(host, { gateway: undefined, nameservers: [] }),
+  ];
+}
+
+/** What modules/host.nix gives a host from the site. */
+export interface Inherited {
+  gateway?: string | undefined;
+  nameservers: readonly string[];
+}
+
+/** What the uplink has, apart from the keys of the site. */
+function bridgeSettings(host: Host, inherited: Inherited): Line[] {
+  const { link, address, bridge, gateway } = host.uplink;
+  const { nameservers } = host.facts;
+  const unit = `systemd.network.networks.${nixString(`10-${bridge}`)}`;
+  const further = link.addresses.filter((one) => one !== address && !one.isDynamic);
+  // A route from a router advertisement returns by itself.
+  const gateway6 = host.facts.routes6.find(
+    ({ dev, protocol }) => dev === link.name && protocol !== "ra",
+  )?.gateway;
+  return [
+    gateway !== inherited.gateway &&
+      `microvm-bridge.gateway = ${gateway === undefined ? "null" : nixString(gateway)};`,
+    nameservers.length > 0 &&
+      String(nameservers) !== String(inherited.nameservers) &&
+      `microvm-bridge.nameservers = ${nixList(nameservers)};`,
+    link.mtu !== 1500 && `microvm-bridge.mtu = ${link.mtu};`,
+    further.length > 0 && `${unit}.address = ${nixList(further.map(formatAddress))};`,
+    gateway6 !== undefined && `${unit}.gateway = ${nixList([gateway6])};`,
+  ];
+}
+
+/** For a host whose system `up` deploys: hypervisors/NAME.nix. */
+export function systemModule(host: Host, inherited: Inherited): string {
+  const { name, facts } = host;
+  const hasOtherName =
+    facts.hostName !== name && /^[a-z0-9]([\w-]{0,61}[a-z0-9])?$/i.test(facts.hostName);
+  return moduleText(
+    `The hypervisor ${name}. This replaces its previous configuration: add what you want to keep.`,
+    [],
+    [`imports = [ ./${name}-hardware.nix ];`],
+    [
+      "# The release with which the host was installed. Do not change it.",
+      `system.stateVersion = ${nixString(facts.stateVersion ?? "")};`,
+    ],
+    [
+      hasOtherName && `networking.hostName = ${nixString(facts.hostName)};`,
+      facts.hostId !== undefined && `networking.hostId = ${nixString(facts.hostId)};`,
+    ],
+    facts.bootLoader === undefined ? [] : bootLines(facts.bootLoader),
+    bridgeSettings(host, inherited),
+    loginLines(host),
+  );
+}
+
+function bootLines(loader: BootLoader): Line[] {
+  const efi = loader.kind === "grub" ? loader.efi : { esp: loader.esp, isRemovable: false };
+  const devices = loader.kind === "grub" ? loader.devices : [];
+  return [
+    `boot.loader.${loader.kind}.enable = true;`,
+    loader.kind === "grub" &&
+      `boot.loader.grub.devices = ${nixList(devices.length > 0 ? devices : ["nodev"])};`,
+    ...(efi === undefined
+      ? []
+      : [
+          loader.kind === "grub" && "boot.loader.grub.efiSupport = true;",
+          efi.isRemovable
+            ? "boot.loader.grub.efiInstallAsRemovable = true;"
+            : "boot.loader.efi.canTouchEfiVariables = true;",
+          `boot.loader.efi.efiSysMountPoint = ${nixString(efi.esp)};`,
+        ]),
+  ];
+}
+
+function loginLines({ hop: { user }, facts: { login } }: Host): Line[] {
+  const account = `users.users.${nixString(user)}`;
+  const list = (option: string, items: readonly string[]): Line[] =>
+    items.length === 0 ? [] : [`${option} = [`, ...items.map((item) => `  ${item}`), "];"];
+  const authorities = "ssh/user-authorities.pub";
+  const asUser = [
+    `${account}.${login.uid >= 1000 ? "isNormalUser" : "isSystemUser"} = true;`,
+    `${account}.uid = ${login.uid};`,
+    login.uid < 1000 && `${account}.group = "users";`,
+    login.uid < 1000 && `${account}.useDefaultShell = true;`,
+    `${account}.home = ${nixString(login.home)};`,
+    `${account}.extraGroups = [ "wheel" ];`,
+    ...list("security.sudo.extraRules", [
+      "{",
+      `  users = ${nixList([user])};`,
+      '  commands = [ { command = "ALL"; options = [ "NOPASSWD" ]; } ];',
+      "}",
+    ]),
+  ];
+  return [
+    "# The login that init used, and that `pulumi up` uses.",
+    `services.openssh.ports = [ ${login.ports.join(" ")} ];`,
+    ...list(
+      "services.openssh.hostKeys",
+      login.hostKeys.map(({ path, type }) => `{ type = "${type}"; path = ${nixString(path)}; }`),
+    ),
+    ...list(`${account}.openssh.authorizedKeys.keys`, login.authorizedKeys.map(nixString)),
+    ...(login.authorities.length === 0
+      ? []
+      : [
+          `environment.etc."${authorities}".text = ${nixString(login.authorities.join("\n"))};`,
+          `services.openssh.settings.TrustedUserCAKeys = "/etc/${authorities}";`,
+        ]),
+    ...(user === "root" ? [] : asUser),
+  ];
+}
+
+/** For all VMs, if a host has ARM processors. */
+export function platformModule(armHosts: readonly string[]): string {
+  return moduleText(
+    `A VM has the platform of its hypervisor. The default is ${PLATFORMS.default}.`,
+    ["{ lib, machine, ... }:", "let", `  armHosts = ${nixList(armHosts)};`, "in"],
+    [`nixpkgs.hostPlatform = lib.mkIf (lib.elem machine.hypervisor armHosts) "${PLATFORMS.arm}";`],
+  );
+}
+
+const fetcher = (name: string, ...attributes: string[]): string =>
+  `builtins.${name} {\n${attributes.map((one) => `    ${one};\n`).join("")}  }`;
+
+const fetchGit = (url: string, rev: string): string =>
+  fetcher("fetchGit", `url = ${nixString(url)}`, `rev = ${nixString(rev)}`, "allRefs = true");
+
+const lockFile = z.object({
+  root: z.string(),
+  nodes: z.record(
+    z.string(),
+    z.object({
+      inputs: z.record(z.string(), z.unknown()).optional(),
+      locked: z.record(z.string(), z.coerce.string()).optional(),
+    }),
+  ),
+});
+
+/** A Nix expression for the source of microvm.nix that a flake.lock pins. */
+export function microvmSource(lock: string): string | undefined {
+  const { root, nodes } = lockFile.parse(JSON.parse(lock));
+  const locked = nodes[String(nodes[root]?.inputs?.["microvm"])]?.locked ?? {};
+  const { type, owner = "", repo = "", rev = "", url = "", narHash = "", path = "" } = locked;
+  const tarball = (from: string): string =>
+    fetcher("fetchTarball", `url = ${nixString(from)}`, `sha256 = ${nixString(narHash)}`);
+  switch (type) {
+    case "github":
+      return tarball(`https://github.com/${owner}/${repo}/archive/${rev}.tar.gz`);
+    case "tarball":
+      return tarball(url);
+    case "git":
+      return fetchGit(url, rev);
+    case "path":
+      return fetcher("path", `path = ${nixString(path)}`, `sha256 = ${nixString(narHash)}`);
+    default:
+      return undefined;
+  }
+}

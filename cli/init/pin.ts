@@ -1,0 +1,123 @@
+/** Where this package came from, and how a repository gets exactly this version again. */
+import { existsSync, readFileSync, readdirSync, statSync } from "node:fs";
+import { basename, dirname, join } from "node:path";
+import { buffer } from "node:stream/consumers";
+import { gzipSync } from "node:zlib";
+import { pack } from "tar-stream";
+import { z } from "zod";
+import { outputOf } from "../../contract/process";
+
+export interface GitPin {
+  /** Without `git+`, and without a password. */
+  url: string;
+  rev: string;
+}
+
+export interface File {
+  content: string | Buffer;
+  isExecutable?: boolean;
+}
+
+/** By path in the repository. */
+export type Files = Map<string, File>;
+
+const NAME = "pulumi-microvm";
+
+/** The nearest directory with the template: the sources and the bundle are at different depths. */
+export function packageRoot(directory = __dirname): string {
+  if (existsSync(join(directory, "templates", "site", "flake.nix"))) return directory;
+  if (dirname(directory) === directory) throw new Error("the package lacks templates/site");
+  return packageRoot(dirname(directory));
+}
+
+const isInstalled = (root: string): boolean => basename(dirname(root)) === "node_modules";
+
+/** Undefined for a tarball, a registry or a checkout. npx also installs with a lock file. */
+export function gitPinOf(root: string): GitPin | undefined {
+  if (!isInstalled(root)) return undefined;
+  const project = dirname(dirname(root));
+  const lock = z.object({
+    packages: z.record(z.string(), z.object({ resolved: z.string().optional() })),
+  });
+  const resolved = ["node_modules/.package-lock.json", "package-lock.json"]
+    .map((file) => lock.safeParse(readJson(join(project, file))).data)
+    .map((one) => one?.packages[`node_modules/${basename(root)}`]?.resolved)
+    .find((one) => one !== undefined);
+  return parseGitPin(resolved ?? "", dependencyOf(project) ?? "");
+}
+
+/** `asked`: the dependency as it was written. npm records SSH for the large forges in any case. */
+export function parseGitPin(resolved: string, asked: string): GitPin | undefined {
+  const [, location, rev] = /^(?:git\+|(?=git:))(.+)#([0-9a-f]{40,64})$/.exec(resolved) ?? [];
+  if (location === undefined || rev === undefined) return undefined;
+  const url = new URL(location.replace(/^(ssh:\/\/[^/:]+):(?!\d+\/)\/?/, "$1/"));
+  const isForge = ["github.com", "gitlab.com", "bitbucket.org"].includes(url.host);
+  if (isForge && !/^(git\+ssh:|git@)/.test(asked)) {
+    return { url: `https://${url.host}${url.pathname}`, rev };
+  }
+  url.password = "";
+  // A token can stand in the place of the user.
+  if (url.protocol.startsWith("http")) url.username = "";
+  return { url: url.href, rev };
+}
+
+/** How the package.json of `project` depends on this package. */
+export function dependencyOf(project: string): string | undefined {
+  const manifest = z.object({ dependencies: z.record(z.string(), z.string()) });
+  return manifest.safeParse(readJson(join(project, "package.json"))).data?.dependencies[NAME];
+}
+
+function readJson(file: string): unknown {
+  try {
+    return JSON.parse(readFileSync(file, "utf8"));
+  } catch {
+    return undefined;
+  }
+}
+
+/** The files of a directory, by their paths below it. */
+export function filesBelow(directory: string, below = ""): Files {
+  const files: Files = new Map();
+  for (const name of readdirSync(join(directory, below)).sort()) {
+    if (name === "node_modules") continue;
+    const path = join(below, name);
+    const status = statSync(join(directory, path));
+    if (status.isDirectory()) {
+      for (const [inner, file] of filesBelow(directory, path)) files.set(inner, file);
+      continue;
+    }
+    files.set(path, {
+      content: readFileSync(join(directory, path)),
+      isExecutable: (status.mode & 0o100) !== 0,
+    });
+  }
+  return files;
+}
+
+/** What Nix reads of this package. */
+export function flakeFiles(root: string): Files {
+  return new Map([
+    ["flake.nix", { content: readFileSync(join(root, "flake.nix")) }],
+    ...filesBelow(root, "nixos"),
+    ...filesBelow(root, "provider/scripts"),
+  ]);
+}
+
+/** `npm pack` would build an installed package again, which lacks its sources. */
+export async function tarballOf(root: string, scratch: string): Promise<Buffer> {
+  if (!isInstalled(root)) {
+    const options = ["--ignore-scripts", "--silent", "--pack-destination", scratch];
+    const name = (await outputOf("npm", ["pack", ...options], { cwd: root }))
+      .trim()
+      .split("\n")
+      .pop();
+    return readFileSync(join(scratch, name ?? ""));
+  }
+  const archive = pack();
+  for (const [path, { content, isExecutable = false }] of filesBelow(root)) {
+    const mode = isExecutable ? 0o755 : 0o644;
+    archive.entry({ name: `package/${path}`, mode, mtime: new Date(0) }, content);
+  }
+  archive.finalize();
+  return gzipSync(await buffer(archive));
+}

@@ -1,0 +1,185 @@
+/** From hosts to all files that init writes. Nothing is written here. */
+import { existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { findProgram } from "../../components/evaluation/nix";
+import { parseSiteWithWarnings } from "../../site/load";
+import type { SiteModel } from "../../site/model";
+import { SiteError } from "../../site/parse/issues";
+import { CliError, EXIT } from "../errors";
+import { agrees } from "./dialog";
+import { freeAddresses } from "./freeAddresses";
+import { PLATFORMS, warningsOf } from "./hosts";
+import type { Host } from "./hosts";
+import { fetchable } from "./nixText";
+import type { Files } from "./pin";
+import { addressesNeeded, cluster, oneEach, propose, tooSmall } from "./proposal";
+import type { Proposal, Vm } from "./proposal";
+import {
+  PLATFORM_MODULE,
+  VENDORED,
+  projectFiles,
+  systemFiles,
+  templateOf,
+  vendoredFiles,
+} from "./repository";
+import type { Request } from "./request";
+import { extendedSite, newSite } from "./siteText";
+
+export interface Plan {
+  siteText: string;
+  model: SiteModel;
+  /** Without the site file and the tarball. */
+  files: Files;
+}
+
+export async function chooseVms(hosts: readonly Host[], { flags, site }: Request): Promise<Vm[]> {
+  if (flags.cluster === false) return oneEach(hosts, "vm");
+  if (site !== undefined) {
+    if (site.model.cluster !== undefined) return oneEach(hosts, "worker");
+    if (flags.cluster === undefined) return oneEach(hosts, "vm");
+    const remedy = "Omit --cluster, or first add a cluster to the site: docs/cluster.md.";
+    throw new CliError("the site has no cluster that the hosts could join", EXIT.usage, remedy);
+  }
+  const members = cluster(hosts);
+  if (flags.cluster === true && members === undefined)
+    throw tooSmall(hosts, "controller", "worker");
+  if (members === undefined) return oneEach(hosts, "vm");
+  const isDecided = flags.cluster === true || flags.yes === true || !process.stdin.isTTY;
+  const question = "Run a Kubernetes cluster in the VMs?";
+  const isWanted = isDecided || (await agrees(question, "Pass --cluster or --no-cluster.", true));
+  return isWanted ? members : oneEach(hosts, "vm");
+}
+
+export async function place(
+  hosts: readonly Host[],
+  vms: readonly Vm[],
+  { site, range }: Request,
+): Promise<Proposal> {
+  const { hypervisors = [], vms: stated = [] } = site?.model ?? {};
+  // Every address that the site mentions, also a virtual IP or one in a comment.
+  const taken = site?.text.match(/\d+(\.\d+){3}/g) ?? [];
+  const free = await freeAddresses(hosts, addressesNeeded(vms), { range, taken });
+  return propose(
+    hosts,
+    vms,
+    free,
+    [...hypervisors, ...stated].map(({ name }) => name),
+  );
+}
+
+const PLATFORM = `${process.arch === "arm64" ? "aarch64" : "x86_64"}-${process.platform}`;
+
+type Destination = Pick<
+  Request,
+  | "flags"
+  | "directory"
+  | "shortStack"
+  | "project"
+  | "hasProject"
+  | "siteFile"
+  | "root"
+  | "pin"
+  | "site"
+>;
+
+export function planOf(
+  proposal: Proposal,
+  request: Destination,
+  operatorKeys: readonly string[],
+): Plan {
+  const { flags, directory, project, hasProject, root, pin, site } = request;
+  const { hosts, vms } = proposal;
+  const choices = { managesSystem: flags.manageSystem === true, platform: PLATFORM };
+  const template = readFileSync(join(templateOf(root), "stacks", "prod.yaml"), "utf8");
+  const siteText =
+    site === undefined
+      ? newSite(proposal, { ...choices, project, operatorKeys, template })
+      : extendedSite(site, proposal, choices);
+  const model = modelOf(siteText, request.siteFile);
+
+  const hasWorkers = vms.some(({ kind }) => kind === "worker");
+  const needsCopy =
+    (!hasProject && pin === undefined) ||
+    (!choices.managesSystem && hosts.some((host) => fetchable(host, pin) === undefined));
+  const hasCopy = hasProject && existsSync(join(directory, VENDORED));
+  const inherited = {
+    gateway: model.network?.gateway ?? undefined,
+    nameservers: model.network?.nameservers ?? [],
+  };
+  const files: Files = new Map([
+    ...(hasProject
+      ? []
+      : projectFiles({ name: project, stack: request.shortStack, hosts, hasWorkers, root, pin })),
+    ...(needsCopy && !hasCopy ? vendoredFiles(root) : []),
+    ...(choices.managesSystem ? systemFiles(hosts, inherited) : []),
+  ]);
+  return { siteText, model, files };
+}
+
+/** The lines of its errors are those of a text that nobody has seen, so they are left out. */
+function modelOf(text: string, file: string): SiteModel {
+  try {
+    return parseSiteWithWarnings(text, file).model;
+  } catch (error) {
+    if (!(error instanceof SiteError)) throw error;
+    const issues = error.issues.map(({ path, what }) => `${path.join(".")}: ${what}`);
+    throw new CliError(
+      `the site would be invalid with these hosts: ${issues.join("; ")}`,
+      EXIT.usage,
+      "Correct that on the host, in your SSH configuration, or in the existing site.",
+    );
+  }
+}
+
+/** `kept`: the user's files that stay in place of ours. */
+export function notesOf(
+  { hosts, vms }: Proposal,
+  request: Request,
+  { model, files }: Plan,
+  kept: readonly string[],
+): string[] {
+  const { flags, directory, root, site, hasProject } = request;
+  const flake = readFileSync(
+    join(
+      hasProject && existsSync(join(directory, "flake.nix")) ? directory : templateOf(root),
+      "flake.nix",
+    ),
+    "utf8",
+  );
+  const release = /nixpkgs\/nixos-(\d\d\.\d\d)/.exec(flake)?.[1];
+  const linesOf = (text: string): string[] =>
+    text.split(/\r?\n/).filter((line) => /^[^#]/.test(line));
+  const ignored = kept.includes(".gitignore")
+    ? linesOf(readFileSync(join(directory, ".gitignore"), "utf8"))
+    : undefined;
+  const unignored = linesOf(String(files.get(".gitignore")?.content ?? "")).filter(
+    (line) => ignored?.includes(line) === false,
+  );
+  const missing = ["helm", "kubectl"].filter((program) => findProgram(program) === undefined);
+  const notes = [
+    ...hosts.flatMap(warningsOf),
+    ...hosts.flatMap(({ name, facts }) => [
+      flags.manageSystem === true &&
+        release !== undefined &&
+        facts.release !== release &&
+        `${name} runs NixOS ${facts.release ?? "unknown"}, and the flake has ${release}. ` +
+          "Change the input nixpkgs, or expect that the first switch needs a reboot.",
+      hasProject &&
+        facts.platform === PLATFORMS.arm &&
+        `${name} has ARM processors. Give its VMs that platform: in ${PLATFORM_MODULE} if the ` +
+          "repository has it, else as docs/nixos.md describes.",
+    ]),
+    site === undefined &&
+      flags.cluster !== false &&
+      cluster(hosts) === undefined &&
+      `There is no cluster, because ${tooSmall(hosts, "controller", "worker").message}.`,
+    vms.length > 0 &&
+      model.cluster !== undefined &&
+      missing.length > 0 &&
+      `The cluster needs ${missing.join(" and ")} on PATH. For the commands that install ` +
+        "them, run: npx pulumi-microvm doctor",
+    unignored.length > 0 &&
+      `.gitignore stays as it is. Add these lines to it: ${unignored.join(" ")}`,
+  ];
+  return notes.filter((note) => note !== false);
+}

@@ -1,0 +1,13 @@
+/** Text of users and hosts as literals of other languages. Pure. */
+
+export const shellWord = (text: string): string =>
+  /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+
+export const nixString = (text: string): string =>
+  `"${text
+    .replace(/[\\"]|\$(?=\{)/g, "\\$&")
+    .replaceAll("\n", "\\n")
+    .replaceAll("\r", "\\r")}"`;
+
+export const nixList = (texts: readonly string[]): string =>
+  `[ ${texts.map((text) => `${nixString(text)} `).join("")}]`;

@@ -1,0 +1,115 @@
+/** Logs in to the hosts, reads them, and tells those of the site from new ones. */
+import { fingerprint, keyBlob } from "../../provider/clients/ssh/hostKey";
+import type { HypervisorModel, SshEndpoint } from "../../site/model";
+import { CliError, EXIT } from "../errors";
+import type { Terminal } from "../terminal";
+import { askStateVersion, keyConfirmation } from "./dialog";
+import { parseFacts } from "./facts";
+import { nameOf, requireHypervisor, requireManageable } from "./hosts";
+import type { Host } from "./hosts";
+import { connect, parseRange } from "./lan";
+import type { Request } from "./request";
+import { reach, survey } from "./ssh";
+import type { Hop } from "./ssh";
+
+export interface Hosts {
+  /** The site already has them: a previous run has written it. */
+  known: Host[];
+  fresh: Host[];
+}
+
+export async function readHosts(
+  terminal: Terminal,
+  destinations: readonly string[],
+  request: Request,
+  scratch: string,
+): Promise<Hosts> {
+  const { flags, site, range } = request;
+  const stated = site?.model.hypervisors ?? [];
+  const pinned = stated.flatMap(({ endpoint }) => keysOf(endpoint));
+  const confirm = keyConfirmation([...(flags.hostKey ?? []), ...pinned]);
+  const hops: Hop[] = [];
+  // One after another, because each may ask a question.
+  for (const destination of destinations) {
+    const hop = await reach(destination, { scratch, confirm });
+    requireDistinct(hop, hops, stated);
+    hops.push(hop);
+  }
+  const inSite = (hop: Hop) => stated.find(({ endpoint }) => endpoint.hostKey === hop.hostKey);
+  const added = hops.filter((hop) => inSite(hop) === undefined);
+  if (site !== undefined && flags.add !== true && added.length > 0) {
+    const missing = added.map((hop) => hop.destination).join(", ");
+    throw new CliError(
+      `${request.siteFile} already exists, without ${missing}`,
+      EXIT.usage,
+      "Pass --add to extend it. For another site, use -C DIRECTORY or -s STACK.",
+    );
+  }
+
+  const answers = await terminal.during("reading the hosts", () =>
+    Promise.all(
+      hops.map(async (hop) => ({
+        hop,
+        facts: parseFacts(await survey(hop, { interface: "", ask: "" })),
+      })),
+    ),
+  );
+  const names = [...stated, ...(site?.model.vms ?? [])].map(({ name }) => name);
+  const named = answers.map(({ hop, facts }) => {
+    requireHypervisor(hop, facts);
+    const name = inSite(hop)?.name ?? nameOf(facts.hostName, names);
+    names.push(name);
+    return { name, hop, facts };
+  });
+  const known = named.flatMap((host) => {
+    const ip = inSite(host.hop)?.hostIp.split("/")[0];
+    return ip === undefined ? [] : connect([host], parseRange(`${ip}-${ip}`));
+  });
+  const fresh = connect(
+    named.filter(({ hop }) => added.includes(hop)),
+    range,
+  );
+  if (flags.manageSystem === true) {
+    for (const host of fresh) {
+      host.facts.stateVersion ??= flags.stateVersion;
+      if (process.stdin.isTTY && flags.yes !== true)
+        host.facts.stateVersion ??= await askStateVersion(host.name);
+      requireManageable(host);
+    }
+  }
+  return { known, fresh };
+}
+
+const keysOf = ({ hostKey, jump }: SshEndpoint): string[] => [
+  fingerprint(keyBlob(hostKey)),
+  ...(jump === undefined ? [] : keysOf(jump)),
+];
+
+function requireDistinct(
+  hop: Hop,
+  others: readonly Hop[],
+  stated: readonly HypervisorModel[],
+): void {
+  const twin = others.find(({ hostKey }) => hostKey === hop.hostKey);
+  if (twin !== undefined) {
+    throw new CliError(
+      `${twin.destination} and ${hop.destination} have the same host key`,
+      EXIT.usage,
+      "Name each host once. If one is a clone of the other, give it new host keys and a " +
+        "new /etc/machine-id.",
+    );
+  }
+  const changed = stated.find(
+    ({ endpoint: { address, port, hostKey, jump } }) =>
+      address === hop.address &&
+      port === hop.port &&
+      jump?.address === hop.jump?.address &&
+      hostKey !== hop.hostKey,
+  );
+  if (changed === undefined) return;
+  throw new CliError(
+    `${hop.destination}: the site pins another host key for it, as ${changed.name}`,
+    EXIT.failed,
+    "If the host was reinstalled, follow docs/recovery.md of pulumi-microvm.",
+  );
+}

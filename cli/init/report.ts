@@ -1,0 +1,111 @@
+/** What init prints: the proposal, and the commands that remain. Pure. */
+import { formatSize } from "../../site/parse/units";
+import { zfsCommands } from "./hosts";
+import type { Host } from "./hosts";
+import { formatAddress } from "./lan";
+import { COPY, fetchable } from "./nixText";
+import type { GitPin } from "./pin";
+import { describeSize } from "./proposal";
+import type { Proposal } from "./proposal";
+import { shellWord } from "./quote";
+import { VENDORED, linesFile } from "./repository";
+
+export function proposalText({ hosts, vms, virtualIp }: Proposal): string {
+  const lines = hosts.flatMap((host) => {
+    const { name, facts, uplink } = host;
+    const own = vms.filter((vm) => vm.host === host);
+    return [
+      `${name}: ${formatAddress(uplink.address)} on ${uplink.nic.name}, ` +
+        `NixOS ${facts.release ?? "unknown"}, ${facts.platform}, ` +
+        `${facts.processors} CPU, ${formatSize(facts.memoryMiB)} memory`,
+      ...own.map((vm) => `  ${vm.name}  ${vm.ip}  ${vm.kind.padEnd(10)}  ${describeSize(vm)}`),
+      ...(own.length === 0 ? ["  no room for a VM"] : []),
+    ];
+  });
+  return [
+    ...lines,
+    ...(virtualIp === undefined ? [] : [`The API's virtual IP: ${virtualIp}`]),
+  ].join("\n");
+}
+
+export interface Remaining {
+  /** Undefined for the current directory. */
+  directory: string | undefined;
+  /** Hosts that keep their own configuration, each with its module. */
+  kept: readonly { host: Host; lines: string }[];
+  managed: readonly Host[];
+  pin: GitPin | undefined;
+  passphraseFile: string | undefined;
+  hasCluster: boolean;
+  firstVm: string | undefined;
+}
+
+const indented = (lines: readonly string[]): string =>
+  lines.map((line) => (line === "" ? "" : `    ${line}`)).join("\n");
+
+const UNDO = "undo-hypervisor";
+
+/** A switch back would leave the card in the bridge. A reboot does not. */
+const TRIAL = [
+  "Then switch each of these hosts, as root, with your usual options of nixos-rebuild. If that",
+  "cuts the host off, it reboots into its previous system after five minutes:",
+  indented([
+    "nixos-rebuild build &&",
+    `  systemd-run --unit=${UNDO} --on-active=5m systemctl reboot &&`,
+    "  nixos-rebuild test",
+  ]),
+  "When a NEW login to the host works, make the change permanent:",
+  indented([`systemctl stop ${UNDO}.timer && nixos-rebuild switch`]),
+].join("\n");
+
+export function remainingText(remaining: Remaining): string {
+  const { directory, kept, managed, pin, passphraseFile, hasCluster, firstVm } = remaining;
+  const open = kept.filter(({ host }) => !isPrepared(host));
+  const commands = [
+    ...(directory === undefined ? [] : [`cd ${shellWord(directory)}`]),
+    ...(passphraseFile === undefined
+      ? []
+      : [`export PULUMI_CONFIG_PASSPHRASE_FILE=${shellWord(passphraseFile)}`]),
+    "pulumi up",
+    ...(hasCluster
+      ? ["npx pulumi-microvm kubeconfig", "kubectl --kubeconfig kubeconfig get nodes"]
+      : []),
+    ...(!hasCluster && firstVm !== undefined ? [`npx pulumi-microvm ssh ${firstVm}`] : []),
+  ];
+  return [
+    ...kept.map(({ host, lines }) => keptText(host, lines, pin)),
+    ...(open.length > 0 ? [TRIAL] : []),
+    ...managed.map(
+      ({ name }) =>
+        `\`pulumi up\` REPLACES the configuration of ${name} with hypervisors/${name}.nix.\n` +
+        "Add the users, services and other settings that you want to keep to that file first.",
+    ),
+    ...[...kept.map(({ host }) => host), ...managed].flatMap(({ name, facts }) => {
+      const zfs = zfsCommands(facts);
+      return zfs.length === 0
+        ? []
+        : [`VMs need POSIX ACLs on ZFS. Run on ${name}, as root:\n${indented(zfs)}`];
+    }),
+    ...(passphraseFile === undefined
+      ? []
+      : [`Keep a copy of ${passphraseFile} in a safe place: it opens the state.`]),
+    `Next:\n${indented(commands)}`,
+  ].join("\n\n");
+}
+
+const isPrepared = ({ facts, uplink }: Host): boolean =>
+  facts.isPrepared && uplink.link.kind === "bridge";
+
+function keptText(host: Host, lines: string, pin: GitPin | undefined): string {
+  const { name } = host;
+  const file = linesFile(name);
+  if (isPrepared(host)) return `${name} already is a hypervisor, so it does not need ${file}.`;
+  const copy = fetchable(host, pin) === undefined ? [VENDORED] : [];
+  return [
+    `${name} keeps its own configuration, and needs these lines. They are saved in ${file}:`,
+    indented(lines.trimEnd().split("\n")),
+    `Copy ${[file, ...copy].join(" and ")} into a folder ${COPY}-host beside its`,
+    "configuration.nix. If that is in a flake, also run `git add` there. Add this to its imports:",
+    indented([`./${COPY}-host/${name}.nix`]),
+  ].join("\n");
+}

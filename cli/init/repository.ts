@@ -1,0 +1,189 @@
+/** The files of a site's repository, made from the template, and how they get onto the disk. */
+import {
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
+import { dirname, join } from "node:path";
+import { stringify } from "yaml";
+import { z } from "zod";
+import { CliError, EXIT, messageOf } from "../errors";
+import { PLATFORMS } from "./hosts";
+import type { Host } from "./hosts";
+import { COPY, platformModule, systemModule } from "./nixText";
+import type { Inherited } from "./nixText";
+import { dependencyOf, filesBelow, flakeFiles } from "./pin";
+import type { Files, GitPin } from "./pin";
+import { nixString } from "./quote";
+
+/** The module that the host's own configuration imports. */
+export const linesFile = (host: string): string => `hosts/${host}.nix`;
+
+/** Our modules, for the flake and for hosts, where they cannot be fetched. */
+export const VENDORED = `vendor/${COPY}`;
+export const TARBALL = `${VENDORED}.tgz`;
+export const PLATFORM_MODULE = "modules/platform.nix";
+
+export interface Project {
+  name: string;
+  stack: string;
+  hosts: readonly Host[];
+  hasWorkers: boolean;
+  /** Where the package is. */
+  root: string;
+  pin: GitPin | undefined;
+}
+
+export const templateOf = (root: string): string => join(root, "templates", "site");
+
+export const packageSpec = (pin: GitPin | undefined): string =>
+  pin === undefined ? `file:${TARBALL}` : `git+${pin.url}#${pin.rev}`;
+
+/** Without its examples of a site and of a host. */
+function templateFiles(root: string): Files {
+  const files: Files = new Map(
+    [...filesBelow(templateOf(root))].filter(
+      ([path]) => !/^(stacks|hypervisors)\/|^\.npmignore/.test(path),
+    ),
+  );
+  if (!files.has(".gitignore")) {
+    // npm leaves a file with this name out of a package.
+    files.set(".gitignore", { content: readFileSync(join(root, "bin/cli/template.gitignore")) });
+  }
+  return files;
+}
+
+/** Everything except the site file, the modules of the hosts, and vendor/. */
+export function projectFiles({ name, stack, hosts, hasWorkers, root, pin }: Project): Files {
+  const files = templateFiles(root);
+  const textOf = (path: string): string => String(files.get(path)?.content);
+  const edit = (path: string, pattern: RegExp, text: string): void => {
+    if (!pattern.test(textOf(path)))
+      throw new Error(`the template's ${path} lacks ${pattern.source}`);
+    files.set(path, { content: textOf(path).replace(pattern, () => text) });
+  };
+
+  edit("Pulumi.yaml", /^name: .*\n/m, stringify({ name }));
+  const manifest = z.record(z.string(), z.unknown()).parse(JSON.parse(textOf("package.json")));
+  const dependencies = {
+    ...z.looseObject({}).parse(manifest["dependencies"]),
+    "pulumi-microvm": packageSpec(pin),
+  };
+  const own = { ...manifest, name: name.toLowerCase(), dependencies };
+  files.set("package.json", { content: `${JSON.stringify(own, undefined, 2)}\n` });
+
+  const url = pin === undefined ? `path:./${VENDORED}` : `git+${pin.url}?rev=${pin.rev}`;
+  edit(
+    "flake.nix",
+    /( *#.*\n)* *pulumi-microvm\.url = .*/,
+    `    # The same version as the npm package in package.json. Change both together.\n` +
+      `    pulumi-microvm.url = ${nixString(url)};`,
+  );
+  // An entry that matches no VM causes a warning in each preview.
+  if (!hasWorkers) edit("flake.nix", /roles\.worker =/, "# roles.worker =");
+  const armHosts = hosts.filter(({ facts }) => facts.platform === PLATFORMS.arm);
+  if (armHosts.length > 0) {
+    files.set(PLATFORM_MODULE, { content: platformModule(armHosts.map((host) => host.name)) });
+    edit("flake.nix", /\.\/modules\/guest\.nix/, `[ ./modules/guest.nix ./${PLATFORM_MODULE} ]`);
+  }
+
+  for (const path of files.keys()) {
+    if (!/^(\.git(hub|ea)\/|README\.md|flake\.nix)/.test(path)) continue;
+    // Quoted where it is a whole value: a stack may be called 1.10.
+    const word = stringify(stack).trim();
+    const text = textOf(path).replace(/: prod$/gm, `: ${word}`);
+    files.set(path, {
+      content: stack === "prod" ? text : text.replace(/(?<![\w.])prod(?![\w-])/g, stack),
+    });
+  }
+  return files;
+}
+
+export const vendoredFiles = (root: string): Files =>
+  new Map([...flakeFiles(root)].map(([path, file]) => [`${VENDORED}/${path}`, file]));
+
+export function systemFiles(hosts: readonly Host[], inherited: Inherited): Files {
+  return new Map(
+    hosts.flatMap((host) => [
+      [`hypervisors/${host.name}.nix`, { content: systemModule(host, inherited) }],
+      [`hypervisors/${host.name}-hardware.nix`, { content: host.facts.hardware ?? "" }],
+    ]),
+  );
+}
+
+/** The paths that init may have written, in this run or in a previous one. */
+export function ownPaths(
+  { root, sitePath, shortStack }: { root: string; sitePath: string; shortStack: string },
+  hosts: readonly Host[],
+): string[] {
+  const ofHosts = hosts.flatMap(({ name }) => [
+    linesFile(name),
+    ...["", "-hardware"].map((suffix) => `hypervisors/${name}${suffix}.nix`),
+  ]);
+  return [
+    ...templateFiles(root).keys(),
+    ...[sitePath, ...ofHosts, PLATFORM_MODULE, VENDORED, TARBALL],
+    ...["flake.lock", "package-lock.json", `Pulumi.${shortStack}.yaml`],
+  ];
+}
+
+/** A package.json that `npm install` has made may name a tarball outside the repository. */
+export function packagesToInstall(directory: string): string[] {
+  const isOutside = /^file:(\.\.|\/)/.test(dependencyOf(directory) ?? "");
+  return isOutside && existsSync(join(directory, TARBALL)) ? [packageSpec(undefined)] : [];
+}
+
+/**
+ * Refuses files that exist with another content. Returns those of the user that may stay in place
+ * of ours: a forge creates the first two, and `npm install` the third.
+ */
+export function checkFiles(directory: string, files: Files): string[] {
+  const differing = [...files]
+    .filter(([path, { content }]) => differs(join(directory, path), content))
+    .map(([path]) => path);
+  const installs = dependencyOf(directory) === undefined ? [] : ["package.json"];
+  const mayStay = ["README.md", ".gitignore", ...installs];
+  const conflicts = differing.filter((path) => !mayStay.includes(path));
+  if (conflicts.length === 0) return differing;
+  throw new CliError(
+    `${directory} already has ${conflicts.join(", ")}; init overwrites no file`,
+    EXIT.usage,
+    "Move these files away, or use another directory: -C DIRECTORY",
+  );
+}
+
+function differs(file: string, content: string | Buffer): boolean {
+  try {
+    if (lstatSync(file, { throwIfNoEntry: false }) === undefined) return false;
+    return !readFileSync(file).equals(Buffer.from(content));
+  } catch {
+    // A directory, a dangling link, or a file in the place of a parent.
+    return true;
+  }
+}
+
+/** Creates the files that are missing. */
+export function writeFiles(directory: string, files: Files): void {
+  for (const [path, { content, isExecutable = false }] of files) {
+    const file = join(directory, path);
+    if (!existsSync(file)) writeWhole(file, content, isExecutable ? 0o777 : 0o666);
+  }
+}
+
+/** After a crash or on a full disk, the file is either complete or as it was. */
+export function writeWhole(file: string, content: string | Buffer, mode: number): void {
+  const partial = `${file}.${process.pid}.partial`;
+  try {
+    mkdirSync(dirname(file), { recursive: true });
+    writeFileSync(partial, content, { mode, flag: "wx" });
+    renameSync(partial, file);
+  } catch (error) {
+    if (existsSync(partial)) rmSync(partial);
+    const remedy = "Correct that, and run the same command again: it resumes.";
+    throw new CliError(`${file} cannot be written: ${messageOf(error)}`, EXIT.failed, remedy);
+  }
+}

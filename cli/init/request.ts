@@ -1,0 +1,102 @@
+/** Checks the arguments of init and the directory, before a host is contacted. */
+import { existsSync, readFileSync, readdirSync, statSync } from "node:fs";
+import { basename, join } from "node:path";
+import { findProgram } from "../../components/evaluation/nix";
+import { parseSiteWithWarnings } from "../../site/load";
+import { CliError, EXIT } from "../errors";
+import { projectName } from "../state/pulumi";
+import { parseRange } from "./lan";
+import { gitPinOf, packageRoot } from "./pin";
+
+export interface InitFlags {
+  directory: string;
+  stack?: string;
+  yes?: boolean;
+  /** Default: a cluster if one fits. */
+  cluster?: boolean;
+  manageSystem?: boolean;
+  add?: boolean;
+  name?: string;
+  operatorKey?: string[];
+  addresses?: string;
+  hostKey?: string[];
+  stateVersion?: string;
+}
+
+export type Request = ReturnType<typeof requestOf>;
+
+const NAME = /^[A-Za-z0-9][\w.-]{0,99}$/;
+const NAME_REMEDY = "Use up to 100 letters, digits, '-', '_' and '.', and begin with a letter.";
+
+function refuse(what: string, remedy: string): never {
+  throw new CliError(what, EXIT.usage, remedy);
+}
+
+export function requestOf(destinations: readonly string[], flags: InitFlags) {
+  checkArguments(destinations, flags);
+  const { directory, stack = "prod" } = flags;
+  if (statSync(directory, { throwIfNoEntry: false })?.isDirectory() === false) {
+    refuse(`${directory} is not a directory`, "Correct -C DIRECTORY.");
+  }
+  const shortStack = stack.split("/").pop() ?? stack;
+  const paths = ["yaml", "yml"].map((extension) => `stacks/${shortStack}.${extension}`);
+  const found = paths.find((path) => existsSync(join(directory, path)));
+  const sitePath = found ?? `stacks/${shortStack}.yaml`;
+  const siteFile = join(directory, sitePath);
+  if (found === undefined && flags.add === true) {
+    refuse(`there is no ${siteFile} to extend`, "Name the site with -C and -s, or omit --add.");
+  }
+  const stacks = join(directory, "stacks");
+  // init writes the site file last. So without one, the other files may be incomplete.
+  const hasProject =
+    existsSync(join(directory, "Pulumi.yaml")) &&
+    existsSync(stacks) &&
+    readdirSync(stacks).some((name) => /\.ya?ml$/.test(name));
+  const project = hasProject ? projectName(directory) : (flags.name ?? nameAfter(directory));
+  if (flags.name !== undefined && flags.name !== project) {
+    refuse(`the project in ${directory} already has the name ${project}`, "Omit --name.");
+  }
+  const root = packageRoot();
+  return {
+    ...{ flags, directory, stack, shortStack, project, hasProject, sitePath, siteFile, root },
+    pin: gitPinOf(root),
+    range: parseRange(flags.addresses ?? ""),
+    site: found === undefined ? undefined : siteIn(siteFile),
+  };
+}
+
+function checkArguments(destinations: readonly string[], flags: InitFlags): void {
+  const { stack = "prod", name, addresses, hostKey = [], stateVersion } = flags;
+  for (const destination of destinations) {
+    if (/^(ssh:\/\/)?(\w[\w.@-]*@)?[\w[][\w.:[\]-]*$/.test(destination)) continue;
+    refuse(`${JSON.stringify(destination)} is not a host`, "Write [USER@]HOST as for ssh.");
+  }
+  if (!stack.split("/").every((part) => NAME.test(part))) {
+    refuse(`--stack ${stack} is not a valid name`, NAME_REMEDY);
+  }
+  if (name !== undefined && !NAME.test(name)) refuse(`--name ${name} is not valid`, NAME_REMEDY);
+  if (addresses !== undefined && parseRange(addresses) === undefined) {
+    refuse(
+      `--addresses ${addresses} is not a range`,
+      "Write 192.0.2.20-192.0.2.29, or 192.0.2.64/27.",
+    );
+  }
+  for (const key of hostKey.filter((one) => !/^SHA256:[A-Za-z0-9+/]{43}$/.test(one))) {
+    refuse(`--host-key ${key} is not a fingerprint`, "Write it as ssh-keygen -l does: SHA256:...");
+  }
+  if (stateVersion !== undefined && !/^\d\d\.\d\d$/.test(stateVersion)) {
+    refuse(`--state-version ${stateVersion} is not a release of NixOS`, "Write it like 25.11.");
+  }
+  if (findProgram("ssh") === undefined) refuse("ssh is not on PATH", "Install OpenSSH's client.");
+}
+
+const nameAfter = (directory: string): string =>
+  basename(directory)
+    .replace(/[^\w.-]+/g, "-")
+    .replace(/^[_.-]+/, "")
+    .slice(0, 100) || "site";
+
+function siteIn(file: string) {
+  const text = readFileSync(file, "utf8");
+  return { text, model: parseSiteWithWarnings(text, file).model };
+}

@@ -1,0 +1,86 @@
+/** What follows the files: Git, the lock files and the stack. Each step can be repeated. */
+import { existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { isNotInstalled, outputOf, runProgram } from "../../contract/process";
+import { messageOf } from "../errors";
+import type { Terminal } from "../terminal";
+import type { Host } from "./hosts";
+import { hostLines, microvmSource } from "./nixText";
+import type { GitPin } from "./pin";
+import { linesFile, writeFiles } from "./repository";
+import { ensureStack } from "./stack";
+
+export interface SetUp {
+  directory: string;
+  stack: string;
+  /** The files and folders that Git must track. Other files of the directory may be private. */
+  paths: readonly string[];
+  /** For `npm install`, if package.json is the user's. */
+  packages: readonly string[];
+  /** The hosts that keep their own configuration. */
+  kept: readonly Host[];
+  pin: GitPin | undefined;
+}
+
+const SOURCES: Readonly<Record<string, string>> = {
+  git: "https://git-scm.com/downloads",
+  nix: "https://nixos.org/download/",
+  npm: "https://nodejs.org/en/download",
+  pulumi: "https://www.pulumi.com/docs/install/",
+};
+
+/** A failed step does not stop the steps that can do without it. Returns the failures. */
+export async function setUp(terminal: Terminal, setup: SetUp): Promise<string[]> {
+  const { directory: cwd, stack, packages } = setup;
+  const failures: string[] = [];
+  const step = async (command: string, work: () => Promise<unknown>): Promise<boolean> => {
+    try {
+      await terminal.during(command, work);
+      return true;
+    } catch (error) {
+      const [program = ""] = command.split(" ");
+      const isMissing =
+        isNotInstalled(error) && error instanceof Error && /^spawn/.test(error.message);
+      const cause = isMissing
+        ? `${program} is not on PATH. Install it: ${SOURCES[program] ?? ""}`
+        : messageOf(error).split("\n").filter(Boolean).slice(-8).join("\n    ");
+      failures.push(`${command} failed: ${cause}`);
+      return false;
+    }
+  };
+
+  // Nix reads only the files that Git tracks.
+  const isTracked = await step("git add", () => track(setup));
+  if (isTracked) await step("nix flake lock", () => lock(setup));
+  const install = ["install", "--no-audit", "--no-fund", ...packages];
+  await step("npm install", () => outputOf("npm", install, { cwd }));
+  await step("pulumi stack init", () => ensureStack(cwd, stack));
+  if (isTracked) await step("git add", () => track(setup));
+  return failures;
+}
+
+async function track({ directory: cwd, paths }: SetUp): Promise<void> {
+  // 1: a repository has this directory, and does not ignore it. That may be a parent's.
+  const { code } = await runProgram("git", ["check-ignore", "--quiet", "flake.nix"], { cwd });
+  if (code !== 1 && !existsSync(join(cwd, ".git"))) {
+    await outputOf("git", ["init", "--quiet", "--initial-branch=main"], { cwd });
+  }
+  const existing = paths.filter((path) => existsSync(join(cwd, path)));
+  // The user's global rules may ignore vendor/ or *.tgz.
+  await outputOf("git", ["add", "--force", "--", ...existing], { cwd });
+}
+
+/** The hosts get the revision of microvm.nix that the VMs have. */
+async function lock({ directory: cwd, kept, pin }: SetUp): Promise<void> {
+  const features = ["--extra-experimental-features", "nix-command flakes"];
+  await outputOf("nix", ["flake", "lock", ...features], { cwd });
+  if (kept.length === 0) return;
+  const microvm = microvmSource(readFileSync(join(cwd, "flake.lock"), "utf8"));
+  if (microvm === undefined) {
+    throw new Error("flake.lock pins no input microvm that a host can fetch; add it to flake.nix");
+  }
+  const files = kept.map(
+    (host) => [linesFile(host.name), { content: hostLines(host, microvm, pin) }] as const,
+  );
+  writeFiles(cwd, new Map(files));
+}

@@ -1,0 +1,258 @@
+/** A proposal as the text of a site file, new or extended. Pure. */
+import { Document, isMap, isScalar, parse, parseDocument } from "yaml";
+import { z } from "zod";
+import type { SiteModel } from "../../site/model";
+import { parseCidr } from "../../site/parse/network";
+import { formatSize } from "../../site/parse/units";
+import { CliError, EXIT } from "../errors";
+import { validName } from "./hosts";
+import type { Host } from "./hosts";
+import { firstFree, formatAddress, formatNetwork, overlap } from "./lan";
+import { roomOf } from "./proposal";
+import type { Proposal, Size } from "./proposal";
+import type { Hop } from "./ssh";
+
+export interface Choices {
+  managesSystem: boolean;
+  /** Of this machine, as Nix names it. */
+  platform: string;
+}
+
+export interface NewSite extends Choices {
+  project: string;
+  operatorKeys: readonly string[];
+  /** The site file of the template. It has the versions of k0s and Cilium. */
+  template: string;
+}
+
+const COMMENTS: Readonly<Record<string, string>> = {
+  operatorKeys: "These keys may log in to the VMs as root.",
+  network: "The LAN of the VMs.",
+  cluster: "The k0s cluster of the VMs that have a role.",
+  virtualIp: "One controller at a time has this address.",
+  gitops:
+    "The pod network, without which no worker becomes Ready. For more add-ons, and for Flux,\n" +
+    " see gitops/README.md.",
+  profiles: "Defaults for VMs. A volume can grow later, but never shrink.",
+  vms: "Nobody answered for these addresses. Keep them out of the range of your DHCP server.",
+};
+
+/** For the keys of a hypervisor. */
+const HOST_COMMENTS: Readonly<Record<string, string>> = {
+  nic: "The port of the bridge, and the host's address on the bridge.",
+  memory: "What its VMs may use together. The rest is reserved for the host.",
+  build: "The machine that ran init cannot build for this platform.",
+  checks: "The host had no /dev/kvm. Remove this key when it has.",
+  system: "`pulumi up` deploys its system from hypervisors/, and rolls back if no login succeeds.",
+};
+
+export function newSite(proposal: Proposal, site: NewSite): string {
+  const { hosts, vms } = proposal;
+  const jumps = new JumpHosts([]);
+  const hypervisors = hypervisorsOf(hosts, site, jumps);
+  const smallest = (kind: string): Size => {
+    const least = (key: keyof Size): number =>
+      Math.min(...vms.filter((vm) => vm.kind === kind).map((vm) => vm[key]));
+    return { vcpu: least("vcpu"), memoryMiB: least("memoryMiB"), diskMiB: least("diskMiB") };
+  };
+  const network = hosts.map(networkOf).find(({ gateway }) => gateway !== undefined);
+  const hasCluster = vms.some(({ kind }) => kind === "controller");
+  const body = render({
+    flake: "..",
+    ssh: { operatorKeys: site.operatorKeys, jumpHosts: jumps.added() },
+    network,
+    ...(hasCluster && clusterOf(proposal, site)),
+    profiles: Object.fromEntries(vms.map(({ kind }) => [kind, sizeKeys(smallest(kind))])),
+    hypervisors,
+    vms: Object.fromEntries(
+      vms.map((vm) => [
+        vm.name,
+        { ...vmKeys(vm), profile: vm.kind, ...beyond(smallest(vm.kind), vm) },
+      ]),
+    ),
+  });
+  return (
+    "# yaml-language-server: $schema=../node_modules/pulumi-microvm/site.schema.json\n" +
+    "# The hypervisors and VMs of this stack. Edit it, then run `pulumi up`.\n" +
+    body
+  );
+}
+
+/** Inserts the new entries into the text. Every line that it had stays as it is. */
+export function extendedSite(
+  { text, model }: { text: string; model: SiteModel },
+  { hosts, vms }: Proposal,
+  choices: Choices,
+): string {
+  const stated = z
+    .object({
+      ssh: z.object({ jumpHosts: z.record(z.string(), z.looseObject({})).nullish() }).nullish(),
+      network: z.looseObject({}).nullish(),
+    })
+    .parse(parse(text, { merge: true, maxAliasCount: -1 }));
+  const jumps = new JumpHosts(Object.entries(stated.ssh?.jumpHosts ?? {}));
+  const hypervisors = hypervisorsOf(hosts, choices, jumps);
+  const ownNetwork = (host: Host): object | undefined => {
+    const cidr = formatNetwork(host.uplink.network);
+    const isThere = model.hypervisors.every(({ hostIp }) => {
+      const network = parseCidr(hostIp);
+      return network !== undefined && formatNetwork(network) === cidr;
+    });
+    const { gateway = null, nameservers } = networkOf(host);
+    const inherits = isThere && (stated.network != null || gateway === null);
+    return inherits ? undefined : { cidr, gateway, nameservers };
+  };
+  const added = vms.map(
+    (vm) => [vm.name, { ...vmKeys(vm), ...sizeKeys(vm), network: ownNetwork(vm.host) }] as const,
+  );
+  const withJumps = insert(text, ["ssh", "jumpHosts"], jumps.added() ?? {});
+  return insert(
+    insert(withJumps, ["hypervisors"], hypervisors),
+    ["vms"],
+    Object.fromEntries(added),
+  );
+}
+
+function hypervisorsOf(hosts: readonly Host[], choices: Choices, jumps: JumpHosts): object {
+  const entries = hosts.map(({ name, hop, facts, uplink }) => {
+    const { address, ...ssh } = jumps.keysOf(hop);
+    const keys = {
+      ...{ address, ssh },
+      nic: uplink.nic.name,
+      bridge: uplink.bridge,
+      hostIp: formatAddress(uplink.address),
+      memory: formatSize(Math.max(1, roomOf(facts).memoryMiB)),
+      ...(facts.platform !== choices.platform && { build: "host" }),
+      ...(!facts.hasKvm && { checks: { kvm: "warn" } }),
+      ...(choices.managesSystem && { system: {} }),
+    };
+    return [name, keys] as const;
+  });
+  return Object.fromEntries(entries);
+}
+
+/** Gives each jump host one name. */
+class JumpHosts {
+  private readonly entries: [string, Record<string, unknown>][];
+
+  constructor(private readonly stated: readonly [string, Record<string, unknown>][]) {
+    this.entries = [...stated];
+  }
+
+  keysOf({ address, user, port, hostKey, jump }: Hop) {
+    return { address, user, port, hostKey, jumpHost: jump && this.nameOf(jump) };
+  }
+
+  added(): object | undefined {
+    const added = this.entries.slice(this.stated.length);
+    return added.length === 0 ? undefined : Object.fromEntries(added);
+  }
+
+  private nameOf(hop: Hop): string {
+    const keys = this.keysOf(hop);
+    const same = this.entries.find(([, entry]) =>
+      Object.entries(keys).every(([key, value]) => entry[key] === value),
+    );
+    if (same !== undefined) return same[0];
+    const taken = this.entries.map(([name]) => name);
+    const name = firstFree(taken, (number) => `jump${number}`);
+    this.entries.push([name, keys]);
+    return name;
+  }
+}
+
+function networkOf({ facts, uplink: { gateway } }: Host) {
+  const fallback = gateway === undefined ? [] : [gateway];
+  return { gateway, nameservers: facts.nameservers.length > 0 ? facts.nameservers : fallback };
+}
+
+function clusterOf({ hosts, virtualIp }: Proposal, { project, template }: NewSite): object {
+  const { cluster, gitops } = z
+    .object({ cluster: z.object({ k0sVersion: z.string() }), gitops: z.unknown() })
+    .parse(parse(template));
+  const collides = ["10.244.0.0/16", "10.96.0.0/12"].some((text) => {
+    const inner = parseCidr(text);
+    return inner !== undefined && hosts.some(({ uplink }) => overlap(inner, uplink.network));
+  });
+  return {
+    cluster: {
+      name: validName(project) || "cluster",
+      ...cluster,
+      ...(virtualIp !== undefined && { api: { virtualIp } }),
+      ...(collides && { network: { pods: "172.28.0.0/16", services: "172.29.0.0/16" } }),
+    },
+    gitops,
+  };
+}
+
+const vmKeys = ({ host, kind, ip }: Proposal["vms"][number]) => ({
+  hypervisor: host.name,
+  ...(kind !== "vm" && { role: kind }),
+  ip,
+});
+
+const sizeKeys = ({ vcpu, memoryMiB, diskMiB }: Size) => ({
+  vcpu,
+  memory: formatSize(memoryMiB),
+  volumes: { var: { size: formatSize(diskMiB), mountPoint: "/var" } },
+});
+
+/** The keys in which a VM differs from its profile. */
+const beyond = (profile: Size, { vcpu, memoryMiB, diskMiB }: Size) => ({
+  ...(vcpu !== profile.vcpu && { vcpu }),
+  ...(memoryMiB !== profile.memoryMiB && { memory: formatSize(memoryMiB) }),
+  ...(diskMiB !== profile.diskMiB && { volumes: { var: { size: formatSize(diskMiB) } } }),
+});
+
+/** YAML with comments. `path`: where the entries will be in the site. */
+function render(entries: object, path: readonly string[] = []): string {
+  const document = new Document(entries, { aliasDuplicateObjects: false });
+  const annotate = (node: unknown, above: readonly string[]): void => {
+    if (!isMap(node)) return;
+    node.flow = above.at(-1) === "var" || above.at(-1) === "checks" || node.items.length === 0;
+    for (const [index, { key, value }] of node.items.entries()) {
+      if (!isScalar(key)) continue;
+      const [section, name] = [above[0], String(key.value)];
+      const isOfHost = section === "hypervisors" && above.length === 2;
+      const isOfSite = section === undefined || ["operatorKeys", "virtualIp"].includes(name);
+      const comment = isOfHost ? HOST_COMMENTS[name] : isOfSite ? COMMENTS[name] : undefined;
+      if (comment !== undefined) key.commentBefore = ` ${comment}`;
+      key.spaceBefore = section === undefined && index > 0;
+      annotate(value, [...above, name]);
+    }
+  };
+  annotate(document.contents, path);
+  return document.toString({ lineWidth: 0 });
+}
+
+/** Appends entries to the map at `path`, and creates the maps that are missing. */
+function insert(text: string, path: readonly string[], entries: object): string {
+  if (Object.keys(entries).length === 0) return text;
+  const document = parseDocument(text);
+  const map: unknown = path.length === 0 ? document.contents : document.getIn(path, true);
+  const name = path.at(-1) ?? "";
+  if (map === undefined) return insert(text, path.slice(0, -1), { [name]: entries });
+  const newline = text.includes("\r\n") ? "\r\n" : "\n";
+  const columnOf = (at: number): number => at - text.lastIndexOf("\n", at - 1) - 1;
+  /** Puts the entries below the line in which the text before `end` ends. */
+  const below = (whole: string, end: number, indent: number): string => {
+    const ended = whole.endsWith("\n") ? whole : whole + newline;
+    const at = ended.indexOf("\n", Math.max(0, end - 1)) + 1;
+    const lines = render(entries, path).trimEnd().split("\n");
+    const block = lines.map((line) => `${" ".repeat(indent)}${line}${newline}`).join("");
+    return ended.slice(0, at) + block + ended.slice(at);
+  };
+  const [start, end] = (isMap(map) || isScalar(map) ? map.range : undefined) ?? [];
+  if (start !== undefined && end !== undefined) {
+    if (isMap(map) && map.flow !== true) return below(text, end, columnOf(start));
+    if (isMap(map) && map.items.length > 0) {
+      const inner = JSON.stringify(entries).slice(1, -1);
+      return `${text.slice(0, start + 1)} ${inner},${text.slice(start + 1)}`;
+    }
+    // `vms:` or `vms: {}`.
+    const line = text.slice(start - columnOf(start), start);
+    return below(text.slice(0, start) + text.slice(end), start, line.search(/\S/) + 2);
+  }
+  const remedy = "Write its entries in place, without an alias.";
+  throw new CliError(`init cannot extend ${path.join(".")} of the site`, EXIT.usage, remedy);
+}

@@ -1,0 +1,220 @@
+/** Logs in with the user's own `ssh`, so that aliases, ports, users and jump hosts work. */
+import { randomBytes } from "node:crypto";
+import { existsSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { runProgram } from "../../contract/process";
+import type { Finished } from "../../contract/process";
+import { fingerprint, keyBlob } from "../../provider/clients/ssh/hostKey";
+import { COMMAND, encodeStdin, script } from "../../provider/clients/ssh/script";
+import { CONFIG_VARIABLE, configOptions } from "../../provider/clients/ssh/userConfig";
+import { CliError, EXIT } from "../errors";
+import { parseAnswer } from "./facts";
+import type { Answer } from "./facts";
+import { shellWord } from "./quote";
+
+/** A host or a jump host, with a key that the user trusts. */
+export interface Hop {
+  /** As the user wrote it. */
+  destination: string;
+  /** For the site. */
+  address: string;
+  port: number;
+  user: string;
+  hostKey: string;
+  jump: Hop | undefined;
+  /** With them, ssh reaches this hop and accepts only `hostKey`. */
+  options: string[];
+}
+
+export interface Trust {
+  /** A private directory. */
+  scratch: string;
+  /** Throws unless the user trusts this key, which known_hosts lacks. */
+  confirm: (destination: string, hostKey: string) => Promise<void>;
+}
+
+const TIMEOUT_MS = 120_000;
+const MAX_HOPS = 8;
+
+const settings = (...texts: string[]): string[] => texts.flatMap((text) => ["-o", text]);
+
+/** A shared connection would skip the check of the key. */
+const ALWAYS = settings(
+  ...["BatchMode=yes", "ConnectTimeout=15", "ControlPath=none", "UpdateHostKeys=no"],
+  ...["NoHostAuthenticationForLocalhost=no", "CheckHostIP=no", "ForwardAgent=no"],
+  ...["PermitLocalCommand=no", "RemoteCommand=none", "RequestTTY=no"],
+);
+
+/** These settings of an alias have no key in the site, or would not apply to its real name. */
+const OF_THE_ALIAS = ["identityfile", "identityagent", "certificatefile"];
+
+/** The configuration that the provider reads. */
+const sameConfiguration = (): string[] =>
+  process.env[CONFIG_VARIABLE] === "none" ? ["-F", "none"] : configOptions();
+
+const ssh = (args: readonly string[], input?: string): Promise<Finished> =>
+  runProgram("ssh", [...sameConfiguration(), ...args], {
+    timeoutMs: TIMEOUT_MS,
+    ...(input !== undefined && { input }),
+  });
+
+/** Finds the way to a host, and the key of each hop. `before`: the jump hosts, as in ProxyJump. */
+export async function reach(
+  destination: string,
+  trust: Trust,
+  before: readonly string[] = [],
+  depth = 0,
+): Promise<Hop> {
+  if (depth > MAX_HOPS) {
+    const remedy = "Correct ProxyJump in your SSH configuration.";
+    throw new CliError(`${destination}: the jump hosts form a loop`, EXIT.usage, remedy);
+  }
+  const configuration = await configurationOf(destination);
+  const value = (name: string): string => configuration.get(name)?.[0] ?? "";
+  const jumps = before.length > 0 ? before : value("proxyjump").split(",").filter(Boolean);
+  const last = jumps.at(-1);
+  const jump =
+    last === undefined ? undefined : await reach(last, trust, jumps.slice(0, -1), depth + 1);
+  const [hostName, port] = [value("hostname"), Number(value("port"))];
+  const way = [...ALWAYS, ...(jump === undefined ? [] : through(jump, `[${hostName}]:${port}`))];
+
+  const file = join(mkdtempSync(join(trust.scratch, "hop-")), "known_hosts");
+  const { hostKey, isKnown } = await keyOf(destination, way, file);
+  if (!isKnown) await trust.confirm(destination, hostKey);
+  writeFileSync(file, `pinned ${hostKey}\n`);
+
+  const plain = await configurationOf(hostName);
+  const needsAlias = [
+    ...OF_THE_ALIAS,
+    ...(jump === undefined ? ["proxyjump", "proxycommand"] : []),
+  ].some((name) => String(plain.get(name)) !== String(configuration.get(name)));
+  return {
+    ...{ destination, port, hostKey, jump },
+    address: needsAlias ? value("host") : hostName,
+    user: value("user"),
+    options: [...way, ...only(file), ...settings("StrictHostKeyChecking=yes")],
+  };
+}
+
+/** Runs survey.sh as root, as the provider runs its scripts. */
+export async function survey(hop: Hop, parameters: { interface: string; ask: string }) {
+  const nonce = randomBytes(8).toString("hex");
+  const run = hop.user === "root" ? COMMAND : COMMAND.replace("exec", "exec sudo -n");
+  // The first echo ends a line that a start-up file has left open.
+  const command = `echo; echo ${nonce} connection "$SSH_CONNECTION"; ${run}`;
+  const input = encodeStdin(script("survey"), { ...parameters, nonce, user: hop.user });
+  const options = [...hop.options, ...settings("ClearAllForwardings=yes")];
+  const { stdout, stderr } = await ssh([...options, ...target(hop.destination), command], input);
+  const answer = parseAnswer(stdout, nonce);
+  if (answer.has("done")) return answer;
+  throw failureOf(hop, answer, stderr);
+}
+
+function failureOf({ destination, user }: Hop, answer: Answer, stderr: string): CliError {
+  const cause = answer.get("fail")?.[0]?.split("\t")[1] ?? lastLine(stderr);
+  const fail = (what: string, remedy: string): CliError =>
+    new CliError(`${destination}: ${what}: ${cause}`, EXIT.failed, remedy);
+  if (!answer.has("connection")) {
+    return fail(
+      `the login as ${user} failed`,
+      "Pulumi logs in with a key, and cannot ask for a password. Load your key with ssh-add, " +
+        "install it with ssh-copy-id, or name another user: root@HOST.",
+    );
+  }
+  if (answer.size === 1 && user !== "root" && /sudo/.test(stderr)) {
+    return fail(
+      `${user} cannot use sudo without a password`,
+      "Log in as root, or set security.sudo.wheelNeedsPassword = false on the host, with " +
+        `${user} in the group wheel.`,
+    );
+  }
+  return fail("the host cannot be read", "Correct that on the host, and run init again.");
+}
+
+/** ProxyJump writes USER@HOST:PORT, which ssh accepts only as a URL. */
+function target(destination: string): string[] {
+  const hasPort = /^([^@]*@)?(\[.*\]|[^:]*):\d+$/.test(destination);
+  return ["--", hasPort ? `ssh://${destination}` : destination];
+}
+
+async function configurationOf(destination: string): Promise<Map<string, string[]>> {
+  const { code, stdout, stderr } = await ssh(["-G", ...target(destination)]);
+  if (code !== 0) {
+    const remedy = "Write [USER@]HOST as for ssh, and check your SSH configuration.";
+    throw new CliError(`${destination}: ssh -G failed: ${lastLine(stderr)}`, EXIT.usage, remedy);
+  }
+  const configuration = new Map<string, string[]>();
+  for (const [, name = "", value = ""] of stdout.matchAll(/^(\S+) (.*)$/gm)) {
+    configuration.set(name, [...(configuration.get(name) ?? []), value]);
+  }
+  return configuration;
+}
+
+/** ProxyJump would not pass our options on to the connection to the jump host. */
+function through(jump: Hop, to: string): string[] {
+  const words = [
+    "ssh",
+    ...sameConfiguration(),
+    ...jump.options,
+    "-W",
+    to,
+    ...target(jump.destination),
+  ];
+  return settings(`ProxyCommand=${words.map(shellWord).join(" ").replaceAll("%", "%%")}`);
+}
+
+const only = (file: string): string[] =>
+  settings(
+    `UserKnownHostsFile="${file.replaceAll("%", "%%")}"`,
+    ...["GlobalKnownHostsFile=/dev/null", "KnownHostsCommand=none", "HostKeyAlias=pinned"],
+  );
+
+/**
+ * ssh judges the key by the user's files, but tells only its fingerprint. A second connection
+ * writes the key itself to `file`. Neither connection offers a key of the user.
+ */
+async function keyOf(destination: string, way: readonly string[], file: string) {
+  const greet = async (...options: string[]): Promise<string> => {
+    const anonymous = settings("PreferredAuthentications=none", "ClearAllForwardings=yes");
+    return (await ssh([...options, ...way, ...anonymous, ...target(destination), "true"])).stderr;
+  };
+  // Only ssh itself writes to this log. The banner of a host goes to the standard error.
+  const logFile = `${file}.log`;
+  const stderr = await greet("-v", "-E", logFile, ...settings("StrictHostKeyChecking=yes"));
+  const log = existsSync(logFile) ? readFileSync(logFile, "utf8") : "";
+  const [, type, shown] =
+    /^debug1: Server host (?:key|certificate): (\S+) (\S+?),?\s/m.exec(log) ?? [];
+  if (type === undefined) {
+    const remedy = `Check that this works: ssh ${shellWord(destination)} true`;
+    const cause = lastLine(stderr.trim() || log);
+    throw new CliError(`${destination}: ssh cannot connect: ${cause}`, EXIT.failed, remedy);
+  }
+  const changed = new CliError(
+    `${destination}: its host key has changed or is revoked; it now shows ${shown ?? ""}`,
+    EXIT.failed,
+    `Another machine may answer at this address. If the host was reinstalled, remove the old key ` +
+      `as \`ssh ${shellWord(destination)}\` describes, and run init again.`,
+  );
+  if (/IDENTIFICATION HAS CHANGED|REVOKED HOST KEY|revoked by file/.test(log)) throw changed;
+
+  const plainType = type.replace("-cert-v01@openssh.com", "");
+  const algorithms = plainType === "ssh-rsa" ? "rsa-sha2-512,rsa-sha2-256" : plainType;
+  const accept = settings("StrictHostKeyChecking=accept-new", `HostKeyAlgorithms=${algorithms}`);
+  const second = await greet(...only(file), ...accept);
+  const hostKey = existsSync(file)
+    ? /^\S+ (\S+ \S+)/.exec(readFileSync(file, "utf8"))?.[1]
+    : undefined;
+  if (hostKey === undefined) {
+    throw new CliError(`${destination}: ssh cannot connect: ${lastLine(second)}`, EXIT.failed);
+  }
+  const isKnown = /^debug1: Host '.*' is known and matches/m.test(log);
+  return { hostKey, isKnown: isKnown && fingerprint(keyBlob(hostKey)) === shown };
+}
+
+function lastLine(text: string): string {
+  const lines = text
+    .split(/\r?\n/)
+    .filter((line) => line !== "" && !/^(debug\d|OpenSSH_)/.test(line));
+  // This line of a failed jump host has no cause.
+  return lines.findLast((line) => !line.includes("UNKNOWN port")) ?? "no answer";
+}

@@ -1,0 +1,79 @@
+/** The Pulumi stack of a new site, with its backend and its passphrase. */
+import { randomBytes } from "node:crypto";
+import { chmodSync, existsSync, mkdirSync, readFileSync, statSync } from "node:fs";
+import { homedir } from "node:os";
+import { dirname, join } from "node:path";
+import { z } from "zod";
+import { outputOf } from "../../contract/process";
+import { CliError, EXIT } from "../errors";
+import { writeWhole } from "./repository";
+
+const setting = (name: string): string | undefined => process.env[name] || undefined;
+
+const pulumi = (cwd: string, args: readonly string[], env: NodeJS.ProcessEnv = {}) =>
+  outputOf("pulumi", [...args, "--non-interactive", "--color=never"], {
+    cwd,
+    env: { ...process.env, ...env },
+  });
+
+/** Reads Pulumi's settings: `pulumi whoami` also fails while the user's backend is unreachable. */
+function isLoggedIn(): boolean {
+  if ((setting("PULUMI_BACKEND_URL") ?? setting("PULUMI_ACCESS_TOKEN")) !== undefined) return true;
+  const home = setting("PULUMI_CREDENTIALS_PATH") ?? setting("PULUMI_HOME");
+  const file = join(home ?? join(homedir(), ".pulumi"), "credentials.json");
+  if (!existsSync(file)) return false;
+  const credentials = z.object({ current: z.string().min(1) });
+  return credentials.safeParse(JSON.parse(readFileSync(file, "utf8") || "{}")).success;
+}
+
+const lastPart = (name: string): string => name.split("/").pop() ?? name;
+
+/**
+ * Hypervisors know the owner of a VM by the names of its project and its stack. So a second
+ * repository with these names would delete the VMs of the first.
+ */
+export async function requireUnusedName(scratch: string, project: string, stack: string) {
+  const local = isLoggedIn() ? {} : { PULUMI_BACKEND_URL: "file://~" };
+  // Without an answer, the creation of the stack reports it.
+  const listed = await pulumi(scratch, ["stack", "ls", "--all", "--json"], local).catch(() => "[]");
+  const stacks = z.array(z.object({ name: z.string() })).parse(JSON.parse(listed));
+  if (!stacks.some(({ name }) => `/${name}`.endsWith(`/${project}/${lastPart(stack)}`))) return;
+  throw new CliError(
+    `Pulumi's backend already has the stack ${stack} of a project ${project}`,
+    EXIT.usage,
+    "Give this project another name: --name NAME",
+  );
+}
+
+/** The file that the user must name in PULUMI_CONFIG_PASSPHRASE_FILE, unless they have set one. */
+export function passphraseFile(): string | undefined {
+  const isSet = "PULUMI_CONFIG_PASSPHRASE" in process.env;
+  if (isSet || setting("PULUMI_CONFIG_PASSPHRASE_FILE") !== undefined) return undefined;
+  const configuration = setting("XDG_CONFIG_HOME") ?? join(homedir(), ".config");
+  return join(configuration, "pulumi-microvm", "passphrase");
+}
+
+/** Keeps an existing passphrase, because other stacks need it. */
+function ensurePassphrase(file: string): void {
+  mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
+  if (existsSync(file) && statSync(file).size > 0) chmodSync(file, 0o600);
+  else writeWhole(file, `${randomBytes(32).toString("hex")}\n`, 0o600);
+}
+
+/** Creates and selects the stack. */
+export async function ensureStack(directory: string, stack: string): Promise<void> {
+  const own = passphraseFile();
+  const file = own ?? setting("PULUMI_CONFIG_PASSPHRASE_FILE");
+  if (file !== undefined && (own !== undefined || !existsSync(file))) ensurePassphrase(file);
+  if (!isLoggedIn()) await pulumi(directory, ["login", "--local"]);
+  // Without its settings here, a stack with this name belongs to another repository.
+  const isOurs = existsSync(join(directory, `Pulumi.${lastPart(stack)}.yaml`));
+  const command = isOurs ? ["select", "--create"] : ["init"];
+  await pulumi(
+    directory,
+    ["stack", ...command, "--secrets-provider=passphrase", `--stack=${stack}`],
+    {
+      ...(own !== undefined && { PULUMI_CONFIG_PASSPHRASE_FILE: own }),
+    },
+  );
+}

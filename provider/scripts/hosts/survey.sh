@@ -1,0 +1,105 @@
+# needs: lib
+# What `pulumi-microvm init` reads on a host. It changes nothing, and needs only the programs of a
+# plain NixOS. Each line of the answer is: the nonce, the name of a fact, and one line of its text.
+# p_user  the user who logged in
+# p_ask   empty: print the facts. Otherwise, addresses to look for on the interface p_interface
+
+# say NAME COMMAND...: a command that fails or is missing leaves the fact empty.
+say() {
+  said=$1
+  shift
+  "$@" 2>/dev/null </dev/null | awk -v start="$p_nonce $said " '{ print start $0 }'
+}
+
+# holds NAME COMMAND...
+holds() {
+  held=$1
+  shift
+  if "$@" >/dev/null 2>&1 </dev/null; then say "$held" echo yes; fi
+}
+
+# mount_of PATH: the file system that has the path, or will have it.
+mount_of() {
+  place=$1
+  while [ ! -e "$place" ]; do place=$(dirname "$place"); done
+  findmnt --json --bytes --output SOURCE,FSTYPE,OPTIONS,AVAIL --target "$place"
+}
+
+survey_machine() {
+  holds nixos test -e /etc/NIXOS
+  say release nixos-version
+  say name uname -n
+  say platform uname -m
+  say processors nproc
+  say memory cat /proc/meminfo
+  holds kvm test -c /dev/kvm
+  holds git command -v git
+  say volumes mount_of "$MICROVMS"
+  say store mount_of /nix/store
+  holds prepared systemctl is-enabled pulumi-microvm-autostart.service
+  say vms ls "$MICROVMS"
+  say guests cat "$STATE"/guests/*
+}
+
+survey_network() {
+  say links ip -json -details address show
+  say routes ip -json -4 route show
+  say routes6 ip -json -6 route show default
+  say wireless ls -d /sys/class/net/*/wireless /sys/class/net/*/phy80211
+  # With systemd-resolved, the first file has only its stub.
+  say resolvers cat /etc/resolv.conf /run/systemd/resolve/resolv.conf
+  holds network-manager systemctl is-active NetworkManager.service
+  holds our-bridge test -e /etc/systemd/network/10-microvm-ports.network
+}
+
+# The running system does not record its stateVersion, and an evaluation would write to the store.
+survey_system() {
+  say state-version grep -RhsE --include='*.nix' '^[^#]*system\.stateVersion' \
+    /etc/nixos "$SYSTEMS/current-system/configuration.nix"
+  say installer grep -a INSTALL_BOOTLOADER "$SYSTEMS/current-system/bin/switch-to-configuration"
+  holds systemd-boot bootctl is-installed
+  say esp bootctl --print-esp-path
+  say grub cat /boot/grub/state
+  say efi-entries ls "$(sed -n 5p /boot/grub/state 2>/dev/null)/EFI"
+  say host-id od -An -tx4 -N4 /etc/hostid
+  say hardware nixos-generate-config --show-hardware-config
+}
+
+survey_login() {
+  settings=$(sshd -T -C "user=$p_user,host=localhost,addr=127.0.0.1" 2>/dev/null)
+  say sshd printf '%s\n' "$settings"
+  say account getent passwd "$p_user"
+  home=$(getent passwd "$p_user" | cut -d : -f 6)
+  for file in "/etc/ssh/authorized_keys.d/$p_user" "$home/.ssh/authorized_keys"; do
+    say authorized cat "$file"
+  done
+  printf '%s\n' "$settings" | while read -r setting file; do
+    case $setting in
+      hostkey) say host-key echo "$file $(ssh-keygen -y -f "$file" 2>/dev/null </dev/null)" ;;
+      trustedusercakeys) [ "$file" = none ] || say authorities cat "$file" ;;
+    esac
+  done
+}
+
+# A device that drops ping still answers the ARP request before it. The kernel repeats that request
+# for three seconds.
+ask_lan() {
+  command -v ping >/dev/null || fail operation "ping is not installed"
+  for address in $p_ask; do
+    ping -n -q -c 1 -W 3 -I "$p_interface" "$address" >/dev/null 2>&1 </dev/null &
+  done
+  wait
+  say neighbours ip -json -4 neighbour show dev "$p_interface"
+}
+
+read_parameters
+set +e
+if [ -n "$p_ask" ]; then
+  ask_lan
+else
+  survey_machine
+  survey_network
+  survey_system
+  survey_login
+fi
+finish
