@@ -5,8 +5,11 @@ import { role } from "./fields";
 const hop = {
   address: z
     .string()
-    .regex(/^[A-Za-z0-9]([A-Za-z0-9.:%-]*[A-Za-z0-9])?$/, "is neither an IP address nor a DNS name")
-    .describe("IP address or DNS name."),
+    .regex(
+      /^[A-Za-z0-9]([A-Za-z0-9._:%-]*[A-Za-z0-9])?$/,
+      "is neither an IP address nor a DNS name",
+    )
+    .describe("IP address, DNS name, or alias of the operator's SSH configuration."),
   port: z.int().min(1).max(65535).default(22).describe("Port of its SSH server. Default: 22."),
   user: z
     .string()
@@ -16,6 +19,14 @@ const hop = {
     .string()
     .regex(/^[a-z0-9@.-]+ [A-Za-z0-9+/=]+$/, "is not a public key")
     .describe("The pinned host key: `ssh-ed25519 AAAA...`."),
+  isUserStated: z
+    .boolean()
+    .optional()
+    .describe("true: `User` of the operator's SSH configuration never replaces root."),
+  isPortStated: z
+    .boolean()
+    .optional()
+    .describe("true: `Port` of the operator's SSH configuration never replaces 22."),
 };
 
 export interface SshHop {
@@ -23,6 +34,8 @@ export interface SshHop {
   port: number;
   user: string;
   hostKey: string;
+  isUserStated?: boolean | undefined;
+  isPortStated?: boolean | undefined;
   jump?: SshHop | undefined;
 }
 
@@ -147,8 +160,8 @@ export const config = z.object({
     .array(z.string().regex(/^[^\p{Cc}"]+$/u, "is not a file's name"))
     .default([])
     .describe(
-      "Private key files, read in each run. `~` is the home directory of the current user. " +
-        "Default: none.",
+      "Key files, read in each run. `~` is the home directory of the current user. " +
+        "Default: those of the operator's SSH configuration.",
     ),
   privateKey: z
     .string()

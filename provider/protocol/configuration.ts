@@ -85,11 +85,15 @@ function hostsOf({ hosts }: ValueMap): z.infer<typeof hostsSchema> | undefined {
   return hosts === undefined ? undefined : hostsSchema.safeParse(opened(hosts)).data;
 }
 
+/** Older states lack these marks, and must give an empty preview. They change no resource. */
+const compared = (key: string, value: unknown): unknown =>
+  key === "isUserStated" || key === "isPortStated" ? undefined : value;
+
 /** Changes of the connection settings never replace the provider. */
 export function diffConfig(olds: ValueMap, news: ValueMap): Changes {
   const structured = (map: ValueMap): ValueMap => {
     const hosts = hostsOf(map);
-    return hosts === undefined ? map : { ...map, hosts: JSON.stringify(hosts) };
+    return hosts === undefined ? map : { ...map, hosts: JSON.stringify(hosts, compared) };
   };
   return changesBetween(structured(olds), structured(news), true);
 }

@@ -22,6 +22,8 @@ export function resolveHypervisor(site: Place, name: string) {
 export interface HopDraft extends Draft<
   typeof ADDRESS & typeof LOGIN & Omit<typeof HOP, "jumpHost">
 > {
+  isUserStated: Value<true, false>;
+  isPortStated: Value<true, false>;
   jump: HopDraft | undefined;
   origin: { jumpHost: Value<string>; isInLoop: boolean };
 }
@@ -38,11 +40,20 @@ function resolveHop(site: Place, host: Place, ssh: Place, passed: readonly strin
   const next = jumpHost.value;
   const jump = next === undefined ? undefined : resolveJumpHost(site, next, passed);
   const isInLoop = jump?.origin.isInLoop ?? (next !== undefined && next === passed[0]);
+  const login = read(LOGIN, ssh, site.at("ssh"));
   return {
     ...read(ADDRESS, host),
-    ...read(LOGIN, ssh, site.at("ssh")),
+    ...login,
+    isUserStated: statesDefault(login.user, "root"),
+    isPortStated: statesDefault(login.port, 22),
     ...keys,
     jump,
     origin: { jumpHost, isInLoop },
   };
+}
+
+/** A stated default differs from silence: the operator's SSH configuration does not replace it. */
+function statesDefault<T>(key: Value<T>, otherwise: T): Value<true, false> {
+  const value = key.isStated && key.value === otherwise ? true : undefined;
+  return { ...key, value, isAlways: false };
 }

@@ -21,8 +21,8 @@ export const CHECKS = forEachCheck((check) =>
 
 /** What a host inherits from `ssh` of the site. */
 export const LOGIN = {
-  port: defaulted(scalar.port, 22, "Default: ssh.port of the site, else 22."),
-  user: defaulted(scalar.user, "root", "Default: ssh.user of the site, else root."),
+  port: defaulted(scalar.port, 22, "Default: as ssh.port of the site."),
+  user: defaulted(scalar.user, "root", "Default: as ssh.user of the site."),
 };
 
 export const HOP = {
@@ -32,7 +32,12 @@ export const HOP = {
   jumpHost: key(scalar.name, "A name of ssh.jumpHosts. Default: none."),
 };
 
-export const ADDRESS = { address: key(scalar.address, "Where SSH reaches it.").required() };
+export const ADDRESS = {
+  address: key(
+    scalar.address,
+    "Where SSH reaches it: an address, a name, or an alias of your SSH configuration.",
+  ).required(),
+};
 
 const jumpHost = section({
   ...ADDRESS,
@@ -46,7 +51,8 @@ export const SSH = {
   identityFiles: defaulted(
     z.array(scalar.line),
     [],
-    "Private key files; ~ is the home directory. Default: none.",
+    "Key files; ~ is the home directory. For a public key, the agent must have the private " +
+      "key. Default: those of your SSH configuration.",
   ),
   operatorKeys: defaulted(
     z.array(scalar.operatorKey),
@@ -56,8 +62,8 @@ export const SSH = {
 };
 
 export const sshSchema = section({
-  user: key(scalar.user, "Default: root."),
-  port: key(scalar.port, "Default: 22."),
+  user: key(scalar.user, "Default: root, or User of your SSH configuration."),
+  port: key(scalar.port, "Default: Port of your SSH configuration, else 22."),
   ...SSH,
   jumpHosts: z
     .record(scalar.name, jumpHost)

@@ -1,11 +1,13 @@
 /** The user's OpenSSH configuration, with the real `ssh -G` and a real sshd. */
 import { existsSync, writeFileSync } from "node:fs";
+import { userInfo } from "node:os";
 import { outputOf } from "../../contract/process";
 import { Wait } from "../../provider/base/wait";
 import { copy } from "../../provider/clients/host/nix";
 import { forward, login } from "../../provider/clients/ssh/connection";
 import { HOST_ADVICE } from "../../provider/clients/ssh/loginErrors";
 import type { SshTarget } from "../../provider/clients/ssh/sshConfig";
+import { namesUser, readSettings } from "../../provider/clients/ssh/userConfig";
 import { HostPool } from "../../provider/lifecycle/pool";
 import { addToAgent, call, configure, file, newKey, open, read } from "./operator";
 import { site, sshd, useOperator, whoami } from "./operator";
@@ -46,6 +48,30 @@ describe("an alias", () => {
     expect(await whoami(silent({ user: "ops", port: sshd.port }))).toBe("ops");
   });
 
+  test("does not replace a stated root", async () => {
+    configure(...host("hv_1", "User ops"));
+    const stated = { address: "hv_1", isUserStated: true };
+    expect(await whoami(silent(stated))).toBe("root");
+    sshd.authorize({ ops: [key] });
+    await expect(open(silent(stated))).rejects.toThrow("refused every key for user root");
+  });
+
+  test("whose user has no sudo is reached as root", async () => {
+    configure(...host("hv1"), "Host *", "User alice");
+    expect(await whoami(silent())).toBe("root");
+    sshd.authorize({ ops: [key] });
+    await expect(open(silent())).rejects.toThrow(/User alice .* has no sudo.*for user root/);
+  });
+
+  test("counts the name of the local user only if a User line has it", async () => {
+    configure(...host("hv1", `User ${userInfo().username}`), ...host("hv2"));
+    const isNamed = async (name: string): Promise<unknown> => {
+      const settings = await readSettings({ host: name });
+      return settings && namesUser({ host: name }, settings);
+    };
+    expect([await isNamed("hv1"), await isNamed("hv2")]).toEqual([true, false]);
+  });
+
   test("does not replace the pinned key", async () => {
     know(`[127.0.0.1]:${sshd.port}`);
     configure(...host("hv1", "StrictHostKeyChecking no"));
@@ -63,9 +89,10 @@ describe("an alias", () => {
     configure(...host("hv1", "User ops"));
     const target = silent();
     const pool = new HostPool(target.config);
-    const transport = pool.get("hv1");
-    // The probe needs root, and reports the host's Nix.
-    await transport.read(call()).finally(() => pool.close());
+    await pool
+      .get("hv1")
+      .read(call())
+      .finally(() => pool.close());
     process.env["NIX_REMOTE"] = `local?root=${file("store")}`;
     try {
       const path = (await outputOf("nix-store", ["--add", file("id.pub")])).trim();

@@ -11,7 +11,7 @@ export interface Sshd {
   /** It listens there too, and allows only passwords. */
   passwordPort: number;
   hostKey: string;
-  /** Replaces the authorized keys of root and ops. ops has sudo. */
+  /** Replaces the authorized keys of root and ops. ops has sudo. alice has the keys of ops. */
   authorize: (keys: { root?: string[]; ops?: string[] }) => void;
   stop: () => Promise<unknown>;
 }
@@ -27,8 +27,8 @@ const START = `
   mount -t overlay none -o "lowerdir=$1,upperdir=upper,workdir=work" root
   mkdir -p root/test root/run/sshd
   mount --bind "$2" root/test && mount --rbind /dev root/dev && mount -t proc none root/proc
-  echo 'ops:x:1000:1000::/:/bin/sh' >>root/etc/passwd
-  echo 'ops:*:1::::::' >>root/etc/shadow
+  printf '%s\\n' ops:x:1000:1000::/:/bin/sh alice:x:1001:1001::/:/bin/sh >>root/etc/passwd
+  printf '%s:*:1::::::\\n' ops alice >>root/etc/shadow
   printf 'Defaults !fqdn\\nops ALL=NOPASSWD: ALL\\n' >root/etc/sudoers.d/ops
   echo "127.0.0.1 localhost $(uname -n)" >root/etc/hosts
   echo 0123456789abcdef0123456789abcdef >root/etc/machine-id
@@ -60,7 +60,7 @@ export async function startSshd(directory: string): Promise<Sshd> {
     passwordPort,
     hostKey,
     authorize: ({ root = [], ops = [] }) => {
-      for (const [user, keys] of Object.entries({ root, ops })) {
+      for (const [user, keys] of Object.entries({ root, ops, alice: ops })) {
         writeFileSync(join(directory, `${user}.keys`), `${keys.join("\n")}\n`, { mode: 0o644 });
       }
     },

@@ -38,7 +38,7 @@ export async function connect(
   wait: Wait,
 ): Promise<Client> {
   return poll({ signal: wait.signal, pauseMs: jitter, endsInPause: true }, ({ count }) =>
-    connectOnce(name, hop, config, wait).catch((error: unknown) => {
+    connectOnce({ name, hop, runsScripts: true }, config, wait).catch((error: unknown) => {
       if (!(error instanceof ProviderError) || count >= attemptsFor(error)) throw error;
       wait.failed("waiting to connect again", error);
       return new NotYet(error);
@@ -56,18 +56,21 @@ function jitter({ count }: Attempt): number {
   return Math.min(LONGEST_PAUSE_MS, (250 + Math.random() * 250) * 2 ** count);
 }
 
-async function connectOnce(
-  name: string,
-  hop: SshHop,
-  config: ProviderConfig,
-  wait: Wait,
-): Promise<Client> {
-  if (hop.jump === undefined) return byAnyRoute(name, hop, config, wait, undefined);
+interface Machine {
+  name: string;
+  hop: SshHop;
+  /** False for a jump host, where no command runs. */
+  runsScripts: boolean;
+}
+
+async function connectOnce(to: Machine, config: ProviderConfig, wait: Wait): Promise<Client> {
+  const { name, hop } = to;
+  if (hop.jump === undefined) return byAnyRoute(to, config, wait, undefined);
   const via = `${name} (jump host)`;
-  const jump = await connectOnce(via, hop.jump, config, wait);
+  const jump = await connectOnce({ name: via, hop: hop.jump, runsScripts: false }, config, wait);
   try {
     const through = (route: Route): Promise<Duplex> => tunnel(name, route, via, jump, wait);
-    const client = await byAnyRoute(name, hop, config, wait, through);
+    const client = await byAnyRoute(to, config, wait, through);
     client.on("close", () => jump.end());
     return client;
   } catch (error) {
@@ -78,8 +81,7 @@ async function connectOnce(
 
 /** Each route must lead to the pinned key. The first that works is kept for this process. */
 async function byAnyRoute(
-  name: string,
-  hop: SshHop,
+  { name, hop, runsScripts }: Machine,
   config: ProviderConfig,
   wait: Wait,
   through: ((route: Route) => Promise<Duplex>) | undefined,
@@ -102,6 +104,8 @@ async function byAnyRoute(
     try {
       const keys = new Keyring(config, route.keys, last?.identity);
       const client = await handshake(peer, keys, wait);
+      const rootFollows = route.user !== hop.user && route !== routes.at(-1);
+      if (runsScripts && rootFollows) await requireSudo(name, route, client, wait);
       if (keys.current !== undefined) logins.set(hop, { route, identity: keys.current });
       return client;
     } catch (error) {
@@ -113,6 +117,28 @@ async function byAnyRoute(
   if (refused !== undefined) refusals.set(hop, refused.route);
   const errors = failures.map(({ error }) => error);
   throw routesError(errors, routes[0]?.notes ?? []);
+}
+
+/** The user of `Host *` can be an ordinary account. Ends the connection if it has no sudo. */
+async function requireSudo(name: string, route: Route, client: Client, wait: Wait): Promise<void> {
+  wait.doing = () => `trying sudo as ${route.user}`;
+  const exited = new Promise<unknown>((resolve) => {
+    client.exec("sudo -n true", (error, channel) => {
+      if (error) resolve(undefined);
+      else channel.on("close", resolve).resume().stderr.resume();
+    });
+  });
+  try {
+    if ((await wait.until(exited)) === 0) return;
+    throw new ProviderError(
+      "authentication",
+      `${name}: User ${route.user} of your SSH configuration has no sudo without a password`,
+      "Allow that on the host, or set ssh.user in the site to another user.",
+    );
+  } catch (error) {
+    client.end();
+    throw error;
+  }
 }
 
 /** A guest, and the hypervisor through which it is reached. */

@@ -54,8 +54,8 @@ export async function routesTo(hop: SshHop, config: ProviderConfig): Promise<Rou
 async function withUserConfig(hop: SshHop, stated: Route, site: ProviderConfig): Promise<Route[]> {
   const to = {
     host: hop.address,
-    user: hop.user === DEFAULT.user ? undefined : hop.user,
-    port: hop.port === DEFAULT.port ? undefined : hop.port,
+    user: hop.user === DEFAULT.user && hop.isUserStated !== true ? undefined : hop.user,
+    port: hop.port === DEFAULT.port && hop.isPortStated !== true ? undefined : hop.port,
   };
   const settings = await readSettings(to);
   if (settings === undefined) return [stated];
