@@ -4,6 +4,7 @@
  */
 import { wantsOf } from "./vmInputs";
 import type { Verdict } from "../contract/resources/hypervisor";
+import type { SystemAccess } from "../contract/resources/systemAccess";
 import * as pulumi from "./sdk/pulumi";
 import type { HypervisorModel, SshEndpoint, SystemModel, VmModel } from "../site/model";
 import type { HypervisorSystem } from "./evaluation/evaluate";
@@ -104,8 +105,8 @@ export class HypervisorHost extends pulumi.ComponentResource {
 
   private system(
     args: HypervisorHostArgs,
-    { toplevel, packages, bootHash }: HypervisorSystem,
-    system: SystemModel,
+    { toplevel, packages, bootHash, access }: HypervisorSystem,
+    { allowLockOut = false, ...system }: SystemModel,
   ): NixosSystem {
     const { hypervisor, vms, runners } = args;
     return new NixosSystem(
@@ -124,6 +125,7 @@ export class HypervisorHost extends pulumi.ComponentResource {
         vmDerivations: runners,
         packages,
         bootHash,
+        access: allowLockOut ? undefined : (access ?? statedAccess(hypervisor)),
       },
       { parent: this, ...aliasesOf(hypervisor.renamedFrom) },
     );
@@ -150,6 +152,12 @@ export class HypervisorHost extends pulumi.ComponentResource {
       { parent: this, dependsOn: members, ...aliasesOf(hypervisor.renamedFrom) },
     );
   }
+}
+
+/** What the site says about a system whose flake does not describe it. */
+function statedAccess({ bridge, nic, hostIp }: HypervisorModel): SystemAccess {
+  const dhcp = { dhcpOnBridge: false, dhcpOnOthers: true };
+  return { network: { bridge, card: nic, addresses: [hostIp], ...dhcp } };
 }
 
 /**

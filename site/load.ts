@@ -5,6 +5,7 @@ import { messageOf } from "../contract/errors";
 import { warningsOf } from "./cluster/warnings";
 import { absoluteFlake } from "./flakePath";
 import type { FileKind, Paths } from "./flakePath";
+import { endangeredAddresses, exampleKeys } from "./hypervisor/lockOut";
 import type { SiteModel } from "./model";
 import { checkSchema } from "./parse/checkSchema";
 import { causeOf, suspectsOf } from "./parse/damage";
@@ -26,6 +27,17 @@ interface LoadedSite {
   model: SiteModel;
   /** In the order of the file. */
   warnings: LocatedIssue[];
+  /** Keys of our examples. `validate` warns of them, and a run refuses them. */
+  examples: LocatedIssue[];
+  /** Only for `validate`: a run asks the host instead. */
+  lockOuts: LocatedIssue[];
+}
+
+function loaded(model: SiteModel, issues: LocatedIssue[]): LoadedSite {
+  const examples = issues.filter(({ code }) => code === "example");
+  const lockOuts = issues.filter(({ code }) => code === "lock-out");
+  const warnings = issues.filter(({ code }) => code !== "example" && code !== "lock-out");
+  return { model, warnings, examples, lockOuts };
 }
 
 /**
@@ -87,7 +99,7 @@ function load({ text: raw, isLossy }: Decoded, file: string): LoadedSite {
   const { model, issues } = readText(text);
   if (model !== undefined) {
     const suspects = suspectsOf(text).map((issue) => ({ file, ...issue }));
-    return { model, warnings: inOrder([...issues, ...suspects]) };
+    return loaded(model, inOrder([...issues, ...suspects]));
   }
   if (issues[0]?.code === "limit") throw new SiteError(issues);
   const cause = causeOf({ text, isLossy }, issues, (repaired) => readText(repaired).issues);
@@ -109,7 +121,9 @@ function read(
   if (checked.file === undefined) return { issues: [...known, ...checked.issues] };
   const draft = resolveSite(checked.file, paths);
   const issues = [...known, ...checked.issues, ...checkRules(draft)];
-  return issues.length === 0 ? { model: modelOf(draft), issues: warningsOf(draft) } : { issues };
+  if (issues.length > 0) return { issues };
+  const warnings = [...warningsOf(draft), ...exampleKeys(draft), ...endangeredAddresses(draft)];
+  return { model: modelOf(draft), issues: warnings };
 }
 
 function locate(issue: Issue, document: SiteDocument, file: string): LocatedIssue {

@@ -6,6 +6,7 @@ import { runDirectly } from "../../components/evaluation/nix";
 import { CliError, EXIT, messageOf } from "../errors";
 import type { ExitCode } from "../errors";
 import { readSite, siteFile } from "../state/site";
+import { staleCopies } from "../state/siteCopy";
 import type { StackFlags } from "../state/state";
 import type { Terminal } from "../terminal";
 
@@ -17,7 +18,8 @@ export interface ValidateFlags extends StackFlags {
 export async function validate(terminal: Terminal, flags: ValidateFlags): Promise<ExitCode> {
   const { directory, stack, site, flake } = flags;
   const file = await siteFile(directory, stack, site);
-  const model = readSite(terminal, file);
+  const model = readSite(terminal, file, { guessesLockOuts: true });
+  for (const warning of staleCopies(model)) terminal.note(`warning: ${warning}`);
   const { vms, hypervisors } = model;
   const counts = `${plural(hypervisors.length, "hypervisor")}, ${plural(vms.length, "VM")}`;
   terminal.print(`${file}: ${counts}: no errors`);

@@ -40,11 +40,19 @@ export async function siteFile(
   }
 }
 
-/** Prints its warnings. Throws all its faults as one error. */
-export function readSite(terminal: Terminal, file: string): SiteModel {
+/**
+ * Prints its warnings. Throws all its faults as one error. `guessesLockOuts`: also prints what only
+ * a host can confirm.
+ */
+export function readSite(
+  terminal: Terminal,
+  file: string,
+  { guessesLockOuts = false } = {},
+): SiteModel {
   try {
-    const { model, warnings } = loadSiteWithWarnings(shownPath(file));
-    for (const warning of warnings) terminal.note(`warning: ${formatIssue(warning)}`);
+    const { model, warnings, examples, lockOuts } = loadSiteWithWarnings(shownPath(file));
+    const all = [...warnings, ...examples, ...(guessesLockOuts ? lockOuts : [])];
+    for (const warning of all) terminal.note(`warning: ${formatIssue(warning)}`);
     return model;
   } catch (error) {
     if (error instanceof SiteError) throw new CliError(error.message, EXIT.findings);

@@ -1,5 +1,6 @@
 /** The flake's output `pulumiMicrovm`, version 1: docs/nixos.md#the-flake-output. Pure. */
 import { z } from "zod";
+import { systemAccess } from "../../contract/resources/systemAccess";
 import type { SiteModel } from "../../site/model";
 
 export const OUTPUT = "pulumiMicrovm";
@@ -40,6 +41,7 @@ const hypervisor = z
     system,
     packages,
     bootHash: z.string().default(""),
+    access: systemAccess.optional(),
     warnings,
   })
   .transform(({ drvPath, outputs, ...rest }) => ({

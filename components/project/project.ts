@@ -21,12 +21,13 @@ export function projectDirectory(): string {
 
 /**
  * Reads the site file at `file`, relative to the project. Default: `site` in the stack
- * configuration, or else stacks/STACK.yaml. Throws a RunError with all faults of the file.
+ * configuration, or else stacks/STACK.yaml. Throws a RunError with all faults of the file, or with
+ * the keys in it that are still our examples.
  */
 export function loadSite(file?: string): SiteModel {
   const project = projectDirectory();
   const path = file === undefined ? fileOfStack(project) : resolve(project, file);
-  return readSite(shownPath(path));
+  return readSite(shownPath(path), { refusesExamples: true });
 }
 
 function fileOfStack(project: string): string {
@@ -39,9 +40,10 @@ function fileOfStack(project: string): string {
 }
 
 /** Logs each warning of the site once. Throws a RunError with all its faults. */
-export function readSite(file: string): SiteModel {
+export function readSite(file: string, { refusesExamples = false } = {}): SiteModel {
   try {
-    const { model, warnings } = loadSiteWithWarnings(file);
+    const { model, warnings, examples } = loadSiteWithWarnings(file);
+    if (refusesExamples && examples.length > 0) throw new SiteError(examples);
     for (const warning of warnings) void pulumi.log.warn(formatIssue(warning));
     return model;
   } catch (error) {

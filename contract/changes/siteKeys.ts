@@ -82,6 +82,7 @@ const HYPERVISOR: Rows = {
   "system.confirmTimeout": "nextRun",
   "system.switchTimeout": "nextRun",
   "system.bootTimeout": "nextRun",
+  "system.allowLockOut": "nextRun",
 };
 
 const CLUSTER: Rows = {

@@ -2,6 +2,7 @@
 import { z } from "zod";
 import { buildPlace, name, storePath } from "./fields";
 import { onHost } from "./placement";
+import { systemAccess } from "./systemAccess";
 
 export const inputs = z.object({
   ...onHost,
@@ -70,6 +71,12 @@ export const inputs = z.object({
     .describe(
       "Hash of kernel, initrd and kernel modules. Previews predict reboots with it. " +
         "A change of it alone causes no update.",
+    ),
+  access: systemAccess
+    .optional()
+    .describe(
+      "The network and the logins of the system. A switch is refused if they would lock the " +
+        "provider out. A change of it alone causes no update. Default: not checked.",
     ),
 });
 export type Inputs = z.infer<typeof inputs>;

@@ -191,6 +191,13 @@
           // {
             inherit packages;
             bootHash = builtins.hashFile "sha256" ./hypervisor/kernel;
+            # A lab's host keeps its logins and routes with each system.
+            access.network = {
+              inherit (hypervisor) bridge;
+              card = hypervisor.nic;
+              addresses = [ hypervisor.hostIp ];
+              routes = [ "0.0.0.0/0" ];
+            };
           }
         ) (siteData.hypervisors or { });
       };

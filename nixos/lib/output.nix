@@ -156,6 +156,7 @@ let
       // {
         packages = packagesOf (systemPackages config);
         bootHash = bootHashOf config;
+        access = import ./access.nix config;
         inherit (config.nixpkgs.hostPlatform) system;
         warnings = warningsOf config;
       }

@@ -83,6 +83,12 @@ export const SYSTEM = {
   ),
   switchTimeout: duration("5m", "Time limit for a switch."),
   bootTimeout: duration("10m", "Time limit for a reboot."),
+  allowLockOut: key(
+    z.boolean(),
+    "true: try a system although it seems to take away the address, the route, the SSH port, the " +
+      "user or the key of the provider's login. The host still rolls back if no login succeeds. " +
+      "Default: false.",
+  ),
 };
 
 export const HYPERVISOR = {

@@ -35,6 +35,8 @@ type IssueCode =
   | "unsupported"
   | "rename"
   /** Warnings. */
+  | "example"
+  | "lock-out"
   | "quorum"
   | "endpoint"
   | "pod-network";

@@ -50,6 +50,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   "hypervisors.*.system.confirmTimeout": "lab/13-nixos-system.test.ts",
   "hypervisors.*.system.switchTimeout": "lab/13-nixos-system.test.ts",
   "hypervisors.*.system.bootTimeout": "lab/13-nixos-system.test.ts",
+  "hypervisors.*.system.allowLockOut": "lab/17-first-switch.test.ts",
 };
 
 /** br9, whose card eno9 has its other end in br0: guests on both bridges reach each other. */

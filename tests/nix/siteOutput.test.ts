@@ -61,10 +61,36 @@ describe("pulumiMicrovm", () => {
     const common = { hello: "2.10, 2.12", linux: "6.12.1", systemd: "258" };
     expect(found).toEqual({
       hypervisors: {
-        "rack1-hv2": ["bootHash", "drvPath", "outputs", "packages", "system", "warnings"],
+        "rack1-hv2": ["access", "bootHash", "drvPath", "outputs", "packages", "system", "warnings"],
       },
       host: common,
       guest: { ...common, k0s: "1.36.3+k0s.2", qemu: "10.1" },
+    });
+  });
+
+  test("`access` has the addresses, routes and logins that apply", () => {
+    const module = `hypervisors.rack1-hv2 = {
+      microvm-bridge.gateway = "192.0.2.1";
+      systemd.network.networks = {
+        "10-br0".address = [ "192.0.2.99/24" ];
+        "20-port" = { matchConfig.Name = "eno1"; address = [ "203.0.113.7/24" ]; };
+        "40-eno2" = { address = [ "10.20.0.12/24" ]; routes = [ { Gateway = "fe80::1"; } ]; };
+      };
+      services.openssh = { enable = true; ports = [ 2222 ]; };
+      users.users.root.openssh.authorizedKeys.keys = [ "ssh-ed25519 AAAA alice" ];
+    };`;
+    const found = evaluate(`${output(site, module)}.pulumiMicrovm // { machines = { }; }`);
+    const { access } =
+      parseEvaluation(JSON.stringify(found), "flake").hypervisors["rack1-hv2"] ?? {};
+    const addresses = ["10.20.0.12/24", "192.0.2.12/24", "192.0.2.99/24"];
+    expect(access?.network?.addresses.sort()).toEqual(addresses);
+    expect(access).toMatchObject({
+      network: { bridge: "br0", card: "eno1", routes: ["0.0.0.0/0", "::/0"], dhcpOnBridge: false },
+      login: {
+        listeners: [{ address: "", port: 2222 }],
+        users: [{ name: "root", keys: ["ssh-ed25519 AAAA alice"] }],
+        hasOtherKeys: false,
+      },
     });
   });
 

@@ -1,7 +1,9 @@
-/** The module `hypervisor` beside the network settings that hosts have, with the real inputs. */
+/** Hosts as users have them before pulumi-microvm, with the real inputs. */
 import { z } from "zod";
 import { holds, same, type Report } from "../report";
 import { entry } from "./facts";
+import { programsOfPackage } from "./packages";
+import { programsOfScripts } from "./programs";
 import { directoriesOf, evaluate, type Inputs } from "./real";
 
 const strings = z.array(z.string());
@@ -30,5 +32,22 @@ export async function checkKeptHosts(report: Report, inputs: Inputs): Promise<vo
     same(of("otherUplink").gateways, [], "gateways of the bridge");
     same(of("otherUplink").otherGateways, ["198.51.100.1"], "gateways of the other card");
     holds(/replace eno1 with br0/.test(of("firewall").faults.join()), "a refused firewall rule");
+  });
+}
+
+/** What a preview runs, and what runs up to the end of the first switch or of its rollback. */
+const FIRST_SCRIPTS = [
+  ...["probe", "read", "operate", "directories"],
+  ...["system-login", "system-build", "system-switch"],
+];
+
+export async function checkPlainHost(report: Report, inputs: Inputs): Promise<void> {
+  await report.check("a plain NixOS has the programs for its first switch", async () => {
+    const { nixpkgs } = directoriesOf(inputs);
+    const packages = strings.parse(await evaluate("plain.nix", { nixpkgs }));
+    const programs = new Set(packages.flatMap(programsOfPackage));
+    const missing = programsOfScripts(FIRST_SCRIPTS).filter((one) => !programs.has(one));
+    // The probe calls it only while libvirtd runs.
+    same(missing, ["virsh"], "programs that it lacks");
   });
 }

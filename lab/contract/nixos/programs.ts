@@ -30,6 +30,10 @@ export function scriptsOfGuest({ site }: Guest): string[] {
   return ALL.filter(runsThere);
 }
 
+/** The programs that these scripts call, with the scripts that they need. */
+export const programsOfScripts = (names: readonly string[]): string[] =>
+  programsCalled(script(...names), EVERY_TEXT);
+
 export async function checkPrograms(
   report: Report,
   title: string,

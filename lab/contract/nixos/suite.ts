@@ -17,7 +17,7 @@ import type { RunRecord } from "../record";
 import type { Report } from "../report";
 import type { Facts } from "./facts";
 import { checkHostUnits } from "./hostUnits";
-import { checkKeptHosts } from "./kept";
+import { checkKeptHosts, checkPlainHost } from "./kept";
 import { fromTheLab } from "./lab";
 import { checkPrograms, scriptsOfGuest, scriptsOfHypervisor } from "./programs";
 import { fromRealInputs, type Inputs } from "./real";
@@ -54,7 +54,9 @@ export async function nixosSuite(
   const is = await factsOf(editedTemplate());
   if (was !== undefined && is !== undefined) await checkEdits(report, was, is);
   for (const site of [...guides(), variants()]) await check(site);
-  if (inputs !== undefined) await checkKeptHosts(report, inputs);
+  if (inputs === undefined) return;
+  await checkPlainHost(report, inputs);
+  await checkKeptHosts(report, inputs);
 }
 
 async function checkSite(report: Report, site: string, facts: Facts): Promise<void> {

@@ -11,6 +11,7 @@ import { bring, buildHere } from "../shared/closures";
 import { requireMachine } from "../shared/fields";
 import { isFormerName, renameHint } from "../shared/renamed";
 import { refuseOtherClaims } from "../hypervisor/claim";
+import { refuseLockOut } from "./access";
 import { confirmBoot, rebootSystem, settleFailedBoot } from "./boot";
 import { explainSystem, needsReboot, planSystem } from "./explain";
 import { refuseReboot } from "./refusals";
@@ -122,6 +123,7 @@ export const nixosSystem: Resource<Inputs, State> = {
     "vmDerivations",
     "packages",
     "bootHash",
+    "access",
   ],
   mirrored: ["toplevel"],
   id: (wanted) => wanted.host,
@@ -181,6 +183,7 @@ export const nixosSystem: Resource<Inputs, State> = {
     if (wanted.rebootPolicy === "ifRequired" && needsReboot(wanted, observed, before) === true) {
       refuseReboot(context, wanted, facts);
     }
+    await refuseLockOut(context, wanted, facts);
   },
 
   owned: (state) => state.ownership === "owned",

@@ -49,12 +49,5 @@ hypervisors:
     system: {}
 
 vms:
-  kc1:
-    {
-      hypervisor: hv1,
-      profile: controller,
-      role: controller,
-      ip: 192.0.2.21,
-      mac: "02:00:c0:00:02:21",
-    }
-  kw1: { hypervisor: hv1, profile: worker, role: worker, ip: 192.0.2.31, mac: "02:00:c0:00:02:31" }
+  kc1: { hypervisor: hv1, profile: controller, role: controller, ip: 192.0.2.21 }
+  kw1: { hypervisor: hv1, profile: worker, role: worker, ip: 192.0.2.31 }

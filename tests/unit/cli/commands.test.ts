@@ -3,6 +3,7 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { CommanderError } from "commander";
 import { status } from "../../../cli/commands/status";
+import { validate } from "../../../cli/commands/validate";
 import { planKey } from "../../../cli/preview/planKey";
 import { StackHosts } from "../../../cli/state/hosts";
 import { processTerminal } from "../../../cli/terminal";
@@ -138,6 +139,28 @@ describe("validate", () => {
     rmSync(place("stacks"), { recursive: true });
     expect(code).toBe(0);
     expect(out).toContain("no errors");
+  });
+
+  test("warns of example keys and of a stale site/site.json, and still succeeds", async () => {
+    const template = join(__dirname, "../../../templates/site/stacks/prod.yaml");
+    const text = readFileSync(template, "utf8").replace("flake: ..", "flake: .");
+    writeFileSync(place("prod.yaml"), text);
+    mkdirSync(place("site"), { recursive: true });
+    const withCopy = async (hypervisors: object): Promise<string> => {
+      writeFileSync(place("site/site.json"), JSON.stringify({ hypervisors }));
+      const notes: string[] = [];
+      const note = (line: string): void => void notes.push(line);
+      const terminal = { ...processTerminal(), note, print: () => undefined };
+      const flags = { directory: place(""), site: place("prod.yaml"), flake: false };
+      expect(await validate(terminal, flags)).toBe(0);
+      return notes.join("\n");
+    };
+    const hv1 = { nic: "eno1", bridge: "br0", hostIp: "192.0.2.11/24" };
+    const stale = await withCopy({ hv1: { ...hv1, nic: "eth0" } });
+    expect(stale).toMatch(/warning: .*ssh.operatorKeys.*is an example key/);
+    expect(stale).toMatch(/warning: .*site.json: hv1 has nic "eth0", not eno1, .*replace/);
+    expect(await withCopy({ hv1 })).not.toContain("site.json");
+    expect(await withCopy({})).not.toContain("site.json");
   });
 
   test.each([

@@ -72,6 +72,13 @@ describe("the site file", () => {
     expect(loadSite()).toMatchObject({ flake: join(root, "sites") });
   });
 
+  test("is refused with an example key, before anything is evaluated", async () => {
+    const key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIK1BP2FxcZgl/MDbgbNVrmHOgZKU28m9OepzjxrxIP6q";
+    write("stacks/dev.yaml", `${SITE}\nssh: { operatorKeys: [${key}] }\n`);
+    await expect(siteArgs()).rejects.toThrow(/dev.yaml:\d+:\d+ ssh.operatorKeys.*an example key/);
+    expect(evaluateSite).not.toHaveBeenCalled();
+  });
+
   test("can be named by a program", () => {
     write("other/site.yaml", SITE);
     expect(loadSite("other/site.yaml")).toMatchObject({ flake: root });

@@ -1,0 +1,47 @@
+/** The copy of site.json that repositories of earlier templates have beside their flake. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { z } from "zod";
+import { shownPath } from "../../components/project/siteFile";
+import { decodePath } from "../../site/flakePath";
+import type { SiteModel } from "../../site/model";
+
+const copy = z.object({ hypervisors: z.record(z.string(), z.record(z.string(), z.unknown())) });
+const KEYS = ["nic", "bridge", "hostIp"] as const;
+
+/** A warning for each hypervisor that `nixos-rebuild` would give other values than the site has. */
+export function staleCopies({ flake, hypervisors }: SiteModel): string[] {
+  const directory = directoryOf(flake);
+  if (directory === undefined) return [];
+  const file = join(directory, "site", "site.json");
+  const copied = new Map(Object.entries(readCopy(file)));
+  return hypervisors.flatMap((host) => {
+    const values = copied.get(host.name);
+    const stale = KEYS.filter((key) => values !== undefined && values[key] !== host[key]);
+    if (stale.length === 0) return [];
+    const list = stale.map((key) => `${key} ${JSON.stringify(values?.[key])}, not ${host[key]}`);
+    return (
+      `${shownPath(file)}: ${host.name} has ${list.join(", and ")}, so a switch by hand may cut ` +
+      'it off; replace the content with {"version": 1, "machines": {}, "hypervisors": {}}, and ' +
+      "give Nix `--override-input site path:.site/.validate`"
+    );
+  });
+}
+
+/** Undefined if the flake is not on this machine. */
+function directoryOf(flake: string): string | undefined {
+  const [, scheme, path, query] =
+    /^(path:|git\+file:(?:\/\/)?)?(\/[^?#]*)(\?[^#]*)?/.exec(flake) ?? [];
+  if (path === undefined) return undefined;
+  const below = new URLSearchParams(query).get("dir") ?? "";
+  return join(scheme === undefined ? path : decodePath(path), below);
+}
+
+/** Nix builds nothing from a copy that is missing or broken. */
+function readCopy(file: string): z.infer<typeof copy>["hypervisors"] {
+  try {
+    return copy.parse(JSON.parse(readFileSync(file, "utf8"))).hypervisors;
+  } catch {
+    return {};
+  }
+}

@@ -1,0 +1,31 @@
+/** Refuses a switch after which the provider could not log in: docs/nixos.md#no-lock-out. */
+import { ProviderError } from "../../base/errors";
+import type { HostFacts } from "../../clients/host/facts/hostFacts";
+import { parseLogin } from "../../clients/host/facts/loginFacts";
+import { ownKeys } from "../../clients/ssh/ownKeys";
+import type { Context } from "../../lifecycle/resource";
+import { lockOuts } from "./lockOut";
+import type { Inputs } from "./state";
+
+/** Only reads. A system that already runs has just accepted this login. */
+export async function refuseLockOut(
+  context: Context,
+  { host, toplevel, access }: Inputs,
+  facts: HostFacts,
+): Promise<void> {
+  if (access === undefined || facts.system.current === toplevel) return;
+  const { pool, signal } = context;
+  const findings = lockOuts(access, {
+    ...parseLogin(await pool.get(host).ask(context, "system-login", {})),
+    bridges: facts.bridges ?? new Map(),
+    ownKeys: access.login ? await ownKeys(pool.configOf(host), pool.config, signal) : [],
+  });
+  if (findings.length === 0) return;
+  const lines = findings.map(({ what, remedy }) => `${what}. Remedy: ${remedy}`);
+  throw new ProviderError(
+    "checks",
+    `${host}: its new system would lock the provider out; nothing was changed:\n  - ` +
+      lines.join("\n  - "),
+    "If the login does remain, set system.allowLockOut: true for the hypervisor.",
+  );
+}

@@ -1,0 +1,85 @@
+/** What in a valid site may lock the operator out of a hypervisor. Pure. */
+import { BlockList, isIP } from "node:net";
+import type { Issue } from "../parse/issues";
+import { isHostOf, parseCidr, parseIp } from "../parse/network";
+import type { Value } from "../parse/value";
+import type { SiteDraft } from "../resolve";
+import type { HopDraft, HypervisorDraft } from "./resolve";
+
+/** The keys in the template, the manual and stacks/example-production.yaml of all releases. */
+const EXAMPLE_KEYS = [
+  "AAAAC3NzaC1lZDI1NTE5AAAAIK1BP2FxcZgl/MDbgbNVrmHOgZKU28m9OepzjxrxIP6q",
+  "AAAAC3NzaC1lZDI1NTE5AAAAIL9BMpfPJUyeDm3J0ha/7EHgOm4H1z4N/fTJBTV1vGuF",
+  "AAAAC3NzaC1lZDI1NTE5AAAAIBO1a+v+/TfnEQ9PBxH2anfqTIXCLoQmoT6dDDOOL0El",
+  "AAAAC3NzaC1lZDI1NTE5AAAAIO3630fUqPQYBUG7l0lnAT0qorPPmDAzwxpViEpLv7KS",
+  "AAAAC3NzaC1lZDI1NTE5AAAAILajq8hA9Truj/XOpal2j1Lsb8mzRtUC+tCLSEKJeCRA",
+  "AAAAC3NzaC1lZDI1NTE5AAAAII+REnUirvKe24Tcmop/kRXDrHwt9OUKBuYvirzM7Clm",
+];
+
+const isExample = (line = ""): boolean =>
+  line.split(/\s+/).some((word) => EXAMPLE_KEYS.includes(word));
+
+/** The keys that are still those of our examples. A run refuses them, `validate` only warns. */
+export function exampleKeys({ operatorKeys, hypervisors, origin }: SiteDraft): Issue[] {
+  const hops = [...origin.jumpHosts, ...hypervisors.map(({ endpoint }) => endpoint)];
+  return [...exampleOperatorKeys(operatorKeys), ...hops.flatMap(exampleHostKey)];
+}
+
+function exampleOperatorKeys({ path, value = [] }: Value<string[]>): Issue[] {
+  const what = "is an example key, and would give its holder access as root";
+  const remedy = "replace it with your public key, such as the line in ~/.ssh/id_ed25519.pub";
+  return value.flatMap((line, index): Issue[] =>
+    isExample(line) ? [{ path: [...path, index], code: "example", what, remedy }] : [],
+  );
+}
+
+function exampleHostKey({ hostKey: { path, value } }: HopDraft): Issue[] {
+  if (!isExample(value)) return [];
+  const what = "is an example key, not the key of your host";
+  const remedy = "replace it with the line in /etc/ssh/ssh_host_ed25519_key.pub on the host";
+  return [{ path, code: "example", what, remedy }];
+}
+
+/**
+ * The hypervisors whose `address` is probably on the card that the bridge takes over. Only the host
+ * knows it for sure, so a run does not repeat these warnings: the provider asks the host.
+ */
+export function endangeredAddresses({ hypervisors }: SiteDraft): Issue[] {
+  return hypervisors.flatMap(endangeredAddress);
+}
+
+function endangeredAddress(host: HypervisorDraft): Issue[] {
+  const { path, value: address = "" } = host.endpoint.address;
+  const { value: hostIp = "" } = host.hostIp;
+  const { value: nic = "" } = host.nic;
+  if (hostIp.startsWith(`${address}/`) || host.system?.allowLockOut.value === true) return [];
+  if (!isPublic(address) && !isInNetwork(address, hostIp)) return [];
+  const what =
+    `is not the address of hostIp. If ${address} is on ${nic}, the bridge replaces it with ` +
+    `${hostIp}, and the host is cut off`;
+  const remedy =
+    `set hostIp to ${address} with its prefix length, or set nic to another card. ` +
+    `Ignore this if ${address} is not on ${nic}`;
+  return [{ path, code: "lock-out", what, remedy }];
+}
+
+function isInNetwork(address: string, cidr: string): boolean {
+  const [ip, network] = [parseIp(address), parseCidr(cidr)];
+  return ip !== undefined && network !== undefined && isHostOf(network, ip);
+}
+
+/** An address in another private network is usually that of a management card or a VPN. */
+function isPublic(address: string): boolean {
+  const version = isIP(address);
+  if (version === 0) return false;
+  const local = new BlockList();
+  local.addSubnet("10.0.0.0", 8);
+  local.addSubnet("100.64.0.0", 10);
+  local.addSubnet("127.0.0.0", 8);
+  local.addSubnet("169.254.0.0", 16);
+  local.addSubnet("172.16.0.0", 12);
+  local.addSubnet("192.168.0.0", 16);
+  local.addSubnet("fc00::", 6, "ipv6");
+  local.addAddress("::1", "ipv6");
+  return !local.check(address, version === 4 ? "ipv4" : "ipv6");
+}

@@ -1,0 +1,23 @@
+/** system-login.sh finds the SSH connection of its session. */
+import { spawnSync } from "node:child_process";
+import { parseLogin } from "../../provider/clients/host/facts/loginFacts";
+import { COMMAND, encodeStdin, script } from "../../provider/clients/ssh/script";
+
+const program = COMMAND.replace(/^exec /, "");
+
+test.each([
+  ["root", program, "root"],
+  // Like sudo: it keeps running, and its child lacks the variable.
+  ["another user", `env -u SSH_CONNECTION SUDO_USER=deploy ${program}; exit`, "deploy"],
+])("for %s", (_, command, user) => {
+  const { status, stdout } = spawnSync("/bin/sh", ["-c", command], {
+    encoding: "utf8",
+    env: { PATH: process.env["PATH"], SSH_CONNECTION: "127.0.0.2 50000 127.0.0.1 2222" },
+    input: encodeStdin(script("system-login").replace("$home/.ssh/", "/nonexistent/"), {
+      nonce: "n",
+    }),
+  });
+  expect(status).toBe(0);
+  const connection = { client: "127.0.0.2", address: "127.0.0.1", port: 2222 };
+  expect(parseLogin(stdout.split("\n"))).toMatchObject({ connection, user, homeKeys: [] });
+});
