@@ -1,4 +1,4 @@
-/** An operator with a home, an agent and an SSH configuration of its own, and a host to log in to. */
+/** An operator with a home, an agent and an SSH configuration of its own, and a host. */
 import { execFileSync } from "node:child_process";
 import dns from "node:dns/promises";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";

@@ -37,7 +37,7 @@ const START = `
 export async function startSshd(directory: string): Promise<Sshd> {
   mkdirSync(join(directory, "layers"), { recursive: true });
   const hostKey = keygen(join(directory, "host"));
-  const [port = 0, passwordPort = 0] = await Promise.all([freePort(), freePort()]);
+  const [port, passwordPort] = await Promise.all([freePort(), freePort()]);
   const lines = [
     ...[port, passwordPort].map((one) => `ListenAddress 127.0.0.1:${one}`),
     ...["HostKey /test/host", "AuthorizedKeysFile /test/%u.keys", "StrictModes no"],

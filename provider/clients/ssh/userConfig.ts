@@ -59,7 +59,7 @@ export interface Settings {
 /** The options that make `ssh` read the same configuration. */
 export function configOptions(): string[] {
   const file = process.env[CONFIG_VARIABLE] ?? "";
-  return file === "" ? [] : ["-F", resolve(file)];
+  return file === "" ? [] : ["-F", file === "none" ? file : resolve(file)];
 }
 
 export function argumentsOf({ host, user, port }: Destination): string[] {
@@ -78,7 +78,8 @@ export async function readSettings(to: Destination): Promise<Settings | undefine
 export async function namesUser(to: Destination, { user }: Settings): Promise<boolean> {
   if (user !== account().username) return true;
   const [, own] = configOptions();
-  const files = own === undefined ? ["~/.ssh/config", "/etc/ssh/ssh_config"] : [own];
+  const usual = [pathOf("~/.ssh/config"), "/etc/ssh/ssh_config"];
+  const files = own === undefined ? usual : [own];
   const lines = [...files.map((file) => `Include "${file}"`), "Match final all", `User ${NO_USER}`];
   return withPrivateDirectory(async (directory) => {
     const file = join(directory, "probe");
