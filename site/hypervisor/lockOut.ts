@@ -1,5 +1,4 @@
 /** What in a valid site may lock the operator out of a hypervisor. Pure. */
-import { BlockList, isIP } from "node:net";
 import type { Issue } from "../parse/issues";
 import { isHostOf, parseCidr, parseIp } from "../parse/network";
 import type { Value } from "../parse/value";
@@ -68,18 +67,18 @@ function isInNetwork(address: string, cidr: string): boolean {
   return ip !== undefined && network !== undefined && isHostOf(network, ip);
 }
 
+const PRIVATE_NETWORKS = [
+  "10.0.0.0/8",
+  "100.64.0.0/10",
+  "127.0.0.0/8",
+  "169.254.0.0/16",
+  "172.16.0.0/12",
+  "192.168.0.0/16",
+];
+
 /** An address in another private network is usually that of a management card or a VPN. */
 function isPublic(address: string): boolean {
-  const version = isIP(address);
-  if (version === 0) return false;
-  const local = new BlockList();
-  local.addSubnet("10.0.0.0", 8);
-  local.addSubnet("100.64.0.0", 10);
-  local.addSubnet("127.0.0.0", 8);
-  local.addSubnet("169.254.0.0", 16);
-  local.addSubnet("172.16.0.0", 12);
-  local.addSubnet("192.168.0.0", 16);
-  local.addSubnet("fc00::", 6, "ipv6");
-  local.addAddress("::1", "ipv6");
-  return !local.check(address, version === 4 ? "ipv4" : "ipv6");
+  // The global addresses of IPv6 are 2000::/3.
+  if (parseIp(address) === undefined) return /^[23][\da-f]{3}:/i.test(address);
+  return !PRIVATE_NETWORKS.some((network) => isInNetwork(address, network));
 }

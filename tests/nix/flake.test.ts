@@ -63,12 +63,9 @@ describe("the template", () => {
   afterAll(() => rmSync(site, { recursive: true }));
 
   test("has no system without the site of a preview, and says how to pass that", () => {
-    expect(evaluateWithWarnings(`(t.template "${template}/site").nixosConfigurations`)).toEqual({
-      value: {},
-      warnings: expect.arrayContaining([
-        expect.stringMatching(/site is empty.*--override-input site/),
-      ]) as unknown,
-    });
+    const found = evaluateWithWarnings(`(t.template "${template}/site").nixosConfigurations`);
+    expect(found.value).toEqual({});
+    expect(found.warnings.join()).toMatch(/site is empty.*--override-input site/);
   });
 
   test("gives a hypervisor the keys, the gateway and the name servers of the site", () => {
