@@ -96,6 +96,8 @@ const FORMAT = [
     ["what", "limit"],
     [
       ["size of the file (1,000 VMs take about 200 KiB)", formatLimit(LIMITS.bytes)],
+      ["tokens: keys, values, comments and punctuation marks", formatLimit(LIMITS.tokens)],
+      ["jump hosts behind each other", formatLimit(LIMITS.hops)],
       ["levels of maps and lists, also through aliases", formatLimit(LIMITS.depth)],
       [
         "keys and values that all aliases repeat, at least one each",

@@ -1,6 +1,7 @@
 /** A hypervisor of the site file, with the hops through which SSH reaches it. Pure. */
 import { read } from "../parse/keys";
 import type { Draft } from "../parse/keys";
+import { LIMITS } from "../parse/limits";
 import type { Place } from "../parse/place";
 import type { Value } from "../parse/value";
 import { ADDRESS, CHECKS, HOP, HYPERVISOR, LOGIN, SYSTEM } from "./schema";
@@ -25,7 +26,7 @@ export interface HopDraft extends Draft<
   isUserStated: Value<true, false>;
   isPortStated: Value<true, false>;
   jump: HopDraft | undefined;
-  origin: { jumpHost: Value<string>; isInLoop: boolean };
+  origin: { jumpHost: Value<string>; isInLoop: boolean; isTooFar: boolean };
 }
 
 /** `passed`: the jump hosts that are reached through this one. */
@@ -38,7 +39,8 @@ export function resolveJumpHost(site: Place, name: string, passed: readonly stri
 function resolveHop(site: Place, host: Place, ssh: Place, passed: readonly string[]): HopDraft {
   const { jumpHost, ...keys } = read(HOP, ssh);
   const next = jumpHost.value;
-  const jump = next === undefined ? undefined : resolveJumpHost(site, next, passed);
+  const isCut = next !== undefined && passed.length >= LIMITS.hops;
+  const jump = next === undefined || isCut ? undefined : resolveJumpHost(site, next, passed);
   const isInLoop = jump?.origin.isInLoop ?? (next !== undefined && next === passed[0]);
   const login = read(LOGIN, ssh, site.at("ssh"));
   return {
@@ -48,7 +50,7 @@ function resolveHop(site: Place, host: Place, ssh: Place, passed: readonly strin
     isPortStated: statesDefault(login.port, 22),
     ...keys,
     jump,
-    origin: { jumpHost, isInLoop },
+    origin: { jumpHost, isInLoop, isTooFar: jump?.origin.isTooFar ?? isCut },
   };
 }
 

@@ -1,5 +1,6 @@
 /** Rules about hypervisors: their hops, their address, and the room for their VMs. Pure. */
 import type { Issue } from "../parse/issues";
+import { LIMITS } from "../parse/limits";
 import { isHostOf, parseCidr, parseIp } from "../parse/network";
 import { formatSize } from "../parse/units";
 import { checkReference, missing } from "../parse/value";
@@ -21,7 +22,11 @@ export function checkHypervisors(site: SiteDraft): Issue[] {
   ];
 }
 
-function checkLoop({ origin: { jumpHost, isInLoop } }: HopDraft): Issue[] {
+function checkLoop({ origin: { jumpHost, isInLoop, isTooFar } }: HopDraft): Issue[] {
+  if (isTooFar && !isInLoop) {
+    const what = `there are too many jump hosts behind each other: the limit is ${LIMITS.hops}`;
+    return [{ path: jumpHost.path, code: "limit", what, remedy: "remove a jumpHost" }];
+  }
   if (!isInLoop) return [];
   const what = "the jump hosts form a loop";
   return [{ path: jumpHost.path, code: "loop", what, remedy: "remove one jumpHost" }];

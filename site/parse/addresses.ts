@@ -3,6 +3,7 @@ import { isIPv6 } from "node:net";
 import type { Fault } from "./issues";
 import { formatIp, parseCidr, parseIp } from "./network";
 
+const FIRST_USABLE = 2 ** 24;
 const FIRST_MULTICAST = 224 * 2 ** 24;
 const QUAD = /^\d{1,3}(?:\.\d{1,3}){3}(?![\d.])/;
 
@@ -16,8 +17,8 @@ function faultOfQuad(text: string, what: string): Fault | undefined {
   const decimal = quad.split(".").map(Number).join(".");
   const ip = parseIp(decimal);
   if (ip === undefined) return { what: `${what}: a number is above 255`, remedy: "correct it" };
-  if (ip >= FIRST_MULTICAST) {
-    const remedy = "write an address below 224.0.0.0";
+  if (ip < FIRST_USABLE || ip >= FIRST_MULTICAST) {
+    const remedy = "write an address whose first number is 1 to 223";
     return { what: `${what} that a machine can have: it is multicast or reserved`, remedy };
   }
   if (decimal === quad) return undefined;

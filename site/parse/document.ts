@@ -1,9 +1,9 @@
 /** Parses the YAML text, and finds the position of each path in it. Pure. */
-import { Composer, Lexer, LineCounter, Parser, isScalar } from "yaml";
-import type { CST, Document, ErrorCode, YAMLError } from "yaml";
+import { CST, Composer, Lexer, LineCounter, Parser, isScalar } from "yaml";
+import type { Document, ErrorCode, YAMLError } from "yaml";
 import type { Decoded } from "./encoding";
 import type { Issue, Path, Position } from "./issues";
-import { BeyondLimit, LIMITS, TOO_DEEP } from "./limits";
+import { BeyondLimit, LIMITS, TOO_DEEP, TOO_MANY_TOKENS } from "./limits";
 import { TreeBuilder, offsetOf } from "./tree";
 import type { Tree } from "./tree";
 
@@ -23,6 +23,13 @@ const EMPTY: Issue = {
   code: "empty",
   what: "the file is empty",
   remedy: "set flake, hypervisors and vms",
+};
+
+const NOT_A_SITE: Issue = {
+  path: [],
+  code: "wrong-type",
+  what: "the file is a list or a single value, and a site is a map",
+  remedy: "check that this is the site file: it sets flake, hypervisors and vms",
 };
 
 const SECOND_DOCUMENT: Issue = {
@@ -54,6 +61,7 @@ export function parseSiteDocument(file: Decoded): SiteDocument {
     }
     const builder = new TreeBuilder(file, at);
     const tree = builder.build(first.contents, [], 0);
+    if (tree.kind !== "map") return refused(NOT_A_SITE, tree.offset);
     const more =
       second === undefined ? [] : [{ ...SECOND_DOCUMENT, position: at(second.range[0]) }];
     const issues = [...builder.issues, ...more];
@@ -74,11 +82,14 @@ function* documentsOf(text: string, lines: LineCounter): Generator<Document.Pars
   }
 }
 
-/** Stops at the limit of nesting, before the library's recursion reaches the end of the stack. */
+/** Stops at the limits, before the library runs out of stack or memory. */
 function* tokensOf(text: string, lines: LineCounter): Generator<CST.Token, void> {
   const parser = new Parser(lines.addNewLine);
   lines.addNewLine(0);
+  let count = 0;
   for (const lexeme of new Lexer().lex(text)) {
+    if (lexeme !== CST.SCALAR && lexeme.trim() !== "") count++;
+    if (count > LIMITS.tokens) throw new BeyondLimit(TOO_MANY_TOKENS, parser.offset);
     yield* parser.next(lexeme);
     // The stack also has the document and a scalar.
     if (parser.stack.length > LIMITS.depth + 2) throw new BeyondLimit(TOO_DEEP, parser.offset);

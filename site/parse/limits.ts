@@ -5,11 +5,15 @@ const MIB = 1024 * 1024;
 
 export const LIMITS = {
   bytes: 4 * MIB,
+  /** Keys, values, comments and punctuation. They, not the bytes, take the parser's memory. */
+  tokens: 1_000_000,
   /** Maps and lists inside each other, also through aliases. */
   depth: 100,
   /** The keys and values that all aliases together repeat. */
   aliasNodes: 250_000,
   aliasCharacters: 16 * MIB,
+  /** Jump hosts behind each other. */
+  hops: 32,
 } as const;
 
 export const formatLimit = (limit: number): string =>
@@ -20,6 +24,11 @@ const beyond = (what: string, remedy: string): Issue => ({ path: [], code: "limi
 export const TOO_LARGE = beyond(
   `the file is too large: the limit is ${formatLimit(LIMITS.bytes)}`,
   "check that this is the site file, and move large values of charts to the GitOps tree",
+);
+
+export const TOO_MANY_TOKENS = beyond(
+  `the file has too many tokens of YAML: the limit is ${formatLimit(LIMITS.tokens)}`,
+  TOO_LARGE.remedy,
 );
 
 export const TOO_DEEP = beyond(

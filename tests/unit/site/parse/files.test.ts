@@ -103,6 +103,7 @@ test.each<[string, Buffer | string]>([
   ["hostKey: is not an SSH public key: it is incomplete", edited("JBTV1vGuF", "…")],
   [":18:10: there is an entity of HTML", CLEAN.replaceAll('"', "&quot;")],
   [":1:1: the file is not YAML: it is rich text", `{\\rtf1\\ansi ${CLEAN}}`],
+  [":1:1: the file is a list or a single value", "- a: 1\n"],
   [":19:1: there is a second YAML document", `${CLEAN}---\n${CLEAN}`],
   ["put the value in quotes", edited("hostKey: ", "hostKey: |1|c2FsdA==|aGFzaA== ")],
   ["put the value in quotes", edited("hostKey: ", "hostKey: [192.0.2.11]:2222 ")],
@@ -145,9 +146,22 @@ describe("limits", () => {
     ["nested too deeply", `x-a:\n${"- ".repeat(100_000)}`],
     ["nested too deeply", `x-a: &a ${nested(60)}\nx-b: ${nested(60).replace("[]", "[*a]")}`],
     ["too many nodes", `x-a: &a [${"1,".repeat(999)}]\n${aliases(251)}`],
+    ["too many tokens", "#\n".repeat(1_000_000)],
     ["too much text", `x-a: &a ${"x".repeat(2 ** 16)}\n${aliases(257)}`],
   ])("beyond them: %s", (message, more) => {
     expect(faultsOf(CLEAN + more)).toEqual([expect.stringContaining(message)]);
+  });
+
+  test("a chain of jump hosts", () => {
+    const [key] = /hostKey: .*/.exec(CLEAN) ?? [];
+    const hop = (_: unknown, n: number): string =>
+      `    j${n}: { address: a, ${String(key)}${n === 0 ? "" : `, jumpHost: j${n - 1}`} }\n`;
+    const chain = (length: number): string =>
+      edited("ssh:\n", `ssh:\n  jumpHosts:\n${Array.from({ length }, hop).join("")}`);
+    expect(faultsOf(chain(32))).toEqual([]);
+    expect(faultsOf(chain(33))).toEqual([
+      expect.stringContaining("j32.jumpHost: there are too many"),
+    ]);
   });
 
   test("at them", () => {

@@ -146,6 +146,7 @@ test.each<[string, string, string, string?]>([
   ["address", '"[2001:db8::11]:2222"', "ssh.port: 2222", "2001:db8::11"],
   ["address", "ssh://hv1:22", "ssh.port: 22", "hv1"],
   ["address", "192.0.2.311", "above 255"],
+  ["address", "0.0.0.0", "reserved"],
   ["address", "192.0.2", "write four numbers"],
   ["address", "192.0.2.011", "octal", "192.0.2.11"],
   ["address", "2001:db8:::11", "neither an IP address nor a DNS name"],
