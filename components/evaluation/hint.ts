@@ -4,12 +4,15 @@ import { join, resolve } from "node:path";
 import { decodePath } from "../../site/flakePath";
 import { upward } from "../project/siteFile";
 
-const NO_NETWORK =
-  /unable to download '.*(resolve|connect|timeout|timed out|proxy|SSL)|Could not resolve host|Failed to connect to|Network is unreachable/i;
+/** The words of curl and of ssh. */
+const NO_NETWORK = [
+  /unable to download '.*(resolve|connect|timeout|timed out|proxy|SSL)/i,
+  /Could not resolve host|Failed to connect to|Network is unreachable/i,
+];
 
 /** How versions of Nix name a file that the copy of a repository lacks. */
 const NO_FILE = [
-  /error: .*'(?:\/nix\/store\/[^/']+-source|«[^»]*»)?(\/[^']+)'(?:: No such file or directory| does not exist)/,
+  /error: .*'(?:\/nix\/store\/[^/']+-source|«[^»]*»)?(\/[^']+)'(?:: No such file| does not exist)/,
   /error: Path '([^']+)' in the repository .* is not tracked by Git/,
 ];
 
@@ -17,7 +20,7 @@ const NO_FILE = [
 export function withHint(flake: string, message: string): string {
   // Warnings before the error are about other things, such as substituters and channels.
   const error = message.slice(Math.max(0, message.search(/^\s*error:/m)));
-  const hint = NO_NETWORK.test(error)
+  const hint = NO_NETWORK.some((pattern) => pattern.test(error))
     ? "Nix cannot download an input of the flake. Check the network and the proxy of this " +
       "machine. `pulumi-microvm validate --no-flake` checks the site file without them."
     : untrackedHint(flake, error);

@@ -40,7 +40,7 @@ const k0sMinor = spelled(
   text((value) => {
     if (MINOR.test(value)) return undefined;
     const [, minor = "1.36"] = /^v?(1\.[1-9]\d{0,2})\./.exec(value) ?? [];
-    const remedy = `write the minor version in quotes: "${minor}"; the flake pins the patch version`;
+    const remedy = `write the minor version in quotes: "${minor}"; the flake pins the patch`;
     return { what: "is not a minor version of k0s", remedy };
   }),
   {

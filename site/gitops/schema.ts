@@ -68,7 +68,7 @@ const chartRepository = matching(
 
 const CHART_NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,249}$/;
 
-/** `helm search` prints the local name of the repository before it. In OCI, that would be a path. */
+/** `helm search` prints the local name of the repository before it. In OCI, that is a path. */
 const chartName = text((value) => {
   if (CHART_NAME.test(value)) return undefined;
   const last = value.slice(value.lastIndexOf("/") + 1);

@@ -1,7 +1,11 @@
 /** Addresses as tools print them, and why a text is none. Pure. */
-import { isIPv6 } from "node:net";
+import { z } from "zod";
 import type { Fault } from "./issues";
 import { formatIp, parseCidr, parseIp } from "./network";
+
+const IPV6 = z.ipv6();
+const isIPv6 = (text: string): boolean =>
+  /^[0-9a-f.]*:[0-9a-f:.]+$/i.test(text) && IPV6.safeParse(text).success;
 
 const FIRST_USABLE = 2 ** 24;
 const FIRST_MULTICAST = 224 * 2 ** 24;
@@ -80,7 +84,7 @@ const HOST_NAME = /^[A-Za-z0-9]([\w.-]*[A-Za-z0-9])?$/;
 
 /** For the address at which SSH reaches a host. */
 export function faultOfAddress(text: string): Fault | undefined {
-  if (isIPv6(text) && !text.includes("%")) return undefined;
+  if (isIPv6(text)) return undefined;
   const what = "is neither an IP address nor a DNS name";
   if (/^[\d.]+$/.test(text)) {
     const fault = faultOfIp(text);

@@ -75,7 +75,8 @@ test.each<[string, Buffer | string]>([
   ["empty documents", `---\n# a site\n---\n${CLEAN}---\n`],
   [
     "a list of merged maps",
-    `x-a: &a { vcpu: 2 }\nx-b: &b { vcpu: 3, ip: 192.0.2.9 }\n${CLEAN.replace("vcpu: 2", "<<: [*a, *b]")}`,
+    "x-a: &a { vcpu: 2 }\nx-b: &b { vcpu: 3, ip: 192.0.2.9 }\n" +
+      CLEAN.replace("vcpu: 2", "<<: [*a, *b]"),
   ],
 ])("a file with %s gives the same model", (_, content) => {
   expect(loadSiteWithWarnings(saved(content))).toEqual({ model: modelOf(CLEAN), warnings: [] });
