@@ -114,9 +114,9 @@ const recipient = spelled(text(faultOfRecipient), {
 export const API = {
   virtualIp: key(
     virtualIp,
-    "A free IPv4 address in the network of the controllers. k0s keeps it on a running controller, " +
-      "with VRRP. It is in the API certificate. A prefix is optional: that of the network " +
-      "(default), or /32. Default: none.",
+    "A free IPv4 address in the network of the controllers. k0s keeps it on a running " +
+      "controller, with VRRP. It is in the API certificate. A prefix is optional: that of the " +
+      "network (default), or /32. Default: none.",
   ).map(parseVirtualIp),
   virtualRouterId: key(
     z.int().min(1).max(255),

@@ -79,7 +79,8 @@ test.each<[string, Buffer | string]>([
       CLEAN.replace("vcpu: 2", "<<: [*a, *b]"),
   ],
 ])("a file with %s gives the same model", (_, content) => {
-  expect(loadSiteWithWarnings(saved(content))).toEqual({ model: modelOf(CLEAN), warnings: [] });
+  const { model, warnings } = loadSiteWithWarnings(saved(content));
+  expect({ model, warnings }).toEqual({ model: modelOf(CLEAN), warnings: [] });
 });
 
 const edited = (from: string, to: string): string => CLEAN.replace(from, to);
