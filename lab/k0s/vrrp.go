@@ -44,16 +44,7 @@ func (c *controller) startVirtualIPs() error {
 			return err
 		}
 		router := &virtualRouter{instance, card, own, socket, group}
-		ctx, cancel := context.WithCancel(context.Background())
-		done := make(chan struct{})
-		go func() {
-			defer close(done)
-			router.run(ctx)
-		}()
-		c.onStop(func() {
-			cancel()
-			<-done
-		})
+		c.inBackground(router.run)
 	}
 	return nil
 }

@@ -76,7 +76,7 @@ function endpointOnOne({ endpoint, origin: { controllers } }: ClusterDraft): Iss
   return [{ path: endpoint.path, code: "endpoint", what, remedy }];
 }
 
-/** k0s balances only the API's port of a virtual IP, but konnectivity must reach each controller. */
+/** k0s balances only port 6443 of a virtual IP, but konnectivity must reach each controller. */
 function unbalancedVirtualIp(cluster: ClusterDraft): Issue[] {
   const { endpoint, virtualIp, nodeLocalLoadBalancing, origin } = cluster;
   if (nodeLocalLoadBalancing.value !== false || origin.controllers.length < 2) return [];

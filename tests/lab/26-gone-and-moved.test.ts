@@ -228,6 +228,8 @@ describe("a rename", () => {
     await expectNoChanges();
     await site.reset();
     await up();
+    // A removed VM leaves its /etc share, which would block a rename in the next run.
+    await on("hv2", "cd /var/lib && rm -rf microvms/third pulumi-microvm/shares/third.json");
   });
 
   /** The label of its volume and the name of its k0s node do not change. */
