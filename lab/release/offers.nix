@@ -23,14 +23,11 @@ let
         option = tree.${name};
         here = "${necessity (option ? default)} ${option.type.name}";
       in
-      if option._type or null != "option" then
-        optionsIn at option
-      # A declaration without a type extends an option of NixOS.
-      else if option ? type then
+      if option._type or null == "option" then
         [ (offer "option ${concatStringsSep "." at}" here) ]
         ++ optionsIn at (option.type.getSubOptions at)
       else
-        [ ]
+        optionsIn at option
     ) (attrNames (removeAttrs tree [ "_module" ]));
 
   optionsOf =

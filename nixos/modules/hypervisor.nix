@@ -5,12 +5,7 @@
 # routes then move to the bridge.
 { config, lib, ... }:
 let
-  inherit (lib)
-    mkDefault
-    mkIf
-    mkOption
-    optional
-    ;
+  inherit (lib) mkDefault mkIf optional;
   inherit (config) networking;
   cfg = config.microvm-bridge;
   card = toString cfg.physicalNic;
@@ -18,38 +13,6 @@ let
 
   # What NixOS makes of networking.interfaces and networking.defaultGateway for the card.
   ofCard = key: (config.systemd.network.networks."40-${card}" or { }).${key} or [ ];
-
-  # The network part of an IPv4 address, as a number.
-  networkOf =
-    prefixLength: address:
-    let
-      number = lib.foldl' (sum: byte: sum * 256 + lib.toInt byte) 0 (lib.splitString "." address);
-    in
-    number / lib.foldl' builtins.mul 1 (lib.replicate (32 - prefixLength) 2);
-  reaches = {
-    defaultGateway =
-      gateway: interface:
-      builtins.any (
-        { address, prefixLength }: networkOf prefixLength address == networkOf prefixLength gateway
-      ) interface.ipv4.addresses;
-    defaultGateway6 = _: interface: interface.ipv6.addresses != [ ];
-  };
-
-  # networkd requires the interface of a gateway, and configurations seldom name it.
-  withInterface =
-    option: gateway:
-    let
-      names = builtins.attrNames (
-        lib.filterAttrs (_: reaches.${option} gateway.address) networking.interfaces
-      );
-    in
-    if isBridged && networking.useNetworkd && gateway != null && gateway.interface == null then
-      gateway
-      // {
-        interface = if names == [ ] || builtins.elem card names then cfg.name else lib.head names;
-      }
-    else
-      gateway;
 
   # Packets arrive on the bridge, so a rule for the card no longer matches.
   onlyForCard = names: builtins.elem card names && !(builtins.elem cfg.name names);
@@ -66,12 +29,12 @@ in
 {
   imports = [
     ./microvm/bridge.nix
+    ./microvm/gateways.nix
     ./virtualization.nix
   ];
 
-  options.networking = builtins.mapAttrs (
-    option: _: mkOption { apply = withInterface option; }
-  ) reaches;
+  # Its settings are those of the imported modules.
+  options = { };
 
   config = lib.mkMerge [
     { microvm-bridge.enable = mkDefault true; }
