@@ -23,6 +23,8 @@ const ADDED = [
   "/var/lib/microvms",
 ].join(" ");
 const ARCHIVE = "/root/added.tar";
+/** Runs a command that outlives the connection. A unit's own PATH has only systemd's programs. */
+const DETACHED = "systemd-run --quiet --collect --setenv=PATH=/usr/sbin:/usr/bin";
 
 /** The card gets the address, as nixos-generate-config leaves it. */
 const MAKE_PLAIN = `set -e
@@ -32,7 +34,8 @@ tar -xOPf ${ARCHIVE} /etc/nix/nix.conf | sed '/^experimental-features/d' >/etc/n
 systemctl stop 'libvirtd*'
 systemctl daemon-reload
 printf '[Match]\\nName=eno1\\n[Network]\\nAddress=${ADDRESS}/24\\n' >${CARD_UNIT}
-systemd-run --quiet sh -c 'ip link del br0; systemctl restart systemd-networkd'`;
+${DETACHED} sh -c 'systemctl stop systemd-networkd.socket systemd-networkd
+  ip link del br0; systemctl start systemd-networkd.socket systemd-networkd'`;
 
 /** The start script of the site's system. */
 const MAKE_HYPERVISOR = `if [ -e ${ARCHIVE} ]; then
@@ -46,6 +49,9 @@ fi
 ${GOOD}`;
 
 const current = (): Promise<string> => on("hv2", "readlink -f /run/current-system");
+
+const hasAddress = async (device: string): Promise<true | undefined> =>
+  (await on("hv2", `ip -br address show ${device}`)).includes(ADDRESS) || undefined;
 
 /** The site has only hv2 and its VM. */
 const want = (changes: Record<string, unknown> = {}): Promise<void> =>
@@ -65,15 +71,15 @@ beforeAll(async () => {
   await releaseHosts();
   await removeVolumes();
   await site.use();
-  flake.write("hypervisor/start.sh", MAKE_HYPERVISOR);
+  // The host must not run this system already, from an earlier run.
+  flake.write("hypervisor/start.sh", `# ${Date.now()}\n${MAKE_HYPERVISOR}`);
   await on("hv2", MAKE_PLAIN);
-  await until("the address on the card", 60, async () =>
-    (await on("hv2", "ip -br address show eno1")).includes(ADDRESS) ? true : undefined,
-  );
+  await until("the address on the card", 60, () => hasAddress("eno1"));
 });
 afterAll(async () => {
   // Does nothing after a successful switch.
-  await on("hv2", `systemd-run --quiet --wait sh -c '${MAKE_HYPERVISOR}'`);
+  await on("hv2", `${DETACHED} sh -c '${MAKE_HYPERVISOR}'`);
+  await until("the address on the bridge", 60, () => hasAddress("br0"));
   await releaseHosts();
   await removeVolumes();
   await site.release();
