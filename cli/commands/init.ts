@@ -27,7 +27,7 @@ import {
 import { requestOf } from "../init/request";
 import type { InitFlags, Request } from "../init/request";
 import { setUp } from "../init/setUp";
-import { passphraseFile, requireUnusedName } from "../init/stack";
+import { savedPassphrase, requireUnusedName } from "../init/stack";
 import type { Terminal } from "../terminal";
 
 export async function init(
@@ -66,7 +66,7 @@ async function write(
     place(hosts, vms, request),
   );
   const plan = planOf(proposal, request, keys);
-  const kept = checkFiles(directory, plan.files);
+  const kept = checkFiles(directory, plan.files, plan.absent);
 
   terminal.print(proposalText(proposal));
   for (const key of keys)
@@ -124,16 +124,16 @@ async function finish(
       "Correct that, and run the same command again: it keeps the files, and resumes.",
     );
   }
-  const isHere = realpathSync(directory) === process.cwd();
   const linesOf = ({ name }: Host): string =>
     readFileSync(join(directory, linesFile(name)), "utf8");
   terminal.print(
     remainingText({
-      directory: isHere ? undefined : directory,
+      directory,
+      isCurrentDirectory: realpathSync(directory) === process.cwd(),
       kept: kept.map((host) => ({ host, lines: linesOf(host) })),
       managed: hosts.filter(isManaged),
       pin,
-      passphraseFile: passphraseFile(),
+      passphraseFile: savedPassphrase(),
       hasCluster: model.cluster !== undefined,
       firstVm: model.vms[0]?.name,
     }),

@@ -17,6 +17,7 @@ import type { Proposal, Vm } from "./proposal";
 import {
   PLATFORM_MODULE,
   VENDORED,
+  linesFile,
   projectFiles,
   systemFiles,
   templateOf,
@@ -30,6 +31,8 @@ export interface Plan {
   model: SiteModel;
   /** Without the site file and the tarball. */
   files: Files;
+  /** Paths that must not exist yet. */
+  absent: string[];
 }
 
 export async function chooseVms(hosts: readonly Host[], { flags, site }: Request): Promise<Vm[]> {
@@ -113,7 +116,12 @@ export function planOf(
     ...(needsCopy && !hasCopy ? vendoredFiles(root) : []),
     ...(choices.managesSystem ? systemFiles(hosts, inherited) : []),
   ]);
-  return { siteText, model, files };
+  // The lines of a previous host with the same name would give this host that host's address.
+  const absent = [
+    ...hosts.map(({ name }) => linesFile(name)),
+    ...(hasProject ? [] : ["Pulumi.yml"]),
+  ];
+  return { siteText, model, files, absent };
 }
 
 /** The lines of its errors are those of a text that nobody has seen, so they are left out. */

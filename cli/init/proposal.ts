@@ -51,8 +51,11 @@ export function roomOf({ processors, memoryMiB, availableMiB, volumes }: Facts):
   };
 }
 
-const roundDown = (value: number, step: number): number =>
-  Math.max(0, Math.floor(value / step) * step);
+/** To whole GiB. Small amounts of memory have halves. */
+function roundDown(mib: number, smallStep: number): number {
+  const step = mib < 4 * GIB ? smallStep : GIB;
+  return Math.max(0, Math.floor(mib / step) * step);
+}
 
 const fits = (kind: Kind, room: Size): boolean =>
   SIZES[kind].least.memoryMiB <= room.memoryMiB && SIZES[kind].least.diskMiB <= room.diskMiB;

@@ -62,8 +62,8 @@ export async function readHosts(
     return { name, hop, facts };
   });
   const known = named.flatMap((host) => {
-    const ip = inSite(host.hop)?.hostIp.split("/")[0];
-    return ip === undefined ? [] : connect([host], parseRange(`${ip}-${ip}`));
+    const entry = inSite(host.hop);
+    return entry === undefined ? [] : asInSite(host, entry);
   });
   const fresh = connect(
     named.filter(({ hop }) => added.includes(hop)),
@@ -78,6 +78,14 @@ export async function readHosts(
     }
   }
   return { known, fresh };
+}
+
+function asInSite(host: Omit<Host, "uplink">, { hostIp, bridge }: HypervisorModel): Host[] {
+  const [ip = ""] = hostIp.split("/");
+  return connect([host], parseRange(`${ip}-${ip}`)).map((one) => ({
+    ...one,
+    uplink: { ...one.uplink, bridge },
+  }));
 }
 
 const keysOf = ({ hostKey, jump }: SshEndpoint): string[] => [

@@ -1,14 +1,15 @@
 /** What init prints: the proposal, and the commands that remain. Pure. */
-import { formatSize } from "../../site/parse/units";
+import { basename, dirname, join } from "node:path";
 import { zfsCommands } from "./hosts";
 import type { Host } from "./hosts";
 import { formatAddress } from "./lan";
-import { COPY, fetchable } from "./nixText";
+import { fetchable } from "./nixText";
 import type { GitPin } from "./pin";
 import { describeSize } from "./proposal";
 import type { Proposal } from "./proposal";
 import { shellWord } from "./quote";
 import { VENDORED, linesFile } from "./repository";
+import { forSsh } from "./ssh";
 
 export function proposalText({ hosts, vms, virtualIp }: Proposal): string {
   const lines = hosts.flatMap((host) => {
@@ -17,7 +18,7 @@ export function proposalText({ hosts, vms, virtualIp }: Proposal): string {
     return [
       `${name}: ${formatAddress(uplink.address)} on ${uplink.nic.name}, ` +
         `NixOS ${facts.release ?? "unknown"}, ${facts.platform}, ` +
-        `${facts.processors} CPU, ${formatSize(facts.memoryMiB)} memory`,
+        `${facts.processors} CPU, ${Math.round(facts.memoryMiB / 1024)}GiB memory`,
       ...own.map((vm) => `  ${vm.name}  ${vm.ip}  ${vm.kind.padEnd(10)}  ${describeSize(vm)}`),
       ...(own.length === 0 ? ["  no room for a VM"] : []),
     ];
@@ -29,8 +30,8 @@ export function proposalText({ hosts, vms, virtualIp }: Proposal): string {
 }
 
 export interface Remaining {
-  /** Undefined for the current directory. */
-  directory: string | undefined;
+  directory: string;
+  isCurrentDirectory: boolean;
   /** Hosts that keep their own configuration, each with its module. */
   kept: readonly { host: Host; lines: string }[];
   managed: readonly Host[];
@@ -43,6 +44,8 @@ export interface Remaining {
 const indented = (lines: readonly string[]): string =>
   lines.map((line) => (line === "" ? "" : `    ${line}`)).join("\n");
 
+/** Beside the configuration of a host. */
+const FOLDER = "microvm-host";
 const UNDO = "undo-hypervisor";
 
 /** A switch back would leave the card in the bridge. A reboot does not. */
@@ -59,10 +62,10 @@ const TRIAL = [
 ].join("\n");
 
 export function remainingText(remaining: Remaining): string {
-  const { directory, kept, managed, pin, passphraseFile, hasCluster, firstVm } = remaining;
+  const { directory, kept, managed, passphraseFile, hasCluster, firstVm } = remaining;
   const open = kept.filter(({ host }) => !isPrepared(host));
   const commands = [
-    ...(directory === undefined ? [] : [`cd ${shellWord(directory)}`]),
+    ...(remaining.isCurrentDirectory ? [] : [`cd ${shellWord(directory)}`]),
     ...(passphraseFile === undefined
       ? []
       : [`export PULUMI_CONFIG_PASSPHRASE_FILE=${shellWord(passphraseFile)}`]),
@@ -73,7 +76,7 @@ export function remainingText(remaining: Remaining): string {
     ...(!hasCluster && firstVm !== undefined ? [`npx pulumi-microvm ssh ${firstVm}`] : []),
   ];
   return [
-    ...kept.map(({ host, lines }) => keptText(host, lines, pin)),
+    ...kept.map(({ host, lines }) => keptText(host, lines, remaining)),
     ...(open.length > 0 ? [TRIAL] : []),
     ...managed.map(
       ({ name }) =>
@@ -96,16 +99,25 @@ export function remainingText(remaining: Remaining): string {
 const isPrepared = ({ facts, uplink }: Host): boolean =>
   facts.isPrepared && uplink.link.kind === "bridge";
 
-function keptText(host: Host, lines: string, pin: GitPin | undefined): string {
-  const { name } = host;
+function keptText(host: Host, lines: string, { directory, pin }: Remaining): string {
+  const { name, hop } = host;
   const file = linesFile(name);
   if (isPrepared(host)) return `${name} already is a hypervisor, so it does not need ${file}.`;
-  const copy = fetchable(host, pin) === undefined ? [VENDORED] : [];
+  const paths = [file, ...(fetchable(host, pin) === undefined ? [VENDORED] : [])];
+  const sources = paths.map(
+    (path) => `-C ${shellWord(join(directory, dirname(path)))} ${basename(path)}`,
+  );
+  const sudo = hop.user === "root" ? "" : "sudo ";
+  const unpack = `${sudo}tar -xof - -C /etc/nixos --one-top-level=${FOLDER}`;
   return [
     `${name} keeps its own configuration, and needs these lines. They are saved in ${file}:`,
     indented(lines.trimEnd().split("\n")),
-    `Copy ${[file, ...copy].join(" and ")} into a folder ${COPY}-host beside its`,
-    "configuration.nix. If that is in a flake, also run `git add` there. Add this to its imports:",
-    indented([`./${COPY}-host/${name}.nix`]),
+    "Copy them beside its configuration.nix. In a flake, also run `git add` there. For /etc/nixos:",
+    indented([
+      `tar -cf - ${sources.join(" ")} |`,
+      `  ssh ${shellWord(forSsh(hop.destination))} ${unpack}`,
+    ]),
+    "Add this to `imports` in that configuration.nix:",
+    indented([`./${FOLDER}/${name}.nix`]),
   ].join("\n");
 }

@@ -141,13 +141,16 @@ export function packagesToInstall(directory: string): string[] {
  * Refuses files that exist with another content. Returns those of the user that may stay in place
  * of ours: a forge creates the first two, and `npm install` the third.
  */
-export function checkFiles(directory: string, files: Files): string[] {
+export function checkFiles(directory: string, files: Files, absent: readonly string[]): string[] {
   const differing = [...files]
     .filter(([path, { content }]) => differs(join(directory, path), content))
     .map(([path]) => path);
   const installs = dependencyOf(directory) === undefined ? [] : ["package.json"];
   const mayStay = ["README.md", ".gitignore", ...installs];
-  const conflicts = differing.filter((path) => !mayStay.includes(path));
+  const conflicts = [
+    ...differing.filter((path) => !mayStay.includes(path)),
+    ...absent.filter((path) => existsSync(join(directory, path))),
+  ];
   if (conflicts.length === 0) return differing;
   throw new CliError(
     `${directory} already has ${conflicts.join(", ")}; init overwrites no file`,

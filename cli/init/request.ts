@@ -87,6 +87,9 @@ function checkArguments(destinations: readonly string[], flags: InitFlags): void
   if (stateVersion !== undefined && !/^\d\d\.\d\d$/.test(stateVersion)) {
     refuse(`--state-version ${stateVersion} is not a release of NixOS`, "Write it like 25.11.");
   }
+  if (flags.add === true && flags.operatorKey !== undefined) {
+    refuse("--add does not change the keys of a site", "Add the key to ssh.operatorKeys there.");
+  }
   if (findProgram("ssh") === undefined) refuse("ssh is not on PATH", "Install OpenSSH's client.");
 }
 

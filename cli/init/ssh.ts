@@ -42,7 +42,7 @@ const settings = (...texts: string[]): string[] => texts.flatMap((text) => ["-o"
 const ALWAYS = settings(
   ...["BatchMode=yes", "ConnectTimeout=15", "ControlPath=none", "UpdateHostKeys=no"],
   ...["NoHostAuthenticationForLocalhost=no", "CheckHostIP=no", "ForwardAgent=no"],
-  ...["PermitLocalCommand=no", "RemoteCommand=none", "RequestTTY=no"],
+  ...["PermitLocalCommand=no", "RemoteCommand=none", "RequestTTY=no", "FingerprintHash=sha256"],
 );
 
 /** These settings of an alias have no key in the site, or would not apply to its real name. */
@@ -90,7 +90,7 @@ export async function reach(
   ].some((name) => String(plain.get(name)) !== String(configuration.get(name)));
   return {
     ...{ destination, port, hostKey, jump },
-    address: needsAlias ? value("host") : hostName,
+    address: needsAlias ? destination.replace(/^(ssh:\/\/)?(.*@)?|:\d+$/g, "") : hostName,
     user: value("user"),
     options: [...way, ...only(file), ...settings("StrictHostKeyChecking=yes")],
   };
@@ -132,10 +132,12 @@ function failureOf({ destination, user }: Hop, answer: Answer, stderr: string): 
 }
 
 /** ProxyJump writes USER@HOST:PORT, which ssh accepts only as a URL. */
-function target(destination: string): string[] {
-  const hasPort = /^([^@]*@)?(\[.*\]|[^:]*):\d+$/.test(destination);
-  return ["--", hasPort ? `ssh://${destination}` : destination];
+export function forSsh(destination: string): string {
+  const hasPort = /^([^@:]*@)?(\[.*\]|[^:]*):\d+$/.test(destination);
+  return hasPort ? `ssh://${destination}` : destination;
 }
+
+const target = (destination: string): string[] => ["--", forSsh(destination)];
 
 async function configurationOf(destination: string): Promise<Map<string, string[]>> {
   const { code, stdout, stderr } = await ssh(["-G", ...target(destination)]);

@@ -4,8 +4,8 @@ import { chmodSync, existsSync, mkdirSync, readFileSync, statSync } from "node:f
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { z } from "zod";
-import { outputOf } from "../../contract/process";
-import { CliError, EXIT } from "../errors";
+import { isNotInstalled, outputOf } from "../../contract/process";
+import { CliError, EXIT, messageOf } from "../errors";
 import { writeWhole } from "./repository";
 
 const setting = (name: string): string | undefined => process.env[name] || undefined;
@@ -46,7 +46,12 @@ export async function requireUnusedName(scratch: string, project: string, stack:
 }
 
 /** The file that the user must name in PULUMI_CONFIG_PASSPHRASE_FILE, unless they have set one. */
-export function passphraseFile(): string | undefined {
+export function savedPassphrase(): string | undefined {
+  const file = passphraseFile();
+  return file !== undefined && existsSync(file) ? file : undefined;
+}
+
+function passphraseFile(): string | undefined {
   const isSet = "PULUMI_CONFIG_PASSPHRASE" in process.env;
   if (isSet || setting("PULUMI_CONFIG_PASSPHRASE_FILE") !== undefined) return undefined;
   const configuration = setting("XDG_CONFIG_HOME") ?? join(homedir(), ".config");
@@ -62,18 +67,28 @@ function ensurePassphrase(file: string): void {
 
 /** Creates and selects the stack. */
 export async function ensureStack(directory: string, stack: string): Promise<void> {
+  const settings = `Pulumi.${lastPart(stack)}.yaml`;
+  if (existsSync(join(directory, settings))) return selectStack(directory, stack, settings);
   const own = passphraseFile();
   const file = own ?? setting("PULUMI_CONFIG_PASSPHRASE_FILE");
   if (file !== undefined && (own !== undefined || !existsSync(file))) ensurePassphrase(file);
   if (!isLoggedIn()) await pulumi(directory, ["login", "--local"]);
-  // Without its settings here, a stack with this name belongs to another repository.
-  const isOurs = existsSync(join(directory, `Pulumi.${lastPart(stack)}.yaml`));
-  const command = isOurs ? ["select", "--create"] : ["init"];
-  await pulumi(
-    directory,
-    ["stack", ...command, "--secrets-provider=passphrase", `--stack=${stack}`],
-    {
-      ...(own !== undefined && { PULUMI_CONFIG_PASSPHRASE_FILE: own }),
-    },
-  );
+  const env = own === undefined ? {} : { PULUMI_CONFIG_PASSPHRASE_FILE: own };
+  const create = ["stack", "init", "--secrets-provider=passphrase", `--stack=${stack}`];
+  await pulumi(directory, create, env).catch((error: unknown) => {
+    if (!messageOf(error).includes("already exists")) throw error;
+    const remedy =
+      `If the stack belongs to this repository, create an empty ${settings}. ` +
+      "Otherwise, change the name in Pulumi.yaml.";
+    throw new Error(`${messageOf(error)}\n${remedy}`, { cause: error });
+  });
+}
+
+/** The stack was created before. A second one, in another backend, would claim the same VMs. */
+async function selectStack(directory: string, stack: string, settings: string): Promise<void> {
+  await pulumi(directory, ["stack", "select", `--stack=${stack}`]).catch((error: unknown) => {
+    if (isNotInstalled(error)) throw error;
+    const remedy = `Log in to the backend of this stack. If it has none, delete ${settings}.`;
+    throw new Error(`${messageOf(error)}\n${remedy}`, { cause: error });
+  });
 }

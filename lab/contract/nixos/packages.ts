@@ -29,7 +29,7 @@ const PROGRAMS: Readonly<Record<string, string>> = {
   libressl: "nc",
   libvirt: "virsh",
   nix: "nix nix-env nix-store",
-  openssh: "ssh-keygen",
+  openssh: "ssh-keygen sshd",
   openssl: "openssl",
   procps: "pgrep ps sysctl",
   systemd: "bootctl busctl journalctl networkctl systemctl systemd-detect-virt systemd-run udevadm",

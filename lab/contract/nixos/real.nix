@@ -10,22 +10,7 @@
   site,
 }:
 let
-  callFlake =
-    directory: given:
-    let
-      self = (import "${directory}/flake.nix").outputs (given // { inherit self; }) // {
-        outPath = directory;
-      };
-    in
-    self;
-  inputs = {
-    nixpkgs = callFlake nixpkgs { };
-    microvm = callFlake microvm {
-      inherit (inputs) nixpkgs;
-      spectrum = throw "only VMs with graphics need spectrum";
-    };
-    k0s-nix = callFlake k0s { inherit (inputs) nixpkgs; };
-  };
+  inherit (import ./inputs.nix { inherit nixpkgs microvm k0s; }) callFlake inputs;
   inherit (inputs.nixpkgs) lib;
 
   ours = (import ../../../flake.nix).outputs { };

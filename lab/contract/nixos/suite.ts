@@ -17,6 +17,7 @@ import type { RunRecord } from "../record";
 import type { Report } from "../report";
 import type { Facts } from "./facts";
 import { checkHostUnits } from "./hostUnits";
+import { checkInit } from "./init";
 import { checkKeptHosts, checkPlainHost } from "./kept";
 import { fromTheLab } from "./lab";
 import { checkPrograms, scriptsOfGuest, scriptsOfHypervisor } from "./programs";
@@ -57,6 +58,7 @@ export async function nixosSuite(
   if (inputs === undefined) return;
   await checkPlainHost(report, inputs);
   await checkKeptHosts(report, inputs);
+  await checkInit(report, mkdtempSync(join(record.directory, "init-")), inputs);
 }
 
 async function checkSite(report: Report, site: string, facts: Facts): Promise<void> {

@@ -54,8 +54,8 @@ survey_network() {
 
 # The running system does not record its stateVersion, and an evaluation would write to the store.
 survey_system() {
-  say state-version grep -RhsE --include='*.nix' '^[^#]*system\.stateVersion' \
-    /etc/nixos "$SYSTEMS/current-system/configuration.nix"
+  say state-version grep -rhsE --include='*.nix' '^[^#]*system\.stateVersion' \
+    /etc/nixos/ /etc/nixos/configuration.nix "$SYSTEMS/current-system/configuration.nix"
   say installer grep -a INSTALL_BOOTLOADER "$SYSTEMS/current-system/bin/switch-to-configuration"
   holds systemd-boot bootctl is-installed
   say esp bootctl --print-esp-path

@@ -1,0 +1,193 @@
+/** The command from its arguments to its files. Git is real; the other programs are stand-ins. */
+import { execFileSync } from "node:child_process";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  readdirSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { delimiter, dirname, join } from "node:path";
+import type { Answer } from "../../../../cli/init/facts";
+import type { Hop, Trust } from "../../../../cli/init/ssh";
+import {
+  OPERATOR_KEY,
+  answerOf,
+  hopOf,
+  memory,
+  type Changes,
+} from "../../../../lab/contract/nixos/surveys";
+import { fingerprint, keyBlob } from "../../../../provider/clients/ssh/hostKey";
+import { loadSiteWithWarnings } from "../../../../site/load";
+import { run } from "../standIns";
+
+const PEERS = ["192.0.2.11", "192.0.2.12", "192.0.2.13", "192.0.2.14"];
+/** The hosts are called 1, 2 and so on. known_hosts lacks 4. */
+const world: { answering: string[]; facts: Changes } = { answering: [], facts: {} };
+
+jest.mock("../../../../cli/init/ssh", () => ({
+  forSsh: (destination: string) => destination,
+  async reach(destination: string, { confirm }: Trust): Promise<Hop> {
+    const hop = hopOf(Number(destination));
+    if (destination === "4") await confirm(destination, hop.hostKey);
+    return hop;
+  },
+  survey({ address }: Hop, { ask }: { ask: string }): Promise<Answer> {
+    const table = ask
+      .split(" ")
+      .map((dst) => ({ dst, ...(world.answering.includes(dst) && { lladdr: "x" }) }));
+    const neighbours = JSON.stringify(table);
+    return Promise.resolve(answerOf(PEERS.indexOf(address) + 1, { ...world.facts, neighbours }));
+  },
+}));
+
+const LOCK = {
+  root: "root",
+  nodes: { root: { inputs: { microvm: "m" } }, m: { locked: { type: "git", url: "u", rev: "r" } } },
+};
+const PROGRAMS = {
+  ssh: "exit 1",
+  "ssh-add": `echo '${OPERATOR_KEY} me'; echo 'ssh-ed25519-cert-v01@openssh.com AAAA'`,
+  nix: `[ ! -e "$HOME/offline" ] || { echo 'unable to download' >&2; exit 1; }
+    git ls-files --error-unmatch flake.nix && echo '${JSON.stringify(LOCK)}' >flake.lock`,
+  npm: `if [ "$1" = pack ]; then echo packed >"$5/p.tgz"; echo p.tgz
+    else echo {} >package-lock.json; fi`,
+  pulumi: `echo "$1 $2" >>"$HOME/calls"
+    case $2 in
+      ls) cat "$HOME/stacks" ;;
+      init) [ -s "$PULUMI_CONFIG_PASSPHRASE_FILE" ] && echo salt >Pulumi.prod.yaml ;;
+    esac`,
+};
+
+const before = { env: process.env, isTTY: process.stdin.isTTY };
+let home = "";
+const place = (...path: string[]): string => join(home, ...path);
+const read = (...path: string[]): string => readFileSync(place(...path), "utf8");
+const put = (path: string, text: string, mode = 0o644): void => {
+  mkdirSync(dirname(place(path)), { recursive: true });
+  writeFileSync(place(path), text, { mode });
+};
+const init = (...words: string[]) => run("-C", place("site"), "init", ...words);
+const site = () => loadSiteWithWarnings(place("site/stacks/prod.yaml"));
+const status = (): string =>
+  String(execFileSync("git", ["status", "--short"], { cwd: place("site") }));
+
+beforeEach(() => {
+  home = mkdtempSync(join(tmpdir(), "pulumi-microvm-init-test-"));
+  for (const [name, text] of Object.entries(PROGRAMS))
+    put(`bin/${name}`, `#!/bin/sh\n${text}\n`, 0o755);
+  put("stacks", "[]");
+  process.env = {
+    PATH: `${place("bin")}${delimiter}${before.env["PATH"] ?? ""}`,
+    ...{ HOME: home, XDG_CONFIG_HOME: place("config"), PULUMI_HOME: place("pulumi") },
+  };
+  process.stdin.isTTY = false;
+  Object.assign(world, { answering: [...PEERS, "192.0.2.201"], facts: {} });
+});
+afterEach(() => {
+  process.env = before.env;
+  process.stdin.isTTY = before.isTTY;
+  rmSync(home, { recursive: true });
+});
+
+test("three hosts get a cluster at free addresses, a stack, and the next commands", async () => {
+  put("Pulumi.yaml", "name: parent\n");
+  world.facts = { guests: "/nix/store/0-system 192.0.2.202 stopped" };
+  const { code, out, failure } = await init("1", "2", "3", "--yes");
+  expect({ code, failure }).toEqual({ code: 0, failure: undefined });
+
+  const { model, warnings } = site();
+  expect(warnings).toEqual([]);
+  expect(read("site/stacks/prod.yaml")).toContain("virtualIp: 192.0.2.200");
+  expect(model.vms.map(({ ip }) => ip.slice(8))).toEqual([
+    "203",
+    "204",
+    "205",
+    "206",
+    "207",
+    "208",
+  ]);
+  expect(model.operatorKeys).toEqual([`${OPERATOR_KEY} me`]);
+  expect(read("site/Pulumi.yaml")).toMatch(/^name: site$/m);
+  expect(read("site/package.json")).toContain("file:vendor/pulumi-microvm.tgz");
+  expect(status()).toMatch(/^(A {2}.*\n)+$/);
+  expect(status()).toMatch(/flake.lock[^]*hosts\/hv3.nix[^]*vendor\/pulumi-microvm\/flake.nix/);
+  expect(existsSync(place("site/hypervisors"))).toBe(false);
+
+  const passphrase = place("config/pulumi-microvm/passphrase");
+  expect(statSync(passphrase).mode & 0o777).toBe(0o600);
+  expect(read("calls")).toBe("stack ls\nlogin --local\nstack init\n");
+  expect(out).toContain('microvm-bridge.address = "192.0.2.13/24";');
+  expect(out).toMatch(/systemctl reboot[^]*nixos-rebuild test[^]*nixos-rebuild switch/);
+  expect(out).toContain(`export PULUMI_CONFIG_PASSPHRASE_FILE=${passphrase}\n    pulumi up\n`);
+});
+
+test("the user's backend, passphrase and files stay, and Git gets only ours", async () => {
+  put("pulumi/credentials.json", '{ "current": "s3://state" }');
+  put("config/pulumi-microvm/passphrase", "old");
+  for (const file of ["README.md", ".gitignore", "id_ed25519"]) put(`site/${file}`, "mine");
+  const { out } = await init("1", "--yes", "--no-cluster", "--manage-system");
+  expect(read("calls")).toBe("stack ls\nstack init\n");
+  expect([read("config/pulumi-microvm/passphrase"), read("site/README.md")]).toEqual([
+    "old",
+    "mine",
+  ]);
+  expect(out).toMatch(/\.gitignore stays .* kubeconfig/);
+  expect(status()).toContain("?? id_ed25519");
+  expect(site().model).toMatchObject({ hypervisors: [{ system: {} }], vms: [{ name: "vm1" }] });
+  expect(read("site/hypervisors/hv1.nix")).toContain('system.stateVersion = "25.11";');
+  expect(read("site/hypervisors/hv1-hardware.nix")).toContain("fileSystems");
+});
+
+test("a second run resumes after a failed step, and --add extends the site", async () => {
+  put("offline", "");
+  const { failure } = await init("1", "--yes");
+  expect(String(failure)).toMatch(/nix flake lock failed: unable to download/);
+  expect(failure).toHaveProperty("remedy", expect.stringContaining("same command"));
+  const written = read("site/stacks/prod.yaml");
+  rmSync(place("offline"));
+  expect((await init("1", "--yes")).out).toContain("saved in hosts/hv1.nix");
+  expect(read("site/stacks/prod.yaml")).toBe(written);
+  expect(read("calls")).toMatch(/stack init\nstack select\n$/);
+
+  expect(String((await init("4", "--yes", "--add")).failure)).toMatch(/4: known_hosts lacks/);
+  const trust = ["--host-key", fingerprint(keyBlob(hopOf(4).hostKey))];
+  expect(String((await init("4", "--yes", ...trust)).failure)).toMatch(/prod.yaml already exists/);
+  expect((await init("4", "--yes", "--add", ...trust)).code).toBe(0);
+  expect(site().model.vms.at(-1)).toMatchObject({
+    name: "kw2",
+    hypervisor: "hv4",
+    ip: "192.0.2.203",
+  });
+  // The site now pins the key.
+  expect((await init("4", "--yes", "--add")).out).toContain("already has these hosts");
+});
+
+test.each<[string, () => unknown, RegExp]>([
+  ["1", () => undefined, /no terminal/],
+  ["4 --yes", () => undefined, /known_hosts lacks its host key SHA256:/],
+  ["1 1 --yes", () => undefined, /same host key/],
+  ["1 --yes --add", () => undefined, /no .*prod.yaml to extend/],
+  ["1 --yes --name a/b", () => undefined, /--name a\/b/],
+  ["1 --yes --addresses 192.0.2.9-192.0.2.1", () => undefined, /is not a range/],
+  ["1 --yes --addresses 192.0.2.200-192.0.2.201", () => undefined, /found 1, the site needs 2/],
+  ["1 --yes --operator-key /dev/null", () => undefined, /has no key/],
+  ["1 2 --yes", () => (world.answering = []), /hv1 gets no answer from hv2/],
+  ["1 --yes --cluster", () => (world.facts = memory(2)), /too small/],
+  ["1 --yes --manage-system", () => (world.facts = { "state-version": undefined }), /stateVersion/],
+  ["1 --yes", () => put("stacks", '[{"name":"organization/site/prod"}]'), /already has the stack/],
+  ["1 --yes", () => put("site/flake.nix", "mine"), /already has flake.nix/],
+  ["1 --yes", () => put("site/hosts/hv1.nix", "stale"), /already has hosts\/hv1.nix/],
+])("init %s is refused before it writes a file: %#", async (words, prepare, reason) => {
+  mkdirSync(place("site"));
+  prepare();
+  const files = readdirSync(place("site"), { recursive: true });
+  const { failure } = await init(...words.split(" "));
+  expect(failure).toMatchObject({ exitCode: 2 });
+  expect(String(failure)).toMatch(reason);
+  expect(readdirSync(place("site"), { recursive: true })).toEqual(files);
+});

@@ -1,0 +1,82 @@
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { hostLines, microvmSource } from "../../../../cli/init/nixText";
+import { gitPinOf, packageRoot, parseGitPin, tarballOf } from "../../../../cli/init/pin";
+import { projectFiles, writeFiles } from "../../../../cli/init/repository";
+import { hostOf } from "../../../../lab/contract/nixos/surveys";
+
+const REV = "0123456789abcdef0123456789abcdef01234567";
+const PIN = { url: "https://git.example.org/a/b.git", rev: REV };
+
+test.each([
+  ["git+https://git.example.org/a/b.git", "", "https://git.example.org/a/b.git"],
+  ["git+https://me:secret@git.example.org/a/b.git", "", "https://git.example.org/a/b.git"],
+  ["git+file:///srv/b", "", "file:///srv/b"],
+  ["git+ssh://git@git.example.org:2222/a/b.git", "", "ssh://git@git.example.org:2222/a/b.git"],
+  ["git+ssh://git@git.example.org:a/b.git", "", "ssh://git@git.example.org/a/b.git"],
+  ["git+ssh://git@github.com/a/b.git", "github:a/b", "https://github.com/a/b.git"],
+  [
+    "git+ssh://git@github.com/a/b.git",
+    "git+ssh://git@github.com/a/b",
+    "ssh://git@github.com/a/b.git",
+  ],
+])("%s, asked as %j, is pinned at %s", (resolved, asked, url) => {
+  expect(parseGitPin(`${resolved}#${REV}`, asked)).toEqual({ url, rev: REV });
+});
+
+test("an installed package has the pin of its lock file, or is packed as it is", async () => {
+  const project = mkdtempSync(join(tmpdir(), "pulumi-microvm-pin-"));
+  const root = join(project, "node_modules", "pulumi-microvm");
+  const lock = (file: string, resolved: string): void => {
+    const content = JSON.stringify({ packages: { "node_modules/pulumi-microvm": { resolved } } });
+    writeFiles(project, new Map([[file, { content }]]));
+  };
+  try {
+    lock("package-lock.json", "file:../pulumi-microvm-0.1.0.tgz");
+    expect(gitPinOf(root)).toBeUndefined();
+    lock("node_modules/.package-lock.json", `git+${PIN.url}#${REV}`);
+    expect(gitPinOf(root)).toEqual(PIN);
+
+    const files = ["bin/run", "node_modules/other/index.js"];
+    writeFiles(root, new Map(files.map((file) => [file, { content: "x", isExecutable: true }])));
+    const listed = execFileSync("tar", ["-tvzf", "-"], { input: await tarballOf(root, project) });
+    expect(String(listed)).toMatch(/^-rwxr-xr-x .* package\/bin\/run\n$/);
+  } finally {
+    rmSync(project, { recursive: true });
+  }
+});
+
+test("the npm package, the flake and a host get the same commit", () => {
+  const hosts = [hostOf(1, { git: "yes" })];
+  const project = { name: "My.Site", stack: "1.10", hosts, hasWorkers: false };
+  const files = projectFiles({ ...project, root: packageRoot(), pin: PIN });
+  const text = (path: string): string => String(files.get(path)?.content);
+  expect(text("package.json")).toContain(`"pulumi-microvm": "git+${PIN.url}#${REV}"`);
+  expect(text("flake.nix")).toContain(`pulumi-microvm.url = "git+${PIN.url}?rev=${REV}";`);
+  expect(text("flake.nix")).toContain("# roles.worker");
+  expect(text(".github/workflows/apply.yml")).toContain('STACK: "1.10"');
+  expect(text(".github/workflows/drift.yml")).toContain("group: drift-1.10");
+  expect(hosts.map((host) => hostLines(host, "M", PIN))).toEqual([
+    expect.stringContaining(`rev = "${REV}";`),
+  ]);
+  expect(hostLines(hostOf(1), "M", PIN)).toContain("pulumi-microvm = ./pulumi-microvm;");
+});
+
+test("a host gets the microvm.nix of flake.lock", () => {
+  const locked = {
+    type: "github",
+    owner: "o",
+    repo: "r",
+    rev: REV,
+    narHash: "sha256-x",
+    lastModified: 1,
+  };
+  const nodes = { root: { inputs: { microvm: "microvm_2" } }, microvm_2: { locked } };
+  expect(microvmSource(JSON.stringify({ root: "root", nodes }))).toMatch(
+    new RegExp(
+      `url = "https://github.com/o/r/archive/${REV}.tar.gz";\\s+sha256 = "sha256-x";`,
+    ),
+  );
+});
