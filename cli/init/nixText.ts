@@ -76,15 +76,19 @@ function ourBridge(host: Host): Line[] {
     `microvm-bridge.name = ${nixString(bridge)};`,
     `microvm-bridge.physicalNic = ${nixString(nic.name)};`,
     `microvm-bridge.address = ${nixString(formatAddress(address))};`,
-    ...bridgeSettings(host, { gateway: undefined, nameservers: [] }),
+    ...bridgeSettings(host, NOTHING),
   ];
 }
 
 /** What modules/host.nix gives a host from the site. */
 export interface Inherited {
-  gateway?: string | undefined;
+  gateway: string | undefined;
   nameservers: readonly string[];
+  /** For root. */
+  operatorKeys: readonly string[];
 }
+
+const NOTHING: Inherited = { gateway: undefined, nameservers: [], operatorKeys: [] };
 
 /** What the uplink has, apart from the keys of the site. */
 function bridgeSettings(host: Host, inherited: Inherited): Line[] {
@@ -127,7 +131,7 @@ export function systemModule(host: Host, inherited: Inherited): string {
     ],
     facts.bootLoader === undefined ? [] : bootLines(facts.bootLoader),
     bridgeSettings(host, inherited),
-    loginLines(host),
+    loginLines(host, inherited),
   );
 }
 
@@ -150,7 +154,14 @@ function bootLines(loader: BootLoader): Line[] {
   ];
 }
 
-function loginLines({ hop: { user }, facts: { login } }: Host): Line[] {
+function loginLines(
+  { hop: { user }, facts: { login } }: Host,
+  { operatorKeys }: Inherited,
+): Line[] {
+  // A key that leaves the site must not stay here.
+  const isInherited = (line: string): boolean =>
+    user === "root" && operatorKeys.some((key) => key.split(" ")[1] === line.split(" ")[1]);
+  const keys = login.authorizedKeys.filter((line) => !isInherited(line));
   const account = `users.users.${nixString(user)}`;
   const list = (option: string, items: readonly string[]): Line[] =>
     items.length === 0 ? [] : [`${option} = [`, ...items.map((item) => `  ${item}`), "];"];
@@ -170,13 +181,13 @@ function loginLines({ hop: { user }, facts: { login } }: Host): Line[] {
     ]),
   ];
   return [
-    "# The login that init used, and that `pulumi up` uses.",
+    "# The login that init used. modules/host.nix adds ssh.operatorKeys of the site for root.",
     `services.openssh.ports = [ ${login.ports.join(" ")} ];`,
     ...list(
       "services.openssh.hostKeys",
       login.hostKeys.map(({ path, type }) => `{ type = "${type}"; path = ${nixString(path)}; }`),
     ),
-    ...list(`${account}.openssh.authorizedKeys.keys`, login.authorizedKeys.map(nixString)),
+    ...list(`${account}.openssh.authorizedKeys.keys`, keys.map(nixString)),
     ...(login.authorities.length === 0
       ? []
       : [

@@ -105,9 +105,14 @@ export function planOf(
     (!hasProject && pin === undefined) ||
     (!choices.managesSystem && hosts.some((host) => fetchable(host, pin) === undefined));
   const hasCopy = hasProject && existsSync(join(directory, VENDORED));
+  // The modules/host.nix of an existing repository may not pass these on.
   const inherited = {
-    gateway: model.network?.gateway ?? undefined,
-    nameservers: model.network?.nameservers ?? [],
+    gateway:
+      hasProject && hosts.some(({ uplink }) => uplink.gateway !== undefined)
+        ? undefined
+        : (model.network?.gateway ?? undefined),
+    nameservers: hasProject ? [] : (model.network?.nameservers ?? []),
+    operatorKeys: hasProject ? [] : model.operatorKeys,
   };
   const files: Files = new Map([
     ...(hasProject

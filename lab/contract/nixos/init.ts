@@ -119,6 +119,7 @@ export async function checkInit(report: Report, scratch: string, inputs: Inputs)
     write(directory, managedHosts(), ["kw3"], true);
     const of = await systemsOf(directory);
     same(of("hv1").gateways, ["192.0.2.1"], "gateways of hv1");
+    same(of("hv1").keys["root"], [OPERATOR_KEY], "keys of root on hv1");
     same(of("hv2").ports, [2222], "ports of hv2");
     same(of("hv2").keys["alice"], [ODD_KEY], "keys of alice");
     holds(/^alice\s.*NOPASSWD: ?ALL/m.test(of("hv2").sudo), "sudo without a password");

@@ -75,8 +75,6 @@ test("a host gets the microvm.nix of flake.lock", () => {
   };
   const nodes = { root: { inputs: { microvm: "microvm_2" } }, microvm_2: { locked } };
   expect(microvmSource(JSON.stringify({ root: "root", nodes }))).toMatch(
-    new RegExp(
-      `url = "https://github.com/o/r/archive/${REV}.tar.gz";\\s+sha256 = "sha256-x";`,
-    ),
+    new RegExp(`url = "https://github.com/o/r/archive/${REV}.tar.gz";\\s+sha256 = "sha256-x";`),
   );
 });
