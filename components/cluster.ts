@@ -4,7 +4,13 @@
  * whole cluster, so members do not leave it one by one.
  */
 import type { ClusterConfig } from "../contract/resources/config";
-import { ROLES_WITHOUT_CLUSTER, isController, isWorker, taintText } from "../contract/names";
+import {
+  ROLES_WITHOUT_CLUSTER,
+  ZONE_LABEL,
+  isController,
+  isWorker,
+  taintText,
+} from "../contract/names";
 import * as pulumi from "./sdk/pulumi";
 import type { ClusterModel, SiteModel, VmModel } from "../site/model";
 import type { MicroVm } from "./microVm";
@@ -213,8 +219,6 @@ async function neededBy(machine: MicroVm, after: Dependencies): Promise<pulumi.R
   return [...made, ...(machine.volumes ?? [])];
 }
 
-const ZONE = "topology.kubernetes.io/zone";
-
 /**
  * The labels of its node. The default zone is the hypervisor: the scheduler and Ceph spread copies
  * over zones. Rook refuses labels that contradict each other, so a site that states one label of
@@ -223,7 +227,9 @@ const ZONE = "topology.kubernetes.io/zone";
 export function nodeLabels(vm: VmModel): Record<string, string> {
   const { role, labels, hypervisor } = vm;
   const hasTopology = Object.keys(labels).some((key) => key.startsWith("topology."));
-  return !isWorker(role) || vm.import || hasTopology ? labels : { [ZONE]: hypervisor, ...labels };
+  return !isWorker(role) || vm.import || hasTopology
+    ? labels
+    : { [ZONE_LABEL]: hypervisor, ...labels };
 }
 
 /** The evaluation requires `k0s` of each machine with a role. */

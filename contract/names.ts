@@ -87,3 +87,6 @@ export function forEachCheck<T>(value: (check: CheckName) => T): Record<CheckNam
     disk: value("disk"),
   };
 }
+
+/** The label of a node that has its failure domain. */
+export const ZONE_LABEL = "topology.kubernetes.io/zone";

@@ -6,6 +6,8 @@ import { pause } from "../../provider/base/wait";
 import { EXIT } from "../errors";
 import type { ExitCode } from "../errors";
 import { interruptible } from "../interrupt";
+import { layoutOf } from "../loss/layout";
+import { lossesOf } from "../loss/losses";
 import { statusOf, statusText } from "../report/status";
 import type { Status } from "../report/status";
 import { StackHosts } from "../state/hosts";
@@ -50,7 +52,7 @@ async function observe(state: StackState, signal: AbortSignal): Promise<Status |
   const stackHosts = new StackHosts(state, signal);
   try {
     const found = await stackHosts.observe();
-    return signal.aborted ? undefined : statusOf(found);
+    return signal.aborted ? undefined : statusOf(found, lossesOf(layoutOf(state.declared ?? [])));
   } finally {
     stackHosts.close();
   }

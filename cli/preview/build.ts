@@ -1,5 +1,6 @@
 /** The model of a preview, from what the engine and the provider wrote. Pure. */
 import { parseUrn } from "../../provider/base/urn";
+import { plannedLosses } from "../loss/planned";
 import { driftOf } from "./drift";
 import { parseEventLog } from "./events";
 import type { EventLog } from "./events";
@@ -42,6 +43,7 @@ export function buildPreview(recording: Recording, key: string | undefined): Pre
   const notices = parseNotices(recording.notices, reader);
   const problems = problemsOf(log, notices, reader.redact(recording.stderr.trim()));
   const isWhole = log.isComplete && recording.exitCode === 0 && problems.length === 0;
+  const losses = isWhole ? plannedLosses(log.steps) : [];
   const model: PreviewModel = {
     stack: stackOf(log),
     isWhole,
@@ -53,6 +55,7 @@ export function buildPreview(recording: Recording, key: string | undefined): Pre
     volumes: volumeChanges(log.steps),
     machines: machinesOf(log, notices, isWhole),
     ...(notices.cluster !== undefined && { cluster: notices.cluster }),
+    ...(losses.length > 0 && { losses }),
     drift: driftOf(log, isWhole),
     changes: changesOf(log.steps),
     unchanged: log.steps.filter((step) => !isChange(step)).map(({ urn }) => urn),

@@ -1,5 +1,6 @@
 /** The result of a preview, in the terms of its reviewers. No text contains secrets. */
 import type { ClusterPlan, PackageChange, PlanEffect } from "../../contract/notices";
+import type { ChangedLoss } from "../loss/losses";
 
 export interface PreviewModel {
   /** `PROJECT/STACK`. Empty if the preview failed before it had a resource. */
@@ -16,6 +17,8 @@ export interface PreviewModel {
   machines: Machine[];
   /** What happens to the k0s cluster. Absent if it does not change, or if there is none. */
   cluster?: ClusterPlan;
+  /** What the loss of each hypervisor would cost. Absent unless the change makes that worse. */
+  losses?: ChangedLoss[];
   drift: Drift[];
   changes: Change[];
   /** URNs of the resources that do not change. */

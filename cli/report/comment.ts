@@ -7,7 +7,14 @@ import { clusterSteps } from "./cluster";
 import { LONGEST_COMMENT, fit } from "./cut";
 import type { Block } from "./cut";
 import { code, link } from "./escape";
-import { details, driftTable, machineTable, problemItems, warningItems } from "./sections";
+import {
+  details,
+  driftTable,
+  lossTable,
+  machineTable,
+  problemItems,
+  warningItems,
+} from "./sections";
 import type { Section } from "./sections";
 import { headline, overview } from "./overview";
 
@@ -70,6 +77,7 @@ function blocks(model: PreviewModel, run: RunInfo, kind: Kind): Block[] {
     section("Blocked", problemItems(problems), "problems", 9),
     section(`Cluster ${code(cluster?.name ?? "")}`, clusterSteps(cluster), "steps", 9),
     section("Machines", machineTable(model.machines), "machines", 8),
+    section("If a hypervisor is lost", lossTable(model.losses ?? []), "hypervisors", 7),
     section("Drift", driftTable(model.drift, drift), "differences", 5),
     section("Warnings", warningItems(warnings), "warnings", 6),
     details(model.changes),

@@ -1,4 +1,6 @@
 /** The sections of a comment below its overview. Pure. */
+import type { ChangedLoss } from "../loss/losses";
+import { shownColumns } from "../loss/table";
 import type { PackageChange } from "../../contract/notices";
 import type { Change, Drift, Machine, MachineEffect, Problem } from "../preview/model";
 import { isComponent } from "../preview/urn";
@@ -87,6 +89,18 @@ export function machineTable(machines: readonly Machine[]): Section {
   });
   const columns = ["Machine", "Effect", "Why", ...(hasPackages ? ["Packages"] : [])];
   return { head: tableHead(columns), items: rows };
+}
+
+export function lossTable(losses: readonly ChangedLoss[]): Section {
+  const columns = shownColumns(losses);
+  const head = tableHead(["Without", ...columns.map(({ title }) => title)]);
+  const rows = losses.map((loss) => {
+    const cells = columns.map(({ column, text }) =>
+      loss.worse.includes(column) ? `**${text(loss) ?? ""}**` : (text(loss) ?? ""),
+    );
+    return row([cell(loss.hypervisor), ...cells]);
+  });
+  return { head: `This change makes the bold entries worse.\n\n${head}`, items: rows };
 }
 
 const row = (cells: readonly string[]): string => `| ${cells.join(" | ")} |\n`;

@@ -2,6 +2,8 @@
 import { z } from "zod";
 import type { Closed } from "../../provider/base/configSchema";
 import type { ValueMap } from "../../provider/base/wire";
+import type { Loss } from "../loss/losses";
+import { shownColumns } from "../loss/table";
 import type { HostStatus, Observations, ResourceStatus } from "../state/hosts";
 import type { Terminal } from "../terminal";
 import { oneLine } from "./escape";
@@ -19,6 +21,8 @@ export interface Status {
   /** What breaks the cluster if nobody acts. */
   warnings: string[];
   ownership: Ownership;
+  /** What the loss of each hypervisor would cost. Empty without a cluster. */
+  losses: Loss[];
   /** Other resources that are not as recorded. */
   others: OtherStatus[];
   orphans: { host: string; kind: string; name: string; text: string }[];
@@ -61,7 +65,7 @@ const verdictsSchema = z.record(z.string(), z.string()).catch({});
 const TYPE = "microvm:index:";
 const OWN_ROWS: ReadonlySet<string> = new Set([`${TYPE}MicroVm`, `${TYPE}K0sNode`]);
 
-export function statusOf({ hosts, resources }: Observations): Status {
+export function statusOf({ hosts, resources }: Observations, losses: Loss[] = []): Status {
   const of = (type: string): ResourceStatus[] =>
     resources.filter(({ resource }) => resource.type === `${TYPE}${type}`);
   const vms = of("MicroVm").map(vmStatus);
@@ -72,6 +76,7 @@ export function statusOf({ hosts, resources }: Observations): Status {
     members: membersOf(of("K0sNode"), of("K0sCluster")),
     warnings: of("K0sCluster").flatMap((cluster) => cluster.warnings),
     ownership: ownershipIn(resources),
+    losses,
     others: resources
       .filter(({ resource: { type }, condition }) => !OWN_ROWS.has(type) && !isCalm(condition))
       .map(otherStatus),
@@ -187,6 +192,7 @@ export function statusText(status: Status, terminal: Terminal): string {
     table(["VM", "HYPERVISOR", "STATE", ""], vmRows),
     table(MEMBER_COLUMNS, memberRows(members)),
     table(OWNERSHIP_COLUMNS, Object.entries(ownership)),
+    lossTable(status.losses),
     ...warnings.map((text) => warn(oneLine(text, LONGEST_WARNING))),
     ...others
       .filter(({ hypervisor, condition }) => condition !== "unread" || !unreachable.has(hypervisor))
@@ -200,6 +206,14 @@ export function statusText(status: Status, terminal: Terminal): string {
     isFine ? terminal.paint("green", "Everything is as recorded.") : "",
   ];
   return sections.filter((section) => section !== "").join("\n\n");
+}
+
+function lossTable(losses: readonly Loss[]): string {
+  const columns = shownColumns(losses);
+  return table(
+    ["WITHOUT", ...columns.map(({ title }) => title.toUpperCase())],
+    losses.map((loss) => [loss.hypervisor, ...columns.map(({ text }) => text(loss) ?? "")]),
+  );
 }
 
 // eslint-disable-next-line no-control-regex -- the marks of colors take no room

@@ -5,6 +5,7 @@ import { parseConfig } from "../../provider/protocol/configuration";
 import type { ProviderConfig } from "../../provider/base/configSchema";
 import { SIGNATURE_KEY, Secret, toMap, toValue } from "../../provider/base/wire";
 import type { Value, ValueMap } from "../../provider/base/wire";
+import type { Declared } from "../loss/layout";
 import type { Terminal } from "../terminal";
 import { projectName, pulumiText, selectedStack, stackOption } from "./pulumi";
 import { hostConfig, readSite, siteFile } from "./site";
@@ -43,6 +44,8 @@ export interface StackState {
   config: ProviderConfig;
   /** The resources of package `microvm`. */
   resources: StateResource[];
+  /** The inputs of all resources, as the state has them. */
+  declared?: Declared[];
   /** How every URN of the stack begins. */
   prefix: string;
 }
@@ -105,6 +108,7 @@ export function parseState(text: string): StackState | undefined {
       .map(({ urn, type, id, inputs, outputs }) => {
         return { urn, type, id, inputs: mapOf(inputs), outputs: mapOf(outputs) };
       }),
+    declared: resources.filter((one) => !one.delete),
     prefix: stackPrefix(provider.urn),
   };
 }

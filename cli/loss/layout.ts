@@ -1,0 +1,88 @@
+/**
+ * Where a site puts the parts of its cluster. It comes from the inputs of the resources, because a
+ * state and a plan have them for the deployed site, and a plan also for the new one. Pure.
+ */
+import { z } from "zod";
+import { ZONE_LABEL, isWorker } from "../../contract/names";
+import { role } from "../../contract/resources/fields";
+import { parseUrn } from "../../provider/base/urn";
+import { parseJson } from "../json";
+
+export interface Declared {
+  urn: string;
+  inputs: unknown;
+}
+
+export interface Member {
+  hypervisor: string;
+  address: string;
+  role: z.infer<typeof role>;
+  isRunning: boolean;
+  memoryMiB: number;
+  hasGitea: boolean;
+  /** Undefined unless it is a worker with a raw volume, in a cluster with Ceph. */
+  cephZone: string | undefined;
+}
+
+export interface Layout {
+  hypervisors: string[];
+  members: Member[];
+  endpoint: string;
+  hasBackups: boolean;
+}
+
+const text = z.string();
+const hypervisor = z.object({
+  host: text,
+  wants: z.array(z.object({ name: text, memoryMiB: z.number() })).catch([]),
+});
+const cluster = z.object({
+  endpoint: text,
+  members: z.record(
+    text,
+    z.object({ host: text, address: text, role, running: z.boolean().catch(true) }),
+  ),
+});
+const node = z.object({ name: text, hostName: text, labels: z.record(text, text).catch({}) });
+const rawVolume = z.object({ vm: text, fsType: z.literal("none") });
+const gitServer = z.object({ node: text });
+/** The configuration of a provider has JSON in place of objects. */
+const withBackups = z.object({
+  cluster: text.transform(parseJson).pipe(z.object({ backup: z.object({}) })),
+});
+
+/** Undefined for a site without a cluster. */
+export function layoutOf(resources: readonly Declared[]): Layout | undefined {
+  const all = <T>(type: string, schema: z.ZodType<T>): T[] =>
+    resources
+      .filter(({ urn }) => parseUrn(urn).type === type)
+      .flatMap(({ inputs }) => schema.safeParse(inputs).data ?? []);
+  const [found] = all("microvm:index:K0sCluster", cluster);
+  if (found === undefined) return undefined;
+  const hosts = all("microvm:index:Hypervisor", hypervisor);
+  const vms = hosts.flatMap(({ wants }) => wants);
+  const nodes = all("microvm:index:K0sNode", node);
+  const [gitea] = all("microvm:index:GitSeed", gitServer);
+  const hasCeph = resources.some(({ urn }) => urn.includes(":components:RookCeph$"));
+  const withOsd = hasCeph ? all("microvm:index:Volume", rawVolume).map(({ vm }) => vm) : [];
+
+  const members = Object.entries(found.members).map(([name, member]): Member => {
+    const { hostName = name, labels = {} } = nodes.find((one) => one.name === name) ?? {};
+    const hasOsd = isWorker(member.role) && withOsd.includes(name);
+    return {
+      hypervisor: member.host,
+      address: member.address,
+      role: member.role,
+      isRunning: member.running,
+      memoryMiB: vms.find((vm) => vm.name === name)?.memoryMiB ?? 0,
+      hasGitea: gitea?.node === hostName,
+      cephZone: hasOsd ? (labels[ZONE_LABEL] ?? member.host) : undefined,
+    };
+  });
+  return {
+    hypervisors: hosts.map(({ host }) => host).sort(),
+    members,
+    endpoint: found.endpoint,
+    hasBackups: all("pulumi:providers:microvm", withBackups).length > 0,
+  };
+}

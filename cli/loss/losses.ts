@@ -1,0 +1,106 @@
+/** What the loss of each hypervisor would cost: docs/cluster.md#the-loss-of-a-hypervisor. Pure. */
+import { isController, isWorker } from "../../contract/names";
+import type { Layout, Member } from "./layout";
+
+type Fate = "kept" | "lost";
+
+export interface Loss {
+  hypervisor: string;
+  quorum: Fate;
+  endpoint: Fate;
+  /** `none`: the site has no Gitea. */
+  gitea: Fate | "none";
+  /** `copies`: only those backups remain that were copied, which scheduled ones are not. */
+  backup: Fate | "copies" | "none";
+  /** Null without Ceph. */
+  cephZones: { remaining: number; all: number } | null;
+  /** Of the running workers. Null without any. */
+  workerMemoryMiB: { remaining: number; all: number } | null;
+}
+
+const COLUMNS = ["quorum", "endpoint", "gitea", "backup", "cephZones", "workerMemoryMiB"] as const;
+export type Column = (typeof COLUMNS)[number];
+
+export interface ChangedLoss extends Loss {
+  /** What a change makes worse. */
+  worse: Column[];
+}
+
+export const lossesOf = (layout: Layout | undefined): Loss[] =>
+  layout?.hypervisors.map((hypervisor) => lossOf(layout, hypervisor)) ?? [];
+
+function lossOf(layout: Layout, hypervisor: string): Loss {
+  const { members, endpoint } = layout;
+  const running = members.filter(({ isRunning }) => isRunning);
+  const left = running.filter((member) => member.hypervisor !== hypervisor);
+  // Any other endpoint is a virtual IP or a load balancer, which needs one controller.
+  const owners = members.filter(({ address }) => address === endpoint);
+  const servers = owners.length > 0 ? owners : members;
+  const gitea = members.find(({ hasGitea }) => hasGitea);
+  const part = (count: (some: readonly Member[]) => number, whole: readonly Member[]) =>
+    count(whole) === 0 ? null : { remaining: count(left), all: count(whole) };
+  return {
+    hypervisor,
+    // A stopped controller still has a vote.
+    quorum: keptIf(controllers(left).length * 2 > controllers(members).length),
+    endpoint: keptIf(controllers(left).some((one) => servers.includes(one))),
+    gitea: gitea === undefined ? "none" : keptIf(gitea.hypervisor !== hypervisor),
+    backup: backupOf(layout, hypervisor),
+    cephZones: part(cephZones, members),
+    workerMemoryMiB: part(workerMemoryMiB, running),
+  };
+}
+
+function backupOf({ hasBackups, hypervisors, members }: Layout, lost: string): Loss["backup"] {
+  if (!hasBackups) return "none";
+  if (hypervisors.length === 1) return "lost";
+  return controllers(members).every(({ hypervisor }) => hypervisor === lost) ? "copies" : "kept";
+}
+
+const keptIf = (isKept: boolean): Fate => (isKept ? "kept" : "lost");
+
+const controllers = (members: readonly Member[]): Member[] =>
+  members.filter(({ role }) => isController(role));
+
+const cephZones = (members: readonly Member[]): number =>
+  new Set(members.flatMap(({ cephZone }) => cephZone ?? [])).size;
+
+const workerMemoryMiB = (members: readonly Member[]): number =>
+  members.reduce((sum, { role, memoryMiB }) => sum + (isWorker(role) ? memoryMiB : 0), 0);
+
+export const isBelowHalf = (memory: Loss["workerMemoryMiB"]): boolean =>
+  memory !== null && memory.remaining * 2 < memory.all;
+
+/**
+ * The losses after a change, or none if it makes no row worse. `formerName`: of a hypervisor before
+ * the change. A new hypervisor is compared with one whose loss costs nothing.
+ */
+export function worseLosses(
+  before: readonly Loss[],
+  after: readonly Loss[],
+  formerName: (hypervisor: string) => string,
+): ChangedLoss[] {
+  const rows = after.map((loss) => {
+    const former = before.find(({ hypervisor }) => hypervisor === formerName(loss.hypervisor));
+    return { ...loss, worse: COLUMNS.filter((column) => isWorse(column, former, loss)) };
+  });
+  return rows.some(({ worse }) => worse.length > 0) ? rows : [];
+}
+
+const BACKUP_HARM = { kept: 0, copies: 1, lost: 2, none: 2 };
+
+function isWorse(column: Column, before: Loss | undefined, after: Loss): boolean {
+  switch (column) {
+    case "backup":
+      if (before === undefined) return after.backup === "lost";
+      return BACKUP_HARM[after.backup] > BACKUP_HARM[before.backup];
+    case "cephZones":
+      return (
+        after.cephZones !== null && after.cephZones.remaining < (before?.cephZones?.remaining ?? 1)
+      );
+    case "workerMemoryMiB":
+      return isBelowHalf(after[column]) && !isBelowHalf(before?.[column] ?? null);
+    default:
+      return after[column] === "lost" && before?.[column] !== "lost";
+  }
+}

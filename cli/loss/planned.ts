@@ -1,0 +1,24 @@
+/** The losses of hypervisors before and after a plan. Pure. */
+import { parseUrn } from "../../provider/base/urn";
+import type { Step } from "../preview/events";
+import { isDeletion } from "../preview/plan";
+import { layoutOf } from "./layout";
+import { lossesOf, worseLosses } from "./losses";
+import type { ChangedLoss, Loss } from "./losses";
+
+/** `steps`: of a whole plan, since a missing resource would look like a removed one. */
+export function plannedLosses(steps: readonly Step[]): ChangedLoss[] {
+  const losses = (some: readonly Step[], side: "before" | "after"): Loss[] =>
+    lossesOf(layoutOf(some.map((step) => ({ urn: step.urn, inputs: step[side]?.inputs }))));
+  const existing = steps.filter(({ before }) => before !== undefined);
+  const remaining = steps.filter((step) => !isDeletion(step));
+  const formerNames = new Map(
+    existing
+      .filter(({ urn }) => parseUrn(urn).type === "microvm:index:Hypervisor")
+      .map(({ before, after }) => [after?.inputs["host"], before?.inputs["host"]]),
+  );
+  return worseLosses(losses(existing, "before"), losses(remaining, "after"), (name) => {
+    const former = formerNames.get(name);
+    return typeof former === "string" ? former : name;
+  });
+}
