@@ -94,11 +94,10 @@ export function projectFiles({ name, stack, hosts, hasWorkers, root, pin }: Proj
   for (const path of files.keys()) {
     if (!/^(\.git(hub|ea)\/|README\.md|flake\.nix)/.test(path)) continue;
     // Quoted where it is a whole value: a stack may be called 1.10.
-    const word = stringify(stack).trim();
-    const text = textOf(path).replace(/: prod$/gm, `: ${word}`);
-    files.set(path, {
-      content: stack === "prod" ? text : text.replace(/(?<![\w.])prod(?![\w-])/g, stack),
-    });
+    const content = textOf(path).replace(/(?<=: )(prod)$|\bprod\b/gm, (_, whole: unknown) =>
+      whole === undefined ? stack : stringify(stack).trim(),
+    );
+    files.set(path, { content });
   }
   return files;
 }

@@ -2,7 +2,7 @@
 import { Document, isMap, isScalar, parse, parseDocument } from "yaml";
 import { z } from "zod";
 import type { SiteModel } from "../../site/model";
-import { parseCidr } from "../../site/parse/network";
+import { isHostOf, parseCidr, parseIp } from "../../site/parse/network";
 import { formatSize } from "../../site/parse/units";
 import { CliError, EXIT } from "../errors";
 import { validName } from "./hosts";
@@ -55,7 +55,8 @@ export function newSite(proposal: Proposal, site: NewSite): string {
       Math.min(...vms.filter((vm) => vm.kind === kind).map((vm) => vm[key]));
     return { vcpu: least("vcpu"), memoryMiB: least("memoryMiB"), diskMiB: least("diskMiB") };
   };
-  const network = hosts.map(networkOf).find(({ gateway }) => gateway !== undefined);
+  const network =
+    hosts.map(networkOf).find(({ gateway }) => gateway !== undefined) ?? isolated(hosts);
   const hasCluster = vms.some(({ kind }) => kind === "controller");
   const body = render({
     flake: "..",
@@ -164,6 +165,14 @@ class JumpHosts {
 function networkOf({ facts, uplink: { gateway } }: Host) {
   const fallback = gateway === undefined ? [] : [gateway];
   return { gateway, nameservers: facts.nameservers.length > 0 ? facts.nameservers : fallback };
+}
+
+/** Without a gateway, VMs reach only the name servers in the LAN. */
+function isolated(hosts: readonly Host[]): object | undefined {
+  const inLan = hosts.flatMap(({ facts, uplink }) =>
+    facts.nameservers.filter((ip) => isHostOf(uplink.network, parseIp(ip) ?? 0)),
+  );
+  return inLan.length === 0 ? undefined : { nameservers: [...new Set(inLan)] };
 }
 
 function clusterOf({ hosts, virtualIp }: Proposal, { project, template }: NewSite): object {

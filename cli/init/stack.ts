@@ -2,7 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { chmodSync, existsSync, mkdirSync, readFileSync, statSync } from "node:fs";
 import { homedir } from "node:os";
-import { dirname, join } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { z } from "zod";
 import { isNotInstalled, outputOf } from "../../contract/process";
 import { CliError, EXIT, messageOf } from "../errors";
@@ -73,7 +73,7 @@ export async function ensureStack(directory: string, stack: string): Promise<voi
   const file = own ?? setting("PULUMI_CONFIG_PASSPHRASE_FILE");
   if (file !== undefined && (own !== undefined || !existsSync(file))) ensurePassphrase(file);
   if (!isLoggedIn()) await pulumi(directory, ["login", "--local"]);
-  const env = own === undefined ? {} : { PULUMI_CONFIG_PASSPHRASE_FILE: own };
+  const env = file === undefined ? {} : { PULUMI_CONFIG_PASSPHRASE_FILE: resolve(file) };
   const create = ["stack", "init", "--secrets-provider=passphrase", `--stack=${stack}`];
   await pulumi(directory, create, env).catch((error: unknown) => {
     if (!messageOf(error).includes("already exists")) throw error;

@@ -143,6 +143,13 @@ test("the user's backend, passphrase and files stay, and Git gets only ours", as
   expect(read("site/hypervisors/hv1-hardware.nix")).toContain("fileSystems");
 });
 
+test("a LAN without a gateway keeps its name server, and a small host gets one VM", async () => {
+  const resolvers = "nameserver 192.0.2.53\nnameserver 198.51.100.53";
+  world.facts = { ...memory(2), routes: "[]", resolvers };
+  expect((await init("1", "--yes")).out).toMatch(/no default route[^]*There is no cluster/);
+  expect(site().model.vms).toMatchObject([{ name: "vm1", nameservers: ["192.0.2.53"] }]);
+});
+
 test("a second run resumes after a failed step, and --add extends the site", async () => {
   put("offline", "");
   const { failure } = await init("1", "--yes");

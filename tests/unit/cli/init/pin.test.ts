@@ -57,7 +57,7 @@ test("the npm package, the flake and a host get the same commit", () => {
   expect(text("flake.nix")).toContain(`pulumi-microvm.url = "git+${PIN.url}?rev=${REV}";`);
   expect(text("flake.nix")).toContain("# roles.worker");
   expect(text(".github/workflows/apply.yml")).toContain('STACK: "1.10"');
-  expect(text(".github/workflows/drift.yml")).toContain("group: drift-1.10");
+  expect(text(".github/workflows/preview.yml")).toContain("group: preview-1.10-$");
   expect(hosts.map((host) => hostLines(host, "M", PIN))).toEqual([
     expect.stringContaining(`rev = "${REV}";`),
   ]);
