@@ -128,7 +128,8 @@ function uplinkOf(
   }
   const taken = facts.links.map(({ name }) => name);
   const bridge = isBridge ? link.name : firstFree(taken, (number) => `br${number - 1}`);
-  return { network, link, address, nic, bridge, gateway };
+  const uplink: Uplink = { network, link, address, nic, bridge, gateway };
+  return uplink;
 }
 
 /** The first of name(1), name(2) and so on that is not taken. */
