@@ -81,7 +81,7 @@ export class Cluster extends pulumi.ComponentResource {
             return member === undefined ? [] : [[vm.name, member]];
           }),
         ),
-        taints: taintsOfControllers(members),
+        taints: taintsOf(members),
       },
       {
         parent: this,
@@ -91,9 +91,9 @@ export class Cluster extends pulumi.ComponentResource {
   }
 }
 
-/** Undefined if no controller has any. */
-function taintsOfControllers(members: VmModel[]): Record<string, string[]> | undefined {
-  const tainted = members.filter(({ role, taints }) => isController(role) && taints.length > 0);
+/** Undefined if no member has any. */
+function taintsOf(members: VmModel[]): Record<string, string[]> | undefined {
+  const tainted = members.filter(({ taints }) => taints.length > 0);
   if (tainted.length === 0) return undefined;
   return Object.fromEntries(tainted.map(({ name, taints }) => [name, taints.map(taintText)]));
 }

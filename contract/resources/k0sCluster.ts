@@ -59,8 +59,8 @@ export const inputs = z.object({
     .record(z.string(), z.array(taint))
     .optional()
     .describe(
-      "Controller -> the taints with which it registers its node if it creates the cluster. " +
-        "Default: none.",
+      "Member -> the taints of its node. The founder registers with them, and they show which " +
+        "nodes take the pods of members that leave. Default: none.",
     ),
 });
 export type Inputs = z.infer<typeof inputs>;

@@ -43,7 +43,7 @@ export const outputs = z.object({
     .describe(
       "ready; not ready; incomplete: a join or a leave was interrupted; cordoned: a drain was " +
         "interrupted; draining, drained: an operator drains or drained its hypervisor; stopped: " +
-        "as the site requires.",
+        "as the site requires; being deleted: only a finalizer keeps its Node or EtcdMember.",
     ),
   memberId: z.string().describe("Id of the member of etcd. Empty: it has no vote."),
   labels: z.record(z.string(), z.string()).describe("The labels that the site manages."),

@@ -9,6 +9,7 @@ import { untilReachable } from "../clients/k0s/waiting";
 import type { KubeApi } from "../clients/kube/client";
 import { hasSeveralBudgets, isTooManyRequests } from "../clients/kube/failure";
 import type { KubeNode, Pod } from "../clients/kube/objects";
+import { ADD_NODE } from "./drainForecast";
 import {
   canMove,
   describeBlocked,
@@ -49,9 +50,6 @@ const NAMED = 5;
 
 const CHANGE_BUDGET =
   "Change the budget, add replicas elsewhere, or raise cluster.drain.timeout; then run up again.";
-const ADD_NODE =
-  "No other node takes these pods. Add a worker without taints, remove the taints of another " +
-  "worker, or remove the workers with taints in an earlier up. Then run up again.";
 
 type Api = Pick<KubeApi, "patchNode" | "listPods" | "listBudgets" | "evict">;
 

@@ -50,11 +50,14 @@ export function nextToEnd(pods: readonly Pod[]): readonly Pod[] {
 export const podName = ({ namespace, name }: Pick<Pod, "namespace" | "name">): string =>
   `${namespace}/${name}`;
 
+/** Something that stops or delays a drain. */
+export interface Obstacle {
+  what: string;
+  remedy: string;
+}
+
 /** The pods whose eviction the site forbids, and the remedy. Undefined if there are none. */
-export function refusalOf(
-  pods: readonly Pod[],
-  rules: DrainRules,
-): { what: string; remedy: string } | undefined {
+export function refusalOf(pods: readonly Pod[], rules: DrainRules): Obstacle | undefined {
   const those = (verdict: Verdict): string[] =>
     pods.filter((pod) => verdictOf(pod, rules) === verdict).map(podName);
   const local = those("local-storage");
@@ -75,7 +78,7 @@ export function refusalOf(
   };
 }
 
-function budgetsOf(pod: Pod, budgets: readonly Budget[]): Budget[] {
+export function budgetsOf(pod: Pod, budgets: readonly Budget[]): Budget[] {
   return budgets.filter(
     ({ namespace, selector }) =>
       namespace === pod.namespace && selector !== undefined && selects(selector, pod.labels),

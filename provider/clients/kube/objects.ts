@@ -13,7 +13,29 @@ export interface Taint {
   timeAdded?: string;
 }
 
-export interface KubeNode {
+/** The API keeps a deleted object until its finalizers are removed. */
+export interface Deletable {
+  /** Absent: it has none. */
+  finalizers?: string[];
+  isBeingDeleted?: true;
+}
+
+const deletable = {
+  finalizers: z.array(z.string()).optional(),
+  deletionTimestamp: z.unknown().optional(),
+};
+
+function deletableOf({
+  finalizers = [],
+  deletionTimestamp,
+}: z.infer<z.ZodObject<typeof deletable>> = {}): Deletable {
+  return {
+    ...(finalizers.length > 0 && { finalizers }),
+    ...(deletionTimestamp !== undefined && { isBeingDeleted: true }),
+  };
+}
+
+export interface KubeNode extends Deletable {
   name: string;
   isReady: boolean;
   /** Why the node is not Ready, as its kubelet or Kubernetes reports it. */
@@ -44,6 +66,7 @@ export const node = z.object({
       labels: texts,
       annotations: texts,
       resourceVersion: z.string().optional(),
+      ...deletable,
     })
     .optional(),
   spec: z
@@ -74,6 +97,7 @@ export function nodeOf({ metadata, spec, status }: z.infer<typeof node>): KubeNo
     addresses: (status?.addresses ?? []).map(({ address }) => address),
     resourceVersion: metadata?.resourceVersion ?? "",
     version: status?.nodeInfo?.kubeletVersion ?? "",
+    ...deletableOf(metadata),
   };
 }
 
@@ -93,7 +117,7 @@ export function parseTaint(text: string): Taint {
 /**
  * k0s's record of a controller in etcd. It exists as soon as the member votes for the first time.
  */
-export interface EtcdMember {
+export interface EtcdMember extends Deletable {
   name: string;
   annotations: Labels;
   peerAddress: string;
@@ -108,7 +132,7 @@ export interface EtcdMember {
 
 /** k0s pkg/apis/etcd/v1beta1/types.go */
 const etcdMember = z.object({
-  metadata: z.object({ name: z.string(), annotations: texts }),
+  metadata: z.object({ name: z.string(), annotations: texts, ...deletable }),
   spec: z.object({ leave: z.boolean().default(false) }).prefault({}),
   status: z
     .object({
@@ -131,6 +155,7 @@ export function etcdMembersOf(list: unknown): EtcdMember[] {
     isJoined: status.conditions.some((one) => one.type === "Joined" && one.status === "True"),
     isLeaving: spec.leave,
     message: status.message,
+    ...deletableOf(metadata),
   }));
 }
 
@@ -156,7 +181,7 @@ export function tolerates({ key, value, effect }: Toleration, taint: Taint): boo
 const PASSING = /^node\.(kubernetes|cilium)\.io\//;
 
 /** The taints that keep pods off a node until somebody removes them. */
-export function barriersOf({ taints }: KubeNode): Taint[] {
+export function barriersOf({ taints }: Pick<KubeNode, "taints">): Taint[] {
   return taints.filter(({ key, effect }) => effect !== "PreferNoSchedule" && !PASSING.test(key));
 }
 
@@ -177,9 +202,17 @@ export interface Pod {
   /** Names of its emptyDir volumes. */
   emptyDirs: string[];
   tolerations: Toleration[];
+  /** It has not started. Budgets do not protect such a pod. */
+  isPending?: true;
+  /** The only node that its `nodeSelector` allows. */
+  pinnedTo?: string;
+  /** Absent: it has none. */
+  finalizers?: string[];
 }
 
 export function podOf({ metadata, spec, status }: V1Pod): Pod {
+  const pinnedTo = spec?.nodeSelector?.["kubernetes.io/hostname"];
+  const { finalizers } = deletableOf(metadata);
   return {
     namespace: metadata?.namespace ?? "",
     name: metadata?.name ?? "",
@@ -199,6 +232,9 @@ export function podOf({ metadata, spec, status }: V1Pod): Pod {
       value: operator === "Exists" ? undefined : (value ?? ""),
       effect: effect ?? "",
     })),
+    ...(status?.phase === "Pending" && { isPending: true }),
+    ...(pinnedTo !== undefined && { pinnedTo }),
+    ...(finalizers !== undefined && { finalizers }),
   };
 }
 
@@ -216,9 +252,16 @@ export interface Budget {
   allowed: number;
   healthy: number;
   needed: number;
+  /** How many pods there should be. Absent: Kubernetes has not counted them for this budget yet. */
+  expected?: number;
+  /** An operator owns it, and may change it when a node is cordoned. Rook does. */
+  isOperated?: true;
+  /** It does not protect pods that are not ready. */
+  evictsUnready?: true;
 }
 
 export function budgetOf({ metadata, spec, status }: V1PodDisruptionBudget): Budget {
+  const isCounted = status?.observedGeneration === metadata?.generation;
   return {
     namespace: metadata?.namespace ?? "",
     name: metadata?.name ?? "",
@@ -226,6 +269,9 @@ export function budgetOf({ metadata, spec, status }: V1PodDisruptionBudget): Bud
     allowed: status?.disruptionsAllowed ?? 0,
     healthy: status?.currentHealthy ?? 0,
     needed: status?.desiredHealthy ?? 0,
+    ...(isCounted && status?.expectedPods !== undefined && { expected: status.expectedPods }),
+    ...((metadata?.ownerReferences ?? []).length > 0 && { isOperated: true }),
+    ...(spec?.unhealthyPodEvictionPolicy === "AlwaysAllow" && { evictsUnready: true }),
   };
 }
 

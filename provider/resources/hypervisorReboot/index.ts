@@ -13,6 +13,7 @@ import { ProviderError, isLinkLost } from "../../base/errors";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import type { Change, Context, Resource } from "../../lifecycle/resource";
 import { UNKNOWN } from "../../base/wire";
+import { checkDrainBeforeRestart } from "../member/drainCheck";
 import { requireMachine } from "../shared/fields";
 import { isFormerName } from "../shared/renamed";
 import { endBoot, rebootSystem } from "../nixosSystem/boot";
@@ -167,9 +168,16 @@ export const hypervisorReboot: Resource<Inputs, State> = {
   },
 
   async refuse(context, wanted, _observed, _recorded, before) {
-    if ((await reboots(context, wanted, before)) !== true) return;
-    refuseLayout(context, wanted);
-    refuseReboot(context, wanted, await context.pool.get(wanted.host).read(context));
+    const { pool } = context;
+    const isNeeded = await reboots(context, wanted, before);
+    if (isNeeded === false) return;
+    if (isNeeded === true) {
+      refuseLayout(context, wanted);
+      refuseReboot(context, wanted, await pool.get(wanted.host).read(context));
+    }
+    const members = membersOn(pool.cluster().config, pool.nameOf(wanted.host));
+    const condition = isNeeded === undefined ? `if ${wanted.host} reboots` : undefined;
+    await checkDrainBeforeRestart(context, members, condition);
   },
 
   async converge(context, wanted, _observed, recorded) {

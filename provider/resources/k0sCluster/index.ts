@@ -28,6 +28,8 @@ import {
 } from "../member/view";
 import type { ClusterView } from "../member/view";
 import { removeDead } from "./deadMembers";
+import { checkEndpoint } from "./endpoint";
+import { checkLeaves } from "./leaves";
 import { foundCluster, resumeCluster } from "./founding";
 import {
   refuseCluster,
@@ -219,6 +221,8 @@ export const k0sCluster: Resource<Inputs, State> = {
     const view = await readCluster(context, wanted, before);
     refuseCluster(context, wanted, view, recorded, before);
     await refuseToLeave(context, wanted, before);
+    await checkEndpoint(context, wanted, before);
+    if (view.workers !== undefined) await checkLeaves(context, wanted, before);
     warnWithoutBackup(context, view);
     refuseImportedBackup(context, view);
     // For a recorded cluster, each update checks the owner.

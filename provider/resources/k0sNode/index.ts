@@ -14,6 +14,7 @@ import type { Context, Resource } from "../../lifecycle/resource";
 import { UNKNOWN } from "../../base/wire";
 import type { ValueMap } from "../../base/wire";
 import { guestOf } from "../member/view";
+import { refuseBeingDeleted, warnOfRemains } from "./finalizers";
 import { hasJoined, joinCluster } from "./join";
 import type { Joined } from "./join";
 import { RANKS, changeInSlot, changeMember, recordMember, slotWaitOf } from "./change";
@@ -118,6 +119,7 @@ async function remove(context: Context, wanted: Inputs): Promise<void> {
   await rollout.queueOf(wanted.role).limiter.run(slotWaitOf(context, wanted), work, options);
   // If the VM stays without its role, its postponed change can happen now.
   await rollout.afterLeaving.get(wanted.name)?.(context);
+  await warnOfRemains(context, wanted);
 }
 
 /** Turns errors of the API into errors of the provider. */
@@ -220,6 +222,7 @@ export const k0sNode: Resource<Inputs, State> = {
     await refuseChange(context, wanted, before);
     try {
       const observed = await lookAt(context, wanted);
+      if (wanted.vm?.running !== false) refuseBeingDeleted(wanted, observed);
       refuseTakenAddress(wanted, observed);
       if (state === undefined) refuseImported(wanted);
       if (recorded === undefined) refuseTakenName(wanted, observed);

@@ -11,6 +11,7 @@ import { ProviderError, hasReason, isLinkLost, messageOf } from "../../base/erro
 import type { Call } from "../../clients/host/operation";
 import { untilInTime } from "../shared/slots";
 import { RESTART_OTHERS, isInEtcd } from "./etcd";
+import { awaitDeletions, refuseBeingDeleted } from "./finalizers";
 import { refuseImported } from "./refusals";
 import { isReady, listedOf } from "./state";
 import type { Inputs } from "./state";
@@ -117,8 +118,12 @@ interface Seen extends Found {
   memberId: string;
 }
 
-async function look({ call, cluster, guest, wanted }: Joining): Promise<Seen> {
-  const observing = cluster.observeAgain(call);
+async function look(joining: Joining): Promise<Seen> {
+  const { call, cluster, guest, wanted } = joining;
+  const observing = awaitDeletions(joining).then((observed) => {
+    refuseBeingDeleted(wanted, observed);
+    return observed;
+  });
   // Runs while the guest is read. The result is not needed if the guest's own API answers.
   const listing = observing.then((observed) => isInEtcd(call, cluster, wanted, observed));
   listing.catch(() => undefined);

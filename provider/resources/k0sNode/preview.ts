@@ -4,6 +4,7 @@ import type { Context } from "../../lifecycle/resource";
 import { explain, plan } from "../vm/decision";
 import { warnOfKeptVolumes } from "../vm/keptVolumes";
 import { vmOf } from "../vm/memberVm";
+import { checkDrainBeforeRestart } from "../member/drainCheck";
 import { contact } from "../member/view";
 import {
   refuseDowngrade,
@@ -12,7 +13,7 @@ import {
   refuseUpgradeBefore,
 } from "./refusals";
 import type { Inputs } from "./state";
-import { effectOnMember, findVm, hasChange, pendingOf } from "./vm";
+import { effectOnMember, findVm, hasChange, isDrainedFirst, pendingOf } from "./vm";
 import { refuseDeclared, refuseWithoutShares } from "../vm/refusals";
 
 /** Throws if the change would fail, so that a preview reports it. */
@@ -34,6 +35,7 @@ export async function refuseChange(
     refuseUpgradeBefore(controller, node, await k0sVersionOf(context, node, before));
   }
   await refuseWithoutShares(context, found.wanted, found.state);
+  if (isDrainedFirst(found, node, before)) await checkDrainBeforeRestart(context, [node]);
 }
 
 /**

@@ -118,6 +118,7 @@ function isStopped({ vm }: Inputs, found: FoundVm | undefined): boolean {
 function statusOf(wanted: Inputs, observed: Observed): string {
   const { node, etcd } = listedOf(wanted, observed);
   if (!isListed(wanted.hostName, wanted.role, observed)) return "incomplete";
+  if ([node, etcd].some((one) => one?.isBeingDeleted === true)) return "being deleted";
   if (!isReady(wanted, observed)) return "not ready";
   const has = (key: string): boolean =>
     [node, etcd].some((one) => one?.annotations[key] !== undefined);

@@ -100,6 +100,15 @@ function restartsK0s({ system }: VmState, node: Inputs, before: Inputs | undefin
   return node.k0sUnit !== before.k0sUnit || node.k0sVersion !== before.k0sVersion;
 }
 
+export function isDrainedFirst(
+  found: Pick<FoundVm, "wanted" | "state">,
+  node: Inputs,
+  before: Inputs | undefined,
+): boolean {
+  if (!isWorker(node.role) || pendingOf(found) === "install") return false;
+  return ["restart", "stop"].includes(effectOf(found, node, before));
+}
+
 /** What a change does to the member beside its effect on the VM. */
 interface MemberEffect {
   /** k0s restarts, but the VM does not. */
@@ -117,7 +126,7 @@ export function effectOnMember(
   const effect = effectOf(found, node, before);
   const restartsVm = decide(found.wanted, found.state).effect === "restart";
   const isK0sOnly = effect === "restart" && !restartsVm;
-  const isDrained = isWorker(node.role) && (effect === "restart" || effect === "stop");
+  const isDrained = isDrainedFirst(found, node, before);
   const parts = [...(isK0sOnly ? ["k0s restarts"] : []), ...(isDrained ? ["drained first"] : [])];
   return { restartsOnlyK0s: isK0sOnly, text: parts.join(", ") };
 }

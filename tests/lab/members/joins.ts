@@ -1,7 +1,7 @@
 /** Members join, get their labels and taints, leave, and come back under their old addresses. */
 import { soakTest } from "../../selection";
 import { PROVIDER_USER, audited } from "../audit";
-import { etcdMemberObjects, kubectl, loseDisk } from "../cluster";
+import { CONTROLLER_ADDRESS, etcdMemberObjects, kubectl, loseDisk } from "../cluster";
 import { Gate, killAt } from "../kill";
 import { journalEnd, mutations } from "../journal";
 import {
@@ -74,11 +74,10 @@ spec: { minAvailable: 1, selector: { matchLabels: { app: web } } }
   soakTest("a budget blocks a drain: it is named, and the node is as before", async () => {
     await on("c1", `k0s kubectl apply -f - <<'END'\n${DEPLOYMENT}\nEND`);
     await kubectl("c1", "wait --for=condition=Available deployment/web --timeout=60s");
-    await siteOf({ "cluster.drain": { timeout: "5s" } }, ["w2"]);
-    const text = await failingUp();
-    expect(text).toMatch(
-      /w2: the drain did not end in 5 s: default\/web-\S+: PodDisruptionBudget default\/web needs /,
-    );
+    await siteOf({}, ["w2"]);
+    const refusal = /w2 cannot be drained, because of PodDisruptionBudget default\/web, which /;
+    expect(await failingPreview()).toMatch(refusal);
+    expect(await failingUp()).toMatch(refusal);
     await expectCluster("c1", CONTROLLERS, WORKERS);
     expect(await kubectl("c1", "get node w2 -o jsonpath='{.spec.unschedulable}'")).toBe("");
     await kubectl("c1", "delete pdb/web deployment/web");
@@ -123,7 +122,9 @@ spec: { minAvailable: 1, selector: { matchLabels: { app: web } } }
       expect(await bootId("w1")).not.toBe(boot);
       await kubectl("c1", `${budget} --timeout=60s`);
       await siteOf(limited, ["w1"]);
-      expect(await failingUp()).toMatch(/kube-system\/coredns needs 1 .*Add a worker without/s);
+      const refusal = /kube-system\/coredns, which needs 1 .*Add a worker without/s;
+      expect(await failingPreview()).toMatch(refusal);
+      expect(await failingUp()).toMatch(refusal);
       const calls = await audited(CONTROLLERS, from, new Date());
       expect(calls.filter((line) => line.includes(" pods/eviction "))).toEqual([]);
 
@@ -137,9 +138,9 @@ spec: { minAvailable: 1, selector: { matchLabels: { app: web } } }
     },
   );
 
-  async function leavesAndJoins(name: string, by: string): Promise<void> {
+  async function leavesAndJoins(name: string, by: string, changes = {}): Promise<void> {
     const before = await etcdMemberObjects(by);
-    await siteOf({}, [name]);
+    await siteOf(changes, [name]);
     expect(await up()).not.toContain("k0s etcd leave");
     const others = CONTROLLERS.filter((one) => one !== name);
     await expectCluster(by, others, WORKERS);
@@ -155,7 +156,7 @@ spec: { minAvailable: 1, selector: { matchLabels: { app: web } } }
   test("a controller leaves, and joins again under its old address", () =>
     leavesAndJoins("c2", "c1"));
   soakTest("the founder leaves, and joins again under its old address", () =>
-    leavesAndJoins("c1", "c3"),
+    leavesAndJoins("c1", "c3", { "cluster.api.endpoint": CONTROLLER_ADDRESS(3) }),
   );
 
   soakTest("a controller becomes a worker too, restarts after a drain, and leaves", async () => {

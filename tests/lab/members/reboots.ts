@@ -113,11 +113,10 @@ export function reboots(): void {
     expect(await podNodes()).toEqual(["w2", "w3"]);
     const boots = await Promise.all([bootId("hv2"), bootId("c2"), bootId("w2")]);
     setKernel();
-    await want({ "cluster.drain": { timeout: "5s" } });
-    expect((await pulumi("preview", STACK)).text).toMatch(
-      /hv2: reboots: .*; c2, w2 and w3 are drained first, healthy controllers 3 -> 2 of 3/,
-    );
-    expect(await failingUp()).toMatch(/w2: the drain did not end in 5 s: .*PodDisruptionBudget/);
+    await want();
+    const refusal = /w2 and w3 cannot be drained, because of PodDisruptionBudget default\/web/;
+    expect(await failingPreview()).toMatch(refusal);
+    expect(await failingUp()).toMatch(refusal);
     expect(await heldNodes()).toBe("");
     expect(await Promise.all([bootId("hv2"), bootId("c2"), bootId("w2")])).toEqual(boots);
   });
@@ -126,6 +125,9 @@ export function reboots(): void {
     await apply(web(1));
     const [boot, made] = [await bootId("hv2"), await podEvents()];
     await want();
+    expect((await pulumi("preview", STACK)).text).toMatch(
+      /hv2: reboots: .*; c2, w2 and w3 are drained first, healthy controllers 3 -> 2 of 3/,
+    );
     const asks =
       "rm -f /run/asks /run/fails; touch /run/asks; while [ -e /run/asks ]; do " +
       "k0s kubectl get nodes --request-timeout=20s >/dev/null 2>>/run/fails; sleep 1; done";

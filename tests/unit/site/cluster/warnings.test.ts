@@ -55,6 +55,11 @@ describe("warnings", () => {
       ["cluster.api.endpoint: while kc2 is down, kubeconfigs of this cluster reach no API"],
     ],
     [
+      "an endpoint whose controller is stopped",
+      (text: string) => inVm("kc2", "running: false")(endpoint("192.0.2.22")(text)),
+      ["cluster.api.endpoint: kc2 has running: false, so kubeconfigs of this cluster reach no API"],
+    ],
+    [
       "a worker without a gateway",
       inVm("kw1", "network: { gateway: null }"),
       ["vms.kw1.network.gateway: workers without a gateway have no address in Kubernetes: kw1"],

@@ -1,0 +1,107 @@
+/** Finds changes of the controllers or the endpoint after which kubeconfigs reach no API. */
+import { lookup } from "node:dns/promises";
+import { isIP } from "node:net";
+import { isController } from "../../../contract/names";
+import type { Inputs } from "../../../contract/resources/k0sCluster";
+import { ProviderError } from "../../base/errors";
+import { namesOf } from "../../clients/k0s/members";
+import type { Context } from "../../lifecycle/resource";
+import { list } from "../../rollout/planText";
+import { recordedMembers } from "../member/view";
+import type { Member } from "../member/view";
+
+/** The IPv4 addresses of a DNS name. Empty if this machine cannot resolve it. */
+export type Resolve = (name: string) => Promise<string[]>;
+
+const resolveHere: Resolve = (name) =>
+  lookup(name, { all: true, family: 4 }).then(
+    (found) => found.map(({ address }) => address),
+    () => [],
+  );
+
+type Controller = Member & { name: string };
+
+/** A controller at whose address no API answers after this change. */
+interface Loss extends Controller {
+  fate: "leaves" | "gets another address" | "stops" | "is lost with its hypervisor";
+}
+
+const EXPORT = "pulumi stack output kubeconfig --show-secrets";
+
+/**
+ * Refuses to give up the address of the endpoint. A stop can be undone, and a forgotten hypervisor
+ * is gone already, so these are warnings. `before`: the inputs of the last update.
+ */
+export async function checkEndpoint(
+  context: Context,
+  wanted: Inputs,
+  before: Inputs | undefined,
+  resolve = resolveHere,
+): Promise<void> {
+  if (before === undefined) return;
+  const { name, endpoint, sans } = wanted;
+  const warn = (what: string, remedy: string): void =>
+    context.log.warning(context.urn, `${name}: ${what}\n  ${remedy}`);
+  const losses = lossesOf(context, wanted, before);
+  const serving = controllersIn(wanted.members).filter(({ running }) => running !== false);
+  /** The losses at the addresses of an endpoint, and whether it has no other address. */
+  const effectOn = async (one: string): Promise<{ lost: Loss[]; isAll: boolean }> => {
+    const addresses = losses.length === 0 || isIP(one) !== 0 ? [one] : await resolve(one);
+    const lost = losses.filter(({ address }) => addresses.includes(address));
+    return { lost, isAll: lost.length > 0 && lost.length === new Set(addresses).size };
+  };
+
+  const { lost, isAll } = await effectOn(endpoint);
+  if (lost.length > 0) {
+    const what = `the endpoint ${endpoint} ${describe(endpoint, lost)}`;
+    const others = serving.map((one) => `${one.address} (${one.name})`).join(", ");
+    const remedy =
+      isIP(endpoint) === 0
+        ? `Point ${endpoint} only at controllers that stay: ${others}.`
+        : `Set cluster.api.endpoint to a virtual IP, a load balancer or a controller: ${others}.`;
+    const effect = isAll ? "no kubeconfig would reach the API" : "clients would fail at times";
+    const isMeant = ({ fate }: Loss): boolean => ["leaves", "gets another address"].includes(fate);
+    if (isAll && lost.some(isMeant)) {
+      throw new ProviderError("input", `${name}: ${what}: ${effect}`, remedy);
+    }
+    warn(`${what}: ${effect}`, remedy);
+  }
+
+  const old = before.endpoint;
+  if (old === endpoint) return;
+  // The certificate of each controller contains its own address.
+  const isCertified = sans.includes(old) || serving.some(({ address }) => address === old);
+  const former = await effectOn(old);
+  if (isCertified && !former.isAll) return;
+  const why = former.isAll ? describe(old, former.lost) : "is not in cluster.api.sans";
+  warn(
+    `existing kubeconfigs stop working: their endpoint ${old} ${why}`,
+    `The new endpoint is ${endpoint}. After the up, export the kubeconfig again: ${EXPORT}`,
+  );
+}
+
+function controllersIn(members: Inputs["members"]): Controller[] {
+  return Object.entries(members)
+    .map(([name, member]) => ({ ...member, name }))
+    .filter(({ role }) => isController(role));
+}
+
+function lossesOf({ pool }: Context, wanted: Inputs, before: Inputs): Loss[] {
+  const now = controllersIn(wanted.members);
+  return controllersIn(recordedMembers(wanted, before)).flatMap((old): Loss[] => {
+    const holder = now.find(({ address }) => address === old.address);
+    if (holder !== undefined) {
+      return holder.running === false && old.running !== false ? [{ ...old, fate: "stops" }] : [];
+    }
+    if (pool.closed(old.host) === "forgotten") {
+      return [{ ...old, fate: "is lost with its hypervisor" }];
+    }
+    return [{ ...old, fate: namesOf(now).includes(old.name) ? "gets another address" : "leaves" }];
+  });
+}
+
+/** `is the address of kc1, which leaves` */
+function describe(endpoint: string, lost: readonly Loss[]): string {
+  const verb = isIP(endpoint) === 0 ? "resolves to" : "is";
+  return `${verb} ${list(lost.map(({ name, fate }) => `the address of ${name}, which ${fate}`))}`;
+}

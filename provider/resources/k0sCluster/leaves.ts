@@ -1,0 +1,189 @@
+/**
+ * Checks the members that leave the site: their drains, and what else refers to them. A preview
+ * does not call their `K0sNode`s for a deletion. Only reads.
+ */
+import { z } from "zod";
+import { isController, isWorker } from "../../../contract/names";
+import type { Inputs } from "../../../contract/resources/k0sCluster";
+import { hostNameOf } from "../../base/clusterConfig";
+import { isStopped } from "../../clients/host/facts/vmFacts";
+import type { Call } from "../../clients/host/operation";
+import { DRAINED, hostNameAt } from "../../clients/k0s/observed";
+import type { Observed } from "../../clients/k0s/observed";
+import { barriersOf, parseTaint, selects } from "../../clients/kube/objects";
+import type { KubeNode, Pod, Taint } from "../../clients/kube/objects";
+import type { Context } from "../../lifecycle/resource";
+import { CORDONED } from "../../rollout/drain";
+import { forecastOf } from "../../rollout/drainForecast";
+import { list } from "../../rollout/planText";
+import { podName } from "../../rollout/podRules";
+import type { Target } from "../../rollout/podRules";
+import { describeKept, keptOf } from "../k0sNode/finalizers";
+import { ifClusterAnswers, reportForecast } from "../member/drainCheck";
+import { readController, recordedMembers } from "../member/view";
+import type { Member } from "../member/view";
+
+interface Leaver extends Member {
+  name: string;
+  hostName: string;
+}
+
+interface LeavingNode extends Leaver {
+  node: KubeNode;
+  pods: Pod[];
+}
+
+interface Leaves {
+  context: Context;
+  call: Call;
+  wanted: Inputs;
+  before: Inputs;
+  observed: Observed;
+  nodes: LeavingNode[];
+}
+
+/** `before`: the inputs of the last update. */
+export async function checkLeaves(
+  context: Context,
+  wanted: Inputs,
+  before: Inputs | undefined,
+): Promise<void> {
+  const gone = Object.entries(recordedMembers(wanted, before)).filter(
+    ([name]) => wanted.members[name] === undefined,
+  );
+  if (before === undefined || gone.length === 0) return;
+  const cluster = context.pool.cluster();
+  await ifClusterAnswers(context, wanted.name, async (call) => {
+    const observed = await cluster.observe(call);
+    // By the address: another machine may have joined under the name of a member.
+    const leavers = gone.flatMap(([name, member]): Leaver[] => {
+      const hostName = hostNameAt(member.address, observed);
+      return hostName === undefined ? [] : [{ ...member, name, hostName }];
+    });
+    const api = await cluster.api(call);
+    const nodes: LeavingNode[] = [];
+    for (const leaver of leavers) {
+      warnOfMember(context, leaver, observed);
+      const node = observed.nodes.get(leaver.hostName);
+      if (node !== undefined) nodes.push({ ...leaver, node, pods: await api.listPods(node.name) });
+    }
+    if (nodes.length === 0) return;
+    const leaves = { context, call, wanted, before, observed, nodes };
+    await warnOfData(leaves);
+    await checkDrains(leaves);
+  });
+}
+
+function warnOfMember({ log, urn, pool }: Context, leaver: Leaver, observed: Observed): void {
+  const { name, role } = leaver;
+  for (const kept of keptOf(leaver, observed)) {
+    log.warning(urn, `${name} leaves, but ${describeKept(kept)} until its controller removes it`);
+  }
+  if (!isController(role) || pool.cluster().config.backup === undefined) return;
+  log.warning(
+    urn,
+    `${name} leaves, and a restore needs the controller that made the backup\n` +
+      "  After the up, run: pulumi-microvm backup",
+  );
+}
+
+const expressions = z.array(
+  z.object({ key: z.string(), operator: z.string(), values: z.array(z.string()).default([]) }),
+);
+/** A PersistentVolume that has a claim, and that only some nodes can use. */
+const localVolume = z.object({
+  spec: z.object({
+    claimRef: z.object({ namespace: z.string(), name: z.string() }),
+    nodeAffinity: z.object({
+      required: z.object({
+        nodeSelectorTerms: z.array(z.object({ matchExpressions: expressions.min(1) })),
+      }),
+    }),
+  }),
+  status: z.object({ phase: z.literal("Bound") }),
+});
+
+function isOn({ spec }: z.infer<typeof localVolume>, { labels }: KubeNode): boolean {
+  return spec.nodeAffinity.required.nodeSelectorTerms.some(({ matchExpressions }) =>
+    selects({ matchLabels: {}, matchExpressions }, labels),
+  );
+}
+
+/** These are warnings, because a member that joins again has its data again. */
+async function warnOfData({ context, call, observed, nodes }: Leaves): Promise<void> {
+  const { log, urn, pool } = context;
+  const listed = await pool.cluster().objects(call).list("/api/v1/persistentvolumes");
+  const staying = [...observed.nodes.values()].filter(
+    ({ name }) => !nodes.some(({ hostName }) => hostName === name),
+  );
+  const stranded = listed
+    .flatMap((one) => localVolume.safeParse(one).data ?? [])
+    .filter((volume) => !staying.some((node) => isOn(volume, node)));
+  for (const { name, node, pods } of nodes) {
+    const claims = stranded.filter((one) => isOn(one, node)).map(({ spec }) => spec.claimRef);
+    if (claims.length > 0) {
+      log.warning(
+        urn,
+        `${name} leaves with the local volumes of the claims ${list(claims.map(podName))}: ` +
+          "their pods cannot start on another node\n" +
+          "  Copy the data that you need before the up. Then delete these claims.",
+      );
+    }
+    const osds = pods.filter(({ labels }) => labels["app"] === "rook-ceph-osd");
+    if (osds.length === 0) continue;
+    log.warning(
+      urn,
+      `${name} leaves with OSDs of Ceph, which loses their copies: ${list(osds.map(podName))}\n` +
+        "  Move their data before the up: docs/operations.md#retire-a-hypervisor",
+    );
+  }
+}
+
+async function checkDrains(leaves: Leaves): Promise<void> {
+  const { context, call, wanted, nodes } = leaves;
+  const drained: LeavingNode[] = [];
+  for (const one of nodes) {
+    if (one.node.isReady && one.pods.length > 0 && (await runsK0s(context, one))) drained.push(one);
+  }
+  if (drained.length === 0) return;
+  const cluster = context.pool.cluster();
+  // k0s removes the budget of CoreDNS when one node is left. Its pods must be able to get there.
+  const endsDns =
+    !Object.values(wanted.members).some(({ role }) => isWorker(role)) &&
+    drained.every(({ node }) => barriersOf(node).length === 0);
+  const budgets = await (await cluster.api(call)).listBudgets();
+  const forecast = forecastOf({
+    pods: drained.flatMap(({ pods }) => pods),
+    budgets: budgets.filter((one) => !endsDns || podName(one) !== "kube-system/coredns"),
+    rules: cluster.config.drain,
+    targets: targetsOf(leaves),
+    leaving: drained.map(({ hostName }) => hostName),
+  });
+  const names = drained.map(({ name }) => name);
+  reportForecast(context, names, forecast);
+}
+
+/** A node counts as Ready for a while after its k0s has stopped. It is not drained then. */
+async function runsK0s(context: Context, leaver: Leaver): Promise<boolean> {
+  const { k0s } = await readController(context, leaver.name, leaver);
+  return k0s !== undefined && !isStopped({ active: k0s.unit });
+}
+
+/** The nodes that take pods when all other changes of the run are done: members leave last. */
+function targetsOf({ context: { pool }, wanted, before, observed }: Leaves): Target[] {
+  const idOf = ({ key, effect }: Taint): string => `${key}:${effect}`;
+  return Object.entries(wanted.members).flatMap(([name, { role, running, host }]): Target[] => {
+    const node = observed.nodes.get(hostNameOf(pool.cluster().config, name));
+    const staysDown = pool.closed(host) !== undefined && node?.isReady !== true;
+    if (!isWorker(role) || running === false || staysDown || staysCordoned(node)) return [];
+    const taintsIn = ({ taints }: Inputs): Taint[] => (taints?.[name] ?? []).map(parseTaint);
+    const managed = taintsIn(before).map(idOf);
+    const others = (node?.taints ?? []).filter((taint) => !managed.includes(idOf(taint)));
+    return [{ barriers: barriersOf({ taints: [...others, ...taintsIn(wanted)] }) }];
+  });
+}
+
+/** `up` ends only the cordons of its own drains. */
+const staysCordoned = (node: KubeNode | undefined): boolean =>
+  node?.isUnschedulable === true &&
+  (node.annotations[CORDONED] === undefined || node.annotations[DRAINED] !== undefined);

@@ -1,0 +1,73 @@
+/** Reports before any change what would stop or delay a drain. Only reads. */
+import { ProviderError, isSilence } from "../../base/errors";
+import { within } from "../../base/wait";
+import { ANSWER_SECONDS } from "../../clients/host/guest";
+import type { Call } from "../../clients/host/operation";
+import { openWorkers } from "../../clients/k0s/members";
+import { translating } from "../../clients/kube/failure";
+import type { Context } from "../../lifecycle/resource";
+import { forecastOf } from "../../rollout/drainForecast";
+import type { Forecast } from "../../rollout/drainForecast";
+import { list } from "../../rollout/planText";
+import type { Obstacle } from "../../rollout/podRules";
+
+/** Does nothing if the API does not answer. The change itself reports that, or repairs it. */
+export async function ifClusterAnswers(
+  context: Context,
+  who: string,
+  work: (call: Call) => Promise<void>,
+): Promise<void> {
+  const { name } = context.pool.cluster().config;
+  try {
+    await translating(who, name, () => work({ ...context, ...within(context, ANSWER_SECONDS) }));
+  } catch (error) {
+    if (context.signal.aborted || !isSilence(error)) throw error;
+  }
+}
+
+/**
+ * Checks the drain of members that go down together and stay in the cluster. `condition`: they go
+ * down only then, so a refusal is a warning.
+ */
+export async function checkDrainBeforeRestart(
+  context: Context,
+  members: readonly { name: string; hostName: string }[],
+  condition?: string,
+): Promise<void> {
+  // While this run moves pods, the counts of budgets change. The drain makes its own checks.
+  if (context.pool.rollout().goingDown.size > 0) return;
+  const cluster = context.pool.cluster();
+  await ifClusterAnswers(context, list(members.map(({ name }) => name)), async (call) => {
+    const { nodes } = await cluster.observe(call);
+    const targets = openWorkers(members, await cluster.members(call));
+    const ready = members.filter(({ hostName }) => nodes.get(hostName)?.isReady === true);
+    if (targets.length === 0 || ready.length === 0) return;
+    const api = await cluster.api(call);
+    const lists = await Promise.all(ready.map(({ hostName }) => api.listPods(hostName)));
+    const pods = lists.flat();
+    const budgets = pods.length === 0 ? [] : await api.listBudgets();
+    const forecast = forecastOf({ pods, budgets, targets, rules: cluster.config.drain });
+    const names = ready.map(({ name }) => name);
+    reportForecast(context, names, forecast, condition);
+  });
+}
+
+/** Warns of delays, and throws for refusals. `names`: the members that are drained. */
+export function reportForecast(
+  { log, urn, pool }: Context,
+  names: readonly string[],
+  { refusals, delays }: Forecast,
+  condition?: string,
+): void {
+  const who = list(names);
+  const { timeoutSeconds } = pool.cluster().config.drain;
+  for (const { what, remedy } of delays) {
+    log.warning(urn, `${who}: the drain waits up to ${timeoutSeconds} s for ${what}\n  ${remedy}`);
+  }
+  if (refusals.length === 0) return;
+  const all = (key: keyof Obstacle): string[] => [...new Set(refusals.map((one) => one[key]))];
+  const what = `${who} cannot be drained, because of ${all("what").join("; ")}`;
+  const remedy = all("remedy").join(" ");
+  if (condition === undefined) throw new ProviderError("checks", what, remedy);
+  log.warning(urn, `${condition}: ${what}\n  ${remedy}`);
+}

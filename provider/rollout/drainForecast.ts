@@ -1,0 +1,127 @@
+/** Predicts what stops or delays a drain, from the pods and budgets as they are now. Pure. */
+import { plural } from "../../contract/plural";
+import type { Budget, Pod } from "../clients/kube/objects";
+import { budgetsOf, canMove, isLeft, podName, refusalOf, verdictOf } from "./podRules";
+import type { DrainRules, Obstacle, Target } from "./podRules";
+
+export const ADD_NODE =
+  "No other node takes these pods. Add a worker without taints, uncordon or start one, or change " +
+  "the budget. An earlier up can also remove the taints of another worker, or the workers with " +
+  "taints.";
+
+/** The controller of Jobs removes this finalizer as soon as the pod has ended. */
+const JOB_TRACKING = "batch.kubernetes.io/job-tracking";
+
+export interface PlannedDrain {
+  /** All pods of the nodes. */
+  pods: readonly Pod[];
+  budgets: readonly Budget[];
+  rules: DrainRules;
+  /** The nodes that take pods. */
+  targets: readonly Target[];
+  /** The names of the nodes, if they leave the cluster. Then all pods must go. */
+  leaving?: readonly string[];
+}
+
+export interface Forecast {
+  /** Waiting does not remove these. */
+  refusals: Obstacle[];
+  /** The drain waits for these, and fails if they last. */
+  delays: Obstacle[];
+}
+
+/** An obstacle, and whether it stays until somebody acts. */
+type Finding = Obstacle & { isLasting: boolean };
+
+export function forecastOf(drain: PlannedDrain): Forecast {
+  const { rules, targets, leaving, budgets } = drain;
+  const ending = drain.pods.filter(
+    (pod) => !isLeft(pod, rules) && (leaving !== undefined || canMove(pod, targets)),
+  );
+  const guarded = ending.filter(
+    (pod) => verdictOf(pod, rules) !== "wait" && pod.isPending !== true,
+  );
+  const forbidden = refusalOf(ending, rules);
+  const findings = [
+    ...(forbidden === undefined ? [] : [{ ...forbidden, isLasting: true }]),
+    ...overlapping(guarded, budgets),
+    ...budgets.flatMap((budget) => {
+      const own = guarded.filter((pod) => budgetsOf(pod, [budget]).length > 0);
+      return ofBudget(budget, own, drain) ?? [];
+    }),
+    ...withFinalizers(ending),
+  ];
+  const those = (wanted: boolean): Obstacle[] =>
+    findings.flatMap(({ isLasting, ...obstacle }) => (isLasting === wanted ? [obstacle] : []));
+  return { refusals: those(true), delays: those(false) };
+}
+
+/** `pods`: the pods of the drain that the budget selects. */
+function ofBudget(
+  budget: Budget,
+  pods: readonly Pod[],
+  { targets, leaving = [] }: PlannedDrain,
+): Finding | undefined {
+  const { allowed, healthy, needed, expected, isOperated, evictsUnready } = budget;
+  // Kubernetes also protects pods that are not ready, while the budget has too few healthy ones.
+  const held = pods.filter(({ isReady }) => isReady || (healthy < needed && !evictsUnready));
+  const name = `PodDisruptionBudget ${podName(budget)}`;
+  const counts = `needs ${plural(needed, "healthy pod")} and has ${healthy}`;
+  const isSettled = expected !== undefined && isOperated !== true;
+  const homeless = held.filter(
+    (pod) => pod.isReady && (!canMove(pod, targets) || leaving.includes(pod.pinnedTo ?? "")),
+  );
+  if (homeless.length > allowed) {
+    const isPinned = homeless.every((pod) => canMove(pod, targets));
+    return {
+      what: `${name}, which ${counts}, with ${namesOf(homeless)}`,
+      remedy: isPinned ? "Change the nodeSelector of these pods, or the budget." : ADD_NODE,
+      // Other replicas of pinned pods may still become healthy on their nodes.
+      isLasting: isSettled && (!isPinned || homeless.length > expected - needed),
+    };
+  }
+  if (held.length === 0 || allowed > 0) return undefined;
+  const isLasting = isSettled && expected > 0 && healthy >= expected;
+  return {
+    what: `${name}, which ${counts}, so it allows no eviction of ${namesOf(held)}`,
+    remedy: isLasting
+      ? "Change the budget, or add replicas."
+      : "If this lasts, repair its pods, or change the budget.",
+    isLasting,
+  };
+}
+
+/** Kubernetes evicts no pod that several budgets select, whatever they allow. */
+function overlapping(pods: readonly Pod[], budgets: readonly Budget[]): Finding[] {
+  const findings = pods.flatMap((pod): [string, Finding][] => {
+    const own = budgetsOf(pod, budgets);
+    if (own.length < 2) return [];
+    const names = own.map(podName).join(", ");
+    const finding = {
+      what: `several PodDisruptionBudgets for ${podName(pod)}: ${names}`,
+      remedy: "Kubernetes evicts no such pod. Keep one budget for it.",
+      isLasting: own.every(({ isOperated }) => isOperated !== true),
+    };
+    return [[names, finding]];
+  });
+  return [...new Map(findings).values()];
+}
+
+function withFinalizers(pods: readonly Pod[]): Finding[] {
+  const finalizers = new Set(pods.flatMap((pod) => pod.finalizers ?? []));
+  finalizers.delete(JOB_TRACKING);
+  return [...finalizers].map((finalizer) => ({
+    what:
+      `the finalizer ${finalizer} of ` +
+      namesOf(pods.filter((pod) => pod.finalizers?.includes(finalizer))),
+    remedy: "Make sure that its controller runs, or remove the finalizer.",
+    isLasting: false,
+  }));
+}
+
+const NAMED = 3;
+
+function namesOf(pods: readonly Pod[]): string {
+  const more = pods.length > NAMED ? ` and ${pods.length - NAMED} more` : "";
+  return `${pods.slice(0, NAMED).map(podName).join(", ")}${more}`;
+}
