@@ -4,9 +4,12 @@
  */
 import { awaitNodes, useCluster } from "./cluster";
 import { expectNoChanges } from "./lab";
+import { members } from "./troubles/members";
 import { SMALL_CLUSTER, site, siteWith } from "./troubles/site";
 
 useCluster(site, SMALL_CLUSTER);
+
+describe("members", members);
 
 // The scenarios stand above this test.
 test("in the end, the cluster is whole and nothing is left to do", async () => {
