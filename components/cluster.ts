@@ -69,6 +69,10 @@ export class Cluster extends pulumi.ComponentResource {
       {
         name: cluster.name,
         endpoint: cluster.endpoint,
+        virtualIp: cluster.virtualIp?.address,
+        addressCheck: [...machines.values()]
+          .map(({ args }) => args.hypervisor.checks.address)
+          .find((mode) => mode === "warn" || mode === "off"),
         sans: cluster.sans,
         podNetwork,
         serviceNetwork,

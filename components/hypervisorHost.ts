@@ -11,6 +11,7 @@ import type { HypervisorSystem } from "./evaluation/evaluate";
 import { aliasesOf } from "./sdk/options";
 import { dependencyOn, ifRegistered } from "./sdk/registration";
 import { Hypervisor, HypervisorReboot, NixosSystem } from "./resources";
+import { forEachCheck } from "../contract/names";
 
 export interface HypervisorHostArgs {
   hypervisor: HypervisorModel;
@@ -91,7 +92,7 @@ export class HypervisorHost extends pulumi.ComponentResource {
         ),
         // The input of NixosSystem, not its output, since a preview knows it.
         system: system?.toplevel.outPath,
-        checks: hypervisor.checks,
+        checks: forEachCheck((check) => hypervisor.checks[check]),
       },
       {
         parent: this,

@@ -23,6 +23,7 @@ export function vmInputs({
     bridge: hypervisor.checks.bridge === "off" ? undefined : hypervisor.bridge,
     mac: vm.mac,
     vsockCid: vm.vsockCid,
+    addressCheck: hypervisor.checks.address,
     shareSources: vm.shares.map(({ source }) => source),
     running: vm.running,
     restart: vm.restart,

@@ -41,7 +41,9 @@ export const OTHER_DRIFT = {
   Volume: {
     sizeMiB: { what: "The image has another size.", mended: "live" },
     content: {
-      what: "The image has another label or file system, or is incomplete.",
+      what:
+        "The image has another label or file system, is incomplete, or is not the file that " +
+        "its VM has open. If only its owner or mode is wrong, `up` restores them.",
       mended: "error",
     },
     status: { what: "The image is missing, or work on it was interrupted.", mended: "error" },

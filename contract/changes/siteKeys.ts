@@ -74,6 +74,7 @@ const HYPERVISOR: Rows = {
   buildTimeout: "nextRun",
   waitTimeout: "nextRun",
   ...under("checks", Object.fromEntries(CHECK_NAMES.map((check) => [check, "nextRun"]))),
+  "checks.address": "nextRun",
   maintenance: "nextRun",
   forget: "forget",
   renamedFrom: "hostRename",

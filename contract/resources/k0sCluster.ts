@@ -39,6 +39,13 @@ export const inputs = z.object({
     .regex(/^[a-z0-9]([a-z0-9-]*[a-z0-9])?$/, "must be lower-case letters, digits and '-'")
     .describe("Name of the cluster."),
   endpoint: z.string().min(1).describe("Where clients reach the API: address or DNS name."),
+  virtualIp: z
+    .ipv4()
+    .optional()
+    .describe("The virtual IP of the controllers, which must be free. Default: none."),
+  addressCheck: memberVm.shape.addressCheck.describe(
+    "Whether no other device may have the virtual IP. Default: require.",
+  ),
   sans: z.array(z.string()).default([]).describe("More names of the API's certificate."),
   podNetwork: z.string().describe("Network of the pods."),
   serviceNetwork: z.string().describe("Network of the services."),

@@ -2,6 +2,7 @@
 import { z } from "zod";
 import { absolutePath, interfaceName, ipv4OrEmpty, name, storePath } from "./fields";
 import { onMachine } from "./placement";
+import { CHECK_MODES } from "../names";
 
 const macOrEmpty = z
   .string()
@@ -28,6 +29,11 @@ export const vm = z.object({
     "MAC address of its network card, for its record. Default: empty, not known.",
   ),
   vsockCid: z.int().min(3).optional().describe("Its vsock CID, for its record. Default: none."),
+  addressCheck: z
+    .enum(CHECK_MODES)
+    .meta({ id: "AddressCheck" })
+    .optional()
+    .describe("Whether no other device may have its address or MAC. Default: require."),
   shareSources: z
     .array(absolutePath)
     .default([])
@@ -118,6 +124,7 @@ export const VM_INCIDENTAL = [
   "bridge",
   "mac",
   "vsockCid",
+  "addressCheck",
   "shareSources",
   "hardware",
   "hardwareParts",

@@ -63,7 +63,8 @@ export const outputs = z.object({
     .default(AS_STATED)
     .describe(
       "The content of the image: `as stated`, `no label`, `no file system`, " +
-        "`another file system: TYPE`, `another label: LABEL`, or `truncated: it had N MiB`.",
+        "`another file system: TYPE`, `another label: LABEL`, `truncated: it had N MiB`, " +
+        "`replaced: its VM has another file open`, or `no access: for the user microvm`.",
     ),
 });
 export type State = z.infer<typeof outputs>;

@@ -1,6 +1,6 @@
 /** The keys of hypervisors, and of the SSH settings with which they are reached. */
 import { z } from "zod";
-import { forEachCheck } from "../../contract/names";
+import { CHECK_MODES, forEachCheck } from "../../contract/names";
 import type { CheckName } from "../../contract/names";
 import { choice, defaulted, duration, flag, key, section, size } from "../parse/keys";
 import * as scalar from "../parse/scalars";
@@ -15,9 +15,14 @@ const CHECK_TEXTS: Readonly<Record<CheckName, string>> = {
   memory: "The host has enough memory for its VMs.",
   disk: "The file systems have enough space for new and growing volumes.",
 };
-export const CHECKS = forEachCheck((check) =>
-  choice(["require", "warn", "off"], CHECK_TEXTS[check]),
-);
+export const CHECKS = {
+  ...forEachCheck((check) => choice(CHECK_MODES, CHECK_TEXTS[check])),
+  address: key(
+    z.enum(CHECK_MODES),
+    "Before a VM starts, no other device of the LAN has its ip or mac. Set warn or off where a " +
+      "router answers for free addresses (proxy ARP).",
+  ),
+};
 
 /** What a host inherits from `ssh` of the site. */
 export const LOGIN = {

@@ -2,6 +2,7 @@
 import { journalEnd, mutations } from "./journal";
 import {
   bootId,
+  execute,
   expectNoChanges,
   failingPreview,
   failingUp,
@@ -26,6 +27,20 @@ describe("drift of a VM is shown and repaired", () => {
     expect(changes["MicroVm kw1"]?.diff).toContain("running");
     await up();
     expect(await on("hv1", "systemctl is-active microvm@kw1")).toBe("active");
+    await expectNoChanges();
+  });
+
+  test("stopped, and another device has taken its address: only when that is free", async () => {
+    const address = (verb: string): Promise<string> =>
+      execute("ip", "address", verb, "198.18.0.31/24", "dev", "fabric");
+    await on("hv1", "systemctl stop microvm@kw1");
+    await address("add");
+    try {
+      expect(await failingPreview()).toMatch(/kw1: its ip 198\.18\.0\.31 is already in use/);
+    } finally {
+      await address("del");
+    }
+    await up();
     await expectNoChanges();
   });
 

@@ -1,5 +1,6 @@
 /** Volumes: data is never lost. */
 import { destroy, expectNoChanges, failingPreview, failingUp, on, previewText, up } from "./lab";
+import { soakTest } from "../selection";
 import { SiteCopy } from "./site";
 
 const site = new SiteCopy();
@@ -66,6 +67,43 @@ describe("a volume of a new VM", () => {
     await site.set(kw6("96MiB", true, { label: "other" }));
     expect(await failingPreview()).toMatch(/cannot be changed\. A volume is never replaced/);
     expect(await on("kw6", `cat ${WRITTEN}`)).toBe("precious");
+  });
+});
+
+describe("the image of a running VM is replaced", () => {
+  /** Runs a command of the refusal: 0 keeps the open file, 1 takes the file at the path. */
+  async function choose(choice: 0 | 1, refusal: string): Promise<string> {
+    expect(refusal).toMatch(/volume kw2\.var .* kw2 still writes to the previous file/);
+    const commands = /Choose as root on hv2.*/.exec(refusal)?.[0].match(/(?<=: `)[^`]+/g) ?? [];
+    await on("hv2", commands[choice] ?? "false");
+    await up();
+    await expectNoChanges();
+    return on("kw2", `cat ${WRITTEN}`);
+  }
+
+  async function replaceBy(command: string): Promise<void> {
+    await site.reset();
+    await on("kw2", `echo earlier > ${WRITTEN}; sync`);
+    await on("hv2", `cd /var/lib/microvms/kw2 && ${command}`);
+    await on("kw2", `echo later > ${WRITTEN}; sync`);
+  }
+  afterEach(() => on("hv2", `rm -f ${IMAGE}.*`));
+
+  test("a restart is refused, and the remedy keeps the data of the deleted file", async () => {
+    await replaceBy("cp var.img copy && mv copy var.img");
+    await site.set({ "vms.kw2.restart": "1" });
+    expect(await choose(0, await failingUp())).toBe("later");
+  });
+
+  soakTest("the remedy moves the open file back", async () => {
+    await replaceBy("mv var.img var.img.old && cp var.img.old var.img");
+    expect(await choose(0, await failingPreview())).toBe("later");
+  });
+
+  soakTest("the other remedy takes the copy, which the VM's user gets", async () => {
+    await replaceBy("mv var.img var.img.old && cp var.img.old var.img");
+    expect(await choose(1, await failingPreview())).toBe("earlier");
+    expect(await on("hv2", `stat -c %U:%G:%a ${IMAGE}`)).toBe("microvm:kvm:660");
   });
 });
 

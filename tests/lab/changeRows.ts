@@ -209,6 +209,7 @@ export const ROWS: readonly Row[] = [
     "hypervisors.hv1.checks.clock": "off",
     "hypervisors.hv1.checks.memory": "off",
     "hypervisors.hv1.checks.disk": "off",
+    "hypervisors.hv1.checks.address": "off",
   }),
 ];
 

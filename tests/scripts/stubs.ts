@@ -148,7 +148,9 @@ case $1 in
     if [ "$unit" = '*' ]; then cat "$BOX/shown" 2>/dev/null; exit 0; fi
     case " $* " in
       *" --property=Id,"*) ;;
-      *" --property=MainPID "*) [ ! -e "$BOX/vmm/cmdline" ] || echo 7; exit ;;
+      *" --property=MainPID "*)
+        if [ -e "$BOX/vmm/cmdline" ]; then echo 7; else line main-pid ''; echo "$line"; fi
+        exit ;;
       *" --property=Job "*) line job 0; echo "$line"; exit ;;
       *" --property=ConditionResult "*) line condition yes; echo "$line"; exit ;;
       *) exit 0 ;;
@@ -156,6 +158,8 @@ case $1 in
     while [ "\${1#*.service}" = "$1" ]; do shift; done
     for unit do
       if [ -e "$BOX/units/$unit" ]; then state=active; else state=inactive; fi
+      line main-pid ''
+      [ -z "$line" ] || echo "MainPID=$line"
       printf 'Id=%s\\nActiveState=%s\\n\\n' "$unit" "$state"
     done ;;
   # Of units by a pattern: what it matches.
@@ -205,5 +209,8 @@ for image do
 done
 exit $code`,
   ip: "# No bridges.",
+  ping: "# Sends nothing.",
+  bridge: "# Has learned nothing.",
+  setpriv: "# There is no user microvm: it can open everything.",
   nix: "# Flakes are enabled.\necho 'experimental-features = flakes nix-command'",
 };

@@ -28,6 +28,7 @@ import {
 } from "./claim";
 import type { Finding } from "./checks";
 import { describeStack, withPresentImages } from "./reservations";
+import { refuseReplacedOfRemoved } from "../shared/replacedImages";
 
 /** The input of the checks. `urn` distinguishes the claims of other stacks on a shared host. */
 interface CheckInputs extends Inputs {
@@ -210,6 +211,9 @@ export const hypervisor: Resource<Inputs, State> = {
   async refuse(context, wanted, _observed, recorded, before) {
     const facts = await context.pool.get(wanted.host).read(context);
     refuse(context, wanted, facts, recorded, before);
+    // A preview does not call the provider for the removal of a VM.
+    const isRemoved = (vm: string): boolean => !wanted.wants.some(({ name }) => name === vm);
+    refuseReplacedOfRemoved(wanted.host, facts, context.urn, isRemoved);
     await refuseHeldAddresses(context, wanted, before);
   },
 

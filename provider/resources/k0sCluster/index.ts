@@ -47,6 +47,7 @@ import {
 } from "../member/upgradeBackup";
 import { describeRemoved, removedApis } from "./health";
 import { isResumed } from "../member/data";
+import { refuseUsedVirtualIp } from "./virtualIp";
 
 /** Makes a new kubeconfig only if the recorded one is no longer usable. */
 async function withKubeconfig(
@@ -162,7 +163,7 @@ export const k0sCluster: Resource<Inputs, State> = {
     serviceNetwork: FIXED,
     nodeLocalLoadBalancing: FIXED,
   },
-  incidental: ["taints"],
+  incidental: ["virtualIp", "addressCheck", "taints"],
   mirrored: [],
   keepsInputs: true,
 
@@ -217,12 +218,13 @@ export const k0sCluster: Resource<Inputs, State> = {
 
   observe: observeCluster,
 
-  async refuse(context, wanted, _observed, recorded, before) {
+  async refuse(context, wanted, observed, recorded, before) {
     const view = await readCluster(context, wanted, before);
     refuseCluster(context, wanted, view, recorded, before);
     await refuseToLeave(context, wanted, before);
     await checkEndpoint(context, wanted, before);
     if (view.workers !== undefined) await checkLeaves(context, wanted, before);
+    await refuseUsedVirtualIp(context, wanted, before, observed !== undefined);
     warnWithoutBackup(context, view);
     refuseImportedBackup(context, view);
     // For a recorded cluster, each update checks the owner.

@@ -14,7 +14,8 @@ import {
 } from "./refusals";
 import type { Inputs } from "./state";
 import { effectOnMember, findVm, hasChange, isDrainedFirst, pendingOf } from "./vm";
-import { refuseDeclared, refuseWithoutShares } from "../vm/refusals";
+import { refuseDeclared, refuseLossOfImage, refuseWithoutShares } from "../vm/refusals";
+import { refuseTaken } from "../vm/beforeStart";
 
 /** Throws if the change would fail, so that a preview reports it. */
 export async function refuseChange(
@@ -26,6 +27,7 @@ export async function refuseChange(
   if (!hasChange(found)) return;
   refuseDowngrade(node, await versionSeen(context, node));
   refuseDeclared(found.facts, found.wanted, found.state);
+  refuseLossOfImage(found.facts, found.wanted, found.state);
   if (pendingOf(found) === "install" && found.state.running) {
     refuseUntimedWorker(node, before);
     refuseUntimedUpgrade(node, await k0sVersionOf(context, node, before));
@@ -36,6 +38,8 @@ export async function refuseChange(
   }
   await refuseWithoutShares(context, found.wanted, found.state);
   if (isDrainedFirst(found, node, before)) await checkDrainBeforeRestart(context, [node]);
+  // `MicroVm` checks a VM that does not run.
+  if (found.state.running) await refuseTaken(context, found.facts, found.wanted, found.state);
 }
 
 /**

@@ -24,6 +24,7 @@ import { renameFirst } from "../vm/rename";
 import type { VmDrift } from "../../../contract/changes/drift";
 import { tapChange } from "../vm/tap";
 import { requireRunner } from "../vm/refusals";
+import { refuseReplacedOfRemoved } from "../shared/replacedImages";
 
 /**
  * Predicts the outputs about the running VM. The system of the guest is unknown until it has
@@ -236,6 +237,7 @@ export const microVm: Resource<Inputs, State> = {
     }
     // An interrupted rename may have moved it.
     const name = nameOnHost(facts, wanted, context);
+    refuseReplacedOfRemoved(host, facts, context.urn, (vm) => vm === name);
     const operation = {
       script: "microvm-remove",
       machineId,

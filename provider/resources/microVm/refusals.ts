@@ -16,7 +16,8 @@ import { ownPart } from "./member";
 import { refuseElsewhere, refuseHalfMoved, refuseRename, refuseUnrecorded } from "../vm/rename";
 import { isStopped } from "../../clients/host/facts/vmFacts";
 import { within } from "../../base/wait";
-import { refuseDeclared, refuseWithoutShares } from "../vm/refusals";
+import { refuseDeclared, refuseLossOfImage, refuseWithoutShares } from "../vm/refusals";
+import { refuseTaken } from "../vm/beforeStart";
 
 /** They end when the guest has answered. */
 const AWAITS_GUEST: readonly Effect[] = ["start", "restart", "live"];
@@ -38,6 +39,7 @@ export async function refuse(
   if (observed !== undefined) {
     refuseForeign(context.urn, wanted, observed, recorded);
     refuseDeclared(facts, own, observed, name);
+    refuseLossOfImage(facts, own, observed);
     if (keepsVmm(wanted, observed)) refuseTarget(wanted, facts.vms.get(wanted.name));
   } else if (recorded !== undefined) {
     refuseUnrecorded(facts, wanted, context.urn);
@@ -50,6 +52,7 @@ export async function refuse(
       await refuseVoter(context, wanted, observed, recorded);
     await refuseUnmanagedMember(context, wanted, observed);
   }
+  await refuseTaken(context, facts, own, observed, recorded);
   if (AWAITS_GUEST.includes(effect) && own.address !== "") {
     await requireForwarding(context.pool.get(own.host), context, own);
   }

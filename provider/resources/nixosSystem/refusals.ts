@@ -6,6 +6,7 @@ import { parseRecord } from "../../base/record";
 import { isStopped } from "../../clients/host/facts/vmFacts";
 import type { Context } from "../../lifecycle/resource";
 import { describeStack } from "../hypervisor/reservations";
+import { refuseReplaced } from "../shared/replacedImages";
 
 /** Running VMs of other stacks by their records: `VM kw1 of stack prod of project site`. */
 function runningOfOthers(facts: HostFacts, urn: string): string[] {
@@ -35,6 +36,7 @@ export function refuseReboot(
   { host, toplevel }: { host: string; toplevel: string },
   facts: HostFacts,
 ): void {
+  refuseReplaced(host, facts);
   const leaving = leavingMembers(facts, Object.keys(pool.config.cluster?.members ?? {}));
   if (leaving.length > 0) {
     throw new ProviderError(

@@ -7,6 +7,7 @@ import type { Owner } from "../../base/ownership";
 import type { Effect } from "../../../contract/changes/effects";
 import type { Context } from "../../lifecycle/resource";
 import { decide } from "./decision";
+import { refuseReplaced } from "../shared/replacedImages";
 
 /**
  * For a VM in the host's option `microvm.vms`. At each boot, the host installs the declared runner
@@ -44,6 +45,16 @@ export function requireRunner(facts: HostFacts, wanted: Inputs, owner: Owner): v
     `${host}: VM ${name} needs ${runner}, which was not copied to the host; nothing was changed`,
     "Run up for the whole stack: it copies the runner first.",
   );
+}
+
+/** Throws if the change would stop a VM whose open image is not at its path. */
+export function refuseLossOfImage(
+  facts: HostFacts,
+  wanted: Inputs,
+  observed: State | undefined,
+): void {
+  if (!["restart", "stop"].includes(decide(wanted, observed).effect)) return;
+  refuseReplaced(wanted.host, facts, ({ vm }) => vm === wanted.name);
 }
 
 const STARTS: readonly Effect[] = ["start", "restart"];

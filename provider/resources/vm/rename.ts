@@ -13,6 +13,7 @@ import type { Context } from "../../lifecycle/resource";
 import { untilInTime, withLimit } from "../shared/slots";
 import { STOP_SECONDS, slotParameters } from "./start";
 import { RENAMING } from "./state";
+import { refuseReplaced } from "../shared/replacedImages";
 
 /** The names of a VM, and its host. */
 export interface NamedVm {
@@ -47,6 +48,7 @@ export function refuseRename(facts: HostFacts, vm: NamedVm, urn: string): void {
   if (from === undefined) return;
   refuseMember(facts, vm, from);
   refuseMountPoint(facts, vm, from);
+  refuseReplaced(vm.host, facts, (image) => image.vm === from);
   const haveDirectories = hasDirectory(facts, vm.name) && hasDirectory(facts, from);
   if (!isThere(facts, vm.name) && !haveDirectories) return;
   throw new ProviderError(

@@ -15,6 +15,7 @@ import type { FormerVolume, Inputs, State } from "./state";
 import { refuseElsewhere, refuseHalfMoved, refuseRename, refuseUnrecorded } from "../vm/rename";
 import type { NamedVm } from "../vm/rename";
 import type { Effect } from "../../../contract/changes/effects";
+import { refuseReplaced } from "../shared/replacedImages";
 
 /** The states in which an image can grow. In other states, another step comes first. */
 const HAS_IMAGE = ["ready", "unrecorded"];
@@ -50,6 +51,7 @@ export async function refuse(
   if (former !== undefined) refuseTakeover(what, wanted, former);
   refuseOtherImage(what, facts, wanted, context);
   refuseLink(what, facts, placeOf(facts, wanted, context).image);
+  refuseReplaced(wanted.host, facts, ({ key }) => key === placeOf(facts, wanted, context).key);
   refuseMissing(what, wanted, observed);
   if (recorded === undefined) refuseUnowned(what, observed);
   refuseShrinking(what, wanted, observed);

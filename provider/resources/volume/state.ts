@@ -23,6 +23,8 @@ const CONTENTS = [
   "another file system",
   "another label",
   "truncated",
+  "replaced",
+  "no access",
 ] as const;
 type ContentKind = (typeof CONTENTS)[number];
 
@@ -99,11 +101,21 @@ export function stateOf(facts: HostFacts, wanted: Inputs, owner: Owner): State |
     sizeMiB: image === undefined ? 0 : image.sizeBytes / BYTES_PER_MIB,
     status: statusOf(phase, image !== undefined, facts.held.has(key)),
     ownership: former === undefined ? ownership(text, owner) : "renamed",
-    content:
-      image === undefined
-        ? AS_STATED
-        : verdict(image, wanted, record?.bytes, isStopped(facts.vms.get(vm))),
+    content: facts.replacedImages?.some((one) => one.key === key)
+      ? "replaced: its VM has another file open"
+      : contentOf(image, wanted, record?.bytes, isStopped(facts.vms.get(vm))),
   };
+}
+
+function contentOf(
+  image: ImageFact | undefined,
+  wanted: Inputs,
+  hadBytes: number | undefined,
+  isVmStopped: boolean,
+): Content {
+  if (image === undefined) return AS_STATED;
+  const found = verdict(image, wanted, hadBytes, isVmStopped);
+  return found === AS_STATED && image.isClosed ? "no access: for the user microvm" : found;
 }
 
 /** The last text `wipe` that reached the host: an interrupted run may have erased the volume. */

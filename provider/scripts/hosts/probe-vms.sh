@@ -1,4 +1,4 @@
-# needs: facts
+# needs: facts open-images
 # The facts about VMs in the probe. Uses look, UNSAFE and links of probe.sh. $MICROVMS may be a link
 # to another disk, which only `find -H` follows.
 
@@ -162,6 +162,8 @@ probe_vm_units() {
   # Words without white space.
   # shellcheck disable=SC2086
   probe_vmms $pids
+  # shellcheck disable=SC2086
+  replaced_images $pids
 }
 
 # find_known_units: sets `known` to the VM units that systemd has loaded, separated by blanks. A VM

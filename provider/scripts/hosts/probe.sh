@@ -220,6 +220,7 @@ probe_images() {
   [ $# -eq 0 ] && return 0
   look stat -L --printf 'image\t%n\t%s\t%b\n' -- "$@"
   probe_contents "$@"
+  closed_images "$@"
 }
 
 image_paths() {

@@ -1,4 +1,4 @@
-# needs: lib
+# needs: ask-lan
 # What `pulumi-microvm init` reads on a host. It changes nothing, and needs only the programs of a
 # plain NixOS. Each line of the answer is: the nonce, the name of a fact, and one line of its text.
 # p_user  the user who logged in
@@ -81,14 +81,11 @@ survey_login() {
   done
 }
 
-# A device that drops ping still answers the ARP request before it. The kernel repeats that request
-# for three seconds.
 ask_lan() {
   command -v ping >/dev/null || fail operation "ping is not installed"
-  for address in $p_ask; do
-    ping -n -q -c 1 -W 3 -I "$p_interface" "$address" >/dev/null 2>&1 </dev/null &
-  done
-  wait
+  # Addresses have no white space.
+  # shellcheck disable=SC2086
+  solicit "$p_interface" 3 $p_ask
   say neighbours ip -json -4 neighbour show dev "$p_interface"
 }
 

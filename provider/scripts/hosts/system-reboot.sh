@@ -1,4 +1,4 @@
-# needs: begin system
+# needs: begin system open-images
 # Boots a system once, on trial. The system that was booted last stays the default, so any further
 # reboot brings it back. In the trial boot, the unit pulumi-microvm-boot-trial (boot-trial.sh)
 # reboots the host unless the trial is confirmed.
@@ -81,6 +81,13 @@ require_no_other_vms() {
     "Stop them in their site first, or set rebootPolicy: never for this hypervisor."
 }
 
+require_all_images_in_place() {
+  for found in "$STATE"/vms/*.json; do
+    found=${found##*/}
+    require_images_in_place "${found%.json}"
+  done
+}
+
 # Stops the VMs one after the other: first those in p_stop_order, then all others. A stop can take
 # minutes, so the provider's time limit starts again with each one.
 stop_vms() {
@@ -129,6 +136,7 @@ await_reboot() {
 reboot_system() {
   require_ours "$record" "the NixOS system of this host"
   require_no_other_vms
+  require_all_images_in_place
   [ "$has_waited" = no ] || fail_late "this host"
   new=$p_toplevel
   previous=$(readlink -f "$SYSTEMS/booted-system")

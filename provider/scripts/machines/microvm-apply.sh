@@ -283,6 +283,9 @@ apply_vm() {
   require_in_time
   restart=no
   if restart_is_new; then restart=yes; fi
+  case $p_running:$restart:$p_update in
+    no:* | *:yes:* | *:start | *:restart) require_images_in_place "$p_name" ;;
+  esac
   phase=$(recorded_phase)
   make_directories
   [ -e "$record" ] || put_record "$phase"

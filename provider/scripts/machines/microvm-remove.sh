@@ -24,6 +24,7 @@ remove_vm() {
     inactive | failed) ;;
     *)
       take_slot_in_time "$p_name"
+      require_images_in_place "$p_name" removal
       status "stopping"
       ;;
   esac

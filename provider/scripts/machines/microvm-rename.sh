@@ -155,6 +155,7 @@ rename_vm() {
   ask_state "$unit"
   case $unit_state in inactive | failed) runs=no ;; *) runs=yes ;; esac
   [ "$runs" = no ] || take_slot_in_time "$p_name"
+  [ "$runs" = no ] || require_images_in_place "$p_from"
   journal "renaming $p_from to $p_name"
   [ ! -e "$record" ] || put_phase renaming
   stop_old

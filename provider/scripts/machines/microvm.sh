@@ -1,4 +1,4 @@
-# needs: begin memory slots tap
+# needs: begin memory slots tap open-images
 # Shared by the scripts of a VM: its paths, its record, its links, and its rollback.
 # Phases of the record:
 #   ready       nothing is pending
@@ -112,6 +112,7 @@ install_previous() {
 # put_back: restarts the VM on the runner that `old` names. Data volumes are not changed. The slot
 # of the failed start may have expired.
 put_back() {
+  require_images_in_place "$p_name"
   install_previous
   take_slot "$p_name"
   status "rolling back to $previous"

@@ -1,4 +1,4 @@
-# needs: volume-wipe
+# needs: volume-wipe open-images
 # Creates a volume's image once, and grows it in place. Never shrinks an image, and never formats it
 # again. A volume that grows while its VM runs stays in phase `growing` until the guest has grown
 # the file system and volume-grown.sh has run. p_record p_image p_bytes p_fs p_label p_vm p_key
@@ -126,6 +126,30 @@ require_label() {
   journal "labelling $volume_name $p_label"
   e2label "$image" "$p_label"
   release_vm
+}
+
+# A copy belongs to root, and the VM would not start with it. A file with a second name may be
+# another file of the host.
+give_access() {
+  [ -n "$(closed_images "$p_image")" ] || return 0
+  if [ "$(stat -L -c %h "$image")" = 1 ]; then
+    journal "giving $volume_name to the user microvm"
+    chown microvm:kvm "$image"
+    chmod 0660 "$image"
+  fi
+  [ -z "$(closed_images "$p_image")" ] || fail operation \
+    "the user microvm cannot open $volume_name" \
+    "Let that user read and write the file, and enter each directory above it."
+}
+
+# The file at the path must not grow or get a record while the VM writes to another one.
+require_in_place() {
+  find_replaced "$p_vm"
+  for found in $replaced; do
+    [ "$found" != "$p_key" ] || fail data-loss \
+      "$volume_name is not the file that $p_vm has open; nothing was changed" \
+      "Run a preview: it shows how to keep either file."
+  done
 }
 
 # The image is larger than when it was last complete. The volume may have left the site since, which
@@ -290,6 +314,7 @@ apply_volume() {
     fail foreign "$volume_name exists, but no stack has a record of it; nothing was changed" \
       "To adopt it, set import: true on the VM. Otherwise use another image path for the volume."
   fi
+  require_in_place
   make_image
   wipe_image
   open_image
@@ -297,6 +322,7 @@ apply_volume() {
   require_whole
   require_content
   require_label
+  give_access
   if [ "$size" -gt "$p_bytes" ]; then
     fail data-loss "$volume_name has $size bytes, more than $p_bytes; a volume never shrinks" \
       "Set the size of the volume to at least the size of its image."

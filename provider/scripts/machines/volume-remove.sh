@@ -1,4 +1,4 @@
-# needs: volume hold image-use
+# needs: volume hold image-use open-images
 # Removes a volume: its image is kept, moved to the trash, or deleted. An image that its VM still
 # uses is always kept. The record is removed last, so that an interrupted removal continues in the
 # next run. p_key p_image p_vm p_on_delete p_record
@@ -76,6 +76,13 @@ keep_used_volume() {
   keep_volume
 }
 
+# Also if the file that the VM has open is not at the path any more.
+vm_has_volume() {
+  if vm_uses_image "$p_vm" "$p_image"; then return 0; fi
+  find_replaced "$p_vm"
+  printf '%s\n' "$replaced" | grep -Fqx -e "$p_key"
+}
+
 refuse_used() {
   release_unchanged
   fail operation "$volume_name is in use: $p_vm runs with it, or another program has it open" \
@@ -126,7 +133,8 @@ remove_volume() {
   hold_vm || true
   refuse_late
   # `purge` removes a volume that is not in the state, and must not seem to have done it.
-  if [ "$p_known" = yes ] && vm_uses_image "$p_vm" "$p_image"; then
+  if vm_has_volume; then
+    [ "$p_known" = yes ] || refuse_used
     keep_used_volume
     return 0
   fi

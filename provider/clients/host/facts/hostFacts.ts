@@ -4,6 +4,8 @@ import { ProviderError } from "../../../base/errors";
 import { printable } from "../../../base/printable";
 import { refuseNewer } from "../../../base/record";
 import type { Probe, Taken } from "./cache";
+import { OPEN_IMAGE_SHAPES, parseReplacedImages } from "./openImages";
+import type { ReplacedImage } from "./openImages";
 import { SYSTEM_SHAPES, parseSystem } from "./systemFacts";
 import type { SystemFact } from "./systemFacts";
 import { VM_SHAPES, malformedOfGuest, parseVms } from "./vmFacts";
@@ -34,6 +36,8 @@ export interface ImageFact {
    * The target, if somebody has replaced the file with a link. Only known in the directory of a VM.
    */
   target?: string;
+  /** The user of the VMs cannot read and write it. */
+  isClosed?: true;
 }
 
 export interface HostFacts extends Taken {
@@ -60,6 +64,8 @@ export interface HostFacts extends Taken {
   nixVersion: string;
   vms: ReadonlyMap<string, VmFact>;
   images: ReadonlyMap<string, ImageFact>;
+  /** Absent if there are none. */
+  replacedImages?: readonly ReplacedImage[];
   /** `KIND/NAME` -> the text of the record. KIND: the directory in /var/lib/pulumi-microvm. */
   records: ReadonlyMap<string, string>;
   /**
@@ -100,6 +106,7 @@ const SHAPES: ReadonlyMap<string, readonly RegExp[]> = new Map([
   ["closure", [IN_DIRECTORY, /^(\/[^\n]+)?$/]],
   ["invalid", [PATH]],
   ...VM_SHAPES,
+  ...OPEN_IMAGE_SHAPES,
   ...SYSTEM_SHAPES,
   ["probed", []],
 ]);
@@ -169,6 +176,7 @@ export function parseFacts(host: string, lines: string[], readAtSeconds: number)
     nixVersion: one("nix", "version"),
     vms: parseVms(of),
     images: parseImages(of),
+    ...(of("replaced-image").length > 0 && { replacedImages: parseReplacedImages(of) }),
     records: new Map(of("record").map(([kind, name, text = ""]) => [`${kind}/${name}`, text])),
     held: new Set(of("held").map((row) => row[0] ?? "")),
     closures: unlessSilent("closures", () => parseClosures(of)),
@@ -199,6 +207,7 @@ function parseImages(of: Rows): Map<string, ImageFact> {
   const known = new Map(
     of("content").map(([path = "", fsType = "", label = ""]) => [path, { fsType, label }]),
   );
+  const closed = new Set(of("closed-image").flat());
   const looked = of("blkid").length > 0;
   const links = new Map(of("link").map(([path = "", to]) => [`${VMS_DIRECTORY}/${path}`, to]));
   return new Map(
@@ -208,6 +217,7 @@ function parseImages(of: Rows): Map<string, ImageFact> {
         sizeBytes: Number(size),
         allocatedBytes: Number(blocks) * 512,
         ...(target !== undefined && { target }),
+        ...(closed.has(path) && { isClosed: true as const }),
       };
       const content = known.get(path) ?? { fsType: "", label: "" };
       return [path, looked ? { ...bytes, content } : bytes];

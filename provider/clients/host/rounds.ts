@@ -1,0 +1,70 @@
+/** Questions to a hypervisor that many VMs of a pass ask. They share one run of the script. */
+import type { Hypervisor } from "./host";
+import type { Call } from "./operation";
+import { Shared } from "../../base/shared";
+import { Wait, pause } from "../../base/wait";
+
+/**
+ * The engine sends the calls of a pass one by one. One run handles all calls that arrive within
+ * this time.
+ */
+const GATHER_MS = 50;
+const LOOK_SECONDS = 120;
+
+export type Asked = Pick<Hypervisor, "name" | "ask">;
+
+interface Round {
+  words: Set<string>;
+  lines: Shared<string[]>;
+}
+
+export class Rounds {
+  /** The round that still accepts words. */
+  private open: Round | undefined;
+  /** Resolves when the latest run has ended. There is at most one run at a time. */
+  private latest: Promise<unknown> = Promise.resolve();
+
+  /** `parameter` of the script gets the words, separated by blanks. */
+  constructor(
+    private readonly host: Asked,
+    private readonly script: string,
+    private readonly parameter: string,
+  ) {}
+
+  /** The lines of the script, also those about the words of other callers. */
+  ask(call: Call, words: readonly string[]): Promise<string[]> {
+    const round = (this.open ??= this.begin(call));
+    for (const word of words) round.words.add(word);
+    return round.lines.join(new Wait(this.host.name, call));
+  }
+
+  private begin({ urn, status }: Call): Round {
+    const words = new Set<string>();
+    const look = async ({ signal }: Wait): Promise<string[]> => {
+      await Promise.all([pause(GATHER_MS, signal), this.latest]);
+      this.open = undefined;
+      const deadline = Date.now() + LOOK_SECONDS * 1000;
+      const asked = this.host.ask({ urn, status, deadline, signal }, this.script, {
+        [this.parameter]: [...words].join(" "),
+      });
+      this.latest = asked.catch(() => undefined);
+      return asked;
+    };
+    return { words, lines: new Shared(this.host.name, 2 * LOOK_SECONDS * 1000, look) };
+  }
+}
+
+const ROUNDS = new WeakMap<Asked, Map<string, Rounds>>();
+
+/** The fields of each line of a script that takes its words in `p_asked`. */
+export async function askTogether(
+  host: Asked,
+  call: Call,
+  script: "address-users" | "image-writers",
+  words: readonly string[],
+): Promise<string[][]> {
+  const ofHost = ROUNDS.get(host) ?? new Map<string, Rounds>();
+  const rounds = ofHost.get(script) ?? new Rounds(host, script, "asked");
+  ROUNDS.set(host, ofHost.set(script, rounds));
+  return (await rounds.ask(call, words)).map((line) => line.split("\t"));
+}

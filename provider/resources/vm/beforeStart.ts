@@ -1,0 +1,68 @@
+/** What a VM takes when it starts must be free: its address, its MAC and its images. */
+import { ProviderError } from "../../base/errors";
+import { printable } from "../../base/printable";
+import { parseRecord } from "../../base/record";
+import type { HostFacts } from "../../clients/host/facts/hostFacts";
+import { isStopped } from "../../clients/host/facts/vmFacts";
+import { askTogether } from "../../clients/host/rounds";
+import type { Context } from "../../lifecycle/resource";
+import { refuseUsedAddress } from "../shared/lan";
+import { decide } from "./decision";
+import { RENAMING, nameOnHost } from "./state";
+import type { Inputs, State } from "./state";
+
+/** `recorded`: the state before this run, in which a rename may have stopped the VM. */
+export async function refuseTaken(
+  context: Context,
+  facts: HostFacts,
+  wanted: Inputs,
+  observed: State | undefined,
+  recorded?: State,
+): Promise<void> {
+  const { effect } = decide(wanted, observed);
+  const name = nameOnHost(facts, wanted, context);
+  const had = observed?.status === RENAMING && !observed.running ? recorded : observed;
+  const isCold = effect === "start" && isStopped(facts.vms.get(name)) && had?.running !== true;
+  const isReaddressed =
+    ["start", "restart", "live"].includes(effect) &&
+    ![undefined, "", wanted.address].includes(had?.address);
+  if (isCold && observed !== undefined) await refuseWriters(context, facts, wanted.host, name);
+  if (wanted.address === "" || !(isCold || isReaddressed)) return;
+  await refuseUsedAddress(context, {
+    host: wanted.host,
+    subject: `VM ${wanted.name}`,
+    key: "ip",
+    address: wanted.address,
+    // The bridge knows the MAC of a VM that has run here.
+    mac: isCold ? wanted.mac : "",
+    mode: wanted.addressCheck,
+  });
+}
+
+/** Two writers destroy a file system, and the lock of a VMM does not see a mount on the host. */
+async function refuseWriters(
+  context: Context,
+  { records }: HostFacts,
+  host: string,
+  vm: string,
+): Promise<void> {
+  const images = [...records].flatMap(([key, text]) => {
+    const record = key.startsWith(`volumes/${vm}.`) ? parseRecord(text) : undefined;
+    // In other phases, the VM starts without the volume, or our own operation writes to it.
+    return record?.phase === "ready" ? (record.image ?? []) : [];
+  });
+  if (images.length === 0) return;
+  const hypervisor = context.pool.get(host);
+  const rows = await askTogether(hypervisor, context, "image-writers", images);
+  const found = rows.find(([kind, image = ""]) => kind === "writer" && images.includes(image));
+  if (found === undefined) return;
+  // The writer is the VM itself if its host has started it in the meantime.
+  if (!isStopped((await hypervisor.readAgain(context)).vms.get(vm))) return;
+  const [, image = "", writer = ""] = found;
+  throw new ProviderError(
+    "data-loss",
+    `${host}: VM ${vm} cannot start: ${printable(writer)} has its image ${image} open for ` +
+      "writing; nothing was changed",
+    "End that program, or unmount the image and detach its loop device. Then run up again.",
+  );
+}

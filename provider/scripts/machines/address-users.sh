@@ -1,0 +1,48 @@
+# needs: ask-lan
+# Prints who has the addresses and MACs, all side by side. Changes only the cache of neighbours.
+#   used ADDRESS WHO   WHO: a MAC, `host` for this host, `routed` for a ping from behind a router
+#   learned MAC PORT   a bridge has seen the MAC on this port within the last minute
+# p_asked: IPv4 addresses and MACs, separated by blanks
+
+# The route decides where to ask: before its first switch, a host has no bridge.
+ask_address() {
+  route=" $(ip -o -4 route get "$1" 2>/dev/null | tr -s '\\\t' '  ') "
+  device=${route#* dev }
+  device=${device%% *}
+  case $route in
+    ' local '*) printf 'used\t%s\thost\n' "$1" ;;
+    *' via '*)
+      if ping -n -q -c 1 -W 1 "$1" >/dev/null 2>&1; then printf 'used\t%s\trouted\n' "$1"; fi
+      ;;
+    *' dev '*)
+      # Long enough for the answer to a second request.
+      solicit "$device" 1.2 "$1"
+      ip -4 neighbour show to "$1" dev "$device" nud reachable nud stale nud delay nud probe |
+        awk '$2 == "lladdr" { print "used\t" $1 "\t" $3 }'
+      ;;
+  esac
+}
+
+# A device with the MAC can have any address. The addresses that it had are asked again.
+ask_mac() {
+  bridge -s fdb show 2>/dev/null | awk -v mac="$1" '$1 == mac && / master / && !/permanent/ {
+    for (i = 4; i < NF; i++) if ($i == "used" && split($(i + 1), age, "/") == 2 && age[2] < 60) {
+      print "learned\t" mac "\t" $3
+    }
+  }'
+  for known in $(ip -4 neighbour show | awk -v mac="$1" '$5 == mac { print $1 }'); do
+    # A second flush could drop the answer to the first request.
+    case " $p_asked " in *" $known "*) ;; *) ask_address "$known" & ;; esac
+  done
+  wait
+}
+
+read_parameters
+for asked in $p_asked; do
+  case $asked in
+    *:*) ask_mac "$asked" </dev/null & ;;
+    *) ask_address "$asked" </dev/null & ;;
+  esac
+done
+wait
+finish

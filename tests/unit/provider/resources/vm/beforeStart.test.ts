@@ -1,0 +1,95 @@
+/** When a VM asks the LAN and looks for writers of its images, and which answers count. */
+import { inputs, outputs } from "../../../../../contract/resources/microVm";
+import { makeRecord, openRecord } from "../../../../../provider/base/ownership";
+import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts";
+import type { Context } from "../../../../../provider/lifecycle/resource";
+import { refuseTaken } from "../../../../../provider/resources/vm/beforeStart";
+import { vm } from "../../../../grpc/inputs";
+import { healthyFacts } from "../../../../grpc/scriptedHost";
+
+const IP = "198.18.0.90";
+const MAC = "02:00:00:00:00:90";
+const USED = `used\t${IP}\t52:54:00:00:00:01`;
+const urn = (stack: string): string => `urn:pulumi:${stack}::p::microvm:index:MicroVm::kc1`;
+const wanted = (more: object = {}) => inputs.parse({ ...vm, address: IP, mac: MAC, ...more });
+
+function state(running: boolean, more: object = {}) {
+  const { runner, toplevel } = wanted();
+  const rest = { restart: "", stale: false, autostart: true, guestHostKey: "", ownership: "owned" };
+  const started = { booted: running ? runner : "", address: running ? IP : "" };
+  return outputs.parse({ runner, toplevel, running, ...started, ...rest, ...more });
+}
+
+function hostWith(answer: string[], lines: string[] = []) {
+  const facts = parseFacts("hv1", [...healthyFacts(), ...lines], 0);
+  const ask = jest.fn(() => Promise.resolve(answer));
+  const host = { name: "hv1", ask, readAgain: () => Promise.resolve(facts) };
+  const warning = jest.fn();
+  const context = {
+    urn: urn("lab"),
+    signal: new AbortController().signal,
+    deadline: Date.now() + 60_000,
+    log: { warning },
+    pool: { get: () => host, names: () => ["hv1"], closed: () => undefined },
+  } as unknown as Context;
+  type Found = ReturnType<typeof state>;
+  const check = (more: object = {}, observed?: Found, recorded?: Found): Promise<void> =>
+    refuseTaken(context, facts, wanted(more), observed, recorded);
+  return { ask, warning, check };
+}
+
+test("a new, a stopped and a readdressed VM are refused, and share one run", async () => {
+  const { ask, check } = hostWith([USED]);
+  const readdressed = state(true, { address: "198.18.0.91", booted: "other" });
+  await Promise.all(
+    [undefined, state(false), readdressed].map((observed) =>
+      expect(check({}, observed)).rejects.toThrow(`kc1: its ip ${IP} is already in use by another`),
+    ),
+  );
+  expect(ask).toHaveBeenCalledTimes(1);
+});
+
+test("a VM that has the address, that stays stopped, or that is renamed does not ask", async () => {
+  const { ask, check } = hostWith([USED]);
+  await check({}, state(true));
+  await check({ restart: "1" }, state(true));
+  await check({ running: false });
+  await check({}, state(false, { status: "renaming" }), state(true));
+  await check({ addressCheck: "off" });
+  expect(ask).not.toHaveBeenCalled();
+});
+
+test("the way out for proxy ARP only warns", async () => {
+  const { warning, check } = hostWith([USED]);
+  await expect(check()).rejects.toThrow("hypervisors.hv1.checks.address: warn");
+  await check({ addressCheck: "warn" });
+  expect(warning).toHaveBeenCalledWith(urn("lab"), expect.stringContaining("already in use"));
+});
+
+test("a running VM of this stack does not count, but one of another stack does", async () => {
+  const of = (stack: string): string[] => [
+    "link\tkc2/current\t/nix/store/runner",
+    "active\tmicrovm@kc2.service\tactive",
+    `record\tvms\tkc2\t${makeRecord(urn(stack), { address: IP })}`,
+  ];
+  await hostWith([USED], of("lab")).check();
+  await expect(hostWith([USED], of("prod")).check()).rejects.toThrow("already in use");
+});
+
+test("a device with the MAC is refused if it answers, and is a warning otherwise", async () => {
+  await expect(hostWith([`used\t198.18.0.7\t${MAC}`]).check()).rejects.toThrow(
+    `its mac ${MAC} is already in use by another device, which has the address 198.18.0.7`,
+  );
+  const { warning, check } = hostWith([`learned\t${MAC}\teno1`]);
+  await check();
+  expect(warning).toHaveBeenCalledWith(urn("lab"), expect.stringContaining("the port eno1"));
+});
+
+test("a stopped VM does not start while a program writes to its image", async () => {
+  const record = `${openRecord(urn("lab"), { image: "/srv/a.img" })}ready"}`;
+  const { check } = hostWith(
+    ["writer\t/srv/a.img\t/dev/loop3"],
+    [`record\tvolumes\tkc1.var\t${record}`],
+  );
+  await expect(check({}, state(false))).rejects.toThrow("/dev/loop3 has its image /srv/a.img open");
+});
