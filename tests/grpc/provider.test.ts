@@ -146,7 +146,8 @@ describe("preview", () => {
     await provider.configure(config());
     const made = await provider.create("MicroVm", vm, true);
     expect(made.properties["guestHostKey"]).toEqual(UNKNOWN);
-    expect(host.counts).toMatchObject({ connections: 1, probes: 1 });
+    // The probe, and the question to the LAN.
+    expect(host.counts).toMatchObject({ connections: 1, probes: 2 });
   });
 
   test("reports blockers", async () => {
