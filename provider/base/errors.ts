@@ -18,6 +18,7 @@ export type Cause =
   | "data-loss" // the change would lose data, or data is missing already
   | "stale" // the facts have changed since the decision; decide again
   | "late" // nothing was changed after a wait, because the provider may have ended; send it again
+  | "collected" // Nix's garbage collector has deleted what was copied; copy it again
   | "checks" // the host or the cluster does not allow the change now; nothing was changed
   | "maintenance" // the host is in maintenance: the provider does not contact it
   | "input" // the inputs are invalid
@@ -72,6 +73,7 @@ const CAUSES: ReadonlySet<string> = new Set<Cause>([
   "data-loss",
   "stale",
   "late",
+  "collected",
   "input",
   "operation",
   "deadline",

@@ -1,6 +1,6 @@
 /** A closure that is built on its host. */
 import { once } from "node:events";
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readFileSync, readdirSync, realpathSync } from "node:fs";
 import { createServer } from "node:net";
 import { wrap } from "./background";
 import { closure } from "./operations";
@@ -37,6 +37,28 @@ test("whose build exceeds its time limit fails with a remedy, and the next run b
   expect(output).toMatch(/fail operation\t.* did not finish within 1 s\tIncrease buildTimeout/);
   wrap(box, "nix-store", "");
   expect(box.run("closure-apply", { ...parameters, build_seconds: "60" }).code).toBe(0);
+});
+
+test.each([
+  ["its output", ""],
+  ["its derivation", "/nix/store/x.drv"],
+])("reports that the garbage collector has deleted %s", (_, derivations) => {
+  wrap(box, "nix-store", "exit 1");
+  expect(box.run("closure-apply", closure({ derivations })).output).toMatch(
+    /fail collected\t.* is not in the host's Nix store: its garbage collector/,
+  );
+});
+
+test("has temporary GC roots from before its copy until it has its own", () => {
+  const path = `/nix/store/${"a".repeat(32)}-runner`;
+  box.addToStore(path);
+  const expected = { key: "kc1", paths: box.moved(path) };
+  expect(box.run("closure-expect", expected)).toMatchObject({ code: 0 });
+  const [name = ""] = readdirSync(box.path("gcroots/auto"));
+  const root = box.path("gcroots/auto", name);
+  expect(realpathSync(root)).toBe(box.moved(path));
+  expect(box.run("closure-apply", closure())).toMatchObject({ code: 0 });
+  expect(existsSync(root)).toBe(false);
 });
 
 describe("whose build fails", () => {

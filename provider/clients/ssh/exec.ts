@@ -6,6 +6,7 @@ import type { Readable, Writable } from "node:stream";
 import type { Client, ClientChannel } from "ssh2";
 import { ProviderError, causeOf } from "../../base/errors";
 import { printable } from "../../base/printable";
+import { afterGreeting, marked, pipeAfterGreeting } from "./greeting";
 import { COMMAND, encodeStdin } from "./script";
 import type { Parameters } from "./script";
 import type { Wait } from "../../base/wait";
@@ -99,7 +100,7 @@ export function openChannel(
  */
 export async function exec(name: string, channel: ClientChannel, run: Run): Promise<string[]> {
   const nonce = randomBytes(12).toString("hex");
-  const stdin = encodeStdin(run.script, { ...run.parameters, nonce }, run.payload);
+  const stdin = encodeStdin(marked(run.script, nonce), { ...run.parameters, nonce }, run.payload);
   const collected = await collect(name, channel, run, nonce, stdin);
   return result(name, nonce, collected, run.freeText ?? false);
 }
@@ -144,13 +145,14 @@ function collect(
       else markers.see(chunk);
     });
     if (target === undefined) channel.stderr.on("data", (chunk: Buffer) => errors.append(chunk));
-    else channel.pipe(target.on("error", broken));
+    else pipeAfterGreeting(channel, target.on("error", broken), nonce);
     channel.on("exit", (status: number | null) => (code = status));
     channel.on("error", () => undefined);
     channel.on("close", () => {
       wait.signal.removeEventListener("abort", abort);
       const stderr = errors.content().toString("utf8");
-      const done = (): void => resolve({ output: output.content(), stderr, code });
+      const done = (): void =>
+        resolve({ output: afterGreeting(output.content(), nonce), stderr, code });
       if (target === undefined) {
         done();
         return;

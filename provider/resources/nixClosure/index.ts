@@ -137,12 +137,9 @@ export const nixClosure: Resource<Inputs, State> = {
         build_seconds: String(seconds),
       },
     };
-    const apply = async (): Promise<HostFacts> => {
-      if (missing.length > 0) {
-        await bring(context, { host, name, build, seconds }, missing);
-      }
-      return context.pool.get(host).operate(context, operation);
-    };
+    const to = { host, name, build, seconds, machineId: wanted.machineId, key: name };
+    const apply = (): Promise<HostFacts> =>
+      bring(context, to, missing, () => context.pool.get(host).operate(context, operation));
     // A copy has no GC root until its closure is applied, so nothing may wait in between.
     const { builds } = context.pool.limitsOf(host);
     const facts = await (build === "host"

@@ -70,12 +70,13 @@ async function buildVms({ context, wanted }: SwitchTask): Promise<void> {
 async function bringSystem(task: SwitchTask): Promise<void> {
   const { context, wanted } = task;
   const { host, build, drvPath, toplevel: outPath, buildTimeoutSeconds: seconds } = wanted;
-  await bring(context, { host, build, seconds, name: `the system of ${host}` }, [
-    { drvPath, outPath },
-  ]);
+  const name = `the system of ${host}`;
+  const to = { host, build, seconds, name, machineId: task.machineId, key: "host.system" };
   const copied = build === "operator" ? outPath : drvPath;
   const parameters = { copied, build_seconds: String(seconds) };
-  await run(task, "system-build", parameters, seconds);
+  await bring(context, to, [{ drvPath, outPath }], () =>
+    run(task, "system-build", parameters, seconds),
+  );
 }
 
 function tell(context: Context, wanted: Inputs, state: State): void {

@@ -2,7 +2,9 @@
  * Brings closures to a host: built here and copied, or copied as derivations that the host builds.
  */
 import { build, copy } from "../../clients/host/nix";
-import { within } from "../../base/wait";
+import { ProviderError, hasReason } from "../../base/errors";
+import { withPrivateDirectory } from "../../base/privateDirectory";
+import { retry, within } from "../../base/wait";
 import type { Context } from "../../lifecycle/resource";
 import { withLimit } from "./slots";
 
@@ -23,29 +25,76 @@ export async function buildHere(
   context: Context,
   to: Target,
   derivations: string[],
+  roots?: string,
 ): Promise<void> {
   await withLimit(context, context.pool.builds, to.host, to.name, () =>
-    build(within(context, to.seconds), to.name, derivations),
+    build(within(context, to.seconds), to.name, derivations, roots),
   );
 }
 
-/** Copies what the host does not have yet. Does not affect running VMs. */
-export async function bring(
+export interface Delivery extends Target {
+  build: "operator" | "host";
+  machineId: string;
+  /** The name of the temporary GC roots on the host: scripts/shared/realise.sh. */
+  key: string;
+}
+
+const ATTEMPTS = 4;
+const EXPECT_SECONDS = 120;
+
+const isCollected = (error: unknown): error is ProviderError => hasReason(error, "collected");
+
+/**
+ * Copies what the host does not have yet, and calls `keep`, which sets its GC roots. Does not affect
+ * running VMs. If the host collects garbage in between, sets temporary roots and copies again.
+ */
+export async function bring<T>(
   context: Context,
-  to: Target & { build: "operator" | "host" },
+  to: Delivery,
   closures: Closure[],
-): Promise<void> {
-  const { pool } = context;
-  if (to.build === "operator") {
-    const derivations = closures.map(({ drvPath }) => drvPath);
-    await buildHere(context, to, derivations);
+  keep: () => Promise<T>,
+): Promise<T> {
+  if (closures.length === 0) return keep();
+  const attempt = async (): Promise<T> => {
+    await copyThere(context, to, closures);
+    return keep();
+  };
+  const expect = (): Promise<unknown> => {
+    const paths = closures.flatMap(({ drvPath, outPath }) =>
+      to.build === "host" ? [drvPath, outPath] : outPath,
+    );
+    return context.pool.get(to.host).operate(context, {
+      script: "closure-expect",
+      machineId: to.machineId,
+      parameters: { key: to.key, paths: paths.join(" ") },
+      seconds: EXPECT_SECONDS,
+    });
+  };
+  try {
+    return await retry({ attempts: ATTEMPTS }, attempt, isCollected, expect);
+  } catch (error) {
+    if (!isCollected(error)) throw error;
+    throw new ProviderError(
+      "nix",
+      `${error.what}\nNix's garbage collector has interrupted ${ATTEMPTS} copies of ${to.name}`,
+      `Wait until the collection on ${to.host} or on this machine has ended, then run up again.`,
+    );
   }
+}
+
+/** What is built on this machine has GC roots until its copy has ended. */
+async function copyThere(context: Context, to: Delivery, closures: Closure[]): Promise<void> {
+  const { pool } = context;
   const target = { name: to.host, hop: pool.configOf(to.host), config: pool.config };
-  const paths = closures.map(({ drvPath, outPath }) =>
-    to.build === "operator" ? outPath : drvPath,
-  );
-  const what = to.build === "operator" ? "outputs" : "derivations";
-  await withLimit(context, pool.limitsOf(to.host).copies, to.host, to.name, () =>
-    copy(within(context, to.seconds), to.name, target, paths, what),
-  );
+  const send = (paths: string[], what: "outputs" | "derivations"): Promise<void> =>
+    withLimit(context, pool.limitsOf(to.host).copies, to.host, to.name, () =>
+      copy(within(context, to.seconds), to.name, target, paths, what),
+    );
+  const derivations = closures.map(({ drvPath }) => drvPath);
+  if (to.build === "host") return send(derivations, "derivations");
+  const outputs = closures.map(({ outPath }) => outPath);
+  return withPrivateDirectory(async (roots) => {
+    await buildHere(context, to, derivations, roots);
+    await send(outputs, "outputs");
+  });
 }

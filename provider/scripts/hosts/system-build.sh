@@ -7,4 +7,5 @@ working
 case $p_copied in *.drv) status "building on the host" ;; esac
 # A GC root until the next boot. The switch adds a lasting one.
 realise --add-root "$RUN/built-system" "$p_copied"
+forget_expected host.system
 finish

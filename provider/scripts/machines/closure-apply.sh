@@ -30,15 +30,20 @@ set_roots() {
   chmod 0755 "$GCROOTS/pulumi-microvm" "$directory"
   # shellcheck disable=SC2086
   set -- $p_roots
+  rooted=
   while [ $# -ge 2 ]; do
-    nix-store --check-validity "$2" 2>/dev/null ||
-      fail operation "$2 is not in the host's Nix store"
+    require_copied "$2"
     if [ "$(readlink "$directory/$1" || true)" != "$2" ]; then
       journal "adding GC root $p_name/$1 for $2"
       set_link "$directory/$1" "$2"
     fi
+    rooted="$rooted $2"
     shift 2
   done
+  # A collection that runs already has not seen the new roots. This tells it to keep the paths.
+  # shellcheck disable=SC2086
+  nix-store --option substitute false --realise $rooted >/dev/null 2>&1 || require_copied $rooted
+  forget_expected "$p_name"
 }
 
 # Removes the roots of the former name, unless another stack uses that name. The VM's own GC roots

@@ -30,9 +30,11 @@ afterEach(async () => {
 const transfer = (data: { input?: Readable; output?: Writable }): Promise<string[]> =>
   pool.get("h").transfer(call, "data", {}, data);
 
-test("what a script gives arrives whole, and its result comes beside it", async () => {
+test("what a script gives arrives whole without a greeting, and its result comes beside it", async () => {
   host.onExec = ({ channel, nonce }) => {
     channel.stderr.write(`size\t${BIG.length}\n${nonce} done\n`);
+    channel.write(`Welcome\n${nonce}`);
+    channel.write(" begin\n");
     channel.write(BIG, () => {
       channel.exit(0);
       channel.end();
@@ -42,6 +44,16 @@ test("what a script gives arrives whole, and its result comes beside it", async 
   const [lines, data] = await Promise.all([transfer({ output }), buffer(output)]);
   expect(lines).toEqual([`size\t${BIG.length}`]);
   expect(data.equals(BIG)).toBe(true);
+});
+
+test("what a login shell prints before a script is not part of its result", async () => {
+  host.onExec = ({ channel, nonce }) => {
+    channel.write(Buffer.from("size\t1\nGr\xfc\xdfe", "latin1"));
+    channel.write(`\n${nonce} begin\nsize\t2\n${nonce} done\n`);
+    channel.exit(0);
+    channel.end();
+  };
+  expect(await pool.get("h").ask(call, "image", {})).toEqual(["size\t2"]);
 });
 
 test("what a script takes follows its parameters", async () => {
@@ -66,7 +78,7 @@ test("a source that breaks is an error, and the script gets no end of its data",
 });
 
 test("a target that is full is an error", async () => {
-  host.onExec = ({ channel }) => void channel.write(BIG);
+  host.onExec = ({ channel, nonce }) => void channel.write(`\n${nonce} begin\n${BIG.toString()}`);
   const output = new Writable({
     write: (_chunk, _encoding, written) => written(new Error("no space left")),
   });
@@ -76,7 +88,7 @@ test("a target that is full is an error", async () => {
 test("a target whose last write fails after the script has ended is an error", async () => {
   host.onExec = ({ channel, nonce }) => {
     channel.stderr.write(`${nonce} done\n`);
-    channel.write("the end", () => {
+    channel.write(`\n${nonce} begin\nthe end`, () => {
       channel.exit(0);
       channel.end();
     });
