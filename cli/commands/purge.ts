@@ -2,6 +2,7 @@
 import { CliError, EXIT } from "../errors";
 import type { ExitCode } from "../errors";
 import { parseRecord } from "../../provider/base/record";
+import { END_CLUSTER } from "../../provider/base/remedies";
 import type { HostFacts } from "../../provider/clients/host/facts/hostFacts";
 import type { Context } from "../../provider/lifecycle/resource";
 import { RESOURCES } from "../../provider/resources";
@@ -124,8 +125,7 @@ export async function refuseMember(
   throw new CliError(
     `${vm} may still be a member of ${member}; nothing was removed`,
     EXIT.failed,
-    `${remedy} If the cluster is gone for good, remove \`cluster\` and all roles from the site, ` +
-      "and run up.",
+    `${remedy} If the cluster is gone for good, ${END_CLUSTER}, and run up.`,
   );
 }
 

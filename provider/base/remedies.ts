@@ -1,4 +1,14 @@
-/** Remedies that several errors share. Each ends with its command, so that it can be copied. */
+/** Remedies that several errors share. A command stands at the end, so that it can be copied. */
 
 export const checkK0sLog = (vm: string): string =>
   `Check the log of k0s: pulumi-microvm ssh ${vm} journalctl -u k0s`;
+
+/** `gitops` requires `cluster`, and labels and taints require a role. */
+export const END_CLUSTER =
+  "remove `cluster`, `gitops`, and `role`, `labels` and `taints` of all VMs";
+
+/** Without its controllers, the cluster refuses `forget: true`. */
+export const IF_REINSTALLED =
+  "If the host was reinstalled on purpose, set forget: true for it, run up, and remove forget. " +
+  "If it had half of the controllers or more, follow docs/recovery.md#if-a-hypervisor-is-gone " +
+  "instead.";

@@ -75,7 +75,7 @@ function checkWithoutCluster(news: ValueMap, olds: ValueMap | undefined): Checke
   const reason =
     "is missing in the site file, but VMs have a role and the stack has the cluster " +
     `${before.name}, which would be removed. Restore cluster; to remove the cluster, remove the ` +
-    "roles too";
+    "roles too, with their labels and taints";
   return { inputs, faults: [...faults, { property: "cluster", reason }] };
 }
 

@@ -1,4 +1,5 @@
 /** Describes a plan in words, for the preview. Pure. */
+import { END_CLUSTER } from "../base/remedies";
 import type { ClusterAction, ClusterStep } from "../../contract/notices";
 import { quorumSize } from "../clients/k0s/members";
 import type { Quorum } from "../clients/k0s/members";
@@ -102,8 +103,7 @@ export function wordsOf(reason: Reason): { what: string; remedy: string } {
     case "no-controller":
       return {
         what: "no controller would remain",
-        remedy:
-          "keep one controller in the site; to end the cluster, remove `cluster` and all roles",
+        remedy: `keep one controller in the site; to end the cluster, ${END_CLUSTER}`,
       };
     case "founder-gone":
       return {
@@ -195,7 +195,8 @@ export function wordsOf(reason: Reason): { what: string; remedy: string } {
           `${controllers.length === 1 ? "is" : "are"} ${controllers.length} of ` +
           `its ${voters} controllers, and ${quorumSize(voters)} must run`,
         remedy:
-          "set rebootPolicy: never for this hypervisor, or move a controller to another hypervisor",
+          "set rebootPolicy: never for this hypervisor, " +
+          "or replace a controller by one on another hypervisor",
       };
     }
     case "controllers-older":

@@ -37,7 +37,8 @@ export function checkCluster(site: SiteDraft): Issue[] {
 function checkControllers(site: SiteDraft, { origin }: ClusterDraft): Issue[] {
   if (!site.origin.knowsMembers || origin.controllers.length > 0) return [];
   const remedy =
-    "set role: controller for one or three VMs; to remove a cluster, remove cluster and all roles";
+    "set role: controller for one or three VMs; to remove a cluster, remove cluster, gitops, " +
+    "and all roles, labels and taints";
   return [{ path: origin.path, code: "missing", what: "no VM has the role controller", remedy }];
 }
 

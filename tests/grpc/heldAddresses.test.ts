@@ -161,6 +161,7 @@ test("a VM that stays keeps its address until it has changed: swaps take two ste
   const { message } = await failure(previewed(swapped));
   expect(message).toContain(`kc9: VM kc1 runs on hv1 with the address ${IP}. Run up without`);
   expect(message).toContain("set running: false for kc1 in that up");
+  expect(message).toContain("If they swap addresses, set running: false for both");
 });
 
 test("the address that the guest has counts, not the one of its next start", async () => {

@@ -118,7 +118,8 @@ export const CHECK: Record<CheckName, (facts: HostFacts, required: Requirements)
   memory: (facts, required) => {
     const what = memoryShortage(facts, required);
     if (what === undefined) return [];
-    return [{ what, remedy: "Move VMs to another hypervisor, or lower their memory in the site." }];
+    const remedy = "Lower the memory of VMs in the site, or put new VMs on another hypervisor.";
+    return [{ what, remedy }];
   },
   disk: (facts, required) => {
     if (facts.fileSystems.length === 0) return noAnswer("df");

@@ -132,7 +132,8 @@ function describe(
   const hasLeft = holder.host === host && !wants.some((vm) => vm.name === old);
   if (hasLeft) return `${what} ${renameHint(name, old)} Otherwise run ${first}`;
   return (
-    `${what} Run ${first} If they swap addresses, or ${old} has updatePolicy: onNextBoot, ` +
-    `set running: false for ${old} in that up.`
+    `${what} Run ${first} If ${old} has updatePolicy: onNextBoot, set running: false for ${old} ` +
+    "in that up. If they swap addresses, set running: false for both with their old addresses, " +
+    "and run up. Then swap them, and remove running: false."
   );
 }

@@ -224,7 +224,7 @@ function refuseLost(view: ClusterView, recorded: State | undefined): void {
     "data-loss",
     `no controller has data of the cluster with the CA ${recorded.caFingerprint}`,
     "Restore a backup: pulumi-microvm restore FILE --identity KEYFILE. To abandon the cluster " +
-      "and its data instead, remove `cluster` and all roles from the site, and run up.",
+      "and its data instead, follow docs/recovery.md#end-the-cluster-and-keep-the-vms",
   );
 }
 

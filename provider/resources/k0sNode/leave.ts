@@ -9,6 +9,7 @@ import { gate } from "../../rollout/gate";
 import type { NodeCluster } from "../../rollout/gate";
 import { awaitCluster } from "../../clients/k0s/waiting";
 import { ProviderError, isSilence, messageOf } from "../../base/errors";
+import { END_CLUSTER } from "../../base/remedies";
 import type { Call } from "../../clients/host/operation";
 import { within } from "../../base/wait";
 import { isInEtcd } from "./etcd";
@@ -119,7 +120,7 @@ async function refuseLast({ call, cluster, wanted }: Leaving): Promise<void> {
   throw new ProviderError(
     "checks",
     `${wanted.name} is the last controller of ${wanted.cluster}`,
-    "To end the cluster, remove `cluster` and all roles from the site.",
+    `To end the cluster, ${END_CLUSTER}.`,
   );
 }
 

@@ -2,6 +2,7 @@
 import type { z } from "zod";
 import { name } from "../../../contract/resources/fields";
 import { ProviderError } from "../../base/errors";
+import { IF_REINSTALLED } from "../../base/remedies";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 
 /** Splits the id of an import, `HOST/NAME`. */
@@ -31,7 +32,7 @@ export function requireMachine(facts: HostFacts, hostName: string, expected: str
   throw new ProviderError(
     "wrong-machine",
     `${hostName}: the machine-id is ${facts.machineId}, not ${expected}: this is another machine`,
-    "If it was reinstalled on purpose: set forget: true for the host, run up, remove forget. " +
+    `${IF_REINSTALLED} ` +
       "If it lost /etc/machine-id at a reboot, restore that file and make it persistent.",
   );
 }

@@ -2,6 +2,7 @@
  * Detects hosts that answer but have lost all records of a stack. Their disk may not be mounted.
  */
 import { ProviderError } from "../../base/errors";
+import { IF_REINSTALLED } from "../../base/remedies";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { stackOwnership } from "../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
@@ -22,8 +23,7 @@ export function lostRecords(host: string): ProviderError {
   return new ProviderError(
     "data-loss",
     `${host}: /var/lib/pulumi-microvm has lost all records of this stack; nothing was changed`,
-    "Check whether the disk of /var/lib is mounted. If the host was reinstalled on purpose, " +
-      "set forget: true for it, run up, and remove forget.",
+    `Check whether the disk of /var/lib is mounted. ${IF_REINSTALLED}`,
   );
 }
 

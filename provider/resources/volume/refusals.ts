@@ -53,7 +53,7 @@ export async function refuse(
   refuseLink(what, facts, placeOf(facts, wanted, context).image);
   refuseReplaced(wanted.host, facts, ({ key }) => key === placeOf(facts, wanted, context).key);
   refuseMissing(what, wanted, observed);
-  if (recorded === undefined) refuseUnowned(what, observed);
+  if (recorded === undefined) refuseUnowned(what, wanted, observed, facts);
   refuseShrinking(what, wanted, observed);
   refuseContent(what, wanted, observed.content, former);
   if (parseContent(observed.content).kind === "no label") refuseLabelling(what, wanted, facts);
@@ -76,12 +76,18 @@ function refuseMissing(what: string, wanted: Inputs, { status }: State): void {
 }
 
 /** An image that is new to the state needs a record on the host. */
-function refuseUnowned(what: string, { ownership }: State): void {
-  if (ownership !== "missing") return;
+function refuseUnowned(what: string, { vm }: Inputs, state: State, { vms }: HostFacts): void {
+  if (state.ownership !== "missing") return;
+  // An import fails for a VM that the host does not have.
+  const keep =
+    vms.get(vm)?.current === undefined
+      ? `To give it to the new VM, move it away, run up with running: false on ${vm}, move it ` +
+        "back over the new image, and remove running: false."
+      : "To adopt it, set import: true on the VM.";
   throw new ProviderError(
     "foreign",
     `${what} exists, but no stack has a record of it; nothing was changed`,
-    "To adopt it, set import: true on the VM. Otherwise use another image path for the volume.",
+    `${keep} Otherwise use another image path for the volume.`,
   );
 }
 

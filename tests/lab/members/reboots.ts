@@ -150,7 +150,7 @@ export function reboots(): void {
     await want({ "hypervisors.hv1.system": system("ifRequired") });
     const text = await failingPreview();
     expect(text).toMatch(/hv1: cannot reboot: .* quorum: c1 and c3 are 2 of its 3 controllers/);
-    expect(text).toMatch(/rebootPolicy: never for this hypervisor, or move a controller/);
+    expect(text).toMatch(/rebootPolicy: never for this hypervisor, or replace a controller/);
     await want();
   });
 

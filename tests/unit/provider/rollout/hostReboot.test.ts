@@ -121,7 +121,8 @@ describe("a layout that costs the quorum is refused", () => {
     const [reason] = refusalsOfLayout(configOf({ hv1: "c1 c2 w1", hv2: "c3" }), "hv1");
     expect(reason && sentence(reason)).toBe(
       "the cluster would lose its quorum: c1 and c2 are 2 of its 3 controllers, and 2 must run; " +
-        "set rebootPolicy: never for this hypervisor, or move a controller to another hypervisor",
+        "set rebootPolicy: never for this hypervisor, " +
+        "or replace a controller by one on another hypervisor",
     );
   });
 });

@@ -180,7 +180,7 @@ describe("members that go", () => {
   test("the last controller does not leave", () => {
     expect(lines(wish("kw1"), observed("kc1 kw1"))).toEqual([
       "refused: no controller would remain; keep one controller in the site; to end the " +
-        "cluster, remove `cluster` and all roles",
+        "cluster, remove `cluster`, `gitops`, and `role`, `labels` and `taints` of all VMs",
     ]);
   });
 
