@@ -1,7 +1,5 @@
 /** The guides name only commands, options, files and keys that there are. */
-import { execFileSync } from "node:child_process";
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { parse, parseDocument } from "yaml";
 import { z } from "zod";
@@ -9,7 +7,7 @@ import { guides, variants } from "../../lab/contract/nixos/sites";
 import { checkout } from "../../lab/paths";
 import { formatIssue, SiteError } from "../../site/parse/issues";
 import { parseSite } from "../siteFiles";
-import { PAGES, blocks, commands, inlineCode, read } from "../documents";
+import { EVERY_PAGE, PAGES, blocks, commands, inlineCode, read } from "../documents";
 import { makeProgram } from "../../cli/program";
 import { processTerminal } from "../../cli/terminal";
 import { mistakes } from "../troubleshooting";
@@ -31,7 +29,7 @@ const MADE = [
   "Pulumi.prod.yaml",
   "flake.lock",
   "hypervisors/hv2.nix",
-  "hypervisors/hv3.nix",
+  "vendor/",
   "package-lock.json",
   "stack.json",
 ];
@@ -62,7 +60,7 @@ const GIT = ["add", "commit", "init", "push", "switch"];
 /** How each program's words are checked. A program without an entry is a failure. */
 const CHECK: Record<string, (words: string[]) => Promise<void> | void> = {
   npx: ([program, ...words]) => {
-    expect(program).toBe("pulumi-microvm");
+    expect(["pulumi-microvm", "git+URL"]).toContain(program);
     return parseCommandLine(words);
   },
   "pulumi-microvm": parseCommandLine,
@@ -146,23 +144,14 @@ describe.each(PAGES)("%s", (page) => {
   });
 });
 
-test("the first steps create a private passphrase, and keep it for a second stack", () => {
-  const block = blocks(read(FIRST_STEPS), "").find((one) => one.includes("openssl rand")) ?? "";
-  const script = [
-    "pulumi() { :; }; git() { :; }; umask 022",
-    block,
-    'ls -l "$PULUMI_CONFIG_PASSPHRASE_FILE" | cut -c 1-10; cat "$PULUMI_CONFIG_PASSPHRASE_FILE"',
-  ].join("\n");
-  const home = mkdtempSync(join(tmpdir(), "pulumi-microvm-home-"));
-  const follow = (): string =>
-    execFileSync("sh", ["-ec", script], { env: { ...process.env, HOME: home } }).toString();
-  try {
-    const first = follow();
-    expect(first).toMatch(/^-rw-------\n[0-9a-f]{64}\n$/);
-    expect(follow()).toBe(first);
-  } finally {
-    rmSync(home, { recursive: true });
-  }
+test("the README starts with the commands of the first steps, which a lab test runs", () => {
+  const first = (page: string): string[][] => commands(read(page)).slice(0, 5);
+  expect(first("README.md")).toEqual(first(FIRST_STEPS));
+});
+
+test.each(EVERY_PAGE)("%s installs no package that is not published", (page) => {
+  const installs = /\bnpm (?:i|install|add|update)\b[^\n`]* pulumi-microvm(?![\w-])/;
+  expect(read(page)).not.toMatch(installs);
 });
 
 test("the guides have commands and site files at all", () => {

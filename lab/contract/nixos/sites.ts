@@ -47,17 +47,15 @@ export function editedTemplate(): Site {
   return { ...site, json: { ...site.json, hypervisors: {} } };
 }
 
-/** The first cluster adds its keys and hypervisors to the first site, and replaces its VMs. */
+/** The first cluster adds its keys to the first site, and replaces its VM. */
 export function guides(): Site[] {
   const page = "docs/getting-started.md";
-  const part = z.looseObject({ hypervisors: z.looseObject({}) });
+  const part = z.looseObject({});
   const first = part.parse(parse(block(page, "yaml", "flake:")));
   const added = part.parse(parse(block(page, "yaml", "cluster:")));
-  const hypervisors = { ...first.hypervisors, ...added.hypervisors };
-  const cluster = stringify({ ...first, ...added, hypervisors });
   return [
     siteOf("the first VM", stringify(first)),
-    siteOf("the first cluster", cluster, block(page, "nix", "roles.controller")),
+    siteOf("the first cluster", stringify({ ...first, ...added })),
   ].map(oneOfEachKind);
 }
 

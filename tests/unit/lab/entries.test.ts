@@ -49,7 +49,7 @@ describe("lab/compile", () => {
   function compile(...options: string[]): boolean[] {
     expect(run(join(checkout, "lab", "compile"), ...options).status).toBe(0);
     const lines = fs.readFileSync(join(root, "compilations"), "utf8").trimEnd().split("\n");
-    return lines.map((line) => !line.includes("--noCheck"));
+    return lines.map((line) => !line.includes("tsconfig.package.json"));
   }
 
   test("compiles a moved source again, and removes its old output", () => {

@@ -1,0 +1,141 @@
+/**
+ * The machine of a new user: an empty home, and our repository at a Git URL. Its commands run in the
+ * lab, which has no internet. So small programs in front of PATH supply what they would download.
+ */
+import { cpSync, mkdirSync, mkdtempSync, realpathSync, rmSync } from "node:fs";
+import { symlinkSync, writeFileSync } from "node:fs";
+import { homedir, tmpdir } from "node:os";
+import { join, relative } from "node:path";
+import { shellWord } from "../../cli/init/quote";
+import { run } from "../../lab/command";
+import { labEnvironment } from "../../lab/environment";
+import { inOperator } from "../../lab/network";
+import { checkout, labSource } from "../../lab/paths";
+import { sshConfigFile } from "../../lab/ssh";
+import { execute, start } from "./lab";
+import type { Ended, Started } from "./lab";
+
+/** `npx` and `init` each compile the package. */
+export const LIMIT_MS = 1_800_000;
+const CHARTS_PORT = "18879";
+const CHARTS = `http://127.0.0.1:${CHARTS_PORT}`;
+const NOT_PUBLISHED = /^(node_modules|bin|tests|\.git|\.site|Pulumi\.lab.*)$/;
+
+/** The lab's systems in place of NixOS. `init` looks for the input microvm in the lock file. */
+const flake = (microvm: string): string => `{
+  inputs.site = { url = "path:./site"; flake = false; };
+  inputs.microvm = { url = "path:${microvm}"; flake = false; };
+  outputs = { self, site, ... }: (import ./lab/flake.nix).outputs { inherit self site; };
+}`;
+
+export class NewUser {
+  /** Outside the checkout. */
+  private readonly root = realpathSync(mkdtempSync(join(tmpdir(), "pulumi-microvm-new-")));
+  private readonly published = join(this.root, "published");
+  private readonly home = join(this.root, "home");
+  private readonly programs = join(this.root, "programs");
+  private charts: Started | undefined;
+  readonly directory = join(this.root, "first-cluster");
+  readonly url = `file://${this.published}`;
+
+  async prepare(ciliumVersion: string): Promise<void> {
+    for (const folder of [this.home, this.programs, this.directory]) mkdirSync(folder);
+    await this.publish();
+    await this.serveCilium(ciliumVersion);
+    await this.writePrograms();
+  }
+
+  /** Runs lines of shell in the user's directory, up to the first one that fails. */
+  shell(lines: readonly string[]): Promise<Ended> {
+    const script = [
+      "unset PULUMI_CONFIG_PASSPHRASE KUBECONFIG XDG_CONFIG_HOME",
+      `export HOME=${shellWord(this.home)} PATH=${shellWord(this.programs)}:"$PATH"`,
+      `export PULUMI_MICROVM_SSH_CONFIG=${shellWord(sshConfigFile)}`,
+      `cd ${shellWord(this.directory)}`,
+      ...lines,
+    ];
+    return start(["exec", "sh", "-ec", script.join("\n")], "", LIMIT_MS).ended;
+  }
+
+  async remove(): Promise<void> {
+    if (this.charts !== undefined) process.kill(-this.charts.pid);
+    await this.charts?.ended;
+    rmSync(this.root, { recursive: true, force: true });
+  }
+
+  private async publish(): Promise<void> {
+    const filter = (path: string): boolean => !NOT_PUBLISHED.test(relative(checkout, path));
+    cpSync(checkout, this.published, { recursive: true, verbatimSymlinks: true, filter });
+    const author = ["-c", "user.name=lab", "-c", "user.email=lab@example.org"];
+    const git = (...words: string[]) => run(["git", "-C", this.published, ...author, ...words]);
+    await git("init", "--quiet");
+    await git("add", "--all");
+    await git("commit", "--quiet", "--no-gpg-sign", "--message", "The checkout");
+  }
+
+  private async serveCilium(version: string): Promise<void> {
+    const charts = join(this.root, "charts");
+    const chart = join(labSource, "gitops", "charts", "cilium");
+    await execute("helm", "package", chart, "--version", version, "--destination", charts);
+    await execute("helm", "repo", "index", charts, "--url", CHARTS);
+    const server = [process.execPath, join(labSource, "chartRepository.mjs"), charts, CHARTS_PORT];
+    this.charts = start(["exec", ...server], "", 0);
+    await this.charts.printed(/serving/);
+  }
+
+  private async writePrograms(): Promise<void> {
+    const write = (name: string, ...lines: string[]): string => {
+      const file = join(this.programs, name);
+      writeFileSync(file, ["#!/bin/sh", "set -eu", ...lines, ""].join("\n"), { mode: 0o755 });
+      return file;
+    };
+    const real = async (name: string): Promise<string> =>
+      shellWord((await run(["sh", "-c", `command -v ${name}`], { env: labEnvironment() })).trim());
+
+    write(
+      "helm",
+      "for word; do",
+      "  shift",
+      `  case $word in *https://helm.cilium.io) word=\${word%https://*}${CHARTS} ;; esac`,
+      '  set -- "$@" "$word"',
+      "done",
+      `exec ${await real("helm")} "$@"`,
+    );
+    write(
+      "nix",
+      'if [ "${1:-} ${2:-}" = "flake lock" ]; then',
+      `  cp -R ${shellWord(join(labSource, "flake"))} lab`,
+      `  printf '%s\\n' ${shellWord(flake(join(this.root, "charts")))} >flake.nix`,
+      "  git add lab flake.nix",
+      "fi",
+      `exec ${await real("nix")} "$@"`,
+    );
+
+    // npm itself runs outside the lab, to reach its registry. All that it starts runs in the lab.
+    const shell = write("lab-shell", `exec ${inOperator(["sh"]).join(" ")} "$@"`);
+    const cache = join(this.root, "npm");
+    const downloads = join((await run(["npm", "config", "get", "cache"])).trim(), "_cacache");
+    for (const folder of [cache, downloads]) mkdirSync(folder, { recursive: true });
+    symlinkSync(downloads, join(cache, "_cacache"));
+    const settings = {
+      script_shell: shell,
+      cache,
+      userconfig: process.env["npm_config_userconfig"] ?? join(homedir(), ".npmrc"),
+      prefer_offline: "true",
+      yes: "true",
+    };
+    for (const name of ["npm", "npx"]) {
+      write(
+        name,
+        // The npm that runs this test has set it to the checkout.
+        "unset npm_config_local_prefix",
+        ...Object.entries(settings).map(
+          ([key, value]) => `export npm_config_${key}=${shellWord(value)}`,
+        ),
+        // The installation must work without a compiler.
+        "export CC=false CXX=false",
+        `exec nsenter --net=/proc/${process.pid}/ns/net ${await real(name)} "$@"`,
+      );
+    }
+  }
+}
