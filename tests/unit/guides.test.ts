@@ -30,6 +30,7 @@ const MADE = [
   "flake.lock",
   "hypervisors/hv2.nix",
   "vendor/",
+  "hosts/",
   "package-lock.json",
   "stack.json",
 ];
