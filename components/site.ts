@@ -1,4 +1,5 @@
 /** A complete site: the provider with its hosts, all hypervisors, all VMs, and the cluster. */
+import { stopsApi } from "../contract/smallCluster";
 import type { HostConfig } from "../contract/resources/config";
 import { isWorker } from "../contract/names";
 import * as pulumi from "./sdk/pulumi";
@@ -167,7 +168,8 @@ function registerGitOps(
   // Only Cilium is installed while hypervisors reboot.
   const after = [...members, ...[...hosts.values()].flatMap((host) => host.rebooted ?? [])];
   const nodes = nodesOf(model.vms);
-  return new GitOps({ ...gitOps, cluster, resource, after, nodes }, options);
+  const isStopped = stopsApi(model.vms);
+  return new GitOps({ ...gitOps, cluster, resource, after, nodes, isStopped }, options);
 }
 
 /**

@@ -1,5 +1,6 @@
 /** Drift: what differs from the recorded state, apart from what the change intends. Pure. */
 import { z } from "zod";
+import type { State as VmState } from "../../contract/resources/microVm";
 import { parseUrn } from "../../provider/base/urn";
 import { RESOURCES } from "../../provider/resources";
 import type { EventLog, ResourceState, Step } from "./events";
@@ -15,13 +16,47 @@ export function driftOf({ steps, refreshes }: EventLog, isWhole: boolean): Drift
   const read = refreshes.flatMap((refresh) => {
     const step = planned.get(refresh.urn);
     const isUpdated = step !== undefined && step.op !== "same" && isChange(step);
-    return ofRefresh(refresh, isWhole && isUpdated);
+    const found = ofRefresh(refresh, isWhole && isUpdated);
+    if (!isRecordedByNode(refresh, refreshes)) return found;
+    return found.filter(({ path }) => !CHANGED_BY_NODE.includes(keysOf(path)[0] ?? ""));
   });
   const seen = new Set(read.map(keyOf));
   const reported = steps.flatMap((step) => ofStep(step, isWhole));
   return [...read, ...reported.filter((drift) => !seen.has(keyOf(drift)))]
     .map((drift) => ({ ...drift, isConsequence: isConsequence(drift, reported) }))
     .sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1));
+}
+
+/** The outputs of a member's `MicroVm` that a rolling change by its `K0sNode` outdates. */
+const CHANGED_BY_NODE: readonly unknown[] = [
+  "runner",
+  "toplevel",
+  "restart",
+  "running",
+  "autostart",
+  "stale",
+  "status",
+  "member",
+  "booted",
+  "bootedHardware",
+  "system",
+  "address",
+  "hostName",
+  "taps",
+] satisfies (keyof VmState)[];
+
+/**
+ * Whether this refresh found a VM just as its `K0sNode` has recorded it. `K0sNode` cannot write the
+ * state of `MicroVm`, so that is stale after each change of a member. Faults that `MicroVm` repairs
+ * itself are steps of the plan.
+ */
+function isRecordedByNode({ urn, after }: Step, refreshes: readonly Step[]): boolean {
+  const { type, name } = parseUrn(urn);
+  if (type !== "microvm:index:MicroVm" || after === undefined) return false;
+  const node = refreshes.find((one) => one.urn.endsWith(`microvm:index:K0sNode::${name}`));
+  const recorded = node?.before?.outputs;
+  if (recorded === undefined || node?.after?.outputs["pending"] !== "") return false;
+  return ["runner", "running", "stale"].every((key) => recorded[key] === after.outputs[key]);
 }
 
 type Found = Omit<Drift, "isConsequence">;

@@ -48,6 +48,8 @@ export interface ClusterSecrets {
 
 export interface GitOpsArgs {
   cluster: { name: string; endpoint: string; nodeLocalLoadBalancing: boolean };
+  /** The site stops the API. Default: false. */
+  isStopped?: boolean;
   /** The K0sCluster. */
   resource: pulumi.Resource & Record<"caFingerprint" | "kubeconfig", pulumi.Output<string>>;
   /** The joined members and the rebooted hypervisors. Everything except Cilium waits for them. */
@@ -131,6 +133,7 @@ export class GitOps extends pulumi.ComponentResource {
         cluster: cluster.name,
         endpoint: cluster.endpoint,
         caFingerprint: resource.caFingerprint,
+        ...(this.args.isStopped === true && { stopped: true }),
       },
       // A new endpoint is in the certificate of a controller only after its restart.
       { parent: this, dependsOn: [resource, ...after] },

@@ -6,13 +6,20 @@ export const inputs = z.object({
   cluster: z.string().min(1).describe("Name of the cluster."),
   endpoint: z.string().min(1).describe("Where clients reach the API: address or DNS name."),
   caFingerprint: caFingerprint.describe("SHA-256 of the CA's certificate: AB:CD:..."),
+  stopped: z
+    .boolean()
+    .optional()
+    .describe("The site stops the API, so it is not contacted. Default: false."),
 });
 export type Inputs = z.infer<typeof inputs>;
 
 export const outputs = z.object({
   status: z
     .string()
-    .describe("ready; unreachable: the API does not answer to this machine at its endpoint."),
+    .describe(
+      "ready; unreachable: the API does not answer to this machine at its endpoint; " +
+        "stopped: as the site requires.",
+    ),
 });
 export type State = z.infer<typeof outputs>;
 

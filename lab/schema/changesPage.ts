@@ -130,8 +130,9 @@ export function changesPage(): string {
     "## VMs\n\nKeys of `profiles` have the same effect on the VMs that use the profile. " +
       "Members of the k0s cluster are updated gradually, and drained before they restart: " +
       "[cluster.md](cluster.md#how-members-change). The preview refuses a new `ip`, `hostName` " +
-      "or `role` of a member. Two changes of `role` are possible: from `controller` to " +
-      "`controller+worker`, and its removal.",
+      "or `role` of a member. A role can be removed, and can change between `controller` and " +
+      "`controller+worker`. The only controller can stop and restart with an outage of the API, " +
+      "and needs a second one for the other changes: [cluster.md](cluster.md#small-clusters).",
     keyTable(isOfVm),
     "## Hypervisors\n\nThe columns show the effect on the VMs of the hypervisor.",
     keyTable(isOfHost),

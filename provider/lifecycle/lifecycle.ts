@@ -24,6 +24,7 @@ import type {
   Resource,
 } from "./resource";
 import { diffResource } from "./resourceDiff";
+import { withoutStoppedApi } from "./stoppedApi";
 import { ResourceValues } from "./resourceValues";
 import { containsSecret, containsUnknown, toMap } from "../base/wire";
 import type { ValueMap } from "../base/wire";
@@ -31,7 +32,7 @@ import type { ValueMap } from "../base/wire";
 const LOOK_AGAIN_MS = 20_000;
 
 export function bind<I extends object, S extends object>(resource: Resource<I, S>): BoundResource {
-  return new Lifecycle(resource);
+  return new Lifecycle(withoutStoppedApi(resource));
 }
 
 class Lifecycle<I extends object, S extends object> implements BoundResource {

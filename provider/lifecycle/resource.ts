@@ -148,6 +148,8 @@ export interface Resource<I extends object, S extends object> {
    * shows the recorded state, and an update fails.
    */
   isInCluster?: true;
+  /** Whether the object is read and changed even while the site stops that API. Pure. */
+  needsNoApi?(inputs: I): boolean;
   /**
    * Reads the current state. Returns undefined only if the object certainly does not exist, and
    * throws if this is unknown. Changes nothing. `before`: see `refuse`.

@@ -44,6 +44,8 @@ export interface Disruption {
   action: Action;
   /** Default: restart. */
   effect?: DisruptionEffect;
+  /** The members come back without their nodes, so all pods must go. */
+  isLeaving?: boolean;
   pollMs?: number;
 }
 
@@ -120,19 +122,32 @@ async function drainAll(disruption: Disruption, nodes: KubeNode[]): Promise<void
 
 /** Drains nodes that come back. Pods that no other node takes start again with their nodes. */
 export async function drainCordoned(
-  { call, cluster, members, pollMs }: Omit<Disruption, "call" | "action"> & { call: Call },
+  {
+    call,
+    cluster,
+    members,
+    pollMs,
+    isLeaving = false,
+  }: Omit<Disruption, "call" | "action"> & { call: Call },
   nodes: readonly KubeNode[],
 ): Promise<void> {
   if (nodes.length === 0) return;
   const targets = openWorkers(members, await cluster.members(call));
-  if (targets.length === 0) {
+  if (targets.length === 0 && !isLeaving) {
     call.status("pods are not evicted: there is no other node for them");
     return;
   }
   const { drain: rules } = cluster.config;
   for (const node of nodes) {
     call.status(`draining ${node.name}`);
-    await drain(call, { api: (own) => cluster.api(own), node, rules, targets, retryMs: pollMs });
+    await drain(call, {
+      api: (own) => cluster.api(own),
+      node,
+      rules,
+      targets,
+      isLeaving,
+      retryMs: pollMs,
+    });
   }
 }
 

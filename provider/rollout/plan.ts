@@ -14,7 +14,13 @@ import {
   workersOf,
 } from "../clients/k0s/members";
 import type { ObservedMember, Quorum, Runs, WantedMember } from "../clients/k0s/members";
-import { blockersOf, refusalsOf, unavailable } from "./planBlockers";
+import {
+  blockersOf,
+  refusalsOf,
+  refusalsWhileStopped,
+  stoppersOf,
+  unavailable,
+} from "./planBlockers";
 import type { DesiredCluster, Reason } from "./planBlockers";
 
 export interface Step {
@@ -53,10 +59,14 @@ export function planOf(desired: DesiredCluster, members: Members | undefined): P
     const isNew = members === undefined && steps.length === 0;
     const move = isNew ? found(desired) : nextMove(desired, state);
     if (move === undefined) return { steps, refusals };
+    const needsApi = members === undefined ? [] : refusalsWhileStopped(desired, state, move.names);
+    if (needsApi.length > 0) return { steps: [], refusals: needsApi };
     const counted = drainedAsDown(state, move.names);
     const after = moved(desired, state, move);
     const step = stepOf(desired, counted, drainedAsDown(after, move.names), move);
-    const reasons = blockersOf(desired, counted, move.action, move.names);
+    // The second of two controllers stops without a quorum.
+    const isOff = stoppersOf(desired.members).length > 0 && !hasQuorum(step.before);
+    const reasons = isOff ? [] : blockersOf(desired, counted, move.action, move.names);
     if (reasons.length > 0) return { steps, blocked: { step, reasons }, refusals };
     steps.push(step);
     state = after;

@@ -1,6 +1,7 @@
 /** Why a whole plan is refused, and what blocks one of its steps. Pure. */
 import { isController } from "../../contract/names";
 import type { K0sRole } from "../../contract/names";
+import { stopsApi } from "../../contract/smallCluster";
 import type { ClusterAction } from "../../contract/notices";
 import {
   controllersOf,
@@ -23,7 +24,8 @@ export type Reason =
   | { code: "too-many-leave"; leaving: string[]; controllers: number; allowed: number }
   | { code: "none-stays"; controllers: string[] }
   | { code: "too-many-stop"; stopped: string[]; controllers: number }
-  | { code: "role-changes"; name: string; from: K0sRole; to: K0sRole }
+  | { code: "changes-while-stopped"; stopped: string[]; names: string[] }
+  | { code: "role-changes"; name: string; from: K0sRole; to: K0sRole; isOnlyController?: true }
   | { code: "downgrade"; name: string; from: string; to: string }
   | { code: "minor-skipped"; name: string; from: string; to: string }
   | ({ code: "no-quorum"; voters: number; healthy: number; needed: number } & Down)
@@ -67,10 +69,8 @@ export function refusalsOf(
   return [
     ...tooManyLeave(wanted, members),
     ...noneStays(wanted, members),
-    ...tooManyStop(wanted),
-    ...desired.members.flatMap((member) =>
-      refusalsOfMember(member, findMember(members, member.name)),
-    ),
+    ...tooManyStop(wanted, members),
+    ...desired.members.flatMap((member) => refusalsOfMember(member, members)),
   ];
 }
 
@@ -104,23 +104,58 @@ function noneStays(wanted: readonly WantedMember[], members: readonly ObservedMe
   return stays || controllers.length === 0 ? [] : [{ code: "none-stays", controllers }];
 }
 
-/** Refuses to stop the quorum of etcd. Stopped controllers keep their votes. */
-function tooManyStop(wanted: readonly WantedMember[]): Reason[] {
+/**
+ * Refuses to stop the quorum of etcd. Stopped controllers keep their votes. One or two controllers
+ * cannot stop otherwise, so they may, after they have joined.
+ */
+function tooManyStop(
+  wanted: readonly WantedMember[],
+  members: readonly ObservedMember[],
+): Reason[] {
   const stopped = namesOf(wanted.filter(({ runs }) => runs.running === false));
   const controllers = wanted.length;
   if (stopped.length === 0 || controllers - stopped.length >= quorumSize(controllers)) return [];
+  const haveJoined = stopped.every((name) => findMember(members, name)?.etcd === "voter");
+  if (haveJoined && stoppersOf(wanted).length > 0) return [];
   return [{ code: "too-many-stop", stopped, controllers }];
+}
+
+/** The controllers of a small cluster whose `running: false` stops its API. */
+export function stoppersOf(wanted: readonly WantedMember[]): string[] {
+  if (!stopsApi(wanted.map(({ role, runs: { running } }) => ({ role, running })))) return [];
+  return namesOf(controllersOf(wanted).filter(({ runs }) => runs.running === false));
+}
+
+/**
+ * Refuses each step that needs the API, if the site stops it. Only the stopped controllers may
+ * change. They keep their roles, and their minor version, because an upgrade begins with a backup.
+ */
+export function refusalsWhileStopped(
+  { members: wanted }: DesiredCluster,
+  members: readonly ObservedMember[],
+  names: readonly string[],
+): Reason[] {
+  const stopped = stoppersOf(wanted);
+  const needsApi = (name: string): boolean => {
+    const [from, to] = [findMember(members, name), findMember(wanted, name)];
+    if (from === undefined || to === undefined || !stopped.includes(name)) return true;
+    return from.role !== to.role || minorOf(from.runs?.version ?? "") < minorOf(to.runs.version);
+  };
+  if (stopped.length === 0 || !names.some(needsApi)) return [];
+  return [{ code: "changes-while-stopped", stopped, names: [...names] }];
 }
 
 function refusalsOfMember(
   { name, role: to, runs }: WantedMember,
-  member: ObservedMember | undefined,
+  members: readonly ObservedMember[],
 ): Reason[] {
+  const member = findMember(members, name);
   if (member === undefined) return [];
   const { role: from } = member;
-  // A controller can become a worker too. The reverse would leave its node in the cluster.
-  if (from !== to && !(from === "controller" && to === "controller+worker")) {
-    return [{ code: "role-changes", name, from, to }];
+  // A controller can get or lose its node. Its vote changes only with a join or a leave.
+  if (isController(from) !== isController(to)) {
+    const isOnly = isController(from) && controllersOf(members).length === 1;
+    return [{ code: "role-changes", name, from, to, ...(isOnly && { isOnlyController: true }) }];
   }
   const version = member.runs?.version;
   if (version === undefined) return [];

@@ -1,7 +1,7 @@
 /** Describes a plan in words, for the preview. Pure. */
 import { END_CLUSTER } from "../base/remedies";
 import type { ClusterAction, ClusterStep } from "../../contract/notices";
-import { quorumSize } from "../clients/k0s/members";
+import { hasQuorum, quorumSize } from "../clients/k0s/members";
 import type { Quorum } from "../clients/k0s/members";
 import type { Plan, Step } from "./plan";
 import type { Down, Reason } from "./planBlockers";
@@ -38,12 +38,18 @@ function describeStep(step: Step): string {
   const { action, names, reasons, before, interruptsApi } = step;
   const verb = names.length === 1 ? VERBS[action].one : VERBS[action].many;
   const why = reasons.length === 0 ? "" : ` (${reasons.join(", ")})`;
+  const outage = endsApi(step)
+    ? "is unavailable until it runs again, and running pods continue"
+    : "can be unavailable meanwhile";
   const interruption = interruptsApi
-    ? `; the API can be unavailable meanwhile: ${healthOf(before)}, ` +
-      `and ${quorumSize(before.voters)} needed`
+    ? `; the API ${outage}: ${healthOf(before)}, ` + `and ${quorumSize(before.voters)} needed`
     : "";
   return `${names.join(", ")} ${verb}${why}: ${quorumChange(step)}${interruption}`;
 }
+
+/** Whether the step leaves the cluster without its quorum: the site stops a controller. */
+export const endsApi = ({ interruptsApi, after }: Step): boolean =>
+  interruptsApi && !hasQuorum(after);
 
 const VERBS: Readonly<Record<ClusterAction, { one: string; many: string }>> = {
   found: { one: "creates the cluster", many: "create the cluster" },
@@ -94,6 +100,9 @@ function remedyFor({ inMaintenance, drained }: Down, remedy: string): string {
 const UPDATE_FIRST =
   "update or remove them in a separate change first; one with import: true is not updated";
 
+/** The only controller cannot leave, so each change that requires a leave takes this way. */
+export const REPLACE_ONLY = "docs/cluster.md#replace-the-only-controller";
+
 /** k0s cannot be downgraded in place. */
 export const GO_BACK = "to go back, follow docs/recovery.md#back-to-the-previous-minor-version";
 
@@ -134,10 +143,20 @@ export function wordsOf(reason: Reason): { what: string; remedy: string } {
         remedy: "remove `running: false` of a controller",
       };
     }
+    case "changes-while-stopped": {
+      const stopped = list([...reason.stopped].sort());
+      return {
+        what: `the change of ${list(reason.names)} needs the API, which stops with ${stopped}`,
+        remedy: `remove \`running: false\` of ${stopped}, run up, then set it again`,
+      };
+    }
     case "role-changes":
       return {
         what: `${reason.name} would change its role from ${reason.from} to ${reason.to}`,
-        remedy: `remove its role, run up, then set the new role`,
+        remedy:
+          reason.isOnlyController === true
+            ? `keep its role until another controller has joined: ${REPLACE_ONLY}`
+            : "remove its role, run up, then set the new role",
       };
     case "downgrade":
       return {
@@ -156,7 +175,7 @@ export function wordsOf(reason: Reason): { what: string; remedy: string } {
         what:
           `etcd has no quorum: ${healthy} of ${voters} controllers healthy, ` +
           `${needed} needed${who}`,
-        remedy: remedyFor(reason, "start the controllers that are down, or restore a backup"),
+        remedy: remedyFor(reason, "start or repair the controllers that are down"),
       };
     }
     case "too-few-to-join": {

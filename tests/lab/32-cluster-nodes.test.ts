@@ -69,8 +69,6 @@ test("memory: controllers one at a time, workers two at once; a second up is emp
 
 test("a preview of members that leave and change is as recorded", async () => {
   await begin();
-  // After a rolling change, the comment shows the members as drift until the next up.
-  await up();
   const api = { endpoint: CONTROLLER_ADDRESS(1), sans: ["k8s.example.org"] };
   await siteOf({ "cluster.api": api }, ["c3", "w2"]);
   checkRecording("cluster", await recorded());

@@ -5,11 +5,13 @@
 import { awaitNodes, useCluster } from "./cluster";
 import { expectNoChanges } from "./lab";
 import { members } from "./troubles/members";
+import { onlyController } from "./troubles/single";
 import { SMALL_CLUSTER, site, siteWith } from "./troubles/site";
 
 useCluster(site, SMALL_CLUSTER);
 
 describe("members", members);
+describe("the only controller", onlyController);
 
 // The scenarios stand above this test.
 test("in the end, the cluster is whole and nothing is left to do", async () => {

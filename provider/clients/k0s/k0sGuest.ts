@@ -195,6 +195,11 @@ export class K0sGuest {
     return this.operate(call, "k0s-stop", parameters);
   }
 
+  /** Ends the containers that remain after k0s has restarted without its kubelet. */
+  async endContainers(call: Call): Promise<void> {
+    await this.operate(call, "k0s-end-containers", { pod_seconds: String(POD_SECONDS) });
+  }
+
   /** Makes an encrypted backup of the cluster, in the guest's /etc share. */
   async backUp(call: Call, recipients: readonly string[]): Promise<void> {
     // Without the comment of an SSH key, which can have commas.

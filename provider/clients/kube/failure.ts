@@ -66,8 +66,8 @@ export function noAnswer(cluster: string, causes: readonly string[]): ProviderEr
   return new ProviderError(
     "unreachable",
     `${cluster}: no controller of the cluster answers: ${causes.join("; ")}`,
-    "Check systemctl status k0s on the controllers. If most of them have lost their data, " +
-      "restore a backup: pulumi-microvm restore FILE --identity KEYFILE",
+    "If k0s is stopped on the controllers, up starts it, like systemctl start k0s. Otherwise, " +
+      "check its log: pulumi-microvm ssh VM journalctl -u k0s",
     `cluster ${cluster}`,
   );
 }

@@ -89,23 +89,26 @@ function refuseSkipped({ cluster }: Inputs, recorded: State | undefined): void {
   );
 }
 
+const statusOf = ({ stopped }: Inputs): string => (stopped === true ? "stopped" : "ready");
+
 export const clusterApi: Resource<Inputs, State> = {
   ...declaration,
   timeoutSeconds: 180,
   immutable: {},
   mirrored: [],
   id: ({ cluster }) => cluster,
-  drift: (_wanted, { status }) => (status === "ready" ? [] : ["status"]),
-  predict: () => ({ status: "ready" }),
+  drift: (wanted, { status }) => (status === statusOf(wanted) ? [] : ["status"]),
+  predict: (wanted) => ({ status: statusOf(wanted) }),
 
-  explain: (_context, { isNew, inputs: { endpoint }, observed }) =>
-    isNew || observed?.status === "ready"
+  explain: (_context, { isNew, inputs: { endpoint, stopped }, observed }) =>
+    isNew || stopped === true || observed?.status === "ready"
       ? undefined
       : `the API at ${endpoint}:${API_PORT} does not answer: this preview shows the recorded ` +
         "state of the objects in the cluster. An up changes them only if the API answers at its " +
         "start",
 
   async observe(context, wanted, recorded) {
+    if (wanted.stopped === true) return { status: statusOf(wanted) };
     try {
       return await look(context, wanted);
     } catch (error) {
@@ -118,6 +121,7 @@ export const clusterApi: Resource<Inputs, State> = {
   },
 
   async converge(context, wanted, _observed, recorded) {
+    if (wanted.stopped === true) return { status: statusOf(wanted) };
     const state = await whenReady(context, wanted);
     refuseSkipped(wanted, recorded);
     return state;

@@ -91,7 +91,10 @@ function lossesOf({ pool }: Context, wanted: Inputs, before: Inputs): Loss[] {
   return controllersIn(recordedMembers(wanted, before)).flatMap((old): Loss[] => {
     const holder = now.find(({ address }) => address === old.address);
     if (holder !== undefined) {
-      return holder.running === false && old.running !== false ? [{ ...old, fate: "stops" }] : [];
+      // If all controllers stop, no other endpoint helps. The plan announces that outage.
+      const hasOther = now.some(({ running }) => running !== false);
+      const stops = holder.running === false && old.running !== false;
+      return stops && hasOther ? [{ ...old, fate: "stops" }] : [];
     }
     if (pool.closed(old.host) === "forgotten") {
       return [{ ...old, fate: "is lost with its hypervisor" }];

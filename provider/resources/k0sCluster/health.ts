@@ -4,7 +4,7 @@ import { expiresSoon } from "../../clients/k0s/k0sGuest";
 import { ProviderError } from "../../base/errors";
 import { apiReady, peersOf } from "../member/view";
 import type { ClusterView } from "../member/view";
-import { minorOf } from "../../clients/k0s/members";
+import { minorOf, namesOf, quorumSize } from "../../clients/k0s/members";
 import { DAY_MS } from "../../base/wait";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
 
@@ -26,6 +26,18 @@ export function warningsOf(wanted: Inputs, view: ClusterView, before = wanted): 
         "controller, or remove it while all other controllers are healthy: on one of them, run " +
         `k0s etcd leave --peer-address ${address}`,
     ),
+  ];
+}
+
+/** Only this warning advises a restore: a controller that is silent may have all its data. */
+export function lossWarnings({ name, members: recorded }: Inputs, view: ClusterView): string[] {
+  if (apiReady(view) !== undefined) return [];
+  const members = view.controllers.filter((seen) => isController(recorded[seen.name]?.role));
+  const lost = namesOf(members.filter(({ k0s }) => k0s?.hasData === false));
+  if (lost.length === 0 || members.length - lost.length >= quorumSize(members.length)) return [];
+  return [
+    `${name} has no quorum, because its data is gone on ${lost.join(", ")}. Bring the volumes ` +
+      "back, or restore a backup: pulumi-microvm restore FILE --identity KEYFILE",
   ];
 }
 

@@ -13,8 +13,9 @@ import { ProviderError, isLinkLost } from "../../base/errors";
 import { ANSWER_SECONDS } from "../../clients/host/guest";
 import { within } from "../../base/wait";
 import type { Context, Resource } from "../../lifecycle/resource";
+import { isApiStopped } from "../../lifecycle/stoppedApi";
 import { UNKNOWN } from "../../base/wire";
-import { reportOf, upgradesOf } from "./plan";
+import { idleControllers, reportOf, upgradesOf } from "./plan";
 import type { Upgrade } from "./plan";
 import { LOST, observeCluster, stateOf, statusOf } from "./observed";
 import { finishRestore } from "./restore";
@@ -39,6 +40,7 @@ import {
   refuseOwner,
   refuseUnknownMembers,
 } from "./refusals";
+import { refuseNewIdentity } from "./newIdentity";
 import { removeCluster } from "./removal";
 import {
   backUpBeforeUpgrade,
@@ -46,8 +48,8 @@ import {
   warnWithoutBackup,
 } from "../member/upgradeBackup";
 import { describeRemoved, removedApis } from "./health";
-import { isResumed } from "../member/data";
 import { refuseUsedVirtualIp } from "./virtualIp";
+import { STARTS_AGAIN, isResumed } from "../member/data";
 
 /** Makes a new kubeconfig only if the recorded one is no longer usable. */
 async function withKubeconfig(
@@ -100,7 +102,7 @@ async function converge(
   before: Inputs | undefined,
 ): Promise<State> {
   const found = await lookAgain(context, wanted, recorded);
-  if (withData(found).length > 0) {
+  if (withData(found).length > 0 && !isApiStopped(context)) {
     await resumeCluster(context, wanted, found);
     await finishRestore(context, withData(found));
   } else if (recorded === undefined) await foundCluster(context, wanted, found);
@@ -131,7 +133,7 @@ async function explain(
   const [upgrade] = upgradesOf(wanted, view, before);
   const remark = upgrade === undefined ? "" : await remarkOn(context, upgrade);
   const report = reportOf(wanted, view, before, remark);
-  if (report === undefined) return undefined;
+  if (report === undefined) return idleControllers(view).join("\n") || undefined;
   context.log.notice({ kind: "cluster", urn: context.urn, ...report.plan });
   return report.text;
 }
@@ -177,8 +179,15 @@ export const k0sCluster: Resource<Inputs, State> = {
   },
 
   drift(wanted, state) {
+    // While an API answers, the `K0sNode` of a controller starts its k0s.
+    const isDown = Object.entries(wanted.members).every(
+      ([name, { role }]) => !isController(role) || name in state.unavailable,
+    );
     const unfinished = Object.entries(state.unavailable).filter(
-      ([, why]) => isResumed(why) || [INTERRUPTED, OTHER_CLUSTER].includes(why),
+      ([, why]) =>
+        isResumed(why) ||
+        [INTERRUPTED, OTHER_CLUSTER].includes(why) ||
+        (isDown && why.endsWith(STARTS_AGAIN)),
     );
     return [
       ...(isUsable(wanted, state) ? [] : ["kubeconfigStatus"]),
@@ -219,6 +228,7 @@ export const k0sCluster: Resource<Inputs, State> = {
   observe: observeCluster,
 
   async refuse(context, wanted, observed, recorded, before) {
+    await refuseNewIdentity(context, wanted, before);
     const view = await readCluster(context, wanted, before);
     refuseCluster(context, wanted, view, recorded, before);
     await refuseToLeave(context, wanted, before);

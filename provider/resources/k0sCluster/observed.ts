@@ -5,13 +5,15 @@ import { kubeconfigStatus, serverOf } from "../../clients/k0s/kubeconfig";
 import { isSilence } from "../../base/errors";
 import { stackOwnership } from "../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
+import { isApiStopped } from "../../lifecycle/stoppedApi";
+import { stopsApi } from "../../../contract/smallCluster";
 import { within } from "../../base/wait";
 import { systemOf } from "../../clients/host/facts/vmFacts";
 import { ANSWER_SECONDS } from "../../clients/host/guest";
 import { isController } from "../../../contract/names";
 import { membersOf } from "../../clients/k0s/observed";
 import type { Observed } from "../../clients/k0s/observed";
-import { warningsOf } from "./health";
+import { lossWarnings, warningsOf } from "./health";
 import { observedMembers, upgradesOf } from "./plan";
 import {
   apiReady,
@@ -39,11 +41,14 @@ export async function observeCluster(
   before?: Inputs,
 ): Promise<State | undefined> {
   if (recorded !== undefined) context.pool.cluster().bind(recorded.caFingerprint);
-  const whole = recorded && (await wholeView(context, wanted, recorded));
+  const isOff = isApiStopped(context);
+  const whole = recorded && !isOff ? await wholeView(context, wanted, recorded) : undefined;
   const readAll = (): Promise<ClusterView> =>
     recorded ? readCluster(context, wanted, wanted) : readControllers(context, wanted);
   const view = whole ?? (await readAll());
-  for (const text of warningsOf(wanted, split(view, recorded).own, before)) {
+  const { own } = split(view, recorded);
+  const losses = recorded === undefined ? [] : lossWarnings(before ?? wanted, own);
+  for (const text of [...losses, ...warningsOf(wanted, own, before)]) {
     context.log.warning(context.urn, text);
   }
   const state = stateOf(context, wanted, view, recorded);
@@ -201,6 +206,7 @@ function unavailableOf(
   view: ClusterView,
   recorded: State | undefined,
 ): Record<string, string> {
+  if (stopsApi(Object.values(wanted.members))) return {};
   const before = recorded === undefined ? undefined : wanted;
   const members = observedMembers(wanted, view, before);
   return Object.fromEntries(

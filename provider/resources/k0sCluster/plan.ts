@@ -5,8 +5,9 @@ import { planOf } from "../../rollout/plan";
 import type { Plan } from "../../rollout/plan";
 import { apiReady, peersOf, recordedMembers, unavailability, withData } from "../member/view";
 import type { ClusterView, ControllerState, Member } from "../member/view";
+import { isIdle } from "../member/data";
 import type { ClusterPlan } from "../../../contract/notices";
-import { describePlan, stepsOf } from "../../rollout/planText";
+import { describePlan, endsApi, stepsOf } from "../../rollout/planText";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
 
 /**
@@ -16,7 +17,7 @@ import type { Inputs } from "../../../contract/resources/k0sCluster";
 export function planOfCluster(wanted: Inputs, view: ClusterView, before: Inputs | undefined): Plan {
   const isKnown = before !== undefined || wanted.caFingerprint !== undefined;
   const exists = isKnown || withData(view).length > 0;
-  const observed = exists ? observedMembers(wanted, view, before) : undefined;
+  const observed = exists ? asResumed(observedMembers(wanted, view, before), view) : undefined;
   const desired = {
     members: Object.entries(wanted.members).map(([name, member]) => {
       const stays = isImported(member) || view.closed?.includes(member.host) === true;
@@ -28,6 +29,19 @@ export function planOfCluster(wanted: Inputs, view: ClusterView, before: Inputs 
   };
   return planOf(desired, observed);
 }
+
+/** If no API answers, `K0sCluster` starts k0s on the controllers before the first step. */
+function asResumed(members: ObservedMember[], view: ClusterView): ObservedMember[] {
+  const started = resumed(view);
+  return members.map((one) => (findMember(started, one.name) ? { ...one, isHealthy: true } : one));
+}
+
+const resumed = (view: ClusterView): ControllerState[] =>
+  apiReady(view) === undefined ? view.controllers.filter(({ k0s }) => isIdle(k0s)) : [];
+
+/** One line for each controller whose k0s `K0sCluster` starts. */
+export const idleControllers = (view: ClusterView): string[] =>
+  resumed(view).flatMap((seen) => unavailability(seen) ?? []);
 
 /** The site states no system for an imported VM, so the VM keeps its own. */
 export const isImported = ({ closure }: Member): boolean => closure === undefined;
@@ -230,6 +244,8 @@ export function reportOf(
  * not.
  */
 function interruptionOf({ steps }: Plan): string {
+  const stopped = steps.filter(endsApi).flatMap((step) => step.names);
+  if (stopped.length > 0) return `there is no quorum until ${stopped.join(" and ")} runs again`;
   const names = steps.filter(({ interruptsApi }) => interruptsApi).flatMap((step) => step.names);
   if (names.length === 0) return "";
   return `there is no quorum while ${names.join(" or ")} restarts`;

@@ -15,6 +15,7 @@ import type { Context } from "../../lifecycle/resource";
 import { SLOT_SECONDS, untilInTime } from "../shared/slots";
 import { asFound } from "../vm/memberVm";
 import { contact, guestOf } from "../member/view";
+import { losesNode } from "./formerNode";
 import { joinCluster } from "./join";
 import { k0sVersionOf } from "./preview";
 import { isUpgrade } from "./refusals";
@@ -114,10 +115,11 @@ async function changeNow(
     if (isUpgrade(running, node.k0sVersion)) await backUpDaily(context);
   }
   const effect = effectOf(found, node, before);
+  const isLeaving = losesNode(node, before);
   const call = { ...context, workSeconds: secondsOf(context, node) };
   // If no API answers, this throws an error with the reason of each controller.
   await disrupt(
-    { call, cluster, rollout, members: [node], action: "change", effect },
+    { call, cluster, rollout, members: [node], action: "change", effect, isLeaving },
     async (allowed) => {
       await change(allowed);
       if (effect !== "stop") await joinIfK0sStaysOff(context, cluster, node);

@@ -15,6 +15,9 @@ import { UNKNOWN } from "../../base/wire";
 import type { ValueMap } from "../../base/wire";
 import { guestOf } from "../member/view";
 import { refuseBeingDeleted, warnOfRemains } from "./finalizers";
+import { isApiStopped } from "../../lifecycle/stoppedApi";
+import { removeFormerNode } from "./formerNode";
+import { explainIdle } from "./idle";
 import { hasJoined, joinCluster } from "./join";
 import type { Joined } from "./join";
 import { RANKS, changeInSlot, changeMember, recordMember, slotWaitOf } from "./change";
@@ -22,7 +25,16 @@ import { leaveCluster, reach } from "./leave";
 import { updateNode, recordTaints, warnOfReplacedLabels } from "./nodeObject";
 import { explainChange, refuseChange } from "./preview";
 import { refuseImported, refuseTakenAddress, refuseTakenName } from "./refusals";
-import { JOINING, isReady, isWhole, stateAfter, stateOf, statusAfter, vmStateOf } from "./state";
+import {
+  JOINING,
+  isReady,
+  isWhole,
+  stateAfter,
+  stateOf,
+  stateWithoutApi,
+  statusAfter,
+  vmStateOf,
+} from "./state";
 import type { Inputs, State } from "./state";
 import { changeUnreachable, findVm, hasChange } from "./vm";
 import { isFormerName, isSameMachine } from "../shared/renamed";
@@ -57,6 +69,10 @@ async function converge(
     await changeMember(context, wanted, before);
   };
   if (recorded !== undefined) await change();
+  if (recorded !== undefined && isApiStopped(context)) {
+    return stateWithoutApi(wanted, await findVm(context, wanted), recorded);
+  }
+  await removeFormerNode(context, wanted, before);
   let observed = await cluster.observeAgain(context);
   refuseTakenAddress(wanted, observed);
   if (recorded === undefined) refuseTakenName(wanted, observed);
@@ -167,12 +183,14 @@ export const k0sNode: Resource<Inputs, State> = {
   skipped: { pending: "maintenance" },
   id: ({ cluster, name }) => `${cluster}/${name}`,
 
-  check({ role, labels, taints }, previous) {
+  check({ role, labels, taints, imported }, previous) {
     const hasLabelsAndTaints = Object.keys(labels).length + taints.length > 0;
     const isFixed =
       previous === undefined ||
       previous.role === role ||
-      (previous.role === "controller" && role === "controller+worker");
+      (previous.role === "controller" && role === "controller+worker") ||
+      // An imported VM would keep its kubelet.
+      (previous.role === "controller+worker" && role === "controller" && !imported);
     return [
       ...(isFixed ? [] : [{ property: "role", reason: `cannot change. ${REJOIN}` }]),
       ...(role === "controller" && hasLabelsAndTaints
@@ -200,13 +218,16 @@ export const k0sNode: Resource<Inputs, State> = {
     taints: wanted.taints,
   }),
 
-  explain: (context, { inputs, before }) => explainChange(context, inputs, before),
+  explain: async (context, { inputs, observed, before }) =>
+    (await explainChange(context, inputs, before)) ?? explainIdle(context, inputs, observed),
 
   isInCluster: true,
+  needsNoApi: ({ role, vm }) => isController(role) && vm?.running === false,
 
   /** Returns undefined for a new member if the cluster does not answer. */
   async observe(context, wanted, recorded) {
     const found = await findVm(context, wanted);
+    if (isApiStopped(context)) return recorded && stateWithoutApi(wanted, found, recorded);
     try {
       return stateAfter(wanted, await lookAt(context, wanted), found, recorded);
     } catch (error) {
@@ -220,6 +241,7 @@ export const k0sNode: Resource<Inputs, State> = {
 
   async refuse(context, wanted, state, recorded, before) {
     await refuseChange(context, wanted, before);
+    if (isApiStopped(context)) return;
     try {
       const observed = await lookAt(context, wanted);
       if (wanted.vm?.running !== false) refuseBeingDeleted(wanted, observed);

@@ -13,6 +13,7 @@ import {
   refuseUpgradeBefore,
 } from "./refusals";
 import type { Inputs } from "./state";
+import { losesNode } from "./formerNode";
 import { effectOnMember, findVm, hasChange, isDrainedFirst, pendingOf } from "./vm";
 import { refuseDeclared, refuseLossOfImage, refuseWithoutShares } from "../vm/refusals";
 import { refuseTaken } from "../vm/beforeStart";
@@ -37,9 +38,11 @@ export async function refuseChange(
     refuseUpgradeBefore(controller, node, await k0sVersionOf(context, node, before));
   }
   await refuseWithoutShares(context, found.wanted, found.state);
-  if (isDrainedFirst(found, node, before)) await checkDrainBeforeRestart(context, [node]);
   // `MicroVm` checks a VM that does not run.
   if (found.state.running) await refuseTaken(context, found.facts, found.wanted, found.state);
+  if (isDrainedFirst(found, node, before)) {
+    await checkDrainBeforeRestart(context, [{ ...node, isLeaving: losesNode(node, before) }]);
+  }
 }
 
 /**

@@ -88,17 +88,18 @@ export function refuseUntimedUpgrade(
 }
 
 /**
- * Refuses to make a controller a worker too in a system that is only installed. The update would
- * wait for a node that appears only after the next boot. `before`: the inputs of the last update.
+ * Refuses to add or remove the node of a controller in a system that is only installed. The kubelet
+ * would start or end only with the next boot. `before`: the inputs of the last update.
  */
 export function refuseUntimedWorker(
   { name, role }: Pick<Inputs, "name" | "role">,
   before: Pick<Inputs, "role"> | undefined,
 ): void {
-  if (before === undefined || isWorker(before.role) || !isWorker(role)) return;
+  if (before === undefined || isWorker(before.role) === isWorker(role)) return;
+  const verb = isWorker(role) ? "become" : "cease to be";
   throw new ProviderError(
     "input",
-    `${name}: with updatePolicy: onNextBoot, it would become a worker only at the next boot`,
+    `${name}: with updatePolicy: onNextBoot, it would ${verb} a worker only at the next boot`,
     applyNowRemedy(name),
   );
 }

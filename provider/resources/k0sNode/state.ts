@@ -97,6 +97,17 @@ export function stateOf(
   };
 }
 
+/** The state of a controller whose stop ends the API. Only its VM can be read. */
+export function stateWithoutApi(
+  wanted: Inputs,
+  found: FoundVm | undefined,
+  recorded: State,
+): State {
+  const { labels, taints } = wanted;
+  const stopped = isStopped(wanted, found) && { status: "stopped", labels, taints };
+  return { ...recorded, ...vmStateOf(found), ...stopped };
+}
+
 export function vmStateOf(
   found: FoundVm | undefined,
 ): Pick<State, "pending" | "running" | "runner" | "stale"> {

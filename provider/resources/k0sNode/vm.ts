@@ -13,6 +13,7 @@ import { asFound, vmOf } from "../vm/memberVm";
 import { stateOf } from "../vm/state";
 import type { Inputs as VmInputs, State as VmState } from "../vm/state";
 import type { Inputs } from "../../../contract/resources/k0sNode";
+import { losesNode } from "./formerNode";
 import { requireRunner } from "../vm/refusals";
 
 export interface FoundVm {
@@ -105,7 +106,8 @@ export function isDrainedFirst(
   node: Inputs,
   before: Inputs | undefined,
 ): boolean {
-  if (!isWorker(node.role) || pendingOf(found) === "install") return false;
+  const hasNode = isWorker(node.role) || losesNode(node, before);
+  if (!hasNode || pendingOf(found) === "install") return false;
   return ["restart", "stop"].includes(effectOf(found, node, before));
 }
 
@@ -126,8 +128,11 @@ export function effectOnMember(
   const effect = effectOf(found, node, before);
   const restartsVm = decide(found.wanted, found.state).effect === "restart";
   const isK0sOnly = effect === "restart" && !restartsVm;
-  const isDrained = isDrainedFirst(found, node, before);
-  const parts = [...(isK0sOnly ? ["k0s restarts"] : []), ...(isDrained ? ["drained first"] : [])];
+  const parts = [
+    ...(isK0sOnly ? ["k0s restarts"] : []),
+    ...(isDrainedFirst(found, node, before) ? ["drained first"] : []),
+    ...(losesNode(node, before) ? ["its node leaves the cluster"] : []),
+  ];
   return { restartsOnlyK0s: isK0sOnly, text: parts.join(", ") };
 }
 

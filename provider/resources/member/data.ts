@@ -1,5 +1,6 @@
 /** The data of k0s in a member: why k0s was stopped on it, and data of another cluster. Pure. */
 import { ProviderError } from "../../base/errors";
+import type { K0sFacts } from "../../clients/k0s/k0sGuest";
 
 /** Why `remove` stopped k0s. */
 export const DESTROYED = "the cluster was destroyed";
@@ -10,6 +11,18 @@ export const REGISTERS_AGAIN = "its node is registered again";
 /** Whether `up` resumes a member that was stopped for this reason. */
 export const isResumed = (why: string): boolean =>
   [DESTROYED, REGISTERS_AGAIN].some((reason) => why.includes(reason));
+
+/** Whether our unit has data to resume from, and somebody else has stopped it, or it has failed. */
+export function isIdle(k0s: K0sFacts | undefined): boolean {
+  if (k0s?.hasData !== true || k0s.cluster === "" || k0s.stopped !== undefined) return false;
+  return ["inactive", "failed"].includes(k0s.unit);
+}
+
+/** The end of `describeIdle`. */
+export const STARTS_AGAIN = "up starts it again with its data";
+
+export const describeIdle = (name: string, { unit }: K0sFacts): string =>
+  `k0s ${unit === "failed" ? "has failed" : "is stopped"} on ${name}: ${STARTS_AGAIN}`;
 
 export interface ForeignData {
   /** The member with the data. */

@@ -27,11 +27,11 @@ export async function ifClusterAnswers(
 
 /**
  * Checks the drain of members that go down together and stay in the cluster. `condition`: they go
- * down only then, so a refusal is a warning.
+ * down only then, so a refusal is a warning. `isLeaving`: a controller stays without its node.
  */
 export async function checkDrainBeforeRestart(
   context: Context,
-  members: readonly { name: string; hostName: string }[],
+  members: readonly { name: string; hostName: string; isLeaving?: boolean }[],
   condition?: string,
 ): Promise<void> {
   // While this run moves pods, the counts of budgets change. The drain makes its own checks.
@@ -41,12 +41,20 @@ export async function checkDrainBeforeRestart(
     const { nodes } = await cluster.observe(call);
     const targets = openWorkers(members, await cluster.members(call));
     const ready = members.filter(({ hostName }) => nodes.get(hostName)?.isReady === true);
-    if (targets.length === 0 || ready.length === 0) return;
+    const leaving = ready.filter(({ isLeaving }) => isLeaving).map(({ hostName }) => hostName);
+    if (targets.length + leaving.length === 0 || ready.length === 0) return;
     const api = await cluster.api(call);
     const lists = await Promise.all(ready.map(({ hostName }) => api.listPods(hostName)));
     const pods = lists.flat();
     const budgets = pods.length === 0 ? [] : await api.listBudgets();
-    const forecast = forecastOf({ pods, budgets, targets, rules: cluster.config.drain });
+    const rules = cluster.config.drain;
+    const forecast = forecastOf({
+      pods,
+      budgets,
+      targets,
+      rules,
+      ...(leaving.length > 0 && { leaving }),
+    });
     const names = ready.map(({ name }) => name);
     reportForecast(context, names, forecast, condition);
   });

@@ -13,6 +13,7 @@ import { within } from "../../base/wait";
 import type { Context } from "../../lifecycle/resource";
 import { hostNameOf } from "../../base/clusterConfig";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
+import { describeIdle, isIdle } from "./data";
 
 /** The result of contacting a guest. */
 export interface Contact {
@@ -237,6 +238,7 @@ export function unavailability({ name, k0s, absence, error }: ControllerState): 
       if (k0s?.isRestored === true) return INTERRUPTED;
       if (k0s?.isApiReady === true) return undefined;
       if (k0s?.stopped !== undefined) return `k0s is stopped: ${k0s.stopped}`;
+      if (k0s !== undefined && isIdle(k0s)) return describeIdle(name, k0s);
       return `k0s is ${k0s?.unit ?? "missing"} on ${name}, and its API does not answer`;
   }
 }

@@ -76,8 +76,8 @@ describe("founding", () => {
   test("does not happen where a cluster has no voter left", () => {
     expect(lines(wish("kc1 kw1"), observed("kw1"))).toEqual([
       "1. blocked: kc1 joins: healthy controllers 0 -> 1 of 1, quorum 0 -> 1",
-      "   etcd has no quorum: 0 of 0 controllers healthy, 1 needed; start the controllers " +
-        "that are down, or restore a backup",
+      "   etcd has no quorum: 0 of 0 controllers healthy, 1 needed; start or repair the controllers " +
+        "that are down",
     ]);
     expect(moves(wish("kc1"), [])).toEqual([]);
   });
@@ -204,7 +204,7 @@ describe("members that go", () => {
     expect(plan[1]).toMatch(documented("lost quorum"));
     expect(plan.slice(1)).toEqual([
       "   etcd has no quorum: 1 of 3 controllers healthy, 2 needed (down: kc2 and kc3); " +
-        "start the controllers that are down, or restore a backup",
+        "start or repair the controllers that are down",
     ]);
   });
 });
@@ -350,7 +350,29 @@ describe("members that the site stops", () => {
       "refused: kc1 and kc2 would be stopped: 2 of 3 controllers, whose quorum is 2; remove " +
         "`running: false` of a controller",
     ]);
-    expect(planOf(stopping("kc1", "kc1"), observed("kc1")).refusals).toHaveLength(1);
+    expect(planOf(stopping("kc1 kc2", "kc2"), observed("kc1")).refusals).toMatchObject([
+      { code: "too-many-stop" },
+    ]);
+  });
+
+  test("may stop the API of one or two controllers, and the plan says so", () => {
+    expect(lines(stopping("kc1 kw1", "kc1"), observed("kc1 kw1"))).toEqual([
+      expect.stringMatching(/^1\. kc1 changes \(stops\).*API is unavailable until it runs again/),
+    ]);
+    const both = planOf(stopping("kc1 kc2", "kc1", "kc2"), observed("kc1 kc2"));
+    expect(both.steps.map(({ names }) => names)).toEqual([["kc1"], ["kc2"]]);
+    expect(both.blocked).toBeUndefined();
+  });
+
+  test.each([
+    ["joins", "kc1 kw1", "kc1", "kw1"],
+    ["leaves", "kc1", "kc1 kw1", "kw1"],
+    ["leaves as a controller", "kc1 kc2", "kc1 kc2 kc3", "kc3"],
+  ])("do not stop the API while a member %s", (_, site, members, name) => {
+    expect(planOf(stopping(site, "kc1"), observed(members))).toEqual({
+      steps: [],
+      refusals: [{ code: "changes-while-stopped", stopped: ["kc1"], names: [name] }],
+    });
   });
 
   test("do not join", () => {
@@ -479,7 +501,7 @@ describe("roles", () => {
   );
   test.each(pairs)("%s -> %s", (from, to) => {
     const plan = planOf(as(to, wish("kc1 kc2 kc3 kx")), was(from));
-    const isPossible = from === "controller" && to === "controller+worker";
+    const isPossible = from !== "worker" && to !== "worker";
     expect(plan.steps.map(({ action, names }) => [action, ...names])).toEqual(
       isPossible ? [["change", "kx"]] : [],
     );

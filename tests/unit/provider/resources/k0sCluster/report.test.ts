@@ -62,8 +62,8 @@ test("of a cluster that is away: the recorded members, and why, once", () => {
   const away = view(["stopped", { ...EMPTY, hasData: true, unit: "failed" }]);
   const report = reportOf(wanted(2, 2), away, before);
   expect(report?.plan.unread).toBe(
-    "The API does not answer (kc1: the VM does not run; kc2: k0s is failed on kc2, and its API " +
-      "does not answer): the plan assumes the recorded workers.",
+    "The API does not answer (kc1: the VM does not run; kc2: k0s has failed on kc2: up starts " +
+      "it again with its data): the plan assumes the recorded workers.",
   );
   expect(report?.text.split("The API does not answer")).toHaveLength(2);
   expect(report?.plan.steps).toMatchObject([

@@ -1,0 +1,48 @@
+/**
+ * A cluster whose API the site stops: docs/cluster.md#small-clusters. Its objects keep their
+ * recorded state, and cannot change.
+ */
+import { isController } from "../../contract/names";
+import { stopsApi } from "../../contract/smallCluster";
+import { ProviderError } from "../base/errors";
+import type { Context, Resource } from "./resource";
+
+/** The controllers whose `running: false` stops the API. Empty if the site does not stop it. */
+export function stoppersOfApi({ pool }: Pick<Context, "pool">): string[] {
+  const members = Object.entries(pool.config.cluster?.members ?? {})
+    .map(([name, member]) => ({ name, ...member }))
+    .filter(({ host }) => pool.closed(host) !== "forgotten");
+  if (!stopsApi(members)) return [];
+  const stopped = members.filter(({ role, running }) => isController(role) && running === false);
+  return stopped.map(({ name }) => name);
+}
+
+export const isApiStopped = (context: Pick<Context, "pool">): boolean =>
+  stoppersOfApi(context).length > 0;
+
+/** Keeps a resource in the cluster from asking an API that is stopped. */
+export function withoutStoppedApi<I extends object, S extends object>(
+  resource: Resource<I, S>,
+): Resource<I, S> {
+  if (resource.isInCluster !== true) return resource;
+  const waits = (context: Context, inputs: I): boolean =>
+    isApiStopped(context) && resource.needsNoApi?.(inputs) !== true;
+  const refusal = (context: Context, inputs: I): ProviderError =>
+    new ProviderError(
+      "input",
+      `${resource.id(inputs)} cannot change while the site stops the API of the cluster`,
+      `Remove running: false of ${stoppersOfApi(context).join(" and ")}, and run up.`,
+    );
+  return {
+    ...resource,
+    async observe(context, inputs, recorded, before) {
+      if (!waits(context, inputs)) return resource.observe(context, inputs, recorded, before);
+      if (recorded === undefined) throw refusal(context, inputs);
+      return recorded;
+    },
+    refuse(context, inputs, ...rest) {
+      if (waits(context, inputs)) throw refusal(context, inputs);
+      return resource.refuse?.(context, inputs, ...rest);
+    },
+  };
+}

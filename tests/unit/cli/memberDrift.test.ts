@@ -1,0 +1,27 @@
+/** A rolling change outdates the state of a member's `MicroVm`. That is not drift. */
+import { END, build, refresh, step } from "./eventLog";
+
+const OLD = { runner: "/a", booted: "/a", running: true, stale: false, ownership: "owned" };
+const NEW = { ...OLD, runner: "/b", booted: "/b" };
+const NODE = { runner: "/b", running: true, stale: false, pending: "" };
+
+function driftOfVm(found: object, nodeNow: object = NODE): string[] {
+  const { model } = build([
+    refresh("MicroVm", "kw1", { oldOutputs: OLD, newOutputs: { ...found } }),
+    refresh("K0sNode", "kw1", { oldOutputs: NODE, newOutputs: { ...nodeNow } }),
+    step("MicroVm", "kw1", { op: "same" }),
+    END,
+  ]);
+  return model.drift.filter(({ resource }) => resource.includes("MicroVm")).map(({ path }) => path);
+}
+
+test("what its K0sNode has recorded is no drift of a VM", () => {
+  expect(driftOfVm(NEW)).toEqual([]);
+});
+
+test("everything else remains drift", () => {
+  expect(driftOfVm({ ...NEW, ownership: "missing" })).toEqual(["ownership"]);
+  expect(driftOfVm({ ...NEW, running: false })).toContain("running");
+  expect(driftOfVm({ ...NEW, runner: "/c" })).toContain("runner");
+  expect(driftOfVm(NEW, { ...NODE, pending: "restart" })).toContain("booted");
+});
