@@ -156,7 +156,7 @@ export function wordsOf(reason: Reason): { what: string; remedy: string } {
         remedy:
           reason.isOnlyController === true
             ? `keep its role until another controller has joined: ${REPLACE_ONLY}`
-            : "remove its role, run up, then set the new role",
+            : "remove its role, labels and taints, run up, then set the new role",
       };
     case "downgrade":
       return {

@@ -30,7 +30,8 @@ export async function refuseNewIdentity(
       "input",
       `${name}: ${change}: it must leave the cluster for that, but it is the endpoint of the API`,
       `Revert the change, set cluster.api.endpoint: ${other.address}, and run up. Then remove ` +
-        `the role of ${name}, run up, and set the role again with the new value.`,
+        `the role of ${name}, with its labels and taints, run up, and set them again with the ` +
+        "new value.",
     );
   }
 }

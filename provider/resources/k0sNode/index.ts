@@ -157,7 +157,8 @@ function vmAfter({ vm, imported }: Inputs, state: State | undefined): ValueMap {
   };
 }
 
-const REJOIN = "Remove the role of this VM, run up, then set the new value.";
+const REJOIN =
+  "Remove the role of this VM, with its labels and taints, and run up. Then set the new value.";
 
 export const k0sNode: Resource<Inputs, State> = {
   ...declaration,

@@ -69,8 +69,7 @@ function refuseMember(facts: HostFacts, { host, name }: NamedVm, from: string): 
     "operation",
     `${host}: VM ${from} cannot be renamed to ${name} while it runs as a member of a cluster`,
     `Set running: false on ${from}, and run up: it is drained first. Then rename it, and ` +
-      `remove running: false. If it is one of at most two controllers, stop it by hand instead: ` +
-      `systemctl stop microvm@${from}`,
+      "remove running: false.",
   );
 }
 
