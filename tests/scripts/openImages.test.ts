@@ -23,7 +23,8 @@ const CLOUD_HYPERVISOR = (path: string): string[] => ["--disk", `direct=off,path
 
 /** A process that writes var.img and osd.img, reads a large file, and ends with its input. */
 async function startVmm(words = QEMU): Promise<void> {
-  const text = `exec 5<>${at("var.img")} 6<>${at("osd.img")} 7<${process.execPath}; echo; read -r _`;
+  const files = `5<>${at("var.img")} 6<>${at("osd.img")} 7<${process.execPath}`;
+  const text = `exec ${files}; echo; read -r _`;
   const child = spawn("sh", ["-c", text, "vmm", ...[at("var.img"), "osd.img"].flatMap(words)]);
   vmm = child;
   await once(child.stdout, "data");

@@ -2,16 +2,17 @@
 import { inputs, outputs } from "../../../../../contract/resources/microVm";
 import { makeRecord, openRecord } from "../../../../../provider/base/ownership";
 import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts";
-import type { Context } from "../../../../../provider/lifecycle/resource";
 import { refuseTaken } from "../../../../../provider/resources/vm/beforeStart";
 import { vm } from "../../../../grpc/inputs";
 import { healthyFacts } from "../../../../grpc/scriptedHost";
+import { contextOf } from "../../context";
 
 const IP = "198.18.0.90";
 const MAC = "02:00:00:00:00:90";
 const USED = `used\t${IP}\t52:54:00:00:00:01`;
 const urn = (stack: string): string => `urn:pulumi:${stack}::p::microvm:index:MicroVm::kc1`;
-const wanted = (more: object = {}) => inputs.parse({ ...vm, address: IP, mac: MAC, ...more });
+const wanted = (more: object = {}) =>
+  inputs.parse({ ...vm, host: "h", address: IP, mac: MAC, ...more });
 
 function state(running: boolean, more: object = {}) {
   const { runner, toplevel } = wanted();
@@ -22,16 +23,11 @@ function state(running: boolean, more: object = {}) {
 
 function hostWith(answer: string[], lines: string[] = []) {
   const facts = parseFacts("hv1", [...healthyFacts(), ...lines], 0);
-  const ask = jest.fn(() => Promise.resolve(answer));
-  const host = { name: "hv1", ask, readAgain: () => Promise.resolve(facts) };
   const warning = jest.fn();
-  const context = {
-    urn: urn("lab"),
-    signal: new AbortController().signal,
-    deadline: Date.now() + 60_000,
-    log: { warning },
-    pool: { get: () => host, names: () => ["hv1"], closed: () => undefined },
-  } as unknown as Context;
+  const context = contextOf(urn("lab"), { warning });
+  const host = context.pool.get("h");
+  const ask = jest.spyOn(host, "ask").mockResolvedValue(answer);
+  jest.spyOn(host, "readAgain").mockResolvedValue(facts);
   type Found = ReturnType<typeof state>;
   const check = (more: object = {}, observed?: Found, recorded?: Found): Promise<void> =>
     refuseTaken(context, facts, wanted(more), observed, recorded);
@@ -61,7 +57,7 @@ test("a VM that has the address, that stays stopped, or that is renamed does not
 
 test("the way out for proxy ARP only warns", async () => {
   const { warning, check } = hostWith([USED]);
-  await expect(check()).rejects.toThrow("hypervisors.hv1.checks.address: warn");
+  await expect(check()).rejects.toThrow("hypervisors.h.checks.address: warn");
   await check({ addressCheck: "warn" });
   expect(warning).toHaveBeenCalledWith(urn("lab"), expect.stringContaining("already in use"));
 });
