@@ -208,7 +208,7 @@ describe("a switch that fails or is disturbed", () => {
     const before = await boots();
     const runner = await currentOf("kw1");
     // sshd does not take keys from a file that others may write.
-    await on("kw1", "chmod 0666 /root/.ssh/authorized_keys");
+    await on("kw1", "chmod 0666 /etc/ssh/authorized_keys.d/root");
     await site.set({ ...base, "vms.kw1.network": { nameservers: ["198.18.0.56"] } });
     const text = await failingUp();
     expect(text).toContain("kw1: the live switch was not started, and the guest was not changed");
@@ -218,7 +218,7 @@ describe("a switch that fails or is disturbed", () => {
     );
     expect(await currentOf("kw1")).toBe(runner);
     const init = "$(pgrep -P $(systemctl show -P MainPID microvm@kw1))";
-    await on("hv1", `nsenter -t ${init} -m chmod 0600 /root/.ssh/authorized_keys`);
+    await on("hv1", `nsenter -t ${init} -m chmod 0444 /etc/ssh/authorized_keys.d/root`);
     expect(await boots()).toEqual(before);
     await up();
     expect(await boots()).toEqual(before);

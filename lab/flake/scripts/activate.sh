@@ -65,8 +65,9 @@ cp -dR --no-preserve=mode,ownership "$toplevel/etc/." /etc/
 for program in "$toplevel"/sw/bin/*; do
   if [ -e "$program" ]; then ln -sfn "$program" /usr/local/bin/; fi
 done
-install -d -m 0700 /root/.ssh
-install -m 0600 "$toplevel/authorized_keys" /root/.ssh/authorized_keys
+# As NixOS does: each activation replaces this file by a new copy.
+install -D -m 0444 "$toplevel/authorized_keys" /etc/ssh/authorized_keys.d/root.tmp
+mv -fT /etc/ssh/authorized_keys.d/root.tmp /etc/ssh/authorized_keys.d/root
 hostname "$(cat "$toplevel/etc/hostname")"
 # Records the running system in the /etc share, as nixosModules.microvm-guest does.
 if [ -d /etc/pulumi-microvm ]; then

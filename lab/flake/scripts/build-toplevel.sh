@@ -22,7 +22,9 @@ printf '%s\n' "$operatorKeys" >"$out/authorized_keys"
 printf '%s\t%s\n' "$address" "${gateway:--}" >"$out/network"
 
 # As in nixosModules.microvm-guest. The hypervisors keep OpenSSH's default.
-echo 'PerSourcePenalties no' >"$out/etc/ssh/sshd_config.d/guest.conf"
+printf '%s\n' 'PerSourcePenalties no' \
+  'AuthorizedKeysFile %h/.ssh/authorized_keys /etc/ssh/authorized_keys.d/%u' \
+  >"$out/etc/ssh/sshd_config.d/guest.conf"
 
 for server in $nameservers; do
   printf 'nameserver %s\n' "$server"

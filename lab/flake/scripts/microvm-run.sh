@@ -49,8 +49,8 @@ for key in "$host_key"*; do
   arguments+=("--bind-ro=$key:/etc/ssh/${key##*/}")
 done
 
-# Its running system, and the join token of k0s.
-for kept in pulumi-microvm k0s; do
+# Its running system, the join token of k0s, and the keys that may log in.
+for kept in pulumi-microvm k0s ssh/authorized_keys.d; do
   mkdir -p "$state/etc/$kept"
   arguments+=("--bind=$state/etc/$kept:/etc/$kept")
 done
