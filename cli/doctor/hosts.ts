@@ -63,7 +63,7 @@ async function findingsOf(
     });
   } catch (error) {
     if (!(error instanceof ProviderError)) {
-      return [{ where: name, what: messageOf(error), remedy: "Check its network and its logs." }];
+      return [{ where: name, what: messageOf(error), remedy: "Run doctor again." }];
     }
     const remedy =
       error.remedy ?? `Check its log: pulumi-microvm ssh ${name} journalctl -t pulumi-microvm`;

@@ -3,6 +3,7 @@ import type { Duplex } from "node:stream";
 import type { Client } from "ssh2";
 import type { SshHop } from "../../../contract/resources/config";
 import { ProviderError, hasReason, isSilence } from "../../base/errors";
+import type { Cause } from "../../base/errors";
 import type { GuestFacts } from "./facts/guestFacts";
 import type { HostFacts } from "./facts/hostFacts";
 import { isStopped } from "./facts/vmFacts";
@@ -12,6 +13,7 @@ import { callFor } from "./operation";
 import type { Call } from "./operation";
 import type { ProviderConfig } from "../../base/configSchema";
 import { login } from "../ssh/connection";
+import { remedyFor } from "../ssh/loginErrors";
 import type { Advice } from "../ssh/loginErrors";
 import { NotYet, poll, within } from "../../base/wait";
 import type { Wait } from "../../base/wait";
@@ -29,6 +31,8 @@ const RETRY_MS = 500;
 const SILENT_AFTER_MS = 14_000;
 /** Each resource of a preview would wait for a silent guest again. */
 const SILENT_MS = 60_000;
+/** These errors of a tunnel are not about the guest, and no retry helps. */
+const FINAL: readonly Cause[] = ["cancelled", "checks", "authentication", "host-key"];
 
 /** Opens the connection to a guest, and knows whether its pinned key is still current. */
 export class GuestLogin {
@@ -52,7 +56,7 @@ export class GuestLogin {
     return poll({ signal: wait.signal, pauseMs: RETRY_MS }, ({ waitedMs }) =>
       this.openOnce(wait).catch((error: unknown) => {
         if (!hasReason(error, "unreachable", "busy")) throw error;
-        if (waitedMs() >= SILENT_AFTER_MS) this.keepSilence(wait);
+        if (waitedMs() >= SILENT_AFTER_MS) this.keepSilence(wait, error);
         if (waitedMs() >= CONNECT_MS) throw error;
         const doing = `waiting for the SSH server of ${where(this.guest)}`;
         return new NotYet(error, () => wait.failed(doing, error));
@@ -64,17 +68,22 @@ export class GuestLogin {
   private async refuseSilent(wait: Wait): Promise<void> {
     if (this.silence !== undefined && Date.now() < this.silence.until) throw this.silence.error;
     const { vms } = await this.via.read(callFor(wait));
-    if (!isStopped(vms.get(this.guest.name))) return;
-    throw new ProviderError(
+    if (isStopped(vms.get(this.guest.name))) throw this.stopped();
+  }
+
+  private stopped(): ProviderError {
+    return new ProviderError(
       "unreachable",
       `${where(this.guest)}: its VM does not run on ${this.via.name}`,
+      "up starts it, unless the site has running: false for it. To see why it stopped: " +
+        `pulumi-microvm logs ${this.guest.name}`,
     );
   }
 
-  private keepSilence(wait: Wait): void {
+  private keepSilence(wait: Wait, { remedy }: ProviderError): void {
     const what = `${where(this.guest)}: timed out while ${wait.now()}`;
     this.silence = {
-      error: new ProviderError("unreachable", what),
+      error: new ProviderError("unreachable", what, remedy),
       until: Date.now() + SILENT_MS,
     };
   }
@@ -123,12 +132,14 @@ export class GuestLogin {
       const limited = { ...call, deadline: Math.min(call.deadline, deadline) };
       return await this.via.stream(limited, address, PORT);
     } catch (error) {
-      if (!(error instanceof ProviderError)) throw error;
-      if (error.reason === "cancelled" || error.reason === "checks") throw error;
+      if (!(error instanceof ProviderError) || FINAL.includes(error.reason)) throw error;
+      // Only a failure of the hypervisor's own connection has a remedy.
+      const isOfGuest = error.remedy === undefined;
+      if (isOfGuest && isStopped((await this.via.read(call)).vms.get(name))) throw this.stopped();
       throw new ProviderError(
         "unreachable",
         `${name} (${address}:${PORT}): cannot be reached from ${this.via.name}: ${error.what}`,
-        adviceOf(this.via.name, name).unreachable,
+        error.remedy ?? remedyFor(error.what, adviceOf(this.via.name, name)),
       );
     }
   }
@@ -163,14 +174,19 @@ function where({ name, address }: GuestAddress): string {
 }
 
 function adviceOf(hypervisor: string, name: string): Advice {
+  const logs = `Check what the guest prints: pulumi-microvm logs ${name}`;
+  const silent = `The guest is still booting, hangs, or does not have this address. ${logs}`;
+  const noServer = `The guest is still booting, or its sshd has failed. ${logs}`;
   return {
     pinnedBy: `its hypervisor ${hypervisor}`,
     wrongKey:
       "Look for another machine that uses this address. " +
       `If the guest's key was replaced, restart microvm@${name}.`,
     refused:
-      "Load the operator's key into the SSH agent, " +
-      "and check that the guest's root accepts that key.",
-    unreachable: `Check what the guest prints: pulumi-microvm logs ${name}`,
+      "Add a key that the guest knows to the SSH agent or to ssh.identityFiles. If that " +
+      "key is lost, put your new key into ssh.operatorKeys, and run: pulumi-microvm authorize-keys",
+    network: { name: logs, refused: noServer, route: silent, timeout: silent },
+    notSsh: noServer,
+    broken: logs,
   };
 }

@@ -3,10 +3,11 @@
  * for other members. Changes nothing.
  */
 import { X509Certificate } from "node:crypto";
-import { ProviderError, messageOf } from "../../base/errors";
+import { ProviderError } from "../../base/errors";
 import type { Call } from "../host/operation";
 import { within } from "../../base/wait";
 import { noAnswer } from "../kube/failure";
+import { causeText } from "../kube/noAnswer";
 import type { ClusterGuest, K0sFacts } from "./k0sGuest";
 import type { Identity } from "../kube/connection";
 
@@ -38,6 +39,7 @@ export async function findIdentity(
   controllers: readonly ClusterGuest[],
 ): Promise<FoundIdentity> {
   const causes: string[] = [];
+  const errors: unknown[] = [];
   let lacking = 0;
   for (const guest of controllers) {
     try {
@@ -54,10 +56,11 @@ export async function findIdentity(
       causes.push(`${guest.name}: ${whyNone(stored)}`);
     } catch (error) {
       if (call.signal.aborted) throw error;
-      causes.push(messageOf(error));
+      causes.push(causeText(error));
+      errors.push(error);
     }
   }
-  throw lacking === 0 ? noAnswer(cluster, causes) : noIdentity(cluster, causes);
+  throw lacking === 0 ? noAnswer(cluster, causes, errors) : noIdentity(cluster, causes);
 }
 
 type Having = Pick<K0sFacts, "hasData" | "identity">;
@@ -118,7 +121,11 @@ export async function survivorOf(
   const now = await ask(cluster, known.silent, call, (guest, own) => guest.readAgain(own));
   if (now.survivor !== undefined) return now.survivor;
   const silent = now.silent.map(({ name }) => `${name}: its API does not answer`);
-  throw noAnswer(cluster.name, [...known.causes, ...now.causes, ...silent]);
+  throw noAnswer(
+    cluster.name,
+    [...known.causes, ...now.causes, ...silent],
+    [...known.errors, ...now.errors],
+  );
 }
 
 interface Answers {
@@ -127,6 +134,7 @@ interface Answers {
   silent: ClusterGuest[];
   /** Why the others cannot be used. */
   causes: string[];
+  errors: unknown[];
 }
 
 async function ask(
@@ -135,7 +143,7 @@ async function ask(
   call: Call,
   read: (guest: ClusterGuest, call: Call) => Promise<K0sFacts>,
 ): Promise<Answers> {
-  const answers: Answers = { survivor: undefined, silent: [], causes: [] };
+  const answers: Answers = { survivor: undefined, silent: [], causes: [], errors: [] };
   for (const guest of controllers) {
     try {
       const k0s = await read(guest, within(call, GUEST_SECONDS));
@@ -146,7 +154,8 @@ async function ask(
       else answers.survivor ??= guest;
     } catch (error) {
       if (call.signal.aborted) throw error;
-      answers.causes.push(messageOf(error));
+      answers.causes.push(causeText(error));
+      answers.errors.push(error);
     }
   }
   return answers;

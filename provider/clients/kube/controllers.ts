@@ -1,6 +1,5 @@
 /** Sends requests to any controller whose API answers. */
 import type { Duplex } from "node:stream";
-import { messageOf } from "../../base/errors";
 import { NotYet, poll, within } from "../../base/wait";
 import type { Limits } from "../../base/wait";
 import { printable } from "../../base/printable";
@@ -8,6 +7,7 @@ import { CONNECT_SECONDS } from "./connection";
 import type { ApiAnswer, ApiConnection, ApiRequest } from "./connection";
 import { API_PORT } from "../../base/clusterConfig";
 import { failureOf, noAnswer, tellsFailure } from "./failure";
+import { causeText } from "./noAnswer";
 import { forwardedStream } from "./portForward";
 import type { PodPort } from "./portForward";
 
@@ -53,6 +53,7 @@ export class Controllers {
     work: (connection: ApiConnection) => Promise<T>,
   ): Promise<T> {
     const causes: string[] = [];
+    const errors: unknown[] = [];
     for (const connection of [...this.order]) {
       try {
         const result = await work(connection);
@@ -60,10 +61,11 @@ export class Controllers {
         return result;
       } catch (error) {
         if (limits.signal.aborted || Date.now() >= limits.deadline) throw error;
-        causes.push(`${connection.endpoint.name}: ${printable(messageOf(error))}`);
+        causes.push(`${connection.endpoint.name}: ${printable(causeText(error))}`);
+        errors.push(error);
       }
     }
-    throw noAnswer(this.cluster, causes);
+    throw noAnswer(this.cluster, causes, errors);
   }
 
   close(): void {

@@ -1,6 +1,7 @@
 /** Errors of the Kubernetes API. */
 import { z } from "zod";
 import { ProviderError } from "../../base/errors";
+import { connectionRemedy } from "./noAnswer";
 
 const cause = z.object({ reason: z.string().default("") });
 const status = z.object({
@@ -9,6 +10,10 @@ const status = z.object({
   details: z.object({ causes: z.array(cause).nullish() }).nullish(),
 });
 const failedStatus = z.object({ kind: z.literal("Status"), status: z.literal("Failure") });
+
+const UNAUTHORIZED =
+  "The API does not accept the provider's certificate. Compare the clocks of this machine and of " +
+  "the controllers. Then run up, which renews an expired certificate.";
 
 /** The API rejected a request. */
 export class ApiFailure extends Error {
@@ -58,16 +63,27 @@ export async function translating<T>(
     if (!(error instanceof ApiFailure)) throw error;
     const reason = error.reason === "" ? `HTTP status ${error.code}` : error.reason;
     const said = `${what}: Kubernetes refused a request: ${reason}: ${error.message}`;
-    throw new ProviderError("operation", said, undefined, `cluster ${cluster}`);
+    throw new ProviderError(
+      "operation",
+      said,
+      error.code === 401 ? UNAUTHORIZED : undefined,
+      `cluster ${cluster}`,
+    );
   }
 }
 
-export function noAnswer(cluster: string, causes: readonly string[]): ProviderError {
+/** `errors`: those of the connections that failed. */
+export function noAnswer(
+  cluster: string,
+  causes: readonly string[],
+  errors: readonly unknown[] = [],
+): ProviderError {
   return new ProviderError(
     "unreachable",
     `${cluster}: no controller of the cluster answers: ${causes.join("; ")}`,
-    "If k0s is stopped on the controllers, up starts it, like systemctl start k0s. Otherwise, " +
-      "check its log: pulumi-microvm ssh VM journalctl -u k0s",
+    connectionRemedy(errors) ??
+      "If k0s is stopped on the controllers, up starts it, like systemctl start k0s. Otherwise, " +
+        "check its log: pulumi-microvm ssh VM journalctl -u k0s",
     `cluster ${cluster}`,
   );
 }

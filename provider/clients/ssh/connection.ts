@@ -8,7 +8,7 @@ import type { Identity } from "./authentication";
 import type { ProviderConfig } from "../../base/configSchema";
 import type { SshHop } from "../../../contract/resources/config";
 import { LOGIN_TIMEOUT_MS, handshake } from "./handshake";
-import { HOST_ADVICE, routesError } from "./loginErrors";
+import { ALLOW_FORWARDING, HOST_ADVICE, remedyFor, routesError } from "./loginErrors";
 import type { Advice } from "./loginErrors";
 import { proxyStream } from "./proxy";
 import { isSamePath, logins, refusals, routesTo } from "./routes";
@@ -201,7 +201,7 @@ async function tunnel(
     throw new ProviderError(
       "unreachable",
       `${name} (${address}:${port}): cannot be reached: ${error.what}`,
-      HOST_ADVICE.unreachable,
+      remedyFor(error.what, HOST_ADVICE),
     );
   }
 }
@@ -232,6 +232,6 @@ function notForwarded(via: string, to: string, error: Error): ProviderError {
   return new ProviderError(
     "checks",
     `${via}: its SSH server forbids TCP forwarding, which is required to reach ${to}`,
-    "Set AllowTcpForwarding yes in its sshd_config (NixOS: services.openssh.settings).",
+    ALLOW_FORWARDING,
   );
 }

@@ -9,6 +9,7 @@ import { printable } from "../../base/printable";
 import { afterGreeting, marked, pipeAfterGreeting } from "./greeting";
 import { COMMAND, encodeStdin } from "./script";
 import type { Parameters } from "./script";
+import { shellError } from "./shellErrors";
 import type { Wait } from "../../base/wait";
 
 /** The probe of a host with hundreds of VMs prints a few hundred KiB. */
@@ -258,6 +259,8 @@ function result(
     );
   }
   const detail = stderr.trim().split("\n").slice(-5).map(printable).join("\n  ");
+  const known = shellError(name, detail);
+  if (known !== undefined) throw known;
   const printedText = detail === "" ? "it printed nothing" : detail;
   throw new ProviderError(
     "operation",

@@ -1,5 +1,5 @@
 /** The key exchange and the login on one connection. */
-import type { Duplex } from "node:stream";
+import { Duplex } from "node:stream";
 import { Client } from "ssh2";
 import type { AuthHandlerMiddleware, ConnectConfig, ServerHostKeyAlgorithm } from "ssh2";
 import type { Wait } from "../../base/wait";
@@ -13,6 +13,7 @@ import { methodFor, signWith } from "./userAuth";
 /** The agent may wait until its user enters a PIN or touches a hardware key. */
 export const LOGIN_TIMEOUT_MS = 30_000;
 const KEEPALIVE_MS = 5_000;
+const GREETING_BYTES = 1_024;
 
 export interface Peer {
   name: string;
@@ -154,7 +155,20 @@ function handshakeOnce(
       }),
     });
     signWith(client, keys, ended.signal);
+    keepGreeting(client, progress);
   });
+}
+
+/** ssh2 drops what a server sends in place of a greeting. Only its own socket shows it. */
+function keepGreeting(client: Client, progress: Progress): void {
+  const socket: unknown = Reflect.get(client, "_sock");
+  if (!(socket instanceof Duplex)) return;
+  const keep = (chunk: Buffer): void => {
+    progress.greeting = `${progress.greeting ?? ""}${chunk.toString("latin1", 0, GREETING_BYTES)}`;
+    if (progress.greeting.length >= GREETING_BYTES) socket.off("data", keep);
+  };
+  // Unlike `on`, this does not start the flow before ssh2 listens.
+  socket.prependListener("data", keep);
 }
 
 function serverHostKeyAlgorithms(hostKey: string): ServerHostKeyAlgorithm[] {

@@ -3,6 +3,8 @@ import { ProviderError, isTurnedAway } from "../../base/errors";
 import type { Keyring } from "./authentication";
 import type { SshHop } from "../../../contract/resources/config";
 import { fingerprint, keyBlob } from "./hostKey";
+import { networkFault, textOf, withMeaning } from "./networkErrors";
+import type { NetworkFault } from "./networkErrors";
 import { ProxyEnded } from "./proxy";
 import { printable } from "../../base/printable";
 
@@ -13,6 +15,8 @@ export interface Progress {
   stage: Stage;
   /** The fingerprint of the key that the host presented, if it is not the pinned key. */
   shown: string | undefined;
+  /** The first bytes that the server has sent. */
+  greeting?: string;
   /** The host has rejected at least one of the operator's keys. */
   refused: boolean;
   /** The host has ended the connection because of MaxAuthTries. */
@@ -28,8 +32,17 @@ export interface Advice {
   pinnedBy: string;
   wrongKey: string;
   refused: string;
-  unreachable: string;
+  /** No connection was made. */
+  network: Record<NetworkFault, string>;
+  /** Something accepts connections, but does not talk like an SSH server. */
+  notSsh: string;
+  /** An SSH server has answered, and then the connection failed. */
+  broken: string;
 }
+
+const NETWORK =
+  "Check the address and the network. If the host is down, set maintenance: true on the " +
+  "hypervisor.";
 
 export const HOST_ADVICE: Advice = {
   pinnedBy: "the site",
@@ -39,8 +52,30 @@ export const HOST_ADVICE: Advice = {
   refused:
     "Add your public key to the authorized keys of that user on the host. If it is there, add " +
     "the private key to the SSH agent, or its file to ssh.identityFiles in the site.",
-  unreachable: "Check the address and the network, or set maintenance: true on the hypervisor.",
+  network: {
+    name:
+      "Correct the address in the site, or make the name known: in DNS, or as a Host with a " +
+      "HostName in your SSH configuration.",
+    refused:
+      "Start sshd on the host, or correct the port in the site. If the host is not usable, set " +
+      "maintenance: true on the hypervisor.",
+    route: NETWORK,
+    timeout: NETWORK,
+  },
+  notSsh:
+    "Check that the address and the port in the site are those of its SSH server. If they are, " +
+    "check on its console whether the host is overloaded.",
+  broken: "Run up again. If it persists, read sshd's log on the host: journalctl -u sshd",
 };
+
+export const ALLOW_FORWARDING =
+  "Set AllowTcpForwarding yes in its sshd_config (NixOS: services.openssh.settings). Also check " +
+  "DisableForwarding and PermitOpen there, and the options of your key in authorized_keys.";
+
+/** The remedy for a connection that was not made. `text`: why. */
+export function remedyFor(text: string, advice: Advice): string {
+  return advice.network[networkFault(text) ?? "route"];
+}
 
 /** The error that the caller sees. `progress` tells what an error of ssh2 means. */
 export function loginError(
@@ -80,12 +115,12 @@ export function loginError(
   }
   if (error.level === "client-timeout" && progress.stage === "authenticating") {
     const what = `${where}: the login timed out`;
-    if (!usesAgent) return new ProviderError("unreachable", what, advice.unreachable);
+    if (!usesAgent) return new ProviderError("unreachable", what, advice.broken);
     return new ProviderError(
       "unreachable",
       `${what}; the SSH agent may be waiting for a PIN or a touch`,
       "Run up again, and enter the PIN or touch the key when the agent asks for it. " +
-        `Otherwise: ${advice.unreachable}`,
+        `Otherwise: ${advice.broken}`,
     );
   }
   if (error.level === "client-authentication" && count === 0) {
@@ -100,11 +135,36 @@ export function loginError(
     // For example: Too many authentication failures.
     const reason = typeof error.code === "number" ? [printable(error.message)] : [];
     const what = `${where}: the host refused every key for user ${hop.user}`;
+    const hasExpired = skipped.some((note) => note.includes(" expired at "));
     return new ProviderError(
       "authentication",
       [what, ...reason, ...skipped].join("; "),
-      advice.refused,
+      hasExpired ? `Renew the certificate. Otherwise: ${advice.refused}` : advice.refused,
     );
+  }
+  return connectionError(where, hop.hostKey, error, progress, advice);
+}
+
+/** What sshd prints in place of its greeting when it drops a connection. */
+const DROPPED = /^(Exceeded MaxStartups|Not allowed at this time)/;
+
+/** An error before the login. */
+function connectionError(
+  where: string,
+  hostKey: string,
+  error: Error & { level?: string },
+  progress: Progress,
+  advice: Advice,
+): ProviderError {
+  const unreachable = (cause: string, remedy: string): ProviderError =>
+    new ProviderError("unreachable", `${where}: cannot be reached: ${cause}`, remedy);
+  const text = printable(textOf(error));
+  const { stage, greeting = "" } = progress;
+  if (stage === "connecting") return unreachable(withMeaning(text), remedyFor(text, advice));
+  const isSsh = stage === "authenticating" || /^SSH-/m.test(greeting);
+  if (!isSsh && greeting !== "" && !DROPPED.test(greeting)) {
+    const line = printable(greeting.trim().split(/\r?\n/)[0]?.slice(0, 60) ?? "");
+    return unreachable(`this is not an SSH server: it answered "${line}"`, advice.notSsh);
   }
   if (closedBeforeGreeting(error, progress)) {
     return new ProviderError(
@@ -112,17 +172,22 @@ export function loginError(
       `${where}: cannot be reached: it closed the connection before the SSH greeting`,
       "After several refused logins, sshd blocks their address for up to 10 minutes " +
         "(PerSourcePenalties): correct the key, wait, and run up again. With many logins at " +
-        "once, increase MaxStartups. sshd's log names the cause: journalctl -u sshd",
+        "once, increase MaxStartups. sshd's log names the cause: journalctl -u sshd. If the " +
+        "log has nothing, another program has this port.",
     );
   }
-  const text = /no matching.*host key/i.test(error.message)
-    ? `the host has no key of the pinned type (${hop.hostKey.split(" ")[0] ?? ""})`
-    : printable(error.message);
-  return new ProviderError(
-    "unreachable",
-    `${where}: cannot be reached: ${text}`,
-    advice.unreachable,
-  );
+  if (/no matching.*host key/i.test(text)) {
+    const type = hostKey.split(" ")[0] ?? "";
+    return unreachable(`the host has no key of the pinned type (${type})`, advice.wrongKey);
+  }
+  if (/no matching/i.test(text)) {
+    return unreachable(
+      text,
+      "Allow common algorithms in its sshd: curve25519-sha256 in KexAlgorithms, and " +
+        "aes256-gcm@openssh.com in Ciphers.",
+    );
+  }
+  return unreachable(text, isSsh ? advice.broken : advice.notSsh);
 }
 
 function proxyError(where: string, cause: string): ProviderError {
@@ -143,11 +208,13 @@ function proxyError(where: string, cause: string): ProviderError {
         "to the agent with ssh-add.",
     );
   }
-  return new ProviderError(
-    "unreachable",
-    what,
-    `Check this setting in your SSH configuration. Otherwise: ${HOST_ADVICE.unreachable}`,
-  );
+  if (cause.includes("administratively prohibited")) {
+    return new ProviderError("unreachable", what, `On the jump host: ${ALLOW_FORWARDING}`);
+  }
+  const fault = networkFault(cause);
+  const otherwise = fault === undefined ? "" : ` Otherwise: ${HOST_ADVICE.network[fault]}`;
+  const remedy = `Check this setting in your SSH configuration.${otherwise}`;
+  return new ProviderError("unreachable", what, remedy);
 }
 
 /** One error for all routes to a host. A host that answered says more than one that did not. */

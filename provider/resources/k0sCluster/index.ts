@@ -41,6 +41,7 @@ import {
   refuseUnknownMembers,
 } from "./refusals";
 import { refuseNewIdentity } from "./newIdentity";
+import { refuseLockedOut } from "./lockedOut";
 import { removeCluster } from "./removal";
 import {
   backUpBeforeUpgrade,
@@ -230,6 +231,7 @@ export const k0sCluster: Resource<Inputs, State> = {
   async refuse(context, wanted, observed, recorded, before) {
     await refuseNewIdentity(context, wanted, before);
     const view = await readCluster(context, wanted, before);
+    refuseLockedOut(view);
     refuseCluster(context, wanted, view, recorded, before);
     await refuseToLeave(context, wanted, before);
     await checkEndpoint(context, wanted, before);

@@ -71,6 +71,17 @@ test("a controller on an unreachable hypervisor does not count as stopped", asyn
   );
 });
 
+test.each([
+  ["Connection refused", /still booting, or its sshd has failed/],
+  ["No route to host", /still booting, hangs, or does not have this address/],
+])("a guest's cause has its remedy: %s", async (cause, remedy) => {
+  jest.spyOn(hypervisor, "read").mockResolvedValue(factsOf("active"));
+  jest.spyOn(hypervisor, "stream").mockRejectedValue(new ProviderError("unreachable", cause));
+  const guest = { name: "kc1", address: members.kc1.address };
+  const guestLogin = new GuestLogin(hypervisor, guest, context.pool.config, () => false);
+  await expect(guestLogin.attempt(new Wait("kc1", context))).rejects.toThrow(remedy);
+});
+
 test("resources share the silence of a guest until the process changes something", async () => {
   jest.useFakeTimers();
   jest.spyOn(hypervisor, "read").mockResolvedValue(factsOf("active"));

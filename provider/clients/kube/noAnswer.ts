@@ -1,0 +1,46 @@
+/** The remedy when no controller answers. It depends on why they do not. Pure. */
+import { ProviderError, isTurnedAway, messageOf } from "../../base/errors";
+
+/** The cause of one controller, without its remedy. */
+export function causeText(error: unknown): string {
+  return error instanceof ProviderError ? error.what : messageOf(error);
+}
+
+const CLOCKS = "Compare the clocks of this machine and of the controllers.";
+const TLS_REMEDIES: readonly [code: RegExp, remedy: string][] = [
+  [
+    /^CERT_HAS_EXPIRED$/,
+    `The certificate of the API has expired. ${CLOCKS} If they are right, restart k0s on one ` +
+      "controller after the other, which renews it: pulumi-microvm ssh NAME systemctl restart k0s",
+  ],
+  [/^CERT_NOT_YET_VALID$/, `The certificate of the API is not valid yet. ${CLOCKS}`],
+  [
+    /ALERT_(CERTIFICATE_EXPIRED|BAD_CERTIFICATE)$/,
+    `The API rejects the provider's certificate. ${CLOCKS} Then run up, which renews it.`,
+  ],
+  [
+    /^ERR_TLS_CERT_ALTNAME_INVALID$/,
+    "The certificate of the API is for other addresses. Restart k0s on that controller, which " +
+      "renews it: pulumi-microvm ssh NAME systemctl restart k0s",
+  ],
+  [
+    /^(UNABLE_TO_(VERIFY|GET_ISSUER)|CERT_SIGNATURE_FAILURE|\w*SELF_SIGNED_CERT)/,
+    "The certificate of the API is not from the CA of this cluster. Look for another machine " +
+      "that uses the address of the controller.",
+  ],
+];
+
+function remedyOf(error: unknown): string | undefined {
+  if (error instanceof ProviderError) return error.remedy;
+  const code = typeof error === "object" && error !== null && "code" in error ? error.code : "";
+  return TLS_REMEDIES.find(([codes]) => codes.test(String(code)))?.[1];
+}
+
+/**
+ * The remedy of a failed connection. Undefined if only k0s itself can be the cause. A refused login
+ * comes first: that controller may be healthy.
+ */
+export function connectionRemedy(errors: readonly unknown[]): string | undefined {
+  const ordered = [...errors.filter(isTurnedAway), ...errors];
+  return ordered.map(remedyOf).find((remedy) => remedy !== undefined);
+}

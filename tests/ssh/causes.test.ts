@@ -1,0 +1,66 @@
+/** An error of a connection names its cause, against real sockets and a real sshd. */
+import { createServer } from "node:net";
+import type { Socket } from "node:net";
+import { Wait } from "../../provider/base/wait";
+import { forward } from "../../provider/clients/ssh/connection";
+import { HostPool } from "../../provider/lifecycle/pool";
+import { call, file, newKey, open, site, sshd, useOperator } from "./operator";
+
+useOperator();
+
+let key: string;
+const keys = () => ({ identityFiles: [file("id")] });
+beforeEach(() => {
+  key = newKey("id");
+  sshd.authorize({ root: [key], ops: [key] });
+});
+
+/** A server on loopback. */
+async function listen(serve: (socket: Socket) => void) {
+  const server = createServer((socket) => serve(socket.on("error", () => undefined).resume()));
+  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+  const address = server.address();
+  const port = typeof address === "object" ? (address?.port ?? 0) : 0;
+  return { port, close: () => new Promise((resolve) => server.close(resolve)) };
+}
+
+async function closedPort(): Promise<number> {
+  const { port, close } = await listen(() => undefined);
+  await close();
+  return port;
+}
+
+test("a closed port is not the network, also behind a jump host", async () => {
+  const port = await closedPort();
+  await expect(open(site(keys(), { port }))).rejects.toThrow(
+    /nothing listens on this port.*\n {2}Start sshd/,
+  );
+  const jump = site().hop;
+  await expect(open(site(keys(), { port, jump }))).rejects.toThrow(
+    /Connection refused\n {2}Start sshd/,
+  );
+});
+
+test("another kind of server is quoted", async () => {
+  const { port, close } = await listen((socket) => socket.end("HTTP/1.1 400 Bad Request\r\n\r\n"));
+  await expect(open(site(keys(), { port })).finally(close)).rejects.toThrow(
+    /not an SSH server: it answered "HTTP\/1.1 400 Bad Request"\n.*the port in the site/,
+  );
+});
+
+test("a key that may not forward", async () => {
+  sshd.authorize({ root: [`no-port-forwarding ${key}`] });
+  const client = await open(site(keys()));
+  const stream = forward("hv1", client, "127.0.0.1", sshd.port, new Wait("hv1", call()));
+  await expect(stream.finally(() => client.end())).rejects.toThrow(
+    /forbids TCP forwarding.*\n.*options of your key/,
+  );
+});
+
+test("sudo that asks for a password", async () => {
+  const pool = new HostPool(site(keys(), { user: "alice" }).config);
+  const facts = pool.get("hv1").read(call());
+  await expect(facts.finally(() => pool.close())).rejects.toThrow(
+    /hv1: sudo asks for a password.*\n.*NOPASSWD/,
+  );
+});
