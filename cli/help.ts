@@ -40,6 +40,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   purge: ["kw2.var", "kw2 --host hv2 --confirm kw2"],
   drain: ["hv2"],
   undrain: ["hv2"],
+  "authorize-keys": [""],
   backup: ["", "list", "fetch -o prod.age", "verify prod.age --identity key.txt"],
   restore: ["prod.age --identity key.txt"],
 };

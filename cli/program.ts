@@ -6,6 +6,7 @@ import type { Command } from "commander";
 import { nearestProject } from "../components/project/siteFile";
 import { apply } from "./commands/apply";
 import type { ApplyFlags } from "./commands/apply";
+import { authorizeKeys } from "./commands/authorizeKeys";
 import { backup, backupFetch, backupList, backupVerify } from "./commands/backup";
 import { doctor } from "./commands/doctor";
 import { drain, undrain } from "./commands/drain";
@@ -205,6 +206,13 @@ function addMaintenanceCommands(program: Command, { terminal, shared, end }: Inv
     .argument("<hypervisor>")
     .action(async (host: string) => {
       end(await undrain(terminal, host, shared()));
+    });
+
+  program
+    .command("authorize-keys")
+    .description("after the loss of a key, bring ssh.operatorKeys into the running VMs")
+    .action(async () => {
+      end(await authorizeKeys(terminal, shared()));
     });
 }
 

@@ -151,7 +151,7 @@ export class MicroVm extends pulumi.ComponentResource {
   }
 
   private makeVm(dependsOn: Dependencies): MicroVmResource {
-    const { vm, hypervisor, host, machine, cluster } = this.args;
+    const { vm, host, machine, cluster } = this.args;
     return new MicroVmResource(
       vm.name,
       {
@@ -164,7 +164,7 @@ export class MicroVm extends pulumi.ComponentResource {
         hostName: vm.hostName,
         memoryTargetMiB: vm.memoryTargetMiB,
         member: vm.role === undefined ? undefined : cluster,
-        ...vmInputs({ vm, hypervisor, machine }),
+        ...vmInputs(this.args),
       },
       {
         parent: this,

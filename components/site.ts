@@ -128,7 +128,7 @@ function registerHosts(
     hosts.set(hypervisor.name, host);
     for (const vm of vms) {
       const machine = requireEntry(built.machines, vm.name);
-      const args = { vm, hypervisor, host, machine, cluster };
+      const args = { vm, hypervisor, host, machine, cluster, operatorKeys: model.operatorKeys };
       machines.set(vm.name, new MicroVm(vm.name, args, options));
     }
   }

@@ -11,12 +11,15 @@ export interface VmSource {
   vm: VmModel;
   hypervisor: HypervisorModel;
   machine: Machine;
+  /** `ssh.operatorKeys` of the site. Without them, a lock-out is not detected. */
+  operatorKeys?: readonly string[] | undefined;
 }
 
 export function vmInputs({
   vm,
   hypervisor,
   machine,
+  operatorKeys,
 }: VmSource): Complete<Omit<MemberVm, "startTimeoutSeconds">> {
   return {
     runner: machine.runner.outPath,
@@ -25,6 +28,7 @@ export function vmInputs({
     vsockCid: vm.vsockCid,
     addressCheck: hypervisor.checks.address,
     shareSources: vm.shares.map(({ source }) => source),
+    operatorKeys: operatorKeys && [...operatorKeys],
     running: vm.running,
     restart: vm.restart,
     hardware: machine.hardware,

@@ -40,6 +40,10 @@ export const vm = z.object({
     .describe(
       "Directories on the host that must exist before it starts: its shares. Default: none.",
     ),
+  operatorKeys: z
+    .array(z.string())
+    .optional()
+    .describe("Public keys that its system authorizes, to prevent a lock-out. Default: not known."),
   running: z.boolean().default(true).describe("Whether the VM runs. Persists across reboots."),
   restart: z
     .string()
@@ -126,6 +130,7 @@ export const VM_INCIDENTAL = [
   "vsockCid",
   "addressCheck",
   "shareSources",
+  "operatorKeys",
   "hardware",
   "hardwareParts",
   "closureInfo",

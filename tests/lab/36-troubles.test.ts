@@ -4,6 +4,7 @@
  */
 import { awaitNodes, useCluster } from "./cluster";
 import { expectNoChanges } from "./lab";
+import { lostKey } from "./troubles/lostKey";
 import { members } from "./troubles/members";
 import { onlyController } from "./troubles/single";
 import { SMALL_CLUSTER, site, siteWith } from "./troubles/site";
@@ -12,6 +13,7 @@ useCluster(site, SMALL_CLUSTER);
 
 describe("members", members);
 describe("the only controller", onlyController);
+describe("a lost operator key", lostKey);
 
 // The scenarios stand above this test.
 test("in the end, the cluster is whole and nothing is left to do", async () => {

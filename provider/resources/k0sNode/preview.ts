@@ -5,6 +5,7 @@ import { explain, plan } from "../vm/decision";
 import { warnOfKeptVolumes } from "../vm/keptVolumes";
 import { vmOf } from "../vm/memberVm";
 import { checkDrainBeforeRestart } from "../member/drainCheck";
+import { refuseKeyChange } from "../vm/operatorKeys";
 import { contact } from "../member/view";
 import {
   refuseDowngrade,
@@ -26,6 +27,7 @@ export async function refuseChange(
 ): Promise<void> {
   const found = await findVm(context, node);
   if (!hasChange(found)) return;
+  await refuseKeyChange(context, found.wanted, found.state, before?.vm?.operatorKeys);
   refuseDowngrade(node, await versionSeen(context, node));
   refuseDeclared(found.facts, found.wanted, found.state);
   refuseLossOfImage(found.facts, found.wanted, found.state);

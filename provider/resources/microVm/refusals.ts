@@ -8,6 +8,7 @@ import { ownNameOf, refuseOthers, stackOwnership } from "../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
 import { renameHint } from "../shared/renamed";
 import { refuseTarget } from "../vm/memory";
+import { refuseKeyChange } from "../vm/operatorKeys";
 import { nameOnHost, runsInstalled } from "../vm/state";
 import type { Inputs, State } from "../vm/state";
 import { decide, keepsVmm, vmStateOf } from "../vm/decision";
@@ -28,6 +29,7 @@ export async function refuse(
   wanted: Inputs,
   observed: State | undefined,
   recorded: State | undefined,
+  before?: Inputs,
 ): Promise<void> {
   const own = ownPart(wanted, observed);
   const facts = await context.pool.get(wanted.host).read(context);
@@ -45,6 +47,7 @@ export async function refuse(
     refuseUnrecorded(facts, wanted, context.urn);
   }
   await refuseWithoutShares(context, own, observed);
+  await refuseKeyChange(context, own, observed, before?.operatorKeys);
   const { effect } = decide(own, observed);
   if (observed !== undefined && context.pool.config.cluster !== undefined) {
     const isDown = effect === "restart" || effect === "stop";

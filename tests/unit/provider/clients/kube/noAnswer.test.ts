@@ -17,7 +17,7 @@ test.each([
   ["CERT_NOT_YET_VALID", /clocks/],
   ["ERR_SSL_SSLV3_ALERT_CERTIFICATE_EXPIRED", /provider's certificate/],
   ["UNABLE_TO_VERIFY_LEAF_SIGNATURE", /another machine/],
-  ["ECONNRESET", /status k0s/],
+  ["ECONNRESET", /journalctl -u k0s/],
 ])("%s", (code, remedy) => {
   expect(remedyOf(Object.assign(new Error("TLS"), { code }))).toMatch(remedy);
 });
