@@ -15,7 +15,7 @@ const metadata = { ...kept, deletionTimestamp: "2026-01-01T00:00:00Z" };
 const DELETED = observedOf([nodeOf({ metadata })], [], []);
 const clusterOf = () => new ClusterStandIn(DELETED, [], new GuestStandIn("kc1", EMPTY));
 
-test("a Node or an EtcdMember that is being deleted is refused, and a finalizer alone is not", () => {
+test("a Node or an EtcdMember that is being deleted is refused, but no finalizer alone", () => {
   expect(() => refuseBeingDeleted(wanted, DELETED)).toThrow(/storage [^]*patch node\/kw1 /);
   const etcd = observedOf([], etcdMembersOf({ items: [{ metadata }] }), []);
   expect(() => refuseBeingDeleted(wanted, etcd)).toThrow("patch etcdmember/kw1 ");
