@@ -8,8 +8,8 @@ import { messageOf } from "../../provider/base/errors";
 import { Secret } from "../../provider/base/wire";
 import type { ValueMap } from "../../provider/base/wire";
 import { MACHINE_ID, keyPair } from "../grpc/scriptedHost";
-import { followProcedure, followRemedy } from "../remedy";
-import type { Operator } from "../remedy";
+import { followProcedure, followRemedy } from "../remedies/follow";
+import type { Operator } from "../remedies/follow";
 import { soakTest } from "../selection";
 import { storePath } from "./operations";
 import { Sandbox } from "./sandbox";
@@ -305,6 +305,17 @@ describe("a hypervisor", () => {
       steps: [{}],
     }),
   );
+
+  soakTest("that is unreachable is put into maintenance", async () => {
+    const stopped = await startSandboxHost(box, key.publicKey);
+    const { port } = stopped.ssh;
+    await stopped.ssh.stop();
+    await followRemedy(operator, {
+      refused: { host: { port } },
+      says: ["cannot be reached", "set maintenance: true"],
+      steps: [{ host: { port, maintenance: true } }],
+    });
+  });
 
   soakTest("in maintenance gets its new volume after the maintenance", async () => {
     const more = { volumes: { var: {}, data: {} } };
