@@ -182,6 +182,7 @@ class Lifecycle<I extends object, S extends object> implements BoundResource {
     const observed = await resource.observe(context, inputs, recorded, before);
     await resource.refuse?.(context, inputs, observed, recorded, before);
     if (preview) {
+      await resource.foresee?.(context, { isNew, inputs, observed, before });
       await this.report(context, { isNew, inputs, observed, before });
       return values.predicted(news, observed);
     }

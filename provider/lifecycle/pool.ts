@@ -4,7 +4,7 @@ import type { MemberHosts } from "../clients/k0s/access";
 import { K0sGuest } from "../clients/k0s/k0sGuest";
 import { ProviderError, isRefused } from "../base/errors";
 import { ClusterReleases } from "../clients/helm/releases";
-import { Directories } from "../clients/host/directories";
+import { Faults } from "../clients/host/faults";
 import { Rollout, RolloutQueue } from "../rollout/rollout";
 import { GUEST_PROBE } from "../clients/host/facts/guestFacts";
 import type { GuestFacts } from "../clients/host/facts/guestFacts";
@@ -49,7 +49,7 @@ export class HostPool {
   /** Machines by the name of their hypervisor, and guests by `NAME@ADDRESS`. */
   private readonly guests = new Map<string, Map<string, KnownGuest>>();
   private readonly limits = new Map<string, HostLimits>();
-  private readonly directoriesOf = new Map<string, Directories>();
+  private readonly faultsOf = new Map<string, Faults>();
   /** Machine-id -> the name under which it was found first. */
   private readonly machines = new Map<string, string>();
   /** Builds on the operator's machine. */
@@ -157,10 +157,11 @@ export class HostPool {
     }
   }
 
-  directories(oldOrNewName: string): Directories {
+  faults(oldOrNewName: string, script: "directories" | "obstacles"): Faults {
     const host = this.get(oldOrNewName);
-    const known = this.directoriesOf.get(host.name) ?? new Directories(host);
-    this.directoriesOf.set(host.name, known);
+    const key = `${host.name} ${script}`;
+    const known = this.faultsOf.get(key) ?? new Faults(host, script);
+    this.faultsOf.set(key, known);
     return known;
   }
 

@@ -172,6 +172,11 @@ export interface Resource<I extends object, S extends object> {
     before: I | undefined,
   ): Promise<void> | void;
   /**
+   * Only in a preview, after `refuse`: throws what a script on the host or a deletion would refuse
+   * by itself. It may read more than the probe. Changes nothing.
+   */
+  foresee?(context: Context, change: Change<I, S>): Promise<void>;
+  /**
    * Applies the inputs and returns the new state. Must be repeatable after an interruption at any
    * point. Throws PartialFailure if it fails after it has created something. `before`: see
    * `refuse`.

@@ -147,7 +147,7 @@ describe("preview", () => {
     const made = await provider.create("MicroVm", vm, true);
     expect(made.properties["guestHostKey"]).toEqual(UNKNOWN);
     // The probe, and the question to the LAN.
-    expect(host.counts).toMatchObject({ connections: 1, probes: 2 });
+    expect(host.counts).toMatchObject({ connections: 1, probes: 2, obstacles: 1 });
   });
 
   test("reports blockers", async () => {
@@ -175,7 +175,7 @@ test("all reads of a host share one connection and one probe", async () => {
     provider.read("Volume", `hv1/kc1.v${index}`, { ...volume, name: `v${index}` }, {}),
   );
   for (const read of await Promise.all(reads)) expect(read.id).toBe("");
-  expect(host.counts).toMatchObject({ connections: 1, probes: 1 });
+  expect(host.counts).toMatchObject({ connections: 1, probes: 1, obstacles: 0 });
 });
 
 describe("hypervisor checks", () => {

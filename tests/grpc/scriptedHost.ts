@@ -7,6 +7,7 @@ import { connect, createServer } from "node:net";
 import type { Socket } from "node:net";
 import { Server, utils } from "ssh2";
 import type { Connection, ServerChannel, Session } from "ssh2";
+import { script } from "../../provider/clients/ssh/script";
 
 /** What the host does at a step: it continues, never answers, or drops the connection. */
 export type Step = "go" | "hold" | "drop";
@@ -34,6 +35,8 @@ export interface ScriptedHost {
     /** The number of verified signatures. */
     authentications: number;
     probes: number;
+    /** Reads of a preview for what changes. */
+    obstacles: number;
     /** The largest number of sessions that were open at once. */
     sessions: number;
   };
@@ -119,7 +122,7 @@ export async function startScriptedHost(accepted: string): Promise<ScriptedHost>
     port: 0,
     hostKey: key.publicKey,
     accepted,
-    counts: { connections: 0, authentications: 0, probes: 0, sessions: 0 },
+    counts: { connections: 0, authentications: 0, probes: 0, obstacles: 0, sessions: 0 },
     offered: [],
     operations: [],
     tunnels: new Map(),
@@ -195,8 +198,9 @@ function serveExec(host: ScriptedHost, connection: Connection, session: Session)
     channel.on("data", (chunk: Buffer) => chunks.push(chunk));
     channel.on("end", () => {
       const exec = execOf(connection, channel, Buffer.concat(chunks).toString());
-      if (exec.operation === undefined) host.counts.probes += 1;
-      else host.operations.push(exec.operation);
+      if (exec.operation !== undefined) host.operations.push(exec.operation);
+      else if (exec.stdin.includes(script("obstacles"))) host.counts.obstacles += 1;
+      else host.counts.probes += 1;
       host.onExec(exec);
     });
   });

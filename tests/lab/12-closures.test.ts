@@ -56,6 +56,23 @@ soakTest("a second run evaluates nothing", async () => {
   }
 });
 
+test("a copy survives a login shell that prints, and a garbage collector", async () => {
+  const collect = 'sh -c "while :; do nix-store --gc; done"';
+  await on("hv1", "sed -i '1i printf welcome' /root/.bashrc");
+  try {
+    await on("hv1", `systemd-run -q --collect --unit collector ${collect}`);
+    const kw4 = { hypervisor: "hv1", vcpu: 1, memory: "128MiB", ip: "198.18.0.34", running: false };
+    await site.set({ flake: flake.reference, "vms.kw4": kw4 });
+    await up();
+    await on("hv1", `nix-store --check-validity $(readlink /var/lib/microvms/kw4/current)`);
+  } finally {
+    await on("hv1", "sed -i '/^printf welcome/d' /root/.bashrc; systemctl stop collector");
+    await useFlake();
+    await up();
+    await on("hv1", "rm -rf /var/lib/microvms/kw4 /var/lib/pulumi-microvm/shares/kw4.json");
+  }
+});
+
 // The build is slow, so that other VMs would be restarted first if nothing prevented it.
 const broken =
   'if [ "$machineName" = kw1 ]; then sleep 15; echo no such kernel module >&2; exit 3; fi';

@@ -21,6 +21,7 @@ const PLACES: [string, string][] = [
   ["/nix/var/nix/profiles", "profiles"],
   ["/nix/var/nix/daemon-socket/socket", "nix-daemon"],
   ["/nix/store", "store"],
+  ["/etc/fstab", "fstab"],
   ["/etc/machine-id", "machine-id"],
   ["/proc/self/mounts", "mounts"],
   ["/proc/cpuinfo", "cpuinfo"],

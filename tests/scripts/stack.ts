@@ -70,6 +70,7 @@ export class Stack {
       for (const [key, stated] of Object.entries(program)) {
         const old = this.state.get(key);
         const news = checked(key, stated, old?.inputs);
+        if (old === undefined) await resource(key).create(this.context(pool, key), news, true);
         if (old === undefined || this.changes(key, news).length === 0) continue;
         const { outputs: state, inputs } = old;
         await resource(key).update(this.context(pool, key), { state, inputs }, news, true);

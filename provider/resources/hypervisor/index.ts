@@ -16,6 +16,7 @@ import { importable, notAnId, requireMachine } from "../shared/fields";
 import { otherStacks, vmsOf } from "./hostRecords";
 import { isFormerName } from "../shared/renamed";
 import { refuseHeldAddresses } from "./heldAddresses";
+import { explainStrayVolumes, refuseRemovals } from "./leaving";
 import { CHECK, missingCard } from "./checks";
 import {
   claim,
@@ -160,6 +161,14 @@ async function explainStrayVms(context: Context, wanted: Inputs): Promise<string
   );
 }
 
+/** What `status` reports as not in the state. In an update, it may be about to be deleted. */
+async function tellOfStrays(context: Context, wanted: Inputs, facts: HostFacts): Promise<void> {
+  const vms = await explainStrayVms(context, wanted);
+  if (vms !== undefined) context.log.warning(context.urn, vms);
+  const volumes = explainStrayVolumes(facts, wanted, context);
+  if (volumes !== undefined) context.log.info(context.urn, volumes);
+}
+
 function explainRename(wanted: Inputs, before: Inputs | undefined): string | undefined {
   return before !== undefined && before.host === wanted.renamedFrom
     ? `${wanted.host}: renamed from ${before.host}: on the host only its record changes`
@@ -205,6 +214,7 @@ export const hypervisor: Resource<Inputs, State> = {
       context.log.warning(context.urn, `${wanted.host}: ${line}`);
     }
     warnOfSameCluster(context, wanted, facts, before);
+    if (recorded !== undefined && before === undefined) await tellOfStrays(context, wanted, facts);
     return stateOf(facts, wanted, context, recorded);
   },
 
@@ -215,6 +225,11 @@ export const hypervisor: Resource<Inputs, State> = {
     const isRemoved = (vm: string): boolean => !wanted.wants.some(({ name }) => name === vm);
     refuseReplacedOfRemoved(wanted.host, facts, context.urn, isRemoved);
     await refuseHeldAddresses(context, wanted, before);
+  },
+
+  async foresee(context, { inputs: wanted, before }) {
+    if (before === undefined) return;
+    refuseRemovals(await context.pool.get(wanted.host).read(context), wanted, before, context);
   },
 
   owned: (state) => state.ownership === "owned",

@@ -15,6 +15,7 @@ import type { Change, Context, Resource } from "../../lifecycle/resource";
 import { UNKNOWN } from "../../base/wire";
 import { checkDrainBeforeRestart } from "../member/drainCheck";
 import { requireMachine } from "../shared/fields";
+import { refuseObstacles } from "../shared/obstacles";
 import { isFormerName } from "../shared/renamed";
 import { endBoot, rebootSystem } from "../nixosSystem/boot";
 import type { BootTask } from "../nixosSystem/boot";
@@ -178,6 +179,11 @@ export const hypervisorReboot: Resource<Inputs, State> = {
     const members = membersOn(pool.cluster().config, pool.nameOf(wanted.host));
     const condition = isNeeded === undefined ? `if ${wanted.host} reboots` : undefined;
     await checkDrainBeforeRestart(context, members, condition);
+  },
+
+  async foresee(context, { inputs: wanted, before }) {
+    if ((await reboots(context, wanted, before)) !== true) return;
+    await refuseObstacles(context, wanted.host, "its reboot", [`boot:${wanted.toplevel}`]);
   },
 
   async converge(context, wanted, _observed, recorded) {

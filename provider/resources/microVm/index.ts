@@ -10,6 +10,7 @@ import type { Value, ValueMap } from "../../base/wire";
 import { importable, requireMachine, splitId } from "../shared/fields";
 import { isLeaving, refuseAbandonedVote } from "./leavingMember";
 import { isChangedLater, isMember, ownPart, settledFor } from "./member";
+import { foreseeVm } from "./obstacles";
 import { refuse, requireImportable } from "./refusals";
 import { activate } from "../vm/activation";
 import { warnOfKeptVolumes } from "../vm/keptVolumes";
@@ -200,17 +201,24 @@ export const microVm: Resource<Inputs, State> = {
 
   predict: (wanted, state) => predict(ownPart(wanted, state), state),
 
-  async observe(context, wanted, recorded) {
+  async observe(context, wanted, recorded, before) {
     const facts = await context.pool.get(wanted.host).read(context);
     requireMachine(facts, wanted.host, wanted.machineId);
     const name = nameOnHost(facts, wanted, context);
     warnOfMalformed(context, wanted.host, name, facts.vms.get(name));
-    return stateOf(facts, wanted, context, recorded);
+    const state = stateOf(facts, wanted, context, recorded);
+    if (before === undefined && state?.stale === true && waits(wanted)) {
+      const stale = "does not run the installed system or hardware until its next start";
+      context.log.info(context.urn, `${wanted.name} ${stale}`);
+    }
+    return state;
   },
 
   requireRecords,
 
   refuse,
+
+  foresee: foreseeVm,
 
   owned: (state) => state.ownership === "owned",
 

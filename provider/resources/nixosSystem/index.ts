@@ -9,6 +9,7 @@ import { UNKNOWN } from "../../base/wire";
 import type { ValueMap } from "../../base/wire";
 import { bring, buildHere } from "../shared/closures";
 import { requireMachine } from "../shared/fields";
+import { refuseObstacles } from "../shared/obstacles";
 import { isFormerName, renameHint } from "../shared/renamed";
 import { refuseOtherClaims } from "../hypervisor/claim";
 import { refuseLockOut } from "./access";
@@ -185,6 +186,12 @@ export const nixosSystem: Resource<Inputs, State> = {
       refuseReboot(context, wanted, facts);
     }
     await refuseLockOut(context, wanted, facts);
+  },
+
+  async foresee(context, { inputs: wanted, observed, before }) {
+    if (wanted.rebootPolicy !== "ifRequired" || observed === undefined) return;
+    if (needsReboot(wanted, observed, before) !== true) return;
+    await refuseObstacles(context, wanted.host, "its reboot", [`boot:${wanted.toplevel}`]);
   },
 
   owned: (state) => state.ownership === "owned",

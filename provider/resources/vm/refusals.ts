@@ -6,6 +6,7 @@ import { nameOnHost } from "./state";
 import type { Owner } from "../../base/ownership";
 import type { Effect } from "../../../contract/changes/effects";
 import type { Context } from "../../lifecycle/resource";
+import { awaitsSystem } from "../shared/obstacles";
 import { decide } from "./decision";
 import { refuseReplaced } from "../shared/replacedImages";
 
@@ -66,8 +67,8 @@ export async function refuseWithoutShares(
   observed: State | undefined,
 ): Promise<void> {
   if (!STARTS.includes(decide(wanted, observed).effect)) return;
-  const directories = context.pool.directories(wanted.host);
-  const missing = await directories.missing(context, wanted.shareSources);
+  const directories = context.pool.faults(wanted.host, "directories");
+  const missing = await directories.of(context, wanted.shareSources);
   if (missing.length === 0) return;
   const what =
     `${wanted.host}: VM ${wanted.name} shares ${missing.join(", ")}, ` +
@@ -83,13 +84,4 @@ export async function refuseWithoutShares(
     `Create it on ${wanted.host}: mkdir -p ${missing.join(" ")}. Or correct the share's source ` +
       "in the site.",
   );
-}
-
-/** Only in a preview: an `up` changes the system of a host before its VMs. */
-async function awaitsSystem(context: Context, host: string): Promise<boolean> {
-  const { pool } = context;
-  const awaited = pool.newSystems.get(pool.nameOf(host));
-  if (awaited === undefined) return false;
-  const { system } = await pool.get(host).read(context);
-  return system.current !== awaited;
 }

@@ -7,6 +7,7 @@ import { parseUrn, stackPrefix } from "../../base/urn";
 import { VMS_DIRECTORY } from "../../../contract/names";
 import { ProviderError } from "../../base/errors";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
+import { refuseOthers, stackOwnership } from "../../base/ownership";
 import { parseRecord } from "../../base/record";
 import { isStopped } from "../../clients/host/facts/vmFacts";
 import type { Context } from "../../lifecycle/resource";
@@ -46,6 +47,7 @@ function unmovedName(
 export function refuseRename(facts: HostFacts, vm: NamedVm, urn: string): void {
   const from = unmovedName(facts, vm.renamedFrom, urn);
   if (from === undefined) return;
+  refuseUnmovable(facts, vm, from, urn);
   refuseMember(facts, vm, from);
   refuseMountPoint(facts, vm, from);
   refuseReplaced(vm.host, facts, (image) => image.vm === from);
@@ -58,6 +60,27 @@ export function refuseRename(facts: HostFacts, vm: NamedVm, urn: string): void {
     `Use another name. If nobody needs the data in ${VMS_DIRECTORY}/${vm.name}, delete that ` +
       "directory on the host.",
   );
+}
+
+/** All records of the VM and its volumes move, so each must be ours and complete. */
+function refuseUnmovable(
+  { records }: HostFacts,
+  { host }: NamedVm,
+  from: string,
+  urn: string,
+): void {
+  for (const [key, text] of records) {
+    if (key !== `vms/${from}` && !key.startsWith(`volumes/${from}.`)) continue;
+    const remedy = "Remove it from that stack first.";
+    refuseOthers(stackOwnership(text, { urn }), `${host}: VM ${from}`, remedy);
+    if (!["trashing", "deleting"].includes(parseRecord(text)?.phase ?? "")) continue;
+    throw new ProviderError(
+      "operation",
+      `${host}: the removal of volume ${key.slice("volumes/".length)} was interrupted; ` +
+        "nothing was changed",
+      `Run up with the old name ${from} first: it finishes the removal.`,
+    );
+  }
 }
 
 /** A rename stops the VM, and only K0sNode stops a member in the turn of its cluster. */

@@ -13,6 +13,7 @@ import { importable, notAnId, requireMachine, splitId } from "../shared/fields";
 import { requireRecords } from "../shared/lostRecords";
 import { isFormerName, isSameMachine, pathUnder } from "../shared/renamed";
 import { growInGuest } from "./guest";
+import { foreseeVolume } from "./obstacles";
 import { onImages, parametersOf, removeVolume } from "./operation";
 import { BYTES_PER_MIB, formerVolume, keyOf, lastWipe, stateOf, volumesOf } from "./state";
 import type { Inputs, State } from "./state";
@@ -152,6 +153,8 @@ export const volume: Resource<Inputs, State> = {
   requireRecords,
 
   refuse,
+
+  foresee: foreseeVolume,
 
   owned: (state) => state.ownership === "owned",
 

@@ -1,4 +1,4 @@
-# needs: begin system open-images
+# needs: begin system open-images guards
 # Boots a system once, on trial. The system that was booted last stays the default, so any further
 # reboot brings it back. In the trial boot, the unit pulumi-microvm-boot-trial (boot-trial.sh)
 # reboots the host unless the trial is confirmed.
@@ -6,15 +6,7 @@
 # p_stop_order: VMs in the order in which they are stopped
 # p_stack: the prefix of the URNs of this stack
 require_bootable() {
-  bootctl is-installed >/dev/null 2>&1 || fail operation \
-    "cannot boot $p_toplevel once: systemd-boot is not installed on this host" \
-    "Reboot the host yourself, and set rebootPolicy: never for it."
-  # lanzaboote always makes the newest generation the default, so no boot would be on trial.
-  for image in "$(bootctl --print-esp-path)"/EFI/Linux/nixos-*.efi; do
-    [ ! -e "$image" ] || fail operation \
-      "cannot boot $p_toplevel once: lanzaboote manages the boot entries of this host ($image)" \
-      "Reboot the host yourself, and set rebootPolicy: never for it."
-  done
+  require_boot_loader
   [ -e "$p_toplevel/etc/systemd/system/pulumi-microvm-boot-trial.service" ] || fail input \
     "$p_toplevel has no unit pulumi-microvm-boot-trial, which rolls back an unconfirmed boot" \
     "Import nixosModules.virtualization, or set rebootPolicy: never for this host."

@@ -1,4 +1,4 @@
-# needs: begin vmm volume
+# needs: begin vmm volume guards
 # Prevents a VM from starting while one of its images changes. The unit microvm@NAME has a condition
 # on $STATE/held/NAME, so neither a person nor the autostart unit can start it. A crash leaves the
 # hold, because the image may be incomplete. The next up completes the image and removes the hold.
@@ -55,14 +55,6 @@ refuse_late() {
   [ "$has_waited" = yes ] || return 0
   release_unchanged
   fail_late "$p_key"
-}
-
-require_hold_condition() {
-  # Fails if the unit does not exist. Then there is no condition either.
-  ask systemctl cat "microvm@$p_vm.service" || true
-  printf '%s\n' "$answer" | grep -Fq '/held/' || fail operation \
-    "microvm@$p_vm.service has no condition that prevents a start while its images change" \
-    "Import this version's nixosModules.virtualization on the host (docs/nixos.md)."
 }
 
 vm_has_job() {

@@ -1,4 +1,4 @@
-# needs: microvm
+# needs: microvm guards
 # Installs a VM in microvm.nix's layout, and starts, stops or restarts it. A start stays unconfirmed
 # until the provider has seen the guest: microvm-settle.sh ends it. A live switch is only recorded
 # here; guest-switch.sh does it in the guest.
@@ -27,6 +27,7 @@ require_free() {
       "To adopt it, set import: true on the VM. Otherwise give this VM another name."
   fi
   require_own_share
+  if [ "$p_known" = no ]; then require_free_tap; fi
 }
 
 # The share of a removed VM stays with its stack.

@@ -82,25 +82,7 @@ require_whole() {
     "$volume_name has $size bytes, but had $had: the end is missing; nothing was changed" \
     "Restore the whole image. If it is a backup of the smaller volume, remove $record and run up."
   [ "$p_fs" = ext4 ] || return 0
-  find_file_system_size
-  [ "$size" -ge "$stated" ] || fail data-loss \
-    "$volume_name has $size bytes, its file system $stated: the end is missing; nothing changed" \
-    "Restore the whole image."
-}
-
-# find_file_system_size: sets `stated` to the size that the superblock states, or to 0 without one.
-# Layout of the superblock: Documentation/filesystems/ext4/super.rst of Linux.
-find_file_system_size() {
-  stated=0
-  # od prints one word for each 4 bytes.
-  # shellcheck disable=SC2046
-  set -- $(od -A n -v -t u4 --endian=little -j 1024 -N 344 "$image")
-  # s_magic, s_log_block_size
-  if [ $# -lt 86 ] || [ $((${15} & 65535)) -ne $((0xEF53)) ] || [ "$7" -gt 6 ]; then return 0; fi
-  blocks=$2
-  # Only with INCOMPAT_64BIT the superblock has s_blocks_count_hi.
-  if [ $((${25} & 128)) -ne 0 ]; then blocks=$((blocks + (${85} << 32))); fi
-  stated=$((blocks << (10 + $7)))
+  require_whole_file_system
 }
 
 require_content() {
@@ -266,6 +248,7 @@ restore_from_trash() {
 make_image() {
   # In the phase `trashing`, the image may be in the trash.
   [ "$(phase)" = trashing ] || require_not_lost "$p_image"
+  image_exists "$p_image" || require_mounted "$p_image"
   enter_image_directory "$p_image"
   discard_stage
   restore_from_trash

@@ -1,0 +1,119 @@
+/**
+ * VMs and volumes of the stack that the site does not have. The engine does not call the provider
+ * to preview a deletion, but each deletion changes the inputs of the hypervisor. Pure.
+ */
+import type { Inputs } from "../../../contract/resources/hypervisor";
+import { ProviderError } from "../../base/errors";
+import { refuseOthers, stackOwnership } from "../../base/ownership";
+import type { Owner } from "../../base/ownership";
+import { parseRecord } from "../../base/record";
+import type { OwnershipRecord } from "../../base/record";
+import type { HostFacts } from "../../clients/host/facts/hostFacts";
+import { pathUnder } from "../shared/renamed";
+
+interface RecordedVolume {
+  /** `VM.VOLUME` */
+  key: string;
+  text: string;
+  record: OwnershipRecord;
+  image: string;
+}
+
+/** The images of the site's volumes, also at their paths before a rename. */
+function imagesOf({ wants, renamedVms }: Inputs): string[] {
+  return wants.flatMap(({ name, volumes }) =>
+    volumes.flatMap(({ image }) => [image, pathUnder(image, name, renamedVms[name] ?? name)]),
+  );
+}
+
+/** The volumes on the host whose images the site does not have. */
+function unwantedVolumes({ records }: HostFacts, wanted: Inputs): RecordedVolume[] {
+  const images = new Set(imagesOf(wanted));
+  return [...records].flatMap(([path, text]) => {
+    const record = path.startsWith("volumes/") ? parseRecord(text) : undefined;
+    if (record?.image === undefined || images.has(record.image)) return [];
+    return [{ key: path.slice("volumes/".length), text, record, image: record.image }];
+  });
+}
+
+/** Throws what the scripts that remove a VM, a volume or the system would refuse. */
+export function refuseRemovals(
+  facts: HostFacts,
+  wanted: Inputs,
+  before: Inputs,
+  owner: Owner,
+): void {
+  if (before.system !== undefined && wanted.system === undefined) {
+    refuseSystemRemoval(facts, wanted.host);
+  }
+  const staying = [...wanted.wants.map(({ name }) => name), ...Object.values(wanted.renamedVms)];
+  for (const { name } of before.wants.filter(({ name }) => !staying.includes(name))) {
+    const text = facts.records.get(`vms/${name}`);
+    const what = `${wanted.host}: VM ${name}, which leaves the site,`;
+    refuseOthers(stackOwnership(text, owner), what);
+    if (text !== undefined || facts.vms.get(name)?.current === undefined) continue;
+    throw new ProviderError(
+      "foreign",
+      `${what} has no ownership record`,
+      "Add it to the site and run up: that writes the record. Then remove it.",
+    );
+  }
+  const had = new Set(imagesOf(before));
+  for (const volume of unwantedVolumes(facts, wanted).filter(({ image }) => had.has(image))) {
+    refuseVolumeRemoval(facts, wanted.host, volume, owner);
+  }
+}
+
+function refuseSystemRemoval({ system, bootId, records }: HostFacts, host: string): void {
+  const { trial, current } = system;
+  if (trial === undefined || !records.has("systems/nixos")) return;
+  if (trial.bootId !== bootId && current === trial.previous) return;
+  throw new ProviderError(
+    "operation",
+    `${host}: its system leaves the site, but the trial of ${trial.toplevel} is not over`,
+    "Run up with `system` first, or wait until the host has rolled back.",
+  );
+}
+
+/** In these phases a volume needs no image. */
+const WITHOUT_IMAGE = ["creating", "trashing", "deleting"];
+
+function refuseVolumeRemoval(
+  { images }: HostFacts,
+  host: string,
+  { key, text, record, image }: RecordedVolume,
+  owner: Owner,
+): void {
+  const what = `${host}: volume ${key} (${image}), which leaves the site,`;
+  refuseOthers(stackOwnership(text, owner), what);
+  const { onDelete = "retain", phase = "ready", bytes } = record;
+  if (onDelete === "retain") return;
+  const found = images.get(image);
+  if (found?.target !== undefined) {
+    const remedy = "Move the image to the path of the link.";
+    throw new ProviderError("foreign", `${what} is a link to ${found.target}`, remedy);
+  }
+  if (found !== undefined || bytes === 0 || WITHOUT_IMAGE.includes(phase)) return;
+  throw new ProviderError(
+    "data-loss",
+    `${what} is missing: is its disk mounted?`,
+    "Mount the disk. If you deleted the image yourself, remove " +
+      `/var/lib/pulumi-microvm/volumes/${key}.json on the host.`,
+  );
+}
+
+/** The volumes that `status` lists as not in the state. Undefined if there are none. */
+export function explainStrayVolumes(
+  facts: HostFacts,
+  wanted: Inputs,
+  owner: Owner,
+): string | undefined {
+  const keys = unwantedVolumes(facts, wanted)
+    .filter(({ text }) => stackOwnership(text, owner) === "owned")
+    .map(({ key }) => key);
+  if (keys.length === 0) return undefined;
+  return (
+    `${wanted.host} keeps volumes that have left the site: ${keys.sort().join(", ")}. ` +
+    "To delete one, run: pulumi-microvm purge NAME"
+  );
+}

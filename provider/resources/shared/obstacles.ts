@@ -1,0 +1,41 @@
+/** What an operation would refuse, and the probe does not show: scripts/machines/obstacles.sh. */
+import { ProviderError, causeOf } from "../../base/errors";
+import { printable } from "../../base/printable";
+import type { Context } from "../../lifecycle/resource";
+
+type OfImage = "new-image" | "image" | "file-system" | "unused";
+type OfVm = "hold" | "new-vm" | "vm" | "start";
+
+/** The kind of the check, and its subject: a path, the name of a VM, or a system. */
+export type Question = `${OfImage | OfVm | "boot"}:${string}`;
+
+/**
+ * Throws the first obstacle. If the host gets a new system first, that may mount a disk or change a
+ * unit: then an obstacle of those kinds is a warning. `what`: the object, for the message.
+ */
+export async function refuseObstacles(
+  context: Context,
+  host: string,
+  what: string,
+  questions: readonly Question[],
+): Promise<void> {
+  for (const line of await context.pool.faults(host, "obstacles").of(context, questions)) {
+    const [question = "", cause = "", found = "", remedy] = line.split("\t").map(printable);
+    const text = `${host}: ${what}: ${found}`;
+    const maySystemHelp = /^(new-image|new-vm|hold|start):/.test(question) && cause === "operation";
+    if (!maySystemHelp || !(await awaitsSystem(context, host))) {
+      throw new ProviderError(causeOf(cause), text, remedy);
+    }
+    const condition = "The up fails unless the new system of the host changes that";
+    context.log.warning(context.urn, `${text}. ${condition}`);
+  }
+}
+
+/** Only in a preview: an `up` changes the system of a host before its VMs. */
+export async function awaitsSystem(context: Context, host: string): Promise<boolean> {
+  const { pool } = context;
+  const awaited = pool.newSystems.get(pool.nameOf(host));
+  if (awaited === undefined) return false;
+  const { system } = await pool.get(host).read(context);
+  return system.current !== awaited;
+}

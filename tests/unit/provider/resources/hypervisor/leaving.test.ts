@@ -1,0 +1,74 @@
+/** What the hypervisor says about VMs and volumes that its site does not have. */
+import { inputs } from "../../../../../contract/resources/hypervisor";
+import { makeRecord } from "../../../../../provider/base/ownership";
+import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts";
+import { hypervisor } from "../../../../../provider/resources/hypervisor";
+import { storePath } from "../../../../grpc/inputs";
+import { urn } from "../../../../grpc/providerProcess";
+import { MACHINE_ID, healthyFacts } from "../../../../grpc/scriptedHost";
+import { contextOf } from "../../context";
+
+const IMAGE = "/var/lib/microvms/kc1/var.img";
+const kc1 = { name: "kc1", memoryMiB: 128, ip: "192.0.2.21", mac: "02:00:00:00:00:21" };
+const host = { host: "h", bridge: "br0", nic: "eno1" };
+const before = inputs.parse({
+  ...host,
+  system: storePath("new"),
+  wants: [{ ...kc1, volumes: [{ image: IMAGE, sizeMiB: 1 }] }],
+});
+const empty = inputs.parse(host);
+
+const vm = (owner = urn("MicroVm")): string => `record\tvms\tkc1\t${makeRecord(owner, {})}`;
+const volume = (onDelete: string): string =>
+  `record\tvolumes\tkc1.var\t${makeRecord(urn("Volume"), { image: IMAGE, onDelete })}`;
+const PRESENT = `image\t${IMAGE}\t1048576\t8`;
+
+function contextWith(lines: string[], said: string[] = []) {
+  const say = (_: string, text: string): void => void said.push(text);
+  const context = contextOf(urn("Hypervisor"), { warning: say, info: say });
+  const facts = parseFacts("h", [...healthyFacts(), ...lines], Date.now() / 1000);
+  jest.spyOn(context.pool.get("h"), "read").mockResolvedValue(facts);
+  return context;
+}
+
+const preview = async (lines: string[], wanted = empty): Promise<unknown> =>
+  hypervisor.foresee?.(contextWith(lines), {
+    isNew: false,
+    inputs: wanted,
+    observed: undefined,
+    before,
+  });
+
+test.each<[string, string[], RegExp]>([
+  ["a missing image", [volume("delete")], /kc1\.var .* is missing: is its disk mounted/],
+  ["a link", [volume("trash"), PRESENT, "link\tkc1/var.img\t/srv/a"], /is a link to \/srv\/a/],
+  ["a system on trial", ["record\tsystems\tnixos\t{}", "trial\tswitching a b c"], /a is not over/],
+  ["a VM without a record", ["link\tkc1/current\t/nix/store/a"], /kc1.* no ownership record/],
+  ["another stack's VM", [vm(urn("MicroVm").replace("test::", "prod::"))], /belongs to .*prod/],
+])("the preview refuses the deletion of %s", async (_, lines, text) => {
+  await expect(preview(lines)).rejects.toThrow(text);
+  await expect(preview(lines, before)).resolves.toBeUndefined();
+});
+
+test("the preview accepts deletions that work, and a rename", async () => {
+  await expect(preview([vm(), volume("delete"), PRESENT])).resolves.toBeUndefined();
+  await expect(preview([vm(), volume("retain")])).resolves.toBeUndefined();
+  const volumes = [{ image: IMAGE.replace("kc1", "kc2"), sizeMiB: 1 }];
+  const wants = [{ ...kc1, name: "kc2", volumes }];
+  const renamed = inputs.parse({ ...host, wants, renamedVms: { kc2: "kc1" } });
+  await expect(preview([vm(), volume("delete")], renamed)).resolves.toBeUndefined();
+});
+
+test("a refresh names what the stack has on the host besides the site", async () => {
+  const said: string[] = [];
+  const context = contextWith([vm(), volume("retain")], said);
+  const recorded = { machineId: MACHINE_ID, hostname: "h", verdicts: {}, ownership: "owned" };
+  await hypervisor.observe(context, before, recorded);
+  await hypervisor.observe(context, empty, recorded, before);
+  expect(said).toEqual([]);
+  await hypervisor.observe(context, empty, recorded);
+  expect(said).toEqual([
+    expect.stringContaining("does not assign to it: kc1"),
+    expect.stringContaining("have left the site: kc1.var"),
+  ]);
+});
