@@ -178,8 +178,9 @@ describe("a hypervisor takes the quorum along", () => {
     expect([guest.operations, hv2.counts.connections]).toEqual([[], 0]);
   });
 
-  test("a preview passes, and up names the way", async () => {
+  test("a preview warns, and up names the way", async () => {
     await update(true);
+    await provider.logged("The up fails: production has lost its quorum");
     const { message } = await failure(update(false));
     expect(message).toContain("production has lost its quorum: 2 of its 3 controllers were on");
     expect(message).toContain("pulumi-microvm restore FILE");

@@ -88,6 +88,16 @@ export async function resumeCluster(
   }
 }
 
+/** Only a warning: the `up` must still start the controller that gets the backup. */
+export async function warnOfLostQuorum(
+  context: Context,
+  wanted: Inputs,
+  view: ClusterView,
+): Promise<void> {
+  const lost = await lostQuorum(context, wanted, view);
+  if (lost !== undefined) context.log.warning(context.urn, `The up fails: ${lost.message}`);
+}
+
 /** Throws a specific error if the cluster has no quorum because members are missing in the site. */
 async function refuseMissing(context: Context, wanted: Inputs, view: ClusterView): Promise<void> {
   // etcd can list its members now. It could not while k0s was stopped.

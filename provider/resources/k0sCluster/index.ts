@@ -31,7 +31,7 @@ import type { ClusterView } from "../member/view";
 import { removeDead } from "./deadMembers";
 import { checkEndpoint } from "./endpoint";
 import { checkLeaves } from "./leaves";
-import { foundCluster, resumeCluster } from "./founding";
+import { foundCluster, resumeCluster, warnOfLostQuorum } from "./founding";
 import {
   refuseCluster,
   refuseToLeave,
@@ -237,6 +237,7 @@ export const k0sCluster: Resource<Inputs, State> = {
     await checkEndpoint(context, wanted, before);
     if (view.workers !== undefined) await checkLeaves(context, wanted, before);
     await refuseUsedVirtualIp(context, wanted, before, observed !== undefined);
+    if (!context.pool.isChanging) await warnOfLostQuorum(context, wanted, view);
     warnWithoutBackup(context, view);
     refuseImportedBackup(context, view);
     // For a recorded cluster, each update checks the owner.

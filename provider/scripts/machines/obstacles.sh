@@ -40,6 +40,17 @@ require_writable() {
   esac
 }
 
+# An operation gives an image and the directory of its VM to the user microvm, but no other one.
+require_access() {
+  case $1 in "$MICROVMS"/*) return 0 ;; esac
+  # $1 is for the inner shell.
+  # shellcheck disable=SC2016
+  access=$(setpriv --reuid=microvm --regid=kvm --init-groups /bin/sh -c \
+    '[ -x "$1" ] || echo closed' sh "$1" 2>/dev/null || true)
+  [ "$access" != closed ] || fail operation "the user microvm cannot enter $1" \
+    "Let that user enter it, and each directory above it."
+}
+
 require_plain_image() {
   require_directory "${1%/*}"
   if [ -L "$1" ] || { [ -e "$1" ] && [ ! -f "$1" ]; }; then
@@ -53,6 +64,7 @@ check_new_image() {
   [ ! -e "$1" ] || fail foreign "$1 exists, but no stack has a record of it" \
     "To adopt it, set import: true on the VM. Otherwise use another image path for the volume."
   require_mounted "$1"
+  require_access "$nearest"
   require_writable "$nearest"
 }
 
@@ -87,7 +99,7 @@ for question in $p_paths; do
   (
     case ${question%%:*} in
       new-image) check_new_image "$subject" ;;
-      image) require_plain_image "$subject" ;;
+      image) require_plain_image "$subject" && require_access "$nearest" ;;
       file-system) check_file_system "$subject" ;;
       unused) check_unused "$subject" ;;
       hold) p_vm=$subject && require_hold_condition ;;
