@@ -1,5 +1,6 @@
 /** Compares the memory and disk space that all stacks require on a host with what it has. Pure. */
 import type { FileSystemFact, HostFacts } from "../../clients/host/facts/hostFacts";
+import { fileSystemOf } from "../shared/fileSystems";
 import { describeStack } from "./reservations";
 import type { StackReservations } from "./reservations";
 import type { VmWants } from "../../../contract/resources/vm";
@@ -62,21 +63,6 @@ function diskShortage(facts: HostFacts, demand: Demand, place: FileSystemFact): 
   return (
     `the volumes need ${total(shares)} MiB on the file system at ${place.mountPoint}` +
     `${breakdown(shares)}, which has room for ${has} MiB`
-  );
-}
-
-/** The file system of a path: the one with the longest mount point above it. */
-export function fileSystemOf(
-  fileSystems: readonly FileSystemFact[],
-  path: string,
-): FileSystemFact | undefined {
-  const above = fileSystems.filter(
-    ({ mountPoint }) => mountPoint === "/" || `${path}/`.startsWith(`${mountPoint}/`),
-  );
-  return above.reduce<FileSystemFact | undefined>(
-    (longest, one) =>
-      longest === undefined || one.mountPoint.length >= longest.mountPoint.length ? one : longest,
-    undefined,
   );
 }
 

@@ -45,8 +45,8 @@ const EXPECT_SECONDS = 120;
 const isCollected = (error: unknown): error is ProviderError => hasReason(error, "collected");
 
 /**
- * Copies what the host does not have yet, and calls `keep`, which sets its GC roots. Does not affect
- * running VMs. If the host collects garbage in between, sets temporary roots and copies again.
+ * Copies what the host does not have yet, and calls `keep`, which sets its GC roots. Running VMs
+ * are not affected. If the host collects garbage meanwhile, sets temporary roots and copies again.
  */
 export async function bring<T>(
   context: Context,

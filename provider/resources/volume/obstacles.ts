@@ -3,7 +3,7 @@ import { ProviderError } from "../../base/errors";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { isStopped } from "../../clients/host/facts/vmFacts";
 import type { Change, Context } from "../../lifecycle/resource";
-import { fileSystemOf } from "../hypervisor/capacity";
+import { fileSystemOf } from "../shared/fileSystems";
 import { refuseObstacles } from "../shared/obstacles";
 import type { Question } from "../shared/obstacles";
 import { isErased } from "./refusals";

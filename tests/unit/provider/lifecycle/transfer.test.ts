@@ -30,7 +30,7 @@ afterEach(async () => {
 const transfer = (data: { input?: Readable; output?: Writable }): Promise<string[]> =>
   pool.get("h").transfer(call, "data", {}, data);
 
-test("what a script gives arrives whole without a greeting, and its result comes beside it", async () => {
+test("what a script gives arrives whole, without a greeting or its result", async () => {
   host.onExec = ({ channel, nonce }) => {
     channel.stderr.write(`size\t${BIG.length}\n${nonce} done\n`);
     channel.write(`Welcome\n${nonce}`);

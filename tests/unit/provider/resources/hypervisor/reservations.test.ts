@@ -3,9 +3,9 @@ import type { HostFacts, ImageFact } from "../../../../../provider/clients/host/
 import { makeRecord } from "../../../../../provider/base/ownership";
 import {
   diskShortages,
-  fileSystemOf,
   memoryShortage,
 } from "../../../../../provider/resources/hypervisor/capacity";
+import { fileSystemOf } from "../../../../../provider/resources/shared/fileSystems";
 import {
   claimsDigest,
   coversCluster,

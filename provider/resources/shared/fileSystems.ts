@@ -1,0 +1,16 @@
+import type { FileSystemFact } from "../../clients/host/facts/hostFacts";
+
+/** The file system of a path: the one with the longest mount point above it. */
+export function fileSystemOf(
+  fileSystems: readonly FileSystemFact[],
+  path: string,
+): FileSystemFact | undefined {
+  const above = fileSystems.filter(
+    ({ mountPoint }) => mountPoint === "/" || `${path}/`.startsWith(`${mountPoint}/`),
+  );
+  return above.reduce<FileSystemFact | undefined>(
+    (longest, one) =>
+      longest === undefined || one.mountPoint.length >= longest.mountPoint.length ? one : longest,
+    undefined,
+  );
+}
