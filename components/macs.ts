@@ -1,12 +1,9 @@
 /** The MACs of VMs that state none, from the stack's last state: docs/design.md#derived-macs. */
-import { createRequire } from "node:module";
-import { ResourceInvokeRequest } from "@pulumi/pulumi/proto/resource_pb";
-import type { InvokeResponse } from "@pulumi/pulumi/proto/provider_pb";
-import type * as structs from "google-protobuf/google/protobuf/struct_pb";
 import { z } from "zod";
 import { messageOf } from "../contract/errors";
 import type { SiteModel, VmModel } from "../site/model";
 import { deriveMacs } from "../site/vm/macs";
+import { askEngine, fullStackName } from "./sdk/lastState";
 import * as pulumi from "./sdk/pulumi";
 
 /**
@@ -27,15 +24,6 @@ export async function withStackMacs(model: SiteModel): Promise<SiteModel> {
   );
   refuseTaken(model.vms, macs);
   return { ...model, vms: model.vms.map((vm) => ({ ...vm, mac: macs.get(vm.name) ?? vm.mac })) };
-}
-
-/** The SDK's mocks have no organization by default. */
-function fullStackName(): string {
-  try {
-    return `${pulumi.getOrganization()}/${pulumi.getProject()}/${pulumi.getStack()}`;
-  } catch {
-    return pulumi.getStack();
-  }
 }
 
 function refuseTaken(vms: readonly VmModel[], macs: ReadonlyMap<string, string>): void {
@@ -69,24 +57,11 @@ function recordedMacs(resources: readonly unknown[]): Map<string, string> {
 
 const answer = z.object({ outputs: z.record(z.string(), z.unknown()).default({}) });
 
-/**
- * The type and the outputs of each resource in the state. The SDK's `invoke` would construct each
- * resource that an output refers to, which fails before this run has registered it.
- */
+/** The type and the outputs of each resource in the state. */
 async function lastResources(stackName: string): Promise<unknown[]> {
-  // The SDK's copy, which is loaded already. An import would add a second one to the bundle.
-  const load: (id: string) => typeof structs = createRequire(require.resolve("@pulumi/pulumi"));
-  const { Struct } = load("google-protobuf/google/protobuf/struct_pb");
-  const request = new ResourceInvokeRequest();
-  request.setTok("pulumi:pulumi:readStackResourceOutputs");
-  request.setArgs(Struct.fromJavaScript({ stackName }));
   try {
-    const response = await new Promise<InvokeResponse>((resolve, reject) => {
-      const monitor = pulumi.getMonitor();
-      if (monitor === undefined) throw new Error("Pulumi does not run this program");
-      monitor.invoke(request, (error, result) => (error ? reject(error) : resolve(result)));
-    });
-    return Object.values(answer.parse(response.getReturn()?.toJavaScript() ?? {}).outputs);
+    const found = await askEngine("pulumi:pulumi:readStackResourceOutputs", { stackName });
+    return Object.values(answer.parse(found?.toJavaScript() ?? {}).outputs);
   } catch (error) {
     throw new pulumi.RunError(
       `the state of ${stackName}, which has the MACs of its VMs, cannot be read: ` +

@@ -15,6 +15,7 @@ import { withStackMacs } from "./macs";
 import { treesBehindLinks } from "./project/links";
 import { requireNode } from "./project/nodeVersion";
 import { loadSite, projectDirectory } from "./project/project";
+import { keepLastOutputs } from "./sdk/lastOutputs";
 import { Site, outputsOf } from "./site";
 import type { SiteArgs, SiteOutputs } from "./site";
 import type { SiteGitOps } from "./gitops/gitOps";
@@ -58,7 +59,9 @@ async function readGitOpsOf(model: SiteModel): Promise<SiteGitOps | undefined> {
  * cluster, it also returns `cluster` and the secret `kubeconfig`, and with `gitops`, `ownership`.
  */
 export async function run(): Promise<SiteOutputs> {
-  return outputsOf(new Site(pulumi.getStack(), await siteArgs()));
+  const kept = keepLastOutputs();
+  const args = await siteArgs().finally(() => kept);
+  return outputsOf(new Site(pulumi.getStack(), args));
 }
 
 function warnOfLinks(project: string): void {

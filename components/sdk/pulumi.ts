@@ -8,6 +8,7 @@ export { RunError } from "@pulumi/pulumi/errors";
 export * as log from "@pulumi/pulumi/log";
 export { getOrganization, getProject, getRootDirectory, getStack } from "@pulumi/pulumi/metadata";
 export { getMonitor, isDryRun } from "@pulumi/pulumi/runtime/settings";
+export { getStackResource } from "@pulumi/pulumi/runtime/stack";
 export { all, jsonStringify, Output, output, recover, secret } from "@pulumi/pulumi/output";
 export type { Input } from "@pulumi/pulumi/output";
 export {
