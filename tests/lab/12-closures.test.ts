@@ -95,8 +95,8 @@ describe("a change of the flake", () => {
     flake.changeRunners();
     const before = await boots();
     const { text } = await pulumi("preview", "--diff", STACK);
-    expect(text).toMatch(/kw1: closure (\/nix\/store\/\S+) -> (?!\1)\/nix\/store\/\S+; packages: /);
-    expect(text).toMatch(/; packages: hello 2\.12 -> 2\.13$/m);
+    expect(text).not.toMatch(/kw1: .*\/nix\/store/);
+    expect(text).toMatch(/kw1: packages: hello 2\.12 -> 2\.13$/m);
     expect(text).toMatch(/~ hello: "2\.12" => "2\.13"/);
     expect(await boots()).toEqual(before);
   });

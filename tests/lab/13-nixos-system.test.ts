@@ -172,7 +172,7 @@ describe("a system with another kernel", () => {
       setKernel("lab kernel 2");
       await want(GOOD);
       expect((await pulumi("preview", STACK)).text).toMatch(
-        /hv1: system .* -> .*; kernel or initrd changes: reboot the host yourself/,
+        /hv1: the system changes;.* kernel or initrd changes: reboot the host yourself/,
       );
       expect(await up()).toMatch(/warning: hv1: reboot required/);
       expect((await state()).get("NixosSystem hv1")?.outputs).toMatchObject({

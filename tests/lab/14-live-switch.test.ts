@@ -33,7 +33,7 @@ soakTest("a changed package switches all guests live, as the preview announced",
   const text = await previewText();
   for (const vm of VMS) {
     expect(text).toContain(`${vm}: live switch, it keeps running: the system changes`);
-    expect(text).toMatch(new RegExp(`${vm}: closure .*lab-app 1\\.0 -> 1\\.1, \\+ lab-tool 3`));
+    expect(text).toMatch(new RegExp(`${vm}: packages: .*lab-app 1\\.0 -> 1\\.1, \\+ lab-tool 3`));
   }
   expect(await mutations("hv1", end)).toEqual([]);
 

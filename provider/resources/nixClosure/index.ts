@@ -49,23 +49,19 @@ function differing(state: State | undefined, wanted: Inputs): string[] {
     .map(([key]) => key);
 }
 
-/** The GC root that a preview shows. The runner of a VM contains its other paths. */
-function mainRoot(keys: string[]): string | undefined {
-  return keys.find((key) => key === "runner") ?? keys[0];
-}
-
-/** `kw1: closure OLD -> NEW; packages: ...`. Without packages if one side has none. */
+/** `kw1: packages: ...`. The effect is the line of the VM, and the diff has the store paths. */
 export function explainChange(
   wanted: Inputs,
   state: State | undefined,
   before: Inputs | undefined,
 ): string | undefined {
-  const key = mainRoot(differing(state, wanted));
-  if (key === undefined) return undefined;
-  const old = state?.paths[key] ?? "none";
+  const keys = differing(state, wanted);
+  if (keys.length === 0) return undefined;
+  if (keys.every((key) => before?.roots[key]?.outPath === wanted.roots[key]?.outPath)) {
+    return `${wanted.name}: its closure is restored on ${wanted.host}`;
+  }
   const packages = knownChanges(before?.packages, wanted.packages);
-  const closure = `${wanted.name}: closure ${old} -> ${wanted.roots[key]?.outPath ?? "none"}`;
-  return packages === undefined ? closure : `${closure}; ${packages}`;
+  return packages && `${wanted.name}: ${packages}`;
 }
 
 export const nixClosure: Resource<Inputs, State> = {
@@ -96,7 +92,7 @@ export const nixClosure: Resource<Inputs, State> = {
     isNew ? undefined : explainChange(inputs, observed, before),
 
   plan(wanted, state, before) {
-    const changes = mainRoot(differing(state, wanted)) !== undefined;
+    const changes = differing(state, wanted).length > 0;
     const packages = changes ? knownPackageChanges(before?.packages, wanted.packages) : [];
     return { effect: "nothing", reason: "", packages };
   },

@@ -3,7 +3,7 @@ import type { Plan } from "../../../contract/notices";
 import { knownChanges, knownPackageChanges } from "../shared/packages";
 import type { Inputs, State } from "./state";
 
-/** `hv1: system OLD -> NEW; packages: ...; reboots: ...`; undefined without a change. */
+/** `hv1: the system changes; packages: ...; reboots: ...`; undefined without a change. */
 export function explainSystem(
   wanted: Inputs,
   state: State | undefined,
@@ -13,7 +13,7 @@ export function explainSystem(
   const reboots = needsReboot(wanted, state, before);
   const mayReboot = reboots === undefined && wanted.rebootPolicy === "ifRequired";
   const parts = [
-    ...(changes ? [`system ${state?.toplevel ?? "none"} -> ${wanted.toplevel}`] : []),
+    ...(changes ? ["the system changes"] : []),
     ...(changes ? [knownChanges(before?.packages, wanted.packages) ?? []].flat() : []),
     ...(reboots === true ? [rebootOf(wanted)] : []),
     ...(mayReboot ? ["reboots if the kernel changes; its VMs then stop and start again"] : []),

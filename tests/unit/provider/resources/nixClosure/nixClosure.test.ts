@@ -11,35 +11,29 @@ const wanted = {
   build: "operator" as const,
   packages: { hello: "2.13" },
 };
-const before = { ...wanted, packages: { hello: "2.12" } };
+const before = {
+  ...wanted,
+  roots: { ...wanted.roots, runner: root("runner1") },
+  packages: { hello: "2.12" },
+};
 const state = (runner: string) => ({
   paths: { closureInfo: path("info2"), runner: path(runner), toplevel: path("system2") },
   ownership: "owned",
 });
-const closure = `kw1: closure ${path("runner1")} -> ${path("runner2")}`;
 
-test("shows the change of the runner with the packages", () => {
-  expect(explain(wanted, state("runner1"), before)).toBe(
-    `${closure}; packages: hello 2.12 -> 2.13`,
-  );
+test("shows the packages, and no store path", () => {
+  expect(explain(wanted, state("runner1"), before)).toBe("kw1: packages: hello 2.12 -> 2.13");
 });
 
-test("shows no packages if none changed, or if one side has none recorded", () => {
-  expect(explain(wanted, state("runner1"), wanted)).toBe(closure);
-  expect(explain(wanted, state("runner1"), { ...before, packages: {} })).toBe(closure);
-  expect(explain(wanted, state("runner1"), undefined)).toBe(closure);
-  expect(explain({ ...wanted, packages: {} }, state("runner1"), before)).toBe(closure);
-});
-
-test("shows another root if the runner is unchanged, and nothing without changes", () => {
-  const without = {
-    ...state("runner2"),
-    paths: { ...state("runner2").paths, toplevel: path("system1") },
-  };
-  expect(explain(wanted, without, before)).toContain(`${path("system1")} -> ${path("system2")};`);
+test("shows nothing if no package changed, or if one side has none recorded", () => {
+  const old = state("runner1");
+  expect(explain(wanted, old, { ...before, packages: wanted.packages })).toBeUndefined();
+  expect(explain(wanted, old, { ...before, packages: {} })).toBeUndefined();
+  expect(explain(wanted, old, undefined)).toBeUndefined();
+  expect(explain({ ...wanted, packages: {} }, old, before)).toBeUndefined();
   expect(explain(wanted, state("runner2"), before)).toBeUndefined();
 });
 
-test("shows a closure that is not on the host", () => {
-  expect(explain(wanted, undefined, before)).toContain(`closure none -> ${path("runner2")};`);
+test("shows a closure that the host has lost", () => {
+  expect(explain(wanted, undefined, wanted)).toBe("kw1: its closure is restored on hv1");
 });

@@ -96,7 +96,7 @@ describe("a preview tells", () => {
       before === null ? undefined : was,
     );
   };
-  const system = `hv1: system ${A} -> ${B}`;
+  const system = "hv1: the system changes";
   const reboots = "reboots: kernel or initrd changes; its VMs stop and start again";
 
   test("shows the system, its packages, and a reboot with its effect on VMs", () => {
