@@ -1,15 +1,16 @@
 /** `pulumi-microvm apply`: runs `pulumi up` if the plan has not changed since its review. */
-import { startProgram } from "../../contract/process";
 import { CliError, EXIT } from "../errors";
 import type { ExitCode } from "../errors";
 import { newestCommit } from "../forge/branch";
 import { findComment, pullRequestOf } from "../forge/comments";
 import { forgeOf, repeatedPush, workflowOf } from "../forge/environment";
 import type { Marker } from "../forge/marker";
+import { problemsOfUp } from "../preview/build";
 import { planDifference } from "../preview/hash";
 import type { PlanHash } from "../preview/hash";
-import { passSignals } from "../preview/run";
+import { runUp } from "../preview/run";
 import { shortName } from "../preview/urn";
+import { failureText } from "../report/failure";
 import { textSummary } from "../report/text";
 import { pulumiText, stackOption } from "../state/pulumi";
 import type { StackFlags } from "../state/state";
@@ -81,7 +82,7 @@ export async function apply(
       "Run `pulumi-microvm apply` again.",
     );
   }
-  return up(flags, args);
+  return up(terminal, flags, args, now);
 }
 
 /**
@@ -190,12 +191,18 @@ function differenceText(reviewed: Reviewed, now: PlanHash, { model }: Reported):
   ].join("\n");
 }
 
-async function up({ directory, stack }: ApplyFlags, args: readonly string[]): Promise<ExitCode> {
-  const command = ["up", "--yes", "--skip-preview", "--non-interactive", ...stackOption(stack)];
-  const pulumi = startProgram("pulumi", [...command, ...args], {
-    cwd: directory,
-    output: "inherit",
-  });
-  passSignals(pulumi.child);
-  return (await pulumi.finished).code === 0 ? EXIT.done : EXIT.failed;
+/** A failed run ends with each cause once. */
+async function up(
+  terminal: Terminal,
+  { directory, stack }: ApplyFlags,
+  args: readonly string[],
+  { savedPlan }: Reported,
+): Promise<ExitCode> {
+  const recording = await runUp({ directory, stack, args });
+  if (recording.exitCode === 0) return EXIT.done;
+  const problems = problemsOfUp({ ...recording, plan: savedPlan });
+  // Pulumi has failed before its first event, and its last line says why.
+  if (problems.length === 0) return EXIT.failed;
+  terminal.print(failureText(problems, (text) => terminal.paint("red", text)));
+  return EXIT.failed;
 }

@@ -33,6 +33,8 @@ export interface Reported extends Preview {
   /** `PROJECT/STACK`. */
   stack: string;
   key: string | undefined;
+  /** The plan that the engine saved. It contains secrets. */
+  savedPlan: string;
 }
 
 /** Runs a preview, and adds information about the run for the report. */
@@ -59,7 +61,7 @@ export async function takePreview(
   };
   const known = preview.model.stack;
   const full = known === "" ? await fullStackName(directory, stack) : known;
-  return { ...preview, run: { ...run, stack: full }, key, stack: full };
+  return { ...preview, run: { ...run, stack: full }, key, stack: full, savedPlan: recording.plan };
 }
 
 export async function preview(

@@ -8,7 +8,7 @@ import { withForgottenHosts } from "./forgotten";
 import { planHash } from "./hash";
 import type { PlanHash } from "./hash";
 import { machinesOf } from "./machines";
-import type { PreviewModel } from "./model";
+import type { PreviewModel, Problem } from "./model";
 import { parseNotices } from "./notices";
 import { parsePlanFile, withPlannedSecrets } from "./planFile";
 import { changesOf, countsOf, deletionsOf, isChange, volumeChanges } from "./plan";
@@ -49,7 +49,7 @@ export function buildPreview(recording: Recording, key: string | undefined): Pre
     isWhole,
     counts: countsOf(log.steps),
     problems,
-    warnings: warningsOf(log),
+    warnings: warningsOf(log, problems),
     unread: unreadOf(log, notices),
     deletions: deletionsOf(log.steps),
     volumes: volumeChanges(log.steps),
@@ -61,6 +61,14 @@ export function buildPreview(recording: Recording, key: string | undefined): Pre
     unchanged: log.steps.filter((step) => !isChange(step)).map(({ urn }) => urn),
   };
   return { model: redacted(model, reader), hash: isWhole ? planHash(log.steps) : undefined };
+}
+
+/** The errors of a `pulumi up`. `plan` is that of its preview: it has the secrets to hide. */
+export function problemsOfUp(recording: Recording): Problem[] {
+  const reader = new ValueReader(undefined);
+  parsePlanFile(recording.plan, reader);
+  const log = { ...parseEventLog(recording.events, reader), hasGaps: false };
+  return redacted(problemsOf(log, parseNotices(recording.notices, reader), ""), reader);
 }
 
 function stackOf({ steps, refreshes }: EventLog): string {

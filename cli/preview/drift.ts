@@ -6,6 +6,7 @@ import { RESOURCES } from "../../provider/resources";
 import type { EventLog, ResourceState, Step } from "./events";
 import type { Drift } from "./model";
 import { differingPaths, isChange, textOf, valueChanges } from "./plan";
+import { siteKeyField } from "./siteKeys";
 import { shortName } from "./urn";
 import { Hidden, at, keysOf } from "./values";
 import type { ValueMap } from "./values";
@@ -104,7 +105,7 @@ function ofRefresh(refresh: Step, isRepaired: boolean): Found[] {
   const paths = differingPaths(was, is).filter((path) => !isAddedOutput(refresh, before, path));
   return [...new Set([...paths, ...secrets])].map((path) => {
     const [recorded, observed] = [textOf(at(was, path)), textOf(at(is, path))];
-    return { resource, path, recorded, observed, isRepaired };
+    return { resource, path, ...siteKeyField(refresh, path), recorded, observed, isRepaired };
   });
 }
 
@@ -133,6 +134,7 @@ function ofStep(step: Step, isRepaired: boolean): Found[] {
     .filter(({ isIntended }) => !isIntended)
     .map(({ path, before, after }) => {
       const [recorded, observed] = [textOf(after), textOf(before)];
-      return { resource: shortName(step.urn), path, recorded, observed, isRepaired };
+      const key = siteKeyField(step, path);
+      return { resource: shortName(step.urn), path, ...key, recorded, observed, isRepaired };
     });
 }

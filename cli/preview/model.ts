@@ -91,6 +91,8 @@ export interface Machine {
 export interface Drift {
   resource: string;
   path: string;
+  /** The key in the site file. Absent if it is `path`, or if there is none. */
+  siteKey?: string;
   recorded: string;
   observed: string;
   /** Whether the update repairs it. */
@@ -108,6 +110,8 @@ export interface Change {
 
 export interface ChangedPath {
   path: string;
+  /** As in `Drift`. */
+  siteKey?: string;
   /** add, delete or update. */
   kind: string;
   /** false: drift that the update repairs. */

@@ -3,6 +3,7 @@ import { parseUrn } from "../../provider/base/urn";
 import { joinPath } from "../../provider/base/diff";
 import type { ResourceState, Step } from "./events";
 import type { Change, ChangedPath, Counts, Deletion, VolumeChange } from "./model";
+import { siteKeyField } from "./siteKeys";
 import { isComponent, shortName } from "./urn";
 import { Hidden, Unknown, at, canonical, isMap } from "./values";
 import type { Value, ValueMap } from "./values";
@@ -98,7 +99,9 @@ export function changesOf(steps: readonly Step[]): Change[] {
   return steps
     .filter(isChange)
     .map((step) => {
-      const paths = valueChanges(step).flatMap(displayed);
+      const paths = valueChanges(step)
+        .flatMap(displayed)
+        .map((one) => ({ ...one, ...siteKeyField(step, one.path) }));
       return { urn: step.urn, resource: shortName(step.urn), op: operationOf(step), paths };
     })
     .sort((a, b) => (a.resource < b.resource ? -1 : 1));
@@ -212,7 +215,8 @@ function volumeText(step: Step, inputs: ValueMap): string {
     if (!isIntended || INCIDENTAL.includes(path)) return [];
     if (path === "wipe") return after === undefined ? [] : ["all of its data is erased"];
     if (path === "sizeMiB") return [`grows from ${textOf(before)} MiB to ${size}`];
-    return [`${path} changes from ${textOf(before) || "none"} to ${textOf(after) || "none"}`];
+    const key = siteKeyField(step, path).siteKey ?? path;
+    return [`${key} changes from ${textOf(before) || "none"} to ${textOf(after) || "none"}`];
   });
   return parts.join("; ");
 }

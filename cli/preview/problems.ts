@@ -15,53 +15,77 @@ const INCOMPLETE_LOG: Problem = {
 };
 
 /**
- * The errors. If a host cannot be read, all its errors count as one. `tail`: the engine's output
- * before its first event, for example that the stack is locked.
+ * The errors, each cause once, in the order of their resources' names. If a host cannot be read,
+ * that is one problem of its Hypervisor. `tail`: the engine's output before its first event, for
+ * example that the stack is locked.
  */
 export function problemsOf(log: EventLog, notices: Notices, tail: string): Problem[] {
-  const failures = new Map(notices.failures.map((failure) => [failure.urn, failure]));
   const all = log.diagnostics.filter(({ severity }) => severity === "error");
   // The engine adds an error for the whole run, which only says that there were others.
   const ofResources = all.filter(({ urn }) => urn !== "");
-  const errors = ofResources.length > 0 ? ofResources : all;
-  const problems = new Map<string, Problem>();
+  const errors = ofResources.length > 0 ? ofResources.sort(byResource) : all;
+  const problems = new Map<string, { problem: Problem; urns: Set<string> }>();
   for (const error of errors) {
-    const problem = problemOf(error, failures.get(error.urn));
-    const key = keyOf(problem, failures.get(error.urn));
-    const known = problems.get(key);
-    if (known === undefined) problems.set(key, problem);
-    else if (known.resource !== problem.resource) known.others += 1;
+    const { key, problem } = problemOf(error, notices.failures);
+    const known = problems.get(key) ?? { problem, urns: new Set() };
+    problems.set(key, known);
+    known.urns.add(error.urn);
   }
   if (problems.size === 0 && !log.isComplete && tail !== "") {
     return [{ resource: "", text: tail, remedy: "", others: 0 }];
   }
   if (problems.size === 0 && log.hasGaps) return [INCOMPLETE_LOG];
-  return [...problems.values()];
+  return [...problems.values()].map(({ problem, urns }) => ({ ...problem, others: urns.size - 1 }));
 }
 
-function problemOf({ urn, text }: Diagnostic, failure: FailureNotice | undefined): Problem {
-  const resource = shortName(urn);
-  if (failure === undefined) return { resource, text, remedy: "", others: 0 };
-  return { resource, text: failure.what, remedy: failure.remedy ?? "", others: 0 };
+const compare = (a: string, b: string): number => Number(a > b) - Number(a < b);
+
+const byResource = (a: Diagnostic, b: Diagnostic): number =>
+  compare(shortName(a.urn), shortName(b.urn));
+
+/** How the engine begins an error of Check that names no property. */
+const OF_CHECK = /^microvm:index:\w+ resource '[^']*' has a problem: /;
+
+/** `key` is the same for errors with the same cause. */
+function problemOf(
+  { urn, text }: Diagnostic,
+  failures: readonly FailureNotice[],
+): { key: string; problem: Problem } {
+  const plain = { resource: shortName(urn), text, remedy: "", others: 0 };
+  if (OF_CHECK.test(text)) {
+    const fault = text.replace(OF_CHECK, "");
+    return { key: fault, problem: { ...plain, text: fault } };
+  }
+  const failure = failures.findLast((one) => one.urn === urn);
+  if (failure === undefined) return { key: JSON.stringify([urn, text]), problem: plain };
+  const problem = { ...plain, text: failure.what, remedy: failure.remedy ?? "" };
+  if (!isUnread(failure)) {
+    const place = failure.cause === "maintenance" ? failure.host : urn;
+    return { key: JSON.stringify([place, failure.what]), problem };
+  }
+  // A resource of the cluster also fails if a hypervisor does.
+  const same = failures.filter(({ what }) => what === failure.what);
+  const subject = same.find((one) => SUBJECT.test(shortName(one.urn)) && one.host !== "");
+  const { host, urn: named } = subject ?? failure;
+  return { key: `host ${host}`, problem: { ...problem, resource: shortName(named) } };
 }
 
-function keyOf({ resource, text }: Problem, failure: FailureNotice | undefined): string {
-  if (failure !== undefined && isUnread(failure)) return `host ${failure.host}`;
-  return JSON.stringify([resource, text]);
-}
+const SUBJECT = /^(Hypervisor|K0sCluster) /;
 
 export const isUnread = ({ cause }: FailureNotice): boolean => UNREAD_CAUSES.includes(cause);
 
 /** The engine's warning about a resource that the refresh could not read. */
 const NOT_READ = "Refreshed resource is in an unhealthy state";
 
-/** All warnings except those about failed reads, which `unreadOf` returns. */
-export function warningsOf(log: EventLog): Problem[] {
+/** All warnings except those that repeat a problem, or the failed reads of `unreadOf`. */
+export function warningsOf(log: EventLog, problems: readonly Problem[]): Problem[] {
+  const repeats = (text: string): boolean =>
+    text.startsWith(NOT_READ) || problems.some((problem) => text.startsWith(problem.text));
   const found = log.diagnostics
-    .filter(({ severity, text }) => severity === "warning" && !text.startsWith(NOT_READ))
+    .filter(({ severity, text }) => severity === "warning" && !repeats(text))
     .map(({ urn, text }) => ({ resource: shortName(urn), text, remedy: "", others: 0 }));
   const once = [...new Map(found.map((one) => [JSON.stringify(one), one])).values()];
-  return once.sort((a, b) => (a.resource < b.resource ? -1 : 1));
+  return once.sort((a, b) => compare(a.resource, b.resource) || compare(a.text, b.text));
 }
 
 const isNotRead = ({ after }: EventLog["refreshes"][number]): boolean =>
@@ -85,5 +109,7 @@ export function unreadOf(log: EventLog, notices: Notices): UnreadHost[] {
     const host = failure?.host ?? textOf(after?.inputs["host"]);
     add(host, urn, text, failure?.remedy ?? "");
   }
-  return [...hosts.values()].map((host) => ({ ...host, resources: host.resources.sort() }));
+  return [...hosts.values()]
+    .map((host) => ({ ...host, resources: host.resources.sort() }))
+    .sort((a, b) => compare(a.host, b.host));
 }

@@ -1,4 +1,4 @@
-/** Runs `pulumi preview` and collects its output. Only the user can read files with secrets. */
+/** Runs `pulumi preview` or `up`, and collects its output. Only the user can read files with secrets. */
 import type { ChildProcess } from "node:child_process";
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -7,19 +7,40 @@ import { startProgram } from "../../contract/process";
 import { NOTICES_FILE } from "../../contract/notices";
 import type { Recording } from "./build";
 
-interface PreviewOptions {
+interface RunOptions {
   /** The user's project. */
   directory: string;
   /** Undefined: the selected stack. */
   stack: string | undefined;
-  /** More arguments for `pulumi preview`. */
+  /** More arguments for Pulumi. */
   args: readonly string[];
 }
 
 /** How many lines of stderr a report shows if the engine wrote no event. */
 const MOST_LINES = 40;
 
-export async function runPreview({ directory, stack, args }: PreviewOptions): Promise<Recording> {
+export function runPreview(options: RunOptions): Promise<Recording> {
+  const command = ["preview", "--diff", "--color=never", "--non-interactive"];
+  // The event log contains no secrets. The plan does, so that a changed secret changes the hash.
+  // Pulumi then also prints them to stdout.
+  return record(options, "discard", (plan) => [
+    ...command,
+    `--save-plan=${plan}`,
+    "--show-secrets",
+  ]);
+}
+
+/** Pulumi shows its progress. It omits the stack outputs, which would follow its errors. */
+export function runUp(options: RunOptions): Promise<Recording> {
+  const command = ["up", "--yes", "--skip-preview", "--non-interactive", "--suppress-outputs"];
+  return record(options, "inherit", () => command);
+}
+
+async function record(
+  { directory, stack, args }: RunOptions,
+  output: "discard" | "inherit",
+  command: (planFile: string) => string[],
+): Promise<Recording> {
   const place = mkdtempSync(join(tmpdir(), "pulumi-microvm-preview-"));
   const [events, notices, plan] = [
     join(place, "events"),
@@ -28,14 +49,10 @@ export async function runPreview({ directory, stack, args }: PreviewOptions): Pr
   ];
   try {
     for (const file of [events, notices, plan]) writeFileSync(file, "", { mode: 0o600 });
-    const command = ["preview", "--diff", "--color=never", "--non-interactive"];
     const log = [`--event-log=${events}`, ...(stack === undefined ? [] : [`--stack=${stack}`])];
-    // The event log contains no secrets. The plan does, so that a changed secret changes the hash.
-    const secrets = [`--save-plan=${plan}`, "--show-secrets"];
     const env = { ...process.env, PULUMI_DEBUG_COMMANDS: "true", [NOTICES_FILE]: notices };
-    const words = [...command, ...log, ...secrets, ...args];
-    // Pulumi prints secrets to stdout.
-    const pulumi = startProgram("pulumi", words, { cwd: directory, env, output: "discard" });
+    const words = [...command(plan), ...log, ...args];
+    const pulumi = startProgram("pulumi", words, { cwd: directory, env, output });
     passSignals(pulumi.child);
     const { code, stderr } = await pulumi.finished;
     const read = (file: string): string => readFileSync(file, "utf8");

@@ -1,4 +1,5 @@
 /** The members of the k0s cluster in a status. Pure. */
+import { siteKeyOf } from "../../contract/changes/siteWords";
 import { z } from "zod";
 import type { ResourceStatus } from "../state/hosts";
 import { oneLine } from "./escape";
@@ -42,7 +43,7 @@ export function memberRows(members: readonly MemberStatus[]): string[][] {
     shown.add(reason);
     const notes = [
       ...(condition === "ok" || condition === "drifted" ? [] : [condition]),
-      ...drifted.filter((path) => path !== "status").map((path) => `drifted: ${path}`),
+      ...drifted.filter((path) => path !== "status").map((path) => `drifted: ${siteKeyOf("K0sNode", path)}`),
       ...(isNew ? [oneLine(reason)] : []),
     ];
     return [name, role, state, notes.join("; ")];

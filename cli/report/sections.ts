@@ -2,7 +2,8 @@
 import type { ChangedLoss } from "../loss/losses";
 import { shownColumns } from "../loss/table";
 import type { PackageChange } from "../../contract/notices";
-import type { Change, Drift, Machine, MachineEffect, Problem } from "../preview/model";
+import { withUnit } from "../../contract/changes/siteWords";
+import type { Change, ChangedPath, Drift, Machine, MachineEffect, Problem } from "../preview/model";
 import { isComponent } from "../preview/urn";
 import type { Block } from "./cut";
 import { cell, code, codeBlock, html } from "./escape";
@@ -124,8 +125,9 @@ export function driftTable(drift: readonly Drift[], title: string): Section {
   const rows = drift
     .filter(({ isConsequence }) => !isConsequence)
     .map((one) => {
-      const { resource, path, recorded, observed, isRepaired } = one;
-      const cells = [cell(resource), cell(path) + withIt(one, drift), cell(recorded)];
+      const { resource, isRepaired } = one;
+      const { key, recorded, observed } = driftInSiteWords(one);
+      const cells = [cell(resource), cell(key) + withIt(one, drift), cell(recorded)];
       const fate = isRepairing ? [isRepaired ? "put back" : ""] : [];
       return row([...cells, cell(observed), ...fate]);
     });
@@ -134,29 +136,47 @@ export function driftTable(drift: readonly Drift[], title: string): Section {
   return { head: `${title}\n\n${head}`, items: rows };
 }
 
+/** The key and the values as the site file has them. */
+export function driftInSiteWords({ resource, path, siteKey = path, recorded, observed }: Drift): {
+  key: string;
+  recorded: string;
+  observed: string;
+} {
+  const value = valueOf(resource, path);
+  return { key: siteKey, recorded: value(recorded), observed: value(observed) };
+}
+
+const valueOf =
+  (resource: string, path: string) =>
+  (text: string): string =>
+    withUnit(resource.split(" ")[0] ?? "", path, text);
+
 /** What changed with the first drift of a resource, by name: its values are in the JSON. */
 function withIt(one: Drift, drift: readonly Drift[]): string {
   const same = drift.filter(({ resource }) => resource === one.resource);
   const consequences = same.filter(({ isConsequence }) => isConsequence);
   const isFirst = same.find(({ isConsequence }) => !isConsequence) === one;
   if (consequences.length === 0 || !isFirst) return "";
-  return ` and, with it, ${consequences.map(({ path }) => cell(path)).join(", ")}`;
+  return ` and, with it, ${consequences.map(({ path, siteKey }) => cell(siteKey ?? path)).join(", ")}`;
 }
 
 /** Folded: one block for each resource. */
 export function details(changes: readonly Change[]): Block {
   const real = changes.filter(({ urn }) => !isComponent(urn));
   const items = real.map(({ resource, op, paths }) => {
-    const lines = paths.map(
-      ({ path, before, after, isIntended }) =>
-        `- ${code(path)}: ${code(before) || "none"}` +
-        // The value that an output will have is the provider's to say.
-        `${isIntended ? ` → ${code(after) || "none"}` : " (drift)"}\n`,
-    );
+    // Two properties can come from one key.
+    const lines = [...new Set(paths.map((path) => pathLine(resource, path)))];
     const summary = `<summary>${html(`${op} ${resource}`)}</summary>`;
     if (lines.length === 0) return `- ${code(`${op} ${resource}`)}\n`;
     return `\n<details>${summary}\n\n${lines.join("")}\n</details>\n\n`;
   });
   const head = items.length === 0 ? "" : "\n### Details\n\n";
   return { head, items, foot: "", noun: "resources", importance: 1 };
+}
+
+function pathLine(resource: string, changed: ChangedPath): string {
+  const { path, siteKey = path, before, after, isIntended } = changed;
+  const shown = (text: string): string => code(valueOf(resource, path)(text)) || "none";
+  // The value that an output will have is the provider's to say.
+  return `- ${code(siteKey)}: ${shown(before)}${isIntended ? ` → ${shown(after)}` : " (drift)"}\n`;
 }

@@ -1,5 +1,6 @@
 /** The status of a stack, for people and as JSON. Pure. */
 import { z } from "zod";
+import { siteKeyOf } from "../../contract/changes/siteWords";
 import type { Closed } from "../../provider/base/configSchema";
 import type { ValueMap } from "../../provider/base/wire";
 import type { Loss } from "../loss/losses";
@@ -153,6 +154,10 @@ const isCalm = (condition: ResourceStatus["condition"]): boolean =>
 
 const text = (value: unknown): string => (typeof value === "string" ? value : "");
 
+/** `resource` begins with the type. */
+const keysOf = (resource: string, paths: readonly string[]): string =>
+  paths.map((path) => siteKeyOf(resource.split(" ")[0] ?? "", path)).join(", ");
+
 export function statusText(status: Status, terminal: Terminal): string {
   const { hypervisors, vms, members, warnings, ownership, others, orphans, isFine } = status;
   const warn = (words: string): string => terminal.paint("yellow", words);
@@ -179,7 +184,7 @@ export function statusText(status: Status, terminal: Terminal): string {
     running === null ? "unknown" : running ? "running" : "stopped",
     [
       ...(stale ? [warn("stale: it does not run the installed system or hardware")] : []),
-      ...(condition === "drifted" ? [warn(`drifted: ${drifted.join(", ")}`)] : []),
+      ...(condition === "drifted" ? [warn(`drifted: ${keysOf("MicroVm", drifted)}`)] : []),
       ...(condition === "gone" ? [bad("gone")] : []),
       ...(isClosed(condition) ? [condition] : []),
       ...(condition === "unread"
@@ -197,7 +202,7 @@ export function statusText(status: Status, terminal: Terminal): string {
     ...others
       .filter(({ hypervisor, condition }) => condition !== "unread" || !unreachable.has(hypervisor))
       .map(({ resource, condition, drifted, reason }) =>
-        warn(`${resource}: ${condition} ${drifted.join(", ")}${oneLine(reason)}`.trimEnd()),
+        warn(`${resource}: ${condition} ${keysOf(resource, drifted)}${oneLine(reason)}`.trimEnd()),
       ),
     ...orphans.map(({ host, kind, name, text: what }) =>
       warn(`${host}: ${kind} ${name} belongs to this stack, but is not in the state: ${what}`),

@@ -4,8 +4,9 @@ import type { Terminal } from "../terminal";
 import { clusterLines } from "./cluster";
 import type { RunInfo } from "./comment";
 import { oneLine } from "./escape";
+import { problemText } from "./failure";
 import { countsText, headline, machinesWith, volumesThatStay, whyUnread } from "./overview";
-import { resourcesByWarning } from "./sections";
+import { driftInSiteWords, resourcesByWarning } from "./sections";
 
 /** The last line has the hash that `apply --hash` takes, in full. */
 export function textSummary(
@@ -19,13 +20,10 @@ export function textSummary(
   const lines = [
     paint(isBad ? "red" : isClear ? "green" : "yellow", `${model.stack}: ${headline(model)}`),
     countsText(model),
-    ...model.problems.map(
-      ({ resource, text, remedy }) =>
-        `${paint("red", "blocked")} ${resource}${resource === "" ? "" : ": "}${text.trim()}` +
-        (remedy === "" ? "" : `\n  ${remedy}`),
-    ),
+    ...model.problems.map((problem) => problemText(paint("red", "blocked"), problem)),
     ...model.unread.map((one) => {
-      const why = whyUnread(one, model.problems);
+      const isWarning = model.warnings.some(({ text }) => text.startsWith(one.text));
+      const why = isWarning ? "" : whyUnread(one, model.problems);
       const parts = [why, `unknown: ${oneLine(one.resources.join(", "))}`];
       const text = parts.filter((part) => part !== "").join("; ");
       return `${paint("yellow", "not read")} ${one.host}: ${text}`;
@@ -43,11 +41,11 @@ export function textSummary(
     ...machinesWith(model, ...SHOWN).map((machine) => machineLine(machine, paint)),
     ...model.drift
       .filter(({ isConsequence }) => !isConsequence)
-      .map(
-        ({ resource, path, recorded, observed }) =>
-          `${paint("yellow", "drift")} ${resource} ${path}: ` +
-          `${oneLine(recorded)} -> ${oneLine(observed)}`,
-      ),
+      .map((one) => {
+        const { key, recorded, observed } = driftInSiteWords(one);
+        const values = `${oneLine(recorded)} -> ${oneLine(observed)}`;
+        return `${paint("yellow", "drift")} ${one.resource} ${key}: ${values}`;
+      }),
     ...[...resourcesByWarning(model.warnings)].map(
       ([text, resources]) =>
         `${paint("yellow", "warning")} ` +

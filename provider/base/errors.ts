@@ -121,3 +121,15 @@ export class InitFailed extends Error {
     super(reasons.join("\n"));
   }
 }
+
+/** A read failed. The object may still exist, so `properties` is its recorded state. */
+export class NotRead extends InitFailed {
+  constructor(
+    { id, properties, inputs }: Pick<InitFailed, "id" | "properties" | "inputs">,
+    reason: string,
+    /** In full: `reason` may only refer to the error of another resource. */
+    readonly failure: unknown,
+  ) {
+    super(id, properties, inputs, [reason]);
+  }
+}

@@ -1,7 +1,8 @@
 /** Implements Pulumi's methods (check, diff, create, read, update, delete) for all resources. */
 import type { z } from "zod";
 import type { Changes } from "../base/diff";
-import { InitFailed, PartialFailure, ProviderError, isSilence, messageOf } from "../base/errors";
+import { InitFailed, NotRead, PartialFailure, ProviderError } from "../base/errors";
+import { isSilence, messageOf } from "../base/errors";
 import { asOwner } from "../base/ownership";
 import { checkShape, immutableFaults, isMoved } from "./inputChecks";
 import {
@@ -103,7 +104,7 @@ class Lifecycle<I extends object, S extends object> implements BoundResource {
     } catch (error) {
       // An unreadable object may still exist: the recorded state stays, and the engine warns.
       const reason = messageOf(reported(context, inputs, error));
-      throw new InitFailed(id, unchanged, inputs, [reason]);
+      throw new NotRead({ id, properties: unchanged, inputs }, reason, error);
     }
   }
 
@@ -149,14 +150,16 @@ class Lifecycle<I extends object, S extends object> implements BoundResource {
       return;
     }
     refuseIfClosed(context, inputs, "removed");
-    await namingForget(inputs, () =>
-      reporting(context, inputs, async () => {
+    await namingForget(inputs, async () => {
+      try {
         const wanted = values.recordedInputs.parse(context.urn, inputs);
         const owner = this.asRecordedOwner(context, wanted);
         if (resource.requireRecords !== undefined) await this.locate(owner, wanted, state);
         await resource.remove(owner, wanted, values.parseState(state));
-      }),
-    );
+      } catch (error) {
+        throw reported(context, inputs, error, true);
+      }
+    });
   }
 
   private nameObject(inputs: I): string {
@@ -283,12 +286,17 @@ async function reporting<T>(
 }
 
 /** The error as the engine shows it. The notice has it in full, with its cause. */
-function reported(context: Context, { host }: ValueMap, error: unknown): unknown {
+function reported(
+  context: Context,
+  { host }: ValueMap,
+  error: unknown,
+  isRemoval = false,
+): unknown {
   if (error instanceof ProviderError) {
     const { reason: cause, what, remedy, place } = error;
     const name = place ?? (typeof host === "string" ? host : "");
     const notice = { kind: "failure", urn: context.urn, host: name, cause, what } as const;
     context.log.notice({ ...notice, ...(remedy !== undefined && { remedy }) });
   }
-  return context.pool.failures.shorten(context.urn, error);
+  return context.pool.failures.shorten(context.urn, error, isRemoval);
 }

@@ -5,7 +5,7 @@
  * registered it through the new one.
  */
 import { createHash } from "node:crypto";
-import { existsSync, writeFileSync } from "node:fs";
+import { appendFileSync, existsSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ProviderError, messageOf } from "../base/errors";
@@ -15,6 +15,8 @@ import {
   removePrivateDirectory,
 } from "../base/privateDirectory";
 
+const UNREAD = "unread objects";
+
 export class RegisteredResources {
   private directory: string | undefined;
 
@@ -23,16 +25,7 @@ export class RegisteredResources {
 
   /** `object`: what the resource stands for, as `objectOf` in resource.ts names it. */
   add(urn: string, object: string | undefined): void {
-    try {
-      const directory = (this.directory ??= makePrivateDirectory(tmpdir()));
-      for (const file of this.filesOf(urn, object)) writeFileSync(join(directory, file), "");
-    } catch (error) {
-      throw new ProviderError(
-        "operation",
-        `cannot record the resources of this run: ${messageOf(error)}`,
-        "Set TMPDIR to a directory that is writable.",
-      );
-    }
+    for (const file of this.filesOf(urn, object)) this.append(file, "");
   }
 
   /** Whether the program has registered the resource. Ignores files of earlier runs. */
@@ -41,6 +34,19 @@ export class RegisteredResources {
     return privateDirectories().some(
       ({ path, isLive }) => isLive && files.some((file) => existsSync(join(path, file))),
     );
+  }
+
+  /** Records that the refresh of this run could not read the object. */
+  addUnread(object: string): void {
+    this.append(this.fileOf(UNREAD), `${object}\n`);
+  }
+
+  /** What the running processes of this run could not read. */
+  unread(): string[] {
+    return privateDirectories().flatMap(({ path, isLive }) => {
+      const file = join(path, this.fileOf(UNREAD));
+      return isLive && existsSync(file) ? readFileSync(file, "utf8").trimEnd().split("\n") : [];
+    });
   }
 
   /** Removes what this process has added. */
@@ -56,6 +62,22 @@ export class RegisteredResources {
    */
   private filesOf(urn: string, object: string | undefined): string[] {
     const names = object === undefined ? [urn] : [urn, object];
-    return names.map((text) => createHash("sha256").update(`${this.engine} ${text}`).digest("hex"));
+    return names.map((text) => this.fileOf(text));
+  }
+
+  private fileOf(text: string): string {
+    return createHash("sha256").update(`${this.engine} ${text}`).digest("hex");
+  }
+
+  private append(file: string, text: string): void {
+    try {
+      appendFileSync(join((this.directory ??= makePrivateDirectory(tmpdir())), file), text);
+    } catch (error) {
+      throw new ProviderError(
+        "operation",
+        `cannot record the resources of this run: ${messageOf(error)}`,
+        "Set TMPDIR to a directory that is writable.",
+      );
+    }
   }
 }

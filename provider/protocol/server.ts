@@ -20,6 +20,8 @@ import * as messages from "./messages";
 import type { RegisteredResources } from "./registeredResources";
 import { RESOURCES } from "../resources";
 import { packageSchema } from "./schema";
+import { inSiteWords } from "./siteResources";
+import { UnreadResources } from "./unreadResources";
 import type { ValueMap } from "../base/wire";
 
 type Handler<Request, Response> = (request: Request) => Response | Promise<Response>;
@@ -31,6 +33,7 @@ const LONGEST_CALL_SECONDS = 7 * 24 * 3600;
 /** The state of one provider process. */
 export class Provider {
   private pool: HostPool | undefined;
+  private readonly unread: UnreadResources;
   private readonly cancelled = new AbortController();
 
   constructor(
@@ -38,6 +41,7 @@ export class Provider {
     private readonly version: string,
     private readonly registered: RegisteredResources,
   ) {
+    this.unread = new UnreadResources(registered);
     // Every running call adds a listener.
     setMaxListeners(0, this.cancelled.signal);
   }
@@ -71,6 +75,7 @@ export class Provider {
       configure: unary<messages.ConfigureRequest, pb.ConfigureResponse>((request) => {
         sweepPrivateDirectories();
         this.pool = new HostPool(parseConfig(request.properties("args") ?? {}));
+        this.unread.takeOver();
         this.registered.clear();
         const response = new pb.ConfigureResponse();
         response.setAcceptsecrets(true);
@@ -83,18 +88,9 @@ export class Provider {
         const urn = request.message.getUrn();
         const checked = resourceOf(urn).check(newsOf(request), oldsOf(request));
         this.registered.add(urn, checked.object);
-        return checkResponse(checked);
+        return checkResponse({ ...checked, faults: inSiteWords(urn, checked) });
       }),
-      diff: unary<messages.DiffRequest, pb.DiffResponse>((request) =>
-        diffResponse(
-          resourceOf(request.message.getUrn()).diff(
-            request.properties("olds") ?? {},
-            oldInputsOf(request),
-            newsOf(request),
-            request.message.getIgnorechangesList(),
-          ),
-        ),
-      ),
+      diff: unary<messages.DiffRequest, pb.DiffResponse>((request) => this.diff(request)),
       create: unary<messages.CreateRequest, Buffer>((request) => this.create(request)),
       read: unary<messages.ReadRequest, Buffer>((request) => this.read(request)),
       update: unary<messages.UpdateRequest, Buffer>((request) => this.update(request)),
@@ -113,6 +109,19 @@ export class Provider {
     this.pool?.close();
   }
 
+  private diff(request: messages.DiffRequest): pb.DiffResponse {
+    const urn = request.message.getUrn();
+    const resource = resourceOf(urn);
+    const [olds, news] = [oldInputsOf(request), newsOf(request)];
+    const state = request.properties("olds") ?? {};
+    const changes = resource.diff(state, olds, news, request.message.getIgnorechangesList());
+    const response = diffResponse(changes);
+    if (changes.size === 0 && this.unread.needsUpdate(urn, resource, olds, this.pool)) {
+      response.setChanges(pb.DiffResponse.DiffChanges.DIFF_SOME);
+    }
+    return response;
+  }
+
   private async create({ message, properties }: messages.CreateRequest): Promise<Buffer> {
     const resource = resourceOf(message.getUrn());
     const context = this.context(message, resource, message.getPreview());
@@ -128,7 +137,9 @@ export class Provider {
     const context = this.context(message, resource, true);
     const inputs = properties("inputs") ?? {};
     const state = properties("properties") ?? {};
-    const found = await resource.read(context, message.getId(), inputs, state);
+    const found = await resource
+      .read(context, message.getId(), inputs, state)
+      .catch((error: unknown) => this.unread.recordedAfter(context, resource, error));
     const response = new pb.ReadResponse();
     if (found === undefined) return messages.readResponse(response);
     response.setId(found.id);

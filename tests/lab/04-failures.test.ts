@@ -6,6 +6,9 @@ import { soakTest } from "../selection";
 import { documented } from "../troubleshooting";
 import { journalAfter, journalEnd } from "./journal";
 import {
+  STACK,
+  ok,
+  pulumi,
   bootId,
   expectNoChanges,
   failingPreview,
@@ -94,8 +97,13 @@ describe("one hypervisor is unreachable", () => {
 
   test("a warning names it, and the state keeps all resources", async () => {
     const before = [...(await state()).keys()].sort();
-    const text = await failingUp();
-    expect(text).toMatch(/warning: .*hv2 \(198\.18\.0\.12:22\): cannot be reached/s);
+    const outputs = (): Promise<string> => ok(pulumi("stack", "output", "--json", STACK));
+    const recorded = await outputs();
+    const [, text = ""] = (await failingUp()).split("Diagnostics:");
+    expect(text).toMatch(/Hypervisor \(hv2\):\s+warning: hv2 \(198\.18\.0\.12:22\): cannot be/);
+    expect(text.match(/warning: .*cannot be reached|unhealthy state/g)).toHaveLength(1);
+    expect(text).not.toMatch(/^\s*- (vms|hypervisors) *:/m);
+    expect(await outputs()).toBe(recorded);
     expect([...(await state()).keys()].sort()).toEqual(before);
   });
 
@@ -103,6 +111,11 @@ describe("one hypervisor is unreachable", () => {
   describe("and connections are refused at once", () => {
     beforeAll(() => unreachableRoute("add"));
     afterAll(() => unreachableRoute("del"));
+
+    test("a preview also fails if another provider process has made the refresh", async () => {
+      await site.set({ "hypervisors.hv1.parallelism": 3 });
+      expect(await failingPreview()).toMatch(/error: .*hv2 .*cannot be reached/);
+    });
 
     soakTest("with --continue-on-error the VMs of the other hypervisor converge", async () => {
       const before = await bootId("kw1");

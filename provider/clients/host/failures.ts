@@ -13,23 +13,40 @@ const WORDS: Partial<Record<Cause, string>> = {
 /** Refers to the resource that reported the failure, with its remedy. */
 export class ReportedElsewhere extends ProviderError {}
 
+/** The name with which the message of a connection's failure begins. */
+export const machineOf = ({ what }: ProviderError): string | undefined =>
+  /^([^\s:()]+)(?: \(|: )/.exec(what)?.[1];
+
 export class HostFailures {
-  /** Full text -> the resource that reported it. */
+  /** Full text -> the resource that reported it as an error. */
   private readonly reported = new Map<string, string>();
+  /** Full text -> the resource that has it as a warning. */
+  private readonly warned = new Map<string, string>();
+
+  /** Records that the failure is a warning of this resource, instead of an error of a read. */
+  isFirstWarning(urn: string, { message }: ProviderError): boolean {
+    this.reported.delete(message);
+    if (this.warned.has(message)) return false;
+    this.warned.set(message, urn);
+    return true;
+  }
 
   /**
-   * The error for this resource: the full text, or a reference to the resource that reported it.
+   * The error for this resource: the full text, or a reference to the resource that reported it. A
+   * removal does not refer to a warning, because its error has another remedy.
    */
-  shorten(urn: string, error: unknown): unknown {
+  shorten(urn: string, error: unknown, isRemoval = false): unknown {
     if (!(error instanceof ProviderError)) return error;
     const words = WORDS[error.reason];
-    const host = /^([^\s:()]+)(?: \(|: )/.exec(error.what)?.[1];
+    const host = machineOf(error);
     if (words === undefined || host === undefined) return error;
+    const see = (kind: string, other: string): ProviderError =>
+      new ReportedElsewhere(error.reason, `${host} ${words}: see the ${kind} of ${nameOf(other)}`);
+    const warned = this.warned.get(error.message);
+    if (warned !== undefined && !isRemoval) return see("warning", warned);
     const first = this.reported.get(error.message);
     if (first === undefined) this.reported.set(error.message, urn);
-    if (first === undefined || first === urn) return error;
-    const what = `${host} ${words}: see the error of ${nameOf(first)}`;
-    return new ReportedElsewhere(error.reason, what);
+    return first === undefined || first === urn ? error : see("error", first);
   }
 }
 

@@ -1,7 +1,7 @@
 /** `apply`: what was reviewed is applied, and nothing else. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { END, said, step, urnOf } from "./eventLog";
+import { END, logOf, said, step, urnOf } from "./eventLog";
 import { KEY, forge, place, pulumiPreviews, run, ups, useStandIns, vm } from "./standIns";
 import type { Result } from "./standIns";
 
@@ -15,7 +15,18 @@ describe("apply", () => {
   test("runs up if the plan is the reviewed one", async () => {
     await review();
     expect((await run("-s", "prod", "apply")).code).toBe(0);
-    expect(ups()).toEqual(["up --yes --skip-preview --non-interactive --stack=prod"]);
+    expect(ups()).toEqual([
+      expect.stringMatching(/^up --yes --skip-preview .* --suppress-outputs .* --stack=prod$/),
+    ]);
+  });
+
+  test("ends with the cause if the up fails", async () => {
+    await review();
+    const events = logOf(said("error", "no space", urnOf("MicroVm", "kw1")), END);
+    writeFileSync(place("failed-up"), events);
+    const { code, out } = await run("apply");
+    expect(code).toBe(1);
+    expect(out).toMatch(/\nfailed MicroVm kw1: no space$/);
   });
 
   test("stops if it is another one, and says what changed", async () => {

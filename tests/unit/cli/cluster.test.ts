@@ -117,5 +117,7 @@ test("a cluster that does not answer is one problem, not one for each hypervisor
   const text = comment(model, RUN);
   expect(text).toMatch(/^## `site\/prod`: 2 resources not read\n/);
   expect(text).toContain(`- **Not read: \`cluster prod\`** (\`${what}\`), so the real state`);
-  expect(textSummary(model, RUN, terminal)).toContain(`not read cluster prod: ${what}; unknown: `);
+  const summary = textSummary(model, RUN, terminal);
+  expect(summary).toContain("not read cluster prod: unknown: ");
+  expect(summary.split(what)).toHaveLength(2);
 });

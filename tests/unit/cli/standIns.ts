@@ -14,15 +14,16 @@ const before = { ...process.env };
 /**
  * It "previews" what is in `events`, and keeps the arguments of each call in `calls`. The stack has
  * the configuration in `config`, and the state in `outputs`. `meanwhile`: the state after another
- * run, which ends during the preview.
+ * run, which ends during the preview. `failed-up`: the events of the next `up`, which fails.
  */
 const PULUMI = `#!/bin/sh
 printf '%s\\n' "$*" >>'${place("calls")}'
+for word; do
+  case $word in --event-log=*) log=\${word#*=} ;; --save-plan=*) plan=\${word#*=} ;; esac
+done
 case $1 in
+  up) [ ! -e '${place("failed-up")}' ] || { mv '${place("failed-up")}' "$log"; exit 255; } ;;
   preview)
-    for word; do
-      case $word in --event-log=*) log=\${word#*=} ;; --save-plan=*) plan=\${word#*=} ;; esac
-    done
     cat '${place("events")}' >"$log"
     [ ! -e '${place("meanwhile")}' ] || mv '${place("meanwhile")}' '${place("outputs")}'
     stat -c %a "$log" "$plan" >'${place("mode")}'

@@ -1,0 +1,19 @@
+/** Problems on a terminal. Pure. */
+import { plural } from "../../contract/plural";
+import type { Problem } from "../preview/model";
+
+/** `WORD Hypervisor hv2: the cause`, and the remedy below it. */
+export function problemText(word: string, { resource, text, remedy, others }: Problem): string {
+  const more = others === 0 ? "" : ` and ${others} more`;
+  const where = resource === "" ? "" : `${resource}${more}: `;
+  return `${word} ${where}${text.trim()}${remedy === "" ? "" : `\n  ${remedy}`}`;
+}
+
+/** The end of a failed `apply`. */
+export function failureText(problems: readonly Problem[], red: (text: string) => string): string {
+  const count = plural(problems.length, "problem");
+  return [
+    red(`pulumi up failed with ${count}. The state has the changes that it completed.`),
+    ...problems.map((problem) => problemText(red("failed"), problem)),
+  ].join("\n");
+}

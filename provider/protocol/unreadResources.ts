@@ -1,0 +1,69 @@
+/**
+ * Resources of a Site that a refresh could not read, because their hypervisor or their cluster does
+ * not answer or refuses the login.
+ *
+ * The engine prints a warning for each read that fails. So these reads return the recorded state,
+ * and the cause is one warning of the Hypervisor or the K0sCluster. The engine also updates a
+ * resource after a failed read. `needsUpdate` does that here: the run then fails, or finds the real
+ * state if the site has corrected an address or a key.
+ */
+import { UNREAD_CAUSES } from "../../contract/notices";
+import { NotRead, ProviderError } from "../base/errors";
+import type { ValueMap } from "../base/wire";
+import { machineOf } from "../clients/host/failures";
+import type { HostPool } from "../lifecycle/pool";
+import type { BoundResource, Context, Found } from "../lifecycle/resource";
+import type { RegisteredResources } from "./registeredResources";
+import { clusterBeside, hypervisorBeside } from "./siteResources";
+
+export class UnreadResources {
+  private objects = new Set<string>();
+
+  constructor(private readonly run: RegisteredResources) {}
+
+  /**
+   * For Configure. If the configuration has changed, another process has made the refresh. The
+   * engine ends it as soon as this one is configured.
+   */
+  takeOver(): void {
+    this.objects = new Set(this.run.unread());
+  }
+
+  /** The result of a read that has failed. Throws the error if it concerns only this resource. */
+  recordedAfter(context: Context, resource: BoundResource, error: unknown): Found {
+    if (!(error instanceof NotRead)) throw error;
+    const { id, inputs, properties, failure } = error;
+    if (!(failure instanceof ProviderError) || !UNREAD_CAUSES.includes(failure.reason)) throw error;
+    const [subject, object] = [subjectOf(context, failure), resource.objectOf(inputs)];
+    if (subject === undefined || object === undefined) throw error;
+    this.objects.add(object);
+    this.run.addUnread(object);
+    if (context.pool.failures.isFirstWarning(subject, failure)) {
+      context.log.warning(
+        subject,
+        `${failure.message}\n  The recorded state is kept, and a preview shows it.`,
+      );
+    }
+    return { id, inputs, properties };
+  }
+
+  /**
+   * Whether a resource without changes must be updated. The engine also asks for a diff to display
+   * a refresh, which is before the program has registered the resource.
+   */
+  needsUpdate(urn: string, resource: BoundResource, olds: ValueMap, pool?: HostPool): boolean {
+    if (this.objects.size === 0) return false;
+    const { host } = olds;
+    if (typeof host === "string" && pool?.closed(host) !== undefined) return false;
+    const object = resource.objectOf(olds);
+    return object !== undefined && this.objects.has(object) && this.run.has(urn, undefined);
+  }
+}
+
+/** The URN of what has failed. Undefined for a guest, and outside a Site. */
+function subjectOf({ urn, pool }: Context, failure: ProviderError): string | undefined {
+  if (failure.place !== undefined) return clusterBeside(urn);
+  const machine = machineOf(failure);
+  const isHost = machine !== undefined && Object.hasOwn(pool.config.hosts, machine);
+  return isHost ? hypervisorBeside(urn, machine) : undefined;
+}

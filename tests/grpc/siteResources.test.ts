@@ -1,0 +1,67 @@
+/** The resources of a Site: one warning for a host that cannot be read, and keys of the site. */
+import { configOf, hypervisor, volume } from "./inputs";
+import { ProviderProcess, failure } from "./providerProcess";
+import { keyPair, startScriptedHost } from "./scriptedHost";
+import type { ScriptedHost } from "./scriptedHost";
+
+const operator = keyPair();
+let host: ScriptedHost;
+let provider: ProviderProcess;
+
+const inSite = (type: string): string =>
+  `urn:pulumi:s::p::pulumi-microvm:components:Site$c:c:C$microvm:index:${type}::x`;
+const state = { ...volume, status: "ready", ownership: "owned" };
+
+beforeEach(async () => {
+  host = await startScriptedHost(operator.publicKey);
+  provider = await ProviderProcess.start();
+  provider.urn = inSite;
+});
+afterEach(async () => {
+  await provider.stop();
+  await host.stop();
+});
+
+test.each([
+  ["cannot be reached", { port: 1 }],
+  ["the site pins", { hostKey: keyPair().publicKey }],
+])("%s: reads keep the state, with one warning, and updates fail", async (cause, wrong) => {
+  await provider.configure(configOf(host, operator, wrong));
+  const read = await provider.read("Volume", "hv1/kc1.var", volume, state);
+  expect(read).toEqual({ id: "hv1/kc1.var", inputs: volume, properties: state });
+  await provider.read("Hypervisor", "hv1", hypervisor, {});
+  // The engine's diff of the refresh.
+  expect((await provider.diff("Volume", state, volume, volume)).some).toBe(false);
+
+  await provider.check("Volume", volume, volume);
+  expect(await provider.diff("Volume", state, volume, volume)).toMatchObject({ some: true });
+  const { message } = await failure(provider.create("Volume", volume, true));
+  expect(message).toMatch(/^hv1 .*: see the warning of Hypervisor hv1$/);
+  await provider.logged(cause);
+  expect(provider.logs).toHaveLength(1);
+});
+
+test.each([false, true])(
+  "the next process updates what the refresh could not read; in maintenance: %s",
+  async (maintenance) => {
+    await provider.configure(configOf(host, operator, { port: 1 }));
+    await provider.read("Volume", "hv1/kc1.var", volume, state);
+    const refreshing = provider;
+    provider = await ProviderProcess.start({}, refreshing.engine);
+    provider.urn = inSite;
+    await provider.configure(configOf(host, operator, { maintenance }));
+    await refreshing.stop();
+    await provider.check("Volume", volume, volume);
+    expect((await provider.diff("Volume", state, volume, volume)).some).toBe(!maintenance);
+  },
+);
+
+test("a fault of Check names the key of the site, and a move is one fault", async () => {
+  await provider.configure(configOf(host, operator));
+  const moved = { ...volume, host: "hv2", machineId: "f".repeat(32), fsType: "none" };
+  const { inputs } = await provider.check("Volume", volume);
+  expect((await provider.check("Volume", moved, inputs)).failures).toEqual([
+    expect.stringMatching(/^: vms\.kc1\.hypervisor: cannot be changed\. /),
+    expect.stringMatching(/^: vms\.kc1\.volumes\.var\.fsType: cannot be changed\. /),
+  ]);
+});
