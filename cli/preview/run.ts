@@ -1,4 +1,4 @@
-/** Runs `pulumi preview` or `up`, and collects its output. Only the user can read files with secrets. */
+/** Runs `pulumi preview` or `up`. Only the user can read the files of its output. */
 import type { ChildProcess } from "node:child_process";
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

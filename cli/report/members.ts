@@ -43,7 +43,9 @@ export function memberRows(members: readonly MemberStatus[]): string[][] {
     shown.add(reason);
     const notes = [
       ...(condition === "ok" || condition === "drifted" ? [] : [condition]),
-      ...drifted.filter((path) => path !== "status").map((path) => `drifted: ${siteKeyOf("K0sNode", path)}`),
+      ...drifted
+        .filter((path) => path !== "status")
+        .map((path) => `drifted: ${siteKeyOf("K0sNode", path)}`),
       ...(isNew ? [oneLine(reason)] : []),
     ];
     return [name, role, state, notes.join("; ")];

@@ -29,7 +29,12 @@ test("a host in maintenance and a fault of Check are one problem each, in any or
   const notices = [notice("Volume", "a", closed), notice("NixClosure", "a", closed)].join("\n");
   const moved = (type: string): object =>
     error(type, "b", `microvm:index:${type} resource 'b' has a problem: vms.b.hypervisor: no`);
-  const errors = [moved("Volume"), error("Volume", "a"), moved("NixClosure"), error("NixClosure", "a")];
+  const errors = [
+    moved("Volume"),
+    error("Volume", "a"),
+    moved("NixClosure"),
+    error("NixClosure", "a"),
+  ];
   for (const events of [errors, [...errors].reverse()]) {
     expect(build([...events, END], { notices, exitCode: 1 }).model.problems).toMatchObject([
       { resource: "NixClosure a", text: "hv2 is in maintenance", others: 1 },
@@ -47,10 +52,11 @@ test("a failed up ends with its cause and the remedy, without the secrets of its
     stderr: "",
     exitCode: 1,
   });
-  expect(failureText(problems, (text) => text).split("\n").slice(1)).toEqual([
-    "failed MicroVm kw2: hv2: kw2 did not start with [secret]",
-    "  Check it.",
-  ]);
+  expect(
+    failureText(problems, (text) => text)
+      .split("\n")
+      .slice(1),
+  ).toEqual(["failed MicroVm kw2: hv2: kw2 did not start with [secret]", "  Check it."]);
 });
 
 test("details and drift have the keys of the site, and the model keeps its paths", () => {
@@ -60,7 +66,11 @@ test("details and drift have the keys of the site, and the model keeps its paths
   const { model } = build([
     refresh("Volume", "v", { oldOutputs: { sizeMiB: 64 }, newOutputs: { sizeMiB: 80 } }),
     step("Hypervisor", "hv1", { old: wants(192), new: wants(256), diff: { wants: "input" } }),
-    step("MicroVm", "kw1", { old: { address: "a" }, new: { address: "b" }, diff: { address: "input" } }),
+    step("MicroVm", "kw1", {
+      old: { address: "a" },
+      new: { address: "b" },
+      diff: { address: "input" },
+    }),
     END,
   ]);
   const text = details(model.changes).items.join("");
