@@ -46,12 +46,15 @@ const byResource = (a: Diagnostic, b: Diagnostic): number =>
 /** How the engine begins an error of Check that names no property. */
 const OF_CHECK = /^microvm:index:\w+ resource '[^']*' has a problem: /;
 
+/** How the engine begins the error of a change that was made in part. */
+const ONE = /^1 error occurred:\s+\* /;
+
 /** `key` is the same for errors with the same cause. */
 function problemOf(
   { urn, text }: Diagnostic,
   failures: readonly FailureNotice[],
 ): { key: string; problem: Problem } {
-  const plain = { resource: shortName(urn), text, remedy: "", others: 0 };
+  const plain = { resource: shortName(urn), text: text.replace(ONE, ""), remedy: "", others: 0 };
   if (OF_CHECK.test(text)) {
     const fault = text.replace(OF_CHECK, "");
     return { key: fault, problem: { ...plain, text: fault } };

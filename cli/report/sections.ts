@@ -157,7 +157,8 @@ function withIt(one: Drift, drift: readonly Drift[]): string {
   const consequences = same.filter(({ isConsequence }) => isConsequence);
   const isFirst = same.find(({ isConsequence }) => !isConsequence) === one;
   if (consequences.length === 0 || !isFirst) return "";
-  return ` and, with it, ${consequences.map(({ path, siteKey }) => cell(siteKey ?? path)).join(", ")}`;
+  const keys = consequences.map(({ path, siteKey }) => cell(siteKey ?? path));
+  return ` and, with it, ${keys.join(", ")}`;
 }
 
 /** Folded: one block for each resource. */

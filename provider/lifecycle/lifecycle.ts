@@ -200,6 +200,7 @@ class Lifecycle<I extends object, S extends object> implements BoundResource {
           : await this.lookAgain(context, inputs, recorded, isNew);
       if (live === undefined) throw error;
       const properties = values.outputs(news, live);
+      notify(context, news, error instanceof PartialFailure ? error.failure : error);
       throw new InitFailed(resource.id(inputs), properties, news, [messageOf(error)]);
     }
   }
@@ -285,18 +286,18 @@ async function reporting<T>(
   }
 }
 
-/** The error as the engine shows it. The notice has it in full, with its cause. */
-function reported(
-  context: Context,
-  { host }: ValueMap,
-  error: unknown,
-  isRemoval = false,
-): unknown {
+/** The error as the engine shows it. */
+function reported(context: Context, inputs: ValueMap, error: unknown, isRemoval = false): unknown {
+  notify(context, inputs, error);
+  return context.pool.failures.shorten(context.urn, error, isRemoval);
+}
+
+/** The notice has the error in full, with its cause. */
+function notify(context: Context, { host }: ValueMap, error: unknown): void {
   if (error instanceof ProviderError) {
     const { reason: cause, what, remedy, place } = error;
     const name = place ?? (typeof host === "string" ? host : "");
     const notice = { kind: "failure", urn: context.urn, host: name, cause, what } as const;
     context.log.notice({ ...notice, ...(remedy !== undefined && { remedy }) });
   }
-  return context.pool.failures.shorten(context.urn, error, isRemoval);
 }

@@ -22,7 +22,8 @@ describe("apply", () => {
 
   test("ends with the cause if the up fails", async () => {
     await review();
-    const events = logOf(said("error", "no space", urnOf("MicroVm", "kw1")), END);
+    const text = "1 error occurred:\n\t* no space";
+    const events = logOf(said("error", text, urnOf("MicroVm", "kw1")), END);
     writeFileSync(place("failed-up"), events);
     const { code, out } = await run("apply");
     expect(code).toBe(1);
