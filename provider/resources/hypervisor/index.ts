@@ -16,7 +16,7 @@ import { importable, notAnId, requireMachine } from "../shared/fields";
 import { otherStacks, vmsOf } from "./hostRecords";
 import { isFormerName } from "../shared/renamed";
 import { refuseHeldAddresses } from "./heldAddresses";
-import { explainStrayVolumes, refuseRemovals } from "./leaving";
+import { explainForeignRemovals, explainStrayVolumes, refuseRemovals } from "./leaving";
 import { CHECK, missingCard } from "./checks";
 import {
   claim,
@@ -229,7 +229,11 @@ export const hypervisor: Resource<Inputs, State> = {
 
   async foresee(context, { inputs: wanted, before }) {
     if (before === undefined) return;
-    refuseRemovals(await context.pool.get(wanted.host).read(context), wanted, before, context);
+    const facts = await context.pool.get(wanted.host).read(context);
+    refuseRemovals(facts, wanted, before, context);
+    for (const text of explainForeignRemovals(facts, wanted, before, context)) {
+      context.log.warning(context.urn, text);
+    }
   },
 
   owned: (state) => state.ownership === "owned",

@@ -4,7 +4,7 @@
  */
 import type { Inputs } from "../../../contract/resources/hypervisor";
 import { ProviderError } from "../../base/errors";
-import { refuseOthers, stackOwnership } from "../../base/ownership";
+import { otherOwnerOf, stackOwnership } from "../../base/ownership";
 import type { Owner } from "../../base/ownership";
 import { parseRecord } from "../../base/record";
 import type { OwnershipRecord } from "../../base/record";
@@ -36,7 +36,7 @@ function unwantedVolumes({ records }: HostFacts, wanted: Inputs): RecordedVolume
   });
 }
 
-/** Throws what the scripts that remove a VM, a volume or the system would refuse. */
+/** Throws what the scripts that remove a volume or the system would refuse. */
 export function refuseRemovals(
   facts: HostFacts,
   wanted: Inputs,
@@ -46,22 +46,32 @@ export function refuseRemovals(
   if (before.system !== undefined && wanted.system === undefined) {
     refuseSystemRemoval(facts, wanted.host);
   }
-  const staying = [...wanted.wants.map(({ name }) => name), ...Object.values(wanted.renamedVms)];
-  for (const { name } of before.wants.filter(({ name }) => !staying.includes(name))) {
-    const text = facts.records.get(`vms/${name}`);
-    const what = `${wanted.host}: VM ${name}, which leaves the site,`;
-    refuseOthers(stackOwnership(text, owner), what);
-    if (text !== undefined || facts.vms.get(name)?.current === undefined) continue;
-    throw new ProviderError(
-      "foreign",
-      `${what} has no ownership record`,
-      "Add it to the site and run up: that writes the record. Then remove it.",
-    );
-  }
   const had = new Set(imagesOf(before));
   for (const volume of unwantedVolumes(facts, wanted).filter(({ image }) => had.has(image))) {
-    refuseVolumeRemoval(facts, wanted.host, volume, owner);
+    if (stackOwnership(volume.text, owner) !== "owned") continue;
+    refuseVolumeRemoval(facts, wanted.host, volume);
   }
+}
+
+/**
+ * VMs that leave the site and are not ours. Only warnings: their creation may have been refused,
+ * and then the state has nothing to delete.
+ */
+export function explainForeignRemovals(
+  facts: HostFacts,
+  wanted: Inputs,
+  before: Inputs,
+  owner: Owner,
+): string[] {
+  const staying = [...wanted.wants.map(({ name }) => name), ...Object.values(wanted.renamedVms)];
+  return before.wants.flatMap(({ name }) => {
+    const found = stackOwnership(facts.records.get(`vms/${name}`), owner);
+    const other = otherOwnerOf(found);
+    const isUnrecorded = found === "missing" && facts.vms.get(name)?.current !== undefined;
+    if (staying.includes(name) || (other === undefined && !isUnrecorded)) return [];
+    const why = other === undefined ? "has no ownership record" : `belongs to ${other}`;
+    return `${wanted.host}: VM ${name} ${why}. If this run deletes it, the up fails`;
+  });
 }
 
 function refuseSystemRemoval({ system, bootId, records }: HostFacts, host: string): void {
@@ -81,11 +91,9 @@ const WITHOUT_IMAGE = ["creating", "trashing", "deleting"];
 function refuseVolumeRemoval(
   { images }: HostFacts,
   host: string,
-  { key, text, record, image }: RecordedVolume,
-  owner: Owner,
+  { key, record, image }: RecordedVolume,
 ): void {
   const what = `${host}: volume ${key} (${image}), which leaves the site,`;
-  refuseOthers(stackOwnership(text, owner), what);
   const { onDelete = "retain", phase = "ready", bytes } = record;
   if (onDelete === "retain") return;
   const found = images.get(image);

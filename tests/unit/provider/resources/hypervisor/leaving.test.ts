@@ -31,8 +31,8 @@ function contextWith(lines: string[], said: string[] = []) {
   return context;
 }
 
-const preview = async (lines: string[], wanted = empty): Promise<unknown> =>
-  hypervisor.foresee?.(contextWith(lines), {
+const preview = async (lines: string[], wanted = empty, said: string[] = []): Promise<unknown> =>
+  hypervisor.foresee?.(contextWith(lines, said), {
     isNew: false,
     inputs: wanted,
     observed: undefined,
@@ -43,11 +43,19 @@ test.each<[string, string[], RegExp]>([
   ["a missing image", [volume("delete")], /kc1\.var .* is missing: is its disk mounted/],
   ["a link", [volume("trash"), PRESENT, "link\tkc1/var.img\t/srv/a"], /is a link to \/srv\/a/],
   ["a system on trial", ["record\tsystems\tnixos\t{}", "trial\tswitching a b c"], /a is not over/],
-  ["a VM without a record", ["link\tkc1/current\t/nix/store/a"], /kc1.* no ownership record/],
-  ["another stack's VM", [vm(urn("MicroVm").replace("test::", "prod::"))], /belongs to .*prod/],
 ])("the preview refuses the deletion of %s", async (_, lines, text) => {
   await expect(preview(lines)).rejects.toThrow(text);
   await expect(preview(lines, before)).resolves.toBeUndefined();
+});
+
+test.each<[string, string[], RegExp]>([
+  ["a VM without a record", ["link\tkc1/current\t/nix/store/a"], /kc1.* no ownership record/],
+  ["another stack's VM", [vm(urn("MicroVm").replace("test::", "prod::"))], /belongs to .*prod/],
+])("the preview warns of the deletion of %s", async (_, lines, text) => {
+  const said: string[] = [];
+  await preview(lines, before, said);
+  await preview(lines, empty, said);
+  expect(said).toEqual([expect.stringMatching(text)]);
 });
 
 test("the preview accepts deletions that work, and a rename", async () => {
