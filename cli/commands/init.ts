@@ -6,6 +6,7 @@ import { mkdtempSync, readFileSync, realpathSync, rmSync, statSync } from "node:
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { SiteModel } from "../../site/model";
+import { encodeLike } from "../../site/parse/encoding";
 import { CliError, EXIT } from "../errors";
 import type { ExitCode } from "../errors";
 import { agrees } from "../init/dialog";
@@ -69,8 +70,9 @@ async function write(
   const kept = checkFiles(directory, plan.files, plan.absent);
 
   terminal.print(proposalText(proposal));
+  const machines = flags.manageSystem === true ? "the VMs and the hosts" : "the VMs";
   for (const key of keys)
-    terminal.print(`May log in to the VMs: ${key.replace(/ \S+(\S{8})/, " ...$1")}`);
+    terminal.print(`May log in to ${machines}: ${key.replace(/ \S+(\S{8})/, " ...$1")}`);
   for (const note of notesOf(proposal, request, plan, kept)) {
     terminal.print(`${terminal.paint("yellow", "Note")}: ${note}`);
   }
@@ -94,8 +96,9 @@ async function write(
   // Last, because a second run takes a site with these hosts for a complete repository.
   if (site === undefined) {
     writeFiles(directory, new Map([[request.sitePath, { content: plan.siteText }]]));
-  } else if (readFileSync(siteFile, "utf8") === site.text) {
-    writeWhole(realpathSync(siteFile), plan.siteText, statSync(siteFile).mode);
+  } else if (readFileSync(siteFile).equals(site.bytes)) {
+    const content = encodeLike(site.bytes, plan.siteText);
+    writeWhole(realpathSync(siteFile), content, statSync(siteFile).mode);
   } else {
     throw new CliError(`${siteFile} was edited meanwhile`, EXIT.failed, "Run init again.");
   }

@@ -172,11 +172,7 @@ export function notesOf(
   const notes = [
     ...hosts.flatMap(warningsOf),
     ...hosts.flatMap(({ name, facts }) => [
-      flags.manageSystem === true &&
-        release !== undefined &&
-        facts.release !== release &&
-        `${name} runs NixOS ${facts.release ?? "unknown"}, and the flake has ${release}. ` +
-          "Change the input nixpkgs, or expect that the first switch needs a reboot.",
+      releaseNote(name, facts.release, release, flags.manageSystem === true),
       hasProject &&
         facts.platform === PLATFORMS.arm &&
         `${name} has ARM processors. Give its VMs that platform: in ${PLATFORM_MODULE} if the ` +
@@ -195,4 +191,27 @@ export function notesOf(
       `.gitignore stays as it is. Add these lines to it: ${unignored.join(" ")}`,
   ];
   return notes.filter((note) => note !== false);
+}
+
+function releaseNote(
+  host: string,
+  own: string | undefined,
+  ofFlake: string | undefined,
+  isManaged: boolean,
+): string | false {
+  if (own === undefined || ofFlake === undefined || own === ofFlake) return false;
+  if (own > ofFlake) {
+    return (
+      isManaged &&
+      `\`pulumi up\` would downgrade ${host} from NixOS ${own} to ${ofFlake}. Set the input ` +
+        "nixpkgs in flake.nix to the release of the host first."
+    );
+  }
+  const why = isManaged
+    ? "`pulumi up` refuses a switch that replaces D-Bus, as from 25.11 to 26.05."
+    : "Our modules are not tested with older releases.";
+  return (
+    `${host} runs NixOS ${own}, and the flake has ${ofFlake}. ` +
+    `Upgrade the host, and reboot it first: ${why}`
+  );
 }

@@ -2,7 +2,8 @@
 import { existsSync, readFileSync, readdirSync, statSync } from "node:fs";
 import { basename, join } from "node:path";
 import { findProgram } from "../../components/evaluation/nix";
-import { parseSiteWithWarnings } from "../../site/load";
+import { loadSiteWithWarnings } from "../../site/load";
+import { decode } from "../../site/parse/encoding";
 import { CliError, EXIT } from "../errors";
 import { projectName } from "../state/pulumi";
 import { parseRange } from "./lan";
@@ -61,7 +62,7 @@ export function requestOf(destinations: readonly string[], flags: InitFlags) {
     ...{ flags, directory, stack, shortStack, project, hasProject, sitePath, siteFile, root },
     pin: gitPinOf(root),
     range: parseRange(flags.addresses ?? ""),
-    site: found === undefined ? undefined : siteIn(siteFile),
+    site: found === undefined ? undefined : siteIn(siteFile, flags),
   };
 }
 
@@ -99,7 +100,15 @@ const nameAfter = (directory: string): string =>
     .replace(/^[_.-]+/, "")
     .slice(0, 100) || "site";
 
-function siteIn(file: string) {
-  const text = readFileSync(file, "utf8");
-  return { text, model: parseSiteWithWarnings(text, file).model };
+function siteIn(file: string, { add }: InitFlags) {
+  const { model } = loadSiteWithWarnings(file);
+  const bytes = readFileSync(file);
+  const { text, isLossy } = decode(bytes);
+  if (isLossy && add === true) {
+    refuse(
+      `${file} has characters in another encoding, such as Latin-1, which --add would damage`,
+      "Save it as UTF-8.",
+    );
+  }
+  return { bytes, text, model };
 }

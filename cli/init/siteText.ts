@@ -2,6 +2,7 @@
 import { Document, isMap, isScalar, parse, parseDocument } from "yaml";
 import { z } from "zod";
 import type { SiteModel } from "../../site/model";
+import { withPlainLines } from "../../site/parse/encoding";
 import { isHostOf, parseCidr, parseIp } from "../../site/parse/network";
 import { formatSize } from "../../site/parse/units";
 import { CliError, EXIT } from "../errors";
@@ -26,7 +27,7 @@ export interface NewSite extends Choices {
 }
 
 const COMMENTS: Readonly<Record<string, string>> = {
-  operatorKeys: "These keys may log in to the VMs as root.",
+  operatorKeys: "These keys may log in as root: to the VMs, and to hypervisors with `system`.",
   network: "The LAN of the VMs.",
   cluster: "The k0s cluster of the VMs that have a role.",
   virtualIp: "One controller at a time has this address.",
@@ -82,6 +83,20 @@ export function newSite(proposal: Proposal, site: NewSite): string {
 /** Inserts the new entries into the text. Every line that it had stays as it is. */
 export function extendedSite(
   { text, model }: { text: string; model: SiteModel },
+  proposal: Proposal,
+  choices: Choices,
+): string {
+  const mark = /^\uFEFF*/.exec(text)?.[0] ?? "";
+  // The parser knows only LF and CR LF as line breaks.
+  const other = /\r\r\n|\r(?!\n)/.exec(text)?.[0];
+  const plain = other === undefined ? text.slice(mark.length) : withPlainLines(text);
+  const extended = withEntries(plain, model, proposal, choices);
+  return mark + extended.replaceAll("\n", other ?? "\n");
+}
+
+function withEntries(
+  text: string,
+  model: SiteModel,
   { hosts, vms }: Proposal,
   choices: Choices,
 ): string {

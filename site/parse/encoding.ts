@@ -15,18 +15,38 @@ export interface Decoded {
   isLossy: boolean;
 }
 
-/** Detects the encoding by the byte order mark, else by the zeros of the first character. */
-export function decode(bytes: Buffer): Decoded {
+/** By the byte order mark, else by the zeros of the first character. */
+function encodingOf(bytes: Buffer) {
   const start = bytes.toString("hex", 0, 4);
-  if (/^0000(feff|00..)/.test(start)) return fromUtf32(bytes, "readUInt32BE");
-  if (/^(fffe|..00)0000/.test(start)) return fromUtf32(bytes, "readUInt32LE");
-  if (/^(feff|00)/.test(start)) return fromUtf16(bytes, "utf-16be");
-  if (/^(fffe|..00)/.test(start)) return fromUtf16(bytes, "utf-16le");
+  if (/^0000(feff|00..)/.test(start)) return "utf-32be";
+  if (/^(fffe|..00)0000/.test(start)) return "utf-32le";
+  if (/^(feff|00)/.test(start)) return "utf-16be";
+  return /^(fffe|..00)/.test(start) ? "utf-16le" : "utf-8";
+}
+
+/** The text keeps its byte order mark. */
+export function decode(bytes: Buffer): Decoded {
+  const encoding = encodingOf(bytes);
+  if (encoding === "utf-32be") return fromUtf32(bytes, "readUInt32BE");
+  if (encoding === "utf-32le") return fromUtf32(bytes, "readUInt32LE");
+  if (encoding !== "utf-8") return fromUtf16(bytes, encoding);
   return { text: bytes.toString("utf8"), isLossy: !isUtf8(bytes) };
 }
 
+/** The text in the encoding that `original` has. */
+export function encodeLike(original: Buffer, text: string): Buffer {
+  const encoding = encodingOf(original);
+  if (encoding === "utf-8") return Buffer.from(text);
+  if (encoding === "utf-16le") return Buffer.from(text, "utf16le");
+  if (encoding === "utf-16be") return Buffer.from(text, "utf16le").swap16();
+  const points = Array.from(text, (character) => character.codePointAt(0) ?? 0);
+  const bytes = Buffer.alloc(4 * points.length);
+  for (const [index, point] of points.entries()) bytes.writeUInt32LE(point, 4 * index);
+  return encoding === "utf-32be" ? bytes.swap32() : bytes;
+}
+
 function fromUtf16(bytes: Buffer, encoding: string): Decoded {
-  const text = new TextDecoder(encoding).decode(bytes);
+  const text = new TextDecoder(encoding, { ignoreBOM: true }).decode(bytes);
   return { text, isLossy: text.includes(REPLACEMENT) };
 }
 

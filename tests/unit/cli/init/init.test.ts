@@ -174,6 +174,45 @@ test("a second run resumes after a failed step, and --add extends the site", asy
   expect((await init("4", "--yes", "--add")).out).toContain("already has these hosts");
 });
 
+const utf16 = (text: string): Buffer => Buffer.from(text, "utf16le");
+const utf32 = (text: string): Buffer =>
+  Buffer.from(Uint32Array.from(text, (character) => character.codePointAt(0) ?? 0).buffer);
+
+test("--add keeps the encoding and the line breaks of a site, or refuses", async () => {
+  await init("1", "--yes");
+  const file = place("site/stacks/prod.yaml");
+  const text = `${read("site/stacks/prod.yaml")}# Zürich\n`;
+  const added = async (bytes: Buffer): Promise<Buffer> => {
+    writeFileSync(file, bytes);
+    rmSync(place("site/hosts/hv2.nix"), { force: true });
+    expect((await init("2", "--yes", "--add")).failure).toBeUndefined();
+    return readFileSync(file);
+  };
+  const extended = String(await added(Buffer.from(text)));
+  expect(extended).toContain("hv2:");
+  for (const save of [
+    (one: string) => utf16(`\uFEFF${one.replaceAll("\n", "\r\n")}`),
+    (one: string) => utf16(one).swap16(),
+    (one: string) => utf32(`\uFEFF${one}`),
+    (one: string) => Buffer.from(one.replaceAll("\n", "\r")),
+  ]) {
+    expect(await added(save(text))).toEqual(save(extended));
+  }
+
+  writeFileSync(file, text, "latin1");
+  expect(String((await init("2", "--yes", "--add")).failure)).toMatch(/prod.yaml .*Latin-1/);
+  expect(readFileSync(file, "latin1")).toBe(text);
+});
+
+test.each([
+  ["25.11", [], /hv1 runs NixOS 25.11.*Upgrade the host/],
+  ["25.11", ["--manage-system"], /hv1 runs NixOS 25.11.*Upgrade the host.*refuses/],
+  ["99.05", ["--manage-system"], /downgrade hv1 from NixOS 99.05/],
+])("a host with NixOS %s gets a note, with the options %j", async (release, words, note) => {
+  world.facts = { release };
+  expect((await init("1", "--yes", ...words)).out).toMatch(note);
+});
+
 test.each<[string, () => unknown, RegExp]>([
   ["1", () => undefined, /no terminal/],
   ["4 --yes", () => undefined, /known_hosts lacks its host key SHA256:/],

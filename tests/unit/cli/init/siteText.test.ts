@@ -26,6 +26,7 @@ test.each([
     "a comment at the end of a map",
     `${HEAD}hypervisors:\n  hv1: ${HV1}\n  # spare\nvms:\n  a: ${VM}\n  # b`,
   ],
+  ["a byte order mark", `\uFEFFhypervisors:\n  hv1: ${HV1}\n${HEAD}`],
   ["a nested block at the end", `${HEAD}vms:\n  a: ${VM}\nhypervisors:\n  hv1:\n    ${HV1}\n...\n`],
 ])("--add keeps every line of a site with %s", (_, text) => {
   const result = extended(text);
