@@ -81,7 +81,9 @@ export function parseFacts(answer: Answer) {
     stateVersion: versions.length === 1 ? versions[0] : undefined,
     bootLoader: bootLoaderOf(answer),
     hostId: /^[0-9a-f]{8}$/.exec(first("host-id"))?.[0],
-    hardware: answer.has("hardware") ? `${lines("hardware").join("\n")}\n` : undefined,
+    hardware: answer.has("hardware") ? lasting(`${lines("hardware").join("\n")}\n`) : undefined,
+    /** The open encrypted devices. A host also boots without its swap. */
+    encrypted: matches(lines("devices"), /^crypt (\S+)(?: (?!swap$)|$)/),
     login: loginOf(lines),
   };
 }
@@ -174,6 +176,25 @@ function mountOf(lines: readonly string[]): Mount | undefined {
     options: found.options.split(","),
     freeMiB: Math.floor(found.avail / 2 ** 20),
   };
+}
+
+const FILE_SYSTEM = /^ {2}fileSystems\."(.*)" =(?:.*\n)+? +\};\n+/gm;
+const OF_CONTAINERS = [
+  /^\/var\/lib\/(docker|containerd|containers|kubelet|k0s|rancher|lxcfs|lxd|incus)\//,
+  /\/\.local\/share\/(docker|containers)\//,
+];
+
+/**
+ * nixos-generate-config lists all that is mounted. The mounts of containers are gone at the next
+ * boot, which would then end in the emergency mode, without a network.
+ */
+function lasting(hardware: string): string {
+  return hardware.replace(FILE_SYSTEM, (entry, place: string) => {
+    const isPartition =
+      /device = "\/dev\/disk\//.test(entry) && !/\/(pods|plugins)\/|subvol=/.test(entry);
+    const isOfContainer = !isPartition && OF_CONTAINERS.some((pattern) => pattern.test(place));
+    return isOfContainer ? "" : entry;
+  });
 }
 
 /** The running system's installer decides: the files of a previous boot loader stay in /boot. */

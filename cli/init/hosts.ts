@@ -69,6 +69,9 @@ export function requireManageable({ name, hop, facts, uplink }: Host): void {
   const { bootLoader, hardware, stateVersion, login, links, routes, reachedAt } = facts;
   if (bootLoader === undefined) refuse("its boot loader is neither systemd-boot nor GRUB");
   if (hardware === undefined) refuse("nixos-generate-config printed no hardware configuration");
+  // nixos-generate-config misses an encrypted device below LVM or ZFS.
+  const locked = facts.encrypted.find((one) => hardware?.includes(`devices."${one}"`) === false);
+  if (locked !== undefined) refuse(`the new system would not unlock the disk ${locked} at boot`);
   if (["bond", "vlan"].includes(uplink.nic.kind)) {
     refuse(`its uplink ${uplink.nic.name} is a ${uplink.nic.kind}`);
   }

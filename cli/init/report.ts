@@ -50,14 +50,14 @@ const UNDO = "undo-hypervisor";
 
 /** A switch back would leave the card in the bridge. A reboot does not. */
 const TRIAL = [
-  "Then switch each of these hosts, as root, with your usual options of nixos-rebuild. If that",
-  "cuts the host off, it reboots into its previous system after five minutes:",
+  "Then switch each of these hosts, as root, with your usual options of nixos-rebuild. In case",
+  "that cuts the host off, it REBOOTS into its previous system after five minutes:",
   indented([
     "nixos-rebuild build &&",
     `  systemd-run --unit=${UNDO} --on-active=5m systemctl reboot &&`,
     "  nixos-rebuild test",
   ]),
-  "When a NEW login to the host works, make the change permanent:",
+  "Within that time, try a NEW login. If it works, cancel the reboot and keep the change:",
   indented([`systemctl stop ${UNDO}.timer && nixos-rebuild switch`]),
 ].join("\n");
 
@@ -81,7 +81,9 @@ export function remainingText(remaining: Remaining): string {
     ...managed.map(
       ({ name }) =>
         `\`pulumi up\` REPLACES the configuration of ${name} with hypervisors/${name}.nix.\n` +
-        "Add the users, services and other settings that you want to keep to that file first.",
+        "Add the users, services and other settings that you want to keep to that file first.\n" +
+        `hypervisors/${name}-hardware.nix mounts at boot what is mounted now, without your mount ` +
+        "options:\ncompare it with the present configuration of the host.",
     ),
     ...[...kept.map(({ host }) => host), ...managed].flatMap(({ name, facts }) => {
       const zfs = zfsCommands(facts);
@@ -112,6 +114,7 @@ function keptText(host: Host, lines: string, { directory, pin }: Remaining): str
   return [
     `${name} keeps its own configuration, and needs these lines. They are saved in ${file}:`,
     indented(lines.trimEnd().split("\n")),
+    `If the host already imports microvm.nix, remove its import from ${file}.`,
     "Copy them beside its configuration.nix. In a flake, also run `git add` there. For /etc/nixos:",
     indented([
       `tar -cf - ${sources.join(" ")} |`,

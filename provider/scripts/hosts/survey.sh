@@ -62,6 +62,7 @@ survey_system() {
   say grub cat /boot/grub/state
   say efi-entries ls "$(sed -n 5p /boot/grub/state 2>/dev/null)/EFI"
   say host-id od -An -tx4 -N4 /etc/hostid
+  say devices lsblk --raw --noheadings --output TYPE,NAME,FSTYPE
   say hardware nixos-generate-config --show-hardware-config
 }
 

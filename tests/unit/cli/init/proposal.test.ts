@@ -131,6 +131,7 @@ test.each<[Changes, RegExp]>([
 test.each<[Changes, RegExp]>([
   [{ installer: "limine" }, /boot loader/],
   [{ hardware: undefined }, /no hardware configuration/],
+  [{ devices: "part sda2 crypto_LUKS\ncrypt root LVM2_member" }, /not unlock the disk root/],
   [{ "state-version": undefined }, /stateVersion/],
   [{ authorized: undefined }, /keys of root/],
   [{ "host-key": "/run/secrets/key ssh-ed25519 AAAA" }, /creates \/run\/secrets\/key/],
@@ -148,6 +149,28 @@ test.each<[Changes, RegExp]>([
   ],
 ])("a system that would not boot or would lock us out is refused: %#", (changes, reason) => {
   expect(() => requireManageable(hostOf(1, changes))).toThrow(reason);
+});
+
+test("a system keeps its disks, also encrypted ones, but not the mounts of containers", () => {
+  const entry = (place: string, device: string, type: string): string =>
+    `  fileSystems."${place}" =\n    { device = "${device}";\n` +
+    `      fsType = "${type}";\n    };\n\n`;
+  const disks = [
+    entry("/", "/dev/disk/by-uuid/1", "ext4"),
+    '  boot.initrd.luks.devices."root".device = "/dev/disk/by-uuid/2";\n\n',
+    entry("/var/lib/docker", "tank/docker", "zfs"),
+    entry("/var/lib/docker/volumes", "/dev/disk/by-uuid/3", "xfs"),
+  ];
+  const containers = [
+    entry("/var/lib/docker/overlay2/1f/merged", "overlay", "overlay"),
+    entry("/var/lib/containers/storage/overlay", "/var/lib/containers/storage/overlay", "none"),
+    entry("/var/lib/kubelet/pods/1/volumes/a", "/dev/disk/by-uuid/4", "ext4"),
+  ];
+  const file = (entries: string[]): string => `{\n${entries.join("")}  swapDevices = [ ];\n}`;
+  const hardware = file(disks.flatMap((disk, index) => [disk, containers[index] ?? ""]));
+  const host = hostOf(1, { hardware, devices: "crypt root ext4\ncrypt paging swap" });
+  expect(host.facts.hardware).toBe(`${file(disks)}\n`);
+  expect(() => requireManageable(host)).not.toThrow();
 });
 
 test("a plain host has no warnings; DHCP, missing KVM and ZFS without ACLs have one each", () => {
