@@ -1,8 +1,10 @@
 /** The MACs of VMs that state none, from the stack's last state: docs/design.md#derived-macs. */
 import { z } from "zod";
 import { messageOf } from "../contract/errors";
-import type { SiteModel, VmModel } from "../site/model";
+import type { SiteModel } from "../site/model";
+import type { Issue } from "../site/parse/issues";
 import { deriveMacs } from "../site/vm/macs";
+import { siteError } from "./project/project";
 import { askEngine, fullStackName } from "./sdk/lastState";
 import * as pulumi from "./sdk/pulumi";
 
@@ -22,18 +24,20 @@ export async function withStackMacs(model: SiteModel): Promise<SiteModel> {
     stack,
     recordedMacs(resources),
   );
-  refuseTaken(model.vms, macs);
+  refuseTaken(model, macs);
   return { ...model, vms: model.vms.map((vm) => ({ ...vm, mac: macs.get(vm.name) ?? vm.mac })) };
 }
 
-function refuseTaken(vms: readonly VmModel[], macs: ReadonlyMap<string, string>): void {
+function refuseTaken(model: SiteModel, macs: ReadonlyMap<string, string>): void {
   const owners = new Map([...macs].map(([name, mac]) => [mac, name]));
-  const faults = vms.flatMap(({ name, mac, isMacDerived }) => {
+  const issues = model.vms.flatMap(({ name, mac, isMacDerived }): Issue[] => {
     const owner = isMacDerived ? undefined : owners.get(mac);
     if (owner === undefined) return [];
-    return `vms.${name}.mac: MAC ${mac} is already used by vms.${owner}; give each VM its own MAC`;
+    const what = `MAC ${mac} is already used by vms.${owner}`;
+    const remedy = "give each VM its own MAC";
+    return [{ path: ["vms", name, "mac"], code: "not-unique", what, remedy }];
   });
-  if (faults.length > 0) throw new pulumi.RunError(faults.join("\n"));
+  if (issues.length > 0) throw siteError(model, issues);
 }
 
 const vm = z.object({ name: z.string(), mac: z.string() });

@@ -1,5 +1,5 @@
 /** Reads a site file. This is the only file in `site/` with side effects. */
-import { closeSync, fstatSync, openSync, readSync, statSync } from "node:fs";
+import { closeSync, fstatSync, openSync, readFileSync, readSync, statSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { messageOf } from "../contract/errors";
 import { warningsOf } from "./cluster/warnings";
@@ -55,6 +55,13 @@ export function loadSiteWithWarnings(file: string): LoadedSite {
   }
   if (bytes === undefined) throw tooLarge(file);
   return load(decode(bytes), file);
+}
+
+/** Gives positions to issues that were found after the site at `file` was loaded. */
+export function locateIn(file: string, issues: readonly Issue[]): LocatedIssue[] {
+  const { text, isLossy } = decode(readFileSync(file));
+  const document = parseSiteDocument({ text: withPlainLines(text), isLossy });
+  return inOrder(issues.map((issue) => locate(issue, document, file)));
 }
 
 /** Undefined if the file is larger. A pipe or a device has no size, so the reading stops too. */

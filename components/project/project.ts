@@ -4,7 +4,19 @@ import * as pulumi from "../sdk/pulumi";
 import { NoSiteFile, nearestProject, shownPath, siteFileOf } from "./siteFile";
 import type { SiteModel } from "../../site/model";
 import { SiteError, formatIssue } from "../../site/parse/issues";
-import { loadSiteWithWarnings } from "../../site/load";
+import type { Issue } from "../../site/parse/issues";
+import { loadSiteWithWarnings, locateIn } from "../../site/load";
+
+/** The file of each site that was read. */
+const files = new WeakMap<SiteModel, string>();
+
+/** For faults that only the stack shows. A model that a program has made has no positions. */
+export function siteError(model: SiteModel, issues: readonly Issue[]): pulumi.RunError {
+  const file = files.get(model);
+  const located =
+    file === undefined ? issues.map((one) => ({ ...one, file: "site" })) : locateIn(file, issues);
+  return new pulumi.RunError(new SiteError(located).message);
+}
 
 /**
  * The directory of Pulumi.yaml. Paths in the stack's configuration are relative to it, wherever
@@ -45,6 +57,7 @@ export function readSite(file: string, { refusesExamples = false } = {}): SiteMo
     const { model, warnings, examples } = loadSiteWithWarnings(file);
     if (refusesExamples && examples.length > 0) throw new SiteError(examples);
     for (const warning of warnings) void pulumi.log.warn(formatIssue(warning));
+    files.set(model, file);
     return model;
   } catch (error) {
     if (error instanceof SiteError) throw new pulumi.RunError(error.message);

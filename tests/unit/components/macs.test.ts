@@ -1,7 +1,11 @@
 /** The MACs of VMs that state none, with the stack's last state. */
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
+import { stringify } from "yaml";
 import { withStackMacs } from "../../../components/macs";
-import { parseSite } from "../../siteFiles";
+import { readSite } from "../../../components/project/project";
 import { KEY } from "../site/cases";
 
 const [A, B] = ["02:00:00:00:00:0a", "02:00:00:00:00:0b"];
@@ -13,6 +17,10 @@ const hostOf = (name: string, mac: string) => ({
   type: "microvm:index:Hypervisor",
   outputs: { wants: [{ name, mac }] },
 });
+
+const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-macs-"));
+const file = join(directory, "site.yaml");
+afterAll(() => rmSync(directory, { recursive: true }));
 
 /** `vms`: name -> further keys. */
 async function macsOf(
@@ -32,7 +40,8 @@ async function macsOf(
     { hypervisor: "hv1", vcpu: 1, memory: "1GiB", ip: `192.0.2.${31 + index}`, ...more },
   ]);
   const site = { flake: "path:/flake", hypervisors: { hv1 }, vms: Object.fromEntries(entries) };
-  const model = await withStackMacs(parseSite(JSON.stringify(site), "/site.yaml"));
+  writeFileSync(file, stringify(site, { lineWidth: 0 }));
+  const model = await withStackMacs(readSite(file));
   return Object.fromEntries(model.vms.map(({ name, mac }) => [name, mac]));
 }
 
@@ -73,7 +82,7 @@ test("a stated MAC wins over the VM's last one, but not over that of another VM"
   const state = [vmOf("a", A)];
   expect(await macsOf({ a: { mac: B }, b: {} }, state)).toMatchObject({ a: B });
   await expect(macsOf({ a: {}, b: { mac: A } }, state)).rejects.toThrow(
-    `vms.b.mac: MAC ${A} is already used by vms.a`,
+    `site.yaml:20:10 vms.b.mac: MAC ${A} is already used by vms.a`,
   );
 });
 
