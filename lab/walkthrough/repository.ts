@@ -34,7 +34,7 @@ export class Repository {
     return ["--cwd", this.directory, "--non-interactive", "--color=never", `--stack=${STACK}`];
   }
 
-  /** As in the README: `npm pack` of the checkout, and an install of the tarball. */
+  /** `npm pack` of the checkout, and an install of the tarball. */
   async install(): Promise<void> {
     await npm(checkout, "pack", "--silent", "--pack-destination", this.directory);
     const packed = readdirSync(this.directory).find((name) => name.endsWith(".tgz")) ?? "";

@@ -24,7 +24,10 @@ test("the newest release in the changelog is the version of the package", () => 
 });
 
 test("the template uses this version, as a package and as a flake", () => {
-  expect(template.dependencies["pulumi-microvm"]).toBe(`^${ours.version}`);
+  // A range would install whatever a registry has under this name.
+  expect(template.dependencies["pulumi-microvm"]?.replace(/^git\+https:.*#/, "")).toBe(
+    `v${ours.version}`,
+  );
   expect(read("templates", "site", "flake.nix")).toContain(`?ref=refs/tags/v${ours.version}"`);
 });
 
