@@ -198,7 +198,7 @@ describe("a live switch", () => {
     expect(failed.message).toContain(
       "kc1 (198.18.0.21:22): the host refused every key for user root",
     );
-    expect(failed.message).toContain("check that the guest's root accepts that key");
+    expect(failed.message).toContain("pulumi-microvm authorize-keys");
     expectUntouched(failed);
   });
 
