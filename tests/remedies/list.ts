@@ -1,0 +1,234 @@
+/**
+ * For each remedy that names a change of the site, and each procedure of the guides: the test that
+ * follows it to an empty preview, or what is missing. tests/unit/remedies.test.ts checks the list.
+ */
+
+export type Entry =
+  /** `file` is below tests/. `test`: the title, or its beginning. */
+  | { file: string; test: string }
+  /** No test ends with an empty preview. Says what is tested instead, or why nothing is. */
+  | { gap: string }
+  /** The text only looks like a remedy or a procedure. */
+  | { other: string };
+
+const inFile =
+  (file: string) =>
+  (test: string): Entry => ({ file, test });
+const sandbox = inFile("scripts/remedies.test.ts");
+const lab = inFile("lab/28-remedies.test.ts");
+const members = inFile("lab/troubles/members.ts");
+const single = inFile("lab/troubles/single.ts");
+const moved = inFile("lab/26-gone-and-moved.test.ts");
+const takeover = inFile("lab/clusterTakeover.ts");
+const upgrades = inFile("lab/members/upgrades.ts");
+const joins = inFile("lab/members/joins.ts");
+
+const NOT_FOLLOWED = { gap: "no test follows it" };
+const NO_PREVIEW = { gap: "a test follows it, but does not end with an empty preview" };
+const REAL_NIXOS = { gap: "it requires real NixOS" };
+const REAL_CEPH = { gap: "it requires real Ceph" };
+const DESCRIPTION = { other: "it describes the product" };
+
+const REINSTALLED = sandbox("that is another machine is forgotten");
+const GROWTH = sandbox("grows after its VM has stopped");
+const WIPE = sandbox("is erased after its VM has stopped");
+const SHARED = sandbox("of another stack is shared by both");
+const SMALLER = sandbox("without enough memory or disk space");
+const KEPT_VM = sandbox("that a forgotten host has kept");
+const RENAMED = sandbox("is renamed with renamedFrom");
+const COPIED = lab("a volume is copied to another hypervisor");
+const FORGOTTEN = moved("takes a dead hypervisor out of the state");
+const IMPORTED = inFile("lab/08-import.test.ts")("import: true adopts the VM");
+const TAKEN_OVER = takeover("its members are taken over without a restart");
+const UPGRADED = upgrades("an upgrade goes on when");
+const REPLACED = single("that way gives it a new ip");
+const LOST_KEY = inFile("lab/troubles/lostKey.ts")("the preview names authorize-keys");
+const RESTORED = inFile("lab/clusterBackups.ts")("data is lost, a restore is killed");
+
+/** By words of the remedy. `...` stands where the source has a value. */
+export const REMEDIES: Record<string, Entry> = {
+  // Hypervisors
+  "reinstalled on purpose": REINSTALLED,
+  "remove forget: true from the hypervisor": FORGOTTEN,
+  "set forget: true for it in the site": sandbox("in maintenance is forgotten"),
+  "Remove maintenance: true": sandbox("in maintenance gets its new volume"),
+  "set maintenance: true on the hypervisor": sandbox("that is unreachable is put into maintenance"),
+  "first, or set maintenance: true for it": NOT_FOLLOWED,
+  "Keep a hypervisor in the site": COPIED,
+  "set hostKey in the site": sandbox("with a wrong pin gets its hostKey"),
+  "Set shared: true for the hypervisor": SHARED,
+  "Remove the host from one of the two sites": SHARED,
+  "Change it in one of the sites": sandbox("that two stacks share has each address once"),
+  "Otherwise remove one of them from the site": NOT_FOLLOWED,
+  "Lower the memory of VMs": SMALLER,
+  "lower the size of new volumes": SMALLER,
+  "correct bridge in the site": NOT_FOLLOWED,
+  "Correct nic in the site": NOT_FOLLOWED,
+  "If the machine was renamed": moved("a hypervisor is renamed and renamed back"),
+  "Remove the import: the next up": { other: "it is about the option import of a program" },
+  "ssh.identityFiles in the site": NOT_FOLLOWED,
+  "If that key is lost": LOST_KEY,
+  "Keep the old key in ssh.operatorKeys": NOT_FOLLOWED,
+  "Correct the address in the site": NOT_FOLLOWED,
+  "set ssh.agent: false": NOT_FOLLOWED,
+  "set ssh.user": NOT_FOLLOWED,
+
+  // Their systems
+  "set system.allowLockOut: true": NO_PREVIEW,
+  "Set hostIp to": inFile("lab/17-first-switch.test.ts")("doctor, preview and up accept"),
+  "in the module of the hypervisor": { other: "it changes a NixOS module" },
+  "takes these keys from ssh.operatorKeys": NO_PREVIEW,
+  "emove `system` from the hypervisor": NOT_FOLLOWED,
+  "rebootPolicy: never for": NOT_FOLLOWED,
+  "correct `flake` in the site file": NOT_FOLLOWED,
+
+  // VMs
+  "To adopt it, set import: true on the VM": IMPORTED,
+  "or keep import: true": NOT_FOLLOWED,
+  "If the VM has a new name": RENAMED,
+  "state it: renamedFrom": RENAMED,
+  "Set image: ..., or remove image": RENAMED,
+  "If they swap addresses": lab("two VMs swap their addresses"),
+  "checks.address: warn": NOT_FOLLOWED,
+  "If nobody needs the interface": NOT_FOLLOWED,
+  "another mac": NOT_FOLLOWED,
+  "or set mac of each VM": NOT_FOLLOWED,
+  "To keep it, set mac:": NOT_FOLLOWED,
+  "Remove the VM from the site, run up, and add it there": moved("the address of a running VM"),
+  "add them to the site, run up, remove them": KEPT_VM,
+  "Add it to the site and run up": NOT_FOLLOWED,
+  "and run up before you start it": NOT_FOLLOWED,
+  "correct the share's source": sandbox("gets the right source of its share"),
+  "or remove memoryTarget": sandbox("without a balloon loses its memoryTarget"),
+  "instead, change the text of its `restart`": NOT_FOLLOWED,
+
+  // Volumes
+  "Set its size to": sandbox("that would shrink keeps its size"),
+  "Set the size of the volume to at least": sandbox("that would shrink keeps its size"),
+  "Revert the change, set running: false": GROWTH,
+  "Take the new size back": GROWTH,
+  "it in the site: label:": sandbox("with a new name gets the label of its image"),
+  "To get its data back, set image:": sandbox("that was retained returns with its image"),
+  "again with onDelete: retain": sandbox("with onDelete: delete is retained"),
+  "back over the new image": lab("a new VM gets an image that is there already"),
+  "To erase all of its data, set wipe": WIPE,
+  "emove wipe": WIPE,
+
+  // The cluster
+  "set cluster.caFingerprint: ...": inFile("lab/31-cluster-founding.test.ts")(
+    "a cluster that another stack founded",
+  ),
+  "To create a new cluster, remove cluster.caFingerprint": NOT_FOLLOWED,
+  "Set import: true on the VM and cluster.caFingerprint": TAKEN_OVER,
+  "Add them to the site as controllers": NOT_FOLLOWED,
+  "Start these VMs first": NOT_FOLLOWED,
+  "Set in the site: ...": NOT_FOLLOWED,
+  "remove `cluster`, `gitops`": NOT_FOLLOWED,
+  "keep one controller in the site": NOT_FOLLOWED,
+  "Keep `cluster` in the site": NOT_FOLLOWED,
+  "Restore cluster; to remove the cluster": NOT_FOLLOWED,
+  "Set cluster.api.endpoint to": members("the controller of the endpoint leaves only"),
+  "to cluster.api.sans": NOT_FOLLOWED,
+  "A restart renews them": NO_PREVIEW,
+  "Set its public key in the site": NOT_FOLLOWED,
+  "set cluster.backup in the site": UPGRADED,
+  "raise cluster.k0sVersion by one minor version": UPGRADED,
+  'Set cluster.k0sVersion: "1.': NOT_FOLLOWED,
+  "Keep the minor version of cluster.k0sVersion": NOT_FOLLOWED,
+  "change the k0s of the flake or cluster.k0sVersion": NOT_FOLLOWED,
+  "Add a controller with this address": NOT_FOLLOWED,
+  "Then run the restore again": NOT_FOLLOWED,
+  "end the maintenance first. If it is gone": NOT_FOLLOWED,
+  "End the maintenance first": NOT_FOLLOWED,
+
+  // Its members
+  "it is drained first. Then rename it": inFile("lab/37-cluster-remedies.test.ts")(
+    "a member is stopped",
+  ),
+  "then set the new role": NOT_FOLLOWED,
+  "Then set the new value": NOT_FOLLOWED,
+  "and set them again with the new value": NOT_FOLLOWED,
+  "keep its role until another controller has joined": NOT_FOLLOWED,
+  "add a second controller": REPLACED,
+  "Remove running: false of": single("it stops with an announced outage"),
+  "remove `running: false` of": NOT_FOLLOWED,
+  "or remove ... from the site": NO_PREVIEW,
+  "or remove it from the site": NO_PREVIEW,
+  "or remove them from the site": NO_PREVIEW,
+  "raise cluster.maxUnavailable": NOT_FOLLOWED,
+  "raise cluster.drain.timeout": NOT_FOLLOWED,
+  "Remove these pods, or set": members("the preview names a pod without a controller"),
+  "To keep them, set them in the site": joins("labels and taints come and go by the site"),
+  "Set another hostName": NOT_FOLLOWED,
+  "is the host name of this VM": NOT_FOLLOWED,
+  "To let it join, remove import: true": NOT_FOLLOWED,
+  "its role back": NOT_FOLLOWED,
+  "Set updatePolicy: live": NOT_FOLLOWED,
+
+  // GitOps
+  "set another owner in gitops.repository": NOT_FOLLOWED,
+  "Set another worker as gitops.seeds.gitea.node": NOT_FOLLOWED,
+  "or change gitops.branch": NOT_FOLLOWED,
+  "set a shorter releaseName": { other: "it changes a HelmRelease" },
+};
+
+/** By `PAGE: HEADING`. */
+export const PROCEDURES: Record<string, Entry> = {
+  "operations: Rename a VM": moved("a renamed VM restarts once and keeps its data"),
+  "operations: Rename a hypervisor": moved("a hypervisor is renamed and renamed back"),
+  "operations: Rename a volume": moved("a volume gets another name and keeps its data"),
+  // Without controllers, Gitea and Ceph.
+  "operations: Retire a hypervisor": COPIED,
+  "operations: SSH keys": { gap: "tests add a key, but none removes the key in use" },
+  "operations: The password of Gitea": NOT_FOLLOWED,
+  "operations: The age key of the GitOps tree": NOT_FOLLOWED,
+  "operations: The certificates of k0s": NO_PREVIEW,
+  "operations: Upgrade pulumi-microvm": inFile("lab/45-releases.test.ts")("has an empty preview"),
+  "operations: Upgrade NixOS": REAL_NIXOS,
+  "operations: Switch by hand": REAL_NIXOS,
+  "operations: Boot a hypervisor by hand": REAL_NIXOS,
+  "operations: Upgrade k0s": UPGRADED,
+  "operations: Return to an older version": NOT_FOLLOWED,
+
+  "recovery: A lost hypervisor": FORGOTTEN,
+  "recovery: If it comes back": FORGOTTEN,
+  "recovery: A lost state": inFile("lab/35-cluster-faults.test.ts")("a lost state is made anew"),
+  "recovery: A lost SSH key": LOST_KEY,
+  "recovery: Create a key": RESTORED,
+  "recovery: Make a backup": RESTORED,
+  "recovery: Restore the cluster": RESTORED,
+  "recovery: If a hypervisor is gone": NOT_FOLLOWED,
+  "recovery: If the state is lost too": NOT_FOLLOWED,
+  "recovery: Back to the previous minor version": NOT_FOLLOWED,
+  "recovery: End the cluster and keep the VMs": NOT_FOLLOWED,
+  "recovery: A full etcd": NO_PREVIEW,
+  "recovery: The alarm `CORRUPT`": NOT_FOLLOWED,
+
+  "volumes: Grow a volume": GROWTH,
+  "volumes: Remove a volume": COPIED,
+  "volumes: Restore a volume from the trash": inFile("lab/03-volumes.test.ts")("onDelete: trash"),
+  "volumes: Back up a volume": sandbox("is restored from a backup"),
+  "volumes: Copy a volume to another hypervisor": COPIED,
+
+  "import: Take over VMs": IMPORTED,
+  "import: Undo an import": inFile("lab/08-import.test.ts")("an import is undone in the state"),
+  "import: Take over a k0s cluster": TAKEN_OVER,
+  "import: A renamed stack": lab("the records of a renamed stack are changed"),
+
+  "nixos: A new address of a hypervisor": REAL_NIXOS,
+  "nixos: The evaluation": DESCRIPTION,
+
+  "cluster: The API endpoint": NOT_FOLLOWED,
+  "cluster: Replace the only controller": REPLACED,
+  "cluster: What a preview shows": DESCRIPTION,
+  "cluster: Reboots of hypervisors": DESCRIPTION,
+
+  "gitops: Set up Flux": inFile("lab/41-bootstrap.test.ts")("a second up has nothing to do"),
+  "gitops: Installation order": DESCRIPTION,
+  "gitops: Erase the disks of an old Ceph cluster": REAL_CEPH,
+  "gitops: Secrets": inFile("lab/41-bootstrap.test.ts")("a second up has nothing to do"),
+  "gitops: Objects that Pulumi manages": NOT_FOLLOWED,
+  "gitops: The manifests of Flux": NOT_FOLLOWED,
+  "gitops: A lost volume of Gitea": NOT_FOLLOWED,
+  "gitops: Flux with another Git server": NOT_FOLLOWED,
+};
