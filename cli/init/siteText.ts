@@ -43,7 +43,7 @@ const HOST_COMMENTS: Readonly<Record<string, string>> = {
   nic: "The port of the bridge, and the host's address on the bridge.",
   memory: "What its VMs may use together. The rest is reserved for the host.",
   build: "The machine that ran init cannot build for this platform.",
-  checks: "The host had no /dev/kvm. Remove this key when it has.",
+  checks: "The host had no KVM. Remove this key when it has.",
   system: "`pulumi up` deploys its system from hypervisors/, and rolls back if no login succeeds.",
 };
 

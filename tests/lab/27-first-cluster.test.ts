@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { blocks, read } from "../documents";
-import { awaitBuilt, ok, releaseHosts, removeVolumes } from "./lab";
+import { awaitBuilt, ok, on, releaseHosts, removeVolumes } from "./lab";
 import { LIMIT_MS, NewUser } from "./newUser";
 
 jest.setTimeout(2 * LIMIT_MS);
@@ -19,10 +19,15 @@ const commands = guide
 const passphrase = commands.filter((command) => command.startsWith("export "));
 const later = (...lines: string[]) => user.shell([...passphrase, ...lines]);
 
+/** Real hosts have a gateway, which `init` gives to the VMs. */
+const gateway = (verb: "replace" | "del") =>
+  Promise.all(["hv1", "hv2"].map((host) => on(host, `ip route ${verb} default via 198.18.0.1`)));
+
 awaitBuilt("k0s");
 beforeAll(async () => {
   await releaseHosts();
   await removeVolumes();
+  await gateway("replace");
   const template = read(join("templates", "site", "stacks", "prod.yaml"));
   await user.prepare(/name: cilium, version: ([\d.]+)/.exec(template)?.[1] ?? "");
 });
@@ -30,6 +35,7 @@ afterAll(async () => {
   const steps = ["cancel", "destroy --skip-preview", "stack rm --force"];
   await later(...steps.map((step) => `pulumi ${step} --yes || true`));
   await user.remove();
+  await gateway("del");
   await removeVolumes();
 });
 

@@ -32,7 +32,8 @@ survey_machine() {
   say platform uname -m
   say processors nproc
   say memory cat /proc/meminfo
-  holds kvm test -c /dev/kvm
+  # As the check in probe.sh. A container can have the device on a processor without KVM.
+  if [ -c /dev/kvm ]; then holds kvm grep -Eqw 'vmx|svm|CPU implementer' /proc/cpuinfo; fi
   holds git command -v git
   say volumes mount_of "$MICROVMS"
   say store mount_of /nix/store
