@@ -66,16 +66,16 @@ export class Provider {
         response.setSchema(packageSchema(this.version));
         return response;
       }),
-      checkConfig: unary<messages.CheckRequest, Buffer>((request) =>
-        checkResponse(checkConfig(newsOf(request), oldsOf(request))),
-      ),
+      checkConfig: unary<messages.CheckRequest, Buffer>((request) => {
+        this.unread.takeOver();
+        return checkResponse(checkConfig(newsOf(request), oldsOf(request)));
+      }),
       diffConfig: unary<messages.DiffRequest, pb.DiffResponse>((request) =>
         diffResponse(diffConfig(oldInputsOf(request), newsOf(request))),
       ),
       configure: unary<messages.ConfigureRequest, pb.ConfigureResponse>((request) => {
         sweepPrivateDirectories();
         this.pool = new HostPool(parseConfig(request.properties("args") ?? {}));
-        this.unread.takeOver();
         this.registered.clear();
         const response = new pb.ConfigureResponse();
         response.setAcceptsecrets(true);

@@ -22,8 +22,8 @@ export class UnreadResources {
   constructor(private readonly run: RegisteredResources) {}
 
   /**
-   * For Configure. If the configuration has changed, another process has made the refresh. The
-   * engine ends it as soon as this one is configured.
+   * For CheckConfig. If the configuration has changed, another process has made the refresh.
+   * Configure would be too late: the engine ends that process without waiting for its answer.
    */
   takeOver(): void {
     this.objects = new Set(this.run.unread());
