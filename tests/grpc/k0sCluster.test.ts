@@ -223,6 +223,24 @@ describe("removing", () => {
     expect(guest.counts.connections).toBe(0);
   });
 
+  test("waits for a VM that is stopping while k0s cannot be stopped", async () => {
+    hv2.facts = recorded("kc2");
+    hv1.facts = kc1("active");
+    guest.onExec = (exec) => {
+      if (exec.operation === undefined) return answerWell(guest)(exec);
+      hv1.facts = kc1("active").map((line) =>
+        line.replace(/^(active\t.*\t)active$/, "$1deactivating"),
+      );
+      hv1.onExec = (probe) => {
+        answerWell(hv1)(probe);
+        hv1.facts = kc1("inactive");
+      };
+      exec.answer([`${exec.nonce} fail operation\thalt.target is queued`], 1);
+    };
+    await remove();
+    expect(hv2.operations).toHaveLength(1);
+  });
+
   test("fails for a guest that runs and does not answer: its k0s may still run", async () => {
     hv1.tunnels.clear();
     hv2.facts = recorded("kc2");

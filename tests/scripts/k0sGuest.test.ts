@@ -342,7 +342,7 @@ describe("joining", () => {
   test("the error of a controller that gets no vote has a remedy for the others", () => {
     box.write("k0s/blocked", "");
     expect(join({ seconds: "1" }).output).toMatch(
-      /waiting until k0s runs: .*\tCheck .* If etcd lists it, restart k0s on the other/,
+      /waiting until k0s runs: .*\tIf etcd lists it, restart k0s on the other.* Check the log/,
     );
   });
 });

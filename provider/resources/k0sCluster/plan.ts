@@ -1,5 +1,5 @@
 /** Plans the steps from the observed cluster to the site's cluster, and reports them. Pure. */
-import { findMember, minorOf, workersOf } from "../../clients/k0s/members";
+import { findMember, minorOf, workersOf, hasQuorum, quorumOf } from "../../clients/k0s/members";
 import type { ObservedMember, Runs, WantedMember } from "../../clients/k0s/members";
 import { planOf } from "../../rollout/plan";
 import type { Plan } from "../../rollout/plan";
@@ -33,7 +33,11 @@ export function planOfCluster(wanted: Inputs, view: ClusterView, before: Inputs 
 /** If no API answers, `K0sCluster` starts k0s on the controllers before the first step. */
 function asResumed(members: ObservedMember[], view: ClusterView): ObservedMember[] {
   const started = resumed(view);
-  return members.map((one) => (findMember(started, one.name) ? { ...one, isHealthy: true } : one));
+  const after = members.map((one) =>
+    findMember(started, one.name) ? { ...one, isHealthy: true } : one,
+  );
+  // Without a quorum, none of them becomes healthy.
+  return hasQuorum(quorumOf(after)) ? after : members;
 }
 
 const resumed = (view: ClusterView): ControllerState[] =>

@@ -2,9 +2,10 @@
  * Removes a cluster by stopping k0s on all members. Does not change disks, and does not use the
  * API.
  */
-import { ProviderError, isSilence, messageOf } from "../../base/errors";
+import { ProviderError, asError, isSilence, messageOf } from "../../base/errors";
 import { isStopped } from "../../clients/host/facts/vmFacts";
 import { stackOwnership } from "../../base/ownership";
+import { NotYet, poll } from "../../base/wait";
 import type { Context } from "../../lifecycle/resource";
 import { untilInTime } from "../shared/slots";
 import { isImported } from "./plan";
@@ -14,6 +15,8 @@ import { DESTROYED } from "../member/data";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
 
 const RELEASE_SECONDS = 60;
+/** More than the time after which systemd kills a VMM. */
+const STOP_MS = 330_000;
 
 export async function removeCluster(context: Context, { name, members }: Inputs): Promise<void> {
   const all = Object.entries(members);
@@ -81,7 +84,7 @@ async function stopMember(context: Context, name: string, member: Member): Promi
   }
 }
 
-/** Throws if the VM runs, because its k0s may still run too. */
+/** Throws if the VM runs, because its k0s may still run too. Waits for a VM that is stopping. */
 async function requireGone(
   context: Context,
   name: string,
@@ -89,8 +92,12 @@ async function requireGone(
   error: unknown,
 ): Promise<void> {
   if (context.signal.aborted) throw error;
-  const facts = await context.pool.get(host).read(context);
-  if (isStopped(facts.vms.get(name))) return;
+  const pace = { signal: context.signal, deadline: Date.now() + STOP_MS, pauseMs: 1000 };
+  const vm = await poll(pace, async () => {
+    const found = (await context.pool.get(host).readAgain(context)).vms.get(name);
+    return found?.active === "deactivating" ? new NotYet(asError(error)) : found;
+  });
+  if (isStopped(vm)) return;
   if (!(error instanceof ProviderError)) throw error;
   const { reason, what, remedy } = error;
   throw new ProviderError(
