@@ -106,7 +106,7 @@ export class HypervisorHost extends pulumi.ComponentResource {
 
   private system(
     args: HypervisorHostArgs,
-    { toplevel, packages, bootHash, access }: HypervisorSystem,
+    { toplevel, packages, bootHash, bus, access }: HypervisorSystem,
     { allowLockOut = false, ...system }: SystemModel,
   ): NixosSystem {
     const { hypervisor, vms, runners } = args;
@@ -126,6 +126,7 @@ export class HypervisorHost extends pulumi.ComponentResource {
         vmDerivations: runners,
         packages,
         bootHash,
+        bus,
         access: allowLockOut ? undefined : (access ?? statedAccess(hypervisor)),
       },
       { parent: this, ...aliasesOf(hypervisor.renamedFrom) },

@@ -41,6 +41,7 @@ const hypervisor = z
     system,
     packages,
     bootHash: z.string().default(""),
+    bus: z.string().optional(),
     access: systemAccess.optional(),
     warnings,
   })

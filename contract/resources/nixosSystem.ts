@@ -72,6 +72,13 @@ export const inputs = z.object({
       "Hash of kernel, initrd and kernel modules. Previews predict reboots with it. " +
         "A change of it alone causes no update.",
     ),
+  bus: z
+    .string()
+    .optional()
+    .describe(
+      "The implementation of D-Bus: dbus or broker. A switch cannot change it. A change of it " +
+        "alone causes no update. Default: the host checks it during the switch.",
+    ),
   access: systemAccess
     .optional()
     .describe(

@@ -156,6 +156,7 @@ let
       // {
         packages = packagesOf (systemPackages config);
         bootHash = bootHashOf config;
+        bus = config.services.dbus.implementation or "";
         access = import ./access.nix config;
         inherit (config.nixpkgs.hostPlatform) system;
         warnings = warningsOf config;

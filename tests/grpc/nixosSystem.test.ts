@@ -295,3 +295,14 @@ describe("a hypervisor's checks", () => {
     );
   });
 });
+
+test("the preview refuses another D-Bus without a reboot, and its remedy passes", async () => {
+  host.facts = hostWith(A, A, `system\tcurrent-bus\t${path("dbus")}/dbus.service`);
+  const preview = async (more: ValueMap) =>
+    provider.create("NixosSystem", await wanted(more), true);
+  const { message } = await failure(preview({ bus: "broker" }));
+  expect(message).toMatch(/hv1: .* D-Bus[^]*services\.dbus\.implementation = "dbus"/);
+  await preview({ bus: "dbus" });
+  await preview({ bus: "broker", rebootPolicy: "ifRequired" });
+  expect(host.operations).toEqual([]);
+});

@@ -61,7 +61,16 @@ describe("pulumiMicrovm", () => {
     const common = { hello: "2.10, 2.12", linux: "6.12.1", systemd: "258" };
     expect(found).toEqual({
       hypervisors: {
-        "rack1-hv2": ["access", "bootHash", "drvPath", "outputs", "packages", "system", "warnings"],
+        "rack1-hv2": [
+          "access",
+          "bootHash",
+          "bus",
+          "drvPath",
+          "outputs",
+          "packages",
+          "system",
+          "warnings",
+        ],
       },
       host: common,
       guest: { ...common, k0s: "1.36.3+k0s.2", qemu: "10.1" },

@@ -15,7 +15,7 @@ import { refuseOtherClaims } from "../hypervisor/claim";
 import { refuseLockOut } from "./access";
 import { confirmBoot, rebootSystem, settleFailedBoot } from "./boot";
 import { explainSystem, needsReboot, planSystem } from "./explain";
-import { refuseReboot } from "./refusals";
+import { refuseOtherBus, refuseReboot } from "./refusals";
 import { inHostSlot, makeDefault, run, switchSystem } from "./switch";
 import type { SwitchTask } from "./switch";
 import { nextStep, stateOf } from "./state";
@@ -125,6 +125,7 @@ export const nixosSystem: Resource<Inputs, State> = {
     "vmDerivations",
     "packages",
     "bootHash",
+    "bus",
     "access",
   ],
   mirrored: ["toplevel"],
@@ -185,6 +186,7 @@ export const nixosSystem: Resource<Inputs, State> = {
     if (wanted.rebootPolicy === "ifRequired" && needsReboot(wanted, observed, before) === true) {
       refuseReboot(context, wanted, facts);
     }
+    refuseOtherBus(wanted, facts);
     await refuseLockOut(context, wanted, facts);
   },
 

@@ -1,4 +1,4 @@
-/** When a host is not rebooted: VMs of other stacks run there, or members that leave. Pure. */
+/** When a host is not rebooted, and when it cannot switch without a reboot. Pure. */
 import { stackPrefix } from "../../base/urn";
 import { ProviderError } from "../../base/errors";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
@@ -7,6 +7,7 @@ import { isStopped } from "../../clients/host/facts/vmFacts";
 import type { Context } from "../../lifecycle/resource";
 import { describeStack } from "../hypervisor/reservations";
 import { refuseReplaced } from "../shared/replacedImages";
+import type { Inputs } from "./state";
 
 /** Running VMs of other stacks by their records: `VM kw1 of stack prod of project site`. */
 function runningOfOthers(facts: HostFacts, urn: string): string[] {
@@ -54,5 +55,20 @@ export function refuseReboot(
       running.join(", "),
     "Stop them in their site first. Or set rebootPolicy: never for this hypervisor: the system " +
       "is then switched without a reboot.",
+  );
+}
+
+/** A running D-Bus cannot be replaced. The host checks it again: scripts/hosts/system-switch.sh. */
+export function refuseOtherBus(
+  { host, toplevel, bus, rebootPolicy }: Inputs,
+  { system }: HostFacts,
+): void {
+  if (rebootPolicy === "ifRequired" || system.current === toplevel) return;
+  if (!bus || system.bus === undefined || system.bus === bus) return;
+  throw new ProviderError(
+    "checks",
+    `${host}: the new system has another implementation of D-Bus, and requires a reboot`,
+    `Keep the present one in its module: services.dbus.implementation = "${system.bus}". Or ` +
+      "boot the system by hand: docs/operations.md#boot-a-hypervisor-by-hand",
   );
 }

@@ -194,9 +194,9 @@ probe_system() {
   for link in "$SYSTEMS/current-system" "$SYSTEMS/booted-system"; do
     set -- "$@" "$link" "$link/kernel" "$link/initrd" "$link/kernel-modules"
   done
-  readlink -m "$PROFILES/system" "$@" | {
+  readlink -m "$PROFILES/system" "$@" "$1/etc/systemd/system/dbus.service" | {
     for key in profile current current-kernel current-initrd current-kernel-modules \
-      booted booted-kernel booted-initrd booted-kernel-modules; do
+      booted booted-kernel booted-initrd booted-kernel-modules current-bus; do
       IFS= read -r target || true
       fact system "$key" "$target"
     done

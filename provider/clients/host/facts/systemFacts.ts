@@ -23,6 +23,8 @@ export interface SystemFact {
   profile: string;
   /** `current` has another kernel, initrd or kernel modules than `booted`. */
   rebootRequired: boolean;
+  /** The implementation of D-Bus in `current`, as `bus_of` in scripts/shared/switch.sh. */
+  bus?: "broker" | "dbus";
   trial?: Trial;
   /** The system that was last rolled back; empty after a confirmed switch. */
   rolledBack: string;
@@ -52,11 +54,13 @@ export function parseSystem(one: (kind: string, key?: string) => string): System
     one("system", `current-${part}`).replace(current, "") !==
     one("system", `booted-${part}`).replace(booted, "");
   const trial = parseTrial(one("trial"));
+  const unit = one("system", "current-bus");
   return {
     current,
     booted,
     profile: systemAt("profile"),
     rebootRequired: current !== "" && booted !== "" && BOOT_PARTS.some(differs),
+    ...(unit !== "" && { bus: unit.endsWith("/dbus-broker.service") ? "broker" : "dbus" }),
     ...(trial === undefined ? {} : { trial }),
     rolledBack: one("rolled-back"),
   };
