@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, statSync } f
 import { renameSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
-import { soakTest } from "../selection";
+import { soakDescribe, soakTest } from "../selection";
 import { checkout } from "../../lab/paths";
 import { FIRST_UP, LATER_STEPS, planOf } from "../../lab/walkthrough/steps";
 import type { Stage } from "../../lab/walkthrough/steps";
@@ -161,7 +161,8 @@ soakTest("a link to a big tree is reported", async () => {
   expect(text).toMatch(/warning: result links to .*node_modules: .*nix build --no-link/);
 });
 
-describe("the next steps", () => {
+// Lab file 27 makes a cluster with an installed package in each run.
+soakDescribe("the next steps", () => {
   awaitBuilt("k0s");
   for (const { title, run } of LATER_STEPS) test(title, () => run(stage));
 });

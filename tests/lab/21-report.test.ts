@@ -85,7 +85,8 @@ test("a dead hypervisor", async () => {
 
 test("a blocked step", async () => {
   const libvirtd = "libvirtd.socket libvirtd-ro.socket libvirtd-admin.socket libvirtd";
-  await on("hv1", `systemctl stop ${libvirtd}`);
+  // libvirtd can fail while it stops.
+  await on("hv1", `systemctl stop ${libvirtd}; systemctl reset-failed libvirtd || true`);
   try {
     const { model } = await preview("blocked");
     expect(model.problems).toMatchObject([{ resource: "Hypervisor hv1", others: 0 }]);
