@@ -109,7 +109,7 @@ export function warningsOf({ name, facts, uplink }: Host): string[] {
   const isMoved = link.kind !== "bridge";
   const warnings = [
     !facts.hasKvm &&
-      "has no KVM (/dev/kvm), which VMs require. Enable virtualization in its firmware, or nested " +
+      "has no KVM, which VMs require. Enable virtualization in its firmware, or nested " +
         "virtualization if it is a VM.",
     isMoved &&
       address.isDynamic &&

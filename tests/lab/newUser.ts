@@ -1,6 +1,6 @@
 /**
- * The machine of a new user: an empty home, and our repository at a Git URL. Its commands run in the
- * lab, which has no internet. So small programs in front of PATH supply what they would download.
+ * The machine of a new user: an empty home, and our repository at a Git URL. Its commands run in
+ * the lab, which has no internet. So small programs in front of PATH supply their downloads.
  */
 import { cpSync, mkdirSync, mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { symlinkSync, writeFileSync } from "node:fs";

@@ -1,16 +1,18 @@
 /** What the loss of each hypervisor would cost, in `status` and in the comment. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { z } from "zod";
 import { layoutOf } from "../../../cli/loss/layout";
 import { lossesOf, worseLosses } from "../../../cli/loss/losses";
 import { plannedLosses } from "../../../cli/loss/planned";
+import { ValueReader } from "../../../cli/preview/values";
 import { lossTable } from "../../../cli/report/sections";
 import { statusOf, statusText } from "../../../cli/report/status";
 import { parseState } from "../../../cli/state/state";
 import { processTerminal } from "../../../cli/terminal";
 import { checkout } from "../../../lab/paths";
-import type { Layout, Member } from "../../../cli/loss/layout";
-import type { Step } from "../../../cli/preview/events";
+import type { Declared, Layout, Member } from "../../../cli/loss/layout";
+import type { ResourceState } from "../../../cli/preview/events";
 
 const member = (role: Member["role"], hypervisor: string, more: Partial<Member> = {}): Member => ({
   ...{ role, hypervisor, address: "192.0.2.99", isRunning: true, memoryMiB: 1024 },
@@ -121,15 +123,18 @@ describe("the recorded state of the lab", () => {
   });
 
   test("is not worse after the rename of a hypervisor", () => {
-    const renamed = declared(text.replaceAll('"hv1"', '"hv9"'));
-    const steps = declared(text).map(({ urn, inputs }, index) => ({
-      ...{ op: "update", urn, formerUrn: urn, keys: [] },
-      before: { inputs },
-      after: { inputs: renamed[index]?.inputs },
-    })) as unknown as Step[];
-    expect(plannedLosses(steps)).toEqual([]);
-    const created = steps.map((step) => ({ ...step, op: "create", before: undefined }));
-    expect(plannedLosses(created as unknown as Step[]).at(-1)).toMatchObject({
+    const stateOf = ({ inputs }: Declared): ResourceState => ({
+      ...{ id: "", options: {}, outputs: {}, initErrors: [] },
+      inputs: new ValueReader(undefined).map(z.looseObject({}).parse(inputs)),
+    });
+    const created = declared(text.replaceAll('"hv1"', '"hv9"')).map((one) => {
+      return { op: "create", urn: one.urn, formerUrn: one.urn, keys: [], after: stateOf(one) };
+    });
+    const updated = declared(text).flatMap((one, index) =>
+      created[index] ? [{ ...created[index], op: "update", before: stateOf(one) }] : [],
+    );
+    expect(plannedLosses(updated)).toEqual([]);
+    expect(plannedLosses(created).at(-1)).toMatchObject({
       hypervisor: "hv9",
       quorum: "lost",
     });

@@ -121,7 +121,7 @@ export class GuestStandIn implements ClusterGuest {
   setControlPlaneAside = (): Promise<K0sFacts> => this.step("set the control plane aside");
   stopAndForbidStart = (_call: object, reason: string): Promise<K0sFacts> =>
     this.step(`stop: ${reason}`);
-  endContainers = async (): Promise<void> => void (await this.step("end the containers"));
+  endContainers = (): Promise<void> => this.step("end the containers").then(() => undefined);
   endMembership = (): Promise<K0sFacts> => this.step("end k0s and its containers");
 
   refuseOtherOwner = () => Promise.resolve();

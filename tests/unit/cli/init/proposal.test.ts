@@ -181,7 +181,7 @@ test("a plain host has no warnings; DHCP, missing KVM and ZFS without ACLs have 
     volumes: mount(99, "zfs", "tank/var", "rw,posixacl"),
   });
   expect(warningsOf(host)).toEqual([
-    expect.stringContaining("/dev/kvm"),
+    expect.stringContaining("no KVM"),
     expect.stringContaining("from DHCP"),
   ]);
   expect(zfsCommands(host.facts)).toEqual(["zfs set acltype=posixacl xattr=sa 'tank/n x'"]);

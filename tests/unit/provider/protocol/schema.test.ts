@@ -25,6 +25,7 @@ test("closed sets of values are enums", () => {
     type.enum === undefined ? [] : [[token.split(":")[2], type.enum.map(({ value }) => value)]],
   );
   expect(Object.fromEntries(values)).toEqual({
+    AddressCheck: ["require", "warn", "off"],
     BuildPlace: ["operator", "host"],
     CheckMode: ["require", "warn", "off"],
     DrainChoice: ["refuse", "delete"],
