@@ -87,7 +87,8 @@ export const VM_KINDS = {
     remedy:
       "A VM and its volumes cannot move to another hypervisor. Remove the VM from the site, run " +
       "up, and add it there: it starts with empty volumes. onDelete decides about the old ones. " +
-      "The only controller needs a second one first: docs/cluster.md#replace-the-only-controller",
+      "The only controller needs a second one first " +
+      "(docs/cluster.md#replace-the-only-controller).",
   },
   disk: {
     what: "a volume is added or removed",

@@ -43,6 +43,7 @@ class Lifecycle<I extends object, S extends object> implements BoundResource {
   readonly outputs: z.ZodObject;
   readonly secrets: readonly string[];
   readonly timeoutSeconds: number;
+  readonly isInCluster: boolean;
   private readonly values: ResourceValues<I, S>;
 
   constructor(private readonly resource: Resource<I, S>) {
@@ -51,6 +52,7 @@ class Lifecycle<I extends object, S extends object> implements BoundResource {
     this.inputs = resource.inputs;
     this.outputs = resource.outputs;
     this.timeoutSeconds = resource.timeoutSeconds;
+    this.isInCluster = resource.isInCluster === true;
     this.values = new ResourceValues(resource);
     this.secrets = this.values.secrets;
   }

@@ -223,6 +223,7 @@ export interface BoundResource {
   /** Inputs and outputs that are always secret. */
   secrets: readonly string[];
   timeoutSeconds: number;
+  isInCluster: boolean;
   /** The type and the id: `MicroVm hv1/kw1`. Undefined if the inputs are invalid or unknown. */
   objectOf(inputs: ValueMap): string | undefined;
   check(news: ValueMap, olds: ValueMap | undefined): Checked;

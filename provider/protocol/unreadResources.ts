@@ -13,6 +13,7 @@ import type { ValueMap } from "../base/wire";
 import { machineOf } from "../clients/host/failures";
 import type { HostPool } from "../lifecycle/pool";
 import type { BoundResource, Context, Found } from "../lifecycle/resource";
+import { isApiStopped } from "../lifecycle/stoppedApi";
 import type { RegisteredResources } from "./registeredResources";
 import { clusterBeside, hypervisorBeside } from "./siteResources";
 
@@ -55,6 +56,7 @@ export class UnreadResources {
     if (this.objects.size === 0) return false;
     const { host } = olds;
     if (typeof host === "string" && pool?.closed(host) !== undefined) return false;
+    if (resource.isInCluster && pool !== undefined && isApiStopped({ pool })) return false;
     const object = resource.objectOf(olds);
     return object !== undefined && this.objects.has(object) && this.run.has(urn, undefined);
   }

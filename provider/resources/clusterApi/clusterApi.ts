@@ -17,6 +17,7 @@ import { within } from "../../base/wait";
 import type { Limits } from "../../base/wait";
 import { printable } from "../../base/printable";
 import type { Context, Resource } from "../../lifecycle/resource";
+import { isApiStopped } from "../../lifecycle/stoppedApi";
 import { usesProxy } from "./proxy";
 
 /** The time limit for one answer of the API. */
@@ -108,7 +109,8 @@ export const clusterApi: Resource<Inputs, State> = {
         "start",
 
   async observe(context, wanted, recorded) {
-    if (wanted.stopped === true) return { status: statusOf(wanted) };
+    // The up that starts the API fails here, so the recorded inputs still have `stopped` after it.
+    if (wanted.stopped === true && isApiStopped(context)) return { status: statusOf(wanted) };
     try {
       return await look(context, wanted);
     } catch (error) {

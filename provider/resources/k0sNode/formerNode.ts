@@ -2,7 +2,7 @@
 import { isWorker } from "../../../contract/names";
 import type { Context } from "../../lifecycle/resource";
 import { guestOf } from "../member/view";
-import type { Inputs } from "./state";
+import type { Inputs } from "../../../contract/resources/k0sNode";
 
 /** `before`: the inputs of the last update that succeeded, so an interrupted one is repeated. */
 export function losesNode({ role }: Pick<Inputs, "role">, before: Inputs | undefined): boolean {

@@ -207,7 +207,10 @@ export function upgrades(): void {
     await kubectl("c1", `run alone --image=web --overrides='${pod}'`);
     minor += 1;
     await want(minor);
-    expect(await failingUp()).toMatch(/w2: the node is not drained, because of .*default\/alone/);
+    // While w1 is going down, the drain itself finds the pod.
+    expect(await failingUp()).toMatch(
+      /w2(: the node is not| cannot be) drained, because of .*default\/alone/,
+    );
     expect(await versions([...CONTROLLERS, "w2"])).toEqual([minor, minor, minor, minor - 1]);
     const rest = await pulumi("preview", STACK);
     expect(rest.text).toContain(`w2 changes (k0s 1.${minor - 1}.3`);

@@ -27,7 +27,7 @@ describe("preview", () => {
     );
     expect(code).toBe(0);
     expect(out).toContain("site/prod: 1 change, nothing restarts");
-    expect(calls()[0]).toMatch(/--stack=prod .*--show-secrets --target x$/);
+    expect(calls()[0]).toMatch(/--show-secrets .*--stack=prod --target x$/);
     // The plan has secrets.
     expect(readFileSync(place("mode"), "utf8")).toBe("600\n600\n");
     const comment = readFileSync(join(place("out"), "comment.md"), "utf8");

@@ -113,7 +113,7 @@ describe("the site file", () => {
   });
 
   test("has faults: the error is Pulumi's own, which is shown without a stack trace", () => {
-    write("stacks/dev.yaml", "flake: 1\n");
+    write("stacks/dev.yaml", "flake: [1]\n");
     const load = (): unknown => loadSite();
     expect(load).toThrow(pulumi.RunError);
     expect(load).toThrow(/stacks\/dev\.yaml:1:8 flake: /);

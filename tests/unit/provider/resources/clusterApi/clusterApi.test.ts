@@ -108,6 +108,11 @@ test("an up that began without the API fails, also when the API is back", async 
   expect(await clusterApi.converge(context(), wanted, READY, READY)).toEqual(READY);
 });
 
+test("after the site has started the API again, the next refresh asks it", async () => {
+  const recorded = { ...wanted, stopped: true };
+  expect(await clusterApi.observe(context(), recorded, { status: "stopped" })).toEqual(READY);
+});
+
 test("another CA at the endpoint is an error also for what is recorded", async () => {
   const other = { ...wanted, caFingerprint: "AB:CD" };
   await expect(clusterApi.observe(context(), other, READY)).rejects.toThrow(
