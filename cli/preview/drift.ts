@@ -102,7 +102,9 @@ function ofRefresh(refresh: Step, isRepaired: boolean): Found[] {
   // The log contains no secrets, so only the provider knows whether a secret differs.
   const changedPaths = Object.keys(refresh.changes ?? {});
   const secrets = changedPaths.filter((path) => at(was, path) instanceof Hidden);
-  const paths = differingPaths(was, is).filter((path) => !isAddedOutput(refresh, before, path));
+  const paths = differingPaths(was, is).filter(
+    (path) => !isAddedOutput(refresh, before, path) && !isEcho(refresh, after, path),
+  );
   return [...new Set([...paths, ...secrets])].map((path) => {
     const [recorded, observed] = [textOf(at(was, path)), textOf(at(is, path))];
     return { resource, path, ...siteKeyField(refresh, path), recorded, observed, isRepaired };
@@ -119,6 +121,17 @@ function isAddedOutput(refresh: Step, before: ResourceState, path: string): bool
   const [output = ""] = keysOf(path);
   if (outputs[output] === undefined) return true;
   return !/\[\d+\]$/.test(path) && !isMapOfObjects(refresh, output);
+}
+
+/**
+ * Whether this output only repeats an input. An input can change without an update, and the next
+ * refresh copies it to the outputs.
+ */
+function isEcho(refresh: Step, after: ResourceState, path: string): boolean {
+  const resource = RESOURCES.get(parseUrn(refresh.urn).type);
+  if (resource === undefined || valuesOf(refresh, after) !== after.outputs) return false;
+  const [key = ""] = keysOf(path);
+  return key in resource.inputs.shape && !(key in resource.outputs.shape);
 }
 
 /** Whether the keys of this output name real objects. Those of `verdicts` name our own checks. */

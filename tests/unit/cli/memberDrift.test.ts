@@ -19,6 +19,14 @@ test("what its K0sNode has recorded is no drift of a VM", () => {
   expect(driftOfVm(NEW)).toEqual([]);
 });
 
+test("an output that only repeats an input is no drift", () => {
+  const { model } = build([
+    refresh("MicroVm", "web", { oldOutputs: { hardware: "a" }, newOutputs: { hardware: "b" } }),
+    END,
+  ]);
+  expect(model.drift).toEqual([]);
+});
+
 test("everything else remains drift", () => {
   expect(driftOfVm({ ...NEW, ownership: "missing" })).toEqual(["ownership"]);
   expect(driftOfVm({ ...NEW, running: false })).toContain("running");
