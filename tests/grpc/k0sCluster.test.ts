@@ -227,7 +227,10 @@ describe("removing", () => {
     hv2.facts = recorded("kc2");
     hv1.facts = kc1("active");
     guest.onExec = (exec) => {
-      if (exec.operation === undefined) return answerWell(guest)(exec);
+      if (exec.operation === undefined) {
+        answerWell(guest)(exec);
+        return;
+      }
       hv1.facts = kc1("active").map((line) =>
         line.replace(/^(active\t.*\t)active$/, "$1deactivating"),
       );
