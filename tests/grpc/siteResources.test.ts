@@ -49,8 +49,11 @@ test.each([false, true])(
     const refreshing = provider;
     provider = await ProviderProcess.start({}, refreshing.engine);
     provider.urn = inSite;
-    await provider.configure(configOf(host, operator, { maintenance }));
+    const config = configOf(host, operator, { maintenance });
+    await provider.checkConfig(config);
+    // The engine ends it without waiting for Configure.
     await refreshing.stop();
+    await provider.configure(config);
     await provider.check("Volume", volume, volume);
     expect((await provider.diff("Volume", state, volume, volume)).some).toBe(!maintenance);
   },
