@@ -179,5 +179,6 @@ function pathLine(resource: string, changed: ChangedPath): string {
   const { path, siteKey = path, before, after, isIntended } = changed;
   const shown = (text: string): string => code(valueOf(resource, path)(text)) || "none";
   // The value that an output will have is the provider's to say.
-  return `- ${code(siteKey)}: ${shown(before)}${isIntended ? ` → ${shown(after)}` : " (drift)"}\n`;
+  const outcome = isIntended ? ` → ${shown(after)}` : " (drift)";
+  return `- ${code(siteKey)}: ${shown(before)}${outcome}\n`;
 }
