@@ -89,6 +89,35 @@ export function evaluateOutput(run: Run, references: References): Promise<Printe
   );
 }
 
+export interface BatchOptions {
+  /** A Nix function of the output, without comments. It is passed as one line. */
+  apply: string;
+  /** Files that receive the messages and the process ID of Nix. */
+  log: string;
+  pid: string;
+  /** Garbage is first collected at this size, unless the user has set one. */
+  heapMiB: number;
+}
+
+/** The JSON of `apply`. The whole trace is required, because it leads to the user's module. */
+export function evaluateBatch(
+  run: Run,
+  references: References,
+  { apply, log, pid, heapMiB }: BatchOptions,
+): Promise<Printed> {
+  return run(
+    `echo $$ >"$MICROVM_PID" && exec ${NIX} eval --json --show-trace ${WITH_SITE} ` +
+      `"$MICROVM_FLAKE#${OUTPUT}" --apply "$MICROVM_APPLY" 2>"$MICROVM_LOG"`,
+    {
+      ...environmentOf(references),
+      MICROVM_APPLY: apply.replace(/\n */g, " "),
+      MICROVM_LOG: log,
+      MICROVM_PID: pid,
+      GC_INITIAL_HEAP_SIZE: process.env["GC_INITIAL_HEAP_SIZE"] ?? String(heapMiB * 1024 ** 2),
+    },
+  );
+}
+
 export function environmentOf({ flake, site }: References): Record<string, string> {
   return { MICROVM_FLAKE: flake, MICROVM_SITE: site };
 }

@@ -1,0 +1,89 @@
+/** The evaluation of a list of systems by several processes of the real Nix. */
+import { mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { evaluateSystems } from "../../components/evaluation/batches";
+import type { EvaluatedSystem, Limits } from "../../components/evaluation/batches";
+import { Workplace, flakeText, run } from "./flakes";
+
+const NAMES = ["a", "b", "c", "d", "e", 'f"${x}\\'];
+const ROOMY = { memoryMiB: 3072, cores: 2 };
+let at: Workplace;
+let done: EvaluatedSystem[];
+
+beforeEach(() => {
+  at = new Workplace();
+  done = [];
+  mkdirSync(at.site);
+  const machines = Object.fromEntries(NAMES.map((name) => [name, { vcpu: 1 }]));
+  writeFileSync(join(at.site, "site.json"), JSON.stringify({ machines }));
+  at.write(flakeText("{ inherit name; }"));
+});
+afterEach(() => at.remove());
+
+function evaluate(names = NAMES, limits: Limits = ROOMY) {
+  const references = { flake: `path:${at.flake}`, site: `path:${at.site}` };
+  const systems = names.map((name) => ({ kind: "machines" as const, name }));
+  return evaluateSystems(run, references, systems, (one) => done.push(one), limits);
+}
+const namesDone = (): string[] => done.map(({ name }) => name).sort();
+const failure = (...given: Parameters<typeof evaluate>): Promise<string> =>
+  evaluate(...given).then(() => "no error", String);
+
+test("reports each system once, from one process for each core", async () => {
+  expect(await evaluate()).toEqual({ version: 1, machines: NAMES, hypervisors: [], warnings: [] });
+  expect(namesDone()).toEqual(NAMES);
+  for (const { name, value } of done) expect(value).toEqual({ name });
+  expect(at.nix.processes()).toEqual(["eval", "eval"]);
+});
+
+test("evaluates only the listed systems, and skips those that the flake lacks", async () => {
+  at.write(flakeText('if name == "b" then { } else throw "not listed"'));
+  expect((await evaluate(["absent", "b"])).machines).toEqual(NAMES);
+  expect(namesDone()).toEqual(["b"]);
+});
+
+test("keeps warnings with their system, and those of the flake apart", async () => {
+  const text = flakeText('if name == "b" then builtins.trace "warning: old\\noption" { } else { }');
+  at.write(text.replace("pulumiMicrovm = {", 'pulumiMicrovm = builtins.trace "a typo" {'));
+  expect((await evaluate(["a", "b", "c"])).warnings).toEqual(["a typo"]);
+  expect(done.map(({ warnings }) => warnings)).toEqual([[], ["old\noption"], []]);
+});
+
+test("names each system that fails, and evaluates the others", async () => {
+  const recursion = 'if name == "b" then (let x = x; in x) else { }';
+  at.write(flakeText(`if name == "a" then throw "no such disk" else ${recursion}`));
+  expect(await failure()).toMatch(
+    /machines\.a: .*error: no such disk\nmachines\.b: .*infinite recursion encountered/s,
+  );
+  expect(namesDone()).toEqual(NAMES.slice(2));
+});
+
+test("stops when a second system fails for the same cause", async () => {
+  at.write(flakeText('throw "a common module"'));
+  expect(await failure(NAMES, { ...ROOMY, cores: 1 })).toMatch(
+    /machines\.a, machines\.b: .*error: a common module\nNot evaluated: 4 systems\.$/s,
+  );
+});
+
+test("a fault of the flake is one error without a system", async () => {
+  at.write(flakeText().replace("in\n", ""));
+  const message = await failure();
+  expect(message.match(/syntax error, unexpected/g)).toHaveLength(1);
+  expect(message).not.toMatch(/machines\.a|Not evaluated/);
+});
+
+test("a process that has used up the memory is replaced, and no system is lost", async () => {
+  // b computes for minutes in the first process. The second one reads a flake where it is quick.
+  const spin = "builtins.foldl' (n: _: builtins.foldl' builtins.add n list) 0 list";
+  const slow = `let list = builtins.genList (n: n) 100000; in ${spin}`;
+  at.write(flakeText(`if name == "b" then ${slow} else { }`));
+  const references = { flake: `path:${at.flake}`, site: `path:${at.site}` };
+  const systems = ["a", "b"].map((name) => ({ kind: "machines" as const, name }));
+  const onDone = (one: EvaluatedSystem): void => {
+    done.push(one);
+    at.write(flakeText("{ }"));
+  };
+  await evaluateSystems(run, references, systems, onDone, { memoryMiB: 1, cores: 2 });
+  expect(done.map(({ name }) => name)).toEqual(["a", "b"]);
+  expect(at.nix.processes()).toEqual(["eval", "eval"]);
+});
