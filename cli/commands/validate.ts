@@ -27,8 +27,9 @@ export async function validate(terminal: Terminal, flags: ValidateFlags): Promis
   // A separate directory, so that a faulty site does not replace the site.json of a stack.
   const place = join(directory, ".site", ".validate");
   try {
+    const report = { progress: terminal.note, note: terminal.note };
     const output = await terminal.during(`evaluating ${model.flake}`, () =>
-      evaluateSite(model, place, runDirectly),
+      evaluateSite(model, place, runDirectly, runDirectly, report),
     );
     const machines = Object.keys(output.machines).length;
     terminal.print(`${model.flake}: evaluates, ${plural(machines, "VM")}`);

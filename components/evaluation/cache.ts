@@ -1,13 +1,12 @@
 /**
- * The cache of evaluations on the operator's machine. Each file is the output of `nix eval`, named
- * by the key of its identity. A file that cannot be used counts as absent.
+ * The cache of evaluations on the operator's machine. Each file is about one system or the outline
+ * of a flake's output, and is named by its key. A file that cannot be used counts as absent.
  */
-import { existsSync, mkdirSync, readFileSync, readdirSync, renameSync, rmSync } from "node:fs";
+import { mkdirSync, readFileSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { statSync, utimesSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { isAbsolute, join } from "node:path";
-import { derivationsOf, parseOutput } from "./output";
-import type { FlakeOutput } from "./output";
+import { z } from "zod";
 
 /** The least recently used files beyond this size are removed. */
 const MAX_BYTES = 64 * 1024 * 1024;
@@ -19,28 +18,41 @@ export function cacheDirectory(environment: NodeJS.ProcessEnv = process.env): st
   return join(cache, "pulumi-microvm", "evaluations");
 }
 
-/**
- * The evaluation with this key. Undefined if the local store no longer has one of its derivations,
- * because only an evaluation can create it again after a garbage collection.
- */
-export function readCache(directory: string, key: string): FlakeOutput | undefined {
+const texts = z.array(z.string());
+const obstacle = z.object({ place: z.string(), reason: z.string() });
+const entry = z.union([
+  z.object({ system: z.object({ value: z.unknown(), warnings: texts }) }),
+  z.object({
+    outline: z.object({
+      version: z.unknown(),
+      machines: texts,
+      hypervisors: texts,
+      warnings: texts,
+    }),
+  }),
+  /** The system needs a wider key than this one. */
+  z.object({ obstacle }),
+]);
+export type CacheEntry = z.infer<typeof entry>;
+
+export function readCache(directory: string, key: string): CacheEntry | undefined {
   const file = fileOf(directory, key);
-  const output = parseOutput(readIfExists(file) ?? "");
-  if ("fault" in output || !derivationsOf(output).every((path) => existsSync(path))) {
+  try {
+    const found = entry.parse(JSON.parse(readFileSync(file, "utf8")));
+    touch(file);
+    return found;
+  } catch {
     return undefined;
   }
-  touch(file);
-  return output;
 }
 
-/** Writes the JSON of an evaluation atomically, readable for its owner alone. Throws. */
-export function writeCache(directory: string, key: string, json: string): void {
+/** Writes atomically, readable for its owner alone. Throws. */
+export function writeCache(directory: string, key: string, content: CacheEntry): void {
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   const file = fileOf(directory, key);
   const unfinished = `${file}.${process.pid}`;
-  writeFileSync(unfinished, json, { mode: 0o600 });
+  writeFileSync(unfinished, JSON.stringify(content), { mode: 0o600 });
   renameSync(unfinished, file);
-  removeOldest(directory);
 }
 
 function fileOf(directory: string, key: string): string {
@@ -48,7 +60,7 @@ function fileOf(directory: string, key: string): string {
 }
 
 /** Over time, this also removes unfinished files of killed runs. */
-function removeOldest(directory: string): void {
+export function removeOldest(directory: string): void {
   const files = readdirSync(directory)
     .map((name) => join(directory, name))
     .flatMap((file) => {

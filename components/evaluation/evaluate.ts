@@ -1,6 +1,6 @@
 /**
- * One evaluation of the site's flake for all machines. It is cached until something that it depends
- * on changes.
+ * The evaluation of the site's flake. Each system is cached until something that it can read
+ * changes.
  *
  * The flake has the output `pulumiMicrovm` (docs/nixos.md) and the input `site`. That input
  * is overridden by a directory with site.json, so that the flake repeats nothing of the YAML.
@@ -12,16 +12,21 @@ import * as pulumi from "../sdk/pulumi";
 import { decodePath, encodePath } from "../../site/flakePath";
 import type { SiteModel } from "../../site/model";
 import { siteFiles } from "../../site/siteJson";
+import type { SystemName } from "./batches";
 import { withHint } from "./hint";
 import { identityOf, lacksSite } from "./identity";
 import type { Identity } from "./identity";
-import { cacheDirectory, readCache, readIfExists, writeCache } from "./cache";
-import { EVAL_JOBS, parseEvalJobs, runEvalJobs, supportsEvalJobs } from "./evalJobs";
-import { evaluateOutput, findProgram, metadata, nixMessage, runDirectly, runLocally } from "./nix";
-import type { Printed, Program, References, Run } from "./nix";
-import { faultsOf, parseOutput, withWarnings } from "./output";
+import { readIfExists } from "./cache";
+import { findProgram, metadata, runDirectly, runLocally } from "./nix";
+import type { Program, References, Run } from "./nix";
+import { faultsOf, outputFrom, parseOutput } from "./output";
 import type { FlakeOutput } from "./output";
-import { parseWarnings, secretLines, warningsOf, withoutSecrets } from "./warnings";
+import { Pass } from "./pass";
+import { engineReport } from "./report";
+import type { Report } from "./report";
+import { scopesOf } from "./scopes";
+import { secretLines, warningsOf, withoutSecrets } from "./warnings";
+import { watchTree } from "./workTree";
 import { upward } from "../project/siteFile";
 
 export type { FlakeOutput, HypervisorSystem, Machine } from "./output";
@@ -30,22 +35,35 @@ export type { FlakeOutput, HypervisorSystem, Machine } from "./output";
  * What the flake builds for the site, from the cache or else from Nix. Logs each warning of the
  * evaluation once, also if it comes from the cache. Rejects with a RunError that
  * has Nix's own message, or that names what the output lacks. `run` evaluates; `inspect` reads the
- * metadata of what would be evaluated.
+ * metadata of what would be evaluated; `report` receives the progress.
  */
 export async function evaluateSite(
   model: SiteModel,
   directory: string,
   run: Run = runLocally,
   inspect: Run = runDirectly,
+  report: Report = engineReport,
 ): Promise<FlakeOutput> {
+  const { flake } = model;
   const files = siteFiles(model);
   for (const [name, text] of Object.entries(files)) writeSiteFile(directory, name, text);
-  const site = Object.values(files).join("");
-  const evaluators = requireEvaluators();
-  const fault = missingFlake(model.flake);
+  const nix = requireNix();
+  const fault = missingFlake(flake);
   if (fault !== undefined) throw new pulumi.RunError(fault);
-  const identity = await identify(inspect, model.flake, directory, site, evaluators);
-  const output = cached(identity) ?? (await evaluate(run, model, directory, identity));
+
+  const stated = { flake, site: `path:${encodePath(directory)}` };
+  const identity = await identify(inspect, stated, directory);
+  const pass = new Pass(systemsOf(model), identity && scopesOf(identity, files, nix), run, report);
+  const json = await pass
+    .complete(identity?.references ?? stated, () =>
+      watchTree(identity, () => identify(inspect, stated, directory)),
+    )
+    .catch((error: unknown) => {
+      const message = withHint(flake, messageOf(error));
+      throw new pulumi.RunError(`${flake} could not be evaluated:\n${message}`);
+    });
+
+  const output = required(outputFrom(json), flake);
   requireAll(output, model);
   const secrets = secretLines(process.env);
   for (const text of warningsOf(output)) void pulumi.log.warn(withoutSecrets(text, secrets));
@@ -57,14 +75,20 @@ export function parseEvaluation(text: string, flake: string): FlakeOutput {
   return required(parseOutput(text), flake);
 }
 
-/** The programs that take part in an evaluation: nix, and nix-eval-jobs if it is installed. */
-function requireEvaluators(): Program[] {
+function requireNix(): Program {
   const nix = findProgram("nix");
-  if (nix !== undefined) return [nix, findProgram(EVAL_JOBS) ?? []].flat();
+  if (nix !== undefined) return nix;
   throw new pulumi.RunError(
     "nix is not on the PATH of this machine; install Nix, which evaluates the site's flake and " +
       "builds what the hosts run",
   );
+}
+
+function systemsOf({ vms, hypervisors }: SiteModel): SystemName[] {
+  return [
+    ...vms.map(({ name }): SystemName => ({ kind: "machines", name })),
+    ...hypervisors.map(({ name }): SystemName => ({ kind: "hypervisors", name })),
+  ];
 }
 
 /**
@@ -73,16 +97,13 @@ function requireEvaluators(): Program[] {
  */
 async function identify(
   inspect: Run,
-  flake: string,
+  references: References,
   directory: string,
-  site: string,
-  evaluators: Program[],
 ): Promise<Identity | undefined> {
-  const references = { flake, site: `path:${encodePath(directory)}` };
   const text = await metadata(inspect, references).catch(() => undefined);
   if (text === undefined) return undefined;
-  if (lacksSite(text)) throw new pulumi.RunError(withoutInput(flake));
-  return identityOf(text, directory, site, evaluators);
+  if (lacksSite(text)) throw new pulumi.RunError(withoutInput(references.flake));
+  return identityOf(text, directory);
 }
 
 const withoutInput = (flake: string): string =>
@@ -90,58 +111,9 @@ const withoutInput = (flake: string): string =>
   '`inputs.site = { url = "path:./site"; flake = false; };`, commit the empty site of the ' +
   "template as site/site.json, and pass `site` to mkSite";
 
-function cached(identity: Identity | undefined): FlakeOutput | undefined {
-  return identity === undefined ? undefined : readCache(cacheDirectory(), identity.key);
-}
-
-async function evaluate(
-  run: Run,
-  model: SiteModel,
-  directory: string,
-  identity: Identity | undefined,
-): Promise<FlakeOutput> {
-  const { flake } = model;
-  const references = identity ?? { flake, site: `path:${encodePath(directory)}` };
-  const printed = await evaluatedText(run, references, model).catch((error: unknown) => {
-    const message = withHint(flake, nixMessage(error));
-    throw new pulumi.RunError(`${flake} could not be evaluated:\n${message}`);
-  });
-  const output = parseEvaluation(printed.stdout, flake);
-  const secrets = secretLines(process.env);
-  const warnings = parseWarnings(printed.stderr).map((text) => withoutSecrets(text, secrets));
-  if (identity !== undefined) tryToCache(identity, withWarnings(printed.stdout, warnings));
-  return { ...output, warnings };
-}
-
-/** The output's JSON: machine by machine from nix-eval-jobs if possible, else at once from nix. */
-async function evaluatedText(
-  run: Run,
-  references: References,
-  { vms, hypervisors }: SiteModel,
-): Promise<Printed> {
-  if (findProgram(EVAL_JOBS) === undefined || !(await supportsEvalJobs(run))) {
-    return evaluateOutput(run, references);
-  }
-  const machines = vms.length + hypervisors.length;
-  const { stdout, stderr } = await runEvalJobs(run, references, machines);
-  const jobs = parseEvalJobs(stdout);
-  if ("json" in jobs) return { stdout: jobs.json, stderr };
-  throw new Error(jobs.faults.join("\n"));
-}
-
 function required(output: FlakeOutput | { fault: string }, flake: string): FlakeOutput {
   if (!("fault" in output)) return output;
   throw new pulumi.RunError(`${flake}: ${output.fault}`);
-}
-
-/** Without a writable cache, passes are slower but do not fail. */
-function tryToCache({ key }: Identity, text: string): void {
-  try {
-    writeCache(cacheDirectory(), key, text);
-  } catch (error) {
-    const cause = messageOf(error);
-    void pulumi.log.info(`the evaluation is not kept for the next pass: ${cause}`);
-  }
 }
 
 /** For names that `evaluateSite` has checked. */

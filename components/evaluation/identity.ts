@@ -1,27 +1,34 @@
 /**
- * The identity of an evaluation: the flake's tree, its inputs, site.json and the programs that
- * evaluate. docs/design.md#evaluation says why nothing else matters. Pure, except that it reads the
- * flake's lock file from the store.
+ * What `nix flake metadata` says about a flake: its tree, its inputs and the directory of the site.
+ * Pure, except that it reads the flake's lock file from the store.
  */
-import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
-import { encodePath } from "../../site/flakePath";
-import type { Program } from "./nix";
-import { OUTPUT } from "./output";
+import { decodePath, encodePath } from "../../site/flakePath";
+import type { References } from "./nix";
+import type { Obstacle } from "./reach";
+import type { Inputs } from "./seal";
 
-/** Version of the cached files. A new version does not find the files of an older one. */
-const FORMAT = 2;
-
-/** An evaluation that can be cached, and the references with which Nix evaluates exactly that. */
 export interface Identity {
-  /** 64 hexadecimal digits. */
-  key: string;
-  /** References of the flake and of the input `site`, each with the hash of its content. */
-  flake: string;
-  site: string;
+  /** The flake and the input `site`. Each names its content, unless there is a `workTree`. */
+  references: References;
+  /** The hash of the tree, with its revision and its time. */
+  locked: Locked;
+  /** The copy of the tree in the store, if this Nix makes one. */
+  source: string | undefined;
+  /** The directory of flake.nix in the tree. */
+  directory: string;
+  /** The repository, if it has uncommitted changes. No reference names that content. */
+  workTree: string | undefined;
+  inputs: Inputs;
+  /** False if an input may resolve to another one when Nix evaluates the flake itself. */
+  areInputsLocked: boolean;
+  /** An input that can read the tree or the site. */
+  obstacle: Obstacle | undefined;
+  /** Of the content of the site's directory. Its path and its times do not matter. */
+  siteHash: string;
 }
 
 const locked = z.looseObject({
@@ -29,18 +36,19 @@ const locked = z.looseObject({
   narHash: z.string().optional(),
   rev: z.string().optional(),
   dir: z.string().optional(),
+  path: z.string().optional(),
+  url: z.string().optional(),
 });
 type Locked = z.infer<typeof locked>;
-const lockFile = z.object({
-  root: z.string(),
-  nodes: z.record(
-    z.string(),
-    z.looseObject({
-      locked: locked.optional(),
-      inputs: z.record(z.string(), z.unknown()).optional(),
-    }),
-  ),
+const node = z.looseObject({
+  locked: locked.optional(),
+  /** The name of a node, or the path of the input that this one follows. */
+  inputs: z.record(z.string(), z.union([z.string(), z.array(z.string())])).optional(),
+  /** The flake that a relative path starts at, since Nix 2.26. */
+  parent: z.array(z.string()).optional(),
 });
+type LockNode = z.infer<typeof node>;
+const lockFile = z.looseObject({ root: z.string(), nodes: z.record(z.string(), node) });
 type LockGraph = z.infer<typeof lockFile>;
 /** The fields of `nix flake metadata --json` that all versions since 2.4 have. */
 const metadata = z.looseObject({
@@ -51,35 +59,38 @@ const metadata = z.looseObject({
 });
 
 /**
- * The identity of an evaluation with a site directory that holds `siteJson`. `text` is the JSON of
- * `nix flake metadata`. Undefined, so nothing is cached, if the tree has uncommitted changes, if an
- * input is not in the flake's lock file, or if the metadata is not as expected.
+ * `text` is the JSON of `nix flake metadata`. Undefined, so nothing is cached, if it lacks the hash
+ * of the tree, of an input or of the site.
  */
-export function identityOf(
-  text: string,
-  siteDirectory: string,
-  siteJson: string,
-  evaluators: readonly Program[],
-): Identity | undefined {
+export function identityOf(text: string, siteDirectory: string): Identity | undefined {
   const found = parse(text);
-  if (found === undefined || !isLocked(found.locked)) return undefined;
-  const site = siteNode(found.locks);
-  if (site?.narHash === undefined) return undefined;
-  const others = withoutSite(found.locks, site.name);
-  if (!isInLockFile(others, found.path, found.locked.dir)) return undefined;
-  const content = {
-    format: FORMAT,
-    output: OUTPUT,
-    evaluators,
-    flake: found.locked,
-    locks: others,
-    // Not the directory's path or times, since an evaluation reads only what is in it.
-    site: { narHash: site.narHash, siteJson },
-  };
+  if (found?.locked.narHash === undefined) return undefined;
+  const { root, nodes } = found.locks;
+  const { site, ...others } = nodes[root]?.inputs ?? {};
+  const siteHash = typeof site === "string" ? nodes[site]?.locked?.narHash : undefined;
+  if (siteHash === undefined) return undefined;
+  const workTree = isPinned(found.locked) ? undefined : localPath(found.locked);
+  if (!isPinned(found.locked) && workTree === undefined) return undefined;
+
+  const kept = Object.entries(nodes).filter(([name]) => name !== site);
+  const locks = { ...found.locks, nodes: Object.fromEntries(kept) };
+  locks.nodes[root] = { inputs: others };
+  const fetched = kept.flatMap(([, one]) => (isRelative(one) ? [] : (one.locked ?? [])));
+  if (fetched.some(({ narHash }) => narHash === undefined)) return undefined;
+  const directory = found.locked.dir ?? "";
   return {
-    key: createHash("sha256").update(JSON.stringify(content)).digest("hex"),
-    flake: found.url,
-    site: `path:${encodePath(siteDirectory)}?narHash=${encodeURIComponent(site.narHash)}`,
+    references: {
+      flake: found.url,
+      site: `path:${encodePath(siteDirectory)}?narHash=${encodeURIComponent(siteHash)}`,
+    },
+    locked: found.locked,
+    source: found.path,
+    directory,
+    workTree,
+    inputs: { names: Object.keys(others), lockFile: JSON.stringify(locks) },
+    areInputsLocked: isInLockFile(fetched, found.path, directory),
+    obstacle: obstacleAmong(locks, directory),
+    siteHash,
   };
 }
 
@@ -100,38 +111,43 @@ function parse(text: string): z.infer<typeof metadata> | undefined {
   }
 }
 
-/** A copied tree is locked by its hash. A tree of a version control needs its revision too. */
-function isLocked({ type, narHash, rev, ...rest }: Locked): boolean {
-  if (narHash === undefined || "dirtyRev" in rest) return false;
+/** A copied tree is pinned by its hash. A tree of a version control needs its revision. */
+function isPinned({ type, rev, ...rest }: Locked): boolean {
+  if ("dirtyRev" in rest) return false;
   return ["path", "tarball", "file"].includes(type) || rev !== undefined;
 }
 
-function siteNode({
-  root,
-  nodes,
-}: LockGraph): { name: string; narHash: string | undefined } | undefined {
-  const name = nodes[root]?.inputs?.["site"];
-  if (typeof name !== "string") return undefined;
-  return { name, narHash: nodes[name]?.locked?.narHash };
+function localPath({ url = "" }: Locked): string | undefined {
+  const path = /^file:\/\/(\/[^?#]*)/.exec(url)?.[1];
+  return path === undefined ? undefined : decodePath(path);
 }
 
-function withoutSite(locks: LockGraph, site: string): LockGraph["nodes"] {
-  return Object.fromEntries(Object.entries(locks.nodes).filter(([name]) => name !== site));
+/** Such an input is a part of the tree of another flake. */
+function isRelative({ locked }: LockNode): boolean {
+  return locked?.type === "path" && locked.path?.startsWith("/") === false;
 }
 
-/** An input that is not in the lock file may resolve to another one when Nix evaluates. */
-function isInLockFile(
-  nodes: LockGraph["nodes"],
-  source: string | undefined,
-  directory = "",
-): boolean {
-  const inputs = Object.values(nodes).flatMap((node) => node.locked ?? []);
+function obstacleAmong({ nodes }: LockGraph, directory: string): Obstacle | undefined {
+  const place = join(directory, "flake.nix");
+  for (const [name, one] of Object.entries(nodes)) {
+    if (isRelative(one) && (one.parent ?? []).length === 0) {
+      return { place, reason: `has the input ${name} with a relative path` };
+    }
+    for (const [input, target] of Object.entries(one.inputs ?? {})) {
+      if (typeof target === "string" || (target[0] ?? "site") !== "site") continue;
+      return { place, reason: `lets the input ${input} follow "${target.join("/")}"` };
+    }
+  }
+  return undefined;
+}
+
+function isInLockFile(inputs: Locked[], source: string | undefined, directory: string): boolean {
   if (inputs.length === 0) return true;
-  if (source === undefined || inputs.some(({ narHash }) => narHash === undefined)) return false;
+  if (source === undefined) return false;
   try {
     const file = readFileSync(join(source, directory, "flake.lock"), "utf8");
     const written = Object.values(lockFile.parse(JSON.parse(file)).nodes);
-    return inputs.every((input) => written.some((node) => isDeepStrictEqual(node.locked, input)));
+    return inputs.every((input) => written.some((one) => isDeepStrictEqual(one.locked, input)));
   } catch {
     return false;
   }

@@ -76,19 +76,6 @@ export async function metadata(run: Run, references: References): Promise<string
   return stdout;
 }
 
-/**
- * The JSON of the flake's output, and the messages of Nix. Nix prints machines while it evaluates,
- * so the output is held back until it has succeeded. The whole trace is required, because the name
- * of the machine may be at its end.
- */
-export function evaluateOutput(run: Run, references: References): Promise<Printed> {
-  return run(
-    `json=$(${NIX} eval --json --show-trace ${WITH_SITE} "$MICROVM_FLAKE#${OUTPUT}") && ` +
-      `printf '%s' "$json"`,
-    environmentOf(references),
-  );
-}
-
 export interface BatchOptions {
   /** A Nix function of the output, without comments. It is passed as one line. */
   apply: string;
@@ -118,7 +105,7 @@ export function evaluateBatch(
   );
 }
 
-export function environmentOf({ flake, site }: References): Record<string, string> {
+function environmentOf({ flake, site }: References): Record<string, string> {
   return { MICROVM_FLAKE: flake, MICROVM_SITE: site };
 }
 

@@ -71,6 +71,10 @@ export function parseOutput(text: string): FlakeOutput | { fault: string } {
   } catch {
     return { fault: "nix eval did not print JSON" };
   }
+  return outputFrom(json);
+}
+
+export function outputFrom(json: unknown): FlakeOutput | { fault: string } {
   const parsed = output.safeParse(json);
   if (parsed.success) return parsed.data;
   const faults = parsed.error.issues.map((issue) => `${issue.path.join(".")}: ${issue.message}`);
@@ -79,12 +83,6 @@ export function parseOutput(text: string): FlakeOutput | { fault: string } {
       `its output ${OUTPUT} is not as documented in docs/nixos.md#the-flake-output:\n  ` +
       faults.join("\n  "),
   };
-}
-
-/** The JSON of an output, with what Nix printed while it evaluated it. */
-export function withWarnings(text: string, warnings: string[]): string {
-  const json = z.looseObject({}).parse(JSON.parse(text));
-  return JSON.stringify({ ...json, warnings });
 }
 
 /** Every derivation that the output names. */

@@ -14,7 +14,6 @@ pkgs.mkShell {
     pkgs.git
     pkgs.openssh
     # evaluates machines in parallel
-    pkgs.nix-eval-jobs
     # the cluster
     pkgs.kubectl
     pkgs.fluxcd

@@ -19,7 +19,13 @@ let
   inherit (nixpkgs) lib;
   ours = import ../modules;
 
-  readJson = name: builtins.fromJSON (builtins.readFile "${site}/${name}");
+  # The program caches each system by its own part of the site. To prove that nothing else reads the
+  # site or the systems, it passes a sealed site: components/evaluation/seal.ts. So a system must not
+  # depend on the parts of other systems here.
+  siteDirectory = site.unsealed or site;
+  seal = site.seal or (result: result);
+
+  readJson = name: builtins.fromJSON (builtins.readFile "${siteDirectory}/${name}");
 
   # NAME -> NAME.nix of a directory. Git has no empty directories, so it may be missing.
   modulesIn =
@@ -47,7 +53,8 @@ let
       kind: value: if kind == "hypervisors" && builtins.isPath value then modulesIn value else value
     ) modules;
     site = readJson "site.json";
-    hosts = if builtins.pathExists "${site}/hosts.json" then readJson "hosts.json" else { };
+    hosts =
+      if builtins.pathExists "${siteDirectory}/hosts.json" then readJson "hosts.json" else { };
     parts = {
       inherit (ours) virtualization k0s-node;
       guest = ours.microvm-guest;
@@ -75,7 +82,7 @@ let
   systems = builtins.mapAttrs (_: builtins.mapAttrs evaluate) plan;
   inherit (import ./output.nix { inherit (microvm.lib) buildRunner; }) pulumiMicrovm;
 in
-{
+seal {
   nixosConfigurations = systems.hypervisors // systems.machines;
   pulumiMicrovm = pulumiMicrovm systems;
 }

@@ -14,7 +14,10 @@ export class CountedNix {
   constructor() {
     const real = findProgram("nix");
     if (real === undefined) throw new Error("these tests need nix");
-    writeFileSync(this.file, `#!/bin/sh\necho "$@" >>'${this.log}'\nexec '${real.file}' "$@"\n`);
+    writeFileSync(
+      this.file,
+      `#!/bin/sh\necho "$1 $2 $3" >>'${this.log}'\nexec '${real.file}' "$@"\n`,
+    );
     chmodSync(this.file, 0o755);
     process.env["PATH"] = [this.directory, this.path].join(delimiter);
   }
@@ -24,10 +27,14 @@ export class CountedNix {
     rmSync(this.directory, { recursive: true, force: true });
   }
 
-  /** The commands since the last call of this method: `eval`, `flake`, `copy`. */
+  /**
+   * The commands since the last call of this method: `eval`, `flake`, `copy`. The batches of an
+   * evaluation count as one, because their number depends on the cores.
+   */
   processes(): string[] {
     const lines = existsSync(this.log) ? readFileSync(this.log, "utf8").trimEnd().split("\n") : [];
     rmSync(this.log, { force: true });
-    return lines.map((line) => /flakes (\w+)/.exec(line)?.[1] ?? line);
+    const commands = lines.map((line) => /flakes (\w+)/.exec(line)?.[1] ?? line);
+    return commands.filter((name, index) => name !== "eval" || commands[index - 1] !== "eval");
   }
 }

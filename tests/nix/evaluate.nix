@@ -230,7 +230,6 @@ rec {
       "git"
       "openssh"
       "kubectl"
-      "nix-eval-jobs"
       "fluxcd"
       "cilium-cli"
       "age"

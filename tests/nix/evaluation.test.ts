@@ -13,12 +13,17 @@ import { Workplace, flakeText, run } from "./flakes";
 const lab = plainLabModel();
 let at: Workplace;
 let model: SiteModel;
+let noted: jest.SpiedFunction<typeof pulumi.log.info>;
 
 beforeEach(() => {
   at = new Workplace();
+  noted = jest.spyOn(pulumi.log, "info").mockResolvedValue();
   model = { ...lab, flake: `path:${at.flake}` };
 });
-afterEach(() => at.remove());
+afterEach(() => {
+  at.remove();
+  noted.mockRestore();
+});
 
 const evaluated = async (site = model, directory = at.site) =>
   (await evaluateSite(site, directory, run)).machines;
@@ -57,10 +62,13 @@ function git(...args: string[]): string {
   return command("git", [...who, ...args]);
 }
 
+const kept = (): string[] => readdirSync(at.cache).map((name) => join(at.cache, name));
+
+/** The entry of kw1. */
 function onlyKept(): string {
-  const files = readdirSync(at.cache);
-  expect(files).toEqual([expect.stringMatching(/^[0-9a-f]{64}\.json$/)]);
-  return join(at.cache, files[0] ?? "");
+  const files = kept().filter((file) => readFileSync(file, "utf8").includes("runner-kw1"));
+  expect(files).toEqual([expect.stringMatching(/\/[0-9a-f]{64}\.json$/)]);
+  return files[0] ?? "";
 }
 
 describe("a cached evaluation", () => {
@@ -162,7 +170,7 @@ describe("a cached evaluation", () => {
     at.write(flakeText("deployment name // { liveSwitch = true; }"));
     await evaluated();
     const left = readdirSync(at.cache);
-    expect(left.filter((name) => name.length > 64)).toHaveLength(2);
+    expect(left.filter((name) => name.length > 64)).toHaveLength(8);
     expect(left).toContain("31.json");
     expect(left).not.toContain("32.json");
   });
@@ -170,12 +178,27 @@ describe("a cached evaluation", () => {
   test("is optional: a cache directory that is not writable causes no failure", async () => {
     mkdirSync(dirname(at.cache), { recursive: true });
     writeFileSync(at.cache, "a file where the directory would be");
-    const logged = jest.spyOn(pulumi.log, "info").mockResolvedValue();
     expect(await processesOf()).toEqual(ANEW);
     expect(await processesOf()).toEqual(ANEW);
-    expect(logged).toHaveBeenCalledWith(expect.stringContaining("is not kept for the next pass"));
-    logged.mockRestore();
+    expect(noted).toHaveBeenCalledWith(expect.stringContaining("is not kept for the next pass"));
   });
+});
+
+test("a long evaluation shows which systems are done, and which came from the cache", async () => {
+  await collected((await evaluated())["kw1"]?.toplevel.drvPath ?? "");
+  const lines: string[] = [];
+  let onShown = (): void => undefined;
+  const shown = new Promise<void>((resolve) => (onShown = resolve));
+  const progress = (text: string): void => {
+    lines.push(text);
+    onShown();
+  };
+  const slow: Run = (text, environment) => shown.then(() => run(text, environment));
+  await evaluateSite(model, at.site, slow, run, { progress, note: () => undefined });
+  expect(lines).toEqual([
+    "2 of 3 systems done; from the cache: kc1, kw2",
+    "3 of 3 systems done; evaluated: kw1; from the cache: kc1, kw2",
+  ]);
 });
 
 describe("the warnings of an evaluation that succeeds", () => {
@@ -212,7 +235,11 @@ describe("the warnings of an evaluation that succeeds", () => {
     at.write(WARNING);
     await evaluated();
     expect(shown()).toContain("mkSite: [secret]");
-    expect(readFileSync(onlyKept(), "utf8")).not.toContain("a typo");
+    expect(
+      kept()
+        .map((file) => readFileSync(file, "utf8"))
+        .join(),
+    ).not.toContain("a typo");
   });
 
   test("are none for Nix's own words about a repository with changes", async () => {
@@ -247,17 +274,17 @@ describe("the evaluation of a git repository", () => {
     expect(await evaluated().catch((error: unknown) => String(error))).not.toContain("git -C");
   });
 
-  test("is repeated in each pass for uncommitted changes", async () => {
+  test("is cached for uncommitted changes, and still after their commit", async () => {
     await evaluated();
     writeFileSync(
       join(at.flake, "flake.nix"),
       flakeText("deployment name // { liveSwitch = true; }"),
     );
     expect(await processesOf()).toEqual(ANEW);
-    expect(await processesOf()).toEqual(ANEW);
-    git("commit", "-qam", "changed");
-    expect((await evaluated())["kw1"]?.liveSwitch).toBe(true);
     expect(await processesOf()).toEqual(KEPT);
+    git("commit", "-qam", "changed");
+    expect(await processesOf()).toEqual(KEPT);
+    expect((await evaluated())["kw1"]?.liveSwitch).toBe(true);
   });
 });
 
@@ -274,9 +301,11 @@ describe("the evaluation of a flake with an input", () => {
     );
   });
 
-  test("is repeated in each pass if the input is not locked", async () => {
+  test("is cached until the input changes if it is not locked", async () => {
     expect(await processesOf()).toEqual(ANEW);
-    expect(await processesOf()).toEqual(ANEW);
+    expect(await processesOf()).toEqual(KEPT);
+    writeFileSync(join(at.directory, "other", "flake.nix"), "{ outputs = _: { yes = false; }; }");
+    expect((await evaluated())["kw1"]?.liveSwitch).toBe(false);
   });
 
   test("is cached until the lock changes", async () => {
@@ -287,6 +316,15 @@ describe("the evaluation of a flake with an input", () => {
     writeFileSync(join(at.directory, "other", "flake.nix"), "{ outputs = _: { yes = false; }; }");
     expect((await evaluated())["kw1"]?.liveSwitch).toBe(true);
     command("nix", ["flake", "update", "--flake", ...lock]);
+    expect((await evaluated())["kw1"]?.liveSwitch).toBe(false);
+  });
+
+  test("is cached by the whole tree if the input has a relative path", async () => {
+    renameSync(join(at.directory, "other"), join(at.flake, "other"));
+    at.write(readFileSync(join(at.flake, "flake.nix"), "utf8").replace(at.directory, "."));
+    expect(await processesOf()).toEqual(ANEW);
+    expect(await processesOf()).toEqual(KEPT);
+    writeFileSync(join(at.flake, "other", "flake.nix"), "{ outputs = _: { yes = false; }; }");
     expect((await evaluated())["kw1"]?.liveSwitch).toBe(false);
   });
 });
@@ -324,6 +362,7 @@ describe("an error", () => {
     expect(message).toMatch(FAILED);
     expect(message).toContain(words);
     expect(message).toContain("while evaluating machine kw1 of the site");
+    expect(message).toContain("machines.kw1: ");
     expect(message).not.toContain("machine kw2");
     // Nix has already evaluated kc1.
     expect(message).not.toContain("drvPath");

@@ -126,7 +126,6 @@ describe("the template", () => {
       "nodejs",
       "git",
       "openssh",
-      "nix-eval-jobs",
       "kubectl",
       "fluxcd",
       "cilium-cli",

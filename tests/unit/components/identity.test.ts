@@ -3,6 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { identityOf } from "../../../components/evaluation/identity";
+import { scopesOf } from "../../../components/evaluation/scopes";
 
 const nix = { file: "/nix/store/x-nix-2.31.2/bin/nix", size: 1, modifiedMs: 1000 };
 const NIXPKGS = {
@@ -58,20 +59,24 @@ function metadata(locked: object = GIT, nixpkgs: object = NIXPKGS, site?: object
   };
 }
 
-const identify = (of: object, siteJson = "{}", program = nix) =>
-  identityOf(JSON.stringify(of), "/srv/.site", siteJson, [program]);
-const key = (of: object): string | undefined => identify(of)?.key;
+const identify = (of: object) => identityOf(JSON.stringify(of), "/srv/.site");
+
+/** The widest key. */
+function key(of: object, siteJson = "{}", program = nix): string | undefined {
+  const identity = identify(of);
+  return identity && scopesOf(identity, { "site.json": siteJson }, program).tree?.keyOf();
+}
 
 test("a locked flake has a key and references with content hashes", () => {
   expect(key(metadata())).toMatch(/^[0-9a-f]{64}$/);
-  expect(identify(metadata())).toMatchObject({
+  expect(identify(metadata())?.references).toEqual({
     flake: "git+file:///srv/site?rev=a",
     site: "path:/srv/.site?narHash=sha256-dir%2B%2F%3D",
   });
 });
 
 test("the reference of a site below a directory with a space is a URL", () => {
-  const site = identityOf(JSON.stringify(metadata()), "/srv/my site/.site", "{}", [nix])?.site;
+  const site = identityOf(JSON.stringify(metadata()), "/srv/my site/.site")?.references.site;
   expect(site).toMatch(/^path:\/srv\/my%20site\/\.site\?narHash=/);
 });
 
@@ -86,8 +91,8 @@ test("the key changes with everything that the evaluation can read", () => {
     key(metadata({ ...GIT, lastModified: 4 })),
     key(metadata({ ...GIT, narHash: "sha256-another" })),
     key(metadata(GIT, NIXPKGS, site)),
-    identify(metadata(), '{"version":1}')?.key,
-    identify(metadata(), "{}", { ...nix, file: "/nix/store/y-nix-2.32.0/bin/nix" })?.key,
+    key(metadata(), '{"version":1}'),
+    key(metadata(), "{}", { ...nix, file: "/nix/store/y-nix-2.32.0/bin/nix" }),
   ];
   expect(keys).not.toContain(undefined);
   expect(new Set(keys).size).toBe(keys.length);
@@ -108,25 +113,40 @@ test("a flake below the root of its tree has its lock file in its own directory"
 const uncommitted = { ...GIT, rev: undefined };
 const unhashed = { ...GIT, narHash: undefined };
 test.each([
-  ["uncommitted changes, in the output of Nix 2.8", metadata(uncommitted)],
+  ["of Nix 2.8", uncommitted],
+  ["of Nix 2.17", { ...uncommitted, dirtyRev: "a-dirty" }],
+  ["with a revision too", { ...GIT, dirtyRev: "a-dirty" }],
+])("uncommitted changes have a key, and a tree to watch, in the output %s", (_, locked) => {
+  expect(key(metadata(locked))).not.toBe(key(metadata()));
+  expect(identify(metadata(locked))?.workTree).toBe("/srv/site");
+  expect(identify(metadata())?.workTree).toBeUndefined();
+});
+
+test.each([
   [
-    "uncommitted changes, in the output of Nix 2.17",
-    metadata({ ...uncommitted, dirtyRev: "a-dirty" }),
+    { locked: { type: "path", path: "./other" }, parent: [] },
+    "has the input other with a relative",
   ],
-  ["a dirty revision in addition to a revision", metadata({ ...GIT, dirtyRev: "a-dirty" })],
+  [{ locked: NIXPKGS, inputs: { data: ["site"] } }, 'lets the input data follow "site"'],
+  [{ locked: NIXPKGS, inputs: { data: [] } }, 'lets the input data follow ""'],
+])("the input %j can read the tree or the site", (other, reason) => {
+  const root = { inputs: { other: "other", site: "site" } };
+  const nodes = { root, other, site: { locked: { type: "path", narHash: "sha256-x" } } };
+  const identity = identify({ ...metadata(), locks: { root: "root", nodes } });
+  expect(identity?.obstacle?.reason).toContain(reason);
+});
+
+test.each([
   ["no content hash of the tree", metadata(unhashed)],
-  [
-    "an input with a relative path, which is locked without a hash",
-    metadata(GIT, { type: "path", path: "./other" }),
-  ],
+  ["an input without a hash", metadata(GIT, { ...NIXPKGS, narHash: undefined })],
   ["an input with another revision in the lock file", metadata(GIT, { ...NIXPKGS, rev: "c" })],
   ["no content hash of the site", metadata(GIT, NIXPKGS, { locked: { type: "path" } })],
   ["no input `site`", { ...metadata(), locks: { root: "root", nodes: { root: {} } } }],
   ["no known fields", {}],
 ])("there is no key with %s", (_, of) => {
-  expect(identify(of)).toBeUndefined();
+  expect(key(of)).toBeUndefined();
 });
 
 test("there is no key for output that is not JSON", () => {
-  expect(identityOf("warning: ...", "/srv/.site", "{}", [nix])).toBeUndefined();
+  expect(identityOf("warning: ...", "/srv/.site")).toBeUndefined();
 });

@@ -1,0 +1,249 @@
+/** One pass over the systems of a site: from the cache, else in the narrowest scope that works. */
+import { existsSync } from "node:fs";
+import { messageOf } from "../../contract/errors";
+import { evaluateSystems } from "./batches";
+import type { EvaluatedSystem, Outline, SystemName } from "./batches";
+import { cacheDirectory, readCache, removeOldest, writeCache } from "./cache";
+import type { CacheEntry } from "./cache";
+import { LeakSearch } from "./leaks";
+import type { References, Run } from "./nix";
+import { derivationsOf, outputFrom } from "./output";
+import type { Obstacle } from "./reach";
+import { obstacleText, progressText } from "./report";
+import type { Report } from "./report";
+import type { Keys, Scopes, Sealed } from "./scopes";
+import { unwrap, withUserNames } from "./seal";
+import { secretLines, withoutSecrets } from "./warnings";
+
+/** A shorter evaluation shows no progress. */
+const LONG_MS = 2_000;
+const HAS_PATH = "contains the store path of the repository, as `toString ./FILE` gives it";
+
+export class Pass {
+  private outline: Outline | undefined;
+  /** The keys are elements of `systems`. */
+  private readonly done = new Map<SystemName, EvaluatedSystem>();
+  private readonly cached: SystemName[] = [];
+  /** What has failed in this pass, by key. It is stored once a wider scope has succeeded. */
+  private readonly obstacles = new Map<string, Obstacle>();
+  /** Why the widest scope of this pass was needed. */
+  private obstacle: Obstacle | undefined;
+  private isLong = false;
+  private cacheState: "read" | "written" | "unwritable" = "read";
+  private readonly directory = cacheDirectory();
+
+  /** Without scopes, nothing is cached. */
+  constructor(
+    private readonly systems: readonly SystemName[],
+    private readonly scopes: Scopes | undefined,
+    private readonly run: Run,
+    private readonly report: Report,
+  ) {
+    this.obstacle = scopes?.obstacle;
+  }
+
+  /**
+   * The flake's output with Nix's warnings, not validated. Rejects with Nix's message. `references`
+   * name the flake itself. `watch` is `watchTree` for it.
+   */
+  async complete(
+    references: References,
+    watch: () => (() => Promise<boolean>) | undefined,
+  ): Promise<unknown> {
+    for (const keys of [...(this.scopes?.sealed ?? []), this.scopes?.tree ?? []].flat()) {
+      this.readFrom(keys);
+    }
+    if (this.isComplete()) return this.output();
+
+    const timer = setTimeout(() => {
+      this.isLong = true;
+      this.showProgress();
+    }, LONG_MS);
+    try {
+      for (const sealed of this.scopes?.sealed ?? []) {
+        if (this.isComplete() || (await this.evaluateSealed(sealed)) === "needsTree") break;
+      }
+      const needsTree = !this.isComplete();
+      if (needsTree) await this.evaluateTree(references, watch());
+      for (const [key, obstacle] of this.obstacles) this.store(key, { obstacle });
+      if (this.isLong) this.report.note(this.progress());
+      if (this.obstacle !== undefined) this.report.note(obstacleText(this.obstacle, needsTree));
+      return this.output();
+    } finally {
+      clearTimeout(timer);
+      if (this.cacheState === "written") this.tryTo(() => removeOldest(this.directory));
+    }
+  }
+
+  /** An entry counts only while its derivations exist: only an evaluation creates them again. */
+  private readFrom(keys: Keys): void {
+    const outline = this.outline === undefined && readCache(this.directory, keys.keyOf());
+    if (outline && "outline" in outline) this.outline = outline.outline;
+    for (const name of this.pending()) {
+      const entry = readCache(this.directory, keys.keyOf(name));
+      if (entry === undefined || !("system" in entry)) continue;
+      const system = { ...name, ...entry.system };
+      if (derivationsIn(system)?.every((path) => existsSync(path)) !== true) continue;
+      this.done.set(name, system);
+      this.cached.push(name);
+    }
+  }
+
+  /** Never fails: the flake itself decides whether there is an error, and which. */
+  private async evaluateSealed(sealed: Sealed): Promise<"needsTree" | undefined> {
+    const names = this.pending().filter((name) => !this.isKnownToFail(sealed.keyOf(name)));
+    if (names.length === 0 && this.outline !== undefined) return undefined;
+    const leaks = new LeakSearch();
+    const onDone = (printed: EvaluatedSystem): void => {
+      const { value, copyHash } = unwrap(printed.value);
+      const system = { ...printed, value, warnings: printed.warnings.map(withUserNames) };
+      if (!leaks.finds(copyHash, derivationsIn(system) ?? []) && !mentions(value, copyHash)) {
+        this.finish(system, sealed);
+        return;
+      }
+      this.obstacle = { place: system.name, reason: HAS_PATH };
+      for (const wider of this.scopes?.sealed ?? []) {
+        this.obstacles.set(wider.keyOf(system), this.obstacle);
+      }
+    };
+    try {
+      const outline = await sealed.withCopy((references) =>
+        evaluateSystems(this.run, references, names, onDone),
+      );
+      this.setOutline({ ...outline, warnings: outline.warnings.map(withUserNames) }, sealed);
+      return undefined;
+    } catch (error) {
+      const found = sealed.explain(messageOf(error));
+      if (found === undefined) return "needsTree";
+      const { needsTree, ...obstacle } = found;
+      this.obstacle = obstacle;
+      for (const name of names.filter((one) => !this.done.has(one))) {
+        for (const failing of needsTree ? (this.scopes?.sealed ?? []) : [sealed]) {
+          this.obstacles.set(failing.keyOf(name), obstacle);
+        }
+      }
+      return needsTree ? "needsTree" : undefined;
+    }
+  }
+
+  private isKnownToFail(key: string): boolean {
+    if (this.obstacles.has(key)) return true;
+    const entry = readCache(this.directory, key);
+    if (entry === undefined || !("obstacle" in entry)) return false;
+    this.obstacle = entry.obstacle;
+    return true;
+  }
+
+  /** With `isUnchanged`, the results are stored only at the end. */
+  private async evaluateTree(
+    references: References,
+    isUnchanged: (() => Promise<boolean>) | undefined,
+  ): Promise<void> {
+    const keys = this.scopes?.tree;
+    const keysNow = isUnchanged === undefined ? keys : undefined;
+    const evaluated: EvaluatedSystem[] = [];
+    const outline = await evaluateSystems(this.run, references, this.pending(), (system) => {
+      evaluated.push(system);
+      this.finish(system, keysNow);
+    });
+    this.setOutline(outline, keysNow);
+    if (keys === undefined || isUnchanged === undefined) return;
+    if (await isUnchanged()) {
+      for (const system of evaluated) this.storeSystem(system, keys);
+      this.setOutline(outline, keys);
+    } else {
+      this.report.note("the repository has changed during the evaluation, which is not kept");
+    }
+  }
+
+  private finish(system: EvaluatedSystem, keys: Keys | undefined): void {
+    const name = this.systems.find((one) => one.kind === system.kind && one.name === system.name);
+    if (name !== undefined) this.done.set(name, system);
+    if (keys !== undefined) this.storeSystem(system, keys);
+    this.showProgress();
+  }
+
+  private storeSystem(system: EvaluatedSystem, keys: Keys): void {
+    if (derivationsIn(system) === undefined) return;
+    const { value, warnings } = system;
+    this.store(keys.keyOf(system), { system: { value, warnings: redacted(warnings) } });
+  }
+
+  private setOutline(outline: Outline, keys: Keys | undefined): void {
+    this.outline = { ...outline, warnings: redacted(outline.warnings) };
+    if (keys !== undefined) this.store(keys.keyOf(), { outline: this.outline });
+  }
+
+  private store(key: string, entry: CacheEntry): void {
+    if (this.cacheState === "unwritable") return;
+    this.cacheState = "written";
+    this.tryTo(() => writeCache(this.directory, key, entry));
+  }
+
+  /** Without a writable cache, passes are slower but do not fail. */
+  private tryTo(write: () => void): void {
+    try {
+      write();
+    } catch (error) {
+      this.cacheState = "unwritable";
+      this.report.note(`the evaluation is not kept for the next pass: ${messageOf(error)}`);
+    }
+  }
+
+  /** All systems of the site until the outline tells which of them the flake builds. */
+  private offered(): SystemName[] {
+    return this.systems.filter(({ kind, name }) => this.outline?.[kind].includes(name) ?? true);
+  }
+
+  private pending(): SystemName[] {
+    return this.offered().filter((name) => !this.done.has(name));
+  }
+
+  private isComplete(): boolean {
+    return this.outline !== undefined && this.pending().length === 0;
+  }
+
+  private progress(): string {
+    const evaluated = [...this.done.keys()].filter((name) => !this.cached.includes(name));
+    return progressText(this.offered().length, this.cached, evaluated);
+  }
+
+  private showProgress(): void {
+    if (this.isLong) this.report.progress(this.progress());
+  }
+
+  /** In the order of Nix, whatever came from the cache. */
+  private output(): unknown {
+    const systems = this.offered()
+      .flatMap((name) => this.done.get(name) ?? [])
+      .sort((a, b) => (a.name < b.name ? -1 : 1));
+    const entriesOf = (kind: SystemName["kind"]): Record<string, unknown> =>
+      Object.fromEntries(
+        systems.flatMap((one) => (one.kind === kind ? [[one.name, one.value]] : [])),
+      );
+    const warnings = [this.outline ?? [], systems].flat().flatMap((one) => one.warnings);
+    return {
+      version: this.outline?.version,
+      machines: entriesOf("machines"),
+      hypervisors: entriesOf("hypervisors"),
+      warnings: [...new Set(redacted(warnings))],
+    };
+  }
+}
+
+/** Undefined if the system is not as documented. */
+function derivationsIn({ kind, name, value }: EvaluatedSystem): string[] | undefined {
+  const output = outputFrom({ version: 1, machines: {}, [kind]: { [name]: value } });
+  return "fault" in output ? undefined : derivationsOf(output);
+}
+
+/** A warning may name a file of the copy. That changes no system. */
+function mentions(value: unknown, hash: string): boolean {
+  const withoutWarnings = (key: string, part: unknown): unknown => (key === "warnings" ? [] : part);
+  return JSON.stringify(value, withoutWarnings).includes(hash);
+}
+
+function redacted(warnings: string[]): string[] {
+  const secrets = secretLines(process.env);
+  return warnings.map((text) => withoutSecrets(text, secrets));
+}

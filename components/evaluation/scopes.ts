@@ -1,0 +1,136 @@
+/**
+ * The ways to evaluate a flake, from the narrowest key to the widest. Each lets Nix read only what
+ * its keys cover: docs/design.md#evaluation.
+ *
+ * - `system`: the reachable files, and the system's own part of the site
+ * - `site`: the reachable files, and the whole site
+ * - `tree`: the whole tree with its revision, and the whole site
+ */
+import { createHash } from "node:crypto";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, posix } from "node:path";
+import { z } from "zod";
+import { messageOf } from "../../contract/errors";
+import { encodePath } from "../../site/flakePath";
+import type { SystemName } from "./batches";
+import type { Identity } from "./identity";
+import type { Program, References } from "./nix";
+import { reachOf } from "./reach";
+import type { Entry, Obstacle, Reach } from "./reach";
+import { OWN_OUTPUT, obstacleIn, sealedTree, writeTree } from "./seal";
+import type { SealedScope } from "./seal";
+
+/** Version of the cached files. A new version does not find the files of an older one. */
+const FORMAT = 3;
+
+export interface Keys {
+  /** 64 hexadecimal digits. Without a system, the key of the outline. */
+  keyOf: (system?: SystemName) => string;
+}
+
+export interface Sealed extends Keys {
+  scope: SealedScope;
+  /** Calls `use` with a copy that exists until it ends. */
+  withCopy: <T>(use: (references: References) => Promise<T>) => Promise<T>;
+  explain: (message: string) => ReturnType<typeof obstacleIn>;
+}
+
+export interface Scopes {
+  /** The narrowest first. */
+  sealed: Sealed[];
+  /** Undefined if the result for the flake itself cannot be cached. */
+  tree: Keys | undefined;
+  /** Why `sealed` lacks a scope. */
+  obstacle: Obstacle | undefined;
+}
+
+/** `site` has the texts of the files in the site's directory. */
+export function scopesOf(identity: Identity, site: Record<string, string>, nix: Program): Scopes {
+  const { inputs, locked, siteHash, directory } = identity;
+  const wholeSite = hashOf({ siteHash, site });
+  const keysOf = (files: unknown, partOf?: (system: SystemName) => unknown): Keys => {
+    const common = hashOf({ format: FORMAT, nix, directory, files });
+    return {
+      keyOf: (system) =>
+        hashOf([common, system?.kind, system?.name, (system && partOf?.(system)) ?? wholeSite]),
+    };
+  };
+  const tree = identity.areInputsLocked ? keysOf({ locked, inputs }) : undefined;
+
+  const reach = identity.obstacle ?? tryToReach(identity);
+  if ("reason" in reach) return { sealed: [], tree, obstacle: reach };
+  const place = posix.join(directory, "flake.nix");
+  const hasMkSite = [...reach.tokens.values()].flat().some(({ text }) => text === "mkSite");
+  const sealed: Sealed[] = [];
+  for (const scope of hasMkSite ? (["system", "site"] as const) : (["site"] as const)) {
+    const files = sealedTree(reach, directory, inputs, scope);
+    if (files === undefined) {
+      return { sealed: [], tree, obstacle: { place, reason: "has no plain `outputs =`" } };
+    }
+    sealed.push({
+      scope,
+      ...keysOf(digestOf(files), scope === "system" ? partsOf(site) : undefined),
+      withCopy: (use) => withCopy(files, scope === "system" ? site : undefined, identity, use),
+      explain: (message) => obstacleIn(message, reach, directory),
+    });
+  }
+  return { sealed, tree, obstacle: hasMkSite ? undefined : { place, reason: OWN_OUTPUT } };
+}
+
+function tryToReach({ source, directory }: Identity): Reach | Obstacle {
+  const place = "the flake";
+  if (source === undefined) return { place, reason: "is not copied to the store by this Nix" };
+  try {
+    return reachOf(source, directory);
+  } catch (error) {
+    return { place, reason: `cannot be read in the store (${messageOf(error)})` };
+  }
+}
+
+const byName = z.record(z.string(), z.unknown());
+const siteJson = z.looseObject({ machines: byName, hypervisors: byName });
+
+/** What mkSite gives the modules of a system: nixos/lib/site.nix. */
+function partsOf(files: Record<string, string>): (system: SystemName) => unknown {
+  const { machines, hypervisors, ...rest } = siteJson.parse(JSON.parse(files["site.json"] ?? ""));
+  const hosts = byName.parse(JSON.parse(files["hosts.json"] ?? ""));
+  return ({ kind, name }) =>
+    kind === "machines" ? [rest, machines[name]] : [rest, hypervisors[name], hosts[name]];
+}
+
+/** The site is copied too if the key has parts of its text: another pass may write its directory. */
+async function withCopy<T>(
+  files: ReadonlyMap<string, Entry>,
+  site: Record<string, string> | undefined,
+  { directory, references }: Identity,
+  use: (references: References) => Promise<T>,
+): Promise<T> {
+  const copy = mkdtempSync(join(tmpdir(), "pulumi-microvm-sealed-"));
+  const referenceOf = (name: string, tree: ReadonlyMap<string, Entry>): string => {
+    writeTree(join(copy, name), tree);
+    return `path:${encodePath(join(copy, name))}`;
+  };
+  const siteFiles = Object.entries(site ?? {}).map(([name, text]): [string, Entry] => [
+    name,
+    { kind: "file", content: Buffer.from(text) },
+  ]);
+  try {
+    const query = directory === "" ? "" : `?dir=${encodeURIComponent(directory)}`;
+    return await use({
+      flake: referenceOf("flake", files) + query,
+      site: site === undefined ? references.site : referenceOf("site", new Map(siteFiles)),
+    });
+  } finally {
+    rmSync(copy, { recursive: true, force: true });
+  }
+}
+
+function digestOf(files: ReadonlyMap<string, Entry>): string[][] {
+  return [...files].map(([path, entry]) =>
+    entry.kind === "directory" ? [path] : [path, entry.kind, sha256(entry.content)],
+  );
+}
+
+const sha256 = (data: string | Buffer): string => createHash("sha256").update(data).digest("hex");
+const hashOf = (value: unknown): string => sha256(JSON.stringify(value));

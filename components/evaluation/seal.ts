@@ -1,0 +1,203 @@
+/**
+ * The sealed copy of a flake: only the files that it can reach, and a flake.nix that calls the
+ * user's `outputs` with values that abort in place of what the key does not cover. Nix is lazy and
+ * cannot catch an abort, so an evaluation that succeeds has not used them.
+ */
+import { mkdirSync, writeFileSync } from "node:fs";
+import { dirname, join, posix } from "node:path";
+import { z } from "zod";
+import { namesFlake } from "./reach";
+import type { Entry, Obstacle, Reach } from "./reach";
+import { tokensOf } from "./tokens";
+import type { Token } from "./tokens";
+
+/** What the key of a system covers of the site: its own part, or all. */
+export type SealedScope = "system" | "site";
+
+const USER_FILE = ".pulumi-microvm-flake.nix";
+const SEAL_FILE = ".pulumi-microvm-seal.nix";
+const MARK = "pulumi-microvm has sealed";
+
+/** The attributes of `self` that only some trees have, and those that all have. */
+const OF_SOME_TREES = ["rev", "shortRev", "revCount", "dirtyRev", "dirtyShortRev", "submodules"];
+const OF_THE_TREE = [
+  ...OF_SOME_TREES,
+  ...["outPath", "sourceInfo", "narHash", "lastModified", "lastModifiedDate"],
+];
+
+/** The flake's locked inputs, without `site`. */
+export interface Inputs {
+  names: string[];
+  lockFile: string;
+}
+
+/** All entries of the copy. Undefined if flake.nix does not define `outputs` in the usual way. */
+export function sealedTree(
+  reach: Reach,
+  directory: string,
+  inputs: Inputs,
+  scope: SealedScope,
+): Map<string, Entry> | undefined {
+  const flake = redirected(reach.flake, inputs.names);
+  if (flake === undefined) return undefined;
+  const files = {
+    "flake.nix": flake,
+    "flake.lock": inputs.lockFile,
+    [USER_FILE]: withoutRoots(reach),
+    [SEAL_FILE]: sealText(scope, usesOwnOutputs([...reach.tokens.values()])),
+  };
+  const added = Object.entries(files).map(([name, text]): [string, Entry] => [
+    posix.join(directory, name),
+    { kind: "file", content: Buffer.from(text) },
+  ]);
+  return new Map([...reach.entries, ...added]);
+}
+
+export function writeTree(root: string, tree: ReadonlyMap<string, Entry>): void {
+  for (const [path, entry] of tree) {
+    const file = join(root, path);
+    mkdirSync(entry.kind === "directory" ? file : dirname(file), { recursive: true });
+    if (entry.kind === "directory") continue;
+    writeFileSync(file, entry.content, { mode: entry.kind === "file" ? 0o600 : 0o700 });
+  }
+}
+
+/** Nix reads `inputs` and `nixConfig` only as literals, so the rest of the text stays. */
+function redirected(flake: string, inputs: string[]): string | undefined {
+  const tokens = tokensOf(flake);
+  const equals = tokens.find(({ text, depth }, index) => {
+    const [before, name] = [tokens[index - 2]?.text, tokens[index - 1]?.text];
+    return depth === 1 && text === "=" && name === "outputs" && before !== ".";
+  });
+  if (equals === undefined) return undefined;
+  // An argument of `outputs` declares an input too.
+  const names = ["site", ...inputs].filter((name) => /^[a-zA-Z_][\w'-]*$/.test(name));
+  const call = `{ ${names.join(", ")}, ... }@all': if true then import ./${SEAL_FILE} all' else`;
+  return `${flake.slice(0, equals.start + 1)} ${call} ${flake.slice(equals.start + 1)}`;
+}
+
+function withoutRoots({ flake, roots }: Reach): string {
+  return roots.reduceRight((text, root) => {
+    const sealed = `(builtins.abort "${MARK} ${root.text} in line ${root.line}")`;
+    return text.slice(0, root.start) + sealed + text.slice(root.start + root.text.length);
+  }, flake);
+}
+
+/**
+ * Whether `self` may offer the flake's outputs, as in `self.nixosModules`. It is a set then, and a
+ * test for an attribute such as `self ? rev` would not abort.
+ */
+function usesOwnOutputs(files: Token[][]): boolean {
+  const some = (matches: (token: Token, before: string[]) => boolean): boolean =>
+    files.some((tokens) =>
+      tokens.some((token, i) =>
+        matches(
+          token,
+          [2, 1].map((n) => tokens[i - n]?.text ?? ""),
+        ),
+      ),
+    );
+  const selects = some(
+    ({ text }, before) => before.join("") === "self." && !OF_THE_TREE.includes(text),
+  );
+  const tests = some(({ text }) => OF_SOME_TREES.includes(text));
+  return selects && !tests;
+}
+
+/** mkSite takes the site from `site.unsealed`, and passes its result through `site.seal`. */
+function sealText(scope: SealedScope, offersOutputs: boolean): string {
+  return `inputs: with builtins; let
+  isSiteSealed = ${String(scope === "system")};
+  sealed = what: abort "${MARK} \${what}";
+  given = removeAttrs inputs [ "self" ] // { site = if isSiteSealed then site else inputs.site; };
+  outputs = (import ./${USER_FILE}).outputs (given // { inherit self; });
+
+  self = if ${String(offersOutputs)} then outputs // ofSelf else sealed "self";
+  ofSelf = { inherit outputs; inputs = given; _type = "flake"; }
+    // listToAttrs (map (name: { inherit name; value = sealed "self"; })
+      [ ${OF_THE_TREE.map((name) => `"${name}"`).join(" ")} ]);
+
+  site = mapAttrs (_: _: sealed "site") inputs.site // { unsealed = inputs.site; inherit seal; };
+  seal = result: mapAttrs (_: _: sealed "systems") result // {
+    pulumiMicrovm = ofMkSite // { unsealed = result.pulumiMicrovm; };
+  };
+  ofMkSite = {
+    version = sealed "systems";
+    machines = sealed "systems";
+    hypervisors = sealed "systems";
+  };
+  isOurs = name: unsafeGetAttrPos name outputs.pulumiMicrovm == unsafeGetAttrPos name ofMkSite;
+  output =
+    if !isSiteSealed then outputs.pulumiMicrovm
+    else if all isOurs (attrNames ofMkSite) then outputs.pulumiMicrovm.unsealed
+    else sealed "output";
+
+  withCopy = mapAttrs (_: system: system // { sealedCopy = toString ./.; });
+in {
+  pulumiMicrovm = output // {
+    machines = withCopy output.machines;
+    hypervisors = withCopy (output.hypervisors or { });
+  };
+}
+`;
+}
+
+const withCopy = z.looseObject({ sealedCopy: z.string() });
+
+/** A system of a sealed copy, and the hash in the store path of that copy. */
+export function unwrap(printed: unknown): { value: unknown; copyHash: string } {
+  const { sealedCopy, ...value } = withCopy.parse(printed);
+  return { value, copyHash: /\/([0-9a-z]{32})-/.exec(sealedCopy)?.[1] ?? sealedCopy };
+}
+
+/** A message of Nix with the user's name of flake.nix. */
+export function withUserNames(text: string): string {
+  return text.replaceAll(USER_FILE, "flake.nix");
+}
+
+export const OWN_OUTPUT = "does not take pulumiMicrovm unchanged from a current mkSite";
+const REASONS = new Map([
+  ["site", "reads the input `site` outside of mkSite"],
+  ["systems", "reads the systems that mkSite returns"],
+  ["output", OWN_OUTPUT],
+]);
+
+/**
+ * What the failure of a sealed copy shows, and whether the whole site would suffice. Undefined if
+ * the message does not blame the copy.
+ */
+export function obstacleIn(
+  message: string,
+  reach: Reach,
+  directory: string,
+): (Obstacle & { needsTree: boolean }) | undefined {
+  const flakeFile = posix.join(directory, "flake.nix");
+  const places = [...message.matchAll(/at \S*?(?:-source|»)\/+(.+?):(\d+):\d+/g)]
+    .filter(([, file = ""]) => file.endsWith(USER_FILE) || reach.entries.has(file))
+    .map(([, file = "", line = ""]) => `${withUserNames(file)}:${line}`);
+
+  const aborted = new RegExp(`message: '${MARK} ([^\\s']+)(?: in line (\\d+))?'`);
+  const [, what, line] = aborted.exec(message) ?? [];
+  const place = places.at(-1) ?? firstUse(what, reach) ?? flakeFile;
+  if (what === undefined) {
+    const missing = /-source\/([^']+)'(?: does not exist|: No such file)/.exec(message)?.[1];
+    if (missing === undefined) return undefined;
+    return { place, reason: `reads ${missing} by a computed path`, needsTree: true };
+  }
+  if (line !== undefined) {
+    return { place: `${flakeFile}:${line}`, reason: namesFlake(what), needsTree: true };
+  }
+  const reason = REASONS.get(what);
+  return { place, reason: reason ?? "uses `self`", needsTree: reason === undefined };
+}
+
+/** Not every expression has a position in Nix's trace. An argument of a function is no use. */
+function firstUse(name: string | undefined, reach: Reach): string | undefined {
+  for (const [file, tokens] of reach.tokens) {
+    const use = tokens.find(
+      ({ kind, text }, i) => kind === "name" && text === name && tokens[i + 1]?.text !== ",",
+    );
+    if (use !== undefined) return `${file}:${use.line}`;
+  }
+  return undefined;
+}

@@ -1,0 +1,247 @@
+/** Which systems an edit evaluates. Every result is compared with a plain evaluation. */
+import { symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import * as pulumi from "@pulumi/pulumi";
+import { run } from "./flakes";
+import { ALL, SiteRepository } from "./siteRepository";
+
+let repository: SiteRepository;
+let warned: jest.SpiedFunction<typeof pulumi.log.warn>;
+
+beforeEach(() => {
+  repository = new SiteRepository();
+  warned = jest.spyOn(pulumi.log, "warn").mockResolvedValue();
+});
+afterEach(() => {
+  repository.at.remove();
+  warned.mockRestore();
+});
+
+const WORKERS = ["kw1", "kw2"];
+const evaluated = async (): Promise<string[]> => (await repository.checkedPass()).evaluated;
+const processes = async (): Promise<number> => (await repository.pass()).processes;
+const addMemory = (name: string): void =>
+  repository.editVm(name, ({ memoryMiB }) => ({ memoryMiB: memoryMiB + 64 }));
+
+/** The workers get the value of this expression, which is in line 3 of their module. */
+function workersRead(expression: string): void {
+  const module = `{ inputs, systems, machine, lib, ... }:\n{\n  facts.value = ${expression};\n}\n`;
+  repository.write("modules/worker.nix", module);
+}
+
+describe("the template", () => {
+  test("evaluates only the VM that was edited, committed or not", async () => {
+    expect(await repository.checkedPass()).toMatchObject({ evaluated: ALL, notes: [] });
+    addMemory("kw1");
+    repository.write("stacks/prod.yaml", "edited");
+    expect(await repository.checkedPass()).toMatchObject({ evaluated: ["kw1"], processes: 1 });
+    expect(await processes()).toBe(0);
+    repository.commit();
+    expect(await processes()).toBe(0);
+    addMemory("kc1");
+    expect(await evaluated()).toEqual(["kc1"]);
+  });
+
+  test("evaluates nothing for labels, the GitOps tree and other files", async () => {
+    await evaluated();
+    repository.editVm("kw1", () => ({ labels: { disk: "ssd" } }));
+    repository.write("gitops/apps/new.yaml", "kind: Namespace");
+    repository.write("README.md", undefined);
+    repository.write("modules/unused.nix", "{ }");
+    expect((await repository.checkedPass()).processes).toBe(0);
+  });
+
+  test("evaluates a hypervisor for its part of hosts.json, and no VM for its card", async () => {
+    await evaluated();
+    const hypervisors = repository.model.hypervisors.map((one) => ({ ...one, nic: "eno9" }));
+    repository.model = { ...repository.model, hypervisors };
+    expect(await evaluated()).toEqual(["hv1"]);
+    const { network } = repository.model;
+    if (network === undefined) throw new Error("the site has no network");
+    repository.model = { ...repository.model, network: { ...network, nameservers: ["192.0.2.9"] } };
+    expect(await evaluated()).toEqual(["hv1"]);
+  });
+
+  test("shows the warnings of cached systems, and drops those that no longer apply", async () => {
+    repository.replace("flake.nix", "hosts =", 'machines.kw2 = { warnings = [ "old" ]; }; hosts =');
+    workersRead('builtins.trace "about ${machine.name}" 1');
+    repository.passInputs();
+    const shown = async (): Promise<string[]> => {
+      warned.mockClear();
+      await repository.pass();
+      return warned.mock.calls.map(([text]) => text);
+    };
+    const first = await shown();
+    expect(first).toEqual(["kw2: old", "about kw1", "about kw2"]);
+    addMemory("kc1");
+    expect(await shown()).toEqual(first);
+    const { model } = repository;
+    repository.model = { ...model, vms: model.vms.filter(({ name }) => name !== "kw2") };
+    expect(await shown()).toEqual([
+      expect.stringContaining("machines.kw2 is not used"),
+      "about kw1",
+    ]);
+    repository.model = model;
+    expect(await shown()).toEqual(first);
+  });
+
+  test("names the VM of an error, with the user's own file, and keeps the others", async () => {
+    repository.passInputs();
+    workersRead('if machine.name == "kw2" then throw "no such disk" else 1');
+    const failure = String(await repository.pass().catch((error: unknown) => error));
+    expect(failure).toMatch(/machines\.kw2: .*modules\/worker\.nix:3.*error: no such disk/s);
+    expect(failure).not.toMatch(/kw1|pulumi-microvm-(seal|flake)\.nix/);
+    const { model } = repository;
+    repository.model = { ...model, vms: model.vms.filter(({ name }) => name !== "kw2") };
+    expect(await evaluated()).toEqual([]);
+  });
+
+  test("works below the root of its repository", async () => {
+    repository.at.remove();
+    repository = new SiteRepository("nix");
+    repository.passInputs();
+    repository.write("../keys/motd", "one");
+    workersRead("builtins.readFile ../../keys/motd");
+    await evaluated();
+    addMemory("kw1");
+    expect(await evaluated()).toEqual(["kw1"]);
+    repository.write("../keys/motd", "two");
+    expect(await evaluated()).toEqual(expect.arrayContaining(WORKERS));
+  });
+});
+
+test.each([
+  ["another input", "inputs.nixpkgs.lib.optional true 1"],
+  ["a file", "builtins.readFile ../data/kw1"],
+  ["a copy of a directory", '"${../data}"'],
+  ["a computed file of a directory", 'builtins.readFile (../data + "/${machine.name}")'],
+  ["an interpolated path", "builtins.readFile ../data/${machine.name}"],
+  ["a completed name", 'builtins.readFile (../data/kw + "1")'],
+  ["a listing", "builtins.readDir ../data"],
+  ["an output of the flake", "inputs.self.shared"],
+])("modules that read %s keep the narrow key", async (_, expression) => {
+  repository.passInputs();
+  repository.replace("flake.nix", "devShells =", "shared = 1; checks.all = ./.; devShells =");
+  for (const name of WORKERS) repository.write(`data/${name}`, name);
+  workersRead(expression);
+  expect((await repository.checkedPass()).notes).toEqual([]);
+  addMemory("kw1");
+  repository.write("README.md", "edited");
+  expect(await evaluated()).toEqual(["kw1"]);
+  repository.write("data/kw1", "edited");
+  repository.write("data/new", "");
+  await repository.checkedPass();
+});
+
+test.each([
+  [
+    "the site",
+    'builtins.readFile "${inputs.site}/site.json"',
+    /^modules.worker.nix:3 reads the input `site`/,
+  ],
+  [
+    "another system",
+    "systems.nixosConfigurations.kc1.config.microvm.mem",
+    /^modules.worker.nix:3 reads the systems/,
+  ],
+  [
+    "another's output",
+    "systems.pulumiMicrovm.machines.kc1.hardware",
+    /^modules.worker.nix:3 reads the systems/,
+  ],
+  [
+    "another system through self",
+    "inputs.self.nixosConfigurations.kc1.config.microvm.mem",
+    /^flake.nix:\d+ reads the systems/,
+  ],
+])("modules that read %s depend on the whole site", async (_, expression, reason) => {
+  repository.passInputs();
+  workersRead(expression);
+  const first = await repository.checkedPass();
+  expect(first.notes).toEqual([expect.stringMatching(reason)]);
+  repository.write("README.md", "edited");
+  expect(await processes()).toBe(0);
+  addMemory("kc1");
+  const second = await repository.checkedPass();
+  expect(second.output.machines["kw1"]).not.toEqual(first.output.machines["kw1"]);
+  expect(second.notes).toEqual(first.notes);
+});
+
+test.each([
+  ["self", 'builtins.readFile "${inputs.self}/README.md"', ":3 uses `self`"],
+  ["the revision", 'inputs.self.dirtyRev or "clean"', ":3 uses `self`"],
+  [
+    "whether there is a revision",
+    "[ inputs.self.inputs.nixpkgs.narHash (inputs.self ? dirtyRev) ]",
+    ":3 uses `self`",
+  ],
+  ["what self throws", "builtins.tryEval inputs.self.narHash", ":3 uses `self`"],
+  ["the root", '"${../.}"', ":3 uses ../., which includes the flake"],
+  ["a parent", 'builtins.readFile (../site + "/../README.md")', ':3 has ".."'],
+  ["dirOf", 'builtins.readFile (dirOf ../data + "/README.md")', ":3 uses dirOf"],
+  [
+    "a computed listing",
+    'builtins.readDir (../site + "/.${"."}")',
+    ":3 uses readDir on a computed",
+  ],
+  ["a computed parent", 'builtins.readFile (../site + "/.${"."}/README.md")', ":3 reads README.md"],
+  ["the name of a path", "toString ./all.nix", ":3 uses toString"],
+  ["a path that an input names", "inputs.nixpkgs.lib.nameOf ./all.nix", " contains the store path"],
+  [
+    "a file that an input finds",
+    'inputs.nixpkgs.lib.readBeside ../site "README.md"',
+    " reads README.md",
+  ],
+  ["a symbolic link", "builtins.readFile ./link", ":3 reaches modules/link"],
+])("modules that read %s depend on the whole tree", async (_, expression, words) => {
+  repository.passInputs();
+  symlinkSync("../README.md", join(repository.root, "modules", "link"));
+  workersRead(expression);
+  const first = await repository.checkedPass();
+  expect(first.notes).toEqual([expect.stringContaining(words)]);
+  expect(await processes()).toBe(0);
+  repository.write("README.md", "edited");
+  repository.write("new", "");
+  repository.commit();
+  const second = await repository.checkedPass();
+  expect(second.output.machines["kw1"]).not.toEqual(first.output.machines["kw1"]);
+});
+
+describe("the whole site is the key", () => {
+  async function expectWholeSite(note: RegExp): Promise<void> {
+    expect((await repository.checkedPass()).notes).toEqual([expect.stringMatching(note)]);
+    repository.write("README.md", "edited");
+    expect(await processes()).toBe(0);
+    addMemory("kw1");
+    expect(await evaluated()).toEqual(ALL);
+  }
+
+  test("if the flake changes the output of mkSite", async () => {
+    const changed =
+      "pulumiMicrovm = systems.pulumiMicrovm // { machines = builtins.mapAttrs " +
+      '(_: one: one // { hardware = "same"; }) systems.pulumiMicrovm.machines; };';
+    repository.replace("flake.nix", /inherit \(systems\).*;/, changed);
+    await expectWholeSite(/^flake\.nix\S* does not take pulumiMicrovm unchanged from/);
+  });
+
+  test("with a mkSite that does not know the seal", async () => {
+    const file = "../input/nixos/lib/mkSite.nix";
+    repository.replace(file, "site.unsealed or site", "site");
+    repository.replace(file, "site.seal or (result: result)", "result: result");
+    repository.lock();
+    await expectWholeSite(/^flake\.nix\S* .* from a current mkSite/);
+  });
+});
+
+test("an edit during the evaluation leaves no entry for the wrong content", async () => {
+  repository.passInputs();
+  workersRead('builtins.readFile "${inputs.self}/README.md"');
+  const readme = join(repository.root, "README.md");
+  writeFileSync(readme, "before");
+  const { notes } = await repository.pass(async (command, environment) => {
+    writeFileSync(readme, "meanwhile");
+    return run(command, environment).finally(() => writeFileSync(readme, "before"));
+  });
+  expect(notes).toContain("the repository has changed during the evaluation, which is not kept");
+  expect(await evaluated()).toEqual(expect.arrayContaining(WORKERS));
+});

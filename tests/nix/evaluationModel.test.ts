@@ -1,0 +1,143 @@
+/** Random edits of a repository. After each, a pass must equal a plain evaluation. */
+import * as pulumi from "@pulumi/pulumi";
+import * as fc from "fast-check";
+import { SiteRepository } from "./siteRepository";
+
+/** What a module reads. With these, a system depends on its own part of the site only. */
+const NARROW = [
+  "1",
+  "machine.memoryMiB",
+  "builtins.readFile ../data/a",
+  "builtins.pathExists ../data/b",
+  "builtins.pathExists ../flag",
+  "builtins.readDir ../data",
+  '"${../data}"',
+  'builtins.readFile (../data + "/${if machine.vcpu > 2 then "a" else "c"}")',
+  "import ../data/value.nix",
+  "inputs.self.shared",
+];
+const WIDE = [
+  '(builtins.fromJSON (builtins.readFile "${inputs.site}/site.json")).machines.kc1',
+  "inputs.self.nixosConfigurations.kc1.config.microvm.mem",
+  "builtins.attrNames systems.pulumiMicrovm.machines",
+  "if machine.vcpu > 2 then systems.nixosConfigurations.kc1.config.microvm.vcpu else 0",
+  'builtins.readFile "${inputs.self}/README.md"',
+  'inputs.self.dirtyRev or "clean"',
+  "builtins.readDir ../.",
+  'builtins.pathExists (../data + "/../flag")',
+  'builtins.pathExists (../data + "/.${"."}/gitops/app.yaml")',
+  'inputs.nixpkgs.lib.readBeside ../data "README.md"',
+  "inputs.nixpkgs.lib.nameOf ../data/a",
+];
+const MODULES = ["modules/guest.nix", "modules/worker.nix"];
+const UNREAD = ["README.md", "gitops/app.yaml"];
+const OPTIONAL = ["data/b", "flag", "gitops/app.yaml"];
+
+const vm = fc.constantFrom("kc1", "kw1", "kw2");
+const step = fc.integer({ min: 1, max: 4 });
+const tagged = <T extends string>(kind: T) => fc.constant(kind);
+const edit = fc.oneof(
+  { weight: 3, arbitrary: fc.record({ kind: tagged("memory"), vm, step }) },
+  fc.record({ kind: tagged("vcpu"), vm, step }),
+  fc.record({ kind: tagged("labels"), vm, step }),
+  fc.record({ kind: tagged("thirdWorker") }),
+  fc.record({ kind: tagged("commit") }),
+  {
+    weight: 3,
+    arbitrary: fc.record({
+      kind: tagged("write"),
+      file: fc.constantFrom("data/a", "data/value.nix", ...OPTIONAL, ...UNREAD),
+      step,
+    }),
+  },
+  fc.record({ kind: tagged("remove"), file: fc.constantFrom(...OPTIONAL) }),
+  {
+    weight: 2,
+    arbitrary: fc.record({
+      kind: tagged("module"),
+      file: fc.constantFrom(...MODULES),
+      reads: fc.constantFrom(...NARROW, ...WIDE),
+    }),
+  },
+);
+type Edit = typeof edit extends fc.Arbitrary<infer T> ? T : never;
+
+function apply(repository: SiteRepository, one: Edit): void {
+  switch (one.kind) {
+    case "memory":
+      return repository.editVm(one.vm, () => ({ memoryMiB: 1024 + 64 * one.step }));
+    case "vcpu":
+      return repository.editVm(one.vm, () => ({ vcpu: one.step }));
+    case "labels":
+      return repository.editVm(one.vm, () => ({ labels: { step: String(one.step) } }));
+    case "thirdWorker":
+      return toggleWorker(repository);
+    case "commit":
+      return repository.commit();
+    case "write":
+      return repository.write(one.file, String(one.step));
+    case "remove":
+      return repository.write(one.file, undefined);
+    case "module": {
+      const fact = `facts."${one.file}" = ${one.reads};`;
+      return repository.write(one.file, `{ inputs, systems, machine, ... }: { ${fact} }`);
+    }
+  }
+}
+
+function toggleWorker(repository: SiteRepository): void {
+  const { model } = repository;
+  const others = model.vms.filter(({ name }) => name !== "kw3");
+  const copies = others.slice(-1).map((last) => ({ ...last, name: "kw3" }));
+  const vms = others.length < model.vms.length ? others : [...others, ...copies];
+  repository.model = { ...model, vms };
+}
+
+/** The systems that the edit may evaluate while all modules are narrow. Undefined for any. */
+function affectedBy(one: Edit): string[] | undefined {
+  if (one.kind === "memory" || one.kind === "vcpu") return [one.vm];
+  if (one.kind === "thirdWorker") return ["kw3"];
+  if (one.kind === "labels" || one.kind === "commit") return [];
+  return UNREAD.includes(one.file) ? [] : undefined;
+}
+
+const RUNS = process.env["TEST_SOAK"] === undefined ? 4 : 60;
+
+test("the cache gives what a plain evaluation gives, and spares what it can", async () => {
+  jest.spyOn(pulumi.log, "warn").mockResolvedValue();
+  let narrowEdits = 0;
+  const property = fc.asyncProperty(
+    fc.constantFrom(...NARROW),
+    fc.constantFrom(...NARROW, ...WIDE),
+    fc.array(edit, { minLength: 8, maxLength: 8 }),
+    async (guests, workers, edits) => {
+      const repository = new SiteRepository();
+      const reads = new Map<string, string>();
+      const make = (one: Edit): void => {
+        if (one.kind === "module") reads.set(one.file, one.reads);
+        apply(repository, one);
+      };
+      try {
+        repository.passInputs();
+        repository.replace("flake.nix", "devShells =", "shared = 1; devShells =");
+        for (const file of ["data/a", "data/c", "data/value.nix"]) repository.write(file, "0");
+        make({ kind: "module", file: "modules/guest.nix", reads: guests });
+        make({ kind: "module", file: "modules/worker.nix", reads: workers });
+        await repository.checkedPass();
+        for (const one of edits) {
+          make(one);
+          const { evaluated } = await repository.checkedPass();
+          expect((await repository.pass()).processes).toBe(0);
+          const affected = affectedBy(one);
+          if (affected === undefined || [...reads.values()].some((r) => WIDE.includes(r))) continue;
+          expect(affected).toEqual(expect.arrayContaining(evaluated));
+          narrowEdits += 1;
+        }
+      } finally {
+        repository.at.remove();
+      }
+    },
+  );
+  await fc.assert(property, { numRuns: RUNS, endOnFailure: true });
+  expect(narrowEdits).toBeGreaterThan(0);
+}, 3_600_000);

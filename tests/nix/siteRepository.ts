@@ -1,0 +1,152 @@
+/** A git repository of the template, with the real mkSite and a small stand-in for nixpkgs. */
+import { execFileSync } from "node:child_process";
+import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { evaluateSite, parseEvaluation } from "../../components/evaluation/evaluate";
+import type { FlakeOutput } from "../../components/evaluation/evaluate";
+import type { Run } from "../../components/evaluation/nix";
+import { checkout } from "../../lab/paths";
+import type { SiteModel, VmModel } from "../../site/model";
+import { plainLabModel } from "../siteFiles";
+import { Workplace, run } from "./flakes";
+
+export const ALL = ["hv1", "kc1", "kw1", "kw2"];
+const NIX = ["--extra-experimental-features", "nix-command flakes"];
+/** The flake builds no system for it. */
+const NOT_BUILT = "hv2";
+
+export interface Seen {
+  output: FlakeOutput;
+  /** How often Nix has evaluated. */
+  processes: number;
+  /** The systems that it was asked for, sorted. */
+  evaluated: string[];
+  notes: string[];
+}
+
+export class SiteRepository {
+  readonly at = new Workplace();
+  readonly root = join(this.at.directory, "repository");
+  /** The input that is nixpkgs, microvm.nix, k0s-nix and pulumi-microvm at once. */
+  readonly input = join(this.at.directory, "input");
+  model: SiteModel;
+
+  /** `directory` is that of the flake in the repository. */
+  constructor(private readonly directory = "") {
+    const flake = join(this.root, directory);
+    this.model = { ...plainLabModel(), flake };
+    for (const path of ["nixos", "provider/scripts", "flake.nix", ...STAND_INS]) {
+      const target = path === "flake.nix" ? "product.nix" : path;
+      cpSync(join(checkout, path), join(this.input, target), { recursive: true });
+    }
+    writeFileSync(join(this.input, "flake.nix"), INPUT);
+    for (const path of ["flake.nix", "modules", "hypervisors", "site", "README.md"]) {
+      cpSync(join(checkout, "templates", "site", path), join(flake, path), { recursive: true });
+    }
+    this.replace("flake.nix", /url = "(?:github|git\+https):.*"/g, `url = "path:${this.input}"`);
+    this.replace("flake.nix", /^.*\.follows = .*\n/gm, "");
+    this.git("init", "-q");
+    this.git("add", "-A");
+    this.lock();
+    this.commit();
+  }
+
+  lock(): void {
+    this.nix("flake", "update", "--flake", this.model.flake);
+  }
+
+  /** Also tells git about the file. Undefined removes it. */
+  write(path: string, text: string | undefined): void {
+    const file = join(this.root, this.directory, path);
+    mkdirSync(dirname(file), { recursive: true });
+    if (text === undefined) rmSync(file, { force: true });
+    else writeFileSync(file, text);
+    this.git("add", "-A");
+  }
+
+  replace(path: string, old: string | RegExp, text: string): void {
+    const file = join(this.root, this.directory, path);
+    const before = readFileSync(file, "utf8");
+    const after = before.replace(old, () => text);
+    if (after === before) throw new Error(`${path} has no ${String(old)}`);
+    writeFileSync(file, after);
+  }
+
+  /** Gives all modules the arguments `inputs` and `systems`. */
+  passInputs(): void {
+    this.replace("flake.nix", "outputs =\n    {", "outputs =\n    inputs@{");
+    this.replace(
+      "flake.nix",
+      "modules = {",
+      "specialArgs = { inherit inputs systems; }; modules = {",
+    );
+  }
+
+  commit(): void {
+    this.git("add", "-A");
+    this.git("commit", "-q", "--allow-empty", "-m", "edit");
+  }
+
+  editVm(name: string, edit: (vm: VmModel) => Partial<VmModel>): void {
+    const vms = this.model.vms.map((vm) => (vm.name === name ? { ...vm, ...edit(vm) } : vm));
+    this.model = { ...this.model, vms };
+  }
+
+  /** One pass of the program. `before` runs before each evaluating process. */
+  async pass(before?: Run): Promise<Seen> {
+    const asked: string[] = [];
+    const notes: string[] = [];
+    const counted: Run = async (command, environment) => {
+      asked.push(environment["MICROVM_APPLY"] ?? "");
+      return (before ?? run)(command, environment);
+    };
+    const note = (text: string): void => {
+      if (!/^\d+ of \d+ systems? done/.test(text)) notes.push(text);
+    };
+    const report = { progress: () => undefined, note };
+    const output = await evaluateSite(this.model, this.at.site, counted, run, report);
+    const names = [...asked.join().matchAll(/\\"name\\":\\"([\w-]+)/g)].map(
+      ([, name = ""]) => name,
+    );
+    const evaluated = [...new Set(names)].filter((name) => name !== NOT_BUILT).sort();
+    return { output, processes: asked.length, evaluated, notes };
+  }
+
+  /** The systems by a plain `nix eval` of the flake, with the site of the last pass. */
+  plain(): Pick<FlakeOutput, "machines" | "hypervisors"> {
+    const site = ["--no-write-lock-file", "--override-input", "site", `path:${this.at.site}`];
+    const json = this.nix("eval", "--json", ...site, `${this.model.flake}#pulumiMicrovm`);
+    const { machines, hypervisors } = parseEvaluation(json, this.model.flake);
+    return { machines, hypervisors };
+  }
+
+  /** A pass whose systems must be those of a plain evaluation. */
+  async checkedPass(): Promise<Seen> {
+    const seen = await this.pass();
+    const { machines, hypervisors } = seen.output;
+    expect({ machines, hypervisors }).toEqual(this.plain());
+    return seen;
+  }
+
+  private nix(...words: string[]): string {
+    return execFileSync("nix", [...NIX, ...words], { encoding: "utf8", stdio: "pipe" });
+  }
+
+  private git(...words: string[]): void {
+    const who = ["-c", "user.name=t", "-c", "user.email=t@example.org"];
+    execFileSync("git", [...who, ...words], { cwd: this.root, stdio: "pipe" });
+  }
+}
+
+const STAND_INS = ["evaluate", "lib", "options", "smallNixpkgs"].map(
+  (name) => `tests/nix/${name}.nix`,
+);
+const INPUT = `{
+  outputs = _:
+    let
+      small = import ./tests/nix/smallNixpkgs.nix;
+      product = (import ./product.nix).outputs { };
+    in
+    small // { lib = small.lib // product.lib; };
+}
+`;
