@@ -3,6 +3,7 @@ import type { Context } from "../../provider/lifecycle/resource";
 import { CliError, EXIT } from "../errors";
 import type { Terminal } from "../terminal";
 import { withHosts } from "./hosts";
+import type { StackHosts } from "./hosts";
 import type { StackFlags, StackState } from "./state";
 
 export const CLUSTER = "microvm:index:K0sCluster";
@@ -14,13 +15,17 @@ export interface StackCluster {
   caFingerprint: string | undefined;
 }
 
-/** Runs the work with the hosts of the stack, and shows what it does. Ctrl-C cancels it. */
+/**
+ * Runs the work with the hosts of the stack, and shows what it does. Ctrl-C cancels it. If the state
+ * is empty, the cluster is that of the site: an `up` records nothing if its preview finds that all
+ * controllers have lost their data.
+ */
 export function withCluster<T>(
   terminal: Terminal,
   flags: StackFlags,
   work: (cluster: StackCluster) => Promise<T>,
 ): Promise<T> {
-  return withHosts(terminal, flags, (stackHosts, state) => {
+  const withContext = (stackHosts: StackHosts, state: StackState): Promise<T> => {
     const { urn, caFingerprint } = clusterOf(state);
     // Ignores controllers with the data of another cluster. Their backup would replace an older one
     // of this cluster.
@@ -31,7 +36,8 @@ export function withCluster<T>(
       workSeconds: WORK_SECONDS,
     };
     return work({ context, caFingerprint });
-  });
+  };
+  return withHosts(terminal, flags, withContext, "hosts and cluster");
 }
 
 /**

@@ -16,7 +16,7 @@ import { messageOf } from "../errors";
 import { interruptible } from "../interrupt";
 import type { Terminal } from "../terminal";
 import { readState } from "./state";
-import type { StackFlags, StackState, StateResource } from "./state";
+import type { FromSite, StackFlags, StackState, StateResource } from "./state";
 
 const READ_SECONDS = 120;
 
@@ -65,8 +65,9 @@ export async function withHosts<T>(
   terminal: Terminal,
   { directory, stack }: StackFlags,
   work: (stackHosts: StackHosts, state: StackState) => Promise<T>,
+  fromSite?: FromSite,
 ): Promise<T> {
-  const state = await readState(terminal, directory, stack);
+  const state = await readState(terminal, directory, stack, fromSite);
   return interruptible(async (signal) => {
     const stackHosts = new StackHosts(state, signal);
     stackHosts.pool.isChanging = true;

@@ -65,12 +65,14 @@ export async function hostConfig(
   directory: string,
   stack: string | undefined,
   { hypervisors, credentials }: SiteModel,
+  cluster?: string,
 ): Promise<ProviderConfig> {
   const key = await tryPulumi(directory, ["config", "get", "sshPrivateKey", ...stackOption(stack)]);
   return parseConfig({
     hosts: hostsJson(hypervisors),
     agent: credentials.agent,
     identityFiles: [...credentials.identityFiles],
+    ...(cluster !== undefined && { cluster }),
     // `config get` leaves out the end of the last line, which a key must have.
     ...(key !== undefined && { privateKey: `${key}\n` }),
   });

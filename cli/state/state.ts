@@ -1,5 +1,6 @@
 /** The state of a stack: what the provider manages, and how it reaches the hosts. */
 import { z } from "zod";
+import { clusterJson } from "../../components/cluster";
 import { prefixOf, stackPrefix } from "../../provider/base/urn";
 import { parseConfig } from "../../provider/protocol/configuration";
 import type { ProviderConfig } from "../../provider/base/configSchema";
@@ -55,13 +56,17 @@ export interface StackFlags {
   stack?: string;
 }
 
+/** What the site gives if the state is empty. */
+export type FromSite = "hosts" | "hosts and cluster";
+
 export async function readState(
   terminal: Terminal,
   directory: string,
   stack: string | undefined,
+  fromSite: FromSite = "hosts",
 ): Promise<StackState> {
   const recorded = await readRecorded(terminal, directory, stack);
-  return recorded ?? stateOfSite(terminal, directory, stack);
+  return recorded ?? stateOfSite(terminal, directory, stack, fromSite);
 }
 
 /** Undefined if the state has no provider. */
@@ -77,16 +82,18 @@ export async function readRecorded(
 
 /**
  * For a state without resources. After `pulumi destroy`, the hosts of the site may still have
- * retained volumes.
+ * retained volumes and backups.
  */
 async function stateOfSite(
   terminal: Terminal,
   directory: string,
   stack: string | undefined,
+  fromSite: FromSite,
 ): Promise<StackState> {
   const model = readSite(terminal, await siteFile(directory, stack, undefined));
+  const hasCluster = fromSite === "hosts and cluster" && model.cluster !== undefined;
   return {
-    config: await hostConfig(directory, stack, model),
+    config: await hostConfig(directory, stack, model, hasCluster ? clusterJson(model) : undefined),
     resources: [],
     prefix: prefixOf({
       stack: await selectedStack(directory, stack),

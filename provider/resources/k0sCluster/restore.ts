@@ -86,7 +86,8 @@ export function planOf(
     throw new ProviderError(
       "input",
       `the backup was made by the controller at ${address}, which is not in the site`,
-      "Add a controller with this address and its previous host name to the site.",
+      "Add a controller with this address and its previous host name to the site, and run " +
+        "pulumi up. This run fails if no controller answers. Then run the restore again.",
     );
   }
   const target = maker.isForgotten === true ? replacementOf(maker, controllers) : maker;

@@ -1,8 +1,10 @@
 /** The hosts of a stack, from its state or its site. */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { parseState, readState } from "../../../cli/state/state";
+import type { FromSite } from "../../../cli/state/state";
 import { processTerminal } from "../../../cli/terminal";
 import { SITE } from "../site/cases";
+import { SITE as CLUSTER_SITE } from "../site/cluster/cases";
 import { place, useStandIns } from "./standIns";
 
 useStandIns();
@@ -22,6 +24,19 @@ test.each([{ deployment: {} }, { deployment: { resources: [] } }])(
     });
   },
 );
+
+test("an empty state has the cluster of the site only for a caller that asks for it", async () => {
+  writeFileSync(place("outputs"), JSON.stringify({ deployment: {} }));
+  writeFileSync(place("Pulumi.yaml"), "name: site\n");
+  mkdirSync(place("stacks"), { recursive: true });
+  writeFileSync(place("stacks/prod.yaml"), CLUSTER_SITE);
+  const clusterWith = async (fromSite?: FromSite) =>
+    (await readState(processTerminal(), place(""), "me/site/prod", fromSite)).config.cluster;
+  expect(await clusterWith("hosts and cluster")).toMatchObject({
+    members: { kc1: { host: "hv1", role: "controller" } },
+  });
+  expect(await clusterWith()).toBeUndefined();
+});
 
 test("a stack with two Sites has the hosts of both, and the cluster of one", () => {
   const hop = { address: "192.0.2.1", user: "root", hostKey: "ssh-ed25519 AAAA" };
