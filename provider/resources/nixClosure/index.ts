@@ -9,6 +9,7 @@ import type { Owner } from "../../base/ownership";
 import { knownChanges, knownPackageChanges } from "../shared/packages";
 import type { Resource } from "../../lifecycle/resource";
 import { bring } from "../shared/closures";
+import { copyInGroup } from "../shared/deliveryGroups";
 import { isFormerName, isSameMachine, keyOnHost } from "../shared/renamed";
 import { withLimit } from "../shared/slots";
 import { requireMachine } from "../shared/fields";
@@ -134,9 +135,9 @@ export const nixClosure: Resource<Inputs, State> = {
       },
     };
     const to = { host, name, build, seconds, machineId: wanted.machineId, key: name };
-    const apply = (): Promise<HostFacts> =>
-      bring(context, to, missing, () => context.pool.get(host).operate(context, operation));
-    // A copy has no GC root until its closure is applied, so nothing may wait in between.
+    const isCopied = await copyInGroup(context, to, missing);
+    const keep = (): Promise<HostFacts> => context.pool.get(host).operate(context, operation);
+    const apply = (): Promise<HostFacts> => bring(context, { ...to, isCopied }, missing, keep);
     const { builds } = context.pool.limitsOf(host);
     const facts = await (build === "host"
       ? withLimit(context, builds, host, name, apply)

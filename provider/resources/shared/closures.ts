@@ -37,6 +37,8 @@ export interface Delivery extends Target {
   machineId: string;
   /** The name of the temporary GC roots on the host: scripts/shared/realise.sh. */
   key: string;
+  /** The first copy has been made already. */
+  isCopied?: boolean;
 }
 
 const ATTEMPTS = 4;
@@ -55,8 +57,10 @@ export async function bring<T>(
   keep: () => Promise<T>,
 ): Promise<T> {
   if (closures.length === 0) return keep();
+  let isCopied = to.isCopied === true;
   const attempt = async (): Promise<T> => {
-    await copyThere(context, to, closures);
+    if (!isCopied) await copyThere(context, to, closures);
+    isCopied = false;
     return keep();
   };
   const expect = (): Promise<unknown> => {
@@ -83,7 +87,11 @@ export async function bring<T>(
 }
 
 /** What is built on this machine has GC roots until its copy has ended. */
-async function copyThere(context: Context, to: Delivery, closures: Closure[]): Promise<void> {
+export async function copyThere(
+  context: Context,
+  to: Delivery,
+  closures: Closure[],
+): Promise<void> {
   const { pool } = context;
   const target = { name: to.host, hop: pool.configOf(to.host), config: pool.config };
   const send = (paths: string[], what: "outputs" | "derivations"): Promise<void> =>

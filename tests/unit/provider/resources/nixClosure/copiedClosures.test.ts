@@ -3,7 +3,7 @@ import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts
 import { existsSync } from "node:fs";
 import { ProviderError } from "../../../../../provider/base/errors";
 import { build, copy } from "../../../../../provider/clients/host/nix";
-import { Wait, pause } from "../../../../../provider/base/wait";
+import { Wait } from "../../../../../provider/base/wait";
 import { makeRecord } from "../../../../../provider/base/ownership";
 import { nixosSystem } from "../../../../../provider/resources/nixosSystem";
 import { inputs } from "../../../../../contract/resources/nixosSystem";
@@ -20,6 +20,7 @@ const factsWith = (...lines: string[]) =>
 
 beforeEach(() => {
   jest.mocked(copy).mockReset();
+  jest.mocked(build).mockReset();
 });
 
 test.each([
@@ -42,7 +43,7 @@ test.each([
 test.each<["operator" | "host", number]>([
   ["operator", 1],
   ["host", 0],
-])("a closure with `build: %s` waits for nothing after its copy", async (place, early) => {
+])("a single closure with `build: %s` waits for nothing after its copy", async (place, early) => {
   const context = contextOf(urn("NixClosure"));
   const { builds } = context.pool.limitsOf("h");
   builds.limitTo(1);
@@ -52,8 +53,11 @@ test.each<["operator" | "host", number]>([
   const facts = factsWith(`record\tclosures\tkc1\t${makeRecord(urn("NixClosure"), {})}`);
   const operate = jest.spyOn(context.pool.get("h"), "operate").mockResolvedValue(facts);
   const wanted = { ...closure, host: "h", build: place, packages: {} };
-  const made = nixClosure.converge(context, wanted, undefined, undefined);
-  await pause(20, context.signal);
+  let status = (): void => undefined;
+  const queued = new Promise<void>((resolve) => (status = resolve));
+  const made = nixClosure.converge({ ...context, status }, wanted, undefined, undefined);
+  if (early > 0) await made;
+  else await queued;
   expect(copy).toHaveBeenCalledTimes(early);
   expect(operate).toHaveBeenCalledTimes(early);
   end();
@@ -92,5 +96,56 @@ describe("after a garbage collection", () => {
 
   test("that never ends, the error names the collector", async () => {
     await expect(converge(Infinity).made).rejects.toThrow(/garbage collector .* 4 copies of kc1/);
+  });
+});
+
+describe("closures that a host lacks at the same time", () => {
+  const NAMES = ["a", "b", "c"];
+  const outputs = NAMES.map((name) => storePath(name));
+  const derivations = NAMES.map((name) => storePath(`${name}.drv`));
+
+  /** `lost`: the closure whose first copy the host deletes. */
+  function convergeAll(place: "operator" | "host", lost = ""): Promise<string[]> {
+    const context = contextOf(urn("NixClosure"));
+    const record = makeRecord(urn("NixClosure"), {});
+    const facts = factsWith(...NAMES.map((name) => `record\tclosures\t${name}\t${record}`));
+    jest.spyOn(context.pool.get("h"), "operate").mockImplementation((_call, { parameters }) => {
+      if (parameters["name"] !== lost) return Promise.resolve(facts);
+      lost = "";
+      return Promise.reject(new ProviderError("collected", "h: a path is gone"));
+    });
+    const converge = (name: string): Promise<string> => {
+      const roots = { runner: { drvPath: storePath(`${name}.drv`), outPath: storePath(name) } };
+      const wanted = { ...closure, name, roots, host: "h", build: place, packages: {} };
+      return nixClosure.converge(context, wanted, undefined, undefined).then(() => "made", String);
+    };
+    return Promise.all(NAMES.map(converge));
+  }
+  const copied = () => jest.mocked(copy).mock.calls.map(([, , , paths]) => paths);
+  const built = () => jest.mocked(build).mock.calls.map(([, , paths]) => paths);
+
+  test("share one build and one copy", async () => {
+    expect(await convergeAll("operator")).toEqual(["made", "made", "made"]);
+    expect([built(), copied()]).toEqual([[derivations], [outputs]]);
+  });
+
+  test("share one copy of their derivations, if the host builds", async () => {
+    expect(await convergeAll("host")).toEqual(["made", "made", "made"]);
+    expect([built(), copied()]).toEqual([[], [derivations]]);
+  });
+
+  test("a build that fails is the error of one VM, and the others are copied", async () => {
+    jest.mocked(build).mockImplementation((_call, name, paths) => {
+      if (!paths.includes(storePath("b.drv"))) return Promise.resolve();
+      return Promise.reject(new ProviderError("nix", `${name}: no build`));
+    });
+    const results = await convergeAll("operator");
+    expect(results).toEqual(["made", expect.stringMatching(/: b: no build$/), "made"]);
+    expect(copied()).toEqual([[storePath("a")], [storePath("c")]]);
+  });
+
+  test("only the one that the host has deleted is copied again", async () => {
+    expect(await convergeAll("operator", "c")).toEqual(["made", "made", "made"]);
+    expect(copied()).toEqual([outputs, [storePath("c")]]);
   });
 });
