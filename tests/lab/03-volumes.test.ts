@@ -135,33 +135,36 @@ describe("removal, adoption and erasure of a volume", () => {
   const image = "/var/lib/microvms/kw4/data.img";
   const gone = (): Promise<void> => site.reset();
 
-  test("a raw disk is erased by the word that the preview names, with its VM stopped", async () => {
-    const image = "/var/lib/microvms/kw2/osd.img";
-    const disk = { size: "16MiB", fsType: "none", onDelete: "delete" };
-    const want = (running: boolean, more: object): Promise<void> =>
-      site.set({ "vms.kw2.volumes.osd": { ...disk, ...more }, "vms.kw2.running": running });
-    await want(false, {});
-    await up();
-    await on("hv2", `echo of a former cluster | dd of=${image} conv=notrunc 2>/dev/null`);
-    await want(true, {});
-    await up();
-    await want(true, { wipe: "now" });
-    const named = /not erased, [^]*set wipe: "(\w+)"/.exec(await failingUp())?.[1];
-    await want(true, { wipe: named });
-    expect(await failingUp()).toMatch(/cannot be erased while its VM runs/);
-    await want(false, {});
-    await up();
-    await want(true, { wipe: named });
-    const text = await previewText();
-    expect(text).toMatch(/kw2\.osd: all data in \S+osd\.img is erased/);
-    await up();
-    expect(await on("hv2", `tr -d '\\0' <${image} | wc -c; stat -c %s ${image}`)).toBe(
-      "0\n16777216",
-    );
-    await expectNoChanges();
-    await site.reset();
-    await up();
-  });
+  soakTest(
+    "a raw disk is erased by the word that the preview names, with its VM stopped",
+    async () => {
+      const image = "/var/lib/microvms/kw2/osd.img";
+      const disk = { size: "16MiB", fsType: "none", onDelete: "delete" };
+      const want = (running: boolean, more: object): Promise<void> =>
+        site.set({ "vms.kw2.volumes.osd": { ...disk, ...more }, "vms.kw2.running": running });
+      await want(false, {});
+      await up();
+      await on("hv2", `echo of a former cluster | dd of=${image} conv=notrunc 2>/dev/null`);
+      await want(true, {});
+      await up();
+      await want(true, { wipe: "now" });
+      const named = /not erased, [^]*set wipe: "(\w+)"/.exec(await failingUp())?.[1];
+      await want(true, { wipe: named });
+      expect(await failingUp()).toMatch(/cannot be erased while its VM runs/);
+      await want(false, {});
+      await up();
+      await want(true, { wipe: named });
+      const text = await previewText();
+      expect(text).toMatch(/kw2\.osd: all data in \S+osd\.img is erased/);
+      await up();
+      expect(await on("hv2", `tr -d '\\0' <${image} | wc -c; stat -c %s ${image}`)).toBe(
+        "0\n16777216",
+      );
+      await expectNoChanges();
+      await site.reset();
+      await up();
+    },
+  );
 
   test("an image without a record is not changed", async () => {
     await on("hv2", `mkdir -p /var/lib/microvms/kw4; echo foreign > ${image}`);

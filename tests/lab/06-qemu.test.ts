@@ -203,7 +203,7 @@ describe("a volume", () => {
     expect(after.mountedMiB).toBeGreaterThan(80);
   });
 
-  test("of an unreachable guest stays `growing`, and the next up finishes it", async () => {
+  soakTest("of an unreachable guest stays `growing`, and the next up finishes it", async () => {
     const hide = "mv /root/.ssh/authorized_keys /root/.ssh/kept";
     const before = await on("kq1", `${hide}; ${BOOT_ID}`);
     await site.set(kq1({ restart, size: "128MiB" }));

@@ -92,7 +92,7 @@ test("import: true adopts the VM and its volumes without a stop of the VM", asyn
 });
 
 describe("an import is refused, or undone", () => {
-  test("a VM that does not run its installed runner is not imported", async () => {
+  soakTest("a VM that does not run its installed runner is not imported", async () => {
     await site.set({ "vms.kw8": kw8 });
     await forget();
     const before = await bootId("kw8");

@@ -163,7 +163,7 @@ describe("the provider is killed", () => {
     expect(await on("kw7", "cat /etc/resolv.conf")).toContain("198.18.0.53");
   });
 
-  test("at the first step of growing a volume", async () => {
+  soakTest("at the first step of growing a volume", async () => {
     const stopped = (size: string): object => ({
       "vms.kw7": { ...kw7, running: false, volumes: { var: { ...kw7.volumes.var, size } } },
     });

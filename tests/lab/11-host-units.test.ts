@@ -1,4 +1,5 @@
 /** The provider and the units that microvm.nix makes part of `microvm@`. */
+import { soakTest } from "../selection";
 import { journalEnd, mutations } from "./journal";
 import { answers, bootId, expectNoChanges, on, previewText, up } from "./lab";
 import { SiteCopy } from "./site";
@@ -39,7 +40,7 @@ test("after a restart, booted names the new runner", async () => {
   await expectNoChanges();
 });
 
-test("a stale link causes no restart, and the next operation corrects it", async () => {
+soakTest("a stale link causes no restart, and the next operation corrects it", async () => {
   await site.set(withKu1({ memory: "204MiB", updatePolicy: "onNextBoot" }));
   await up();
   await on("hv2", "systemctl stop microvm@ku1; systemctl start microvm@ku1");
@@ -58,7 +59,7 @@ test("a stale link causes no restart, and the next operation corrects it", async
   await expectNoChanges();
 });
 
-test("a rename and a removal leave no failed unit", async () => {
+soakTest("a rename and a removal leave no failed unit", async () => {
   const volumes = { var: { onDelete: "delete", label: "ku1-var" } };
   await site.set({ "vms.ku2": { ...ku1, renamedFrom: "ku1", volumes } });
   await up();

@@ -89,7 +89,7 @@ describe("a VM that moves, is shared or is imported", () => {
     },
   );
 
-  test("a volume gets another name and keeps its data, and gets the old one back", async () => {
+  soakTest("a volume gets another name and keeps its data, and gets the old one back", async () => {
     const image = "/var/lib/microvms/kw1/var.img";
     const disk = { size: "64MiB", mountPoint: "/var/lib/data", image, label: "kw1-var" };
     await on("kw1", `echo precious >${WRITTEN}; sync`);
@@ -201,7 +201,7 @@ describe("a rename", () => {
     await expectNoChanges();
   });
 
-  test("a VM without mac keeps its MAC, also when a new VM takes its old name", async () => {
+  soakTest("a VM without mac keeps its MAC, also when a new VM takes its old name", async () => {
     const vm = (last: number, more = {}): object => ({
       hypervisor: "hv2",
       vcpu: 1,

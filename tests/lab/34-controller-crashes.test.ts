@@ -1,4 +1,5 @@
 /** Crash rows with three controllers: one of them joins and leaves. */
+import { soakDescribe } from "../selection";
 import { clusterSite, useCluster } from "./cluster";
 import { API, crashRows, joining, site, switched } from "./members/crashes";
 import type { Passage } from "./members/crashes";
@@ -44,7 +45,7 @@ const PASSAGES: Passage[] = [
   },
 ];
 
-describe("with several controllers", () => {
+soakDescribe("with several controllers", () => {
   useCluster(site);
   crashRows("controller crashes", PASSAGES);
 });

@@ -6,7 +6,7 @@
 import { X509Certificate } from "node:crypto";
 import { join } from "node:path";
 import { blocks, read } from "../documents";
-import { soakDescribe, soakTest } from "../selection";
+import { SOAK, soakDescribe, soakTest } from "../selection";
 import {
   WORKER_ADDRESS,
   caFingerprint,
@@ -239,5 +239,5 @@ soakDescribe("backups: 1 controller, 1 worker", () => clusterBackups(site, SHAPE
 
 describe("a cluster that other tools have built", () => clusterTakeover(site));
 
-describe("backups: 3 controllers, 2 workers", () =>
-  clusterBackups(site, { controllers: 3, workers: 2 }));
+const LAST = SOAK ? { controllers: 3, workers: 2 } : SHAPE;
+describe("backups of the cluster that was taken over", () => clusterBackups(site, LAST));

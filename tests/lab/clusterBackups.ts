@@ -111,7 +111,7 @@ async function secretsOf(controller: string): Promise<string[]> {
   return [pem.split("\n")[2] ?? "", own];
 }
 
-/** The last test creates a new cluster. */
+/** In a soak run, the last test creates a new cluster. */
 export function clusterBackups(site: SiteCopy, shape: Shape): void {
   const controllers = namesOf("c", shape.controllers);
   const workers = namesOf("w", shape.workers);
@@ -250,7 +250,7 @@ export function clusterBackups(site: SiteCopy, shape: Shape): void {
     await expectNoChanges();
   });
 
-  test("a backup of an earlier cluster is refused before any change", async () => {
+  soakTest("a backup of an earlier cluster is refused before any change", async () => {
     await destroy();
     await up();
     const machines = ["hv1", "c1"];

@@ -153,8 +153,9 @@ spec: { minAvailable: 1, selector: { matchLabels: { app: web } } }
     await expectNoChanges();
   }
 
-  test("a controller leaves, and joins again under its old address", () =>
-    leavesAndJoins("c2", "c1"));
+  soakTest("a controller leaves, and joins again under its old address", () =>
+    leavesAndJoins("c2", "c1"),
+  );
   soakTest("the founder leaves, and joins again under its old address", () =>
     leavesAndJoins("c1", "c3", { "cluster.api.endpoint": CONTROLLER_ADDRESS(3) }),
   );
@@ -188,7 +189,7 @@ spec: { minAvailable: 1, selector: { matchLabels: { app: web } } }
     await expectNoChanges();
   });
 
-  test("a dead controller and a dead worker are removed when they leave the site", async () => {
+  soakTest("a dead controller and a dead worker are removed when they leave the site", async () => {
     await on("hv2", "systemctl stop microvm@c2 microvm@w2");
     // They also leave before the others change, which wait for members that are down.
     const restarts = each(["c3", "w1"], "restart", "1");
@@ -234,7 +235,7 @@ spec: { minAvailable: 1, selector: { matchLabels: { app: web } } }
     });
   }
 
-  test("a destroy drains and deletes nothing in the cluster, which comes back", async () => {
+  soakTest("a destroy drains and deletes nothing in the cluster, which comes back", async () => {
     await siteOf(RETAINED);
     await up();
     // Proves that the log has what is counted.
