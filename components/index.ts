@@ -1,5 +1,6 @@
 /** What the npm package exports: docs/cli.md#your-own-pulumi-program. */
 import "./sdk/diagnostics";
+import "./sdk/promiseTraces";
 
 export { run, siteArgs } from "./program";
 export { loadSite, projectDirectory } from "./project/project";

@@ -105,3 +105,19 @@ describe("with sdk/diagnostics.ts", () => {
     Reflect.set(Error, "prepareStackTrace", before);
   });
 });
+
+test("with sdk/promiseTraces.ts, a registration records one stack trace in all", async () => {
+  Error.prepareStackTrace = (_, frames) => String(stackTraces.push(frames.length));
+  const tracesOf = (name: string): number => {
+    stackTraces.length = 0;
+    new Thing("test:index:Thing", name, { a: 1, b: 2, c: 3 });
+    return stackTraces.filter((length) => length > 0).length;
+  };
+  expect(tracesOf("traced")).toBeGreaterThan(3);
+  jest.requireActual("../../../components/sdk/promiseTraces");
+  // The position of the resource in the user's program.
+  expect(tracesOf("plain")).toBe(1);
+  expect(Number(new Error("of the user").stack)).toBe(stackTraces.length);
+  expect(stackTraces.at(-1)).toBeGreaterThan(0);
+  await pulumi.log.debug("the end");
+});

@@ -1,0 +1,21 @@
+/**
+ * Pulumi's SDK records a stack trace for each property of each resource, and maps it to its
+ * sources. It prints these traces only with PULUMI_DEBUG_PROMISE_LEAKS. Without that variable they
+ * are left empty, which halves the processor time of the program. Imported for its effect.
+ */
+// Not `import *`: a bundle would copy the module, and it is changed.
+import debuggable = require("@pulumi/pulumi/runtime/debuggable");
+
+const track: unknown = Reflect.get(debuggable, "debuggablePromise");
+
+if (typeof track === "function" && Reflect.get(debuggable, "debugPromiseLeaks") === false) {
+  Reflect.set(debuggable, "debuggablePromise", (...args: unknown[]): unknown => {
+    const { stackTraceLimit } = Error;
+    Error.stackTraceLimit = 0;
+    try {
+      return Reflect.apply(track, undefined, args);
+    } finally {
+      Error.stackTraceLimit = stackTraceLimit;
+    }
+  });
+}
