@@ -2,6 +2,7 @@
  * Installs everything in the cluster, in order: Cilium, storage and Gitea. Then it pushes the tree,
  * and Flux takes over. Rook is installed in parallel. docs/gitops.md explains who owns what.
  */
+import { createHash } from "node:crypto";
 import { join } from "node:path";
 import type { SeedName } from "../../contract/gitops";
 import * as pulumi from "../sdk/pulumi";
@@ -15,6 +16,7 @@ import { GITEA_USER, Gitea } from "./gitea";
 import { Flux } from "./flux";
 import { KubernetesProvider } from "./kubernetes";
 import type { SiteRepository } from "./repository";
+import { sortedJson } from "./tree/json";
 
 const NAME = "gitops";
 
@@ -133,6 +135,7 @@ export class GitOps extends pulumi.ComponentResource {
         cluster: cluster.name,
         endpoint: cluster.endpoint,
         caFingerprint: resource.caFingerprint,
+        digests: digestsOf(this.args),
         ...(this.args.isStopped === true && { stopped: true }),
       },
       // A new endpoint is in the certificate of a controller only after its restart.
@@ -200,6 +203,19 @@ export class GitOps extends pulumi.ComponentResource {
       "gitops.seeds.gitea needs a password: pulumi config set --secret giteaPassword",
     );
   }
+}
+
+/** Of what only objects of the plugin `kubernetes` contain, by the names that the user knows. */
+function digestsOf(args: GitOpsArgs): pulumi.Output<Record<string, string>> {
+  const { settings, tree, manifests, secrets } = args;
+  const ofFlux = { ...secrets, "gitops.settings": settings, "gitops.path": tree?.path };
+  const all: Record<string, pulumi.Input<string | Record<string, string>> | undefined> =
+    manifests === undefined ? { giteaPassword: secrets.giteaPassword } : ofFlux;
+  const digests = Object.entries(all).map(([name, value]) => {
+    const text = pulumi.output(value).apply((known) => sortedJson({ known: known ?? null }));
+    return [name, text.apply((one) => createHash("sha256").update(one).digest("hex"))] as const;
+  });
+  return pulumi.secret(Object.fromEntries(digests));
 }
 
 /** Combines the observed owners. A resource that has failed in this run has observed nothing. */

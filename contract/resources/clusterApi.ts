@@ -10,6 +10,13 @@ export const inputs = z.object({
     .boolean()
     .optional()
     .describe("The site stops the API, so it is not contacted. Default: false."),
+  digests: z
+    .record(z.string(), z.string())
+    .optional()
+    .describe(
+      "Name of a setting or secret -> digest of the value that objects in the cluster get. With " +
+        "stopped, a change is refused. Otherwise, it has no effect.",
+    ),
 });
 export type Inputs = z.infer<typeof inputs>;
 

@@ -20,6 +20,13 @@ export function stoppersOfApi({ pool }: Pick<Context, "pool">): string[] {
 export const isApiStopped = (context: Pick<Context, "pool">): boolean =>
   stoppersOfApi(context).length > 0;
 
+export const cannotChange = (context: Pick<Context, "pool">, what: string): ProviderError =>
+  new ProviderError(
+    "input",
+    `${what} cannot change while the site stops the API of the cluster`,
+    `Remove running: false of ${stoppersOfApi(context).join(" and ")}, and run up.`,
+  );
+
 /** Keeps a resource in the cluster from asking an API that is stopped. */
 export function withoutStoppedApi<I extends object, S extends object>(
   resource: Resource<I, S>,
@@ -28,11 +35,7 @@ export function withoutStoppedApi<I extends object, S extends object>(
   const waits = (context: Context, inputs: I): boolean =>
     isApiStopped(context) && resource.needsNoApi?.(inputs) !== true;
   const refusal = (context: Context, inputs: I): ProviderError =>
-    new ProviderError(
-      "input",
-      `${resource.id(inputs)} cannot change while the site stops the API of the cluster`,
-      `Remove running: false of ${stoppersOfApi(context).join(" and ")}, and run up.`,
-    );
+    cannotChange(context, resource.id(inputs));
   return {
     ...resource,
     async observe(context, inputs, recorded, before) {

@@ -17,7 +17,7 @@ import { within } from "../../base/wait";
 import type { Limits } from "../../base/wait";
 import { printable } from "../../base/printable";
 import type { Context, Resource } from "../../lifecycle/resource";
-import { isApiStopped } from "../../lifecycle/stoppedApi";
+import { cannotChange, isApiStopped } from "../../lifecycle/stoppedApi";
 import { usesProxy } from "./proxy";
 
 /** The time limit for one answer of the API. */
@@ -90,12 +90,23 @@ function refuseSkipped({ cluster }: Inputs, recorded: State | undefined): void {
   );
 }
 
+/** The plugin would skip these changes without a word, in the preview and in `up`. */
+function refuseChanges(context: Context, wanted: Inputs, before: Inputs | undefined): void {
+  const [olds, news] = [before?.digests, wanted.digests];
+  if (wanted.stopped !== true || olds === undefined || news === undefined) return;
+  const changed = Object.keys({ ...olds, ...news }).filter((name) => olds[name] !== news[name]);
+  if (changed.length > 0) throw cannotChange(context, changed.join(" and "));
+}
+
 const statusOf = ({ stopped }: Inputs): string => (stopped === true ? "stopped" : "ready");
 
 export const clusterApi: Resource<Inputs, State> = {
   ...declaration,
   timeoutSeconds: 180,
   immutable: {},
+  // Older versions did not record the digests.
+  settled: ({ stopped }, _state, before) =>
+    stopped === true && before?.digests !== undefined ? [] : ["digests"],
   mirrored: [],
   id: ({ cluster }) => cluster,
   drift: (wanted, { status }) => (status === statusOf(wanted) ? [] : ["status"]),
@@ -121,6 +132,8 @@ export const clusterApi: Resource<Inputs, State> = {
       return { status: "unreachable" };
     }
   },
+
+  refuse: (context, wanted, _observed, _recorded, before) => refuseChanges(context, wanted, before),
 
   async converge(context, wanted, _observed, recorded) {
     if (wanted.stopped === true) return { status: statusOf(wanted) };

@@ -138,6 +138,15 @@ async function complete(answer?: Answer, preview?: boolean): Promise<Registered>
   return all;
 }
 
+test("the API has a secret digest of each value that only the plugin applies", async () => {
+  const { digests } = inputsOf((await complete()).find("ClusterApi gitops"));
+  const { value, ...signature } = propertiesOf(digests);
+  expect(Object.keys(signature)).toEqual([pulumi.runtime.specialSigKey]);
+  const names = ["ageKey", "clusterSecrets", "giteaPassword", "gitops.path", "gitops.settings"];
+  expect(Object.keys(propertiesOf(value)).sort()).toEqual(names);
+  expect(new Set(JSON.stringify(value).match(/\b[0-9a-f]{64}\b/g)).size).toBe(names.length);
+});
+
 test("the plugin's provider cannot be replaced by a renewed kubeconfig", async () => {
   const { find } = await complete();
   const provider = find("kubernetes gitops");

@@ -2,6 +2,7 @@
 import { X509Certificate } from "node:crypto";
 import type * as Net from "node:net";
 import { ProviderError } from "../../../../../provider/base/errors";
+import { Secret } from "../../../../../provider/base/wire";
 import { bind } from "../../../../../provider/lifecycle/lifecycle";
 import { clusterApi } from "../../../../../provider/resources/clusterApi/clusterApi";
 import { identity, startApiServer } from "../../clients/kube/apiServer";
@@ -111,6 +112,39 @@ test("an up that began without the API fails, also when the API is back", async 
 test("after the site has started the API again, the next refresh asks it", async () => {
   const recorded = { ...wanted, stopped: true };
   expect(await clusterApi.observe(context(), recorded, { status: "stopped" })).toEqual(READY);
+});
+
+describe("changed settings", () => {
+  const bound = bind(clusterApi);
+  const STOPPED = { stopped: true };
+  const first = { digests: { "gitops.settings": "1", ageKey: "1" } };
+  const changed = { ...wanted, digests: new Secret({ "gitops.settings": "2", ageKey: "1" }) };
+
+  test.each([
+    ["is stopped", STOPPED, "stopped"],
+    ["stops in this run", {}, "ready"],
+  ])("are refused by the preview if the API %s", async (_, before, status) => {
+    const stopping = context();
+    const kc1 = { host: "hv1", role: "controller", running: false };
+    Object.assign(stopping.pool.config, { cluster: { members: { kc1 } } });
+    const [inputs, news] = [
+      { ...wanted, ...first, ...before },
+      { ...changed, ...STOPPED },
+    ];
+    expect(bound.diff({ status }, inputs, news, []).size).toBeGreaterThan(0);
+    await expect(bound.update(stopping, { inputs, state: { status } }, news, true)).rejects.toThrow(
+      /^gitops.settings cannot change while .*\n.*Remove running: false of kc1/,
+    );
+  });
+
+  test("are no change of a running API, nor after an upgrade", () => {
+    expect(bound.diff(READY, { ...wanted, ...first }, changed, []).size).toBe(0);
+    const [older, news] = [
+      { ...wanted, ...STOPPED },
+      { ...changed, ...STOPPED },
+    ];
+    expect(bound.diff({ status: "stopped" }, older, news, []).size).toBe(0);
+  });
 });
 
 test("another CA at the endpoint is an error also for what is recorded", async () => {
