@@ -32,6 +32,7 @@ import {
   withFirstValues,
 } from "./state";
 import type { Inputs, Observed, State, Step } from "./state";
+import { LOST_VOLUME, nodeOfVolume } from "./volume";
 import { stoppedNodes } from "../member/view";
 
 /** Helm must time out before the call does. */
@@ -248,13 +249,18 @@ async function unlock(context: Context, wanted: Inputs, release: Release): Promi
 async function passGates(context: Context, wanted: Inputs, gates: readonly Gate[]): Promise<void> {
   if (gates.length === 0) return;
   const seconds = Math.max(1, Math.floor((context.deadline - Date.now()) / 1000));
+  const node = nodeOfVolume(wanted);
+  const ofVolume =
+    node === undefined
+      ? ""
+      : ` If its volume is lost, or not on the node ${node}, replace its claim: ${LOST_VOLUME}`;
   await translating(wanted.releaseName, wanted.cluster, () =>
     awaitGates(context, context.pool.gitOps().cluster, {
       name: wanted.releaseName,
       gates,
       seconds,
       place: `cluster ${wanted.cluster}`,
-      remedy: "Fix the reported problems, then run up again to continue.",
+      remedy: "Fix the reported problems, then run up again to continue." + ofVolume,
     }),
   );
 }

@@ -1,5 +1,4 @@
 /** Explains in a preview what creating or updating a seed does to the cluster. Changes nothing. */
-import { z } from "zod";
 import { plural } from "../../../contract/plural";
 import { ProviderError } from "../../base/errors";
 import { chartText, renderArgs, showArgs } from "../../clients/helm/commands";
@@ -12,6 +11,7 @@ import { commandOf } from "./apply";
 import { lookIfPossible } from "./look";
 import { chartOf, isHandedOver, stepFor, withFirstValues } from "./state";
 import type { Inputs, Observed, State, Step } from "./state";
+import { LOST_VOLUME, nodeOfVolume, pinnedNode } from "./volume";
 
 const MOST_LINES = 40;
 /** The time limit for downloading a chart. */
@@ -32,6 +32,7 @@ export async function explainSeed(
   if (isHandedOver(seen, recorded)) return handedOverText(wanted, seen);
   const step = stepFor(wanted, seen.release);
   if (step === "nothing") return undefined;
+  warnOfMove(context, wanted, seen);
   const old = await parseManifests(seen.release?.manifest ?? "", wanted.namespace);
   const whole = withFirstValues(wanted, seen.release);
   const manifests = await rendered(context, whole, step);
@@ -49,16 +50,23 @@ async function requireChart(context: Context, wanted: Inputs): Promise<void> {
   await context.pool.gitOps().helm.runAlone(call, commandOf(context, wanted, "reading", args));
 }
 
-const pinned = z.object({ nodeSelector: z.object({ "kubernetes.io/hostname": z.string() }) });
+/** The claim of a volume stays on its node, so the pod cannot start on another one. */
+function warnOfMove(context: Context, wanted: Inputs, { release }: Observed): void {
+  const [from, to] = [pinnedNode(release?.values), nodeOfVolume(wanted)];
+  if (from === undefined || to === undefined || from === to) return;
+  context.log.warning(
+    context.urn,
+    `${wanted.releaseName}: its volume cannot move from the node ${from} to ${to}. The up will ` +
+      `time out, unless you replace the claim: ${LOST_VOLUME}`,
+  );
+}
 
 /** Additional remarks that the changes do not show. `manifests`: undefined without a cluster. */
 function remarksOn(wanted: Inputs, manifests?: readonly Manifest[]): string[] {
-  const { owner, adopter, values } = wanted;
+  const { adopter } = wanted;
   const remarks: string[] = [];
-  const node = pinned.safeParse(JSON.parse(values)).data?.nodeSelector["kubernetes.io/hostname"];
-  if (owner === "pulumi" && node !== undefined) {
-    remarks.push(`  its volume is on the node ${node} only`);
-  }
+  const node = nodeOfVolume(wanted);
+  if (node !== undefined) remarks.push(`  its volume is on the node ${node} only`);
   if (isRange(chartOf(wanted))) {
     remarks.push("  its version is a range: Flux may install a newer version at the adoption");
   }

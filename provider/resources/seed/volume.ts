@@ -1,0 +1,13 @@
+/** The local volume of a seed that stays with Pulumi: that of Gitea. Pure. */
+import { z } from "zod";
+import type { Inputs } from "./state";
+
+export const LOST_VOLUME = "docs/gitops.md#a-lost-volume-of-gitea";
+
+const pinned = z.object({ nodeSelector: z.object({ "kubernetes.io/hostname": z.string() }) });
+
+export const pinnedNode = (values: unknown): string | undefined =>
+  pinned.safeParse(values).data?.nodeSelector["kubernetes.io/hostname"];
+
+export const nodeOfVolume = ({ owner, values }: Inputs): string | undefined =>
+  owner === "pulumi" ? pinnedNode(JSON.parse(values)) : undefined;
