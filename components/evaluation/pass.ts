@@ -1,6 +1,7 @@
 /** One pass over the systems of a site: from the cache, else in the narrowest scope that works. */
 import { existsSync } from "node:fs";
 import { messageOf } from "../../contract/errors";
+import * as pulumi from "../sdk/pulumi";
 import { evaluateSystems } from "./batches";
 import type { EvaluatedSystem, Outline, SystemName } from "./batches";
 import { cacheDirectory, readCache, removeOldest, writeCache } from "./cache";
@@ -75,7 +76,10 @@ export class Pass {
     }
   }
 
-  /** An entry counts only while its derivations exist: only an evaluation creates them again. */
+  /**
+   * A preview builds nothing. Otherwise an entry counts only while its derivations exist, because
+   * only an evaluation creates them again.
+   */
   private readFrom(keys: Keys): void {
     const outline = this.outline === undefined && readCache(this.directory, keys.keyOf());
     if (outline && "outline" in outline) this.outline = outline.outline;
@@ -83,7 +87,8 @@ export class Pass {
       const entry = readCache(this.directory, keys.keyOf(name));
       if (entry === undefined || !("system" in entry)) continue;
       const system = { ...name, ...entry.system };
-      if (derivationsIn(system)?.every((path) => existsSync(path)) !== true) continue;
+      const isUsable = (path: string): boolean => pulumi.isDryRun() || existsSync(path);
+      if (derivationsIn(system)?.every(isUsable) !== true) continue;
       this.done.set(name, system);
       this.cached.push(name);
     }

@@ -4,6 +4,7 @@ import { existsSync, mkdirSync, readFileSync, readdirSync, renameSync } from "no
 import { statSync, truncateSync, utimesSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
+import settings = require("@pulumi/pulumi/runtime/settings");
 import { evaluateSite } from "../../components/evaluation/evaluate";
 import type { Run } from "../../components/evaluation/nix";
 import { plainLabModel } from "../siteFiles";
@@ -152,6 +153,18 @@ describe("a cached evaluation", () => {
     expect(await processesOf()).toEqual(ANEW);
     expect(existsSync(drvPath)).toBe(true);
     expect(await processesOf()).toEqual(KEPT);
+  });
+
+  test("serves a preview without the derivations, as on a new runner", async () => {
+    const before = await evaluated();
+    await collected(before["kw1"]?.toplevel.drvPath ?? "");
+    const preview = jest.spyOn(settings, "isDryRun").mockReturnValue(true);
+    try {
+      expect(await processesOf()).toEqual(KEPT);
+      expect(await evaluated()).toEqual(before);
+    } finally {
+      preview.mockRestore();
+    }
   });
 
   test("is private to its owner; the 64 MiB that were used last remain", async () => {

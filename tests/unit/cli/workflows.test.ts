@@ -1,10 +1,11 @@
 /** The workflows of the template: what they must never do, and that both sets are alike. */
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, readdirSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { homedir, tmpdir } from "node:os";
 import { join } from "node:path";
 import { parse } from "yaml";
 import { z } from "zod";
+import { cacheDirectory } from "../../../components/evaluation/cache";
 import { checkout } from "../../../lab/paths";
 import { soakTest } from "../../selection";
 import { parseCommandLine } from "./commandLine";
@@ -21,6 +22,7 @@ const QUEUE = `npx pulumi-microvm queue ${CHANGING.join(" ")}`;
  * Gitea and Forgejo, and upload-artifact since v4 refuses these forges.
  */
 const ACTIONS = [
+  "actions/cache@v5",
   "actions/checkout@v5",
   "actions/setup-node@v6",
   "actions/upload-artifact@v3.2.2",
@@ -110,6 +112,12 @@ describe.each(KINDS.flatMap((kind) => NAMES.map((name) => [kind, name] as const)
       expect(workflow.permissions["actions"]).toBe("read");
     });
 
+    test("keeps evaluations between runs only if it changes nothing", () => {
+      const caches = steps.filter(({ uses = "" }) => uses.includes("actions/cache"));
+      const kept = CHANGING.includes(name) ? [] : [cacheDirectory({}).replace(homedir(), "~")];
+      expect(caches.map((step) => step.with?.["path"])).toEqual(kept);
+    });
+
     test("installs the version of Pulumi that the repository pins", () => {
       const pulumi = steps.find(({ uses = "" }) => uses.includes("pulumi/actions@"));
       expect(pulumi?.with).toEqual({ "pulumi-version-file": ".pulumi.version" });
@@ -143,6 +151,19 @@ test.each(NAMES)("%s is the same for all forges but for actions and the queue", 
     .replace("  actions: read\n", "")
     .replace(/^.*\n.* pulumi-microvm queue .*\n.*\n.*\n/m, "");
   expect(withoutQueue).toBe(converted);
+});
+
+test("apply starts with an empty cache, whatever the runner has", () => {
+  const [first] = jobsOf(read(".github", "apply.yml")).flatMap((job) => job.steps);
+  const temp = mkdtempSync(join(tmpdir(), "workflow-"));
+  try {
+    const env = { PATH: process.env["PATH"], RUNNER_TEMP: temp, GITHUB_ENV: join(temp, "env") };
+    execFileSync("sh", ["-ec", first?.run ?? ""], { env });
+    const [name, directory = ""] = readFileSync(env.GITHUB_ENV, "utf8").trim().split("=");
+    expect([name, readdirSync(directory)]).toEqual(["XDG_CACHE_HOME", []]);
+  } finally {
+    rmSync(temp, { recursive: true });
+  }
 });
 
 test("the template pins the version of Pulumi that the lab runs", () => {

@@ -42,6 +42,12 @@ jobs:
         with:
           version: v4.2.4
       - run: nix profile install --inputs-from . nixpkgs#kubectl nixpkgs#sops
+      # Evaluations of earlier runs. `apply` does not use them.
+      - uses: https://github.com/actions/cache@v5
+        with:
+          path: ~/.cache/pulumi-microvm/evaluations
+          key: evaluations-${{ github.run_id }}
+          restore-keys: evaluations-
       - run: npm ci
       # Exit code 5: there is drift, and the issue says so.
       - run: npx pulumi-microvm --stack "$STACK" drift --issue || [ $? -eq 5 ]

@@ -28,6 +28,8 @@ jobs:
     environment: prod
     timeout-minutes: 360
     steps:
+      # An empty cache: on a permanent runner, a pull request could have left evaluations.
+      - run: echo "XDG_CACHE_HOME=$(mktemp -d -p "$RUNNER_TEMP")" >>"$GITHUB_ENV"
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
