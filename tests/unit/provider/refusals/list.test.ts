@@ -6,7 +6,7 @@ import type { Sources } from "./sources";
 
 const SOURCES = readSources(join(__dirname, "../../../../provider"));
 const LIST = readFileSync(join(__dirname, "list.txt"), "utf8");
-const UNFORESEEN = ["race", "step", "command"];
+const UNFORESEEN = ["race", "step", "command", "shared"];
 
 function faultsOf(sources: Sources, list: string): string[] {
   const units = unitsOf(sources);

@@ -18,7 +18,7 @@ export interface Unit {
   isEntry: boolean;
 }
 
-const FOLDERS = ["scripts", "resources", "rollout", "backup"];
+const FOLDERS = ["scripts", "resources", "rollout", "backup", "clients", "lifecycle"];
 /** The members of a `Resource` that run in a preview. */
 const OF_PREVIEW = ["check", "observe", "requireRecords", "refuse", "foresee", "explain", "find"];
 
@@ -40,6 +40,8 @@ export function unitsOf(sources: Sources): Unit[] {
 /** The ids of all that a preview may call. */
 export function previewed(units: readonly Unit[]): Set<string> {
   const uses = new Map(units.map((unit) => [unit.id, unit.uses]));
+  // It creates every client, also those that only `up` calls.
+  uses.delete("lifecycle/pool HostPool");
   const found = new Set(units.filter(({ isEntry }) => isEntry).map(({ id }) => id));
   for (const id of found) for (const used of uses.get(id) ?? []) found.add(used);
   return found;
