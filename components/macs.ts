@@ -69,7 +69,7 @@ async function lastResources(stackName: string): Promise<unknown[]> {
   } catch (error) {
     throw new pulumi.RunError(
       `the state of ${stackName}, which has the MACs of its VMs, cannot be read: ` +
-        `${messageOf(error)}; try again, or set mac of each VM`,
+        `${messageOf(error)}; try again, or set mac of each VM to the one that it has`,
     );
   }
 }

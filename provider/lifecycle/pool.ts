@@ -60,7 +60,9 @@ export class HostPool {
   /** Switches and reboots of the hosts' own systems. */
   readonly systemChanges = new RolloutQueue(new Limiter(1, "the switch of another host"), {
     what: "the switch or the reboot",
-    remedy: (failed) => `Fix ${failed} first, or set maintenance: true for it.`,
+    remedy: (failed) =>
+      `Fix ${failed} first, or set maintenance: true for it. Maintenance allows no creation: ` +
+      "take what is new on it out of the site until then.",
     isHarmless: isRefused,
   });
 

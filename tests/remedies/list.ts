@@ -4,8 +4,11 @@
  */
 
 export type Entry =
-  /** `file` is below tests/. `test`: the title, or its beginning. */
-  | { file: string; test: string }
+  /**
+   * `file` is below tests/. `test`: the title, or its beginning.
+   * `unshown`: what its stand-ins cannot show.
+   */
+  | { file: string; test: string; unshown?: string }
   /** No test ends with an empty preview. Says what is tested instead, or why nothing is. */
   | { gap: string }
   /** The text only looks like a remedy or a procedure. */
@@ -14,7 +17,15 @@ export type Entry =
 const inFile =
   (file: string) =>
   (test: string): Entry => ({ file, test });
-const sandbox = inFile("scripts/remedies.test.ts");
+const hypervisors = inFile("scripts/remedies/hypervisors.test.ts");
+const systems = inFile("scripts/remedies/systems.test.ts");
+const vms = inFile("scripts/remedies/vms.test.ts");
+const volumes = inFile("scripts/remedies/volumes.test.ts");
+const procedure = (test: string, unshown: string): Entry => ({
+  file: "scripts/remedies/procedures.test.ts",
+  test,
+  unshown,
+});
 const lab = inFile("lab/28-remedies.test.ts");
 const members = inFile("lab/troubles/members.ts");
 const single = inFile("lab/troubles/single.ts");
@@ -25,17 +36,20 @@ const joins = inFile("lab/members/joins.ts");
 
 const NOT_FOLLOWED = { gap: "no test follows it" };
 const NO_PREVIEW = { gap: "a test follows it, but does not end with an empty preview" };
-const REAL_NIXOS = { gap: "it requires real NixOS" };
 const REAL_CEPH = { gap: "it requires real Ceph" };
 const DESCRIPTION = { other: "it describes the product" };
 
-const REINSTALLED = sandbox("that is another machine is forgotten");
-const GROWTH = sandbox("grows after its VM has stopped");
-const WIPE = sandbox("is erased after its VM has stopped");
-const SHARED = sandbox("of another stack is shared by both");
-const SMALLER = sandbox("without enough memory or disk space");
-const KEPT_VM = sandbox("that a forgotten host has kept");
-const RENAMED = sandbox("is renamed with renamedFrom");
+const REINSTALLED = hypervisors("that is another machine is forgotten");
+const GROWTH = volumes("grows after its VM has stopped");
+const WIPE = volumes("is erased after its VM has stopped");
+const SHARED = hypervisors("of another stack is shared by both");
+const SMALLER = hypervisors("without enough memory or disk space");
+const KEPT_VM = vms("that a forgotten host has kept");
+const RENAMED = vms("is renamed with renamedFrom");
+const LOGIN = inFile("ssh/remedies.test.ts")("a login is mended");
+const NEW_KEY = inFile("lab/29-ssh-keys.test.ts")("the SSH key is replaced");
+const INTERFACES = hypervisors("gets the names of its interfaces");
+const ON_LAN = vms("that the LAN has already");
 const COPIED = lab("a volume is copied to another hypervisor");
 const FORGOTTEN = moved("takes a dead hypervisor out of the state");
 const IMPORTED = inFile("lab/08-import.test.ts")("import: true adopts the VM");
@@ -50,66 +64,75 @@ export const REMEDIES: Record<string, Entry> = {
   // Hypervisors
   "reinstalled on purpose": REINSTALLED,
   "remove forget: true from the hypervisor": FORGOTTEN,
-  "set forget: true for it in the site": sandbox("in maintenance is forgotten"),
-  "Remove maintenance: true": sandbox("in maintenance gets its new volume"),
-  "set maintenance: true on the hypervisor": sandbox("that is unreachable is put into maintenance"),
-  "first, or set maintenance: true for it": NOT_FOLLOWED,
+  "set forget: true for it in the site": hypervisors("in maintenance is forgotten"),
+  "Remove maintenance: true": hypervisors("in maintenance gets its new volume"),
+  "set maintenance: true on the hypervisor": hypervisors(
+    "that is unreachable is put into maintenance",
+  ),
+  "first, or set maintenance: true for it": systems("is switched while hv1 is in maintenance"),
   "Keep a hypervisor in the site": COPIED,
-  "set hostKey in the site": sandbox("with a wrong pin gets its hostKey"),
+  "set hostKey in the site": hypervisors("with a wrong pin gets its hostKey"),
   "Set shared: true for the hypervisor": SHARED,
   "Remove the host from one of the two sites": SHARED,
-  "Change it in one of the sites": sandbox("that two stacks share has each address once"),
-  "Otherwise remove one of them from the site": NOT_FOLLOWED,
+  "Change it in one of the sites": hypervisors("that two stacks share has each address once"),
+  "Otherwise remove ... from the site": hypervisors("that is in the site twice"),
   "Lower the memory of VMs": SMALLER,
   "lower the size of new volumes": SMALLER,
-  "correct bridge in the site": NOT_FOLLOWED,
-  "Correct nic in the site": NOT_FOLLOWED,
+  "correct bridge in the site": INTERFACES,
+  "Correct nic in the site": INTERFACES,
   "If the machine was renamed": moved("a hypervisor is renamed and renamed back"),
   "Remove the import: the next up": { other: "it is about the option import of a program" },
-  "ssh.identityFiles in the site": NOT_FOLLOWED,
+  "ssh.identityFiles in the site": LOGIN,
   "If that key is lost": LOST_KEY,
-  "Keep the old key in ssh.operatorKeys": NOT_FOLLOWED,
-  "Correct the address in the site": NOT_FOLLOWED,
-  "set ssh.agent: false": NOT_FOLLOWED,
-  "set ssh.user": NOT_FOLLOWED,
+  "Keep the old key in ssh.operatorKeys": NEW_KEY,
+  "Correct the address in the site": LOGIN,
+  "set ssh.user": LOGIN,
 
   // Their systems
-  "set system.allowLockOut: true": NO_PREVIEW,
+  "set system.allowLockOut: true": procedure(
+    "that keeps its login",
+    "that the program leaves out `access`",
+  ),
   "Set hostIp to": inFile("lab/17-first-switch.test.ts")("doctor, preview and up accept"),
   "in the module of the hypervisor": { other: "it changes a NixOS module" },
-  "takes these keys from ssh.operatorKeys": NO_PREVIEW,
-  "emove `system` from the hypervisor": NOT_FOLLOWED,
-  "rebootPolicy: never for": NOT_FOLLOWED,
-  "correct `flake` in the site file": NOT_FOLLOWED,
+  "takes these keys from ssh.operatorKeys": systems("gets the key of the operator"),
+  "emove `system` from the hypervisor": systems("is removed from one of two sites"),
+  "rebootPolicy: never for": systems("is booted by hand with rebootPolicy: never"),
+  "correct `flake` in the site file": { gap: "unit/mistakes.test.ts has only the refusal" },
 
   // VMs
   "To adopt it, set import: true on the VM": IMPORTED,
-  "or keep import: true": NOT_FOLLOWED,
+  "or keep import: true": {
+    ...volumes("that was imported without a label"),
+    unshown: "that the engine ignores the label of an imported VM",
+  },
   "If the VM has a new name": RENAMED,
   "state it: renamedFrom": RENAMED,
   "Set image: ..., or remove image": RENAMED,
   "If they swap addresses": lab("two VMs swap their addresses"),
-  "checks.address: warn": NOT_FOLLOWED,
-  "If nobody needs the interface": NOT_FOLLOWED,
-  "another mac": NOT_FOLLOWED,
-  "or set mac of each VM": NOT_FOLLOWED,
-  "To keep it, set mac:": NOT_FOLLOWED,
+  "checks.address: warn": ON_LAN,
+  "If nobody needs the interface": vms("whose interface is in use"),
+  "another mac": ON_LAN,
+  "or set mac of each VM": {
+    gap: "unit/components/macs.test.ts follows it, but without a preview",
+  },
+  "To keep it, set mac:": vms("keeps its MAC after the state was lost"),
   "Remove the VM from the site, run up, and add it there": moved("the address of a running VM"),
   "add them to the site, run up, remove them": KEPT_VM,
-  "Add it to the site and run up": NOT_FOLLOWED,
-  "and run up before you start it": NOT_FOLLOWED,
-  "correct the share's source": sandbox("gets the right source of its share"),
-  "or remove memoryTarget": sandbox("without a balloon loses its memoryTarget"),
-  "instead, change the text of its `restart`": NOT_FOLLOWED,
+  "Add it to the site and run up": vms("without a record is added to the site"),
+  "and run up before you start it": volumes("that has left the site during interrupted work"),
+  "correct the share's source": vms("gets the right source of its share"),
+  "or remove memoryTarget": vms("without a balloon loses its memoryTarget"),
+  "instead, change the text of its `restart`": vms("whose live switch cannot begin"),
 
   // Volumes
-  "Set its size to": sandbox("that would shrink keeps its size"),
-  "Set the size of the volume to at least": sandbox("that would shrink keeps its size"),
+  "Set its size to": volumes("that would shrink keeps its size"),
+  "Set the size of the volume to at least": volumes("that would shrink keeps its size"),
   "Revert the change, set running: false": GROWTH,
   "Take the new size back": GROWTH,
-  "it in the site: label:": sandbox("with a new name gets the label of its image"),
-  "To get its data back, set image:": sandbox("that was retained returns with its image"),
-  "again with onDelete: retain": sandbox("with onDelete: delete is retained"),
+  "it in the site: label:": volumes("with a new name gets the label of its image"),
+  "To get its data back, set image:": volumes("that was retained returns with its image"),
+  "again with onDelete: retain": volumes("with onDelete: delete is retained"),
   "back over the new image": lab("a new VM gets an image that is there already"),
   "To erase all of its data, set wipe": WIPE,
   "emove wipe": WIPE,
@@ -179,14 +202,23 @@ export const PROCEDURES: Record<string, Entry> = {
   "operations: Rename a volume": moved("a volume gets another name and keeps its data"),
   // Without controllers, Gitea and Ceph.
   "operations: Retire a hypervisor": COPIED,
-  "operations: SSH keys": { gap: "tests add a key, but none removes the key in use" },
+  "operations: SSH keys": NEW_KEY,
   "operations: The password of Gitea": NOT_FOLLOWED,
   "operations: The age key of the GitOps tree": NOT_FOLLOWED,
   "operations: The certificates of k0s": NO_PREVIEW,
   "operations: Upgrade pulumi-microvm": inFile("lab/45-releases.test.ts")("has an empty preview"),
-  "operations: Upgrade NixOS": REAL_NIXOS,
-  "operations: Switch by hand": REAL_NIXOS,
-  "operations: Boot a hypervisor by hand": REAL_NIXOS,
+  "operations: Upgrade NixOS": procedure(
+    "gets another NixOS",
+    "nix flake update, and that a real release builds and boots",
+  ),
+  "operations: Switch by hand": procedure(
+    "without `system` is switched by hand",
+    "that nixos-rebuild builds the site that validate writes",
+  ),
+  "operations: Boot a hypervisor by hand": procedure(
+    "without `system` is booted by hand",
+    "nixos-rebuild, a real boot loader, and the drain",
+  ),
   "operations: Upgrade k0s": UPGRADED,
   "operations: Return to an older version": NOT_FOLLOWED,
 
@@ -207,7 +239,7 @@ export const PROCEDURES: Record<string, Entry> = {
   "volumes: Grow a volume": GROWTH,
   "volumes: Remove a volume": COPIED,
   "volumes: Restore a volume from the trash": inFile("lab/03-volumes.test.ts")("onDelete: trash"),
-  "volumes: Back up a volume": sandbox("is restored from a backup"),
+  "volumes: Back up a volume": volumes("is restored from a backup"),
   "volumes: Copy a volume to another hypervisor": COPIED,
 
   "import: Take over VMs": IMPORTED,
@@ -215,7 +247,10 @@ export const PROCEDURES: Record<string, Entry> = {
   "import: Take over a k0s cluster": TAKEN_OVER,
   "import: A renamed stack": lab("the records of a renamed stack are changed"),
 
-  "nixos: A new address of a hypervisor": REAL_NIXOS,
+  "nixos: A new address of a hypervisor": procedure(
+    "has both addresses first",
+    "that networkd adds and removes the addresses of the module",
+  ),
   "nixos: The evaluation": DESCRIPTION,
 
   "cluster: The API endpoint": NOT_FOLLOWED,

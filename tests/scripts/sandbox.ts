@@ -13,6 +13,8 @@ import { COUNTED, REAL, STUBS, UNCOUNTED, e2fsprogs } from "./stubs";
 export const MACHINE = "0123456789abcdef0123456789abcdef";
 export const NONCE = "n0nce";
 
+const BOOT_ID = "/proc/sys/kernel/random/boot_id";
+
 const PLACES: [string, string][] = [
   ["/var/lib/microvms", "microvms"],
   ["/var/lib/pulumi-microvm", "state"],
@@ -25,6 +27,7 @@ const PLACES: [string, string][] = [
   ["/etc/machine-id", "machine-id"],
   ["/proc/self/mounts", "mounts"],
   ["/proc/cpuinfo", "cpuinfo"],
+  [BOOT_ID, "boot-id"],
   ["/etc/systemd/system/k0s.service", "etc/k0s.service"],
   ["/etc/systemd/system/k0sworker.service", "etc/k0sworker.service"],
   ["/proc/$vmm_pid", "vmm"],
@@ -64,6 +67,7 @@ export class Sandbox {
     }
     fs.writeFileSync(this.path("process", "cgroup"), "0::/system.slice/microvm@kc1.service\n");
     fs.writeFileSync(this.path("machine-id"), `${MACHINE}\n`);
+    fs.writeFileSync(this.path("boot-id"), fs.readFileSync(BOOT_ID));
     for (const name of ["journal", "mounts", "cpuinfo"]) fs.writeFileSync(this.path(name), "");
     const fileSystems = realFileSystems ? e2fsprogs() : {};
     for (const [name, text] of REAL) this.stub(name, COUNTED + text);
@@ -74,7 +78,8 @@ export class Sandbox {
     if (realFileSystems) fs.rmSync(this.path("bin", "blkid"));
   }
 
-  private stub(name: string, text: string): void {
+  /** Creates or replaces a command of the host. */
+  stub(name: string, text: string): void {
     fs.writeFileSync(this.path("bin", name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
   }
 

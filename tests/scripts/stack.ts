@@ -3,7 +3,7 @@
  */
 import { HostPool } from "../../provider/lifecycle/pool";
 import { parseConfig } from "../../provider/protocol/configuration";
-import { InitFailed } from "../../provider/base/errors";
+import { InitFailed, messageOf } from "../../provider/base/errors";
 import { silentLog } from "../../provider/base/log";
 import type { BoundResource, Context } from "../../provider/lifecycle/resource";
 import { RESOURCES } from "../../provider/resources";
@@ -41,6 +41,20 @@ export class Stack {
         if (program[key] === undefined) await this.remove(pool, key);
       }
     });
+  }
+
+  /** The errors of an `up` whose resources do not depend on each other. Deletes nothing. */
+  async errorsOfUp(program: Program): Promise<string[]> {
+    const errors: string[] = [];
+    await this.pass(async (pool) => {
+      await this.refreshed(pool);
+      for (const [key, stated] of Object.entries(program)) {
+        await this.converge(pool, key, stated, false).catch((error: unknown) => {
+          errors.push(messageOf(error));
+        });
+      }
+    });
+    return errors;
   }
 
   /** Paths that an `up` would change, after a refresh that is not saved. */

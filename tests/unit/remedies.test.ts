@@ -7,7 +7,7 @@ import { PROCEDURES, REMEDIES } from "../remedies/list";
 const EMPTY_PREVIEW =
   /\b(followRemedy|followProcedure|expectNoChanges|expectUpgraded)\b|changes: \[\]/;
 /** What stands before the title of a test. */
-const TITLE = /\b(?:test|soakTest)(?:\.each\(.*\))?\(\s*["`]/;
+const TITLE = /(?:\b(?:test|soakTest)(?:\.each\(.*\))?|^ *\]\))\(\s*["`]/m;
 
 describe("remedies", () => {
   const found = remedies();

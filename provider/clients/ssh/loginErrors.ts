@@ -110,7 +110,8 @@ export function loginError(
     return new ProviderError(
       "authentication",
       [what, ...refused, ...skipped].join("; "),
-      "Start the agent at SSH_AUTH_SOCK or IdentityAgent, or set ssh.agent: false in the site.",
+      "Start the agent at SSH_AUTH_SOCK or IdentityAgent, or add a key file to " +
+        "ssh.identityFiles in the site.",
     );
   }
   if (error.level === "client-timeout" && progress.stage === "authenticating") {

@@ -99,10 +99,12 @@ export function refuseClaimed(
   const { host } = wanted;
   const twin = context.pool.registerMachine(host, facts.machineId);
   if (twin !== undefined) {
+    // The name that the stack knows must stay: it owns what the host has.
+    const [added, known] = before === undefined ? [host, twin] : [twin, host];
     throw new ProviderError(
       "owned",
       `${host} is the same machine as ${twin}: both have the machine-id ${facts.machineId}`,
-      `${renameHint(host, twin)} Otherwise remove one of them from the site. ` +
+      `${renameHint(added, known)} Otherwise remove ${added} from the site. ` +
         "If the machines are clones, give each its own machine-id.",
     );
   }

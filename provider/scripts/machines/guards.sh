@@ -65,11 +65,11 @@ find_file_system_size() {
 require_boot_loader() {
   bootctl is-installed >/dev/null 2>&1 || fail operation \
     "cannot boot $p_toplevel once: systemd-boot is not installed on this host" \
-    "Reboot the host yourself, and set rebootPolicy: never for it."
+    "Set rebootPolicy: never for it, run up, and then reboot the host yourself."
   # lanzaboote always makes the newest generation the default, so no boot would be on trial.
   for image in "$(bootctl --print-esp-path)"/EFI/Linux/nixos-*.efi; do
     [ ! -e "$image" ] || fail operation \
       "cannot boot $p_toplevel once: lanzaboote manages the boot entries of this host ($image)" \
-      "Reboot the host yourself, and set rebootPolicy: never for it."
+      "Set rebootPolicy: never for it, run up, and then reboot the host yourself."
   done
 }
