@@ -16,9 +16,9 @@ export interface StackCluster {
 }
 
 /**
- * Runs the work with the hosts of the stack, and shows what it does. Ctrl-C cancels it. If the state
- * is empty, the cluster is that of the site: an `up` records nothing if its preview finds that all
- * controllers have lost their data.
+ * Runs the work with the hosts of the stack, and shows what it does. Ctrl-C cancels it. If the
+ * state is empty, the cluster is that of the site: an `up` records nothing if its preview finds
+ * that all controllers have lost their data.
  */
 export function withCluster<T>(
   terminal: Terminal,
