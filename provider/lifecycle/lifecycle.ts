@@ -25,7 +25,8 @@ import type {
   Resource,
 } from "./resource";
 import { diffResource } from "./resourceDiff";
-import { withoutStoppedApi } from "./stoppedApi";
+import type { HostPool } from "./pool";
+import { waitsForApi, withoutStoppedApi } from "./stoppedApi";
 import { ResourceValues } from "./resourceValues";
 import { containsSecret, containsUnknown, toMap } from "../base/wire";
 import type { ValueMap } from "../base/wire";
@@ -76,8 +77,20 @@ class Lifecycle<I extends object, S extends object> implements BoundResource {
     return { inputs, faults, object: this.nameObject(wanted) };
   }
 
-  diff(state: ValueMap, oldInputs: ValueMap, news: ValueMap, ignored: string[]): Changes {
-    return diffResource(this.resource, this.values, { state, oldInputs, news, ignored });
+  diff(
+    state: ValueMap,
+    oldInputs: ValueMap,
+    news: ValueMap,
+    ignored: string[],
+    pool?: HostPool,
+  ): Changes {
+    const { resource, values } = this;
+    const changes = diffResource(resource, values, { state, oldInputs, news, ignored });
+    const isDrift = changes.size > 0 && [...changes.values()].every(({ inputDiff }) => !inputDiff);
+    if (!isDrift || pool === undefined || containsUnknown(news)) return changes;
+    // Drift waits until the API is back. Its update would be refused, and with it the stop.
+    if (waitsForApi({ pool }, resource, values.parse(news))) changes.clear();
+    return changes;
   }
 
   async create(context: Context, news: ValueMap, preview: boolean): Promise<Made> {

@@ -227,7 +227,13 @@ export interface BoundResource {
   /** The type and the id: `MicroVm hv1/kw1`. Undefined if the inputs are invalid or unknown. */
   objectOf(inputs: ValueMap): string | undefined;
   check(news: ValueMap, olds: ValueMap | undefined): Checked;
-  diff(state: ValueMap, oldInputs: ValueMap, news: ValueMap, ignored: string[]): Changes;
+  diff(
+    state: ValueMap,
+    oldInputs: ValueMap,
+    news: ValueMap,
+    ignored: string[],
+    pool?: HostPool,
+  ): Changes;
   create(context: Context, news: ValueMap, preview: boolean): Promise<Made>;
   read(context: Context, id: string, inputs: ValueMap, state: ValueMap): Promise<Found | undefined>;
   update(

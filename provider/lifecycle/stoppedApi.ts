@@ -27,13 +27,22 @@ export const cannotChange = (context: Pick<Context, "pool">, what: string): Prov
     `Remove running: false of ${stoppersOfApi(context).join(" and ")}, and run up.`,
   );
 
+/** Whether the resource cannot be read or changed, because the site stops the API. */
+export function waitsForApi<I extends object, S extends object>(
+  context: Pick<Context, "pool">,
+  resource: Resource<I, S>,
+  inputs: I,
+): boolean {
+  const needsApi = resource.isInCluster === true && resource.needsNoApi?.(inputs) !== true;
+  return needsApi && isApiStopped(context);
+}
+
 /** Keeps a resource in the cluster from asking an API that is stopped. */
 export function withoutStoppedApi<I extends object, S extends object>(
   resource: Resource<I, S>,
 ): Resource<I, S> {
   if (resource.isInCluster !== true) return resource;
-  const waits = (context: Context, inputs: I): boolean =>
-    isApiStopped(context) && resource.needsNoApi?.(inputs) !== true;
+  const waits = (context: Context, inputs: I): boolean => waitsForApi(context, resource, inputs);
   const refusal = (context: Context, inputs: I): ProviderError =>
     cannotChange(context, resource.id(inputs));
   return {

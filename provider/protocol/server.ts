@@ -114,7 +114,8 @@ export class Provider {
     const resource = resourceOf(urn);
     const [olds, news] = [oldInputsOf(request), newsOf(request)];
     const state = request.properties("olds") ?? {};
-    const changes = resource.diff(state, olds, news, request.message.getIgnorechangesList());
+    const ignored = request.message.getIgnorechangesList();
+    const changes = resource.diff(state, olds, news, ignored, this.pool);
     const response = diffResponse(changes);
     if (changes.size === 0 && this.unread.needsUpdate(urn, resource, olds, this.pool)) {
       response.setChanges(pb.DiffResponse.DiffChanges.DIFF_SOME);
