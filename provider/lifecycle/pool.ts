@@ -83,7 +83,7 @@ export class HostPool {
     throw new ProviderError(
       "input",
       "the provider's configuration has no cluster",
-      "Keep `cluster` in the site until an `up` has removed all members.",
+      "Set `cluster` and the roles in the site again, and run up. A later up can end the cluster.",
     );
   }
 

@@ -17,7 +17,7 @@ import { isApiStopped } from "../../lifecycle/stoppedApi";
 import { UNKNOWN } from "../../base/wire";
 import { idleControllers, reportOf, upgradesOf } from "./plan";
 import type { Upgrade } from "./plan";
-import { LOST, observeCluster, stateOf, statusOf } from "./observed";
+import { LOST, NO_DATA, observeCluster, stateOf, statusOf } from "./observed";
 import { finishRestore } from "./restore";
 import {
   INTERRUPTED,
@@ -187,7 +187,7 @@ export const k0sCluster: Resource<Inputs, State> = {
     const unfinished = Object.entries(state.unavailable).filter(
       ([, why]) =>
         isResumed(why) ||
-        [INTERRUPTED, OTHER_CLUSTER].includes(why) ||
+        [INTERRUPTED, OTHER_CLUSTER, NO_DATA].includes(why) ||
         (isDown && why.endsWith(STARTS_AGAIN)),
     );
     return [

@@ -201,12 +201,21 @@ function isLost(view: ClusterView): boolean {
   return members.length > 0 && !members.some(({ k0s }) => k0s !== undefined && hasIdentity(k0s));
 }
 
+/** Why each controller is unavailable, if none has data. The update then refuses. */
+export const NO_DATA = "it has no data of the cluster";
+
+const areEmpty = ({ controllers }: ClusterView): boolean =>
+  controllers.every(({ k0s }) => k0s?.hasData === false);
+
 function unavailableOf(
   wanted: Inputs,
   view: ClusterView,
   recorded: State | undefined,
 ): Record<string, string> {
   if (stopsApi(Object.values(wanted.members))) return {};
+  if (recorded !== undefined && areEmpty(view)) {
+    return Object.fromEntries(view.controllers.map(({ name }) => [name, NO_DATA]));
+  }
   const before = recorded === undefined ? undefined : wanted;
   const members = observedMembers(wanted, view, before);
   return Object.fromEntries(

@@ -23,7 +23,7 @@ import {
 } from "../member/view";
 import type { ClusterView, ControllerState } from "../member/view";
 import { refuseExpired, unknownEtcdMembers } from "./health";
-import { refuseImportedLeave } from "../k0sNode/refusals";
+import { refuseImportedLeave, refuseUntimedUpgrade } from "../k0sNode/refusals";
 import type { RecordedCluster } from "../../clients/k0s/k0sGuest";
 import { foreignData } from "../member/data";
 import type { Inputs, State } from "../../../contract/resources/k0sCluster";
@@ -51,8 +51,15 @@ export function refuseCluster(
   const { refusals, blocked } = planOfCluster(wanted, view, before);
   // These blockers do not go away by waiting, because the older members must change first.
   const lagging = blocked?.reasons.filter(({ code }) => LAGGING.has(code)) ?? [];
-  const [first] = [...refusals, ...lagging];
+  // A controller that becomes a worker also counts as leaving, but that is not the cause.
+  const ofRoles = refusals.filter(({ code }) => code === "role-changes");
+  const [first] = [...ofRoles, ...refusals, ...lagging];
   if (first === undefined) return;
+  // Only another updatePolicy lets such a member catch up.
+  for (const { name, version } of "older" in first ? first.older : []) {
+    const { updatePolicy, k0sVersion = "" } = wanted.members[name] ?? {};
+    if (updatePolicy === "onNextBoot") refuseUntimedUpgrade({ name, k0sVersion }, version);
+  }
   const { what, remedy } = wordsOf(first);
   throw new ProviderError("input", `${wanted.name}: ${what}`, asSentence(remedy));
 }

@@ -49,7 +49,8 @@ export function refuseImported({ name, cluster, imported }: Inputs): void {
   throw new ProviderError(
     "input",
     `${name} has import: true, but is not a running member of ${cluster}`,
-    "If it is a member, start k0s in it. To let it join, remove import: true from it.",
+    "If it is a member, start k0s in it. To let it join, remove its role, labels and taints, and " +
+      "run up. Then set them again, and remove import: true.",
   );
 }
 

@@ -54,15 +54,15 @@ export interface ClusterView {
   certificates?: ReadonlyMap<string, Date>;
 }
 
-/** Reads the controllers of the site. `more`: controllers that leave the site. */
+/** Reads the controllers of the site. `more`: those that leave it, or become workers. */
 export async function readControllers(
   context: Context,
   { name, members }: Inputs,
   more: Inputs["members"] = {},
 ): Promise<ClusterView> {
-  const controllers = Object.entries({ ...more, ...members }).filter(([, { role }]) =>
-    isController(role),
-  );
+  const controllersIn = (all: Inputs["members"]): Inputs["members"] =>
+    Object.fromEntries(Object.entries(all).filter(([, { role }]) => isController(role)));
+  const controllers = Object.entries({ ...controllersIn(more), ...controllersIn(members) });
   const seen = await Promise.all(
     controllers.map(([vm, member]) => readController(context, vm, member)),
   );
