@@ -33,6 +33,9 @@ const moved = inFile("lab/26-gone-and-moved.test.ts");
 const takeover = inFile("lab/clusterTakeover.ts");
 const upgrades = inFile("lab/members/upgrades.ts");
 const joins = inFile("lab/members/joins.ts");
+const ofCluster = inFile("unit/remedies/cluster.test.ts");
+const ofMember = inFile("unit/remedies/members.test.ts");
+const ofTakeover = inFile("unit/remedies/takeover.test.ts");
 
 const NOT_FOLLOWED = { gap: "no test follows it" };
 const NO_PREVIEW = { gap: "a test follows it, but does not end with an empty preview" };
@@ -141,52 +144,55 @@ export const REMEDIES: Record<string, Entry> = {
   "set cluster.caFingerprint: ...": inFile("lab/31-cluster-founding.test.ts")(
     "a cluster that another stack founded",
   ),
-  "To create a new cluster, remove cluster.caFingerprint": NOT_FOLLOWED,
+  "To create a new cluster, remove cluster.caFingerprint": ofCluster(
+    "is created without caFingerprint",
+  ),
   "Set import: true on the VM and cluster.caFingerprint": TAKEN_OVER,
-  "Add them to the site as controllers": NOT_FOLLOWED,
-  "Start these VMs first": NOT_FOLLOWED,
-  "Set in the site: ...": NOT_FOLLOWED,
-  "remove `cluster`, `gitops`": NOT_FOLLOWED,
-  "keep one controller in the site": NOT_FOLLOWED,
-  "Keep `cluster` in the site": NOT_FOLLOWED,
-  "Restore cluster; to remove the cluster": NOT_FOLLOWED,
+  "Add them to the site as controllers": ofCluster("resumes with all its controllers"),
+  "Start these VMs first": ofCluster("waits until a stopped controller"),
+  "Set in the site: ...": ofCluster("resumes with its networks"),
+  // For a site file, its rule refuses before these two, with the same remedy.
+  "remove `cluster`, `gitops`": ofCluster("without a controller in the site"),
+  "keep one controller in the site": ofCluster("without a controller in the site"),
+  "Set `cluster` and the roles in the site again": ofCluster("that is missing in the state"),
+  "Restore cluster; to remove the cluster": ofCluster("whose section is missing"),
   "Set cluster.api.endpoint to": members("the controller of the endpoint leaves only"),
-  "to cluster.api.sans": NOT_FOLLOWED,
+  "to cluster.api.sans": ofCluster("a new endpoint gets into the certificates"),
   "A restart renews them": NO_PREVIEW,
-  "Set its public key in the site": NOT_FOLLOWED,
+  "Set its public key in the site": ofCluster("without a key for backups"),
   "set cluster.backup in the site": UPGRADED,
   "raise cluster.k0sVersion by one minor version": UPGRADED,
-  'Set cluster.k0sVersion: "1.': NOT_FOLLOWED,
-  "Keep the minor version of cluster.k0sVersion": NOT_FOLLOWED,
-  "change the k0s of the flake or cluster.k0sVersion": NOT_FOLLOWED,
+  'Set cluster.k0sVersion: "1.': ofCluster("resumes with its minor version"),
+  "Keep the minor version of cluster.k0sVersion": ofTakeover("a controller gets our system"),
+  "change the k0s of the flake or cluster.k0sVersion": ofCluster("gets one version of k0s"),
   "Add a controller with this address": NOT_FOLLOWED,
   "Then run the restore again": NOT_FOLLOWED,
   "end the maintenance first. If it is gone": NOT_FOLLOWED,
-  "End the maintenance first": NOT_FOLLOWED,
+  "End the maintenance first": ofCluster("is upgraded when the hypervisor of a controller"),
 
   // Its members
   "it is drained first. Then rename it": inFile("lab/37-cluster-remedies.test.ts")(
     "a member is stopped",
   ),
-  "then set the new role": NOT_FOLLOWED,
-  "Then set the new value": NOT_FOLLOWED,
-  "and set them again with the new value": NOT_FOLLOWED,
-  "keep its role until another controller has joined": NOT_FOLLOWED,
+  "then set the new role": ofMember("leaves and joins for another role"),
+  "Then set the new value": ofMember("leaves and joins for another identity"),
+  "and set them again with the new value": ofMember("that is the endpoint hands it over"),
+  "keep its role until another controller has joined": ofMember("that is the only controller"),
   "add a second controller": REPLACED,
   "Remove running: false of": single("it stops with an announced outage"),
-  "remove `running: false` of": NOT_FOLLOWED,
-  "or remove ... from the site": NO_PREVIEW,
-  "or remove it from the site": NO_PREVIEW,
-  "or remove them from the site": NO_PREVIEW,
-  "raise cluster.maxUnavailable": NOT_FOLLOWED,
-  "raise cluster.drain.timeout": NOT_FOLLOWED,
+  "remove `running: false` of": ofMember("of the only controller is suspended"),
+  "or remove ... from the site": ofMember("is removed from the site for"),
+  "or remove it from the site": ofMember("and has no vote yet"),
+  "or remove them from the site": ofMember("is removed from the site for"),
+  "raise cluster.maxUnavailable": ofMember("lets another change"),
+  "raise cluster.drain.timeout": ofMember("whose pods end slowly"),
   "Remove these pods, or set": members("the preview names a pod without a controller"),
   "To keep them, set them in the site": joins("labels and taints come and go by the site"),
-  "Set another hostName": NOT_FOLLOWED,
-  "is the host name of this VM": NOT_FOLLOWED,
-  "To let it join, remove import: true": NOT_FOLLOWED,
-  "its role back": NOT_FOLLOWED,
-  "Set updatePolicy: live": NOT_FOLLOWED,
+  "Set another hostName": ofMember("with the host name of a stranger"),
+  "is the host name of this VM": ofTakeover("a member gets the host name"),
+  "To let it join, remove its role": ofTakeover("a VM that is no member"),
+  "its role back": ofTakeover("a controller whose join is not recorded"),
+  "Set updatePolicy: live": ofMember("with onNextBoot gets its change now"),
 
   // GitOps
   "set another owner in gitops.repository": NOT_FOLLOWED,

@@ -116,7 +116,7 @@ export class Stack {
   }
 
   /** Each pass has its own provider. */
-  private async pass(work: (pool: HostPool) => Promise<void>): Promise<void> {
+  protected async pass(work: (pool: HostPool) => Promise<void>): Promise<void> {
     const pool = new HostPool(parseConfig(this.config()));
     try {
       await work(pool);
@@ -125,7 +125,7 @@ export class Stack {
     }
   }
 
-  private context(pool: HostPool, key: string): Context {
+  protected context(pool: HostPool, key: string): Context {
     const [type = "", name = ""] = key.split(" ");
     return {
       urn: `urn:pulumi:${this.name}::model::microvm:index:${type}::${name}`,
@@ -138,12 +138,17 @@ export class Stack {
     };
   }
 
-  private async refreshed(pool: HostPool): Promise<void> {
-    for (const [key, { id, inputs, outputs, failed }] of [...this.state]) {
-      const found = await resource(key).read(this.context(pool, key), id, inputs, outputs);
-      if (found === undefined) this.state.delete(key);
-      else this.state.set(key, { id, inputs: found.inputs, outputs: found.properties, failed });
-    }
+  protected async refreshed(pool: HostPool): Promise<void> {
+    for (const key of [...this.state.keys()]) await this.read(pool, key);
+  }
+
+  protected async read(pool: HostPool, key: string): Promise<void> {
+    const recorded = this.state.get(key);
+    if (recorded === undefined) return;
+    const { id, inputs, outputs, failed } = recorded;
+    const found = await resource(key).read(this.context(pool, key), id, inputs, outputs);
+    if (found === undefined) this.state.delete(key);
+    else this.state.set(key, { id, inputs: found.inputs, outputs: found.properties, failed });
   }
 
   private changes(key: string, news: ValueMap): string[] {
@@ -160,9 +165,20 @@ export class Stack {
     stated: ValueMap,
     forget: boolean,
   ): Promise<boolean> {
-    const old = this.state.get(key);
-    const news = checked(key, stated, old?.inputs);
+    const news = checked(key, stated, this.state.get(key)?.inputs);
     if (this.changes(key, news).length === 0) return false;
+    await this.apply(pool, key, news, forget);
+    return true;
+  }
+
+  /** Creates or updates. `forget`: the result is not recorded. */
+  protected async apply(
+    pool: HostPool,
+    key: string,
+    news: ValueMap,
+    forget = false,
+  ): Promise<void> {
+    const old = this.state.get(key);
     const context = this.context(pool, key);
     try {
       const made =
@@ -177,7 +193,7 @@ export class Stack {
                 false,
               ),
             };
-      if (forget) return true;
+      if (forget) return;
       this.state.set(key, { id: made.id, inputs: news, outputs: made.properties, failed: false });
     } catch (error) {
       if (error instanceof InitFailed) {
@@ -186,10 +202,9 @@ export class Stack {
       }
       throw error;
     }
-    return true;
   }
 
-  private async remove(pool: HostPool, key: string): Promise<void> {
+  protected async remove(pool: HostPool, key: string): Promise<void> {
     const recorded = this.state.get(key);
     if (recorded === undefined) return;
     await resource(key).remove(this.context(pool, key), recorded.inputs, recorded.outputs);
@@ -204,13 +219,13 @@ function dependentsFirst(keys: Iterable<string>): string[] {
   return [...all.filter(isVm), ...all.filter((key) => !isVm(key))];
 }
 
-function resource(key: string): BoundResource {
+export function resource(key: string): BoundResource {
   const found = RESOURCES.get(`microvm:index:${key.split(" ")[0] ?? ""}`);
   if (found === undefined) throw new Error(`no resource for ${key}`);
   return found;
 }
 
-function checked(key: string, stated: ValueMap, olds: ValueMap | undefined): ValueMap {
+export function checked(key: string, stated: ValueMap, olds: ValueMap | undefined): ValueMap {
   const { inputs, faults } = resource(key).check(stated, olds);
   if (faults.length > 0) throw new Error(`${key}: ${JSON.stringify(faults)}`);
   return inputs;

@@ -4,6 +4,7 @@ import type { RegisterResourceRequest } from "@pulumi/pulumi/proto/resource_pb";
 import { getMonitor } from "@pulumi/pulumi/runtime/settings";
 import { z } from "zod";
 import { Site } from "../../../components/site";
+import type { FlakeOutput } from "../../../components/evaluation/evaluate";
 import type { SiteGitOps } from "../../../components/gitops/gitOps";
 import type { SiteModel } from "../../../site/model";
 
@@ -51,6 +52,7 @@ export async function registerSite(
   preview = false,
   options?: Options,
   gitOps?: () => SiteGitOps,
+  machines: FlakeOutput["machines"] = {},
 ): Promise<{ requests: RegisterResourceRequest[]; site: Site }> {
   await pulumi.runtime.setMocks(
     {
@@ -77,7 +79,7 @@ export async function registerSite(
   });
   const built = {
     version: 1 as const,
-    machines: Object.fromEntries(model.vms.map(({ name }) => [name, machine])),
+    machines: Object.fromEntries(model.vms.map(({ name }) => [name, machines[name] ?? machine])),
     hypervisors: Object.fromEntries(model.hypervisors.map(({ name }) => [name, system])),
     warnings: [],
   };

@@ -1,0 +1,252 @@
+/**
+ * Hypervisors, guests with k0s, and their API, as a model in memory. It answers the probes and
+ * operations of the real clients. Each effect is immediate, and no script runs.
+ */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { isController } from "../../../contract/names";
+import type { K0sRole } from "../../../contract/names";
+import { ProviderError } from "../../../provider/base/errors";
+import { dummyToken } from "../../../provider/clients/k0s/joinToken";
+import { checkout } from "../../../lab/paths";
+import { base64 } from "../../grpc/scriptedCluster";
+import { healthyFacts } from "../../grpc/scriptedHost";
+import { CLAIM, guestFacts } from "../../grpc/vmFacts";
+import { identity } from "../../unit/provider/clients/kube/apiServer";
+import { Api } from "./api";
+
+/** What the flake has built into the system of a VM. */
+export interface System {
+  toplevel: string;
+  hardware: string;
+  address: string;
+  hostName: string;
+  k0s?: { role: K0sRole; version: string; names: string[]; podCIDR: string; serviceCIDR: string };
+}
+
+/** The data of k0s. It outlives the VM. */
+interface Disk {
+  hasData: boolean;
+  token: "none" | "real" | "dummy";
+  stopped?: string | undefined;
+  stoppedVersion?: string;
+  record?: string | undefined;
+  taints?: string;
+}
+
+export interface Vm {
+  host: string;
+  runner: string;
+  /** The runner with which it has started. */
+  booted?: string | undefined;
+  record?: string | undefined;
+  autostart: boolean;
+  /** It runs the system that somebody else has installed. */
+  isForeign?: boolean;
+  /** k0s does not come up. */
+  isBroken?: boolean;
+}
+
+type Parameters = Record<string, string | undefined>;
+
+export const HOST_KEY =
+  "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIK1BP2FxcZgl/MDbgbNVrmHOgZKU28m9OepzjxrxIP6q";
+/** The only name outside the controllers for which the fixtures have a certificate. */
+export const BALANCER = "198.18.0.99";
+const certificate = (name: string): string =>
+  base64(readFileSync(join(checkout, "tests/fixtures/api", `${name}.crt`), "utf8"));
+const [OWN, WITH_BALANCER] = [certificate("server"), certificate("elsewhere")];
+
+/** Runner -> its system. */
+export const STORE = new Map<string, System>();
+
+export class Machines {
+  readonly vms = new Map<string, Vm>();
+  readonly api = new Api(this);
+  /** Hypervisors that do not answer. */
+  readonly silent = new Set<string>();
+  /** The hypervisor of each backup. */
+  readonly backups: string[] = [];
+  private readonly disks = new Map<string, Disk>();
+  private readonly founders = new Map<string, string>();
+
+  vm(name: string): Vm {
+    const vm = this.vms.get(name);
+    if (vm === undefined) throw new Error(`there is no VM ${name}`);
+    return vm;
+  }
+
+  disk(name: string): Disk {
+    if (!this.disks.has(name)) this.loseData(name);
+    return this.disks.get(name) ?? { hasData: false, token: "none" };
+  }
+
+  loseData(name: string): void {
+    this.disks.set(name, { hasData: false, token: "none" });
+  }
+
+  /** Makes them the VMs and the cluster of another tool. */
+  disown(): void {
+    this.founders.clear();
+    for (const [name, vm] of this.vms) {
+      Object.assign(vm, { record: undefined, isForeign: true });
+      this.disk(name).record = undefined;
+    }
+  }
+
+  /** Undefined if the VM does not run. */
+  system(name: string): System | undefined {
+    const vm = this.vms.get(name);
+    return vm === undefined || this.silent.has(vm.host) ? undefined : STORE.get(vm.booted ?? "");
+  }
+
+  /** The systems in which k0s runs. */
+  running(): Required<System>[] {
+    return [...this.vms].flatMap(([name, { isBroken }]) => {
+      const [system, { hasData, stopped }] = [this.system(name), this.disk(name)];
+      const runs = hasData && stopped === undefined && isBroken !== true;
+      return runs && system?.k0s !== undefined ? { ...system, k0s: system.k0s } : [];
+    });
+  }
+
+  /** `address`: of a guest. Undefined for a hypervisor. */
+  requireReachable(name: string, address: string | undefined): void {
+    const isUp = !this.silent.has(name) && this.system(name)?.address === address;
+    if (!isUp) throw new ProviderError("unreachable", `${name} cannot be reached`);
+  }
+
+  /** The answer of a machine to a probe, to a question (`isQuestion`), or to an operation. */
+  answer(name: string, script: string, parameters: Parameters, isQuestion: boolean): string[] {
+    const isHost = !this.vms.has(name);
+    if (isQuestion) return this.ask(name, script, parameters);
+    if (isHost) this.operateHost(name, script, parameters);
+    else this.operateGuest(name, script, parameters);
+    return isHost ? this.hostFacts(name) : this.guestFacts(name);
+  }
+
+  private ask(name: string, script: string, { role }: Parameters): string[] {
+    const { podCIDR, serviceCIDR } = this.system(name)?.k0s ?? {};
+    const ours = { kubeProxy: { disabled: true }, nodeLocalLoadBalancing: { enabled: true } };
+    const network = { provider: "custom", podCIDR, serviceCIDR, ...ours };
+    const { ca, cert, key } = identity;
+    const pems = Object.entries({ ca, certificate: cert, key });
+    const peers = Object.values(this.api.peers()).map((url) => ({ peerURLs: [url] }));
+    switch (script) {
+      case "k0s-identity-read":
+        if (!this.disk(name).hasData) return [];
+        return ["data\tyes", ...pems.map(([field, text]) => `${field}\t${base64(text)}`)];
+      case "k0s-status":
+        return [`status\t${base64(JSON.stringify({ ClusterConfig: { spec: { network } } }))}`];
+      case "k0s-token":
+        return [`token\t${dummyToken(role === "worker" ? role : "controller")}`];
+      case "k0s-peers":
+        return [`peers\t${JSON.stringify(peers)}`];
+      case "backup-list":
+        return this.backups.flatMap((host, index) =>
+          host === name ? `backup\t2100010${index}T000000Z.tar.gz.age\t1\tkept` : [],
+        );
+      default:
+        return [];
+    }
+  }
+
+  private operateHost(host: string, script: string, parameters: Parameters): void {
+    const { name = "", runner = "", record = "", update, running } = parameters;
+    if (script === "cluster-claim") this.founders.set(host, record);
+    if (script === "cluster-release") this.founders.delete(host);
+    if (script === "microvm-remove") this.vms.delete(name);
+    if (script !== "microvm-apply") return;
+    const vm = { ...this.vms.get(name), host, runner, record, autostart: running === "yes" };
+    const starts = vm.autostart && (vm.booted === undefined || update === "restart");
+    if (!vm.autostart) vm.booted = undefined;
+    if (starts) Object.assign(vm, { booted: runner, isForeign: false });
+    this.vms.set(name, vm);
+    if (starts) this.api.register(name);
+  }
+
+  private operateGuest(name: string, script: string, parameters: Parameters): void {
+    const disk = this.disk(name);
+    const { record, reason, taints = "", address } = parameters;
+    if (script === "k0s-found" || script === "k0s-join") {
+      if (!disk.hasData && script === "k0s-found") this.api.clear();
+      if (!disk.hasData) this.api.admit(name);
+      if (!disk.hasData && script === "k0s-join") disk.token = "real";
+      // k0s-operation.sh keeps a record with settings.
+      const isKept = script === "k0s-join" && disk.record !== undefined;
+      Object.assign(disk, { hasData: true, stopped: undefined }, !isKept && { record });
+      this.api.register(name);
+    }
+    if (script === "k0s-stop") {
+      disk.stoppedVersion = `v${this.system(name)?.k0s?.version ?? ""}`;
+      disk.stopped = reason;
+    }
+    if (script === "k0s-set-aside") {
+      Object.assign(disk, { hasData: false, record: undefined, stopped: reason });
+    }
+    if (script === "k0s-join-end") disk.token = "dummy";
+    if (script === "k0s-taints") disk.taints = taints;
+    if (script === "k0s-leave") this.api.removePeer(address);
+    if (script === "k0s-backup") this.backups.push(this.vm(name).host);
+  }
+
+  private hostFacts(host: string): string[] {
+    const founder = this.founders.get(host);
+    const own = [...this.vms].filter(([, vm]) => vm.host === host);
+    return [
+      ...healthyFacts().slice(0, -1),
+      CLAIM,
+      ...(founder === undefined ? [] : [`record\tclusters\tproduction\t${founder}`]),
+      ...own.flatMap(([name, vm]) => linesOf(name, vm)),
+      "probed",
+    ];
+  }
+
+  private guestFacts(name: string): string[] {
+    const { toplevel: system = "", k0s, address } = this.system(name) ?? {};
+    if (k0s === undefined) return guestFacts({ name, system });
+    const { hasData, token, stopped, stoppedVersion, record, taints } = this.disk(name);
+    const isActive = hasData && stopped === undefined;
+    const answers = this.api.answersAt(address);
+    const facts = {
+      role: isController(k0s.role) ? "controller" : "worker",
+      cluster: this.vm(name).isForeign === true ? "" : "production",
+      unit: isActive ? "active" : "inactive",
+      data: hasData ? "yes" : "no",
+      ...{ token, stopped, record, taints },
+      ...(stopped !== undefined && { "stopped-version": stoppedVersion }),
+      ...(hasData && { ca: base64(identity.ca) }),
+      ...(isActive && { version: `v${k0s.version}` }),
+      ...(hasData && isController(k0s.role) && { identity: base64(identity.cert) }),
+      ...(answers && {
+        api: "yes",
+        members: JSON.stringify({ members: this.api.peers() }),
+        "api-certificate": k0s.names.includes(BALANCER) ? WITH_BALANCER : OWN,
+      }),
+    };
+    const known = Object.entries(facts).flatMap(([key, value]) =>
+      value === undefined ? [] : [[key, value] as const],
+    );
+    return guestFacts({ name, system, k0s: Object.fromEntries(known) });
+  }
+}
+
+function linesOf(name: string, { runner, booted, record, autostart, isForeign }: Vm): string[] {
+  const unit = `microvm@${name}.service`;
+  const system = STORE.get(booted ?? "");
+  const ofRunning = ({ toplevel, hardware, address, hostName }: System): string[] => [
+    `link\t${name}/booted\t${booted ?? ""}`,
+    `guest-system\t${name}\t2\t${toplevel}`,
+    `guest\t${name}\t${toplevel}\t${address}\t${hostName}`,
+    ...(isForeign === true ? [] : [`hardware\t${name}\t${booted ?? ""}\t${hardware}`]),
+  ];
+  return [
+    `link\t${name}/current\t${runner}`,
+    `link\t${name}/toplevel\t${STORE.get(runner)?.toplevel ?? ""}`,
+    `active\t${unit}\t${system === undefined ? "inactive" : "active"}`,
+    `started\t${unit}\t1`,
+    `hostkey\t${name}\t${HOST_KEY}`,
+    ...(system === undefined ? [] : ofRunning(system)),
+    ...(autostart ? [`autostart\t${name}`] : []),
+    ...(record === undefined ? [] : [`record\tvms\t${name}\t${record}ready"}`]),
+  ];
+}

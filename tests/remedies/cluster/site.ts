@@ -1,0 +1,145 @@
+/** Takes a site through its rules and the program, to the inputs of its VMs and its cluster. */
+import { createHash } from "node:crypto";
+import * as pulumi from "@pulumi/pulumi";
+import { Document } from "yaml";
+import { clusterJson } from "../../../components/cluster";
+import type { Machine } from "../../../components/evaluation/evaluate";
+import { faultsOf } from "../../../components/evaluation/output";
+import { hostsJson } from "../../../components/site";
+import { isController } from "../../../contract/names";
+import { toMap } from "../../../provider/base/wire";
+import type { ValueMap } from "../../../provider/base/wire";
+import type { SiteModel, VmModel } from "../../../site/model";
+import { MACHINE_ID } from "../../grpc/scriptedHost";
+import type { Program } from "../../scripts/stack";
+import { parseSite } from "../../siteFiles";
+import { registerSite } from "../../unit/components/registrations";
+import { HOST_KEY, STORE } from "./machines";
+
+/**
+ * Path of a key -> its value. Undefined removes the key. `flakeK0s` is no key: the minor version
+ * of k0s that the flake has, whatever the site asks for.
+ */
+export type Site = Record<string, unknown>;
+
+/** kc1 is 198.18.0.21, and kw1 is 198.18.0.31. */
+export const ipOf = (name: string): string =>
+  `198.18.0.${name.startsWith("kc") ? 2 : 3}${name.slice(2)}`;
+
+/** Controllers `kcN` and workers `kwN`, on hv1. */
+export function members(...names: string[]): Site {
+  const vm = (name: string) => ({
+    hypervisor: "hv1",
+    vcpu: 1,
+    memory: "2GiB",
+    ip: ipOf(name),
+    mac: `02:00:00:00:00:${ipOf(name).slice(-2)}`,
+    volumes: { var: { size: "8GiB", mountPoint: "/var" } },
+    role: name.startsWith("kc") ? "controller" : "worker",
+  });
+  return Object.fromEntries(names.map((name) => [`vms.${name}`, vm(name)]));
+}
+
+function textOf(site: Site): string {
+  const host = (ip: string) => ({
+    address: ip,
+    ssh: { hostKey: HOST_KEY },
+    nic: "eno1",
+    hostIp: `${ip}/24`,
+  });
+  const document = new Document({
+    flake: "path:/flake",
+    hypervisors: { hv1: host("198.18.0.11"), hv2: host("198.18.0.12") },
+    cluster: { name: "production", k0sVersion: "1.36", api: { endpoint: ipOf("kc1") } },
+  });
+  for (const [key, value] of Object.entries(site)) {
+    const path = key.split(".");
+    // A key of a VM that the site has removed.
+    if (path[0] === "vms" && path.length > 2 && !document.hasIn(path.slice(0, 2))) continue;
+    if (value !== undefined) document.setIn(path, document.createNode(value));
+    else if (document.hasIn(path)) document.deleteIn(path);
+  }
+  document.delete("flakeK0s");
+  return document.toString();
+}
+
+const hashOf = (value: unknown): string =>
+  createHash("md5").update(JSON.stringify(value)).digest("hex").replaceAll("e", "z");
+
+/** What a flake would build. Each change of a system requires a restart. */
+function build({ cluster }: SiteModel, vm: VmModel, flakeK0s: unknown): Machine {
+  const { name, role, ip: address, hostName } = vm;
+  const k0s = cluster &&
+    role && {
+      role,
+      version: `${typeof flakeK0s === "string" ? flakeK0s : cluster.k0sVersion}.3+k0s.2`,
+      names: isController(role) ? [cluster.endpoint, ...cluster.sans] : [],
+      podCIDR: cluster.podNetwork,
+      serviceCIDR: cluster.serviceNetwork,
+    };
+  const hardware = hashOf(vm.memoryMiB);
+  const system = { hardware, address, hostName, ...(k0s && { k0s }) };
+  const derivation = (what: string) => {
+    const outPath = `/nix/store/${hashOf(system)}-${name}-${what}`;
+    return { outPath, drvPath: `${outPath}.drv` };
+  };
+  const [runner, toplevel] = [derivation("runner"), derivation("system")];
+  STORE.set(runner.outPath, { ...system, toplevel: toplevel.outPath });
+  return {
+    ...{ runner, toplevel, hardware, closureInfo: derivation("info") },
+    ...{ liveSwitch: false, packages: {}, warnings: [] },
+    ...(k0s && { k0s: { version: k0s.version, unit: hashOf(k0s), configuration: "c" } }),
+  };
+}
+
+export interface Registered {
+  config: ValueMap;
+  program: Program;
+  /** For VMs with `import: true`. */
+  imports: Map<string, { id: string; ignored: string[] }>;
+}
+
+/** The SDK takes a stack trace for each promise, and Jest maps each one to its sources. */
+async function requestsOf(model: SiteModel, machines: Record<string, Machine>) {
+  const { stackTraceLimit } = Error;
+  Error.stackTraceLimit = 0;
+  try {
+    const all = await registerSite(model, undefined, false, undefined, undefined, machines);
+    await pulumi.runtime.disconnect();
+    return all.requests;
+  } finally {
+    Error.stackTraceLimit = stackTraceLimit;
+  }
+}
+
+const known = new Map<string, Promise<Registered>>();
+
+/** Rejects with the faults of the site. */
+export function register(site: Site): Promise<Registered> {
+  const key = `${textOf(site)}${String(site["flakeK0s"])}`;
+  const registered = known.get(key) ?? registerAnew(site);
+  known.set(key, registered);
+  return registered;
+}
+
+async function registerAnew(site: Site): Promise<Registered> {
+  const model = parseSite(textOf(site), "/site.yaml");
+  const built = model.vms.map((vm) => [vm.name, build(model, vm, site["flakeK0s"])] as const);
+  const machines = Object.fromEntries(built);
+  const [fault] = faultsOf({ version: 1, machines, hypervisors: {}, warnings: [] }, model);
+  if (fault !== undefined) throw new Error(fault);
+  const requests = await requestsOf(model, machines);
+  const cluster = clusterJson(model);
+  const config = { hosts: hostsJson(model.hypervisors), ...(cluster !== undefined && { cluster }) };
+  const registered: Registered = { config, program: {}, imports: new Map() };
+  for (const type of ["MicroVm", "K0sCluster", "K0sNode"]) {
+    for (const request of requests.filter((one) => one.getType() === `microvm:index:${type}`)) {
+      const key = `${type} ${request.getName()}`;
+      const inputs = toMap(request.getObject()?.toJavaScript() ?? {});
+      registered.program[key] = { ...inputs, ...("host" in inputs && { machineId: MACHINE_ID }) };
+      const [id, ignored] = [request.getImportid(), request.getIgnorechangesList()];
+      if (id !== "") registered.imports.set(key, { id, ignored });
+    }
+  }
+  return registered;
+}

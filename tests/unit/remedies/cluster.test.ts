@@ -1,0 +1,189 @@
+/** The remedies for a whole cluster, each followed to an empty preview. */
+import { backUp } from "../../../provider/backup/backups";
+import { messageOf } from "../../../provider/base/errors";
+import { fingerprint } from "../../grpc/scriptedCluster";
+import { ONE, RECIPIENT, THREE, each, operatorOf } from "../../remedies/cluster/common";
+import { BALANCER } from "../../remedies/cluster/machines";
+import { ClusterOperator } from "../../remedies/cluster/operator";
+import { ipOf, members } from "../../remedies/cluster/site";
+import type { Site } from "../../remedies/cluster/site";
+import { followProcedure, followRemedy } from "../../remedies/follow";
+import { soakTest } from "../../selection";
+
+afterEach(() => jest.restoreAllMocks());
+
+const NO_ROLES = { ...ONE, ...each(["kc1", "kw1"], "role", undefined), cluster: undefined };
+const UPGRADE = { "cluster.k0sVersion": "1.37" };
+
+describe("a new cluster", () => {
+  soakTest("is created without caFingerprint", async () => {
+    await followRemedy(new ClusterOperator(), {
+      refused: { ...ONE, "cluster.caFingerprint": fingerprint },
+      says: ["To create a new cluster, remove cluster.caFingerprint"],
+      steps: [ONE],
+    });
+  });
+
+  soakTest.each([
+    ["runs", {}],
+    ["has no role", { "vms.kc3.running": false, "vms.kc3.role": undefined }],
+  ])("waits until a stopped controller %s", async (_, remedy) => {
+    await followRemedy(new ClusterOperator(), {
+      refused: { ...THREE, "vms.kc3.running": false },
+      says: ["kc3: the VM does not run", "Start these VMs first", "or remove their roles"],
+      steps: [{ ...THREE, ...remedy }],
+    });
+  });
+
+  soakTest.each([
+    ["is back", {}],
+    ["is forgotten", { "hypervisors.hv2.forget": true }],
+  ])("waits until a hypervisor in maintenance %s", async (_, remedy) => {
+    await followRemedy(new ClusterOperator(), {
+      refused: { ...ONE, "hypervisors.hv2.maintenance": true },
+      says: ["End the maintenance first. If hv2 is gone for good, set forget: true"],
+      steps: [{ ...ONE, ...remedy }],
+    });
+  });
+
+  soakTest.each([
+    ["the flake", { flakeK0s: "1.36" }],
+    ["the site", UPGRADE],
+  ])("gets one version of k0s by a change of %s", async (_, remedy) => {
+    await followRemedy(new ClusterOperator(), {
+      refused: { ...ONE, flakeK0s: "1.37" },
+      says: ["change the k0s of the flake or cluster.k0sVersion"],
+      steps: [{ ...ONE, flakeK0s: "1.37", ...remedy }],
+    });
+  });
+});
+
+describe("a cluster", () => {
+  soakTest.each([
+    ["stays", ONE],
+    ["ends", NO_ROLES],
+  ])("whose section is missing %s", async (_, site) => {
+    await followRemedy(await operatorOf(ONE), {
+      refused: { ...ONE, cluster: undefined },
+      says: ["Restore cluster; to remove the cluster, remove the roles too"],
+      steps: [site],
+    });
+  });
+
+  soakTest.each([
+    ["stays", ONE],
+    ["ends", NO_ROLES],
+  ])("without a controller in the site %s", async (what, site) => {
+    const operator = await operatorOf(ONE);
+    await followRemedy(operator, {
+      refused: { ...ONE, "vms.kc1.role": undefined },
+      says: ["set role: controller", "to remove a cluster, remove cluster, gitops, and all roles"],
+      steps: [site],
+    });
+    expect(operator.machines.running()).toHaveLength(what === "ends" ? 0 : 2);
+  });
+
+  soakTest("that is missing in the state is recorded again before it ends", async () => {
+    const operator = await operatorOf(ONE);
+    operator.stack.state.delete("K0sCluster cluster");
+    await followRemedy(operator, {
+      refused: NO_ROLES,
+      says: ["configuration has no cluster", "Set `cluster` and the roles in the site again"],
+      steps: [ONE, NO_ROLES],
+    });
+  });
+
+  test("whose only controller has lost its data is refused in the preview, and ends", async () => {
+    const operator = await operatorOf(ONE);
+    operator.machines.loseData("kc1");
+    const lost = "no controller has data of the cluster";
+    await expect(operator.preview(ONE)).rejects.toThrow(lost);
+    await followRemedy(operator, {
+      refused: ONE,
+      says: [lost, "#end-the-cluster-and-keep-the-vms"],
+      steps: [NO_ROLES],
+    });
+  });
+
+  soakTest("without a key for backups gets one", async () => {
+    const operator = await operatorOf(ONE);
+    const backup = (): Promise<unknown> => operator.stack.command(backUp);
+    expect(await backup().catch(messageOf)).toContain("cluster.backup.recipients: [age1...]");
+    const site = { ...ONE, "cluster.backup.recipients": [RECIPIENT] };
+    await followProcedure(operator, [site, backup]);
+    expect(operator.machines.backups).toEqual(["hv1"]);
+  });
+
+  soakTest.each([
+    ["is back", {}],
+    ["is forgotten", { "hypervisors.hv2.forget": true }],
+  ])("is upgraded when the hypervisor of a controller %s", async (what, remedy) => {
+    const first = { ...THREE, "vms.kc3.hypervisor": "hv2" };
+    const operator = await operatorOf(first);
+    if (what === "is forgotten") operator.machines.silent.add("hv2");
+    await followRemedy(operator, {
+      refused: { ...first, ...UPGRADE, "hypervisors.hv2.maintenance": true },
+      says: ["End the maintenance first. If hv2 is gone for good, set forget: true"],
+      steps: [{ ...first, ...UPGRADE, ...remedy }],
+    });
+  });
+});
+
+describe("without node-local load balancing", () => {
+  const DIRECT = { ...ONE, "cluster.nodeLocalLoadBalancing": false };
+
+  soakTest("a new endpoint gets into the certificates first", async () => {
+    const wanted = { ...DIRECT, "cluster.api.endpoint": BALANCER };
+    const sans = { "cluster.api.sans": [BALANCER] };
+    await followRemedy(await operatorOf(DIRECT), {
+      refused: wanted,
+      says: [`Revert the change, add ${BALANCER} to cluster.api.sans`],
+      steps: [
+        { ...DIRECT, ...sans },
+        { ...wanted, ...sans },
+      ],
+    });
+  });
+
+  soakTest("the old endpoint stays in the certificates", async () => {
+    const wanted = { ...DIRECT, "cluster.api.endpoint": ipOf("kc1") };
+    await followRemedy(await operatorOf({ ...DIRECT, "cluster.api.endpoint": BALANCER }), {
+      refused: wanted,
+      says: ["its workers would lose the API", `Add ${BALANCER} to cluster.api.sans`],
+      steps: [{ ...wanted, "cluster.api.sans": [BALANCER] }],
+    });
+  });
+});
+
+describe("the retained data of a destroyed cluster", () => {
+  async function ended(site: Site): Promise<ClusterOperator> {
+    const operator = await operatorOf(site);
+    await operator.up({ cluster: undefined, vms: {} });
+    return operator;
+  }
+
+  soakTest("resumes with its networks", async () => {
+    await followRemedy(await ended(ONE), {
+      refused: { ...ONE, "cluster.network.pods": "10.32.0.0/16" },
+      says: ["Set in the site: cluster.network.pods: 10.244.0.0/16"],
+      steps: [{ ...ONE, "cluster.network.pods": "10.244.0.0/16" }],
+    });
+  });
+
+  soakTest("resumes with its minor version", async () => {
+    await followRemedy(await ended(ONE), {
+      refused: { ...ONE, ...UPGRADE },
+      says: ['Set cluster.k0sVersion: "1.36" in the site, and run up. Then upgrade.'],
+      steps: [ONE, { ...ONE, ...UPGRADE }],
+    });
+  });
+
+  soakTest("resumes with all its controllers", async () => {
+    const fewer = members("kc1", "kc2", "kw1");
+    await followRemedy(await ended(THREE), {
+      refused: fewer,
+      says: [`not in the site: ${ipOf("kc3")}`, "Add them to the site as controllers"],
+      steps: [THREE, fewer],
+    });
+  });
+});
