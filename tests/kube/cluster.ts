@@ -22,6 +22,7 @@ export interface Cluster {
   access: ClusterAccess;
   /** The program. */
   helm: string;
+  kubeconfig: string;
   /** `METHOD PATH` of each request that was sent through `access`. */
   requests: string[];
   objects: ObjectClient;
@@ -82,7 +83,8 @@ export async function startCluster(): Promise<Cluster> {
   };
   const objects = new ObjectClient({ request: (_, one) => send(limits(), one) }, limits());
   const cut = (now: boolean): void => void (isCut = now);
-  return { access, helm: join(programs, "helm"), requests, objects, request, cut, stop };
+  const [helm, { kubeconfig }] = [join(programs, "helm"), api];
+  return { access, helm, kubeconfig, requests, objects, request, cut, stop };
 }
 
 function programsOfLab(): string {

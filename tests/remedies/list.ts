@@ -32,6 +32,7 @@ const single = inFile("lab/troubles/single.ts");
 const moved = inFile("lab/26-gone-and-moved.test.ts");
 const takeover = inFile("lab/clusterTakeover.ts");
 const upgrades = inFile("lab/members/upgrades.ts");
+const kube = inFile("kube/remedies.test.ts");
 const joins = inFile("lab/members/joins.ts");
 const ofCluster = inFile("unit/remedies/cluster.test.ts");
 const ofMember = inFile("unit/remedies/members.test.ts");
@@ -39,7 +40,6 @@ const ofTakeover = inFile("unit/remedies/takeover.test.ts");
 
 const NOT_FOLLOWED = { gap: "no test follows it" };
 const NO_PREVIEW = { gap: "a test follows it, but does not end with an empty preview" };
-const REAL_CEPH = { gap: "it requires real Ceph" };
 const DESCRIPTION = { other: "it describes the product" };
 
 const REINSTALLED = hypervisors("that is another machine is forgotten");
@@ -195,9 +195,9 @@ export const REMEDIES: Record<string, Entry> = {
   "Set updatePolicy: live": ofMember("with onNextBoot gets its change now"),
 
   // GitOps
-  "set another owner in gitops.repository": NOT_FOLLOWED,
+  "set another owner in gitops.repository": kube("gets another owner of its repository"),
   "Set another worker as gitops.seeds.gitea.node": NOT_FOLLOWED,
-  "or change gitops.branch": NOT_FOLLOWED,
+  "or change gitops.branch": kube("follows the branch that is checked out"),
   "set a shorter releaseName": { other: "it changes a HelmRelease" },
 };
 
@@ -209,8 +209,8 @@ export const PROCEDURES: Record<string, Entry> = {
   // Without controllers, Gitea and Ceph.
   "operations: Retire a hypervisor": COPIED,
   "operations: SSH keys": NEW_KEY,
-  "operations: The password of Gitea": NOT_FOLLOWED,
-  "operations: The age key of the GitOps tree": NOT_FOLLOWED,
+  "operations: The password of Gitea": kube("gets a new password of Gitea"),
+  "operations: The age key of the GitOps tree": kube("gets a new age key"),
   "operations: The certificates of k0s": NO_PREVIEW,
   "operations: Upgrade pulumi-microvm": inFile("lab/45-releases.test.ts")("has an empty preview"),
   "operations: Upgrade NixOS": procedure(
@@ -266,7 +266,8 @@ export const PROCEDURES: Record<string, Entry> = {
 
   "gitops: Set up Flux": inFile("lab/41-bootstrap.test.ts")("a second up has nothing to do"),
   "gitops: Installation order": DESCRIPTION,
-  "gitops: Erase the disks of an old Ceph cluster": REAL_CEPH,
+  // Only the disks: the other steps require real Ceph.
+  "gitops: Erase the disks of an old Ceph cluster": volumes("the disk of an old Ceph cluster"),
   "gitops: Secrets": inFile("lab/41-bootstrap.test.ts")("a second up has nothing to do"),
   "gitops: Objects that Pulumi manages": NOT_FOLLOWED,
   "gitops: The manifests of Flux": NOT_FOLLOWED,

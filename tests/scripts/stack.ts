@@ -27,6 +27,7 @@ export class Stack {
   constructor(
     private readonly name: string,
     private readonly config: () => ValueMap,
+    private readonly workSeconds = 30,
   ) {}
 
   /** `up`: refresh, updates, deletions. Stops at the first error. */
@@ -129,8 +130,8 @@ export class Stack {
     const [type = "", name = ""] = key.split(" ");
     return {
       urn: `urn:pulumi:${this.name}::model::microvm:index:${type}::${name}`,
-      deadline: Date.now() + 60_000,
-      workSeconds: 30,
+      deadline: Date.now() + 2000 * this.workSeconds,
+      workSeconds: this.workSeconds,
       signal: new AbortController().signal,
       status: () => undefined,
       pool,

@@ -1,7 +1,7 @@
 /** The remedies for volumes. */
 import * as fs from "node:fs";
 import type { ValueMap } from "../../../provider/base/wire";
-import { followRemedy } from "../../remedies/follow";
+import { followProcedure, followRemedy } from "../../remedies/follow";
 import { soakTest } from "../../selection";
 import { IMAGE, STOPPED, box, expectData, operator, remove, useStack, withVar } from "./site";
 import type { Site } from "./site";
@@ -130,4 +130,21 @@ describe("a volume", () => {
     });
     expect(fs.existsSync(box.path("units/microvm@kc1.service"))).toBe(true);
   });
+});
+
+soakTest("the disk of an old Ceph cluster is erased, and only once", async () => {
+  const osd = (more: ValueMap, vm: ValueMap = {}): Site => ({
+    vm,
+    volumes: { var: {}, osd: { fsType: "none", label: "", ...more } },
+  });
+  const image = box.path("microvms/kc1/osd.img");
+  const label = `bluestore block device\n${"0".repeat(36)}\n`;
+  const prepare = (): void => fs.writeFileSync(image, label, { flag: "r+" });
+  await followProcedure(operator, [osd({}), prepare, osd({}, STOPPED)]);
+  const wipe = /set wipe: "(\w+)"/.exec(await operator.refusal(osd({ wipe: "any" })))?.[1] ?? "";
+  await followProcedure(operator, [osd({ wipe })]);
+  expect(fs.readFileSync(image).some((byte) => byte !== 0)).toBe(false);
+  await followProcedure(operator, [prepare, osd({ wipe }, STOPPED), osd({ wipe, sizeMiB: 3 })]);
+  expect(fs.readFileSync(image, "utf8").slice(0, label.length)).toBe(label);
+  expectData();
 });
