@@ -122,7 +122,8 @@ export class Pass {
       if (found === undefined) return "needsTree";
       const { needsTree, ...obstacle } = found;
       this.obstacle = obstacle;
-      for (const name of names.filter((one) => !this.done.has(one))) {
+      // Not for the systems that were skipped: their keys may not cover the cause.
+      for (const name of names.filter((one) => isBlamed(one, messageOf(error)))) {
         for (const failing of needsTree ? (this.scopes?.sealed ?? []) : [sealed]) {
           this.obstacles.set(failing.keyOf(name), obstacle);
         }
@@ -234,6 +235,12 @@ export class Pass {
       warnings: [...new Set(redacted(warnings))],
     };
   }
+}
+
+/** `evaluateSystems` starts each of its messages with the systems that have failed. */
+function isBlamed({ kind, name }: SystemName, message: string): boolean {
+  const lists = message.match(/^(?:machines|hypervisors)\.[^:\n]+(?=: )/gm) ?? [];
+  return lists.some((list) => list.split(", ").includes(`${kind}.${name}`));
 }
 
 /** Undefined if the system is not as documented. */

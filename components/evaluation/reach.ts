@@ -23,8 +23,11 @@ export type Entry = { kind: "directory" } | { kind: "file" | "executable"; conte
 export interface Reach {
   /** By the path below the root of the tree. Without flake.nix and flake.lock. */
   entries: Map<string, Entry>;
-  /** The text of flake.nix. */
+  /** The path and the text of flake.nix. */
+  flakeFile: string;
   flake: string;
+  /** For each path in a Nix file: how the entries start that it reaches. */
+  prefixes: Map<Token, string>;
   /** The paths in flake.nix that name its own directory. Other outputs often have them. */
   roots: Token[];
   /** The tokens of each Nix file. */
@@ -51,7 +54,14 @@ export function reachOf(root: string, directory: string): Reach | Obstacle {
   const own = [flakeFile, posix.join(directory, "flake.lock")];
   if (linkOn(root, flakeFile) !== undefined) return { place: flakeFile, reason: IS_LINK };
   const flake = readFileSync(join(root, flakeFile), "utf8");
-  const reach: Reach = { entries: new Map(), flake, roots: [], tokens: new Map() };
+  const reach: Reach = {
+    entries: new Map(),
+    flakeFile,
+    flake,
+    prefixes: new Map(),
+    roots: [],
+    tokens: new Map(),
+  };
   const sources = new Map([[flakeFile, flake]]);
 
   /** Returns a symbolic link, if it finds one. */
@@ -81,6 +91,7 @@ export function reachOf(root: string, directory: string): Reach | Obstacle {
       reach.roots.push(token);
       return undefined;
     }
+    reach.prefixes.set(token, prefix);
     const link = linkOn(root, posix.dirname(`${prefix}x`)) ?? keepAll(prefix);
     return link === undefined ? undefined : `reaches ${link}, which ${IS_LINK}`;
   };
@@ -134,7 +145,7 @@ function escapeAt({ kind, text }: Token, following: Token[]): string | undefined
 
 function pathsStartingWith(root: string, prefix: string): string[] {
   const parent = prefix.slice(0, prefix.lastIndexOf("/") + 1);
-  if (statusOf(root, parent)?.isDirectory() !== true) return [];
+  if (statusOf(root, parent.slice(0, -1))?.isDirectory() !== true) return [];
   const paths = readdirSync(join(root, parent)).map((name) => parent + name);
   return paths.filter((path) => path.startsWith(prefix)).sort();
 }

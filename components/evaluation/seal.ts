@@ -6,6 +6,8 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join, posix } from "node:path";
 import { z } from "zod";
+import { groupsOf } from "./groups";
+import type { Group } from "./groups";
 import { namesFlake } from "./reach";
 import type { Entry, Obstacle, Reach } from "./reach";
 import { tokensOf } from "./tokens";
@@ -16,6 +18,7 @@ export type SealedScope = "system" | "site";
 
 const USER_FILE = ".pulumi-microvm-flake.nix";
 const SEAL_FILE = ".pulumi-microvm-seal.nix";
+const GROUP = ".pulumi-microvm-group-";
 const MARK = "pulumi-microvm has sealed";
 
 /** The attributes of `self` that only some trees have, and those that all have. */
@@ -31,29 +34,57 @@ export interface Inputs {
   lockFile: string;
 }
 
-/** All entries of the copy. Undefined if flake.nix does not define `outputs` in the usual way. */
+export type Tree = Map<string, Entry>;
+
+export interface SealedTree {
+  /** What every system can read. */
+  common: Tree;
+  /** Each in a directory of its own, so that no path leads from other files to these. */
+  groups: { group: Group; tree: Tree }[];
+}
+
+/** Undefined if flake.nix does not define `outputs` in the usual way. */
 export function sealedTree(
   reach: Reach,
-  directory: string,
   inputs: Inputs,
   scope: SealedScope,
-): Map<string, Entry> | undefined {
+): SealedTree | undefined {
   const flake = redirected(reach.flake, inputs.names);
   if (flake === undefined) return undefined;
+  const directory = posix.dirname(reach.flakeFile);
+  const { groups, common } =
+    scope === "system" ? groupsOf(reach) : { groups: [], common: new Set(reach.entries.keys()) };
+  const treeOf = (files: Set<string>, below: string): Tree =>
+    new Map(
+      [...reach.entries].flatMap(([path, entry]): [string, Entry][] =>
+        files.has(path) ? [[posix.join(below, path), entry]] : [],
+      ),
+    );
   const files = {
     "flake.nix": flake,
     "flake.lock": inputs.lockFile,
-    [USER_FILE]: withoutRoots(reach),
+    [USER_FILE]: userText(reach, groups),
     [SEAL_FILE]: sealText(scope, usesOwnOutputs([...reach.tokens.values()])),
   };
-  const added = Object.entries(files).map(([name, text]): [string, Entry] => [
-    posix.join(directory, name),
-    { kind: "file", content: Buffer.from(text) },
-  ]);
-  return new Map([...reach.entries, ...added]);
+  return {
+    common: new Map([...treeOf(common, ""), ...textTree(files, directory)]),
+    groups: groups.map((group, index) => ({
+      group,
+      tree: treeOf(group.files, posix.join(directory, `${GROUP}${index}`)),
+    })),
+  };
 }
 
-export function writeTree(root: string, tree: ReadonlyMap<string, Entry>): void {
+export function textTree(texts: Record<string, string>, directory: string): Tree {
+  return new Map(
+    Object.entries(texts).map(([name, text]) => [
+      posix.join(directory, name),
+      { kind: "file", content: Buffer.from(text) },
+    ]),
+  );
+}
+
+export function writeTree(root: string, tree: Tree): void {
   for (const [path, entry] of tree) {
     const file = join(root, path);
     mkdirSync(entry.kind === "directory" ? file : dirname(file), { recursive: true });
@@ -76,11 +107,22 @@ function redirected(flake: string, inputs: string[]): string | undefined {
   return `${flake.slice(0, equals.start + 1)} ${call} ${flake.slice(equals.start + 1)}`;
 }
 
-function withoutRoots({ flake, roots }: Reach): string {
-  return roots.reduceRight((text, root) => {
-    const sealed = `(builtins.abort "${MARK} ${root.text} in line ${root.line}")`;
-    return text.slice(0, root.start) + sealed + text.slice(root.start + root.text.length);
-  }, flake);
+/** The user's flake.nix, in which its own directory aborts and the paths of groups have moved. */
+function userText({ flake, roots, prefixes }: Reach, groups: Group[]): string {
+  const sealed = roots.map((token) => ({
+    token,
+    text: `(builtins.abort "${MARK} ${token.text} in line ${token.line}")`,
+  }));
+  const moved = groups.flatMap(({ paths }, index) =>
+    paths.map((token) => ({ token, text: `./${GROUP}${index}/${prefixes.get(token) ?? ""}` })),
+  );
+  return [...sealed, ...moved]
+    .sort((a, b) => b.token.start - a.token.start)
+    .reduce(
+      (all, { token, text }) =>
+        all.slice(0, token.start) + text + all.slice(token.start + token.text.length),
+      flake,
+    );
 }
 
 /**
@@ -150,9 +192,10 @@ export function unwrap(printed: unknown): { value: unknown; copyHash: string } {
   return { value, copyHash: /\/([0-9a-z]{32})-/.exec(sealedCopy)?.[1] ?? sealedCopy };
 }
 
-/** A message of Nix with the user's name of flake.nix. */
+/** A message of Nix with the names that the files have in the repository. */
 export function withUserNames(text: string): string {
-  return text.replaceAll(USER_FILE, "flake.nix");
+  const moved = new RegExp(`(^|-source/)(?:\\S*/)?${GROUP}\\d+/`, "g");
+  return text.replace(moved, "$1").replaceAll(USER_FILE, "flake.nix");
 }
 
 export const OWN_OUTPUT = "does not take pulumiMicrovm unchanged from a current mkSite";
@@ -167,13 +210,13 @@ const REASONS = new Map([
  * the message does not blame the copy.
  */
 export function obstacleIn(
-  message: string,
+  printed: string,
   reach: Reach,
-  directory: string,
 ): (Obstacle & { needsTree: boolean }) | undefined {
-  const flakeFile = posix.join(directory, "flake.nix");
-  const places = [...message.matchAll(/at \S*?(?:-source|»)\/+(.+?):(\d+):\d+/g)]
-    .filter(([, file = ""]) => file.endsWith(USER_FILE) || reach.entries.has(file))
+  const { flakeFile } = reach;
+  const message = withUserNames(printed);
+  const places = [...printed.matchAll(/at \S*?(?:-source|»)\/+(.+?):(\d+):\d+/g)]
+    .filter(([, file = ""]) => file.endsWith(USER_FILE) || reach.entries.has(withUserNames(file)))
     .map(([, file = "", line = ""]) => `${withUserNames(file)}:${line}`);
 
   const aborted = new RegExp(`message: '${MARK} ([^\\s']+)(?: in line (\\d+))?'`);

@@ -19,9 +19,9 @@ let
   inherit (nixpkgs) lib;
   ours = import ../modules;
 
-  # The program caches each system by its own part of the site. To prove that nothing else reads the
-  # site or the systems, it passes a sealed site: components/evaluation/seal.ts. So a system must not
-  # depend on the parts of other systems here.
+  # The program caches a system by its own part of the site and its own entries of `modules`, so it
+  # must not depend on those of other systems here. To prove that nothing else reads the site or the
+  # systems, the program passes a sealed site: components/evaluation/seal.ts.
   siteDirectory = site.unsealed or site;
   seal = site.seal or (result: result);
 

@@ -62,6 +62,21 @@ describe("the template", () => {
     expect(await evaluated()).toEqual(["hv1"]);
   });
 
+  test("evaluates the systems that import an edited module", async () => {
+    repository.replace("flake.nix", "hosts =", 'machines."kw2" = [ ./kw2.nix ]; hosts =');
+    repository.write("kw2.nix", "{ }");
+    await evaluated();
+    for (const [file, systems] of Object.entries({
+      "kw2.nix": ["kw2"],
+      "modules/worker.nix": WORKERS,
+      "hypervisors/hv1-hardware.nix": ["hv1"],
+      "modules/all.nix": ALL,
+    })) {
+      repository.replace(file, /}\s*$/, `facts."${file}" = 1; }`);
+      expect(await evaluated()).toEqual(systems);
+    }
+  });
+
   test("shows the warnings of cached systems, and drops those that no longer apply", async () => {
     repository.replace("flake.nix", "hosts =", 'machines.kw2 = { warnings = [ "old" ]; }; hosts =');
     workersRead('builtins.trace "about ${machine.name}" 1');
@@ -192,6 +207,11 @@ test.each([
     'inputs.nixpkgs.lib.readBeside ../site "README.md"',
     " reads README.md",
   ],
+  [
+    "the module of other systems",
+    'inputs.nixpkgs.lib.readBeside ./worker.nix "host.nix"',
+    " reads modules/host.nix",
+  ],
   ["a symbolic link", "builtins.readFile ./link", ":3 reaches modules/link"],
 ])("modules that read %s depend on the whole tree", async (_, expression, words) => {
   repository.passInputs();
@@ -202,6 +222,7 @@ test.each([
   expect(await processes()).toBe(0);
   repository.write("README.md", "edited");
   repository.write("new", "");
+  repository.write("modules/host.nix", "{ }");
   repository.commit();
   const second = await repository.checkedPass();
   expect(second.output.machines["kw1"]).not.toEqual(first.output.machines["kw1"]);

@@ -14,6 +14,7 @@ const NARROW = [
   '"${../data}"',
   'builtins.readFile (../data + "/${if machine.vcpu > 2 then "a" else "c"}")',
   "import ../data/value.nix",
+  "builtins.readFile ./guest.nix",
   "inputs.self.shared",
 ];
 const WIDE = [
@@ -27,9 +28,10 @@ const WIDE = [
   'builtins.pathExists (../data + "/../flag")',
   'builtins.pathExists (../data + "/.${"."}/gitops/app.yaml")',
   'inputs.nixpkgs.lib.readBeside ../data "README.md"',
+  'inputs.nixpkgs.lib.readBeside ./all.nix "kw1.nix"',
   "inputs.nixpkgs.lib.nameOf ../data/a",
 ];
-const MODULES = ["modules/guest.nix", "modules/worker.nix"];
+const MODULES = ["modules/guest.nix", "modules/worker.nix", "modules/kw1.nix"];
 const UNREAD = ["README.md", "gitops/app.yaml"];
 const OPTIONAL = ["data/b", "flag", "gitops/app.yaml"];
 
@@ -120,6 +122,8 @@ test("the cache gives what a plain evaluation gives, and spares what it can", as
       try {
         repository.passInputs();
         repository.replace("flake.nix", "devShells =", "shared = 1; devShells =");
+        repository.replace("flake.nix", "hosts =", "machines.kw1 = ./modules/kw1.nix; hosts =");
+        repository.write("modules/kw1.nix", "{ }");
         for (const file of ["data/a", "data/c", "data/value.nix"]) repository.write(file, "0");
         make({ kind: "module", file: "modules/guest.nix", reads: guests });
         make({ kind: "module", file: "modules/worker.nix", reads: workers });
