@@ -52,6 +52,7 @@ export function selects({ selector }: Group, system: SystemName, vm: Selection):
  * a group that shares a file with something else in the same system counts as common.
  */
 export function groupsOf(reach: Reach): { groups: Group[]; common: Set<string> } {
+  const vendored = new Set(reach.vendored.keys());
   let groups = stated(reach).map((group) => ({ ...group, files: reachedBy(group.paths, reach) }));
   for (;;) {
     const grouped = groups.flatMap(({ paths }) => paths);
@@ -60,7 +61,9 @@ export function groupsOf(reach: Reach): { groups: Group[]; common: Set<string> }
     const all = groups;
     groups = all.filter((group) => {
       const beside = all.filter((other) => other !== group && canMeet(group, other));
-      return ![common, ...beside.map(({ files }) => files)].some((files) => overlap(files, group));
+      return ![common, vendored, ...beside.map(({ files }) => files)].some((files) =>
+        overlap(files, group),
+      );
     });
     if (groups.length === all.length) return { groups, common };
   }

@@ -1,8 +1,8 @@
 /**
  * What `nix flake metadata` says about a flake: its tree, its inputs and the directory of the site.
- * Pure, except that it reads the flake's lock file from the store.
+ * Pure, except that it reads files of the flake in the store.
  */
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
@@ -78,6 +78,7 @@ export function identityOf(text: string, siteDirectory: string): Identity | unde
   const fetched = kept.flatMap(([, one]) => (isRelative(one) ? [] : (one.locked ?? [])));
   if (fetched.some(({ narHash }) => narHash === undefined)) return undefined;
   const directory = found.locked.dir ?? "";
+  const vendored = vendoredAmong(locks, found.path, directory);
   return {
     references: {
       flake: found.url,
@@ -87,9 +88,9 @@ export function identityOf(text: string, siteDirectory: string): Identity | unde
     source: found.path,
     directory,
     workTree,
-    inputs: { names: Object.keys(others), lockFile: JSON.stringify(locks) },
+    inputs: { names: Object.keys(others), lockFile: JSON.stringify(locks), vendored },
     areInputsLocked: isInLockFile(fetched, found.path, directory),
-    obstacle: obstacleAmong(locks, directory),
+    obstacle: obstacleAmong(locks, vendored, directory),
     siteHash,
   };
 }
@@ -127,10 +128,31 @@ function isRelative({ locked }: LockNode): boolean {
   return locked?.type === "path" && locked.path?.startsWith("/") === false;
 }
 
-function obstacleAmong({ nodes }: LockGraph, directory: string): Obstacle | undefined {
+/** `init` may put this package's flake into the tree. It reads nothing outside its directory. */
+function vendoredAmong(
+  { root, nodes }: LockGraph,
+  source: string | undefined,
+  directory: string,
+): Inputs["vendored"] {
+  for (const [name, target] of Object.entries(nodes[root]?.inputs ?? {})) {
+    const one = typeof target === "string" ? nodes[target] : undefined;
+    if (source === undefined || one === undefined || !isRelative(one)) continue;
+    const path = join(directory, one.locked?.path ?? "", ".").replace(/\/$/, "");
+    const isOurs = existsSync(join(source, path, "nixos", "lib", "mkSite.nix"));
+    if (isOurs && !path.startsWith(".")) return { name, path };
+  }
+  return undefined;
+}
+
+function obstacleAmong(
+  { root, nodes }: LockGraph,
+  vendored: Inputs["vendored"],
+  directory: string,
+): Obstacle | undefined {
+  const ours = vendored && nodes[root]?.inputs?.[vendored.name];
   const place = join(directory, "flake.nix");
   for (const [name, one] of Object.entries(nodes)) {
-    if (isRelative(one) && (one.parent ?? []).length === 0) {
+    if (name !== ours && isRelative(one) && (one.parent ?? []).length === 0) {
       return { place, reason: `has the input ${name} with a relative path` };
     }
     for (const [input, target] of Object.entries(one.inputs ?? {})) {

@@ -23,6 +23,8 @@ export type Entry = { kind: "directory" } | { kind: "file" | "executable"; conte
 export interface Reach {
   /** By the path below the root of the tree. Without flake.nix and flake.lock. */
   entries: Map<string, Entry>;
+  /** The entries of the directory `vendored`. Like other inputs, it is not analysed. */
+  vendored: Map<string, Entry>;
   /** The path and the text of flake.nix. */
   flakeFile: string;
   flake: string;
@@ -49,13 +51,14 @@ const PROBES = [
 const PARENT = /(^|\/)\.\.(\/|$)/;
 
 /** `directory` is that of flake.nix below `root`. Throws if a file cannot be read. */
-export function reachOf(root: string, directory: string): Reach | Obstacle {
+export function reachOf(root: string, directory: string, vendored?: string): Reach | Obstacle {
   const flakeFile = posix.join(directory, "flake.nix");
   const own = [flakeFile, posix.join(directory, "flake.lock")];
   if (linkOn(root, flakeFile) !== undefined) return { place: flakeFile, reason: IS_LINK };
   const flake = readFileSync(join(root, flakeFile), "utf8");
   const reach: Reach = {
     entries: new Map(),
+    vendored: new Map(),
     flakeFile,
     flake,
     prefixes: new Map(),
@@ -95,6 +98,13 @@ export function reachOf(root: string, directory: string): Reach | Obstacle {
     const link = linkOn(root, posix.dirname(`${prefix}x`)) ?? keepAll(prefix);
     return link === undefined ? undefined : `reaches ${link}, which ${IS_LINK}`;
   };
+
+  if (vendored !== undefined) {
+    const link = linkOn(root, vendored) ?? keep(vendored);
+    if (link !== undefined) return { place: link, reason: IS_LINK };
+    [reach.vendored, reach.entries] = [reach.entries, reach.vendored];
+    for (const path of reach.vendored.keys()) sources.delete(path);
+  }
 
   // A map also iterates over what is added meanwhile.
   for (const [file, source] of sources) {

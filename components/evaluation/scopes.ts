@@ -81,11 +81,11 @@ export function scopesOf(identity: Identity, site: Record<string, string>, nix: 
   return { sealed, tree, obstacle: hasMkSite ? undefined : { place, reason: OWN_OUTPUT } };
 }
 
-function tryToReach({ source, directory }: Identity): Reach | Obstacle {
+function tryToReach({ source, directory, inputs }: Identity): Reach | Obstacle {
   const place = "the flake";
   if (source === undefined) return { place, reason: "is not copied to the store by this Nix" };
   try {
-    return reachOf(source, directory);
+    return reachOf(source, directory, inputs.vendored?.path);
   } catch (error) {
     return { place, reason: `cannot be read in the store (${messageOf(error)})` };
   }
@@ -109,7 +109,7 @@ function partsOf(files: Record<string, string>, { groups }: SealedTree): PartOf 
   };
 }
 
-/** The site is copied too if the key has parts of its text: another pass may write its directory. */
+/** The site is copied too if keys have parts of its text: another pass may write its directory. */
 async function withCopy<T>(
   { common, groups }: SealedTree,
   site: Record<string, string> | undefined,

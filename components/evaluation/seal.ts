@@ -32,6 +32,8 @@ const OF_THE_TREE = [
 export interface Inputs {
   names: string[];
   lockFile: string;
+  /** The input that is a copy of this package in the tree. */
+  vendored: { name: string; path: string } | undefined;
 }
 
 export type Tree = Map<string, Entry>;
@@ -64,10 +66,10 @@ export function sealedTree(
     "flake.nix": flake,
     "flake.lock": inputs.lockFile,
     [USER_FILE]: userText(reach, groups),
-    [SEAL_FILE]: sealText(scope, usesOwnOutputs([...reach.tokens.values()])),
+    [SEAL_FILE]: sealText(scope, inputs, usesOwnOutputs([...reach.tokens.values()])),
   };
   return {
-    common: new Map([...treeOf(common, ""), ...textTree(files, directory)]),
+    common: new Map([...treeOf(common, ""), ...reach.vendored, ...textTree(files, directory)]),
     groups: groups.map((group, index) => ({
       group,
       tree: treeOf(group.files, posix.join(directory, `${GROUP}${index}`)),
@@ -147,17 +149,19 @@ function usesOwnOutputs(files: Token[][]): boolean {
 }
 
 /** mkSite takes the site from `site.unsealed`, and passes its result through `site.seal`. */
-function sealText(scope: SealedScope, offersOutputs: boolean): string {
+function sealText(scope: SealedScope, { vendored }: Inputs, offersOutputs: boolean): string {
+  const vendoredName = JSON.stringify(vendored?.name ?? "").replaceAll("$", "\\$");
   return `inputs: with builtins; let
   isSiteSealed = ${String(scope === "system")};
   sealed = what: abort "${MARK} \${what}";
-  given = removeAttrs inputs [ "self" ] // { site = if isSiteSealed then site else inputs.site; };
+  given = mapAttrs (name: input: if name == ${vendoredName} then input // ofTree name else input)
+    (removeAttrs inputs [ "self" ]) // { site = if isSiteSealed then site else inputs.site; };
   outputs = (import ./${USER_FILE}).outputs (given // { inherit self; });
 
   self = if ${String(offersOutputs)} then outputs // ofSelf else sealed "self";
-  ofSelf = { inherit outputs; inputs = given; _type = "flake"; }
-    // listToAttrs (map (name: { inherit name; value = sealed "self"; })
-      [ ${OF_THE_TREE.map((name) => `"${name}"`).join(" ")} ]);
+  ofSelf = { inherit outputs; inputs = given; _type = "flake"; } // ofTree "self";
+  ofTree = what: listToAttrs (map (name: { inherit name; value = sealed what; })
+    [ ${OF_THE_TREE.map((name) => `"${name}"`).join(" ")} ]);
 
   site = mapAttrs (_: _: sealed "site") inputs.site // { unsealed = inputs.site; inherit seal; };
   seal = result: mapAttrs (_: _: sealed "systems") result // {
@@ -231,7 +235,7 @@ export function obstacleIn(
     return { place: `${flakeFile}:${line}`, reason: namesFlake(what), needsTree: true };
   }
   const reason = REASONS.get(what);
-  return { place, reason: reason ?? "uses `self`", needsTree: reason === undefined };
+  return { place, reason: reason ?? `uses \`${what}\``, needsTree: reason === undefined };
 }
 
 /** Not every expression has a position in Nix's trace. An argument of a function is no use. */

@@ -111,6 +111,16 @@ describe("the template", () => {
     expect(await evaluated()).toEqual([]);
   });
 
+  test("works with a copy of this package in the repository", async () => {
+    repository.vendor();
+    expect(await repository.checkedPass()).toMatchObject({ evaluated: ALL, notes: [] });
+    addMemory("kw1");
+    repository.write("README.md", "edited");
+    expect(await evaluated()).toEqual(["kw1"]);
+    repository.replace("vendor/pulumi-microvm/nixos/lib/site.nix", "machine.memoryMiB", "512");
+    expect(await evaluated()).toEqual(ALL);
+  });
+
   test("works below the root of its repository", async () => {
     repository.at.remove();
     repository = new SiteRepository("nix");

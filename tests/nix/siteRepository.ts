@@ -51,6 +51,18 @@ export class SiteRepository {
     this.commit();
   }
 
+  /** As `init` does if the package has no public repository. */
+  vendor(): void {
+    for (const path of ["flake.nix", "nixos", "provider/scripts"]) {
+      const target = join(this.model.flake, "vendor", "pulumi-microvm", path);
+      cpSync(join(checkout, path), target, { recursive: true });
+    }
+    const input = 'pulumi-microvm.url = "path:./vendor/pulumi-microvm";';
+    this.replace("flake.nix", /pulumi-microvm\.url = .*/, input);
+    this.commit();
+    this.lock();
+  }
+
   lock(): void {
     this.nix("flake", "update", "--flake", this.model.flake);
   }
