@@ -34,6 +34,7 @@ const takeover = inFile("lab/clusterTakeover.ts");
 const upgrades = inFile("lab/members/upgrades.ts");
 const kube = inFile("kube/remedies.test.ts");
 const joins = inFile("lab/members/joins.ts");
+const recovery = inFile("lab/38-recovery.test.ts");
 const ofCluster = inFile("unit/remedies/cluster.test.ts");
 const ofMember = inFile("unit/remedies/members.test.ts");
 const ofTakeover = inFile("unit/remedies/takeover.test.ts");
@@ -60,6 +61,8 @@ const TAKEN_OVER = takeover("its members are taken over without a restart");
 const UPGRADED = upgrades("an upgrade goes on when");
 const REPLACED = single("that way gives it a new ip");
 const LOST_KEY = inFile("lab/troubles/lostKey.ts")("the preview names authorize-keys");
+const HOST_GONE = recovery("the hypervisor of the only controller is gone");
+const DOWNGRADED = recovery("after a whole upgrade");
 const RESTORED = inFile("lab/clusterBackups.ts")("data is lost, a restore is killed");
 
 /** By words of the remedy. `...` stands where the source has a value. */
@@ -166,8 +169,9 @@ export const REMEDIES: Record<string, Entry> = {
   "Keep the minor version of cluster.k0sVersion": ofTakeover("a controller gets our system"),
   "change the k0s of the flake or cluster.k0sVersion": ofCluster("gets one version of k0s"),
   "Add a controller with this address": NOT_FOLLOWED,
-  "Then run the restore again": NOT_FOLLOWED,
-  "end the maintenance first. If it is gone": NOT_FOLLOWED,
+  "run pulumi up to install its system": NOT_FOLLOWED,
+  // Without the end of the maintenance.
+  "end the maintenance first. If it is gone": HOST_GONE,
   "End the maintenance first": ofCluster("is upgraded when the hypervisor of a controller"),
 
   // Its members
@@ -235,10 +239,13 @@ export const PROCEDURES: Record<string, Entry> = {
   "recovery: Create a key": RESTORED,
   "recovery: Make a backup": RESTORED,
   "recovery: Restore the cluster": RESTORED,
-  "recovery: If a hypervisor is gone": NOT_FOLLOWED,
-  "recovery: If the state is lost too": NOT_FOLLOWED,
-  "recovery: Back to the previous minor version": NOT_FOLLOWED,
-  "recovery: End the cluster and keep the VMs": NOT_FOLLOWED,
+  "recovery: If a hypervisor is gone": HOST_GONE,
+  "recovery: If the state is lost too": recovery(
+    "the state and the disk of the controller are lost",
+  ),
+  // Without the way for a majority with the old version.
+  "recovery: Back to the previous minor version": DOWNGRADED,
+  "recovery: End the cluster and keep the VMs": DOWNGRADED,
   "recovery: A full etcd": NO_PREVIEW,
   "recovery: The alarm `CORRUPT`": NOT_FOLLOWED,
 
