@@ -34,7 +34,8 @@ export async function validate(terminal: Terminal, flags: ValidateFlags): Promis
   // A separate directory, so that a faulty site does not replace the site.json of a stack.
   const place = join(directory, ".site", ".validate");
   try {
-    const report = { progress: terminal.note, note: terminal.note };
+    const note = (text: string): void => terminal.note(text);
+    const report = { progress: note, note };
     const output = await terminal.during(`evaluating ${model.flake}`, () =>
       evaluateSite(model, place, runDirectly, runDirectly, report),
     );

@@ -67,22 +67,30 @@ type Edit = typeof edit extends fc.Arbitrary<infer T> ? T : never;
 function apply(repository: SiteRepository, one: Edit): void {
   switch (one.kind) {
     case "memory":
-      return repository.editVm(one.vm, () => ({ memoryMiB: 1024 + 64 * one.step }));
+      repository.editVm(one.vm, () => ({ memoryMiB: 1024 + 64 * one.step }));
+      return;
     case "vcpu":
-      return repository.editVm(one.vm, () => ({ vcpu: one.step }));
+      repository.editVm(one.vm, () => ({ vcpu: one.step }));
+      return;
     case "labels":
-      return repository.editVm(one.vm, () => ({ labels: { step: String(one.step) } }));
+      repository.editVm(one.vm, () => ({ labels: { step: String(one.step) } }));
+      return;
     case "thirdWorker":
-      return toggleWorker(repository);
+      toggleWorker(repository);
+      return;
     case "commit":
-      return repository.commit();
+      repository.commit();
+      return;
     case "write":
-      return repository.write(one.file, String(one.step));
+      repository.write(one.file, String(one.step));
+      return;
     case "remove":
-      return repository.write(one.file, undefined);
+      repository.write(one.file, undefined);
+      return;
     case "module": {
       const fact = `facts."${one.file}" = ${one.reads};`;
-      return repository.write(one.file, `{ inputs, systems, machine, ... }: { ${fact} }`);
+      repository.write(one.file, `{ inputs, systems, machine, ... }: { ${fact} }`);
+      return;
     }
   }
 }
