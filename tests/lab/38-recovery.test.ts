@@ -19,6 +19,7 @@ import {
   kubectl,
   loseDisk,
   useCluster,
+  wipeData,
 } from "./cluster";
 import {
   STACK,
@@ -211,6 +212,17 @@ soakDescribe("recovery", () => {
         steps: [upThatFails(replaced, NO_DATA), restore, replaced, { ...cluster(1), ...FORGOTTEN }],
       });
       await expectRestored(["c1"], "before-gone");
+    });
+
+    test("the controller that made the backup is added again", async () => {
+      const added = { ...cluster(1, 2), ...FORGOTTEN, "vms.c2.hypervisor": "hv1" };
+      await wipeData("c1");
+      await followRemedy(restorer, {
+        refused: {},
+        says: [`at ${CONTROLLER_ADDRESS(2)}, which is not in the site`, "Add a controller with"],
+        steps: [upThatFails(added, NO_DATA), restore, added],
+      });
+      await expectRestored(["c1", "c2"], "before-gone");
     });
   });
 });

@@ -168,7 +168,7 @@ export const REMEDIES: Record<string, Entry> = {
   'Set cluster.k0sVersion: "1.': ofCluster("resumes with its minor version"),
   "Keep the minor version of cluster.k0sVersion": ofTakeover("a controller gets our system"),
   "change the k0s of the flake or cluster.k0sVersion": ofCluster("gets one version of k0s"),
-  "Add a controller with this address": NOT_FOLLOWED,
+  "Add a controller with this address": recovery("the controller that made the backup is added"),
   "run pulumi up to install its system": NOT_FOLLOWED,
   // Without the end of the maintenance.
   "end the maintenance first. If it is gone": HOST_GONE,
