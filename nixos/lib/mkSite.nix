@@ -47,6 +47,15 @@ let
     in
     builtins.listToAttrs (builtins.concatMap entryOf (builtins.attrNames files));
 
+  k0s =
+    if k0s-nix == null then
+      null
+    else
+      {
+        imports = [ k0s-nix.nixosModules.default ];
+        nixpkgs.overlays = [ k0s-nix.overlays.default ];
+      };
+
   plan = import ./site.nix {
     inherit lib;
     modules = builtins.mapAttrs (
@@ -60,29 +69,38 @@ let
       guest = ours.microvm-guest;
       bridge = ours.microvm-bridge;
       inherit (microvm.nixosModules) microvm host;
-      k0s =
-        if k0s-nix == null then
-          null
-        else
-          {
-            imports = [ k0s-nix.nixosModules.default ];
-            nixpkgs.overlays = [ k0s-nix.overlays.default ];
-          };
+      inherit k0s;
     };
   };
 
+  # Only modules that all systems of a kind read anyway.
+  sharedPkgsOf =
+    common:
+    import ./sharedPkgs.nix {
+      inherit nixpkgs microvm;
+      modules = [ k0s ] ++ lib.toList (modules.all or [ ]) ++ lib.toList common;
+    };
+  sharedPkgs = {
+    machines = sharedPkgsOf (modules.guests or [ ]);
+    hypervisors = sharedPkgsOf (modules.hosts or [ ]);
+  };
+
   evaluate =
-    _: machine:
+    kind: machine:
     lib.nixosSystem {
       inherit specialArgs;
-      # Yields to the mkDefault of a hardware-configuration.nix.
-      modules = machine.modules ++ [ { nixpkgs.hostPlatform = lib.mkOverride 1250 system; } ];
+      modules = machine.modules ++ [
+        # Yields to the mkDefault of a hardware-configuration.nix.
+        { nixpkgs.hostPlatform = lib.mkOverride 1250 system; }
+        sharedPkgs.${kind}
+      ];
     };
 
-  systems = builtins.mapAttrs (_: builtins.mapAttrs evaluate) plan;
+  systems = builtins.mapAttrs (kind: builtins.mapAttrs (_: evaluate kind)) plan;
   inherit (import ./output.nix { inherit (microvm.lib) buildRunner; }) pulumiMicrovm;
 in
 seal {
   nixosConfigurations = systems.hypervisors // systems.machines;
-  pulumiMicrovm = pulumiMicrovm systems;
+  # Not from `systems`, which would keep each system in memory until Nix ends.
+  pulumiMicrovm = pulumiMicrovm evaluate plan;
 }

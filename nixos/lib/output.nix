@@ -83,10 +83,13 @@ let
     in
     if vmm ? package then [ vmm.package ] else [ ];
 
-  # Adds the machine's name to Nix's trace, because messages of NixOS often lack it.
+  # Adds the machine's name to Nix's trace, because messages of NixOS often lack it. The result is a
+  # copy: the garbage collector of Nix can take leftovers in a value for pointers to the system.
   inContextOf =
     what: value:
-    builtins.addErrorContext "while evaluating ${what} of the site" (builtins.deepSeq value value);
+    builtins.addErrorContext "while evaluating ${what} of the site" (
+      builtins.fromJSON (unsafeDiscardStringContext (builtins.toJSON value))
+    );
 
   # Returns the warnings of a machine, so that the program can name the machine. Nix prints them
   # too, but without a name.
@@ -166,11 +169,13 @@ in
 {
   inherit packagesOf hardwareOf;
 
-  # systems: { machines, hypervisors } of evaluated NixOS systems
-  pulumiMicrovm =
-    systems: {
-      version = 1;
-      machines = mapAttrs machine systems.machines;
-      hypervisors = mapAttrs hypervisor systems.hypervisors;
-    };
+  # evaluate  kind -> entry of the plan -> evaluated NixOS system
+  # plan      { machines, hypervisors }, from site.nix
+  pulumiMicrovm = evaluate: plan: {
+    version = 1;
+    machines = mapAttrs (name: one: machine name (evaluate "machines" one)) plan.machines;
+    hypervisors = mapAttrs (
+      name: one: hypervisor name (evaluate "hypervisors" one)
+    ) plan.hypervisors;
+  };
 }

@@ -245,6 +245,7 @@ let
           rest = removeAttrs set [
             "imports"
             "_file"
+            "key"
             "options"
             "config"
           ];

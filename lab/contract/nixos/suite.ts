@@ -24,6 +24,7 @@ import { checkPrograms, scriptsOfGuest, scriptsOfHypervisor } from "./programs";
 import { fromRealInputs, type Inputs } from "./real";
 import { checkRunner } from "./runner";
 import { checkEdits, checkGuest, checkHypervisor, checkWarnings } from "./settings";
+import { checkSharedPkgs } from "./shared";
 import { editedTemplate, guides, template, variants, type Site } from "./sites";
 
 export interface NixosOptions {
@@ -58,6 +59,7 @@ export async function nixosSuite(
   if (inputs === undefined) return;
   await checkPlainHost(report, inputs);
   await checkKeptHosts(report, inputs);
+  await checkSharedPkgs(report, mkdtempSync(join(record.directory, "shared-")), inputs);
   await checkInit(report, mkdtempSync(join(record.directory, "init-")), inputs);
 }
 
