@@ -13,8 +13,11 @@ export type { EvaluatedSystem, Outline, SystemName } from "./batch";
 
 export const MEMORY_VARIABLE = "PULUMI_MICROVM_EVALUATION_MIB";
 const DEFAULT_MIB = 3072;
-/** With less memory, a process spends its time on garbage collections and restarts. */
-const PROCESS_MIB = 1536;
+/**
+ * With half of this, a process collects garbage for each system and restarts after three. Two such
+ * processes are no faster than one: docs/performance.md#what-limits-a-cold-evaluation.
+ */
+const PROCESS_MIB = 3072;
 /** What a process can add between two measurements. */
 const MARGIN_MIB = 96;
 const MEASURE_MS = 100;
@@ -88,7 +91,7 @@ export async function evaluateSystems(
 
 /** The heap that Nix fills before its first garbage collection. It needs other memory too. */
 function heapOf(shareMiB: number): number {
-  return Math.floor(Math.min(shareMiB, 2 * PROCESS_MIB) * 0.7);
+  return Math.floor(Math.min(shareMiB, 2 * PROCESS_MIB) * 0.8);
 }
 
 /** Until the work ends: reports finished systems, and keeps the processes within the limit. */

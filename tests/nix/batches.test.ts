@@ -6,13 +6,15 @@ import type { EvaluatedSystem, Limits } from "../../components/evaluation/batche
 import { Workplace, flakeText, run } from "./flakes";
 
 const NAMES = ["a", "b", "c", "d", "e", 'f"${x}\\'];
-const ROOMY = { memoryMiB: 3072, cores: 2 };
+const ROOMY = { memoryMiB: 6144, cores: 2 };
+const counted = jest.fn(run);
 let at: Workplace;
 let done: EvaluatedSystem[];
 
 beforeEach(() => {
   at = new Workplace();
   done = [];
+  counted.mockReset().mockImplementation(run);
   mkdirSync(at.site);
   const machines = Object.fromEntries(NAMES.map((name) => [name, { vcpu: 1 }]));
   writeFileSync(join(at.site, "site.json"), JSON.stringify({ machines }));
@@ -23,7 +25,7 @@ afterEach(() => at.remove());
 function evaluate(names = NAMES, limits: Limits = ROOMY) {
   const references = { flake: `path:${at.flake}`, site: `path:${at.site}` };
   const systems = names.map((name) => ({ kind: "machines" as const, name }));
-  return evaluateSystems(run, references, systems, (one) => done.push(one), limits);
+  return evaluateSystems(counted, references, systems, (one) => done.push(one), limits);
 }
 const namesDone = (): string[] => done.map(({ name }) => name).sort();
 const failure = (...given: Parameters<typeof evaluate>): Promise<string> =>
@@ -33,7 +35,7 @@ test("reports each system once, from one process for each core", async () => {
   expect(await evaluate()).toEqual({ version: 1, machines: NAMES, hypervisors: [], warnings: [] });
   expect(namesDone()).toEqual(NAMES);
   for (const { name, value } of done) expect(value).toEqual({ name });
-  expect(at.nix.processes()).toEqual(["eval", "eval"]);
+  expect(counted).toHaveBeenCalledTimes(2);
 });
 
 test("evaluates only the listed systems, and skips those that the flake lacks", async () => {
@@ -83,7 +85,7 @@ test("a process that has used up the memory is replaced, and no system is lost",
     done.push(one);
     at.write(flakeText("{ }"));
   };
-  await evaluateSystems(run, references, systems, onDone, { memoryMiB: 1, cores: 2 });
+  await evaluateSystems(counted, references, systems, onDone, { memoryMiB: 1, cores: 2 });
   expect(done.map(({ name }) => name)).toEqual(["a", "b"]);
-  expect(at.nix.processes()).toEqual(["eval", "eval"]);
+  expect(counted).toHaveBeenCalledTimes(2);
 });

@@ -2,11 +2,11 @@
 import { MEMORY_VARIABLE, limitsOf, split, toStop } from "../../../components/evaluation/batches";
 
 test.each([
-  [30, 3072, 16, [15, 15]],
-  [30, 8192, 16, [6, 6, 6, 6, 6]],
+  [30, 3072, 16, [30]],
+  [30, 16384, 16, [6, 6, 6, 6, 6]],
   [30, 8192, 1, [30]],
   [30, 512, 16, [30]],
-  [7, 8192, 16, [3, 2, 2]],
+  [7, 16384, 16, [3, 2, 2]],
   [3, 8192, 16, [3]],
   [0, 8192, 16, [0]],
 ])("%i systems with %i MiB and %i cores are split into %j", (count, memoryMiB, cores, sizes) => {
