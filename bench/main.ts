@@ -1,4 +1,4 @@
-/** `npm run bench`: starts the lab's hosts, measures one subject and prints the figures. */
+/** `npm run bench`: measures one subject and prints the figures. Most need the lab's hosts. */
 import { messageOf } from "../contract/errors";
 import { attempt, failure } from "../lab/command";
 import { labEnvironment } from "../lab/environment";
@@ -9,6 +9,8 @@ import { say, step } from "../lab/progress";
 import { measureBootstrap } from "./bootstrap/measure";
 import { clusterFiguresOf, clusterTable } from "./cluster/figures";
 import { measureCluster } from "./cluster/measure";
+import { evaluationFiguresOf, evaluationTable } from "./evaluation/figures";
+import { measureEvaluation } from "./evaluation/measure";
 import { figuresOf, startFiguresOf, startTable, table } from "./figures";
 import { measureNoop } from "./noop";
 import { parseOptions, type Options } from "./options";
@@ -18,24 +20,31 @@ import { measureStarts } from "./starts";
 
 async function main(): Promise<void> {
   const options = parseOptions(process.argv.slice(2));
-  process.stdout.write(await inLab((ours) => figures(options, ours)));
+  process.stdout.write(await figures(options));
 }
 
 /** The printed figures. */
-async function figures(options: Options, ours: Ours): Promise<string> {
+async function figures(options: Options): Promise<string> {
   const print = <T>(measured: T, tableOf: (measured: T) => string): string =>
     options.json ? `${JSON.stringify(measured, null, 2)}\n` : tableOf(measured);
+  const measured = <T>(measure: (options: Options, ours: Ours) => Promise<T>, ...needs: string[]) =>
+    inLab(async (ours) => {
+      for (const programs of needs) await lab(programs);
+      return measure(options, ours);
+    });
   switch (options.only) {
     case "noop":
-      return print(figuresOf(await measureNoop(options, ours)), table);
+      return print(figuresOf(await measured(measureNoop)), table);
     case "starts":
-      return print(startFiguresOf(await measureStarts(options, ours)), startTable);
+      return print(startFiguresOf(await measured(measureStarts)), startTable);
+    case "evaluation":
+      return print(evaluationFiguresOf(await measureEvaluation(options)), evaluationTable);
     case "cluster":
-      await lab("k0s");
-      return print(clusterFiguresOf(await measureCluster(options, ours)), clusterTable);
-    case "bootstrap":
-      for (const programs of ["k0s", "flux", "gitea"]) await lab(programs);
-      return print(clusterFiguresOf(await measureBootstrap(options, ours)), clusterTable);
+      return print(clusterFiguresOf(await measured(measureCluster, "k0s")), clusterTable);
+    case "bootstrap": {
+      const times = await measured(measureBootstrap, "k0s", "flux", "gitea");
+      return print(clusterFiguresOf(times), clusterTable);
+    }
   }
 }
 

@@ -1,22 +1,28 @@
 /** The command line of `npm run bench`. Pure. */
 import { parseArgs } from "node:util";
+import type { Inputs } from "../lab/contract/nixos/real";
 
-/** The subject: passes without changes, starts of VMs, a cluster, or one that Flux runs. */
-export type Subject = "noop" | "starts" | "cluster" | "bootstrap";
+/** `USAGE` describes them. */
+const NAMES = ["noop", "starts", "evaluation", "cluster", "bootstrap"] as const;
+export type Subject = (typeof NAMES)[number];
 
 export interface Options {
   only: Subject;
-  /** Numbers of VMs in ascending order; of `cluster`: of nodes. The stack grows. */
+  /** Numbers of VMs in ascending order; of `cluster`: of nodes; of `evaluation`: of systems. */
   sizes: number[];
   rounds: number;
   json: boolean;
+  /** Only for `evaluation`, which requires them. */
+  inputs?: Inputs;
 }
 
 export const USAGE =
   "usage: npm run bench -- [--only SUBJECT] [--sizes 3,30] [--rounds 3] [--json]\n" +
   "       --only   noop (default): passes without changes; starts: starts of VMs (--sizes 20);\n" +
   "                cluster: an up of 3+2 from nothing, and passes over nodes (--sizes 100);\n" +
-  "                bootstrap: an up of 1+2 from nothing until Flux runs it, and passes over it\n" +
+  "                bootstrap: an up of 1+2 from nothing until Flux runs it, and passes over it;\n" +
+  "                evaluation: Nix for real systems, cold and after edits (--sizes 30), with\n" +
+  "                --nixpkgs DIR --microvm DIR --k0s-nix DIR, checkouts of the inputs\n" +
   "       --json   prints only JSON on standard output; use npm run --silent";
 
 /** The largest number of VMs of the bench's site on one host. */
@@ -25,6 +31,9 @@ export const MOST_VMS_PER_HOST = 150;
 /** The lab routes no more addresses to its hosts. */
 const MOST_NODES = 150;
 
+/** A hypervisor, a controller and a worker. */
+const FEWEST_SYSTEMS = 3;
+
 interface SubjectOptions {
   defaultSizes: string;
   mostVms: number;
@@ -32,6 +41,7 @@ interface SubjectOptions {
 const SUBJECTS: Readonly<Record<Subject, SubjectOptions>> = {
   noop: { defaultSizes: "3,30,100", mostVms: 2 * MOST_VMS_PER_HOST },
   starts: { defaultSizes: "20", mostVms: MOST_VMS_PER_HOST },
+  evaluation: { defaultSizes: "30", mostVms: 200 },
   cluster: { defaultSizes: "100", mostVms: MOST_NODES },
   bootstrap: { defaultSizes: "3", mostVms: 3 },
 };
@@ -45,26 +55,37 @@ export function parseOptions(words: string[]): Options {
       sizes: { type: "string" },
       rounds: { type: "string", default: "3" },
       json: { type: "boolean", default: false },
+      nixpkgs: { type: "string" },
+      microvm: { type: "string" },
+      "k0s-nix": { type: "string" },
     },
   });
   const only = subject(values.only);
   const { defaultSizes, mostVms } = SUBJECTS[only];
   const texts = (values.sizes ?? defaultSizes).split(",");
   const sizes = texts.map((text) => wholeNumber("--sizes", text, mostVms));
-  return {
+  const options = {
     only,
     sizes: [...new Set(sizes)].sort((a, b) => a - b),
     rounds: wholeNumber("--rounds", values.rounds, 100),
     json: values.json,
   };
+  if (only !== "evaluation") return options;
+  const { nixpkgs, microvm, "k0s-nix": k0sNix } = values;
+  if (nixpkgs === undefined || microvm === undefined || k0sNix === undefined) {
+    throw new Error(`--only evaluation requires --nixpkgs, --microvm and --k0s-nix\n${USAGE}`);
+  }
+  if (sizes.length > 1 || sizes.some((size) => size < FEWEST_SYSTEMS)) {
+    throw new Error(`--sizes: evaluation takes one number of at least ${FEWEST_SYSTEMS}\n${USAGE}`);
+  }
+  return { ...options, inputs: { nixpkgs, microvm, k0sNix } };
 }
 
 function subject(text: string): Subject {
-  const known = (["noop", "starts", "cluster", "bootstrap"] as const).find((one) => one === text);
+  const known = NAMES.find((one) => one === text);
   if (known !== undefined) return known;
-  throw new Error(
-    `--only: ${JSON.stringify(text)} is not noop, starts, cluster or bootstrap\n${USAGE}`,
-  );
+  const names = "noop, starts, evaluation, cluster or bootstrap";
+  throw new Error(`--only: ${JSON.stringify(text)} is not ${names}\n${USAGE}`);
 }
 
 function wholeNumber(option: string, text: string, most: number): number {

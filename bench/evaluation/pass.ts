@@ -1,0 +1,29 @@
+/**
+ * `node pass.js SITE_FILE DIRECTORY RESULT_FILE`: one evaluation as `validate` runs it. Each pass
+ * is a process of its own, so that it remembers only what is in the cache.
+ */
+import { readFileSync, writeFileSync } from "node:fs";
+import { evaluateSite } from "../../components/evaluation/evaluate";
+import { runDirectly, type Run } from "../../components/evaluation/nix";
+import { messageOf } from "../../contract/errors";
+import { say } from "../../lab/progress";
+import { parseSiteWithWarnings } from "../../site/load";
+import type { Pass } from "./figures";
+import { usageOf } from "./usage";
+
+async function main([file = "", directory = "", result = ""]: string[]): Promise<void> {
+  const { model } = parseSiteWithWarnings(readFileSync(file, "utf8"), file);
+  let evaluations = 0;
+  const run: Run = (command, environment) => {
+    evaluations += 1;
+    return runDirectly(command, environment);
+  };
+  const report = { progress: () => undefined, note: say };
+  const used = await usageOf(() => evaluateSite(model, directory, run, runDirectly, report));
+  writeFileSync(result, JSON.stringify({ ...used, evaluations } satisfies Pass));
+}
+
+main(process.argv.slice(2)).catch((error: unknown) => {
+  say(messageOf(error));
+  process.exitCode = 1;
+});
