@@ -1,4 +1,6 @@
 /** The remedies and procedures of GitOps, each followed to an empty preview. */
+import { join } from "node:path";
+import { stringify } from "yaml";
 import type { GiteaProgram } from "../../lab/gitea/program";
 import { ensureAddOn, ensureK0s } from "../../lab/kubernetes/ensure";
 import { followProcedure, followRemedy } from "../remedies/follow";
@@ -6,9 +8,12 @@ import type { Step } from "../remedies/follow";
 import { soakDescribe } from "../selection";
 import { MANIFESTS, PASSWORD, commandsOf, startPlatform } from "./gitops/platform";
 import type { Platform, Site } from "./gitops/platform";
+import { prepareGitea, startGitea } from "./gitops/pods";
+import { definitionOf } from "./kinds";
 import { until } from "./seeds";
 
 const BUILD_TIMEOUT_MS = 7_200_000;
+const KEEP = "kustomize.toolkit.fluxcd.io/prune";
 const SKIP = { skip: true };
 const SEEDS = { cilium: SKIP, openebs: { helmRelease: "openebs/openebs" }, rookCeph: SKIP };
 const TREE = { tree: "gitops", path: "clusters/lab" };
@@ -42,6 +47,14 @@ const withFlux = (): Site => ({
   flux: { manifests: MANIFESTS },
   seeds: seedsOn("kw1"),
 });
+
+const untilShown = (object: string, text: string): Promise<void> =>
+  until(async () => (await sh(`kubectl get ${object} -o yaml || true`)).includes(text));
+
+/** Of objects that Flux manages, and of Flux itself. */
+const uids = (): Promise<string> =>
+  sh(`kubectl get -o jsonpath={..metadata.uid} crd/helmreleases.helm.toolkit.fluxcd.io
+    kubectl get -o jsonpath={..metadata.uid} deployments -A -l 'app!=gitea'`);
 
 /** Flux has applied the checked-out commit, also its encrypted Secret. */
 async function expectApplied(): Promise<void> {
@@ -97,6 +110,19 @@ soakDescribe("a cluster with Gitea and Flux", () => {
     await platform.operator.up(site);
   });
 
+  test("gets a new password of Gitea without a repository", async () => {
+    const { operator, pods } = platform;
+    const alone = { ...TREE, seeds: site["seeds"] };
+    await followProcedure(operator, [
+      setPassword("third-password"),
+      alone,
+      byHand("kubectl -n gitea rollout restart deployment gitea"),
+      byHand("kubectl -n gitea rollout status deployment gitea"),
+      () => post(pods.gitea, "orgs", { username: "third" }),
+    ]);
+    await operator.up(site);
+  });
+
   test("gets a new age key", async () => {
     const [both = "", encrypt = "", remove = ""] = commandsOf(
       "operations",
@@ -114,5 +140,122 @@ soakDescribe("a cluster with Gitea and Flux", () => {
     ]);
     const key = "kubectl -n flux-system get secret sops-age -o 'jsonpath={.data.age\\.agekey}'";
     expect(atob(await sh(key))).toBe(await sh("cat ~/.config/sops/age/age.agekey"));
+  });
+
+  test("gets a new volume of Gitea after its hypervisor is forgotten", async () => {
+    const { operator, pods, forgotten, stack } = platform;
+    const [commands = ""] = commandsOf("gitops", "A lost volume of Gitea");
+    pods.lostNodes.add("kw1");
+    forgotten.add("kw1");
+    await untilShown("-n gitea deployment gitea", 'status: "False"');
+    await sh(`date >lost; ${COMMIT}`);
+    await operator.up(site);
+    expect(stack.warnings.join()).toMatch("Set another worker as gitops.seeds.gitea.node, and see");
+    const refused = { ...site, seeds: seedsOn("kw2", "45s") };
+    expect(await platform.warningsOf(refused)).toMatch("cannot move from the node kw1 to kw2");
+    await followRemedy(operator, {
+      refused,
+      says: ["gitea: timed out", "docs/gitops.md#a-lost-volume-of-gitea"],
+      // The page says to ignore the error of `kubectl create`.
+      steps: stepsOf(`set +e\n${commands}`, changed({ seeds: seedsOn("kw2") })),
+    });
+  });
+
+  test("replaces the manifests of Flux with the flux-operator", async () => {
+    const { operator, write, pods } = platform;
+    const before = await uids();
+    const kind = { group: "fluxcd.controlplane.io", version: "v1", kind: "FluxInstance" };
+    const metadata = { name: "flux", namespace: "flux-system" };
+    const instance = { apiVersion: `${kind.group}/v1`, kind: kind.kind, metadata, spec: {} };
+    const objects = [definitionOf(kind), instance].map((one) => stringify(one)).join("---\n");
+    const replace = (): Promise<string> => {
+      write(`site/gitops/${MANIFESTS}`, objects);
+      return sh(COMMIT);
+    };
+    const remote = `${pods.gitea.url.replace("//", "//gitops:$(cat ~/config/giteaPassword)@")}`;
+    await replace();
+    await followRemedy(operator, {
+      refused: site,
+      says: ["Flux would delete this object", "docs/gitops.md#the-manifests-of-flux"],
+      steps: [
+        byHand(`git reset --hard HEAD^
+          kubectl annotate --local -o yaml -f gitops/${MANIFESTS} ${KEEP}=disabled >~/kept
+          mv ~/kept gitops/${MANIFESTS} && ${COMMIT}
+          git push ${remote}/${String(site["repository"])}.git`),
+        () => untilShown("crd helmreleases.helm.toolkit.fluxcd.io", KEEP),
+        replace,
+        site,
+      ],
+    });
+    await sh("kubectl -n flux-system get fluxinstance flux");
+    expect(await uids()).toBe(before);
+  });
+});
+
+soakDescribe("a cluster without Flux", () => {
+  let other: GiteaProgram;
+
+  beforeAll(async () => {
+    await start();
+    other = await prepareGitea(join(platform.home, "other"));
+    await startGitea(other, PASSWORD);
+  }, BUILD_TIMEOUT_MS);
+  afterAll(() => other.stop().finally(platform.stop));
+
+  const SYNC = "gitops/clusters/lab/flux-system/gotk-sync.yaml";
+  const PUSH = `${COMMIT} && git push`;
+
+  /** What `flux bootstrap` commits and applies. The lab does not have that program. */
+  async function bootstrap(): Promise<void> {
+    await post(other, "user/repos", { name: "cluster" });
+    const url = `${other.url}/gitops/cluster.git`;
+    const metadata = { name: "flux-system", namespace: "flux-system" };
+    const sourceRef = { kind: "GitRepository", name: "flux-system" };
+    const objects = [
+      ["source", "GitRepository", { url, ref: { branch: "main" } }],
+      ["kustomize", "Kustomization", { path: "./gitops/clusters/lab", prune: true, sourceRef }],
+    ] as const;
+    const texts = objects.map(([group, kind, spec]) => {
+      const apiVersion = `${group}.toolkit.fluxcd.io/v1`;
+      return stringify({ apiVersion, kind, metadata, spec: { interval: "5s", ...spec } });
+    });
+    platform.write(`site/${SYNC}`, texts.join("---\n"));
+    await sh(`git remote set-url origin ${url.replace("//", `//gitops:${PASSWORD}@`)} && ${PUSH}
+      kubectl apply --server-side -f gitops/${MANIFESTS}
+      kubectl wait --for=condition=Established crd --all && kubectl apply --server-side -f ${SYNC}`);
+  }
+
+  test("gets Flux from another Git server, and then moves to Gitea", async () => {
+    const { operator } = platform;
+    const [objects = ""] = commandsOf("gitops", "Flux with another Git server");
+    await followProcedure(operator, [
+      { ...TREE, seeds: SEEDS },
+      byHand(objects),
+      bootstrap,
+      expectApplied,
+      byHand("kubectl -n openebs wait --for=condition=Ready helmrelease/openebs --timeout=60s"),
+    ]);
+    expect(await sh("helm -n openebs history openebs -o json")).toMatch('"revision":2');
+
+    const before = await uids();
+    expect(await operator.refusal(withFlux())).toMatch("first push it with the annotation");
+    await sh(`git rm ${SYNC} && ${COMMIT}`);
+    await followRemedy(operator, {
+      refused: withFlux(),
+      says: [`lacks the annotation ${KEEP}`, "Push the annotation before you remove"],
+      steps: [
+        byHand(`git reset --hard HEAD^
+          kubectl annotate --local -o yaml -f ${SYNC} ${KEEP}=disabled >~/kept
+          mv ~/kept ${SYNC} && ${PUSH}`),
+        () => untilShown("-n flux-system kustomization flux-system", KEEP),
+        byHand(`git rm ${SYNC} && ${PUSH}`),
+        withFlux(),
+        () => other.stop(),
+        byHand(`date >file; ${COMMIT}`),
+        withFlux(),
+      ],
+    });
+    await expectApplied();
+    expect(await uids()).toBe(before);
   });
 });

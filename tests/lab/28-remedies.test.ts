@@ -55,6 +55,22 @@ soakDescribe("a site of two VMs", () => {
     await site.release();
   });
 
+  test("a wrong flake is corrected", async () => {
+    const vms = { a: vm("hv2", 42), b: vm("hv1", 41) };
+    await followRemedy(operator, {
+      refused: only(vms, { flake: "path:/nowhere" }),
+      says: ["has no flake.nix", "correct `flake` in the site file"],
+      steps: [only(vms)],
+    });
+  });
+
+  test("a VM states the MAC that it has", async () => {
+    const before = await bootId("a");
+    const mac = await on("a", "cat /sys/class/net/host0/address");
+    await followProcedure(operator, [only({ a: vm("hv2", 42, { mac }), b: vm("hv1", 41) })]);
+    expect(await bootId("a")).toBe(before);
+  });
+
   test("two VMs swap their addresses", async () => {
     const swapped = only({ a: vm("hv2", 41), b });
     await followRemedy(operator, {

@@ -43,6 +43,8 @@ const NOT_FOLLOWED = { gap: "no test follows it" };
 const NO_PREVIEW = { gap: "a test follows it, but does not end with an empty preview" };
 const DESCRIPTION = { other: "it describes the product" };
 
+const NEW_CLAIM = kube("gets a new volume of Gitea");
+const OTHER_SERVER = kube("gets Flux from another Git server, and then moves to Gitea");
 const REINSTALLED = hypervisors("that is another machine is forgotten");
 const GROWTH = volumes("grows after its VM has stopped");
 const WIPE = volumes("is erased after its VM has stopped");
@@ -104,7 +106,7 @@ export const REMEDIES: Record<string, Entry> = {
   "takes these keys from ssh.operatorKeys": systems("gets the key of the operator"),
   "emove `system` from the hypervisor": systems("is removed from one of two sites"),
   "rebootPolicy: never for": systems("is booted by hand with rebootPolicy: never"),
-  "correct `flake` in the site file": { gap: "unit/mistakes.test.ts has only the refusal" },
+  "correct `flake` in the site file": lab("a wrong flake is corrected"),
 
   // VMs
   "To adopt it, set import: true on the VM": IMPORTED,
@@ -120,7 +122,8 @@ export const REMEDIES: Record<string, Entry> = {
   "If nobody needs the interface": vms("whose interface is in use"),
   "another mac": ON_LAN,
   "or set mac of each VM": {
-    gap: "unit/components/macs.test.ts follows it, but without a preview",
+    ...lab("a VM states the MAC that it has"),
+    unshown: "the refusal, because the lab's engine can always read its state",
   },
   "To keep it, set mac:": vms("keeps its MAC after the state was lost"),
   "Remove the VM from the site, run up, and add it there": moved("the address of a running VM"),
@@ -200,7 +203,7 @@ export const REMEDIES: Record<string, Entry> = {
 
   // GitOps
   "set another owner in gitops.repository": kube("gets another owner of its repository"),
-  "Set another worker as gitops.seeds.gitea.node": NOT_FOLLOWED,
+  "Set another worker as gitops.seeds.gitea.node": NEW_CLAIM,
   "or change gitops.branch": kube("follows the branch that is checked out"),
   "set a shorter releaseName": { other: "it changes a HelmRelease" },
 };
@@ -276,8 +279,8 @@ export const PROCEDURES: Record<string, Entry> = {
   // Only the disks: the other steps require real Ceph.
   "gitops: Erase the disks of an old Ceph cluster": volumes("the disk of an old Ceph cluster"),
   "gitops: Secrets": inFile("lab/41-bootstrap.test.ts")("a second up has nothing to do"),
-  "gitops: Objects that Pulumi manages": NOT_FOLLOWED,
-  "gitops: The manifests of Flux": NOT_FOLLOWED,
-  "gitops: A lost volume of Gitea": NOT_FOLLOWED,
-  "gitops: Flux with another Git server": NOT_FOLLOWED,
+  "gitops: Objects that Pulumi manages": OTHER_SERVER,
+  "gitops: The manifests of Flux": kube("replaces the manifests of Flux"),
+  "gitops: A lost volume of Gitea": NEW_CLAIM,
+  "gitops: Flux with another Git server": OTHER_SERVER,
 };

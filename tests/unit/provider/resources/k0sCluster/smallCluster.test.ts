@@ -79,7 +79,7 @@ describe("a new identity", () => {
     const { kc1 } = before.members;
     const members = { ...before.members, ...(kc1 && { kc1: { ...kc1, ...change } }) };
     const context = contextWith({ kc1: { host: "h", role: "controller", ...kc1, ...change } });
-    const host = parseFacts("h", vmFacts({ name: "kc1", phase: "ready" }), 1);
+    const host = parseFacts("h", vmFacts({ name: "kc1", phase: "ready", hostKey: "" }), 1);
     const reading = (facts: object) => () => ({ read: () => Promise.resolve(facts) });
     Object.assign(context.pool, { get: reading(host), guest: reading({ k0s: seen?.k0s }) });
     return refuseNewIdentity(context, { ...before, members }, before);
