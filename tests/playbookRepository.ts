@@ -143,7 +143,7 @@ for name in library platform site; do git init --quiet --initial-branch=main $na
 cd platform
 cp "$1"/clusters/lab/flux-system/gotk-components.yaml kubernetes/bootstrap/flux/
 cp -r "$1"/charts/openebs kubernetes/chart
-sed 's|./charts/openebs|./${PLATFORM}/chart|; s/ name: flux-system/ name: ops/' \\
+sed 's|chart: [.].*|chart: ./${PLATFORM}/chart|; s/ name: flux-system/ name: ops/' \\
   "$1"/infrastructure/openebs.yaml >kubernetes/base/openebs.yaml
 git submodule --quiet add ../library kubernetes/library
 git config --file .gitmodules submodule.kubernetes/library.url "$2/shared/library.git"

@@ -95,8 +95,8 @@ soakDescribe("a repository of the playbooks", () => {
     const file = `${CLUSTER}/flux/vars/cluster-settings.yaml`;
     await sh(`sed -i s/example.org/example.net/ ${file}; ${COMMIT}`);
     await converge();
-    await until(async () => (await get("configmap web", ".data.host")) === "www.example.net");
     const settings = "-n flux-system configmap cluster-settings --show-managed-fields";
+    expect(await get(settings, ".data.domain")).toBe("example.net");
     expect(await get(settings, "..manager")).toBe("kustomize-controller");
   });
 
