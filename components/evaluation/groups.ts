@@ -89,8 +89,18 @@ function reachedBy(start: Token[], { entries, prefixes, tokens }: Reach): Set<st
   return files;
 }
 
+function stated(reach: Reach): Omit<Group, "files">[] {
+  return modulesOf(reach).filter(
+    ({ selector }) => LENGTHS.get(selector[0] ?? "")?.includes(selector.length) === true,
+  );
+}
+
+/** The paths that flake.nix gives directly to mkSite, which only imports them. */
+export const modulePathsOf = (reach: Reach): Token[] =>
+  modulesOf(reach).flatMap(({ paths }) => paths);
+
 /** None unless the only mkSite in the files is a call of `INPUT.lib.mkSite { ... }`. */
-function stated({ flakeFile, tokens, prefixes }: Reach): Omit<Group, "files">[] {
+function modulesOf({ flakeFile, tokens, prefixes }: Reach): Omit<Group, "files">[] {
   const isMkSite = ({ text }: Token): boolean => text === "mkSite";
   const flake = tokens.get(flakeFile) ?? [];
   const at = flake.findIndex(isMkSite);
@@ -98,9 +108,8 @@ function stated({ flakeFile, tokens, prefixes }: Reach): Omit<Group, "files">[] 
   const count = [...tokens.values()].flat().filter(isMkSite).length;
   if (count !== 1 || call.join("") !== ".lib.mkSite{") return [];
   return bindingsOf(flake, at + 1, []).flatMap(({ names: [first, ...selector], values }) => {
-    const isGroup = LENGTHS.get(selector[0] ?? "")?.includes(selector.length) === true;
     const paths = values.filter((token) => prefixes.has(token));
-    return first === "modules" && isGroup && paths.length > 0 ? [{ selector, paths }] : [];
+    return first === "modules" && paths.length > 0 ? [{ selector, paths }] : [];
   });
 }
 

@@ -1,5 +1,6 @@
 /** One pass over the systems of a site: from the cache, else in the narrowest scope that works. */
 import { existsSync } from "node:fs";
+import { isDeepStrictEqual } from "node:util";
 import { messageOf } from "../../contract/errors";
 import * as pulumi from "../sdk/pulumi";
 import { evaluateSystems } from "./batches";
@@ -19,16 +20,22 @@ import { secretLines, withoutSecrets } from "./warnings";
 /** A shorter evaluation shows no progress. */
 const LONG_MS = 2_000;
 const HAS_PATH = "contains the store path of the repository, as `toString ./FILE` gives it";
+const DIFFERS = "depends on where a file is in the repository, or on the files around it";
 
 export class Pass {
   private outline: Outline | undefined;
   /** The keys are elements of `systems`. */
   private readonly done = new Map<SystemName, EvaluatedSystem>();
   private readonly cached: SystemName[] = [];
+  /** The results of copies that need a check. */
+  private readonly unchecked = new Map<SystemName, { value: unknown; keys: Keys }>();
+  private uncheckedOutline: { outline: Outline; keys: Keys } | undefined;
   /** What has failed in this pass, by key. It is stored once a wider scope has succeeded. */
   private readonly obstacles = new Map<string, Obstacle>();
   /** Why the widest scope of this pass was needed. */
   private obstacle: Obstacle | undefined;
+  /** Whether a system of this pass has no narrower key than the tree. */
+  private needsTree = false;
   private isLong = false;
   private cacheState: "read" | "written" | "unwritable" = "read";
   private readonly directory = cacheDirectory();
@@ -64,11 +71,10 @@ export class Pass {
       for (const sealed of this.scopes?.sealed ?? []) {
         if (this.isComplete() || (await this.evaluateSealed(sealed)) === "needsTree") break;
       }
-      const needsTree = !this.isComplete();
-      if (needsTree) await this.evaluateTree(references, watch());
+      if (!this.isComplete()) await this.evaluateTree(references, watch());
       for (const [key, obstacle] of this.obstacles) this.store(key, { obstacle });
       if (this.isLong) this.report.note(this.progress());
-      if (this.obstacle !== undefined) this.report.note(obstacleText(this.obstacle, needsTree));
+      if (this.obstacle) this.report.note(obstacleText(this.obstacle, this.needsTree));
       return this.output();
     } finally {
       clearTimeout(timer);
@@ -96,26 +102,31 @@ export class Pass {
 
   /** Never fails: the flake itself decides whether there is an error, and which. */
   private async evaluateSealed(sealed: Sealed): Promise<"needsTree" | undefined> {
-    const names = this.pending().filter((name) => !this.isKnownToFail(sealed.keyOf(name)));
-    if (names.length === 0 && this.outline !== undefined) return undefined;
+    const names = this.pending().filter(
+      (name) => !this.unchecked.has(name) && !this.isKnownToFail(sealed.keyOf(name)),
+    );
+    const listed = this.outline ?? this.uncheckedOutline?.outline;
+    const isListed = ({ kind, name }: SystemName) => listed?.[kind].includes(name) ?? true;
+    if (listed !== undefined && !names.some(isListed)) return undefined;
     const leaks = new LeakSearch();
     const onDone = (printed: EvaluatedSystem): void => {
       const { value, copyHash } = unwrap(printed.value);
       const system = { ...printed, value, warnings: printed.warnings.map(withUserNames) };
-      if (!leaks.finds(copyHash, derivationsIn(system) ?? []) && !mentions(value, copyHash)) {
-        this.finish(system, sealed);
-        return;
-      }
-      this.obstacle = { place: system.name, reason: HAS_PATH };
-      for (const wider of this.scopes?.sealed ?? []) {
-        this.obstacles.set(wider.keyOf(system), this.obstacle);
-      }
+      if (
+        leaks.finds(copyHash, derivationsIn(system) ?? []) ||
+        withoutWarnings(value).includes(copyHash)
+      ) {
+        this.leaveToTree(system, HAS_PATH);
+      } else if (sealed.needsCheck)
+        this.unchecked.set(this.nameOf(system), { value, keys: sealed });
+      else this.finish(system, sealed);
     };
     try {
       const outline = await sealed.withCopy((references) =>
         evaluateSystems(this.run, references, names, onDone),
       );
-      this.setOutline({ ...outline, warnings: outline.warnings.map(withUserNames) }, sealed);
+      if (sealed.needsCheck) this.uncheckedOutline ??= { outline, keys: sealed };
+      else this.setOutline({ ...outline, warnings: outline.warnings.map(withUserNames) }, sealed);
       return undefined;
     } catch (error) {
       const found = sealed.explain(messageOf(error));
@@ -130,6 +141,22 @@ export class Pass {
       }
       return needsTree ? "needsTree" : undefined;
     }
+  }
+
+  private leaveToTree(system: SystemName, reason: string): void {
+    this.obstacle = { place: system.name, reason };
+    for (const keys of this.scopes?.sealed ?? []) {
+      this.obstacles.set(keys.keyOf(system), this.obstacle);
+    }
+  }
+
+  /** The keys of the copy that has given the same system as the flake itself. */
+  private confirm(system: EvaluatedSystem): Keys | undefined {
+    const copy = this.unchecked.get(this.nameOf(system));
+    if (copy === undefined) return undefined;
+    if (withoutWarnings(copy.value) === withoutWarnings(system.value)) return copy.keys;
+    this.leaveToTree(system, DIFFERS);
+    return undefined;
   }
 
   private isKnownToFail(key: string): boolean {
@@ -149,11 +176,18 @@ export class Pass {
     const keysNow = isUnchanged === undefined ? keys : undefined;
     const evaluated: EvaluatedSystem[] = [];
     const outline = await evaluateSystems(this.run, references, this.pending(), (system) => {
-      evaluated.push(system);
-      this.finish(system, keysNow);
+      const confirmed = this.confirm(system);
+      if (confirmed === undefined) evaluated.push(system);
+      this.finish(system, confirmed ?? keysNow);
     });
-    this.setOutline(outline, keysNow);
-    if (keys === undefined || isUnchanged === undefined) return;
+    const copy = this.uncheckedOutline;
+    const isConfirmed = isDeepStrictEqual(
+      { ...copy?.outline, warnings: outline.warnings },
+      outline,
+    );
+    this.setOutline(outline, isConfirmed ? copy?.keys : keysNow);
+    this.needsTree = evaluated.length > 0 || !isConfirmed;
+    if (!this.needsTree || keys === undefined || isUnchanged === undefined) return;
     if (await isUnchanged()) {
       for (const system of evaluated) this.storeSystem(system, keys);
       this.setOutline(outline, keys);
@@ -163,10 +197,15 @@ export class Pass {
   }
 
   private finish(system: EvaluatedSystem, keys: Keys | undefined): void {
-    const name = this.systems.find((one) => one.kind === system.kind && one.name === system.name);
-    if (name !== undefined) this.done.set(name, system);
+    this.done.set(this.nameOf(system), system);
     if (keys !== undefined) this.storeSystem(system, keys);
     this.showProgress();
+  }
+
+  /** The element of `systems`. */
+  private nameOf(system: SystemName): SystemName {
+    const { kind, name } = system;
+    return this.systems.find((one) => one.kind === kind && one.name === name) ?? system;
   }
 
   private storeSystem(system: EvaluatedSystem, keys: Keys): void {
@@ -249,10 +288,9 @@ function derivationsIn({ kind, name, value }: EvaluatedSystem): string[] | undef
   return "fault" in output ? undefined : derivationsOf(output);
 }
 
-/** A warning may name a file of the copy. That changes no system. */
-function mentions(value: unknown, hash: string): boolean {
-  const withoutWarnings = (key: string, part: unknown): unknown => (key === "warnings" ? [] : part);
-  return JSON.stringify(value, withoutWarnings).includes(hash);
+/** As JSON. A warning may name a file of the copy, which changes no system. */
+function withoutWarnings(value: unknown): string {
+  return JSON.stringify(value, (key, part: unknown) => (key === "warnings" ? [] : part));
 }
 
 function redacted(warnings: string[]): string[] {

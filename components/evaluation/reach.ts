@@ -18,7 +18,9 @@ export interface Obstacle {
   reason: string;
 }
 
-export type Entry = { kind: "directory" } | { kind: "file" | "executable"; content: Buffer };
+/** A trap is a symbolic link to itself. Only a sealed copy has it. */
+export type Entry =
+  { kind: "directory" | "trap" } | { kind: "file" | "executable"; content: Buffer };
 
 export interface Reach {
   /** By the path below the root of the tree. Without flake.nix and flake.lock. */
@@ -34,6 +36,8 @@ export interface Reach {
   roots: Token[];
   /** The tokens of each Nix file. */
   tokens: Map<string, Token[]>;
+  /** All paths in each directory above an entry or flake.nix. */
+  listings: Map<string, string[]>;
 }
 
 /** Functions that lead from a file to the directory above it. */
@@ -48,6 +52,8 @@ const PROBES = [
   "listFilesRecursive",
   "maybeMissing",
 ];
+/** Functions that evaluate a file of any name. */
+const IMPORTERS = ["import", "callPackage"];
 const PARENT = /(^|\/)\.\.(\/|$)/;
 
 /** `directory` is that of flake.nix below `root`. Throws if a file cannot be read. */
@@ -56,6 +62,7 @@ export function reachOf(root: string, directory: string, vendored?: string): Rea
   const own = [flakeFile, posix.join(directory, "flake.lock")];
   if (linkOn(root, flakeFile) !== undefined) return { place: flakeFile, reason: IS_LINK };
   const flake = readFileSync(join(root, flakeFile), "utf8");
+  if (flake.includes("\uFFFD")) return { place: flakeFile, reason: "is not in UTF-8" };
   const reach: Reach = {
     entries: new Map(),
     vendored: new Map(),
@@ -64,6 +71,7 @@ export function reachOf(root: string, directory: string, vendored?: string): Rea
     prefixes: new Map(),
     roots: [],
     tokens: new Map(),
+    listings: new Map(),
   };
   const sources = new Map([[flakeFile, flake]]);
 
@@ -85,6 +93,11 @@ export function reachOf(root: string, directory: string, vendored?: string): Rea
     pathsStartingWith(root, prefix)
       .map(keep)
       .find((link) => link !== undefined);
+
+  const analyse = (path = ""): void => {
+    const entry = reach.entries.get(path);
+    if (entry !== undefined && "content" in entry) sources.set(path, entry.content.toString());
+  };
 
   const follow = (file: string, token: Token): string | undefined => {
     const prefix = prefixOf(file, token);
@@ -113,7 +126,12 @@ export function reachOf(root: string, directory: string, vendored?: string): Rea
     for (const [index, token] of tokens.entries()) {
       const reason = escapeAt(token, tokens.slice(index + 1, index + 3)) ?? follow(file, token);
       if (reason !== undefined) return { place: `${file}:${token.line}`, reason };
+      if (IMPORTERS.includes(tokens[index - 1]?.text ?? "")) analyse(reach.prefixes.get(token));
     }
+  }
+  const kept = [flakeFile, ...reach.entries.keys(), ...reach.vendored.keys()];
+  for (const above of new Set(kept.flatMap(ancestorsOf))) {
+    reach.listings.set(above, pathsStartingWith(root, above === "." ? "" : `${above}/`));
   }
   return reach;
 }
@@ -151,6 +169,12 @@ function escapeAt({ kind, text }: Token, following: Token[]): string | undefined
   const canBeAppended = kind === "text" || (kind !== "sign" && text.startsWith("/"));
   if (canBeAppended && PARENT.test(text)) return 'has "..", which can lead to any file';
   return undefined;
+}
+
+/** Up to the root, which is ".". */
+export function ancestorsOf(path: string): string[] {
+  const parent = posix.dirname(path);
+  return parent === "." ? [parent] : [parent, ...ancestorsOf(parent)];
 }
 
 function pathsStartingWith(root: string, prefix: string): string[] {

@@ -14,6 +14,7 @@ import { z } from "zod";
 import { messageOf } from "../../contract/errors";
 import { encodePath } from "../../site/flakePath";
 import type { SystemName } from "./batches";
+import { isInDoubt } from "./doubt";
 import { selects } from "./groups";
 import type { Identity } from "./identity";
 import type { Program, References } from "./nix";
@@ -23,7 +24,7 @@ import { OWN_OUTPUT, obstacleIn, sealedTree, textTree, writeTree } from "./seal"
 import type { SealedScope, SealedTree, Tree } from "./seal";
 
 /** Version of the cached files. A new version does not find the files of an older one. */
-const FORMAT = 3;
+const FORMAT = 4;
 
 export interface Keys {
   /** 64 hexadecimal digits. Without a system, the key of the outline. */
@@ -32,6 +33,8 @@ export interface Keys {
 
 export interface Sealed extends Keys {
   scope: SealedScope;
+  /** Whether a result counts only if the flake itself gives the same. */
+  needsCheck: boolean;
   /** Calls `use` with a copy that exists until it ends. */
   withCopy: <T>(use: (references: References) => Promise<T>) => Promise<T>;
   explain: (message: string) => ReturnType<typeof obstacleIn>;
@@ -65,14 +68,16 @@ export function scopesOf(identity: Identity, site: Record<string, string>, nix: 
   if ("reason" in reach) return { sealed: [], tree, obstacle: reach };
   const place = reach.flakeFile;
   const hasMkSite = [...reach.tokens.values()].flat().some(({ text }) => text === "mkSite");
+  const needsCheck = isInDoubt(reach, inputs.names);
   const sealed: Sealed[] = [];
   for (const scope of hasMkSite ? (["system", "site"] as const) : (["site"] as const)) {
-    const files = sealedTree(reach, inputs, scope);
+    const files = sealedTree(reach, inputs, scope, needsCheck);
     if (files === undefined) {
       return { sealed: [], tree, obstacle: { place, reason: "has no plain `outputs =`" } };
     }
     sealed.push({
       scope,
+      needsCheck,
       ...keysOf(digestOf(files.common), scope === "system" ? partsOf(site, files) : undefined),
       withCopy: (use) => withCopy(files, scope === "system" ? site : undefined, identity, use),
       explain: (message) => obstacleIn(message, reach),
@@ -134,7 +139,7 @@ async function withCopy<T>(
 
 function digestOf(files: Tree): string[][] {
   return [...files].map(([path, entry]) =>
-    entry.kind === "directory" ? [path] : [path, entry.kind, sha256(entry.content)],
+    "content" in entry ? [path, entry.kind, sha256(entry.content)] : [path, entry.kind],
   );
 }
 

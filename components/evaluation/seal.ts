@@ -3,9 +3,10 @@
  * user's `outputs` with values that abort in place of what the key does not cover. Nix is lazy and
  * cannot catch an abort, so an evaluation that succeeds has not used them.
  */
-import { mkdirSync, writeFileSync } from "node:fs";
-import { dirname, join, posix } from "node:path";
+import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { basename, dirname, join, posix } from "node:path";
 import { z } from "zod";
+import { trapsAround } from "./doubt";
 import { groupsOf } from "./groups";
 import type { Group } from "./groups";
 import { namesFlake } from "./reach";
@@ -50,26 +51,27 @@ export function sealedTree(
   reach: Reach,
   inputs: Inputs,
   scope: SealedScope,
+  hasTraps: boolean,
 ): SealedTree | undefined {
   const flake = redirected(reach.flake, inputs.names);
   if (flake === undefined) return undefined;
   const directory = posix.dirname(reach.flakeFile);
   const { groups, common } =
     scope === "system" ? groupsOf(reach) : { groups: [], common: new Set(reach.entries.keys()) };
-  const treeOf = (files: Set<string>, below: string): Tree =>
-    new Map(
-      [...reach.entries].flatMap(([path, entry]): [string, Entry][] =>
-        files.has(path) ? [[posix.join(below, path), entry]] : [],
-      ),
-    );
+  const treeOf = (files: Set<string>, below: string, others: string[] = []): Tree => {
+    const entries = [...reach.entries].filter(([path]) => files.has(path));
+    const traps = hasTraps ? trapsAround([...files, ...others], reach) : [];
+    return new Map([...entries, ...traps].map(([path, entry]) => [posix.join(below, path), entry]));
+  };
   const files = {
     "flake.nix": flake,
     "flake.lock": inputs.lockFile,
     [USER_FILE]: userText(reach, groups),
     [SEAL_FILE]: sealText(scope, inputs, usesOwnOutputs([...reach.tokens.values()])),
   };
+  const added = new Map([...reach.vendored, ...textTree(files, directory)]);
   return {
-    common: new Map([...treeOf(common, ""), ...reach.vendored, ...textTree(files, directory)]),
+    common: new Map([...treeOf(common, "", [...added.keys()]), ...added]),
     groups: groups.map((group, index) => ({
       group,
       tree: treeOf(group.files, posix.join(directory, `${GROUP}${index}`)),
@@ -90,7 +92,8 @@ export function writeTree(root: string, tree: Tree): void {
   for (const [path, entry] of tree) {
     const file = join(root, path);
     mkdirSync(entry.kind === "directory" ? file : dirname(file), { recursive: true });
-    if (entry.kind === "directory") continue;
+    if (entry.kind === "trap") symlinkSync(basename(file), file);
+    if (!("content" in entry)) continue;
     writeFileSync(file, entry.content, { mode: entry.kind === "file" ? 0o600 : 0o700 });
   }
 }
@@ -203,6 +206,11 @@ export function withUserNames(text: string): string {
 }
 
 export const OWN_OUTPUT = "does not take pulumiMicrovm unchanged from a current mkSite";
+/** How Nix names a file that the copy lacks, and a trap. */
+const MISSING = [
+  /-source\/([^']+)'(?: does not exist|: No such file|: Too many levels)/,
+  /infinite symlink recursion in path '[^']*-source\/([^']+)'/,
+];
 const REASONS = new Map([
   ["site", "reads the input `site` outside of mkSite"],
   ["systems", "reads the systems that mkSite returns"],
@@ -227,7 +235,7 @@ export function obstacleIn(
   const [, what, line] = aborted.exec(message) ?? [];
   const place = places.at(-1) ?? firstUse(what, reach) ?? flakeFile;
   if (what === undefined) {
-    const missing = /-source\/([^']+)'(?: does not exist|: No such file)/.exec(message)?.[1];
+    const [missing] = MISSING.flatMap((pattern) => pattern.exec(message)?.[1] ?? []);
     if (missing === undefined) return undefined;
     return { place, reason: `reads ${missing} by a computed path`, needsTree: true };
   }

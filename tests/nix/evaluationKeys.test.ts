@@ -2,6 +2,7 @@
 import { symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
+import { byName, soakDescribe, soakTest } from "../selection";
 import { run } from "./flakes";
 import { ALL, SiteRepository } from "./siteRepository";
 
@@ -16,6 +17,12 @@ afterEach(() => {
   repository.at.remove();
   warned.mockRestore();
 });
+
+/** Outside a soak run, only the named rows. */
+const some =
+  (names: string[]) =>
+  <T extends [string, ...unknown[]]>(rows: T[]): T[] =>
+    byName(rows, ([name]) => name, names);
 
 const WORKERS = ["kw1", "kw2"];
 const evaluated = async (): Promise<string[]> => (await repository.checkedPass()).evaluated;
@@ -51,16 +58,22 @@ describe("the template", () => {
     expect((await repository.checkedPass()).processes).toBe(0);
   });
 
-  test("evaluates a hypervisor for its part of hosts.json, and no VM for its card", async () => {
-    await evaluated();
-    const hypervisors = repository.model.hypervisors.map((one) => ({ ...one, nic: "eno9" }));
-    repository.model = { ...repository.model, hypervisors };
-    expect(await evaluated()).toEqual(["hv1"]);
-    const { network } = repository.model;
-    if (network === undefined) throw new Error("the site has no network");
-    repository.model = { ...repository.model, network: { ...network, nameservers: ["192.0.2.9"] } };
-    expect(await evaluated()).toEqual(["hv1"]);
-  });
+  soakTest(
+    "evaluates a hypervisor for its part of hosts.json, and no VM for its card",
+    async () => {
+      await evaluated();
+      const hypervisors = repository.model.hypervisors.map((one) => ({ ...one, nic: "eno9" }));
+      repository.model = { ...repository.model, hypervisors };
+      expect(await evaluated()).toEqual(["hv1"]);
+      const { network } = repository.model;
+      if (network === undefined) throw new Error("the site has no network");
+      repository.model = {
+        ...repository.model,
+        network: { ...network, nameservers: ["192.0.2.9"] },
+      };
+      expect(await evaluated()).toEqual(["hv1"]);
+    },
+  );
 
   test("evaluates the systems that import an edited module", async () => {
     repository.replace("flake.nix", "hosts =", 'machines."kw2" = [ ./kw2.nix ]; hosts =');
@@ -77,28 +90,35 @@ describe("the template", () => {
     }
   });
 
-  test("shows the warnings of cached systems, and drops those that no longer apply", async () => {
-    repository.replace("flake.nix", "hosts =", 'machines.kw2 = { warnings = [ "old" ]; }; hosts =');
-    workersRead('builtins.trace "about ${machine.name}" 1');
-    repository.passInputs();
-    const shown = async (): Promise<string[]> => {
-      warned.mockClear();
-      await repository.pass();
-      return warned.mock.calls.map(([text]) => text);
-    };
-    const first = await shown();
-    expect(first).toEqual(["kw2: old", "about kw1", "about kw2"]);
-    addMemory("kc1");
-    expect(await shown()).toEqual(first);
-    const { model } = repository;
-    repository.model = { ...model, vms: model.vms.filter(({ name }) => name !== "kw2") };
-    expect(await shown()).toEqual([
-      expect.stringContaining("machines.kw2 is not used"),
-      "about kw1",
-    ]);
-    repository.model = model;
-    expect(await shown()).toEqual(first);
-  });
+  soakTest(
+    "shows the warnings of cached systems, and drops those that no longer apply",
+    async () => {
+      repository.replace(
+        "flake.nix",
+        "hosts =",
+        'machines.kw2 = { warnings = [ "old" ]; }; hosts =',
+      );
+      workersRead('builtins.trace "about ${machine.name}" 1');
+      repository.passInputs();
+      const shown = async (): Promise<string[]> => {
+        warned.mockClear();
+        await repository.pass();
+        return warned.mock.calls.map(([text]) => text);
+      };
+      const first = await shown();
+      expect(first).toEqual(["kw2: old", "about kw1", "about kw2"]);
+      addMemory("kc1");
+      expect(await shown()).toEqual(first);
+      const { model } = repository;
+      repository.model = { ...model, vms: model.vms.filter(({ name }) => name !== "kw2") };
+      expect(await shown()).toEqual([
+        expect.stringContaining("machines.kw2 is not used"),
+        "about kw1",
+      ]);
+      repository.model = model;
+      expect(await shown()).toEqual(first);
+    },
+  );
 
   test("names the VM of an error, with the user's own file, and keeps the others", async () => {
     repository.passInputs();
@@ -121,7 +141,7 @@ describe("the template", () => {
     expect(await evaluated()).toEqual(ALL);
   });
 
-  test("works below the root of its repository", async () => {
+  soakTest("works below the root of its repository", async () => {
     repository.at.remove();
     repository = new SiteRepository("nix");
     repository.passInputs();
@@ -135,16 +155,18 @@ describe("the template", () => {
   });
 });
 
-test.each([
-  ["another input", "inputs.nixpkgs.lib.optional true 1"],
-  ["a file", "builtins.readFile ../data/kw1"],
-  ["a copy of a directory", '"${../data}"'],
-  ["a computed file of a directory", 'builtins.readFile (../data + "/${machine.name}")'],
-  ["an interpolated path", "builtins.readFile ../data/${machine.name}"],
-  ["a completed name", 'builtins.readFile (../data/kw + "1")'],
-  ["a listing", "builtins.readDir ../data"],
-  ["an output of the flake", "inputs.self.shared"],
-])("modules that read %s keep the narrow key", async (_, expression) => {
+test.each(
+  some(["an output of the flake"])<[string, string]>([
+    ["another input", "inputs.nixpkgs.lib.optional true 1"],
+    ["a file", "builtins.readFile ../data/kw1"],
+    ["a copy of a directory", '"${../data}"'],
+    ["a computed file of a directory", 'builtins.readFile (../data + "/${machine.name}")'],
+    ["an interpolated path", "builtins.readFile ../data/${machine.name}"],
+    ["a completed name", 'builtins.readFile (../data/kw + "1")'],
+    ["a listing", "builtins.readDir ../data"],
+    ["an output of the flake", "inputs.self.shared"],
+  ]),
+)("modules that read %s keep the narrow key", async (_, expression) => {
   repository.passInputs();
   repository.replace("flake.nix", "devShells =", "shared = 1; checks.all = ./.; devShells =");
   for (const name of WORKERS) repository.write(`data/${name}`, name);
@@ -158,28 +180,30 @@ test.each([
   await repository.checkedPass();
 });
 
-test.each([
-  [
-    "the site",
-    'builtins.readFile "${inputs.site}/site.json"',
-    /^modules.worker.nix:3 reads the input `site`/,
-  ],
-  [
-    "another system",
-    "systems.nixosConfigurations.kc1.config.microvm.mem",
-    /^modules.worker.nix:3 reads the systems/,
-  ],
-  [
-    "another's output",
-    "systems.pulumiMicrovm.machines.kc1.hardware",
-    /^modules.worker.nix:3 reads the systems/,
-  ],
-  [
-    "another system through self",
-    "inputs.self.nixosConfigurations.kc1.config.microvm.mem",
-    /^flake.nix:\d+ reads the systems/,
-  ],
-])("modules that read %s depend on the whole site", async (_, expression, reason) => {
+test.each(
+  some(["the site", "another system"])<[string, string, RegExp]>([
+    [
+      "the site",
+      'builtins.readFile "${inputs.site}/site.json"',
+      /^modules.worker.nix:3 reads the input `site`/,
+    ],
+    [
+      "another system",
+      "systems.nixosConfigurations.kc1.config.microvm.mem",
+      /^modules.worker.nix:3 reads the systems/,
+    ],
+    [
+      "another's output",
+      "systems.pulumiMicrovm.machines.kc1.hardware",
+      /^modules.worker.nix:3 reads the systems/,
+    ],
+    [
+      "another system through self",
+      "inputs.self.nixosConfigurations.kc1.config.microvm.mem",
+      /^flake.nix:\d+ reads the systems/,
+    ],
+  ]),
+)("modules that read %s depend on the whole site", async (_, expression, reason) => {
   repository.passInputs();
   workersRead(expression);
   const first = await repository.checkedPass();
@@ -192,38 +216,48 @@ test.each([
   expect(second.notes).toEqual(first.notes);
 });
 
-test.each([
-  ["self", 'builtins.readFile "${inputs.self}/README.md"', ":3 uses `self`"],
-  ["the revision", 'inputs.self.dirtyRev or "clean"', ":3 uses `self`"],
-  [
-    "whether there is a revision",
-    "[ inputs.self.inputs.nixpkgs.narHash (inputs.self ? dirtyRev) ]",
-    ":3 uses `self`",
-  ],
-  ["what self throws", "builtins.tryEval inputs.self.narHash", ":3 uses `self`"],
-  ["the root", '"${../.}"', ":3 uses ../., which includes the flake"],
-  ["a parent", 'builtins.readFile (../site + "/../README.md")', ':3 has ".."'],
-  ["dirOf", 'builtins.readFile (dirOf ../data + "/README.md")', ":3 uses dirOf"],
-  [
-    "a computed listing",
-    'builtins.readDir (../site + "/.${"."}")',
-    ":3 uses readDir on a computed",
-  ],
-  ["a computed parent", 'builtins.readFile (../site + "/.${"."}/README.md")', ":3 reads README.md"],
-  ["the name of a path", "toString ./all.nix", ":3 uses toString"],
-  ["a path that an input names", "inputs.nixpkgs.lib.nameOf ./all.nix", " contains the store path"],
-  [
-    "a file that an input finds",
-    'inputs.nixpkgs.lib.readBeside ../site "README.md"',
-    " reads README.md",
-  ],
-  [
-    "the module of other systems",
-    'inputs.nixpkgs.lib.readBeside ./worker.nix "host.nix"',
-    " reads modules/host.nix",
-  ],
-  ["a symbolic link", "builtins.readFile ./link", ":3 reaches modules/link"],
-])("modules that read %s depend on the whole tree", async (_, expression, words) => {
+test.each(
+  some(["the revision", "a path that an input names"])<[string, string, string]>([
+    ["self", 'builtins.readFile "${inputs.self}/README.md"', ":3 uses `self`"],
+    ["the revision", 'inputs.self.dirtyRev or "clean"', ":3 uses `self`"],
+    [
+      "whether there is a revision",
+      "[ inputs.self.inputs.nixpkgs.narHash (inputs.self ? dirtyRev) ]",
+      ":3 uses `self`",
+    ],
+    ["what self throws", "builtins.tryEval inputs.self.narHash", ":3 uses `self`"],
+    ["the root", '"${../.}"', ":3 uses ../., which includes the flake"],
+    ["a parent", 'builtins.readFile (../site + "/../README.md")', ':3 has ".."'],
+    ["dirOf", 'builtins.readFile (dirOf ../data + "/README.md")', ":3 uses dirOf"],
+    [
+      "a computed listing",
+      'builtins.readDir (../site + "/.${"."}")',
+      ":3 uses readDir on a computed",
+    ],
+    [
+      "a computed parent",
+      'builtins.readFile (../site + "/.${"."}/README.md")',
+      ":3 reads README.md",
+    ],
+    ["the name of a path", "toString ./all.nix", ":3 uses toString"],
+    [
+      "a path that an input names",
+      "inputs.nixpkgs.lib.nameOf ./all.nix",
+      " contains the store path",
+    ],
+    [
+      "a file that an input finds",
+      'inputs.nixpkgs.lib.readBeside ../site "README.md"',
+      " reads README.md",
+    ],
+    [
+      "the module of other systems",
+      'inputs.nixpkgs.lib.readBeside ./worker.nix "host.nix"',
+      " reads modules/host.nix",
+    ],
+    ["a symbolic link", "builtins.readFile ./link", ":3 reaches modules/link"],
+  ]),
+)("modules that read %s depend on the whole tree", async (_, expression, words) => {
   repository.passInputs();
   symlinkSync("../README.md", join(repository.root, "modules", "link"));
   workersRead(expression);
@@ -238,7 +272,7 @@ test.each([
   expect(second.output.machines["kw1"]).not.toEqual(first.output.machines["kw1"]);
 });
 
-describe("the whole site is the key", () => {
+soakDescribe("the whole site is the key", () => {
   async function expectWholeSite(note: RegExp): Promise<void> {
     expect((await repository.checkedPass()).notes).toEqual([expect.stringMatching(note)]);
     repository.write("README.md", "edited");

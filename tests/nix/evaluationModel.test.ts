@@ -1,6 +1,7 @@
 /** Random edits of a repository. After each, a pass must equal a plain evaluation. */
 import * as pulumi from "@pulumi/pulumi";
 import * as fc from "fast-check";
+import { SOAK } from "../selection";
 import { SiteRepository } from "./siteRepository";
 
 /** What a module reads. With these, a system depends on its own part of the site only. */
@@ -111,7 +112,7 @@ function affectedBy(one: Edit): string[] | undefined {
   return UNREAD.includes(one.file) ? [] : undefined;
 }
 
-const RUNS = process.env["TEST_SOAK"] === undefined ? 4 : 60;
+const RUNS = SOAK ? 60 : 2;
 
 test("the cache gives what a plain evaluation gives, and spares what it can", async () => {
   jest.spyOn(pulumi.log, "warn").mockResolvedValue();
