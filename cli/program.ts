@@ -75,8 +75,7 @@ function addInitCommand(program: Command, { terminal, end }: Invocation): void {
   program
     .command("init")
     .description("read NixOS hosts, and write the repository of a site that fits them")
-    .argument("[hosts...]", "[USER@]HOST, as for ssh")
-    .option("--from-inventory <file>", "import the VMs of an Ansible inventory with microvm_host")
+    .argument("<hosts...>", "[USER@]HOST, as for ssh")
     .option("-y, --yes", "accept the proposal; never trusts a host key")
     .option("--cluster", "a Kubernetes cluster; default: if the hosts have room for one")
     .option("--no-cluster", "only VMs")

@@ -97,7 +97,7 @@ export function parseNeighbours(answer: Answer): string[] | undefined {
 }
 
 /** The first group of each line that matches, without repeats. */
-export function matches(lines: readonly string[], pattern: RegExp): string[] {
+function matches(lines: readonly string[], pattern: RegExp): string[] {
   return [...new Set(lines.flatMap((line) => pattern.exec(line)?.[1] ?? []))];
 }
 

@@ -3,8 +3,7 @@
  * mark them. This file has no schemas, because the program would build them at each start.
  */
 export const SECRETS = {
-  FluxHandOver: { secretInputs: ["secretObjects"] },
-  GitSeed: { secretInputs: ["password", "webhook"] },
+  GitSeed: { secretInputs: ["password"] },
   K0sCluster: { secretOutputs: ["kubeconfig"] },
   Seed: { secretInputs: ["login"] },
 } as const;

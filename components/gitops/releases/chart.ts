@@ -19,8 +19,6 @@ export interface Sources {
   objects: readonly TreeObject[];
   /** Directory of the repository that the tree is in. */
   root: string;
-  /** The name of its GitRepository. Default: flux-system. */
-  source?: string;
 }
 
 export type ChartResult = FoundChart | { faults: Fault[] };
@@ -138,7 +136,7 @@ async function fromOciRepository(
 }
 
 function fromPath(
-  { root, source: own = FLUX_SYNC }: Sources,
+  { root }: Sources,
   namespace: string,
   spec: JsonMap,
   path: string[],
@@ -146,7 +144,7 @@ function fromPath(
 ): ChartResult {
   const reference = mapAt(spec, "sourceRef");
   const source = `${textAt(reference, "namespace") || namespace}/${textAt(reference, "name")}`;
-  if (source !== `${FLUX_NAMESPACE}/${own}`) {
+  if (source !== `${FLUX_NAMESPACE}/${FLUX_SYNC}`) {
     const what = `its chart is in another Git repository: ${source}`;
     return refuse([...path, "sourceRef"], what, OTHER_SOURCE);
   }

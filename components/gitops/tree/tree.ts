@@ -5,9 +5,8 @@ import { join } from "node:path";
 import { artifactFiles, copyArtifact } from "./artifact";
 import { PROGRAMS } from "./commands";
 import type { Programs } from "./commands";
-import type { JsonMap } from "./json";
 import type { Content, TreeObject } from "./objects";
-import { isSame, keyOf } from "./objects";
+import { keyOf } from "./objects";
 import { SECRETS, SETTINGS, rootKustomization } from "./pulumiObjects";
 import { walk } from "./walk";
 import type { Tree } from "./walk";
@@ -23,12 +22,6 @@ export interface TreeSettings {
   secrets?: Readonly<Record<string, string>>;
   /** Private key with which SOPS decrypts. Default: the keys of the user's own configuration. */
   ageKey?: string;
-  /** The objects of `gitops.flux.bootstrap`. They take the place of Pulumi's. */
-  stated?: readonly TreeObject[];
-  /** The root Kustomization among them. */
-  root?: JsonMap;
-  /** `spec.ignore` of its GitRepository. */
-  ignore?: string;
 }
 
 /**
@@ -50,7 +43,7 @@ export async function withTree<T>(
     const copy = join(scratch, "tree");
     copyArtifact(directory, await artifactFiles(programs.command, directory, scratch), copy);
     const sops = { run: programs.command, scratch, ageKey: settings.ageKey };
-    const root = settings.root ?? rootKustomization(path, settings.ageKey !== undefined);
+    const root = rootKustomization(path, settings.ageKey !== undefined);
     return await use(await walk({ programs, sops, copy }, root, given(settings)));
   } finally {
     rmSync(scratch, { recursive: true, force: true });
@@ -71,16 +64,15 @@ function sweep(): void {
  * The objects that the program creates for `postBuild.substituteFrom`. Without `secrets`, it
  * creates no Secret, and the tree may contain one with that name.
  */
-function given({ settings = {}, secrets, stated = [] }: TreeSettings): TreeObject[] {
+function given({ settings = {}, secrets }: TreeSettings): TreeObject[] {
   const map = { ...SETTINGS, data: { ...settings } };
   const objects: Content[] = [{ object: map, redacted: map }];
   if (secrets !== undefined) {
     objects.push({ object: { ...SECRETS, stringData: { ...secrets } }, redacted: {} });
   }
-  const own = objects.map((content) => ({
+  return objects.map((content) => ({
     ...keyOf(content.object),
     origin: { file: "", kustomization: "" },
     read: () => Promise.resolve(content),
   }));
-  return [...stated, ...own.filter((one) => !stated.some((other) => isSame(one, other)))];
 }

@@ -4,8 +4,7 @@
  * reports them.
  */
 import { createHash } from "node:crypto";
-import { readFileSync, statSync } from "node:fs";
-import { isNotInstalled, outputOf } from "../../../contract/process";
+import { readFileSync } from "node:fs";
 import type { Inputs, State } from "../../../contract/resources/fluxControllers";
 import { declaration } from "../../../contract/resources/fluxControllers";
 import { requireCa } from "../../clients/k0s/identity";
@@ -28,14 +27,12 @@ import { refuseDeletedRoot } from "./loss";
 import { translatingForFlux } from "./sync";
 
 const LOOK_SECONDS = 60;
-/** kustomize may fetch a base. */
-const BUILD_SECONDS = 120;
 /**
  * The name of this field manager. When kustomize-controller applies the objects for the first time,
  * it takes over all fields of a manager with this name (kustomize-controller
  * internal/controller/kustomization_controller.go).
  */
-export const MANAGER = "kubectl";
+const MANAGER = "kubectl";
 /** Flux needs these controllers to apply its own manifests, so it cannot restore them. */
 const NOT_RESTORED = ["source-controller", "kustomize-controller"];
 
@@ -135,7 +132,7 @@ let parsed: { digest: string; objects: readonly Applied[] } | undefined;
 
 /** Reads the manifests. Throws if the file has changed since the program read it. */
 async function objectsIn({ manifests, digest }: Inputs): Promise<readonly Applied[]> {
-  const text = await textOf(manifests);
+  const text = textOf(manifests);
   if (createHash("sha256").update(text).digest("hex") !== digest) {
     throw new ProviderError("stale", `${manifests} has changed during this run`, "Run up again.");
   }
@@ -154,21 +151,9 @@ async function objectsIn({ manifests, digest }: Inputs): Promise<readonly Applie
   return objects;
 }
 
-/** As the program builds a directory: components/gitops/tree/commands.ts. */
-async function kustomized(directory: string): Promise<string> {
-  const args = [directory, "--load-restrictor", "LoadRestrictionsNone"];
-  const options = { env: process.env, timeoutMs: BUILD_SECONDS * 1000 };
+function textOf(file: string): string {
   try {
-    return await outputOf("kustomize", ["build", ...args], options);
-  } catch (error) {
-    if (!isNotInstalled(error)) throw error;
-    return outputOf("kubectl", ["kustomize", ...args], options);
-  }
-}
-
-async function textOf(file: string): Promise<string> {
-  try {
-    return statSync(file).isDirectory() ? await kustomized(file) : readFileSync(file, "utf8");
+    return readFileSync(file, "utf8");
   } catch (error) {
     throw new ProviderError(
       "input",
@@ -265,10 +250,8 @@ export const fluxControllers: Resource<Inputs, State> = {
 
   async refuse(context, wanted, observed) {
     refuseForeign(wanted, observed);
-    const { root } = wanted;
-    // A stated root Kustomization may have applied itself, also if Pulumi applies the controllers.
-    if (root === undefined ? observed?.owner === "flux" : observed && !root.isInTree) {
-      await translatingForFlux(context, () => refuseDeletedRoot(context, root?.name));
+    if (observed?.owner === "flux") {
+      await translatingForFlux(context, () => refuseDeletedRoot(context));
     }
     if (!isLeftToFlux(observed)) hasInstance(wanted.manifests, await objectsIn(wanted));
   },
