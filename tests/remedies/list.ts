@@ -37,6 +37,7 @@ const joins = inFile("lab/members/joins.ts");
 const recovery = inFile("lab/38-recovery.test.ts");
 const ofCluster = inFile("unit/remedies/cluster.test.ts");
 const ofMember = inFile("unit/remedies/members.test.ts");
+const ofRestore = inFile("unit/remedies/restore.test.ts");
 const ofTakeover = inFile("unit/remedies/takeover.test.ts");
 
 const NOT_FOLLOWED = { gap: "no test follows it" };
@@ -172,8 +173,9 @@ export const REMEDIES: Record<string, Entry> = {
   "Keep the minor version of cluster.k0sVersion": ofTakeover("a controller gets our system"),
   "change the k0s of the flake or cluster.k0sVersion": ofCluster("gets one version of k0s"),
   "Add a controller with this address": recovery("the controller that made the backup is added"),
-  "run pulumi up to install its system": NOT_FOLLOWED,
-  // Without the end of the maintenance.
+  "run pulumi up to install its system": ofRestore("an imported controller gets our system"),
+  "Run pulumi up to start the VM": ofRestore("the VM of the controller is started"),
+  "in maintenance, end the maintenance first": ofRestore("a maintenance ends"),
   "end the maintenance first. If it is gone": HOST_GONE,
   "End the maintenance first": ofCluster("is upgraded when the hypervisor of a controller"),
 
@@ -233,7 +235,10 @@ export const PROCEDURES: Record<string, Entry> = {
     "nixos-rebuild, a real boot loader, and the drain",
   ),
   "operations: Upgrade k0s": UPGRADED,
-  "operations: Return to an older version": NOT_FOLLOWED,
+  "operations: Return to an older version": {
+    ...ofCluster("returns for the systems"),
+    unshown: "an older pulumi-microvm, and that an older NixOS builds and boots",
+  },
 
   "recovery: A lost hypervisor": FORGOTTEN,
   "recovery: If it comes back": FORGOTTEN,
@@ -269,7 +274,10 @@ export const PROCEDURES: Record<string, Entry> = {
   ),
   "nixos: The evaluation": DESCRIPTION,
 
-  "cluster: The API endpoint": NOT_FOLLOWED,
+  "cluster: The API endpoint": {
+    ...ofCluster("the three steps lead to a new endpoint"),
+    unshown: "which endpoint a kubelet and Cilium use",
+  },
   "cluster: Replace the only controller": REPLACED,
   "cluster: What a preview shows": DESCRIPTION,
   "cluster: Reboots of hypervisors": DESCRIPTION,

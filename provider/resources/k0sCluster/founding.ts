@@ -4,7 +4,7 @@ import { quorumSize } from "../../clients/k0s/members";
 import { ProviderError, hasReason } from "../../base/errors";
 import { makeRecord, stackOwnership } from "../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
-import { isImported, planOfCluster } from "./plan";
+import { getsOurUnit, isChangedLater, isImported, planOfCluster } from "./plan";
 import { apiReady, guestOf, lookForFounder, peersOf, withData } from "../member/view";
 import type { ClusterView, ControllerState } from "../member/view";
 import { refuseFounding, refuseUnknownMembers, refuseUnseen } from "./refusals";
@@ -164,16 +164,6 @@ async function resume(context: Context, wanted: Inputs, seen: ControllerState): 
     if (context.signal.aborted || !mayStartLater) throw error;
     context.status(`${seen.name} does not answer: ${error.what}`);
   }
-}
-
-function isChangedLater({ members }: Inputs, { name, system }: ControllerState): boolean {
-  const { closure } = members[name] ?? {};
-  return closure !== undefined && closure !== system;
-}
-
-/** The VM was imported, and its `K0sNode` will install the system of the site. */
-function getsOurUnit(wanted: Inputs, seen: ControllerState): boolean {
-  return seen.k0s?.cluster === "" && isChangedLater(wanted, seen);
 }
 
 /** k0s is stopped, and its unit is not ours. We do not start such a unit. */

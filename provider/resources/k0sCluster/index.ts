@@ -15,12 +15,13 @@ import { within } from "../../base/wait";
 import type { Context, Resource } from "../../lifecycle/resource";
 import { isApiStopped } from "../../lifecycle/stoppedApi";
 import { UNKNOWN } from "../../base/wire";
-import { idleControllers, reportOf, upgradesOf } from "./plan";
+import { getsOurUnit, idleControllers, reportOf, upgradesOf } from "./plan";
 import type { Upgrade } from "./plan";
 import { LOST, NO_DATA, observeCluster, stateOf, statusOf } from "./observed";
 import { finishRestore } from "./restore";
 import {
   INTERRUPTED,
+  NOT_CONTACTED,
   apiReady,
   guestOf,
   readCluster,
@@ -154,6 +155,23 @@ function isUsable(wanted: Inputs, state: State): boolean {
   return state.kubeconfigStatus !== LOST && statusOf(wanted, state) === "valid";
 }
 
+/**
+ * Turns the error for lost data into a warning, if a restore requires this run. `K0sNode` must
+ * install our unit on an imported controller. The state must record the end of a maintenance, and a
+ * failed preview records nothing.
+ */
+function lossWarning(
+  { pool, log, urn }: Context,
+  wanted: Inputs,
+  view: ClusterView,
+  recorded: State | undefined,
+): ((error: ProviderError) => void) | undefined {
+  const installs = view.controllers.some((seen) => getsOurUnit(wanted, seen));
+  const wasClosed = Object.values(recorded?.unavailable ?? {}).includes(NOT_CONTACTED);
+  if (!installs && (!wasClosed || pool.isChanging)) return undefined;
+  return ({ message }) => log.warning(urn, `The up fails: ${message}`);
+}
+
 const FIXED = remedyOf("clusterFixed");
 
 export const k0sCluster: Resource<Inputs, State> = {
@@ -232,7 +250,8 @@ export const k0sCluster: Resource<Inputs, State> = {
     await refuseNewIdentity(context, wanted, before);
     const view = await readCluster(context, wanted, before);
     refuseLockedOut(view);
-    refuseCluster(context, wanted, view, recorded, before);
+    const onLoss = lossWarning(context, wanted, view, recorded);
+    refuseCluster(context, wanted, view, recorded, before, onLoss);
     await refuseToLeave(context, wanted, before);
     await checkEndpoint(context, wanted, before);
     if (view.workers !== undefined) await checkLeaves(context, wanted, before);

@@ -265,3 +265,13 @@ function unreadOf({ controllers, workers }: ClusterView): string {
   const why = causes.length === 0 ? "" : ` (${causes.join("; ")})`;
   return `The API does not answer${why}: the plan assumes the recorded workers.`;
 }
+
+export function isChangedLater({ members }: Inputs, { name, system }: ControllerState): boolean {
+  const { closure } = members[name] ?? {};
+  return closure !== undefined && closure !== system;
+}
+
+/** The VM was imported, and its `K0sNode` will install the system of the site. */
+export function getsOurUnit(wanted: Inputs, seen: ControllerState): boolean {
+  return seen.k0s?.cluster === "" && isChangedLater(wanted, seen);
+}

@@ -30,13 +30,17 @@ import type { Inputs, State } from "../../../contract/resources/k0sCluster";
 
 const LAGGING: ReadonlySet<string> = new Set(["skew", "controllers-older"]);
 
-/** Throws if the cluster cannot be changed. A preview checks only VMs that exist already. */
+/**
+ * Throws if the cluster cannot be changed. A preview checks only VMs that exist already. `onLoss`:
+ * gets the error for lost data, which is then not thrown.
+ */
 export function refuseCluster(
   owner: Owner,
   wanted: Inputs,
   view: ClusterView,
   recorded: State | undefined,
   before: Inputs | undefined,
+  onLoss?: (error: ProviderError) => void,
 ): void {
   refuseOtherCas(wanted, view, recorded);
   refuseOldMembers(wanted, view);
@@ -45,7 +49,7 @@ export function refuseCluster(
   const wouldFound =
     recorded === undefined && view.controllers.every(({ k0s }) => k0s?.hasData === false);
   if (wouldFound) refuseUnread(view);
-  refuseLost(view, recorded);
+  refuseLost(view, recorded, onLoss);
   refuseExpired(view);
   refuseEndpoint(wanted, view, before);
   const { refusals, blocked } = planOfCluster(wanted, view, before);
@@ -224,15 +228,21 @@ export function refuseUnknownMembers(wanted: Inputs, view: ClusterView): void {
 }
 
 /** Refuses to create a recorded cluster again. */
-function refuseLost(view: ClusterView, recorded: State | undefined): void {
+function refuseLost(
+  view: ClusterView,
+  recorded: State | undefined,
+  onLoss?: (error: ProviderError) => void,
+): void {
   if (recorded === undefined || withData(view).length > 0) return;
   if (view.controllers.some(({ k0s }) => k0s === undefined)) return;
-  throw new ProviderError(
+  const error = new ProviderError(
     "data-loss",
     `no controller has data of the cluster with the CA ${recorded.caFingerprint}`,
     "Restore a backup: pulumi-microvm restore FILE --identity KEYFILE. To abandon the cluster " +
       "and its data instead, follow docs/recovery.md#end-the-cluster-and-keep-the-vms",
   );
+  if (onLoss === undefined) throw error;
+  onLoss(error);
 }
 
 /**

@@ -221,6 +221,8 @@ async function founderOn(
  */
 export const INTERRUPTED = "its restore was interrupted";
 
+export const NOT_CONTACTED = "its host is not contacted";
+
 /** Why the API of a controller is unavailable. Undefined if it answers. */
 export function unavailability({ name, k0s, absence, error }: ControllerState): string | undefined {
   switch (absence) {
@@ -231,7 +233,7 @@ export function unavailability({ name, k0s, absence, error }: ControllerState): 
     case "no k0s":
       return "its system has no unit k0s";
     case "not contacted":
-      return "its host is not contacted";
+      return NOT_CONTACTED;
     case "silent":
       return messageOf(error).split("\n")[0] ?? "it does not answer";
     case undefined:

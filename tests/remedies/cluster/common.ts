@@ -1,4 +1,5 @@
 /** What the tests of the cluster's remedies share. */
+import { fingerprint } from "../../grpc/scriptedCluster";
 import { ClusterOperator } from "./operator";
 import { members } from "./site";
 import type { Site } from "./site";
@@ -17,3 +18,17 @@ export async function operatorOf(site: Site): Promise<ClusterOperator> {
   await operator.up(site);
   return operator;
 }
+
+/** The other tool has built other systems, with another memory size. */
+export async function foreign(site: Site, ...names: string[]): Promise<ClusterOperator> {
+  const operator = await operatorOf({ ...site, ...each(names, "memory", "3GiB") });
+  operator.stack.state.clear();
+  operator.machines.disown();
+  return operator;
+}
+
+export const importing = (site: Site, ...names: string[]): Site => ({
+  ...site,
+  ...each(names, "import", true),
+  "cluster.caFingerprint": fingerprint,
+});

@@ -65,6 +65,8 @@ export class Machines {
   readonly api = new Api(this);
   /** Hypervisors that do not answer. */
   readonly silent = new Set<string>();
+  /** Operations that fail before they change anything. */
+  readonly failing = new Set<string>();
   /** The hypervisor of each backup. */
   readonly backups: string[] = [];
   private readonly disks = new Map<string, Disk>();
@@ -119,6 +121,7 @@ export class Machines {
   answer(name: string, script: string, parameters: Parameters, isQuestion: boolean): string[] {
     const isHost = !this.vms.has(name);
     if (isQuestion) return this.ask(name, script, parameters);
+    if (this.failing.has(script)) throw new ProviderError("operation", `${script} has failed`);
     if (isHost) this.operateHost(name, script, parameters);
     else this.operateGuest(name, script, parameters);
     return isHost ? this.hostFacts(name) : this.guestFacts(name);
@@ -182,6 +185,11 @@ export class Machines {
     }
     if (script === "k0s-set-aside") {
       Object.assign(disk, { hasData: false, record: undefined, stopped: reason });
+    }
+    if (script === "k0s-restore") {
+      this.api.etcd.clear();
+      this.api.admit(name);
+      disk.hasData = true;
     }
     if (script === "k0s-join-end") disk.token = "dummy";
     if (script === "k0s-taints") disk.taints = taints;

@@ -27,7 +27,8 @@ const ofGuest = z.object({ parameters: z.object({ guest_address: z.string().opti
 function connect(machines: Machines): void {
   const later = <T>(work: () => T): Promise<T> => Promise.resolve().then(work);
   jest.spyOn(Transport.prototype, "run").mockImplementation(function (this: Transport, run, doing) {
-    const [, verb, script = ""] = /^(reading|running) \(?([\w-]+)/.exec(doing) ?? [];
+    const [, verb, script = ""] =
+      /^(reading|running|transferring data) \(?([\w-]+)/.exec(doing) ?? [];
     const payload = run.payload?.slice(run.payload.lastIndexOf("\n}\n")) ?? "";
     const sent = [...payload.matchAll(/^(\w+)=(.*)$/gm)].map(([, key = "", text]) => [key, text]);
     const parameters = { ...run.parameters };

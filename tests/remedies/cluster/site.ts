@@ -17,8 +17,8 @@ import { registerSite } from "../../unit/components/registrations";
 import { HOST_KEY, STORE } from "./machines";
 
 /**
- * Path of a key -> its value. Undefined removes the key. `flakeK0s` is no key: the minor version
- * of k0s that the flake has, whatever the site asks for.
+ * Path of a key -> its value. Undefined removes the key. Two paths are no keys. `flakeK0s`: the
+ * minor version of k0s that the flake has, whatever the site asks for. `flakeLock`: its inputs.
  */
 export type Site = Record<string, unknown>;
 
@@ -60,6 +60,7 @@ function textOf(site: Site): string {
     else if (document.hasIn(path)) document.deleteIn(path);
   }
   document.delete("flakeK0s");
+  document.delete("flakeLock");
   return document.toString();
 }
 
@@ -67,7 +68,7 @@ const hashOf = (value: unknown): string =>
   createHash("md5").update(JSON.stringify(value)).digest("hex").replaceAll("e", "z");
 
 /** What a flake would build. Each change of a system requires a restart. */
-function build({ cluster }: SiteModel, vm: VmModel, flakeK0s: unknown): Machine {
+function build({ cluster }: SiteModel, vm: VmModel, { flakeK0s, flakeLock }: Site): Machine {
   const { name, role, ip: address, hostName } = vm;
   const k0s = cluster &&
     role && {
@@ -80,7 +81,7 @@ function build({ cluster }: SiteModel, vm: VmModel, flakeK0s: unknown): Machine 
   const hardware = hashOf(vm.memoryMiB);
   const system = { hardware, address, hostName, ...(k0s && { k0s }) };
   const derivation = (what: string) => {
-    const outPath = `/nix/store/${hashOf(system)}-${name}-${what}`;
+    const outPath = `/nix/store/${hashOf([system, flakeLock])}-${name}-${what}`;
     return { outPath, drvPath: `${outPath}.drv` };
   };
   const [runner, toplevel] = [derivation("runner"), derivation("system")];
@@ -116,7 +117,7 @@ const known = new Map<string, Promise<Registered>>();
 
 /** Rejects with the faults of the site. */
 export function register(site: Site): Promise<Registered> {
-  const key = `${textOf(site)}${String(site["flakeK0s"])}`;
+  const key = `${textOf(site)}${hashOf([site["flakeK0s"], site["flakeLock"]])}`;
   const registered = known.get(key) ?? registerAnew(site);
   known.set(key, registered);
   return registered;
@@ -124,7 +125,7 @@ export function register(site: Site): Promise<Registered> {
 
 async function registerAnew(site: Site): Promise<Registered> {
   const model = parseSite(textOf(site), "/site.yaml");
-  const built = model.vms.map((vm) => [vm.name, build(model, vm, site["flakeK0s"])] as const);
+  const built = model.vms.map((vm) => [vm.name, build(model, vm, site)] as const);
   const machines = Object.fromEntries(built);
   const [fault] = faultsOf({ version: 1, machines, hypervisors: {}, warnings: [] }, model);
   if (fault !== undefined) throw new Error(fault);

@@ -129,6 +129,31 @@ describe("a cluster", () => {
   });
 });
 
+describe("an older version", () => {
+  soakTest("returns for the systems, and for k0s if no member has run the new one", async () => {
+    const operator = await operatorOf(ONE);
+    const systems = () => operator.machines.running().map(({ toplevel }) => toplevel);
+    const before = systems();
+    await followProcedure(operator, [
+      { ...ONE, flakeLock: "newer" },
+      () => expect(systems().filter((one) => before.includes(one))).toEqual([]),
+      ONE,
+      // The upgrade is recorded, but ends before the first member restarts.
+      async () => {
+        operator.machines.failing.add("microvm-apply");
+        expect(await operator.refusal({ ...ONE, ...UPGRADE })).toContain(
+          "microvm-apply has failed",
+        );
+        const { inputs } = operator.stack.state.get("K0sCluster cluster") ?? {};
+        expect(inputs).toMatchObject({ members: { kc1: { k0sVersion: "1.37.3+k0s.2" } } });
+        operator.machines.failing.clear();
+      },
+      ONE,
+    ]);
+    expect(systems()).toEqual(before);
+  });
+});
+
 describe("without node-local load balancing", () => {
   const DIRECT = { ...ONE, "cluster.nodeLocalLoadBalancing": false };
 
@@ -143,6 +168,26 @@ describe("without node-local load balancing", () => {
         { ...wanted, ...sans },
       ],
     });
+  });
+
+  soakTest.each([
+    ["a restart", {}, {}],
+    ["onNextBoot", { "vms.kc1.updatePolicy": "onNextBoot" }, { "vms.kc1.restart": "sans" }],
+  ])("the three steps lead to a new endpoint, with %s", async (_, policy, restart) => {
+    const operator = await operatorOf({ ...DIRECT, ...policy });
+    const first = { ...DIRECT, ...policy, ...restart, "cluster.api.sans": [BALANCER] };
+    const api = { endpoint: BALANCER, sans: [BALANCER, ipOf("kc1")] };
+    const second = { ...first, "cluster.api": api };
+    const { nodes } = operator.machines.api;
+    await followProcedure(operator, [
+      first,
+      second,
+      { ...second, "vms.kw1.role": undefined },
+      () => expect(nodes.size).toBe(0),
+      second,
+    ]);
+    expect([...nodes.keys()]).toEqual(["kw1"]);
+    expect(operator.stack.state.get("K0sCluster cluster")?.inputs["endpoint"]).toBe(BALANCER);
   });
 
   soakTest("the old endpoint stays in the certificates", async () => {

@@ -1,27 +1,18 @@
 /** The remedies for a cluster that another tool has made, each followed to an empty preview. */
-import { fingerprint } from "../../grpc/scriptedCluster";
-import { ONE, RECIPIENT, THREE, each, operatorOf } from "../../remedies/cluster/common";
-import type { ClusterOperator } from "../../remedies/cluster/operator";
+import {
+  ONE,
+  RECIPIENT,
+  THREE,
+  foreign,
+  importing,
+  operatorOf,
+} from "../../remedies/cluster/common";
 import { ipOf, members } from "../../remedies/cluster/site";
-import type { Site } from "../../remedies/cluster/site";
 import { followRemedy } from "../../remedies/follow";
 import { soakTest } from "../../selection";
 
 afterEach(() => jest.restoreAllMocks());
 
-/** The other tool has built other systems, with another memory size. */
-async function foreign(site: Site, ...names: string[]): Promise<ClusterOperator> {
-  const operator = await operatorOf({ ...site, ...each(names, "memory", "3GiB") });
-  operator.stack.state.clear();
-  operator.machines.disown();
-  return operator;
-}
-
-const importing = (site: Site, ...names: string[]): Site => ({
-  ...site,
-  ...each(names, "import", true),
-  "cluster.caFingerprint": fingerprint,
-});
 const BOTH = ["kc1", "kw1"];
 const IMPORTED = importing(ONE, ...BOTH);
 
