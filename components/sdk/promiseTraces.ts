@@ -13,7 +13,8 @@ if (typeof track === "function" && Reflect.get(debuggable, "debugPromiseLeaks") 
     const { stackTraceLimit } = Error;
     Error.stackTraceLimit = 0;
     try {
-      return Reflect.apply(track, undefined, args);
+      const promise: unknown = Reflect.apply(track, undefined, args);
+      return promise;
     } finally {
       Error.stackTraceLimit = stackTraceLimit;
     }

@@ -172,7 +172,7 @@ soakDescribe("a cluster with Gitea and Flux", () => {
       write(`site/gitops/${MANIFESTS}`, objects);
       return sh(COMMIT);
     };
-    const remote = `${pods.gitea.url.replace("//", "//gitops:$(cat ~/config/giteaPassword)@")}`;
+    const remote = pods.gitea.url.replace("//", "//gitops:$(cat ~/config/giteaPassword)@");
     await replace();
     await followRemedy(operator, {
       refused: site,
@@ -222,7 +222,8 @@ soakDescribe("a cluster without Flux", () => {
     platform.write(`site/${SYNC}`, texts.join("---\n"));
     await sh(`git remote set-url origin ${url.replace("//", `//gitops:${PASSWORD}@`)} && ${PUSH}
       kubectl apply --server-side -f gitops/${MANIFESTS}
-      kubectl wait --for=condition=Established crd --all && kubectl apply --server-side -f ${SYNC}`);
+      kubectl wait --for=condition=Established crd --all
+      kubectl apply --server-side -f ${SYNC}`);
   }
 
   test("gets Flux from another Git server, and then moves to Gitea", async () => {

@@ -32,7 +32,7 @@ import {
   withFirstValues,
 } from "./state";
 import type { Inputs, Observed, State, Step } from "./state";
-import { LOST_VOLUME, nodeOfVolume } from "./volume";
+import { LOST_VOLUME, nodeOfVolume } from "./giteaVolume";
 import { stoppedNodes } from "../member/view";
 
 /** Helm must time out before the call does. */

@@ -11,7 +11,7 @@ import { commandOf } from "./apply";
 import { lookIfPossible } from "./look";
 import { chartOf, isHandedOver, stepFor, withFirstValues } from "./state";
 import type { Inputs, Observed, State, Step } from "./state";
-import { LOST_VOLUME, nodeOfVolume, pinnedNode } from "./volume";
+import { LOST_VOLUME, nodeOfVolume, pinnedNode } from "./giteaVolume";
 
 const MOST_LINES = 40;
 /** The time limit for downloading a chart. */

@@ -159,6 +159,6 @@ export class Pods {
       rmSync(join(this.directory, "gitea", "data"), { recursive: true, force: true });
       this.volume = { claim: claim.metadata.uid, node };
     }
-    return this.volume?.node === node;
+    return this.volume.node === node;
   }
 }
