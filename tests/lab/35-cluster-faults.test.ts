@@ -177,6 +177,7 @@ describe("what happens in a year", () => {
     expect(await status()).toMatch(words);
     await converge({ ...JOINED, "vms.c1.restart": "certificates" });
     expect(await previewText()).not.toMatch(words);
+    await expectNoChanges();
     await expectSame();
   });
 
@@ -216,6 +217,7 @@ describe("what happens in a year", () => {
     expect(await on("c1", `${compact}\n${disarm}`)).toMatch(/"dbSize":"\d+"\n"dbSizeInUse":"\d+"/);
     await on("c1", create);
     expect(await previewText()).not.toContain(words);
+    await expectNoChanges();
     const metrics = await kubectl("c1", "get --raw /metrics");
     expect(metrics).toMatch(/^apiserver_resource_objects\{/m);
   });

@@ -34,14 +34,13 @@ const takeover = inFile("lab/clusterTakeover.ts");
 const upgrades = inFile("lab/members/upgrades.ts");
 const kube = inFile("kube/remedies.test.ts");
 const joins = inFile("lab/members/joins.ts");
+const faults = inFile("lab/35-cluster-faults.test.ts");
 const recovery = inFile("lab/38-recovery.test.ts");
 const ofCluster = inFile("unit/remedies/cluster.test.ts");
 const ofMember = inFile("unit/remedies/members.test.ts");
 const ofRestore = inFile("unit/remedies/restore.test.ts");
 const ofTakeover = inFile("unit/remedies/takeover.test.ts");
 
-const NOT_FOLLOWED = { gap: "no test follows it" };
-const NO_PREVIEW = { gap: "a test follows it, but does not end with an empty preview" };
 const DESCRIPTION = { other: "it describes the product" };
 
 const NEW_CLAIM = kube("gets a new volume of Gitea");
@@ -66,6 +65,7 @@ const REPLACED = single("that way gives it a new ip");
 const LOST_KEY = inFile("lab/troubles/lostKey.ts")("the preview names authorize-keys");
 const HOST_GONE = recovery("the hypervisor of the only controller is gone");
 const DOWNGRADED = recovery("after a whole upgrade");
+const RENEWED = faults("certificates that expire soon");
 const RESTORED = inFile("lab/clusterBackups.ts")("data is lost, a restore is killed");
 
 /** By words of the remedy. `...` stands where the source has a value. */
@@ -165,7 +165,7 @@ export const REMEDIES: Record<string, Entry> = {
   "Restore cluster; to remove the cluster": ofCluster("whose section is missing"),
   "Set cluster.api.endpoint to": members("the controller of the endpoint leaves only"),
   "to cluster.api.sans": ofCluster("a new endpoint gets into the certificates"),
-  "A restart renews them": NO_PREVIEW,
+  "A restart renews them": RENEWED,
   "Set its public key in the site": ofCluster("without a key for backups"),
   "set cluster.backup in the site": UPGRADED,
   "raise cluster.k0sVersion by one minor version": UPGRADED,
@@ -220,7 +220,7 @@ export const PROCEDURES: Record<string, Entry> = {
   "operations: SSH keys": NEW_KEY,
   "operations: The password of Gitea": kube("gets a new password of Gitea"),
   "operations: The age key of the GitOps tree": kube("gets a new age key"),
-  "operations: The certificates of k0s": NO_PREVIEW,
+  "operations: The certificates of k0s": RENEWED,
   "operations: Upgrade pulumi-microvm": inFile("lab/45-releases.test.ts")("has an empty preview"),
   "operations: Upgrade NixOS": procedure(
     "gets another NixOS",
@@ -242,7 +242,7 @@ export const PROCEDURES: Record<string, Entry> = {
 
   "recovery: A lost hypervisor": FORGOTTEN,
   "recovery: If it comes back": FORGOTTEN,
-  "recovery: A lost state": inFile("lab/35-cluster-faults.test.ts")("a lost state is made anew"),
+  "recovery: A lost state": faults("a lost state is made anew"),
   "recovery: A lost SSH key": LOST_KEY,
   "recovery: Create a key": RESTORED,
   "recovery: Make a backup": RESTORED,
@@ -254,8 +254,10 @@ export const PROCEDURES: Record<string, Entry> = {
   // Without the way for a majority with the old version.
   "recovery: Back to the previous minor version": DOWNGRADED,
   "recovery: End the cluster and keep the VMs": DOWNGRADED,
-  "recovery: A full etcd": NO_PREVIEW,
-  "recovery: The alarm `CORRUPT`": NOT_FOLLOWED,
+  "recovery: A full etcd": faults("a full etcd is shown"),
+  "recovery: The alarm `CORRUPT`": {
+    gap: "no test follows it: it requires a real etcd with several members",
+  },
 
   "volumes: Grow a volume": GROWTH,
   "volumes: Remove a volume": COPIED,
