@@ -262,11 +262,10 @@ function addBackupCommands(program: Command, { terminal, shared, end }: Invocati
 function addCheckCommands(program: Command, { terminal, shared, end }: Invocation): void {
   program
     .command("validate")
-    .description("check the site file, the GitOps tree and the flake; contacts no host")
+    .description("check the site file and evaluate the flake; contacts no host")
     .option("--site <file>", "default: the stack's site file")
-    .option("--no-flake", "do not evaluate the flake")
-    .option("--no-tree", "do not read the GitOps tree")
-    .action(async (flags: { site?: string; flake: boolean; tree: boolean }) => {
+    .option("--no-flake", "only the site file")
+    .action(async (flags: { site?: string; flake: boolean }) => {
       end(await validate(terminal, { ...flags, ...shared() }));
     });
 

@@ -23,18 +23,7 @@ export interface GitOpsSecrets {
   ageKey?: string;
   /** Data of the Secret flux-system/cluster-secrets. */
   clusterSecrets?: Readonly<Record<string, string>>;
-  /** The stack is not available, so it may have either of them. */
-  areUnknown?: boolean;
 }
-
-/** Who reads the tree: the program, or `validate`. */
-export interface Reader {
-  warn: (text: string) => void;
-  /** Remote bases of kustomize are not fetched. */
-  isOffline: boolean;
-}
-
-const PROGRAM: Reader = { warn: (text) => void pulumi.log.warn(text), isOffline: false };
 
 /** The repository that the tree is in. */
 export interface TreeRepository {
@@ -63,11 +52,10 @@ export async function readGitOps(
   disks: Disks,
   secrets: GitOpsSecrets = {},
   programs: Programs = PROGRAMS,
-  { warn }: Reader = PROGRAM,
 ): Promise<GitOpsReading> {
   const { tree, settings } = gitOps;
   if (tree === undefined) {
-    return { seeds: required(await readSeeds(gitOps.seeds, undefined, disks), warn) };
+    return { seeds: required(await readSeeds(gitOps.seeds, undefined, disks)) };
   }
   const repository = repositoryOf(tree);
   const { directory, path } = repository;
@@ -78,15 +66,15 @@ export async function readGitOps(
   };
   const use = async (read: Tree) => {
     for (const { kustomization, why, isFault } of read.unread) {
-      if (isFault) warn(`Kustomization ${kustomization} cannot be read: ${why}`);
+      if (isFault) void pulumi.log.warn(`Kustomization ${kustomization} cannot be read: ${why}`);
     }
     const { objects } = read;
     const context = { tree: read, objects, root: directory, locate: locator(directory) };
     const seeds = await readSeeds(gitOps.seeds, context, disks);
     const conflicts = await conflictFaults(context, gitOps, secrets, seeds.seeds);
     const faults = [...seeds.faults, ...conflicts];
-    if (gitOps.flux !== undefined && secrets.ageKey === undefined && secrets.areUnknown !== true) {
-      for (const text of await keysMissing(context)) warn(text);
+    if (gitOps.flux !== undefined && secrets.ageKey === undefined) {
+      for (const text of await keysMissing(context)) void pulumi.log.warn(text);
     }
     const paths = await pathsRead(context, path, seeds.seeds);
     return { ...seeds, faults, paths, notApplied: fluxObjectsNotApplied(read) };
@@ -96,7 +84,7 @@ export async function readGitOps(
     throw new pulumi.RunError(`the GitOps tree ${directory} cannot be read: ${error.message}`);
   });
   const { paths, notApplied } = read;
-  return { seeds: required(read, warn), repository, paths, notApplied };
+  return { seeds: required(read), repository, paths, notApplied };
 }
 
 export function repositoryOf({ directory, path }: TreeModel): TreeRepository {
@@ -104,11 +92,8 @@ export function repositoryOf({ directory, path }: TreeModel): TreeRepository {
   return { directory: root, path: relative(root, join(directory, path)) };
 }
 
-function required(
-  { seeds, faults, untilAdopted, warnings }: SeedsReading,
-  warn: Reader["warn"],
-): ReadSeed[] {
-  for (const warning of warnings) warn(warning);
+function required({ seeds, faults, untilAdopted, warnings }: SeedsReading): ReadSeed[] {
+  for (const warning of warnings) void pulumi.log.warn(warning);
   if (faults.length === 0) return seeds;
   const more = ["Also, unless Flux has the release already:", ...untilAdopted];
   const all = untilAdopted.length === 0 ? faults : [...faults, ...more];
