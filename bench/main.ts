@@ -52,7 +52,7 @@ async function figures(options: Options): Promise<string> {
 async function inLab<T>(use: (ours: Ours) => Promise<T>): Promise<T> {
   const wasUp = HOSTS.every((host) => isUp(host));
   await lab("hosts-up");
-  const ours = await Ours.make();
+  const ours = new Ours();
   const giveBack = await freeHosts();
   try {
     return await use(ours);

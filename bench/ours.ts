@@ -1,8 +1,7 @@
 /** Our stack of N stopped VMs on the lab's hosts, and the expected facts of its VMs. */
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { delimiter, join } from "node:path";
+import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { z } from "zod";
-import { run } from "../lab/command";
 import { labEnvironment } from "../lab/environment";
 import { HOSTS, inOperator, type LabHost } from "../lab/network";
 import { checkout, labSource, stateDirectory } from "../lab/paths";
@@ -12,7 +11,6 @@ import { Stack, byType, seconds } from "./stack";
 
 const directory = join(stateDirectory, "bench");
 const siteFile = join(directory, "site.yaml");
-const evaluation = join(directory, "evaluation");
 /** The program's cache. Each bench begins with an empty one. */
 const cache = join(directory, "cache");
 
@@ -38,16 +36,7 @@ const vmInputs = z.object({ host: z.string(), name: z.string(), runner: z.string
 const volumeInputs = z.object({ vm: z.string(), image: z.string(), sizeMiB: z.number() });
 
 export class Ours {
-  readonly stack: Stack;
-
-  private constructor(private readonly realNix: string) {
-    this.stack = new Stack(checkout, this.environment());
-  }
-
-  static async make(): Promise<Ours> {
-    const which = ["sh", "-c", "command -v nix"];
-    return new Ours((await run(which, { env: labEnvironment() })).trim());
-  }
+  readonly stack = new Stack(checkout, { ...labEnvironment(), XDG_CACHE_HOME: cache });
 
   /** Grows or shrinks the stack to `count` stopped VMs. Their evaluation is cached from then on. */
   async converge(count: number): Promise<void> {
@@ -63,11 +52,14 @@ export class Ours {
     return this.stack.converge(...options);
   }
 
-  /** The seconds of the evaluation alone, with the arguments that the program used. */
+  /** The seconds of the evaluation alone, with an empty cache. */
   evaluate(): Promise<number> {
-    const words = readFileSync(evaluation, "utf8").trimEnd().split("\n");
-    const options = { env: labEnvironment(), timeoutSeconds: 600 };
-    return seconds(inOperator([this.realNix, ...words]), options);
+    const scratch = join(directory, "evaluation");
+    rmSync(scratch, { recursive: true, force: true });
+    const words = [siteFile, join(scratch, "site"), join(scratch, "pass.json")];
+    const pass = [process.execPath, join(__dirname, "evaluation", "pass.js"), ...words];
+    const env = { ...labEnvironment(), XDG_CACHE_HOME: join(scratch, "cache") };
+    return seconds(inOperator(pass), { env, timeoutSeconds: 600 });
   }
 
   async vms(): Promise<Vm[]> {
@@ -92,16 +84,5 @@ export class Ours {
     rmSync(join(checkout, "Pulumi.bench.yaml"), { force: true });
     rmSync(join(checkout, ".site", "bench"), { recursive: true, force: true });
     if (existsSync(directory)) rmSync(directory, { recursive: true });
-  }
-
-  private environment(): NodeJS.ProcessEnv {
-    const environment = labEnvironment();
-    return {
-      ...environment,
-      PATH: [join(checkout, "bench", "nix"), environment["PATH"] ?? ""].join(delimiter),
-      BENCH_NIX: this.realNix,
-      BENCH_EVALUATION: evaluation,
-      XDG_CACHE_HOME: cache,
-    };
   }
 }
