@@ -6,6 +6,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { blocks, read } from "../documents";
 import { followProcedure, followRemedy } from "../remedies/follow";
 import type { Operator, Step } from "../remedies/follow";
 import { soakDescribe } from "../selection";
@@ -15,6 +16,7 @@ import {
   awaitNodes,
   caFingerprint,
   clusterSite,
+  etcdMemberObjects,
   expectMembers,
   kubectl,
   loseDisk,
@@ -188,6 +190,8 @@ soakDescribe("recovery", () => {
   });
 
   describe("without hv2", () => {
+    const both = (): Changes => ({ ...cluster(1, 2), ...FORGOTTEN, "vms.c2.hypervisor": "hv1" });
+
     // The stack takes over what it has left on hv2, so that the last destroy removes it.
     afterAll(async () => {
       await cancel().then(destroy);
@@ -215,14 +219,34 @@ soakDescribe("recovery", () => {
     });
 
     test("the controller that made the backup is added again", async () => {
-      const added = { ...cluster(1, 2), ...FORGOTTEN, "vms.c2.hypervisor": "hv1" };
       await wipeData("c1");
       await followRemedy(restorer, {
         refused: {},
         says: [`at ${CONTROLLER_ADDRESS(2)}, which is not in the site`, "Add a controller with"],
-        steps: [upThatFails(added, NO_DATA), restore, added],
+        steps: [upThatFails(both(), NO_DATA), restore, both()],
       });
       await expectRestored(["c1", "c2"], "before-gone");
+    });
+
+    test("a controller with the alarm CORRUPT leaves, and joins again", async () => {
+      const [compact = "", disarm = ""] = blocks(read(join("docs", "recovery.md")), "sh");
+      const functions = compact.slice(0, compact.indexOf("revision="));
+      const idOf = async (): Promise<string> => (await etcdMemberObjects("c1"))["c2"]?.id ?? "";
+      const setAside = (): Promise<string> =>
+        on("c2", "find /var/lib/k0s -maxdepth 1 -name 'left-*'");
+      const [id, kept] = [await idOf(), await setAside()];
+      const alarm = { action: "ACTIVATE", memberID: String(BigInt(`0x${id}`)), alarm: "CORRUPT" };
+      await on("c1", `${functions}\netcd maintenance/alarm '${JSON.stringify(alarm)}'`);
+      await expect(kubectl("c1", "create configmap written")).rejects.toThrow("corrupt cluster");
+      expect((await pulumi("preview", STACK)).text).toContain("recovery.md#the-alarm-corrupt");
+      await followProcedure(operator, [
+        () => on("c1", `k0s etcd leave --peer-address ${CONTROLLER_ADDRESS(2)}`),
+        () => on("c1", `${functions}\n${disarm.replace("NOSPACE", "CORRUPT")}`),
+        both(),
+      ]);
+      await expectRestored(["c1", "c2"], "before-gone");
+      expect(await idOf()).not.toBe(id);
+      expect(await setAside()).not.toBe(kept);
     });
   });
 });

@@ -255,9 +255,7 @@ export const PROCEDURES: Record<string, Entry> = {
   "recovery: Back to the previous minor version": DOWNGRADED,
   "recovery: End the cluster and keep the VMs": DOWNGRADED,
   "recovery: A full etcd": faults("a full etcd is shown"),
-  "recovery: The alarm `CORRUPT`": {
-    gap: "no test follows it: it requires a real etcd with several members",
-  },
+  "recovery: The alarm `CORRUPT`": recovery("a controller with the alarm CORRUPT leaves"),
 
   "volumes: Grow a volume": GROWTH,
   "volumes: Remove a volume": COPIED,
