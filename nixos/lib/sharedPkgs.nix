@@ -136,10 +136,12 @@ let
     "overlays"
     "config"
   ];
+  # Besides this module and NixOS's own. NixOS then decides between the definitions.
+  hasOwnPkgs = lib.count (value: value ? pkgs) options._module.args.definitions > 2;
 in
 {
   _file = ./sharedPkgs.nix;
   key = "pulumi-microvm/sharedPkgs";
-  # Just before NixOS's own definition. A user's mkForce still wins.
-  _module.args.pkgs = lib.mkIf (tree != null) (lib.mkOverride 99 tree.pkgs);
+  # Just before NixOS's own definition.
+  _module.args.pkgs = lib.mkIf (tree != null && !hasOwnPkgs) (lib.mkOverride 99 tree.pkgs);
 }

@@ -48,8 +48,9 @@ let
     };
 
   factsOf = system: {
-    isShared =
-      (lib.modules.mergeAttrDefinitionsWithPrio system.options._module.args).pkgs.highestPrio == 99;
+    isShared = builtins.any (
+      { file, value }: baseNameOf file == "sharedPkgs.nix" && value.pkgs.condition
+    ) system.options._module.args.definitionsWithLocations;
     pkgs = pkgsOf system;
     pkgsAlone = pkgsOf (withoutSharing system);
   };
@@ -89,6 +90,13 @@ in
   );
   arm = factsOf (worker [ ] { nixpkgs.hostPlatform = "aarch64-linux"; });
   cross = factsOf (worker [ ] { nixpkgs.buildPlatform = "aarch64-linux"; });
+  argument = factsOf (
+    worker [ ] {
+      _module.args.pkgs = lib.mkOverride 99 (
+        inputs.nixpkgs.legacyPackages.x86_64-linux.extend (marking "d")
+      );
+    }
+  );
   given = factsOf (
     worker [ ] { nixpkgs.pkgs = inputs.nixpkgs.legacyPackages.x86_64-linux.extend (marking "c"); }
   );
