@@ -75,7 +75,8 @@ function addInitCommand(program: Command, { terminal, end }: Invocation): void {
   program
     .command("init")
     .description("read NixOS hosts, and write the repository of a site that fits them")
-    .argument("<hosts...>", "[USER@]HOST, as for ssh")
+    .argument("[hosts...]", "[USER@]HOST, as for ssh")
+    .option("--from-inventory <file>", "import the VMs of an Ansible inventory with microvm_host")
     .option("-y, --yes", "accept the proposal; never trusts a host key")
     .option("--cluster", "a Kubernetes cluster; default: if the hosts have room for one")
     .option("--no-cluster", "only VMs")
@@ -262,10 +263,11 @@ function addBackupCommands(program: Command, { terminal, shared, end }: Invocati
 function addCheckCommands(program: Command, { terminal, shared, end }: Invocation): void {
   program
     .command("validate")
-    .description("check the site file and evaluate the flake; contacts no host")
+    .description("check the site file, the GitOps tree and the flake; contacts no host")
     .option("--site <file>", "default: the stack's site file")
-    .option("--no-flake", "only the site file")
-    .action(async (flags: { site?: string; flake: boolean }) => {
+    .option("--no-flake", "do not evaluate the flake")
+    .option("--no-tree", "do not read the GitOps tree")
+    .action(async (flags: { site?: string; flake: boolean; tree: boolean }) => {
       end(await validate(terminal, { ...flags, ...shared() }));
     });
 

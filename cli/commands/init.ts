@@ -11,11 +11,16 @@ import { CliError, EXIT } from "../errors";
 import type { ExitCode } from "../errors";
 import { agrees } from "../init/dialog";
 import type { Host } from "../init/hosts";
+import { readImport } from "../init/import";
+import { machinesOf } from "../init/inventory/machines";
+import { readInventory } from "../init/inventory/read";
 import { operatorKeys } from "../init/operatorKeys";
 import { tarballOf } from "../init/pin";
 import { chooseVms, notesOf, place, planOf } from "../init/plan";
+import type { Draft } from "../init/plan";
 import { readHosts } from "../init/reading";
 import { proposalText, remainingText } from "../init/report";
+import type { Remaining } from "../init/report";
 import {
   TARBALL,
   checkFiles,
@@ -38,44 +43,71 @@ export async function init(
 ): Promise<ExitCode> {
   const request = requestOf(destinations, flags);
   const { site, project, stack } = request;
+  const { fromInventory: path } = flags;
+  const listed = path === undefined ? undefined : machinesOf(await readInventory(path), path);
+  printNotes(terminal, listed?.notes ?? []);
   const keys = site === undefined ? await operatorKeys(flags.operatorKey ?? []) : [];
   const scratch = mkdtempSync(join(tmpdir(), "pulumi-microvm-init-"));
   try {
     if (site === undefined && !request.hasProject) await requireUnusedName(scratch, project, stack);
-    const { known, fresh } = await readHosts(terminal, destinations, request, scratch);
-    const isResumed = site !== undefined && fresh.length === 0;
-    if (isResumed)
+    const all = [...destinations, ...new Set(listed?.vms.map(({ destination }) => destination))];
+    const { known, fresh } = await readHosts(terminal, all, request, scratch, listed?.vms);
+    const hosts = [...known, ...fresh];
+    const found = listed && (await readImport(terminal, hosts, { listed, request, scratch }));
+    printNotes(terminal, found?.leftOut ?? []);
+    let model = site?.model;
+    if (model !== undefined && fresh.length === 0) {
       terminal.note(`${request.sitePath} already has these hosts, and stays as it is.`);
-    const model = isResumed ? site.model : await write(terminal, fresh, request, { keys, scratch });
-    await finish(terminal, [...known, ...fresh], request, model);
+    } else {
+      const draft = found?.draft(keys) ?? (await propose(terminal, fresh, request, keys));
+      model = await write(terminal, draft, request, { keys, scratch });
+    }
+    await finish(terminal, hosts, request, model, found?.steps(model));
     return EXIT.done;
   } finally {
     rmSync(scratch, { recursive: true, force: true });
   }
 }
 
-/** Proposes a site, and writes it if the user agrees. */
-async function write(
+function printNotes(terminal: Terminal, notes: readonly string[]): void {
+  for (const note of notes) terminal.print(`${terminal.paint("yellow", "Note")}: ${note}`);
+}
+
+/** New VMs that fit the hosts. */
+async function propose(
   terminal: Terminal,
   hosts: readonly Host[],
   request: Request,
-  { keys, scratch }: { keys: readonly string[]; scratch: string },
-): Promise<SiteModel> {
-  const { flags, directory, site, siteFile, root } = request;
+  keys: readonly string[],
+): Promise<Draft> {
   const vms = await chooseVms(hosts, request);
   const proposal = await terminal.during("looking for free addresses", () =>
     place(hosts, vms, request),
   );
   const plan = planOf(proposal, request, keys);
+  return {
+    plan,
+    summary: proposalText(proposal),
+    notesWith: (kept) => notesOf(hosts, request, plan, kept),
+  };
+}
+
+/** Shows a site, and writes it if the user agrees. */
+async function write(
+  terminal: Terminal,
+  draft: Draft,
+  request: Request,
+  { keys, scratch }: { keys: readonly string[]; scratch: string },
+): Promise<SiteModel> {
+  const { flags, directory, site, siteFile, root } = request;
+  const { plan } = draft;
   const kept = checkFiles(directory, plan.files, plan.absent);
 
-  terminal.print(proposalText(proposal));
+  terminal.print(draft.summary);
   const machines = flags.manageSystem === true ? "the VMs and the hosts" : "the VMs";
   for (const key of keys)
     terminal.print(`May log in to ${machines}: ${key.replace(/ \S+(\S{8})/, " ...$1")}`);
-  for (const note of notesOf(proposal, request, plan, kept)) {
-    terminal.print(`${terminal.paint("yellow", "Note")}: ${note}`);
-  }
+  printNotes(terminal, draft.notesWith(kept));
   const question = `${site === undefined ? "Write" : "Add"} this to ${siteFile}?`;
   if (
     flags.yes !== true &&
@@ -112,6 +144,7 @@ async function finish(
   hosts: readonly Host[],
   request: Request,
   model: SiteModel,
+  steps: Remaining["steps"],
 ): Promise<void> {
   const { directory, stack, pin } = request;
   const isManaged = (host: Host): boolean =>
@@ -139,6 +172,7 @@ async function finish(
       passphraseFile: savedPassphrase(),
       hasCluster: model.cluster !== undefined,
       firstVm: model.vms[0]?.name,
+      steps,
     }),
   );
 }

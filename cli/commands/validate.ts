@@ -1,4 +1,4 @@
-/** `pulumi-microvm validate`: checks the site file and its flake. Contacts no host. */
+/** `pulumi-microvm validate`: checks the site file, its GitOps tree and its flake. */
 import { join } from "node:path";
 import { plural } from "../../contract/plural";
 import { evaluateSite } from "../../components/evaluation/evaluate";
@@ -8,19 +8,26 @@ import type { ExitCode } from "../errors";
 import { readSite, siteFile } from "../state/site";
 import { staleCopies } from "../state/siteCopy";
 import type { StackFlags } from "../state/state";
+import { checkTree } from "../state/tree";
 import type { Terminal } from "../terminal";
 
 export interface ValidateFlags extends StackFlags {
   site?: string;
   flake: boolean;
+  /** Default: true. */
+  tree?: boolean;
 }
 
 export async function validate(terminal: Terminal, flags: ValidateFlags): Promise<ExitCode> {
-  const { directory, stack, site, flake } = flags;
+  const { directory, stack, site, flake, tree = true } = flags;
   const file = await siteFile(directory, stack, site);
   const model = readSite(terminal, file, { guessesLockOuts: true });
   for (const warning of staleCopies(model)) terminal.note(`warning: ${warning}`);
-  const { vms, hypervisors } = model;
+  const { vms, hypervisors, gitOps } = model;
+  if (tree && gitOps !== undefined) {
+    const hasStack = site === undefined || stack !== undefined;
+    await checkTree(terminal, gitOps, model, hasStack ? flags : undefined);
+  }
   const counts = `${plural(hypervisors.length, "hypervisor")}, ${plural(vms.length, "VM")}`;
   terminal.print(`${file}: ${counts}: no errors`);
   if (!flake) return EXIT.done;

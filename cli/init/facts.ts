@@ -97,7 +97,7 @@ export function parseNeighbours(answer: Answer): string[] | undefined {
 }
 
 /** The first group of each line that matches, without repeats. */
-function matches(lines: readonly string[], pattern: RegExp): string[] {
+export function matches(lines: readonly string[], pattern: RegExp): string[] {
   return [...new Set(lines.flatMap((line) => pattern.exec(line)?.[1] ?? []))];
 }
 

@@ -6,6 +6,7 @@ import { gzipSync } from "node:zlib";
 import { pack } from "tar-stream";
 import { z } from "zod";
 import { outputOf } from "../../contract/process";
+import { parseJson } from "../json";
 
 export interface GitPin {
   /** Without `git+`, and without a password. */
@@ -67,9 +68,10 @@ export function dependencyOf(project: string): string | undefined {
   return manifest.safeParse(readJson(join(project, "package.json"))).data?.dependencies[NAME];
 }
 
+/** Undefined if the file cannot be read. */
 function readJson(file: string): unknown {
   try {
-    return JSON.parse(readFileSync(file, "utf8"));
+    return parseJson(readFileSync(file, "utf8"));
   } catch {
     return undefined;
   }

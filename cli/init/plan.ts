@@ -23,8 +23,9 @@ import {
   templateOf,
   vendoredFiles,
 } from "./repository";
-import type { Request } from "./request";
+import type { InitFlags, Request } from "./request";
 import { extendedSite, newSite } from "./siteText";
+import type { Choices } from "./siteText";
 
 export interface Plan {
   siteText: string;
@@ -33,6 +34,14 @@ export interface Plan {
   files: Files;
   /** Paths that must not exist yet. */
   absent: string[];
+}
+
+/** What the user is asked to accept. */
+export interface Draft {
+  plan: Plan;
+  summary: string;
+  /** `kept`: the user's files that stay in place of ours. */
+  notesWith(kept: readonly string[]): string[];
 }
 
 export async function chooseVms(hosts: readonly Host[], { flags, site }: Request): Promise<Vm[]> {
@@ -85,22 +94,33 @@ type Destination = Pick<
   | "site"
 >;
 
+export const choicesOf = ({ manageSystem }: InitFlags): Choices => ({
+  managesSystem: manageSystem === true,
+  platform: PLATFORM,
+});
+
 export function planOf(
   proposal: Proposal,
   request: Destination,
   operatorKeys: readonly string[],
 ): Plan {
-  const { flags, directory, project, hasProject, root, pin, site } = request;
-  const { hosts, vms } = proposal;
-  const choices = { managesSystem: flags.manageSystem === true, platform: PLATFORM };
+  const { flags, project, root, site } = request;
+  const choices = choicesOf(flags);
   const template = readFileSync(join(templateOf(root), "stacks", "prod.yaml"), "utf8");
   const siteText =
     site === undefined
       ? newSite(proposal, { ...choices, project, operatorKeys, template })
       : extendedSite(site, proposal, choices);
+  return planWith(siteText, proposal.hosts, request);
+}
+
+/** The files for a site text. `hosts`: those that are new in it. */
+export function planWith(siteText: string, hosts: readonly Host[], request: Destination): Plan {
+  const { flags, directory, project, hasProject, root, pin } = request;
+  const choices = choicesOf(flags);
   const model = modelOf(siteText, request.siteFile);
 
-  const hasWorkers = vms.some(({ kind }) => kind === "worker");
+  const hasWorkers = model.vms.some(({ role }) => role === "worker");
   const needsCopy =
     (!hasProject && pin === undefined) ||
     (!choices.managesSystem && hosts.some((host) => fetchable(host, pin) === undefined));
@@ -130,7 +150,7 @@ export function planOf(
 }
 
 /** The lines of its errors are those of a text that nobody has seen, so they are left out. */
-function modelOf(text: string, file: string): SiteModel {
+export function modelOf(text: string, file: string): SiteModel {
   try {
     return parseSiteWithWarnings(text, file).model;
   } catch (error) {
@@ -144,9 +164,8 @@ function modelOf(text: string, file: string): SiteModel {
   }
 }
 
-/** `kept`: the user's files that stay in place of ours. */
 export function notesOf(
-  { hosts, vms }: Proposal,
+  hosts: readonly Host[],
   request: Request,
   { model, files }: Plan,
   kept: readonly string[],
@@ -180,9 +199,10 @@ export function notesOf(
     ]),
     site === undefined &&
       flags.cluster !== false &&
+      flags.fromInventory === undefined &&
       cluster(hosts) === undefined &&
       `There is no cluster, because ${tooSmall(hosts, "controller", "worker").message}.`,
-    vms.length > 0 &&
+    flags.fromInventory === undefined &&
       model.cluster !== undefined &&
       missing.length > 0 &&
       `The cluster needs ${missing.join(" and ")} on PATH. For the commands that install ` +

@@ -1,13 +1,15 @@
 /** Logs in to the hosts, reads them, and tells those of the site from new ones. */
 import { fingerprint, keyBlob } from "../../provider/clients/ssh/hostKey";
 import type { HypervisorModel, SshEndpoint } from "../../site/model";
+import { isHostOf, parseCidr, parseIp } from "../../site/parse/network";
 import { CliError, EXIT } from "../errors";
 import type { Terminal } from "../terminal";
 import { askStateVersion, keyConfirmation } from "./dialog";
 import { parseFacts } from "./facts";
 import { nameOf, requireHypervisor, requireManageable } from "./hosts";
 import type { Host } from "./hosts";
-import { connect, parseRange } from "./lan";
+import type { ListedVm } from "./inventory/machines";
+import { connect, formatAddress, parseRange } from "./lan";
 import type { Request } from "./request";
 import { reach, survey } from "./ssh";
 import type { Hop } from "./ssh";
@@ -23,6 +25,7 @@ export async function readHosts(
   destinations: readonly string[],
   request: Request,
   scratch: string,
+  listed: readonly ListedVm[] = [],
 ): Promise<Hosts> {
   const { flags, site, range } = request;
   const stated = site?.model.hypervisors ?? [];
@@ -42,7 +45,8 @@ export async function readHosts(
     throw new CliError(
       `${request.siteFile} already exists, without ${missing}`,
       EXIT.usage,
-      "Pass --add to extend it. For another site, use -C DIRECTORY or -s STACK.",
+      `${listed.length === 0 ? "Pass --add to extend it. " : ""}For another site, use ` +
+        "-C DIRECTORY or -s STACK.",
     );
   }
 
@@ -54,7 +58,7 @@ export async function readHosts(
       })),
     ),
   );
-  const names = [...stated, ...(site?.model.vms ?? [])].map(({ name }) => name);
+  const names = [...stated, ...(site?.model.vms ?? []), ...listed].map(({ name }) => name);
   const named = answers.map(({ hop, facts }) => {
     requireHypervisor(hop, facts);
     const name = inSite(hop)?.name ?? nameOf(facts.hostName, names);
@@ -65,10 +69,11 @@ export async function readHosts(
     const entry = inSite(host.hop);
     return entry === undefined ? [] : asInSite(host, entry);
   });
-  const fresh = connect(
-    named.filter(({ hop }) => added.includes(hop)),
-    range,
-  );
+  const others = named.filter(({ hop }) => added.includes(hop));
+  const fresh =
+    listed.length === 0
+      ? connect(others, range)
+      : others.flatMap((host) => connect([host], range ?? lanOfVms(host, listed)));
   if (flags.manageSystem === true) {
     for (const host of fresh) {
       host.facts.stateVersion ??= flags.stateVersion;
@@ -78,6 +83,18 @@ export async function readHosts(
     }
   }
   return { known, fresh };
+}
+
+/** VMs that exist show which LAN of their host is theirs. It may also be a public one. */
+function lanOfVms({ hop, facts }: Omit<Host, "uplink">, listed: readonly ListedVm[]) {
+  const networks = facts.links
+    .flatMap(({ addresses }) => addresses)
+    .flatMap((address) => parseCidr(formatAddress(address)) ?? []);
+  const ip = listed
+    .filter(({ destination }) => destination === hop.destination)
+    .flatMap(({ address }) => parseIp(address ?? "") ?? [])
+    .find((one) => networks.some((network) => isHostOf(network, one)));
+  return ip === undefined ? undefined : { first: ip, last: ip };
 }
 
 function asInSite(host: Omit<Host, "uplink">, { hostIp, bridge }: HypervisorModel): Host[] {

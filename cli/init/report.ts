@@ -11,14 +11,16 @@ import { shellWord } from "./quote";
 import { VENDORED, linesFile } from "./repository";
 import { forSsh } from "./ssh";
 
+export const hostLine = ({ name, facts, uplink }: Host): string =>
+  `${name}: ${formatAddress(uplink.address)} on ${uplink.nic.name}, ` +
+  `NixOS ${facts.release ?? "unknown"}, ${facts.platform}, ` +
+  `${facts.processors} CPU, ${Math.round(facts.memoryMiB / 1024)}GiB memory`;
+
 export function proposalText({ hosts, vms, virtualIp }: Proposal): string {
   const lines = hosts.flatMap((host) => {
-    const { name, facts, uplink } = host;
     const own = vms.filter((vm) => vm.host === host);
     return [
-      `${name}: ${formatAddress(uplink.address)} on ${uplink.nic.name}, ` +
-        `NixOS ${facts.release ?? "unknown"}, ${facts.platform}, ` +
-        `${facts.processors} CPU, ${Math.round(facts.memoryMiB / 1024)}GiB memory`,
+      hostLine(host),
       ...own.map((vm) => `  ${vm.name}  ${vm.ip}  ${vm.kind.padEnd(10)}  ${describeSize(vm)}`),
       ...(own.length === 0 ? ["  no room for a VM"] : []),
     ];
@@ -39,9 +41,11 @@ export interface Remaining {
   passphraseFile: string | undefined;
   hasCluster: boolean;
   firstVm: string | undefined;
+  /** Of an import: what is left to do before and after the first `pulumi up`. */
+  steps?: { before: readonly string[]; after: readonly string[] } | undefined;
 }
 
-const indented = (lines: readonly string[]): string =>
+export const indented = (lines: readonly string[]): string =>
   lines.map((line) => (line === "" ? "" : `    ${line}`)).join("\n");
 
 /** Beside the configuration of a host. */
@@ -62,13 +66,14 @@ const TRIAL = [
 ].join("\n");
 
 export function remainingText(remaining: Remaining): string {
-  const { directory, kept, managed, passphraseFile, hasCluster, firstVm } = remaining;
+  const { directory, kept, managed, passphraseFile, hasCluster, firstVm, steps } = remaining;
   const open = kept.filter(({ host }) => !isPrepared(host));
   const commands = [
     ...(remaining.isCurrentDirectory ? [] : [`cd ${shellWord(directory)}`]),
     ...(passphraseFile === undefined
       ? []
       : [`export PULUMI_CONFIG_PASSPHRASE_FILE=${shellWord(passphraseFile)}`]),
+    ...(steps === undefined ? [] : ["pulumi preview"]),
     "pulumi up",
     ...(hasCluster
       ? ["npx pulumi-microvm kubeconfig", "kubectl --kubeconfig kubeconfig get nodes"]
@@ -94,7 +99,9 @@ export function remainingText(remaining: Remaining): string {
     ...(passphraseFile === undefined
       ? []
       : [`Keep a copy of ${passphraseFile} in a safe place: it opens the state.`]),
+    ...(steps?.before ?? []),
     `Next:\n${indented(commands)}`,
+    ...(steps?.after ?? []),
   ].join("\n\n");
 }
 

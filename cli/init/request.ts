@@ -22,9 +22,14 @@ export interface InitFlags {
   addresses?: string;
   hostKey?: string[];
   stateVersion?: string;
+  /** The path of an Ansible inventory. */
+  fromInventory?: string;
 }
 
 export type Request = ReturnType<typeof requestOf>;
+
+/** The directory of a site in a repository that has its own flake. */
+const NESTED = "pulumi";
 
 const NAME = /^[A-Za-z0-9][\w.-]{0,99}$/;
 const NAME_REMEDY = "Use up to 100 letters, digits, '-', '_' and '.', and begin with a letter.";
@@ -35,10 +40,12 @@ function refuse(what: string, remedy: string): never {
 
 export function requestOf(destinations: readonly string[], flags: InitFlags) {
   checkArguments(destinations, flags);
-  const { directory, stack = "prod" } = flags;
-  if (statSync(directory, { throwIfNoEntry: false })?.isDirectory() === false) {
-    refuse(`${directory} is not a directory`, "Correct -C DIRECTORY.");
+  const { directory: given, stack = "prod" } = flags;
+  if (statSync(given, { throwIfNoEntry: false })?.isDirectory() === false) {
+    refuse(`${given} is not a directory`, "Correct -C DIRECTORY.");
   }
+  const isNested = flags.fromInventory !== undefined && hasOtherFlake(given);
+  const directory = isNested ? join(given, NESTED) : given;
   const shortStack = stack.split("/").pop() ?? stack;
   const paths = ["yaml", "yml"].map((extension) => `stacks/${shortStack}.${extension}`);
   const found = paths.find((path) => existsSync(join(directory, path)));
@@ -53,21 +60,38 @@ export function requestOf(destinations: readonly string[], flags: InitFlags) {
     existsSync(join(directory, "Pulumi.yaml")) &&
     existsSync(stacks) &&
     readdirSync(stacks).some((name) => /\.ya?ml$/.test(name));
-  const project = hasProject ? projectName(directory) : (flags.name ?? nameAfter(directory));
+  const project = hasProject ? projectName(directory) : (flags.name ?? nameAfter(given));
   if (flags.name !== undefined && flags.name !== project) {
     refuse(`the project in ${directory} already has the name ${project}`, "Omit --name.");
   }
   const root = packageRoot();
   return {
     ...{ flags, directory, stack, shortStack, project, hasProject, sitePath, siteFile, root },
+    isNested,
     pin: gitPinOf(root),
     range: parseRange(flags.addresses ?? ""),
     site: found === undefined ? undefined : siteIn(siteFile, flags),
   };
 }
 
+/** The repository of an inventory has the flake of the present systems, which must stay. */
+function hasOtherFlake(directory: string): boolean {
+  const has = (path: string): boolean => existsSync(join(directory, path));
+  // A run that was cut has written Pulumi.yaml before flake.nix.
+  return has("flake.nix") && !has("Pulumi.yaml");
+}
+
 function checkArguments(destinations: readonly string[], flags: InitFlags): void {
   const { stack = "prod", name, addresses, hostKey = [], stateVersion } = flags;
+  if (flags.fromInventory === undefined && destinations.length === 0) {
+    refuse("init needs hosts", "Name them as [USER@]HOST, or pass --from-inventory FILE.");
+  }
+  if (flags.fromInventory !== undefined && destinations.length > 0) {
+    refuse("--from-inventory takes the hosts from the inventory", "Name no hosts.");
+  }
+  if (flags.fromInventory !== undefined && flags.add === true) {
+    refuse("--from-inventory does not extend a site", "Omit --add. For a second site: -s STACK");
+  }
   for (const destination of destinations) {
     if (/^(ssh:\/\/)?(\w[\w.@-]*@)?[\w[][\w.:[\]-]*$/.test(destination)) continue;
     refuse(`${JSON.stringify(destination)} is not a host`, "Write [USER@]HOST as for ssh.");

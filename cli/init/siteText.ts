@@ -26,6 +26,25 @@ export interface NewSite extends Choices {
   template: string;
 }
 
+export interface ImportSite extends Choices {
+  operatorKeys: readonly string[];
+  hosts: readonly Host[];
+  network: object;
+  cluster?: object;
+  vms: object;
+}
+
+const HEAD =
+  "# yaml-language-server: $schema=../node_modules/pulumi-microvm/site.schema.json\n" +
+  "# The hypervisors and VMs of this stack. Edit it, then run `pulumi up`.\n";
+
+const IMPORT_COMMENTS = {
+  gitops: "The cluster has a pod network, and your Flux continues to manage the add-ons.",
+  vms:
+    "As they run. Without import: true, a VM restarts once, with the system of this site.\n" +
+    " Disks are attached in the order of their names.",
+};
+
 const COMMENTS: Readonly<Record<string, string>> = {
   operatorKeys: "These keys may log in as root: to the VMs, and to hypervisors with `system`.",
   network: "The LAN of the VMs.",
@@ -73,11 +92,20 @@ export function newSite(proposal: Proposal, site: NewSite): string {
       ]),
     ),
   });
-  return (
-    "# yaml-language-server: $schema=../node_modules/pulumi-microvm/site.schema.json\n" +
-    "# The hypervisors and VMs of this stack. Edit it, then run `pulumi up`.\n" +
-    body
-  );
+  return HEAD + body;
+}
+
+export function importSite(site: ImportSite): string {
+  const { hosts, operatorKeys, network, cluster, vms } = site;
+  const jumps = new JumpHosts([]);
+  // The memory that a host has free says nothing about the VMs that it already runs.
+  const hypervisors = hypervisorsOf(hosts, site, jumps, { limitsMemory: false });
+  const entries = {
+    ...{ flake: "..", ssh: { operatorKeys, jumpHosts: jumps.added() }, network },
+    ...(cluster && { cluster, gitops: { seeds: { cilium: { skip: true } } } }),
+    ...{ hypervisors, vms },
+  };
+  return HEAD + render(entries, [], { ...COMMENTS, ...IMPORT_COMMENTS });
 }
 
 /** Inserts the new entries into the text. Every line that it had stays as it is. */
@@ -129,7 +157,12 @@ function withEntries(
   );
 }
 
-function hypervisorsOf(hosts: readonly Host[], choices: Choices, jumps: JumpHosts): object {
+function hypervisorsOf(
+  hosts: readonly Host[],
+  choices: Choices,
+  jumps: JumpHosts,
+  { limitsMemory } = { limitsMemory: true },
+): object {
   const entries = hosts.map(({ name, hop, facts, uplink }) => {
     const { address, ...ssh } = jumps.keysOf(hop);
     const keys = {
@@ -137,7 +170,7 @@ function hypervisorsOf(hosts: readonly Host[], choices: Choices, jumps: JumpHost
       nic: uplink.nic.name,
       bridge: uplink.bridge,
       hostIp: formatAddress(uplink.address),
-      memory: formatSize(Math.max(1, roomOf(facts).memoryMiB)),
+      ...(limitsMemory && { memory: formatSize(Math.max(1, roomOf(facts).memoryMiB)) }),
       ...(facts.platform !== choices.platform && { build: "host" }),
       ...(!facts.hasKvm && { checks: { kvm: "warn" } }),
       ...(choices.managesSystem && { system: {} }),
@@ -229,17 +262,20 @@ const beyond = (profile: Size, { vcpu, memoryMiB, diskMiB }: Size) => ({
 });
 
 /** YAML with comments. `path`: where the entries will be in the site. */
-function render(entries: object, path: readonly string[] = []): string {
+function render(entries: object, path: readonly string[] = [], comments = COMMENTS): string {
   const document = new Document(entries, { aliasDuplicateObjects: false });
   const annotate = (node: unknown, above: readonly string[]): void => {
     if (!isMap(node)) return;
-    node.flow = above.at(-1) === "var" || above.at(-1) === "checks" || node.items.length === 0;
+    node.flow =
+      (above.length === 4 && above[2] === "volumes") ||
+      above.at(-1) === "checks" ||
+      node.items.length === 0;
     for (const [index, { key, value }] of node.items.entries()) {
       if (!isScalar(key)) continue;
       const [section, name] = [above[0], String(key.value)];
       const isOfHost = section === "hypervisors" && above.length === 2;
       const isOfSite = section === undefined || ["operatorKeys", "virtualIp"].includes(name);
-      const comment = isOfHost ? HOST_COMMENTS[name] : isOfSite ? COMMENTS[name] : undefined;
+      const comment = isOfHost ? HOST_COMMENTS[name] : isOfSite ? comments[name] : undefined;
       if (comment !== undefined) key.commentBefore = ` ${comment}`;
       key.spaceBefore = section === undefined && index > 0;
       annotate(value, [...above, name]);

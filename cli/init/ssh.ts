@@ -2,12 +2,15 @@
 import { randomBytes } from "node:crypto";
 import { existsSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
 import { runProgram } from "../../contract/process";
 import type { Finished } from "../../contract/process";
 import { fingerprint, keyBlob } from "../../provider/clients/ssh/hostKey";
 import { COMMAND, encodeStdin, script } from "../../provider/clients/ssh/script";
-import { CONFIG_VARIABLE, configOptions } from "../../provider/clients/ssh/userConfig";
-import { CliError, EXIT } from "../errors";
+import type { Parameters } from "../../provider/clients/ssh/script";
+import { configOptions, settingsOf } from "../../provider/clients/ssh/userConfig";
+import type { Settings } from "../../provider/clients/ssh/userConfig";
+import { CliError, EXIT, messageOf } from "../errors";
 import { parseAnswer } from "./facts";
 import type { Answer } from "./facts";
 import { shellWord } from "./quote";
@@ -45,15 +48,8 @@ const ALWAYS = settings(
   ...["PermitLocalCommand=no", "RemoteCommand=none", "RequestTTY=no", "FingerprintHash=sha256"],
 );
 
-/** These settings of an alias have no key in the site, or would not apply to its real name. */
-const OF_THE_ALIAS = ["identityfile", "identityagent", "certificatefile"];
-
-/** The configuration that the provider reads. */
-const sameConfiguration = (): string[] =>
-  process.env[CONFIG_VARIABLE] === "none" ? ["-F", "none"] : configOptions();
-
 const ssh = (args: readonly string[], input?: string): Promise<Finished> =>
-  runProgram("ssh", [...sameConfiguration(), ...args], {
+  runProgram("ssh", [...configOptions(), ...args], {
     timeoutMs: TIMEOUT_MS,
     ...(input !== undefined && { input }),
   });
@@ -70,12 +66,11 @@ export async function reach(
     throw new CliError(`${destination}: the jump hosts form a loop`, EXIT.usage, remedy);
   }
   const configuration = await configurationOf(destination);
-  const value = (name: string): string => configuration.get(name)?.[0] ?? "";
-  const jumps = before.length > 0 ? before : value("proxyjump").split(",").filter(Boolean);
+  const { hostName, port, user, proxyJump } = configuration;
+  const jumps = before.length > 0 ? before : (proxyJump?.split(",") ?? []);
   const last = jumps.at(-1);
   const jump =
     last === undefined ? undefined : await reach(last, trust, jumps.slice(0, -1), depth + 1);
-  const [hostName, port] = [value("hostname"), Number(value("port"))];
   const way = [...ALWAYS, ...(jump === undefined ? [] : through(jump, `[${hostName}]:${port}`))];
 
   const file = join(mkdtempSync(join(trust.scratch, "hop-")), "known_hosts");
@@ -83,26 +78,41 @@ export async function reach(
   if (!isKnown) await trust.confirm(destination, hostKey);
   writeFileSync(file, `pinned ${hostKey}\n`);
 
-  const plain = await configurationOf(hostName);
-  const needsAlias = [
-    ...OF_THE_ALIAS,
-    ...(jump === undefined ? ["proxyjump", "proxycommand"] : []),
-  ].some((name) => String(plain.get(name)) !== String(configuration.get(name)));
+  // These settings of an alias have no key in the site, or would not apply to its real name.
+  const ofTheAlias = ({ keys, ...all }: Settings): unknown[] => [
+    ...[keys.identityFiles, keys.agent, keys.certificateFiles],
+    ...(jump === undefined ? [all.proxyJump, all.proxyCommand] : []),
+  ];
+  const plain = await configurationOf(`${user}@${hostName}`);
+  const needsAlias = !isDeepStrictEqual(ofTheAlias(plain), ofTheAlias(configuration));
   return {
-    ...{ destination, port, hostKey, jump },
+    ...{ destination, port, user, hostKey, jump },
     address: needsAlias ? destination.replace(/^(ssh:\/\/)?(.*@)?|:\d+$/g, "") : hostName,
-    user: value("user"),
     options: [...way, ...only(file), ...settings("StrictHostKeyChecking=yes")],
   };
 }
 
-/** Runs survey.sh as root, as the provider runs its scripts. */
-export async function survey(hop: Hop, parameters: { interface: string; ask: string }) {
+/** A VM, by way of its hypervisor, which has told its host key. */
+export function behind(
+  jump: Hop,
+  login: Pick<Hop, "address" | "port" | "user" | "hostKey">,
+  scratch: string,
+): Hop {
+  const { address, port, user, hostKey } = login;
+  const file = join(mkdtempSync(join(scratch, "hop-")), "known_hosts");
+  writeFileSync(file, `pinned ${hostKey}\n`);
+  const way = [...ALWAYS, ...through(jump, `[${address}]:${port}`)];
+  const options = [...way, ...only(file), ...settings("StrictHostKeyChecking=yes")];
+  return { ...login, destination: `${user}@${address}`, jump, options };
+}
+
+/** Runs a script as root, as the provider runs its scripts. */
+export async function survey(hop: Hop, parameters: Parameters, name = "survey") {
   const nonce = randomBytes(8).toString("hex");
   const run = hop.user === "root" ? COMMAND : COMMAND.replace("exec", "exec sudo -n");
   // The first echo ends a line that a start-up file has left open.
   const command = `echo; echo ${nonce} connection "$SSH_CONNECTION"; ${run}`;
-  const input = encodeStdin(script("survey"), { ...parameters, nonce, user: hop.user });
+  const input = encodeStdin(script(name), { ...parameters, nonce, user: hop.user });
   const options = [...hop.options, ...settings("ClearAllForwardings=yes")];
   const { stdout, stderr } = await ssh([...options, ...target(hop.destination), command], input);
   const answer = parseAnswer(stdout, nonce);
@@ -139,29 +149,20 @@ export function forSsh(destination: string): string {
 
 const target = (destination: string): string[] => ["--", forSsh(destination)];
 
-async function configurationOf(destination: string): Promise<Map<string, string[]>> {
-  const { code, stdout, stderr } = await ssh(["-G", ...target(destination)]);
-  if (code !== 0) {
+async function configurationOf(destination: string): Promise<Settings> {
+  try {
+    const found = await settingsOf({ host: forSsh(destination) });
+    if (found === undefined) throw new Error("ssh is not on PATH");
+    return found;
+  } catch (error) {
     const remedy = "Write [USER@]HOST as for ssh, and check your SSH configuration.";
-    throw new CliError(`${destination}: ssh -G failed: ${lastLine(stderr)}`, EXIT.usage, remedy);
+    throw new CliError(messageOf(error), EXIT.usage, remedy);
   }
-  const configuration = new Map<string, string[]>();
-  for (const [, name = "", value = ""] of stdout.matchAll(/^(\S+) (.*)$/gm)) {
-    configuration.set(name, [...(configuration.get(name) ?? []), value]);
-  }
-  return configuration;
 }
 
 /** ProxyJump would not pass our options on to the connection to the jump host. */
 function through(jump: Hop, to: string): string[] {
-  const words = [
-    "ssh",
-    ...sameConfiguration(),
-    ...jump.options,
-    "-W",
-    to,
-    ...target(jump.destination),
-  ];
+  const words = ["ssh", ...configOptions(), ...jump.options, "-W", to, ...target(jump.destination)];
   return settings(`ProxyCommand=${words.map(shellWord).join(" ").replaceAll("%", "%%")}`);
 }
 

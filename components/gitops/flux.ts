@@ -1,20 +1,26 @@
 /**
  * Flux: its controllers, the objects that it needs from Pulumi, and the hand-over. Pulumi owns the
  * Secrets, the settings, the GitRepository and the root Kustomization. Everything else belongs to
- * Flux.
+ * Flux. If the bootstrap of the tree has one of these objects, the hand-over applies that instead.
  */
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { messageOf } from "../../contract/errors";
 import * as pulumi from "../sdk/pulumi";
+import type { Bootstrap } from "./bootstrap/bootstrap";
+import type { StatedObject } from "./bootstrap/files";
 import { FluxControllers, FluxHandOver } from "./resources";
 import type { GitSeed, Writing } from "./resources";
 import { KubernetesObject, secretData } from "./kubernetes";
 import type { ObjectArgs } from "./kubernetes";
+import { merged, sortedJson, textAt } from "./tree/json";
+import type { JsonMap } from "./tree/json";
+import { dataOf, isSame, shown } from "./tree/objects";
 import {
   AGE_SECRET,
   FLUX_NAMESPACE,
   FLUX_SYNC,
+  GITEA_ADMIN,
   SECRETS,
   SETTINGS,
   rootKustomization,
@@ -28,6 +34,9 @@ const WATCHED = { labels: { "reconcile.fluxcd.io/watch": "Enabled" } };
 export interface FluxArgs {
   /** Absolute path of the manifests of Flux's controllers. */
   manifests: string;
+  /** Their SHA-256. Default: of that file. */
+  digest?: string | undefined;
+  bootstrap?: (Bootstrap & { isRootInTree: boolean }) | undefined;
   /** Data of the ConfigMap cluster-settings. */
   settings: Record<string, string>;
   /** Data of the Secret cluster-secrets. */
@@ -36,7 +45,13 @@ export interface FluxArgs {
   ageKey?: pulumi.Output<string> | undefined;
   caFingerprint: pulumi.Input<string>;
   /** The repository that Flux fetches, as the cluster reaches it. */
-  source: { url: string; branch: string; user: string; password: pulumi.Output<string> };
+  source: {
+    url: string;
+    branch: string;
+    user: string;
+    password: pulumi.Output<string>;
+    hasSubmodules: boolean;
+  };
   /** The directory that Flux applies, relative to the root of the repository. */
   path: string;
   /** Pushes the tree after these resources. */
@@ -53,10 +68,17 @@ export class Flux extends pulumi.ComponentResource {
   constructor(args: FluxArgs, opts?: pulumi.ComponentResourceOptions) {
     super("pulumi-microvm:components:Flux", NAME, {}, opts);
     const { manifests, settings, secrets, ageKey, source, path, push, kubernetes, after } = args;
-    const { caFingerprint } = args;
+    const { caFingerprint, digest = digestOf(manifests), bootstrap } = args;
+    const sync = bootstrap?.sync;
     const controllers = new FluxControllers(
       NAME,
-      { namespace: FLUX_NAMESPACE, manifests, digest: digestOf(manifests), caFingerprint },
+      {
+        namespace: FLUX_NAMESPACE,
+        manifests,
+        digest,
+        caFingerprint,
+        ...(sync && { root: { name: sync.root.name, isInTree: bootstrap.isRootInTree } }),
+      },
       { parent: this, dependsOn: after },
     );
     // The push comes after the controllers, which refuse a cluster where an earlier Flux could
@@ -71,33 +93,64 @@ export class Flux extends pulumi.ComponentResource {
         { parent: this, provider: kubernetes, dependsOn },
       );
     const { user: username, password } = source;
+    // The component Gitea makes its own Secret, with the same entries.
+    const stated = (bootstrap?.objects ?? []).filter(
+      ({ kind, name }) => kind !== "Secret" || name !== GITEA_ADMIN,
+    );
+    const isOurs = ({ kind, name, namespace = "" }: ObjectArgs): boolean =>
+      name !== "" && !stated.some((one) => isSame(one, { kind, name, namespace }));
+    const ageSecret = textAt(sync?.root.object, "spec", "decryption", "secretRef", "name");
     const needed = [
       objectOf(SETTINGS, { data: settings }),
       ...(secrets === undefined ? [] : [objectOf(SECRETS, secretData(secrets))]),
-      ...(ageKey === undefined ? [] : [secretOf(AGE_SECRET, { "age.agekey": ageKey })]),
-    ].map((what) => object(what.name, { ...what, ...WATCHED }, [controllers]));
-    const login = secretOf(FLUX_SYNC, { username, password });
-    const credentials = object(FLUX_SYNC, login, [controllers]);
-    const repository = object("git-repository", gitRepository(source), [credentials, seed]);
-    const root = rootKustomization(path, ageKey !== undefined);
-    const kustomization = object("kustomization", objectOf(root, { spec: root.spec }), [
-      repository,
-      ...needed,
-    ]);
+      ...(ageKey === undefined
+        ? []
+        : [secretOf(ageSecret || AGE_SECRET, { "age.agekey": ageKey })]),
+    ]
+      .filter(isOurs)
+      .map((what) => object(what.name, { ...what, ...WATCHED }, [controllers]));
+    const login = sync ? textAt(sync.source.object, "spec", "secretRef", "name") : FLUX_SYNC;
+    const credentials = [secretOf(login, { username, password })]
+      .filter(isOurs)
+      .map((what) => object(login, what, [controllers]));
+    const ownRoot = (): pulumi.Resource => {
+      const repository = object("git-repository", gitRepository(source), [...credentials, seed]);
+      const root = rootKustomization(path, (ageKey ?? bootstrap?.ageKey) !== undefined);
+      return object("kustomization", objectOf(root, { spec: root.spec }), [repository, ...needed]);
+    };
     const handOver = new FluxHandOver(
       NAME,
       {
         namespace: FLUX_NAMESPACE,
-        gitRepository: FLUX_SYNC,
-        kustomization: FLUX_SYNC,
+        gitRepository: sync?.source.name ?? FLUX_SYNC,
+        kustomization: sync?.root.name ?? FLUX_SYNC,
         revision: seed.seeded,
+        ...(bootstrap && {
+          objects: textsOf(stated.filter(({ isSecret }) => !isSecret)),
+          secretObjects: pulumi.secret(textsOf(stated.filter(({ isSecret }) => isSecret))),
+        }),
       },
-      { parent: this, dependsOn: [kustomization] },
+      { parent: this, dependsOn: sync ? [...needed, ...credentials, seed] : [ownRoot()] },
     );
     // The hand-over reports who changes the GitRepository and the root Kustomization.
-    this.writing = [...needed, credentials, controllers, handOver];
+    this.writing = [...needed, ...credentials, controllers, handOver];
     this.registerOutputs();
   }
+}
+
+function textsOf(stated: readonly StatedObject[]): Record<string, string> {
+  return Object.fromEntries(stated.map((one) => [shown(one), sortedJson(applied(one))]));
+}
+
+function applied({ kind, object }: StatedObject): JsonMap {
+  if (kind !== "Secret" && kind !== "ConfigMap") return object;
+  const watched = merged({ metadata: WATCHED }, object);
+  if (kind === "ConfigMap") return watched;
+  // The API does not remove an entry that leaves stringData.
+  const { stringData = {}, ...others } = watched;
+  const entries = Object.entries(dataOf({ kind, stringData }));
+  const data = entries.map(([key, text]) => [key, Buffer.from(text).toString("base64")] as const);
+  return merged(others, { data: Object.fromEntries(data) });
 }
 
 interface ObjectHeader {
@@ -115,12 +168,13 @@ function secretOf(name: string, values: Parameters<typeof secretData>[0]): Objec
   return objectOf({ apiVersion: "v1", kind: "Secret", metadata }, secretData(values));
 }
 
-function gitRepository({ url, branch }: FluxArgs["source"]): ObjectArgs {
+function gitRepository({ url, branch, hasSubmodules }: FluxArgs["source"]): ObjectArgs {
   const spec = {
     interval: "1m",
     url,
     ref: { branch },
     secretRef: { name: FLUX_SYNC },
+    ...(hasSubmodules && { recurseSubmodules: true }),
   };
   return {
     apiVersion: "source.toolkit.fluxcd.io/v1",

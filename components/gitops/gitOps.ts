@@ -7,16 +7,18 @@ import { join } from "node:path";
 import type { SeedName } from "../../contract/gitops";
 import * as pulumi from "../sdk/pulumi";
 import { ClusterApi, GitSeed } from "./resources";
+import type { Submodule, Webhook } from "../../contract/resources/gitSeed";
 import type { Writers } from "../../contract/resources/fields";
 import type { Writing } from "./resources";
 import { dependencyOn, ifRegistered } from "../sdk/registration";
 import type { SeedSpec } from "./addOns";
 import { Cilium, OpenEbs, RookCeph } from "./addOns";
 import { GITEA_USER, Gitea } from "./gitea";
+import type { Bootstrap } from "./bootstrap/bootstrap";
 import { Flux } from "./flux";
 import { KubernetesProvider } from "./kubernetes";
 import type { SiteRepository } from "./repository";
-import { sortedJson } from "./tree/json";
+import { at, sortedJson } from "./tree/json";
 
 const NAME = "gitops";
 
@@ -38,6 +40,9 @@ export interface PushedTree extends SiteRepository {
   repository: string;
   /** As in `GitSeedArgs`. */
   notApplied?: string[] | undefined;
+  /** Absent: Flux does not read them. */
+  submodules?: Submodule[] | undefined;
+  webhook?: Webhook | undefined;
 }
 
 /** From the stack's secrets. */
@@ -64,11 +69,18 @@ export interface GitOpsArgs {
   settings: Record<string, string>;
   /** Path of Flux's manifests in the tree. Absent: Flux is not installed. */
   manifests?: string | undefined;
+  /** SHA-256 of the manifests, if they are a directory. */
+  manifestsDigest?: string | undefined;
+  /** `isRootInTree`: Flux applies the root Kustomization of the bootstrap itself. */
+  bootstrap?: (Bootstrap & { isRootInTree: boolean }) | undefined;
   secrets: ClusterSecrets;
 }
 
 /** The part of GitOpsArgs that the program reads from the site, the tree and the secrets. */
-export type SiteGitOps = Pick<GitOpsArgs, "seeds" | "tree" | "settings" | "manifests" | "secrets">;
+export type SiteGitOps = Pick<
+  GitOpsArgs,
+  "seeds" | "tree" | "settings" | "manifests" | "manifestsDigest" | "bootstrap" | "secrets"
+>;
 
 /** The API of the cluster, as this machine reaches it without the hypervisors. */
 interface DirectAccess {
@@ -105,11 +117,13 @@ export class GitOps extends pulumi.ComponentResource {
     const storage = [...network, ...(openEbs?.ready ?? [])];
     const server = this.add("gitea", (seed) => {
       const node = args.nodes.get(seed.node ?? "") ?? "";
-      const password = this.giteaPassword();
       const storageClass = openEbs?.defaultClass;
       const where = { cluster: name, node, storageClass };
       const direct = this.directAccess(opts?.parent);
-      const gitea = new Gitea({ ...where, seed, password, ...direct, after: storage }, parent);
+      const gitea = new Gitea(
+        { ...where, seed, ...this.account(), ...direct, after: storage },
+        parent,
+      );
       return { gitea, flux: this.handOver(gitea, direct, network) };
     });
     const seeds = [cilium, openEbs, rook].flatMap((addOn) => addOn?.seeds ?? []);
@@ -159,18 +173,26 @@ export class GitOps extends pulumi.ComponentResource {
     { api, kubernetes }: DirectAccess,
     network: pulumi.Input<pulumi.Resource>[],
   ): Flux | undefined {
-    const { tree, settings, manifests, secrets, resource } = this.args;
+    const { tree, settings, manifests, secrets, resource, bootstrap } = this.args;
     if (tree === undefined) return undefined;
     const { directory, commit, content, branch, repository, path, notApplied } = tree;
     const { namespace, name: service, port, node } = gitea.service;
-    const password = this.giteaPassword();
-    const account = { user: GITEA_USER, password };
+    const account = this.account();
     const where = { namespace, service, port, node, branch, repository };
     const managesFlux = manifests !== undefined;
     const push = (...after: pulumi.Resource[]): GitSeed =>
       new GitSeed(
         NAME,
-        { directory, commit, content, notApplied, managesFlux, ...where, ...account },
+        {
+          directory,
+          commit,
+          content,
+          notApplied,
+          managesFlux,
+          ...where,
+          ...account,
+          ...besideBranch(tree, bootstrap),
+        },
         { parent: this, dependsOn: [...gitea.ready, ...after] },
       );
     if (manifests === undefined) {
@@ -182,11 +204,13 @@ export class GitOps extends pulumi.ComponentResource {
     return new Flux(
       {
         manifests: join(directory, manifests),
+        digest: this.args.manifestsDigest,
+        bootstrap,
         caFingerprint: resource.caFingerprint,
         settings,
         secrets: secrets.clusterSecrets,
         ageKey: secrets.ageKey,
-        source: { url, branch, ...account },
+        source: { url, branch, ...account, hasSubmodules: tree.submodules !== undefined },
         path,
         push,
         kubernetes,
@@ -196,13 +220,25 @@ export class GitOps extends pulumi.ComponentResource {
     );
   }
 
-  private giteaPassword(): pulumi.Output<string> {
-    const { giteaPassword } = this.args.secrets;
-    if (giteaPassword !== undefined) return giteaPassword;
+  private account(): { user: string; password: pulumi.Output<string> } {
+    const { giteaPassword: password } = this.args.secrets;
+    const user = this.args.bootstrap?.administrator?.user ?? GITEA_USER;
+    if (password !== undefined) return { user, password };
     throw new pulumi.RunError(
       "gitops.seeds.gitea needs a password: pulumi config set --secret giteaPassword",
     );
   }
+}
+
+/** The inputs of `GitSeed` that only some trees need. */
+function besideBranch({ submodules, webhook }: PushedTree, bootstrap: Bootstrap | undefined) {
+  const { root, source } = bootstrap?.sync ?? {};
+  return {
+    ...(submodules && { submodules }),
+    ...(webhook && { webhook: pulumi.secret(webhook) }),
+    ...(root && source && { sync: { gitRepository: source.name, kustomization: root.name } }),
+    ...(source && at(source.object, "spec", "secretRef") === undefined && { isPublic: true }),
+  };
 }
 
 /** Of what only objects of the plugin `kubernetes` contain, by the names that the user knows. */

@@ -11,7 +11,7 @@ import { at, isMap } from "./tree/json";
 import { AddOn, textIn } from "./addOns";
 import type { AddOnArgs, Values } from "./addOns";
 
-/** The account that pushes. Flux reads with it too. */
+/** The account that pushes, unless the bootstrap names one. Flux reads with it too. */
 export const GITEA_USER = "gitops";
 /** Default of the chart. */
 const PORT = 3000;
@@ -24,6 +24,7 @@ export interface GiteaArgs extends Pick<AddOnArgs, "cluster" | "seed" | "after">
    * to Ceph.
    */
   storageClass: string | undefined;
+  user: string;
   password: pulumi.Output<string>;
   /** The API, as this machine reaches it. The add-on depends on it. */
   api: pulumi.Resource;
@@ -47,7 +48,7 @@ export class Gitea extends pulumi.ComponentResource {
       { apiVersion: "v1", kind: "Namespace", name: namespace },
       { ...options, dependsOn: [api] },
     );
-    const content = secretData({ username: GITEA_USER, password });
+    const content = secretData({ username: args.user, password });
     const admin = new KubernetesObject(
       ADMIN,
       { apiVersion: "v1", kind: "Secret", name: ADMIN, namespace, content },

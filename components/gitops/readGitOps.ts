@@ -2,6 +2,10 @@
 import { join, relative } from "node:path";
 import * as pulumi from "../sdk/pulumi";
 import type { GitOpsModel, TreeModel } from "../../site/gitops/model";
+import type { Webhook } from "../../contract/resources/gitSeed";
+import { readBootstrap } from "./bootstrap/bootstrap";
+import type { Bootstrap } from "./bootstrap/bootstrap";
+import { webhookIn, withGiteaValues } from "./bootstrap/gitServer";
 import type { Disks } from "./releases/cephDisks";
 import { formatFault, locator } from "./releases/fault";
 import { readSeeds } from "./releases/seeds";
@@ -23,7 +27,18 @@ export interface GitOpsSecrets {
   ageKey?: string;
   /** Data of the Secret flux-system/cluster-secrets. */
   clusterSecrets?: Readonly<Record<string, string>>;
+  /** The stack is not available, so it may have either of them. */
+  areUnknown?: boolean;
 }
+
+/** Who reads the tree: the program, or `validate`. */
+export interface Reader {
+  warn: (text: string) => void;
+  /** Remote bases of kustomize are not fetched. */
+  isOffline: boolean;
+}
+
+const PROGRAM: Reader = { warn: (text) => void pulumi.log.warn(text), isOffline: false };
 
 /** The repository that the tree is in. */
 export interface TreeRepository {
@@ -41,6 +56,8 @@ export interface GitOpsReading {
   paths?: string[];
   /** As in `GitSeedArgs`. */
   notApplied?: string[] | undefined;
+  bootstrap?: (Bootstrap & { isRootInTree: boolean }) | undefined;
+  webhook?: Webhook | undefined;
 }
 
 /**
@@ -52,39 +69,51 @@ export async function readGitOps(
   disks: Disks,
   secrets: GitOpsSecrets = {},
   programs: Programs = PROGRAMS,
+  { warn }: Reader = PROGRAM,
 ): Promise<GitOpsReading> {
   const { tree, settings } = gitOps;
   if (tree === undefined) {
-    return { seeds: required(await readSeeds(gitOps.seeds, undefined, disks)) };
+    return { seeds: required(await readSeeds(gitOps.seeds, undefined, disks), warn) };
   }
   const repository = repositoryOf(tree);
   const { directory, path } = repository;
+  const bootstrap = await readBootstrap(gitOps, repository, secrets, programs);
+  const sync = bootstrap?.sync;
+  const ageKey = bootstrap?.ageKey ?? secrets.ageKey;
+  const wanted = bootstrap ? withGiteaValues(gitOps, sync?.source) : gitOps;
   const beside = {
     settings,
     ...(secrets.clusterSecrets !== undefined && { secrets: secrets.clusterSecrets }),
-    ...(secrets.ageKey !== undefined && { ageKey: secrets.ageKey }),
+    ...(ageKey !== undefined && { ageKey }),
+    ...(bootstrap && { stated: bootstrap.objects }),
+    ...(sync && { root: sync.root.object, ignore: textAt(sync.source.object, "spec", "ignore") }),
   };
   const use = async (read: Tree) => {
     for (const { kustomization, why, isFault } of read.unread) {
-      if (isFault) void pulumi.log.warn(`Kustomization ${kustomization} cannot be read: ${why}`);
+      if (isFault) warn(`Kustomization ${kustomization} cannot be read: ${why}`);
     }
     const { objects } = read;
-    const context = { tree: read, objects, root: directory, locate: locator(directory) };
-    const seeds = await readSeeds(gitOps.seeds, context, disks);
-    const conflicts = await conflictFaults(context, gitOps, secrets, seeds.seeds);
+    const source = sync?.source.name ?? FLUX_SYNC;
+    const context = { tree: read, objects, source, root: directory, locate: locator(directory) };
+    const seeds = await readSeeds(wanted.seeds, context, disks);
+    const conflicts = await conflictFaults(context, gitOps, secrets, seeds.seeds, bootstrap);
     const faults = [...seeds.faults, ...conflicts];
-    if (gitOps.flux !== undefined && secrets.ageKey === undefined) {
-      for (const text of await keysMissing(context)) void pulumi.log.warn(text);
+    if (gitOps.flux !== undefined && ageKey === undefined && secrets.areUnknown !== true) {
+      for (const text of await keysMissing(context)) warn(text);
     }
     const paths = await pathsRead(context, path, seeds.seeds);
-    return { ...seeds, faults, paths, notApplied: fluxObjectsNotApplied(read) };
+    const notApplied = fluxObjectsNotApplied(read, sync?.root.name);
+    const webhook = bootstrap && (await webhookIn(objects, source));
+    const isRootInTree = objects.some((one) => sync && one !== sync.root && isSame(one, sync.root));
+    return { ...seeds, faults, paths, notApplied, webhook, isRootInTree };
   };
   const read = await withTree(directory, path, beside, use, programs).catch((error: unknown) => {
     if (!(error instanceof CommandError)) throw error;
     throw new pulumi.RunError(`the GitOps tree ${directory} cannot be read: ${error.message}`);
   });
-  const { paths, notApplied } = read;
-  return { seeds: required(read), repository, paths, notApplied };
+  const { paths, notApplied, webhook, isRootInTree } = read;
+  const stated = bootstrap && { bootstrap: { ...bootstrap, isRootInTree }, webhook };
+  return { seeds: required(read, warn), repository, paths, notApplied, ...stated };
 }
 
 export function repositoryOf({ directory, path }: TreeModel): TreeRepository {
@@ -92,8 +121,11 @@ export function repositoryOf({ directory, path }: TreeModel): TreeRepository {
   return { directory: root, path: relative(root, join(directory, path)) };
 }
 
-function required({ seeds, faults, untilAdopted, warnings }: SeedsReading): ReadSeed[] {
-  for (const warning of warnings) void pulumi.log.warn(warning);
+function required(
+  { seeds, faults, untilAdopted, warnings }: SeedsReading,
+  warn: Reader["warn"],
+): ReadSeed[] {
+  for (const warning of warnings) warn(warning);
   if (faults.length === 0) return seeds;
   const more = ["Also, unless Flux has the release already:", ...untilAdopted];
   const all = untilAdopted.length === 0 ? faults : [...faults, ...more];
@@ -127,8 +159,6 @@ async function pathsRead(
 
 // Finds out which of Flux's own objects the root Kustomization applies. If one of them leaves the
 // root Kustomization, Flux deletes it, and with it itself or everything that it manages. Pure.
-
-const ROOT = `${FLUX_NAMESPACE}/${FLUX_SYNC}`;
 
 interface FluxObject extends ObjectKey {
   /** In the API. */
@@ -172,9 +202,13 @@ const FLUX_OBJECTS: readonly FluxObject[] = [
  * read. An object that has moved to another Kustomization is among them, because the root one can
  * delete it before the other one applies it.
  */
-export function fluxObjectsNotApplied({ objects, excluded, unread }: Tree): string[] | undefined {
-  if (unread.some(({ kustomization }) => kustomization === ROOT)) return undefined;
-  const applied = objects.filter(({ origin }) => origin.kustomization === ROOT);
+export function fluxObjectsNotApplied(
+  { objects, excluded, unread }: Tree,
+  rootName = FLUX_SYNC,
+): string[] | undefined {
+  const root = `${FLUX_NAMESPACE}/${rootName}`;
+  if (unread.some(({ kustomization }) => kustomization === root)) return undefined;
+  const applied = objects.filter(({ origin }) => origin.kustomization === root);
   const kept = [...applied, ...excluded];
   const missing = FLUX_OBJECTS.filter((own) => !kept.some((one) => isSame(own, one)));
   return missing.map(({ path }) => path);

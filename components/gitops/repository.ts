@@ -10,6 +10,8 @@ export interface SiteRepository {
   content: string;
   /** Why it cannot be pushed as it is, each with its remedy. */
   faults: string[];
+  /** A submodule that contains something that was read. */
+  readSubmodule?: string;
 }
 
 const DETACHED = "its HEAD is detached: check out a branch";
@@ -25,12 +27,18 @@ export async function readRepository(
   followed?: string,
 ): Promise<SiteRepository> {
   const repository = await inspectRepository(directory, paths, followed);
-  const faults = repository.faults.filter((fault) => fault !== DETACHED || !isReview());
-  if (faults.length === 0) return repository;
+  refusePush(
+    directory,
+    repository.faults.filter((fault) => fault !== DETACHED || !isReview()),
+  );
+  return repository;
+}
+
+export function refusePush(directory: string, faults: readonly string[]): void {
+  if (faults.length === 0) return;
   const text = `${directory} cannot be pushed to the cluster: ${faults.join("; ")}`;
   if (!pulumi.isDryRun()) throw new pulumi.RunError(text);
   void pulumi.log.warn(`${text}. An up is refused`);
-  return repository;
 }
 
 /**
@@ -48,7 +56,17 @@ export async function inspectRepository(
   followed?: string,
 ): Promise<SiteRepository> {
   const git = runner(directory);
-  const read = (await withNamed(git, paths)).map((path) => `:(top,literal)${path}`);
+  const [named, links] = await Promise.all([
+    withNamed(git, paths),
+    // The next commands report a repository without a commit.
+    linksOf(directory, "HEAD").catch(() => []),
+  ]);
+  const submodules = links
+    .map(({ path }) => path)
+    .filter((path) => named.some((one) => !isAbove(relative(path, one))));
+  // Git reports a change in a submodule only for the submodule's own path.
+  const read = [...named, ...submodules].map((path) => `:(top,literal)${path}`);
+  const [readSubmodule] = submodules;
   const [commit, content, shallow, branch, changed, partial] = await Promise.all([
     git("rev-parse", "--verify", "HEAD^{commit}"),
     git("rev-parse", "--verify", "HEAD^{tree}"),
@@ -63,6 +81,7 @@ export async function inspectRepository(
   return {
     commit,
     content,
+    ...(readSubmodule !== undefined && { readSubmodule }),
     faults: [
       ...(changed === "" ? [] : [`it has uncommitted changes (${first.trim()}): commit them`]),
       ...(branch === "" ? [DETACHED] : []),
@@ -113,7 +132,7 @@ async function withNamed(git: Git, paths: readonly string[]): Promise<string[]> 
 
 const isAbove = (path: string): boolean => path.split("/")[0] === "..";
 
-function runner(directory: string): Git {
+export function runner(directory: string): Git {
   return async (...args) => {
     const all = ["--no-optional-locks", "-C", directory, ...args];
     return (await runCommand("git", all, { environment: { LC_ALL: "C" } })).trimEnd();
@@ -126,4 +145,19 @@ function noRepository(directory: string, error: unknown): string {
     `${directory} is in no Git repository with a commit, so it cannot be pushed to the cluster` +
     `${said}. Install Git, and commit the GitOps tree`
   );
+}
+
+interface Link {
+  /** Relative to its parent. */
+  path: string;
+  commit: string;
+}
+
+/** The submodules of a commit, without theirs. `checkout`: a directory of its repository. */
+export async function linksOf(checkout: string, commit: string): Promise<Link[]> {
+  const listed = await runner(checkout)("ls-tree", "-r", "-z", "--full-tree", commit);
+  return listed.split("\0").flatMap((entry) => {
+    const [, id, path] = /^160000 commit (\S+)\t(.+)$/s.exec(entry) ?? [];
+    return id === undefined || path === undefined ? [] : [{ path, commit: id }];
+  });
 }

@@ -5,16 +5,30 @@
  * - `giteaPassword`: of Gitea's administrator, for a site with `gitops.seeds.gitea`.
  * - `ageKey`: decrypts what SOPS has encrypted in the GitOps tree.
  * - `clusterSecrets`: an object of texts, the data of the Secret flux-system/cluster-secrets.
+ *
+ * The files of `gitops.flux.bootstrap` can take the place of each.
  */
+import { createHash } from "node:crypto";
+import { statSync } from "node:fs";
+import { join } from "node:path";
 import { z } from "zod";
+import { messageOf } from "../../contract/errors";
+import { FLUX_NAMESPACE } from "../../contract/gitops";
 import * as pulumi from "../sdk/pulumi";
 import type { GitOpsModel } from "../../site/gitops/model";
 import type { SiteModel } from "../../site/model";
+import { refuseBootstrap } from "./bootstrap/bootstrap";
+import type { StatedObject } from "./bootstrap/files";
+import { giteaOf } from "./bootstrap/gitServer";
+import type { Administrator } from "./bootstrap/gitServer";
 import type { ClusterSecrets, PushedTree, SiteGitOps } from "./gitOps";
 import { readGitOps } from "./readGitOps";
 import { disksOf } from "./releases/cephDisks";
 import type { GitOpsReading, GitOpsSecrets } from "./readGitOps";
-import { readRepository } from "./repository";
+import { readRepository, refusePush } from "./repository";
+import { readSubmodules } from "./submodules";
+import { PROGRAMS } from "./tree/commands";
+import { at, isTrueAt } from "./tree/json";
 
 const SET = "pulumi config set --secret";
 /**
@@ -29,15 +43,38 @@ export async function readSiteGitOps(
 ): Promise<SiteGitOps> {
   const secrets = configured();
   const hasGitea = gitOps.seeds.some(({ name }) => name === "gitea");
-  if (hasGitea) await requirePassword(secrets);
+  if (hasGitea && gitOps.flux?.bootstrap === undefined) await requirePassword(secrets);
   const read = await readGitOps(gitOps, disksOf(vms, hypervisors), await plainOf(secrets));
+  const { bootstrap } = read;
   return {
     seeds: read.seeds,
     tree: await pushedTree(gitOps, read),
     settings: gitOps.settings,
     manifests: gitOps.flux?.manifests,
-    secrets,
+    manifestsDigest: await digestOfBuild(gitOps),
+    bootstrap,
+    secrets: bootstrap ? await withPasswordOf(bootstrap.administrator, secrets) : secrets,
   };
+}
+
+async function withPasswordOf(
+  administrator: Administrator | undefined,
+  secrets: ClusterSecrets,
+): Promise<ClusterSecrets> {
+  if (administrator === undefined) return requirePassword(secrets).then(() => secrets);
+  const { password, file } = administrator;
+  if (secrets.giteaPassword !== undefined && (await valueOf(secrets.giteaPassword)) !== password) {
+    throw new pulumi.RunError(
+      `giteaPassword differs from the password in ${file}: pulumi config rm giteaPassword`,
+    );
+  }
+  if (Buffer.byteLength(password) < SHORTEST_PASSWORD) {
+    throw new pulumi.RunError(
+      `the password in ${file} has fewer than ${SHORTEST_PASSWORD} characters, so Gitea would ` +
+        "not start again: write a longer one with sops",
+    );
+  }
+  return { ...secrets, giteaPassword: pulumi.secret(password) };
 }
 
 async function requirePassword({ giteaPassword }: ClusterSecrets): Promise<void> {
@@ -87,12 +124,59 @@ function valueOf<T>(output: pulumi.Output<T>): Promise<T> {
 
 /** Undefined: the site names no repository, so nothing is pushed. */
 async function pushedTree(
-  { tree, repository, branch }: GitOpsModel,
-  { repository: root, paths, notApplied }: GitOpsReading,
+  gitOps: GitOpsModel,
+  read: GitOpsReading,
 ): Promise<PushedTree | undefined> {
+  const { tree, repository, branch } = gitOps;
+  const { repository: root, paths, notApplied, webhook, bootstrap } = read;
   if (tree === undefined || root === undefined || repository === undefined) return undefined;
   const { directory } = tree;
   const name = `${repository.owner}/${repository.name}`;
   const pushed = await readRepository(directory, paths, branch);
-  return { ...pushed, directory, path: root.path, branch, repository: name, notApplied };
+  const all = { ...pushed, directory, path: root.path, branch, repository: name, notApplied };
+  const source = bootstrap?.sync?.source;
+  if (gitOps.flux === undefined || !recurses(root.directory, source, pushed.readSubmodule)) {
+    return { ...all, webhook };
+  }
+  const { releaseName, namespace } = giteaOf(gitOps);
+  const { submodules, faults, warnings } = await readSubmodules(root.directory, pushed.commit, {
+    repository: name,
+    service: `${releaseName}-http.${namespace}`,
+    hasLogin: source === undefined || at(source.object, "spec", "secretRef") !== undefined,
+  });
+  for (const warning of warnings) void pulumi.log.warn(warning);
+  refusePush(directory, faults);
+  return { ...all, webhook, submodules };
+}
+
+/** Whether Flux clones submodules. Pulumi's GitRepository does so only if the tree needs one. */
+function recurses(root: string, source: StatedObject | undefined, needed?: string): boolean {
+  if (source === undefined) return needed !== undefined;
+  if (isTrueAt(source.object, "spec", "recurseSubmodules")) return true;
+  if (needed !== undefined && at(source.object, "spec", "include") === undefined) {
+    const what = `Flux would not have the submodule ${needed}`;
+    const remedy = "write recurseSubmodules: true";
+    refuseBootstrap(root, [{ object: source, path: ["spec"], what, remedy }]);
+  }
+  return false;
+}
+
+/** Undefined if the manifests are a file. */
+async function digestOfBuild(gitOps: GitOpsModel): Promise<string | undefined> {
+  const { tree, flux } = gitOps;
+  if (tree === undefined || flux === undefined) return undefined;
+  const directory = join(tree.directory, flux.manifests);
+  if (statSync(directory, { throwIfNoEntry: false })?.isDirectory() !== true) return undefined;
+  const text = await PROGRAMS.kustomize(directory).catch((error: unknown) => {
+    throw new pulumi.RunError(`gitops.flux.manifests cannot be built: ${messageOf(error)}`);
+  });
+  // A bootstrap by hand often has Flux and Gitea in one kustomization.
+  const { namespace } = giteaOf(gitOps);
+  if (namespace !== FLUX_NAMESPACE && text.includes(`\n  namespace: ${namespace}\n`)) {
+    throw new pulumi.RunError(
+      `gitops.flux.manifests has objects in ${namespace}, where Pulumi installs Gitea: name the ` +
+        "directory that has only Flux",
+    );
+  }
+  return createHash("sha256").update(text).digest("hex");
 }

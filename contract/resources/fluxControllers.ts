@@ -6,13 +6,21 @@ export const inputs = z.object({
   namespace: kubeName.describe("Namespace of the controllers."),
   manifests: localPath.describe(
     "File with the manifests, as `flux install --export` writes it, or with the " +
-      "manifests of the flux-operator and a FluxInstance.",
+      "manifests of the flux-operator and a FluxInstance. Or a directory that kustomize builds.",
   ),
   digest: z
     .string()
     .regex(/^[0-9a-f]{64}$/, "must be a SHA-256 hash")
-    .describe("SHA-256 of that file."),
+    .describe("SHA-256 of that file, or of the build."),
   caFingerprint: caFingerprint.describe("SHA-256 of the cluster's CA: AB:CD:..."),
+  root: z
+    .object({ name: kubeName, isInTree: z.boolean() })
+    .meta({ id: "RootKustomization" })
+    .optional()
+    .describe(
+      "The root Kustomization, and whether Flux applies it from the tree. Default: flux-system, " +
+        "which is not in the tree.",
+    ),
 });
 export type Inputs = z.infer<typeof inputs>;
 

@@ -1,6 +1,7 @@
 /** The inputs and outputs of `FluxHandOver`. */
 import { z } from "zod";
 import { kubeName, writers } from "./fields";
+import { SECRETS } from "./secrets";
 
 export const inputs = z.object({
   namespace: kubeName.describe("Namespace of both objects."),
@@ -10,11 +11,27 @@ export const inputs = z.object({
     .string()
     .regex(/^[0-9a-f]{40,64}$/, "must be a commit")
     .describe("The commit that was pushed. A change of it requests a reconciliation."),
+  objects: z
+    .record(z.string(), z.string())
+    .optional()
+    .describe(
+      "The objects that start Flux: KIND NAMESPACE/NAME -> JSON. Each is applied until Flux " +
+        "applies it, and none is deleted. Default: other resources make them.",
+    ),
+  secretObjects: z
+    .record(z.string(), z.string())
+    .optional()
+    .describe("Like objects, for Secrets and for what was encrypted. A secret."),
 });
 export type Inputs = z.infer<typeof inputs>;
 
 export const outputs = z.object({
-  status: z.string().describe("ready: Flux has applied the revision; absent: an object is gone."),
+  status: z
+    .string()
+    .describe(
+      "ready: Flux has applied the revision; absent: an object is gone; " +
+        "differs: somebody has changed an object that this resource applies.",
+    ),
   revision: z.string().describe("The commit at which both objects were ready."),
   writers,
 });
@@ -27,4 +44,5 @@ export const declaration = {
     "ready at the pushed commit. Removing the resource changes nothing.",
   inputs,
   outputs,
+  ...SECRETS.FluxHandOver,
 } as const;

@@ -8,6 +8,21 @@ const commitId = z
   .string()
   .regex(/^([0-9a-f]{40}|[0-9a-f]{64})$/, "must be the id of a Git object");
 
+const submodule = z
+  .object({
+    path: z
+      .string()
+      .min(1)
+      .describe("Its checkout, relative to the root of the user's repository."),
+    commit: commitId,
+    repository: z.string().regex(REPOSITORY, "must be OWNER/NAME"),
+  })
+  .meta({ id: "Submodule" });
+export type Submodule = z.infer<typeof submodule>;
+
+const webhook = z.object({ url: z.string().min(1), token: z.string() }).meta({ id: "Webhook" });
+export type Webhook = z.infer<typeof webhook>;
+
 export const inputs = z.object({
   directory: localPath.describe("The GitOps tree, a directory in the user's repository."),
   commit: commitId.describe("The commit of that repository. It is pushed."),
@@ -44,6 +59,22 @@ export const inputs = z.object({
     .boolean()
     .optional()
     .describe("Whether Pulumi makes Flux follow the branch. Default: false."),
+  sync: z
+    .object({ gitRepository: kubeName, kustomization: kubeName })
+    .meta({ id: "FluxSync" })
+    .optional()
+    .describe("Names of Flux's source and root Kustomization. Default: both flux-system."),
+  submodules: z
+    .array(submodule)
+    .optional()
+    .describe("Each commit is pushed first, to the branch pinned/COMMIT. Default: none."),
+  isPublic: z
+    .boolean()
+    .optional()
+    .describe("Makes the repositories readable without a login. Default: new ones are private."),
+  webhook: webhook
+    .optional()
+    .describe("The Receiver of Flux that the server calls after a push. A secret. Default: none."),
 });
 export type Inputs = z.infer<typeof inputs>;
 
@@ -53,7 +84,8 @@ export const outputs = z.object({
     .describe(
       "seeded: the branch contains the last seed, and maybe more; differs: it does not; empty: " +
         "the branch does not exist; absent: the repository does not exist; behind: a commit was " +
-        "not pushed, because the node of the Git server was down.",
+        "not pushed, because the node of the Git server was down; incomplete: the commit of a " +
+        "submodule or the webhook is missing.",
     ),
   seeded: z.string().describe("The last commit of the site that the branch contained."),
 });

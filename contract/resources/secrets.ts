@@ -3,7 +3,8 @@
  * mark them. This file has no schemas, because the program would build them at each start.
  */
 export const SECRETS = {
-  GitSeed: { secretInputs: ["password"] },
+  FluxHandOver: { secretInputs: ["secretObjects"] },
+  GitSeed: { secretInputs: ["password", "webhook"] },
   K0sCluster: { secretOutputs: ["kubeconfig"] },
   Seed: { secretInputs: ["login"] },
 } as const;

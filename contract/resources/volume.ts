@@ -77,3 +77,6 @@ export const declaration = {
   inputs,
   outputs,
 } as const;
+
+/** What blkid finds on a raw volume: nothing, or a Ceph OSD (plain, encrypted, or in LVM). */
+export const RAW_TYPES = ["", "ceph_bluestore", "crypto_LUKS", "LVM2_member"];

@@ -4,7 +4,7 @@ import type { GitOpsDraft, ReleaseDraft, SeedDraft } from "./resolve";
 
 /**
  * `settings` has CLUSTER_NAME. `seeds` has those that are not skipped, in the order of SEED_NAMES.
- * `flux.manifests` is relative to the tree.
+ * `flux.manifests` and `flux.bootstrap` are relative to the tree.
  */
 export type GitOpsModel = Model<GitOpsDraft>;
 

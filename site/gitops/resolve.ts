@@ -32,7 +32,7 @@ const DEFAULT_NAMESPACES: Readonly<Record<SeedName, string>> = {
 
 export function resolveGitOps(place: Place, cluster: ClusterDraft | undefined, paths: Paths) {
   const { tree, path, ...keys } = read(GITOPS, place);
-  const { manifests } = read(FLUX, place.at("flux"));
+  const { manifests, bootstrap } = read(FLUX, place.at("flux"));
   const directory = mapValue(tree, paths.file).value;
   const found = (stated: Value<string>, inTree = stated.value): Found => {
     if (directory === undefined || inTree === undefined) {
@@ -52,13 +52,19 @@ export function resolveGitOps(place: Place, cluster: ClusterDraft | undefined, p
     ...keys,
     tree: directory === undefined ? undefined : { directory, path: mapValue(path, plain) },
     settings: mapValue(keys.settings, (stated) => ({ ...defaultSettings(cluster), ...stated })),
-    flux: place.at("flux").ifPresent(() => ({ manifests: mapValue(manifests, plain) })),
+    flux: place.at("flux").ifPresent(() => ({
+      manifests: mapValue(manifests, plain),
+      bootstrap: mapValue(bootstrap, (all) => all.map(plain)),
+    })),
     seeds: seeds.filter(({ origin }) => !origin.isSkipped),
     origin: {
       path: place.path,
       tree: found(tree, ""),
       root: found(path),
       manifests: found(manifests),
+      bootstrap: (bootstrap.value ?? []).map((value, index) =>
+        found({ ...bootstrap, path: [...bootstrap.path, index], value }),
+      ),
       /** Also those that are skipped. */
       seeds,
     },

@@ -31,9 +31,10 @@ function checkPresence(site: SiteDraft, { origin: { path } }: GitOpsDraft): Issu
   return [{ path, code: "missing", what, remedy: "set cluster, or remove gitops" }];
 }
 
-function checkTree({ flux, origin: { tree, root, manifests } }: GitOpsDraft): Issue[] {
+function checkTree({ flux, origin }: GitOpsDraft): Issue[] {
+  const { tree, root, manifests, bootstrap } = origin;
   if (!tree.isStated) {
-    return [root, manifests].flatMap(({ path, isStated }): Issue[] => {
+    return [root, manifests, ...bootstrap].flatMap(({ path, isStated }): Issue[] => {
       const what = "is a path in the tree, but gitops.tree is missing";
       return isStated ? [{ path, code: "missing", what, remedy: "set gitops.tree" }] : [];
     });
@@ -43,12 +44,14 @@ function checkTree({ flux, origin: { tree, root, manifests } }: GitOpsDraft): Is
     ...checkFound(tree, "directory"),
     ...(root.isStated ? [] : [missing(root.path, "set the directory that Flux applies")]),
     ...(flux && !manifests.isStated ? [missing(manifests.path, "set Flux's manifests")] : []),
-    ...(isKnown ? [...checkFound(root, "directory"), ...checkFound(manifests, "file")] : []),
+    ...(isKnown ? checkFound(root, "directory") : []),
+    ...(isKnown ? [manifests, ...bootstrap].flatMap((one) => checkFound(one)) : []),
   ];
 }
 
-function checkFound({ path, value, absolute, kind }: Found, wanted: FileKind): Issue[] {
-  if (value === undefined || kind === wanted) return [];
+/** Without `wanted`, both a file and a directory are accepted. */
+function checkFound({ path, value, absolute, kind }: Found, wanted?: FileKind): Issue[] {
+  if (value === undefined || (kind !== "none" && kind === (wanted ?? kind))) return [];
   const what = kind === "none" ? `${absolute} does not exist` : `${absolute} is not a ${wanted}`;
   return [{ path, code: "unknown-reference", what, remedy: "correct the path" }];
 }

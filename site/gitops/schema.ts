@@ -168,8 +168,15 @@ export const FLUX = {
   manifests: key(
     inside,
     "File in the tree with Flux's own manifests, as `flux install --export` writes it, " +
-      "or with the manifests of the flux-operator and a FluxInstance.",
+      "or with the manifests of the flux-operator and a FluxInstance. A directory is built " +
+      "with kustomize.",
   ).requiredByRule(),
+  bootstrap: key(
+    z.array(inside).min(1),
+    "Files and directories in the tree that are applied to start Flux: your GitRepository, root " +
+      "Kustomization, settings and Secrets. SOPS decrypts them, and kustomize builds " +
+      "directories. Default: Pulumi makes these objects.",
+  ),
 };
 
 export const GITOPS = {

@@ -24,7 +24,7 @@ async function startsOf(name: string): Promise<string[]> {
   return [await bootId(name), k0s];
 }
 
-const starts = (): Promise<string[][]> => Promise.all(MEMBERS.map(startsOf));
+export const starts = (): Promise<string[][]> => Promise.all(MEMBERS.map(startsOf));
 
 /** Leaves nothing of the stack: neither in its state, nor on the host, nor in the cluster. */
 async function forget(): Promise<void> {
@@ -54,12 +54,17 @@ const asOfOthers = (name: string): Promise<string> =>
      rm -rf /var/lib/k0s/pulumi-microvm /var/lib/k0s/pki/pulumi-microvm.*`,
   );
 
+/** Leaves a new cluster of c1 and w1 as other tools would have built it. */
+export async function leaveToOthers(): Promise<void> {
+  await forget();
+  for (const name of MEMBERS) await asOfOthers(name);
+}
+
 /** Requires a new cluster of c1 and w1: a VM that was switched live cannot be imported. */
 export function clusterTakeover(site: SiteCopy): void {
   beforeAll(async () => {
     ca = await caFingerprint("c1");
-    await forget();
-    for (const name of MEMBERS) await asOfOthers(name);
+    await leaveToOthers();
   });
 
   test("its members are taken over without a restart, and stay as they are", async () => {

@@ -33,6 +33,7 @@ const moved = inFile("lab/26-gone-and-moved.test.ts");
 const takeover = inFile("lab/clusterTakeover.ts");
 const upgrades = inFile("lab/members/upgrades.ts");
 const kube = inFile("kube/remedies.test.ts");
+const BOOTSTRAP = inFile("kube/playbooks.test.ts")("starts Flux without an edit");
 const joins = inFile("lab/members/joins.ts");
 const faults = inFile("lab/35-cluster-faults.test.ts");
 const recovery = inFile("lab/38-recovery.test.ts");
@@ -207,6 +208,9 @@ export const REMEDIES: Record<string, Entry> = {
   "set another owner in gitops.repository": kube("gets another owner of its repository"),
   "Set another worker as gitops.seeds.gitea.node": NEW_CLAIM,
   "or change gitops.branch": kube("follows the branch that is checked out"),
+  "set gitops.path to the directory that the root": BOOTSTRAP,
+  "add that file to gitops.flux.bootstrap": BOOTSTRAP,
+  "keep one of the two in gitops.flux.bootstrap": BOOTSTRAP,
   "set a shorter releaseName": { other: "it changes a HelmRelease" },
 };
 
@@ -263,9 +267,13 @@ export const PROCEDURES: Record<string, Entry> = {
   "volumes: Back up a volume": volumes("is restored from a backup"),
   "volumes: Copy a volume to another hypervisor": COPIED,
 
+  "import: From an inventory": {
+    gap: "unit/cli/init/import.test.ts checks the site that init writes, without a preview",
+  },
   "import: Take over VMs": IMPORTED,
   "import: Undo an import": inFile("lab/08-import.test.ts")("an import is undone in the state"),
   "import: Take over a k0s cluster": TAKEN_OVER,
+  "import: Flux from the playbooks": BOOTSTRAP,
   "import: A renamed stack": lab("the records of a renamed stack are changed"),
 
   "nixos: A new address of a hypervisor": procedure(

@@ -19,6 +19,8 @@ export interface Sources {
   objects: readonly TreeObject[];
   /** Directory of the repository that the tree is in. */
   root: string;
+  /** The name of its GitRepository. Default: flux-system. */
+  source?: string;
 }
 
 export type ChartResult = FoundChart | { faults: Fault[] };
@@ -136,7 +138,7 @@ async function fromOciRepository(
 }
 
 function fromPath(
-  { root }: Sources,
+  { root, source: own = FLUX_SYNC }: Sources,
   namespace: string,
   spec: JsonMap,
   path: string[],
@@ -144,7 +146,7 @@ function fromPath(
 ): ChartResult {
   const reference = mapAt(spec, "sourceRef");
   const source = `${textAt(reference, "namespace") || namespace}/${textAt(reference, "name")}`;
-  if (source !== `${FLUX_NAMESPACE}/${FLUX_SYNC}`) {
+  if (source !== `${FLUX_NAMESPACE}/${own}`) {
     const what = `its chart is in another Git repository: ${source}`;
     return refuse([...path, "sourceRef"], what, OTHER_SOURCE);
   }

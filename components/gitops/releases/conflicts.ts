@@ -6,6 +6,7 @@
 import type { SeedName } from "../../../contract/gitops";
 import type { SeedRelease } from "../../../contract/resources/seed";
 import type { GitOpsModel } from "../../../site/gitops/model";
+import type { Bootstrap } from "../bootstrap/bootstrap";
 import {
   AGE_SECRET,
   FLUX_NAMESPACE,
@@ -15,7 +16,7 @@ import {
   SETTINGS,
   rootKustomization,
 } from "../tree/pulumiObjects";
-import { at } from "../tree/json";
+import { at, textAt } from "../tree/json";
 import { groupOf, isSame, keyOf } from "../tree/objects";
 import type { ObjectKey, TreeObject } from "../tree/objects";
 import { formatFault } from "./fault";
@@ -34,8 +35,10 @@ export async function conflictFaults(
   gitOps: GitOpsModel,
   secrets: MadeSecrets,
   seeds: readonly ReadSeed[],
+  bootstrap?: Bootstrap,
 ): Promise<string[]> {
-  const made = objectsOfPulumi(gitOps.flux !== undefined, secrets, seeds);
+  const usual = objectsOfPulumi(gitOps.flux !== undefined, secrets, seeds);
+  const made = bootstrap ? besideBootstrap(usual, bootstrap) : usual;
   // Objects without a Kustomization belong to Pulumi.
   const applied = tree.objects.filter(({ origin }) => origin.kustomization !== "");
   const objects = applied.filter((one) => made.some((own) => isSame(own, one))).map(objectFault);
@@ -55,6 +58,22 @@ type Seeds = readonly { name: SeedName; releases: { release: SeedRelease }[] }[]
 /** The objects that the program creates in the cluster. */
 export function objectsOfPulumi(hasFlux: boolean, secrets: MadeSecrets, seeds: Seeds): ObjectKey[] {
   return [...(hasFlux ? forFlux(secrets) : []), ...forGitea(seeds)];
+}
+
+/**
+ * Flux may take over the objects of the bootstrap. It may also apply Gitea's namespace, which an
+ * annotation protects.
+ */
+function besideBootstrap(usual: readonly ObjectKey[], { objects, sync }: Bootstrap): ObjectKey[] {
+  const login = textAt(sync?.source.object, "spec", "secretRef", "name");
+  const others = usual.filter(({ name }) => name !== FLUX_SYNC);
+  const all = sync
+    ? [...others, { kind: "Secret", namespace: FLUX_NAMESPACE, name: login }]
+    : usual;
+  const isStated = (own: ObjectKey): boolean => objects.some((one) => isSame(one, own));
+  return all.filter(
+    (own) => own.name === GITEA_ADMIN || !(own.kind === "Namespace" || isStated(own)),
+  );
 }
 
 function forFlux({ ageKey, clusterSecrets }: MadeSecrets): ObjectKey[] {

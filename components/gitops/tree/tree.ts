@@ -5,8 +5,9 @@ import { join } from "node:path";
 import { artifactFiles, copyArtifact } from "./artifact";
 import { PROGRAMS } from "./commands";
 import type { Programs } from "./commands";
+import type { JsonMap } from "./json";
 import type { Content, TreeObject } from "./objects";
-import { keyOf } from "./objects";
+import { isSame, keyOf } from "./objects";
 import { SECRETS, SETTINGS, rootKustomization } from "./pulumiObjects";
 import { walk } from "./walk";
 import type { Tree } from "./walk";
@@ -22,6 +23,12 @@ export interface TreeSettings {
   secrets?: Readonly<Record<string, string>>;
   /** Private key with which SOPS decrypts. Default: the keys of the user's own configuration. */
   ageKey?: string;
+  /** The objects of `gitops.flux.bootstrap`. They take the place of Pulumi's. */
+  stated?: readonly TreeObject[];
+  /** The root Kustomization among them. */
+  root?: JsonMap;
+  /** `spec.ignore` of its GitRepository. */
+  ignore?: string;
 }
 
 /**
@@ -43,7 +50,7 @@ export async function withTree<T>(
     const copy = join(scratch, "tree");
     copyArtifact(directory, await artifactFiles(programs.command, directory, scratch), copy);
     const sops = { run: programs.command, scratch, ageKey: settings.ageKey };
-    const root = rootKustomization(path, settings.ageKey !== undefined);
+    const root = settings.root ?? rootKustomization(path, settings.ageKey !== undefined);
     return await use(await walk({ programs, sops, copy }, root, given(settings)));
   } finally {
     rmSync(scratch, { recursive: true, force: true });
@@ -64,15 +71,16 @@ function sweep(): void {
  * The objects that the program creates for `postBuild.substituteFrom`. Without `secrets`, it
  * creates no Secret, and the tree may contain one with that name.
  */
-function given({ settings = {}, secrets }: TreeSettings): TreeObject[] {
+function given({ settings = {}, secrets, stated = [] }: TreeSettings): TreeObject[] {
   const map = { ...SETTINGS, data: { ...settings } };
   const objects: Content[] = [{ object: map, redacted: map }];
   if (secrets !== undefined) {
     objects.push({ object: { ...SECRETS, stringData: { ...secrets } }, redacted: {} });
   }
-  return objects.map((content) => ({
+  const own = objects.map((content) => ({
     ...keyOf(content.object),
     origin: { file: "", kustomization: "" },
     read: () => Promise.resolve(content),
   }));
+  return [...stated, ...own.filter((one) => !stated.some((other) => isSame(one, other)))];
 }

@@ -51,6 +51,7 @@ export async function walk(
   const known = new Set([labelOf(root)]);
   const waiting = [{ object: root, redacted: root }];
   const all: Walk = { workspace, root, tree, waiting, known, superseded: [] };
+  for (const found of await kustomizationsIn(given)) follow(all, found);
   for (;;) {
     const next = await nextOf(all);
     if (next === undefined) return tree;

@@ -61,6 +61,8 @@ for unit in "$before"/etc/systemd/system/*.service; do
 done
 mount_all
 cp -dR --no-preserve=mode,ownership "$toplevel/etc/." /etc/
+# A container has no devices that systemd could mount by label.
+: >/etc/fstab
 # Commands in PATH, which NixOS has in /run/current-system/sw/bin.
 for program in "$toplevel"/sw/bin/*; do
   if [ -e "$program" ]; then ln -sfn "$program" /usr/local/bin/; fi

@@ -3,10 +3,30 @@
 # shellcheck disable=SC2154 # the variables are the derivation's attributes
 set -eu
 
-mkdir -p "$out/bin" "$out/share/microvm"
-for program in microvm-run microvm-shutdown virtiofsd-run; do
+mkdir -p "$out/bin" "$out/libexec" "$out/share/microvm"
+for program in microvm-shutdown virtiofsd-run; do
   install -m 0755 "$scripts/$program.sh" "$out/bin/$program"
 done
+
+# As the real script, it ends with the arguments of QEMU. The replacement of the VMM ignores them.
+install -m 0755 "$scripts/microvm-run.sh" "$out/libexec/vmm"
+arguments=(-name "$machineName" -m "${memoryMiB}M" -smp "$vcpu")
+letters=({a..z})
+index=0
+while read -r image; do
+  [ -n "$image" ] || continue
+  arguments+=(-drive "id=vd${letters[index]},format=raw,file=$image,if=none,read-only=off")
+  index=$((index + 1))
+done <<<"$volumes"
+arguments+=(-device "virtio-net-pci,netdev=vb-$machineName,mac=$mac")
+printf '#!/bin/bash\nexec %s %s\n' "$out/libexec/vmm" "${arguments[*]@Q}" >"$out/bin/microvm-run"
+chmod 0755 "$out/bin/microvm-run"
+
+while IFS=$'\t' read -r source tag _; do
+  [ -n "$tag" ] || continue
+  mkdir -p "$out/share/microvm/virtiofs/$tag"
+  printf '%s\n' "$source" >"$out/share/microvm/virtiofs/$tag/source"
+done <<<"etc"$'\t'"etc"$'\n'"$shares"
 
 ln -s "$toplevel" "$out/share/microvm/system"
 printf '%s\n' "$machineName" >"$out/share/microvm/name"

@@ -16,6 +16,16 @@ printf '%s\n' "$packages" >"$out/packages"
 printf 'set -eu\n%s\n' "$fault" >"$out/fault"
 printf '%s\n' "$volumes" >"$out/volumes"
 printf '%s\n' "$shares" >"$out/shares"
+# As on NixOS. The guest itself mounts by the two files above.
+{
+  while IFS=$'\t' read -r label fs_type mount_point; do
+    [ "${mount_point:--}" != - ] || continue
+    echo "/dev/disk/by-label/$label $mount_point $fs_type defaults 0 2"
+  done <"$out/volumes"
+  while IFS=$'\t' read -r tag mount_point; do
+    [ -z "$tag" ] || echo "$tag $mount_point virtiofs defaults 0 0"
+  done <"$out/shares"
+} >"$out/etc/fstab"
 printf '%s\n' "$hostName" >"$out/etc/hostname"
 printf '127.0.0.1 localhost %s\n' "$hostName" >"$out/etc/hosts"
 printf '%s\n' "$operatorKeys" >"$out/authorized_keys"

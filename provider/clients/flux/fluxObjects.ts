@@ -12,7 +12,7 @@ export const kustomizationPath = (namespace: string, name: string): string =>
 export const gitRepositoryPath = (namespace: string, name: string): string =>
   `/apis/source.toolkit.fluxcd.io/v1/namespaces/${namespace}/gitrepositories/${name}`;
 
-/** The Kustomization that applies the GitOps tree. */
+/** The Kustomization that applies the GitOps tree, unless the tree gives it another name. */
 export const ROOT_KUSTOMIZATION = kustomizationPath(FLUX_NAMESPACE, FLUX_SYNC);
 
 const condition = z.looseObject({

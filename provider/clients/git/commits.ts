@@ -143,11 +143,11 @@ export class Commits {
     });
   }
 
-  /** Files that a push does not include: objects of LFS, and repositories of submodules. */
-  async leftOut(call: Call): Promise<string[]> {
+  /** Files that a push does not include: objects of LFS, and submodules that Flux does not read. */
+  async leftOut(call: Call, pushesSubmodules = false): Promise<string[]> {
     const doing = "looking for submodules and LFS";
     const listed = await this.git.require(call, doing, this.in("ls-tree", "-r", this.commit));
-    const submodules = listed
+    const submodules = (pushesSubmodules ? "" : listed)
       .split("\n")
       .flatMap((line) => /^160000 commit \S+\t(.+)$/.exec(line)?.[1] ?? []);
     const search = ["grep", "-l", "-E", "[[:space:]]filter=lfs", this.commit];
@@ -184,6 +184,10 @@ async function fromRepository(directory: string, question: readonly string[]): P
     );
   }
 }
+
+/** The root of the checkout that a directory is in. */
+export const checkoutOf = (directory: string): Promise<string> =>
+  fromRepository(directory, ["--show-toplevel"]);
 
 /** Refuses a shallow clone. Its history cannot be compared or pushed. */
 async function refuseIncomplete(directory: string): Promise<void> {

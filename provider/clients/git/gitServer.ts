@@ -4,6 +4,7 @@
  */
 import { Agent, request as httpRequest } from "node:http";
 import { z } from "zod";
+import type { Webhook } from "../../../contract/resources/gitSeed";
 import { connectWith, sendRequest } from "../kube/connection";
 import type { ApiAnswer } from "../kube/connection";
 import { ProviderError, messageOf } from "../../base/errors";
@@ -16,6 +17,10 @@ const REQUEST_SECONDS = 60;
 
 /** What a user may do in an organization. */
 const permissions = z.looseObject({ is_owner: z.boolean() });
+
+const hooks = z.array(
+  z.looseObject({ id: z.number(), config: z.looseObject({ url: z.string() }) }),
+);
 
 export interface Account {
   user: string;
@@ -76,16 +81,45 @@ export class GitServer {
 
   /**
    * Creates the repository if it does not exist, and an organization as its owner. Throws if the
-   * organization belongs to somebody else.
+   * organization belongs to somebody else. `isPublic` also opens a repository that exists.
    */
-  async ensureRepository(repository: Repository, branch: string): Promise<void> {
+  async ensureRepository(repository: Repository, branch: string, isPublic = false): Promise<void> {
     const { owner, name } = repository;
     const isOwn = owner.toLowerCase() === this.account.user.toLowerCase();
     if (!isOwn) await this.ensureOrganization(owner);
-    if ((await this.get(`repos/${owner}/${name}`)) !== undefined) return;
-    const body = { name, private: true, auto_init: false, default_branch: branch };
-    const path = isOwn ? "user/repos" : `orgs/${owner}/repos`;
-    await this.make(path, body, `repos/${owner}/${name}`);
+    const made = `repos/${owner}/${name}`;
+    if ((await this.get(made)) === undefined) {
+      const body = { name, private: true, auto_init: false, default_branch: branch };
+      await this.make(isOwn ? "user/repos" : `orgs/${owner}/repos`, body, made);
+    }
+    if (!isPublic) return;
+    // A private organization hides its public repositories.
+    if (!isOwn) await this.change("PATCH", `orgs/${owner}`, { visibility: "public" });
+    await this.change("PATCH", made, { private: false });
+  }
+
+  /** The ids of the repository's webhooks that call the URL. */
+  async webhooks({ owner, name }: Repository, url: string): Promise<number[]> {
+    const all = hooks.parse((await this.get(`repos/${owner}/${name}/hooks?limit=50`)) ?? []);
+    return all.filter(({ config }) => config.url === url).map(({ id }) => id);
+  }
+
+  /** Replaces the webhook `before`. Keeps all others, and one that calls the URL already. */
+  async setWebhook(repository: Repository, wanted?: Webhook, before?: Webhook): Promise<void> {
+    const path = `repos/${repository.owner}/${repository.name}/hooks`;
+    if (wanted !== undefined && (await this.webhooks(repository, wanted.url)).length === 0) {
+      const config = { content_type: "json", url: wanted.url, secret: wanted.token };
+      await this.change("POST", path, { type: "gitea", events: ["push"], active: true, config });
+    }
+    if (before === undefined || before.url === wanted?.url) return;
+    for (const id of await this.webhooks(repository, before.url)) {
+      await this.change("DELETE", `${path}/${id}`);
+    }
+  }
+
+  private async change(method: string, path: string, body?: object): Promise<void> {
+    const answer = await this.request(method, `/api/v1/${path}`, body && JSON.stringify(body));
+    this.require(answer, `changing ${path}`);
   }
 
   /**

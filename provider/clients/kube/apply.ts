@@ -1,4 +1,5 @@
 /** Server-side apply of objects, at the paths that the API lists. */
+import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
 import type { ApiRequest } from "./connection";
 import { isNotFound, isUnprocessable } from "./failure";
@@ -51,15 +52,27 @@ export class Applier {
       const { kind, apiVersion } = object;
       throw new ProviderError("input", `the cluster has no kind ${kind} in ${apiVersion}`);
     }
-    const request: ApiRequest = {
+    await this.api.request(this.call, this.requestFor(object, path));
+    if (object.kind === "CustomResourceDefinition") this.hasNewKinds = true;
+  }
+
+  /** Whether `apply` would change `found`, the object in the cluster. Changes nothing. */
+  async differs(object: Applied, path: string, found: unknown): Promise<boolean> {
+    const { body } = await this.api.request(
+      this.call,
+      this.requestFor(object, path, "&dryRun=All"),
+    );
+    return !isDeepStrictEqual(contentOf(JSON.parse(body)), contentOf(found));
+  }
+
+  private requestFor(object: Applied, path: string, query = ""): ApiRequest {
+    return {
       method: "PATCH",
-      path: `${path}?fieldManager=${this.manager}&force=true`,
+      path: `${path}?fieldManager=${this.manager}&force=true${query}`,
       // JSON is YAML.
       headers: { "Content-Type": "application/apply-patch+yaml" },
       body: JSON.stringify(object),
     };
-    await this.api.request(this.call, request);
-    if (object.kind === "CustomResourceDefinition") this.hasNewKinds = true;
   }
 
   /**
@@ -82,7 +95,7 @@ export class Applier {
   }
 
   /** The API path of an object. Undefined if the cluster does not have its kind. */
-  private async pathOf({ apiVersion, kind, metadata }: Applied): Promise<string | undefined> {
+  async pathOf({ apiVersion, kind, metadata }: Applied): Promise<string | undefined> {
     const group = apiVersion.includes("/") ? `/apis/${apiVersion}` : `/api/${apiVersion}`;
     const found = await this.find(group, kind);
     if (found === undefined) return undefined;
@@ -113,6 +126,12 @@ export class Applier {
     }
   }
 }
+
+const texts = z.record(z.string(), z.string()).default({});
+const content = z.looseObject({ metadata: z.object({ labels: texts, annotations: texts }) });
+
+/** Without what the API and controllers change. */
+const contentOf = (object: unknown): object => ({ ...content.parse(object), status: undefined });
 
 /** Sorts objects so that others can depend on them: namespaces first, then definitions of kinds. */
 export function inOrder<T extends { kind: string }>(objects: readonly T[]): T[] {

@@ -69,7 +69,11 @@ export function argumentsOf({ host, user, port }: Destination): string[] {
 
 /** Undefined without OpenSSH, or if the user has turned it off. Rejects if `ssh -G` fails. */
 export async function readSettings(to: Destination): Promise<Settings | undefined> {
-  if (process.env[CONFIG_VARIABLE] === "none") return undefined;
+  return process.env[CONFIG_VARIABLE] === "none" ? undefined : settingsOf(to);
+}
+
+/** As `readSettings`, but with OpenSSH's defaults if the user has turned the configuration off. */
+export async function settingsOf(to: Destination): Promise<Settings | undefined> {
   const text = await evaluate(configOptions(), to);
   return text === undefined ? undefined : parseSettings(to.host, text);
 }
@@ -100,7 +104,9 @@ async function evaluate(options: string[], to: Destination): Promise<string | un
   }
 }
 
-function parseSettings(host: string, text: string): Settings {
+function parseSettings(destination: string, text: string): Settings {
+  // The token %n has neither the user nor the port.
+  const host = destination.replace(/^ssh:\/\/(.*):\d+$/, "$1").replace(/^.*@/, "");
   const lines = text.split("\n");
   const all = (key: string): string[] =>
     lines.filter((line) => line.startsWith(`${key} `)).map((line) => line.slice(key.length + 1));

@@ -4,7 +4,8 @@
  * reports them.
  */
 import { createHash } from "node:crypto";
-import { readFileSync } from "node:fs";
+import { readFileSync, statSync } from "node:fs";
+import { isNotInstalled, outputOf } from "../../../contract/process";
 import type { Inputs, State } from "../../../contract/resources/fluxControllers";
 import { declaration } from "../../../contract/resources/fluxControllers";
 import { requireCa } from "../../clients/k0s/identity";
@@ -27,12 +28,14 @@ import { refuseDeletedRoot } from "./loss";
 import { translatingForFlux } from "./sync";
 
 const LOOK_SECONDS = 60;
+/** kustomize may fetch a base. */
+const BUILD_SECONDS = 120;
 /**
  * The name of this field manager. When kustomize-controller applies the objects for the first time,
  * it takes over all fields of a manager with this name (kustomize-controller
  * internal/controller/kustomization_controller.go).
  */
-const MANAGER = "kubectl";
+export const MANAGER = "kubectl";
 /** Flux needs these controllers to apply its own manifests, so it cannot restore them. */
 const NOT_RESTORED = ["source-controller", "kustomize-controller"];
 
@@ -132,7 +135,7 @@ let parsed: { digest: string; objects: readonly Applied[] } | undefined;
 
 /** Reads the manifests. Throws if the file has changed since the program read it. */
 async function objectsIn({ manifests, digest }: Inputs): Promise<readonly Applied[]> {
-  const text = textOf(manifests);
+  const text = await textOf(manifests);
   if (createHash("sha256").update(text).digest("hex") !== digest) {
     throw new ProviderError("stale", `${manifests} has changed during this run`, "Run up again.");
   }
@@ -151,9 +154,21 @@ async function objectsIn({ manifests, digest }: Inputs): Promise<readonly Applie
   return objects;
 }
 
-function textOf(file: string): string {
+/** As the program builds a directory: components/gitops/tree/commands.ts. */
+async function kustomized(directory: string): Promise<string> {
+  const args = [directory, "--load-restrictor", "LoadRestrictionsNone"];
+  const options = { env: process.env, timeoutMs: BUILD_SECONDS * 1000 };
   try {
-    return readFileSync(file, "utf8");
+    return await outputOf("kustomize", ["build", ...args], options);
+  } catch (error) {
+    if (!isNotInstalled(error)) throw error;
+    return outputOf("kubectl", ["kustomize", ...args], options);
+  }
+}
+
+async function textOf(file: string): Promise<string> {
+  try {
+    return statSync(file).isDirectory() ? await kustomized(file) : readFileSync(file, "utf8");
   } catch (error) {
     throw new ProviderError(
       "input",
@@ -250,8 +265,10 @@ export const fluxControllers: Resource<Inputs, State> = {
 
   async refuse(context, wanted, observed) {
     refuseForeign(wanted, observed);
-    if (observed?.owner === "flux") {
-      await translatingForFlux(context, () => refuseDeletedRoot(context));
+    const { root } = wanted;
+    // A stated root Kustomization may have applied itself, also if Pulumi applies the controllers.
+    if (root === undefined ? observed?.owner === "flux" : observed && !root.isInTree) {
+      await translatingForFlux(context, () => refuseDeletedRoot(context, root?.name));
     }
     if (!isLeftToFlux(observed)) hasInstance(wanted.manifests, await objectsIn(wanted));
   },

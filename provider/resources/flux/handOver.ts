@@ -1,7 +1,8 @@
 /**
  * `FluxHandOver`: waits until Flux has applied the pushed commit. It changes nothing that Flux
  * owns, except that it requests a reconciliation, like `flux reconcile`. It fails only if Flux does
- * not apply the root Kustomization, which Pulumi creates.
+ * not apply the root Kustomization, which Pulumi creates. If the tree states the objects that start
+ * Flux, it applies them first.
  */
 import type { Inputs, State } from "../../../contract/resources/fluxHandOver";
 import { declaration } from "../../../contract/resources/fluxHandOver";
@@ -16,6 +17,7 @@ import { within } from "../../base/wait";
 import { printable } from "../../base/printable";
 import type { Context, Resource } from "../../lifecycle/resource";
 import { UNKNOWN } from "../../base/wire";
+import { applyBootstrap, lookAtBootstrap } from "./bootstrap";
 import { awaitChildren } from "./children";
 import { pathsOf, readSync, suspensionOf, translatingForFlux } from "./sync";
 import type { SyncObjects } from "./sync";
@@ -61,6 +63,7 @@ async function handOver(context: Context, wanted: Inputs): Promise<State> {
   const limits = within(context, context.workSeconds);
   const cluster = context.pool.cluster();
   refuseSuspended(wanted, await readSync(cluster.objects(context), wanted));
+  await applyBootstrap(limits, wanted);
   await awaitGates(context, cluster, {
     name: "Flux",
     gates: [applied(wanted)],
@@ -70,7 +73,9 @@ async function handOver(context: Context, wanted: Inputs): Promise<State> {
   const objects = await readSync(cluster.objects(context), wanted);
   // The children get the remaining time of the same limit.
   await awaitChildren(limits, { namespace: wanted.namespace, name: wanted.kustomization });
-  return reached(context, wanted, objects);
+  const state = reached(context, wanted, objects);
+  const { writers } = await lookAtBootstrap(within(context, LOOK_SECONDS), wanted);
+  return { ...state, writers: { ...state.writers, ...writers } };
 }
 
 /**
@@ -124,7 +129,9 @@ function reached(context: Context, wanted: Inputs, objects: SyncObjects): State 
 export const fluxHandOver: Resource<Inputs, State> = {
   ...declaration,
   timeoutSeconds: 900,
-  immutable: {},
+  immutable: {
+    kustomization: "Keep its name. Two root Kustomizations would apply the same objects.",
+  },
   mirrored: [],
   id: ({ namespace, kustomization }) => `${namespace}/${kustomization}`,
 
@@ -143,8 +150,14 @@ export const fluxHandOver: Resource<Inputs, State> = {
     if (recorded === undefined) return undefined;
     const objects = await look(context, wanted);
     const exists = objects.gitRepository !== undefined && objects.kustomization !== undefined;
-    const status = exists ? "ready" : "absent";
-    return { status, revision: recorded.revision, writers: writersIn(wanted, objects) };
+    const { status, writers } = await translatingForFlux(context, () =>
+      lookAtBootstrap(within(context, LOOK_SECONDS), wanted),
+    );
+    return {
+      status: exists ? status : "absent",
+      revision: recorded.revision,
+      writers: { ...writersIn(wanted, objects), ...writers },
+    };
   },
 
   async refuse(context, wanted) {

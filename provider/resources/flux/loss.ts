@@ -6,7 +6,7 @@
 import { FLUX_NAMESPACE, FLUX_SYNC } from "../../../contract/gitops";
 import type { KubeObject, ObjectApi } from "../../clients/kube/objectClient";
 import { ProviderError } from "../../base/errors";
-import { ROOT_KUSTOMIZATION, commitIn } from "../../clients/flux/fluxObjects";
+import { commitIn, kustomizationPath } from "../../clients/flux/fluxObjects";
 import type { FluxObject } from "../../clients/flux/fluxObjects";
 import type { Commits } from "../../clients/git/commits";
 import { printable } from "../../base/printable";
@@ -30,7 +30,7 @@ export interface Followed {
  */
 export async function lossOf(
   context: Context,
-  { repository, commit: pushed, notApplied = [], managesFlux = false }: Inputs,
+  { repository, commit: pushed, notApplied = [], managesFlux = false, sync }: Inputs,
   commits: Commits,
   { head, isNew }: Followed,
   { gitRepository: source, kustomization: root }: SyncObjects,
@@ -38,17 +38,18 @@ export async function lossOf(
   const objects = context.pool.cluster().objects(within(context, LOOK_SECONDS));
   const place = placeOf(source, root);
   const missing = head === pushed ? notApplied : [];
+  const rootName = sync?.kustomization ?? FLUX_SYNC;
   // The Git server may have lost the repository, and Flux may read it under a public name of that
   // server.
   if (place.isForeign && !(isNew && place.path === repository)) {
-    return managesFlux ? lossOfFlux(objects, repository, missing) : undefined;
+    return managesFlux ? lossOfFlux(objects, repository, missing, rootName) : undefined;
   }
   // All Kustomizations apply the fetched commit, even if the root Kustomization fails.
   const revision = source?.status.artifact?.revision ?? root?.status.lastAppliedRevision ?? "";
   const commit = commitIn(revision);
   if (commit === "") return undefined;
   if (await commits.contains(context, head, commit)) {
-    return lossOfFlux(objects, repository, missing);
+    return lossOfFlux(objects, repository, missing, rootName);
   }
   const of = place.path === "" ? "" : ` of ${printable(place.path)}`;
   return new ProviderError(
@@ -74,8 +75,8 @@ const isPruned = ({ labels, annotations }: Metadata, applier: string): boolean =
   annotations[`${applier}/prune`]?.toLowerCase() !== "disabled";
 
 /** Unlike the flux-operator, kustomize-controller also keeps objects that it does not reconcile. */
-const isPrunedByRoot = (metadata: Metadata): boolean =>
-  metadata.labels[`${KUSTOMIZE}/name`] === FLUX_SYNC &&
+const isPrunedByRoot = (metadata: Metadata, root: string): boolean =>
+  metadata.labels[`${KUSTOMIZE}/name`] === root &&
   metadata.labels[`${KUSTOMIZE}/namespace`] === FLUX_NAMESPACE &&
   metadata.annotations[`${KUSTOMIZE}/reconcile`]?.toLowerCase() !== "disabled" &&
   isPruned(metadata, KUSTOMIZE);
@@ -85,10 +86,11 @@ async function lossOfFlux(
   objects: ObjectApi,
   repository: string,
   notApplied: readonly string[],
+  root: string,
 ): Promise<ProviderError | undefined> {
   const found = await Promise.all(notApplied.map((path) => objects.get(path)));
   const existing = found.flatMap((one) => one ?? []);
-  const lost = existing.find(({ metadata }) => isPrunedByRoot(metadata));
+  const lost = existing.find(({ metadata }) => isPrunedByRoot(metadata, root));
   if (lost === undefined) return undefined;
   return new ProviderError(
     "data-loss",
@@ -101,13 +103,13 @@ async function lossOfFlux(
 }
 
 /**
- * Throws if a controller would delete the root Kustomization. With `gitops.flux`, the tree does not
+ * Throws if a controller would delete the root Kustomization. For a tree that does not
  * contain it. If the tree contained it before, the controller deletes it when it applies the new
  * tree, unless an annotation prevents that.
  */
-export async function refuseDeletedRoot(context: Context): Promise<void> {
+export async function refuseDeletedRoot(context: Context, name = FLUX_SYNC): Promise<void> {
   const objects = context.pool.cluster().objects(within(context, LOOK_SECONDS));
-  const found = await objects.get(ROOT_KUSTOMIZATION);
+  const found = await objects.get(kustomizationPath(FLUX_NAMESPACE, name));
   if (found === undefined) return;
   const { metadata } = found;
   const applier = APPLIERS.find((one) => isPruned(metadata, one));

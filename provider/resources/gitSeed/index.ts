@@ -24,6 +24,7 @@ import {
   withEitherPassword,
   withServer,
 } from "./server";
+import { isComplete, pushSubmodules } from "./submodules";
 import type { Inputs, State } from "../../../contract/resources/gitSeed";
 
 const SYNC = { namespace: FLUX_NAMESPACE, gitRepository: FLUX_SYNC, kustomization: FLUX_SYNC };
@@ -46,7 +47,8 @@ async function stateOf(
   const isContained =
     [wanted.commit, seeded].includes(head) ||
     (seeded !== "" && (await server.isAncestor(repository, seeded, head)));
-  return { status: isContained ? "seeded" : "differs", seeded };
+  if (!isContained) return { status: "differs", seeded };
+  return { status: (await isComplete(server, wanted)) ? "seeded" : "incomplete", seeded };
 }
 
 async function observe(
@@ -91,9 +93,10 @@ async function compare(
   if (relation === "diverged") throw diverged(wanted, head);
   const followed = { head: relation === "ahead" ? head : wanted.commit, isNew: head === "" };
   const api = context.pool.cluster().objects(within(context, LOOK_SECONDS));
-  const sync = await translatingForFlux(context, () => readSync(api, SYNC));
+  const names = { ...SYNC, ...wanted.sync };
+  const sync = await translatingForFlux(context, () => readSync(api, names));
   const loss = await lossOf(context, wanted, commits, followed, sync);
-  return { head, relation, loss, suspension: suspensionOf(SYNC, sync) };
+  return { head, relation, loss, suspension: suspensionOf(names, sync) };
 }
 
 function diverged({ repository, branch, commit }: Inputs, head: string): ProviderError {
@@ -121,12 +124,16 @@ async function explain(
     withServer(context, known, LOOK_SECONDS, async (to) => {
       const head = observed && (await headOf(to));
       return Commits.with(context, known, to.server.account, async (commits) => ({
-        left: await commits.leftOut(context),
+        left: await commits.leftOut(context, wanted.submodules !== undefined),
         found: head === undefined ? head : await compare(context, wanted, commits, to, head),
       }));
     }),
   );
   for (const line of left) context.log.warning(context.urn, `${repository}: ${line}`);
+  if (wanted.isPublic === true && before?.isPublic !== true) {
+    const why = "its GitRepository has no secretRef";
+    context.log.warning(context.urn, `${repository}: every pod can read it, because ${why}`);
+  }
   // FluxHandOver refuses this, but not in a preview, which does not know its inputs yet.
   if (found?.suspension !== undefined) context.log.warning(context.urn, found.suspension.message);
   if (found?.loss !== undefined) {
@@ -170,15 +177,18 @@ async function converge(
   }
   return withServer(context, wanted, context.workSeconds, async (to) => {
     await whenReachable(context, to);
-    await to.server.ensureRepository(to.repository, branch);
+    await to.server.ensureRepository(to.repository, branch, wanted.isPublic);
     const limits = within(context, context.workSeconds);
     const head = await headOf(to);
     await Commits.with(limits, wanted, to.server.account, async (commits) => {
       const { relation, loss } = await compare(limits, wanted, commits, to, head);
       if (loss !== undefined) throw loss;
       if (relation === "ahead") context.log.warning(context.urn, aheadOf(wanted, head));
+      // Flux fetches the submodules with the commit.
+      await pushSubmodules(limits, wanted, to.server);
       if (relation === "behind") await commits.push(limits, to);
     });
+    await to.server.setWebhook(to.repository, wanted.webhook, before?.webhook);
     return { status: "seeded", seeded: commit };
   });
 }

@@ -11,7 +11,7 @@ import {
 import type { Workload } from "../../clients/helm/manifests";
 import type { HelmRelease } from "../../clients/helm/helmReleases";
 import type { Release } from "../../clients/helm/release";
-import { ROOT_KUSTOMIZATION } from "../../clients/flux/fluxObjects";
+import { KUSTOMIZATIONS, ROOT_KUSTOMIZATION } from "../../clients/flux/fluxObjects";
 import { releaseWriters } from "../../clients/flux/writers";
 import type { Context } from "../../lifecycle/resource";
 import { helmReleaseFor, isHandedOver, releaseKey, statusOf } from "./state";
@@ -45,7 +45,9 @@ export async function lookAt(
  */
 async function findsFlux(context: Context): Promise<boolean> {
   const objects = context.pool.gitOps().cluster.objects(context);
-  return (await objects.get(ROOT_KUSTOMIZATION)) !== undefined;
+  if ((await objects.get(ROOT_KUSTOMIZATION)) !== undefined) return true;
+  // The tree may give it another name.
+  return (await objects.list(KUSTOMIZATIONS)).length > 0;
 }
 
 /** Undefined if the cluster does not exist yet or does not answer. */

@@ -1,5 +1,5 @@
 /** `Volume`: the image of a disk. Created once, grown in place, never shrunk or replaced. */
-import { AS_STATED, declaration, inputs } from "../../../contract/resources/volume";
+import { AS_STATED, declaration, inputs, RAW_TYPES } from "../../../contract/resources/volume";
 import { defaultImage, volumeId } from "../../../contract/names";
 import { remedyOf } from "../../../contract/changes/kinds";
 import { PartialFailure, ProviderError, asError } from "../../base/errors";
@@ -35,13 +35,10 @@ function isMovedImage({ vm, image }: PlainMap, olds: PlainMap): boolean {
 const ID_SHAPE =
   "HYPERVISOR/VM.VOLUME, or HYPERVISOR/VM.VOLUME=IMAGE for another path than the default";
 
-/** What blkid finds on a raw volume: nothing, or a Ceph OSD (plain, encrypted, or in LVM). */
-const RAW = ["", "ceph_bluestore", "crypto_LUKS", "LVM2_member"];
-
 /** Inputs that describe an existing image. Throws if no site file can describe it. */
 function stated(image: ImageContent, id: string): Pick<Inputs, "sizeMiB" | "fsType" | "label"> {
   const sizeMiB = image.sizeBytes / BYTES_PER_MIB;
-  const isRaw = RAW.includes(image.fsType);
+  const isRaw = RAW_TYPES.includes(image.fsType);
   if (!isRaw && image.fsType !== "ext4") {
     throw new ProviderError("foreign", `${id} holds ${image.fsType}; a volume is ext4 or raw`);
   }

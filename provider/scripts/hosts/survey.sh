@@ -1,22 +1,8 @@
-# needs: ask-lan
+# needs: ask-lan say
 # What `pulumi-microvm init` reads on a host. It changes nothing, and needs only the programs of a
-# plain NixOS. Each line of the answer is: the nonce, the name of a fact, and one line of its text.
+# plain NixOS.
 # p_user  the user who logged in
 # p_ask   empty: print the facts. Otherwise, addresses to look for on the interface p_interface
-
-# say NAME COMMAND...: a command that fails or is missing leaves the fact empty.
-say() {
-  said=$1
-  shift
-  "$@" 2>/dev/null </dev/null | awk -v start="$p_nonce $said " '{ print start $0 }'
-}
-
-# holds NAME COMMAND...
-holds() {
-  held=$1
-  shift
-  if "$@" >/dev/null 2>&1 </dev/null; then say "$held" echo yes; fi
-}
 
 # mount_of PATH: the file system that has the path, or will have it.
 mount_of() {

@@ -14,8 +14,6 @@ import { addOnDirectory } from "../../../lab/kubernetes/ensure";
 import type { KubeObject } from "../../../provider/clients/kube/objectClient";
 import type { Cluster } from "../cluster";
 
-const GITEA = "/api/v1/namespaces/gitea";
-const CLAIM = `${GITEA}/persistentvolumeclaims/gitea-shared-storage`;
 const texts = z.record(z.string(), z.string());
 const deployment = z.object({
   metadata: z.object({ name: z.string(), namespace: z.string(), generation: z.number() }),
@@ -37,10 +35,18 @@ export const prepareGitea = (directory: string): Promise<GiteaProgram> =>
   GiteaProgram.prepare(join(addOnDirectory("gitea"), "gitea"), { directory, process: () => 0 });
 
 /** As the pod of the chart starts. */
-export async function startGitea(gitea: GiteaProgram, password: string): Promise<void> {
+export async function startGitea(
+  gitea: GiteaProgram,
+  password: string,
+  user = "gitops",
+): Promise<void> {
   await gitea.attempt("migrate");
-  if ((await gitea.createAdministrator({ user: "gitops", password })).code !== 0) {
-    const account = ["--username=gitops", `--password=${password}`, "--must-change-password=false"];
+  if ((await gitea.createAdministrator({ user, password })).code !== 0) {
+    const account = [
+      `--username=${user}`,
+      `--password=${password}`,
+      "--must-change-password=false",
+    ];
     await gitea.attempt("admin", "user", "change-password", ...account);
   }
   await gitea.start();
@@ -126,27 +132,31 @@ export class Pods {
   }
 
   /** The number of ready pods. */
-  private async runGitea({ spec: { replicas, template } }: Deployment): Promise<number> {
+  private async runGitea(one: Deployment): Promise<number> {
+    const { replicas, template } = one.spec;
+    const place = `/api/v1/namespaces/${one.metadata.namespace}`;
+    const claimPath = `${place}/persistentvolumeclaims/gitea-shared-storage`;
     const { objects, request } = this.cluster;
     const node = template.spec.nodeSelector["kubernetes.io/hostname"] ?? "";
-    const claim = await objects.get(CLAIM);
+    const claim = await objects.get(claimPath);
     const isScheduled = replicas > 0 && !this.lostNodes.has(node) && this.mounts(claim, node);
     const wanted = isScheduled ? JSON.stringify(template) : undefined;
     if (this.running !== undefined && this.running !== wanted) {
       await this.gitea.stop();
-      await request("DELETE", `${GITEA}/pods/gitea?gracePeriodSeconds=0`);
+      await request("DELETE", `${place}/pods/gitea?gracePeriodSeconds=0`);
       this.running = undefined;
     }
     if (this.running === undefined && claim?.metadata["deletionTimestamp"] !== undefined) {
-      await request("PATCH", CLAIM, { metadata: { finalizers: null } });
+      await request("PATCH", claimPath, { metadata: { finalizers: null } });
     }
     if (this.running === undefined && wanted !== undefined) {
-      const secret = await objects.get(`${GITEA}/secrets/gitea-admin`);
-      await startGitea(this.gitea, atob(texts.parse(secret?.["data"])["password"] ?? ""));
+      const secret = await objects.get(`${place}/secrets/gitea-admin`);
+      const { username = "", password = "" } = texts.parse(secret?.["data"]);
+      await startGitea(this.gitea, atob(password), atob(username));
       const metadata = { ...template.metadata, name: "gitea" };
-      await request("POST", `${GITEA}/pods`, { metadata, spec: template.spec });
+      await request("POST", `${place}/pods`, { metadata, spec: template.spec });
       const conditions = [{ type: "Ready", status: "True" }];
-      await request("PATCH", `${GITEA}/pods/gitea/status`, { status: { conditions } });
+      await request("PATCH", `${place}/pods/gitea/status`, { status: { conditions } });
       this.running = wanted;
     }
     return this.running === undefined ? 0 : 1;

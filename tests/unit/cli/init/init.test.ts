@@ -23,6 +23,7 @@ import {
 } from "../../../../lab/contract/nixos/surveys";
 import { fingerprint, keyBlob } from "../../../../provider/clients/ssh/hostKey";
 import { loadSiteWithWarnings } from "../../../../site/load";
+import { LOCK } from "../../../setUpPrograms";
 import { run } from "../standIns";
 
 const PEERS = ["192.0.2.11", "192.0.2.12", "192.0.2.13", "192.0.2.14"];
@@ -45,10 +46,6 @@ jest.mock("../../../../cli/init/ssh", () => ({
   },
 }));
 
-const LOCK = {
-  root: "root",
-  nodes: { root: { inputs: { microvm: "m" } }, m: { locked: { type: "git", url: "u", rev: "r" } } },
-};
 const PROGRAMS = {
   ssh: "exit 1",
   "ssh-add": `echo '${OPERATOR_KEY} me'; echo 'ssh-ed25519-cert-v01@openssh.com AAAA'`,

@@ -1,0 +1,127 @@
+/** What init prints about an import. Pure. */
+import { posix } from "node:path";
+import { VMS_DIRECTORY } from "../../../contract/names";
+import type { SiteModel } from "../../../site/model";
+import type { Host } from "../hosts";
+import { shellWord } from "../quote";
+import { hostLine, indented } from "../report";
+import { forSsh } from "../ssh";
+import { controllersOf } from "./cluster";
+import type { Imported } from "./vm";
+
+const inSite = (model: SiteModel, { name }: Imported) => model.vms.find((vm) => vm.name === name);
+
+export function importText(hosts: readonly Host[], vms: readonly Imported[], model: SiteModel) {
+  const lineOf = (vm: Imported): string => {
+    const { ip, vcpu, memory } = vm.keys;
+    const sizes = vm.volumes.map(({ name, keys }) => `, ${name} ${keys.size}`).join("");
+    const role = inSite(model, vm)?.role ?? "vm";
+    return `  ${vm.name}  ${ip}  ${role.padEnd(10)}  ${vcpu} vCPU, ${memory} memory${sizes}`;
+  };
+  return hosts
+    .flatMap((host) => [hostLine(host), ...vms.filter((vm) => vm.host === host).map(lineOf)])
+    .join("\n");
+}
+
+/** `noCluster`: why the site has none. */
+export function importNotes(vms: readonly Imported[], model: SiteModel, noCluster?: string) {
+  const roles = vms.flatMap(({ name, listed, guest }) =>
+    listed.role === undefined ? [] : [`${name}: ${guest.k0s?.role ?? listed.role}`],
+  );
+  const notes = vms.flatMap((vm) => {
+    const { name, guest, listed, lacking } = vm;
+    const isMember = inSite(model, vm)?.role !== undefined;
+    return [
+      !guest.isRunning &&
+        (isMember
+          ? `${name} is stopped, but a member must run to be imported.`
+          : `${name} is stopped, and stays so: it has running: false.`),
+      noCluster === undefined &&
+        listed.role !== undefined &&
+        !isMember &&
+        `${name} has no role: its groups make it a ${listed.role}, but its system has no k0s.`,
+      listed.role === undefined &&
+        guest.k0s !== undefined &&
+        `${name} has k0s, but is in no group of controllers or workers. If it is a member, set ` +
+          `role: ${guest.k0s.role}.`,
+      lacking.length > 0 &&
+        `The site has no keys for these parts of ${name}: ${lacking.join(", ")}. Add them to ` +
+          "modules/ before you remove import: true.",
+    ];
+  });
+  return [
+    ...notes,
+    noCluster !== undefined &&
+      roles.length > 0 &&
+      `The site has no cluster, because ${noCluster}. docs/import.md says how to add it. The ` +
+        `roles are ${roles.join(", ")}.`,
+  ].filter((note) => note !== false);
+}
+
+function on({ hop }: Host, command: string): string {
+  const asRoot = hop.user === "root" ? command : `sudo sh -c ${shellWord(command)}`;
+  return `ssh ${shellWord(forSsh(hop.destination))} ${shellWord(asRoot)}`;
+}
+
+/** The provider looks for the host key of a VM in etc/. The link keeps the old system working. */
+function moveEtc({ name, host, guest }: Imported): string[] {
+  const source = guest.shares.find(({ tag }) => tag === "etc")?.source;
+  if (source === undefined || guest.isEtcInPlace) return [];
+  const [from, to] = [shellWord(source), posix.join(VMS_DIRECTORY, name, "etc")];
+  return [on(host, `mv -T ${from} ${to} && ln -s ${to} ${from}`)];
+}
+
+const step = (text: string, commands: readonly string[]): string[] =>
+  commands.length === 0 ? [] : [`${text}\n${indented(commands)}`];
+
+/** What the user must do before the first preview. `caFailure`: why the CA is unknown. */
+export function stepsBefore(vms: readonly Imported[], model: SiteModel, caFailure?: string) {
+  const systemctl = (verb: string, chosen: readonly Imported[]): string[] =>
+    chosen.map(({ name, host }) => on(host, `systemctl ${verb} microvm@${name}`));
+  const stopped = vms.filter((vm) => !vm.guest.isRunning && inSite(model, vm)?.role !== undefined);
+  const asked = model.cluster === undefined || caFailure === undefined ? [] : controllersOf(vms);
+  return [
+    ...step(
+      "Move each share of /etc to where Pulumi looks for the VM's host key. The VM keeps running:",
+      vms.flatMap(moveEtc),
+    ),
+    ...step("Start the members that are stopped:", systemctl("start", stopped)),
+    ...step(
+      "These VMs do not run their installed runners, so the preview refuses them. Restart one at " +
+        "a\ntime, and drain its node first:",
+      systemctl(
+        "restart",
+        vms.filter(({ guest }) => guest.isOutdated),
+      ),
+    ),
+    ...step(
+      `The CA of the cluster was not read: ${caFailure ?? ""}\n` +
+        "Set cluster.caFingerprint in the site to the output of:",
+      asked
+        .slice(0, 1)
+        .map(
+          ({ keys }) =>
+            `ssh root@${keys.ip} cat /var/lib/k0s/pki/ca.crt | ` +
+            "openssl x509 -noout -fingerprint -sha256",
+        ),
+    ),
+  ];
+}
+
+/** What the user must do before the VMs get the systems of the site. */
+export function stepsAfter(vms: readonly Imported[], model: SiteModel): string[] {
+  const labels = vms.flatMap((vm) =>
+    vm.volumes
+      .filter(({ needsLabel }) => needsLabel)
+      .flatMap(({ name, device }) => {
+        const label = inSite(model, vm)?.volumes.find((one) => one.name === name)?.label;
+        return label === undefined ? [] : [`ssh root@${vm.keys.ip} e2label ${device} ${label}`];
+      }),
+  );
+  return [
+    "`pulumi up` takes over the VMs as they run. After it, stop using the playbooks for them.\n" +
+      "Then copy your NixOS modules to modules/, and remove import: true from one VM at a time:\n" +
+      "it restarts once, with the system of the site. See docs/import.md of pulumi-microvm.",
+    ...step("Before that, label these file systems. The new systems mount them by label:", labels),
+  ];
+}

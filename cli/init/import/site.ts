@@ -1,0 +1,81 @@
+/** The site that imports the VMs of an inventory. Pure. */
+import { isDeepStrictEqual } from "node:util";
+import { stringify } from "yaml";
+import { VMS_DIRECTORY } from "../../../contract/names";
+import type { SiteModel } from "../../../site/model";
+import { CliError, EXIT } from "../../errors";
+import type { Host } from "../hosts";
+import { modelOf } from "../plan";
+import { importSite } from "../siteText";
+import type { ImportSite } from "../siteText";
+import { roleOf } from "./cluster";
+import type { OfHost } from "./reading";
+import { describeVm } from "./vm";
+import type { Imported } from "./vm";
+
+/** The VMs that can be imported, and a line for each other one. `stated`: by a previous run. */
+export function selectVms(hosts: readonly OfHost[], stated: SiteModel | undefined) {
+  const vms: Imported[] = [];
+  const notes: string[] = [];
+  const listed = hosts.flatMap(({ found }) => found);
+  for (const found of listed) {
+    const { name } = found.listed;
+    const entry = stated?.vms.find((vm) => vm.name === name);
+    if (entry?.import === false) continue;
+    const vm =
+      found.guest.isOwned && entry === undefined ? "a stack already owns it" : describeVm(found);
+    if (typeof vm === "string") notes.push(`${name} is left out: ${vm}.`);
+    else if (stated === undefined || entry !== undefined) vms.push(vm);
+    else notes.push(`${name} is not in the site. To add it, see docs/import.md.`);
+  }
+  for (const { host, found, installed } of hosts) {
+    const known = [...found.map((one) => one.listed), ...(stated?.vms ?? [])];
+    for (const name of installed.filter((one) => !known.some((vm) => vm.name === one))) {
+      const other = listed.find((one) => one.listed.name === name)?.host.name;
+      const why = other === undefined ? "does not list it" : `has it on ${other}`;
+      notes.push(
+        `${host.name} has ${VMS_DIRECTORY}/${name}, but the inventory ${why}: it stays as it is.`,
+      );
+    }
+  }
+  if (vms.length > 0 || stated !== undefined) return { vms, notes };
+  throw new CliError(
+    `no VM of the inventory can be imported:\n  ${notes.join("\n  ")}`,
+    EXIT.usage,
+    "Correct that. For new VMs, run init with the hosts in place of --from-inventory.",
+  );
+}
+
+/** Without the cluster if a site cannot describe it: the VMs can be imported all the same. */
+export function siteOf(
+  hosts: readonly Host[],
+  vms: readonly Imported[],
+  cluster: object | string,
+  choices: Omit<ImportSite, "hosts" | "network" | "cluster" | "vms">,
+): { text: string; noCluster: string | undefined } {
+  const { gateway = null, nameservers = [] } = vms[0]?.network ?? {};
+  const network = { gateway, nameservers };
+  const entries = vms.map((vm) => {
+    const role = typeof cluster === "string" ? undefined : roleOf(vm);
+    const keys = {
+      ...{ hypervisor: vm.host.name, import: true, role },
+      // A member must be started before the import.
+      ...(!vm.guest.isRunning && role === undefined && { running: false }),
+      ...vm.keys,
+      ...(!isDeepStrictEqual(vm.network, network) && { network: vm.network }),
+    };
+    return [vm.name, keys] as const;
+  });
+  const site = { ...choices, hosts, network, vms: Object.fromEntries(entries) };
+  if (typeof cluster === "string") return { text: importSite(site), noCluster: cluster };
+  const text = importSite({ ...site, cluster });
+  try {
+    modelOf(text, "");
+    return { text, noCluster: undefined };
+  } catch (error) {
+    if (!(error instanceof CliError)) throw error;
+    const without = siteOf(hosts, vms, error.message, choices);
+    const comment = stringify({ cluster }).replace(/^(?=.)/gm, "# ");
+    return { ...without, text: `${without.text}\n# As it runs. See docs/import.md.\n${comment}` };
+  }
+}

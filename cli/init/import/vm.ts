@@ -1,0 +1,148 @@
+/** A VM that exists, as an entry of a site. Pure. */
+import { posix } from "node:path";
+import { VMS_DIRECTORY, defaultImage } from "../../../contract/names";
+import { RAW_TYPES } from "../../../contract/resources/volume";
+import { isHostOf, parseCidr, parseIp } from "../../../site/parse/network";
+import * as scalar from "../../../site/parse/scalars";
+import { formatSize } from "../../../site/parse/units";
+import { validName } from "../hosts";
+import type { Host } from "../hosts";
+import type { ListedVm } from "../inventory/machines";
+import { firstFree, formatNetwork } from "../lan";
+import type { Guest, Image } from "./guest";
+
+/** What a host knows of a VM of the inventory. */
+export interface Found {
+  listed: ListedVm;
+  host: Host;
+  guest: Guest;
+  images: ReadonlyMap<string, Image | undefined>;
+  /** The address that the host has seen with its MAC. */
+  seenAt: string | undefined;
+}
+
+export type Imported = Exclude<ReturnType<typeof describeVm>, string>;
+
+const MIB = 2 ** 20;
+
+/** A text says why the VM cannot be imported. */
+export function describeVm(found: Found) {
+  const { listed, host, guest } = found;
+  const { name } = listed;
+  const { hardware } = guest;
+  if (!guest.isInstalled) return `${host.name} has no ${VMS_DIRECTORY}/${name}/current`;
+  if (!scalar.name.safeParse(name).success) {
+    return "a name in a site has only a-z, 0-9 and '-', and starts with a letter";
+  }
+  if (hardware === undefined) return "its runner starts neither QEMU nor Cloud Hypervisor";
+  if (!guest.hasSystem) return "its runner names no system; set microvm.systemSymlink = true";
+  const [mac] = hardware.macs;
+  if (mac === undefined) return "it has no network card";
+  const ip = addressOf(found);
+  if (ip === undefined) return "its IPv4 address is unknown; set ansible_host to it";
+  const volumes = volumesOf(found);
+  if (typeof volumes === "string") return volumes;
+  const shares = sharesOf(guest);
+
+  const lacking = [
+    hardware.macs.length > 1 && "its other network cards",
+    hardware.hasDevices && "its PCI and USB devices",
+    hardware.has9p && "its 9p shares",
+    ...guest.disks.map(({ image, isReadOnly }) => isReadOnly && `read-only access to ${image}`),
+    ...shares.lacking,
+  ].filter((what) => what !== false);
+  const hasOtherName = guest.hostName !== name && scalar.name.safeParse(guest.hostName).success;
+  const keys = {
+    ...{ ip, mac, vsockCid: hardware.vsockCid },
+    ...(hasOtherName && { hostName: guest.hostName }),
+    vcpu: hardware.vcpu,
+    memory: formatSize(hardware.memoryMiB),
+    ...(volumes.length > 0 && {
+      volumes: Object.fromEntries(volumes.map((volume) => [volume.name, volume.keys])),
+    }),
+    ...(shares.entries.length > 0 && { shares: Object.fromEntries(shares.entries) }),
+  };
+  return { ...found, name, keys, volumes, lacking, network: networkOf(found, ip) };
+}
+
+/** ansible_host may be a name, or an address of a VPN. */
+function addressOf({ listed: { address = "" }, host, guest, seenAt }: Found): string | undefined {
+  const own = guest.addresses.map((one) => one.split("/")[0] ?? "");
+  const isListedWrong = own.length > 0 && !own.includes(address);
+  const all = [...(isListedWrong ? [] : [address]), ...own, seenAt ?? ""].filter(
+    (ip) => parseIp(ip) !== undefined,
+  );
+  return all.find((ip) => isHostOf(host.uplink.network, parseIp(ip) ?? 0)) ?? all[0];
+}
+
+/** Without systemd-networkd, the system of a guest does not tell. Its host's settings fit then. */
+function networkOf({ host: { uplink, facts }, guest }: Found, ip: string) {
+  const own = parseCidr(guest.addresses.find((one) => one.startsWith(`${ip}/`)) ?? "");
+  const cidr = formatNetwork(own ?? uplink.network);
+  const isInLan = cidr === formatNetwork(uplink.network);
+  const gateway = guest.gateway ?? (isInLan ? uplink.gateway : undefined);
+  const nameservers = [
+    guest.nameservers,
+    facts.nameservers,
+    gateway === undefined ? [] : [gateway],
+  ];
+  return {
+    ...(!isInLan && { cidr }),
+    gateway: gateway ?? null,
+    nameservers: nameservers.find((list) => list.length > 0) ?? [],
+  };
+}
+
+function volumesOf({ listed, guest, images }: Found) {
+  const names = volumeNames(guest.disks.map(({ image }) => image));
+  const volumes = [];
+  for (const [index, { image, device }] of guest.disks.entries()) {
+    const [name = "", content] = [names[index], images.get(image)];
+    if (content === undefined) return `its disk ${image} is not a file`;
+    if (!scalar.imagePath.safeParse(image).success) {
+      return `the path ${image} must end in .img or .raw, and have no special characters`;
+    }
+    const { bytes, type, label } = content;
+    const isRaw = RAW_TYPES.includes(type);
+    if (!isRaw && type !== "ext4") return `${image} holds ${type}, but a volume is ext4 or raw`;
+    if (bytes === 0 || bytes % MIB !== 0) return `the size of ${image} is not a multiple of 1 MiB`;
+    const hasLabel = !isRaw && scalar.label.safeParse(label).success;
+    const keys = {
+      size: formatSize(bytes / MIB),
+      ...(isRaw
+        ? { fsType: "none" }
+        : { mountPoint: guest.mountPointOf(device, `/dev/disk/by-label/${label}`) }),
+      ...(hasLabel && { label }),
+      ...(image !== defaultImage(listed.name, name) && { image }),
+    };
+    volumes.push({ name, keys, device, needsLabel: !isRaw && !hasLabel });
+  }
+  return volumes;
+}
+
+/** Disks are attached in the order of their names, which must be their present order. */
+function volumeNames(images: readonly string[]): string[] {
+  const names = images.map((image) => validName(posix.parse(image).name.slice(0, 18)) || "disk");
+  const isInOrder = names.every((name, index) => (names[index - 1] ?? "") < name);
+  if (isInOrder) return names;
+  return names.map((name, index) => `${String.fromCharCode("a".charCodeAt(0) + index)}-${name}`);
+}
+
+/** The systems of a site have the shares of the store and of /etc by themselves. */
+function sharesOf({ shares, mountPointOf }: Guest) {
+  const entries: [string, object][] = [];
+  const lacking: string[] = [];
+  for (const { tag, source, readOnly } of shares) {
+    const mountPoint = mountPointOf(tag);
+    if (source === "/nix/store" || tag === "etc") continue;
+    const isValid = [source, mountPoint].every((path) => scalar.path.safeParse(path).success);
+    if (!isValid || /^\/etc(\/ssh)?$/.test(mountPoint ?? "")) {
+      lacking.push(`its share ${tag}`);
+      continue;
+    }
+    const [stem, taken] = [validName(tag) || "share", ["ro-store", ...entries.map(([one]) => one)]];
+    const name = firstFree(taken, (number) => (number === 1 ? stem : `${stem}${number}`));
+    entries.push([name, { source, mountPoint, ...(readOnly && { readOnly }) }]);
+  }
+  return { entries, lacking };
+}

@@ -1,0 +1,83 @@
+/** The hardware of a VM in the arguments that microvm.nix gives QEMU or Cloud Hypervisor. Pure. */
+import { shellWords } from "../shellWords";
+
+export interface Hardware {
+  vcpu: number;
+  memoryMiB: number;
+  macs: string[];
+  /** In the order of the guest's devices. A path may be relative to the directory of the VM. */
+  disks: { path: string; isReadOnly: boolean }[];
+  vsockCid: number | undefined;
+  /** The site has no keys for these. */
+  hasDevices: boolean;
+  has9p: boolean;
+}
+
+/** The words of the last line of bin/microvm-run. */
+export const commandOf = (lines: readonly string[]): string[] =>
+  shellWords(lines.at(-1) ?? "") ?? [];
+
+/** Undefined for another program. The name of the process is that of the VM, and tells nothing. */
+export function hardwareOf(words: readonly string[]): Hardware | undefined {
+  const hardware = words.includes("-smp") ? ofQemu(words) : ofCloudHypervisor(words);
+  return hardware.vcpu > 0 && hardware.memoryMiB > 0 ? hardware : undefined;
+}
+
+/** The words between each `option` and the next option. */
+function valuesOf(words: readonly string[], option: string): string[] {
+  let current = "";
+  return words.filter((word) => {
+    if (word.startsWith("-")) current = word;
+    return current === option && word !== option;
+  });
+}
+
+/** `name` in `first,name=value,other=value`. */
+const field = (value: string | undefined, name: string): string | undefined =>
+  value
+    ?.split(",")
+    .find((part) => part.startsWith(`${name}=`))
+    ?.slice(name.length + 1);
+
+function mebibytes(size = ""): number {
+  const [, number, unit] = /^(\d+)([MG]?)(?:,|$)/i.exec(size) ?? [];
+  return Number(number) * (unit?.toUpperCase() === "G" ? 1024 : 1);
+}
+
+const optionalNumber = (text: string | undefined) =>
+  text === undefined ? undefined : Number(text);
+
+function ofQemu(words: readonly string[]): Hardware {
+  const devices = (kind: string): string[] =>
+    valuesOf(words, "-device").filter((device) => device.startsWith(kind));
+  // Of several, as with microvm.qemu.extraArgs, the last one counts.
+  const [smp = "", memory] = ["-smp", "-m"].map((option) => valuesOf(words, option).at(-1));
+  return {
+    vcpu: Number.parseInt(field(smp, "cpus") ?? smp),
+    memoryMiB: mebibytes(field(memory, "size") ?? memory),
+    macs: devices("virtio-net").flatMap((device) => field(device, "mac") ?? []),
+    disks: valuesOf(words, "-drive").map((drive) => ({
+      path: field(drive, "file") ?? "",
+      isReadOnly: field(drive, "read-only") === "on",
+    })),
+    vsockCid: optionalNumber(field(devices("vhost-vsock")[0], "guest-cid")),
+    hasDevices: devices("vfio-pci").length + devices("usb-host").length > 0,
+    has9p: valuesOf(words, "-fsdev").some((share) => field(share, "path") !== "/nix/store"),
+  };
+}
+
+function ofCloudHypervisor(words: readonly string[]): Hardware {
+  const of = (option: string, name: string) => field(valuesOf(words, option)[0], name);
+  return {
+    vcpu: Number(of("--cpus", "boot")),
+    memoryMiB: mebibytes(of("--memory", "size")),
+    macs: valuesOf(words, "--net").flatMap((net) => field(net, "mac") ?? []),
+    disks: valuesOf(words, "--disk").map((disk) => ({
+      path: field(disk, "path") ?? "",
+      isReadOnly: field(disk, "readonly") === "on",
+    })),
+    vsockCid: optionalNumber(of("--vsock", "cid")),
+    hasDevices: words.includes("--device"),
+    has9p: false,
+  };
+}

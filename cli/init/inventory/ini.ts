@@ -1,0 +1,47 @@
+/** An inventory in Ansible's INI format. Pure. */
+import { shellWords } from "../shellWords";
+import { faultAt } from "./model";
+import type { Groups, Position, Variables } from "./model";
+
+const SECTION = /^\[([^:\]\s]+)(?::(\w+))?\]\s*(?:#.*)?$/;
+
+export function parseIni(text: string, file: string, groups: Groups): void {
+  let [group, kind] = ["ungrouped", "hosts"];
+  for (const [index, whole] of text.split(/\r\n?|\n/).entries()) {
+    const [line, at] = [whole.trim(), { file, line: index + 1 }];
+    if (/^([#;]|$)/.test(line)) continue;
+    const [, name, suffix = "hosts"] = SECTION.exec(line) ?? [];
+    if (name !== undefined && ["hosts", "vars", "children"].includes(suffix)) {
+      [group, kind] = [name, suffix];
+    } else if (name !== undefined || /^\[.*\]$/.test(line)) {
+      const remedy = "Write [GROUP], [GROUP:vars] or [GROUP:children].";
+      throw faultAt(at, "the section is not valid", remedy);
+    } else if (kind === "vars") {
+      groups.addVariables(group, variablesOf([line], at));
+    } else if (kind === "children") {
+      const [, child] = /^([^:\]\s]+)\s*(?:#.*)?$/.exec(line) ?? [];
+      if (child === undefined) throw faultAt(at, "this is not a group", "Write one on each line.");
+      groups.addChild(group, child, at);
+    } else {
+      const [pattern, ...words] = shellWords(line) ?? [];
+      if (pattern === undefined || /:$|^---$/.test(pattern)) {
+        const remedy = "Write HOST NAME=VALUE ..., and close each quote. Call a YAML file *.yaml.";
+        throw faultAt(at, "this is not a host", remedy);
+      }
+      groups.addHosts(group, pattern, variablesOf(words, at), at);
+    }
+  }
+}
+
+function variablesOf(assignments: readonly string[], at: Position): Variables {
+  return new Map(
+    assignments.map((assignment) => {
+      const [, name, value = ""] = /^([^=]+?)\s*=\s*(.*)$/.exec(assignment) ?? [];
+      if (name === undefined) throw faultAt(at, "a variable has no value", "Write NAME=VALUE.");
+      // Ansible reads a value as a literal of Python if it is one. Only that may have a comment.
+      const [, single, double, number] =
+        /^(?:'([^']*)'|"([^"]*)"|(\d+))\s*(?:#.*)?$/.exec(value) ?? [];
+      return [name, { at, text: single ?? double ?? number ?? value }];
+    }),
+  );
+}

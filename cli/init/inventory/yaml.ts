@@ -1,0 +1,130 @@
+/** An inventory, or a file of variables, in YAML or JSON. Pure. */
+import { LineCounter, isAlias, isMap, isNode, isScalar, isSeq, parseDocument } from "yaml";
+import type { Document } from "yaml";
+import { faultAt } from "./model";
+import type { Groups, Position, Variables } from "./model";
+
+interface Entry {
+  key: string;
+  value: unknown;
+  at: Position;
+}
+
+/** Aliases can repeat a map without end. */
+const MAX_ENTRIES = 200_000;
+const MAX_DEPTH = 100;
+
+export const ONLY_ANSIBLE =
+  "Put ansible-inventory on PATH, and check that this works: ansible-inventory --list -i FILE";
+
+export class YamlFile {
+  private readonly lines = new LineCounter();
+  private readonly document: Document;
+  private entries = 0;
+
+  constructor(
+    text: string,
+    private readonly file: string,
+  ) {
+    const options = { version: "1.1", uniqueKeys: false, prettyErrors: false } as const;
+    this.document = parseDocument(text, { ...options, lineCounter: this.lines });
+  }
+
+  /** Ansible tries YAML first for a file without an extension. */
+  get isMap(): boolean {
+    return this.document.errors.length === 0 && isMap(this.document.contents);
+  }
+
+  variables(): Variables {
+    return this.variablesOf(this.root());
+  }
+
+  addTo(groups: Groups): void {
+    const entries = this.entriesOf(this.root());
+    const plugin = entries.find(
+      ({ key, value }) => key === "plugin" && textOf(value) !== undefined,
+    );
+    if (plugin !== undefined) {
+      throw faultAt(plugin.at, "only Ansible can run an inventory plugin", ONLY_ANSIBLE);
+    }
+    for (const entry of entries) this.addGroup(entry, groups);
+  }
+
+  private addGroup({ key: group, value }: Entry, groups: Groups): void {
+    for (const section of this.entriesOf(value)) {
+      if (section.key === "vars") groups.addVariables(group, this.variablesOf(section.value));
+      if (!["hosts", "children"].includes(section.key)) continue;
+      // Ansible accepts one name in place of a map.
+      const only = textOf(section.value);
+      const members =
+        only === undefined
+          ? this.entriesOf(section.value)
+          : [{ key: only, value: null, at: section.at }];
+      for (const member of members) {
+        if (section.key === "hosts") {
+          groups.addHosts(group, member.key, this.variablesOf(member.value), member.at);
+        } else {
+          groups.addChild(group, member.key, member.at);
+          this.addGroup(member, groups);
+        }
+      }
+    }
+  }
+
+  private root(): unknown {
+    const [error] = this.document.errors;
+    if (error === undefined) return this.document.contents;
+    const what = `this is not valid YAML (${error.code.toLowerCase().replaceAll("_", " ")})`;
+    throw faultAt(this.at(error.pos[0]), what, "Correct the line.");
+  }
+
+  private variablesOf(node: unknown): Variables {
+    return new Map(
+      this.entriesOf(node).map(({ key, value, at }) => {
+        const isEncrypted = isScalar(value) && value.tag?.startsWith("!vault") === true;
+        return [key, { at, isEncrypted, text: isEncrypted ? undefined : textOf(value) }];
+      }),
+    );
+  }
+
+  /** With those of merge keys. */
+  private entriesOf(node: unknown, depth = 0): Entry[] {
+    if (node === null || (isScalar(node) && node.value === null)) return [];
+    if (!isMap(node))
+      throw faultAt(this.of(node), "a map is required", "Write NAME: on each line.");
+    this.entries += node.items.length;
+    if (this.entries > MAX_ENTRIES || depth > MAX_DEPTH) {
+      throw faultAt(this.of(node), "aliases repeat this map too often", "Use fewer aliases.");
+    }
+    const own = node.items.map(({ key, value }) => ({
+      key: textOf(this.target(key)) ?? "",
+      value: this.target(value),
+      at: this.of(key),
+    }));
+    const merged = own
+      .filter(({ key }) => key === "<<")
+      .flatMap(({ value }) => (isSeq(value) ? value.items.toReversed() : [value]))
+      .flatMap((map) => this.entriesOf(this.target(map), depth + 1));
+    const all = [...merged, ...own.filter(({ key }) => key !== "<<")];
+    return [...new Map(all.map((entry) => [entry.key, entry])).values()];
+  }
+
+  private target(node: unknown): unknown {
+    if (!isAlias(node)) return node;
+    const target = node.resolve(this.document);
+    if (target !== undefined) return target;
+    throw faultAt(this.of(node), "the alias has no anchor", "Quote a text that starts with *.");
+  }
+
+  private of(node: unknown): Position {
+    return this.at((isNode(node) ? node.range?.[0] : undefined) ?? 0);
+  }
+
+  private at(offset: number): Position {
+    return { file: this.file, line: Math.max(1, this.lines.linePos(offset).line) };
+  }
+}
+
+/** As written: a host may be called `n` or `010`. */
+const textOf = (node: unknown): string | undefined =>
+  isScalar(node) && node.value !== null ? node.source : undefined;

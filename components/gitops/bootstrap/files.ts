@@ -1,0 +1,88 @@
+/** Reads the objects of `gitops.flux.bootstrap`, as `sops --decrypt` and `kubectl apply` would. */
+import { mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, relative } from "node:path";
+import { messageOf } from "../../../contract/errors";
+import { shownPath } from "../../project/siteFile";
+import * as pulumi from "../../sdk/pulumi";
+import { kustomizationFile, manifestsIn } from "../tree/artifact";
+import type { Programs } from "../tree/commands";
+import { parseGoYamlDocuments } from "../tree/goYaml";
+import { isMap } from "../tree/json";
+import type { JsonMap } from "../tree/json";
+import { keyOf } from "../tree/objects";
+import type { TreeObject } from "../tree/objects";
+import { decrypt, isEncrypted } from "../tree/sops";
+
+/** An object of the bootstrap, in plain text. */
+export interface StatedObject extends TreeObject {
+  object: JsonMap;
+  /** It is a Secret, or was encrypted. */
+  isSecret: boolean;
+}
+
+interface Reader {
+  /** The root of the repository. */
+  root: string;
+  programs: Programs;
+  /** sops tries it beside the user's own keys. */
+  ageKey: string | undefined;
+}
+
+/** `paths` are absolute. Nothing that is decrypted is written to a file. */
+export async function statedObjects(
+  reader: Reader,
+  paths: readonly string[],
+): Promise<StatedObject[]> {
+  const all = await Promise.all(
+    paths.flatMap(sourcesOf).map((path) =>
+      objectsIn(reader, path).catch((error: unknown) => {
+        const what = `gitops.flux.bootstrap: ${shownPath(path)} cannot be read`;
+        throw new pulumi.RunError(`${what}: ${messageOf(error)}`);
+      }),
+    ),
+  );
+  return all.flat();
+}
+
+const isDirectory = (path: string): boolean => statSync(path).isDirectory();
+
+/** A directory without a kustomization file stands for its manifests. */
+function sourcesOf(path: string): string[] {
+  if (!isDirectory(path) || kustomizationFile(path) !== undefined) return [path];
+  return manifestsIn(path).map((below) => join(path, below));
+}
+
+async function objectsIn(reader: Reader, path: string): Promise<StatedObject[]> {
+  const own = isDirectory(path) ? kustomizationFile(path) : undefined;
+  const text =
+    own === undefined ? readFileSync(path, "utf8") : await reader.programs.kustomize(path);
+  const origin = { file: relative(reader.root, own ?? path), kustomization: "" };
+  const documents = parseGoYamlDocuments(text).filter((one) => one !== null && one !== "");
+  return Promise.all(
+    documents.map(async (document, index) => {
+      const stated = isMap(document) ? document : {};
+      const object = isEncrypted(stated) ? await decrypted(reader, stated) : stated;
+      const key = keyOf(object);
+      if ([key.apiVersion, key.kind, key.name].includes("")) {
+        throw new Error(`document ${index + 1} is not a Kubernetes object; leave the file out`);
+      }
+      const isSecret = object !== stated || key.kind === "Secret";
+      const read = () => Promise.resolve({ object, redacted: isSecret ? {} : object });
+      return { ...key, origin, read, object, isSecret };
+    }),
+  );
+}
+
+async function decrypted({ programs, ageKey }: Reader, object: JsonMap): Promise<JsonMap> {
+  // The reader of the tree removes such directories of killed programs.
+  const scratch = mkdtempSync(join(tmpdir(), "pulumi-microvm-tree-"));
+  try {
+    return await decrypt({ run: programs.command, scratch, ageKey }, object);
+  } catch (error) {
+    const remedy = "give sops a key for it, or run pulumi config set --secret ageKey";
+    throw new Error(`${messageOf(error)}; ${remedy}`, { cause: error });
+  } finally {
+    rmSync(scratch, { recursive: true, force: true });
+  }
+}

@@ -1,0 +1,223 @@
+/** `init --from-inventory` from its arguments to its files. The script reads a sandbox. */
+import { execFileSync } from "node:child_process";
+import * as fs from "node:fs";
+import { delimiter, dirname } from "node:path";
+import { rootCertificates } from "node:tls";
+import { X509Certificate } from "node:crypto";
+import { parse } from "yaml";
+import { parseAnswer, type Answer } from "../../../../cli/init/facts";
+import type { Hop } from "../../../../cli/init/ssh";
+import { OPERATOR_KEY, answerOf, hopOf } from "../../../../lab/contract/nixos/surveys";
+import { loadSiteWithWarnings } from "../../../../site/load";
+import { NONCE, Sandbox } from "../../../scripts/sandbox";
+import { writeSetUpPrograms } from "../../../setUpPrograms";
+import { run } from "../standIns";
+
+const [CA = ""] = rootCertificates;
+const SECRET = "hunter2";
+let box: Sandbox;
+let refusesLogin = false;
+
+jest.mock("../../../../cli/init/ssh", () => ({
+  forSsh: (destination: string) => destination,
+  reach: (destination: string) => Promise.resolve(hopOf(1, { destination })),
+  behind: (hop: Hop) => hop,
+  survey(_: Hop, parameters: Record<string, string>, name = "survey"): Promise<Answer> {
+    if (name === "survey") return Promise.resolve(answerOf(1));
+    if (name === "survey-cluster") {
+      if (refusesLogin) return Promise.reject(new Error("Permission denied"));
+      return Promise.resolve(new Map([["ca", CA.split("\n")]]));
+    }
+    const images = box.moved(parameters["images"] ?? "");
+    const output = box.ask([name], { ...parameters, images });
+    return Promise.resolve(parseAnswer(box.movedBack(output), NONCE));
+  },
+}));
+
+/** Shortened from what microvm.nix writes. */
+const qemu = (mac: string): string =>
+  `exec -a "microvm@x" /nix/store/0-qemu/bin/qemu-system-x86_64 -name x -m 16384M -smp 4 ` +
+  `-append 'console=ttyS0 -m 1' -drive 'id=vda,format=raw,file=var.img,if=none,read-only=off' ` +
+  `-drive 'id=vdb,format=raw,file=ceph.img,if=none,read-only=off' -netdev 'bridge,id=a,br=br0' ` +
+  `-device 'virtio-net-pci,netdev=a,mac=${mac},romfile=' \${runtime_args:-}`;
+const cloudHypervisor = (mac: string): string =>
+  `exec -a "microvm@x" /nix/store/0-ch/bin/cloud-hypervisor --cpus 'boot=2' --watchdog ` +
+  `--memory 'shared=on,size=1536M' --platform '' --vsock 'cid=7,socket=notify.vsock' --disk ` +
+  `'path=/nix/store/0-disk.erofs,readonly=on' 'direct=off,path=var.img,readonly=off' ` +
+  `--net 'mac=${mac},num_queues=4,tap=vm-1' --device path=/sys/bus/pci/devices/0`;
+
+function put(path: string, text: string): void {
+  fs.mkdirSync(dirname(box.path(path)), { recursive: true });
+  box.write(path, text);
+}
+
+/** As the playbooks leave it. An image starts with its type. */
+function install(name: string, number: number, k0s?: string, command = qemu): void {
+  const [directory, runner] = [`microvms/${name}`, `store/${name}`];
+  const etc = `${runner}/share/microvm/system/etc`;
+  put(`${runner}/bin/microvm-run`, `set -e\n${command(`02:00:00:00:00:${number}`)}\n`);
+  put(`${runner}/share/microvm/virtiofs/etc/source`, "share/etc\n");
+  put(`${runner}/share/microvm/virtiofs/ro-store/source`, "/nix/store\n");
+  put(`${etc}/hostname`, `${name}\n`);
+  put(
+    `${etc}/fstab`,
+    `# generated\n/dev/vd${command === qemu ? "a" : "b"} /var ext4 defaults 0 2\n`,
+  );
+  put(`${etc}/systemd/network/40-eth0.network`, `[Network]\nAddress=192.0.2.${number}/24\n`);
+  put(`${etc}/systemd/resolved.conf`, "[Resolve]\nDNS=192.0.2.53 ::1 192.0.2.54\n");
+  if (k0s !== undefined) {
+    put(`${etc}/systemd/system/k0s.service`, `ExecStart=/nix/store/0-k0s-${k0s}\n`);
+    const network = {
+      podCIDR: "10.42.0.0/16",
+      nodeLocalLoadBalancing: { enabled: true },
+      controlPlaneLoadBalancing: {
+        enabled: true,
+        keepalived: { vrrpInstances: [{ virtualIPs: ["192.0.2.9/24"], authPass: SECRET }] },
+      },
+    };
+    put(`${etc}/k0s/k0s.yaml`, JSON.stringify({ metadata: { name: "demo" }, spec: { network } }));
+  }
+  put(`${directory}/share/etc/ssh/ssh_host_ed25519_key.pub`, OPERATOR_KEY);
+  for (const [image, type] of Object.entries({ var: "ext4", ceph: "ceph_bluestore" })) {
+    put(`${directory}/${image}.img`, `${type}\n`);
+    fs.truncateSync(box.path(directory, `${image}.img`), 2 ** 30);
+  }
+  for (const link of ["current", "booted"]) {
+    fs.symlinkSync(box.path(runner), box.path(directory, link));
+  }
+}
+
+const CONTROLLER = "1.36.3+k0s.0/bin/k0s controller --enable-worker --no-taints";
+const before = process.env;
+const text = (): string => fs.readFileSync(box.path("ops/pulumi/stacks/prod.yaml"), "utf8");
+
+async function init(inventory: string, ...words: string[]): Promise<string> {
+  const variables = `[all:vars]\nmicrovm_host=192.0.2.11\nansible_password=${SECRET}`;
+  put("ops/hosts", `${inventory}\n${variables}`);
+  const { failure, out } = await run(
+    ...["-C", box.path("ops"), "init", "--yes", "--from-inventory", box.path("ops/hosts")],
+    ...["--operator-key", box.path("key.pub"), ...words],
+  );
+  if (failure instanceof Error) throw failure;
+  expect(out + text()).not.toContain(SECRET);
+  expect(loadSiteWithWarnings(box.path("ops/pulumi/stacks/prod.yaml")).model.vms).not.toEqual([]);
+  return out;
+}
+
+beforeEach(() => {
+  [box, refusesLogin] = [new Sandbox(), false];
+  box.stub("systemctl", "case $* in *@stopped*) exit 3 ;; show*) echo 0 ;; esac");
+  box.stub("blkid", 'case $* in *TYPE*) shift 6; head -n 1 "$1" ;; esac');
+  box.stub("ip", "echo []");
+  put("key.pub", OPERATOR_KEY);
+  put("ops/flake.nix", "theirs");
+  execFileSync("git", ["init", "--quiet", box.path("ops")]);
+  writeSetUpPrograms(box.path("programs"));
+  const PATH = `${box.path("programs")}${delimiter}${before["PATH"] ?? ""}`;
+  process.env = { PATH, HOME: box.root, XDG_CONFIG_HOME: box.root, PULUMI_HOME: box.root };
+});
+afterEach(() => {
+  process.env = before;
+  box.remove();
+});
+
+test("a cluster is written as it runs, beside the flake of the repository", async () => {
+  install("one", 21, CONTROLLER);
+  install("two", 22, "1.36.3+k0s.0/bin/k0s worker", cloudHypervisor);
+  put("store/two/share/microvm/virtiofs/media/source", "/srv/media\n");
+  put("store/two/share/microvm/system/etc/fstab", "/dev/vdb /var ext4\nmedia /media virtiofs\n");
+  put("store/two/bin/virtiofsd-run", `exec supervisord --configuration ${box.path("conf")} "$@"`);
+  put("conf", `command=${box.path("store/0-virtiofsd-media")}\n`);
+  put("store/0-virtiofsd-media", "exec virtiofsd \\\n  --readonly \\\n");
+  const inventory = "[initial_controller]\none ansible_host=192.0.2.21\n[workers]\ntwo";
+  const out = await init(inventory);
+
+  const same = { hypervisor: "hv1", import: true };
+  const site: unknown = parse(text());
+  expect(site).toHaveProperty("vms", {
+    one: {
+      ...{ ...same, role: "controller+worker", ip: "192.0.2.21", mac: "02:00:00:00:00:21" },
+      ...{ vcpu: 4, memory: "16GiB" },
+      volumes: {
+        "a-var": { size: "1GiB", mountPoint: "/var", image: "/var/lib/microvms/one/var.img" },
+        "b-ceph": { size: "1GiB", fsType: "none", image: "/var/lib/microvms/one/ceph.img" },
+      },
+    },
+    two: {
+      ...{ ...same, role: "worker", ip: "192.0.2.22", mac: "02:00:00:00:00:22" },
+      ...{ vcpu: 2, memory: "1536MiB", vsockCid: 7 },
+      volumes: { var: { size: "1GiB", mountPoint: "/var" } },
+      shares: { media: { source: "/srv/media", mountPoint: "/media", readOnly: true } },
+    },
+  });
+  expect(site).toHaveProperty("cluster", {
+    ...{ name: "demo", k0sVersion: "1.36", nodeLocalLoadBalancing: true },
+    caFingerprint: new X509Certificate(CA).fingerprint256,
+    api: { virtualIp: "192.0.2.9/24", virtualRouterId: 51 },
+    network: { pods: "10.42.0.0/16" },
+  });
+  expect(site).toHaveProperty("network.nameservers", ["192.0.2.53", "192.0.2.54"]);
+  expect(out).toMatch(/parts of two: its PCI/);
+  expect(out).toContain("ssh root@192.0.2.21 e2label /dev/vda one-a-var");
+  expect(fs.readdirSync(box.path("ops")).sort()).toEqual([".git", "flake.nix", "hosts", "pulumi"]);
+  expect(fs.readFileSync(box.path("ops/flake.nix"), "utf8")).toBe("theirs");
+  expect(fs.readFileSync(box.path("ops/pulumi/Pulumi.yaml"), "utf8")).toContain("name: ops\n");
+
+  // A second run keeps the site, and prints only the steps that remain.
+  const moves = [...out.matchAll(/ssh root@192.0.2.11 '(mv .*)'/g)].map(([, move = ""]) => move);
+  expect(moves).toHaveLength(2);
+  for (const move of moves) execFileSync("sh", ["-c", box.moved(move)]);
+  const written = text();
+  expect(await init(inventory)).not.toContain("mv -T");
+  expect(text()).toBe(written);
+});
+
+test("each VM that is not simply running gets a line", async () => {
+  const names = ["stopped", "updated", "unlisted", "owned", "xfs", "other", "Upper"];
+  names.forEach((name, index) => install(name, 21 + index));
+  fs.rmSync(box.path("microvms/updated/current"));
+  fs.symlinkSync(box.path("store/stopped"), box.path("microvms/updated/current"));
+  put("state/vms/owned.json", "{}");
+  put("microvms/xfs/var.img", "xfs\n");
+  put("store/other/bin/microvm-run", "exec firecracker --config-file x\n");
+  const out = await init(["missing", ...names.filter((name) => name !== "unlisted")].join("\n"));
+  for (const line of [
+    /missing is left out: hv1 has no/,
+    /hv1 has \S+unlisted, but the inventory does not list it/,
+    /owned is left out: a stack already owns it/,
+    /xfs is left out: \S+var.img holds xfs/,
+    /other is left out: its runner starts neither/,
+    /Upper is left out: a name/,
+    /stopped is stopped, and stays so/,
+    /systemctl restart microvm@updated/,
+  ]) {
+    expect(out).toMatch(line);
+  }
+  expect(parse(text())).toMatchObject({
+    vms: { stopped: { running: false }, updated: { mac: "02:00:00:00:00:22" } },
+  });
+});
+
+test("a cluster that is too old is left out with its roles", async () => {
+  install("one", 21, CONTROLLER.replace("36", "35"));
+  expect(await init("[controllers]\none")).toMatch(
+    /no cluster, because .*k0s 1.35 is not supported.* one: controller\+worker/,
+  );
+  expect(text()).not.toMatch(/role:|^cluster:/m);
+  expect(text()).toContain("# cluster:\n#   name: demo\n");
+});
+
+test("a stopped member and a refused login leave steps", async () => {
+  refusesLogin = true;
+  install("one", 21, CONTROLLER);
+  install("stopped", 22, CONTROLLER);
+  const out = await init("[controllers]\none\nstopped");
+  expect(out).toContain("systemctl start microvm@stopped");
+  expect(out).toMatch(/Permission denied\nSet cluster.caFingerprint .*\n +ssh root@192.0.2.21 /);
+});
+
+test("nothing is written without a VM, or with hosts as well", async () => {
+  await expect(init("gone")).rejects.toThrow(/no VM of the inventory can be imported:\n +gone/);
+  await expect(init("gone", "hv1")).rejects.toThrow(/takes the hosts from the inventory/);
+  expect(fs.existsSync(box.path("ops/pulumi"))).toBe(false);
+});

@@ -1,0 +1,195 @@
+/** Ansible inventories. With ansible-inventory on PATH, it must read the same from each. */
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { machinesOf } from "../../../../cli/init/inventory/machines";
+import { listWithAnsible, readFiles, readInventory } from "../../../../cli/init/inventory/read";
+import { isOnPath } from "../../../../lab/command";
+import { testIf } from "../../../machine";
+
+type Tree = Readonly<Record<string, string>>;
+
+const root = mkdtempSync(join(tmpdir(), "pulumi-microvm-inventory-"));
+afterAll(() => rmSync(root, { recursive: true }));
+
+/** Returns the path of the first file, or of its directory. */
+function write(tree: Tree): string {
+  const directory = mkdtempSync(join(root, "case-"));
+  for (const [path, text] of Object.entries(tree)) {
+    mkdirSync(dirname(join(directory, path)), { recursive: true });
+    writeFileSync(join(directory, path), text, { mode: text.startsWith("#!") ? 0o755 : 0o644 });
+  }
+  return join(directory, Object.keys(tree)[0]?.split("/")[0] ?? "");
+}
+
+const listed = (path: string) => machinesOf(readFiles(path), path);
+const linesOf = ({ vms }: ReturnType<typeof listed>): string[] =>
+  vms.map((vm) =>
+    [vm.name, vm.destination, `${vm.user}@${vm.address ?? ""}:${vm.port}`, vm.role ?? "-"].join(
+      " ",
+    ),
+  );
+
+const VAULT = "$ANSIBLE_VAULT;1.1;AES256\n6162\n";
+const INLINE = `!vault |\n  ${VAULT.replace("\n", "\n  ")}`;
+
+const CASES: [string, Tree, string[]][] = [
+  [
+    "YAML with empty groups, localhost, and templates that are not needed",
+    {
+      "vms.yaml": `all:
+  vars: { ansible_user: root, cache: "{{ inventory_dir }}/cache" }
+  hosts:
+    one: { ansible_host: 192.0.2.21, microvm_host: 192.0.2.10 }
+    two: { ansible_host: 192.0.2.22, microvm_host: 192.0.2.11 }
+    localhost: { ansible_connection: local }
+  children:
+    initial_controller: { hosts: { one: } }
+    controllers:
+      hosts:
+    workers_to_join: { hosts: two }
+`,
+    },
+    [
+      "one root@192.0.2.10 root@192.0.2.21:22 controller",
+      "two root@192.0.2.11 root@192.0.2.22:22 worker",
+    ],
+  ],
+  [
+    "INI with ranges, ports, quotes, comments and children",
+    {
+      hosts: `; hypervisors\r
+hv1:2222 ansible_host=192.0.2.10 ansible_user=ops ansible_become_pass='a # b'
+hv2 ansible_host=2001:db8::2 ansible_ssh_port=23 ansible_port=24
+[big] # two racks
+kw[08:10:2] microvm_host="hv1" # comment
+kw-[a:b]:2200
+[workers:children]
+big
+[workers:vars]
+microvm_host = 'hv2' # comment
+[controllers]
+kw10
+`,
+    },
+    [
+      "kw-a [2001:db8::2]:23 root@:2200 worker",
+      "kw-b [2001:db8::2]:23 root@:2200 worker",
+      "kw08 ops@192.0.2.10:2222 root@:22 worker",
+      "kw10 ops@192.0.2.10:2222 root@:22 controller+worker",
+    ],
+  ],
+  [
+    "the precedence of groups, group_vars and host_vars",
+    {
+      "hosts.ini": `[a]\nv[1:4]\n[b]\nv[2:4]\n[deep]\nv3\nv4 microvm_host=line ansible_user=line
+[a:children]\ndeep\n[deep:vars]\nansible_user=deep\nansible_port=1\n[b:vars]\nansible_user=b
+[a:vars]\nansible_user=a\nansible_group_priority=2`,
+      "group_vars/all.yml": "ansible_port: 2",
+      "group_vars/a": "microvm_host: a",
+      "group_vars/b.json": '{"microvm_host": "b", "ansible_host": "b"}',
+      "group_vars/deep/1.yml": "microvm_host: first",
+      "group_vars/deep/2.yml": "microvm_host: second",
+      "group_vars/deep/3.yml.bak": "microvm_host: old",
+      "host_vars/v4.yaml": `ansible_user: file\npassword: ${INLINE}`,
+    },
+    [
+      "v1 root@a a@:2 -",
+      "v2 root@a a@b:2 -",
+      "v3 root@second deep@b:2 -",
+      "v4 root@line file@b:2 -",
+    ],
+  ],
+  [
+    "a directory with anchors, merge keys and references",
+    {
+      "inventory/1.yml": `all:
+  vars: { microvm_host: "{{ hostvars['hv1'].ansible_host }}", lan: "192.0.2" }
+  hosts:
+    hv1: { ansible_host: 192.0.2.10, ansible_user: ops }
+    n: &base { ansible_user: !unsafe me, ansible_host: "{{ lan }}.5" }
+    m: { <<: *base, ansible_host: "{{ inventory_hostname }}.example.org" }
+`,
+      "inventory/2": "[workers]\nn",
+      "inventory/README.md": "not = an [inventory",
+    },
+    ["m ops@192.0.2.10 me@m.example.org:22 -", "n ops@192.0.2.10 me@192.0.2.5:22 worker"],
+  ],
+];
+
+describe.each(CASES)("%s", (_, tree, expected) => {
+  test("is read from the files", () => {
+    expect(linesOf(listed(write(tree)))).toEqual(expected);
+  });
+
+  testIf(isOnPath("ansible-inventory"))(
+    "is read by Ansible",
+    async () => {
+      const path = write(tree);
+      const hosts = (await listWithAnsible(path)) ?? [];
+      expect(linesOf(machinesOf({ hosts, unread: [] }, path))).toEqual(expected);
+    },
+    120_000,
+  );
+});
+
+const SECRET = "hunter2";
+const FAULTS: [Tree, RegExp][] = [
+  [{ h: "a\nb microvm_host=\"{{ lookup('env', 'X') }}\"" }, /h:2: microvm_host of b is a template/],
+  [{ h: 'a microvm_host="{{ microvm_host }}"' }, /h:1: microvm_host of a is a template/],
+  [
+    { h: 'a microvm_host="{{ hidden }}"', "host_vars/a": `x: 1\nhidden: ${INLINE}` },
+    /host_vars\/a:2: microvm_host of a is encrypted/,
+  ],
+  [{ h: "a microvm_host=-oProxyCommand=x" }, /h:1: microvm_host of a is not valid/],
+  [{ h: `a\nb pass='${SECRET}` }, /h:2: this is not a host/],
+  [{ h: `a ${SECRET}` }, /h:1: a variable has no value/],
+  [{ h: "[a:hostz]" }, /h:1: the section is not valid/],
+  [{ h: "[a:children]\nb\n[b:children]\na" }, /h:4: the group a contains itself/],
+  [{ h: "a[3:1]" }, /h:1: the range of hosts is not valid/],
+  [{ h: "a[1:999][1:999]" }, /h:1: the range has more than/],
+  [{ h: "a" }, /h: no host has the variable microvm_host/],
+  [{ h: VAULT }, /h:1: only Ansible can decrypt/],
+  [{ h: "#!/bin/sh\n" }, /h:1: only Ansible runs a script/],
+  [{ "h.yml": "---\nplugin: constructed" }, /h.yml:2: only Ansible can run an inventory plugin/],
+  [{ "h.yml": `all:\n  vars:\n    a: b: ${SECRET}` }, /h.yml:3: this is not valid YAML/],
+  [{ "h.yml": `all:\n  vars:\n    a: *${SECRET}` }, /h.yml:3: the alias has no anchor/],
+  [{ "h.yml": "all:\n  hosts: [a]" }, /h.yml:2: a map is required/],
+  [{ "h.yml": "all: &a\n  <<: *a" }, /h.yml:2: aliases repeat/],
+];
+
+test.each(FAULTS)("%j is refused at its line, without its text", (tree, message) => {
+  const path = write(tree);
+  expect(() => listed(path)).toThrow(message);
+  expect(() => listed(path)).not.toThrow(SECRET);
+});
+
+test("what is not used gets a note, and no other variable is kept", () => {
+  const found = listed(
+    write({
+      h: `hv ansible_ssh_common_args=-Jx ansible_password=${SECRET}
+[workers]\na microvm_host=hv\nb`,
+      "group_vars/all/vault.yml": VAULT,
+    }),
+  );
+  expect(found.notes.join("\n")).toMatch(
+    /vault.yml is encrypted.*\nb is left out.*\nansible_ssh_common_args is not used/,
+  );
+  expect(JSON.stringify(found)).not.toContain(SECRET);
+});
+
+test("the answer of ansible-inventory counts, and the files count if it fails", async () => {
+  const answer = { _meta: { hostvars: { a: { microvm_host: "y" } } }, workers: { hosts: ["a"] } };
+  const [path, before] = [write({ h: "a microvm_host=x" }), process.env];
+  const withProgram = async (text: string): Promise<string[]> => {
+    const PATH = write({ "bin/ansible-inventory": `#!/bin/sh\n${text}` });
+    process.env = { PATH };
+    const found = await readInventory(path).finally(() => (process.env = before));
+    return linesOf(machinesOf(found, path));
+  };
+  expect(await withProgram(`echo '${JSON.stringify(answer)}'`)).toEqual([
+    "a root@y root@:22 worker",
+  ]);
+  expect(await withProgram("exit 1")).toEqual(["a root@x root@:22 -"]);
+  await expect(readInventory(`${path}-gone`)).rejects.toThrow(/h-gone: the file cannot be read/);
+});
