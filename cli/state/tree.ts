@@ -5,6 +5,7 @@ import type { GitOpsReading, GitOpsSecrets } from "../../components/gitops/readG
 import { disksOf } from "../../components/gitops/releases/cephDisks";
 import { repositoryRoot } from "../../components/gitops/tree/artifact";
 import { PROGRAMS } from "../../components/gitops/tree/commands";
+import { NotFetched } from "../../components/gitops/tree/inputs";
 import { controllerOf } from "../../provider/clients/flux/writers";
 import type { GitOpsModel } from "../../site/gitops/model";
 import type { SiteModel } from "../../site/model";
@@ -26,7 +27,9 @@ export async function checkTree(
   const disks = disksOf(vms, hypervisors);
   const read = await readGitOps(gitOps, disks, secrets, PROGRAMS, { warn, isOffline: true }).catch(
     (error: unknown) => {
-      throw new CliError(messageOf(error), EXIT.findings);
+      if (!(error instanceof NotFetched)) throw new CliError(messageOf(error), EXIT.findings);
+      warn(`the GitOps tree is not checked: ${error.message}`);
+      return { seeds: [] };
     },
   );
   await refuseUnlessAdopted(read, flags);

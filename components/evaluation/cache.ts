@@ -36,9 +36,14 @@ const entry = z.union([
 export type CacheEntry = z.infer<typeof entry>;
 
 export function readCache(directory: string, key: string): CacheEntry | undefined {
+  return readEntry(directory, key, entry);
+}
+
+/** Also for the cache of GitOps trees, which has its own directory. */
+export function readEntry<T>(directory: string, key: string, schema: z.ZodType<T>): T | undefined {
   const file = fileOf(directory, key);
   try {
-    const found = entry.parse(JSON.parse(readFileSync(file, "utf8")));
+    const found = schema.parse(JSON.parse(readFileSync(file, "utf8")));
     touch(file);
     return found;
   } catch {
@@ -47,7 +52,7 @@ export function readCache(directory: string, key: string): CacheEntry | undefine
 }
 
 /** Writes atomically, readable for its owner alone. Throws. */
-export function writeCache(directory: string, key: string, content: CacheEntry): void {
+export function writeCache(directory: string, key: string, content: CacheEntry | object[]): void {
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   const file = fileOf(directory, key);
   const unfinished = `${file}.${process.pid}`;

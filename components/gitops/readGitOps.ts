@@ -14,7 +14,11 @@ import { conflictFaults } from "./releases/conflicts";
 import { repositoryRoot } from "./tree/artifact";
 import { CommandError, PROGRAMS } from "./tree/commands";
 import type { Programs } from "./tree/commands";
+import { withinLimits } from "./tree/kustomize";
+import { LimitError } from "./tree/limits";
+import { sourceKeyOf } from "./tree/sources";
 import { withTree } from "./tree/tree";
+import { assumptions, unreadSuffix, unreadWarnings } from "./tree/unread";
 import type { Tree } from "./tree/walk";
 import { pathOf } from "./tree/build";
 import { textAt, textsAt } from "./tree/json";
@@ -69,7 +73,7 @@ export async function readGitOps(
   disks: Disks,
   secrets: GitOpsSecrets = {},
   programs: Programs = PROGRAMS,
-  { warn }: Reader = PROGRAM,
+  { warn, isOffline }: Reader = PROGRAM,
 ): Promise<GitOpsReading> {
   const { tree, settings } = gitOps;
   if (tree === undefined) {
@@ -77,27 +81,38 @@ export async function readGitOps(
   }
   const repository = repositoryOf(tree);
   const { directory, path } = repository;
-  const bootstrap = await readBootstrap(gitOps, repository, secrets, programs);
+  const kustomize = withinLimits(programs.kustomize, isOffline);
+  const bootstrap = await readBootstrap(gitOps, repository, secrets, { ...programs, kustomize });
   const sync = bootstrap?.sync;
   const ageKey = bootstrap?.ageKey ?? secrets.ageKey;
   const wanted = bootstrap ? withGiteaValues(gitOps, sync?.source) : gitOps;
   const beside = {
     settings,
+    isOffline,
+    areSecretsUnknown: secrets.areUnknown,
+    repository: gitOps.repository && `${gitOps.repository.owner}/${gitOps.repository.name}`,
+    branch: gitOps.branch,
     ...(secrets.clusterSecrets !== undefined && { secrets: secrets.clusterSecrets }),
     ...(ageKey !== undefined && { ageKey }),
     ...(bootstrap && { stated: bootstrap.objects }),
-    ...(sync && { root: sync.root.object, ignore: textAt(sync.source.object, "spec", "ignore") }),
+    ...(sync && { root: sync.root.object }),
   };
   const use = async (read: Tree) => {
-    for (const { kustomization, why, isFault } of read.unread) {
-      if (isFault) warn(`Kustomization ${kustomization} cannot be read: ${why}`);
-    }
     const { objects } = read;
     const source = sync?.source.name ?? FLUX_SYNC;
-    const context = { tree: read, objects, source, root: directory, locate: locator(directory) };
-    const seeds = await readSeeds(wanted.seeds, context, disks);
+    const others = read.repositories;
+    const context = {
+      tree: read,
+      objects,
+      source,
+      others,
+      root: directory,
+      locate: locator(directory),
+    };
+    const seeds = await seedsIn(context, wanted, disks);
     const conflicts = await conflictFaults(context, gitOps, secrets, seeds.seeds, bootstrap);
-    const faults = [...seeds.faults, ...conflicts];
+    // Several Kustomizations can apply the same file.
+    const faults = [...new Set([...seeds.faults, ...conflicts])];
     if (gitOps.flux !== undefined && ageKey === undefined && secrets.areUnknown !== true) {
       for (const text of await keysMissing(context)) warn(text);
     }
@@ -108,12 +123,38 @@ export async function readGitOps(
     return { ...seeds, faults, paths, notApplied, webhook, isRootInTree };
   };
   const read = await withTree(directory, path, beside, use, programs).catch((error: unknown) => {
-    if (!(error instanceof CommandError)) throw error;
+    if (!(error instanceof CommandError || error instanceof LimitError)) throw error;
     throw new pulumi.RunError(`the GitOps tree ${directory} cannot be read: ${error.message}`);
   });
   const { paths, notApplied, webhook, isRootInTree } = read;
   const stated = bootstrap && { bootstrap: { ...bootstrap, isRootInTree }, webhook };
   return { seeds: required(read, warn), repository, paths, notApplied, ...stated };
+}
+
+/** Also reports what was not read: in the error, which it may explain, or else as warnings. */
+async function seedsIn(
+  context: TreeContext,
+  { seeds, flux }: GitOpsModel,
+  disks: Disks,
+): Promise<SeedsReading> {
+  const { tree } = context;
+  const guesses = tree.guessed?.size;
+  const found = await readSeeds(seeds, context, disks);
+  const isPartial = tree.guessed?.size !== guesses || tree.unread.some((one) => one.isNotFetched);
+  const read = isPartial ? asWarnings(found) : found;
+  const last = read.faults.slice(-1).map((fault) => `${fault}${unreadSuffix(tree)}`);
+  const unread = last.length === 0 ? unreadWarnings(tree) : [];
+  const warnings = [...assumptions(tree, flux !== undefined), ...unread, ...read.warnings];
+  return { ...read, faults: [...read.faults.slice(0, -1), ...last], warnings };
+}
+
+/** For `validate`, if it lacks a part of the tree or a secret that a preview has. */
+function asWarnings({ seeds, faults, untilAdopted, warnings }: SeedsReading): SeedsReading {
+  const doubts = [...faults, ...untilAdopted].map((fault) => `a preview may refuse this: ${fault}`);
+  for (const { release } of seeds.flatMap(({ releases }) => releases)) {
+    delete release.adopter?.faults;
+  }
+  return { seeds, faults: [], untilAdopted: [], warnings: [...warnings, ...doubts] };
 }
 
 export function repositoryOf({ directory, path }: TreeModel): TreeRepository {
@@ -137,7 +178,7 @@ function required(
 
 /** Relative to the root. `path`: the root Kustomization's path. */
 async function pathsRead(
-  { tree: { objects, unread } }: TreeContext,
+  { tree: { objects, unread, copied = [] } }: TreeContext,
   path: string,
   seeds: readonly ReadSeed[],
 ): Promise<string[]> {
@@ -150,11 +191,12 @@ async function pathsRead(
   );
   const built = followed.map(async ({ read }) => {
     const { object } = await read();
+    if (sourceKeyOf(object).kind !== "GitRepository") return [];
     const directory = pathOf(object);
     return [directory, ...textsAt(object, "spec", "components").map((one) => join(directory, one))];
   });
   const ofCharts = seeds.flatMap(({ releases }) => releases.flatMap(({ paths }) => paths ?? []));
-  return [...new Set([path, ...(await Promise.all(built)).flat(), ...ofCharts])];
+  return [...new Set([path, ...(await Promise.all(built)).flat(), ...copied, ...ofCharts])];
 }
 
 // Finds out which of Flux's own objects the root Kustomization applies. If one of them leaves the

@@ -28,6 +28,7 @@ import type { GitOpsReading, GitOpsSecrets } from "./readGitOps";
 import { readRepository, refusePush } from "./repository";
 import { readSubmodules } from "./submodules";
 import { PROGRAMS } from "./tree/commands";
+import { withinLimits } from "./tree/kustomize";
 import { at, isTrueAt } from "./tree/json";
 
 const SET = "pulumi config set --secret";
@@ -167,7 +168,7 @@ async function digestOfBuild(gitOps: GitOpsModel): Promise<string | undefined> {
   if (tree === undefined || flux === undefined) return undefined;
   const directory = join(tree.directory, flux.manifests);
   if (statSync(directory, { throwIfNoEntry: false })?.isDirectory() !== true) return undefined;
-  const text = await PROGRAMS.kustomize(directory).catch((error: unknown) => {
+  const text = await withinLimits(PROGRAMS.kustomize)(directory).catch((error: unknown) => {
     throw new pulumi.RunError(`gitops.flux.manifests cannot be built: ${messageOf(error)}`);
   });
   // A bootstrap by hand often has Flux and Gitea in one kustomization.

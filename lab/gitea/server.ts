@@ -121,12 +121,11 @@ export class GiteaStandIn {
   }
 
   private api({ method = "" }: IncomingMessage, path: string, body: string, user: string): Answer {
-    const [kind = "", owner = "", name = "", action = "", ...rest] = path.split("/");
+    const [kind = "", owner = "", name = "", action = ""] = path.split("/");
     const given = created.parse(body === "" ? {} : JSON.parse(body));
     switch (`${method} ${kind}`) {
       case "GET repos":
         if (!existsSync(this.pathOf(`${owner}/${name}`))) return NOT_FOUND;
-        if (action === "compare") return this.compare(`${owner}/${name}`, rest.join("/"));
         return [200, { full_name: `${owner}/${name}` }];
       case "GET users":
         return this.permissions(owner, action);
@@ -161,18 +160,6 @@ export class GiteaStandIn {
     if (existsSync(this.pathOf(`${owner}/${name}`))) return [409, { message: "already exists" }];
     this.create(`${owner}/${name}`, branch);
     return [201, { full_name: `${owner}/${name}` }];
-  }
-
-  /** The commits that are only in the second one. */
-  private compare(repository: string, commits: string): Answer {
-    const [base = "", head = ""] = commits.split("..");
-    try {
-      const args = ["-C", this.pathOf(repository), "rev-list", "--count", `${base}..${head}`];
-      const count = execFileSync("git", args, { encoding: "utf8", stdio: "pipe" });
-      return [200, { total_commits: Number(count) }];
-    } catch {
-      return NOT_FOUND;
-    }
   }
 
   private serveGit(

@@ -167,6 +167,7 @@ export const REMEDIES: Record<string, Entry> = {
   "Set cluster.api.endpoint to": members("the controller of the endpoint leaves only"),
   "to cluster.api.sans": ofCluster("a new endpoint gets into the certificates"),
   "A restart renews them": RENEWED,
+  "Flux waits until it exists": NO_PREVIEW,
   "Set its public key in the site": ofCluster("without a key for backups"),
   "set cluster.backup in the site": UPGRADED,
   "raise cluster.k0sVersion by one minor version": UPGRADED,

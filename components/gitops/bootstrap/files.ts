@@ -1,15 +1,16 @@
 /** Reads the objects of `gitops.flux.bootstrap`, as `sops --decrypt` and `kubectl apply` would. */
-import { mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
+import { mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { messageOf } from "../../../contract/errors";
 import { shownPath } from "../../project/siteFile";
 import * as pulumi from "../../sdk/pulumi";
-import { kustomizationFile, manifestsIn } from "../tree/artifact";
+import { kustomizationFile, manifestsIn, readLimited, textOf } from "../tree/artifact";
 import type { Programs } from "../tree/commands";
 import { parseGoYamlDocuments } from "../tree/goYaml";
 import { isMap } from "../tree/json";
 import type { JsonMap } from "../tree/json";
+import { NotFetched } from "../tree/inputs";
 import { keyOf } from "../tree/objects";
 import type { TreeObject } from "../tree/objects";
 import { decrypt, isEncrypted } from "../tree/sops";
@@ -37,6 +38,7 @@ export async function statedObjects(
   const all = await Promise.all(
     paths.flatMap(sourcesOf).map((path) =>
       objectsIn(reader, path).catch((error: unknown) => {
+        if (error instanceof NotFetched) throw error;
         const what = `gitops.flux.bootstrap: ${shownPath(path)} cannot be read`;
         throw new pulumi.RunError(`${what}: ${messageOf(error)}`);
       }),
@@ -56,7 +58,7 @@ function sourcesOf(path: string): string[] {
 async function objectsIn(reader: Reader, path: string): Promise<StatedObject[]> {
   const own = isDirectory(path) ? kustomizationFile(path) : undefined;
   const text =
-    own === undefined ? readFileSync(path, "utf8") : await reader.programs.kustomize(path);
+    own === undefined ? textOf(readLimited(path)) : await reader.programs.kustomize(path);
   const origin = { file: relative(reader.root, own ?? path), kustomization: "" };
   const documents = parseGoYamlDocuments(text).filter((one) => one !== null && one !== "");
   return Promise.all(

@@ -1,12 +1,12 @@
 /** The chart of a HelmRelease, from its source in the tree. */
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { join, normalize, relative } from "node:path";
 import { messageOf } from "../../../contract/errors";
 import { isOneVersion } from "../../../contract/gitops";
 import type { ChartLogin } from "../../../contract/resources/seed";
 import type { SeedChart } from "../../../contract/gitops";
 import { FLUX_NAMESPACE, FLUX_SYNC } from "../tree/pulumiObjects";
-import { parseGoYaml } from "../tree/goYaml";
+import { readYamlFile } from "../tree/artifact";
 import { at, isMap, isTrueAt, listAt, mapAt, merged, textAt, textsAt } from "../tree/json";
 import type { JsonMap } from "../tree/json";
 import { FLUX_GROUPS, groupOf, isSecretAt, shown } from "../tree/objects";
@@ -21,6 +21,8 @@ export interface Sources {
   root: string;
   /** The name of its GitRepository. Default: flux-system. */
   source?: string;
+  /** NAMESPACE/NAME of more GitRepositories that are this repository. */
+  others?: readonly string[] | undefined;
 }
 
 export type ChartResult = FoundChart | { faults: Fault[] };
@@ -138,7 +140,7 @@ async function fromOciRepository(
 }
 
 function fromPath(
-  { root, source: own = FLUX_SYNC }: Sources,
+  { root, source: own = FLUX_SYNC, others = [] }: Sources,
   namespace: string,
   spec: JsonMap,
   path: string[],
@@ -146,7 +148,7 @@ function fromPath(
 ): ChartResult {
   const reference = mapAt(spec, "sourceRef");
   const source = `${textAt(reference, "namespace") || namespace}/${textAt(reference, "name")}`;
-  if (source !== `${FLUX_NAMESPACE}/${own}`) {
+  if (source !== `${FLUX_NAMESPACE}/${own}` && !others.includes(source)) {
     const what = `its chart is in another Git repository: ${source}`;
     return refuse([...path, "sourceRef"], what, OTHER_SOURCE);
   }
@@ -156,7 +158,7 @@ function fromPath(
     const remedy = "correct the path; it starts at the root of the repository";
     return refuse([...path, "chart"], `${directory} has no Chart.yaml`, remedy);
   }
-  const chart = parseGoYaml(readFileSync(file, "utf8"));
+  const chart = readYamlFile(file);
   if (listAt(chart, "dependencies").length > 0 && !existsSync(join(directory, "charts"))) {
     const remedy = `commit what \`helm dependency build ${directory}\` writes`;
     return refuse([...path, "chart"], "the chart's dependencies are not beside it", remedy);
@@ -270,7 +272,7 @@ function valuesInFiles(root: string, chart: string, spec: JsonMap): JsonMap {
 }
 
 function read(file: string): JsonMap {
-  const values = parseGoYaml(readFileSync(file, "utf8"));
+  const values = readYamlFile(file);
   if (values === null) return {};
   if (!isMap(values)) throw new Error(`${file} is not a map of values`);
   return values;

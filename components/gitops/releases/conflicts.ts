@@ -17,10 +17,11 @@ import {
   rootKustomization,
 } from "../tree/pulumiObjects";
 import { at, textAt } from "../tree/json";
-import { groupOf, isSame, keyOf } from "../tree/objects";
+import { isSame, keyOf } from "../tree/objects";
 import type { ObjectKey, TreeObject } from "../tree/objects";
 import { formatFault } from "./fault";
 import type { Fault } from "./fault";
+import { syncFaults } from "./fluxInstance";
 import { isHelmRelease, namesOf } from "./release";
 import type { ReadSeed, TreeContext } from "./seeds";
 
@@ -42,12 +43,11 @@ export async function conflictFaults(
   // Objects without a Kustomization belong to Pulumi.
   const applied = tree.objects.filter(({ origin }) => origin.kustomization !== "");
   const objects = applied.filter((one) => made.some((own) => isSame(own, one))).map(objectFault);
-  const instances = gitOps.flux === undefined ? [] : applied.filter(isFluxInstance);
   const stated = statedBy(seeds);
   // If there are no such releases, nothing needs to be decrypted.
   const toCompare = stated.length === 0 ? [] : applied.filter(isHelmRelease);
   const read = await Promise.all([
-    ...instances.map(syncFaults),
+    syncFaults(gitOps.flux === undefined ? [] : applied, tree.objects),
     ...toCompare.map((one) => releaseFaults(one, stated)),
   ]);
   return [...objects, ...read.flat()].map((fault) => formatFault(locate, fault));
@@ -103,24 +103,6 @@ function objectFault(object: TreeObject): Fault {
     "remove it from the tree. If Flux has applied it already, first push it with the annotation " +
     "kustomize.toolkit.fluxcd.io/prune: disabled, or Flux deletes it";
   return { object, path: [], what: "Pulumi makes this object, and Flux would change it", remedy };
-}
-
-const isFluxInstance = (one: TreeObject): boolean =>
-  one.kind === "FluxInstance" && groupOf(one) === "fluxcd.controlplane.io";
-
-/**
- * Refuses `sync`, because the flux-operator would create a GitRepository and a root Kustomization
- * from it.
- */
-async function syncFaults(object: TreeObject): Promise<Fault[]> {
-  const path = ["spec", "sync"];
-  if (at((await object.read()).object, ...path) === undefined) return [];
-  const what = "Pulumi makes the GitRepository and the root Kustomization";
-  const remedy =
-    "remove spec.sync. If the flux-operator has applied it already, first push the annotation " +
-    "fluxcd.controlplane.io/prune: disabled in spec.commonMetadata, or Flux deletes all that " +
-    "it manages: docs/gitops.md#objects-that-pulumi-manages";
-  return [{ object, path, what, remedy }];
 }
 
 interface Stated {

@@ -170,7 +170,7 @@ async function fromTree(
   if (found === undefined) {
     const has = all.map((one) => `${one.namespace}/${one.name}`).join(", ") || "none";
     const what = `the tree has no HelmRelease ${namespace}/${name}; it has ${has}`;
-    return { faults: [`${key}: ${what}${unreadOf(tree)}`], warnings: [] };
+    return { faults: [`${key}: ${what}`], warnings: [] };
   }
   const { read, ...more } = await readRelease(context, locate, found);
   const faults = more.faults.map((fault) => formatFault(locate, fault));
@@ -195,13 +195,6 @@ function refusedFor(read: ReadRelease, faults: string[]): ReadRelease {
   const { adopter } = read.release;
   if (adopter === undefined || faults.length === 0) return read;
   return { ...read, release: { ...read.release, adopter: { ...adopter, faults } } };
-}
-
-/** Names Kustomizations that were not read, because they may contain the missing object. */
-function unreadOf({ unread }: Tree): string {
-  if (unread.length === 0) return "";
-  const all = unread.map(({ kustomization, why }) => `${kustomization} (${why})`);
-  return `. These Kustomizations were not read: ${all.join("; ")}`;
 }
 
 /**

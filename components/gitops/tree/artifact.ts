@@ -1,42 +1,102 @@
-/**
- * Finds the files of a tree that Flux sees. source-controller archives only regular files. It
- * leaves out files that fluxcd/pkg sourceignore excludes, and files in `.sourceignore`. Files that
- * Git ignores are in no commit.
- */
-import {
-  copyFileSync,
-  existsSync,
-  lstatSync,
-  mkdirSync,
-  readFileSync,
-  readdirSync,
-  statSync,
-  writeFileSync,
-} from "node:fs";
-import { basename, dirname, join } from "node:path";
-import { CommandError } from "./commands";
-import type { Command } from "./commands";
+/** The files that a source of Flux gives to its Kustomizations. Nothing is copied for that. */
+import { existsSync, readFileSync, readdirSync, statSync } from "node:fs";
+import { basename, dirname, join, relative } from "node:path";
+import { shownPath } from "../../project/siteFile";
+import { parseGoYaml } from "./goYaml";
+import type { Json } from "./json";
+import { inPlace, requireWithin } from "./limits";
 
-const IGNORE_FILE = ".sourceignore";
+export interface ArtifactFile {
+  /** Where it is in the repository, relative to the root. */
+  origin: string;
+  /** For messages. */
+  shown: string;
+  /** Always the same content. Throws a LimitError. */
+  read: () => Buffer;
+}
 
-/** sourceignore.go: ExcludeVCS. */
-const VCS_NAMES = [".gitignore", ".gitmodules", ".gitattributes"];
-const VCS_DIRECTORY = ".git";
-/** ExcludeExt, ExcludeCI, ExcludeExtra: only without patterns of the tree's own. */
-const IGNORED_NAMES = [
-  ".travis.yml",
-  ".gitlab-ci.yml",
-  "appveyor.yml",
-  ".drone.yml",
-  "cloudbuild.yaml",
-  "codeship-services.yml",
-  "codeship-steps.yml",
-  ".goreleaser.yml",
-  ".sops.yaml",
-  ".flux.yaml",
-];
-const IGNORED_DIRECTORIES = [".github", ".circleci"];
-const IGNORED_ENDS = [".jpg", ".jpeg", ".gif", ".png", ".wmv", ".flv", ".tar.gz", ".zip"];
+interface Entry {
+  name: string;
+  isDirectory: boolean;
+}
+
+/** The entries of a directory, in any order. */
+type Listing = (directory: string) => Entry[];
+
+/** The answer of `whyAbsent` that needs no explanation. */
+export const DOES_NOT_EXIST = "does not exist; add it, or correct the path";
+
+/** Paths are relative and normalized. The root is `.`. */
+export class Artifact {
+  private readonly directories = new Map<string, Entry[]>([[".", []]]);
+
+  /** `whyAbsent` completes a sentence about a path, and gives the remedy. */
+  constructor(
+    readonly files: ReadonlyMap<string, ArtifactFile>,
+    readonly whyAbsent: (path: string) => string,
+  ) {
+    for (const path of files.keys()) this.enter(path, false);
+  }
+
+  readonly list: Listing = (directory) => this.directories.get(directory) ?? [];
+
+  isDirectory(path: string): boolean {
+    return this.directories.has(path);
+  }
+
+  has(path: string): boolean {
+    return this.files.has(path) || this.isDirectory(path);
+  }
+
+  /** The files below a directory, by their paths in it. */
+  below(directory: string): [string, ArtifactFile][] {
+    return this.list(directory).flatMap(({ name }): [string, ArtifactFile][] => {
+      const file = this.files.get(join(directory, name));
+      if (file !== undefined) return [[name, file]];
+      return this.below(join(directory, name)).map(([path, one]) => [join(name, path), one]);
+    });
+  }
+
+  private enter(path: string, isDirectory: boolean): void {
+    const parent = dirname(path);
+    if (!this.directories.has(parent)) {
+      this.directories.set(parent, []);
+      this.enter(parent, true);
+    }
+    this.directories.get(parent)?.push({ name: basename(path), isDirectory });
+  }
+}
+
+/** A path of an object as a path of an artifact. It cannot leave the root (securejoin). */
+export const inside = (path: string): string => relative("/", join("/", path)) || ".";
+
+export function fileOnDisk(root: string, origin: string): ArtifactFile {
+  let content: Buffer | undefined;
+  return {
+    origin,
+    get shown() {
+      return shownPath(join(root, origin));
+    },
+    read: () => (content ??= readLimited(join(root, origin))),
+  };
+}
+
+export function readLimited(file: string): Buffer {
+  requireWithin("fileBytes", statSync(file).size, shownPath(file));
+  return readFileSync(file);
+}
+
+/** The only document of a file on the disk. A LimitError names the file. */
+export function readYamlFile(file: string): Json {
+  return inPlace(shownPath(file), () => parseGoYaml(textOf(readLimited(file))));
+}
+
+/** Go's parser also reads UTF-16 with a byte order mark. */
+export function textOf(content: Buffer): string {
+  const mark = content.subarray(0, 2).toString("hex");
+  const encoding = { fffe: "utf-16le", feff: "utf-16be" }[mark];
+  return new TextDecoder(encoding).decode(content);
+}
 
 /** The root of the Git repository that a directory is in. Undefined if it is in none. */
 export function repositoryRoot(directory: string): string | undefined {
@@ -45,108 +105,48 @@ export function repositoryRoot(directory: string): string | undefined {
   return parent === directory ? undefined : repositoryRoot(parent);
 }
 
-/** Paths relative to the root. `scratch` is a private directory for a file of patterns. */
-export async function artifactFiles(
-  run: Command,
-  root: string,
-  scratch: string,
-): Promise<string[]> {
-  const found =
-    repositoryRoot(root) === undefined ? walk(root) : await filesOfGit(run, root, scratch);
-  return found.filter((file) => {
-    const status = lstatSync(join(root, file), { throwIfNoEntry: false });
-    return status?.isFile() === true;
+const onDisk: Listing = (directory) =>
+  readdirSync(directory, { withFileTypes: true }).map((entry) => {
+    return { name: entry.name, isDirectory: entry.isDirectory() };
   });
-}
 
-async function filesOfGit(run: Command, root: string, scratch: string): Promise<string[]> {
-  const list = async (...options: string[]): Promise<string[]> => {
-    const args = ["-C", root, "ls-files", "-z", ...options];
-    return (await run("git", args)).split("\0").filter((file) => file !== "");
-  };
-  const patterns = join(scratch, "ignored");
-  const ignoring = ["--exclude-per-directory", IGNORE_FILE, "--exclude-from", patterns];
-  const files = await list("--cached", "--others", "--exclude-standard");
-  writeFileSync(patterns, ignoredPatterns(hasPatterns(root, files)).join("\n"));
-  const [committed, ignored, added] = await Promise.all([
-    list("--cached"),
-    list("--cached", "--ignored", ...ignoring),
-    list("--others", "--exclude-standard", ...ignoring),
-  ]);
-  const left = new Set(ignored);
-  return [...committed.filter((file) => !left.has(file)), ...added].sort();
-}
+/** What a build needs of an artifact. */
+export type Files = Pick<Artifact, "list" | "isDirectory" | "has" | "whyAbsent"> & {
+  files: Pick<Artifact["files"], "get" | "has">;
+};
 
-/** Any pattern in the tree disables the defaults (fluxcd/pkg artifact, SourceIgnoreFilter). */
-function ignoredPatterns(hasOwn: boolean): string[] {
-  const always = [...VCS_NAMES, `${VCS_DIRECTORY}/`];
-  if (hasOwn) return always;
-  const directories = IGNORED_DIRECTORIES.map((name) => `${name}/`);
-  return [...always, ...IGNORED_NAMES, ...directories, ...IGNORED_ENDS.map((end) => `*${end}`)];
-}
+const statusOf = (path: string) => statSync(join("/", path), { throwIfNoEntry: false });
+const isFile = (path: string): boolean => statusOf(path)?.isFile() === true;
 
-/** A file of comments has no pattern. */
-function hasPatterns(root: string, files: readonly string[]): boolean {
-  return files
-    .filter((file) => basename(file) === IGNORE_FILE && existsSync(join(root, file)))
-    .some((file) => /^(?!#)\s*\S/m.test(readFileSync(join(root, file), "utf8")));
-}
-
-function walk(root: string, below = ""): string[] {
-  return readdirSync(join(root, below), { withFileTypes: true })
-    .flatMap((entry) => {
-      const path = join(below, entry.name);
-      if (entry.isDirectory()) {
-        const isIgnored = [VCS_DIRECTORY, ...IGNORED_DIRECTORIES].includes(entry.name);
-        return isIgnored ? [] : walk(root, path);
-      }
-      if (entry.name === IGNORE_FILE) {
-        throw new CommandError(
-          `${join(root, path)} is read with git, but ${root} is in no Git repository; ` +
-            "run `git init` there",
-        );
-      }
-      return isIgnoredFile(entry.name) ? [] : [path];
-    })
-    .sort();
-}
-
-function isIgnoredFile(name: string): boolean {
-  return (
-    [...VCS_NAMES, ...IGNORED_NAMES].includes(name) ||
-    IGNORED_ENDS.some((end) => name.endsWith(end))
-  );
-}
-
-/** Copies the files, so that a kustomization.yaml can be replaced as the controller does. */
-export function copyArtifact(root: string, files: readonly string[], target: string): void {
-  for (const directory of new Set(files.map((file) => dirname(file)))) {
-    mkdirSync(join(target, directory), { recursive: true });
-  }
-  for (const file of files) copyFileSync(join(root, file), join(target, file));
-}
+/** All files of this machine, relative to `/`. For directories that Flux does not build. */
+export const DISK: Files = {
+  files: { has: isFile, get: (path) => (isFile(path) ? fileOnDisk("/", path) : undefined) },
+  list: (directory) => onDisk(join("/", directory)),
+  isDirectory: (path) => statusOf(path)?.isDirectory() === true,
+  has: (path) => statusOf(path) !== undefined,
+  whyAbsent: () => DOES_NOT_EXIST,
+};
 
 export const KUSTOMIZATION_FILES = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
 
 /** The kustomization file of a directory, if it has one. */
-export function kustomizationFile(directory: string): string | undefined {
-  return KUSTOMIZATION_FILES.map((name) => join(directory, name)).find(
-    (file) => statSync(file, { throwIfNoEntry: false })?.isFile() === true,
-  );
+export function kustomizationFile(directory: string, list = onDisk): string | undefined {
+  const files = list(directory).filter(({ isDirectory }) => !isDirectory);
+  const found = KUSTOMIZATION_FILES.find((one) => files.some(({ name }) => name === one));
+  return found === undefined ? undefined : join(directory, found);
 }
 
 /**
  * What a generated kustomization.yaml lists: YAML files, and directories with a kustomization file
  * of their own (fluxcd/pkg kustomize_generator.go, scanManifests).
  */
-export function manifestsIn(directory: string, below = "."): string[] {
-  const entries = readdirSync(join(directory, below), { withFileTypes: true });
-  return entries
-    .sort((a, b) => (a.name < b.name ? -1 : 1))
-    .flatMap((entry) => {
-      const path = `${below}/${basename(entry.name)}`;
-      if (!entry.isDirectory()) return /\.ya?ml$/.test(entry.name) ? [path] : [];
-      const own = kustomizationFile(join(directory, path));
-      return own === undefined ? manifestsIn(directory, path) : [path];
+export function manifestsIn(directory: string, list = onDisk, below = "."): string[] {
+  return list(join(directory, below))
+    .toSorted((a, b) => (a.name < b.name ? -1 : 1))
+    .flatMap(({ name, isDirectory }) => {
+      const path = `${below}/${name}`;
+      if (!isDirectory) return /\.ya?ml$/.test(name) ? [path] : [];
+      const own = kustomizationFile(join(directory, path), list);
+      return own === undefined ? manifestsIn(directory, list, path) : [path];
     });
 }

@@ -1,15 +1,17 @@
-/** Builds what one Flux Kustomization applies, like kustomize-controller (reconcile and build). */
-import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+/**
+ * What one Flux Kustomization applies, from the output of kustomize: the substitutions and the
+ * decryption of kustomize-controller (reconcile and build).
+ */
 import { join, normalize, relative } from "node:path";
 import { messageOf } from "../../../contract/errors";
-import { kustomizationFile, manifestsIn } from "./artifact";
+import type { Artifact } from "./artifact";
 import { CommandError } from "./commands";
-import type { Programs } from "./commands";
 import { substitute } from "./envsubst/evaluate";
-import { generate } from "./generate";
 import { parseGoYaml, printGoYaml } from "./goYaml";
-import { at, isMap, mapAt, textAt } from "./json";
+import { at, mapAt, textAt } from "./json";
 import type { JsonMap } from "./json";
+import { objectOf } from "./kustomize";
+import type { Output, Printed } from "./kustomize";
 import {
   isExcluded,
   isMarked,
@@ -20,22 +22,21 @@ import {
   withoutAnnotation,
 } from "./objects";
 import type { Content, ObjectKey, TreeObject } from "./objects";
-import { decrypt, isEncrypted } from "./sops";
+import { PLACEHOLDER, decrypt, isEncrypted, withPlaceholders } from "./sops";
 import type { Sops } from "./sops";
+import type { Variable, Variables } from "./variables";
 
-export interface Variable {
-  value: string;
-  /** Other text, if the value comes from a secret. */
-  redacted: string;
-}
-export type Variables = ReadonlyMap<string, Variable>;
-
-/** What a build needs beside the Kustomization. */
-export interface Workspace {
-  programs: Programs;
+export interface Secrets {
   sops: Sops;
-  /** A copy of the artifact. */
-  copy: string;
+  /** Present if the stack's secrets are unknown. Collects those that placeholders stand for. */
+  guessed?: Set<string> | undefined;
+}
+
+interface Given extends Secrets {
+  artifact: Artifact;
+  variables: Variables;
+  /** A Secret with more variables, which the stack may have. */
+  lacking: string | undefined;
 }
 
 export interface Built {
@@ -49,40 +50,32 @@ export interface Built {
 
 const ORIGIN_KEY = "config.kubernetes.io/origin";
 
-/** Rejects if kustomize refuses the directory, or if a substitution is malformed. */
-export async function build(
-  workspace: Workspace,
-  kustomizationContent: Content,
-  variables: Variables,
-): Promise<Built> {
-  const { object: kustomization } = kustomizationContent;
-  const path = pathOf(kustomization);
-  const { text, keepsOrigin } = await kustomized(workspace, path, kustomization);
+/** Throws if a substitution is malformed. */
+export function objectsOf(content: Content, output: Output, given: Given): Built {
+  const { object: kustomization } = content;
   const { namespace, name } = keyOf(kustomization);
-  const { sops } = workspace;
-  const hasSecretPatches = isSecretAt(kustomizationContent, "spec", "patches");
-  const context = { kustomization, variables, sops, keepsOrigin, hasSecretPatches };
+  const hasSecretPatches = isSecretAt(content, "spec", "patches");
+  const context = { ...given, kustomization, keepsOrigin: output.keepsOrigin, hasSecretPatches };
   const excluded: ObjectKey[] = [];
-  const objects = documentsOf(text).flatMap((document) => {
-    const definition = definitionIn(document);
-    if (definition !== undefined) {
-      excluded.push(definition);
+  const objects = output.documents.flatMap((document) => {
+    if (textAt(document.object, "kind") === "CustomResourceDefinition") {
+      excluded.push(keyOf(document.object));
       return [];
     }
-    const { object, redacted, origin } = finished(context, document);
+    const { object, redacted } = finished(context, document);
     if (isExcluded(object)) {
       excluded.push(keyOf(object));
       return [];
     }
-    const file = origin === "" ? "" : join(path, origin);
     const isClosed = isEncrypted(object);
     // An object is decrypted only once, and only when it is read.
-    let content: Promise<Content> | undefined;
+    let plain: Promise<Content> | undefined;
     const read = (): Promise<Content> =>
-      (content ??= isClosed ? opened(context, document) : Promise.resolve({ object, redacted }));
+      (plain ??= isClosed ? opened(context, document) : Promise.resolve({ object, redacted }));
     return {
       ...keyOf(object),
-      origin: { file, kustomization: `${namespace}/${name}` },
+      origin: { file: fileOf(context, document), kustomization: `${namespace}/${name}` },
+      isEncrypted: isClosed,
       read,
     };
   });
@@ -95,117 +88,83 @@ export function pathOf(kustomization: JsonMap): string {
   return relative("/", path);
 }
 
-/** Temporarily replaces the kustomization file in the copy, and builds the directory. */
-async function kustomized(
-  { programs, copy }: Workspace,
-  path: string,
-  kustomization: JsonMap,
-): Promise<{ text: string; keepsOrigin: boolean }> {
-  const directory = join(copy, path);
-  if (statSync(directory, { throwIfNoEntry: false })?.isDirectory() !== true) {
-    throw new CommandError(
-      `spec.path ${path} is not a directory of the tree that Git would commit`,
-    );
-  }
-  const file = kustomizationFile(directory);
-  const text = file === undefined ? undefined : readFileSync(file, "utf8");
-  const own = text === undefined ? undefined : parseGoYaml(text);
-  const { kustomization: made, keepsOrigin } = generate(
-    own === undefined ? undefined : isMap(own) ? own : {},
-    file === undefined ? manifestsIn(directory) : [],
-    mapAt(kustomization, "spec"),
-    (component) => existsSync(join(directory, component)),
-  );
-  const target = file ?? join(directory, "kustomization.yaml");
-  writeFileSync(target, JSON.stringify(made));
-  try {
-    return { text: await programs.kustomize(directory), keepsOrigin };
-  } finally {
-    if (text === undefined) rmSync(target);
-    else writeFileSync(target, text);
-  }
-}
-
-/**
- * Splits the output of kustomize. The content of documents is indented, so only separators start
- * with three dashes.
- */
-function documentsOf(text: string): string[] {
-  return text.split(/^---\n/m).filter((document) => document.trim() !== "");
-}
-
-/** CustomResourceDefinitions are long, so only their names are read. */
-function definitionIn(document: string): ObjectKey | undefined {
-  const kind = /^kind: (CustomResourceDefinition)$/m.exec(document)?.[1];
-  if (kind === undefined) return undefined;
-  const name = /^ {2}name: (.*)$/m.exec(document)?.[1] ?? "";
-  return { kind, namespace: "", name };
-}
-
-interface Context {
+interface Context extends Given {
   kustomization: JsonMap;
-  variables: Variables;
-  sops: Sops;
   keepsOrigin: boolean;
   /** The Kustomization's patches contain a secret, and could put it into any object. */
   hasSecretPatches: boolean;
 }
 
+/** The file of the repository that a document comes from. Empty if there is none. */
+function fileOf({ artifact, kustomization }: Context, { object }: Printed): string {
+  const annotation = textAt(object, "metadata", "annotations", ORIGIN_KEY);
+  // Most of them need no parser.
+  const path =
+    /^path: ([\w./-]+)\n$/.exec(annotation)?.[1] ?? textAt(parseGoYaml(annotation), "path");
+  return artifact.files.get(join(pathOf(kustomization), path))?.origin ?? "";
+}
+
 /** A document of kustomize after the substitutions and with the common metadata. */
-function finished(context: Context, document: string): Content & { origin: string } {
+function finished(context: Context, document: Printed): Content {
   const { kustomization, keepsOrigin, hasSecretPatches } = context;
-  const plain = objectOf(document);
-  const { text, redacted } = substituted(context, plain, document);
-  const after = text === document ? plain : objectOf(text);
-  const annotation = parseGoYaml(textAt(after, "metadata", "annotations", ORIGIN_KEY));
-  const origin = textAt(annotation, "path");
+  const { text, redacted } = substituted(context, document);
   const complete = (one: JsonMap): JsonMap => {
     const bare = keepsOrigin ? one : withoutAnnotation(one, ORIGIN_KEY);
     return withCommonMetadata(bare, mapAt(kustomization, "spec"));
   };
-  const object = complete(after);
-  if (hasSecretPatches || textAt(object, "kind") === "Secret") {
-    return { object, redacted: {}, origin };
-  }
-  return { object, redacted: redacted === text ? object : complete(objectOf(redacted)), origin };
+  const object = complete(text === document.text ? document.object : objectOf(text));
+  if (hasSecretPatches || textAt(object, "kind") === "Secret") return { object, redacted: {} };
+  return { object, redacted: redacted === text ? object : complete(objectOf(redacted)) };
 }
 
-async function opened(context: Context, document: string): Promise<Content> {
-  if (at(context.kustomization, "spec", "decryption") === undefined) {
-    const { namespace, name } = keyOf(context.kustomization);
+async function opened(context: Context, { object }: Printed): Promise<Content> {
+  const { kustomization, sops, guessed } = context;
+  if (at(kustomization, "spec", "decryption") === undefined) {
+    const { namespace, name } = keyOf(kustomization);
     throw new CommandError(
       `it is encrypted, and the Kustomization ${namespace}/${name} has no spec.decryption`,
     );
   }
-  const object = await decrypt(context.sops, objectOf(document));
-  const { object: all } = finished(context, printGoYaml(object));
-  return { object: all, redacted: {} };
+  const plain = await decrypt(sops, object).catch((error: unknown) => {
+    if (guessed === undefined || !(error instanceof CommandError)) throw error;
+    guessed.add(shown(keyOf(object)));
+    return withPlaceholders(object);
+  });
+  const text = printGoYaml(plain);
+  return { object: finished(context, { text, object: objectOf(text) }).object, redacted: {} };
 }
 
-function objectOf(document: string): JsonMap {
-  const object = parseGoYaml(document);
-  if (!isMap(object)) {
-    throw new CommandError("kustomize has printed a document that is not an object");
-  }
-  return object;
-}
+const GUESSED: Variable = { value: PLACEHOLDER, redacted: "\uFFFD" };
 
 /** SubstituteVariables of fluxcd/pkg kustomize_varsub.go. */
 function substituted(
-  { kustomization, variables }: Context,
-  object: JsonMap,
-  text: string,
+  { kustomization, variables, guessed, lacking }: Context,
+  { object, text }: Printed,
 ): { text: string; redacted: string } {
   const postBuild = at(kustomization, "spec", "postBuild");
   const always = textAt(postBuild, "substituteStrategy") === "Always";
   const isOff = isMarked(object, "kustomize.toolkit.fluxcd.io/substitute", "disabled");
-  if (postBuild === undefined || isOff || (variables.size === 0 && !always)) {
+  const mayGuess = guessed !== undefined && lacking !== undefined;
+  const hasVariables = variables.size > 0 || always || mayGuess;
+  if (postBuild === undefined || isOff || !hasVariables || !text.includes("$")) {
     return { text, redacted: text };
   }
-  try {
-    const after = substitute(text, (name) => variables.get(name)?.value);
+  const both = (otherwise?: Variable): { text: string; redacted: string } => {
+    const variable = (name: string): Variable | undefined => variables.get(name) ?? otherwise;
+    const after = substitute(text, (name) => variable(name)?.value);
     if (after === text) return { text, redacted: text };
-    return { text: after, redacted: substitute(text, (name) => variables.get(name)?.redacted) };
+    return { text: after, redacted: substitute(text, (name) => variable(name)?.redacted) };
+  };
+  const withGuesses = (): { text: string; redacted: string } => {
+    try {
+      return both();
+    } catch {
+      guessed?.add(lacking ?? "");
+      return both(GUESSED);
+    }
+  };
+  try {
+    return mayGuess ? withGuesses() : both();
   } catch (error) {
     const why = messageOf(error);
     throw new CommandError(`a substitution in ${shown(keyOf(object))} is malformed: ${why}`);

@@ -30,7 +30,13 @@ export const runCommand: Command = async (program, args, { environment = {} } = 
 export interface Programs {
   command: Command;
   /** The build of a directory: YAML documents. */
-  kustomize: (directory: string) => Promise<string>;
+  kustomize: Kustomize;
+}
+
+export interface Kustomize {
+  (directory: string): Promise<string>;
+  /** Changes with the program. Absent: its builds are not cached. */
+  version?: () => Promise<string>;
 }
 
 const INSTALL = "install kubectl, or kustomize 5.7 or newer, on the machine that runs Pulumi";
@@ -46,5 +52,14 @@ async function kustomize(directory: string): Promise<string> {
   }
   return runCommand("kubectl", ["kustomize", directory, ...restrict]);
 }
+
+/** The file alone does not tell it: a version manager has one file for all versions. */
+kustomize.version = async (): Promise<string> => {
+  const own = findProgram("kustomize");
+  const said = await (own === undefined
+    ? runCommand("kubectl", ["version", "--client"])
+    : runCommand("kustomize", ["version"]));
+  return JSON.stringify([own ?? findProgram("kubectl"), said]);
+};
 
 export const PROGRAMS: Programs = { command: runCommand, kustomize };

@@ -19,6 +19,7 @@ export interface Origin {
 export interface TreeObject extends ObjectKey {
   apiVersion: string;
   origin: Origin;
+  isEncrypted?: boolean;
   /** As it is applied. An encrypted object is decrypted when it is read. */
   read: () => Promise<Content>;
 }

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { CommandError } from "./commands";
 import type { Command } from "./commands";
-import { parseGoYaml } from "./goYaml";
+import { checkLimits, parseGoYaml } from "./goYaml";
 import { isMap, mapAt, textAt, textMapAt } from "./json";
 import type { Json, JsonMap } from "./json";
 import { isMarked } from "./objects";
@@ -76,6 +76,36 @@ function plainFormatOf(key: string): Format {
   return key.endsWith(".env") ? "dotenv" : "binary";
 }
 
+/** Whether it is a Secret with a value that is neither encrypted nor only a variable. */
+export function hasPlainSecret(object: JsonMap): boolean {
+  if (textAt(object, "kind") !== "Secret") return false;
+  const isHarmless = (text: string): boolean => /^(ENC\[.*|\$\{\w+\}|)$/s.test(text);
+  const entries = Object.entries({ ...mapAt(object, "data"), ...mapAt(object, "stringData") });
+  return entries.some(([key, value]) => {
+    if (typeof value !== "string") return true;
+    const text = Buffer.from(value, "base64").toString();
+    const isClosed = text.startsWith("ENC[") || formatOf(text) !== undefined;
+    return !(isHarmless(value) || isClosed || key.startsWith(METADATA));
+  });
+}
+
+/** Stands for a secret that is not available. */
+export const PLACEHOLDER = "unknown";
+
+/** An encrypted object with placeholders for its values. SOPS does not encrypt keys. */
+export function withPlaceholders(object: JsonMap): JsonMap {
+  const replaced = (value: Json): Json => {
+    if (Array.isArray(value)) return value.map(replaced);
+    if (isMap(value)) return replacedIn(value);
+    return typeof value === "string" && value.startsWith("ENC[") ? PLACEHOLDER : value;
+  };
+  const replacedIn = (map: JsonMap): JsonMap =>
+    Object.fromEntries(Object.entries(map).map(([key, value]) => [key, replaced(value)]));
+  const encoded = Buffer.from(PLACEHOLDER).toString("base64");
+  const data = entriesOf(object).map(({ key }): [string, Json] => [key, encoded]);
+  return { ...replacedIn(object), ...(data.length > 0 && { data: Object.fromEntries(data) }) };
+}
+
 /** The object in plain text. Rejects with the message of sops. */
 export async function decrypt(sops: Sops, object: JsonMap): Promise<JsonMap> {
   if (hasSops(object)) {
@@ -85,6 +115,7 @@ export async function decrypt(sops: Sops, object: JsonMap): Promise<JsonMap> {
   }
   const data: JsonMap = { ...(await withPlainLines(sops, object)) };
   for (const { key, text, format } of encryptedEntries(object)) {
+    if (format === "yaml") checkLimits(text);
     const plain = await runSops(sops, text, format, plainFormatOf(key));
     data[key] = Buffer.from(plain).toString("base64");
   }

@@ -2,13 +2,16 @@
 import { lstatSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { artifactFiles, copyArtifact } from "./artifact";
+import { Checkout } from "./checkout";
 import { PROGRAMS } from "./commands";
 import type { Programs } from "./commands";
 import type { JsonMap } from "./json";
+import { Builder } from "./kustomize";
 import type { Content, TreeObject } from "./objects";
 import { isSame, keyOf } from "./objects";
 import { SECRETS, SETTINGS, rootKustomization } from "./pulumiObjects";
+import { Sources } from "./sources";
+import type { RepositoryNames } from "./sources";
 import { walk } from "./walk";
 import type { Tree } from "./walk";
 
@@ -16,7 +19,11 @@ const PREFIX = "pulumi-microvm-tree-";
 const LONGEST_READ_MS = 3_600_000;
 
 /** Objects in the cluster that are not in the tree. */
-export interface TreeSettings {
+export interface TreeSettings extends RepositoryNames {
+  /** The stack may have `secrets` and `ageKey`. Placeholders stand for what needs them. */
+  areSecretsUnknown?: boolean | undefined;
+  /** Remote bases of kustomize are not fetched. */
+  isOffline?: boolean;
   /** Data of the ConfigMap cluster-settings. */
   settings?: Readonly<Record<string, string>>;
   /** Data of the Secret cluster-secrets. Absent: the program does not make it. */
@@ -27,13 +34,11 @@ export interface TreeSettings {
   stated?: readonly TreeObject[];
   /** The root Kustomization among them. */
   root?: JsonMap;
-  /** `spec.ignore` of its GitRepository. */
-  ignore?: string;
 }
 
 /**
  * Reads what Flux applies from `path` of the repository in `directory`. Passes the objects to
- * `use`. Encrypted objects can be read only until `use` has ended, because the copy of the tree is
+ * `use`. Encrypted objects can be read only until `use` has ended, because the private directory is
  * then removed.
  */
 export async function withTree<T>(
@@ -46,13 +51,18 @@ export async function withTree<T>(
   sweep();
   // mkdtemp makes it with mode 0700.
   const scratch = mkdtempSync(join(tmpdir(), PREFIX));
+  const builder = new Builder(programs.kustomize, scratch, settings.isOffline);
   try {
-    const copy = join(scratch, "tree");
-    copyArtifact(directory, await artifactFiles(programs.command, directory, scratch), copy);
+    const checkout = await Checkout.of(programs.command, directory);
     const sops = { run: programs.command, scratch, ageKey: settings.ageKey };
-    const root = settings.root ?? rootKustomization(path, settings.ageKey !== undefined);
-    return await use(await walk({ programs, sops, copy }, root, given(settings)));
+    const guessed = settings.areSecretsUnknown === true ? new Set<string>() : undefined;
+    const root =
+      settings.root ?? rootKustomization(path, (settings.ageKey ?? guessed) !== undefined);
+    const sources = new Sources(checkout, root, settings);
+    const workspace = { sources, builder, secrets: { sops, guessed } };
+    return await use(await walk(workspace, root, given(settings)));
   } finally {
+    await builder.close();
     rmSync(scratch, { recursive: true, force: true });
   }
 }

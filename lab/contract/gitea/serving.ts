@@ -24,7 +24,6 @@ const OWNER = "platform";
 export const REPOSITORY = `${OWNER}/cluster`;
 
 const permissions = z.object({ is_owner: z.boolean() });
-const comparison = z.object({ total_commits: z.number() });
 
 export async function serving(report: Report, subject: Subject): Promise<void> {
   await owners(report, subject);
@@ -116,29 +115,19 @@ async function pushing(report: Report, subject: Subject): Promise<string> {
   return first;
 }
 
-/** Compares the branch's head with other commits. */
+/** The provider compares commits with Git, so it needs the history of the branch. */
 async function comparing(report: Report, subject: Subject, first: string): Promise<void> {
   const { title, client, directory } = subject;
-  const path = (base: string, head: string): string =>
-    `repos/${REPOSITORY}/compare/${base}..${head}`;
-  const count = async (base: string, head: string): Promise<number> =>
-    comparison.parse(JSON.parse((await client.api("GET", path(base, head))).text)).total_commits;
-  const { main = "" } = await client.heads(REPOSITORY);
-  await report.check(`${title}: counts the commits that a branch lacks`, async () => {
-    same(await count(main, first), 0, "an earlier commit");
-    holds((await count(first, main)) > 0, "later commits");
-    same(await client.status("GET", path(main, "1".repeat(40))), 404, "an unknown commit");
+  await report.check(`${title}: serves the history of a branch, and no other`, async () => {
+    const remote = client.remote(REPOSITORY);
+    const other = await WorkingCopy.create(join(directory, "other"));
+    const commit = await other.commit("other");
+    succeeded(await other.push(remote, "other"));
+    await other.git("fetch", "--quiet", remote, "main");
+    const history = (await other.git("rev-list", "FETCH_HEAD")).split("\n");
+    holds(history.includes(first), "an earlier commit");
+    holds(!history.includes(commit), "a commit of another history");
   });
-  await report.check(
-    `${title}: counts another history in both directions, or in none`,
-    async () => {
-      const other = await WorkingCopy.create(join(directory, "other"));
-      const commit = await other.commit("other");
-      succeeded(await other.push(client.remote(REPOSITORY), "other"));
-      // Gitea 1.26 counts its commits, and 1.25 does not.
-      same((await count(main, commit)) === 0, (await count(commit, main)) === 0);
-    },
-  );
 }
 
 async function protecting(report: Report, subject: Subject): Promise<void> {

@@ -46,6 +46,41 @@ export class Commits {
   ): Promise<T> {
     await refuseIncomplete(directory);
     const objects = await fromRepository(directory, ["--git-path", "objects"]);
+    return Commits.borrowing(call, objects, commit, account, async (commits) => {
+      await commits.requireCommit(call, directory);
+      return work(commits);
+    });
+  }
+
+  /**
+   * Whether the server's branch, which was at `head`, contains the commit. Gitea's own comparison
+   * differs between its versions. The checkout only saves the fetch of what it has: a refresh can
+   * run without it.
+   */
+  static async isInBranch(
+    call: Call,
+    { directory, commit }: Source,
+    to: Destination,
+    head: string,
+  ): Promise<boolean> {
+    const objects = await refuseIncomplete(directory)
+      .then(() => fromRepository(directory, ["--git-path", "objects"]))
+      .catch(() => "");
+    return Commits.borrowing(call, objects, commit, to.server.account, async (commits) => {
+      if (await commits.has(call, head)) return commits.contains(call, head, commit);
+      await commits.fetch(call, to);
+      return commits.contains(call, `refs/remotes/server/${to.branch}`, commit);
+    });
+  }
+
+  /** `objects`: the directory of the user's objects, or empty. */
+  private static borrowing<T>(
+    call: Call,
+    objects: string,
+    commit: string,
+    account: GitServer["account"],
+    work: (commits: Commits) => Promise<T>,
+  ): Promise<T> {
     return withPrivateDirectory(async (path) => {
       const git = new Git(path, account);
       const bare = join(path, "repository.git");
@@ -53,9 +88,7 @@ export class Commits {
       await git.require(call, doing, ["init", "--quiet", "--bare", "--template=", bare]);
       mkdirSync(join(bare, "objects", "info"), { recursive: true });
       writeFileSync(join(bare, "objects", "info", "alternates"), `${objects}\n`);
-      const commits = new Commits(git, bare, commit);
-      await commits.requireCommit(call, directory);
-      return work(commits);
+      return work(new Commits(git, bare, commit));
     });
   }
 

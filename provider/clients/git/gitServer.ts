@@ -122,21 +122,6 @@ export class GitServer {
     this.require(answer, `changing ${path}`);
   }
 
-  /**
-   * Whether `ancestor` is in the history of `head`. Also false if the server does not have the
-   * commit.
-   */
-  async isAncestor({ owner, name }: Repository, ancestor: string, head: string): Promise<boolean> {
-    const commitsBetween = async (from: string, to: string): Promise<number | undefined> => {
-      // With three dots, Gitea fails if the commits have no common history.
-      const compared = await this.get(`repos/${owner}/${name}/compare/${from}..${to}`);
-      return z.looseObject({ total_commits: z.number() }).optional().parse(compared)?.total_commits;
-    };
-    if ((await commitsBetween(head, ancestor)) !== 0) return false;
-    // Without a common history, Gitea 1.25 counts no commit in either direction.
-    return ancestor === head || ((await commitsBetween(ancestor, head)) ?? 0) > 0;
-  }
-
   /** Changes the password of the account, which must be an administrator. */
   async setPassword(password: string): Promise<void> {
     const { user } = this.account;

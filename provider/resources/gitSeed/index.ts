@@ -34,19 +34,23 @@ const SYNC = { namespace: FLUX_NAMESPACE, gitRepository: FLUX_SYNC, kustomizatio
  * the recorded value, so that a plan does not depend on who has pushed the commit.
  */
 async function stateOf(
-  { server, repository, branch }: Destination,
+  context: Context,
+  to: Destination,
   wanted: Inputs,
   recorded: State | undefined,
 ): Promise<State> {
+  const { server, repository, branch } = to;
   const seeded = recorded?.seeded ?? "";
   const heads = await server.heads(repository);
   if (heads === undefined) return { status: "absent", seeded };
   const head = heads.get(branch);
   if (head === undefined) return { status: "empty", seeded };
   if (recorded?.status === "behind" && head !== wanted.commit) return recorded;
+  const source = { directory: wanted.directory, commit: seeded };
   const isContained =
     [wanted.commit, seeded].includes(head) ||
-    (seeded !== "" && (await server.isAncestor(repository, seeded, head)));
+    (seeded !== "" &&
+      (await Commits.isInBranch(within(context, context.workSeconds), source, to, head)));
   if (!isContained) return { status: "differs", seeded };
   return { status: (await isComplete(server, wanted)) ? "seeded" : "incomplete", seeded };
 }
@@ -59,7 +63,7 @@ async function observe(
 ): Promise<State | undefined> {
   try {
     return await withEitherPassword(wanted, before, (known) =>
-      withServer(context, known, LOOK_SECONDS, (to) => stateOf(to, wanted, recorded)),
+      withServer(context, known, LOOK_SECONDS, (to) => stateOf(context, to, wanted, recorded)),
     );
   } catch (error) {
     if (!isSilence(error)) throw error;

@@ -2,8 +2,13 @@
 
 /** Undefined if the pattern is malformed. The whole text must match. */
 export function matches(pattern: string, text: string): boolean | undefined {
-  const expression = expressionOf(Array.from(pattern));
-  return expression === undefined ? undefined : new RegExp(`^${expression}$`, "su").test(text);
+  return compiled(pattern)?.test(text);
+}
+
+/** Undefined if the pattern is malformed. */
+export function compiled(pattern: string): RegExp | undefined {
+  const expression = expressionOf(Array.from(pattern))?.replace(/(\.\*)+/g, ".*");
+  return expression === undefined ? undefined : new RegExp(`^${expression}$`, "su");
 }
 
 function expressionOf(pattern: readonly string[]): string | undefined {

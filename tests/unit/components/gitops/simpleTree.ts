@@ -1,5 +1,6 @@
 /** Trees of plain files, without kustomize: the documents of all files that it would list. */
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { stringify } from "yaml";
@@ -45,10 +46,12 @@ export function simplePrograms(command: Command = PROGRAMS.command): Programs {
   return { command, kustomize: (directory) => Promise.resolve(built(directory)) };
 }
 
-function built(directory: string): string {
-  const file = parseGoYaml(readFileSync(join(directory, "kustomization.yaml"), "utf8"));
+function built(directory: string, base = "."): string {
+  const file = parseGoYaml(readFileSync(join(directory, base, "kustomization.yaml"), "utf8"));
   return textsAt(file, "resources")
+    .map((entry) => join(base, entry))
     .flatMap((path) => {
+      if (statSync(join(directory, path)).isDirectory()) return built(directory, path);
       const documents = parseGoYamlDocuments(readFileSync(join(directory, path), "utf8"));
       return documents.filter(isMap).map((object) => stringify(annotated(object, path), YAML));
     })
@@ -57,7 +60,7 @@ function built(directory: string): string {
 const YAML = { version: "1.1", aliasDuplicateObjects: false } as const;
 
 function annotated(object: JsonMap, path: string): Json {
-  const origin = { "config.kubernetes.io/origin": `path: ${path.replace("./", "")}\n` };
+  const origin = { "config.kubernetes.io/origin": `path: ${path}\n` };
   const annotations = { ...mapAt(object, "metadata", "annotations"), ...origin };
   return { ...object, metadata: { ...mapAt(object, "metadata"), annotations } };
 }

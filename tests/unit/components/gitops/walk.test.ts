@@ -1,5 +1,8 @@
 /** How often the reader of a tree looks up variables. */
 import { SETTINGS, rootKustomization } from "../../../../components/gitops/tree/pulumiObjects";
+import { Checkout } from "../../../../components/gitops/tree/checkout";
+import { Builder } from "../../../../components/gitops/tree/kustomize";
+import { Sources } from "../../../../components/gitops/tree/sources";
 import { keyOf } from "../../../../components/gitops/tree/objects";
 import { walk } from "../../../../components/gitops/tree/walk";
 import { removeTrees, simplePrograms, treeOf } from "./simpleTree";
@@ -25,8 +28,13 @@ test("known variables are looked up once for each Kustomization", async () => {
   const read = jest.fn(() => Promise.resolve({ object, redacted: object }));
   const settings = { ...keyOf(SETTINGS), origin: { file: "", kustomization: "" }, read };
   const programs = simplePrograms();
-  const workspace = { programs, sops: { run: programs.command, scratch: copy }, copy };
   const root = rootKustomization("cluster", false);
+  const scratch = treeOf({});
+  const workspace = {
+    sources: new Sources(await Checkout.of(programs.command, copy), root),
+    builder: new Builder(programs.kustomize, scratch),
+    secrets: { sops: { run: programs.command, scratch } },
+  };
   const { objects, unread } = await walk(workspace, root, [settings]);
   expect(unread).toEqual([]);
   expect(objects.filter(({ name }) => name === "app")).toHaveLength(names.length);

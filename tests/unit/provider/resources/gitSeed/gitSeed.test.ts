@@ -106,6 +106,18 @@ test("a branch that is ahead is reported, is not drift, and stays as it is", asy
   expect(said.join("\n")).toMatch(/warning: .*main at \w{12} is ahead .* nothing is pushed/);
 });
 
+test("Git decides whether a moved branch has the commit, also without the checkout", async () => {
+  bench.user.commit("one");
+  const state = await converge(bench.user.inputs());
+  const other = bench.user.git("commit-tree", "-m", "another history", "HEAD^{tree}");
+  const wanted = bench.user.inputs({ directory: "/nonexistent" });
+  bench.pushByOthers("theirs");
+  expect(await observe(wanted, state)).toEqual(state);
+  const foreign = { ...state, seeded: other };
+  expect(await observe(wanted, foreign)).toMatchObject({ status: "differs" });
+  expect(await observe(bench.user.inputs(), foreign)).toMatchObject({ status: "differs" });
+});
+
 test("a branch that has diverged is refused with both commits, and never forced", async () => {
   bench.user.commit("one");
   const state = await converge(bench.user.inputs());

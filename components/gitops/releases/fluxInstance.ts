@@ -1,0 +1,81 @@
+/**
+ * Refuses `sync` of a FluxInstance, because the flux-operator would create a GitRepository and a
+ * root Kustomization from it. The FluxInstance is in the tree, or comes from the chart
+ * flux-instance.
+ */
+import { basename } from "node:path";
+import { at, mapAt, textAt } from "../tree/json";
+import type { JsonMap } from "../tree/json";
+import { groupOf, isSame } from "../tree/objects";
+import type { TreeObject } from "../tree/objects";
+import { OPERATOR_GROUP } from "../tree/resourceSet";
+import { referenceOf } from "../tree/sources";
+import type { Fault } from "./fault";
+import { isHelmRelease } from "./release";
+import { valuesOf } from "./values";
+
+const CHART = "flux-instance";
+
+export async function syncFaults(
+  applied: readonly TreeObject[],
+  objects: readonly TreeObject[],
+): Promise<Fault[]> {
+  const instances = applied.filter(
+    (one) => one.kind === "FluxInstance" && groupOf(one) === OPERATOR_GROUP,
+  );
+  const releases = applied.filter(isHelmRelease).filter(mayBeRead);
+  const all = await Promise.all([
+    ...instances.map(ofInstance),
+    ...releases.map((one) => ofRelease(one, objects)),
+  ]);
+  return all.flat();
+}
+
+/** The key for the encrypted objects of applications may not be on this machine. */
+const mayBeRead = ({ isEncrypted, name }: TreeObject): boolean =>
+  isEncrypted !== true || name.includes("flux");
+
+function fault(object: TreeObject, path: string[], stated: string, metadata: string): Fault {
+  const what = "Pulumi makes the GitRepository and the root Kustomization";
+  const remedy =
+    `remove ${stated}. If the flux-operator has applied it already, first push the annotation ` +
+    `fluxcd.controlplane.io/prune: disabled in ${metadata}, or Flux deletes all that ` +
+    "it manages: docs/gitops.md#objects-that-pulumi-manages";
+  return { object, path, what, remedy };
+}
+
+async function ofInstance(instance: TreeObject): Promise<Fault[]> {
+  const path = ["spec", "sync"];
+  if (at((await instance.read()).object, ...path) === undefined) return [];
+  return [fault(instance, path, "spec.sync", "spec.commonMetadata")];
+}
+
+async function ofRelease(release: TreeObject, objects: readonly TreeObject[]): Promise<Fault[]> {
+  const { object } = await release.read();
+  if (at(object, "spec", "kubeConfig") !== undefined) return [];
+  const chart = await chartNameOf(release, object, objects);
+  // A mirror may have another name, and the source may be in a part that was not read.
+  if (![chart, release.name].some((name) => name.includes(CHART)) && chart !== "") return [];
+  const known = chart === "" && !release.name.includes("flux") ? [] : objects;
+  const { values } = await valuesOf(object, release.namespace, known);
+  // Without a URL, the chart leaves out `sync`.
+  if (textAt(values, "instance", "sync", "url") === "") return [];
+  const own = ["spec", "values", "instance", "sync"];
+  const [path, stated] =
+    at(object, ...own) === undefined
+      ? [["spec", "valuesFrom"], "instance.sync from the values that valuesFrom names"]
+      : [own, "instance.sync from its values"];
+  return [fault(release, path, stated, "instance.commonMetadata")];
+}
+
+/** Empty if its source is not known. */
+async function chartNameOf(
+  { namespace }: TreeObject,
+  release: JsonMap,
+  objects: readonly TreeObject[],
+): Promise<string> {
+  const key = referenceOf(mapAt(release, "spec", "chartRef"), namespace);
+  const source = objects.filter(mayBeRead).find((one) => isSame(one, key));
+  const spec = at((await source?.read())?.object, "spec") ?? at(release, "spec", "chart", "spec");
+  return basename(textAt(spec, "chart") || textAt(spec, "url"));
+}

@@ -1,0 +1,59 @@
+/**
+ * The objects that the flux-operator makes from `resources` of a ResourceSet. Of its templates,
+ * only `<< inputs.NAME >>` is evaluated. Pure.
+ */
+import { at, isMap, listAt, textAt } from "./json";
+import type { Json, JsonMap } from "./json";
+import { requireWithin } from "./limits";
+import { groupOf, isSecretAt, keyOf, shown } from "./objects";
+import type { TreeObject } from "./objects";
+
+export const OPERATOR_GROUP = "fluxcd.controlplane.io";
+
+const INPUT = /<<-?\s*inputs((?:\.\w+)+)\s*(?:\|\s*quote\s*)?-?>>/g;
+/** The kinds that lead to more objects, or that can conflict with those of Pulumi. */
+const RELEVANT = /\b(Kustomization|HelmRelease|GitRepository|ArtifactGenerator|FluxInstance)\b/;
+
+export const isResourceSet = (one: TreeObject): boolean =>
+  one.kind === "ResourceSet" && groupOf(one) === OPERATOR_GROUP;
+
+/** `isComplete`: no object that matters is left out. */
+export async function objectsOfSet(
+  set: TreeObject,
+): Promise<{ objects: TreeObject[]; isComplete: boolean }> {
+  const content = await set.read();
+  const spec = at(content.object, "spec");
+  const [stated, resources] = [listAt(spec, "inputs"), listAt(spec, "resources")];
+  const isDynamic = listAt(spec, "inputsFrom").length > 0;
+  const inputs = stated.length > 0 || isDynamic ? stated : [{}];
+  requireWithin("buildFiles", inputs.length * resources.length, shown(set));
+  const all = inputs.flatMap((one) => resources.map((item) => filled(item, one))).filter(isMap);
+  const isKnown = (object: JsonMap): boolean => !/<<.*>>/.test(JSON.stringify(object));
+  const unknown = [
+    ...(isDynamic ? resources : all.filter((one) => !isKnown(one))).map((one) => at(one, "kind")),
+    textAt(spec, "resourcesTemplate"),
+  ];
+  const known = new Map(all.filter(isKnown).map((object) => [shown(keyOf(object)), object]));
+  const objects = [...known.values()].map((object) => ({
+    ...keyOf(object),
+    origin: { file: set.origin.file, kustomization: shown(set) },
+    read: () => {
+      const isSecret = isSecretAt(content) || textAt(object, "kind") === "Secret";
+      return Promise.resolve({ object, redacted: isSecret ? {} : object });
+    },
+  }));
+  return { objects, isComplete: !RELEVANT.test(JSON.stringify(unknown)) };
+}
+
+function filled(value: Json, inputs: Json): Json {
+  if (Array.isArray(value)) return value.map((item) => filled(item, inputs));
+  if (isMap(value)) {
+    const entries = Object.entries(value);
+    return Object.fromEntries(entries.map(([key, item]) => [key, filled(item, inputs)]));
+  }
+  if (typeof value !== "string") return value;
+  return value.replace(INPUT, (all, path: string) => {
+    const input = at(inputs, ...path.slice(1).split("."));
+    return input === undefined || typeof input === "object" ? all : String(input);
+  });
+}

@@ -1,0 +1,61 @@
+/** The variables of a Flux Kustomization: LoadVariables of fluxcd/pkg kustomize_varsub.go. */
+import { CommandError } from "./commands";
+import { isTrueAt, listAt, textAt, textMapAt } from "./json";
+import { dataOf, isSame, keyOf, shown } from "./objects";
+import type { Content, TreeObject } from "./objects";
+
+export interface Variable {
+  value: string;
+  /** Other text, if the value comes from a secret. */
+  redacted: string;
+}
+export type Variables = ReadonlyMap<string, Variable>;
+
+export interface Lookup {
+  variables: Variables;
+  missing: { what: string; isOptional: boolean }[];
+}
+
+const NAME = /^[_a-zA-Z][_a-zA-Z0-9]*$/;
+/** Replaces each character of a secret. */
+const REDACTED = "\uFFFD";
+
+/**
+ * The variables of `substituteFrom` in their order, then the variables of `substitute`. Rejects if
+ * a Secret cannot be decrypted, or if Flux would not accept a name.
+ */
+export async function lookUpVariables(
+  { object: kustomization, redacted }: Content,
+  objects: readonly TreeObject[],
+): Promise<Lookup> {
+  const variables = new Map<string, Variable>();
+  const missing: Lookup["missing"] = [];
+  const { namespace } = keyOf(kustomization);
+  for (const reference of listAt(kustomization, "spec", "postBuild", "substituteFrom")) {
+    const key = { kind: textAt(reference, "kind"), namespace, name: textAt(reference, "name") };
+    const found = objects.find((one) => isSame(one, key));
+    if (found === undefined) {
+      missing.push({ what: shown(key), isOptional: isTrueAt(reference, "optional") });
+      continue;
+    }
+    const content = await found.read();
+    add(variables, dataOf(content.object), dataOf(content.redacted));
+  }
+  const own = ["spec", "postBuild", "substitute"];
+  add(variables, textMapAt(kustomization, ...own), textMapAt(redacted, ...own));
+  return { variables, missing };
+}
+
+type Texts = Readonly<Record<string, string>>;
+
+/** Line breaks are removed, as Flux does. */
+function add(into: Map<string, Variable>, data: Texts, redacted: Texts): void {
+  for (const [name, text] of Object.entries(data)) {
+    if (!NAME.test(name)) {
+      throw new CommandError(`'${name}' is not a variable name for postBuild.substituteFrom`);
+    }
+    const value = text.replaceAll("\n", "");
+    const isSecret = redacted[name] !== text;
+    into.set(name, { value, redacted: isSecret ? REDACTED.repeat(value.length) : value });
+  }
+}

@@ -1,0 +1,115 @@
+/** The reader of trees with the real kustomize, and compared with the real source-controller. */
+import { execFileSync, spawn, spawnSync } from "node:child_process";
+import type { ChildProcess } from "node:child_process";
+import { readFileSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { delimiter, join, resolve } from "node:path";
+import { Checkout } from "../../components/gitops/tree/checkout";
+import { runCommand } from "../../components/gitops/tree/commands";
+import { freePorts } from "../../lab/freePorts";
+import { GiteaStandIn } from "../../lab/gitea/server";
+import { addOnDirectory, ensureAddOn } from "../../lab/kubernetes/ensure";
+import { run } from "../../lab/command";
+import { CASES, copyCase } from "../fixtures/gitops-cases/cases";
+import { removeTrees, treeOf } from "../unit/components/gitops/simpleTree";
+import { startCluster } from "./cluster";
+import type { Cluster } from "./cluster";
+
+/** The build has a low priority, and waits for the lab's other builds. */
+const BUILD_TIMEOUT_MS = 7_200_000;
+
+let cluster: Cluster;
+let env: NodeJS.ProcessEnv;
+
+beforeAll(() => ensureAddOn("flux"), BUILD_TIMEOUT_MS);
+beforeAll(async () => {
+  cluster = await startCluster();
+  const home = treeOf({ kubeconfig: cluster.kubeconfig });
+  const PATH = [join(cluster.helm, ".."), process.env["PATH"]].join(delimiter);
+  env = { PATH, HOME: home, TMPDIR: home, KUBECONFIG: join(home, "kubeconfig") };
+});
+afterAll(async () => {
+  await cluster.stop();
+  removeTrees();
+});
+
+test.each(CASES)("validate: $name, after `$prepare`", (one) => {
+  const main = resolve(__dirname, "..", "..", "bin", "cli", "main.js");
+  const args = [main, "validate", "--no-flake", "--site", copyCase(one, treeOf({}))];
+  const { status, stdout, stderr } = spawnSync(process.execPath, args, { env, encoding: "utf8" });
+  expect(one.refusal ? stderr : stdout).toMatch(one.refusal ?? /no errors/);
+  expect(status).toBe(one.refusal ? 5 : 0);
+});
+
+describe("the files of an artifact are those in the archive of source-controller", () => {
+  const FILES = [
+    ...["README.md", "a.png", "x.tar.gz", ".sops.yaml", ".gitattributes", ".github/ci.yaml"],
+    ...["apps/a.yaml", "apps/A.yaml", "apps/.flux.yaml", "apps/docs", "apps/web/b.yaml", "#c"],
+    ...["apps/web/docs/c.md", "apps/web/apps/web/d.yaml", "docs/apps/e.yaml", "docs/f g", "h "],
+  ];
+  /** The files with patterns, and `spec.ignore`. */
+  const ROWS: [Record<string, string>, string?][] = [
+    [{}],
+    [{ ".sourceignore": "# only a comment\n\n  \n" }, ""],
+    [{}, "*.md"],
+    [{ ".sourceignore": "/*\n!/apps/web\n" }],
+    [{ ".sourceignore": "/*\r\n!/apps/\r\n/apps/**/docs/\r\n!.gitattributes" }],
+    [{ ".sourceignore": "docs/\nh\\ \n\\#c\nf g  \n" }],
+    [{ ".sourceignore": "apps/**\n!**/apps/web\n" }],
+    [{ ".sourceignore": "**/web/d.yaml\n**/docs/*\napps/**.yaml\n/**\n" }],
+    [{ ".sourceignore": "[!a].yaml\n[^a-c].yaml\n?.png\n[\n" }],
+    [{ ".sourceignore": "*.yaml\n", "apps/.sourceignore": "!/a.yaml\n/web/docs\n" }, "!b.yaml"],
+    [{ ".sourceignore": "apps/", "apps/web/.sourceignore": "!*" }, "/*\n!/apps/web/docs/\n!*.png"],
+    [{ "docs/.sourceignore": "*" }],
+  ];
+  const kubectl = (...args: string[]) => run(["kubectl", "--namespace=default", ...args], { env });
+  let controller: ChildProcess;
+  let server: GiteaStandIn;
+  let url: string;
+  let storage: string;
+
+  beforeAll(async () => {
+    server = new GiteaStandIn({ directory: treeOf({}), users: { a: "b" } });
+    url = `http://127.0.0.1:${await server.listen()}`;
+    const flux = addOnDirectory("flux");
+    await kubectl("create", "--filename", join(flux, "crds", "source-controller"));
+    await kubectl("wait", "--for=condition=Established", "crd", "--all");
+    const login = ["--from-literal=username=a", "--from-literal=password=b"];
+    await kubectl("create", "secret", "generic", "login", ...login);
+    storage = treeOf({});
+    const address = `127.0.0.1:${(await freePorts(1)).join()}`;
+    const args = [
+      ...["--metrics-addr=0", "--health-addr=0", `--storage-path=${storage}`],
+      ...[`--storage-addr=${address}`, `--storage-adv-addr=${address}`],
+    ];
+    controller = spawn(join(flux, "source-controller"), args, { env, stdio: "ignore" });
+  });
+  afterAll(async () => {
+    controller.kill("SIGKILL");
+    await server.close();
+  });
+
+  test.each(ROWS.map(([own, ignore], index) => ({ own, ignore, name: `row${index}` })))(
+    "$own with spec.ignore $ignore",
+    async ({ own, ignore, name }) => {
+      const root = treeOf({ ...Object.fromEntries(FILES.map((file) => [file, ""])), ...own });
+      symlinkSync("apps/a.yaml", join(root, "link.yaml"));
+      const script = `git init -qb main && git add --all
+        git -c user.name=A -c user.email=a@example.org commit -qm one && git push -q "$0" main`;
+      await run(["sh", "-ec", script, server.create(`a/${name}`)], { cwd: root, env });
+      const file = join(treeOf({}), "source.json");
+      const access = { url: `${url}/a/${name}.git`, secretRef: { name: "login" } };
+      const spec = { ...access, interval: "1h", ref: { branch: "main" }, ignore };
+      const kind = { apiVersion: "source.toolkit.fluxcd.io/v1", kind: "GitRepository" };
+      writeFileSync(file, JSON.stringify({ ...kind, metadata: { name }, spec }));
+      await kubectl("create", "--filename", file);
+      await kubectl("wait", "--for=condition=Ready", "--timeout=2m", `gitrepository/${name}`);
+      const stored = join(storage, "gitrepository", "default", name);
+      const archive = readdirSync(stored).find((one) => /^\w{40}\.tar\.gz$/.test(one)) ?? "";
+      const input = readFileSync(join(stored, archive));
+      const listed = execFileSync("tar", ["-tvzf", "-"], { input, encoding: "utf8" });
+      const theirs = listed.match(/(?<=^-.* \d\d:\d\d ).+$/gm) ?? [];
+      const ours = (await Checkout.of(runCommand, root)).artifact({ ignore: ignore ?? "" });
+      expect([...ours.files.keys()].sort()).toEqual(theirs.sort());
+    },
+  );
+});
