@@ -1,9 +1,10 @@
 /** The add-ons: Helm releases that are installed in order. gitea.ts builds on them. */
+import { chartName } from "../../contract/gitops";
 import type { HelmAction, SeedName } from "../../contract/gitops";
 import type { SeedGate, SeedRelease } from "../../contract/resources/seed";
 import * as pulumi from "../sdk/pulumi";
 import { Seed } from "./resources";
-import { isMap, isTrueAt, mapAt, merged, sortedJson, textAt } from "./tree/json";
+import { at, isMap, isTrueAt, listAt, mapAt, merged, sortedJson, textAt } from "./tree/json";
 import type { JsonMap } from "./tree/json";
 import { rookValues } from "./releases/k0sValues";
 
@@ -30,6 +31,8 @@ export interface AddOnArgs {
   withoutHooks?: HelmAction[];
   /** Values for the first installation only. Later changes have no effect. */
   first?: Values;
+  /** As in `SeedArgs`. */
+  defaultIsCeph?: boolean;
   owner?: "flux" | "pulumi";
   after: pulumi.Input<pulumi.Input<pulumi.Resource>[]>;
 }
@@ -41,7 +44,7 @@ export class AddOn extends pulumi.ComponentResource {
 
   constructor(type: string, args: AddOnArgs, opts?: pulumi.ComponentResourceOptions) {
     const { cluster, seed, gate, defaults = () => ({}), first, owner = "flux", after } = args;
-    const { withoutHooks } = args;
+    const { withoutHooks, defaultIsCeph } = args;
     super(`pulumi-microvm:components:${type}`, seed.name, {}, opts);
     seed.releases.forEach(({ release, isSecret }, index) => {
       const isLast = index === seed.releases.length - 1;
@@ -56,6 +59,7 @@ export class AddOn extends pulumi.ComponentResource {
           owner,
           values: isSecret ? pulumi.secret(values) : values,
           ...(first && { firstValues: sortedJson(first) }),
+          ...(defaultIsCeph === true && { defaultIsCeph }),
           ...(isLast && gate !== undefined && { gate }),
           timeoutSeconds: seed.timeoutSeconds,
         },
@@ -73,9 +77,13 @@ export class AddOn extends pulumi.ComponentResource {
 }
 
 /** A text among the values of a release. Empty if they do not state it. */
-export function textIn({ values }: SeedRelease, key: string): string {
-  const stated: unknown = JSON.parse(values);
-  return isMap(stated) ? textAt(stated, key) : "";
+export function textIn(release: SeedRelease, ...keys: string[]): string {
+  return textAt(effectiveValues(release, {}), ...keys);
+}
+
+/** The values that Helm gets, without the chart's own. */
+function effectiveValues(release: SeedRelease, defaults: Values): Values {
+  return merged(parsed(installedValues(release, defaults)), parsed(release.overrides ?? "{}"));
 }
 
 /**
@@ -149,24 +157,31 @@ const WITHOUT_HOOKS: HelmAction[] = ["upgrade"];
 /** The StorageClass name that the chart uses by default. */
 const OPENEBS_CLASS = "openebs-hostpath";
 
-/** Volumes in directories of their node, and the default StorageClass. */
+/** Volumes in directories of their node. */
 export class OpenEbs extends AddOn {
-  /** The StorageClass that it makes the default one. Undefined: it makes none. */
-  readonly defaultClass: string | undefined;
+  /** Its StorageClass for such volumes. Undefined: it makes none. */
+  readonly storageClass: string | undefined;
 
   constructor(args: OpenEbsArgs, opts?: pulumi.ComponentResourceOptions) {
-    const more = { gate: { defaultStorageClass: true }, defaults: () => OPENEBS_VALUES };
-    super("OpenEbs", { ...args, ...more, withoutHooks: WITHOUT_HOOKS }, opts);
-    this.defaultClass = defaultClassOf(args.seed);
+    const made = args.seed.releases.map(({ release }) => hostpathClassOf(release)).find(isMap);
+    const gate = { defaultStorageClass: isTrueAt(made, "isDefaultClass") };
+    const more = { gate, defaults: () => OPENEBS_VALUES, withoutHooks: WITHOUT_HOOKS };
+    super("OpenEbs", { ...args, ...more }, opts);
+    this.storageClass = made && (textAt(made, "name") || OPENEBS_CLASS);
   }
 }
 
-function defaultClassOf({ releases }: SeedSpec): string | undefined {
-  const classes = releases.map(({ release }) =>
-    mapAt(parsed(installedValues(release, OPENEBS_VALUES)), "localpv-provisioner", "hostpathClass"),
-  );
-  const found = classes.find((one) => isTrueAt(one, "isDefaultClass"));
-  return found && (textAt(found, "name") || OPENEBS_CLASS);
+/** The values of the StorageClass. Undefined if the release makes none. */
+function hostpathClassOf(release: SeedRelease): Values | undefined {
+  const all = effectiveValues(release, OPENEBS_VALUES);
+  const chart = chartName(release.chart);
+  const values = chart === "localpv-provisioner" ? all : mapAt(all, "localpv-provisioner");
+  const found = mapAt(values, "hostpathClass");
+  // Another chart has the class only if its values say so.
+  const hasClass =
+    ["openebs", "localpv-provisioner"].includes(chart) || isTrueAt(found, "isDefaultClass");
+  const switches = [found, mapAt(values, "localpv"), mapAt(all, "engines", "local", "hostpath")];
+  return hasClass && switches.every((one) => at(one, "enabled") !== false) ? found : undefined;
 }
 
 function parsed(values: string): Values {
@@ -181,12 +196,29 @@ export interface RookCephArgs extends Pick<AddOnArgs, "cluster" | "seed" | "afte
 
 /** Rook and its Ceph cluster. Nothing else waits for it. */
 export class RookCeph extends AddOn {
+  /** It makes one of its StorageClasses a default one. */
+  readonly hasDefaultClass: boolean;
+
   constructor({ osds, ...args }: RookCephArgs, opts?: pulumi.ComponentResourceOptions) {
     const release = args.seed.releases.at(-1)?.release;
     const isChecked = osds !== undefined && release !== undefined;
     const gate = isChecked && { gate: { cephCluster: { ...cephClusterOf(release), osds } } };
     super("RookCeph", { ...args, ...gate, defaults: rookValues }, opts);
+    this.hasDefaultClass = args.seed.releases.some((one) => makesDefaultClass(one.release));
   }
+}
+
+/** The chart's own block pool has a default class. */
+function makesDefaultClass(release: SeedRelease): boolean {
+  if (chartName(release.chart) !== "rook-ceph-cluster") return false;
+  const values = effectiveValues(release, {});
+  const pools = [...listAt(values, "cephBlockPools"), ...listAt(values, "cephFileSystems")];
+  const isDefault = (one: Values): boolean =>
+    isTrueAt(one, "enabled") && isTrueAt(one, "isDefault");
+  return (
+    at(values, "cephBlockPools") === undefined ||
+    pools.some((one) => isDefault(mapAt(one, "storageClass")))
+  );
 }
 
 /** As the chart rook-ceph-cluster names it. */

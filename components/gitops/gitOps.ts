@@ -117,8 +117,8 @@ export class GitOps extends pulumi.ComponentResource {
     const storage = [...network, ...(openEbs?.ready ?? [])];
     const server = this.add("gitea", (seed) => {
       const node = args.nodes.get(seed.node ?? "") ?? "";
-      const storageClass = openEbs?.defaultClass;
-      const where = { cluster: name, node, storageClass };
+      const defaultIsCeph = rook?.hasDefaultClass === true;
+      const where = { cluster: name, node, storageClass: openEbs?.storageClass, defaultIsCeph };
       const direct = this.directAccess(opts?.parent);
       const gitea = new Gitea(
         { ...where, seed, ...this.account(), ...direct, after: storage },

@@ -16,13 +16,10 @@ export const GITEA_USER = "gitops";
 /** Default of the chart. */
 const PORT = 3000;
 
-export interface GiteaArgs extends Pick<AddOnArgs, "cluster" | "seed" | "after"> {
+export interface GiteaArgs extends Pick<AddOnArgs, "cluster" | "seed" | "after" | "defaultIsCeph"> {
   /** The name of the node that has the volume. */
   node: string;
-  /**
-   * The StorageClass of the volume. Undefined: the default class of the cluster, which may belong
-   * to Ceph.
-   */
+  /** The StorageClass of the volume. Undefined: the default class, unless it belongs to Ceph. */
   storageClass: string | undefined;
   user: string;
   password: pulumi.Output<string>;
@@ -42,6 +39,7 @@ export class Gitea extends pulumi.ComponentResource {
     const { cluster, seed, after, node, storageClass, password, api, kubernetes } = args;
     const release = releaseOf(args);
     const { namespace, releaseName } = release;
+    const className = textIn(release, "global", "storageClass") || (storageClass ?? "");
     const options = { parent: this, provider: kubernetes };
     const space = new KubernetesObject(
       namespace,
@@ -63,7 +61,8 @@ export class Gitea extends pulumi.ComponentResource {
         // The volume must not be on Ceph, because Flux manages Ceph and reads from Gitea. The class
         // of a volume cannot change. An upgrade keeps the installed class, but only if this key
         // exists. An empty text means the default class.
-        first: { persistence: { storageClass: storageClass ?? "" } },
+        first: { persistence: { storageClass: className } },
+        defaultIsCeph: className === "" && args.defaultIsCeph === true,
         owner: "pulumi",
         after: pulumi.output(after).apply((all) => [admin, ...all]),
       },

@@ -108,6 +108,17 @@ export const inputs = z.object({
       "Additional values for the first installation, as JSON. An upgrade keeps the installed " +
         "values of their keys, because the objects cannot change there. `values` overrides them.",
     ),
+  overrides: z
+    .string()
+    .optional()
+    .describe("Values that override `values` until Flux has the release, as JSON. Default: none."),
+  defaultIsCeph: z
+    .boolean()
+    .optional()
+    .describe(
+      "Another seed makes a StorageClass of Ceph the default. A new claim without a class is " +
+        "then refused. Default: false.",
+    ),
   withoutHooks: z
     .array(z.enum(HELM_ACTIONS).meta({ id: "HelmAction" }))
     .optional()
@@ -135,7 +146,14 @@ export type SeedGate = z.input<typeof gate>;
 /** A Helm release as Flux would install it. Without `adopter`, it stays with Pulumi. */
 export interface SeedRelease extends Pick<
   Inputs,
-  "releaseName" | "namespace" | "storageNamespace" | "login" | "values" | "withoutHooks" | "adopter"
+  | "releaseName"
+  | "namespace"
+  | "storageNamespace"
+  | "login"
+  | "values"
+  | "overrides"
+  | "withoutHooks"
+  | "adopter"
 > {
   chart: SeedChart;
 }

@@ -107,6 +107,8 @@ export class ApiServer {
       "--service-cluster-ip-range=10.96.0.0/16",
       "--disable-admission-plugins=ServiceAccount",
       "--authorization-mode=RBAC",
+      // As in k0s.
+      "--allow-privileged=true",
     ];
   }
 

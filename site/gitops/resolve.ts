@@ -46,7 +46,7 @@ export function resolveGitOps(place: Place, cluster: ClusterDraft | undefined, p
       place
         .at("seeds")
         .at(name)
-        .ifPresent((seed) => resolveSeed(seed, name)) ?? [],
+        .ifPresent((seed) => resolveSeed(seed, name, cluster)) ?? [],
   );
   return {
     ...keys,
@@ -90,8 +90,8 @@ function defaultSettings(cluster: ClusterDraft | undefined): Record<string, stri
   };
 }
 
-function resolveSeed(place: Place, name: SeedName) {
-  const { skip, helmRelease: one, helmReleases: list } = read(SOURCES, place);
+function resolveSeed(place: Place, name: SeedName, cluster: ClusterDraft | undefined) {
+  const { skip, helmRelease: one, helmReleases: list, firstValues } = read(SOURCES, place);
   const releases = [place.at("chart").ifPresent(() => place) ?? [], place.at("releases").items];
   return {
     name,
@@ -99,10 +99,20 @@ function resolveSeed(place: Place, name: SeedName) {
       ...(one.value === undefined ? [] : [helmReleaseOf(one.value, one.path)]),
       ...(list.value ?? []).map((text, index) => helmReleaseOf(text, [...list.path, index])),
     ],
+    // Always by NAMESPACE/NAME.
+    firstValues: mapValue(firstValues, (all) =>
+      one.value === undefined ? all : { [one.value]: all },
+    ),
+    network: name === "cilium" && cluster !== undefined ? networkOf(cluster) : undefined,
     releases: releases.flat().map((release) => resolveRelease(release, name)),
     ...read({ ...SEED, ...ROOK_CEPH, ...GITEA }, place),
     origin: { place, isSkipped: skip.value === true },
   };
+}
+
+/** What the values of Cilium must agree with. */
+function networkOf({ endpoint, nodeLocalLoadBalancing, podNetwork }: ClusterDraft) {
+  return { endpoint, nodeLocalLoadBalancing, podNetwork };
 }
 
 function helmReleaseOf(text: string, path: Path) {

@@ -1,5 +1,6 @@
 /** Rules about `gitops`: its tree, its repository and its seeds. Pure. */
 import { isWorker } from "../../contract/names";
+import { isMap } from "../../contract/json";
 import type { FileKind } from "../flakePath";
 import { suggestion } from "../parse/issues";
 import type { Issue } from "../parse/issues";
@@ -84,6 +85,7 @@ function checkSeed(site: SiteDraft, gitOps: GitOpsDraft, seed: SeedDraft): Issue
   return [
     ...checkWays(seed),
     ...checkHelmReleases(gitOps, seed),
+    ...checkFirstValues(seed),
     ...(seed.name === "gitea" && !seed.origin.isSkipped
       ? [...checkGitea(site, seed), ...seed.releases.flatMap(checkNamesOfGitea)]
       : []),
@@ -121,6 +123,25 @@ function checkHelmReleases(
     if (helmReleases.findIndex(({ origin }) => origin.text === text) === index) return [];
     const what = `${text} is there twice`;
     return [{ path, code: "not-unique", what, remedy: "keep one of the two" }];
+  });
+}
+
+function checkFirstValues({
+  firstValues: { path, value },
+  helmReleases,
+  origin,
+}: SeedDraft): Issue[] {
+  if (value === undefined || origin.isSkipped) return [];
+  const names = helmReleases.map((one) => one.origin.text);
+  if (names.length === 0) {
+    const what = "goes with helmRelease or helmReleases";
+    return [{ path, code: "inconsistent", what, remedy: "move them to values" }];
+  }
+  return Object.entries(value).flatMap(([name, values]): Issue[] => {
+    if (names.includes(name) && isMap(values)) return [];
+    const what = "is not one of helmReleases with a map of values";
+    const remedy = `write the values below one of ${names.join(", ")}`;
+    return [{ path: [...path, name], code: "unknown-reference", what, remedy }];
   });
 }
 

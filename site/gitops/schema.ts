@@ -118,6 +118,12 @@ export const SOURCES = {
     "Like helmRelease, for several HelmReleases. They are installed in this order, unless " +
       "`dependsOn` in the tree requires another one.",
   ),
+  firstValues: key(
+    z.record(z.string(), z.unknown()),
+    "Values for the first installation only. They override those of the HelmRelease until Flux " +
+      "takes the release over. With helmReleases: NAMESPACE/NAME -> values. Do not put " +
+      "passwords here. Default: none.",
+  ),
 };
 
 export const SEED = {

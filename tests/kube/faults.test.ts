@@ -10,7 +10,6 @@ import { basename, join } from "node:path";
 import { InitFailed } from "../../provider/base/errors";
 import type { ValueMap } from "../../provider/base/wire";
 import { settle } from "./cluster";
-import { makeKind } from "./kinds";
 import { policy, refusingWebhook, webhook } from "./refusals";
 import type { Refusal } from "./refusals";
 import { Seeds, failed } from "./seeds";
@@ -85,13 +84,6 @@ describe("Helm's part", () => {
   const missingPath = { kind: "path", path: "/nonexistent", name: "demo", version: "1.0.0" };
   const silent = { kind: "repository", url: "http://127.0.0.1:1", name: "x", version: "1.0.0" };
 
-  function missingKind(name: string): Promise<Broken> {
-    const news = seeds.wanted(name, {}, { unknownKind: true });
-    const kind = { group: "example.com", version: "v1", kind: "Unknown" };
-    const mend = () => makeKind(seeds.cluster, kind).then(() => news);
-    return Promise.resolve({ news, mend });
-  }
-
   /** ConfigMaps in the namespace are refused until it is mended. */
   const refused =
     (make: (name: string) => Promise<Refusal>) =>
@@ -127,12 +119,6 @@ describe("Helm's part", () => {
       "d",
       wrong({}, { greeting: 7 }),
       /greeting[^]*Correct the values/,
-    ],
-    [
-      "a kind without a CRD",
-      "e",
-      missingKind,
-      /no matches for kind "Unknown"[^]*The cluster lacks the CRDs/,
     ],
     [
       "a webhook that refuses",

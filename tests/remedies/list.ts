@@ -26,6 +26,7 @@ const procedure = (test: string, unshown: string): Entry => ({
   test,
   unshown,
 });
+const addOns = inFile("kube/addOns.test.ts");
 const lab = inFile("lab/28-remedies.test.ts");
 const members = inFile("lab/troubles/members.ts");
 const single = inFile("lab/troubles/single.ts");
@@ -212,6 +213,8 @@ export const REMEDIES: Record<string, Entry> = {
   "set gitops.path to the directory that the root": BOOTSTRAP,
   "add that file to gitops.flux.bootstrap": BOOTSTRAP,
   "keep one of the two in gitops.flux.bootstrap": BOOTSTRAP,
+  "Add gitops.seeds.openebs": addOns("never gets a default class of Ceph"),
+  "Add the chart rook-ceph": addOns("gets its kinds from an earlier release"),
   "set a shorter releaseName": { other: "it changes a HelmRelease" },
 };
 

@@ -8,13 +8,8 @@ import type { SeedRelease } from "../../../contract/resources/seed";
 import { at, listAt, merged, textAt } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";
 import type { ValueFault } from "./fault";
-
-/** k0s keeps the kubelet's directory below its own. */
-export const KUBELET_DIRECTORY = "/var/lib/k0s/kubelet";
-
-/** Where Ceph's CSI drivers learn it: `rook-ceph` up to 1.19, `ceph-csi-drivers` since 1.20. */
-const OF_ROOK = ["csi", "kubeletDirPath"];
-const OF_DRIVERS = ["operatorConfig", "driverSpecDefaults", "nodePlugin", "kubeletDirPath"];
+import { KUBELET_DIRECTORY, OF_DRIVERS, OF_ROOK, apiRemedy, foreignFaults } from "./foreignValues";
+import type { Network } from "./foreignValues";
 
 /** What the charts of Rook need, for releases that the site states. */
 export function rookValues({ chart, namespace }: SeedRelease): JsonMap {
@@ -58,10 +53,22 @@ function nested([key = "", ...rest]: string[], value: Json): JsonMap {
   return { [key]: rest.length === 0 ? value : nested(rest, value) };
 }
 
-export function k0sFaults(chart: SeedChart, values: JsonMap): ValueFault[] {
+/** For a release without the defaults of the add-on. Each value has at most one fault. */
+export function k0sFaults(chart: SeedChart, values: JsonMap, network?: Network): ValueFault[] {
+  const missing = missingValues(chart, values, network);
+  const isNew = ({ path }: ValueFault): boolean =>
+    missing.every((one) => one.path.join() !== path.join());
+  return [...missing, ...foreignFaults(chart, values, network).filter(isNew)];
+}
+
+function missingValues(chart: SeedChart, values: JsonMap, network?: Network): ValueFault[] {
   switch (chartName(chart)) {
     case "cilium":
-      return [...withoutKubeProxy(values), ...withoutApi(values), ...ownPodNetwork(values)];
+      return [
+        ...withoutKubeProxy(values),
+        ...withoutApi(values, network),
+        ...ownPodNetwork(values),
+      ];
     case "rook-ceph":
       // For a range, it is unknown which of the two versions will be installed.
       if (!isOneVersion(chart.version)) return [];
@@ -83,14 +90,12 @@ function withoutKubeProxy(values: JsonMap): ValueFault[] {
   return [{ path, what, remedy: "set kubeProxyReplacement: true" }];
 }
 
-function withoutApi(values: JsonMap): ValueFault[] {
+function withoutApi(values: JsonMap, network?: Network): ValueFault[] {
   const path = ["k8sServiceHost"];
   if (textAt(values, ...path) !== "") return [];
   const what =
     "Cilium cannot reach the API: the default address is a Service, and Services need Cilium";
-  const remedy =
-    "set k8sServiceHost: localhost and k8sServicePort: 7443, or the endpoint of the API";
-  return [{ path, what, remedy }];
+  return [{ path, what, remedy: apiRemedy(network) }];
 }
 
 /** The chart's default. A pod network that the values set is accepted. */

@@ -3,7 +3,7 @@ import { chartName } from "../../../contract/gitops";
 import type { SeedChart, SeedName } from "../../../contract/gitops";
 import type { SeedRelease } from "../../../contract/resources/seed";
 import type { NamespacedName, ReleaseModel, SeedModel } from "../../../site/gitops/model";
-import { isMap, sortedJson } from "../tree/json";
+import { isMap, merged, sortedJson } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";
 import type { TreeObject } from "../tree/objects";
 import type { Tree } from "../tree/walk";
@@ -12,6 +12,8 @@ import type { Disks } from "./cephDisks";
 import type { Sources } from "./chart";
 import { formatFault } from "./fault";
 import type { Locate, ValueFault } from "./fault";
+import { foreignFaults } from "./foreignValues";
+import type { Network } from "./foreignValues";
 import { k0sFaults, needsDriversChart } from "./k0sValues";
 import { isHelmRelease, readRelease } from "./release";
 import type { ReadRelease } from "./release";
@@ -50,11 +52,15 @@ export async function readSeeds(
   const faults: string[] = [];
   const warnings: string[] = [];
   const read: ReadSeed[] = [];
-  for (const { helmReleases, releases, ...seed } of seeds) {
+  for (const { helmReleases, releases, firstValues = {}, network, ...seed } of seeds) {
     const key = `gitops.seeds.${seed.name}`;
-    const stated = releases.map((one) => fromSite(key, one, disks));
+    const stated = releases.map((one) => fromSite(key, one, disks, network));
     const found = await Promise.all(
-      helmReleases.map((wanted) => fromTree(context, key, wanted, disks)),
+      helmReleases.map(async (wanted) => {
+        const result = await fromTree(context, key, wanted, disks, network);
+        const first = jsonOf(firstValues[`${wanted.namespace}/${wanted.name}`]);
+        return isMap(first) ? withOverrides(result, key, first, disks, network) : result;
+      }),
     );
     const all = [...stated, ...found];
     faults.push(...all.flatMap((one) => one.faults));
@@ -113,18 +119,58 @@ function missingDrivers(
   ];
 }
 
-const valuesOf = ({ release }: ReadRelease): JsonMap => {
-  const values: unknown = JSON.parse(release.values);
-  return isMap(values) ? values : {};
-};
+/** As Helm gets them. */
+function valuesOf({ release: { values, overrides = "{}" } }: ReadRelease): JsonMap {
+  const parts = [values, overrides].map((text): unknown => JSON.parse(text));
+  return parts.filter(isMap).reduce(merged, {});
+}
 
-/** Not checked for k0s, because the add-on sets the required values as defaults. */
-function fromSite(key: string, stated: ReleaseModel, disks: Disks): Result {
+/** The add-on sets what k0s requires as defaults, so only the stated values are checked. */
+function fromSite(
+  key: string,
+  stated: ReleaseModel,
+  disks: Disks,
+  network: Network | undefined,
+): Result {
   const release = statedRelease(stated);
-  const faults = diskFaults(valuesOf(release), disks).map(
-    ({ path, what, remedy }) => `${key}: values.${path.join(".")}: ${what}; ${remedy}`,
-  );
-  return { release, faults, warnings: [] };
+  const values = valuesOf(release);
+  return {
+    release,
+    ...checkStated(`${key}: values`, release.release.chart, values, disks, network),
+  };
+}
+
+/** `first`: values of the site, for the time before Flux has the release. */
+function withOverrides(
+  result: Result,
+  key: string,
+  first: JsonMap,
+  disks: Disks,
+  network: Network | undefined,
+): Result {
+  const { release: read } = result;
+  if (read === undefined) return result;
+  const more = checkStated(`${key}: firstValues`, read.release.chart, first, disks, network);
+  return {
+    release: { ...read, release: { ...read.release, overrides: sortedJson(first) } },
+    faults: [...result.faults, ...more.faults],
+    warnings: [...result.warnings, ...more.warnings],
+  };
+}
+
+function checkStated(
+  where: string,
+  chart: SeedChart,
+  values: JsonMap,
+  disks: Disks,
+  network: Network | undefined,
+): Result {
+  const said = ({ path, what, remedy }: ValueFault): string =>
+    `${where}.${path.join(".")}: ${what}; ${remedy}`;
+  return {
+    faults: diskFaults(values, disks).map(said),
+    warnings: foreignFaults(chart, values, network).map(said),
+  };
 }
 
 /** A release that Pulumi always manages, because there is no HelmRelease for it. */
@@ -162,6 +208,7 @@ async function fromTree(
   key: string,
   { namespace, name }: NamespacedName,
   disks: Disks,
+  network: Network | undefined,
 ): Promise<Result> {
   if (context === undefined) throw new Error(`${key} has a HelmRelease, and the site no tree`);
   const { tree, locate } = context;
@@ -183,7 +230,7 @@ async function fromTree(
   return {
     release: refusedFor(read, diskFaults(values, disks).map(said)),
     faults: [],
-    warnings: k0sFaults(read.release.chart, values).map(said),
+    warnings: k0sFaults(read.release.chart, values, network).map(said),
   };
 }
 

@@ -52,15 +52,25 @@ function applyArgs(action: HelmAction, applying: Applying): string[] {
   ];
 }
 
+export interface Rendering {
+  by: "server" | "client";
+  isUpgrade: boolean;
+  /** Additional entries of `.Capabilities.APIVersions`, for the client. Default: none. */
+  apiVersions?: readonly string[];
+}
+
 /**
  * Renders the manifests without hooks, and changes nothing. With `by: server`, Helm uses the
  * versions and objects of the cluster, and the cluster checks the result.
  */
 export function renderArgs(
   target: CommandTarget,
-  { by, isUpgrade }: { by: "server" | "client"; isUpgrade: boolean },
+  { by, isUpgrade, apiVersions = [] }: Rendering,
 ): string[] {
-  const more = isUpgrade ? ["--is-upgrade"] : [];
+  const more = [
+    ...(isUpgrade ? ["--is-upgrade"] : []),
+    ...apiVersions.map((one) => `--api-versions=${one}`),
+  ];
   return ["template", ...targetArgs(target), `--dry-run=${by}`, "--no-hooks", ...more];
 }
 

@@ -1,6 +1,7 @@
 /** Turns the output of a failed Helm into one error with a remedy, without secrets. Pure. */
 import { ProviderError } from "../../base/errors";
 import { printable } from "../../base/printable";
+import { MissingKinds, missingIn } from "./leftOut";
 
 const MOST = 1_500;
 const HIDDEN = "(hidden)";
@@ -24,6 +25,11 @@ const REMEDIES: readonly [RegExp, string][] = [
   [
     /admission webhook|denied request/,
     "A webhook or a policy of the cluster refuses the objects. Fix the reported problem.",
+  ],
+  [
+    /execution error at.*(CRD|CustomResourceDefinition|monitoring\.coreos\.com)/,
+    "The chart requires CRDs. Disable that feature in the values, or for a HelmRelease in " +
+      "firstValues of the seed.",
   ],
   [
     /don't meet the specifications of the schema|parse error|execution error at|error calling/,
@@ -60,7 +66,9 @@ export function helmFailure(
   const text = errorIn(complained);
   const said = printable(withoutSecrets(text, secrets)).slice(0, MOST).trim();
   const remedy = REMEDIES.find(([pattern]) => pattern.test(text))?.[1];
-  return new ProviderError("operation", `${doing}: ${said || "helm failed"}`, remedy);
+  const error = new ProviderError("operation", `${doing}: ${said || "helm failed"}`, remedy);
+  const kinds = missingIn(text);
+  return kinds.length === 0 ? error : new MissingKinds(error, kinds);
 }
 
 /** The error comes after the warnings. */

@@ -15,6 +15,7 @@ import { Wait, within } from "../../base/wait";
 import { withLocalPort } from "../kube/localPort";
 import { CA_FILE, PRIVATE_REPOSITORY } from "./commands";
 import { helmFailure } from "./failures";
+import { leftOutArgs, writePostRenderer } from "./leftOut";
 import type { ChartLogin } from "../../../contract/resources/seed";
 import type { SeedChart } from "../../../contract/gitops";
 
@@ -44,6 +45,8 @@ export interface HelmCommand {
   login?: SourceLogin | undefined;
   /** The CA of the chart's source, in PEM. Absent: the CAs of this machine. */
   ca?: string | undefined;
+  /** Kinds whose objects are left out. Absent: none. */
+  leftOut?: readonly string[];
 }
 
 export type HelmCluster = Pick<ClusterAccess, "config" | "identity" | "stream">;
@@ -71,7 +74,11 @@ export class Helm {
         writeFileSync(file, kubeconfig, { mode: 0o600 });
         const environment = environmentIn(directory, file);
         await this.prepareSource(call, command, environment);
-        return this.execute(call, command, environment);
+        const { leftOut = [] } = command;
+        const plugins = environment["HELM_PLUGINS"] ?? "";
+        const more = leftOut.length > 0 && writePostRenderer(plugins, leftOut);
+        const args = [...command.args, ...leftOutArgs(leftOut)];
+        return this.execute(call, { ...command, args }, { ...environment, ...more });
       }),
     );
   }

@@ -1,9 +1,8 @@
-/** The manifests of a release: its objects, and what changes between two renderings. */
+/** The manifests of a release: its objects and its workloads. */
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
 import { yamlDocuments } from "../kube/yamlDocuments";
 
-const PATHS_PER_OBJECT = 5;
 const WORKLOADS: Readonly<Record<string, string>> = {
   DaemonSet: "daemonsets",
   Deployment: "deployments",
@@ -53,8 +52,10 @@ export interface Workload {
   path: string;
 }
 
+export const isWorkload = ({ kind }: Manifest): boolean => kind in WORKLOADS;
+
 export function workloadsIn(manifests: readonly Manifest[]): Workload[] {
-  return manifests.filter(({ kind }) => kind in WORKLOADS).map(workloadOf);
+  return manifests.filter(isWorkload).map(workloadOf);
 }
 
 type WorkloadKey = Pick<Workload, "kind" | "namespace" | "name">;
@@ -64,54 +65,15 @@ function workloadOf({ kind, namespace, name }: WorkloadKey): Workload {
   return { kind, namespace, name, path };
 }
 
+/** A cluster-wide object has an empty namespace. */
 export const objectName = ({ kind, namespace, name }: WorkloadKey): string =>
-  `${kind} ${namespace}/${name}`;
+  `${kind} ${namespace === "" ? name : `${namespace}/${name}`}`;
 
 /** The workload of an `objectName`. */
 export function workloadNamed(text: string): Workload {
   const [, kind = "", namespace = "", name = ""] = /^(\S+) ([^/]+)\/(.+)$/.exec(text) ?? [];
   return workloadOf({ kind, namespace, name });
 }
-
-/**
- * One line for each object that changes. Lines have the paths of fields and never their values:
- * any of them may come from a secret.
- */
-export function changesOf(before: readonly Manifest[], after: readonly Manifest[]): string[] {
-  const old = new Map(before.map((one) => [objectName(one), one]));
-  const fresh = new Map(after.map((one) => [objectName(one), one]));
-  const removed = [...old.keys()].filter((label) => !fresh.has(label));
-  const others = [...fresh].flatMap(([label, manifest]): string[] => {
-    const was = old.get(label);
-    if (was === undefined) return [`+ ${label}`];
-    const paths = pathsOf(was.content, manifest.content, "");
-    return paths.length === 0 ? [] : [changeLine(label, manifest, paths)];
-  });
-  return [...others, ...removed.map((label) => `- ${label}`)];
-}
-
-function changeLine(label: string, { kind }: Manifest, paths: readonly string[]): string {
-  const isRestart = kind in WORKLOADS && paths.some((path) => path.startsWith("spec.template"));
-  const more = paths.length - PATHS_PER_OBJECT;
-  const shown = paths.slice(0, PATHS_PER_OBJECT).join(", ") + (more > 0 ? ` and ${more} more` : "");
-  return `~ ${label}: ${shown}${isRestart ? " (its pods restart)" : ""}`;
-}
-
-function pathsOf(before: unknown, after: unknown, path: string): string[] {
-  if (isDeepStrictEqual(before, after)) return [];
-  if (isParent(before) && isParent(after)) {
-    const keys = new Set([...Object.keys(before), ...Object.keys(after)]);
-    const under = (key: string): string =>
-      Array.isArray(after) ? `${path}[${key}]` : joined(path, key);
-    return [...keys].flatMap((key) => pathsOf(before[key], after[key], under(key)));
-  }
-  return [path];
-}
-
-const joined = (path: string, key: string): string => (path === "" ? key : `${path}.${key}`);
-
-const isParent = (value: unknown): value is Record<string, unknown> =>
-  typeof value === "object" && value !== null;
 
 /** Workloads whose pods differ between two revisions: the second one has restarted them. */
 export function restartedBetween(
@@ -123,7 +85,7 @@ export function restartedBetween(
     template.safeParse(manifest?.content).data?.spec.template;
   const old = new Map(before.map((one) => [objectName(one), one]));
   return after
-    .filter(({ kind }) => kind in WORKLOADS)
+    .filter(isWorkload)
     .filter((one) => old.has(objectName(one)))
     .filter((one) => !isDeepStrictEqual(podsOf(old.get(objectName(one))), podsOf(one)))
     .map(objectName);
@@ -145,5 +107,5 @@ export function labelledWith(version: string, manifests: readonly Manifest[]): s
       ([key, value]) => key !== APP_VERSION && value.includes(version),
     );
   };
-  return manifests.filter((one) => one.kind in WORKLOADS && isLabelled(one)).map(objectName);
+  return manifests.filter((one) => isWorkload(one) && isLabelled(one)).map(objectName);
 }

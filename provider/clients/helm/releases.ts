@@ -34,6 +34,8 @@ export type AddOnCluster = Pick<
 
 export class ClusterReleases {
   readonly helm: Helm;
+  /** Kinds that the releases of this preview would define -> whether they have namespaces. */
+  readonly foreseen = new Map<string, boolean>();
   private readonly seen: Shared<Releases>;
 
   constructor(

@@ -96,34 +96,45 @@ export class Applier {
 
   /** The API path of an object. Undefined if the cluster does not have its kind. */
   async pathOf({ apiVersion, kind, metadata }: Applied): Promise<string | undefined> {
-    const group = apiVersion.includes("/") ? `/apis/${apiVersion}` : `/api/${apiVersion}`;
-    const found = await this.find(group, kind);
+    const found = await this.find(apiVersion, kind);
     if (found === undefined) return undefined;
     const { name, namespace = "default" } = metadata;
     const where = found.namespaced ? `/namespaces/${namespace}` : "";
-    return `${group}${where}/${found.name}/${name}`;
+    return `${groupPath(apiVersion)}${where}/${found.name}/${name}`;
   }
 
   /** Waits for a new kind, because the API serves it a moment after its definition. */
   private async find(group: string, kind: string): Promise<Kinds[number] | undefined> {
     return poll({ signal: this.call.signal, pauseMs: POLL_MS }, async ({ count }) => {
-      const kinds = this.known.get(group) ?? (await this.kindsOf(group));
-      const found = kinds.find((one) => one.kind === kind && !one.name.includes("/"));
+      const kinds = this.known.get(group) ?? (await servedKinds(this.api, this.call, group));
+      const found = kinds.find((one) => one.kind === kind);
       if (found !== undefined) this.known.set(group, kinds);
       if (found !== undefined || !this.hasNewKinds || count === ATTEMPTS) return found;
       this.known.delete(group);
       return new NotYet(cancelled(kind));
     });
   }
+}
 
-  private async kindsOf(path: string): Promise<Kinds> {
-    try {
-      const { body } = await this.api.request(this.call, { method: "GET", path, headers: {} });
-      return resourceList.parse(JSON.parse(body)).resources;
-    } catch (error) {
-      if (isNotFound(error)) return [];
-      throw error;
-    }
+const groupPath = (apiVersion: string): string =>
+  apiVersion.includes("/") ? `/apis/${apiVersion}` : `/api/${apiVersion}`;
+
+/** The kinds of an API version, without subresources. Empty if the cluster does not serve it. */
+export async function servedKinds(
+  api: KubeRequests,
+  call: Limits,
+  apiVersion: string,
+): Promise<Kinds> {
+  try {
+    const { body } = await api.request(call, {
+      method: "GET",
+      path: groupPath(apiVersion),
+      headers: {},
+    });
+    return resourceList.parse(JSON.parse(body)).resources.filter(({ name }) => !name.includes("/"));
+  } catch (error) {
+    if (isNotFound(error)) return [];
+    throw error;
   }
 }
 

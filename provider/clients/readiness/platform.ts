@@ -42,12 +42,22 @@ export const crdEstablished = (name: string): Gate => ({
   },
 });
 
+const CLASSES = "/apis/storage.k8s.io/v1/storageclasses";
+const isDefault = ({ metadata }: KubeObject): boolean =>
+  metadata.annotations[DEFAULT_CLASS] === "true";
+
+/** Of several default classes, Kubernetes uses the newest. */
+export async function findDefaultClass(objects: ObjectApi): Promise<KubeObject | undefined> {
+  const created = ({ metadata }: KubeObject): number =>
+    Date.parse(String(metadata["creationTimestamp"]));
+  const classes = (await objects.list(CLASSES)).filter(isDefault);
+  return classes.sort((a, b) => created(b) - created(a))[0];
+}
+
 export const defaultStorageClass: Gate = {
   what: "there is a default StorageClass",
   async look(objects) {
-    const classes = await objects.list("/apis/storage.k8s.io/v1/storageclasses");
-    const isDefault = ({ metadata }: KubeObject): boolean =>
-      metadata.annotations[DEFAULT_CLASS] === "true";
+    const classes = await objects.list(CLASSES);
     if (classes.some(isDefault)) return undefined;
     const names = classes.map(({ metadata }) => metadata.name).join(", ");
     return { why: `the cluster has ${names === "" ? "none" : `only ${names}`}`, about: [] };

@@ -12,9 +12,10 @@ import {
 } from "../../clients/readiness/platform";
 import { workloadReady } from "../../clients/readiness/workloads";
 import { chartText, installArgs, upgradeArgs } from "../../clients/helm/commands";
-import type { Applying } from "../../clients/helm/commands";
+import type { Applying, CommandTarget } from "../../clients/helm/commands";
 import { leavesOf } from "../../clients/helm/failures";
 import type { HelmCommand } from "../../clients/helm/helm";
+import { leavingOut, leftOutOf } from "../../clients/helm/leftOut";
 import { parseManifests } from "../../clients/helm/manifests";
 import type { Workload } from "../../clients/helm/manifests";
 import { recordPath, unlockPatch } from "../../clients/helm/release";
@@ -22,6 +23,7 @@ import type { Release } from "../../clients/helm/release";
 import { ownerLabels } from "../../clients/helm/ownership";
 import { within } from "../../base/wait";
 import type { Context } from "../../lifecycle/resource";
+import { leftOutText, refuseWithoutRook } from "./kinds";
 import { lookAt, stateOf, versionsOf, workloadsOf } from "./look";
 import {
   chartOf,
@@ -30,8 +32,10 @@ import {
   refuseForeign,
   stepFor,
   withFirstValues,
+  withTrust,
 } from "./state";
 import type { Inputs, Observed, State, Step } from "./state";
+import { withStorageClass } from "./storageClass";
 import { LOST_VOLUME, nodeOfVolume } from "./giteaVolume";
 import { stoppedNodes } from "../member/view";
 
@@ -58,8 +62,9 @@ export async function applySeed(
   refuseFaults(wanted);
   if (before.release !== undefined) refuseForeign(context, wanted, before.release);
   try {
-    const whole = withFirstValues(wanted, before.release);
-    await take(context, whole, stepFor(wanted, before.release), before.release);
+    const whole = withFirstValues(await withStorageClass(context, wanted, before), before.release);
+    const step = stepFor(wanted, before.release, before.hasNewKinds);
+    await take(context, withTrust(whole), step, before.release);
   } catch (error) {
     const now = await takenMeanwhile(context, wanted, error);
     return leftToFlux(context, wanted, now, recorded);
@@ -73,7 +78,8 @@ export async function applySeed(
   const versions = await translating(wanted.releaseName, wanted.cluster, () =>
     versionsOf(context, made),
   );
-  await passGates(context, wanted, gatesOf(wanted.gate, made, stoppedNodes(context)));
+  const gates = gatesOf(wanted.gate, made, stoppedNodes(context));
+  await passGates(context, wanted, gates, leftOutOf(release));
   return { ...(await finished(context, wanted, after, recorded)), ...versions };
 }
 
@@ -133,9 +139,11 @@ async function take(
 ): Promise<void> {
   switch (step) {
     case "install":
-      return runHelm(context, wanted, "installing", installArgs(applying(context, wanted)));
     case "install again":
-      return runHelm(context, wanted, "installing", installArgs(applying(context, wanted), true));
+      // A hook with a missing kind leaves a failed release, which the next attempt replaces.
+      return runHelm(context, wanted, "installing", (isRetry) =>
+        installArgs(applying(context, wanted), isRetry || step === "install again"),
+      );
     case "unlock":
       if (release !== undefined) await unlock(context, wanted, release);
       return upgrade(context, wanted, release);
@@ -153,7 +161,7 @@ async function upgrade(
   release: Release | undefined,
 ): Promise<void> {
   if (release) await giveFields(context, wanted, release, { from: FLUX, to: HELM });
-  return runHelm(context, wanted, "upgrading", upgradeArgs(applying(context, wanted)));
+  return runHelm(context, wanted, "upgrading", () => upgradeArgs(applying(context, wanted)));
 }
 
 /**
@@ -176,29 +184,37 @@ async function giveFields(
   });
 }
 
+export function targetOf(wanted: Inputs): CommandTarget {
+  const { releaseName, namespace, login } = wanted;
+  return { releaseName, namespace, chart: chartOf(wanted), needsLogin: login !== undefined };
+}
+
 function applying(context: Context, wanted: Inputs): Applying {
   const left = Math.floor((context.deadline - Date.now()) / 1000) - MARGIN_SECONDS;
   return {
-    releaseName: wanted.releaseName,
-    namespace: wanted.namespace,
-    chart: chartOf(wanted),
-    needsLogin: wanted.login !== undefined,
+    ...targetOf(wanted),
     labels: ownerLabels(context.urn),
     withoutHooks: wanted.withoutHooks,
     timeoutSeconds: Math.max(1, left),
   };
 }
 
+/** Leaves out objects whose kinds the cluster lacks. */
 async function runHelm(
   context: Context,
   wanted: Inputs,
   verb: string,
-  args: string[],
+  argsOf: (isRetry: boolean) => string[],
 ): Promise<void> {
   context.status(`${verb} chart ${chartText(chartOf(wanted))}`);
   const gitOps = context.pool.gitOps();
   try {
-    await gitOps.helm.run(context, gitOps.cluster, commandOf(context, wanted, verb, args));
+    const { leftOut } = await leavingOut((kinds) => {
+      refuseWithoutRook(wanted, kinds);
+      const command = commandOf(context, wanted, verb, argsOf(kinds.length > 0));
+      return gitOps.helm.run(context, gitOps.cluster, { ...command, leftOut: kinds });
+    });
+    if (leftOut.length > 0) context.log.warning(context.urn, leftOutText(wanted, leftOut));
   } finally {
     gitOps.forget();
   }
@@ -246,7 +262,12 @@ async function unlock(context: Context, wanted: Inputs, release: Release): Promi
   );
 }
 
-async function passGates(context: Context, wanted: Inputs, gates: readonly Gate[]): Promise<void> {
+async function passGates(
+  context: Context,
+  wanted: Inputs,
+  gates: readonly Gate[],
+  leftOut: readonly string[] = [],
+): Promise<void> {
   if (gates.length === 0) return;
   const seconds = Math.max(1, Math.floor((context.deadline - Date.now()) / 1000));
   const node = nodeOfVolume(wanted);
@@ -254,13 +275,18 @@ async function passGates(context: Context, wanted: Inputs, gates: readonly Gate[
     node === undefined
       ? ""
       : ` If its volume is lost, or not on the node ${node}, replace its claim: ${LOST_VOLUME}`;
+  const ofKinds =
+    leftOut.length === 0
+      ? ""
+      : ` If pods need the objects that were left out (${leftOut.join(", ")}), disable that ` +
+        `feature in ${wanted.adopter === undefined ? "values" : "firstValues"} of the seed.`;
   await translating(wanted.releaseName, wanted.cluster, () =>
     awaitGates(context, context.pool.gitOps().cluster, {
       name: wanted.releaseName,
       gates,
       seconds,
       place: `cluster ${wanted.cluster}`,
-      remedy: "Fix the reported problems, then run up again to continue." + ofVolume,
+      remedy: "Fix the reported problems, then run up again to continue." + ofVolume + ofKinds,
     }),
   );
 }

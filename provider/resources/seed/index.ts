@@ -77,9 +77,17 @@ export const seed: Resource<Inputs, State> = {
   timeoutSeconds: 3600,
   id: (wanted) => `${wanted.cluster}/${releaseKey(wanted)}`,
   immutable: { cluster: ANOTHER, releaseName: ANOTHER },
-  incidental: ["adopter", "firstValues", "gate", "login", "timeoutSeconds", "withoutHooks"],
+  incidental: [
+    "adopter",
+    "defaultIsCeph",
+    "firstValues",
+    "gate",
+    "login",
+    "timeoutSeconds",
+    "withoutHooks",
+  ],
   settled: ({ adopter }, { owner }) =>
-    owner === "flux" && adopter !== undefined ? ["chart", "values"] : [],
+    owner === "flux" && adopter !== undefined ? ["chart", "overrides", "values"] : [],
   mirrored: [],
   check: (wanted) => faultsOf(wanted),
   drift: (_wanted, { status, ready }) => [

@@ -10,10 +10,12 @@ import {
 } from "../../clients/helm/manifests";
 import type { Workload } from "../../clients/helm/manifests";
 import type { HelmRelease } from "../../clients/helm/helmReleases";
+import { leftOutOf } from "../../clients/helm/leftOut";
 import type { Release } from "../../clients/helm/release";
 import { KUSTOMIZATIONS, ROOT_KUSTOMIZATION } from "../../clients/flux/fluxObjects";
 import { releaseWriters } from "../../clients/flux/writers";
 import type { Context } from "../../lifecycle/resource";
+import { scopesOf } from "./kinds";
 import { helmReleaseFor, isHandedOver, releaseKey, statusOf } from "./state";
 import type { Inputs, Observed, State } from "./state";
 
@@ -35,7 +37,10 @@ export async function lookAt(
     const helmRelease = helmReleaseFor(wanted, seen);
     // An absent release is left to Flux only if the tree has a HelmRelease for it.
     const isGone = !release && !helmRelease && wanted.adopter !== undefined;
-    return { release, helmRelease, hasFlux: isGone && (await findsFlux(context)) };
+    const leftOut = release && !helmRelease && !wanted.adopter ? leftOutOf(release) : [];
+    const served = await scopesOf(context, leftOut);
+    const hasNewKinds = leftOut.some((kind) => served.has(kind));
+    return { release, helmRelease, hasFlux: isGone && (await findsFlux(context)), hasNewKinds };
   });
 }
 
@@ -82,7 +87,7 @@ export async function stateOf(
     return { ...base, owner: "flux", status: "handed over", revision, ...adoption };
   }
   if (release === undefined) return undefined;
-  const status = statusOf(wanted, release);
+  const status = statusOf(wanted, release, observed.hasNewKinds);
   const own = { owner: "pulumi", status, revision: release.revision } as const;
   // A new revision has other workloads, and must pass the gate.
   const fresh = { generations: {}, uids: {}, ready: false, writers };

@@ -1,21 +1,21 @@
 /** Explains in a preview what creating or updating a seed does to the cluster. Changes nothing. */
-import { plural } from "../../../contract/plural";
-import { ProviderError } from "../../base/errors";
-import { chartText, renderArgs, showArgs } from "../../clients/helm/commands";
-import { changesOf, labelledWith, parseManifests } from "../../clients/helm/manifests";
+import { changesOf, linesOf } from "../../clients/helm/changes";
+import { chartText } from "../../clients/helm/commands";
+import { kindOf } from "../../clients/helm/leftOut";
+import { labelledWith, parseManifests } from "../../clients/helm/manifests";
 import type { Manifest } from "../../clients/helm/manifests";
 import { isRange, plainVersion } from "../../clients/helm/release";
-import { within } from "../../base/wait";
+import { translating } from "../../clients/kube/failure";
 import type { Context } from "../../lifecycle/resource";
-import { commandOf } from "./apply";
+import { leftOutText, refuseWithoutRook, scopesOf } from "./kinds";
 import { lookIfPossible } from "./look";
+import { renderForNewCluster, renderInCluster, restartedByAdoption } from "./render";
+import type { Rendered } from "./render";
 import { chartOf, isHandedOver, stepFor, withFirstValues } from "./state";
 import type { Inputs, Observed, State, Step } from "./state";
+import { withStorageClass } from "./storageClass";
+import { versionsBetween } from "./upgradePath";
 import { LOST_VOLUME, nodeOfVolume, pinnedNode } from "./giteaVolume";
-
-const MOST_LINES = 40;
-/** The time limit for downloading a chart. */
-const CHART_SECONDS = 120;
 
 export async function explainSeed(
   context: Context,
@@ -25,29 +25,72 @@ export async function explainSeed(
   const seen = await lookIfPossible(context, wanted);
   const chart = `chart ${chartText(chartOf(wanted))}`;
   if (seen === undefined) {
-    if (recorded === undefined) await requireChart(context, wanted);
-    const title = `${chart} will be installed, once the cluster answers`;
-    return [title, ...remarksOn(wanted)].join("\n");
+    const remarks = recorded ? remarksOn(wanted) : await remarksForNewCluster(context, wanted);
+    return [`${chart} will be installed, once the cluster answers`, ...remarks].join("\n");
   }
   if (isHandedOver(seen, recorded)) return handedOverText(wanted, seen);
-  const step = stepFor(wanted, seen.release);
+  const step = stepFor(wanted, seen.release, seen.hasNewKinds);
   if (step === "nothing") return undefined;
   warnOfMove(context, wanted, seen);
+  warnOfSkippedVersions(context, wanted, seen);
+  const whole = withFirstValues(await withStorageClass(context, wanted, seen), seen.release);
+  const rendered = await renderInCluster(context, whole, step === "upgrade" || step === "unlock");
+  const remarks = await remarksOnRendered(context, wanted, whole, rendered);
   const old = await parseManifests(seen.release?.manifest ?? "", wanted.namespace);
-  const whole = withFirstValues(wanted, seen.release);
-  const manifests = await rendered(context, whole, step);
-  const lines = [...remarksOn(wanted, manifests), ...shortened(changesOf(old, manifests))];
-  return [titleOf(step, chart, seen), ...lines].join("\n");
+  const changes = await changeLines(context, wanted, old, rendered.manifests);
+  return [titleOf(step, chart, seen), ...remarks, ...changes].join("\n");
 }
 
-/**
- * Checks Helm and the chart. Otherwise, an `up` would detect a problem only after it has created
- * the cluster.
- */
-async function requireChart(context: Context, wanted: Inputs): Promise<void> {
-  const args = showArgs({ chart: chartOf(wanted), needsLogin: wanted.login !== undefined });
-  const call = { ...context, ...within(context, CHART_SECONDS) };
-  await context.pool.gitOps().helm.runAlone(call, commandOf(context, wanted, "reading", args));
+async function remarksForNewCluster(context: Context, wanted: Inputs): Promise<string[]> {
+  const whole = withFirstValues(await withStorageClass(context, wanted, undefined), undefined);
+  const rendered = await renderForNewCluster(context, whole);
+  return rendered ? remarksOnRendered(context, wanted, whole, rendered) : remarksOn(wanted);
+}
+
+/** Also warns of missing kinds. `whole`: with the values that Helm gets. */
+async function remarksOnRendered(
+  context: Context,
+  wanted: Inputs,
+  whole: Inputs,
+  { manifests, leftOut }: Rendered,
+): Promise<string[]> {
+  refuseWithoutRook(wanted, leftOut);
+  if (leftOut.length > 0) context.log.warning(context.urn, leftOutText(wanted, leftOut));
+  const remarks = remarksOn(wanted, manifests);
+  const isAsOfFlux = leftOut.length === 0 && wanted.overrides === undefined;
+  if (wanted.adopter === undefined || isAsOfFlux) return remarks;
+  const restarted = await restartedByAdoption(context, whole, wanted, leftOut);
+  if (restarted?.length === 0) return remarks;
+  const which = restarted ? `restart: ${restarted.join(", ")}` : "may restart";
+  return [...remarks, `  Flux renders the chart differently at the adoption, and pods ${which}`];
+}
+
+/** The API ignores the namespace of a cluster-wide object, even if the chart states one. */
+async function changeLines(
+  context: Context,
+  { releaseName, cluster }: Inputs,
+  before: readonly Manifest[],
+  after: readonly Manifest[],
+): Promise<string[]> {
+  const kinds = [...before, ...after].map(kindOf);
+  const served = await translating(releaseName, cluster, () => scopesOf(context, kinds));
+  const scopes = new Map([...context.pool.gitOps().foreseen, ...served]);
+  const scoped = (one: Manifest): Manifest =>
+    scopes.get(kindOf(one)) === false ? { ...one, namespace: "" } : one;
+  return linesOf(changesOf(before.map(scoped), after.map(scoped))).map((line) => `  ${line}`);
+}
+
+function warnOfSkippedVersions(context: Context, wanted: Inputs, { release }: Observed): void {
+  if (release === undefined) return;
+  const { version } = wanted.chart;
+  const between = versionsBetween(release.chart, version);
+  if (between.length === 0) return;
+  context.log.warning(
+    context.urn,
+    `${wanted.releaseName}: Rook does not support the upgrade from ${release.chart.version} to ` +
+      `${version}, and volumes may become unavailable. First run up with ` +
+      `${between.join(", then with ")}, or with a later patch release.`,
+  );
 }
 
 /** The claim of a volume stays on its node, so the pod cannot start on another one. */
@@ -120,41 +163,4 @@ function titleOf(step: Step, chart: string, { release }: Observed): string {
         ? `revision ${release.revision} failed; upgrade to ${chart}`
         : `upgrade of revision ${release?.revision} to ${chart}`;
   }
-}
-
-function shortened(lines: readonly string[]): string[] {
-  if (lines.length === 0) return ["  no object changes"];
-  const more = lines.length - MOST_LINES;
-  const shown = lines.slice(0, MOST_LINES).map((line) => `  ${line}`);
-  return more > 0 ? [...shown, `  and ${plural(more, "more object")}`] : shown;
-}
-
-/** Renders the manifests on the server, because charts may look up objects there. */
-async function rendered(context: Context, wanted: Inputs, step: Step): Promise<Manifest[]> {
-  const isUpgrade = step === "upgrade" || step === "unlock";
-  try {
-    return await renderedBy(context, wanted, { by: "server", isUpgrade });
-  } catch (error) {
-    // The objects of a chart may have kinds that the chart itself installs. A preview does not
-    // install them.
-    if (!(error instanceof ProviderError) || !/no matches for kind/.test(error.what)) throw error;
-    return renderedBy(context, wanted, { by: "client", isUpgrade });
-  }
-}
-
-async function renderedBy(
-  context: Context,
-  wanted: Inputs,
-  how: { by: "server" | "client"; isUpgrade: boolean },
-): Promise<Manifest[]> {
-  const { releaseName, namespace, login } = wanted;
-  const target = {
-    releaseName,
-    namespace,
-    chart: chartOf(wanted),
-    needsLogin: login !== undefined,
-  };
-  const command = commandOf(context, wanted, "rendering", renderArgs(target, how));
-  const { helm, cluster } = context.pool.gitOps();
-  return parseManifests(await helm.run(context, cluster, command), namespace);
 }

@@ -1,5 +1,6 @@
 /** The rules for the inputs of `Seed`, and the state of a release in the cluster. */
 import type { Inputs, State } from "../../../contract/resources/seed";
+import { chartName } from "../../../contract/gitops";
 import type { SeedChart } from "../../../contract/gitops";
 import { isMap, merged } from "../../../contract/json";
 import type { HelmRelease } from "../../clients/helm/helmReleases";
@@ -35,6 +36,9 @@ export function faultsOf({ chart: given, values, ...wanted }: Inputs): InputFaul
   if (url !== "" && !isUrl) faults.push({ property: "chart.url", reason: "must be a URL" });
   if (isOption) faults.push({ property: "chart", reason: "must not begin with '-'" });
   if (!isObject(values)) faults.push({ property: "values", reason: "must be a JSON object" });
+  if (!isObject(wanted.overrides ?? "{}")) {
+    faults.push({ property: "overrides", reason: "must be a JSON object" });
+  }
   if (wanted.storageNamespace !== wanted.namespace) {
     const reason = "must equal namespace: there the program helm keeps its records";
     faults.push({ property: "storageNamespace", reason });
@@ -61,6 +65,8 @@ export interface Observed {
    * HelmRelease, and the tree has a HelmRelease for it.
    */
   hasFlux: boolean;
+  /** The cluster now has a kind that the release has left out, and Flux will not add it. */
+  hasNewKinds?: boolean;
 }
 
 /**
@@ -122,30 +128,48 @@ export function refuseForeign({ urn }: { urn: string }, wanted: Inputs, release:
   );
 }
 
-/** Adds `firstValues`. Keys that are already installed keep their installed values. Pure. */
+/**
+ * Adds `firstValues` and `overrides`. Keys of `firstValues` that are already installed keep their
+ * installed values. Pure.
+ */
 export function withFirstValues(wanted: Inputs, release: Release | undefined): Inputs {
-  if (wanted.firstValues === undefined) return wanted;
-  const first = parseValues(wanted.firstValues);
+  if (wanted.firstValues === undefined && wanted.overrides === undefined) return wanted;
+  const first = parseValues(wanted.firstValues ?? "{}");
   const kept = isMap(release?.values) ? sameKeys(release.values, first) : first;
-  return { ...wanted, values: JSON.stringify(merged(kept, parseValues(wanted.values))) };
+  const stated = merged(parseValues(wanted.values), parseValues(wanted.overrides ?? "{}"));
+  return { ...wanted, values: JSON.stringify(merged(kept, stated)) };
+}
+
+/**
+ * Cilium's chart fails if it has a ServiceMonitor and the cluster lacks the kind
+ * (templates/validate.yaml). This value disables the check, and changes no object. Pure.
+ */
+export function withTrust(wanted: Inputs): Inputs {
+  const mayCheck =
+    chartName(chartOf(wanted)) === "cilium" && /"serviceMonitor"/.test(wanted.values);
+  if (!mayCheck) return wanted;
+  const trust = { prometheus: { serviceMonitor: { trustCRDsExist: true } } };
+  return { ...wanted, values: JSON.stringify(merged(parseValues(wanted.values), trust)) };
 }
 
 /** The next step for a release that Pulumi still manages. */
 export type Step = "install" | "install again" | "unlock" | "upgrade" | "nothing";
 
-export function stepFor(wanted: Inputs, release: Release | undefined): Step {
+export function stepFor(wanted: Inputs, release: Release | undefined, hasNewKinds = false): Step {
   if (release === undefined) return "install";
   if (release.status === "uninstalled") return "install again";
   if (isPending(release.status) || release.status === "uninstalling") return "unlock";
-  const { values } = withFirstValues(wanted, release);
+  const whole = withFirstValues(wanted, release);
+  const isInstalled = ({ values }: Inputs): boolean =>
+    isAsWanted(release, { chart: chartOf(wanted), values });
   const isDone =
-    release.status === "deployed" && isAsWanted(release, { chart: chartOf(wanted), values });
+    release.status === "deployed" && !hasNewKinds && [whole, withTrust(whole)].some(isInstalled);
   return isDone ? "nothing" : "upgrade";
 }
 
 /** The output `status`. */
-export function statusOf(wanted: Inputs, release: Release): string {
-  switch (stepFor(wanted, release)) {
+export function statusOf(wanted: Inputs, release: Release, hasNewKinds = false): string {
+  switch (stepFor(wanted, release, hasNewKinds)) {
     case "nothing":
       return "deployed";
     case "unlock":

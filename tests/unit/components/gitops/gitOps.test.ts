@@ -336,10 +336,14 @@ describe("the volume of Gitea", () => {
     expect(await classOf(openEbs({ isDefaultClass: true, name: "local" }), true)).toBe("local");
   });
 
+  test("is of OpenEBS, also if that StorageClass is not a default one", async () => {
+    expect(await classOf({}, true)).toBe("openebs-hostpath");
+    expect(await classOf(openEbs({ isDefaultClass: false }), false)).toBe("openebs-hostpath");
+  });
+
   // Without the key, an upgrade would not keep the class of the installed volume.
-  test("has the cluster's default StorageClass if that is not of OpenEBS", async () => {
-    expect(await classOf({}, true)).toBe("");
-    expect(await classOf(openEbs({ isDefaultClass: false }), false)).toBe("");
+  test("has the cluster's default StorageClass if OpenEBS makes none", async () => {
+    expect(await classOf(openEbs({ enabled: false }), false)).toBe("");
   });
 });
 

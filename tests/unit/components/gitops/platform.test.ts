@@ -2,11 +2,8 @@
 import type { SeedChart } from "../../../../contract/gitops";
 import { disksOf, osdsOf } from "../../../../components/gitops/releases/cephDisks";
 import type { Disks } from "../../../../components/gitops/releases/cephDisks";
-import {
-  KUBELET_DIRECTORY,
-  k0sFaults,
-  rookValues,
-} from "../../../../components/gitops/releases/k0sValues";
+import { k0sFaults, rookValues } from "../../../../components/gitops/releases/k0sValues";
+import { KUBELET_DIRECTORY } from "../../../../components/gitops/releases/foreignValues";
 import { readSeeds } from "../../../../components/gitops/releases/seeds";
 import type { JsonMap } from "../../../../components/gitops/tree/json";
 import type { TreeObject } from "../../../../components/gitops/tree/objects";
@@ -145,6 +142,60 @@ describe("values that k0s needs", () => {
     );
     const pool = { operator: { clusterPoolIPv4PodCIDRList: ["10.244.0.0/16"] } };
     expect(says(chart("cilium"), { ...right, ipam: pool })).toEqual([]);
+  });
+
+  const network = {
+    endpoint: "192.0.2.20",
+    nodeLocalLoadBalancing: true,
+    podNetwork: "10.244.0.0/16",
+  };
+  const ofCilium = (more: JsonMap, nodeLocalLoadBalancing = true): string[] => {
+    const api = { k8sServiceHost: "127.0.0.1", k8sServicePort: 7443 };
+    const values = { kubeProxyReplacement: true, ipam: { mode: "kubernetes" }, ...api, ...more };
+    const faults = k0sFaults(chart("cilium"), values, { ...network, nodeLocalLoadBalancing });
+    return faults.map(({ what, remedy }) => `${what}; ${remedy}`);
+  };
+
+  test.each<[JsonMap, RegExp]>([
+    [{ k8sServicePort: 7445 }, /on Talos.*localhost and k8sServicePort: 7443$/],
+    [{ k8sServicePort: "6444" }, /on k3s.*k8sServicePort: 7443$/],
+    [{ k8sServicePort: 6443 }, /on a worker.*k8sServicePort: 7443$/],
+    [{ cni: { binPath: "/var/lib/rancher/k3s/data/cni" } }, /set cni.binPath: \/opt\/cni\/bin$/],
+    [{ cni: { confPath: "/var/lib/rancher/k3s/agent/etc/cni/net.d" } }, /: \/etc\/cni\/net.d$/],
+    [{ ipv4NativeRoutingCIDR: "10.42.0.0/16" }, /set ipv4NativeRoutingCIDR: 10.244.0.0\/16$/],
+  ])("Cilium with %j of another cluster gets the right value", (values, expected) => {
+    expect(ofCilium(values)).toEqual([expect.stringMatching(expected)]);
+  });
+
+  test("Cilium's address of the API depends on the load balancer of the nodes", () => {
+    const fitting = { cni: { binPath: "/opt/cni/bin/" }, ipv4NativeRoutingCIDR: "10.0.0.0/8" };
+    expect(ofCilium(fitting)).toEqual([]);
+    expect(ofCilium({}, false)).toEqual([expect.stringMatching(/Host: 192.0.2.20 and .*: 6443$/)]);
+    expect(ofCilium({ k8sServiceHost: "192.0.2.20", k8sServicePort: 6443 }, false)).toEqual([]);
+  });
+
+  test("the CSI engines of OpenEBS need the directory of the kubelet", () => {
+    const engines = (enabled: boolean) => ({ engines: { local: { zfs: { enabled } } } });
+    expect(says(chart("openebs"), engines(true))).toEqual([
+      `set zfs-localpv.zfsNode.kubeletDir: ${KUBELET_DIRECTORY}/`,
+    ]);
+    expect(says(chart("openebs"), engines(false))).toEqual([]);
+  });
+
+  test("values in the site are checked too", async () => {
+    const stated = { chart: { repository: "https://charts", name: "cilium", version: "1.20.0" } };
+    const values = { k8sServicePort: 7445 };
+    const releases = [{ ...stated, namespace: "kube-system", releaseName: "cilium", values }];
+    const seed = {
+      name: "cilium" as const,
+      helmReleases: [],
+      releases,
+      timeoutSeconds: 9,
+      network,
+    };
+    expect((await readSeeds([seed], undefined, new Map())).warnings).toEqual([
+      expect.stringMatching(/^gitops.seeds.cilium: values.k8sServicePort: .*Talos.*: 7443$/),
+    ]);
   });
 
   test("the directory of the kubelet moved to another chart with Rook 1.20", () => {

@@ -47,6 +47,11 @@ describe("the model", () => {
         {
           name: "cilium",
           helmReleases: [{ namespace: "kube-system", name: "cilium" }],
+          network: {
+            endpoint: "192.0.2.20",
+            nodeLocalLoadBalancing: true,
+            podNetwork: "10.244.0.0/16",
+          },
           releases: [],
           timeoutSeconds: 600,
         },
@@ -292,5 +297,31 @@ describe("faults", () => {
       expect.arrayContaining([expect.stringContaining(expected)]),
     );
     for (const fault of faults) expect(fault).toMatch(/x\.yaml:\d+:\d+ \S.*: .+; .+/);
+  });
+});
+
+describe("firstValues", () => {
+  const withFirst = (after: string, values: string): string =>
+    SITE.replace(after, `${after}, firstValues: ${values}`);
+
+  test("belong to a HelmRelease", () => {
+    const firstOf = (text: string) =>
+      parseSite(text, FILE).gitOps?.seeds.flatMap(({ firstValues }) => firstValues ?? []);
+    expect(firstOf(withFirst("timeout: 10m", "{ a: 1 }"))).toEqual([
+      { "kube-system/cilium": { a: 1 } },
+    ]);
+    expect(firstOf(withFirst("osds: 3", "{ rook-ceph/cluster: { a: 1 } }"))).toEqual([
+      { "rook-ceph/cluster": { a: 1 } },
+    ]);
+  });
+
+  test("are refused without one", () => {
+    expect(faultsOf(withFirst("osds: 3", "{ monitoring: { enabled: false } }"))).toEqual([
+      expect.stringMatching(/rookCeph.firstValues.monitoring.*below one of rook-ceph\/rook-ceph,/s),
+    ]);
+    const chart = "chart: { repository: https://charts, name: openebs, version: 4.2.0 }";
+    expect(faultsOf(SITE.replace("skip: true", `${chart}, firstValues: { a: 1 }`))).toEqual([
+      expect.stringMatching(/openebs.firstValues.*goes with helmRelease.*move them to values/s),
+    ]);
   });
 });

@@ -1,4 +1,5 @@
 /** What the provider reads of Helm, and makes of it, without Helm. */
+import { changesOf, linesOf } from "../../../../../provider/clients/helm/changes";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { z } from "zod";
 import { chartName } from "../../../../../contract/gitops";
@@ -14,11 +15,7 @@ import {
   leavesOf,
   withoutSecrets,
 } from "../../../../../provider/clients/helm/failures";
-import {
-  changesOf,
-  parseManifests,
-  restartedBetween,
-} from "../../../../../provider/clients/helm/manifests";
+import { parseManifests, restartedBetween } from "../../../../../provider/clients/helm/manifests";
 import {
   encodeRelease,
   isAsWanted,
@@ -239,15 +236,22 @@ ${more}`;
     "- { apiVersion: v1, kind: ConfigMap, metadata: { name: c } }\n";
 
   test("that differ are shown by the paths of fields, and not by their values", async () => {
-    expect(changesOf(await parsed(render("a:1", EXTRA)), await parsed(render("a:2")))).toEqual([
+    const lines = async (before: string, after: string): Promise<string[]> =>
+      linesOf(changesOf(await parsed(before), await parsed(after)));
+    expect(await lines(render("a:1", EXTRA), render("a:2"))).toEqual([
       "~ DaemonSet apps/agent: spec.template.spec.containers[0].image (its pods restart)",
-      "~ Secret other/s: data.password",
       "- ConfigMap apps/c",
+      "~ Secret other/s: data.password",
     ]);
-    expect(changesOf(await parsed(render("a:1")), await parsed(render("a:1", EXTRA)))).toEqual([
-      "+ ConfigMap apps/c",
+    expect(await lines(render("a:1"), render("a:1", EXTRA))).toEqual(["+ ConfigMap apps/c"]);
+    expect(await lines(render("a:1"), render("a:1"))).toEqual(["no object changes"]);
+    const kept = EXTRA.replace(
+      "name: c",
+      "name: c, annotations: { helm.sh/resource-policy: keep }",
+    );
+    expect(await lines(render("a:1", kept), render("a:1"))).toEqual([
+      "~ ConfigMap apps/c: leaves the release, and stays in the cluster",
     ]);
-    expect(changesOf(await parsed(render("a:1")), await parsed(render("a:1")))).toEqual([]);
   });
 
   test("of two revisions tell which workloads restarted", async () => {

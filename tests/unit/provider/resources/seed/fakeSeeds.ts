@@ -49,6 +49,7 @@ export class FakeSeeds {
     const stream = () => Promise.reject(new Error("Helm does not run"));
     const gitOps = new ClusterReleases(Object.assign(this.api, { config, stream }), undefined);
     jest.spyOn(gitOps.helm, "run").mockImplementation(() => this.helm());
+    jest.spyOn(gitOps.helm, "runAlone").mockImplementation(() => this.helm());
     Object.assign(context.pool, { gitOps: () => gitOps });
     return context;
   }

@@ -5,6 +5,7 @@ import { Helm } from "../../../../../provider/clients/helm/helm";
 import { encodeRelease, releaseOf } from "../../../../../provider/clients/helm/release";
 import { ProviderError } from "../../../../../provider/base/errors";
 import { explainSeed } from "../../../../../provider/resources/seed/report";
+import { versionsBetween } from "../../../../../provider/resources/seed/upgradePath";
 import { gatesOf } from "../../../../../provider/resources/seed/apply";
 import { workloadsOf } from "../../../../../provider/resources/seed/look";
 import {
@@ -69,6 +70,16 @@ test.each([
   const found = release(status, version);
   expect(stepFor(wanted(), found)).toBe(step);
   expect(statusOf(wanted(), found)).toBe(verdict);
+});
+
+test.each([
+  ["rook-ceph", "v1.19.4", "v1.20.0", ["v1.19.5"]],
+  ["rook-ceph", "v1.19.10", "v1.20.6", []],
+  ["rook-ceph", "v1.19.2", "v1.19.4", []],
+  ["rook-ceph-cluster", "v1.17.3", "1.20.6", ["v1.18.0", "v1.19.5"]],
+  ["demo", "1.19.0", "1.20.0", []],
+])("an upgrade of %s from %s to %s needs %j first", (name, version, to, expected) => {
+  expect(versionsBetween({ name, version }, to)).toEqual(expected);
 });
 
 test("an absent release is installed", () => {
@@ -141,8 +152,9 @@ test("a gate does not wait for nodes on a hypervisor in maintenance", () => {
 test("a preview says where the volume is, and what Flux does to the version", async () => {
   const context = contextOf("urn");
   const away = () => Promise.reject(new ProviderError("unreachable", "production: no answer"));
-  const helm = { runAlone: () => Promise.resolve("") };
-  Object.assign(context.pool, { gitOps: () => ({ observe: away, helm }) });
+  const pods = "{ template: { metadata: { labels: { helm.sh/chart: demo-1.0.0 } } } }";
+  const helm = { runAlone: () => Promise.resolve(MANIFEST.replace("{}", pods)) };
+  Object.assign(context.pool, { gitOps: () => ({ observe: away, helm, foreseen: new Map() }) });
   const said = (more: object): Promise<string | undefined> =>
     explainSeed(context, wanted(more), undefined);
   const values = JSON.stringify({ nodeSelector: { "kubernetes.io/hostname": "worker-1" } });
@@ -151,7 +163,7 @@ test("a preview says where the volume is, and what Flux does to the version", as
   );
   const adopter = { namespace: "apps", name: "demo", source: "a:1", extendsVersion: true };
   expect(await said({ adopter, values })).toMatch(
-    /answers\n {2}Flux extends the version of the chart/,
+    /answers\n {2}Flux extends the version of the chart.*: Deployment apps\/demo$/,
   );
   const ranged = { ...REPOSITORY, version: "1.x" };
   expect(await said({ chart: ranged, adopter: { ...adopter, extendsVersion: false } })).toMatch(
@@ -179,7 +191,7 @@ describe("a HelmRelease that the tree suspends", () => {
     const context = contextOf("urn");
     const seen = { made: new Map(), helmReleases };
     const none = () => Promise.resolve(undefined);
-    const cluster = { objects: () => ({ get: none }) };
+    const cluster = { objects: () => ({ get: none, list: () => Promise.resolve([]) }) };
     const gitOps = { observe: () => Promise.resolve(seen), find: none, cluster };
     Object.assign(context.pool, { gitOps: () => gitOps });
     const inputs = wanted({ adopter });

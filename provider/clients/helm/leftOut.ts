@@ -1,0 +1,98 @@
+/**
+ * Leaves objects out of a release because the cluster lacks their kinds. A post-renderer removes
+ * them, so the other objects are exactly those of the whole chart. A kind is `GROUP/VERSION/KIND`,
+ * as in Helm's `.Capabilities.APIVersions`.
+ */
+import { mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { ProviderError } from "../../base/errors";
+
+const PLUGIN = "leave-out";
+const DESCRIPTION = "Without objects of these kinds: ";
+
+export const kindOf = ({ apiVersion, kind }: { apiVersion: string; kind: string }): string =>
+  `${apiVersion}/${kind}`;
+
+export const apiVersionOf = (kind: string): string => kind.slice(0, kind.lastIndexOf("/"));
+
+/** Helm has refused objects of these kinds. */
+export class MissingKinds extends ProviderError {
+  constructor(
+    { reason, what, remedy }: ProviderError,
+    readonly kinds: readonly string[],
+  ) {
+    super(reason, what, remedy);
+  }
+}
+
+/** The kinds that an error of Helm names as missing. */
+export function missingIn(complained: string): string[] {
+  const found = complained.matchAll(/no matches for kind "(\w+)" in version "([\w./-]+)"/g);
+  const kinds = [...found].map(([, kind = "", apiVersion = ""]) => kindOf({ apiVersion, kind }));
+  return [...new Set(kinds)];
+}
+
+/** Repeats a command of Helm without the kinds that it misses. Returns them with its result. */
+export async function leavingOut<T>(
+  attempt: (leftOut: readonly string[]) => Promise<T>,
+  leftOut: readonly string[] = [],
+): Promise<{ result: T; leftOut: readonly string[] }> {
+  try {
+    return { result: await attempt(leftOut), leftOut };
+  } catch (error) {
+    const missing = error instanceof MissingKinds ? error.kinds : [];
+    const more = missing.filter((kind) => !leftOut.includes(kind));
+    if (more.length === 0) throw error;
+    return leavingOut(attempt, [...leftOut, ...more].sort());
+  }
+}
+
+/** The description keeps the kinds in the release's record, where `helm history` shows them. */
+export const leftOutArgs = (kinds: readonly string[]): string[] =>
+  kinds.length === 0
+    ? []
+    : [`--post-renderer=${PLUGIN}`, `--description=${DESCRIPTION}${kinds.join(" ")}`];
+
+/** The kinds that a revision lacks. */
+export const leftOutOf = ({ description }: { description: string }): string[] =>
+  description.startsWith(DESCRIPTION) ? description.slice(DESCRIPTION.length).split(" ") : [];
+
+/**
+ * Helm has unpacked lists, and rejects an empty output. Objects that stay keep their text. Only
+ * those that mention a kind are parsed.
+ */
+const FILTER = String.raw`
+const { kinds, yaml } = require("./settings.json");
+const isLeftOut = (text) => {
+  if (!kinds.some((kind) => text.includes(kind.split("/").pop()))) return false;
+  const document = require(yaml).parseDocument(text);
+  return kinds.includes(document.get("apiVersion") + "/" + document.get("kind"));
+};
+const chunks = [];
+process.stdin.on("data", (chunk) => chunks.push(chunk)).on("end", () => {
+  const documents = Buffer.concat(chunks).toString().split(/(?<=\n)---\n/);
+  process.stdout.write("---\n" + documents.filter((text) => !isLeftOut(text)).join("---\n"));
+});
+`;
+
+/** Writes the post-renderer into Helm's private directory. Returns the variables that it needs. */
+export function writePostRenderer(plugins: string, kinds: readonly string[]): NodeJS.ProcessEnv {
+  const command = { command: "${FILTER_NODE}", args: ["${HELM_PLUGIN_DIR}/filter.cjs"] };
+  const files = {
+    "plugin.yaml": JSON.stringify({
+      apiVersion: "v1",
+      type: "postrenderer/v1",
+      name: PLUGIN,
+      version: "1.0.0",
+      runtime: "subprocess",
+      runtimeConfig: { platformCommand: [command] },
+    }),
+    "settings.json": JSON.stringify({ kinds, yaml: require.resolve("yaml") }),
+    "filter.cjs": FILTER,
+  };
+  mkdirSync(join(plugins, PLUGIN));
+  for (const [name, text] of Object.entries(files))
+    writeFileSync(join(plugins, PLUGIN, name), text);
+  // Helm splits a command at its spaces before it expands variables.
+  return { FILTER_NODE: process.execPath };
+}
