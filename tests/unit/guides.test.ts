@@ -38,7 +38,7 @@ const MADE = [
 /** Where a file without its directory is. */
 const PLACES = ["", join(".github", "workflows")];
 /** Of Ansible, in the guide about it. */
-const PLAYBOOK = /^(\w+-microvms|bootstrap-[\w-]+)\.yaml$/;
+const PLAYBOOK = /^(\w+-microvms|(bootstrap|git-push)-[\w-]+)\.yaml$|^(kubernetes|bootstrap)\//;
 
 function exists(path: string): boolean {
   if (MADE.some((made) => path === made || (made.endsWith("/") && path.startsWith(made)))) {
@@ -192,8 +192,12 @@ function faults(yaml: string): string[] {
     parseSite(whole, "stacks/prod.yaml");
     return [];
   } catch (error) {
-    if (error instanceof SiteError) return error.issues.map(formatIssue);
-    throw error;
+    if (!(error instanceof SiteError)) throw error;
+    // A tree above the repository is the reader's own.
+    const isOutside = /^ +tree: \.\.\/\.\.\//m.test(yaml);
+    return error.issues
+      .map(formatIssue)
+      .filter((issue) => !(isOutside && /gitops\.tree: .* does not exist/.test(issue)));
   }
 }
 
@@ -205,6 +209,8 @@ function siteFor(part: string): string {
 
 function overlaid(site: string, part: string): string {
   const document = parseDocument(site);
+  // A part with a tree has all seeds.
+  if (parseDocument(part).hasIn(["gitops", "tree"])) document.delete("gitops");
   const put = (value: unknown, path: string[]): void => {
     const map = z.record(z.string(), z.unknown()).safeParse(value);
     if (!map.success) document.setIn(path, value);
