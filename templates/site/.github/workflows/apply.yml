@@ -35,6 +35,8 @@ jobs:
           persist-credentials: false
           # With `gitops` in the site, the branch is pushed to the cluster.
           fetch-depth: 0
+          # The GitOps tree may use submodules. Private ones also need `token` or `ssh-key`.
+          submodules: recursive
       - uses: actions/setup-node@v6
         with:
           node-version: 22

@@ -33,6 +33,8 @@ jobs:
           persist-credentials: false
           # With `gitops` in the site, the branch is compared with that in the cluster.
           fetch-depth: 0
+          # The GitOps tree may use submodules. Private ones also need `token` or `ssh-key`.
+          submodules: recursive
       - uses: actions/setup-node@v6
         with:
           node-version: 22
