@@ -3,9 +3,11 @@ import { z } from "zod";
 import { readGitOps } from "../../components/gitops/readGitOps";
 import type { GitOpsReading, GitOpsSecrets } from "../../components/gitops/readGitOps";
 import { disksOf } from "../../components/gitops/releases/cephDisks";
+import { inspectRepository } from "../../components/gitops/repository";
+import { digestOfBuild, submodulesOf } from "../../components/gitops/siteGitOps";
 import { repositoryRoot } from "../../components/gitops/tree/artifact";
 import { PROGRAMS } from "../../components/gitops/tree/commands";
-import { NotFetched } from "../../components/gitops/tree/inputs";
+import { isUnavailable } from "../../components/gitops/tree/inputs";
 import { controllerOf } from "../../provider/clients/flux/writers";
 import type { GitOpsModel } from "../../site/gitops/model";
 import type { SiteModel } from "../../site/model";
@@ -14,6 +16,8 @@ import type { Terminal } from "../terminal";
 import { projectName, stackOption, tryPulumi } from "./pulumi";
 import type { StackFlags } from "./state";
 
+type Warn = (text: string) => void;
+
 /** Prints the warnings, and throws the errors. `flags` is absent for a site without its stack. */
 export async function checkTree(
   terminal: Terminal,
@@ -21,38 +25,61 @@ export async function checkTree(
   { vms, hypervisors }: SiteModel,
   flags: StackFlags | undefined,
 ): Promise<void> {
-  const { tree, repository } = gitOps;
+  const { tree } = gitOps;
   const warn = (text: string): void => terminal.note(`warning: ${text}`);
   const secrets = (tree && flags && (await secretsOf(flags))) ?? { areUnknown: true };
   const disks = disksOf(vms, hypervisors);
-  const read = await readGitOps(gitOps, disks, secrets, PROGRAMS, { warn, isOffline: true }).catch(
-    (error: unknown) => {
-      if (!(error instanceof NotFetched)) throw new CliError(messageOf(error), EXIT.findings);
-      warn(`the GitOps tree is not checked: ${error.message}`);
-      return { seeds: [] };
-    },
-  );
-  await refuseUnlessAdopted(read, flags);
-  if (tree && repository !== undefined && repositoryRoot(tree.directory) === undefined) {
-    warn(`${tree.directory} is in no Git repository, so it cannot be pushed; commit it`);
+  const skipping = (what: string) => (error: unknown) => {
+    if (!isUnavailable(error)) throw new CliError(messageOf(error), EXIT.findings);
+    warn(`${what} is not checked: ${messageOf(error)}`);
+    return undefined;
+  };
+  const reading = readGitOps(gitOps, disks, secrets, PROGRAMS, { warn, isOffline: true });
+  const read = await reading.catch(skipping("the GitOps tree"));
+  if (read === undefined) return;
+  await refuseUnlessAdopted(read, flags, warn);
+  await digestOfBuild(gitOps, true).catch(skipping("gitops.flux.manifests"));
+  await checkPush(gitOps, read, warn).catch(skipping("the repository"));
+}
+
+/** Uncommitted changes and other branches are usual while a site is edited, and get no warning. */
+async function checkPush(gitOps: GitOpsModel, read: GitOpsReading, warn: Warn): Promise<void> {
+  const { tree, repository } = gitOps;
+  if (tree === undefined || repository === undefined) return;
+  if (repositoryRoot(tree.directory) === undefined) {
+    return warn(`${tree.directory} is in no Git repository, so it cannot be pushed; commit it`);
   }
+  const pushed = await inspectRepository(tree.directory, read.paths).catch(() => undefined);
+  const { faults = [], warnings = [] } =
+    (pushed && (await submodulesOf(gitOps, read, pushed))) ?? {};
+  for (const text of [...faults.map((one) => `an up is refused: ${one}`), ...warnings]) warn(text);
 }
 
 /** As the provider does in a preview. The last run of the stack tells whether Flux runs. */
-async function refuseUnlessAdopted({ seeds }: GitOpsReading, flags?: StackFlags): Promise<void> {
+async function refuseUnlessAdopted(
+  { seeds }: GitOpsReading,
+  flags: StackFlags | undefined,
+  warn: Warn,
+): Promise<void> {
   const releases = seeds.flatMap((seed) => seed.releases);
   const faults = new Set(releases.flatMap(({ release }) => release.adopter?.faults ?? []));
-  if (faults.size === 0 || (flags !== undefined && (await hasFlux(flags)))) return;
+  if (faults.size === 0) return;
+  const isRunning = flags !== undefined && (await hasFlux(flags));
+  if (isRunning === true) return;
   const title = "the GitOps tree cannot be seeded, unless Flux has the release already:";
-  throw new CliError([title, ...faults].join("\n"), EXIT.findings);
+  const text = [title, ...faults].join("\n");
+  if (isRunning === false) throw new CliError(text, EXIT.findings);
+  warn(text);
 }
 
 const texts = z.record(z.string(), z.string());
 
-async function hasFlux({ directory, stack }: StackFlags): Promise<boolean> {
-  const args = ["stack", "output", "ownership", "--json", ...stackOption(stack)];
-  const owners = texts.safeParse(JSON.parse((await tryPulumi(directory, args)) ?? "{}"));
-  return Object.values(owners.data ?? {}).some((owner) => controllerOf(owner) !== undefined);
+/** Undefined if Pulumi cannot read the outputs of the stack. */
+async function hasFlux({ directory, stack }: StackFlags): Promise<boolean | undefined> {
+  const text = await tryPulumi(directory, ["stack", "output", "--json", ...stackOption(stack)]);
+  if (text === undefined) return undefined;
+  const owners = z.object({ ownership: texts }).safeParse(JSON.parse(text)).data?.ownership;
+  return Object.values(owners ?? {}).some((owner) => controllerOf(owner) !== undefined);
 }
 
 const configuration = z.record(

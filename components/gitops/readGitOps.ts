@@ -14,12 +14,13 @@ import { conflictFaults } from "./releases/conflicts";
 import { repositoryRoot } from "./tree/artifact";
 import { CommandError, PROGRAMS } from "./tree/commands";
 import type { Programs } from "./tree/commands";
+import { isUnavailable } from "./tree/inputs";
 import { withinLimits } from "./tree/kustomize";
 import { LimitError } from "./tree/limits";
 import { sourceKeyOf } from "./tree/sources";
 import { withTree } from "./tree/tree";
 import { assumptions, unreadSuffix, unreadWarnings } from "./tree/unread";
-import type { Tree } from "./tree/walk";
+import type { Tree, Unread } from "./tree/walk";
 import { pathOf } from "./tree/build";
 import { textAt, textsAt } from "./tree/json";
 import { FLUX_GROUPS, groupOf, isSame } from "./tree/objects";
@@ -38,7 +39,7 @@ export interface GitOpsSecrets {
 /** Who reads the tree: the program, or `validate`. */
 export interface Reader {
   warn: (text: string) => void;
-  /** Remote bases of kustomize are not fetched. */
+  /** Remote bases are not fetched, and a program or a key that the machine lacks is no fault. */
   isOffline: boolean;
 }
 
@@ -82,13 +83,17 @@ export async function readGitOps(
   const repository = repositoryOf(tree);
   const { directory, path } = repository;
   const kustomize = withinLimits(programs.kustomize, isOffline);
-  const bootstrap = await readBootstrap(gitOps, repository, secrets, { ...programs, kustomize });
+  const guessed = isOffline ? new Set<string>() : undefined;
+  const keys = { ...secrets, guessed };
+  const bootstrap = await readBootstrap(gitOps, repository, keys, { ...programs, kustomize });
   const sync = bootstrap?.sync;
   const ageKey = bootstrap?.ageKey ?? secrets.ageKey;
+  const isKeyGuessed = guessed !== undefined && guessed.size > 0;
   const wanted = bootstrap ? withGiteaValues(gitOps, sync?.source) : gitOps;
   const beside = {
     settings,
     isOffline,
+    guessed,
     areSecretsUnknown: secrets.areUnknown,
     repository: gitOps.repository && `${gitOps.repository.owner}/${gitOps.repository.name}`,
     branch: gitOps.branch,
@@ -113,7 +118,12 @@ export async function readGitOps(
     const conflicts = await conflictFaults(context, gitOps, secrets, seeds.seeds, bootstrap);
     // Several Kustomizations can apply the same file.
     const faults = [...new Set([...seeds.faults, ...conflicts])];
-    if (gitOps.flux !== undefined && ageKey === undefined && secrets.areUnknown !== true) {
+    // The remedy of a conflict may also be that of a missing source.
+    for (const text of assumptions(read, gitOps.flux !== undefined && conflicts.length === 0)) {
+      warn(text);
+    }
+    const mayHaveKey = ageKey !== undefined || secrets.areUnknown === true || isKeyGuessed;
+    if (gitOps.flux !== undefined && !mayHaveKey) {
       for (const text of await keysMissing(context)) warn(text);
     }
     const paths = await pathsRead(context, path, seeds.seeds);
@@ -123,6 +133,7 @@ export async function readGitOps(
     return { ...seeds, faults, paths, notApplied, webhook, isRootInTree };
   };
   const read = await withTree(directory, path, beside, use, programs).catch((error: unknown) => {
+    if (isOffline && isUnavailable(error)) throw error;
     if (!(error instanceof CommandError || error instanceof LimitError)) throw error;
     throw new pulumi.RunError(`the GitOps tree ${directory} cannot be read: ${error.message}`);
   });
@@ -134,17 +145,19 @@ export async function readGitOps(
 /** Also reports what was not read: in the error, which it may explain, or else as warnings. */
 async function seedsIn(
   context: TreeContext,
-  { seeds, flux }: GitOpsModel,
+  { seeds }: GitOpsModel,
   disks: Disks,
 ): Promise<SeedsReading> {
   const { tree } = context;
-  const guesses = tree.guessed?.size;
+  const guesses = tree.guessed?.size ?? 0;
   const found = await readSeeds(seeds, context, disks);
-  const isPartial = tree.guessed?.size !== guesses || tree.unread.some((one) => one.isNotFetched);
+  // A placeholder in a variable can make a Kustomization fail.
+  const isDoubtful = (one: Unread): boolean => one.isUnavailable ?? (one.isFault && guesses > 0);
+  const isPartial = (tree.guessed?.size ?? 0) > guesses || tree.unread.some(isDoubtful);
   const read = isPartial ? asWarnings(found) : found;
   const last = read.faults.slice(-1).map((fault) => `${fault}${unreadSuffix(tree)}`);
   const unread = last.length === 0 ? unreadWarnings(tree) : [];
-  const warnings = [...assumptions(tree, flux !== undefined), ...unread, ...read.warnings];
+  const warnings = [...unread, ...read.warnings];
   return { ...read, faults: [...read.faults.slice(0, -1), ...last], warnings };
 }
 

@@ -26,8 +26,11 @@ import { readGitOps } from "./readGitOps";
 import { disksOf } from "./releases/cephDisks";
 import type { GitOpsReading, GitOpsSecrets } from "./readGitOps";
 import { readRepository, refusePush } from "./repository";
+import type { SiteRepository } from "./repository";
 import { readSubmodules } from "./submodules";
+import type { Submodules } from "./submodules";
 import { PROGRAMS } from "./tree/commands";
+import { isUnavailable } from "./tree/inputs";
 import { withinLimits } from "./tree/kustomize";
 import { at, isTrueAt } from "./tree/json";
 
@@ -129,25 +132,35 @@ async function pushedTree(
   read: GitOpsReading,
 ): Promise<PushedTree | undefined> {
   const { tree, repository, branch } = gitOps;
-  const { repository: root, paths, notApplied, webhook, bootstrap } = read;
+  const { repository: root, paths, notApplied, webhook } = read;
   if (tree === undefined || root === undefined || repository === undefined) return undefined;
   const { directory } = tree;
   const name = `${repository.owner}/${repository.name}`;
   const pushed = await readRepository(directory, paths, branch);
   const all = { ...pushed, directory, path: root.path, branch, repository: name, notApplied };
+  const found = await submodulesOf(gitOps, read, pushed);
+  if (found === undefined) return { ...all, webhook };
+  for (const warning of found.warnings) void pulumi.log.warn(warning);
+  refusePush(directory, found.faults);
+  return { ...all, webhook, submodules: found.submodules };
+}
+
+/** Undefined if Flux clones none. */
+export async function submodulesOf(
+  gitOps: GitOpsModel,
+  { repository: root, bootstrap }: GitOpsReading,
+  { commit, readSubmodule }: SiteRepository,
+): Promise<Submodules | undefined> {
+  const { flux, repository } = gitOps;
+  if (flux === undefined || repository === undefined || root === undefined) return undefined;
   const source = bootstrap?.sync?.source;
-  if (gitOps.flux === undefined || !recurses(root.directory, source, pushed.readSubmodule)) {
-    return { ...all, webhook };
-  }
+  if (!recurses(root.directory, source, readSubmodule)) return undefined;
   const { releaseName, namespace } = giteaOf(gitOps);
-  const { submodules, faults, warnings } = await readSubmodules(root.directory, pushed.commit, {
-    repository: name,
+  return readSubmodules(root.directory, commit, {
+    repository: `${repository.owner}/${repository.name}`,
     service: `${releaseName}-http.${namespace}`,
     hasLogin: source === undefined || at(source.object, "spec", "secretRef") !== undefined,
   });
-  for (const warning of warnings) void pulumi.log.warn(warning);
-  refusePush(directory, faults);
-  return { ...all, webhook, submodules };
 }
 
 /** Whether Flux clones submodules. Pulumi's GitRepository does so only if the tree needs one. */
@@ -162,13 +175,18 @@ function recurses(root: string, source: StatedObject | undefined, needed?: strin
   return false;
 }
 
-/** Undefined if the manifests are a file. */
-async function digestOfBuild(gitOps: GitOpsModel): Promise<string | undefined> {
+/** Undefined if the manifests are a file. `isOffline`: as in `Reader`. */
+export async function digestOfBuild(
+  gitOps: GitOpsModel,
+  isOffline = false,
+): Promise<string | undefined> {
   const { tree, flux } = gitOps;
   if (tree === undefined || flux === undefined) return undefined;
   const directory = join(tree.directory, flux.manifests);
   if (statSync(directory, { throwIfNoEntry: false })?.isDirectory() !== true) return undefined;
-  const text = await withinLimits(PROGRAMS.kustomize)(directory).catch((error: unknown) => {
+  const build = withinLimits(PROGRAMS.kustomize, isOffline);
+  const text = await build(directory).catch((error: unknown) => {
+    if (isOffline && isUnavailable(error)) throw error;
     throw new pulumi.RunError(`gitops.flux.manifests cannot be built: ${messageOf(error)}`);
   });
   // A bootstrap by hand often has Flux and Gitea in one kustomization.

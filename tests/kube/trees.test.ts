@@ -1,15 +1,20 @@
 /** The reader of trees with the real kustomize, and compared with the real source-controller. */
-import { execFileSync, spawn, spawnSync } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
+import { once } from "node:events";
 import { readFileSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
 import { delimiter, join, resolve } from "node:path";
 import { Checkout } from "../../components/gitops/tree/checkout";
 import { runCommand } from "../../components/gitops/tree/commands";
+import { withTree } from "../../components/gitops/tree/tree";
+import { runProgram } from "../../contract/process";
 import { freePorts } from "../../lab/freePorts";
 import { GiteaStandIn } from "../../lab/gitea/server";
 import { addOnDirectory, ensureAddOn } from "../../lab/kubernetes/ensure";
 import { run } from "../../lab/command";
 import { CASES, copyCase } from "../fixtures/gitops-cases/cases";
+import { soakTest } from "../selection";
 import { removeTrees, treeOf } from "../unit/components/gitops/simpleTree";
 import { startCluster } from "./cluster";
 import type { Cluster } from "./cluster";
@@ -32,19 +37,76 @@ afterAll(async () => {
   removeTrees();
 });
 
-test.each(CASES)("validate: $name, after `$prepare`", (one) => {
+function validate(site: string, PATH = env["PATH"]) {
   const main = resolve(__dirname, "..", "..", "bin", "cli", "main.js");
-  const args = [main, "validate", "--no-flake", "--site", copyCase(one, treeOf({}))];
-  const { status, stdout, stderr } = spawnSync(process.execPath, args, { env, encoding: "utf8" });
+  const args = [main, "validate", "--no-flake", "--site", site];
+  return runProgram(process.execPath, args, { env: { ...env, PATH } });
+}
+
+test.each(CASES)("validate: $name, after `$prepare`", async (one) => {
+  const { code, stdout, stderr } = await validate(copyCase(one, treeOf({})));
   expect(one.refusal ? stderr : stdout).toMatch(one.refusal ?? /no errors/);
-  expect(status).toBe(one.refusal ? 5 : 0);
+  expect(code).toBe(one.refusal ? 5 : 0);
 });
+
+test.each([
+  { name: "sourceignore-reinclude", code: 0, says: /not read.*neither kubectl nor kustomize/ },
+  { name: "submodule", prepare: "sh prepare.sh", code: 0, says: /not checked: git is not on/ },
+  { name: "validate-ignores-tree", code: 5, says: /missing.yaml does not exist/ },
+])("validate without any program: $name", async ({ code, says, ...one }) => {
+  const result = await validate(copyCase(one, treeOf({})), treeOf({}));
+  expect(result.stderr).toMatch(says);
+  expect(result.code).toBe(code);
+});
+
+test("validate builds the directory of Flux's manifests", async () => {
+  const prepare = `rm -r tree/prod/* && echo 'resources: []' >tree/prod/kustomization.yaml
+    mkdir tree/flux && echo 'resources: [gone.yaml]' >tree/flux/kustomization.yaml
+    sed -i s/flux.yaml/flux/ site.yaml`;
+  const site = copyCase({ name: "flux-instance-chart", prepare }, treeOf({}));
+  const { code, stderr } = await validate(site);
+  expect(stderr).toMatch(/manifests cannot be built: .*kustomization.yaml:1: gone.yaml does not/);
+  expect(code).toBe(5);
+});
+
+soakTest(
+  "a remote base is read, unless its aliases take too much memory",
+  async () => {
+    const levels = Array.from(
+      { length: 40 },
+      (_, at) => `a${at + 1}: &a${at + 1} [*a${at}, *a${at}]`,
+    );
+    const plain = "apiVersion: v1\nkind: ConfigMap\nmetadata: { name: remote }\n";
+    const server = createServer(({ url }, response) => {
+      response.end(url === "/plain.yaml" ? plain : `${plain}a0: &a0 [x]\n${levels.join("\n")}\n`);
+    });
+    const [port = 0] = await freePorts(1);
+    await once(server.listen(port, "127.0.0.1"), "listening");
+    const namesWith = (file: string): Promise<string[]> => {
+      const text = `resources:\n  - http://127.0.0.1:${port}/${file}\n`;
+      return withTree(treeOf({ "kustomization.yaml": text }), ".", {}, ({ objects }) =>
+        Promise.resolve(objects.map(({ name }) => name)),
+      );
+    };
+    const path = jest.replaceProperty(process, "env", env);
+    try {
+      expect(await namesWith("plain.yaml")).toContain("remote");
+      await expect(namesWith("aliases.yaml")).rejects.toThrow(
+        /kustomization.yaml:2: its remote base takes too much memory: the limit is 1024 MiB/,
+      );
+    } finally {
+      path.restore();
+      server.close();
+    }
+  },
+  180_000,
+);
 
 describe("the files of an artifact are those in the archive of source-controller", () => {
   const FILES = [
     ...["README.md", "a.png", "x.tar.gz", ".sops.yaml", ".gitattributes", ".github/ci.yaml"],
-    ...["apps/a.yaml", "apps/A.yaml", "apps/.flux.yaml", "apps/docs", "apps/web/b.yaml", "#c"],
-    ...["apps/web/docs/c.md", "apps/web/apps/web/d.yaml", "docs/apps/e.yaml", "docs/f g", "h "],
+    ...["apps/a.yaml", "apps/A.yaml", "apps/.flux.yaml", "apps/text", "apps/web/b.yaml", "#c"],
+    ...["apps/web/text/c.md", "apps/web/apps/web/d.yaml", "text/apps/e.yaml", "text/f g", "h "],
   ];
   /** The files with patterns, and `spec.ignore`. */
   const ROWS: [Record<string, string>, string?][] = [
@@ -52,14 +114,14 @@ describe("the files of an artifact are those in the archive of source-controller
     [{ ".sourceignore": "# only a comment\n\n  \n" }, ""],
     [{}, "*.md"],
     [{ ".sourceignore": "/*\n!/apps/web\n" }],
-    [{ ".sourceignore": "/*\r\n!/apps/\r\n/apps/**/docs/\r\n!.gitattributes" }],
-    [{ ".sourceignore": "docs/\nh\\ \n\\#c\nf g  \n" }],
+    [{ ".sourceignore": "/*\r\n!/apps/\r\n/apps/**/text/\r\n!.gitattributes" }],
+    [{ ".sourceignore": "text/\nh\\ \n\\#c\nf g  \n" }],
     [{ ".sourceignore": "apps/**\n!**/apps/web\n" }],
-    [{ ".sourceignore": "**/web/d.yaml\n**/docs/*\napps/**.yaml\n/**\n" }],
+    [{ ".sourceignore": "**/web/d.yaml\n**/text/*\napps/**.yaml\n/**\n" }],
     [{ ".sourceignore": "[!a].yaml\n[^a-c].yaml\n?.png\n[\n" }],
-    [{ ".sourceignore": "*.yaml\n", "apps/.sourceignore": "!/a.yaml\n/web/docs\n" }, "!b.yaml"],
-    [{ ".sourceignore": "apps/", "apps/web/.sourceignore": "!*" }, "/*\n!/apps/web/docs/\n!*.png"],
-    [{ "docs/.sourceignore": "*" }],
+    [{ ".sourceignore": "*.yaml\n", "apps/.sourceignore": "!/a.yaml\n/web/text\n" }, "!b.yaml"],
+    [{ ".sourceignore": "apps/", "apps/web/.sourceignore": "!*" }, "/*\n!/apps/web/text/\n!*.png"],
+    [{ "text/.sourceignore": "*" }],
   ];
   const kubectl = (...args: string[]) => run(["kubectl", "--namespace=default", ...args], { env });
   let controller: ChildProcess;

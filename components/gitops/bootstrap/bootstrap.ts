@@ -14,6 +14,7 @@ import { substitute } from "../tree/envsubst/evaluate";
 import { at, isTrueAt, listAt, merged, textAt } from "../tree/json";
 import { FLUX_GROUPS, dataOf, groupOf, isSame, keyOf, shown } from "../tree/objects";
 import { SECRETS, SETTINGS } from "../tree/pulumiObjects";
+import { PLACEHOLDER } from "../tree/sops";
 import { statedObjects } from "./files";
 import type { StatedObject } from "./files";
 import { administratorIn, giteaOf, sourceFaults } from "./gitServer";
@@ -39,6 +40,8 @@ interface StackSecrets {
   clusterSecrets?: object;
   /** The stack may have either of them. */
   areUnknown?: boolean;
+  /** As in `TreeSettings`. */
+  guessed?: Set<string> | undefined;
 }
 
 /** Settings that the site has without `gitops.settings`. */
@@ -57,8 +60,9 @@ export async function readBootstrap(
   const { tree, flux } = gitOps;
   if (tree === undefined || flux?.bootstrap === undefined) return undefined;
   const paths = flux.bootstrap.map((one) => join(tree.directory, one));
-  const stated = await statedObjects({ root: directory, programs, ageKey: secrets.ageKey }, paths);
-  const objects = stated.map((one) => withPlainPath(one, stated));
+  const { ageKey, guessed } = secrets;
+  const stated = await statedObjects({ root: directory, programs, ageKey, guessed }, paths);
+  const objects = stated.map((one) => withPlainPlace(one, stated, gitOps, path));
   const { sync, faults } = syncIn(objects, path);
   const all = [
     ...objects.flatMap((one) => objectFaults(one, objects, gitOps)),
@@ -81,16 +85,37 @@ export function refuseBootstrap(directory: string, faults: readonly Fault[]): vo
 export const isKustomization = (one: { kind: string; apiVersion: string }): boolean =>
   one.kind === "Kustomization" && groupOf(one) === FLUX_GROUPS.kustomize;
 
-/** A root Kustomization that applies itself may have variables in its path, but cannot start so. */
-function withPlainPath(stated: StatedObject, all: readonly StatedObject[]): StatedObject {
-  const path = textAt(stated.object, "spec", "path");
-  if (!isKustomization(stated) || !/\$\{\w+\}/.test(path)) return stated;
+/**
+ * Flux cannot start with a variable in the path of a Kustomization or in the URL of its source.
+ * `${name}` is filled as Flux does it later. `{{ name }}` of kluctl is filled from the site.
+ */
+function withPlainPlace(
+  stated: StatedObject,
+  all: readonly StatedObject[],
+  { repository }: GitOpsModel,
+  rootPath: string,
+): StatedObject {
+  const key = isKustomization(stated) ? "path" : "url";
+  const text = textAt(stated.object, "spec", key);
+  if (key === "url" && stated.kind !== "GitRepository") return stated;
+  if (!/\$\{\w+\}|\{\{/.test(text)) return stated;
   const maps = all.filter(({ kind, isSecret }) => kind === "ConfigMap" && !isSecret);
   const variables = new Map(maps.flatMap(({ object }) => Object.entries(dataOf(object))));
-  const plain = substitute(path, (name) => variables.get(name) ?? `\${${name}}`);
-  const object = merged(stated.object, { spec: { path: plain } });
+  const known = substitute(text, (name) => variables.get(name) ?? `\${${name}}`);
+  const [, before = "", template = "", after = ""] = PLACES[key].exec(known) ?? [];
+  const wanted = key === "path" ? rootPath : `${repository?.owner ?? ""}/${repository?.name ?? ""}`;
+  const plain = fits(template, wanted) ? `${before}${wanted}${after}` : known;
+  const object = merged(stated.object, { spec: { [key]: plain } });
   const read = () => Promise.resolve({ object, redacted: stated.isSecret ? {} : object });
   return { ...stated, object, read };
+}
+
+/** The second group is what the site states too. */
+const PLACES = { path: /^(\.?\/|)(.*?)(\/*)$/, url: /^(\w+:\/\/[^/]*\/)(.*?)(\.git|)$/ };
+
+function fits(template: string, text: string): boolean {
+  const parts = template.split(/\{\{.*?\}\}/).map((part) => part.replace(/\W/g, "\\$&"));
+  return new RegExp(`^${parts.join(".+")}$`).test(text);
 }
 
 /** The root Kustomization is the one that applies `path` of a GitRepository. */
@@ -184,6 +209,6 @@ function ageKeyIn(objects: readonly StatedObject[], sync?: StatedSync): string |
   );
   const keys = secrets
     .flatMap(({ object }) => Object.entries(dataOf(object)))
-    .filter(([entry]) => entry.endsWith(".agekey"));
+    .filter(([entry, key]) => entry.endsWith(".agekey") && key !== PLACEHOLDER);
   return keys.length === 0 ? undefined : keys.map(([, key]) => key).join("\n");
 }

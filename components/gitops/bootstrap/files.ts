@@ -10,10 +10,10 @@ import type { Programs } from "../tree/commands";
 import { parseGoYamlDocuments } from "../tree/goYaml";
 import { isMap } from "../tree/json";
 import type { JsonMap } from "../tree/json";
-import { NotFetched } from "../tree/inputs";
-import { keyOf } from "../tree/objects";
+import { NotFetched, isUnavailable } from "../tree/inputs";
+import { keyOf, shown } from "../tree/objects";
 import type { TreeObject } from "../tree/objects";
-import { decrypt, isEncrypted } from "../tree/sops";
+import { decrypt, isEncrypted, mayWorkElsewhere, withPlaceholders } from "../tree/sops";
 
 /** An object of the bootstrap, in plain text. */
 export interface StatedObject extends TreeObject {
@@ -28,6 +28,8 @@ interface Reader {
   programs: Programs;
   /** sops tries it beside the user's own keys. */
   ageKey: string | undefined;
+  /** As in `TreeSettings`. */
+  guessed: Set<string> | undefined;
 }
 
 /** `paths` are absolute. Nothing that is decrypted is written to a file. */
@@ -38,7 +40,7 @@ export async function statedObjects(
   const all = await Promise.all(
     paths.flatMap(sourcesOf).map((path) =>
       objectsIn(reader, path).catch((error: unknown) => {
-        if (error instanceof NotFetched) throw error;
+        if (reader.guessed !== undefined && isUnavailable(error)) throw error;
         const what = `gitops.flux.bootstrap: ${shownPath(path)} cannot be read`;
         throw new pulumi.RunError(`${what}: ${messageOf(error)}`);
       }),
@@ -76,12 +78,18 @@ async function objectsIn(reader: Reader, path: string): Promise<StatedObject[]> 
   );
 }
 
-async function decrypted({ programs, ageKey }: Reader, object: JsonMap): Promise<JsonMap> {
+async function decrypted({ programs, ageKey, guessed }: Reader, object: JsonMap): Promise<JsonMap> {
   // The reader of the tree removes such directories of killed programs.
   const scratch = mkdtempSync(join(tmpdir(), "pulumi-microvm-tree-"));
   try {
     return await decrypt({ run: programs.command, scratch, ageKey }, object);
   } catch (error) {
+    if (guessed !== undefined && mayWorkElsewhere(error, ageKey)) {
+      const name = shown(keyOf(object));
+      if (name.includes("ENC[")) throw new NotFetched("sops cannot decrypt gitops.flux.bootstrap");
+      guessed.add(name);
+      return withPlaceholders(object);
+    }
     const remedy = "give sops a key for it, or run pulumi config set --secret ageKey";
     throw new Error(`${messageOf(error)}; ${remedy}`, { cause: error });
   } finally {

@@ -5,7 +5,7 @@
  */
 import { basename } from "node:path";
 import { at, mapAt, textAt } from "../tree/json";
-import type { JsonMap } from "../tree/json";
+import type { Json, JsonMap } from "../tree/json";
 import { groupOf, isSame } from "../tree/objects";
 import type { TreeObject } from "../tree/objects";
 import { OPERATOR_GROUP } from "../tree/resourceSet";
@@ -35,6 +35,21 @@ export async function syncFaults(
 const mayBeRead = ({ isEncrypted, name }: TreeObject): boolean =>
   isEncrypted !== true || name.includes("flux");
 
+/** The other sources of `sync` have other paths than Git, so its removal would not be enough. */
+function otherSource(
+  object: TreeObject,
+  path: string[],
+  sync: Json | undefined,
+): Fault | undefined {
+  const kind = textAt(sync, "kind");
+  if (["", "GitRepository"].includes(kind)) return undefined;
+  const what = `its sync has the kind ${kind}, so Flux would not read from Gitea`;
+  const remedy =
+    "keep the tree, remove flux, repository and seeds.gitea from gitops, and install Flux " +
+    "yourself: docs/gitops.md#flux-with-another-git-server";
+  return { object, path, what, remedy };
+}
+
 function fault(object: TreeObject, path: string[], stated: string, metadata: string): Fault {
   const what = "Pulumi makes the GitRepository and the root Kustomization";
   const remedy =
@@ -46,8 +61,11 @@ function fault(object: TreeObject, path: string[], stated: string, metadata: str
 
 async function ofInstance(instance: TreeObject): Promise<Fault[]> {
   const path = ["spec", "sync"];
-  if (at((await instance.read()).object, ...path) === undefined) return [];
-  return [fault(instance, path, "spec.sync", "spec.commonMetadata")];
+  const sync = at((await instance.read()).object, ...path);
+  if (sync === undefined) return [];
+  return [
+    otherSource(instance, path, sync) ?? fault(instance, path, "spec.sync", "spec.commonMetadata"),
+  ];
 }
 
 async function ofRelease(release: TreeObject, objects: readonly TreeObject[]): Promise<Fault[]> {
@@ -65,7 +83,8 @@ async function ofRelease(release: TreeObject, objects: readonly TreeObject[]): P
     at(object, ...own) === undefined
       ? [["spec", "valuesFrom"], "instance.sync from the values that valuesFrom names"]
       : [own, "instance.sync from its values"];
-  return [fault(release, path, stated, "instance.commonMetadata")];
+  const other = otherSource(release, path, at(values, "instance", "sync"));
+  return [other ?? fault(release, path, stated, "instance.commonMetadata")];
 }
 
 /** Empty if its source is not known. */

@@ -22,14 +22,16 @@ import {
   withoutAnnotation,
 } from "./objects";
 import type { Content, ObjectKey, TreeObject } from "./objects";
-import { PLACEHOLDER, decrypt, isEncrypted, withPlaceholders } from "./sops";
+import { PLACEHOLDER, decrypt, isEncrypted, mayWorkElsewhere, withPlaceholders } from "./sops";
 import type { Sops } from "./sops";
 import type { Variable, Variables } from "./variables";
 
 export interface Secrets {
   sops: Sops;
-  /** Present if the stack's secrets are unknown. Collects those that placeholders stand for. */
+  /** Present if placeholders may stand for secrets. Collects those secrets. */
   guessed?: Set<string> | undefined;
+  /** The stack may have `clusterSecrets`. */
+  areUnknown: boolean;
 }
 
 interface Given extends Secrets {
@@ -126,7 +128,7 @@ async function opened(context: Context, { object }: Printed): Promise<Content> {
     );
   }
   const plain = await decrypt(sops, object).catch((error: unknown) => {
-    if (guessed === undefined || !(error instanceof CommandError)) throw error;
+    if (guessed === undefined || !mayWorkElsewhere(error, sops.ageKey)) throw error;
     guessed.add(shown(keyOf(object)));
     return withPlaceholders(object);
   });
@@ -138,13 +140,13 @@ const GUESSED: Variable = { value: PLACEHOLDER, redacted: "\uFFFD" };
 
 /** SubstituteVariables of fluxcd/pkg kustomize_varsub.go. */
 function substituted(
-  { kustomization, variables, guessed, lacking }: Context,
+  { kustomization, variables, guessed, areUnknown, lacking }: Context,
   { object, text }: Printed,
 ): { text: string; redacted: string } {
   const postBuild = at(kustomization, "spec", "postBuild");
   const always = textAt(postBuild, "substituteStrategy") === "Always";
   const isOff = isMarked(object, "kustomize.toolkit.fluxcd.io/substitute", "disabled");
-  const mayGuess = guessed !== undefined && lacking !== undefined;
+  const mayGuess = areUnknown && lacking !== undefined;
   const hasVariables = variables.size > 0 || always || mayGuess;
   if (postBuild === undefined || isOff || !hasVariables || !text.includes("$")) {
     return { text, redacted: text };

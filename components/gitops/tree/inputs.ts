@@ -6,7 +6,7 @@ import { isAbsolute, join } from "node:path";
 import { messageOf } from "../../../contract/errors";
 import { KUSTOMIZATION_FILES, kustomizationFile, textOf } from "./artifact";
 import type { ArtifactFile, Files } from "./artifact";
-import { CommandError } from "./commands";
+import { CommandError, NotInstalled } from "./commands";
 import { YamlError, checkLimits, parseGoYamlDocuments } from "./goYaml";
 import type { Repeated } from "./goYaml";
 import { isMap } from "./json";
@@ -41,8 +41,12 @@ export interface Naming {
   text: string;
 }
 
-/** A build needs a remote base, and nothing may be contacted. */
+/** A remote base or a key is needed, and nothing may be contacted. */
 export class NotFetched extends Error {}
+
+/** Whether `validate` lacks something that a preview may have, so that the tree may be right. */
+export const isUnavailable = (error: unknown): boolean =>
+  error instanceof NotFetched || error instanceof NotInstalled;
 
 const parsed = new WeakMap<ArtifactFile, Json[]>();
 const checked = new WeakMap<ArtifactFile, Repeated>();

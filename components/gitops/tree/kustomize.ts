@@ -12,7 +12,7 @@ import { messageOf } from "../../../contract/errors";
 import { cacheDirectory, readEntry, removeOldest, writeCache } from "../../evaluation/cache";
 import { DISK, DOES_NOT_EXIST, inside, kustomizationFile, manifestsIn } from "./artifact";
 import type { Artifact } from "./artifact";
-import { CommandError } from "./commands";
+import { CommandError, NotInstalled } from "./commands";
 import type { Kustomize } from "./commands";
 import { generate } from "./generate";
 import { parseGoYaml } from "./goYaml";
@@ -52,12 +52,12 @@ export function withinLimits(kustomize: Kustomize, isOffline = false): Kustomize
   return async (absolute) => {
     const directory = inside(absolute);
     const file = DISK.files.get(kustomizationFile(directory, DISK.list) ?? "");
-    if (file !== undefined) {
-      const [content = null] = documentsIn(file);
-      const top = { content, directory, shown: file.shown, text: file.read().toString() };
-      new Inputs(DISK, top).check(isOffline);
-    }
-    return kustomize(absolute);
+    if (file === undefined) return kustomize(absolute);
+    const [content = null] = documentsIn(file);
+    const top = { content, directory, shown: file.shown, text: file.read().toString() };
+    const inputs = new Inputs(DISK, top);
+    inputs.check(isOffline);
+    return kustomize(absolute, inputs.remotes[0]);
   };
 }
 
@@ -153,8 +153,9 @@ export class Builder {
     try {
       for (const [file, { read }] of inputs.files) write(file, read());
       write(path, text);
-      return await this.kustomize(join(copy, directory));
+      return await this.kustomize(join(copy, directory), inputs.remotes[0]);
     } catch (error) {
+      if (error instanceof LimitError || error instanceof NotInstalled) throw error;
       throw new CommandError(messageOf(error).replaceAll(`${copy}/`, ""));
     } finally {
       rmSync(copy, { recursive: true, force: true });

@@ -18,6 +18,8 @@ export const TREE_LIMITS = {
   /** What one build reads. A base counts each time that it is named. */
   buildFiles: 10_000,
   buildBytes: 64 * MIB,
+  /** The memory of a build with a remote base. */
+  remoteBytes: 1024 * MIB,
   /** Bases of kustomize inside each other, and Kustomizations of Flux that apply each other. */
   levels: 32,
   kustomizations: 2_000,
@@ -38,6 +40,7 @@ const TEXTS: Readonly<Record<Limit, readonly [string, string]>> = {
   aliasCharacters: ["its aliases repeat too much text", ALIASES],
   buildFiles: ["its build reads too many files", SPLIT],
   buildBytes: ["its build reads too much text", SPLIT],
+  remoteBytes: ["its remote base takes too much memory", "copy the base into the tree"],
   levels: ["it is below too many Kustomizations", "check that none of them includes itself"],
   kustomizations: ["the tree has too many Kustomizations", "check that none applies itself"],
 };

@@ -1,7 +1,7 @@
 /** Decryption of objects by `sops`: kustomize-controller, DecryptResource. */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { CommandError } from "./commands";
+import { CommandError, NotInstalled } from "./commands";
 import type { Command } from "./commands";
 import { checkLimits, parseGoYaml } from "./goYaml";
 import { isMap, mapAt, textAt, textMapAt } from "./json";
@@ -91,6 +91,10 @@ export function hasPlainSecret(object: JsonMap): boolean {
 
 /** Stands for a secret that is not available. */
 export const PLACEHOLDER = "unknown";
+
+/** Whether a decryption may work on another machine. The stack's key works on all or on none. */
+export const mayWorkElsewhere = (error: unknown, ageKey: string | undefined): boolean =>
+  error instanceof (ageKey === undefined ? CommandError : NotInstalled);
 
 /** An encrypted object with placeholders for its values. SOPS does not encrypt keys. */
 export function withPlaceholders(object: JsonMap): JsonMap {

@@ -24,6 +24,8 @@ export interface TreeSettings extends RepositoryNames {
   areSecretsUnknown?: boolean | undefined;
   /** Remote bases of kustomize are not fetched. */
   isOffline?: boolean;
+  /** Present: placeholders stand for what this machine cannot decrypt. Collects those objects. */
+  guessed?: Set<string> | undefined;
   /** Data of the ConfigMap cluster-settings. */
   settings?: Readonly<Record<string, string>>;
   /** Data of the Secret cluster-secrets. Absent: the program does not make it. */
@@ -55,11 +57,10 @@ export async function withTree<T>(
   try {
     const checkout = await Checkout.of(programs.command, directory);
     const sops = { run: programs.command, scratch, ageKey: settings.ageKey };
-    const guessed = settings.areSecretsUnknown === true ? new Set<string>() : undefined;
-    const root =
-      settings.root ?? rootKustomization(path, (settings.ageKey ?? guessed) !== undefined);
+    const { guessed, areSecretsUnknown: areUnknown = false, isOffline = false } = settings;
+    const root = settings.root ?? rootKustomization(path, areUnknown || sops.ageKey !== undefined);
     const sources = new Sources(checkout, root, settings);
-    const workspace = { sources, builder, secrets: { sops, guessed } };
+    const workspace = { sources, builder, secrets: { sops, guessed, areUnknown }, isOffline };
     return await use(await walk(workspace, root, given(settings)));
   } finally {
     await builder.close();

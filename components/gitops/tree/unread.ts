@@ -40,7 +40,7 @@ export function assumptions({ assumed, guessed = new Set() }: Tree, startsFlux: 
   const ofSource = (name: string): string =>
     `the tree does not define ${name}, so it was read as this repository${remedy}`;
   const secrets = [...guessed].sort().join(", ");
-  const ofSecrets = `without the secrets of the stack, placeholders stand for ${secrets}`;
+  const ofSecrets = `some secrets are not available, so placeholders stand for ${secrets}`;
   return [
     ...(assumed === undefined ? [] : [ofSource(shown(assumed))]),
     ...(guessed.size === 0 ? [] : [ofSecrets]),

@@ -9,7 +9,7 @@ import { objectsOf } from "./build";
 import type { Secrets } from "./build";
 import { at, isTrueAt } from "./json";
 import type { JsonMap } from "./json";
-import { NotFetched } from "./inputs";
+import { isUnavailable } from "./inputs";
 import type { Builder, Output } from "./kustomize";
 import { LimitError, requireWithin } from "./limits";
 import { FLUX_GROUPS, groupOf, keyOf, shown } from "./objects";
@@ -44,8 +44,8 @@ export interface Unread {
   isFault: boolean;
   /** It applies nothing to this cluster. */
   isIdle?: boolean;
-  /** A preview would read it. */
-  isNotFetched?: boolean;
+  /** A preview may read it. */
+  isUnavailable?: boolean;
 }
 
 /** What a walk needs beside the root Kustomization. */
@@ -53,6 +53,8 @@ export interface Workspace {
   sources: Sources;
   builder: Builder;
   secrets: Secrets;
+  /** For `validate`: a missing program is no fault of the tree. */
+  isOffline: boolean;
 }
 
 /** A Kustomization that was found, and whose objects are not in the tree yet. */
@@ -113,6 +115,8 @@ function remove(all: Walk, one: Waiting, unread?: Omit<Unread, "kustomization">)
   if (unread !== undefined) all.tree.unread.push({ kustomization, ...unread });
 }
 
+const UNAVAILABLE = { isFault: false, isUnavailable: true };
+
 /** If the step fails, the Kustomization is marked as unread. */
 async function attempt(all: Walk, one: Waiting, step: () => Promise<void>): Promise<void> {
   try {
@@ -122,7 +126,7 @@ async function attempt(all: Walk, one: Waiting, step: () => Promise<void>): Prom
       const place = shown(keyOf(one.kustomization.object));
       throw error.place === undefined ? new LimitError(error.limit, place) : error;
     }
-    const kind = error instanceof NotFetched && { isFault: false, isNotFetched: true };
+    const kind = all.workspace.isOffline && isUnavailable(error) && UNAVAILABLE;
     remove(all, one, { why: messageOf(error), isFault: true, ...kind });
   }
 }
@@ -154,7 +158,7 @@ async function nextOf(all: Walk): Promise<Waiting | undefined> {
     });
     if (lacks(one) === 0) return one;
   }
-  const mayGuess = all.workspace.secrets.guessed !== undefined;
+  const mayGuess = all.workspace.secrets.areUnknown;
   return all.waiting.find(({ lookup }) =>
     lookup?.missing.every(({ what, isOptional }) => isOptional || (mayGuess && what === OF_STACK)),
   );

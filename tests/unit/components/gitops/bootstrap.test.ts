@@ -57,6 +57,14 @@ test("the root Kustomization is found by its path, and Gitea gets the port of th
   });
 });
 
+test("templates of kluctl in the path and the URL are filled from the site", async () => {
+  const url = "http://gitea-http.git.svc.cluster.local/a/{{ args.name }}.git";
+  const path = "./{{ args.path }}";
+  const sync = (await read([merged(SOURCE, { spec: { url } }), merged(ROOT, { spec: { path } })]))
+    ?.sync;
+  expect([sync?.source.object, sync?.root.object]).toEqual([SOURCE, ROOT]);
+});
+
 test.each<[string, object[], RegExp]>([
   [
     "another server",

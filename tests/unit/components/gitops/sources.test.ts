@@ -2,7 +2,11 @@
 import { execFileSync } from "node:child_process";
 import { symlinkSync } from "node:fs";
 import { join } from "node:path";
-import { CommandError, runCommand } from "../../../../components/gitops/tree/commands";
+import {
+  CommandError,
+  NotInstalled,
+  runCommand,
+} from "../../../../components/gitops/tree/commands";
 import { configMap, kustomization, mapsIn, objectOf, saidAbout, yamlOf } from "./layouts";
 import { RELEASE, REPOSITORY } from "./releaseTree";
 import { removeTrees, simplePrograms, treeOf } from "./simpleTree";
@@ -178,8 +182,9 @@ describe("validate", () => {
     const root = treeOf({
       "cluster/all.yaml": yamlOf(
         kustomization("apps", "./apps", undefined, { postBuild }),
-        objectOf("Secret", "encrypted", closed),
+        kustomization("secrets", "./secrets", undefined, { decryption: { provider: "sops" } }),
       ),
+      "secrets/all.yaml": yamlOf(objectOf("Secret", "encrypted", closed)),
       "apps/cilium.yaml": `${REPOSITORY}---\n${RELEASE}    host: \${HOST}\n`,
     });
     const programs = simplePrograms((program, args) =>
@@ -188,7 +193,26 @@ describe("validate", () => {
     const { warnings, error } = await saidAbout(root, CILIUM, { areUnknown: true }, programs);
     expect(error).toBe("");
     expect(warnings[0]).toMatch(new RegExp(`placeholders .* Secret flux-system/${name}$`));
-    expect((await saidAbout(root, CILIUM, {}, programs)).error).toContain("were not read");
+    // Only this machine may lack a key. The stack has no clusterSecrets on any machine.
+    const withoutKey = await saidAbout(root, CILIUM, {}, programs);
+    expect(withoutKey.error).toMatch(name === "encrypted" ? /^$/ : /were not read/);
+    const withWrongKey = await saidAbout(root, CILIUM, { ageKey: "wrong" }, programs);
+    expect(withWrongKey.error).toContain("were not read");
+  });
+
+  test("needs no key for the bootstrap", async () => {
+    const closed = { stringData: { "age.agekey": "ENC[a]" }, sops: { mac: "ENC[a]" } };
+    const root = treeOf({
+      "key.yaml": yamlOf(objectOf("Secret", "sops-age", closed)),
+      "cluster/cilium.yaml": `${REPOSITORY}---\n${RELEASE}`,
+    });
+    const programs = simplePrograms((program, args) =>
+      program === "sops" ? Promise.reject(new NotInstalled("no sops")) : runCommand(program, args),
+    );
+    const site = { ...CILIUM, flux: { manifests: "flux.yaml", bootstrap: ["key.yaml"] } };
+    const { warnings, error } = await saidAbout(root, site, { ageKey: "right" }, programs);
+    expect(error).toBe("");
+    expect(warnings[0]).toMatch(/placeholders stand for Secret flux-system\/sops-age$/);
   });
 });
 
@@ -204,6 +228,16 @@ describe("a FluxInstance with sync is refused", () => {
     const values = objectOf("ConfigMap", "values", { data: { "values.yaml": yamlOf(SYNC) } });
     const valuesFrom = [{ kind: "ConfigMap", name: "values" }];
     expect((await said(release({ valuesFrom }), values)).error).toMatch(/remove instance.sync/);
+  });
+
+  test("with one remedy, if it is not from Git", async () => {
+    const values = { instance: { sync: { kind: "OCIRepository", url: "oci://example.org/a" } } };
+    const { error, warnings } = await said(
+      release({ values }),
+      kustomization("apps", "./cluster", "OCIRepository/flux-system"),
+    );
+    expect(error).toMatch(/sync has the kind OCIRepository.*keep the tree, remove flux/);
+    expect(warnings.join()).toMatch(/so it was read as this repository$/);
   });
 
   test("in a ResourceSet", async () => {
