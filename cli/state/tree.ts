@@ -47,7 +47,8 @@ async function checkPush(gitOps: GitOpsModel, read: GitOpsReading, warn: Warn): 
   const { tree, repository } = gitOps;
   if (tree === undefined || repository === undefined) return;
   if (repositoryRoot(tree.directory) === undefined) {
-    return warn(`${tree.directory} is in no Git repository, so it cannot be pushed; commit it`);
+    warn(`${tree.directory} is in no Git repository, so it cannot be pushed; commit it`);
+    return;
   }
   const pushed = await inspectRepository(tree.directory, read.paths).catch(() => undefined);
   const { faults = [], warnings = [] } =

@@ -52,7 +52,8 @@ export async function readSubmodules(
       if (url === undefined) continue;
       const path = join(parent.path, link.path);
       const { repository, fault, warning } = placeOf(url, parent.repository, reading);
-      const edit = `set its url in ${shownPath(join(checkout, ".gitmodules"))} to ../${nameIn(url)}.git`;
+      const file = shownPath(join(checkout, ".gitmodules"));
+      const edit = `set its url in ${file} to ../${nameIn(url)}.git`;
       if (fault !== undefined) all.faults.push(`the submodule ${path} ${fault}: ${edit}`);
       if (warning !== undefined) all.warnings.push(`the submodule ${path} ${warning}, ${edit}`);
       const submodule = { path, commit: link.commit, repository };

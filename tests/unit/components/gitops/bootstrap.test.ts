@@ -48,7 +48,7 @@ function read(objects: readonly object[], site = siteOf()) {
   return readBootstrap(site, { directory, path: "prod" }, {}, PROGRAMS);
 }
 
-test("the root Kustomization is found by its path, and Gitea gets the port of the URL", async () => {
+test("the root Kustomization is found by its path, and Gitea gets the URL's port", async () => {
   const sync = (await read([...root({ path: "./${name}" }), SETTINGS]))?.sync;
   expect(sync?.root.object).toEqual(ROOT);
   expect(withGiteaValues(siteOf(), sync?.source).seeds[0]?.releases[0]?.values).toMatchObject({
