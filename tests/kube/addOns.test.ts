@@ -6,7 +6,8 @@ import { soakTest } from "../selection";
 import { MONITOR, serveCharts } from "./addOns/charts";
 import { startHarness } from "./addOns/harness";
 import type { Harness, Site } from "./addOns/harness";
-import { makeKind } from "./kinds";
+import { definitionOf, isAccepted, makeKind } from "./kinds";
+import { until } from "./seeds";
 
 const BUILD_TIMEOUT_MS = 7_200_000;
 
@@ -52,8 +53,10 @@ describe("Gitea's claim", () => {
     expect(await classIn("a")).toBe("openebs-hostpath");
   });
 
-  test("keeps its class in an upgrade, and in a new installation", async () => {
+  soakTest("keeps its class in an upgrade, and in a new installation", async () => {
     await harness.operator.up({ seeds: { gitea: gitea("b") } });
+    const added = await harness.changes({ seeds: { openebs: openebs(), gitea: gitea("b") } });
+    expect(added.filter((change) => change.startsWith("Seed gitea"))).toEqual([]);
     const site = { seeds: { openebs: openebs(), gitea: gitea("b", { replicaCount: 2 }) } };
     const uninstall = () => harness.sh("helm -n b uninstall gitea");
     await followProcedure(harness.operator, [site, uninstall, site]);
@@ -111,7 +114,7 @@ describe("Rook", () => {
     expect(rest.at(-1)).toMatch(/^~ CephCluster .*its pods restart/);
   });
 
-  test("needs 1.19.5 before 1.20", async () => {
+  soakTest("needs 1.19.5 before 1.20", async () => {
     expect(await harness.preview(rook("v1.20.6"))).toMatch(
       /from v1\.19\.2 to v1\.20\.6.* First run up with v1\.19\.5/,
     );
@@ -122,6 +125,7 @@ describe("Rook", () => {
 
 describe("Cilium with a ServiceMonitor", () => {
   const MONITORED = { prometheus: { serviceMonitor: { enabled: true, trustCRDsExist: false } } };
+  const TRUSTING = { enabled: true, trustCRDsExist: true };
   const LACKS = "kinds that the cluster lacks: ServiceMonitor (monitoring.coreos.com/v1)";
   const ofSite = (values = {}): Site => ({
     seeds: { cilium: { chart: chart("cilium", "1.20.0"), values: { ...MONITORED, ...values } } },
@@ -144,9 +148,15 @@ describe("Cilium with a ServiceMonitor", () => {
     const cilium = { helmRelease: `${name}/${name}`, ...seed };
     return { tree: name, path: "prod", seeds: { cilium } };
   }
+  const MONITORS =
+    "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/servicemonitors.monitoring.coreos.com";
   const FIRST = { firstValues: { note: "first" } };
 
-  beforeEach(() => harness.stack.destroy());
+  beforeEach(async () => {
+    await harness.stack.destroy();
+    await harness.sh(`helm -n kube-system uninstall cilium --ignore-not-found
+      kubectl delete --ignore-not-found crd servicemonitors.${MONITOR.group}`);
+  });
 
   test("is installed without it, which the preview says with or without a cluster", async () => {
     const site = ofTree("e");
@@ -167,7 +177,7 @@ describe("Cilium with a ServiceMonitor", () => {
     expect(await get("-n f daemonset f", "..annotations.note")).toBe("first");
   });
 
-  test("of the site gets it from the first up after the kind exists", async () => {
+  soakTest("of the site gets it from the first up after the kind exists", async () => {
     const site = ofSite({ hook: true });
     await followProcedure(harness.operator, [site]);
     expect(harness.stack.warnings.at(-1)).toMatch(/Check .*ServiceMonitor .*\n.*The first up/);
@@ -178,23 +188,52 @@ describe("Cilium with a ServiceMonitor", () => {
     expect(await get("-n kube-system daemonset cilium", ".metadata.generation")).toBe("1");
   });
 
+  soakTest("is not upgraded without an object that it has", async () => {
+    const site = ofSite({ monitorVersion: "v2" });
+    await harness.operator.up(ofSite());
+    await makeKind(harness.cluster, MONITOR);
+    await harness.operator.up(ofSite());
+    const says = "cilium: the cluster lacks ServiceMonitor (monitoring.coreos.com/v2), and an";
+    await expect(harness.operator.up(site)).rejects.toThrow(says);
+    const { versions } = definitionOf(MONITOR).spec;
+    const spec = { versions: [...versions, { ...versions[0], name: "v2", storage: false }] };
+    const serve = async () => {
+      await harness.cluster.request("PATCH", MONITORS, { spec });
+      await until(() => isAccepted(harness.sh(`kubectl get servicemonitors.v2.${MONITOR.group}`)));
+    };
+    const uid = () => get("-n kube-system servicemonitor cilium", ".metadata.uid");
+    const before = await uid();
+    await followRemedy(harness.operator, { refused: site, says: [says], steps: [serve, site] });
+    expect(await uid()).toBe(before);
+  });
+
   soakTest(
-    "is completed by the real helm-controller, which restarts no pod",
+    "is completed by the real helm-controller, which restarts only the pods that the preview names",
     async () => {
       await ensureAddOn("flux");
-      await harness.sh(
-        "kubectl delete --ignore-not-found crd servicemonitors.monitoring.coreos.com",
-      );
-      const site = ofTree("g");
+      const site = ofTree("g", { prometheus: { serviceMonitor: TRUSTING } });
+      const changing = ofTree("h", { note: "later", adapts: true }, FIRST);
+      await harness.operator.up(changing);
+      const ofChanging = new Map(harness.stack.state);
       await harness.operator.up(site);
       await harness.startFlux();
-      await harness.sh("kubectl apply -f g/prod");
+      await harness.sh("kubectl apply -f g/prod -f h/prod");
+      const failure = (name: string) => get(`-n ${name} helmrelease ${name}`, "..message");
+      await until(async () =>
+        (await failure("g")).includes('no matches for kind "ServiceMonitor"'),
+      );
+      await until(async () => (await failure("h")).includes("Service Monitor requires"));
       await makeKind(harness.cluster, MONITOR);
       await harness.awaitReleases();
-      expect(await get("-n g servicemonitors", "..metadata.name")).toBe("g");
+      expect(await get("-A servicemonitors", "..metadata.name")).toBe("g h");
       await followProcedure(harness.operator, [site]);
       const adopted = { adopted: true, restarted: [] };
       expect(harness.stack.state.get("Seed cilium-g")?.outputs).toMatchObject(adopted);
+      expect(await get("-n g daemonset g", ".metadata.generation")).toBe("1");
+      harness.stack.restore(ofChanging);
+      await followProcedure(harness.operator, [changing]);
+      const restarted = ["DaemonSet h/h", "Deployment h/adapting"];
+      expect(harness.stack.state.get("Seed cilium-h")?.outputs).toMatchObject({ restarted });
     },
     BUILD_TIMEOUT_MS,
   );

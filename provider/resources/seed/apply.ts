@@ -17,13 +17,13 @@ import { leavesOf } from "../../clients/helm/failures";
 import type { HelmCommand } from "../../clients/helm/helm";
 import { leavingOut, leftOutOf } from "../../clients/helm/leftOut";
 import { parseManifests } from "../../clients/helm/manifests";
-import type { Workload } from "../../clients/helm/manifests";
+import type { Manifest, Workload } from "../../clients/helm/manifests";
 import { recordPath, unlockPatch } from "../../clients/helm/release";
 import type { Release } from "../../clients/helm/release";
 import { ownerLabels } from "../../clients/helm/ownership";
 import { within } from "../../base/wait";
 import type { Context } from "../../lifecycle/resource";
-import { leftOutText, refuseWithoutRook } from "./kinds";
+import { leftOutText, refuseLeavingOut } from "./kinds";
 import { lookAt, stateOf, versionsOf, workloadsOf } from "./look";
 import {
   chartOf,
@@ -161,7 +161,9 @@ async function upgrade(
   release: Release | undefined,
 ): Promise<void> {
   if (release) await giveFields(context, wanted, release, { from: FLUX, to: HELM });
-  return runHelm(context, wanted, "upgrading", () => upgradeArgs(applying(context, wanted)));
+  const installed = await parseManifests(release?.manifest ?? "", wanted.namespace);
+  const argsOf = (): string[] => upgradeArgs(applying(context, wanted));
+  return runHelm(context, wanted, "upgrading", argsOf, installed);
 }
 
 /**
@@ -205,12 +207,13 @@ async function runHelm(
   wanted: Inputs,
   verb: string,
   argsOf: (isRetry: boolean) => string[],
+  installed: readonly Manifest[] = [],
 ): Promise<void> {
   context.status(`${verb} chart ${chartText(chartOf(wanted))}`);
   const gitOps = context.pool.gitOps();
   try {
     const { leftOut } = await leavingOut((kinds) => {
-      refuseWithoutRook(wanted, kinds);
+      refuseLeavingOut(wanted, kinds, installed);
       const command = commandOf(context, wanted, verb, argsOf(kinds.length > 0));
       return gitOps.helm.run(context, gitOps.cluster, { ...command, leftOut: kinds });
     });

@@ -55,8 +55,34 @@ export function foreseeKinds(context: Context, manifests: readonly Manifest[]): 
   }
 }
 
-/** Refuses to leave out the object that the gate waits for. */
-export function refuseWithoutRook({ releaseName, gate }: Inputs, leftOut: readonly string[]): void {
+/** Refuses to leave out objects that are required. `installed`: those that an upgrade replaces. */
+export function refuseLeavingOut(
+  wanted: Inputs,
+  leftOut: readonly string[],
+  installed: readonly Manifest[],
+): void {
+  refuseWithoutRook(wanted, leftOut);
+  refuseDeletion(wanted, leftOut, installed);
+}
+
+/** Helm deletes an installed object that the new revision lacks, whatever its API version. */
+function refuseDeletion(
+  { releaseName }: Inputs,
+  leftOut: readonly string[],
+  installed: readonly Manifest[],
+): void {
+  const used = leftOut.filter((kind) => installed.some((one) => kind.endsWith(`/${one.kind}`)));
+  if (used.length === 0) return;
+  throw new ProviderError(
+    "input",
+    `${releaseName}: the cluster lacks ${namesOf(used)}, and an upgrade without these objects ` +
+      "would delete the installed ones",
+    "Install CRDs that serve these API versions, then run up again.",
+  );
+}
+
+/** The gate waits for the CephCluster. */
+function refuseWithoutRook({ releaseName, gate }: Inputs, leftOut: readonly string[]): void {
   if (gate.cephCluster === undefined || !leftOut.includes("ceph.rook.io/v1/CephCluster")) return;
   throw new ProviderError(
     "input",
@@ -65,15 +91,17 @@ export function refuseWithoutRook({ releaseName, gate }: Inputs, leftOut: readon
   );
 }
 
+const namesOf = (kinds: readonly string[]): string =>
+  kinds.map((kind) => `${kind.split("/").pop()} (${apiVersionOf(kind)})`).join(", ");
+
 /** The warning of the preview and of `up`. */
 export function leftOutText({ releaseName, adopter }: Inputs, kinds: readonly string[]): string {
-  const names = kinds.map((kind) => `${kind.split("/").pop()} (${apiVersionOf(kind)})`);
   const later =
     adopter === undefined
       ? "The first up after their CRDs exist adds them."
       : "Flux adds them when it adopts the release, and it can adopt only after their CRDs exist.";
   return (
     `${releaseName} is installed without its objects of kinds that the cluster lacks: ` +
-    `${names.join(", ")}.\n  ${later}`
+    `${namesOf(kinds)}.\n  ${later}`
   );
 }

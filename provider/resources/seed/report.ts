@@ -7,7 +7,7 @@ import type { Manifest } from "../../clients/helm/manifests";
 import { isRange, plainVersion } from "../../clients/helm/release";
 import { translating } from "../../clients/kube/failure";
 import type { Context } from "../../lifecycle/resource";
-import { leftOutText, refuseWithoutRook, scopesOf } from "./kinds";
+import { leftOutText, refuseLeavingOut, scopesOf } from "./kinds";
 import { lookIfPossible } from "./look";
 import { renderForNewCluster, renderInCluster, restartedByAdoption } from "./render";
 import type { Rendered } from "./render";
@@ -34,9 +34,11 @@ export async function explainSeed(
   warnOfMove(context, wanted, seen);
   warnOfSkippedVersions(context, wanted, seen);
   const whole = withFirstValues(await withStorageClass(context, wanted, seen), seen.release);
-  const rendered = await renderInCluster(context, whole, step === "upgrade" || step === "unlock");
-  const remarks = await remarksOnRendered(context, wanted, whole, rendered);
+  const isUpgrade = step === "upgrade" || step === "unlock";
+  const rendered = await renderInCluster(context, whole, isUpgrade);
   const old = await parseManifests(seen.release?.manifest ?? "", wanted.namespace);
+  refuseLeavingOut(wanted, rendered.leftOut, isUpgrade ? old : []);
+  const remarks = await remarksOnRendered(context, wanted, whole, rendered);
   const changes = await changeLines(context, wanted, old, rendered.manifests);
   return [titleOf(step, chart, seen), ...remarks, ...changes].join("\n");
 }
@@ -44,7 +46,9 @@ export async function explainSeed(
 async function remarksForNewCluster(context: Context, wanted: Inputs): Promise<string[]> {
   const whole = withFirstValues(await withStorageClass(context, wanted, undefined), undefined);
   const rendered = await renderForNewCluster(context, whole);
-  return rendered ? remarksOnRendered(context, wanted, whole, rendered) : remarksOn(wanted);
+  if (rendered === undefined) return remarksOn(wanted);
+  refuseLeavingOut(wanted, rendered.leftOut, []);
+  return remarksOnRendered(context, wanted, whole, rendered);
 }
 
 /** Also warns of missing kinds. `whole`: with the values that Helm gets. */
@@ -54,7 +58,6 @@ async function remarksOnRendered(
   whole: Inputs,
   { manifests, leftOut }: Rendered,
 ): Promise<string[]> {
-  refuseWithoutRook(wanted, leftOut);
   if (leftOut.length > 0) context.log.warning(context.urn, leftOutText(wanted, leftOut));
   const remarks = remarksOn(wanted, manifests);
   const isAsOfFlux = leftOut.length === 0 && wanted.overrides === undefined;

@@ -33,7 +33,7 @@ ${workload("Deployment", "adapting", `{{ ${HAS_MONITORS} }}`)}
 {{ fail "Service Monitor requires monitoring.coreos.com/v1 CRDs" }}
 {{- end }}
 ---
-apiVersion: monitoring.coreos.com/v1
+apiVersion: monitoring.coreos.com/{{ $.Values.monitorVersion | default "v1" }}
 kind: ServiceMonitor
 metadata: { name: {{ $.Release.Name }} }
 {{- end }}{{ end }}

@@ -72,6 +72,17 @@ test.each([
   expect(statusOf(wanted(), found)).toBe(verdict);
 });
 
+test("Cilium is as wanted with and without the value that disables its check for CRDs", () => {
+  const monitored = (more = {}) => ({ prometheus: { serviceMonitor: { enabled: true, ...more } } });
+  const chart = { name: "cilium", version: "1.0.0" };
+  const values = JSON.stringify(monitored());
+  const cilium = wanted({ chart: { ...REPOSITORY, ...chart }, values });
+  const steps = [{}, { trustCRDsExist: true }, { enabled: false }].map((more) =>
+    stepFor(cilium, { ...release("deployed"), chart, values: monitored(more) }),
+  );
+  expect(steps).toEqual(["nothing", "nothing", "upgrade"]);
+});
+
 test.each([
   ["rook-ceph", "v1.19.4", "v1.20.0", ["v1.19.5"]],
   ["rook-ceph", "v1.19.10", "v1.20.6", []],
