@@ -3,7 +3,7 @@ import { chartName } from "../../../contract/gitops";
 import type { SeedChart } from "../../../contract/gitops";
 import type { SeedModel } from "../../../site/gitops/model";
 import { parseCidr } from "../../../site/parse/network";
-import { at, isTrueAt, mapAt, textAt } from "../tree/json";
+import { at, isTrueAt, listAt, mapAt, textAt } from "../tree/json";
 import type { JsonMap } from "../tree/json";
 import type { ValueFault } from "./fault";
 
@@ -44,6 +44,8 @@ export function foreignFaults(chart: SeedChart, values: JsonMap, network?: Netwo
       ];
     case "rook-ceph":
       return ofKubelet(OF_ROOK);
+    case "rook-ceph-cluster":
+      return physicalDisks(values);
     case "ceph-csi-drivers": {
       const drivers = Object.keys(mapAt(values, "drivers"));
       const paths = drivers.map((name) => ["drivers", name, "nodePlugin", "kubeletDirPath"]);
@@ -73,6 +75,34 @@ function otherDirectory(
   const stated = textAt(values, ...path) || unstated;
   if (stated === "" || plain(stated) === plain(right)) return [];
   return [{ path, what, remedy: `set ${path.join(".")}: ${right}` }];
+}
+
+const STORAGE = ["cephClusterSpec", "storage"];
+const PHYSICAL = /\b(nvme|sd[a-z[.]|(ata|scsi|wwn)-)/;
+
+/** Only a warning, because a NixOS module can pass a physical disk to a VM. */
+function physicalDisks(values: JsonMap): ValueFault[] {
+  const within = (selection: JsonMap, path: string[]): ValueFault[] => {
+    const filters = ["deviceFilter", "devicePathFilter"].map((key) => ({
+      path: [...path, key],
+      text: textAt(selection, key),
+      remedy: "replace it by devicePathFilter: ^/dev/disk/by-id/virtio-VOLUME$",
+    }));
+    const devices = listAt(selection, "devices").map((device, index) => ({
+      path: [...path, "devices", String(index), "name"],
+      text: textAt(device, "name"),
+      remedy: "write /dev/disk/by-id/virtio-VOLUME",
+    }));
+    const what = "a VM has only virtio disks, so Rook would not find this one, and start no OSD";
+    return [...filters, ...devices]
+      .filter(({ text }) => PHYSICAL.test(text) && !/virtio|\bvd/.test(text))
+      .map(({ path, remedy }) => ({ path, what, remedy }));
+  };
+  const nodes = listAt(values, ...STORAGE, "nodes").map((node) => mapAt(node));
+  return [
+    ...within(mapAt(values, ...STORAGE), STORAGE),
+    ...nodes.flatMap((node, index) => within(node, [...STORAGE, "nodes", String(index)])),
+  ];
 }
 
 export function apiRemedy(network: Network | undefined): string {
@@ -106,6 +136,6 @@ function otherPodNetwork(values: JsonMap, network: Network | undefined): ValueFa
   const isOfK0s = ["", "kubernetes"].includes(textAt(values, "ipam", "mode"));
   if (stated === undefined || pods === undefined || !isOfK0s) return [];
   if (stated.network <= pods.network && pods.broadcast <= stated.broadcast) return [];
-  const what = "it does not contain the network of the pods, so their traffic would be masqueraded";
+  const what = "ipv4NativeRoutingCIDR lacks the pod network, so Cilium masquerades its traffic";
   return [{ path, what, remedy: `set ipv4NativeRoutingCIDR: ${network?.podNetwork}` }];
 }

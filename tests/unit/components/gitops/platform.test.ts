@@ -182,6 +182,18 @@ describe("values that k0s needs", () => {
     expect(says(chart("openebs"), engines(false))).toEqual([]);
   });
 
+  test.each<[JsonMap, string[]]>([
+    [{ devicePathFilter: "/dev/disk/by-id/nvme-Micron_.*" }, ["devicePathFilter"]],
+    [{ deviceFilter: "^sd[b-c]" }, ["deviceFilter"]],
+    [{ nodes: [{ name: "kw1", devices: [{ name: "/dev/sdb" }] }] }, ["nodes.0.devices.0.name"]],
+    [{ devicePathFilter: "^/dev/disk/by-id/virtio-nvme$" }, []],
+    [{ deviceFilter: "^(sd|vd)[b-z]|^nvme" }, []],
+  ])("Rook's storage %j has physical disks at %j", (storage, expected) => {
+    const faults = k0sFaults(chart("rook-ceph-cluster"), { cephClusterSpec: { storage } });
+    expect(faults.map(({ path }) => path.slice(2).join("."))).toEqual(expected);
+    for (const { remedy } of faults) expect(remedy).toContain("/dev/disk/by-id/virtio-VOLUME");
+  });
+
   test("values in the site are checked too", async () => {
     const stated = { chart: { repository: "https://charts", name: "cilium", version: "1.20.0" } };
     const values = { k8sServicePort: 7445 };
