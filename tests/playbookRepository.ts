@@ -188,6 +188,6 @@ export async function writePlaybookRepository(
   });
   write("platform/kubernetes", platformFiles(gitea));
   write(`site/${CLUSTER}`, CLUSTER_FILES);
-  write("site/ansible", { "inventory.yaml": inventory });
+  write("site", { "ansible/inventory.yaml": inventory, "flake.nix": "{ outputs = _: { }; }\n" });
   await run("bash", "-c", `cd "$0"\n${COMMANDS}`, directory, labTree, gitea);
 }

@@ -6,6 +6,7 @@ import {
   readFileSync,
   renameSync,
   rmSync,
+  statSync,
   writeFileSync,
 } from "node:fs";
 import { dirname, join } from "node:path";
@@ -146,9 +147,12 @@ export function checkFiles(directory: string, files: Files, absent: readonly str
     .map(([path]) => path);
   const installs = dependencyOf(directory) === undefined ? [] : ["package.json"];
   const mayStay = ["README.md", ".gitignore", ...installs];
+  const isFile = (path: string): boolean =>
+    statSync(join(directory, path), { throwIfNoEntry: false })?.isDirectory() === false;
   const conflicts = [
     ...differing.filter((path) => !mayStay.includes(path)),
     ...absent.filter((path) => existsSync(join(directory, path))),
+    ...[...new Set(absent.map((path) => dirname(path)))].filter(isFile),
   ];
   if (conflicts.length === 0) return differing;
   throw new CliError(

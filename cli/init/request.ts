@@ -28,7 +28,7 @@ export interface InitFlags {
 
 export type Request = ReturnType<typeof requestOf>;
 
-/** The directory of a site in a repository that has its own flake. */
+/** The directory of a site in a repository that has other files where ours would be. */
 const NESTED = "pulumi";
 
 const NAME = /^[A-Za-z0-9][\w.-]{0,99}$/;
@@ -44,7 +44,7 @@ export function requestOf(destinations: readonly string[], flags: InitFlags) {
   if (statSync(given, { throwIfNoEntry: false })?.isDirectory() === false) {
     refuse(`${given} is not a directory`, "Correct -C DIRECTORY.");
   }
-  const isNested = flags.fromInventory !== undefined && hasOtherFlake(given);
+  const isNested = flags.fromInventory !== undefined && isTaken(given);
   const directory = isNested ? join(given, NESTED) : given;
   const shortStack = stack.split("/").pop() ?? stack;
   const paths = ["yaml", "yml"].map((extension) => `stacks/${shortStack}.${extension}`);
@@ -74,11 +74,11 @@ export function requestOf(destinations: readonly string[], flags: InitFlags) {
   };
 }
 
-/** The repository of an inventory has the flake of the present systems, which must stay. */
-function hasOtherFlake(directory: string): boolean {
+/** The flake of the present systems must stay, and so must an inventory that is called hosts. */
+function isTaken(directory: string): boolean {
   const has = (path: string): boolean => existsSync(join(directory, path));
-  // A run that was cut has written Pulumi.yaml before flake.nix.
-  return has("flake.nix") && !has("Pulumi.yaml");
+  // A run that was cut has written Pulumi.yaml before these.
+  return (has("flake.nix") || has("hosts")) && !has("Pulumi.yaml");
 }
 
 function checkArguments(destinations: readonly string[], flags: InitFlags): void {

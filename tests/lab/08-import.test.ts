@@ -1,4 +1,9 @@
 /** Import: adopts running VMs in microvm.nix's layout that no stack has created. */
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { parse } from "yaml";
+import { initFromInventory } from "./inventory";
 import {
   STACK,
   bootId,
@@ -22,7 +27,15 @@ const kw8 = {
   mac: "02:00:00:00:00:38",
   volumes: {
     var: { size: "64MiB", mountPoint: "/var/lib/data", onDelete: "delete" },
-    extra: { size: "16MiB", image: "/var/lib/extra/kw8.img", onDelete: "delete" },
+    extra: { size: "16MiB", image: "/var/lib/extra/extra.img", onDelete: "delete" },
+  },
+};
+/** As `init` describes it. */
+const imported = {
+  ...{ hypervisor: "hv2", import: true, ip: kw8.ip, mac: kw8.mac, vcpu: 1, memory: "192MiB" },
+  volumes: {
+    extra: { size: "16MiB", label: "kw8-extra", image: kw8.volumes.extra.image },
+    var: { size: "64MiB", label: "kw8-var", mountPoint: "/var/lib/data" },
   },
 };
 
@@ -60,9 +73,23 @@ test("without import: true the VM is refused, and the error names the remedy", a
   expect(text).toMatch(/import: true/);
 });
 
+test("init describes the VM of an inventory as it runs, and names the others", async () => {
+  const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-import-"));
+  try {
+    writeFileSync(join(directory, "hosts"), "[vms]\nkw[8:9]\n[vms:vars]\nmicrovm_host=hv2\n");
+    const printed = await initFromInventory(directory, "hosts");
+    expect(printed).toMatch(/kw9 is left out: hv2 has no \S+kw9/);
+    expect(printed).toMatch(/hv2 has \S+kw2, but the inventory does not list it/);
+    const written = readFileSync(join(directory, "pulumi/stacks/prod.yaml"), "utf8");
+    expect(parse(written)).toHaveProperty("vms", { kw8: imported });
+  } finally {
+    rmSync(directory, { recursive: true });
+  }
+});
+
 test("import: true adopts the VM and its volumes without a stop of the VM", async () => {
   const before = await bootId("kw8");
-  await site.set({ "vms.kw8": { ...kw8, import: true } });
+  await site.set({ "vms.kw8": imported });
   const planned = await preview();
   expect(planned["MicroVm kw8"]?.op).toMatch(/import|update/);
   expect(await on("hv2", "ls /var/lib/pulumi-microvm/vms")).not.toContain("kw8");

@@ -27,12 +27,15 @@ export interface Gitea {
   run: (...words: string[]) => Promise<string>;
 }
 
-export async function withGitea(work: (gitea: Gitea) => Promise<void>): Promise<void> {
+export async function withGitea(
+  work: (gitea: Gitea) => Promise<void>,
+  { namespace, username, password } = { namespace: "gitea", username: USER, password: PASSWORD },
+): Promise<void> {
   // The name excludes it from searches of the password.
   const home = mkdtempSync(join(tmpdir(), "pulumi-microvm-canary-"));
-  const login = `machine 127.0.0.1 login ${USER} password ${PASSWORD}\n`;
+  const login = `machine 127.0.0.1 login ${username} password ${password}\n`;
   writeFileSync(join(home, ".netrc"), login, { mode: 0o600 });
-  const words = ["-n", "gitea", "port-forward", "deploy/gitea", `${LOCAL_PORT}:${GITEA_PORT}`];
+  const words = ["-n", namespace, "port-forward", "deploy/gitea", `${LOCAL_PORT}:${GITEA_PORT}`];
   const forward = start(["exec", "kubectl", ...words], "", 0);
   await forward.printed(/Forwarding from 127\.0\.0\.1/);
   try {

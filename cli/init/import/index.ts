@@ -52,7 +52,7 @@ export async function readImport(
         ...notesOf(hosts, request, plan, kept),
         ...(request.isNested
           ? [
-              `The repository has its own flake, so the site is in ${directory}. ` +
+              `The repository has its own flake.nix or hosts, so the site is in ${directory}. ` +
                 "Its workflows run only if you move them to the root, and set their directory.",
             ]
           : []),

@@ -37,6 +37,7 @@ const FORMS = {
 const MEMBER = String.raw`(?:\.(\w+)|\[['"]([^'"]+)['"]\])`;
 const REFERENCE = new RegExp(String.raw`^(?:(\w+)|hostvars${MEMBER}${MEMBER})$`);
 const MAX_REFERENCES = 100;
+const MAX_PORT = 65_535;
 
 export function machinesOf({ hosts, unread }: Inventory, file: string): Listed {
   const setting = (host: InventoryHost, key: keyof typeof FORMS): string | undefined =>
@@ -47,19 +48,23 @@ export function machinesOf({ hosts, unread }: Inventory, file: string): Listed {
       variables.get("ansible_connection")?.text !== "local" &&
       !["localhost", "127.0.0.1"].includes(name),
   );
-  const hypervisors = new Set(remote.flatMap((host) => setting(host, "microvm_host") ?? []));
+  const hypervisors = new Set(
+    remote.flatMap((host) => setting(host, "microvm_host")?.split("@").at(-1) ?? []),
+  );
   const isVm = ({ name, variables }: InventoryHost): boolean =>
     !hypervisors.has(name) && !hypervisors.has(variables.get("ansible_host")?.text ?? "");
 
   const used = new Set<InventoryHost>();
-  const destinationOf = (name: string): string => {
+  const destinationOf = (hypervisor: string): string => {
+    const [name = "", ownUser] = hypervisor.split("@").reverse();
     const host =
       hosts.find((one) => one.name === name) ??
       hosts.find(({ variables }) => variables.get("ansible_host")?.text === name);
     // The playbooks install VMs as root.
-    if (host === undefined) return name.includes("@") ? name : `root@${name}`;
+    if (host === undefined) return `${ownUser ?? "root"}@${name}`;
     used.add(host);
-    const [user, port] = [setting(host, "ansible_user"), setting(host, "ansible_port")];
+    const user = ownUser ?? setting(host, "ansible_user");
+    const port = setting(host, "ansible_port");
     const address = setting(host, "ansible_host") ?? host.name;
     const login = user === undefined ? "" : `${user}@`;
     if (port === undefined) return `${login}${address}`;
@@ -84,7 +89,11 @@ export function machinesOf({ hosts, unread }: Inventory, file: string): Listed {
   );
   if (vms.length === 0) {
     const remedy = ["Set it for each VM to the address of its hypervisor.", ...encrypted].join(" ");
-    throw faultAt({ file }, "no host has the variable microvm_host", remedy);
+    const what =
+      hypervisors.size === 0
+        ? "no host has the variable microvm_host"
+        : "each host with microvm_host is a hypervisor itself";
+    throw faultAt({ file }, what, remedy);
   }
   const others = hosts.filter(
     (host) => roleOf(host) !== undefined && !vms.some(({ name }) => name === host.name),
@@ -110,7 +119,8 @@ function settingOf(hosts: readonly InventoryHost[], host: InventoryHost, key: ke
   // Ansible prefers the older name.
   const variable =
     host.variables.get(key.replace("ansible_", "ansible_ssh_")) ?? host.variables.get(key);
-  if (variable === undefined) return undefined;
+  // An empty value takes back that of a group.
+  if (variable === undefined || variable.text === "") return undefined;
   const fault = ({ at }: Variable, what: string): never => {
     const remedy = `Write the plain value of ${key} there, or in a copy of the inventory.`;
     throw faultAt(at, `${key} of ${host.name} ${what}`, remedy);
@@ -132,5 +142,6 @@ function settingOf(hosts: readonly InventoryHost[], host: InventoryHost, key: ke
     return /\{[{%]/.test(text) ? fault(one, "is a template that only a playbook resolves") : text;
   };
   const text = textOf(host, variable);
-  return FORMS[key].test(text) ? text : fault(variable, "is not valid");
+  const isValid = FORMS[key].test(text) && (key !== "ansible_port" || Number(text) <= MAX_PORT);
+  return isValid ? text : fault(variable, "is not valid");
 }

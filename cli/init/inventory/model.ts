@@ -8,7 +8,7 @@ export interface Position {
 
 export interface Variable {
   at: Position;
-  /** Undefined for null, a list, a map or an encrypted value. */
+  /** Empty for null. Undefined for a list, a map or an encrypted value. */
   text: string | undefined;
   isEncrypted?: boolean;
 }

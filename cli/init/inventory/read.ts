@@ -80,6 +80,7 @@ export async function listWithAnsible(path: string): Promise<InventoryHost[] | u
   }
   const plain = z.union([
     z.union([z.string(), z.number()]).transform(String),
+    z.null().transform(() => ""),
     z.object({ __ansible_unsafe: z.string() }).transform((value) => value.__ansible_unsafe),
   ]);
   const variableOf = (value: unknown): Variable => ({

@@ -82,14 +82,15 @@ export class YamlFile {
     return new Map(
       this.entriesOf(node).map(({ key, value, at }) => {
         const isEncrypted = isScalar(value) && value.tag?.startsWith("!vault") === true;
-        return [key, { at, isEncrypted, text: isEncrypted ? undefined : textOf(value) }];
+        const text = isNull(value) ? "" : textOf(value);
+        return [key, { at, isEncrypted, text: isEncrypted ? undefined : text }];
       }),
     );
   }
 
   /** With those of merge keys. */
   private entriesOf(node: unknown, depth = 0): Entry[] {
-    if (node === null || (isScalar(node) && node.value === null)) return [];
+    if (isNull(node)) return [];
     if (!isMap(node))
       throw faultAt(this.of(node), "a map is required", "Write NAME: on each line.");
     this.entries += node.items.length;
@@ -124,6 +125,8 @@ export class YamlFile {
     return { file: this.file, line: Math.max(1, this.lines.linePos(offset).line) };
   }
 }
+
+const isNull = (node: unknown): boolean => node === null || (isScalar(node) && node.value === null);
 
 /** As written: a host may be called `n` or `010`. */
 const textOf = (node: unknown): string | undefined =>

@@ -1,6 +1,8 @@
 /** The layout of a runner, and the arguments by which the provider's scripts find its VMM. */
 import { existsSync, readFileSync, readdirSync, readlinkSync } from "node:fs";
 import { join } from "node:path";
+import { z } from "zod";
+import { commandOf, hardwareOf } from "../../../cli/init/import/vmm";
 import { holds, matches, same, type Report } from "../report";
 import type { Guest } from "./facts";
 
@@ -34,6 +36,19 @@ export async function checkRunner(report: Report, title: string, guest: Guest): 
     same(readlinkSync(join(share, "system")), output.toplevel.outPath, "share/microvm/system");
     const tap = vmm === undefined ? /^vb-\S+$/ : /^vm-\S{1,12}$/;
     matches(read(share, "tap-interfaces"), tap, "share/microvm/tap-interfaces");
+  });
+  await report.check(`${title}: init reads the hardware from the runner`, () => {
+    const lines = read(runner, "bin", "microvm-run").match(/^ *exec .*/gm) ?? [];
+    const hardware = hardwareOf(commandOf(lines));
+    // The lab's runner for QEMU computes its arguments, so only its process has them.
+    if (lines.at(-1)?.includes("[@]") === true) return;
+    const { mac } = z.object({ mac: z.string() }).parse(site.network);
+    const { vcpu, memoryMiB, macs, disks = [] } = hardware ?? {};
+    same(
+      [vcpu, memoryMiB, macs, disks.map(({ path }) => path)],
+      [site.vcpu, site.memoryMiB, [mac], site.volumes.map(({ image }) => image)],
+      "vCPUs, memory, MACs and disks",
+    );
   });
   if (vmm === undefined) return;
 

@@ -225,6 +225,7 @@ test.each<[string, () => unknown, RegExp]>([
   ["1 --yes", () => put("stacks", '[{"name":"organization/site/prod"}]'), /already has the stack/],
   ["1 --yes", () => put("site/flake.nix", "mine"), /already has flake.nix/],
   ["1 --yes", () => put("site/hosts/hv1.nix", "stale"), /already has hosts\/hv1.nix/],
+  ["1 --yes", () => put("site/hosts", "[vms]"), /already has hosts;/],
 ])("init %s is refused before it writes a file: %#", async (words, prepare, reason) => {
   mkdirSync(place("site"));
   prepare();

@@ -115,6 +115,20 @@ kw10
     },
     ["m ops@192.0.2.10 me@m.example.org:22 -", "n ops@192.0.2.10 me@192.0.2.5:22 worker"],
   ],
+  [
+    "a user in microvm_host, and hosts that take back the variable",
+    {
+      "hosts.yml": `all:
+  vars: { microvm_host: ops@hv1, ansible_user: me }
+  hosts:
+    hv1: { ansible_host: 192.0.2.10, ansible_port: 23 }
+    vm: { ansible_port: null }
+    metal: { microvm_host: null }
+    printer: { microvm_host: "" }
+`,
+    },
+    ["vm ops@192.0.2.10:23 me@:22 -"],
+  ],
 ];
 
 describe.each(CASES)("%s", (_, tree, expected) => {
@@ -149,6 +163,8 @@ const FAULTS: [Tree, RegExp][] = [
   [{ h: "a[3:1]" }, /h:1: the range of hosts is not valid/],
   [{ h: "a[1:999][1:999]" }, /h:1: the range has more than/],
   [{ h: "a" }, /h: no host has the variable microvm_host/],
+  [{ h: "a microvm_host=a" }, /h: each host with microvm_host is a hypervisor itself/],
+  [{ h: "a microvm_host=b ansible_port=65536" }, /h:1: ansible_port of a is not valid/],
   [{ h: VAULT }, /h:1: only Ansible can decrypt/],
   [{ h: "#!/bin/sh\n" }, /h:1: only Ansible runs a script/],
   [{ "h.yml": "---\nplugin: constructed" }, /h.yml:2: only Ansible can run an inventory plugin/],
