@@ -64,6 +64,7 @@ export class Cluster extends pulumi.ComponentResource {
 
   private cluster({ cluster, members, built, machines }: ClusterArgs): K0sCluster {
     const { podNetwork, serviceNetwork, nodeLocalLoadBalancing, caFingerprint } = cluster;
+    const both = (ipv4: string, ipv6?: string): string => [ipv4, ipv6 ?? []].flat().join(",");
     return new K0sCluster(
       CLUSTER,
       {
@@ -74,8 +75,8 @@ export class Cluster extends pulumi.ComponentResource {
           .map(({ args }) => args.hypervisor.checks.address)
           .find((mode) => mode === "warn" || mode === "off"),
         sans: cluster.sans,
-        podNetwork,
-        serviceNetwork,
+        podNetwork: both(podNetwork, cluster.dualStack?.podNetwork),
+        serviceNetwork: both(serviceNetwork, cluster.dualStack?.serviceNetwork),
         nodeLocalLoadBalancing,
         caFingerprint: caFingerprint === undefined ? undefined : withColons(caFingerprint),
         maxUnavailable: cluster.maxUnavailable,

@@ -2,7 +2,7 @@
  * A hypervisor of the site: its NixOS system if the site manages it, then its preflight checks. Its
  * reboot comes last if members of the cluster run there.
  */
-import { wantsOf } from "./vmInputs";
+import { linksOf, wantsOf } from "./vmInputs";
 import type { Verdict } from "../contract/resources/hypervisor";
 import type { SystemAccess } from "../contract/resources/systemAccess";
 import * as pulumi from "./sdk/pulumi";
@@ -80,8 +80,7 @@ export class HypervisorHost extends pulumi.ComponentResource {
         host: hypervisor.name,
         renamedFrom: hypervisor.renamedFrom,
         endpoint: describeEndpoint(hypervisor.endpoint),
-        bridge: hypervisor.bridge,
-        nic: hypervisor.nic,
+        ...linksOf(hypervisor),
         shared: hypervisor.shared,
         wants: vms.map(wantsOf),
         cluster: hypervisor.shared ? cluster : undefined,
@@ -157,7 +156,8 @@ export class HypervisorHost extends pulumi.ComponentResource {
 }
 
 /** What the site says about a system whose flake does not describe it. */
-function statedAccess({ bridge, nic, hostIp }: HypervisorModel): SystemAccess {
+function statedAccess({ bridge, nic, hostIp, lacksLan, uplink }: HypervisorModel): SystemAccess {
+  if (lacksLan === true || uplink !== undefined) return {};
   const dhcp = { dhcpOnBridge: false, dhcpOnOthers: true };
   return { network: { bridge, card: nic, addresses: [hostIp], ...dhcp } };
 }

@@ -2,6 +2,7 @@
  * What the site and the evaluation say about a VM. `MicroVm` applies it, and `K0sNode` does so for
  * a member that has joined. `Hypervisor` checks what the VM uses.
  */
+import type { HostLinks } from "../contract/resources/hypervisor";
 import type { MemberVm, VmWants } from "../contract/resources/vm";
 import type { Complete } from "./sdk/managed";
 import type { HypervisorModel, VmModel } from "../site/model";
@@ -23,8 +24,9 @@ export function vmInputs({
 }: VmSource): Complete<Omit<MemberVm, "startTimeoutSeconds">> {
   return {
     runner: machine.runner.outPath,
-    bridge: hypervisor.checks.bridge === "off" ? undefined : hypervisor.bridge,
+    bridge: hypervisor.checks.bridge === "off" || vm.card?.network ? undefined : hypervisor.bridge,
     mac: vm.mac,
+    card: vm.card,
     vsockCid: vm.vsockCid,
     addressCheck: hypervisor.checks.address,
     shareSources: vm.shares.map(({ source }) => source),
@@ -50,6 +52,9 @@ function hardwareParts(vm: VmModel): Record<string, string> {
     vcpu: String(vm.vcpu),
     memory: `${vm.memoryMiB} MiB`,
     mac: vm.mac,
+    ...(vm.card?.network && {
+      network: `${vm.card.network.name} (${vm.card.addresses.join(", ")})`,
+    }),
     vsockCid: String(vm.vsockCid ?? "none"),
     volumes: none(vm.volumes.map(({ name, image }) => `${name} (${image})`).join(", ")),
     shares: none(vm.shares.map(({ tag, source }) => `${tag} (${source})`).join(", ")),
@@ -60,7 +65,18 @@ function hardwareParts(vm: VmModel): Record<string, string> {
  * The resources that a VM uses on its host. On a shared host, other stacks compare them with their
  * own VMs.
  */
-export function wantsOf({ name, memoryMiB, ip, mac, vsockCid, volumes }: VmModel): VmWants {
+export function wantsOf({ name, memoryMiB, ip, mac, card, vsockCid, volumes }: VmModel): VmWants {
   const images = volumes.map(({ image, sizeMiB }) => ({ image, sizeMiB }));
-  return { name, memoryMiB, ip, mac, ...(vsockCid !== undefined && { vsockCid }), volumes: images };
+  const optional = { ...(card && { card }), ...(vsockCid !== undefined && { vsockCid }) };
+  return { name, memoryMiB, ip, mac, ...optional, volumes: images };
+}
+
+/** The inputs of `Hypervisor` that describe its networks. */
+export function linksOf({ nic, bridge, lacksLan, bonds, networks }: HypervisorModel): HostLinks {
+  return {
+    bridge: lacksLan === true ? undefined : bridge,
+    nic: nic === "" ? undefined : nic,
+    bonds: bonds && Object.fromEntries(bonds.map(({ name, nics }) => [name, nics])),
+    networks,
+  };
 }

@@ -18,6 +18,8 @@ const PACKAGES = [
   ...["socat", "jq", "netcat-openbsd", "busybox-static"],
   // As every NixOS has it. The probe of a controller asks etcd with it.
   "curl",
+  // The module microvm-networks adds it.
+  "nftables",
   // Gitea runs it.
   "git",
   // For Ansible, which the bench compares with. The product does not need it.

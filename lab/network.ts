@@ -49,14 +49,14 @@ export async function ensureNetwork(): Promise<void> {
 }
 
 /**
- * Removes the bridge and the guests' ports, which the host's system created, as a reboot does. The
+ * Removes the bridges and the guests' ports, which the host's system created, as a reboot does. The
  * port of a killed guest could remain, and its VM would not start again.
  */
 export async function forgetHostLinks(host: LabHost): Promise<void> {
   const namespace = namespaceOf(host);
   const { stdout } = await attempt(["ip", "-n", namespace, "-brief", "link"]);
   const names = stdout.split("\n").map((line) => line.split(/[@ ]/)[0] ?? "");
-  for (const name of names.filter((one) => one === "br0" || one.startsWith("vb-"))) {
+  for (const name of names.filter((one) => /^(br0$|br-|v[bn]-)/.test(one))) {
     // Meanwhile the port may have gone with its guest.
     await attempt(["ip", "-n", namespace, "link", "delete", name]);
   }

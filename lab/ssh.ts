@@ -109,10 +109,14 @@ export function sshTarget(name: string): string[] {
   if (HOSTS.some((host) => host.name === name)) return [name];
   const [found] = HOSTS.flatMap((host) => endpointOn(host, name) ?? []);
   if (found === undefined) throw new Error(`no host or guest ${name}; see npm run lab -- status`);
-  return [...pinHostKey(name, found.hostKey), found.address];
+  const jump = found.address.startsWith(LAN) ? [] : ["-J", found.host.name];
+  return [...pinHostKey(name, found.hostKey), ...jump, found.address];
 }
 
-type Endpoint = Pick<Guest, "address" | "hostKey">;
+/** Only its host reaches a guest in another network. */
+const LAN = "198.18.0.";
+
+type Endpoint = Pick<Guest, "host" | "address" | "hostKey">;
 
 /** As `guestsOf`, but from the root of the host as this machine has it: without a connection. */
 function endpointOn(host: LabHost, name: string): Endpoint | undefined {
@@ -123,7 +127,7 @@ function endpointOn(host: LabHost, name: string): Endpoint | undefined {
     const system = readlinkSync(join(root, runner, "share/microvm/system"));
     const json = readFileSync(join(root, system, "machine.json"), "utf8");
     const hostKey = readFileSync(join(directory, "etc/ssh/ssh_host_ed25519_key.pub"), "utf8");
-    return { address: machine.parse(JSON.parse(json)).network.ip, hostKey: hostKey.trim() };
+    return { host, address: machine.parse(JSON.parse(json)).network.ip, hostKey: hostKey.trim() };
   } catch {
     return undefined;
   }

@@ -25,6 +25,10 @@ export type SshCredentials = SiteModel["credentials"];
 /** One SSH hop. `hostKey` has no comment. `jump` is the jump host through which it is reached. */
 export type SshEndpoint = Model<HopDraft>;
 
+/**
+ * `nic` and `hostIp` are empty if the site states none. `hostIp` is the static IPv4 address. With
+ * `lacksLan`, the host has no bridge `bridge`.
+ */
 export type HypervisorModel = Model<HypervisorDraft>;
 export type Checks = HypervisorModel["checks"];
 
@@ -33,7 +37,8 @@ export type SystemModel = NonNullable<HypervisorModel["system"]>;
 
 /**
  * It has the values of its profile and of `network`. `mac` is in lower case. With `isMacDerived`,
- * it is provisional until `withStackMacs` has replaced it.
+ * it is provisional until `withStackMacs` has replaced it. `ip`, `prefixLength` and `gateway` are
+ * those of IPv4 if the VM has it. `card` is absent for a VM with only IPv4 in the LAN.
  */
 export type VmModel = Model<VmDraft>;
 

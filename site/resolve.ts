@@ -1,16 +1,19 @@
 /** The site file as a draft: each default is filled in, and each reference is resolved. Pure. */
+import { ofFamily } from "../contract/ip";
 import { resolveCluster } from "./cluster/resolve";
 import { isIndirect } from "./flakePath";
 import type { Paths } from "./flakePath";
 import { resolveGitOps } from "./gitops/resolve";
 import { resolveHypervisor, resolveJumpHost } from "./hypervisor/resolve";
 import { SSH } from "./hypervisor/schema";
+import { resolveHostNetworks } from "./network/host";
+import { resolveNamed } from "./network/named";
+import { NETWORK } from "./network/schema";
 import { read } from "./parse/keys";
 import type { Place } from "./parse/place";
 import { mapValue } from "./parse/value";
 import { SITE } from "./schema";
 import { resolveVms } from "./vm/resolve";
-import { NETWORK } from "./vm/schema";
 
 export type SiteDraft = ReturnType<typeof resolveSite>;
 
@@ -18,9 +21,16 @@ export function resolveSite(file: Place, paths: Paths) {
   const keys = read(SITE, file);
   const flake = keys.flake.value;
   const { agent, identityFiles, ...ssh } = read(SSH, file.at("ssh"));
-  const hypervisors = file.at("hypervisors").names.map((name) => resolveHypervisor(file, name));
-  const vms = resolveVms(file, hypervisors);
-  const cluster = file.at("cluster").ifPresent((place) => resolveCluster(place, vms));
+  const networks = file
+    .at("networks")
+    .names.map((name) => resolveNamed(file.at("networks").at(name), name));
+  const vms = resolveVms(file, networks);
+  const hypervisors = file
+    .at("hypervisors")
+    .names.map((name) =>
+      resolveHypervisor(file, name, resolveHostNetworks(file, name, networks, vms)),
+    );
+  const cluster = file.at("cluster").ifPresent((place) => resolveCluster(place, vms, hypervisors));
   const gitOps = file.at("gitops").ifPresent((place) => resolveGitOps(place, cluster, paths));
   const jumpHosts = file.at("ssh").at("jumpHosts").names;
   return {
@@ -30,12 +40,13 @@ export function resolveSite(file: Place, paths: Paths) {
     credentials: { agent, identityFiles: mapValue(identityFiles, (all) => all.map(paths.file)) },
     cluster,
     gitOps: gitOps?.tree === undefined && gitOps?.seeds.length === 0 ? undefined : gitOps,
-    /** What VMs inherit. Modules of hypervisors can read it too. */
-    network: file.at("network").ifPresent((place) => read(NETWORK, place)),
+    /** What VMs in the LAN inherit, for IPv4. Modules of hypervisors can read it too. */
+    network: file.at("network").ifPresent(resolveLan),
     hypervisors,
     vms,
     origin: {
       file,
+      networks,
       /** Also if it has no tree and skips every seed. */
       gitOps,
       jumpHosts: jumpHosts.flatMap((name) => resolveJumpHost(file, name) ?? []),
@@ -46,4 +57,10 @@ export function resolveSite(file: Place, paths: Paths) {
         flake !== undefined && isIndirect(flake) && paths.kindOf(paths.file(flake)) === "directory",
     },
   };
+}
+
+function resolveLan(place: Place) {
+  const { cidr, gateway, nameservers } = read(NETWORK, place);
+  const ipv4 = (all: string[]): string | undefined => ofFamily(all, 4);
+  return { cidr: mapValue(cidr, ipv4), gateway: mapValue(gateway, ipv4), nameservers };
 }

@@ -1,10 +1,11 @@
 /** The rules that look at several values together. Pure: a draft in, issues out. */
+import { addressOf, canonical, isIp, isLinkLocal } from "../contract/ip";
 import { checkCluster } from "./cluster/rules";
 import { checkGitOps } from "./gitops/rules";
 import { checkHypervisors } from "./hypervisor/rules";
+import { checkNetworks } from "./network/rules";
 import { claim, duplicates } from "./parse/issues";
-import type { Claim, Issue } from "./parse/issues";
-import { parseIp } from "./parse/network";
+import type { Claim, Issue, Path } from "./parse/issues";
 import { checkRequired } from "./parse/value";
 import type { Value } from "./parse/value";
 import type { SiteDraft } from "./resolve";
@@ -18,6 +19,7 @@ export function checkRules(site: SiteDraft): Issue[] {
     ...checkFlake(site),
     ...checkHypervisors(site),
     ...site.vms.flatMap((vm) => checkVm(site.origin.file, vm)),
+    ...checkNetworks(site),
     ...checkUniqueness(site),
     ...checkRenames("VM", site.vms),
     ...checkRenames("hypervisor", site.hypervisors),
@@ -78,24 +80,37 @@ function endpoints({ hypervisors }: SiteDraft): Claim[] {
 }
 
 /** The IP addresses of hypervisors, gateways and VMs in the VMs' networks. */
-function addresses({ hypervisors, vms }: SiteDraft): Claim[] {
-  const hostIps = hypervisors.flatMap(({ hostIp: { path, value } }) =>
-    claim({ path, value: value?.split("/")[0] }, "address"),
+function addresses({ hypervisors, vms, origin }: SiteDraft): Claim[] {
+  const claims = (path: Path, all: readonly string[] = []): Claim[] =>
+    all.flatMap((one) => claim({ path, value: addressOf(one) }, "address"));
+  const ofNat = origin.networks.flatMap(({ kind, place, gateways }) =>
+    kind.value === "nat" ? claims(place.path, gateways) : [],
   );
-  const isHostIp = (value: string | undefined): boolean =>
-    hostIps.some((host) => host.value === value);
+  const hostIps = [
+    ...hypervisors.flatMap(({ hostIp, origin: { networks } }) => [
+      ...claims(hostIp.path, networks.addresses),
+      ...networks.own.flatMap((one) => claims(one.hostIp.path, one.hostIp.value)),
+    ]),
+    // Networks that overlap have their own issue.
+    ...new Map(ofNat.map((one) => [one.value, one])).values(),
+  ];
+  const ofVms = vms.flatMap(({ ip, origin: { card } }) => claims(ip.path, card.ips));
+  const isAmong = (all: Claim[], value: string): boolean => all.some((one) => one.value === value);
   // Hypervisors behind different jump hosts may share an SSH address. No VM may have it.
   const reached = hypervisors.flatMap(({ endpoint: { address } }) => {
-    const isVm = vms.some(({ ip }) => ip.value !== undefined && ip.value === address.value);
-    const isIp = parseIp(address.value ?? "") !== undefined;
-    return isVm && isIp && !isHostIp(address.value) ? claim(address, "address") : [];
+    const value = canonical(address.value ?? "");
+    const isOfVm = isIp(value) && isAmong(ofVms, value) && !isAmong(hostIps, value);
+    return isOfVm ? claims(address.path, [value]) : [];
   });
-  // A VM may be the gateway of other VMs, but not its own.
-  const own = vms.filter(({ ip, gateway }) => ip.value === gateway.value);
-  const gateways = [...new Set(own.flatMap(({ gateway }) => gateway.value ?? []))]
-    .filter((value) => !isHostIp(value))
-    .map((value) => ({ path: ["network", "gateway"], value, what: `address ${value}` }));
-  return [...hostIps, ...reached, ...gateways, ...vms.flatMap(({ ip }) => claim(ip, "address"))];
+  // A VM may be the gateway of other VMs, but neither its own nor that of a host that routes it.
+  const own = vms.flatMap(({ hypervisor, origin: { card } }) => {
+    const host = hypervisors.find(({ name }) => name === hypervisor.value);
+    const ofHost = card.named?.kind.value === "routed" ? host?.origin.networks.gateways : [];
+    const used = [...(card.gateways.value ?? []), ...(ofHost ?? [])];
+    return used.filter((one) => card.ips.includes(one) && !isLinkLocal(one));
+  });
+  const gateways = [...new Set(own)].filter((value) => !isAmong(hostIps, value));
+  return [...hostIps, ...reached, ...claims(["network", "gateway"], gateways), ...ofVms];
 }
 
 /** Pulumi knows a volume as `<vm>-<volume>`, also with the previous name of its VM. */

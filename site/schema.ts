@@ -3,9 +3,10 @@ import { z } from "zod";
 import { clusterSchema } from "./cluster/schema";
 import { gitOpsSchema } from "./gitops/schema";
 import { hypervisorSchema, sshSchema } from "./hypervisor/schema";
+import { namedSchema, networkSchema } from "./network/schema";
 import { key, section } from "./parse/keys";
 import { flakeReference, name } from "./parse/scalars";
-import { networkSchema, profileSchema, vmSchema } from "./vm/schema";
+import { profileSchema, vmSchema } from "./vm/schema";
 
 export const SITE = {
   flake: key(
@@ -14,6 +15,10 @@ export const SITE = {
   ).required(),
   ssh: sshSchema.optional(),
   network: networkSchema.optional(),
+  networks: z
+    .record(name, namedSchema)
+    .optional()
+    .describe("Networks besides the LAN, by name. Default: none."),
   cluster: clusterSchema.optional(),
   gitops: gitOpsSchema.optional(),
   profiles: z

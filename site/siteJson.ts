@@ -1,9 +1,9 @@
 /** The part of the site that Nix gets: the files of the input `site` of the user's flake. Pure. */
+import { isHostOf } from "../contract/ip";
 import { sorted } from "../contract/json";
 import { isController } from "../contract/names";
 import { routerIdOf, vrrpPassword } from "./cluster/virtualIp";
 import type { ClusterModel, HypervisorModel, SiteModel, VmModel, VolumeModel } from "./model";
-import { isHostOf, parseCidr, parseIp } from "./parse/network";
 
 /** File name -> text. */
 export function siteFiles(site: SiteModel): Record<string, string> {
@@ -23,12 +23,15 @@ function hostsJson(site: SiteModel): string {
   return textOf(Object.fromEntries(hosts));
 }
 
-/** The gateway of the site, if the host reaches it on its bridge and is not that gateway itself. */
-function gatewayOf({ network }: SiteModel, { hostIp }: HypervisorModel): string | null {
+/**
+ * The gateway of the site, if the host reaches it on its bridge and is not that gateway itself.
+ * `uplink` has the gateways that the host states, and those of a host without a bridge.
+ */
+function gatewayOf({ network }: SiteModel, host: HypervisorModel): string | null {
+  const { hostIp, lacksLan, hasOwnGateway } = host;
   const gateway = network?.gateway ?? "";
-  const [ip, lan] = [parseIp(gateway), parseCidr(hostIp)];
-  const isOnLink = ip !== undefined && lan !== undefined && isHostOf(lan, ip);
-  return isOnLink && !hostIp.startsWith(`${gateway}/`) ? gateway : null;
+  const isUsable = lacksLan !== true && hasOwnGateway !== true && isHostOf(hostIp, gateway);
+  return isUsable && !hostIp.startsWith(`${gateway}/`) ? gateway : null;
 }
 
 const textOf = (json: object): string => `${JSON.stringify(sorted(json), undefined, 2)}\n`;
@@ -42,9 +45,9 @@ const textOf = (json: object): string => `${JSON.stringify(sorted(json), undefin
  */
 export function siteJson(site: SiteModel): string {
   const machines = site.vms.map((vm): [string, object] => [vm.name, machineSlice(site, vm)]);
-  const hypervisors = site.hypervisors.map(({ name, nic, bridge, hostIp }): [string, object] => [
-    name,
-    { name, nic, bridge, hostIp },
+  const hypervisors = site.hypervisors.map((host): [string, object] => [
+    host.name,
+    hostSlice(host),
   ]);
   const json = {
     version: 1,
@@ -52,6 +55,13 @@ export function siteJson(site: SiteModel): string {
     hypervisors: Object.fromEntries(hypervisors),
   };
   return textOf(json);
+}
+
+/** `nic`, `bridge` and `hostIp` are for `microvm-bridge`, the others for `microvm-networks`. */
+function hostSlice(host: HypervisorModel): object {
+  const { name, nic, bridge, hostIp, lacksLan, uplink, bonds, networks } = host;
+  const lan = lacksLan === true ? {} : { nic, bridge, hostIp: hostIp === "" ? undefined : hostIp };
+  return { name, ...lan, uplink, bonds, networks };
 }
 
 /** A key of a VM is either in its slice or listed here. Otherwise, the slice does not compile. */
@@ -72,8 +82,8 @@ type NotForNix =
 type Slice<Of, Without> = Record<Exclude<keyof Of, Without>, unknown> & Record<string, unknown>;
 
 function machineSlice(site: SiteModel, vm: VmModel): object {
-  const { ip, prefixLength, gateway, nameservers, mac } = vm;
-  const network = { ip, prefixLength, gateway, nameservers, mac };
+  const { ip, prefixLength, gateway, nameservers, mac, card } = vm;
+  const network = { ip, prefixLength, gateway, nameservers, mac, card };
   return {
     name: vm.name,
     hostName: vm.hostName,
@@ -98,15 +108,15 @@ function volumeSlice(volume: VolumeModel): Slice<VolumeModel, "onDelete" | "prot
 
 /**
  * What k0s is configured with. A worker gets its configuration from the controllers, so it depends
- * only on the version. No slice names other members: who joins or leaves restarts nobody.
+ * only on the version and the address families. No slice names other members: who joins or leaves restarts nobody.
  */
 function clusterSlice({ cluster }: SiteModel, vm: VmModel): object | undefined {
   const { role } = vm;
   if (cluster === undefined || role === undefined) return undefined;
-  const { name, k0sVersion } = cluster;
-  if (!isController(role)) return { name, k0sVersion };
+  const { name, k0sVersion, dualStack } = cluster;
+  if (!isController(role)) return { name, k0sVersion, dualStack };
   const { endpoint, sans, nodeLocalLoadBalancing, podNetwork, serviceNetwork, backup } = cluster;
-  const network = { nodeLocalLoadBalancing, podNetwork, serviceNetwork };
+  const network = { nodeLocalLoadBalancing, podNetwork, serviceNetwork, dualStack };
   // Other backups are made from outside, and need nothing in the system.
   const isScheduled = backup !== undefined && backup.schedule !== "none";
   const api = { endpoint, sans, virtualIp: virtualIpSlice(cluster, vm) };

@@ -149,7 +149,12 @@ async function finish(
   const { directory, stack, pin } = request;
   const isManaged = (host: Host): boolean =>
     model.hypervisors.some(({ name, system }) => name === host.name && system !== undefined);
-  const kept = hosts.filter((host) => !isManaged(host));
+  const kept = hosts
+    .filter((host) => !isManaged(host))
+    .map((host) => ({
+      ...host,
+      networks: model.hypervisors.find(({ name }) => name === host.name)?.networks,
+    }));
   const paths = ownPaths(request, hosts);
   const packages = packagesToInstall(directory);
   const failures = await setUp(terminal, { directory, stack, paths, packages, kept, pin });

@@ -1,10 +1,10 @@
 /** Finds missing requirements on the hypervisors of a site, with the checks of the provider. */
 import { CHECK_NAMES } from "../../contract/names";
-import { wantsOf } from "../../components/vmInputs";
+import { linksOf, wantsOf } from "../../components/vmInputs";
 import { ProviderError } from "../../provider/base/errors";
 import type { HostFacts } from "../../provider/clients/host/facts/hostFacts";
 import { HostPool } from "../../provider/lifecycle/pool";
-import { CHECK, missingCard } from "../../provider/resources/hypervisor/checks";
+import { CHECK, beforeSwitch } from "../../provider/resources/hypervisor/checks";
 import type { HypervisorModel, SiteModel } from "../../site/model";
 import { messageOf } from "../errors";
 import { hostConfig } from "../state/site";
@@ -15,7 +15,7 @@ const READ_SECONDS = 60;
 
 /** The checks whose result does not depend on the site's system. */
 const EARLY: Partial<typeof CHECK> = {
-  bridge: (facts, { nic }) => missingCard(facts, nic),
+  bridge: beforeSwitch,
   memory: CHECK.memory,
   disk: CHECK.disk,
 };
@@ -41,7 +41,7 @@ async function findingsOf(
   hypervisor: HypervisorModel,
   model: SiteModel,
 ): Promise<Finding[]> {
-  const { name, bridge, nic, checks } = hypervisor;
+  const { name, shared, checks } = hypervisor;
   if (pool.closed(name) !== undefined) return [];
   try {
     const facts = await pool.get(name).read({
@@ -58,7 +58,7 @@ async function findingsOf(
     }
     return CHECK_NAMES.filter((check) => checks[check] !== "off").flatMap((check) => {
       const find = isEarly ? EARLY[check] : CHECK[check];
-      const found = find?.(facts, { bridge, nic, own, others: [] }) ?? [];
+      const found = find?.(facts, { ...linksOf(hypervisor), shared, own, others: [] }) ?? [];
       return found.map(({ what, remedy }) => ({ where: name, what: `${check}: ${what}`, remedy }));
     });
   } catch (error) {

@@ -1,4 +1,5 @@
 /** The hosts of a proposal: their names, what rules them out, and what the user must know. Pure. */
+import type { HostNetwork } from "../../contract/resources/network";
 import { CliError, EXIT } from "../errors";
 import type { Facts } from "./facts";
 import { firstFree, formatAddress } from "./lan";
@@ -11,6 +12,8 @@ export interface Host {
   hop: Hop;
   facts: Facts;
   uplink: Uplink;
+  /** Its named networks, as soon as the site is written. */
+  networks?: readonly HostNetwork[] | undefined;
 }
 
 export const PLATFORMS = { default: "x86_64-linux", arm: "aarch64-linux" };
@@ -106,7 +109,7 @@ export function warningsOf({ name, facts, uplink }: Host): string[] {
   const routes = facts.routes.filter(
     ({ dst, dev, gateway: via }) => dev === link.name && dst !== "default" && via !== undefined,
   );
-  const isMoved = link.kind !== "bridge";
+  const isMoved = link.kind !== "bridge" && uplink.nat === undefined;
   const warnings = [
     !facts.hasKvm &&
       "has no KVM, which VMs require. Enable virtualization in its firmware, or nested " +
@@ -122,6 +125,9 @@ export function warningsOf({ name, facts, uplink }: Host): string[] {
     gateway === undefined &&
       `has no default route through ${link.name}, so its VMs reach only the LAN. If the LAN has ` +
         "a router, set network.gateway in the site.",
+    uplink.nat !== undefined &&
+      `has no LAN for VMs, so they are behind NAT, in ${uplink.nat.cidr}. If you own further ` +
+        "addresses beside it, name them with --addresses.",
     gateway !== undefined &&
       facts.nameservers.length === 0 &&
       "has no name server that VMs can reach, so they ask the gateway. Check network.nameservers.",

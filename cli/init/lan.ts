@@ -3,6 +3,8 @@ import { formatIp, isHostOf, parseCidr, parseIp } from "../../site/parse/network
 import type { Cidr } from "../../site/parse/network";
 import { CliError, EXIT } from "../errors";
 import type { Address, Facts, Link } from "./facts";
+import { natUplink } from "./nat";
+import type { Nat } from "./nat";
 
 export interface Range {
   first: number;
@@ -19,6 +21,8 @@ export interface Uplink {
   nic: Link;
   bridge: string;
   gateway: string | undefined;
+  /** The host has no LAN. `network` and `bridge` are then those of this nat network. */
+  nat?: Nat;
 }
 
 /** These can be the port of a bridge. A host that is a container has a veth as its card. */
@@ -47,11 +51,34 @@ export function parseRange(text: string): Range | undefined {
   return isRange ? { first, last } : undefined;
 }
 
-/** Gives each host its uplink to one LAN that all of them have. */
+type Connected<Host> = Host & { uplink: Uplink };
+
+/**
+ * Gives each host its uplink: to one LAN, or to a nat network of its own if it has no LAN and the
+ * user names no addresses. `site`: the text of the site that gets the hosts.
+ */
 export function connect<Host extends { name: string; facts: Facts }>(
   hosts: readonly Host[],
   range: Range | undefined,
-): (Host & { uplink: Uplink })[] {
+  site = "",
+): Connected<Host>[] {
+  const behindNat: Connected<Host>[] = [];
+  for (const host of range === undefined ? hosts : []) {
+    if (verdictsOf(host.facts, range).some(({ verdict }) => typeof verdict !== "string")) continue;
+    const uplink = natUplink(
+      host.facts,
+      site + JSON.stringify(behindNat.map((one) => one.uplink.nat)),
+    );
+    if (uplink !== undefined) behindNat.push({ ...host, uplink });
+  }
+  const others = hosts.filter(({ name }) => !behindNat.some((one) => one.name === name));
+  return [...connectToLan(others, range), ...behindNat];
+}
+
+function connectToLan<Host extends { name: string; facts: Facts }>(
+  hosts: readonly Host[],
+  range: Range | undefined,
+): Connected<Host>[] {
   if (hosts.length === 0) return [];
   const offers = hosts.map((host) => ({ host, uplinks: usableUplinks(host, range) }));
   for (const { network } of offers[0]?.uplinks ?? []) {
@@ -75,13 +102,16 @@ export const differentLans = (why: string): CliError =>
     "Run init with the hosts of one LAN. Then add the others with init --add.",
   );
 
-/** The best one first: that of the default route, then the one by which we came. */
-function usableUplinks({ name, facts }: { name: string; facts: Facts }, range: Range | undefined) {
-  const verdicts = facts.links.flatMap((link) =>
+const verdictsOf = (facts: Facts, range: Range | undefined) =>
+  facts.links.flatMap((link) =>
     link.addresses
       .filter(({ ip }) => parseIp(ip) !== undefined)
       .map((address) => ({ link, address, verdict: uplinkOf(facts, link, address, range) })),
   );
+
+/** The best one first: that of the default route, then the one by which we came. */
+function usableUplinks({ name, facts }: { name: string; facts: Facts }, range: Range | undefined) {
+  const verdicts = verdictsOf(facts, range);
   const rank = ({ gateway, address }: Uplink): number =>
     (gateway === undefined ? 0 : 2) + (address.ip === facts.reachedAt ? 1 : 0);
   const usable = verdicts.flatMap(({ verdict }) => (typeof verdict === "string" ? [] : [verdict]));

@@ -1,9 +1,11 @@
 /** The NixOS modules of a host, in both ways of keeping it. Pure. */
 import { z } from "zod";
+import { nixOf } from "../../provider/resources/hypervisor/networks";
 import type { BootLoader } from "./facts";
 import { PLATFORMS } from "./hosts";
 import type { Host } from "./hosts";
 import { formatAddress } from "./lan";
+import { staticIPv6 } from "./nat";
 import type { GitPin } from "./pin";
 import { nixList, nixString } from "./quote";
 
@@ -51,7 +53,8 @@ export function hostLines(host: Host, microvm: string, pin: GitPin | undefined):
       '  (pulumi-microvm + "/nixos/modules/hypervisor.nix")',
       "];",
     ],
-    hasOwnBridge ? ownBridge(host) : ourBridge(host),
+    uplink.nat !== undefined ? [] : hasOwnBridge ? ownBridge(host) : ourBridge(host),
+    (host.networks ?? []).map(nixOf),
   );
 }
 
@@ -92,14 +95,12 @@ const NOTHING: Inherited = { gateway: undefined, nameservers: [], operatorKeys: 
 
 /** What the uplink has, apart from the keys of the site. */
 function bridgeSettings(host: Host, inherited: Inherited): Line[] {
+  if (host.uplink.nat !== undefined) return cardSettings(host);
   const { link, address, bridge, gateway } = host.uplink;
   const { nameservers } = host.facts;
   const unit = `systemd.network.networks.${nixString(`10-${bridge}`)}`;
   const further = link.addresses.filter((one) => one !== address && !one.isDynamic);
-  // A route from a router advertisement returns by itself.
-  const gateway6 = host.facts.routes6.find(
-    ({ dev, protocol }) => dev === link.name && protocol !== "ra",
-  )?.gateway;
+  const { gateway: gateway6 } = staticIPv6(link, host.facts);
   return [
     gateway !== inherited.gateway &&
       `microvm-bridge.gateway = ${gateway === undefined ? "null" : nixString(gateway)};`,
@@ -109,6 +110,19 @@ function bridgeSettings(host: Host, inherited: Inherited): Line[] {
     link.mtu !== 1500 && `microvm-bridge.mtu = ${link.mtu};`,
     further.length > 0 && `${unit}.address = ${nixList(further.map(formatAddress))};`,
     gateway6 !== undefined && `${unit}.gateway = ${nixList([gateway6])};`,
+  ];
+}
+
+/** The same for a card that is in no bridge. */
+function cardSettings({ uplink: { link, address }, facts }: Host): Line[] {
+  const unit = `systemd.network.networks.${nixString(`10-${link.name}`)}`;
+  const stated = [address, staticIPv6(link, facts).address];
+  const further = link.addresses.filter((one) => !stated.includes(one) && !one.isDynamic);
+  const { nameservers } = facts;
+  return [
+    nameservers.length > 0 && `networking.nameservers = ${nixList(nameservers)};`,
+    link.mtu !== 1500 && `${unit}.linkConfig.MTUBytes = "${link.mtu}";`,
+    further.length > 0 && `${unit}.address = ${nixList(further.map(formatAddress))};`,
   ];
 }
 

@@ -13,7 +13,7 @@ import type { Host } from "./hosts";
 import { fetchable } from "./nixText";
 import type { Files } from "./pin";
 import { addressesNeeded, cluster, oneEach, propose, tooSmall } from "./proposal";
-import type { Proposal, Vm } from "./proposal";
+import type { Kind, Proposal, Vm } from "./proposal";
 import {
   PLATFORM_MODULE,
   VENDORED,
@@ -47,7 +47,16 @@ export interface Draft {
 export async function chooseVms(hosts: readonly Host[], { flags, site }: Request): Promise<Vm[]> {
   if (flags.cluster === false) return oneEach(hosts, "vm");
   if (site !== undefined) {
-    if (site.model.cluster !== undefined) return oneEach(hosts, "worker");
+    const roleOn = ({ uplink }: Host): Kind => (uplink.nat === undefined ? "worker" : "vm");
+    // No member of another host would reach a worker behind NAT.
+    if (site.model.cluster !== undefined) {
+      return [...new Set(hosts.map(roleOn))].flatMap((kind) =>
+        oneEach(
+          hosts.filter((host) => roleOn(host) === kind),
+          kind,
+        ),
+      );
+    }
     if (flags.cluster === undefined) return oneEach(hosts, "vm");
     const remedy = "Omit --cluster, or first add a cluster to the site: docs/cluster.md.";
     throw new CliError("the site has no cluster that the hosts could join", EXIT.usage, remedy);
@@ -70,7 +79,8 @@ export async function place(
   const { hypervisors = [], vms: stated = [] } = site?.model ?? {};
   // Every address that the site mentions, also a virtual IP or one in a comment.
   const taken = site?.text.match(/\d+(\.\d+){3}/g) ?? [];
-  const free = await freeAddresses(hosts, addressesNeeded(vms), { range, taken });
+  const inLan = hosts.filter(({ uplink }) => uplink.nat === undefined);
+  const free = await freeAddresses(inLan, addressesNeeded(vms), { range, taken });
   return propose(
     hosts,
     vms,

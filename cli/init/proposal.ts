@@ -4,6 +4,7 @@ import { CliError, EXIT } from "../errors";
 import type { Facts } from "./facts";
 import type { Host } from "./hosts";
 import { firstFree } from "./lan";
+import { natAddress } from "./nat";
 
 export type Kind = "controller" | "worker" | "vm";
 
@@ -76,7 +77,15 @@ function vmIn(host: Host, kind: Kind, room: Size, share = 1): Vm {
 }
 
 /** Three controllers if three hosts have room for one, else one. A worker wherever one fits. */
-export function cluster(hosts: readonly Host[]): Vm[] | undefined {
+export function cluster(all: readonly Host[]): Vm[] | undefined {
+  // Members must reach each other, and a nat network ends at its host.
+  const inLan = all.filter(({ uplink }) => uplink.nat === undefined);
+  const hosts = inLan.length > 0 ? inLan : all.slice(0, 1);
+  const others = all.filter((host) => !hosts.includes(host));
+  return members(hosts)?.concat(others.flatMap((host) => oneOn(host, "vm")));
+}
+
+function members(hosts: readonly Host[]): Vm[] | undefined {
   const able = hosts
     .filter(({ facts }) => fits("controller", roomOf(facts)))
     .map((host) => ({ host, vms: controllerOn(host) }));
@@ -139,7 +148,7 @@ const needsVirtualIp = (vms: readonly Vm[]): boolean =>
   vms.filter(({ kind }) => kind === "controller").length > 1;
 
 export const addressesNeeded = (vms: readonly Vm[]): number =>
-  vms.length + Number(needsVirtualIp(vms));
+  vms.filter(({ host }) => host.uplink.nat === undefined).length + Number(needsVirtualIp(vms));
 
 /** Names the VMs, and gives them the free addresses. `taken`: the names that the site has. */
 export function propose(
@@ -153,10 +162,12 @@ export function propose(
   const virtualIp = needsVirtualIp(vms) ? addresses.shift() : undefined;
   const named = [...vms]
     .sort((a, b) => a.kind.localeCompare(b.kind))
-    .map((vm, index) => {
+    .map((vm, index, all) => {
       const name = firstFree(names, (number) => `${PREFIX[vm.kind]}${number}`);
       names.push(name);
-      return { ...vm, name, ip: addresses[index] ?? "" };
+      const { nat } = vm.host.uplink;
+      const before = all.slice(0, index).filter(({ host }) => host === vm.host).length;
+      return { ...vm, name, ip: nat ? natAddress(nat, before) : (addresses.shift() ?? "") };
     });
   return { hosts, vms: named, virtualIp };
 }

@@ -10,6 +10,7 @@ import { nameOf, requireHypervisor, requireManageable } from "./hosts";
 import type { Host } from "./hosts";
 import type { ListedVm } from "./inventory/machines";
 import { connect, formatAddress, parseRange } from "./lan";
+import { natUplink } from "./nat";
 import type { Request } from "./request";
 import { reach, survey } from "./ssh";
 import type { Hop } from "./ssh";
@@ -72,7 +73,7 @@ export async function readHosts(
   const others = named.filter(({ hop }) => added.includes(hop));
   const fresh =
     listed.length === 0
-      ? connect(others, range)
+      ? connect(others, range, site?.text)
       : others.flatMap((host) => connect([host], range ?? lanOfVms(host, listed)));
   if (flags.manageSystem === true) {
     for (const host of fresh) {
@@ -97,7 +98,14 @@ function lanOfVms({ hop, facts }: Omit<Host, "uplink">, listed: readonly ListedV
   return ip === undefined ? undefined : { first: ip, last: ip };
 }
 
-function asInSite(host: Omit<Host, "uplink">, { hostIp, bridge }: HypervisorModel): Host[] {
+function asInSite(host: Omit<Host, "uplink">, entry: HypervisorModel): Host[] {
+  const { hostIp, bridge, lacksLan, networks } = entry;
+  if (lacksLan === true || hostIp === "") {
+    const uplink = natUplink(host.facts, "");
+    return uplink === undefined
+      ? []
+      : [{ ...host, uplink: { ...uplink, bridge: networks?.[0]?.bridge ?? bridge } }];
+  }
   const [ip = ""] = hostIp.split("/");
   return connect([host], parseRange(`${ip}-${ip}`)).map((one) => ({
     ...one,

@@ -106,7 +106,10 @@ export function remainingText(remaining: Remaining): string {
 }
 
 const isPrepared = ({ facts, uplink }: Host): boolean =>
-  facts.isPrepared && uplink.link.kind === "bridge";
+  facts.isPrepared &&
+  (uplink.nat === undefined
+    ? uplink.link.kind === "bridge"
+    : facts.links.some(({ name }) => name === uplink.bridge));
 
 function keptText(host: Host, lines: string, { directory, pin }: Remaining): string {
   const { name, hop } = host;

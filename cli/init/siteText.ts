@@ -6,9 +6,12 @@ import { withPlainLines } from "../../site/parse/encoding";
 import { isHostOf, parseCidr, parseIp } from "../../site/parse/network";
 import { formatSize } from "../../site/parse/units";
 import { CliError, EXIT } from "../errors";
+import type { Facts } from "./facts";
 import { validName } from "./hosts";
 import type { Host } from "./hosts";
 import { firstFree, formatAddress, formatNetwork, overlap } from "./lan";
+import type { Uplink } from "./lan";
+import { staticIPv6 } from "./nat";
 import { roomOf } from "./proposal";
 import type { Proposal, Size } from "./proposal";
 import type { Hop } from "./ssh";
@@ -48,6 +51,7 @@ const IMPORT_COMMENTS = {
 const COMMENTS: Readonly<Record<string, string>> = {
   operatorKeys: "These keys may log in as root: to the VMs, and to hypervisors with `system`.",
   network: "The LAN of the VMs.",
+  networks: "The VMs of a host without a LAN. Whoever reaches the host reaches a forwarded port.",
   cluster: "The k0s cluster of the VMs that have a role.",
   virtualIp: "One controller at a time has this address.",
   gitops:
@@ -59,7 +63,7 @@ const COMMENTS: Readonly<Record<string, string>> = {
 
 /** For the keys of a hypervisor. */
 const HOST_COMMENTS: Readonly<Record<string, string>> = {
-  nic: "The port of the bridge, and the host's address on the bridge.",
+  nic: "The card of the host, and its address. In a LAN, the bridge of the VMs takes both.",
   memory: "What its VMs may use together. The rest is reserved for the host.",
   build: "The machine that ran init cannot build for this platform.",
   checks: "The host had no KVM. Remove this key when it has.",
@@ -75,13 +79,15 @@ export function newSite(proposal: Proposal, site: NewSite): string {
       Math.min(...vms.filter((vm) => vm.kind === kind).map((vm) => vm[key]));
     return { vcpu: least("vcpu"), memoryMiB: least("memoryMiB"), diskMiB: least("diskMiB") };
   };
+  const inLan = hosts.filter(({ uplink }) => uplink.nat === undefined);
   const network =
-    hosts.map(networkOf).find(({ gateway }) => gateway !== undefined) ?? isolated(hosts);
+    inLan.map(networkOf).find(({ gateway }) => gateway !== undefined) ?? isolated(inLan);
   const hasCluster = vms.some(({ kind }) => kind === "controller");
   const body = render({
     flake: "..",
     ssh: { operatorKeys: site.operatorKeys, jumpHosts: jumps.added() },
     network,
+    networks: natNetworksOf(proposal),
     ...(hasCluster && clusterOf(proposal, site)),
     profiles: Object.fromEntries(vms.map(({ kind }) => [kind, sizeKeys(smallest(kind))])),
     hypervisors,
@@ -122,12 +128,8 @@ export function extendedSite(
   return mark + extended.replaceAll("\n", other ?? "\n");
 }
 
-function withEntries(
-  text: string,
-  model: SiteModel,
-  { hosts, vms }: Proposal,
-  choices: Choices,
-): string {
+function withEntries(text: string, model: SiteModel, proposal: Proposal, choices: Choices): string {
+  const { hosts, vms } = proposal;
   const stated = z
     .object({
       ssh: z.object({ jumpHosts: z.record(z.string(), z.looseObject({})).nullish() }).nullish(),
@@ -136,7 +138,8 @@ function withEntries(
     .parse(parse(text, { merge: true, maxAliasCount: -1 }));
   const jumps = new JumpHosts(Object.entries(stated.ssh?.jumpHosts ?? {}));
   const hypervisors = hypervisorsOf(hosts, choices, jumps);
-  const ownNetwork = (host: Host): object | undefined => {
+  const ownNetwork = (host: Host): object | string | undefined => {
+    if (host.uplink.nat !== undefined) return host.uplink.nat.name;
     const cidr = formatNetwork(host.uplink.network);
     const isThere = model.hypervisors.every(({ hostIp }) => {
       const network = parseCidr(hostIp);
@@ -151,7 +154,11 @@ function withEntries(
   );
   const withJumps = insert(text, ["ssh", "jumpHosts"], jumps.added() ?? {});
   return insert(
-    insert(withJumps, ["hypervisors"], hypervisors),
+    insert(
+      insert(withJumps, ["networks"], natNetworksOf(proposal) ?? {}),
+      ["hypervisors"],
+      hypervisors,
+    ),
     ["vms"],
     Object.fromEntries(added),
   );
@@ -168,8 +175,9 @@ function hypervisorsOf(
     const keys = {
       ...{ address, ssh },
       nic: uplink.nic.name,
-      bridge: uplink.bridge,
-      hostIp: formatAddress(uplink.address),
+      ...(uplink.nat === undefined
+        ? { bridge: uplink.bridge, hostIp: formatAddress(uplink.address) }
+        : ownAddresses(uplink, facts)),
       ...(limitsMemory && { memory: formatSize(Math.max(1, roomOf(facts).memoryMiB)) }),
       ...(facts.platform !== choices.platform && { build: "host" }),
       ...(!facts.hasKvm && { checks: { kvm: "warn" } }),
@@ -178,6 +186,34 @@ function hypervisorsOf(
     return [name, keys] as const;
   });
   return Object.fromEntries(entries);
+}
+
+/** The card of a host without a LAN keeps what it has. */
+function ownAddresses({ link, address, gateway }: Uplink, facts: Facts): object {
+  const { address: ipv6, gateway: gateway6 } = staticIPv6(link, facts);
+  const oneOrList = (...all: (string | undefined)[]): string | string[] | undefined => {
+    const known = all.filter((one) => one !== undefined);
+    return known.length > 1 ? known : known[0];
+  };
+  return {
+    hostIp: oneOrList(
+      address.isDynamic ? "dhcp" : formatAddress(address),
+      ipv6 && formatAddress(ipv6),
+    ),
+    gateway: oneOrList(address.isDynamic ? undefined : gateway, ipv6 && gateway6),
+  };
+}
+
+function natNetworksOf({ hosts, vms }: Proposal): object | undefined {
+  const entries = hosts.flatMap((host) => {
+    const { nat } = host.uplink;
+    if (nat === undefined) return [];
+    const controller = vms.find((vm) => vm.host === host && vm.kind === "controller");
+    const forward = controller && [{ port: 6443, to: controller.name }];
+    const { nameservers } = networkOf(host);
+    return [[nat.name, { kind: "nat", cidr: nat.cidr, nameservers, forward }] as const];
+  });
+  return entries.length === 0 ? undefined : Object.fromEntries(entries);
 }
 
 /** Gives each jump host one name. */
@@ -223,7 +259,7 @@ function isolated(hosts: readonly Host[]): object | undefined {
   return inLan.length === 0 ? undefined : { nameservers: [...new Set(inLan)] };
 }
 
-function clusterOf({ hosts, virtualIp }: Proposal, { project, template }: NewSite): object {
+function clusterOf({ hosts, vms, virtualIp }: Proposal, { project, template }: NewSite): object {
   const { cluster, gitops } = z
     .object({ cluster: z.object({ k0sVersion: z.string() }), gitops: z.unknown() })
     .parse(parse(template));
@@ -231,11 +267,13 @@ function clusterOf({ hosts, virtualIp }: Proposal, { project, template }: NewSit
     const inner = parseCidr(text);
     return inner !== undefined && hosts.some(({ uplink }) => overlap(inner, uplink.network));
   });
+  const { uplink } = vms.find(({ kind }) => kind === "controller")?.host ?? {};
   return {
     cluster: {
       name: validName(project) || "cluster",
       ...cluster,
       ...(virtualIp !== undefined && { api: { virtualIp } }),
+      ...(uplink?.nat !== undefined && { api: { endpoint: uplink.address.ip } }),
       ...(collides && { network: { pods: "172.28.0.0/16", services: "172.29.0.0/16" } }),
     },
     gitops,
@@ -245,6 +283,7 @@ function clusterOf({ hosts, virtualIp }: Proposal, { project, template }: NewSit
 const vmKeys = ({ host, kind, ip }: Proposal["vms"][number]) => ({
   hypervisor: host.name,
   ...(kind !== "vm" && { role: kind }),
+  network: host.uplink.nat?.name,
   ip,
 });
 

@@ -17,7 +17,9 @@ export function staleCopies({ flake, hypervisors }: SiteModel): string[] {
   const copied = new Map(Object.entries(readCopy(file)));
   return hypervisors.flatMap((host) => {
     const values = copied.get(host.name);
-    const stale = KEYS.filter((key) => values !== undefined && values[key] !== host[key]);
+    const stale = KEYS.filter(
+      (key) => values !== undefined && (values[key] ?? host[key]) !== host[key],
+    );
     if (stale.length === 0) return [];
     const list = stale.map((key) => `${key} ${JSON.stringify(values?.[key])}, not ${host[key]}`);
     return (

@@ -97,7 +97,7 @@ function installedValues({ adopter, values }: SeedRelease, defaults: JsonMap): s
 }
 
 export interface CiliumArgs extends Pick<AddOnArgs, "seed" | "after"> {
-  cluster: { name: string; endpoint: string; nodeLocalLoadBalancing: boolean };
+  cluster: { name: string; endpoint: string; nodeLocalLoadBalancing: boolean; dualStack?: object };
 }
 
 /** k0s's load balancer on each node. */
@@ -117,7 +117,8 @@ export class Cilium extends AddOn {
 }
 
 /** What k0s without kube-proxy and NixOS require. */
-function ciliumValues({ endpoint, nodeLocalLoadBalancing }: CiliumArgs["cluster"]): Values {
+function ciliumValues(cluster: CiliumArgs["cluster"]): Values {
+  const { endpoint, nodeLocalLoadBalancing, dualStack } = cluster;
   const api = nodeLocalLoadBalancing
     ? LOCAL
     : { k8sServiceHost: endpoint, k8sServicePort: API_PORT };
@@ -126,6 +127,7 @@ function ciliumValues({ endpoint, nodeLocalLoadBalancing }: CiliumArgs["cluster"
     kubeProxyReplacement: true,
     // Otherwise, Cilium would use a separate pod network.
     ipam: { mode: "kubernetes" },
+    ...(dualStack && { ipv6: { enabled: true }, k8s: { requireIPv6PodCIDR: true } }),
     // Each replica needs its own running node without taints. If it tolerated all taints, it would
     // return to a node that is being drained (cilium#28549).
     operator: { replicas: 1 },

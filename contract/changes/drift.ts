@@ -25,7 +25,7 @@ export const VM_DRIFT = {
   },
   system: { what: "The guest reports a system that is not the one of the site.", mended: "live" },
   taps: {
-    what: "The tap of the running VM is down, missing, or not a port of the bridge.",
+    what: "The tap of the running VM is down, missing, not a port of the bridge, or has no route.",
     mended: "live",
   },
   autostart: { what: "The start of the VM at boot was enabled or disabled.", mended: "restored" },
@@ -55,6 +55,10 @@ export const OTHER_DRIFT = {
   },
   Hypervisor: {
     "verdicts.CHECK": { what: "A required check fails.", mended: "error" },
+    networkFaults: {
+      what: "A named network lacks its bridge, its port, an address, its rules or forwarding.",
+      mended: "restored",
+    },
     ownership: { what: "The claim is missing or was edited.", mended: "recorded" },
   },
   NixosSystem: {
@@ -112,7 +116,7 @@ export const NOT_SEEN: readonly { what: string; why: string }[] = [
     why: "They belong to the operator and to the guest.",
   },
   {
-    what: "Traffic rules on the host: firewall, VLANs of bridge ports, MTU",
+    what: "The host's own firewall, VLANs of bridge ports, MTU, and the cards of a bond",
     why: "They belong to the system of the host.",
   },
   {

@@ -37,7 +37,7 @@ export const KINDS = {
       "Workers get the configuration from the controllers. Other VMs are not affected.",
   },
   clusterFixed: {
-    what: "the name, the networks or the node-local load balancing of a k0s cluster",
+    what: "the name, the networks, the address families or the node-local load balancing of a k0s cluster",
     vms: always("refused"),
     remedy:
       "k0s cannot change it in a cluster that exists. Create another cluster in another stack, " +
@@ -81,6 +81,21 @@ export const KINDS = {
       "VMs without network.cidr use its prefix, so only a change of the prefix affects VMs. If " +
       "the site manages the system of the host, a new address requires two runs: " +
       "[nixos.md](nixos.md#a-new-address-of-a-hypervisor).",
+  },
+  card: {
+    what: "the named network of a VM, or the kind or the bridge of that network",
+    vms: onRunning("restart", "nextStart"),
+    byPolicy: true,
+    host: "As for `nic`, if the host gains or loses a network.",
+    note: "VMs of other networks are not affected.",
+  },
+  networkAddresses: {
+    what: "the addresses of a named network",
+    vms: { ...onRunning("live", "nextStart"), imported: "restart", startFailed: "restart" },
+    otherwise: "restart",
+    byPolicy: true,
+    host: "As for `nic`, if an address of the host changes.",
+    note: "VMs of other networks are not affected.",
   },
   bridge: {
     what: "the bridge of a hypervisor",

@@ -14,7 +14,18 @@ function under(path: string, rows: Rows): Rows {
   return Object.fromEntries(Object.entries(rows).map(([key, kind]) => [`${path}.${key}`, kind]));
 }
 
-const NETWORK: Rows = { cidr: "system", gateway: "system", nameservers: "system" };
+const NETWORK: Rows = { name: "card", cidr: "system", gateway: "system", nameservers: "system" };
+
+const NAMED_NETWORK: Rows = {
+  kind: "card",
+  id: "hostNetwork",
+  cidr: "networkAddresses",
+  gateway: "networkAddresses",
+  nameservers: "system",
+  forward: "hostNetwork",
+  allowFrom: "hostNetwork",
+  advertise: "hostNetwork",
+};
 
 /** Keys of VMs and of profiles. */
 const MACHINE: Rows = {
@@ -66,6 +77,16 @@ const HYPERVISOR: Rows = {
   nic: "hostNetwork",
   bridge: "bridge",
   hostIp: "hostAddress",
+  gateway: "hostNetwork",
+  "bonds.*": "hostNetwork",
+  ...under("bonds.*", { nics: "hostNetwork", mode: "hostNetwork" }),
+  "networks.*": "hostNetwork",
+  ...under("networks.*", {
+    nic: "hostNetwork",
+    bridge: "card",
+    hostIp: "hostNetwork",
+    gateway: "hostNetwork",
+  }),
   memory: "nextRun",
   disk: "nextRun",
   build: "nextRun",
@@ -154,6 +175,8 @@ export const SITE_KEYS: Rows = {
   "ssh.jumpHosts.*.address": "access",
   ...under("ssh.jumpHosts.*", ENDPOINT),
   ...under("network", NETWORK),
+  "networks.*": "varies",
+  ...under("networks.*", NAMED_NETWORK),
   cluster: "varies",
   ...under("cluster", CLUSTER),
   gitops: "varies",

@@ -25,6 +25,7 @@ const RULES: Readonly<Record<string, Rules>> = {
     [/^endpoint$/, "address, ssh"],
     [/^verdicts\./, "checks."],
     [/^wants/, "vms"],
+    [/^networkFaults/, "networks"],
   ],
   K0sCluster: [
     [/^(endpoint|sans)\b/, "api.$1"],

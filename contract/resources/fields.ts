@@ -1,5 +1,6 @@
 /** Fields of several resources. Valid values are safe in paths and unit names. */
 import { z } from "zod";
+import { isCidr, isIp } from "../ip";
 import { K0S_ROLES } from "../names";
 
 export const name = z
@@ -30,11 +31,13 @@ export const interfaceName = z
   .string()
   .regex(/^[A-Za-z0-9_][A-Za-z0-9_.-]{0,14}$/, "must be the name of a network interface");
 
-export const isIPv4 = (text: string): boolean => z.regexes.ipv4.test(text);
+export const ip = z.string().refine(isIp, "must be an IP address");
 
-export const ipv4OrEmpty = z
+export const cidr = z.string().refine(isCidr, "must be an IP address with a prefix length");
+
+export const ipOrEmpty = z
   .string()
-  .refine((text) => text === "" || isIPv4(text), "must be an IPv4 address, or empty")
+  .refine((text) => text === "" || isIp(text), "must be an IP address, or empty")
   .default("");
 
 /** A path on the machine that runs Pulumi. It may contain any character. */

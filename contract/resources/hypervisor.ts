@@ -2,6 +2,7 @@
 import { z } from "zod";
 import { CHECK_MODES, forEachCheck } from "../names";
 import { interfaceName, name, storePath } from "./fields";
+import { hostNetwork } from "./network";
 import { onHost } from "./placement";
 import { vmWants } from "./vm";
 
@@ -20,8 +21,15 @@ export const inputs = z.object({
     .string()
     .default("")
     .describe("How the host is reached, for reviewers. The provider uses its own configuration."),
-  bridge: interfaceName.describe("The bridge that VMs are attached to."),
-  nic: interfaceName.describe("The physical network card. It must be a port of the bridge."),
+  bridge: interfaceName.optional().describe("The bridge of the VMs in the LAN. Default: none."),
+  nic: interfaceName
+    .optional()
+    .describe("The physical network card. It must be a port of the bridge, if there is one."),
+  bonds: z
+    .record(z.string(), z.array(interfaceName))
+    .optional()
+    .describe("The bonds that its system creates, with their cards. Default: none."),
+  networks: z.array(hostNetwork).optional().describe("Its named networks. Default: none."),
   shared: z
     .boolean()
     .default(false)
@@ -45,11 +53,16 @@ export const inputs = z.object({
     .describe("Per check: require (default) stops, warn only logs, off skips it."),
 });
 export type Inputs = z.infer<typeof inputs>;
+export type HostLinks = Pick<Inputs, "bridge" | "nic" | "bonds" | "networks">;
 
 export const outputs = z.object({
   machineId: z.string().describe("/etc/machine-id, recorded at first contact."),
   hostname: z.string(),
   verdicts: z.record(z.string(), verdict).describe("Check -> ok, failed or off."),
+  networkFaults: z
+    .array(z.string())
+    .optional()
+    .describe("How its named networks differ from its own system. Absent without such networks."),
   ownership: z
     .string()
     .default(UNCLAIMED)
@@ -64,7 +77,7 @@ export const declaration = {
   description:
     "A host that runs microVMs. Checks KVM, libvirtd, the bridge, units, Nix, clock, memory and " +
     "disk; one error reports all failing checks. Records on the host which stacks use it, and " +
-    "changes nothing else.",
+    "restores its named networks. It changes nothing else.",
   inputs,
   outputs,
 } as const;

@@ -47,8 +47,8 @@ export const inputs = z.object({
     "Whether no other device may have the virtual IP. Default: require.",
   ),
   sans: z.array(z.string()).default([]).describe("More names of the API's certificate."),
-  podNetwork: z.string().describe("Network of the pods."),
-  serviceNetwork: z.string().describe("Network of the services."),
+  podNetwork: z.string().describe("Network of the pods. Dual-stack: IPv4, a comma, IPv6."),
+  serviceNetwork: z.string().describe("Network of the services, in the same form."),
   nodeLocalLoadBalancing: z.boolean().describe("Workers have a load balancer for the API."),
   caFingerprint: caFingerprint
     .optional()

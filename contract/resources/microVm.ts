@@ -32,7 +32,8 @@ export const outputs = z.object({
     .default([])
     .describe(
       "For each tap of the running VM, its own first: its bridge, or none, down or missing. " +
-        "Empty if the host did not say.",
+        "In a named network: `in NAME`, `cut off from NAME` or missing. Empty if the host did " +
+        "not say.",
     ),
   stale: z
     .boolean()

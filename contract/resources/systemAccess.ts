@@ -16,8 +16,12 @@ const user = z
 
 const network = z
   .object({
-    bridge: z.string(),
-    card: z.string().describe("The card that is a port of the bridge."),
+    bridge: z.string().describe("The bridge of the LAN. Empty without one."),
+    card: z.string().describe("The card of the uplink. It is a port of that bridge."),
+    interfaces: z
+      .array(z.object({ name: z.string(), dhcp: z.boolean() }).meta({ id: "SystemInterface" }))
+      .optional()
+      .describe("The interfaces that microvm-networks configures, and whether a lease remains."),
     addresses: texts.describe("The static addresses of all interfaces, with prefix length."),
     routes: texts
       .optional()

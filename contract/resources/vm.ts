@@ -1,6 +1,7 @@
 /** A VM as inputs: of `MicroVm`, of `K0sNode` for a member, and of `Hypervisor` for its checks. */
 import { z } from "zod";
-import { absolutePath, interfaceName, ipv4OrEmpty, name, storePath } from "./fields";
+import { absolutePath, interfaceName, ipOrEmpty, name, storePath } from "./fields";
+import { card } from "./network";
 import { onMachine } from "./placement";
 import { CHECK_MODES } from "../names";
 
@@ -9,12 +10,16 @@ const macOrEmpty = z
   .regex(/^([0-9a-fA-F]{2}(:[0-9a-fA-F]{2}){5})?$/, "must be a MAC address, or empty")
   .default("");
 
+const optionalCard = card
+  .optional()
+  .describe("Its card, if that has IPv6 or is in a named network. Default: neither.");
+
 export const vm = z.object({
   ...onMachine,
   name: name.describe("Name of the VM: /var/lib/microvms/NAME and microvm@NAME.service."),
   runner: storePath.describe("microvm.nix's declaredRunner, valid on the host."),
   toplevel: storePath.describe("The guest's system, valid on the host."),
-  address: ipv4OrEmpty.describe(
+  address: ipOrEmpty.describe(
     "The guest's address, where its SSH server must respond. Empty: the provider does not wait.",
   ),
   hostName: z
@@ -28,6 +33,7 @@ export const vm = z.object({
   mac: macOrEmpty.describe(
     "MAC address of its network card, for its record. Default: empty, not known.",
   ),
+  card: optionalCard,
   vsockCid: z.int().min(3).optional().describe("Its vsock CID, for its record. Default: none."),
   addressCheck: z
     .enum(CHECK_MODES)
@@ -127,6 +133,7 @@ export type MemberVm = z.infer<typeof memberVm>;
 export const VM_INCIDENTAL = [
   "bridge",
   "mac",
+  "card",
   "vsockCid",
   "addressCheck",
   "shareSources",
@@ -151,8 +158,9 @@ export const vmWants = z
   .object({
     name: name.describe("Name of the VM."),
     memoryMiB: z.int().min(0).describe("Memory of the guest."),
-    ip: ipv4OrEmpty.describe("Address of the guest."),
+    ip: ipOrEmpty.describe("Address of the guest."),
     mac: macOrEmpty.describe("MAC address of its network card."),
+    card: optionalCard,
     vsockCid: z.int().min(3).optional().describe("Its vsock CID. Default: none."),
     volumes: z.array(volumeWants).default([]).describe("Images of its volumes on the host."),
   })

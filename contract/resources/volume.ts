@@ -1,6 +1,6 @@
 /** The inputs and outputs of `Volume`. */
 import { z } from "zod";
-import { absolutePath, isIPv4, name } from "./fields";
+import { absolutePath, ip, name } from "./fields";
 import { onMachine } from "./placement";
 
 export const inputs = z.object({
@@ -38,9 +38,7 @@ export const inputs = z.object({
     .describe(
       "Identifies the image to erase. If the text is wrong, the error shows the correct text.",
     ),
-  address: z
-    .string()
-    .refine(isIPv4, "must be an IPv4 address")
+  address: ip
     .optional()
     .describe("The guest's address. The provider logs in there to grow a mounted file system."),
 });

@@ -30,6 +30,20 @@
       packages = builtins.fromJSON (builtins.readFile ./packages.json);
       faults = builtins.fromJSON (builtins.readFile ./faults.json);
 
+      # Named networks and IPv6 use what the project's modules generate. A flake cannot read files
+      # outside of itself, so tests put the modules into a copy: FlakeCopy.addModules.
+      hasModules = builtins.pathExists ./modules;
+      rendered =
+        if hasModules then
+          import ./modules/tests/nix/rendered.nix {
+            site = siteData;
+            hosts = builtins.fromJSON (builtins.readFile "${site}/hosts.json");
+          }
+        else
+          throw "the lab's flake has named networks and IPv6 only after FlakeCopy.addModules";
+      cardOf = machine: if machine.network ? card then rendered.machines.${machine.name} else null;
+      ifCard = machine: attributes: if cardOf machine == null then { } else attributes (cardOf machine);
+
       isQemu = machine: builtins.substring 0 2 machine.name == "kq";
       bridgeOf = machine: (siteData.hypervisors.${machine.hypervisor} or { }).bridge or "br0";
       lines = builtins.concatStringsSep "\n";
@@ -41,7 +55,8 @@
         vsockCid = machine.vsockCid or null;
         volumes = map (volume: { inherit (volume) image fsType; }) machine.volumes;
         shares = map (share: builtins.removeAttrs share [ "mountPoint" ]) machine.shares;
-      };
+      }
+      // ifCard machine (card: if card.tapUp == "" then { } else { inherit (card) tapUp; });
 
       # The input of the guest's system: its part of the site without what only the VMM uses. The
       # profile is left out too: a real site only selects modules by its name.
@@ -91,6 +106,7 @@
           );
           fault = faults.${machine.name} or "";
         }
+        // ifCard machine (card: { networkUnit = card.unit; })
         // (
           if k0s == null then
             { }
@@ -105,7 +121,7 @@
 
       runnerOf =
         machine: toplevel:
-        build {
+        build ({
           name = "microvm-${if isQemu machine then "qemu" else "nspawn"}-${machine.name}";
           args = [
             (if isQemu machine then ./scripts/qemu/build-runner.sh else ./scripts/build-runner.sh)
@@ -125,7 +141,8 @@
             ) machine.shares
           );
           hardware = builtins.toJSON (hardwareOf machine);
-        };
+        }
+        // ifCard machine (card: { inherit (card) tap tapUp tapDown; }));
 
       closureInfoOf =
         machine: toplevel:
@@ -140,13 +157,25 @@
       # systems with equal content have equal units and kernels.
       hypervisorOf =
         hypervisor:
-        build {
+        build ({
           name = "lab-hypervisor-${hypervisor.name}";
           args = [ ./hypervisor/build.sh ];
           files = ./hypervisor;
           start = ./hypervisor/start.sh;
           kernel = ./hypervisor/kernel;
-        };
+        }
+        // (if hasModules then { generated = generatedOf hypervisor; } else { }));
+
+      # One line for each file: its path below /etc, and its content in the store.
+      generatedOf =
+        hypervisor:
+        lines (
+          builtins.attrValues (
+            builtins.mapAttrs (
+              path: text: "${path} ${builtins.toFile "generated" text}"
+            ) rendered.hypervisors.${hypervisor.name}.files
+          )
+        );
 
       # As in `nix build --json`. Without string context an evaluation builds nothing. `outPath`
       # must not be an attribute, because Nix converts a set with it to a plain string in JSON.
@@ -192,12 +221,16 @@
             inherit packages;
             bootHash = builtins.hashFile "sha256" ./hypervisor/kernel;
             # A lab's host keeps its logins and routes with each system.
-            access.network = {
-              inherit (hypervisor) bridge;
-              card = hypervisor.nic;
-              addresses = [ hypervisor.hostIp ];
-              routes = [ "0.0.0.0/0" ];
-            };
+            access.network =
+              if hasModules then
+                rendered.hypervisors.${hypervisor.name}.access
+              else
+                {
+                  inherit (hypervisor) bridge;
+                  card = hypervisor.nic;
+                  addresses = [ hypervisor.hostIp ];
+                  routes = [ "0.0.0.0/0" ];
+                };
           }
         ) (siteData.hypervisors or { });
       };

@@ -66,6 +66,11 @@ let
     else
       { };
 
+  isDualStack = cluster ? dualStack;
+  ipv6 = builtins.head (builtins.split "/" (builtins.elemAt machine.network.card.addresses 1));
+  ifDualStack = value: if isDualStack then value else { };
+  podPrefix = fromJSON (builtins.elemAt (builtins.split "/" cluster.dualStack.podNetwork) 2);
+
   configuration =
     if isController then
       toJSON {
@@ -95,7 +100,14 @@ let
             }
             // (if real == null then { } else { inherit (real) envoyProxy; });
           }
-          // virtualIp;
+          // virtualIp
+          // ifDualStack {
+            dualStack = {
+              enabled = true;
+              IPv6podCIDR = cluster.dualStack.podNetwork;
+              IPv6serviceCIDR = cluster.dualStack.serviceNetwork;
+            };
+          };
           storage = {
             type = "etcd";
             etcd = {
@@ -104,6 +116,9 @@ let
             };
           };
           telemetry.enabled = false;
+        }
+        // ifDualStack {
+          controllerManager.extraArgs.node-cidr-mask-size-ipv6 = toString (podPrefix + 8);
         }
         // (if real == null then { } else { inherit (real) images; });
       }
@@ -126,6 +141,12 @@ let
         [ ]
     )
     ++ (if isController && isWorker then [ "--enable-worker --no-taints" ] else [ ])
+    ++ (
+      if isWorker && isDualStack then
+        [ "--kubelet-extra-args=--node-ip=${machine.network.ip},${ipv6}" ]
+      else
+        [ ]
+    )
     ++ [ "$K0S_TOKEN_ARGUMENT" ]
     ++ (if isController then [ "--api-server-stop-timeout=4s" ] else [ ])
   );

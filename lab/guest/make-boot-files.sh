@@ -45,6 +45,16 @@ add_modules() {
   done
 }
 
+# For tests of VLANs and bonds, which the kernel of the lab's machine may lack: modprobe -d TARGET.
+keep_network_modules() {
+  modules=$(dirname "$(find "$work/kernel" -name modules.builtin)")
+  kept=$target/lib/modules/${modules##*/}
+  mkdir -p "$kept"
+  (cd "$modules" && cp -R --parents modules.* kernel/net kernel/lib kernel/crypto \
+    kernel/drivers/net/bonding kernel/drivers/net/veth.* "$kept")
+  chroot "$root" depmod -b "${target#"$root"}" "${modules##*/}"
+}
+
 make_tree() {
   mkdir -p "$tree"
   for directory in dev etc mnt nix/store proc root run sbin sys tmp usr/bin var/empty; do
@@ -71,4 +81,5 @@ pack() {
 
 fetch_kernel
 make_tree
+keep_network_modules
 pack

@@ -67,7 +67,7 @@ func apiServerArgs(vars *k0sVars, config *clusterConfig, grace time.Duration) []
 		"service-account-signing-key-file":        file("sa.key"),
 		"service-account-issuer":                  "https://kubernetes.default.svc",
 		"service-account-jwks-uri":                "https://kubernetes.default.svc/openid/v1/jwks",
-		"service-cluster-ip-range":                config.Spec.Network.ServiceCIDR,
+		"service-cluster-ip-range":                serviceCIDRs(config),
 		"api-audiences":                           "https://kubernetes.default.svc",
 		"tls-min-version":                         "VersionTLS12",
 		"tls-cert-file":                           file("server.crt"),
@@ -91,7 +91,7 @@ func apiServerArgs(vars *k0sVars, config *clusterConfig, grace time.Duration) []
 
 func controllerManagerArgs(vars *k0sVars, config *clusterConfig) []string {
 	file := func(name string) string { return filepath.Join(vars.CertRootDir, name) }
-	return flagList(map[string]string{
+	flags := map[string]string{
 		"authentication-kubeconfig":        file("ccm.conf"),
 		"authorization-kubeconfig":         file("ccm.conf"),
 		"kubeconfig":                       file("ccm.conf"),
@@ -102,7 +102,7 @@ func controllerManagerArgs(vars *k0sVars, config *clusterConfig) []string {
 		"root-ca-file":                     file("ca.crt"),
 		"service-account-private-key-file": file("sa.key"),
 		"cluster-cidr":                     config.Spec.Network.PodCIDR,
-		"service-cluster-ip-range":         config.Spec.Network.ServiceCIDR,
+		"service-cluster-ip-range":         serviceCIDRs(config),
 		"node-cidr-mask-size":              "24",
 		"allocate-node-cidrs":              "true",
 		"bind-address":                     "127.0.0.1",
@@ -113,7 +113,22 @@ func controllerManagerArgs(vars *k0sVars, config *clusterConfig) []string {
 		"profiling":                        "false",
 		"terminated-pod-gc-threshold":      "12500",
 		"v":                                "1",
-	}, config.Spec.ControllerManager.ExtraArgs)
+	}
+	if dual := config.Spec.Network.DualStack; dual.Enabled {
+		delete(flags, "node-cidr-mask-size")
+		flags["cluster-cidr"] += "," + dual.IPv6PodCIDR
+		flags["node-cidr-mask-size-ipv4"] = "24"
+		flags["node-cidr-mask-size-ipv6"] = "117"
+	}
+	return flagList(flags, config.Spec.ControllerManager.ExtraArgs)
+}
+
+func serviceCIDRs(config *clusterConfig) string {
+	network := config.Spec.Network
+	if network.DualStack.Enabled {
+		return network.ServiceCIDR + "," + network.DualStack.IPv6ServiceCIDR
+	}
+	return network.ServiceCIDR
 }
 
 func schedulerArgs(vars *k0sVars, config *clusterConfig) []string {

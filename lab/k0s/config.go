@@ -37,6 +37,11 @@ type clusterConfig struct {
 			PodCIDR                string `json:"podCIDR"`
 			ServiceCIDR            string `json:"serviceCIDR"`
 			ClusterDomain          string `json:"clusterDomain"`
+			DualStack              struct {
+				Enabled         bool   `json:"enabled"`
+				IPv6PodCIDR     string `json:"IPv6podCIDR"`
+				IPv6ServiceCIDR string `json:"IPv6serviceCIDR"`
+			} `json:"dualStack"`
 			NodeLocalLoadBalancing struct {
 				Enabled bool `json:"enabled"`
 			} `json:"nodeLocalLoadBalancing"`

@@ -233,6 +233,16 @@ func nodeAddress(server string) string {
 	return firstPublicAddress()
 }
 
+// nodeAddresses are those of the kubelet's --node-ip, if it has one.
+func nodeAddresses(server string) []string {
+	for _, word := range os.Args {
+		if list, found := strings.CutPrefix(word, "--kubelet-extra-args=--node-ip="); found {
+			return strings.Split(list, ",")
+		}
+	}
+	return []string{nodeAddress(server)}
+}
+
 func nodeStatus(server string) (object, error) {
 	machine, err := os.ReadFile("/etc/machine-id")
 	if err != nil && !os.IsNotExist(err) {
@@ -244,11 +254,12 @@ func nodeStatus(server string) (object, error) {
 	}
 	id := strings.TrimSpace(string(machine))
 	size := object{"cpu": "2", "memory": "4Gi", "ephemeral-storage": "10Gi", "pods": "110"}
+	var addresses []object
+	for _, address := range nodeAddresses(server) {
+		addresses = append(addresses, object{"type": "InternalIP", "address": address})
+	}
 	return object{
-		"addresses": []object{
-			{"type": "InternalIP", "address": nodeAddress(server)},
-			{"type": "Hostname", "address": hostName()},
-		},
+		"addresses": append(addresses, object{"type": "Hostname", "address": hostName()}),
 		"capacity": size, "allocatable": size,
 		"daemonEndpoints": object{"kubeletEndpoint": object{"Port": 10250}},
 		"nodeInfo": object{

@@ -25,7 +25,8 @@ function widened(schema: z.core.$ZodType, json: Schema): Schema {
     typeof inner === "object" ? widened(schemaBelow(schema, part), inner) : inner;
   if (properties) {
     const keys = Object.entries(properties).map(([key, one]) => [key, below(key, one)] as const);
-    return { ...json, properties: Object.fromEntries(keys) };
+    const more = spellingOf(schema).shortFor === undefined ? [] : ["string"];
+    return withTypes({ ...json, properties: Object.fromEntries(keys) }, more);
   }
   if (schema instanceof z.ZodRecord && entry)
     return { ...json, additionalProperties: below("", entry) };

@@ -20,8 +20,10 @@ let
   has = pattern: text: length (split pattern text) > 1;
   listOf = value: if builtins.isList value then value else filter (one: one != null) [ value ];
 
-  bridge = config.microvm-bridge.name;
-  card = toString config.microvm-bridge.physicalNic;
+  hasLan = config.microvm-bridge.enable;
+  inherit (config.microvm-networks) interfaces uplink;
+  bridge = if hasLan then config.microvm-bridge.name else "";
+  card = if hasLan then toString config.microvm-bridge.physicalNic else uplink.nic or "";
 
   # networkd applies only the first unit of an interface, and a port has no addresses.
   units =
@@ -29,14 +31,17 @@ let
       all = config.systemd.network.networks;
       applies =
         name:
-        all.${name}.enable or true
-        && (name == "10-${bridge}" || !(elem (all.${name}.matchConfig.Name or null) ours));
+        let
+          interface = all.${name}.matchConfig.Name or null;
+        in
+        all.${name}.enable or true && (!(elem interface ours) || name == "10-${interface}");
     in
     map (name: all.${name}) (filter applies (attrNames all));
   ours = [
     bridge
     card
-  ];
+  ]
+  ++ map ({ name, ... }: name) interfaces;
   # Without networkd, scripts configure the other cards.
   scripted =
     if networking.useNetworkd then [ ] else attrValues (removeAttrs networking.interfaces ours);
@@ -83,13 +88,14 @@ let
       concatMap routesOfUnit units
       ++ ofCards "routes"
       ++ map (gateway: defaultVia gateway.address) scriptedGateways;
-    dhcpOnBridge = usesDhcp config.systemd.network.networks."10-${bridge}";
+    dhcpOnBridge = hasLan && usesDhcp config.systemd.network.networks."10-${bridge}";
     dhcpOnOthers =
       networking.useDHCP
       || networking.networkmanager.enable
       || any usesDhcp units
       || any (one: one.useDHCP == true) scripted;
-  };
+  }
+  // (if interfaces == [ ] then { } else { inherit interfaces; });
 
   listenersAt =
     { addr, port }:
@@ -151,4 +157,4 @@ let
       || has "TrustedUserCAKeys" extraConfig;
   };
 in
-{ inherit login; } // (if config.microvm-bridge.enable then { inherit network; } else { })
+{ inherit login; } // (if hasLan || interfaces != [ ] then { inherit network; } else { })

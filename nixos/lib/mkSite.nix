@@ -68,6 +68,7 @@ let
       inherit (ours) virtualization k0s-node;
       guest = ours.microvm-guest;
       bridge = ours.microvm-bridge;
+      networks = ours.microvm-networks;
       inherit (microvm.nixosModules) microvm host;
       inherit k0s;
     };

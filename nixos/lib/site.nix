@@ -4,8 +4,8 @@
 # site     the parsed site.json, as site/siteJson.ts writes it
 # hosts    the parsed hosts.json: more values for the argument `hypervisor`. They set no option
 # modules  the user's modules, see docs/nixos.md
-# parts    our modules and the modules of the user's inputs: guest, bridge, virtualization,
-#          k0s-node, microvm, host, k0s (null without k0s-nix)
+# parts    our modules and the modules of the user's inputs: guest, bridge, networks,
+#          virtualization, k0s-node, microvm, host, k0s (null without k0s-nix)
 {
   lib,
   site,
@@ -124,6 +124,9 @@ let
 
   own = kind: name: listOf (modules.${kind}.${name} or [ ]);
 
+  # The second address of a card with both families.
+  ipv6Of = card: builtins.head (split "/" (builtins.elemAt card.addresses 1));
+
   # The options of a VM. The profile is not among them: it only selects modules.
   guestSettings =
     machine:
@@ -157,6 +160,11 @@ let
           // lib.optionalAttrs (machine ? cluster) {
             clusterName = machine.cluster.name;
             version = machine.cluster.k0sVersion;
+          }
+          // lib.optionalAttrs (machine ? cluster.dualStack) {
+            dualStack = machine.cluster.dualStack // {
+              address = ipv6Of machine.network.card;
+            };
           }
           # A worker gets all other settings from the controllers.
           // (
@@ -206,18 +214,34 @@ let
   hypervisorSettings = host: {
     _file = "site.json, hypervisor ${host.name}";
     networking.hostName = lib.mkDefault host.name;
-    microvm-bridge = {
+    networking.useNetworkd = lib.mkDefault true;
+    microvm-bridge = lib.optionalAttrs (host ? bridge) {
       enable = true;
       physicalNic = host.nic;
       name = host.bridge;
-      address = host.hostIp;
+      address = host.hostIp or null;
+    };
+    microvm-networks = {
+      uplink = lib.mkIf (host ? uplink) host.uplink;
+      bonds = byName (host.bonds or [ ]);
+      networks = byName (host.networks or [ ]);
     };
   };
+
+  byName =
+    all:
+    builtins.listToAttrs (
+      map (one: {
+        inherit (one) name;
+        value = removeAttrs one [ "name" ];
+      }) all
+    );
 
   hypervisor = _: host: {
     modules = [
       parts.host
       parts.bridge
+      parts.networks
       parts.virtualization
       (hypervisorSettings host)
       { _module.args.hypervisor = hosts.${host.name} or { } // host; }

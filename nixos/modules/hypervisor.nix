@@ -1,5 +1,6 @@
 # Makes a hypervisor of a host that keeps its own configuration, with or without flakes. Import it
-# beside nixos-modules/host of microvm.nix, and set `microvm-bridge`: docs/nixos.md#hypervisor.
+# beside nixos-modules/host of microvm.nix, and set `microvm-bridge` or `microvm-networks`:
+# docs/nixos.md#hypervisor.
 #
 # The configuration may still describe the card that becomes a port of the bridge. Its addresses and
 # routes then move to the bridge.
@@ -30,6 +31,7 @@ in
   imports = [
     ./microvm/bridge.nix
     ./microvm/gateways.nix
+    ./microvm/networks.nix
     ./virtualization.nix
   ];
 
@@ -37,7 +39,11 @@ in
   options = { };
 
   config = lib.mkMerge [
-    { microvm-bridge.enable = mkDefault true; }
+    {
+      microvm-bridge.enable = mkDefault (
+        cfg.physicalNic != null || config.microvm-networks.networks == { }
+      );
+    }
 
     (mkIf isBridged {
       assertions = [

@@ -42,6 +42,26 @@ let
     balancing.keepalived.vrrpInstances or [ ]
   );
 
+  isDualStack = cfg.dualStack != null;
+  # k0s-nix has no option for it, and declaring one would change the k0s.yaml of every cluster.
+  dualStackConfiguration = (pkgs.formats.yaml { }).generate "k0s.yaml" {
+    apiVersion = "k0s.k0sproject.io/v1beta1";
+    kind = "Cluster";
+    metadata.name = config.services.k0s.clusterName;
+    spec = config.services.k0s.spec // {
+      network = config.services.k0s.spec.network // {
+        dualStack = {
+          enabled = true;
+          IPv6podCIDR = cfg.dualStack.podNetwork;
+          IPv6serviceCIDR = cfg.dualStack.serviceNetwork;
+        };
+      };
+    };
+  };
+  # k0s gives each node a /117, which Kubernetes refuses in a network that is larger than a /101.
+  nodePrefix =
+    builtins.fromJSON (builtins.elemAt (lib.splitString "/" cfg.dualStack.podNetwork) 1) + 8;
+
   scriptOf = import ../lib/scripts.nix { inherit lib; };
   # The path is constant, so that a new version of the script does not restart k0s. Only a start of
   # k0s runs it.
@@ -81,6 +101,10 @@ let
     ]
     # The node gets only the site's taints.
     ++ optional (isController && isWorker) "--enable-worker --no-taints"
+    # Otherwise, k0s looks up the host name, and fails without an answer for both families.
+    ++ optional (
+      isWorker && isDualStack
+    ) "--kubelet-extra-args=--node-ip=${cfg.address},${cfg.dualStack.address}"
     ++ [ "$K0S_TOKEN_ARGUMENT" ]
     ++ optional (config.services.k0s.extraArgs != "") config.services.k0s.extraArgs
   );
@@ -201,6 +225,20 @@ in
       default = "10.96.0.0/12";
       description = "The network of the services. Do not change it in a cluster that exists.";
       example = "10.64.0.0/16";
+    };
+
+    dualStack = mkOption {
+      type = types.nullOr (types.attrsOf (types.strMatching "[0-9a-f:]+(/[0-9]+)?"));
+      default = null;
+      description = ''
+        For a cluster with both families: the IPv6 `address` of the node, `podNetwork` and
+        `serviceNetwork`. Do not change the networks in a cluster that exists.
+      '';
+      example = {
+        address = "2001:db8::21";
+        podNetwork = "fd00:10:244::/56";
+        serviceNetwork = "fd00:10:96::/108";
+      };
     };
 
     tokenFile = mkOption {
@@ -412,6 +450,7 @@ in
       # systemd sets rp_filter of each new interface: cilium/cilium#10645.
       boot.kernel.sysctl = {
         "net.ipv4.ip_forward" = mkDefault 1;
+        "net.ipv6.conf.all.forwarding" = mkIf isDualStack 1;
         "net.ipv4.conf.all.rp_filter" = mkDefault 0;
         "net.ipv4.conf.default.rp_filter" = mkDefault 0;
         "net.ipv4.conf.lxc*.rp_filter" = mkDefault 0;
@@ -467,12 +506,16 @@ in
               ];
             };
           };
+          controllerManager.extraArgs = mkIf isDualStack {
+            node-cidr-mask-size-ipv6 = mkDefault (toString nodePrefix);
+          };
           # The default of k0s-nix is the loopback address, which other controllers cannot reach.
           storage.etcd.peerAddress = cfg.address;
         };
       };
 
       environment.etc.${condition}.source = scriptOf "k0s-condition";
+      environment.etc."k0s/k0s.yaml".source = mkIf isDualStack (mkForce dualStackConfiguration);
 
       systemd.services.k0s = {
         # k0s needs the node's address. microvm-guest delays this target until the address is set.

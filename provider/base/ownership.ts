@@ -21,7 +21,7 @@ const BY_SCRIPTS = ["digest", "phase", "bytes"];
 /** The record up to the phase, which its script adds: `{...,"phase":"`. */
 export function openRecord(
   urn: string,
-  fields: Readonly<Record<string, string | boolean>>,
+  fields: Readonly<Record<string, string | boolean | object>>,
 ): string {
   return `${makeRecord(urn, fields).slice(0, -1)},"phase":"`;
 }

@@ -1,32 +1,43 @@
 /** The cluster of the site file. Pure. */
+import { ofFamily } from "../../contract/ip";
 import { isController } from "../../contract/names";
+import type { HypervisorDraft } from "../hypervisor/resolve";
 import { read } from "../parse/keys";
 import type { Place } from "../parse/place";
 import { mapValue, withDefault } from "../parse/value";
 import type { VmDraft } from "../vm/resolve";
+import { frontOf } from "./reach";
 import { API, BACKUP, CLUSTER, DRAIN, NETWORKS } from "./schema";
 
 export type ClusterDraft = ReturnType<typeof resolveCluster>;
 
-export function resolveCluster(place: Place, vms: readonly VmDraft[]) {
+export function resolveCluster(
+  place: Place,
+  vms: readonly VmDraft[],
+  hypervisors: readonly HypervisorDraft[],
+) {
   const { endpoint, sans, virtualIp, virtualRouterId } = read(API, place.at("api"));
   const { pods, services } = read(NETWORKS, place.at("network"));
   const controllers = vms.filter(({ role }) => isController(role.value));
   const only = controllers.length === 1 ? controllers[0] : undefined;
   const virtual = virtualIp.value?.address;
-  const stated = endpoint.value ?? virtual;
+  const front = frontOf(hypervisors, controllers, virtual);
+  const stated = endpoint.value ?? front?.address ?? virtual;
+  const [pods6, services6] = [pods, services].map(({ value = [] }) => ofFamily(value, 6));
   return {
     ...read(CLUSTER, place),
-    endpoint: withDefault(endpoint, virtual ?? only?.ip.value),
+    endpoint: withDefault(endpoint, stated ?? only?.ip.value),
     sans: mapValue(sans, (all) =>
       [...new Set(all.concat(virtual ?? []))].filter((one) => one !== stated).sort(),
     ),
     virtualIp,
     virtualRouterId,
-    podNetwork: pods,
-    serviceNetwork: services,
+    podNetwork: mapValue(pods, (all) => ofFamily(all, 4)),
+    serviceNetwork: mapValue(services, (all) => ofFamily(all, 4)),
+    /** The networks of IPv6. */
+    dualStack: pods6 && services6 ? { podNetwork: pods6, serviceNetwork: services6 } : undefined,
     drain: read(DRAIN, place.at("drain")),
     backup: place.at("backup").ifPresent((backup) => read(BACKUP, backup)),
-    origin: { path: place.path, controllers },
+    origin: { path: place.path, controllers, front, pods, services },
   };
 }

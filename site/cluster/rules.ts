@@ -1,4 +1,5 @@
 /** Rules about the k0s cluster: its version, its endpoint, its networks and its nodes. Pure. */
+import { ofFamily } from "../../contract/ip";
 import { isController, isWorker } from "../../contract/names";
 import { plural } from "../../contract/plural";
 import { duplicates } from "../parse/issues";
@@ -8,6 +9,8 @@ import type { Cidr } from "../parse/network";
 import type { Value } from "../parse/value";
 import type { SiteDraft } from "../resolve";
 import type { VmDraft } from "../vm/resolve";
+import { checkDualStack } from "./dualStack";
+import { checkReach } from "./reach";
 import type { ClusterDraft } from "./resolve";
 import { checkVirtualIp } from "./virtualIp";
 
@@ -31,6 +34,8 @@ export function checkCluster(site: SiteDraft): Issue[] {
     ...checkEndpoint(site, cluster),
     ...checkBackup(cluster),
     ...checkNetworks(site, cluster),
+    ...checkDualStack(site, cluster),
+    ...checkReach(site, cluster),
   ];
 }
 
@@ -51,8 +56,8 @@ function checkVersion({ k0sVersion: { path, value } }: ClusterDraft): Issue[] {
 function checkEndpoint(site: SiteDraft, cluster: ClusterDraft): Issue[] {
   const { path, value, isFaulty, isStated } = cluster.endpoint;
   const { controllers } = cluster.origin;
-  // The virtual IP has its own rules.
-  if (!isStated && cluster.virtualIp.isStated) return [];
+  // The virtual IP and a forwarded port have their own rules.
+  if (!isStated && (cluster.virtualIp.isStated || cluster.origin.front !== undefined)) return [];
   if (value === undefined) {
     if (isFaulty || !site.origin.knowsMembers || controllers.length < 2) return [];
     const what = `is missing, but the cluster has ${controllers.length} controllers`;
@@ -126,7 +131,9 @@ function networkOf(name: string, value = ""): Network[] {
 function networksOutside({ vms, hypervisors }: SiteDraft): Network[] {
   const all = [
     ...hypervisors.flatMap(({ name, hostIp }) => networkOf(`the network of ${name}`, hostIp.value)),
-    ...vms.flatMap(({ name, origin }) => networkOf(`the network of ${name}`, origin.cidr)),
+    ...vms.flatMap(({ name, origin }) =>
+      networkOf(`the network of ${name}`, ofFamily(origin.card.cidrs, 4)),
+    ),
   ];
   return all.filter(
     ({ cidr }, index) =>

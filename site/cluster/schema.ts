@@ -1,8 +1,9 @@
 /** The keys of `cluster`. */
 import { z } from "zod";
+import { listOf, networks } from "../network/scalars";
 import { choice, defaulted, duration, flag, key, section } from "../parse/keys";
 import { parseIp } from "../parse/network";
-import { cidr, isDnsName, matching, name, text } from "../parse/scalars";
+import { isDnsName, matching, name, text } from "../parse/scalars";
 import { spelled } from "../parse/spelling";
 import { cleanKey, faultOfKey } from "../parse/sshKeys";
 
@@ -127,8 +128,9 @@ export const API = {
     apiName,
     "Address or DNS name at which clients reach the API, port 6443: a virtual IP, a load " +
       "balancer, or a controller. Without nodeLocalLoadBalancing, a load balancer must also " +
-      "forward the ports 8132 and 9443. Default: virtualIp, or else the address of the only " +
-      "controller. Several controllers require one of the two keys.",
+      "forward the ports 8132 and 9443. Default: the hypervisor that forwards the port 6443 " +
+      "to a controller, or virtualIp, or the address of the only controller. Several " +
+      "controllers require one of them.",
   ),
   sans: defaulted(
     z.array(apiName),
@@ -140,11 +142,17 @@ export const API = {
 /** The defaults are those of k0s. */
 export const NETWORKS = {
   pods: defaulted(
-    cidr,
+    networks,
     "10.244.0.0/16",
-    "Network of the pods; each node takes a /24 of it. Default: 10.244.0.0/16.",
-  ),
-  services: defaulted(cidr, "10.96.0.0/12", "Network of the services. Default: 10.96.0.0/12."),
+    "Network of the pods; each node takes a /24 of it. For a dual-stack cluster, a list with an " +
+      "IPv6 network too, /48 to /112, for up to 256 nodes. Default: 10.244.0.0/16.",
+  ).map(listOf),
+  services: defaulted(
+    networks,
+    "10.96.0.0/12",
+    "Network of the services. For a dual-stack cluster, a list with an IPv6 network too, /64 " +
+      "to /108. Default: 10.96.0.0/12.",
+  ).map(listOf),
 };
 
 export const DRAIN = {

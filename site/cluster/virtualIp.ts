@@ -1,5 +1,6 @@
 /** The virtual IP of the API: its derived VRRP settings, and its rules. Pure. */
 import { createHash } from "node:crypto";
+import { ofFamily } from "../../contract/ip";
 import type { Issue } from "../parse/issues";
 import { isHostOf, parseCidr, parseIp } from "../parse/network";
 import type { SiteDraft } from "../resolve";
@@ -50,7 +51,8 @@ function checkNetwork(
   { virtualIp: { path }, origin }: ClusterDraft,
   { address, prefixLength }: NonNullable<ClusterDraft["virtualIp"]["value"]>,
 ): Issue[] {
-  return origin.controllers.flatMap(({ name, origin: { cidr = "" } }): Issue[] => {
+  return origin.controllers.flatMap(({ name, origin: { card } }): Issue[] => {
+    const cidr = ofFamily(card.cidrs, 4) ?? "";
     const network = parseCidr(cidr);
     if (network === undefined) return [];
     if (!isHostOf(network, parseIp(address) ?? 0)) {

@@ -3,6 +3,7 @@ import { isWorker } from "../../contract/names";
 import type { Issue } from "../parse/issues";
 import type { SiteDraft } from "../resolve";
 import type { VmDraft } from "../vm/resolve";
+import { endpointBehindNat } from "./reach";
 import type { ClusterDraft } from "./resolve";
 
 /** The issues of a draft without faults that are only warnings. */
@@ -13,6 +14,7 @@ export function warningsOf(site: SiteDraft): Issue[] {
     ...evenNumber(cluster),
     ...hostsWithQuorum(cluster),
     ...endpointOnOne(cluster),
+    ...endpointBehindNat(cluster),
     ...unbalancedVirtualIp(cluster),
     ...noPodNetwork(site, cluster),
     ...noWorker(site),

@@ -111,8 +111,8 @@ function resolveSeed(place: Place, name: SeedName, cluster: ClusterDraft | undef
 }
 
 /** What the values of Cilium must agree with. */
-function networkOf({ endpoint, nodeLocalLoadBalancing, podNetwork }: ClusterDraft) {
-  return { endpoint, nodeLocalLoadBalancing, podNetwork };
+function networkOf({ endpoint, nodeLocalLoadBalancing, podNetwork, dualStack }: ClusterDraft) {
+  return { endpoint, nodeLocalLoadBalancing, podNetwork, dualStack };
 }
 
 function helmReleaseOf(text: string, path: Path) {

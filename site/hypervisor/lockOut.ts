@@ -1,6 +1,14 @@
 /** What in a valid site may lock the operator out of a hypervisor. Pure. */
+import {
+  addressOf,
+  canonical,
+  contains,
+  familyOf,
+  isHostOf,
+  isIp,
+  ofFamily,
+} from "../../contract/ip";
 import type { Issue } from "../parse/issues";
-import { isHostOf, parseCidr, parseIp } from "../parse/network";
 import type { Value } from "../parse/value";
 import type { SiteDraft } from "../resolve";
 import type { HopDraft, HypervisorDraft } from "./resolve";
@@ -49,22 +57,20 @@ export function endangeredAddresses({ hypervisors }: SiteDraft): Issue[] {
 
 function endangeredAddress(host: HypervisorDraft): Issue[] {
   const { path, value: address = "" } = host.endpoint.address;
-  const { value: hostIp = "" } = host.hostIp;
+  const { addresses } = host.origin.networks;
+  const hostIp = ofFamily(addresses, familyOf(address)) ?? addresses[0];
   const { value: nic = "" } = host.nic;
-  if (hostIp.startsWith(`${address}/`) || host.system?.allowLockOut.value === true) return [];
-  if (!isPublic(address) && !isInNetwork(address, hostIp)) return [];
+  if (hostIp === undefined || host.uplink?.dhcp === true) return [];
+  if (addressOf(hostIp) === canonical(address) || host.system?.allowLockOut.value === true)
+    return [];
+  if (!isPublic(address) && !isHostOf(hostIp, address)) return [];
   const what =
-    `is not the address of hostIp. If ${address} is on ${nic}, the bridge replaces it with ` +
-    `${hostIp}, and the host is cut off`;
+    `is not the address of hostIp. If ${address} is on ${nic}, ` +
+    `${host.lacksLan === true ? "its system" : "the bridge"} replaces it with ${hostIp}, and the host is cut off`;
   const remedy =
     `set hostIp to ${address} with its prefix length, or set nic to another card. ` +
     `Ignore this if ${address} is not on ${nic}`;
   return [{ path, code: "lock-out", what, remedy }];
-}
-
-function isInNetwork(address: string, cidr: string): boolean {
-  const [ip, network] = [parseIp(address), parseCidr(cidr)];
-  return ip !== undefined && network !== undefined && isHostOf(network, ip);
 }
 
 const PRIVATE_NETWORKS = [
@@ -79,6 +85,6 @@ const PRIVATE_NETWORKS = [
 /** An address in another private network is usually that of a management card or a VPN. */
 function isPublic(address: string): boolean {
   // The global addresses of IPv6 are 2000::/3.
-  if (parseIp(address) === undefined) return /^[23][\da-f]{3}:/i.test(address);
-  return !PRIVATE_NETWORKS.some((network) => isInNetwork(address, network));
+  if (!isIp(address) || familyOf(address) === 6) return contains("2000::/3", address);
+  return !PRIVATE_NETWORKS.some((network) => contains(network, address));
 }

@@ -1,4 +1,5 @@
 /** A hypervisor of the site file, with the hops through which SSH reaches it. Pure. */
+import type { HostNetworksDraft } from "../network/host";
 import { read } from "../parse/keys";
 import type { Draft } from "../parse/keys";
 import { LIMITS } from "../parse/limits";
@@ -8,15 +9,16 @@ import { ADDRESS, CHECKS, HOP, HYPERVISOR, LOGIN, SYSTEM } from "./schema";
 
 export type HypervisorDraft = ReturnType<typeof resolveHypervisor>;
 
-export function resolveHypervisor(site: Place, name: string) {
+export function resolveHypervisor(site: Place, name: string, networks: HostNetworksDraft) {
   const place = site.at("hypervisors").at(name);
   return {
     name,
     endpoint: resolveHop(site, place, place.at("ssh"), []),
+    ...networks,
     ...read(HYPERVISOR, place),
     checks: read(CHECKS, place.at("checks")),
     system: place.at("system").ifPresent((system) => read(SYSTEM, system)),
-    origin: { path: place.path },
+    origin: { path: place.path, networks: networks.origin },
   };
 }
 

@@ -1,7 +1,7 @@
 /** Rules about hypervisors: their hops, their address, and the room for their VMs. Pure. */
+import { checkHostNetworks } from "../network/hostRules";
 import type { Issue } from "../parse/issues";
 import { LIMITS } from "../parse/limits";
-import { isHostOf, parseCidr, parseIp } from "../parse/network";
 import { formatSize } from "../parse/units";
 import { checkReference, missing } from "../parse/value";
 import type { Value } from "../parse/value";
@@ -18,7 +18,10 @@ export function checkHypervisors(site: SiteDraft): Issue[] {
       checkReference(origin.jumpHost, "jump host", file.at("ssh").at("jumpHosts")),
     ),
     ...jumpHosts.flatMap(checkLoop),
-    ...site.hypervisors.flatMap((one) => [...checkHostIp(one), ...checkCapacity(site, one)]),
+    ...site.hypervisors.flatMap((one) => [
+      ...checkHostNetworks(site, one),
+      ...checkCapacity(site, one),
+    ]),
   ];
 }
 
@@ -30,14 +33,6 @@ function checkLoop({ origin: { jumpHost, isInLoop, isTooFar } }: HopDraft): Issu
   if (!isInLoop) return [];
   const what = "the jump hosts form a loop";
   return [{ path: jumpHost.path, code: "loop", what, remedy: "remove one jumpHost" }];
-}
-
-function checkHostIp({ hostIp: { path, value = "" } }: HypervisorDraft): Issue[] {
-  const network = parseCidr(value);
-  const ip = parseIp(value.split("/")[0] ?? "");
-  if (network === undefined || ip === undefined || isHostOf(network, ip)) return [];
-  const what = "is the network or broadcast address";
-  return [{ path, code: "network", what, remedy: "write the host's own address: 192.0.2.11/24" }];
 }
 
 interface Need {

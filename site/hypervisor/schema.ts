@@ -2,13 +2,14 @@
 import { z } from "zod";
 import { CHECK_MODES, forEachCheck } from "../../contract/names";
 import type { CheckName } from "../../contract/names";
+import { UPLINK } from "../network/schema";
 import { choice, defaulted, duration, flag, key, section, size } from "../parse/keys";
 import * as scalar from "../parse/scalars";
 
 const CHECK_TEXTS: Readonly<Record<CheckName, string>> = {
   kvm: "The CPU supports virtualization, and /dev/kvm exists.",
   libvirtd: "libvirtd runs and responds.",
-  bridge: "The bridge is up, and nic is one of its ports.",
+  bridge: "The bridge is up, and nic is one of its ports. The host has its named networks.",
   units: "The systemd units for VMs are installed, and VMs start at boot.",
   nix: "Nix runs, with flakes enabled.",
   clock: "The clock differs from this machine's by at most 30 s.",
@@ -96,19 +97,11 @@ export const SYSTEM = {
   ),
 };
 
+const ssh = section({ ...LOGIN, ...HOP })
+  .optional()
+  .describe("SSH settings for this host.");
+
 export const HYPERVISOR = {
-  ssh: section({ ...LOGIN, ...HOP })
-    .optional()
-    .describe("SSH settings for this host."),
-  nic: key(
-    scalar.interfaceName,
-    "The physical network card that is a port of the bridge.",
-  ).required(),
-  bridge: defaulted(scalar.interfaceName, "br0", "Default: br0."),
-  hostIp: key(
-    scalar.cidr,
-    "The host's own address on the bridge, with prefix: 192.0.2.11/24.",
-  ).required(),
   memory: size("Memory for VMs. The site is rejected if its VMs need more. Default: no limit."),
   disk: size(
     "Disk space for volumes. The site is rejected if its volumes need more. Default: no limit.",
@@ -156,6 +149,7 @@ export const HYPERVISOR = {
     .optional(),
 };
 
-export const hypervisorSchema = section({ ...ADDRESS, ...HYPERVISOR }, "ssh").describe(
-  "A NixOS host that runs VMs.",
-);
+export const hypervisorSchema = section(
+  { ...ADDRESS, ssh, ...UPLINK, ...HYPERVISOR },
+  "ssh",
+).describe("A NixOS host that runs VMs.");

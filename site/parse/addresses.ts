@@ -14,10 +14,7 @@ const QUAD = /^\d{1,3}(?:\.\d{1,3}){3}(?![\d.])/;
 /** The fault of the address with which the text starts. */
 function faultOfQuad(text: string, what: string): Fault | undefined {
   const [quad] = QUAD.exec(text) ?? [];
-  if (quad === undefined) {
-    if (!isIPv6(text.replace(/[[\]]|\/\d+$/g, ""))) return undefined;
-    return { what: `${what}: IPv6 is not supported here`, remedy: "use IPv4" };
-  }
+  if (quad === undefined) return undefined;
   const decimal = quad.split(".").map(Number).join(".");
   const ip = parseIp(decimal);
   if (ip === undefined) return { what: `${what}: a number is above 255`, remedy: "correct it" };

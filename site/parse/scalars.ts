@@ -1,7 +1,6 @@
 /** The scalars of a site file, in zod. Each rule carries its issue as data. */
 import { z } from "zod";
-import { cleanAddress, cleanCidr, cleanMac } from "./addresses";
-import { faultOfAddress, faultOfCidr, faultOfIp } from "./addresses";
+import { cleanAddress, cleanMac, faultOfAddress } from "./addresses";
 import type { Fault } from "./issues";
 import { spelled } from "./spelling";
 import { HOST_KEY_TYPES, OPERATOR_KEY_TYPES } from "./sshKeys";
@@ -48,17 +47,6 @@ export const duration = spelled(text(faultOfDuration), {
   clean: cleanDuration,
   pattern: /^\s*([0-9.]+ ?[A-Za-z]+\s*)+$/,
 }).meta({ pattern: DURATION_PATTERN.source, description: "A duration: 90s, 5m, 2h." });
-
-/** A list of addresses may be written as in systemd's `DNS=`. */
-export const ip = spelled(text(faultOfIp), { separator: /[\s,]+/ });
-
-export const cidr = spelled(text(faultOfCidr), { clean: cleanCidr });
-
-/** An address that may have its prefix length, as `ip address` prints it. */
-export const ipWithPrefix = spelled(
-  text((value) => (faultOfCidr(value) === undefined ? undefined : faultOfIp(value))),
-  { clean: cleanCidr },
-);
 
 export const mac = spelled(
   matching(

@@ -19,6 +19,8 @@ export interface Spelling {
   remedy?: string;
   /** A list of these values may be one text with this separator. */
   separator?: RegExp;
+  /** A text in place of this map is the value of this key. */
+  shortFor?: string;
 }
 
 const spellings = new WeakMap<z.core.$ZodType, Spelling>();
@@ -115,6 +117,8 @@ function cleanText(text: string, schema: z.core.$ZodType): unknown {
   if (schema instanceof z.ZodEnum) {
     return schema.options.find((word) => wordPattern(String(word)).test(clean));
   }
+  const { shortFor } = spellingOf(schema);
+  if (shortFor !== undefined) return { [shortFor]: text };
   if (!(schema instanceof z.ZodArray)) return undefined;
   const item = schemaBelow(schema, 0);
   const { separator } = spellingOf(item);

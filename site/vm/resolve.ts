@@ -1,14 +1,14 @@
 /** A VM of the site file: its own keys, then those of its profile, the site and its host. Pure. */
 import { defaultImage } from "../../contract/names";
-import type { HypervisorDraft } from "../hypervisor/resolve";
+import { resolveCard } from "../network/card";
+import type { NamedDraft } from "../network/named";
 import { read } from "../parse/keys";
-import { parseCidr } from "../parse/network";
 import { NOWHERE, UNKNOWN } from "../parse/place";
 import type { Place } from "../parse/place";
 import { withDefault } from "../parse/value";
 import type { Value } from "../parse/value";
 import { deriveMacs } from "./macs";
-import { NETWORK, PROFILE, SHARE, VM, VOLUME } from "./schema";
+import { PROFILE, SHARE, VM, VOLUME } from "./schema";
 
 export type VmDraft = ReturnType<typeof resolveVms>[number];
 export type VolumeDraft = ReturnType<typeof resolveVolume>;
@@ -16,8 +16,8 @@ export type VolumeDraft = ReturnType<typeof resolveVolume>;
 const MAX_LABEL = 16;
 
 /** Derived MACs are provisional here, because they depend on the stack: components/macs.ts. */
-export function resolveVms(site: Place, hypervisors: readonly HypervisorDraft[]) {
-  const vms = site.at("vms").names.map((name) => resolveVm(site, name, hypervisors));
+export function resolveVms(site: Place, networks: readonly NamedDraft[]) {
+  const vms = site.at("vms").names.map((name) => resolveVm(site, name, networks));
   const macs = deriveMacs(
     vms.map(({ name, renamedFrom, mac }) => {
       return { name, renamedFrom: renamedFrom.value, stated: mac.value };
@@ -30,30 +30,23 @@ export function resolveVms(site: Place, hypervisors: readonly HypervisorDraft[])
   }));
 }
 
-function resolveVm(site: Place, name: string, hypervisors: readonly HypervisorDraft[]) {
+function resolveVm(site: Place, name: string, networks: readonly NamedDraft[]) {
   const place = site.at("vms").at(name);
   const own = read(VM, place);
   const profile = profileOf(site, own.profile);
-  const host = hypervisors.find((one) => one.name === own.hypervisor.value);
-  const { cidr: stated, ...network } = read(
-    NETWORK,
-    place.at("network"),
-    profile.at("network"),
-    site.at("network"),
-  );
-  const cidr = stated.isStated ? stated.value : host?.hostIp.value;
+  const host = site.at("hypervisors").at(own.hypervisor.value ?? "");
+  const card = resolveCard(own.ip, { site, vm: place, profile, host, networks });
   return {
     name,
     ...own,
     ...read(PROFILE, place, profile),
-    ...network,
+    ...card,
     hostName: withDefault(own.hostName, name),
-    prefixLength: parseCidr(cidr ?? "")?.prefixLength ?? 0,
     volumes: merged(place.at("volumes"), profile.at("volumes")).map((volume) =>
       resolveVolume(volume, name, own.renamedFrom.value),
     ),
     shares: merged(place.at("shares"), profile.at("shares")).map(resolveShare),
-    origin: { place, profile, cidr },
+    origin: { place, profile, card: card.origin },
   };
 }
 

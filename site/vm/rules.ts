@@ -2,7 +2,6 @@
 import { MAX_SERIAL, volumeSerial } from "../../contract/names";
 import { claim, duplicates, suggestion } from "../parse/issues";
 import type { Issue, Path } from "../parse/issues";
-import { isHostOf, parseCidr, parseIp } from "../parse/network";
 import type { Place } from "../parse/place";
 import { formatSize } from "../parse/units";
 import { checkReference } from "../parse/value";
@@ -18,8 +17,6 @@ export function checkVm(file: Place, vm: VmDraft): Issue[] {
     ...statedSomewhere(vm.vcpu, "vcpu"),
     ...statedSomewhere(vm.memoryMiB, "memory"),
     ...checkMemory(vm),
-    ...checkNetwork(vm),
-    ...checkPrefix(vm),
     ...checkMac(vm),
     ...vm.volumes.flatMap((volume) => [...checkVolume(vm, volume), ...checkWipe(volume)]),
     ...[...vm.volumes, ...vm.shares].flatMap(({ mountPoint }) => checkMountPoint(mountPoint)),
@@ -63,41 +60,6 @@ function checkMemory({ memoryMiB, memoryTargetMiB }: VmDraft): Issue[] {
 function placeOf({ path, statedAt }: Value<unknown>, other: Value<unknown>): Path {
   const isTogether = [0, 1].every((index) => statedAt[index] === other.statedAt[index]);
   return isTogether ? statedAt : path;
-}
-
-function checkNetwork({ ip, gateway, origin: { cidr = "" } }: VmDraft): Issue[] {
-  const network = parseCidr(cidr);
-  const address = parseIp(ip.value ?? "");
-  if (network === undefined || address === undefined) return [];
-  const issues: Issue[] = [];
-  if (!isHostOf(network, address)) {
-    issues.push({
-      path: ip.path,
-      code: "network",
-      what: `${String(ip.value)} is not a host address of the network ${cidr}`,
-      remedy: "use an address of that network, neither its first nor its last",
-    });
-  }
-  const gatewayAddress = parseIp(gateway.value ?? "");
-  if (gatewayAddress !== undefined && !isHostOf(network, gatewayAddress)) {
-    issues.push({
-      path: ip.path,
-      code: "network",
-      what: `the gateway ${String(gateway.value)} is not in the VM's network ${cidr}`,
-      remedy: "correct gateway or cidr",
-    });
-  }
-  return issues;
-}
-
-/** `ip` may repeat the prefix length of the VM's network. It cannot set it. */
-function checkPrefix({ ip, prefixLength, origin: { place, cidr } }: VmDraft): Issue[] {
-  const { value } = place.at("ip");
-  const stated = typeof value === "string" ? parseCidr(value)?.prefixLength : undefined;
-  if (stated === undefined || cidr === undefined || stated === prefixLength) return [];
-  const what = `has the prefix length ${stated}, but the VM's network is ${cidr}`;
-  const remedy = `write ${String(ip.value)}, or set network.cidr`;
-  return [{ path: ip.path, code: "network", what, remedy }];
 }
 
 /** An import changes nothing, so the site must have the MAC with which the VM runs. */

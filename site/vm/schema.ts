@@ -1,6 +1,8 @@
 /** The keys of VMs and profiles, with their volumes, shares and network settings. */
 import { z } from "zod";
 import { K0S_ROLES, defaultImage } from "../../contract/names";
+import { addresses, pairKey } from "../network/scalars";
+import { networkSchema } from "../network/schema";
 import { choice, defaulted, duration, flag, key, section, size } from "../parse/keys";
 import * as scalar from "../parse/scalars";
 import { labelKey, labelValue, parseTaint, taint } from "./nodeScalars";
@@ -58,19 +60,6 @@ export const SHARE = {
 };
 const share = section(SHARE).describe("A directory of the hypervisor, shared by virtiofs.");
 
-export const NETWORK = {
-  cidr: key(scalar.cidr, "Network of the VMs. Default: the network of the hypervisor's hostIp."),
-  gateway: key(
-    scalar.ip.nullable(),
-    "Default gateway. null ignores the gateway of the profile and the site. Default: none.",
-  ).map((address) => address ?? undefined),
-  nameservers: defaulted(z.array(scalar.ip), [], "Default: none."),
-};
-
-export const networkSchema = section(NETWORK).describe(
-  "Network settings. The VM overrides its profile, and the profile overrides the site.",
-);
-
 /** The keys that a VM inherits from its profile. */
 export const PROFILE = {
   vcpu: key(
@@ -111,9 +100,7 @@ export const profileSchema = section(PROFILE).describe("Defaults for VMs.");
 export const VM = {
   hypervisor: key(scalar.name, "The hypervisor that it runs on.").required(),
   profile: key(scalar.name, "A name of profiles. Default: none."),
-  ip: key(scalar.ipWithPrefix, "IPv4 address of the guest.")
-    .map((ip) => ip.split("/")[0])
-    .required(),
+  ip: pairKey(addresses, "Address of the guest, or a list with both families.").required(),
   mac: key(
     scalar.mac,
     "MAC address of the guest. Required with import: true. Default: a deployed VM keeps its MAC, " +

@@ -24,6 +24,13 @@ export class FlakeCopy {
     cpSync(join(checkout, "lab", "flake"), this.directory, { recursive: true });
   }
 
+  /** Hypervisors, and VMs with IPv6 or in a named network, get what our modules generate. */
+  addModules(): void {
+    for (const part of ["nixos", "provider/scripts", "tests/nix"]) {
+      cpSync(join(checkout, part), join(this.directory, "modules", part), { recursive: true });
+    }
+  }
+
   /** Inserts text into a file after the first occurrence of `after`. */
   insert(file: string, after: string, text: string): void {
     const path = join(this.directory, file);

@@ -12,6 +12,7 @@ rec {
     e2fsprogs = "e2fsprogs";
     iproute2 = "iproute2";
     netcat = "netcat";
+    nftables = "nftables";
     gzip = "gzip";
     age = "age";
     openssl = "openssl";
@@ -44,6 +45,7 @@ rec {
 
   guest = modules: evaluate ([ stubs.microvm ours.microvm-guest ] ++ modules);
   bridge = modules: evaluate ([ ours.microvm-bridge ] ++ modules);
+  networks = modules: bridge ([ ours.microvm-networks ] ++ modules);
   virtualization = modules: evaluate ([ stubs.host ours.virtualization ] ++ modules);
   k0sNode =
     modules:
@@ -74,6 +76,7 @@ rec {
     k0s = k0sModule;
     guest = ours.microvm-guest;
     bridge = ours.microvm-bridge;
+    networks = ours.microvm-networks;
     inherit (ours) virtualization k0s-node;
   };
 

@@ -127,7 +127,12 @@ let
       strMatching =
         pattern:
         one "string matching ${pattern}" (value: isString value && match pattern value != null);
-      oneOf = types: one "one of several types" (value: any (type: type.check value) types);
+      oneOf =
+        types:
+        one "one of several types" (value: any (type: type.check value) types)
+        // {
+          merge = path: values: (head (filter (type: all type.check values) types)).merge path values;
+        };
       nullOr = inner: {
         name = "null or ${inner.name}";
         inherit (inner) getSubOptions;

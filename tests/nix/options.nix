@@ -32,7 +32,12 @@ in
     boot.kernel.sysctl = attrsOf types.raw;
     boot.extraModprobeConfig = option types.lines "";
 
-    environment.etc = attrsOf (types.submodule (set { source = required types.path; }));
+    environment.etc = attrsOf (
+      types.submodule (set {
+        source = required types.path;
+        text = nullOr types.lines;
+      })
+    );
 
     environment.systemPackages = listOf types.raw;
 
@@ -53,6 +58,7 @@ in
     networking.firewall.allowedTCPPorts = listOf types.int;
     networking.firewall.allowedUDPPorts = listOf types.int;
     networking.firewall.extraCommands = option types.lines "";
+    networking.firewall.extraForwardRules = option types.lines "";
     networking.firewall.extraInputRules = option types.lines "";
     networking.nftables.enable = bool;
     networking.nftables.flushRuleset = bool;
@@ -117,6 +123,7 @@ in
         before = listOf types.str;
         wantedBy = listOf types.str;
         restartIfChanged = option types.bool true;
+        reloadIfChanged = bool;
         stopIfChanged = option types.bool true;
         script = option types.lines "";
         path = listOf types.raw;
@@ -147,7 +154,19 @@ in
 
     systemd.network.enable = bool;
     systemd.network.config.networkConfig = settings;
-    systemd.network.netdevs = attrsOf (types.submodule (set { netdevConfig = settings; }));
+    systemd.network.netdevs = attrsOf (
+      types.submodule (set {
+        netdevConfig = settings;
+        vlanConfig = settings;
+        bondConfig = settings;
+      })
+    );
+    systemd.network.links = attrsOf (
+      types.submodule (set {
+        matchConfig = settings;
+        linkConfig = settings;
+      })
+    );
     systemd.network.networks = attrsOf (
       types.submodule (set {
         matchConfig = settings;
@@ -157,6 +176,8 @@ in
         gateway = listOf types.str;
         dns = listOf types.str;
         routes = listOf types.raw;
+        ipv6Prefixes = listOf types.raw;
+        dhcpV4Config = settings;
         vlan = listOf types.str;
       })
     );
@@ -183,6 +204,7 @@ in
     qemu.machine = option types.str "microvm";
     qemu.machineOpts = nullOr (types.attrsOf types.str);
     qemu.extraArgs = listOf types.str;
+    binScripts = attrsOf types.lines;
     vsock.cid = nullOr types.int;
     interfaces = listOf (
       types.submodule (set {
@@ -243,6 +265,7 @@ in
       enabled = bool;
       keepalived.vrrpInstances = listOf types.raw;
     })) { };
+    spec.controllerManager.extraArgs = attrsOf types.str;
     spec.storage.etcd.peerAddress = option types.str "127.0.0.1";
   };
   # What k0s-nix sets of its unit and configuration, as far as our module changes or reads it.

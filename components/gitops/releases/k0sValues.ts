@@ -68,6 +68,7 @@ function missingValues(chart: SeedChart, values: JsonMap, network?: Network): Va
         ...withoutKubeProxy(values),
         ...withoutApi(values, network),
         ...ownPodNetwork(values),
+        ...withoutIPv6(values, network),
       ];
     case "rook-ceph":
       // For a range, it is unknown which of the two versions will be installed.
@@ -96,6 +97,13 @@ function withoutApi(values: JsonMap, network?: Network): ValueFault[] {
   const what =
     "Cilium cannot reach the API: the default address is a Service, and Services need Cilium";
   return [{ path, what, remedy: apiRemedy(network) }];
+}
+
+function withoutIPv6(values: JsonMap, network?: Network): ValueFault[] {
+  const path = ["ipv6", "enabled"];
+  if (network?.dualStack === undefined || at(values, ...path) === true) return [];
+  const what = "the cluster is dual-stack, but its pods would get no IPv6 address";
+  return [{ path, what, remedy: "set ipv6.enabled: true" }];
 }
 
 /** The chart's default. A pod network that the values set is accepted. */

@@ -11,11 +11,6 @@ let
         "${microvm}/nixos-modules/host"
         ../../../nixos/modules/hypervisor.nix
       ];
-      microvm-bridge = {
-        physicalNic = "eno1";
-        address = "192.0.2.11/24";
-        gateway = "192.0.2.1";
-      };
       networking.useDHCP = lib.mkDefault true;
       nixpkgs.hostPlatform = lib.mkDefault "x86_64-linux";
       boot.loader.systemd-boot.enable = true;
@@ -25,16 +20,29 @@ let
       };
       system.stateVersion = "25.11";
     };
+  lan.microvm-bridge = {
+    physicalNic = "eno1";
+    address = "192.0.2.11/24";
+    gateway = "192.0.2.1";
+  };
+  nat.microvm-networks.networks.private = {
+    kind = "nat";
+    bridge = "br-private";
+    addresses = [ "10.0.0.1/24" ];
+  };
   on = address: prefixLength: [ { inherit address prefixLength; } ];
 
   factsOf =
-    _: networking:
+    name: networking:
     let
       inherit
         (import "${nixpkgs}/nixos" {
           system = null;
           configuration = {
-            imports = [ base ];
+            imports = [
+              base
+              (if name == "natOnly" then nat else lan)
+            ];
             inherit networking;
           };
         })
@@ -47,7 +55,7 @@ let
       faults =
         config.warnings
         ++ map (one: one.message) (builtins.filter (one: !one.assertion) config.assertions);
-      inherit (networks."10-br0") address;
+      address = networks."10-br0".address or [ ];
       gateways = gatewaysOf "10-br0";
       otherGateways = gatewaysOf "40-eno2";
       inherit (config.networking.networkmanager) unmanaged;
@@ -68,6 +76,11 @@ builtins.mapAttrs factsOf {
   otherUplink = {
     interfaces.eno2.ipv4.addresses = on "198.51.100.7" 25;
     defaultGateway = "198.51.100.1";
+  };
+  natOnly = {
+    useDHCP = false;
+    interfaces.eno1.ipv4.addresses = on "203.0.113.5" 26;
+    defaultGateway = "203.0.113.1";
   };
   firewall.firewall.interfaces.eno1.allowedTCPPorts = [ 22 ];
 }

@@ -31,6 +31,7 @@ export async function checkKeptHosts(report: Report, inputs: Inputs): Promise<vo
     same(of("static").gateways.sort(), ["192.0.2.1", "fe80::1"], "moved gateways");
     same(of("otherUplink").gateways, [], "gateways of the bridge");
     same(of("otherUplink").otherGateways, ["198.51.100.1"], "gateways of the other card");
+    same([...of("natOnly").faults, ...of("natOnly").address], [], "faults of a host with only NAT");
     holds(/replace eno1 with br0/.test(of("firewall").faults.join()), "a refused firewall rule");
   });
 }
@@ -47,7 +48,7 @@ export async function checkPlainHost(report: Report, inputs: Inputs): Promise<vo
     const packages = strings.parse(await evaluate("plain.nix", { nixpkgs }));
     const programs = new Set(packages.flatMap(programsOfPackage));
     const missing = programsOfScripts(FIRST_SCRIPTS).filter((one) => !programs.has(one));
-    // The probe calls it only while libvirtd runs.
-    same(missing, ["virsh"], "programs that it lacks");
+    // The probe calls them only if the host has named networks, and while libvirtd runs.
+    same(missing.sort(), ["nft", "virsh"], "programs that it lacks");
   });
 }

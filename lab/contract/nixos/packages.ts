@@ -23,6 +23,7 @@ const PROGRAMS: Readonly<Record<string, string>> = {
   gnutar: "tar",
   gzip: "gunzip gzip zcat",
   iproute2: "bridge ip ss",
+  nftables: "nft",
   iputils: "ping",
   k0s: "k0s",
   // NixOS's netcat.

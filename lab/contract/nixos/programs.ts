@@ -18,7 +18,11 @@ const EVERY_TEXT = ALL.map(textOf).join("\n");
 /** NixOS gives a service only coreutils, findutils, grep, sed and systemd. */
 const BEYOND_A_SERVICE = ["awk", "flock", "ip", "nc", "nix"];
 
-export const scriptsOfHypervisor = (): string[] => ALL.filter((path) => !/^guests\//.test(path));
+export function scriptsOfHypervisor({ units }: System): string[] {
+  const hasNetworks = "microvm-networks.service" in units;
+  const isOfNetworks = (path: string): boolean => /\/(host-networks|network-rules)$/.test(path);
+  return ALL.filter((path) => !/^guests\//.test(path) && (hasNetworks || !isOfNetworks(path)));
+}
 
 export function scriptsOfGuest({ site }: Guest): string[] {
   const runsThere = (path: string): boolean => {

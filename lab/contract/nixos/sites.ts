@@ -1,5 +1,5 @@
 /** The sites that the suite evaluates: those of the documentation, and variants. */
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse, parseDocument, stringify, type Document } from "yaml";
 import { z } from "zod";
@@ -72,6 +72,30 @@ export function variants(): Site {
       users.mutableUsers = false;
     };`;
   return siteOf("variants", read(join("lab", "contract", "nixos", "variants.yaml")), modules);
+}
+
+const SETUPS = join("lab", "contract", "nixos", "setups");
+
+/** Setups of public users of microvm.nix, each with its own modules if it needs some. */
+export function setups(): Site[] {
+  const files = readdirSync(join(checkout, SETUPS)).filter((file) => file.endsWith(".yaml"));
+  const host = JSON.stringify(join(checkout, "templates", "site", "hypervisors", "hv1.nix"));
+  return files.sort().map((file) => {
+    const nix = join(SETUPS, file.replace(/yaml$/, "nix"));
+    const own = existsSync(join(checkout, nix)) ? /^\{$(.*)^\}$/ms.exec(read(nix))?.[1] : "";
+    const modules = `hypervisors = { hv1 = ${host}; hv2 = ${host}; };${own ?? ""}`;
+    return siteOf(`the setup ${file}`, read(join(SETUPS, file)), modules);
+  });
+}
+
+/** Keeps one of the VMs that differ only in their values, not in their keys or their role. */
+export function oneOfEachShape(site: Site): Site {
+  const shapeOf = (vm: SiteMachine): string =>
+    `${vm.role} ${JSON.stringify(vm).replace(/:("[^"]*"|\d+)|\["[^\]]*\]/g, "")}`;
+  const machines = Object.entries(site.json.machines).filter(
+    ([name, vm], _, all) => all.find(([, other]) => shapeOf(other) === shapeOf(vm))?.[0] === name,
+  );
+  return { ...site, json: { ...site.json, machines: Object.fromEntries(machines) } };
 }
 
 /** Writes the directory that a flake gets as its input `site`. */

@@ -25,7 +25,8 @@ import { fromRealInputs, type Inputs } from "./real";
 import { checkRunner } from "./runner";
 import { checkEdits, checkGuest, checkHypervisor, checkWarnings } from "./settings";
 import { checkSharedPkgs } from "./shared";
-import { editedTemplate, guides, template, variants, type Site } from "./sites";
+import { editedTemplate, guides, oneOfEachShape, setups, template, variants } from "./sites";
+import type { Site } from "./sites";
 
 export interface NixosOptions {
   /** Default: the lab. */
@@ -57,6 +58,7 @@ export async function nixosSuite(
   if (was !== undefined && is !== undefined) await checkEdits(report, was, is);
   for (const site of [...guides(), variants()]) await check(site);
   if (inputs === undefined) return;
+  for (const site of setups()) await check(oneOfEachShape(site));
   await checkPlainHost(report, inputs);
   await checkKeptHosts(report, inputs);
   await checkSharedPkgs(report, mkdtempSync(join(record.directory, "shared-")), inputs);
@@ -68,7 +70,7 @@ async function checkSite(report: Report, site: string, facts: Facts): Promise<vo
   for (const host of facts.hypervisors) {
     const title = `${site}, ${host.name}`;
     await checkHostUnits(report, title, host);
-    await checkPrograms(report, title, host, scriptsOfHypervisor());
+    await checkPrograms(report, title, host, scriptsOfHypervisor(host));
     await checkHypervisor(report, title, host);
   }
   for (const guest of facts.guests) {

@@ -10,5 +10,13 @@ for unit in "$before"/etc/systemd/system/*.service; do
     rm -f "/etc/systemd/system/${unit##*/}" /etc/systemd/system/*.wants/"${unit##*/}"
   fi
 done
+
+# A system with generated networks replaces the units with which the lab has made the host.
+network=/etc/systemd/network
+if [ -d "$network.lab" ]; then
+  rm -rf "$network" /etc/systemd/system/systemd-networkd.service.d /etc/microvm-networks.json
+  mv "$network.lab" "$network"
+fi
+if [ -d "$toplevel$network" ]; then mv "$network" "$network.lab"; fi
 cp -dR --no-preserve=mode,ownership "$toplevel/etc/." /etc/
 ln -sfn "$toplevel" /run/current-system

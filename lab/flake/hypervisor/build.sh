@@ -47,3 +47,15 @@ RemainAfterExit=yes
 ExecStart=/bin/sh $start
 UNIT
 ln -s ../lab-system.service "$out/etc/systemd/system/multi-user.target.wants/"
+
+# What the project's modules generate, and the programs in the `path` of their units.
+[ -n "${generated:-}" ] || exit 0
+while read -r path file; do
+  install -D -m 0644 "$file" "$out/etc/$path"
+done <<<"$generated"
+if [ -e "$out/etc/systemd/system/microvm-networks.service" ]; then
+  ln -s ../microvm-networks.service "$out/etc/systemd/system/multi-user.target.wants/"
+fi
+mkdir -p "$out"/etc/lab-programs/{iproute2,nftables}
+ln -s /usr/sbin/ip "$out/etc/lab-programs/iproute2/"
+ln -s /usr/sbin/nft "$out/etc/lab-programs/nftables/"

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Imitates NixOS's switch-to-configuration for hypervisors and guests that run Debian: the actions,
 # the lock, the order of steps, and the exit codes. Tests use the file `fault` to make it fail. Not
-# covered: pre-switch checks, reloads, sockets, mounts, swap, user units, and the continuation of an
+# covered: pre-switch checks, sockets, mounts, swap, user units, and the continuation of an
 # interrupted switch.
 set -eu
 # The real program names its tools by their store paths.
@@ -49,7 +49,15 @@ if [ "$action" = dry-activate ]; then
   exit 0
 fi
 
+# Only the generated networks of a hypervisor have this file.
+networkd_of() {
+  [ ! -e "$1/etc/systemd/system/systemd-networkd.service.d/modules.conf" ] ||
+    cat "$1"/etc/systemd/system/systemd-networkd.service.d/* "$1"/etc/systemd/network/*
+}
 changed=
+if [ "$(networkd_of "$before")" != "$(networkd_of "$toplevel")" ]; then
+  changed=systemd-networkd.service
+fi
 for unit in "$toplevel"/etc/systemd/system/*.service; do
   if grep -qsx 'X-RestartIfChanged=false' "$unit"; then continue; fi
   cmp -s "$unit" "$before/etc/systemd/system/${unit##*/}" || changed="$changed ${unit##*/}"
@@ -71,8 +79,12 @@ echo "activating the configuration..."
 systemctl reset-failed
 systemctl daemon-reload || code=3
 for unit in $changed; do
+  verb=restart
+  if grep -qsx 'X-ReloadIfChanged=true' "$toplevel/etc/systemd/system/$unit"; then
+    verb=reload-or-restart
+  fi
   echo "restarting $unit"
-  systemctl restart "$unit" || code=4
+  systemctl "$verb" "$unit" || code=4
 done
 failed=$(systemctl list-units --failed --plain --no-legend | cut -d ' ' -f 1 | tr '\n' ' ')
 if [ -n "$failed" ]; then

@@ -38,3 +38,12 @@ printf '%s\n' "$shares" >"$out/share/microvm/shares"
 # The card on the host, as systemd-nspawn calls it.
 printf 'vb-%s\n' "$machineName" >"$out/share/microvm/tap-interfaces"
 printf '%s\n' "$hardware" >"$out/share/microvm/hardware.json"
+
+# In a named network, a pair of veths replaces the tap of microvm.nix. The module's lines follow.
+[ -n "${tapUp:-}" ] || exit 0
+printf '%s\n' "$tap" >"$out/share/microvm/tap-interfaces"
+head=$'#!/bin/bash\nexport PATH=/usr/sbin:/usr/bin\n'"ip link delete $tap 2>/dev/null"
+add="ip link add $tap up type veth peer name vg-${tap#vn-}"
+printf '%s\n' "$head" 'set -e' "$add" "$tapUp" >"$out/bin/tap-up"
+printf '%s\n' "$head" "$tapDown" >"$out/bin/tap-down"
+chmod 0755 "$out"/bin/tap-{up,down}

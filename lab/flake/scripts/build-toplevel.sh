@@ -48,6 +48,9 @@ done >"$out/etc/resolv.conf"
     printf 'Gateway=%s\n' "$gateway"
   fi
 } >"$out/etc/systemd/network/10-host0.network"
+if [ -n "${networkUnit:-}" ]; then
+  printf '%s' "$networkUnit" >"$out/etc/systemd/network/10-host0.network"
+fi
 
 # The guest uses a hypervisor's root file system. Masking its services makes SSH start sooner.
 for unit in libvirtd.service libvirtd.socket libvirtd-ro.socket libvirtd-admin.socket \

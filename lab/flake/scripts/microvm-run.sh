@@ -18,11 +18,17 @@ fail() {
   exit 1
 }
 
+tap=$(cat "$share/tap-interfaces")
+case $tap in
+  vn-*) card=--network-interface=vg-${tap#vn-}:host0 ;;
+  *) card=--network-bridge=$(cat "$share/bridge") ;;
+esac
+
 arguments=(
   --quiet --register=no --keep-unit --machine="$name"
   --directory="$guest_root" --volatile=overlay
   --uuid="$(printf 'pulumi-microvm lab %s' "$name" | md5sum | cut -c1-32)"
-  --network-bridge="$(cat "$share/bridge")"
+  "$card"
   --resolv-conf=off --timezone=off --link-journal=no
   --capability=all --system-call-filter='@keyring bpf'
   --kill-signal=SIGRTMIN+3

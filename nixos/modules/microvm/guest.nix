@@ -57,6 +57,14 @@ let
     else
       "vm-${builtins.substring 0 12 (builtins.hashString "sha256" cfg.name)}";
 
+  hasCard = cfg.network.card or null != null;
+  card = import ../../lib/card.nix {
+    inherit lib pkgs tap;
+    inherit (cfg.network) card;
+  };
+  # The option of `ip` for the family of an address.
+  familyOf = address: if builtins.match ".*:.*" address == null then "-4" else "-6";
+
   # logind shuts down by default.
   powerKey = config.services.logind.settings.Login.HandlePowerKey or "poweroff";
 
@@ -152,11 +160,11 @@ let
     options = {
       ip = mkOption {
         type = types.str;
-        description = "The IPv4 address of the VM.";
+        description = "The address of the VM. With both families, the IPv4 address.";
         example = "192.0.2.31";
       };
       prefixLength = mkOption {
-        type = types.ints.between 1 32;
+        type = types.ints.between 1 128;
         description = "The prefix length of the network.";
         example = 24;
       };
@@ -176,6 +184,18 @@ let
         type = types.strMatching "[0-9a-f]{2}(:[0-9a-f]{2}){5}";
         description = "The MAC address of the VM's network card, in lower case.";
         example = "02:00:00:00:00:31";
+      };
+      card = mkOption {
+        type = types.nullOr types.raw;
+        default = null;
+        description = ''
+          For IPv6 and named networks: all `addresses` and `gateways`, and the `network` with its
+          `name`, `kind` and `bridge`. null for one IPv4 address on the bridge of the LAN.
+        '';
+        example = {
+          addresses = [ "192.0.2.31/24" ];
+          gateways = [ ];
+        };
       };
     };
   };
@@ -415,7 +435,8 @@ in
         dns = cfg.network.nameservers;
         networkConfig.DHCP = "no";
         linkConfig.RequiredForOnline = "routable";
-      };
+      }
+      // optionalAttrs hasCard card.unit;
 
       # microvm.nix disables systemd-networkd-wait-online, so network-online.target would be reached
       # before the address is set. k0s then fails and retries only after 120 s.
@@ -432,16 +453,21 @@ in
           RemainAfterExit = true;
           TimeoutStartSec = 90;
         };
-        script = ''
-          until [ -n "$(${pkgs.iproute2}/bin/ip -4 address show to ${cfg.network.ip})" ]; do
-            sleep 0.2
-          done
-        ''
-        + optionalString (cfg.network.gateway != null) ''
-          until [ -n "$(${pkgs.iproute2}/bin/ip -4 route show default)" ]; do
-            sleep 0.2
-          done
-        '';
+        script =
+          let
+            await = address: words: ''
+              until [ -n "$(${pkgs.iproute2}/bin/ip ${familyOf address} ${words})" ]; do
+                sleep 0.2
+              done
+            '';
+            inherit (cfg.network) ip gateway;
+            ipv6 = builtins.filter (one: familyOf one == "-6") (cfg.network.card.addresses or [ ]);
+            awaitIPv6 =
+              cidr: await cidr "address show to ${builtins.head (lib.splitString "/" cidr)} -tentative";
+          in
+          await ip "address show to ${ip}"
+          + lib.concatMapStringsSep "" awaitIPv6 ipv6
+          + optionalString (gateway != null) (await gateway "route show default");
       };
     })
 
@@ -517,9 +543,10 @@ in
 
         interfaces = optional (cfg.network != null) {
           type = "tap";
-          id = tap;
+          id = if hasCard then card.tap else tap;
           inherit (cfg.network) mac;
         };
+        binScripts = optionalAttrs hasCard card.binScripts;
 
         volumes = map (volume: {
           inherit (volume) image;

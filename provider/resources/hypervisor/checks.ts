@@ -1,12 +1,13 @@
 /** Compares the facts of a host with the requirements of its site. Pure. */
 import type { CheckName } from "../../../contract/names";
+import type { HostLinks } from "../../../contract/resources/hypervisor";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { diskShortages, memoryShortage } from "./capacity";
 import type { Demand } from "./capacity";
+import { overlapping, undeclared } from "./networks";
 
-export interface Requirements extends Demand {
-  bridge: string;
-  nic: string;
+export interface Requirements extends Demand, HostLinks {
+  shared?: boolean;
 }
 
 export interface Finding {
@@ -49,29 +50,13 @@ export const CHECK: Record<CheckName, (facts: HostFacts, required: Requirements)
   },
   bridge: (facts, required) => {
     if (facts.bridges === undefined) return noAnswer("ip link");
-    const bridge = facts.bridges.get(required.bridge);
-    if (bridge === undefined) {
-      return [
-        {
-          what: `there is no bridge ${required.bridge}`,
-          remedy:
-            "Enable microvm-bridge in the host's configuration, or correct bridge in the site.",
-        },
-      ];
-    }
+    const { bridge, nic, networks = [], shared = false } = required;
+    if (networks.length > 0 && facts.networks === undefined) return noAnswer("ip address");
+    const hasLan = bridge !== undefined && nic !== undefined;
     return [
-      ...unless(
-        bridge.up,
-        `${required.bridge} is down`,
-        `On the host: ip link set ${required.bridge} up`,
-      ),
-      ...unless(
-        bridge.ports.includes(required.nic),
-        `${required.nic} is not a port of ${required.bridge} ` +
-          `(its ports: ${bridge.ports.join(", ") || "none"})`,
-        `Correct nic in the site: \`ip -br link\` on the host lists its cards. If it is right, ` +
-          `connect it: ip link set ${required.nic} master ${required.bridge}`,
-      ),
+      ...(hasLan ? lanFindings(facts.bridges, bridge, nic) : []),
+      ...beforeSwitch(facts, { ...required, nic: hasLan ? undefined : nic }),
+      ...networks.flatMap((network) => undeclared(facts, network, shared)),
     ];
   },
   units: ({ units }) => {
@@ -128,11 +113,44 @@ export const CHECK: Record<CheckName, (facts: HostFacts, required: Requirements)
   },
 };
 
+function lanFindings(
+  bridges: NonNullable<HostFacts["bridges"]>,
+  name: string,
+  nic: string,
+): Finding[] {
+  const bridge = bridges.get(name);
+  if (bridge === undefined) {
+    const remedy =
+      "Enable microvm-bridge in the host's configuration, or correct bridge in the site.";
+    return [{ what: `there is no bridge ${name}`, remedy }];
+  }
+  return [
+    ...unless(bridge.up, `${name} is down`, `On the host: ip link set ${name} up`),
+    ...unless(
+      bridge.ports.includes(nic),
+      `${nic} is not a port of ${name} (its ports: ${bridge.ports.join(", ") || "none"})`,
+      `Correct nic in the site: \`ip -br link\` on the host lists its cards. If it is right, ` +
+        `connect it: ip link set ${nic} master ${name}`,
+    ),
+  ];
+}
+
+/** The findings of the check `bridge` that no new system can mend. */
+export function beforeSwitch(facts: HostFacts, links: HostLinks): Finding[] {
+  const { nic, bonds = {}, networks = [] } = links;
+  const named = [nic, ...networks.map((one) => one.nic), ...Object.values(bonds).flat()];
+  const cards = named.flatMap((one) => (one === undefined || Object.hasOwn(bonds, one) ? [] : one));
+  return [
+    ...[...new Set(cards)].flatMap((card) => missingCard(facts, card)),
+    ...networks.flatMap((network) => overlapping(facts, network)),
+  ];
+}
+
 /**
  * A new system can bring what the other checks require, but no card. With a wrong one, its bridge
  * cuts the host off.
  */
-export function missingCard({ interfaces }: HostFacts, nic: string): Finding[] {
+function missingCard({ interfaces }: HostFacts, nic: string): Finding[] {
   return unless(
     interfaces?.has(nic) ?? true,
     `the host has no interface ${nic}`,

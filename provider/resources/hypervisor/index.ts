@@ -1,6 +1,6 @@
 /**
- * `Hypervisor`: checks whether a host can run VMs, and claims it for the stack. It changes nothing
- * else on the host.
+ * `Hypervisor`: checks whether a host can run VMs, claims it for the stack, and restores its
+ * named networks. It changes nothing else on the host.
  */
 import { declaration, inputs } from "../../../contract/resources/hypervisor";
 import type { Inputs, State, Verdict } from "../../../contract/resources/hypervisor";
@@ -17,7 +17,7 @@ import { otherStacks, vmsOf } from "./hostRecords";
 import { isFormerName } from "../shared/renamed";
 import { refuseHeldAddresses } from "./heldAddresses";
 import { explainForeignRemovals, explainStrayVolumes, refuseRemovals } from "./leaving";
-import { CHECK, missingCard } from "./checks";
+import { CHECK, beforeSwitch } from "./checks";
 import {
   claim,
   claimDrift,
@@ -28,6 +28,8 @@ import {
   warnOfSameCluster,
 } from "./claim";
 import type { Finding } from "./checks";
+import { faultsOf } from "./networks";
+import { checkedNetworks, restoreNetworks } from "./restoreNetworks";
 import { describeStack, withPresentImages } from "./reservations";
 import { refuseReplacedOfRemoved } from "../shared/replacedImages";
 
@@ -38,10 +40,10 @@ interface CheckInputs extends Inputs {
 
 function findings(facts: HostFacts, wanted: CheckInputs, check: CheckName): Finding[] {
   if (wanted.checks[check] === "off") return [];
-  const { bridge, nic, wants, renamedVms } = wanted;
+  const { wants, renamedVms } = wanted;
   const own = withPresentImages(wants, renamedVms, facts);
   const others = wanted.shared ? otherStacks(wanted.host, facts, wanted.urn) : [];
-  return CHECK[check](facts, { bridge, nic, own, others });
+  return CHECK[check](facts, { ...wanted, own, others });
 }
 
 function stateOf(
@@ -54,9 +56,11 @@ function stateOf(
     if (wanted.checks[check] === "off") return "off";
     return findings(facts, { ...wanted, urn: owner.urn }, check).length === 0 ? "ok" : "failed";
   };
+  const networks = checkedNetworks(wanted);
   return {
     machineId: facts.machineId,
     hostname: facts.hostname,
+    ...(networks && { networkFaults: faultsOf(facts, networks).all }),
     verdicts: Object.fromEntries(CHECK_NAMES.map((check) => [check, verdictOf(check)])),
     ...claimState(facts, owner, wanted, recorded),
   };
@@ -73,9 +77,9 @@ const lineOf = (check: CheckName, { what, remedy }: Finding): string =>
   `${check}: ${what}. Remedy: ${remedy}`;
 
 /** The findings that block before the wanted system runs. */
-function reportEarly(facts: HostFacts, { checks, nic }: Inputs): string[] {
-  if (checks.bridge !== "require") return [];
-  return missingCard(facts, nic).map((finding) => lineOf("bridge", finding));
+function reportEarly(facts: HostFacts, wanted: Inputs): string[] {
+  if (wanted.checks.bridge !== "require") return [];
+  return beforeSwitch(facts, wanted).map((finding) => lineOf("bridge", finding));
 }
 
 /** The checks apply only after the wanted system runs, because it may provide what is missing. */
@@ -175,6 +179,13 @@ function explainRename(wanted: Inputs, before: Inputs | undefined): string | und
     : undefined;
 }
 
+function explainNetworks({ host }: Inputs, state: State | undefined): string | undefined {
+  const faults = state?.networkFaults ?? [];
+  return faults.length === 0
+    ? undefined
+    : `${host}: its networks are restored: ${faults.join("; ")}`;
+}
+
 export const hypervisor: Resource<Inputs, State> = {
   ...declaration,
   timeoutSeconds: 120,
@@ -190,7 +201,8 @@ export const hypervisor: Resource<Inputs, State> = {
     const failed = CHECK_NAMES.filter(
       (check) => wanted.checks[check] === "require" && state.verdicts[check] === "failed",
     );
-    return [...failed.map((check) => `verdicts.${check}`), ...claimDrift(state)];
+    const ofNetworks = state.networkFaults?.length ? ["networkFaults"] : [];
+    return [...failed.map((check) => `verdicts.${check}`), ...ofNetworks, ...claimDrift(state)];
   },
 
   predict(wanted, state) {
@@ -199,11 +211,14 @@ export const hypervisor: Resource<Inputs, State> = {
         ? { machineId: UNKNOWN, hostname: UNKNOWN, verdicts: UNKNOWN }
         : toMap(state);
     const verdicts = wanted.system === undefined ? before["verdicts"] : UNKNOWN;
-    return { ...before, verdicts: verdicts ?? UNKNOWN, ownership: "owned" };
+    const restored = checkedNetworks(wanted) && { networkFaults: [] };
+    return { ...before, verdicts: verdicts ?? UNKNOWN, ...restored, ownership: "owned" };
   },
 
-  explain: (context, { isNew, inputs, before }) =>
-    isNew ? explainStrayVms(context, inputs) : explainRename(inputs, before),
+  explain: (context, { isNew, inputs, before, observed }) =>
+    isNew
+      ? explainStrayVms(context, inputs)
+      : (explainRename(inputs, before) ?? explainNetworks(inputs, observed)),
 
   async observe(context, wanted, recorded, before) {
     const facts = await context.pool.get(wanted.host).read(context);
@@ -243,7 +258,7 @@ export const hypervisor: Resource<Inputs, State> = {
       refuse(context, wanted, facts, recorded, before);
       requireDue(facts, wanted);
     });
-    return stateOf(claimed, wanted, context, recorded);
+    return stateOf(await restoreNetworks(context, wanted, claimed), wanted, context, recorded);
   },
 
   remove: (context, wanted) => release(context, wanted.host),

@@ -1,5 +1,6 @@
 /** Checks of `K0sCluster` that refuse a change before it begins. */
 import { z } from "zod";
+import { canonical } from "../../../contract/ip";
 import { isIP } from "node:net";
 import type { X509Certificate } from "node:crypto";
 import { isForgotten, refuseIfClosed } from "../../lifecycle/closedHosts";
@@ -346,6 +347,14 @@ const statusSchema = z.object({
         provider: z.string(),
         podCIDR: z.string(),
         serviceCIDR: z.string(),
+        dualStack: z
+          .object({
+            enabled: z.literal(true),
+            IPv6podCIDR: z.string(),
+            IPv6serviceCIDR: z.string(),
+          })
+          .optional()
+          .catch(undefined),
         kubeProxy: z.object({ disabled: z.boolean().optional() }).optional(),
         nodeLocalLoadBalancing: z.object({ enabled: z.boolean().optional() }).optional(),
       }),
@@ -387,9 +396,11 @@ export function refuseOtherNetwork(wanted: RecordedCluster, status: string): voi
       "Replace kube-proxy and the network provider of k0s by Cilium first.",
     );
   }
+  const both = (ipv4: string, ipv6?: string): string =>
+    ipv6 === undefined ? ipv4 : `${ipv4},${canonical(ipv6)}`;
   refuseOtherSettings(wanted, {
-    podNetwork: network.podCIDR,
-    serviceNetwork: network.serviceCIDR,
+    podNetwork: both(network.podCIDR, network.dualStack?.IPv6podCIDR),
+    serviceNetwork: both(network.serviceCIDR, network.dualStack?.IPv6serviceCIDR),
     nodeLocalLoadBalancing: network.nodeLocalLoadBalancing?.enabled === true,
   });
 }

@@ -46,6 +46,7 @@ export function ownPart(wanted: Inputs, state: State | undefined): Inputs {
     running: wanted.running || state.running,
     // If the tap is missing, only a restart creates it, and `MicroVm` must not restart a member.
     bridge: tapChange(state, wanted) === "tapMissing" ? undefined : wanted.bridge,
+    ...(wanted.card && { keepsTap: true }),
   };
 }
 

@@ -1,4 +1,5 @@
 /** Refuses a switch after which the provider could not log in: docs/nixos.md#no-lock-out. */
+import type { SystemAccess } from "../../../contract/resources/systemAccess";
 import { ProviderError } from "../../base/errors";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { parseLogin } from "../../clients/host/facts/loginFacts";
@@ -14,6 +15,7 @@ export async function refuseLockOut(
   facts: HostFacts,
 ): Promise<void> {
   if (access === undefined || facts.system.current === toplevel) return;
+  refuseLostLan(host, access, facts);
   const { pool, signal } = context;
   const findings = lockOuts(access, {
     ...parseLogin(await pool.get(host).ask(context, "system-login", {})),
@@ -27,5 +29,21 @@ export async function refuseLockOut(
     `${host}: its new system would lock the provider out; nothing was changed:\n  - ` +
       lines.join("\n  - "),
     "If the login does remain, set system.allowLockOut: true for the hypervisor.",
+  );
+}
+
+/** The switch comes before the changes of VMs, and a member needs its network until it has left. */
+function refuseLostLan(host: string, { network }: SystemAccess, facts: HostFacts): void {
+  if (network?.bridge !== "") return;
+  const bridges = [...(facts.bridges ?? [])];
+  const [name, lan] = bridges.find(([, { ports }]) => ports.includes(network.card)) ?? [];
+  const vms = [...facts.vms].flatMap(([vm, { taps = [] }]) =>
+    taps.some((tap) => !tap.name.startsWith("vn-") && lan?.ports.includes(tap.name)) ? [vm] : [],
+  );
+  if (vms.length === 0) return;
+  throw new ProviderError(
+    "checks",
+    `${host}: its new system has no bridge for the LAN, where VMs still run: ${vms.join(", ")}`,
+    `Set bridge: ${name} for the hypervisor, and run up. Then remove that key.`,
   );
 }

@@ -2,7 +2,8 @@
  * What a new system takes away from the provider's login. Only what is certain counts: the rollback
  * covers the rest. Pure.
  */
-import { BlockList, isIP, isIPv6 } from "node:net";
+import { isIP, isIPv6 } from "node:net";
+import { contains } from "../../../contract/ip";
 import type {
   SystemAccess,
   SystemLogin,
@@ -36,6 +37,14 @@ function lostAddress(network: SystemNetwork, session: Session): Finding | undefi
   if (now === undefined || network.addresses.some((one) => isSame(one, address))) return undefined;
   const { bridge, card } = network;
   const what = `the provider reaches the host at ${address} on ${now.device}`;
+  const configured = network.interfaces?.find(({ name }) => name === now.device);
+  if (configured !== undefined) {
+    if (isAutomatic(now) || (now.isDynamic && configured.dhcp)) return undefined;
+    return {
+      what: `${what}, and the new system has only ${list(network.addresses)}`,
+      remedy: `Add ${address} with its prefix length to a hostIp of the hypervisor.`,
+    };
+  }
   if (!isBridged(now.device, network, session)) {
     if (!CARD.test(now.device) || network.dhcpOnOthers || isAutomatic(now)) return undefined;
     return {
@@ -61,7 +70,7 @@ type Address = Session["addresses"][number];
 
 /** An IPv6 address that an interface makes from its MAC. A new bridge has another MAC. */
 const isAutomatic = ({ address, isDynamic }: Address): boolean =>
-  isIPv6(address) && (isDynamic || isWithin("fe80::/10", address));
+  isIPv6(address) && (isDynamic || contains("fe80::/10", address));
 
 function staysOnBridge(now: Address, network: SystemNetwork, session: Session): boolean {
   if (isAutomatic(now) || (now.isDynamic && network.dhcpOnBridge)) return true;
@@ -78,7 +87,14 @@ function lostRoute(network: SystemNetwork, session: Session): Finding | undefine
   }
   const { client } = connection;
   const reached = [...network.addresses, ...network.routes, "fe80::/10"];
-  if (route.isAdvertised || reached.some((cidr) => isWithin(cidr, client))) return undefined;
+  if (route.isAdvertised || reached.some((cidr) => contains(cidr, client))) return undefined;
+  const what = `the provider's logins come from ${client}, and the new system has no route there`;
+  const configured = network.interfaces?.find(({ name }) => name === route.device);
+  if (configured !== undefined) {
+    return configured.dhcp
+      ? undefined
+      : { what, remedy: "Set gateway of the hypervisor in the site." };
+  }
   const isOnBridge = isBridged(route.device, network, session);
   const isStatic = isOnBridge
     ? !network.dhcpOnBridge
@@ -86,7 +102,7 @@ function lostRoute(network: SystemNetwork, session: Session): Finding | undefine
   if (!isStatic) return undefined;
   const option = isIPv6(client) ? "networking.defaultGateway6" : "networking.defaultGateway";
   return {
-    what: `the provider's logins come from ${client}, and the new system has no route there`,
+    what,
     remedy:
       isOnBridge && !isIPv6(client)
         ? "Set microvm-bridge.gateway in the module of the hypervisor. The template takes it " +
@@ -172,16 +188,4 @@ const list = (addresses: readonly string[]): string => addresses.join(", ") || "
 
 /** Whether `cidr` has this address, in any spelling. */
 const isSame = (cidr: string, address: string): boolean =>
-  isWithin(cidr.replace(/\/.*/, ""), address);
-
-/** Without a prefix length, `cidr` is one address. */
-function isWithin(cidr: string, address: string): boolean {
-  const [network = "", length] = cidr.split("/");
-  if (isIP(network) === 0 || isIP(network) !== isIP(address)) return false;
-  const [family, bits] = isIPv6(network) ? (["ipv6", 128] as const) : (["ipv4", 32] as const);
-  const prefixLength = Number(length ?? bits);
-  if (!Number.isInteger(prefixLength) || prefixLength < 0 || prefixLength > bits) return false;
-  const subnet = new BlockList();
-  subnet.addSubnet(network, prefixLength, family);
-  return subnet.check(address, family);
-}
+  contains(cidr.replace(/\/.*/, ""), address);

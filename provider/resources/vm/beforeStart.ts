@@ -1,4 +1,5 @@
 /** What a VM takes when it starts must be free: its address, its MAC and its images. */
+import { addressOf } from "../../../contract/ip";
 import { ProviderError } from "../../base/errors";
 import { printable } from "../../base/printable";
 import { parseRecord } from "../../base/record";
@@ -27,16 +28,22 @@ export async function refuseTaken(
     ["start", "restart", "live"].includes(effect) &&
     ![undefined, "", wanted.address].includes(had?.address);
   if (isCold && observed !== undefined) await refuseWriters(context, facts, wanted.host, name);
-  if (wanted.address === "" || !(isCold || isReaddressed)) return;
-  await refuseUsedAddress(context, {
-    host: wanted.host,
-    subject: `VM ${wanted.name}`,
-    key: "ip",
-    address: wanted.address,
-    // The bridge knows the MAC of a VM that has run here.
-    mac: isCold ? wanted.mac : "",
-    mode: wanted.addressCheck,
-  });
+  // Only VMs of this host are in a nat network, and their claims cover them.
+  const isPrivate = wanted.card?.network?.kind === "nat";
+  if (wanted.address === "" || isPrivate || !(isCold || isReaddressed)) return;
+  const addresses = wanted.card?.addresses.map(addressOf) ?? [wanted.address];
+  const questions = addresses.map((address, index) =>
+    refuseUsedAddress(context, {
+      host: wanted.host,
+      subject: `VM ${wanted.name}`,
+      key: "ip",
+      address,
+      // The bridge knows the MAC of a VM that has run here.
+      mac: isCold && index === 0 ? wanted.mac : "",
+      mode: wanted.addressCheck,
+    }),
+  );
+  await Promise.all(questions);
 }
 
 /** Two writers destroy a file system, and the lock of a VMM does not see a mount on the host. */

@@ -202,7 +202,7 @@ function reasonOf(wanted: Inputs, state: State | undefined, before: Inputs | und
 }
 
 function explainAside(wanted: Inputs, state: State | undefined): string[] {
-  const { bridge = "its bridge" } = wanted;
+  const { bridge = wanted.card?.network ? "its network" : "its bridge" } = wanted;
   return [
     ...explainTarget(wanted, state),
     ...(connectsTap(wanted, state)

@@ -13,6 +13,8 @@ export type { State };
 export type Inputs = Declared & {
   /** What runs is not compared, and stays: see microVm/member.ts. */
   keepsSystem?: true;
+  /** A missing tap is no reason for a restart: see tap.ts. */
+  keepsTap?: boolean;
   /** The VM is a member, and gets another VMM: `K0sNode` restarts it, or it starts later. */
   getsNewVmm?: boolean;
 };

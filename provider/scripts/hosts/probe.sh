@@ -1,4 +1,4 @@
-# needs: facts probe-vms
+# needs: facts probe-networks probe-vms
 # Reads all facts of a hypervisor at once. Changes nothing and writes no file, so it also works on a
 # full disk. Parsed by facts/hostFacts.ts. Starts a fixed number of processes, independent of
 # the number of VMs. Runs without a lock: files that an operation removes during the probe count as
@@ -285,6 +285,7 @@ probe() {
   probe_kvm
   probe_libvirtd
   probe_links
+  probe_networks
   probe_units
   probe_nix
   probe_records

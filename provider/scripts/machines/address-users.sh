@@ -2,11 +2,11 @@
 # Prints who has the addresses and MACs, all side by side. Changes only the cache of neighbours.
 #   used ADDRESS WHO   WHO: a MAC, `host` for this host, `routed` for a ping from behind a router
 #   learned MAC PORT   a bridge has seen the MAC on this port within the last minute
-# p_asked: IPv4 addresses and MACs, separated by blanks
+# p_asked: addresses and MACs, separated by blanks
 
 # The route decides where to ask: before its first switch, a host has no bridge.
 ask_address() {
-  route=" $(ip -o -4 route get "$1" 2>/dev/null | tr -s '\\\t' '  ') "
+  route=" $(ip -o route get "$1" 2>/dev/null | tr -s '\\\t' '  ') "
   device=${route#* dev }
   device=${device%% *}
   case $route in
@@ -17,7 +17,7 @@ ask_address() {
     *' dev '*)
       # Long enough for the answer to a second request.
       solicit "$device" 1.2 "$1"
-      ip -4 neighbour show to "$1" dev "$device" nud reachable nud stale nud delay nud probe |
+      ip neighbour show to "$1" dev "$device" nud reachable nud stale nud delay nud probe |
         awk '$2 == "lladdr" { print "used\t" $1 "\t" $3 }'
       ;;
   esac
@@ -40,7 +40,7 @@ ask_mac() {
 read_parameters
 for asked in $p_asked; do
   case $asked in
-    *:*) ask_mac "$asked" </dev/null & ;;
+    ??:??:??:??:??:??) ask_mac "$asked" </dev/null & ;;
     *) ask_address "$asked" </dev/null & ;;
   esac
 done

@@ -1,4 +1,4 @@
-# needs: lib
+# needs: lib card
 # The taps of a running VM. With the module microvm-bridge, systemd-networkd connects a tap when it
 # is created. If somebody removes the tap from the bridge, networkd does not connect it again.
 # p_bridge: the bridge of the VM's own tap, or empty
@@ -27,7 +27,7 @@ own_tap() {
   # shellcheck disable=SC2046
   set -- $(vm_taps)
   for tap in "$@"; do
-    if [ "$tap" = "$own" ]; then set -- "$tap"; fi
+    case $tap in "$own" | "vn-${own#vm-}") set -- "$tap" ;; esac
   done
   printf '%s\n' "${1:-}"
 }
@@ -36,8 +36,21 @@ own_tap() {
 reconnect_tap() {
   tap=$(own_tap)
   case $tap in '' | *[!A-Za-z0-9._-]* | -*) return 0 ;; esac
-  ip link show dev "$tap" >/dev/null 2>&1 || return 0
-  connect_tap "$tap"
+  link=$(ip -o link show dev "$tap" 2>/dev/null) || return 0
+  case $tap:$link in
+    vn-*' alias network '*) rejoin_network "$tap" "${link##* alias network }" ;;
+    *) connect_tap "$tap" ;;
+  esac
+}
+
+# rejoin_network TAP WORDS: connects the tap as at the start of its VM.
+rejoin_network() {
+  journal "connecting $1 of $p_name to the network ${2%% *}"
+  # Only root can write the words.
+  # shellcheck disable=SC2086
+  printed=$(join_network "$1" $2 2>&1) ||
+    fail operation "$1 of VM $p_name was not connected to ${2%% *}: $(one_line "$printed")" \
+      "Check the interfaces of the host: ip address"
 }
 
 # connect_new_tap: after a start, connects the VM's tap to p_bridge. If the host has connected it to

@@ -4,6 +4,8 @@ import { ProviderError } from "../../../base/errors";
 import { printable } from "../../../base/printable";
 import { refuseNewer } from "../../../base/record";
 import type { Probe, Taken } from "./cache";
+import { NETWORK_SHAPES, parseNetworks } from "./networkFacts";
+import type { NetworkFacts } from "./networkFacts";
 import { OPEN_IMAGE_SHAPES, parseReplacedImages } from "./openImages";
 import type { ReplacedImage } from "./openImages";
 import { SYSTEM_SHAPES, parseSystem } from "./systemFacts";
@@ -57,6 +59,8 @@ export interface HostFacts extends Taken {
   /** Names of all network interfaces. */
   interfaces: ReadonlySet<string> | undefined;
   bridges: ReadonlyMap<string, BridgeFact> | undefined;
+  /** Absent if `ip address` did not answer. */
+  networks?: NetworkFacts;
   /** Unit name -> `installed`, or the answer of is-enabled. */
   units: ReadonlyMap<string, string> | undefined;
   nixFlakes: boolean;
@@ -105,6 +109,7 @@ const SHAPES: ReadonlyMap<string, readonly RegExp[]> = new Map([
   ["content", [PATH, ANY, ANY]],
   ["closure", [IN_DIRECTORY, /^(\/[^\n]+)?$/]],
   ["invalid", [PATH]],
+  ...NETWORK_SHAPES,
   ...VM_SHAPES,
   ...OPEN_IMAGE_SHAPES,
   ...SYSTEM_SHAPES,
@@ -152,6 +157,7 @@ export function parseFacts(host: string, lines: string[], readAtSeconds: number)
   const silent = new Set(of("silent").map((row) => row[0]));
   const unlessSilent = <T>(what: string, read: () => T): T | undefined =>
     silent.has(what) ? undefined : read();
+  const networks = parseNetworks(of);
   return {
     machineId: one("machine-id"),
     bootId: one("boot-id"),
@@ -171,6 +177,7 @@ export function parseFacts(host: string, lines: string[], readAtSeconds: number)
     libvirtdAnswers: one("libvirtd", "answers") === "yes",
     interfaces: parseInterfaces(of),
     bridges: unlessSilent("bridges", () => parseBridges(of)),
+    ...(networks && { networks }),
     units: unlessSilent("units", () => parseUnits(of)),
     nixFlakes: one("nix", "flakes") === "yes",
     nixVersion: one("nix", "version"),

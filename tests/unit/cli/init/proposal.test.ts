@@ -70,8 +70,8 @@ describe("the uplink", () => {
 
   test.each<[Changes, RegExp]>([
     [{ wireless: "/sys/class/net/eno1/wireless" }, /hv1 .* on eno1 is Wi-Fi/],
-    [PUBLIC, /11.0.0.7\/26 on eno1 is public/],
-    [network([link("eno1", ["10.0.0.2/32"])]), /leaves no address/],
+    [network([link("eno1", ["11.0.0.7/26"])], "eno2"), /11.0.0.7\/26 on eno1 is public/],
+    [network([link("eno1", ["10.0.0.2/32"])], "eno2"), /leaves no address/],
     [
       network([...DOCKER, link("wg0", LAN, { kind: "wireguard" })]),
       /docker0 has no wired card.*wg0/,

@@ -151,7 +151,7 @@ test.each<[string, string, string, string?]>([
   ["address", "192.0.2.011", "octal", "192.0.2.11"],
   ["address", "2001:db8:::11", "neither an IP address nor a DNS name"],
   ["hostIp", "192.0.2.11", "no prefix length", "192.0.2.11/24"],
-  ["hostIp", "192.0.2.11/32", "1 to 30", "192.0.2.11/24"],
+  ["hostIp", "192.0.2.11/32", "leaves no address", "192.0.2.11/24"],
   ["hostIp", "192.0.2.11/255.0.255.0", "1 to 30", "192.0.2.11/24"],
   ["ip", "192.0.2.21/16", "prefix length 16", "192.0.2.21"],
   ["ip", "2001:db8::21", "IPv6"],

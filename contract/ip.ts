@@ -1,0 +1,80 @@
+/**
+ * Addresses of both families, as text. A `cidr` is an address with its prefix length. It stands for
+ * its network, also if it is not the first address. Pure.
+ */
+import { IPv4, IPv6, parse, parseCIDR } from "ipaddr.js";
+
+export type Family = 4 | 6;
+
+export const familyOf = (text: string): Family => (text.includes(":") ? 6 : 4);
+
+export const ofFamily = (all: readonly string[], family: Family): string | undefined =>
+  all.find((one) => familyOf(one) === family);
+
+/** Without the prefix length. */
+export const addressOf = (cidr: string): string => cidr.split("/")[0] ?? "";
+
+/** The bits of an address of this family. */
+export const bitsOf = (text: string): number => (familyOf(text) === 4 ? 32 : 128);
+
+/** Without a prefix length, the text is one address. */
+export const prefixOf = (cidr: string): number => Number(cidr.split("/")[1] ?? bitsOf(cidr));
+
+/** IPv4 only as four decimal numbers, and IPv6 without a zone. */
+export const isIp = (text: string): boolean =>
+  IPv4.isValidFourPartDecimal(text) || (IPv6.isValid(text) && !text.includes("%"));
+
+export function isCidr(text: string): boolean {
+  const [, address = "", prefix = ""] = /^([^/]+)\/(0|[1-9]\d{0,2})$/.exec(text) ?? [];
+  return isIp(address) && Number(prefix) <= bitsOf(address);
+}
+
+/** As `ip address` and sshd print it (RFC 5952). A prefix length stays. */
+export function canonical(text: string): string {
+  const address = addressOf(text);
+  return familyOf(text) === 6 && isIp(address)
+    ? IPv6.parse(address).toRFC5952String() + text.slice(address.length)
+    : text;
+}
+
+/** False for another family, and for a text that is no address. */
+export function contains(cidr: string, address: string): boolean {
+  const network = addressOf(cidr);
+  if (!isIp(address) || !isIp(network) || familyOf(address) !== familyOf(network)) return false;
+  return (
+    isCidr(`${network}/${prefixOf(cidr)}`) && parse(address).match(parse(network), prefixOf(cidr))
+  );
+}
+
+export const overlap = (a: string, b: string): boolean =>
+  contains(a, addressOf(b)) || contains(b, addressOf(a));
+
+const classOf = (cidr: string): typeof IPv4 | typeof IPv6 => (familyOf(cidr) === 4 ? IPv4 : IPv6);
+
+/** `192.0.2.7/24` -> `192.0.2.0/24`. */
+export const networkOf = (cidr: string): string =>
+  canonical(`${classOf(cidr).networkAddressFromCIDR(cidr).toString()}/${prefixOf(cidr)}`);
+
+/**
+ * Whether a machine can have the address: it is neither the first one of the network nor, in IPv4,
+ * the last one. A network of one or two addresses reserves none.
+ */
+export function isHostOf(cidr: string, address: string): boolean {
+  if (!contains(cidr, address)) return false;
+  if (prefixOf(cidr) >= bitsOf(cidr) - 1) return true;
+  const last = familyOf(cidr) === 4 ? IPv4.broadcastAddressFromCIDR(cidr).toString() : "";
+  return ![addressOf(networkOf(cidr)), last].includes(canonical(address));
+}
+
+/** `10.0.0.0/24` -> `10.0.0.1`. */
+export function firstHostOf(cidr: string): string {
+  const bytes = parseCIDR(networkOf(cidr))[0].toByteArray();
+  const next = [...bytes.slice(0, -1), (bytes.at(-1) ?? 0) | 1];
+  return canonical((familyOf(cidr) === 4 ? new IPv4(next) : new IPv6(next)).toString());
+}
+
+/** The name of its special range, such as `linkLocal` or `multicast`. Otherwise `unicast`. */
+export const rangeOf = (cidr: string): string => parse(addressOf(cidr)).range();
+
+export const isLinkLocal = (cidr: string): boolean =>
+  isIp(addressOf(cidr)) && rangeOf(cidr) === "linkLocal";

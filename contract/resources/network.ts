@@ -1,0 +1,72 @@
+/**
+ * The card of a VM, and a named network on one hypervisor. Each passes unchanged from the site to
+ * Nix, to the inputs of the resources, and to the host.
+ */
+import { z } from "zod";
+import { isCidr } from "../ip";
+import { cidr, interfaceName, ip, name } from "./fields";
+
+export const NETWORK_KINDS = ["bridge", "vlan", "nat", "routed"] as const;
+export type NetworkKind = (typeof NETWORK_KINDS)[number];
+const kind = z.enum(NETWORK_KINDS).meta({ id: "NetworkKind" });
+
+export const PROTOCOLS = ["tcp", "udp"] as const;
+
+const bridge = interfaceName.optional().describe("Its bridge. A routed network has none.");
+
+export const card = z
+  .object({
+    addresses: z.array(cidr).describe("At most one of each family, IPv4 first."),
+    gateways: z.array(ip).describe("At most one of each family."),
+    network: z
+      .object({ name, kind, bridge })
+      .meta({ id: "CardNetwork" })
+      .optional()
+      .describe("Its named network. Default: the bridge of the hypervisor's LAN."),
+  })
+  .meta({ id: "Card" });
+export type Card = z.infer<typeof card>;
+
+const port = z.int().min(1).max(65535);
+
+const forward = z
+  .object({
+    protocol: z.enum(PROTOCOLS).meta({ id: "Protocol" }),
+    port: port.describe("The port of the host."),
+    to: ip,
+    toPort: port,
+  })
+  .meta({ id: "Forward" });
+export type Forward = z.infer<typeof forward>;
+
+/** The fields of the NixOS option `microvm-networks.networks.NAME`, and that name. */
+export const hostNetwork = z
+  .object({
+    name,
+    kind,
+    bridge,
+    nic: interfaceName.optional().describe("The port of the bridge, or the card of the VLAN."),
+    id: z.int().min(1).max(4094).optional().describe("The ID of the VLAN."),
+    addresses: z.array(cidr).describe("The addresses of the host on the bridge."),
+    gateways: z.array(ip).describe("Default routes of the host through the bridge."),
+    forward: z.array(forward).describe("Ports of the host that lead into a nat network."),
+    allowFrom: z
+      .array(z.string().refine((text) => name.safeParse(text).success || isCidr(text)))
+      .describe("Names or addresses of networks that may connect into a nat network."),
+    advertise: z.boolean().describe("The host announces the IPv6 prefix of a nat network."),
+    proxyArp: interfaceName
+      .optional()
+      .describe("The interface on which the host answers for routed VMs."),
+  })
+  .meta({ id: "HostNetwork" });
+export type HostNetwork = z.infer<typeof hostNetwork>;
+
+/** The name of a VLAN's interface, as nixos/lib/networks.nix chooses it. */
+export function portOf({ kind, nic, id, bridge }: HostNetwork): string | undefined {
+  if (kind !== "vlan") return nic;
+  const plain = `${nic}.${id}`;
+  return plain.length <= 15 ? plain : `${bridge?.slice(0, 10)}.${id}`;
+}
+
+/** The gateways of a routed VM. The host has them on each tap: scripts/machines/card.sh. */
+export const ROUTED_GATEWAYS = ["169.254.0.1", "fe80::1"];

@@ -1,0 +1,234 @@
+# What the module microvm-networks configures: the units of systemd-networkd, and the plan for
+# provider/scripts/hosts/host-networks.sh.
+#
+# cfg        the options microvm-networks
+# lan        the options microvm-bridge. null without a bridge for the LAN
+# stated     interface -> its unit from NixOS's own options, or { }
+# useDHCP    NixOS uses DHCP on a card that has no unit
+# isOnline   RequiredForOnline of a bridge without a card
+{
+  lib,
+  cfg,
+  lan,
+  stated,
+  useDHCP,
+  isOnline,
+}:
+let
+  inherit (builtins)
+    any
+    attrNames
+    concatMap
+    concatStringsSep
+    elem
+    filter
+    match
+    stringLength
+    substring
+    ;
+  inherit (lib) optional optionalAttrs optionals;
+  inherit (cfg) uplink;
+
+  named = set: map (name: set.${name} // { inherit name; }) (attrNames set);
+  networks = named cfg.networks;
+  bonds = named cfg.bonds;
+  ofKind = kinds: filter ({ kind, ... }: elem kind kinds) networks;
+  bridged = filter ({ bridge, ... }: bridge != null) networks;
+  vlans = ofKind [ "vlan" ];
+  isIPv6 = text: match ".*:.*" text != null;
+  isUnnumbered = { addresses, ... }: any (text: match "169[.]254[.].*" text != null) addresses;
+
+  # As portOf in contract/resources/network.ts.
+  portOf =
+    one:
+    let
+      plain = "${one.nic}.${toString one.id}";
+    in
+    if one.kind != "vlan" then
+      one.nic
+    else if stringLength plain <= 15 then
+      plain
+    else
+      "${substring 0 10 one.bridge}.${toString one.id}";
+
+  unit = name: settings: {
+    networks."10-${name}" = {
+      matchConfig.Name = name;
+    }
+    // settings;
+  };
+  netdev = name: kind: settings: {
+    netdevs."10-${name}" = {
+      netdevConfig = {
+        Name = name;
+        Kind = kind;
+      };
+    }
+    // settings;
+  };
+  portUnit =
+    name: master:
+    unit name {
+      networkConfig = master // {
+        KeepConfiguration = "no";
+      };
+      linkConfig.RequiredForOnline = "no";
+    };
+  # A rented server has a /32, so its gateway is in none of its networks.
+  routesVia = map (gateway: {
+    Gateway = gateway;
+    GatewayOnLink = true;
+  });
+
+  ofBridge = one: [
+    (netdev one.bridge "bridge" { })
+    (unit one.bridge {
+      address = one.addresses;
+      routes = routesVia one.gateways;
+      ipv6Prefixes = optionals one.advertise (
+        map (prefix: { Prefix = prefix; }) (filter isIPv6 one.addresses)
+      );
+      networkConfig = {
+        DHCP = "no";
+        # A VM must not become the router of the host.
+        IPv6AcceptRA = false;
+        IPv6SendRA = one.advertise;
+        LinkLocalAddressing = if any isIPv6 one.addresses then "ipv6" else "no";
+        ConfigureWithoutCarrier = true;
+        KeepConfiguration = "no";
+      };
+      linkConfig.RequiredForOnline = if one.gateways == [ ] then isOnline else "routable";
+    })
+  ];
+  ofPort = one: [ (portUnit (portOf one) { Bridge = one.bridge; }) ];
+  ofVlan = one: [
+    (netdev (portOf one) "vlan" { vlanConfig.Id = one.id; })
+    { networks."10-${one.nic}".vlan = [ (portOf one) ]; }
+  ];
+  ofBond =
+    bond:
+    [
+      (netdev bond.name "bond" {
+        bondConfig = {
+          Mode = bond.mode;
+          MIIMonitorSec = "100ms";
+        };
+      })
+    ]
+    ++ map (nic: portUnit nic { Bond = bond.name; }) bond.nics;
+
+  hasUplink = uplink != null;
+  ownCards = optional (lan != null) lan.physicalNic ++ optional hasUplink uplink.nic;
+  ports = map portOf (ofKind [
+    "bridge"
+    "vlan"
+  ]);
+
+  # networkd applies only the first unit of an interface, so ours repeats what NixOS would set.
+  trunks = lib.unique (filter (nic: !(elem nic (ownCards ++ ports))) (map (one: one.nic) vlans));
+  dhcpOf =
+    nic:
+    let
+      own = stated nic;
+      value = own.networkConfig.DHCP or own.DHCP or null;
+    in
+    if value != null then
+      value
+    else if own == { } && useDHCP then
+      "yes"
+    else
+      "no";
+  ofTrunk =
+    nic:
+    unit nic {
+      address = (stated nic).address or [ ];
+      routes = (stated nic).routes or [ ];
+      vlan = (stated nic).vlan or [ ];
+      networkConfig.DHCP = dhcpOf nic;
+    };
+
+  hostLink = if lan != null then lan.name else uplink.nic;
+  lease = optionalAttrs uplink.dhcp { dhcpV4Config.ClientIdentifier = "mac"; };
+  ofUplink = {
+    address = uplink.addresses;
+    routes = routesVia uplink.gateways;
+    dns = uplink.nameservers;
+  }
+  // lease;
+  ofCard = unit uplink.nic (
+    ofUplink
+    // {
+      vlan = (stated uplink.nic).vlan or [ ];
+      networkConfig = {
+        DHCP = if uplink.dhcp then "ipv4" else "no";
+        KeepConfiguration = "no";
+      };
+    }
+  );
+  takesMac = hasUplink && lan != null && uplink.dhcp;
+  ofLan = [
+    { networks."10-${lan.name}" = ofUplink; }
+  ]
+  ++ optional takesMac {
+    networks."10-${lan.name}".networkConfig.DHCP = lib.mkForce "ipv4";
+    # Neither networkd nor udev gives it a MAC of its own.
+    netdevs."10-${lan.name}".netdevConfig.MACAddress = "none";
+    links."10-${lan.name}" = {
+      matchConfig.OriginalName = lan.name;
+      linkConfig.MACAddressPolicy = "none";
+    };
+  };
+
+  routes = ofKind [
+    "nat"
+    "routed"
+  ];
+  routesIPv6 = one: one.kind == "routed" || any isIPv6 one.addresses;
+  settings = lib.unique (
+    optional (routes != [ ]) "net/ipv4/conf/all/forwarding"
+    ++ optional (any routesIPv6 routes) "net/ipv6/conf/all/forwarding"
+    ++ concatMap (one: optional (one.proxyArp != null) "net/ipv4/conf/${one.proxyArp}/proxy_arp") routes
+    # Otherwise, the host answers there for the addresses of its other interfaces.
+    ++ map (one: "net/ipv4/conf/${one.bridge}/arp_ignore") (filter isUnnumbered bridged)
+  );
+
+  fixed = name: {
+    inherit name;
+    dhcp = false;
+  };
+  leased = dhcp: name: { inherit name dhcp; };
+  members = concatMap (bond: bond.nics) bonds;
+in
+{
+  inherit networks settings;
+  natBridges = map (one: one.bridge) (ofKind [ "nat" ]);
+  ownsCards = hasUplink || ports != [ ] || bonds != [ ];
+
+  units =
+    concatMap ofBridge bridged
+    ++ concatMap ofPort (filter (one: one.nic != null) bridged)
+    ++ concatMap ofVlan vlans
+    ++ concatMap ofBond bonds
+    ++ map ofTrunk trunks
+    ++ optionals hasUplink (if lan != null then ofLan else [ ofCard ]);
+
+  # For `access` in the flake's output, and for programs that must leave them alone.
+  interfaces =
+    map fixed (map (one: one.bridge) bridged ++ ports ++ members)
+    ++ map (nic: leased (!(elem (dhcpOf nic) [ "no" false ])) nic) trunks
+    ++ optionals (hasUplink && (lan == null || takesMac)) (
+      map (leased uplink.dhcp) (lib.unique [ uplink.nic hostLink ])
+    );
+
+  plan = concatStringsSep "\n" (
+    [ "rules ${builtins.toFile "microvm-networks.nft" (import ./networkRules.nix networks)}" ]
+    ++ optional (lan != null) "lan ${lan.name}"
+    ++ map (one: "link ${portOf one} vlan:${one.nic}") vlans
+    ++ map (one: "link ${one.bridge} bridge") bridged
+    ++ map (bond: "link ${bond.name} ${concatStringsSep ":" ([ bond.mode ] ++ bond.nics)}") bonds
+    ++ map (one: "port ${portOf one} ${one.bridge}") (filter (one: one.nic != null) bridged)
+    ++ optional takesMac "mac ${lan.name} ${uplink.nic}"
+    ++ map (setting: "enable ${setting}") settings
+    ++ [ "" ]
+  );
+}

@@ -1,0 +1,48 @@
+/** Restores the named networks of a host: scripts/hosts/networks-restore.sh. */
+import type { Inputs } from "../../../contract/resources/hypervisor";
+import { ProviderError } from "../../base/errors";
+import { NotYet, poll, within } from "../../base/wait";
+import type { HostFacts } from "../../clients/host/facts/hostFacts";
+import type { Context } from "../../lifecycle/resource";
+import { faultsOf } from "./networks";
+
+/** systemd-networkd configures the interfaces after it has reported its start. */
+const SETTLE_SECONDS = 30;
+const PAUSE_MS = 300;
+
+export const checkedNetworks = ({ networks, checks }: Inputs): Inputs["networks"] =>
+  checks.bridge === "off" ? undefined : networks;
+
+/** Returns the facts of a host whose networks have no faults. */
+export async function restoreNetworks(
+  context: Context,
+  wanted: Inputs,
+  known: HostFacts,
+): Promise<HostFacts> {
+  const networks = checkedNetworks(wanted) ?? [];
+  if (faultsOf(known, networks).all.length === 0) return known;
+  const host = context.pool.get(wanted.host);
+  // A switch may have ended a moment ago.
+  const facts = await host.readAgain(context);
+  const { ofLinks, all } = faultsOf(facts, networks);
+  if (all.length === 0) return facts;
+  await host.operate(context, {
+    script: "networks-restore",
+    machineId: facts.machineId,
+    parameters: { links: ofLinks.length > 0 ? "yes" : "no" },
+    seconds: context.workSeconds,
+  });
+  const pace = { name: wanted.host, ...within(context, SETTLE_SECONDS), pauseMs: PAUSE_MS };
+  return poll(pace, async () => {
+    const now = await host.readAgain(context);
+    const left = faultsOf(now, networks).all;
+    if (left.length === 0) return now;
+    return new NotYet(
+      new ProviderError(
+        "operation",
+        `${wanted.host}: its networks were not restored: ${left.join("; ")}`,
+        `Check its log: pulumi-microvm ssh ${wanted.host} journalctl -u systemd-networkd`,
+      ),
+    );
+  });
+}

@@ -1,0 +1,158 @@
+/** Whether the members of the cluster reach each other, and how clients reach its API. Pure. */
+import { addressOf, contains, familyOf, isCidr, isIp } from "../../contract/ip";
+import type { HypervisorDraft } from "../hypervisor/resolve";
+import { wrong } from "../network/rules";
+import type { Issue } from "../parse/issues";
+import type { SiteDraft } from "../resolve";
+import type { VmDraft } from "../vm/resolve";
+import type { ClusterDraft } from "./resolve";
+
+const API_PORT = 6443;
+/** Without node-local load balancing, members also reach konnectivity and the join API there. */
+const MEMBER_PORTS = [8132, 9443];
+
+const isBehindNat = ({ origin }: VmDraft): boolean => origin.card.named?.kind.value === "nat";
+
+function forwards({ networks = [] }: HypervisorDraft, targets: string[], port: number): boolean {
+  return networks
+    .flatMap(({ forward }) => forward)
+    .some(
+      (one) =>
+        one.protocol === "tcp" &&
+        one.port === port &&
+        one.toPort === port &&
+        targets.includes(one.to),
+    );
+}
+
+/** The hypervisor that forwards the port of the API to a controller or to the virtual IP. */
+export function frontOf(
+  hypervisors: readonly HypervisorDraft[],
+  controllers: readonly VmDraft[],
+  virtualIp: string | undefined,
+) {
+  const host = hypervisors.find(({ name }) => name === controllers[0]?.hypervisor.value);
+  const targets = [...controllers.map(({ ip }) => ip.value), virtualIp].flatMap((one) => one ?? []);
+  if (host === undefined || !forwards(host, targets, API_PORT)) return undefined;
+  // A name without a dot is probably an alias of the SSH configuration.
+  const { value: ssh = "" } = host.endpoint.address;
+  const isUsable = isIp(ssh) ? familyOf(ssh) === 4 : /^[a-z0-9-]+(\.[a-z0-9-]+)+$/i.test(ssh);
+  const address = addressOf(host.hostIp.value ?? "") || (isUsable ? ssh.toLowerCase() : undefined);
+  return { host, targets, address };
+}
+
+export function checkReach(site: SiteDraft, cluster: ClusterDraft): Issue[] {
+  const members = site.vms.filter(({ role }) => role.value !== undefined);
+  // One member stands for all with the same network and host.
+  const places = new Map(
+    members.toReversed().map((vm) => {
+      const { named, cidrs, gateways } = vm.origin.card;
+      const host = isBehindNat(vm) ? vm.hypervisor.value : "";
+      return [JSON.stringify([named?.name, cidrs, gateways.value, host]), vm];
+    }),
+  );
+  const distinct = members.filter((vm) => [...places.values()].includes(vm));
+  return [
+    ...members.flatMap(checkFamily),
+    ...distinct.flatMap((vm, index) =>
+      distinct
+        .slice(0, index)
+        .flatMap((other) => checkPair(other, vm))
+        .slice(0, 1),
+    ),
+    ...checkFront(cluster),
+  ];
+}
+
+function checkFamily({ ip: { path, value }, origin: { card } }: VmDraft): Issue[] {
+  if (value === undefined || familyOf(value) === 4) return [];
+  // An address outside of its network has its own issue.
+  if (card.cidrs.length > 0 && !card.cidrs.some((cidr) => contains(cidr, value))) return [];
+  const what = "a member of the cluster requires an IPv4 address";
+  return [{ path, code: "unsupported", what, remedy: "write a list with both families" }];
+}
+
+function checkPair(a: VmDraft, b: VmDraft): Issue[] {
+  const [ofA, ofB] = [a.origin.card, b.origin.card];
+  const isUnknown = [ofA, ofB].some(
+    ({ named, isInLan }) => !isInLan && named?.kind.value === undefined,
+  );
+  if (isUnknown || (ofA.isInLan && ofB.isInLan)) return [];
+  const apart = (why: string, remedy: string): Issue[] => [
+    wrong(
+      ofB.name.path.slice(0, -1),
+      `the members ${a.name} and ${b.name} cannot reach each other: ${why}`,
+      remedy,
+    ),
+  ];
+  if (isBehindNat(a) || isBehindNat(b)) {
+    const together =
+      "put all members into one nat network of one hypervisor, or into other networks";
+    if (!isBehindNat(a) || !isBehindNat(b))
+      return apart("only one of them is behind NAT", together);
+    if (a.hypervisor.value !== b.hypervisor.value)
+      return apart("a nat network ends at its hypervisor", together);
+    if (ofA.named === ofB.named || (admits(a, b) && admits(b, a))) return [];
+    return apart("their nat networks are isolated", "name each network in allowFrom of the other");
+  }
+  const lost = [
+    [a, b],
+    [b, a],
+  ].find(([from, to]) => from !== undefined && to !== undefined && !hasRoute(from, to))?.[0];
+  if (lost === undefined) return [];
+  return apart(
+    `${lost.name} has no gateway`,
+    "set a gateway for its network, or put both into one network",
+  );
+}
+
+const admits = ({ origin }: VmDraft, from: VmDraft): boolean =>
+  (origin.card.named?.allowFrom.value ?? []).some((one) =>
+    isCidr(one) ? contains(one, from.ip.value ?? "") : one === from.origin.card.named?.name,
+  );
+
+function hasRoute({ gateway, origin: { card } }: VmDraft, { ip }: VmDraft): boolean {
+  const isOnLink = card.cidrs.some((cidr) => contains(cidr, ip.value ?? ""));
+  return gateway.value !== undefined || gateway.isFaulty || ip.value === undefined || isOnLink;
+}
+
+function checkFront({
+  endpoint,
+  virtualIp,
+  nodeLocalLoadBalancing,
+  origin,
+}: ClusterDraft): Issue[] {
+  const { front, controllers } = origin;
+  const routed = controllers.find((vm) => vm.origin.card.named?.kind.value === "routed");
+  if (routed !== undefined && virtualIp.isStated) {
+    const what = `VRRP requires a bridge, but ${routed.name} is in a routed network`;
+    return [wrong(virtualIp.path, what, "remove it, and set endpoint to a load balancer")];
+  }
+  if (front === undefined) return [];
+  if (front.address === undefined && !endpoint.isStated) {
+    const what = `is missing, and the site has no IPv4 address or DNS name of ${front.host.name}`;
+    return [
+      { path: endpoint.path, code: "missing", what, remedy: "set the one that clients reach" },
+    ];
+  }
+  const closed = MEMBER_PORTS.filter((port) => !forwards(front.host, front.targets, port));
+  const isUsed = nodeLocalLoadBalancing.value === false && endpoint.value === front.address;
+  if (!isUsed || closed.length === 0) return [];
+  const what = `the members would use the port ${closed.join(" and ")} of ${front.host.name}`;
+  return [wrong(nodeLocalLoadBalancing.path, what, "remove this key, or forward these ports too")];
+}
+
+/** A warning: only the hypervisor reaches an address in its nat network. */
+export function endpointBehindNat({ endpoint, origin: { controllers } }: ClusterDraft): Issue[] {
+  const { path, value = "" } = endpoint;
+  const first = controllers.find(isBehindNat);
+  const named = first?.origin.card.named;
+  if (first === undefined || named === undefined) return [];
+  const isOpen = (named.allowFrom.value ?? []).some(isCidr) || named.gateways.includes(value);
+  if (isOpen || !first.origin.card.cidrs.some((cidr) => contains(cidr, value))) return [];
+  const what = `only ${first.hypervisor.value} reaches the API at ${value}, behind NAT`;
+  const remedy =
+    `add { port: ${API_PORT}, to: ${first.name} } to networks.${named.name}.forward` +
+    (endpoint.isStated ? ", and remove this key" : "");
+  return [{ path, code: "endpoint", what, remedy }];
+}

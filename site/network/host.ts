@@ -1,0 +1,172 @@
+/** The networks of a hypervisor: its uplink, its bonds, and its part in named networks. Pure. */
+import { createHash } from "node:crypto";
+import {
+  addressOf,
+  canonical,
+  contains,
+  familyOf,
+  isCidr,
+  isHostOf,
+  isIp,
+} from "../../contract/ip";
+import { isLinkLocal, ofFamily, prefixOf } from "../../contract/ip";
+import type { Forward, HostNetwork } from "../../contract/resources/network";
+import { read } from "../parse/keys";
+import type { Place } from "../parse/place";
+import { withDefault } from "../parse/value";
+import type { VmDraft } from "../vm/resolve";
+import { staticAddresses } from "./card";
+import { bridgeOf } from "./named";
+import type { NamedDraft } from "./named";
+import { DHCP } from "./scalars";
+import { BOND, NETWORK, ON_HOST, UPLINK } from "./schema";
+
+/** The option `microvm-networks.uplink`. On a bridge, it has what `microvm-bridge` lacks. */
+export interface Uplink {
+  nic: string;
+  addresses: string[];
+  dhcp: boolean;
+  gateways: string[];
+  nameservers: string[];
+}
+
+export type HostNetworksDraft = ReturnType<typeof resolveHostNetworks>;
+
+/**
+ * `nic` and `hostIp` are empty if the host has none. `hostIp` is its static IPv4 address. A host
+ * with only a LAN of IPv4 has none of the optional keys.
+ */
+export function resolveHostNetworks(
+  site: Place,
+  name: string,
+  networks: readonly NamedDraft[],
+  allVms: readonly VmDraft[],
+) {
+  const place = site.at("hypervisors").at(name);
+  const stated = read(UPLINK, place);
+  const vms = allVms.filter(({ hypervisor }) => hypervisor.value === name);
+  const addresses = staticAddresses(place);
+  const needsLan = stated.bridge.isStated || vms.some(({ origin }) => origin.card.isInLan);
+  const isAlone = addresses.some((one) => familyOf(one) === 4 && prefixOf(one) > 30);
+  const hasLan = needsLan || (stated.nic.isStated && networks.length === 0 && !isAlone);
+  const own = networks.flatMap((named) => {
+    const users = vms.filter(({ origin }) => origin.card.named === named);
+    const at = place.at("networks").at(named.name);
+    const keys = read(ON_HOST, at);
+    return at.isStated || users.length > 0 ? [{ named, users, at, ...keys }] : [];
+  });
+  const host = { name, place, addresses, nic: stated.nic.value, own };
+  const lanLink = hasLan ? stated.bridge.value : host.nic;
+  const bonds = place.at("bonds").names.map((bond) => {
+    const at = place.at("bonds").at(bond);
+    return { name: bond, ...read(BOND, at), origin: { path: at.path } };
+  });
+  const resolved = own.flatMap((one) => hostNetworkOf(host, one, lanLink) ?? []);
+  const gateways = gatewaysOf(site, stated.gateway.value, addresses);
+  return {
+    nic: withDefault(stated.nic, ""),
+    bridge: stated.bridge,
+    hostIp: { ...withDefault<unknown>(stated.hostIp, ""), value: ofFamily(addresses, 4) ?? "" },
+    lacksLan: hasLan ? undefined : true,
+    hasOwnGateway: stated.gateway.isStated ? true : undefined,
+    uplink: uplinkOf(site, place, hasLan, gateways),
+    bonds: bonds.length > 0 ? bonds : undefined,
+    networks: resolved.length > 0 ? resolved : undefined,
+    origin: { stated, addresses, gateways, vms, own },
+  };
+}
+
+/** Those of the site, if the host reaches them on its uplink and is not that gateway itself. */
+function gatewaysOf(site: Place, stated: string[] | undefined, addresses: string[]): string[] {
+  const reaches = (gateway: string): boolean => {
+    const own = ofFamily(addresses, familyOf(gateway));
+    if (own === undefined || addressOf(own) === gateway) return false;
+    return isHostOf(own, gateway) || (familyOf(gateway) === 6 && isLinkLocal(gateway));
+  };
+  return stated ?? (read(NETWORK, site.at("network")).gateway.value ?? []).filter(reaches);
+}
+
+function uplinkOf(site: Place, host: Place, hasLan: boolean, all: string[]): Uplink | undefined {
+  const { nic, hostIp, gateway } = read(UPLINK, host);
+  if (nic.value === undefined || hostIp.value === undefined) return undefined;
+  const dhcp = hostIp.value.includes(DHCP);
+  const isOurs = (one: string): boolean => !hasLan || familyOf(one) === 6;
+  const addresses = staticAddresses(host).filter(isOurs);
+  // The user's modules pass the IPv4 gateway and the name servers of the site to microvm-bridge.
+  const gateways = gateway.isStated ? all : all.filter(isOurs);
+  const { nameservers } = read(NETWORK, site.at("network"));
+  if (hasLan && !dhcp && addresses.length === 0 && !gateway.isStated) return undefined;
+  const ownServers = hasLan ? [] : (nameservers.value ?? []);
+  return { nic: nic.value, addresses, dhcp, gateways, nameservers: ownServers };
+}
+
+type OnHost = ReturnType<typeof read<typeof ON_HOST>> & { named: NamedDraft; users: VmDraft[] };
+
+interface Host {
+  name: string;
+  place: Place;
+  addresses: string[];
+  nic: string | undefined;
+  own: readonly OnHost[];
+}
+
+/** `lanLink`: the interface that has the host's own addresses. */
+function hostNetworkOf(host: Host, own: OnHost, lanLink?: string): HostNetwork | undefined {
+  const { named, users } = own;
+  const kind = named.kind.value;
+  if (kind === undefined) return undefined;
+  const bridge = bridgeOf(named, host.place);
+  const nic = kind === "vlan" ? (own.nic.value ?? host.nic) : own.nic.value;
+  const id = named.id.value;
+  const isHere = (from: string): boolean => host.own.some((one) => one.named.name === from);
+  const isOnLink = (ip: string): boolean =>
+    familyOf(ip) === 4 && host.addresses.some((cidr) => contains(cidr, ip));
+  const needsProxy =
+    kind === "routed" && users.some(({ origin }) => origin.card.ips.some(isOnLink));
+  return {
+    name: named.name,
+    kind,
+    ...(bridge !== undefined && { bridge }),
+    ...(nic !== undefined && { nic }),
+    ...(id !== undefined && { id }),
+    addresses: kind === "routed" ? [] : addressesOn(host.name, own),
+    gateways: own.gateway.value ?? [],
+    forward: (named.forward.value ?? []).flatMap((one) => forwardsOf(one, users)),
+    allowFrom: (named.allowFrom.value ?? [])
+      .filter((one) => isCidr(one) || isHere(one))
+      .map(canonical),
+    advertise: named.advertise.value === true,
+    ...(needsProxy && lanLink !== undefined && { proxyArp: lanLink }),
+  };
+}
+
+function addressesOn(host: string, { named, hostIp }: OnHost): string[] {
+  const cidrs = named.cidr.value ?? [];
+  const stated = named.kind.value === "nat" ? named.gateways : (hostIp.value ?? []).map(addressOf);
+  const addresses = cidrs.flatMap((cidr) => {
+    const own = ofFamily(stated, familyOf(cidr));
+    return own === undefined ? [] : [`${own}/${prefixOf(cidr)}`];
+  });
+  const lacksIPv4 = ofFamily(cidrs, 4) !== undefined && ofFamily(addresses, 4) === undefined;
+  return lacksIPv4 ? [linkLocalOf(host), ...addresses] : addresses;
+}
+
+/**
+ * The address from which a host reaches its VMs in a network where it has none. It is in
+ * 169.254.0.0/17, to which these VMs have a route: nixos/lib/card.nix.
+ */
+function linkLocalOf(host: string): string {
+  const [high = 0, low = 0] = createHash("sha256").update(host).digest();
+  return `169.254.${1 + (high % 127)}.${1 + (low % 254)}/32`;
+}
+
+type StatedForward = NonNullable<NamedDraft["forward"]["value"]>[number];
+
+/** An address applies on each host, a VM only on its own host, with each of its addresses. */
+export function forwardsOf(stated: StatedForward, users: readonly VmDraft[]): Forward[] {
+  const { port, to, toPort = port, protocol = "tcp" } = stated;
+  const targets = isIp(to)
+    ? [canonical(to)]
+    : users.find(({ name }) => name === to)?.origin.card.ips;
+  return (targets ?? []).map((address) => ({ protocol, port, to: address, toPort }));
+}

@@ -1,0 +1,219 @@
+/** Rules about the networks of one hypervisor. Pure. */
+import { addressOf, familyOf, isHostOf, isLinkLocal, ofFamily } from "../../contract/ip";
+import { overlap, prefixOf } from "../../contract/ip";
+import { portOf } from "../../contract/resources/network";
+import type { HypervisorDraft } from "../hypervisor/resolve";
+import { claim, duplicates } from "../parse/issues";
+import type { Claim, Issue } from "../parse/issues";
+import { checkReference, missing } from "../parse/value";
+import type { SiteDraft } from "../resolve";
+import { forwardsOf } from "./host";
+import { onlyFor, reaches, wrong } from "./rules";
+
+type OnHost = HypervisorDraft["origin"]["networks"]["own"][number];
+
+export function checkHostNetworks(site: SiteDraft, host: HypervisorDraft): Issue[] {
+  const { own } = host.origin.networks;
+  const stated = site.origin.file.at("hypervisors").at(host.name).at("networks");
+  return [
+    ...checkUplink(host),
+    ...stated.names.flatMap((name) => {
+      const reference = { ...host.nic, path: stated.at(name).path, value: name };
+      return checkReference(reference, "network", site.origin.file.at("networks"));
+    }),
+    ...own.flatMap((one) => [...checkKeys(host, one), ...checkAddresses(host, one)]),
+    ...checkBonds(host),
+    ...checkInterfaces(host),
+    ...checkOverlaps(host),
+    ...checkPorts(host),
+  ];
+}
+
+function checkUplink({ name, lacksLan, origin }: HypervisorDraft): Issue[] {
+  const { stated, addresses, vms } = origin.networks;
+  const { nic, bridge, hostIp, gateway } = stated;
+  const needed = lacksLan === undefined ? [nic, hostIp] : hostIp.isStated ? [nic] : [];
+  const inLan = vms.filter((vm) => vm.origin.card.isInLan).map((vm) => vm.name);
+  const faultsOf = (cidr: string): Issue[] => {
+    if (!isHostOf(cidr, addressOf(cidr))) {
+      const example = familyOf(cidr) === 4 ? "192.0.2.11/24" : "2001:db8::11/64";
+      const remedy = `write the host's own address: ${example}`;
+      return [wrong(hostIp.path, "is the network or broadcast address", remedy)];
+    }
+    if (lacksLan === true || familyOf(cidr) === 6 || prefixOf(cidr) <= 30) return [];
+    const remedy =
+      inLan.length > 0
+        ? `write the prefix length of the LAN, or set a nat or routed network for ${inLan.join(", ")}`
+        : `remove ${bridge.path.join(".")}`;
+    return [wrong(hostIp.path, `${cidr} leaves no address for VMs in the LAN of ${name}`, remedy)];
+  };
+  const unreached = (hostIp.isFaulty ? [] : (gateway.value ?? [])).filter(
+    (one) =>
+      ofFamily(addresses, familyOf(one)) === undefined || addresses.map(addressOf).includes(one),
+  );
+  return [
+    ...needed.filter(({ isStated }) => !isStated).map(({ path }) => missing(path, "set it (text)")),
+    ...addresses.flatMap(faultsOf),
+    ...unreached.map((one) => {
+      const what = `${one} requires another static IPv${familyOf(one)} address in hostIp`;
+      return wrong(gateway.path, what, "correct hostIp, or remove this gateway");
+    }),
+  ];
+}
+
+function checkKeys(
+  host: HypervisorDraft,
+  { named, nic, bridge, hostIp, gateway }: OnHost,
+): Issue[] {
+  const kind = named.kind.value;
+  const lacksCard = kind === "bridge" || (kind === "vlan" && !host.nic.isStated);
+  const remedy = `set the card of ${host.name} for the network ${named.name}`;
+  return [
+    ...(lacksCard && !nic.isStated ? [missing(nic.path, remedy)] : []),
+    ...[nic, hostIp, gateway].flatMap((key) => onlyFor(["bridge", "vlan"], named, key)),
+    ...onlyFor(["bridge", "vlan", "nat"], named, bridge),
+  ];
+}
+
+function checkAddresses({ name }: HypervisorDraft, own: OnHost): Issue[] {
+  const { named, users, hostIp, gateway } = own;
+  const cidrs = named.cidr.value;
+  const isBridged = named.kind.value === "bridge" || named.kind.value === "vlan";
+  if (cidrs === undefined || hostIp.isFaulty || !isBridged) return [];
+  const addresses = hostIp.value ?? [];
+  const fits = (one: string): boolean =>
+    cidrs.some(
+      (cidr) =>
+        isHostOf(cidr, addressOf(one)) && (!one.includes("/") || prefixOf(one) === prefixOf(cidr)),
+    );
+  const isReached = (one: string): boolean =>
+    ofFamily(addresses, familyOf(one)) !== undefined && reaches(cidrs, one);
+  const [withoutIPv4] = users.filter(({ ip }) => familyOf(ip.value ?? "") === 6);
+  return [
+    ...addresses
+      .filter((one) => !fits(one))
+      .map((one) => {
+        const what = `${one} is not a host address of ${cidrs.join(" or ")}`;
+        return wrong(hostIp.path, what, "use an address of that network");
+      }),
+    ...(gateway.value ?? [])
+      .filter((one) => !isReached(one))
+      .map((one) => {
+        const what = `${name} does not reach ${one} in the network ${named.name}`;
+        return wrong(gateway.path, what, "use a gateway of that network, and set hostIp there");
+      }),
+    ...(withoutIPv4 !== undefined && ofFamily(addresses, 6) === undefined
+      ? [
+          missing(
+            hostIp.path,
+            `set an IPv6 address, from which ${name} reaches ${withoutIPv4.name}`,
+          ),
+        ]
+      : []),
+  ];
+}
+
+function checkBonds({ bonds = [] }: HypervisorDraft): Issue[] {
+  return bonds
+    .filter(({ nics }) => !nics.isFaulty && (nics.value ?? []).length === 0)
+    .map(({ nics }) => missing(nics.path, "set the cards of the bond: [eno1, eno2]"));
+}
+
+/** An interface has one name, and is in at most one bridge or bond. */
+function checkInterfaces({
+  nic,
+  bridge,
+  lacksLan,
+  bonds = [],
+  networks = [],
+  origin,
+}: HypervisorDraft): Issue[] {
+  const { own, stated } = origin.networks;
+  const each = own.flatMap((keys) => {
+    const network = networks.find(({ name }) => name === keys.named.name);
+    return network === undefined ? [] : [{ keys, network }];
+  });
+  const members = bonds.flatMap(({ nics }) =>
+    (nics.value ?? []).flatMap((value) => claim({ path: nics.path, value }, "the card")),
+  );
+  const created = [
+    ...(lacksLan === undefined ? claim(bridge, "the interface") : []),
+    ...bonds.flatMap(({ name, origin }) => claim({ ...origin, value: name }, "the interface")),
+    ...each.flatMap(({ keys, network }) =>
+      claim({ ...keys.bridge, value: network.bridge }, "the interface"),
+    ),
+  ];
+  const ports = [
+    ...(stated.hostIp.isStated ? claim(stated.nic, "the card") : []),
+    ...members,
+    ...each.flatMap(({ keys, network }): Claim[] => {
+      const path = network.kind === "vlan" ? keys.named.id.path : keys.nic.path;
+      const isComplete =
+        network.nic !== undefined && (network.kind !== "vlan" || network.id !== undefined);
+      const value = network.kind === "vlan" ? `${network.nic}.${network.id}` : portOf(network);
+      return isComplete ? claim({ path, value }, "the card") : [];
+    }),
+  ];
+  const bonded = each.filter(
+    ({ network }) => network.kind === "vlan" && members.some(({ value }) => value === network.nic),
+  );
+  // A site with only a LAN has always had a free choice of names.
+  if (each.length + bonds.length === 0) return [];
+  const cards = [...ports, ...claim(nic, "the card")].map(({ value }) => value);
+  const isTaken = ({ value }: Claim): boolean =>
+    /^v[mn]-/.test(value) || (cards.includes(value) && !bonds.some(({ name }) => name === value));
+  return [
+    ...duplicates(created, "give each bridge and bond its own name"),
+    ...duplicates(ports, "give each bridge and bond its own card, and each VLAN its own id"),
+    ...bonded.map(({ keys, network }) =>
+      wrong(keys.nic.path, `${network.nic} is a card of a bond`, "set the bond as nic"),
+    ),
+    ...created
+      .filter(isTaken)
+      .map(({ path, value }) =>
+        wrong(path, `${value} is the name of a card or a tap`, "use another name"),
+      ),
+  ];
+}
+
+/** A host cannot have one network on two interfaces. */
+function checkOverlaps({ name, networks = [], origin }: HypervisorDraft): Issue[] {
+  const { addresses, own, vms } = origin.networks;
+  const inLan = vms.flatMap((vm) => (vm.origin.card.isInLan ? vm.origin.card.cidrs : []));
+  const seen = [...addresses, ...inLan].map((cidr) => ({ cidr, owner: "its own network" }));
+  return own.flatMap(({ named, hostIp }) => {
+    const there = networks.find((one) => one.name === named.name)?.addresses ?? [];
+    const cidrs = there.filter((one) => !isLinkLocal(one));
+    const other = seen.find((one) => cidrs.some((cidr) => overlap(cidr, one.cidr)));
+    // Two nat networks have their own issue.
+    if (named.kind.value !== "nat")
+      seen.push(...cidrs.map((cidr) => ({ cidr, owner: `the network ${named.name}` })));
+    if (other === undefined) return [];
+    const what = `on ${name}, the network ${named.name} overlaps ${other.cidr} of ${other.owner}`;
+    return hostIp.isStated
+      ? [wrong(hostIp.path, what, "remove it: the host reaches its VMs without an address there")]
+      : [wrong(named.cidr.path, what, "use addresses that no other network has")];
+  });
+}
+
+function checkPorts({ name, endpoint, origin }: HypervisorDraft): Issue[] {
+  const all = origin.networks.own.flatMap(({ named: { forward }, users }) =>
+    (forward.value ?? []).flatMap((stated, index) =>
+      forwardsOf(stated, users).map((one) => ({ ...one, path: [...forward.path, index, "port"] })),
+    ),
+  );
+  const claims = all.map(({ path, protocol, port, to }) => ({
+    path,
+    value: `${protocol} ${port} ${familyOf(to)}`,
+    what: `the ${protocol} port ${port} of ${name}`,
+  }));
+  return [
+    ...duplicates(claims, "forward another port, and set toPort"),
+    ...all
+      .filter(({ protocol, port }) => protocol === "tcp" && port === endpoint.port.value)
+      .map(({ path, port }) => {
+        const what = `the provider logs in to ${name} at the port ${port}`;
+        return wrong(path, what, `forward another port, and set toPort: ${port}`);
+      }),
+  ];
+}

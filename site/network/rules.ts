@@ -1,0 +1,191 @@
+/** Rules about the named networks, and about the cards of VMs. Pure. */
+import { addressOf, bitsOf, contains, familyOf, isCidr, isHostOf, isIp } from "../../contract/ip";
+import { isLinkLocal, networkOf, ofFamily, overlap, prefixOf } from "../../contract/ip";
+import type { NetworkKind } from "../../contract/resources/network";
+import { suggestion } from "../parse/issues";
+import type { Issue, Path } from "../parse/issues";
+import { checkReference, missing } from "../parse/value";
+import type { Value } from "../parse/value";
+import type { SiteDraft } from "../resolve";
+import type { VmDraft } from "../vm/resolve";
+import type { NamedDraft } from "./named";
+
+export const wrong = (path: Path, what: string, remedy: string): Issue => ({
+  path,
+  code: "network",
+  what,
+  remedy,
+});
+
+export function checkNetworks(site: SiteDraft): Issue[] {
+  const { networks } = site.origin;
+  return [
+    ...networks.flatMap((named) => [
+      ...checkKeys(named),
+      ...checkCidr(named, networks),
+      ...checkGateways(named),
+      ...checkForwards(site, named),
+      ...checkAllowed(site, named),
+    ]),
+    ...site.vms.flatMap((vm) => [...checkChoice(site, vm), ...checkAddresses(site, vm)]),
+  ];
+}
+
+/** An issue if a network of this kind cannot have the key. */
+export function onlyFor(kinds: NetworkKind[], { kind }: NamedDraft, key: Value<unknown>): Issue[] {
+  if (kind.value === undefined || kinds.includes(kind.value) || !key.isStated) return [];
+  const what = `a network of the kind ${kind.value} cannot have this key`;
+  return [{ path: key.path, code: "inconsistent", what, remedy: "remove it" }];
+}
+
+function checkKeys(named: NamedDraft): Issue[] {
+  const { kind, id, cidr, gateway, forward, allowFrom, advertise } = named;
+  const needsCidr = kind.value !== undefined && kind.value !== "routed" && !cidr.isStated;
+  const cannotAdvertise =
+    cidr.value !== undefined && prefixOf(ofFamily(cidr.value, 6) ?? "") !== 64;
+  return [
+    ...(kind.value === "vlan" && !id.isStated ? [missing(id.path, "set it: 1 to 4094")] : []),
+    ...(needsCidr ? [missing(cidr.path, "set the network: 10.0.0.0/24")] : []),
+    ...onlyFor(["vlan"], named, id),
+    ...onlyFor(["bridge", "vlan", "nat"], named, gateway),
+    ...[forward, allowFrom, advertise].flatMap((key) => onlyFor(["nat"], named, key)),
+    ...(kind.value === "nat" && advertise.value === true && cannotAdvertise
+      ? [wrong(advertise.path, "requires an IPv6 network of the size /64", "add one to cidr")]
+      : []),
+  ];
+}
+
+function checkCidr(named: NamedDraft, all: readonly NamedDraft[]): Issue[] {
+  const { path, value = [] } = named.cidr;
+  const isNat = ({ kind }: NamedDraft): boolean => kind.value === "nat";
+  const earlier = all.slice(0, all.indexOf(named)).filter((one) => isNat(one) || isNat(named));
+  return value.flatMap((cidr): Issue[] => {
+    if (networkOf(cidr) !== cidr) {
+      const what = `${cidr} is not the first address of its network`;
+      return [wrong(path, what, `write ${networkOf(cidr)}`)];
+    }
+    if (named.kind.value !== "routed" && prefixOf(cidr) > bitsOf(cidr) - 2) {
+      return [wrong(path, `${cidr} has no room for VMs`, "use a shorter prefix, or kind: routed")];
+    }
+    const other = earlier.find((one) => one.cidr.value?.some((its) => overlap(its, cidr)));
+    if (other === undefined) return [];
+    const remedy = "give each nat network addresses that no other network has";
+    return [wrong(path, `${cidr} overlaps the network ${other.name}`, remedy)];
+  });
+}
+
+/** Whether machines in these networks reach the gateway. */
+export function reaches(cidrs: readonly string[], gateway: string): boolean {
+  const cidr = ofFamily(cidrs, familyOf(gateway));
+  if (cidr === undefined) return false;
+  return isHostOf(cidr, gateway) || (familyOf(gateway) === 6 && isLinkLocal(gateway));
+}
+
+function checkGateways({ kind, cidr: { value: cidrs }, gateway }: NamedDraft): Issue[] {
+  if (cidrs === undefined || kind.value === "routed") return [];
+  return (gateway.value ?? [])
+    .filter((one) => !reaches(cidrs, one) || (kind.value === "nat" && isLinkLocal(one)))
+    .map((one) => {
+      const what = `${one} is not a host address of ${cidrs.join(" or ")}`;
+      return wrong(gateway.path, what, "correct gateway or cidr");
+    });
+}
+
+function checkForwards({ vms, origin }: SiteDraft, named: NamedDraft): Issue[] {
+  const { name, cidr, forward } = named;
+  return (forward.value ?? []).flatMap(({ to }, index): Issue[] => {
+    const path = [...forward.path, index, "to"];
+    if (isIp(to)) {
+      if (cidr.value === undefined || cidr.value.some((one) => isHostOf(one, to))) return [];
+      return [wrong(path, `${to} is not in the network ${name}`, "write an address of cidr")];
+    }
+    const vm = vms.find((one) => one.name === to);
+    if (vm === undefined) {
+      if (origin.file.at("vms").at(to).isStated) return [];
+      const remedy = suggestion(to, origin.file.at("vms").names);
+      return [{ path, code: "unknown-reference", what: `there is no VM ${to}`, remedy }];
+    }
+    const { named: its, isInLan } = vm.origin.card;
+    if (its === named || (its === undefined && !isInLan)) return [];
+    return [wrong(path, `${to} is not in the network ${name}`, `set network: ${name} for ${to}`)];
+  });
+}
+
+function checkAllowed({ origin: { networks } }: SiteDraft, { allowFrom }: NamedDraft): Issue[] {
+  const names = networks.filter(({ kind }) => kind.value === "nat" || kind.isFaulty);
+  return (allowFrom.value ?? []).flatMap((from, index): Issue[] => {
+    if (isCidr(from) || names.some(({ name }) => name === from)) return [];
+    const other = networks.find(({ name }) => name === from);
+    const known = names.map(({ name }) => name);
+    const remedy = other === undefined ? suggestion(from, known) : "write its addresses instead";
+    const what = `there is no nat network ${from}`;
+    return [{ path: [...allowFrom.path, index], code: "unknown-reference", what, remedy }];
+  });
+}
+
+/** The named network of a VM, and the keys that it leaves to the VM. */
+function checkChoice({ origin: { file } }: SiteDraft, { origin }: VmDraft): Issue[] {
+  const { name, named, gateways } = origin.card;
+  const { statedAt } = name;
+  if (named === undefined) {
+    return checkReference({ ...name, path: statedAt }, "network", file.at("networks"));
+  }
+  const maps = [origin.place, ...(statedAt[0] === "profiles" ? [origin.profile] : [])];
+  const cidrs = maps.map((map) => map.at("network").at("cidr")).filter(({ isStated }) => isStated);
+  const isFixed = named.kind.value === "routed" && gateways.isStated;
+  return [...cidrs.map(({ path }) => path), ...(isFixed ? [gateways.statedAt] : [])].map(
+    (path) => ({
+      path,
+      code: "inconsistent",
+      what: `the network ${named.name} decides this for its VMs`,
+      remedy: "remove it",
+    }),
+  );
+}
+
+function checkAddresses(site: SiteDraft, vm: VmDraft): Issue[] {
+  const { stated, cidrs, gateways, named } = vm.origin.card;
+  const { path, value: ips = [] } = stated;
+  const isRouted = named?.kind.value === "routed";
+  return ips.flatMap((written): Issue[] => {
+    const ip = addressOf(written);
+    const cidr = ofFamily(cidrs, familyOf(ip));
+    if (cidr === undefined) return checkUnknown(site, vm, ip);
+    // A host with such an address has its own issue.
+    if (!isRouted && prefixOf(cidr) > bitsOf(cidr) - 2) return [];
+    const issues: Issue[] = [];
+    if (isRouted ? !contains(cidr, ip) : !isHostOf(cidr, ip)) {
+      const what = `${ip} is not a host address of the network ${cidr}`;
+      const remedy = "use an address of that network, neither its first nor its last";
+      issues.push(wrong(path, what, remedy));
+    }
+    const gateway = ofFamily(gateways.value ?? [], familyOf(ip));
+    const isOwn = named === undefined || gateways.isStated;
+    if (gateway !== undefined && isOwn && !isRouted && !reaches(cidrs, gateway)) {
+      const what = `the gateway ${gateway} is not in the VM's network ${cidr}`;
+      issues.push(wrong(path, what, "correct gateway or cidr"));
+    }
+    // `ip` may repeat the prefix length of the VM's network. It cannot set it.
+    if (written !== ip && !isRouted && prefixOf(written) !== prefixOf(cidr)) {
+      const what = `has the prefix length ${prefixOf(written)}, but the VM's network is ${cidr}`;
+      const other = named === undefined ? ", or set network.cidr" : "";
+      issues.push(wrong(path, what, `write ${ip}${other}`));
+    }
+    return issues;
+  });
+}
+
+/** The VM's network has no addresses of this family. Other faults may be the cause. */
+function checkUnknown({ hypervisors, origin }: SiteDraft, vm: VmDraft, ip: string): Issue[] {
+  const { stated, named, isInLan } = vm.origin.card;
+  const host = hypervisors.find(({ name }) => name === vm.hypervisor.value);
+  const maps = [vm.origin.place, vm.origin.profile, origin.file];
+  const isKnown = isInLan
+    ? host?.origin.networks.stated.hostIp.value !== undefined &&
+      !maps.some((map) => map.at("network").at("cidr").isFaulty)
+    : named?.cidr.value !== undefined;
+  if (!isKnown) return [];
+  const what = `the VM's network has no IPv${familyOf(ip)} addresses, such as ${ip}`;
+  const key = named === undefined ? "network.cidr" : `networks.${named.name}.cidr`;
+  return [wrong(stated.path, what, `add their network to ${key}`)];
+}

@@ -1,0 +1,106 @@
+/** Addresses of either or both families, in zod. Pure. */
+import { z } from "zod";
+import { addressOf, canonical, familyOf, isCidr, isIp, prefixOf, rangeOf } from "../../contract/ip";
+import { cleanCidr, faultOfCidr, faultOfIp } from "../parse/addresses";
+import type { Fault } from "../parse/issues";
+import { key } from "../parse/keys";
+import type { Key } from "../parse/keys";
+import { text } from "../parse/scalars";
+import { spelled } from "../parse/spelling";
+
+type Check = (value: string) => Fault | undefined;
+
+/** The word for an IPv4 address that the host gets from a DHCP server. */
+export const DHCP = "dhcp";
+
+/** Other texts get the errors of IPv4, also an address with a port. */
+const looksLikeIPv6 = (value: string): boolean => /^\[?[\w]*:[\w.]*:/.test(value);
+
+const RESERVED = ["unspecified", "multicast", "loopback", "ipv4Mapped"];
+
+function faultOfIPv6(value: string, mayBeLinkLocal = false): Fault | undefined {
+  const what = "is not an IPv6 address";
+  const bare = value.replace(/^\[|[%/\]].*/g, "");
+  if (!isIp(bare)) return { what, remedy: "write it as `ip address` does: 2001:db8::21" };
+  if (bare !== value) return { what, remedy: `write only the address: ${bare}` };
+  const range = rangeOf(value);
+  if (!RESERVED.includes(range) && (mayBeLinkLocal || range !== "linkLocal")) return undefined;
+  const why = range === "linkLocal" ? "only a gateway can be link-local" : "it is reserved";
+  return { what: `${what} for this key: ${why}`, remedy: "write a global or a unique local one" };
+}
+
+function faultOfNetwork6(value: string): Fault | undefined {
+  const fault = faultOfIPv6(addressOf(value));
+  if (fault !== undefined || (isCidr(value) && prefixOf(value) > 0)) return fault;
+  const why = value.includes("/")
+    ? "its prefix length must be 1 to 128"
+    : "it has no prefix length";
+  const remedy = `write that of your network, such as ${addressOf(value)}/64`;
+  return { what: `is not an IPv6 network: ${why}`, remedy };
+}
+
+const either =
+  (ipv4: Check, ipv6: Check): Check =>
+  (value) =>
+    looksLikeIPv6(value) ? ipv6(value) : ipv4(value);
+
+const faultOfAddress = either(faultOfIp, faultOfIPv6);
+const faultOfGateway = either(faultOfIp, (value) => faultOfIPv6(value, true));
+const faultOfNetwork = either(faultOfCidr, faultOfNetwork6);
+
+/** Also /31 and /32, which have no room for VMs beside a host. */
+const faultOfAnyNetwork: Check = (value) =>
+  faultOfNetwork(value.replace(/^([\d.]+)\/3[12]$/, "$1/30"));
+
+const mayHavePrefix: Check = (value) =>
+  faultOfAnyNetwork(value) === undefined ? undefined : faultOfAddress(value);
+
+const partsOf = (value: string): string[] => value.split(/, ?/);
+
+const cleanOne = (value: string): string =>
+  /^dhcp$/i.test(value.trim()) ? DHCP : cleanCidr(value.trim().replace(/^inet6\s+/, ""));
+
+/** One value, or a list with one of each family. The loader joins a list with commas. */
+function pair(check: Check): z.ZodType<string> {
+  const faultOf = (value: string): Fault | undefined => {
+    const parts = partsOf(value);
+    for (const part of parts) {
+      const fault = check(part);
+      if (fault === undefined) continue;
+      return parts.length === 1
+        ? fault
+        : { ...fault, what: `${JSON.stringify(part)} ${fault.what}` };
+    }
+    if (new Set(parts.map(familyOf)).size === parts.length) return undefined;
+    return { what: "has several values of one family", remedy: "keep one of IPv4 and one of IPv6" };
+  };
+  const joined = (parts: string[]): string => parts.map(cleanOne).join(", ");
+  return spelled(text(faultOf), {
+    clean: (value) => joined(partsOf(value)),
+    structure: z.array(z.string()).min(1).transform(joined),
+    remedy: "write one value, or a list with one of IPv4 and one of IPv6",
+  });
+}
+
+export const addresses = pair(mayHavePrefix);
+export const gateways = pair(faultOfGateway);
+export const networks = pair(faultOfNetwork);
+export const anyNetworks = pair(faultOfAnyNetwork);
+export const hostAddresses = pair((one) => (one === DHCP ? undefined : faultOfAnyNetwork(one)));
+
+/** In canonical form, IPv4 first. null is the empty list. */
+export const listOf = (value: string | null): string[] =>
+  (value === null ? [] : partsOf(value)).map(canonical).sort((a, b) => familyOf(a) - familyOf(b));
+
+export const pairKey = (type: z.ZodType<string | null>, description: string): Key<string[]> =>
+  key(type, description).map(listOf);
+
+/** A list of them may be written as in systemd's `DNS=`. */
+export const nameserver = spelled(text(faultOfAddress), { separator: /[\s,]+/ });
+
+/** Whether it is a name. Otherwise it must pass the check. */
+const nameOr = (check: Check): z.ZodType<string> =>
+  text((value) => (/^[a-z][a-z0-9-]*$/.test(value) ? undefined : check(value)));
+
+export const nameOrAddress = nameOr(faultOfAddress);
+export const nameOrNetwork = spelled(nameOr(faultOfAnyNetwork), { separator: /[\s,]+/ });

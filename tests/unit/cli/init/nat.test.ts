@@ -1,0 +1,65 @@
+/** What init proposes for a host without a LAN. */
+import { connect } from "../../../../cli/init/lan";
+import { hostLines, systemModule } from "../../../../cli/init/nixText";
+import { cluster, oneEach, propose } from "../../../../cli/init/proposal";
+import { extendedSite, newSite } from "../../../../cli/init/siteText";
+import { hopOf, hostOf, link, network, surveyed } from "../../../../lab/contract/nixos/surveys";
+import { parseSiteWithWarnings } from "../../../../site/load";
+import { read } from "../../../documents";
+import type { Host } from "../../../../cli/init/hosts";
+
+const CHOICES = { managesSystem: false, platform: "x86_64-linux" };
+const rented = (...addresses: string[]) => network([link("eno1", addresses)], "eno1", "11.0.0.1");
+const load = (text: string) => parseSiteWithWarnings(text, "/site/stacks/prod.yaml");
+
+function siteOf(hosts: Host[], free: string[] = []) {
+  const template = read("templates/site/stacks/prod.yaml");
+  const site = { ...CHOICES, project: "shop", operatorKeys: [hopOf(1).hostKey], template };
+  return newSite(propose(hosts, cluster(hosts) ?? [], free, []), site);
+}
+
+test.each(["11.0.0.7/26", "11.0.0.7/32"])("a host with %s gets a cluster behind NAT", (address) => {
+  const { model, warnings } = load(siteOf([hostOf(1, rented(address))]));
+  expect(warnings).toEqual([]);
+  expect(model.cluster?.endpoint).toBe("11.0.0.7");
+  expect(model.vms.map(({ ip }) => ip)).toEqual(["10.0.0.21", "10.0.0.22"]);
+  expect(model.hypervisors[0]).toMatchObject({
+    lacksLan: true,
+    uplink: { nic: "eno1", addresses: [address], gateways: ["11.0.0.1"] },
+    networks: [{ kind: "nat", forward: [{ port: 6443, to: "10.0.0.21" }] }],
+  });
+});
+
+test("its modules declare the network, and put no card into a bridge", () => {
+  const host = hostOf(1, rented("11.0.0.7/32", "11.0.0.8/32"));
+  const { networks } = load(siteOf([host])).model.hypervisors[0] ?? {};
+  const kept = hostLines({ ...host, networks }, "./microvm", undefined);
+  const managed = systemModule(host, { gateway: undefined, nameservers: [], operatorKeys: [] });
+  expect(kept).toContain('microvm-networks.networks."private" = { kind = "nat";');
+  expect(managed).toContain('"10-eno1".address = [ "11.0.0.8/32" ]');
+  expect(kept + managed).not.toContain("microvm-bridge");
+});
+
+test("the network avoids those that the host has", () => {
+  const docker = link("docker0", ["10.0.0.1/23"], { kind: "bridge" });
+  const host = hostOf(1, network([link("eno1", ["11.0.0.7/26"]), docker], "eno1", "11.0.0.1"));
+  expect(host.uplink.nat?.cidr).toBe("10.0.2.0/24");
+});
+
+test("only one of several such hosts has members", () => {
+  const both = [surveyed(1, rented("11.0.0.7/32")), surveyed(2, rented("11.0.0.8/32"))];
+  const { vms } = load(siteOf(connect(both, undefined))).model;
+  expect(vms.map(({ name, card }) => `${name} ${card?.network?.name}`)).toEqual([
+    "kc1 private",
+    "kw1 private",
+    "vm1 private2",
+  ]);
+});
+
+test("--add gives it a network of its own", () => {
+  const text = siteOf([hostOf(1, rented("11.0.0.7/32"))]);
+  const hosts = connect([surveyed(2, rented("11.0.0.8/32"))], undefined, text);
+  const proposal = propose(hosts, oneEach(hosts, "vm"), [], []);
+  const { model } = load(extendedSite({ text, model: load(text).model }, proposal, CHOICES));
+  expect(model.vms.at(-1)).toMatchObject({ hypervisor: "hv2", ip: "10.0.1.21" });
+});
