@@ -27,6 +27,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
     "-C my-site --no-cluster --addresses 192.0.2.20-192.0.2.29 --yes alice@nas",
     "--add --manage-system hv4",
   ],
+  "guest-key": ["web", "web db --ssh"],
   validate: ["", "--site stacks/test.yaml --no-flake"],
   doctor: ["", "--no-hosts"],
   kubeconfig: ["", "~/.kube/prod"],

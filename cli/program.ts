@@ -12,6 +12,7 @@ import { doctor } from "./commands/doctor";
 import { drain, undrain } from "./commands/drain";
 import { drift } from "./commands/drift";
 import type { DriftFlags } from "./commands/drift";
+import { guestKey } from "./commands/guestKey";
 import { init } from "./commands/init";
 import { kubeconfig } from "./commands/kubeconfig";
 import { logs } from "./commands/logs";
@@ -60,6 +61,7 @@ export function makeProgram(
   // In the order of use, which is that of --help.
   const invocation = { terminal, shared, end };
   addInitCommand(program.commandsGroup("Set up:"), invocation);
+  addGuestKeyCommand(program, invocation);
   addCheckCommands(program, invocation);
   addDailyCommands(program.commandsGroup("After pulumi up:"), invocation);
   addReviewCommands(program.commandsGroup("Review changes:"), invocation);
@@ -92,6 +94,18 @@ function addInitCommand(program: Command, { terminal, end }: Invocation): void {
       const { cwd = ".", stack } = program.opts<{ cwd?: string; stack?: string }>();
       const place = { directory: resolve(cwd), ...(stack !== undefined && { stack }) };
       end(await init(terminal, hosts, { ...flags, ...place }));
+    });
+}
+
+function addGuestKeyCommand(program: Command, { terminal, shared, end }: Invocation): void {
+  program
+    .command("guest-key")
+    .description("keep the SSH host key of a VM as a secret, and print its age recipient")
+    .argument("<vms...>", "VMs of the site; a VM without a key gets a new one")
+    .option("--ssh", "print the public SSH key instead, as agenix needs it")
+    .option("--from-host", "if the VM has another key than the secret, replace the secret")
+    .action(async (vms: string[], flags: { ssh?: boolean; fromHost?: boolean }) => {
+      end(await guestKey(terminal, vms, { ssh: false, fromHost: false, ...flags, ...shared() }));
     });
 }
 

@@ -16,6 +16,8 @@ export interface MicroVmArgs extends VmSource {
   host: HypervisorHost;
   /** Name of the site's cluster. */
   cluster?: string | undefined;
+  /** The guest's private SSH host key, in OpenSSH format. Default: the host creates one. */
+  guestKey?: pulumi.Input<string> | undefined;
 }
 
 /**
@@ -151,7 +153,7 @@ export class MicroVm extends pulumi.ComponentResource {
   }
 
   private makeVm(dependsOn: Dependencies): MicroVmResource {
-    const { vm, host, machine, cluster } = this.args;
+    const { vm, host, machine, cluster, guestKey } = this.args;
     return new MicroVmResource(
       vm.name,
       {
@@ -164,6 +166,7 @@ export class MicroVm extends pulumi.ComponentResource {
         hostName: vm.hostName,
         memoryTargetMiB: vm.memoryTargetMiB,
         member: vm.role === undefined ? undefined : cluster,
+        ...(guestKey !== undefined && { guestKey }),
         ...vmInputs(this.args),
       },
       {

@@ -5,12 +5,14 @@
  * Configuration of the stack:
  * - `site`: the site file, relative to the project. Default: `stacks/<stack>.yaml`.
  * - `sshPrivateKey` (secret): a private key for the hosts, in addition to the agent and key files.
+ * - `guestKey-VM` (secret): the SSH host key of that VM, from `pulumi-microvm guest-key`.
  * - `helm`: the path of the program `helm`. Default: `helm` on the PATH.
  * - Secrets of the add-ons: components/gitops/siteGitOps.ts.
  */
 import { join } from "node:path";
 import * as pulumi from "./sdk/pulumi";
 import { evaluateSite } from "./evaluation/evaluate";
+import { guestKeysOf, warnOfStrayKeys } from "./guestKeys";
 import { withStackMacs } from "./macs";
 import { treesBehindLinks } from "./project/links";
 import { requireNode } from "./project/nodeVersion";
@@ -31,13 +33,16 @@ export async function siteArgs(file?: string): Promise<SiteArgs> {
   const project = projectDirectory();
   warnOfLinks(project);
   const model = await withStackMacs(loadSite(file));
+  const guestKeys = guestKeysOf(model);
+  // A program that names its file may have further sites.
+  if (file === undefined) warnOfStrayKeys(model);
   const [built, gitOps] = await bothOf(
     evaluateSite(model, join(project, ".site", evaluationName(file))),
     readGitOpsOf(model),
   );
   const config = new pulumi.Config();
   const privateKey = config.getSecret("sshPrivateKey");
-  return { model, built, privateKey, helm: config.get("helm"), gitOps };
+  return { model, built, privateKey, guestKeys, helm: config.get("helm"), gitOps };
 }
 
 /** Differs between files, so that a program can evaluate several sites at the same time. */

@@ -27,6 +27,8 @@ export interface SiteArgs {
    * used.
    */
   privateKey?: pulumi.Output<string> | undefined;
+  /** Private SSH host keys by the name of the VM, in OpenSSH format. Default: hosts create them. */
+  guestKeys?: Readonly<Record<string, pulumi.Output<string>>> | undefined;
   /** Path of the program `helm`. Default: `helm` on the PATH. */
   helm?: string | undefined;
   /** Add-ons and GitOps settings of the cluster. Required if the site has `gitops`. */
@@ -103,7 +105,7 @@ interface RegisteredHosts {
  * members of the cluster have been updated.
  */
 function registerHosts(
-  { model, built }: SiteArgs,
+  { model, built, guestKeys = {} }: SiteArgs,
   joined: Promise<pulumi.Resource[]>,
   options: pulumi.ComponentResourceOptions,
 ): RegisteredHosts {
@@ -129,7 +131,8 @@ function registerHosts(
     for (const vm of vms) {
       const machine = requireEntry(built.machines, vm.name);
       const args = { vm, hypervisor, host, machine, cluster, operatorKeys: model.operatorKeys };
-      machines.set(vm.name, new MicroVm(vm.name, args, options));
+      const guestKey = Object.hasOwn(guestKeys, vm.name) ? guestKeys[vm.name] : undefined;
+      machines.set(vm.name, new MicroVm(vm.name, { ...args, guestKey }, options));
     }
   }
   return { hosts, machines };

@@ -31,6 +31,8 @@ export function vmInputs({
     addressCheck: hypervisor.checks.address,
     shareSources: vm.shares.map(({ source }) => source),
     operatorKeys: operatorKeys && [...operatorKeys],
+    pciDevices: vm.pciDevices,
+    vhost: vm.vhost,
     running: vm.running,
     restart: vm.restart,
     hardware: machine.hardware,
@@ -58,6 +60,8 @@ function hardwareParts(vm: VmModel): Record<string, string> {
     vsockCid: String(vm.vsockCid ?? "none"),
     volumes: none(vm.volumes.map(({ name, image }) => `${name} (${image})`).join(", ")),
     shares: none(vm.shares.map(({ tag, source }) => `${tag} (${source})`).join(", ")),
+    ...(vm.writableStore && { writableStore: "true" }),
+    ...(vm.pciDevices && { pciDevices: vm.pciDevices.join(", ") }),
   };
 }
 
@@ -65,9 +69,10 @@ function hardwareParts(vm: VmModel): Record<string, string> {
  * The resources that a VM uses on its host. On a shared host, other stacks compare them with their
  * own VMs.
  */
-export function wantsOf({ name, memoryMiB, ip, mac, card, vsockCid, volumes }: VmModel): VmWants {
+export function wantsOf(vm: VmModel): VmWants {
+  const { name, memoryMiB, ip, mac, card, vsockCid, volumes, pciDevices } = vm;
   const images = volumes.map(({ image, sizeMiB }) => ({ image, sizeMiB }));
-  const optional = { ...(card && { card }), ...(vsockCid !== undefined && { vsockCid }) };
+  const optional = { ...(card && { card }), ...(vsockCid !== undefined && { vsockCid }), ...(pciDevices && { pciDevices }) };
   return { name, memoryMiB, ip, mac, ...optional, volumes: images };
 }
 

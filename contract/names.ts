@@ -90,3 +90,6 @@ export function forEachCheck<T>(value: (check: CheckName) => T): Record<CheckNam
 
 /** The label of a node that has its failure domain. */
 export const ZONE_LABEL = "topology.kubernetes.io/zone";
+
+/** A PCI device as Linux names it: domain, bus, slot and function. */
+export const PCI_ADDRESS = /^[0-9a-f]{4,8}:[0-9a-f]{2}:[01][0-9a-f]\.[0-7]$/;

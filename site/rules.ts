@@ -9,6 +9,7 @@ import type { Claim, Issue, Path } from "./parse/issues";
 import { checkRequired } from "./parse/value";
 import type { Value } from "./parse/value";
 import type { SiteDraft } from "./resolve";
+import { checkMachines } from "./vm/machine";
 import type { VmDraft } from "./vm/resolve";
 import { checkGuest, checkVm } from "./vm/rules";
 
@@ -21,6 +22,7 @@ export function checkRules(site: SiteDraft): Issue[] {
     ...site.vms.flatMap((vm) => checkVm(site.origin.file, vm)),
     ...checkNetworks(site),
     ...checkUniqueness(site),
+    ...checkMachines(site.vms),
     ...checkRenames("VM", site.vms),
     ...checkRenames("hypervisor", site.hypervisors),
     ...site.vms.flatMap((vm) => checkImport(site, vm)),

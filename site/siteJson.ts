@@ -97,6 +97,9 @@ function machineSlice(site: SiteModel, vm: VmModel): object {
     vsockCid: vm.vsockCid,
     volumes: vm.volumes.map(volumeSlice),
     shares: vm.shares,
+    writableStore: vm.writableStore,
+    pciDevices: vm.pciDevices,
+    vhost: vm.vhost,
     operatorKeys: site.operatorKeys,
   } satisfies Slice<VmModel, NotForNix | keyof typeof network>;
 }

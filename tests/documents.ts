@@ -15,6 +15,7 @@ export const PAGES: readonly string[] = [
   join("docs", "recovery.md"),
   join("docs", "troubleshooting.md"),
   join("docs", "volumes.md"),
+  join("docs", "machines.md"),
   join("templates", "site", "README.md"),
 ];
 

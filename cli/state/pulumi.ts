@@ -1,4 +1,4 @@
-/** Runs Pulumi's commands that only read. */
+/** Runs Pulumi's commands for the state and the configuration of a stack. */
 import { readFileSync } from "node:fs";
 import { parse } from "yaml";
 import { z } from "zod";
@@ -12,8 +12,9 @@ export async function pulumiText(
   directory: string,
   args: readonly string[],
   remedy?: string,
+  input?: string,
 ): Promise<string> {
-  const { code, stdout, stderr } = await run(directory, args);
+  const { code, stdout, stderr } = await run(directory, args, input);
   if (code === 0) return stdout;
   throw new CliError(
     `pulumi ${args[0] ?? ""}: ${stderr.trim() || `exit code ${code}`}`,
@@ -31,8 +32,11 @@ export async function tryPulumi(
   return result?.code === 0 ? result.stdout.trim() : undefined;
 }
 
-export const run = (cwd: string, args: readonly string[]): Promise<Finished> =>
-  runProgram("pulumi", [...args, "--non-interactive", "--color=never"], { cwd });
+export const run = (cwd: string, args: readonly string[], input?: string): Promise<Finished> =>
+  runProgram("pulumi", [...args, "--non-interactive", "--color=never"], {
+    cwd,
+    ...(input !== undefined && { input }),
+  });
 
 export const stackOption = (stack: string | undefined): string[] =>
   stack === undefined ? [] : [`--stack=${stack}`];
@@ -62,4 +66,30 @@ export async function configuredSite(
   const args = ["config", "--json", "--open", ...stackOption(stack)];
   const text = await pulumiText(directory, args, "To check a file without its stack: --site FILE");
   return configuration.parse(JSON.parse(text))[`${projectName(directory)}:site`]?.value;
+}
+
+/** The values of the project's own configuration, with secrets in plain text. */
+export async function readSecrets(
+  directory: string,
+  stack: string | undefined,
+): Promise<Map<string, string>> {
+  const args = ["config", "--json", "--open", "--show-secrets", ...stackOption(stack)];
+  const all = configuration.parse(JSON.parse(await pulumiText(directory, args)));
+  const prefix = `${projectName(directory)}:`;
+  return new Map(
+    Object.entries(all).flatMap(([key, { value }]) =>
+      key.startsWith(prefix) && value ? [[key.slice(prefix.length), value] as const] : [],
+    ),
+  );
+}
+
+/** Pulumi reads the value from its standard input. */
+export async function setSecret(
+  directory: string,
+  stack: string | undefined,
+  name: string,
+  value: string,
+): Promise<void> {
+  const args = ["config", "set", "--secret", name, ...stackOption(stack)];
+  await pulumiText(directory, args, undefined, value);
 }

@@ -7,6 +7,7 @@ export { Config } from "@pulumi/pulumi/config";
 export { RunError } from "@pulumi/pulumi/errors";
 export * as log from "@pulumi/pulumi/log";
 export { getOrganization, getProject, getRootDirectory, getStack } from "@pulumi/pulumi/metadata";
+export { allConfig } from "@pulumi/pulumi/runtime/config";
 export { getMonitor, isDryRun } from "@pulumi/pulumi/runtime/settings";
 export { getStackResource } from "@pulumi/pulumi/runtime/stack";
 export { all, jsonStringify, Output, output, recover, secret } from "@pulumi/pulumi/output";

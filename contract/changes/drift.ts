@@ -29,7 +29,12 @@ export const VM_DRIFT = {
     mended: "live",
   },
   autostart: { what: "The start of the VM at boot was enabled or disabled.", mended: "restored" },
-  guestHostKey: { what: "A stopped VM has no SSH host key.", mended: "restored" },
+  guestHostKey: {
+    what:
+      "A stopped VM has no SSH host key. If a VM has another key than the secret of the stack, " +
+      "that is an error.",
+    mended: "restored",
+  },
   memoryTargetMiB: { what: "Another memory target is recorded.", mended: "live" },
   memoryPending: { what: "The VMM has not received the memory target.", mended: "live" },
   ownership: { what: "The ownership record is missing or was edited.", mended: "recorded" },

@@ -8,6 +8,7 @@ const OF_VM: Rules = [
   [/^host$/, "hypervisor"],
   [/^(vm\.)?hardwareParts\./, ""],
   [/^(vm\.)?shareSources/, "shares"],
+  [/^(vm\.)?vhost$/, "tap.vhost"],
   [/^imported$/, "import"],
   [/^vm\./, ""],
 ];

@@ -52,7 +52,8 @@ export const VM_KINDS = {
     byPolicy: true,
     note:
       "The operator's login must work before and after a live switch. If the new system rejects " +
-      "it, the guest is rolled back to the old system.",
+      "it, the guest is rolled back to the old system. A mount that the initrd makes, such as / " +
+      "or /var, is part of the hardware.",
   },
   memoryTarget: {
     what: "the memory target changes",
@@ -89,6 +90,20 @@ export const VM_KINDS = {
       "up, and add it there: it starts with empty volumes. onDelete decides about the old ones. " +
       "The only controller needs a second one first " +
       "(docs/cluster.md#replace-the-only-controller).",
+  },
+  devices: {
+    what: "the PCI devices of the VM",
+    vms: onRunning("restart", "nextStart"),
+    byPolicy: true,
+    host:
+      "At the start of the VM, vfio-pci replaces the driver of each device. A removed device " +
+      "gets its own driver back at the next boot.",
+    note: "See [machines.md](machines.md#pci-devices).",
+  },
+  vhost: {
+    what: "vhost-net is switched on or off",
+    vms: { ...always("nextStart"), imported: "restart" },
+    note: "To apply it to a running VM, change its `restart` too.",
   },
   disk: {
     what: "a volume is added or removed",

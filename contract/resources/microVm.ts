@@ -1,5 +1,6 @@
 /** The inputs and outputs of `MicroVm`. */
 import { z } from "zod";
+import { SECRETS } from "./secrets";
 import { vm } from "./vm";
 
 export const inputs = vm;
@@ -72,4 +73,5 @@ export const declaration = {
     "/etc share of the VM stay when it is removed.",
   inputs,
   outputs,
+  ...SECRETS.MicroVm,
 } as const;

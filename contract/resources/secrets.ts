@@ -6,6 +6,7 @@ export const SECRETS = {
   FluxHandOver: { secretInputs: ["secretObjects"] },
   GitSeed: { secretInputs: ["password", "webhook"] },
   K0sCluster: { secretOutputs: ["kubeconfig"] },
+  MicroVm: { secretInputs: ["guestKey"] },
   Seed: { secretInputs: ["login"] },
 } as const;
 

@@ -3,7 +3,8 @@ import { z } from "zod";
 import { absolutePath, interfaceName, ipOrEmpty, name, storePath } from "./fields";
 import { card } from "./network";
 import { onMachine } from "./placement";
-import { CHECK_MODES } from "../names";
+import { GuestKey, KEY_FORMAT } from "../guestKey";
+import { CHECK_MODES, PCI_ADDRESS } from "../names";
 
 const macOrEmpty = z
   .string()
@@ -13,6 +14,8 @@ const macOrEmpty = z
 const optionalCard = card
   .optional()
   .describe("Its card, if that has IPv6 or is in a named network. Default: neither.");
+
+const pciDevices = z.array(z.string().regex(PCI_ADDRESS, "must be a PCI address")).optional();
 
 export const vm = z.object({
   ...onMachine,
@@ -50,6 +53,21 @@ export const vm = z.object({
     .array(z.string())
     .optional()
     .describe("Public keys that its system authorizes, to prevent a lock-out. Default: not known."),
+  guestKey: z
+    .string()
+    .refine((text) => GuestKey.parse(text) !== undefined, `must be ${KEY_FORMAT}`)
+    .optional()
+    .describe(
+      "The guest's private SSH host key. It is installed if the VM has none. A VM with another " +
+        "key is refused, unless it stops. Default: the host creates a key.",
+    ),
+  pciDevices: pciDevices.describe(
+    "PCI devices that its runner passes through. They are checked before a start. Default: none.",
+  ),
+  vhost: z
+    .boolean()
+    .optional()
+    .describe("Whether its runner uses vhost-net, for the preview. Default: false."),
   running: z.boolean().default(true).describe("Whether the VM runs. Persists across reboots."),
   restart: z
     .string()
@@ -117,6 +135,7 @@ export const memberVm = vm
     address: true,
     hostName: true,
     memoryTargetMiB: true,
+    guestKey: true,
     member: true,
   })
   .extend({
@@ -138,6 +157,8 @@ export const VM_INCIDENTAL = [
   "addressCheck",
   "shareSources",
   "operatorKeys",
+  "pciDevices",
+  "vhost",
   "hardware",
   "hardwareParts",
   "closureInfo",
@@ -163,6 +184,7 @@ export const vmWants = z
     card: optionalCard,
     vsockCid: z.int().min(3).optional().describe("Its vsock CID. Default: none."),
     volumes: z.array(volumeWants).default([]).describe("Images of its volumes on the host."),
+    pciDevices: pciDevices.describe("PCI devices of the host that it gets. Default: none."),
   })
   .meta({ id: "VmWants" });
 export type VmWants = z.infer<typeof vmWants>;

@@ -56,7 +56,18 @@
         volumes = map (volume: { inherit (volume) image fsType; }) machine.volumes;
         shares = map (share: builtins.removeAttrs share [ "mountPoint" ]) machine.shares;
       }
-      // ifCard machine (card: if card.tapUp == "" then { } else { inherit (card) tapUp; });
+      // ifCard machine (card: if card.tapUp == "" then { } else { inherit (card) tapUp; })
+      # A real system has these in its initrd or in the arguments of its VMM. The lab's guests get
+      # neither a writable store nor devices.
+      // builtins.intersectAttrs { writableStore = 1; pciDevices = 1; } machine
+      // rootOf machine;
+
+      rootOf =
+        machine:
+        let
+          roots = builtins.filter (volume: volume.mountPoint or null == "/") machine.volumes;
+        in
+        if roots == [ ] then { } else { rootImage = (builtins.head roots).image; };
 
       # The input of the guest's system: its part of the site without what only the VMM uses. The
       # profile is left out too: a real site only selects modules by its name.
@@ -68,6 +79,8 @@
           "vsockCid"
           "hypervisor"
           "profile"
+          "pciDevices"
+          "vhost"
         ]
         // {
           volumes = map (volume: builtins.removeAttrs volume [ "image" "sizeMiB" ]) machine.volumes;
@@ -124,7 +137,14 @@
         build ({
           name = "microvm-${if isQemu machine then "qemu" else "nspawn"}-${machine.name}";
           args = [
-            (if isQemu machine then ./scripts/qemu/build-runner.sh else ./scripts/build-runner.sh)
+            (
+              if isQemu machine then
+                ./scripts/qemu/build-runner.sh
+              else if rootOf machine == { } then
+                ./scripts/build-runner.sh
+              else
+                ./build-root-runner.sh
+            )
           ];
           scripts = ./scripts;
           inherit toplevel;
@@ -142,7 +162,10 @@
           );
           hardware = builtins.toJSON (hardwareOf machine);
         }
-        // ifCard machine (card: { inherit (card) tap tapUp tapDown; }));
+        // ifCard machine (card: { inherit (card) tap tapUp tapDown; })
+        // rootOf machine
+        # Another runner with the same hardware. The lab's kernel may have no vhost-net.
+        // builtins.intersectAttrs { vhost = 1; } machine);
 
       closureInfoOf =
         machine: toplevel:

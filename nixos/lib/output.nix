@@ -26,6 +26,17 @@ let
   # These parameters contain paths of the system, and do not describe the hardware.
   isOfSystem = parameter: hasPrefix "init=" parameter || hasPrefix "regInfo=" parameter;
 
+  # The site's `tap.vhost` waits for the next start of the VM, so it must not change the hash.
+  withoutVhost =
+    config: card:
+    let
+      guest = config.microvm-guest or { };
+    in
+    if guest.vhost or false && card.mac == guest.network.mac or null then
+      card // { tap = card.tap // { vhost = false; }; }
+    else
+      card;
+
   # A hash of the runner without the system: kernel, initrd, the VMM and its arguments, cards, and
   # the virtiofsd commands with the sources of the shares. microvm.nix's own code builds this
   # runner, so it decides what belongs to the hardware.
@@ -38,6 +49,7 @@ let
           inherit (config.networking) hostName;
           kernelParams = filter (parameter: !(isOfSystem parameter)) config.microvm.kernelParams;
           systemSymlink = false;
+          interfaces = map (withoutVhost config) config.microvm.interfaces;
         };
         toplevel = throw (
           "microvm.nix added the system to the runner although systemSymlink is false, so "

@@ -146,6 +146,9 @@ let
           volumes
           shares
           ;
+        writableStore = lib.mkIf (machine ? writableStore) machine.writableStore;
+        pciDevices = lib.mkIf (machine ? pciDevices) machine.pciDevices;
+        vhost = lib.mkIf (machine ? vhost) machine.vhost;
       };
     }
     // (

@@ -1,5 +1,6 @@
 /** The keys of `cluster`. */
 import { z } from "zod";
+import { isAgeKey } from "../../contract/age";
 import { listOf, networks } from "../network/scalars";
 import { choice, defaulted, duration, flag, key, section } from "../parse/keys";
 import { parseIp } from "../parse/network";
@@ -62,29 +63,6 @@ const fingerprint = spelled(
     pattern: /^\s*([Ss][Hh][Aa][^=]*=)?[0-9a-fA-F:\s]{64,}$/,
   },
 );
-
-/** A public key of age is bech32 with the prefix `age` (BIP 173). */
-const CHARACTERS = "qpzry9x8gf2tvdw0s3jn54khce6mua7l";
-const GENERATOR = [0x3b6a57b2, 0x26508e6d, 0x1ea119fa, 0x3d4233dd, 0x2a1462b3] as const;
-/** The prefix as bech32 counts it: the high bits of its characters, a zero, their low bits. */
-const PREFIX = [3, 3, 3, 0, 1, 7, 5];
-
-/** Checks the checksum too, so that a typing error does not make backups that nobody can open. */
-function isAgeKey(value: string): boolean {
-  if (!/^age1[a-z0-9]{58}$/.test(value)) return false;
-  const values = Array.from(value.slice(4), (character) => CHARACTERS.indexOf(character));
-  return !values.includes(-1) && checksum([...PREFIX, ...values]) === 1;
-}
-
-function checksum(values: readonly number[]): number {
-  return values.reduce((sum, value) => {
-    const next = ((sum & 0x1ffffff) << 5) ^ value;
-    return GENERATOR.reduce(
-      (result, part, bit) => (((sum >> 25) >> bit) & 1 ? result ^ part : result),
-      next,
-    );
-  }, 1);
-}
 
 /** The types of SSH keys that age supports. */
 const AGE_SSH_TYPES = ["ssh-ed25519", "ssh-rsa"];

@@ -7,6 +7,7 @@ import { NOWHERE, UNKNOWN } from "../parse/place";
 import type { Place } from "../parse/place";
 import { withDefault } from "../parse/value";
 import type { Value } from "../parse/value";
+import { TAP } from "./machine";
 import { deriveMacs } from "./macs";
 import { PROFILE, SHARE, VM, VOLUME } from "./schema";
 
@@ -40,6 +41,7 @@ function resolveVm(site: Place, name: string, networks: readonly NamedDraft[]) {
     name,
     ...own,
     ...read(PROFILE, place, profile),
+    ...read(TAP, place.at("tap"), profile.at("tap")),
     ...card,
     hostName: withDefault(own.hostName, name),
     volumes: merged(place.at("volumes"), profile.at("volumes")).map((volume) =>

@@ -19,7 +19,9 @@ export function checkVm(file: Place, vm: VmDraft): Issue[] {
     ...checkMemory(vm),
     ...checkMac(vm),
     ...vm.volumes.flatMap((volume) => [...checkVolume(vm, volume), ...checkWipe(volume)]),
-    ...[...vm.volumes, ...vm.shares].flatMap(({ mountPoint }) => checkMountPoint(mountPoint)),
+    ...[...vm.volumes.filter(({ mountPoint }) => mountPoint.value !== "/"), ...vm.shares].flatMap(
+      ({ mountPoint }) => checkMountPoint(mountPoint),
+    ),
     ...vm.shares.flatMap(({ origin, tag }) => checkTag(origin.path, tag)),
   ];
 }
@@ -116,7 +118,7 @@ const API = "it is a virtual file system of the kernel";
  * (microvm.nix's writable store). /etc/ssh may not: the guest's host key is there.
  */
 const RESERVED: readonly Reserved[] = [
-  { path: "/", below: false, why: "the root file system of the guest is in memory" },
+  { path: "/", below: false, why: "only a volume can be the root file system" },
   { path: "/etc", below: false, why: "the guest's own /etc with its SSH host key is there" },
   { path: "/etc/ssh", below: true, why: "the SSH host key that the provider pins is there" },
   { path: "/nix", below: false, why: STORE },

@@ -5,6 +5,7 @@ import { addresses, pairKey } from "../network/scalars";
 import { networkSchema } from "../network/schema";
 import { choice, defaulted, duration, flag, key, section, size } from "../parse/keys";
 import * as scalar from "../parse/scalars";
+import { MACHINE_OF_PROFILE, MACHINE_OF_VM } from "./machine";
 import { labelKey, labelValue, parseTaint, taint } from "./nodeScalars";
 
 const VOLUME_OF_PROFILE = {
@@ -14,7 +15,8 @@ const VOLUME_OF_PROFILE = {
   fsType: choice(["ext4", "none"], "Default: ext4. none: a raw device (Ceph)."),
   mountPoint: key(
     scalar.path,
-    "Where the guest mounts it. Default: not mounted. Not for a raw device.",
+    "Where the guest mounts it. / replaces the root file system in memory. Default: not " +
+      "mounted. Not for a raw device.",
   ),
   label: key(
     scalar.label,
@@ -86,6 +88,7 @@ export const PROFILE = {
       "restarts the VM. onNextBoot: waits for its next start, and refuses a new minor version of " +
       "k0s.",
   ),
+  ...MACHINE_OF_PROFILE,
   volumes: volumesOf(section(VOLUME_OF_PROFILE)),
   shares: z
     .record(scalar.name, share.nullable())
@@ -108,6 +111,7 @@ export const VM = {
       "project, the stack and the VM.",
   ).map((mac) => mac.toLowerCase()),
   vsockCid: key(z.int().min(3).max(0xfffffffe), "Default: no vsock."),
+  ...MACHINE_OF_VM,
   hostName: key(scalar.name, "Default: the VM's name."),
   role: key(z.enum(K0S_ROLES), "k0s role. Default: none."),
   labels: defaulted(

@@ -38,6 +38,8 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   "vms.*": "lab/01-converge.test.ts",
   "vms.*.renamedFrom": "lab/26-gone-and-moved.test.ts",
   "vms.*.volumes.*.wipe": "lab/03-volumes.test.ts",
+  "vms.*.tap.vhost": "lab/18-machines.test.ts",
+  "vms.*.pciDevices": "lab/18-machines.test.ts",
   "hypervisors.*": "lab/15-operators.test.ts",
   "hypervisors.*.renamedFrom": "lab/26-gone-and-moved.test.ts",
   "hypervisors.*.forget": "lab/26-gone-and-moved.test.ts",

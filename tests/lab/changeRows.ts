@@ -65,6 +65,7 @@ export const ROWS: readonly Row[] = [
   { key: "vms.*.vcpu", change: vms({ vcpu: 2 }) },
   { key: "vms.*.mac", change: vms({ mac: "02:00:00:00:00:3f" }) },
   { key: "vms.*.vsockCid", change: vms({ vsockCid: 31 }) },
+  { key: "vms.*.writableStore", change: vms({ writableStore: true }) },
   { key: "vms.*.role", change: vms({ role: undefined }) },
   { key: "vms.*.running", change: vms({ running: false }) },
   { key: "vms.*.running", vm: "switchedLive", change: vms({ running: false }) },

@@ -10,6 +10,7 @@ rec {
   ours = import ../../nixos/modules;
   pkgs = {
     e2fsprogs = "e2fsprogs";
+    findutils = "findutils";
     iproute2 = "iproute2";
     netcat = "netcat";
     nftables = "nftables";

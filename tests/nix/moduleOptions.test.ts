@@ -25,13 +25,16 @@ test("every option has a type, a description and an example, also in submodules"
         (t.lib.evalModules {
           modules = [ { inherit (import module arguments) options; } ];
         }).options;
-    in concatMap (module: walk [ ] (optionsOf module)) (builtins.attrValues t.ours)`),
+      modules = builtins.attrValues t.ours
+        ++ (import t.ours.microvm-guest arguments).imports;
+    in concatMap (module: walk [ ] (optionsOf module)) modules`),
   );
   const names = found.map(({ name }) => name);
   for (const name of [
     "k0s-node.tokenFile",
     "microvm-bridge.ports",
     "microvm-guest.network.mac",
+    "microvm-guest.pciDevices",
     "microvm-guest.shares.readOnly",
     "microvm-guest.volumes.sizeMiB",
     "microvm-virtualization.nested",

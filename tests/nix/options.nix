@@ -28,6 +28,8 @@ in
 
     boot.loader.grub.enable = option types.bool true;
     boot.loader.systemd-boot.enable = bool;
+    boot.initrd.systemd.storePaths = listOf types.raw;
+    boot.initrd.systemd.services = attrsOf types.raw;
     boot.kernelModules = listOf types.str;
     boot.kernel.sysctl = attrsOf types.raw;
     boot.extraModprobeConfig = option types.lines "";
@@ -70,6 +72,7 @@ in
     networking.networkmanager.unmanaged = listOf types.str;
 
     nix.enable = option types.bool true;
+    nix.package = option types.raw "nix";
     nix.gc.automatic = bool;
     nix.settings.experimental-features = listOf types.str;
 
@@ -211,6 +214,16 @@ in
         type = required types.str;
         id = required types.str;
         mac = required types.str;
+        tap.vhost = bool;
+      })
+    );
+    devices = listOf (
+      types.submodule (set {
+        bus = required (types.enum [
+          "pci"
+          "usb"
+        ]);
+        path = required types.str;
       })
     );
     volumes = listOf (

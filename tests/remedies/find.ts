@@ -6,7 +6,16 @@ import { KINDS } from "../../contract/changes/kinds";
 import { checkout } from "../../lab/paths";
 import { blocks, read } from "../documents";
 
-const PAGES = ["operations", "recovery", "volumes", "import", "nixos", "cluster", "gitops"];
+const PAGES = [
+  "operations",
+  "recovery",
+  "volumes",
+  "import",
+  "nixos",
+  "cluster",
+  "gitops",
+  "machines",
+];
 
 const filesIn = (directory: string, suffix: string): string[] =>
   readdirSync(join(checkout, directory), { recursive: true, encoding: "utf8" })

@@ -67,11 +67,20 @@ const REPLACED = single("that way gives it a new ip");
 const LOST_KEY = inFile("lab/troubles/lostKey.ts")("the preview names authorize-keys");
 const HOST_GONE = recovery("the hypervisor of the only controller is gone");
 const DOWNGRADED = recovery("after a whole upgrade");
+const GUEST_KEY = inFile("lab/18-machines.test.ts")("a key is known before the first start");
+const OTHER_KEY = inFile("scripts/stackKey.test.ts")("keeps another key until it is deleted");
+const devices = inFile("scripts/pciDevices.test.ts");
 const RENEWED = faults("certificates that expire soon");
 const RESTORED = inFile("lab/clusterBackups.ts")("data is lost, a restore is killed");
 
 /** By words of the remedy. `...` stands where the source has a value. */
 export const REMEDIES: Record<string, Entry> = {
+  // Guest keys and devices
+  "To use the secret, set running: false": OTHER_KEY,
+  "Correct pciDevices": devices("gets the right address"),
+  "Add ... to pciDevices": devices("gets the right address"),
+  "Remove it from pciDevices": devices("keeps its device over a restart"),
+
   // Hypervisors
   "reinstalled on purpose": REINSTALLED,
   "remove forget: true from the hypervisor": FORGOTTEN,
@@ -220,6 +229,8 @@ export const REMEDIES: Record<string, Entry> = {
 
 /** By `PAGE: HEADING`. */
 export const PROCEDURES: Record<string, Entry> = {
+  "machines: A key for sops-nix and agenix": GUEST_KEY,
+  "machines: Two different keys": OTHER_KEY,
   "operations: Rename a VM": moved("a renamed VM restarts once and keeps its data"),
   "operations: Rename a hypervisor": moved("a hypervisor is renamed and renamed back"),
   "operations: Rename a volume": moved("a volume gets another name and keeps its data"),

@@ -224,6 +224,7 @@ exit ${code}
   moved(text: string): string {
     const systems = text
       .replace("SYSTEMS=/run\n", `SYSTEMS=${this.path("systems")}\n`)
+      .replace("SYS=/sys PROC=/proc DEV=/dev", (line) => line.replaceAll("=", `=${this.root}`))
       // On a hypervisor, the same path is below the directory of a VM.
       .replace("K0S_BACKUPS=/etc/", `K0S_BACKUPS=${this.path("etc")}/`);
     return PLACES.reduce((moved, [from, to]) => moved.replaceAll(from, this.path(to)), systems);

@@ -1,6 +1,6 @@
 /** A VM that exists, as an entry of a site. Pure. */
 import { posix } from "node:path";
-import { VMS_DIRECTORY, defaultImage } from "../../../contract/names";
+import { PCI_ADDRESS, VMS_DIRECTORY, defaultImage } from "../../../contract/names";
 import { RAW_TYPES } from "../../../contract/resources/volume";
 import { isHostOf, parseCidr, parseIp } from "../../../site/parse/network";
 import * as scalar from "../../../site/parse/scalars";
@@ -43,10 +43,12 @@ export function describeVm(found: Found) {
   const volumes = volumesOf(found);
   if (typeof volumes === "string") return volumes;
   const shares = sharesOf(guest);
+  const pciDevices = hardware.pciDevices.filter((address) => PCI_ADDRESS.test(address));
 
   const lacking = [
     hardware.macs.length > 1 && "its other network cards",
-    hardware.hasDevices && "its PCI and USB devices",
+    pciDevices.length < hardware.pciDevices.length && "its PCI devices without a full address",
+    hardware.hasUsb && "its USB devices",
     hardware.has9p && "its 9p shares",
     ...guest.disks.map(({ image, isReadOnly }) => isReadOnly && `read-only access to ${image}`),
     ...shares.lacking,
@@ -57,6 +59,9 @@ export function describeVm(found: Found) {
     ...(hasOtherName && { hostName: guest.hostName }),
     vcpu: hardware.vcpu,
     memory: formatSize(hardware.memoryMiB),
+    ...(pciDevices.length > 0 && { pciDevices }),
+    ...(hardware.hasVhost && { tap: { vhost: true } }),
+    ...(guest.mountPointOf("overlay") === "/nix/store" && { writableStore: true }),
     ...(volumes.length > 0 && {
       volumes: Object.fromEntries(volumes.map((volume) => [volume.name, volume.keys])),
     }),

@@ -1,4 +1,5 @@
 /** The hardware of a VM in the arguments that microvm.nix gives QEMU or Cloud Hypervisor. Pure. */
+import { posix } from "node:path";
 import { shellWords } from "../shellWords";
 
 export interface Hardware {
@@ -8,8 +9,11 @@ export interface Hardware {
   /** In the order of the guest's devices. A path may be relative to the directory of the VM. */
   disks: { path: string; isReadOnly: boolean }[];
   vsockCid: number | undefined;
+  /** As the VMM gets them. They need not be addresses. */
+  pciDevices: string[];
+  hasVhost: boolean;
   /** The site has no keys for these. */
-  hasDevices: boolean;
+  hasUsb: boolean;
   has9p: boolean;
 }
 
@@ -61,7 +65,9 @@ function ofQemu(words: readonly string[]): Hardware {
       isReadOnly: field(drive, "read-only") === "on",
     })),
     vsockCid: optionalNumber(field(devices("vhost-vsock")[0], "guest-cid")),
-    hasDevices: devices("vfio-pci").length + devices("usb-host").length > 0,
+    pciDevices: devices("vfio-pci").map((device) => field(device, "host") ?? ""),
+    hasVhost: field(valuesOf(words, "-netdev")[0], "vhost") === "on",
+    hasUsb: devices("usb-host").length > 0,
     has9p: valuesOf(words, "-fsdev").some((share) => field(share, "path") !== "/nix/store"),
   };
 }
@@ -77,7 +83,11 @@ function ofCloudHypervisor(words: readonly string[]): Hardware {
       isReadOnly: field(disk, "readonly") === "on",
     })),
     vsockCid: optionalNumber(of("--vsock", "cid")),
-    hasDevices: words.includes("--device"),
+    pciDevices: valuesOf(words, "--device").map((device) =>
+      posix.basename(field(device, "path") ?? ""),
+    ),
+    hasVhost: false,
+    hasUsb: false,
     has9p: false,
   };
 }

@@ -201,6 +201,8 @@ let
   };
 in
 {
+  imports = [ ./machine.nix ];
+
   options.microvm-guest = {
     enable = mkEnableOption "the settings of a pulumi-microvm guest" // {
       default = true;
@@ -545,6 +547,7 @@ in
           type = "tap";
           id = if hasCard then card.tap else tap;
           inherit (cfg.network) mac;
+          ${if cfg.vhost then "tap" else null}.vhost = true;
         };
         binScripts = optionalAttrs hasCard card.binScripts;
 

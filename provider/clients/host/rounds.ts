@@ -60,7 +60,7 @@ const ROUNDS = new WeakMap<Asked, Map<string, Rounds>>();
 export async function askTogether(
   host: Asked,
   call: Call,
-  script: "address-users" | "image-writers",
+  script: "address-users" | "image-writers" | "pci-devices",
   words: readonly string[],
 ): Promise<string[][]> {
   const ofHost = ROUNDS.get(host) ?? new Map<string, Rounds>();

@@ -15,6 +15,7 @@ import { host } from "../../../contract/resources/placement";
 import { importable, notAnId, requireMachine } from "../shared/fields";
 import { otherStacks, vmsOf } from "./hostRecords";
 import { isFormerName } from "../shared/renamed";
+import { refuseNewDevices } from "./devices";
 import { refuseHeldAddresses } from "./heldAddresses";
 import { explainForeignRemovals, explainStrayVolumes, refuseRemovals } from "./leaving";
 import { CHECK, beforeSwitch } from "./checks";
@@ -240,6 +241,7 @@ export const hypervisor: Resource<Inputs, State> = {
     const isRemoved = (vm: string): boolean => !wanted.wants.some(({ name }) => name === vm);
     refuseReplacedOfRemoved(wanted.host, facts, context.urn, isRemoved);
     await refuseHeldAddresses(context, wanted, before);
+    await refuseNewDevices(context, wanted, facts, before);
   },
 
   async foresee(context, { inputs: wanted, before }) {

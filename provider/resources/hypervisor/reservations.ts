@@ -77,5 +77,8 @@ function shared(vm: VmWants, theirs: VmWants): string[] {
     ...(vm.name === theirs.name ? [`its name`] : []),
     ...addresses.map((address) => `its ${address}`),
     ...vm.volumes.filter(({ image }) => images.has(image)).map(({ image }) => `image ${image}`),
+    ...(vm.pciDevices ?? [])
+      .filter((address) => theirs.pciDevices?.includes(address))
+      .map((address) => `PCI device ${address}`),
   ];
 }

@@ -13,6 +13,7 @@ import { isChangedLater, isMember, ownPart, settledFor } from "./member";
 import { foreseeVm } from "./obstacles";
 import { refuse, requireImportable } from "./refusals";
 import { activate } from "../vm/activation";
+import { hasOtherKey } from "../vm/guestKey";
 import { warnOfKeptVolumes } from "../vm/keptVolumes";
 import { STOP_SECONDS, slotParameters } from "../vm/start";
 import { RENAMING, nameOnHost, stateOf } from "../vm/state";
@@ -60,6 +61,10 @@ function tapsAfter(wanted: Inputs, state: State | undefined): Value {
   return isAsBefore && !connectsTap(wanted, state) ? state.taps : UNKNOWN;
 }
 
+function keepsKey(wanted: Inputs, state: State | undefined): state is State {
+  return state !== undefined && state.guestHostKey !== "" && !hasOtherKey(state, wanted);
+}
+
 function predict(wanted: Inputs, state: State | undefined): ValueMap {
   return {
     runner: wanted.runner,
@@ -68,7 +73,7 @@ function predict(wanted: Inputs, state: State | undefined): ValueMap {
     restart: wanted.restart,
     ...predictRunning(wanted, state),
     autostart: wanted.running,
-    guestHostKey: state === undefined || state.guestHostKey === "" ? UNKNOWN : state.guestHostKey,
+    guestHostKey: keepsKey(wanted, state) ? state.guestHostKey : UNKNOWN,
     member: wanted.member ?? "",
     ownership: "owned",
     status: "ready",
@@ -142,7 +147,8 @@ const IS_DRIFT: Readonly<Record<Compared, (state: State, wanted: Inputs) => bool
   taps: (state, wanted) => tapChange(state, wanted) !== undefined,
   autostart: ({ autostart }, wanted) => autostart !== wanted.running,
   // The key of a running guest cannot be created: the provider creates it before a start.
-  guestHostKey: ({ guestHostKey, running }) => guestHostKey === "" && !running,
+  guestHostKey: (state, wanted) =>
+    (state.guestHostKey === "" && !state.running) || hasOtherKey(state, wanted),
   status: ({ status }) => status !== "ready",
   memoryTargetMiB: ({ memoryTargetMiB }, wanted) =>
     memoryTargetMiB !== (wanted.memoryTargetMiB ?? 0),
@@ -174,7 +180,7 @@ export const microVm: Resource<Inputs, State> = {
     name: "If the VM has a new name, set renamedFrom to its old name.",
   },
   mirrored: MIRRORED,
-  incidental: ["renamedFrom", "hostName", "member", ...VM_INCIDENTAL],
+  incidental: ["renamedFrom", "hostName", "member", "guestKey", ...VM_INCIDENTAL],
   formerName: ({ renamedFrom }) => renamedFrom,
   recordedName: ({ name }) => name,
   isRenamed: (property, news, olds) =>

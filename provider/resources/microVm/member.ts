@@ -44,6 +44,8 @@ export function ownPart(wanted: Inputs, state: State | undefined): Inputs {
     getsNewVmm: !keepsVmm(wanted, state),
     member: state.member,
     running: wanted.running || state.running,
+    // Its key must not prevent the stop by its `K0sNode`.
+    ...(!wanted.running && state.running && { guestKey: undefined }),
     // If the tap is missing, only a restart creates it, and `MicroVm` must not restart a member.
     bridge: tapChange(state, wanted) === "tapMissing" ? undefined : wanted.bridge,
     ...(wanted.card && { keepsTap: true }),

@@ -3,6 +3,7 @@ import type { Change, Context } from "../../lifecycle/resource";
 import { refuseObstacles } from "../shared/obstacles";
 import type { Question } from "../shared/obstacles";
 import { decide } from "../vm/decision";
+import { requiredKey } from "../vm/guestKey";
 import { nameOnHost } from "../vm/state";
 import type { Inputs, State } from "../vm/state";
 
@@ -14,7 +15,10 @@ export async function foreseeVm(
   const facts = await context.pool.get(host).read(context);
   const { effect } = decide(wanted, observed);
   const kind = isNew && observed === undefined ? "new-vm" : "vm";
-  const questions: Question[] = [`${kind}:${nameOnHost(facts, wanted, context)}`];
+  const present = nameOnHost(facts, wanted, context);
+  const questions: Question[] = [`${kind}:${present}`];
+  const key = requiredKey(wanted);
+  if (key !== undefined) questions.push(`host-key:${present}:${key}`);
   if (effect === "start" || effect === "restart") questions.push(`start:${name}`);
   await refuseObstacles(context, host, `VM ${name}`, questions);
 }

@@ -4,7 +4,7 @@ import { printable } from "../../base/printable";
 import type { Context } from "../../lifecycle/resource";
 
 type OfImage = "new-image" | "image" | "file-system" | "unused";
-type OfVm = "hold" | "new-vm" | "vm" | "start";
+type OfVm = "hold" | "new-vm" | "vm" | "start" | "host-key";
 
 /** The kind of the check, and its subject: a path, the name of a VM, or a system. */
 export type Question = `${OfImage | OfVm | "boot"}:${string}`;

@@ -11,6 +11,7 @@ import { openRecord } from "../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
 import { untilInTime, withLimit } from "../shared/slots";
 import { connectsTap, decide } from "./decision";
+import { guestKeyParameters } from "./guestKey";
 import { switchLive } from "./liveSwitch";
 import { confirmTap, restartSeconds, settle, slotParameters, startDeadline } from "./start";
 import { stateOf } from "./state";
@@ -85,6 +86,7 @@ async function installAndSettle(
       memory_target: String(wanted.memoryTargetMiB ?? ""),
       hardware: wanted.hardware,
       ...guestParameters(wanted, observed),
+      ...guestKeyParameters(wanted),
       bridge: wanted.bridge ?? "",
       reconnect: connects ? "yes" : "no",
       update: UPDATE[effect],

@@ -1,4 +1,4 @@
-/** What a VM takes when it starts must be free: its address, its MAC and its images. */
+/** What a VM takes when it starts must be free: its address, MAC, images and devices. */
 import { addressOf } from "../../../contract/ip";
 import { ProviderError } from "../../base/errors";
 import { printable } from "../../base/printable";
@@ -8,6 +8,7 @@ import { isStopped } from "../../clients/host/facts/vmFacts";
 import { askTogether } from "../../clients/host/rounds";
 import type { Context } from "../../lifecycle/resource";
 import { refuseUsedAddress } from "../shared/lan";
+import { refuseDevices } from "../shared/pciDevices";
 import { decide } from "./decision";
 import { RENAMING, nameOnHost } from "./state";
 import type { Inputs, State } from "./state";
@@ -27,6 +28,7 @@ export async function refuseTaken(
   const isReaddressed =
     ["start", "restart", "live"].includes(effect) &&
     ![undefined, "", wanted.address].includes(had?.address);
+  if (["start", "restart"].includes(effect)) await refuseDevices(context, wanted.host, [wanted]);
   if (isCold && observed !== undefined) await refuseWriters(context, facts, wanted.host, name);
   // Only VMs of this host are in a nat network, and their claims cover them.
   const isPrivate = wanted.card?.network?.kind === "nat";

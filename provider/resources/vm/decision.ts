@@ -105,7 +105,9 @@ function runsWanted(wanted: Inputs, state: State): boolean {
   if (state.system !== "" && state.system !== wanted.toplevel) return false;
   if (state.booted === wanted.runner) return true;
   const hasHardware = wanted.hardware !== "" && state.bootedHardware === wanted.hardware;
-  return state.system === wanted.toplevel && hasHardware;
+  // A guest that reports no system runs the installed one, unless it is stale.
+  const system = state.system === "" && !state.stale ? state.toplevel : state.system;
+  return system === wanted.toplevel && hasHardware;
 }
 
 function isMemoryAsWanted(wanted: Inputs, state: State): boolean {
@@ -178,7 +180,9 @@ export function explain(
 /** The same for programs. */
 export function plan(wanted: Inputs, state: State | undefined, before?: Inputs): Plan {
   const { effect } = decide(wanted, state);
-  return { effect: PLANNED[effect], reason: reasonOf(wanted, state, before), packages: [] };
+  const waits = effect === "nothing" && explainVhost(wanted, state, before).length > 0;
+  const reason = reasonOf(wanted, state, before);
+  return { effect: waits ? "nextStart" : PLANNED[effect], reason, packages: [] };
 }
 
 const PLANNED: Readonly<Record<Effect, Plan["effect"]>> = {
@@ -198,7 +202,17 @@ function reasonOf(wanted: Inputs, state: State | undefined, before: Inputs | und
   const { effect, reason } = decide(wanted, state);
   const detail = reason === kindOf("hardware").what ? hardwareChanges(wanted, before) : "";
   const update = WORDS[effect] === "" ? "" : `${reason}${detail}`;
-  return [update, ...explainAside(wanted, state)].filter((part) => part !== "").join("; ");
+  const parts = [update, ...explainAside(wanted, state), ...explainVhost(wanted, state, before)];
+  return parts.filter((part) => part !== "").join("; ");
+}
+
+/** vhost-net is in the runner but not in the hash of the hardware, so it causes no restart. */
+function explainVhost(wanted: Inputs, state?: State, before?: Inputs): string[] {
+  const { vhost = false, keepsSystem = false } = wanted;
+  if (before === undefined || state?.running !== true || keepsSystem) return [];
+  if (vhost === (before.vhost ?? false) || state.booted === wanted.runner) return [];
+  if (["restart", "stop"].includes(decide(wanted, state).effect)) return [];
+  return [`vhost-net is ${vhost ? "on" : "off"} from its next start; \`restart\` applies it now`];
 }
 
 function explainAside(wanted: Inputs, state: State | undefined): string[] {

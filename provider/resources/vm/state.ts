@@ -1,6 +1,7 @@
 /** The inputs and the observed state of a VM. */
 import type { Inputs as Declared, State } from "../../../contract/resources/microVm";
 import type { HostFacts, VmFact } from "../../clients/host/facts/hostFacts";
+import { systemOf } from "../../clients/host/facts/vmFacts";
 import { parseRecord } from "../../base/record";
 import { ownership } from "../../base/ownership";
 import type { Owner } from "../../base/ownership";
@@ -73,7 +74,8 @@ export function runsInstalled(vm: VmFact | undefined, runner: string, toplevel: 
   if (vm?.guestSystem !== undefined && vm.guestSystem !== toplevel) return false;
   if (vm?.booted === runner) return true;
   return (
-    vm?.guestSystem === toplevel &&
+    vm !== undefined &&
+    systemOf(vm) === toplevel &&
     vm.bootedHardware !== undefined &&
     vm.bootedHardware === vm.currentHardware
   );

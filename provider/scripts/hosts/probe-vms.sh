@@ -125,6 +125,7 @@ probe_vms() {
         *) fact link "$vm/system" "$system" ;;
       esac
     fi
+    if has_other_runner_only "$directory"; then fact booted-toplevel "$vm"; fi
     case $known in
       *" microvm@$vm.service "*) set -- "$@" "microvm@$vm.service" ;;
     esac
@@ -132,6 +133,12 @@ probe_vms() {
   [ $# -gt 0 ] || return 0
   probe_vm_units "$@"
   probe_runners
+}
+
+# has_other_runner_only DIRECTORY: the VM was started with the installed system, by another runner.
+# shellcheck disable=SC3013 # dash and bash have -ef
+has_other_runner_only() {
+  [ "$1/booted/share/microvm/system" -ef "$1/toplevel" ] && ! [ "$1/booted" -ef "$1/current" ]
 }
 
 # probe_vm_units UNIT...: prints the state of each unit, and its VMM.

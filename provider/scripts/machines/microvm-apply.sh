@@ -1,4 +1,4 @@
-# needs: microvm guards
+# needs: microvm guards host-key
 # Installs a VM in microvm.nix's layout, and starts, stops or restarts it. A start stays unconfirmed
 # until the provider has seen the guest: microvm-settle.sh ends it. A live switch is only recorded
 # here; guest-switch.sh does it in the guest.
@@ -18,6 +18,7 @@
 # p_booted: the runner that the VM was started with in that invocation, or empty
 # p_start_seconds: how long a start may take
 # p_parallelism: slots.sh
+# p_guest_key p_guest_public: only if the stack has the guest's key; both in base64
 require_free() {
   require_ours "$record" "VM $p_name"
   [ ! -e "$record" ] || return 0
@@ -63,6 +64,18 @@ make_directories() {
   mkdir -p "$STATE/vms" "$STATE/autostart" "$GCROOTS/microvm"
   chmod 0755 "$STATE/autostart" "$GCROOTS/microvm"
   enter_own_directory
+}
+
+# The provider pins the public key in the share, and reports one that is not the stack's as drift.
+correct_public_key() {
+  [ -n "${host_key_public:-}" ] || return 0
+  case $host_key_public in "ssh-ed25519 $p_guest_public"*) return 0 ;; esac
+  journal "replacing the public SSH host key of $p_name"
+  enter etc
+  enter ssh
+  rm -f ./ssh_host_ed25519_key.pub
+  enter_vm "$p_name"
+  make_host_key
 }
 
 # The link `booted` can be stale: correctBooted in provider/clients/host/facts/vmFacts.ts. The
@@ -281,6 +294,7 @@ update_running_vm() {
 
 apply_vm() {
   require_free
+  if [ -n "${p_guest_public:-}" ]; then require_stack_key "$p_name" "$p_guest_public"; fi
   require_in_time
   restart=no
   if restart_is_new; then restart=yes; fi
@@ -291,6 +305,7 @@ apply_vm() {
   make_directories
   [ -e "$record" ] || put_record "$phase"
   remove_files "$share_record"
+  correct_public_key
   correct_booted
   install_runner
   set_autostart
@@ -301,6 +316,8 @@ apply_vm() {
   if [ "$phase" != ready ]; then keeps_slot=yes; fi
 }
 
+# The parameters have been read, and their file has the private key.
+[ -z "${p_guest_key:-}" ] || rm -f "$RUN/operations/$p_operation/parameters"
 lock 4 host shared
 lock 5 "vm.$p_name"
 working

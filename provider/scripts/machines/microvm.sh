@@ -52,7 +52,7 @@ last_lines() {
 
 # The guest's key exists before its first boot, so the provider can pin it from the start. The key
 # is created in a directory that only root can enter, and then moved to the share, where the guest
-# can write too.
+# can write too. p_guest_key: the key from the secrets of the stack in base64, or empty.
 make_host_key() {
   key=ssh_host_ed25519_key
   make_entered etc
@@ -60,11 +60,15 @@ make_host_key() {
   if [ ! -f "./$key" ] || [ -L "./$key" ]; then
     require_own_directory
     journal "making the SSH host key of $p_name"
-    rm -rf "$RUN/host-key.$p_name"
-    mkdir -m 0700 "$RUN/host-key.$p_name"
-    ssh-keygen -q -t ed25519 -N '' -C "root@$p_name" -f "$RUN/host-key.$p_name/key"
-    put_new "$key" <"$RUN/host-key.$p_name/key"
     rm -rf "$RUN/host-key.$p_name" "./$key.pub"
+    mkdir -m 0700 "$RUN/host-key.$p_name"
+    if [ -n "${p_guest_key:-}" ]; then
+      printf '%s\n' "$p_guest_key" | base64 -d >"$RUN/host-key.$p_name/key"
+    else
+      ssh-keygen -q -t ed25519 -N '' -C "root@$p_name" -f "$RUN/host-key.$p_name/key"
+    fi
+    put_new "$key" <"$RUN/host-key.$p_name/key"
+    rm -rf "$RUN/host-key.$p_name"
   fi
   if [ ! -f "./$key.pub" ] || [ -L "./$key.pub" ]; then
     require_own_directory

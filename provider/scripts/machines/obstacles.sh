@@ -1,4 +1,4 @@
-# needs: guards image-use
+# needs: guards image-use host-key
 # Finds what an operation would refuse, for a preview. Only reads. Prints one line for each question
 # with an obstacle: the question, and the fields of the error. resources/shared/obstacles.ts
 # p_paths: questions, separated by blanks: `KIND:SUBJECT`
@@ -106,6 +106,7 @@ for question in $p_paths; do
       new-vm) check_new_vm "$subject" ;;
       vm) require_directory "$MICROVMS/$subject" ;;
       start) check_start "$subject" ;;
+      host-key) require_stack_key "${subject%%:*}" "${subject#*:}" ;;
       boot) p_toplevel=$subject && require_boot_loader ;;
     esac
   )

@@ -72,7 +72,7 @@ describe("microvm-guest", () => {
           readOnly: false,
         },
       ],
-      interfaces: [{ type: "tap", id: "vm-kw1", mac: "02:00:00:00:00:31" }],
+      interfaces: [{ type: "tap", id: "vm-kw1", mac: "02:00:00:00:00:31", tap: { vhost: false } }],
       etc: true,
       var: { device: "/dev/disk/by-label/kw1-var", fsType: "ext4", neededForBoot: false },
     });

@@ -52,6 +52,8 @@ describe("a key of a profile does what the same key of a VM does", () => {
     switchTimeout: "1m",
     volumeTimeout: "1m",
     updatePolicy: "restart",
+    writableStore: true,
+    tap: { vhost: true },
     volumes: { var: { size: "1GiB" } },
     shares: { data: { source: "/srv/a", mountPoint: "/srv/b" } },
     network: { cidr: "192.0.2.0/25", gateway: "192.0.2.9", nameservers: ["192.0.2.8"] },

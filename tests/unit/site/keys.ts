@@ -20,6 +20,7 @@ const GROUPS: readonly string[] = [
   "vms",
   "volumes",
   "shares",
+  "tap",
   "settings",
   "flux",
   "seeds",

@@ -15,6 +15,8 @@ export interface VmFact {
   toplevel?: string;
   /** The system of the `current` runner, if there is no `toplevel` link. */
   system?: string;
+  /** `booted` is another runner than `current`, but has the system of `toplevel`. */
+  bootedToplevel?: true;
   hasFlake: boolean;
   /** ActiveState of microvm@NAME.service. */
   active: string;
@@ -79,6 +81,7 @@ export const VM_SHAPES: readonly [string, readonly RegExp[]][] = [
   ["tap", [PLAIN, PLAIN, /^(up|down|missing)$/]],
   ["vmm", [PLAIN, /^(qemu|cloud-hypervisor)$/]],
   ["balloon", [PLAIN]],
+  ["booted-toplevel", [PLAIN]],
   ["started", [PLAIN, NUMBER]],
   ["hardware", [PLAIN, PATH, PLAIN]],
   ["hostkey", [PLAIN, /^ssh-ed25519 \S+/]],
@@ -123,6 +126,7 @@ export function parseVms(of: Rows): Map<string, VmFact> {
     if (target !== undefined && target !== "" && isLink(link)) vm(name)[link] = target;
   }
   for (const [path = ""] of of("flake")) vm(path.split("/")[0] ?? "").hasFlake = true;
+  for (const [name = ""] of of("booted-toplevel")) vm(name).bootedToplevel = true;
   for (const [name = "", key = ""] of of("hostkey")) vm(name).hostKey = withoutComment(key);
   for (const [unit = "", state = ""] of of("active")) {
     const name = /^microvm@(.+)\.service$/.exec(unit)?.[1];
@@ -186,8 +190,10 @@ function correctBooted(vms: Map<string, VmFact>, of: Rows): void {
 }
 
 /** The system that the guest reports. Before a report: the installed one, if it was started. */
-export function systemOf({ guestSystem, booted, current, toplevel }: VmFact): string | undefined {
-  return guestSystem ?? (booted !== undefined && booted === current ? toplevel : undefined);
+export function systemOf(vm: VmFact): string | undefined {
+  const { guestSystem, booted, current, toplevel, bootedToplevel = false } = vm;
+  const isStarted = bootedToplevel || (booted !== undefined && booted === current);
+  return guestSystem ?? (isStarted ? toplevel : undefined);
 }
 
 /** For running VMs: their network interfaces on the host, and the capabilities of their VMM. */

@@ -121,6 +121,17 @@ afterEach(() => {
   box.remove();
 });
 
+test("a VM keeps its root volume, its writable store, its PCI device and vhost-net", async () => {
+  const command = (mac: string): string =>
+    `${qemu(mac).replace("br=br0", "vhost=on")} -device vfio-pci,host=0000:01:00.0,multifunction=on`;
+  install("one", 21, undefined, command);
+  put("store/one/share/microvm/system/etc/fstab", "/dev/vda / ext4\noverlay /nix/store overlay\n");
+  await init("one ansible_host=192.0.2.21");
+  const [vm] = loadSiteWithWarnings(box.path("ops/pulumi/stacks/prod.yaml")).model.vms;
+  expect(vm).toMatchObject({ pciDevices: ["0000:01:00.0"], vhost: true, writableStore: true });
+  expect(vm?.volumes[0]?.mountPoint).toBe("/");
+});
+
 test("a cluster is written as it runs, beside the flake of the repository", async () => {
   install("one", 21, CONTROLLER);
   install("two", 22, "1.36.3+k0s.0/bin/k0s worker", cloudHypervisor);

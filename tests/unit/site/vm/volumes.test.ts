@@ -122,14 +122,14 @@ testFaults([
     (s) => s.replace("vsockCid: 32", "shares: { models: { mountPoint: /models } }"),
     "vms.kw2.shares.models.source: is missing; set it (text)",
   ],
-  ...["/", "/etc", "/etc/ssh", "/nix", "/nix/store", "/nix/.ro-store", "/proc", "/sys", "/dev"].map(
+  ...["/etc", "/etc/ssh", "/nix", "/nix/store", "/nix/.ro-store", "/proc", "/sys", "/dev"].map(
     (place): Case => [
       `a volume at ${place}`,
       (s) => s.replace("vsockCid: 32", `volumes: { v: { size: 1GiB, mountPoint: ${place} } }`),
       `32:45 vms.kw2.volumes.v.mountPoint: nothing can be mounted at ${place}: `,
     ],
   ),
-  ...["/run", "/nix/store/x", "/nix/.ro-store/x", "/proc/x", "/sys/fs/bpf", "/dev/shm"].map(
+  ...["/", "/run", "/nix/store/x", "/nix/.ro-store/x", "/proc/x", "/sys/fs/bpf", "/dev/shm"].map(
     (place): Case => [
       `a share at ${place}`,
       (s) => s.replace("vsockCid: 32", `shares: { v: { source: /srv, mountPoint: ${place} } }`),

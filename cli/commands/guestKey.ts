@@ -1,0 +1,128 @@
+/**
+ * `pulumi-microvm guest-key`: keeps the SSH host key of each VM as a secret of the stack, and prints
+ * its age recipient. It changes no host.
+ */
+import { randomBytes } from "node:crypto";
+import { GuestKey, KEY_FORMAT, SEED_BYTES, secretNameOf } from "../../contract/guestKey";
+import { HostPool } from "../../provider/lifecycle/pool";
+import type { VmModel } from "../../site/model";
+import { suggestion } from "../../site/parse/issues";
+import { CliError, EXIT, messageOf } from "../errors";
+import type { ExitCode } from "../errors";
+import { interruptible } from "../interrupt";
+import { findGuestKey } from "../state/guestKeys";
+import type { FoundKey } from "../state/guestKeys";
+import { pulumiText, readSecrets, setSecret, stackOption } from "../state/pulumi";
+import { hostConfig, readSite, siteFile } from "../state/site";
+import { readState } from "../state/state";
+import type { StackFlags } from "../state/state";
+import type { Terminal } from "../terminal";
+
+export interface GuestKeyFlags extends StackFlags {
+  /** The key on the hypervisor replaces another one in the stack. */
+  fromHost: boolean;
+  /** Prints the public SSH key instead of the recipient. */
+  ssh: boolean;
+}
+
+/** Decides for all VMs before it stores the first key, and prints a key only after it is stored. */
+export async function guestKey(
+  terminal: Terminal,
+  names: readonly string[],
+  flags: GuestKeyFlags,
+): Promise<ExitCode> {
+  const { directory, stack } = flags;
+  const model = readSite(terminal, await siteFile(directory, stack, undefined));
+  const vms = [...new Set(names)].map((name) => vmNamed(model.vms, name));
+  const secrets = await readSecrets(directory, stack);
+  const state = await readState(terminal, directory, stack);
+  const pool = new HostPool(await hostConfig(directory, stack, model));
+  const choices: Choice[] = [];
+  const failures: string[] = [];
+  await interruptible(async (signal) => {
+    for (const vm of vms) {
+      try {
+        const find = (): Promise<FoundKey> => findGuestKey(pool, state, vm, signal);
+        const found = await terminal.during(`reading ${vm.hypervisor}`, find);
+        choices.push(choose(vm, secrets, found, flags.fromHost));
+      } catch (error) {
+        if (signal.aborted) throw error;
+        failures.push(messageOf(error));
+      }
+    }
+  }).finally(() => pool.close());
+  if (failures.length > 0) throw new CliError([...new Set(failures)].join("\n"), EXIT.failed);
+
+  for (const { vm, key, isNew, outdated, notes } of choices) {
+    if (isNew) await setSecret(directory, stack, secretNameOf(vm), key.privateText(vm));
+    if (outdated) await pulumiText(directory, ["config", "rm", outdated, ...stackOption(stack)]);
+    for (const note of notes) terminal.note(note);
+    const text = flags.ssh ? key.publicKey : key.recipient;
+    terminal.print(names.length === 1 ? text : `${vm} ${text}`);
+  }
+  if (choices.some(({ isNew }) => isNew)) {
+    terminal.note("Commit the stack's Pulumi.STACK.yaml: an up without it creates other keys.");
+  }
+  return EXIT.done;
+}
+
+function vmNamed(vms: readonly VmModel[], name: string): VmModel {
+  const vm = vms.find((one) => one.name === name);
+  if (vm !== undefined) return vm;
+  const known = vms.map((one) => one.name);
+  throw new CliError(`the site has no VM ${name}; ${suggestion(name, known)}`, EXIT.usage);
+}
+
+interface Choice {
+  vm: string;
+  key: GuestKey;
+  /** The stack does not have this key under the name of the VM. */
+  isNew: boolean;
+  /** The secret under the former name of the VM. */
+  outdated: string | undefined;
+  notes: string[];
+}
+
+/** The key that the guest has or will have. Throws if that is not certain. */
+function choose(
+  { name, renamedFrom = name }: VmModel,
+  secrets: ReadonlyMap<string, string>,
+  found: FoundKey,
+  fromHost: boolean,
+): Choice {
+  const [own, former] = [secretNameOf(name), secretNameOf(renamedFrom)];
+  const secret = secrets.has(own) ? own : former;
+  const text = secrets.get(secret);
+  const stored = text === undefined ? undefined : GuestKey.parse(text);
+  const isReplaced = fromHost && found.key !== undefined;
+  if (text !== undefined && stored === undefined && !isReplaced) {
+    throw new Error(`the secret ${secret} is not ${KEY_FORMAT}\n  Run: pulumi config rm ${secret}`);
+  }
+  const key =
+    (isReplaced ? found.key : stored) ?? found.key ?? new GuestKey(randomBytes(SEED_BYTES));
+  requireSame(name, key, found);
+  const isNew = secret !== own || key.publicKey !== stored?.publicKey;
+  const origin =
+    key === stored ? `the secret ${secret}` : found.key ? "its present key" : "a new key";
+  const notes = [
+    ...(isNew ? [`${name}: ${origin} is now the secret ${own}`] : []),
+    ...(found.unread === undefined ? [] : [`warning: ${unchecked(name, found.unread)}`]),
+  ];
+  return { vm: name, key, isNew, outdated: secret !== own && text ? secret : undefined, notes };
+}
+
+const unchecked = (vm: string, why: string): string =>
+  `the hypervisor of ${vm} was not read. If it has another key for ${vm}, the preview refuses ` +
+  `the VM. ${why}`;
+
+function requireSame(vm: string, { publicKey }: GuestKey, found: FoundKey): void {
+  if ((found.publicKey ?? publicKey) === publicKey) return;
+  if (found.unread !== undefined) {
+    throw new Error(`${vm} has a key already, which cannot be read: ${found.unread}`);
+  }
+  throw new Error(
+    `${vm} has another SSH host key than the stack's secret; nothing was changed\n` +
+      `  To keep the key of the VM, run: pulumi-microvm guest-key --from-host ${vm}\n` +
+      "  To give it the secret, see docs/machines.md#two-different-keys.",
+  );
+}

@@ -1,0 +1,43 @@
+/** The SSH host keys of guests among the secrets of the stack: docs/machines.md. */
+import { GuestKey, KEY_FORMAT, secretNameOf } from "../contract/guestKey";
+import type { SiteModel } from "../site/model";
+import * as pulumi from "./sdk/pulumi";
+
+/** The secret of each VM that has one. Throws a RunError if one is not a key. */
+export function guestKeysOf({ vms }: SiteModel): Record<string, pulumi.Output<string>> {
+  const config = new pulumi.Config();
+  const found = vms.flatMap(({ name, renamedFrom = name }) => {
+    const secret = [name, renamedFrom].map(secretNameOf).find((one) => config.get(one));
+    return secret === undefined ? [] : [{ name, secret }];
+  });
+  const faults = found
+    .filter(({ secret }) => GuestKey.parse(config.require(secret)) === undefined)
+    .map(
+      ({ name, secret }) =>
+        `the secret ${secret} of the stack is not ${KEY_FORMAT}; run: ` +
+        `pulumi config rm ${secret} && pulumi-microvm guest-key ${name}`,
+    );
+  if (faults.length > 0) throw new pulumi.RunError(faults.join("\n"));
+  return Object.fromEntries(found.map(({ name, secret }) => [name, config.requireSecret(secret)]));
+}
+
+/**
+ * Warns of a key that no VM has under its name. A renamed VM would lose it with `renamedFrom`, and
+ * a new VM of that name would get it.
+ */
+export function warnOfStrayKeys({ vms }: SiteModel): void {
+  const prefix = `${pulumi.getProject()}:${secretNameOf("")}`;
+  for (const key of Object.keys(pulumi.allConfig()).filter((one) => one.startsWith(prefix))) {
+    const owner = key.slice(prefix.length);
+    if (vms.some(({ name }) => name === owner)) continue;
+    const secret = secretNameOf(owner);
+    const renamed = vms.find(({ renamedFrom }) => renamedFrom === owner)?.name;
+    void pulumi.log.warn(
+      renamed === undefined
+        ? `the secret ${secret} belongs to no VM. If the VM has a new name, run: pulumi-microvm ` +
+            `guest-key NAME. If nobody needs this secret any more, run: pulumi config rm ${secret}`
+        : `the key of ${renamed} is the secret ${secret}, which it finds only by renamedFrom. ` +
+            `To rename the secret, run: pulumi-microvm guest-key ${renamed}`,
+    );
+  }
+}

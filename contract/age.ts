@@ -1,0 +1,32 @@
+/** Public keys of age: 32 bytes in bech32 (BIP 173) with the prefix `age`. Pure. */
+
+const CHARACTERS = "qpzry9x8gf2tvdw0s3jn54khce6mua7l";
+const GENERATOR = [0x3b6a57b2, 0x26508e6d, 0x1ea119fa, 0x3d4233dd, 0x2a1462b3] as const;
+/** The prefix as bech32 counts it: the high bits of its characters, a zero, their low bits. */
+const PREFIX = [3, 3, 3, 0, 1, 7, 5];
+
+/** Checks the checksum too, so that a typing error does not make backups that nobody can open. */
+export function isAgeKey(value: string): boolean {
+  if (!/^age1[a-z0-9]{58}$/.test(value)) return false;
+  const values = Array.from(value.slice(4), (character) => CHARACTERS.indexOf(character));
+  return !values.includes(-1) && checksum([...PREFIX, ...values]) === 1;
+}
+
+/** `age1...` for a public key of X25519. */
+export function ageKeyOf(x25519: Uint8Array): string {
+  const bits = Array.from(x25519, (byte) => byte.toString(2).padStart(8, "0")).join("");
+  const values = (bits.match(/.{1,5}/g) ?? []).map((five) => parseInt(five.padEnd(5, "0"), 2));
+  const sum = checksum([...PREFIX, ...values, 0, 0, 0, 0, 0, 0]) ^ 1;
+  const check = [25, 20, 15, 10, 5, 0].map((shift) => (sum >> shift) & 31);
+  return `age1${[...values, ...check].map((value) => CHARACTERS.charAt(value)).join("")}`;
+}
+
+function checksum(values: readonly number[]): number {
+  return values.reduce((sum, value) => {
+    const next = ((sum & 0x1ffffff) << 5) ^ value;
+    return GENERATOR.reduce(
+      (result, part, bit) => (((sum >> 25) >> bit) & 1 ? result ^ part : result),
+      next,
+    );
+  }, 1);
+}

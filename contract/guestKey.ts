@@ -1,0 +1,91 @@
+/**
+ * The SSH host key of a guest as a secret of the stack: an Ed25519 key without a passphrase, in the
+ * format of PROTOCOL.key of OpenSSH. ssh-keygen would need a file for it. Pure.
+ */
+import { createHash, createPrivateKey, createPublicKey } from "node:crypto";
+import { ageKeyOf } from "./age";
+
+/** The name of a VM's key in the configuration of the stack. */
+export const secretNameOf = (vm: string): string => `guestKey-${vm}`;
+
+export const KEY_FORMAT = "an Ed25519 private key of OpenSSH without a passphrase";
+
+const TYPE = "ssh-ed25519";
+const MAGIC = "openssh-key-v1\0";
+const [BEGIN, END] = ["-----BEGIN OPENSSH PRIVATE KEY-----", "-----END OPENSSH PRIVATE KEY-----"];
+/** PKCS #8 up to the 32 bytes of a private key (RFC 8410). */
+const PKCS8 = {
+  ed25519: "302e020100300506032b657004220420",
+  x25519: "302e020100300506032b656e04220420",
+};
+/** The fields before the seed have fixed sizes. */
+const SEED_AT = 161;
+export const SEED_BYTES = 32;
+
+export class GuestKey {
+  /** Private also at run time, so that no log or JSON of the object shows it. */
+  readonly #seed: Buffer;
+  readonly #point: Buffer;
+
+  constructor(seed: Buffer) {
+    this.#seed = seed;
+    this.#point = publicOf("ed25519", seed);
+  }
+
+  /** Undefined for any other text, and if the public part does not belong to the private one. */
+  static parse(text: string): GuestKey | undefined {
+    const body = new RegExp(`^${BEGIN}([A-Za-z0-9+/=\\s]+)${END}$`).exec(text.trim())?.[1];
+    const bytes = Buffer.from(body ?? "", "base64");
+    const seed = bytes.subarray(SEED_AT, SEED_AT + SEED_BYTES);
+    if (seed.length < SEED_BYTES) return undefined;
+    const key = new GuestKey(seed);
+    const head = key.head();
+    return bytes.subarray(0, head.length).equals(head) ? key : undefined;
+  }
+
+  /** `ssh-ed25519 AAAA...` */
+  get publicKey(): string {
+    return `${TYPE} ${fields(TYPE, this.#point).toString("base64")}`;
+  }
+
+  /** As ssh-to-age and sops-nix derive it: Ed25519 and X25519 share the hash of the seed. */
+  get recipient(): string {
+    const scalar = createHash("sha512").update(this.#seed).digest().subarray(0, SEED_BYTES);
+    return ageKeyOf(publicOf("x25519", scalar));
+  }
+
+  /** The file of the private key. Secret. */
+  privateText(vm: string): string {
+    // Two equal numbers show that a passphrase was right. Without one, any number does.
+    const check = Buffer.alloc(8);
+    const pair = Buffer.concat([this.#seed, this.#point]);
+    const part = Buffer.concat([check, fields(TYPE, this.#point, pair, `root@${vm}`)]);
+    const padding = Buffer.from([1, 2, 3, 4, 5, 6, 7].slice(0, -part.length & 7));
+    const bytes = Buffer.concat([this.head(), fields(Buffer.concat([part, padding]))]);
+    return [BEGIN, ...(bytes.toString("base64").match(/.{1,70}/g) ?? []), END, ""].join("\n");
+  }
+
+  /** No cipher, no key derivation, one key, and its public part. */
+  private head(): Buffer {
+    const publicPart = fields(fields(TYPE, this.#point));
+    return Buffer.concat([Buffer.from(MAGIC), fields("none", "none", ""), uint32(1), publicPart]);
+  }
+}
+
+function publicOf(curve: keyof typeof PKCS8, secret: Buffer): Buffer {
+  const key = Buffer.concat([Buffer.from(PKCS8[curve], "hex"), secret]);
+  const pair = createPrivateKey({ key, format: "der", type: "pkcs8" });
+  return createPublicKey(pair).export({ format: "der", type: "spki" }).subarray(-SEED_BYTES);
+}
+
+/** Each part after its length. */
+function fields(...parts: (string | Buffer)[]): Buffer {
+  const all = parts.map((part) => (typeof part === "string" ? Buffer.from(part) : part));
+  return Buffer.concat(all.flatMap((part) => [uint32(part.length), part]));
+}
+
+function uint32(value: number): Buffer {
+  const bytes = Buffer.alloc(4);
+  bytes.writeUInt32BE(value);
+  return bytes;
+}
