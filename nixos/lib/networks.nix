@@ -36,7 +36,8 @@ let
   bridged = filter ({ bridge, ... }: bridge != null) networks;
   vlans = ofKind [ "vlan" ];
   isIPv6 = text: match ".*:.*" text != null;
-  isUnnumbered = { addresses, ... }: any (text: match "169[.]254[.].*" text != null) addresses;
+  isLinkLocal = text: match "169[.]254[.].*" text != null;
+  isUnnumbered = { addresses, ... }: any isLinkLocal addresses;
 
   # As portOf in contract/resources/network.ts.
   portOf =
@@ -83,7 +84,12 @@ let
   ofBridge = one: [
     (netdev one.bridge "bridge" { })
     (unit one.bridge {
-      address = one.addresses;
+      address = filter (text: !isLinkLocal text) one.addresses;
+      # To detect conflicts, networkd would remove it at a restart, and the routes to the VMs too.
+      addresses = map (text: {
+        Address = text;
+        DuplicateAddressDetection = "none";
+      }) (filter isLinkLocal one.addresses);
       routes = routesVia one.gateways;
       ipv6Prefixes = optionals one.advertise (
         map (prefix: { Prefix = prefix; }) (filter isIPv6 one.addresses)

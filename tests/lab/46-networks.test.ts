@@ -196,6 +196,29 @@ soakTest("allowFrom opens one direction, and a network leaves with its last VM",
   await operator.up({});
 });
 
+soakTest("a network that overlaps an interface of the host gets another cidr", async () => {
+  await on("hv1", "ip link add taken type bridge; ip address add 198.19.4.1/24 dev taken");
+  const third = (cidr: string): Changes => ({
+    "networks.third": { kind: "nat", cidr },
+    "hypervisors.hv1.networks.third": {},
+  });
+  await followRemedy(operator, {
+    refused: third("198.19.4.0/24"),
+    says: ["the network third overlaps 198.19.4.0/24 on taken", "Give the network another cidr"],
+    steps: [third("198.19.3.0/24")],
+  });
+  await on("hv1", "ip link delete taken");
+  await operator.up({});
+});
+
+soakTest("a rented server keeps the address at which it is reached", () =>
+  followRemedy(operator, {
+    refused: { "hypervisors.hv1.hostIp": ["198.18.0.19/32", "2001:2::11/64"] },
+    says: ["198.18.0.11", "hostIp"],
+    steps: [{}],
+  }),
+);
+
 soakTest("the cluster cannot lose a family", async () => {
   await site.set({ ...BASE, "cluster.network": undefined });
   expect(await failingPreview()).toMatch(/network\.pods.*k0s cannot change it/s);

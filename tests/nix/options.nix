@@ -179,6 +179,7 @@ in
         gateway = listOf types.str;
         dns = listOf types.str;
         routes = listOf types.raw;
+        addresses = listOf types.raw;
         ipv6Prefixes = listOf types.raw;
         dhcpV4Config = settings;
         vlan = listOf types.str;

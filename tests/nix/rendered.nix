@@ -49,6 +49,7 @@ let
       }
     )
     + section "DHCPv4" unit.dhcpV4Config
+    + sections "Address" unit.addresses
     + sections "Route" unit.routes
     + sections "IPv6Prefix" unit.ipv6Prefixes;
   netdev =

@@ -35,6 +35,7 @@ const takeover = inFile("lab/clusterTakeover.ts");
 const upgrades = inFile("lab/members/upgrades.ts");
 const kube = inFile("kube/remedies.test.ts");
 const BOOTSTRAP = inFile("kube/playbooks.test.ts")("starts Flux without an edit");
+const networks = inFile("lab/46-networks.test.ts");
 const joins = inFile("lab/members/joins.ts");
 const faults = inFile("lab/35-cluster-faults.test.ts");
 const recovery = inFile("lab/38-recovery.test.ts");
@@ -107,6 +108,14 @@ export const REMEDIES: Record<string, Entry> = {
   "Keep the old key in ssh.operatorKeys": NEW_KEY,
   "Correct the address in the site": LOGIN,
   "set ssh.user": LOGIN,
+
+  // Their networks
+  "Give the network another cidr": networks("a network that overlaps an interface"),
+  "to a hostIp of the hypervisor": networks("a rented server keeps the address"),
+  "Set gateway of the hypervisor": {
+    gap: "lockOut.test.ts shows that a default route ends the refusal; the lab has no far client",
+  },
+  "Set bridge: ... for the hypervisor": networks("the last VM of the LAN moves"),
 
   // Their systems
   "set system.allowLockOut: true": procedure(

@@ -176,7 +176,10 @@ in
       systemd-networkd = mkIf (made.units != [ ]) {
         # As in microvm-bridge: a new plan restarts networkd once, and the host stays reachable.
         stopIfChanged = false;
-        path = [ pkgs.iproute2 ];
+        path = [
+          pkgs.iproute2
+          pkgs.nftables
+        ];
         serviceConfig.ExecStartPre = [ "-+/bin/sh ${script} release ${plan}" ];
       };
 

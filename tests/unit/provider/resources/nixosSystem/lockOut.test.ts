@@ -41,6 +41,7 @@ const V6 = "2001:db8::7";
 const ON_BRIDGE = reached("10.0.0.1", "br0");
 const KEPT = network({ addresses: ["10.0.0.1/24", `${PUBLIC}/24`] });
 const WITH_V6 = network({ addresses: ["2001:DB8:0::7/64"], routes: ["::/0"] });
+const RENTED = { bridge: "", interfaces: [{ name: "eno1", dhcp: false }] };
 const AS_DEPLOY = [...ON_BRIDGE, "user\tdeploy", "declared"];
 const DEPLOY = login({ users: [{ name: "deploy", keys: [KEY] }] });
 
@@ -90,6 +91,27 @@ test.each<[string, string[], Change, RegExp, Change]>([
     network({ addresses: [`${V6}/64`] }),
     /networking.defaultGateway6 .* br0/,
     WITH_V6,
+  ],
+  [
+    "the address of a rented server",
+    reached(PUBLIC, "eno1"),
+    network(RENTED),
+    /Add 203.0.113.7 with its prefix length to a hostIp/,
+    network({ addresses: [`${PUBLIC}/32`] }),
+  ],
+  [
+    "the lease of a rented server",
+    reached(PUBLIC, "eno1", "dynamic"),
+    network(RENTED),
+    /Add 203.0.113.7/,
+    network({ interfaces: [{ name: "eno1", dhcp: true }] }),
+  ],
+  [
+    "the gateway of a rented server",
+    reached(PUBLIC, "eno1"),
+    network({ ...RENTED, addresses: [`${PUBLIC}/32`], routes: [] }),
+    /Set gateway of the hypervisor/,
+    network({ routes: ["0.0.0.0/0"] }),
   ],
   ["sshd", ON_BRIDGE, login({ listeners: [] }), /services.openssh.enable/, login(LOGIN)],
   [
