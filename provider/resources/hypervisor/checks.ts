@@ -135,14 +135,18 @@ function lanFindings(
   ];
 }
 
-/** The findings of the check `bridge` that no new system can mend. */
-export function beforeSwitch(facts: HostFacts, links: HostLinks): Finding[] {
-  const { nic, bonds = {}, networks = [] } = links;
+/** The physical cards that the site names. */
+export function cardsOf({ nic, bonds = {}, networks = [] }: HostLinks): string[] {
   const named = [nic, ...networks.map((one) => one.nic), ...Object.values(bonds).flat()];
   const cards = named.flatMap((one) => (one === undefined || Object.hasOwn(bonds, one) ? [] : one));
+  return [...new Set(cards)];
+}
+
+/** The findings of the check `bridge` that no new system can mend. */
+export function beforeSwitch(facts: HostFacts, links: HostLinks): Finding[] {
   return [
-    ...[...new Set(cards)].flatMap((card) => missingCard(facts, card)),
-    ...networks.flatMap((network) => overlapping(facts, network)),
+    ...cardsOf(links).flatMap((card) => missingCard(facts, card)),
+    ...(links.networks ?? []).flatMap((network) => overlapping(facts, network)),
   ];
 }
 

@@ -20,8 +20,8 @@ export interface DeviceUser {
 export interface Around {
   /** The VMs of all sites. `name` may say to which stack one belongs. */
   users?: readonly DeviceUser[];
-  /** The card of the bridge, which the host may get only with its next system. */
-  nic?: string;
+  /** The cards that the site uses. The host may do so only with its next system. */
+  nics?: readonly string[];
 }
 
 interface Fault {
@@ -102,8 +102,9 @@ function faultOf(address: string, vm: DeviceUser, seen: Seen): Fault | undefined
   );
 }
 
-function useByHost({ cards, uses }: PciDevice, { nic }: Seen): string | undefined {
-  return nic !== undefined && cards.includes(nic) ? `${nic} is its uplink` : uses[0];
+function useByHost({ cards, uses }: PciDevice, { nics = [] }: Seen): string | undefined {
+  const nic = nics.find((one) => cards.includes(one));
+  return nic !== undefined ? `${nic} is its uplink` : uses[0];
 }
 
 const isOther = (name: string | undefined, vm: DeviceUser): boolean =>
