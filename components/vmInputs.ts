@@ -72,7 +72,11 @@ function hardwareParts(vm: VmModel): Record<string, string> {
 export function wantsOf(vm: VmModel): VmWants {
   const { name, memoryMiB, ip, mac, card, vsockCid, volumes, pciDevices } = vm;
   const images = volumes.map(({ image, sizeMiB }) => ({ image, sizeMiB }));
-  const optional = { ...(card && { card }), ...(vsockCid !== undefined && { vsockCid }), ...(pciDevices && { pciDevices }) };
+  const optional = {
+    ...(card && { card }),
+    ...(vsockCid !== undefined && { vsockCid }),
+    ...(pciDevices && { pciDevices }),
+  };
   return { name, memoryMiB, ip, mac, ...optional, volumes: images };
 }
 

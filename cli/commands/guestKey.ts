@@ -1,6 +1,6 @@
 /**
- * `pulumi-microvm guest-key`: keeps the SSH host key of each VM as a secret of the stack, and prints
- * its age recipient. It changes no host.
+ * `pulumi-microvm guest-key`: keeps the SSH host key of each VM as a secret of the stack, and
+ * prints its age recipient. It changes no host.
  */
 import { randomBytes } from "node:crypto";
 import { GuestKey, KEY_FORMAT, SEED_BYTES, secretNameOf } from "../../contract/guestKey";

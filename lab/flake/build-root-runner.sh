@@ -2,8 +2,10 @@
 # Builds the runner of a container whose root file system is a volume. A container of the lab needs
 # Debian's programs, so the volume is the writable layer over them.
 # shellcheck disable=SC2154 # the variables are the derivation's attributes
+set -eu
+# In a subshell, because it may end with `exit`.
 # shellcheck disable=SC1091
-. "$scripts/build-runner.sh"
+(. "$scripts/build-runner.sh")
 
 root=/run/lab-roots/$machineName
 sed "s|--directory=.* --volatile=overlay|--directory=$root/merged|" "$scripts/microvm-run.sh" \

@@ -46,7 +46,7 @@ test("a key is known before the first start, and is found nowhere else", async (
   await expectNoChanges();
 });
 
-test("tap.vhost waits for a restart, which the root volume survives", async () => {
+soakTest("tap.vhost waits for a restart, which the root volume survives", async () => {
   await on("kw1", "echo precious >/written; sync");
   const boot = await bootId("kw1");
   const fast = { ...ONE, "profiles.worker.tap": { vhost: true } };
@@ -67,12 +67,15 @@ soakTest("pciDevices with an address that the host lacks is refused", async () =
   expect(await failingPreview()).toContain("VM kw1: PCI device ffff:ff:1f.7 does not exist");
 });
 
-soakTest("the key survives an emptied host and a rename, and is taken from a host", async () => {
+soakTest("the key survives a wiped host and a rename, and is taken from a host", async () => {
   const known = await keyOfGuest();
-  await releaseHosts();
-  await removeVolumes();
+  await on("hv1", "systemctl stop microvm@kw1; rm -rf /var/lib/microvms/* /var/lib/pulumi-microvm");
+  await site.converge({ ...ONE, "hypervisors.hv1.forget": true });
   await site.converge(ONE);
-  expect(await keyOfGuest()).toBe(known);
+  expect([await keyOfGuest(), await on("kw1", "find / -maxdepth 1 -name written")]).toEqual([
+    known,
+    "",
+  ]);
 
   await ok(pulumi("config", "rm", "guestKey-kw1", STACK));
   expect(await guestKey("kw1", "--ssh")).toBe(known);

@@ -78,6 +78,7 @@ const RESTORED = inFile("lab/clusterBackups.ts")("data is lost, a restore is kil
 export const REMEDIES: Record<string, Entry> = {
   // Guest keys and devices
   "To use the secret, set running: false": OTHER_KEY,
+  "in that directory, and remove running: false": OTHER_KEY,
   "Correct pciDevices": devices("gets the right address"),
   "Add ... to pciDevices": devices("gets the right address"),
   "Remove it from pciDevices": devices("keeps its device over a restart"),

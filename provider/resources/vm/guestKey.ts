@@ -1,4 +1,4 @@
-/** The SSH host key that the stack has for a guest. Pure. scripts/machines/host-key.sh checks it. */
+/** The SSH host key that the stack has for a guest. Pure. machines/host-key.sh checks it. */
 import { GuestKey } from "../../../contract/guestKey";
 import type { Inputs, State } from "./state";
 
