@@ -89,7 +89,8 @@ case "$1 $2" in
   'stack export') cat state ;;
   *)
     for file in config/*; do
-      printf '%s"model:%s":{"value":"%s"}' "\${comma:-{}" "\${file#*/}" "$(awk -v ORS='\\\\n' 1 "$file")"
+      value=$(awk -v ORS='\\\\n' 1 "$file")
+      printf '%s"model:%s":{"value":"%s"}' "\${comma:-{}" "\${file#*/}" "$value"
       comma=,
     done
     echo '}' ;;
@@ -144,7 +145,7 @@ esac
   });
   afterEach(() => void (process.env["PATH"] = PATH));
 
-  test("makes a key for a new VM, takes that of a present one, and then changes nothing", async () => {
+  test("makes a key for a new VM, takes that of a present one, and can be repeated", async () => {
     const lines = await run(["web", "kc1"]);
     expect(lines).toEqual([`web ${stored("web")?.recipient ?? ""}`, `kc1 ${OTHER.recipient}`]);
     expect(await run(["web", "kc1"])).toEqual(lines);

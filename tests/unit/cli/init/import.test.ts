@@ -123,7 +123,8 @@ afterEach(() => {
 
 test("a VM keeps its root volume, its writable store, its PCI device and vhost-net", async () => {
   const command = (mac: string): string =>
-    `${qemu(mac).replace("br=br0", "vhost=on")} -device vfio-pci,host=0000:01:00.0,multifunction=on`;
+    qemu(mac).replace("br=br0", "vhost=on") +
+    " -device vfio-pci,host=0000:01:00.0,multifunction=on";
   install("one", 21, undefined, command);
   put("store/one/share/microvm/system/etc/fstab", "/dev/vda / ext4\noverlay /nix/store overlay\n");
   await init("one ansible_host=192.0.2.21");
