@@ -9,7 +9,7 @@ import type { Claim, Issue, Path } from "./parse/issues";
 import { checkRequired } from "./parse/value";
 import type { Value } from "./parse/value";
 import type { SiteDraft } from "./resolve";
-import { checkMachines } from "./vm/machine";
+import { checkMachines } from "./vm/machineRules";
 import type { VmDraft } from "./vm/resolve";
 import { checkGuest, checkVm } from "./vm/rules";
 
