@@ -13,6 +13,8 @@ kubernetes=$5
 
 # NixOS has only cgroup v2, whatever this machine has.
 export SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1
+# Only /proc/sys/net, which belongs to the host's own network namespace.
+export SYSTEMD_NSPAWN_API_VFS_WRITABLE=network
 
 set -- systemd-nspawn --quiet --register=no --keep-unit --machine="$namespace" --hostname="$name" \
   --network-namespace-path="/run/netns/$namespace" \
@@ -64,7 +66,9 @@ once=no
 while [ "$code" -eq 133 ] || { [ "$once" = yes ] && [ "$code" -ne 0 ]; }; do
   choose_entry
   # Links that the machine made do not survive a restart.
-  ip -n "$namespace" link delete br0 2>/dev/null || true
+  for link in $(ip -n "$namespace" -br link | grep -oE '^(br0|br-[^ @]+|vn-[^ @]+)'); do
+    ip -n "$namespace" link delete "$link" 2>/dev/null || true
+  done
   start "$@" "$init" &
   machine=$!
   # A trapped signal ends `wait` before the machine does.

@@ -145,11 +145,13 @@ test("a dual-stack cluster behind NAT answers at the forwarded port of a rented 
 });
 
 test("VMs reach the LAN, and only routed ones are reached from there", async () => {
-  for (const address of ["198.18.0.71", "2001:2::71"]) await awaitConnection("w1", address);
+  // Neither has a route into the nat network.
+  await on("w1", `ping -c 1 -w 30 ${ROUTER[0]}`);
+  await awaitConnection("w1", "2001:2::71");
   for (const address of ["198.19.9.21", "2001:2:0:9::21", "198.18.0.72"]) {
     await awaitConnection("operator", address);
   }
-  await awaitConnection("web", "2001:2::71");
+  await on("web", `ping -c 1 -w 30 ${ROUTER[1]}`);
   await awaitConnection("alone", "198.19.9.21");
   expect(await connects("alone", "198.19.1.31")).toBe(false);
   expect(await connects("w1", "198.19.2.21")).toBe(false);
