@@ -10,6 +10,7 @@ import { basename, join } from "node:path";
 import { InitFailed } from "../../provider/base/errors";
 import type { ValueMap } from "../../provider/base/wire";
 import { settle } from "./cluster";
+import { makeKind } from "./kinds";
 import { policy, refusingWebhook, webhook } from "./refusals";
 import type { Refusal } from "./refusals";
 import { Seeds, failed } from "./seeds";
