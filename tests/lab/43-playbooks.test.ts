@@ -14,7 +14,6 @@ import { initFromInventory } from "./inventory";
 import {
   STACK,
   awaitBuilt,
-  destroy,
   execute,
   expectNoChanges,
   ok,
@@ -22,7 +21,6 @@ import {
   previewText,
   pulumi,
   removeVolumes,
-  state,
   up,
 } from "./lab";
 import { leaks } from "./secretSearch";
@@ -46,12 +44,9 @@ const INVENTORY = stringify({
   },
 });
 
-/** As hosts that have never seen a stack. */
+/** Leaves an empty stack, as `init` creates it, and hosts that have never seen a stack. */
 async function forgetHosts(): Promise<void> {
-  for (const [name, { urn }] of await state()) {
-    if (!name.startsWith("Hypervisor ")) continue;
-    await ok(pulumi("state", "delete", urn, "--yes", "--force", "--target-dependents", STACK));
-  }
+  await ok(pulumi("state", "delete", "--all", "--yes", "--force", STACK));
   for (const host of ["hv1", "hv2"]) await on(host, "rm /var/lib/pulumi-microvm/hosts/*.json");
 }
 
@@ -84,7 +79,6 @@ soakDescribe("a repository of the playbooks", () => {
   });
   afterAll(async () => {
     await pulumi("config", "rm", "ageKey", STACK);
-    await destroy();
     await removeVolumes();
     await gitOps.close();
   });

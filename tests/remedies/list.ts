@@ -271,9 +271,7 @@ export const PROCEDURES: Record<string, Entry> = {
   "volumes: Back up a volume": volumes("is restored from a backup"),
   "volumes: Copy a volume to another hypervisor": COPIED,
 
-  "import: From an inventory": {
-    gap: "unit/cli/init/import.test.ts checks the site that init writes, without a preview",
-  },
+  "import: From an inventory": inFile("lab/43-playbooks.test.ts")("init writes a site"),
   "import: Take over VMs": IMPORTED,
   "import: Undo an import": inFile("lab/08-import.test.ts")("an import is undone in the state"),
   "import: Take over a k0s cluster": TAKEN_OVER,
