@@ -9,7 +9,7 @@
  * The files of `gitops.flux.bootstrap` can take the place of each.
  */
 import { createHash } from "node:crypto";
-import { statSync } from "node:fs";
+import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
 import { messageOf } from "../../contract/errors";
@@ -30,8 +30,10 @@ import type { SiteRepository } from "./repository";
 import { readSubmodules } from "./submodules";
 import type { Submodules } from "./submodules";
 import { PROGRAMS } from "./tree/commands";
+import { checkLimits } from "./tree/goYaml";
 import { isUnavailable } from "./tree/inputs";
 import { withinLimits } from "./tree/kustomize";
+import { inPlace } from "./tree/limits";
 import { at, isTrueAt } from "./tree/json";
 
 const SET = "pulumi config set --secret";
@@ -175,6 +177,17 @@ function recurses(root: string, source: StatedObject | undefined, needed?: strin
   return false;
 }
 
+/** The tree need not apply this file. It is long, so it is parsed only if it may have an anchor. */
+function refuseAliases(file: string): void {
+  const text = readFileSync(file, "utf8");
+  if (!/(^|[\s[{,])&[^\s&]/.test(text)) return;
+  try {
+    inPlace(file, () => checkLimits(text));
+  } catch (error) {
+    throw new pulumi.RunError(`gitops.flux.manifests cannot be read: ${messageOf(error)}`);
+  }
+}
+
 /** Undefined if the manifests are a file. `isOffline`: as in `Reader`. */
 export async function digestOfBuild(
   gitOps: GitOpsModel,
@@ -182,10 +195,12 @@ export async function digestOfBuild(
 ): Promise<string | undefined> {
   const { tree, flux } = gitOps;
   if (tree === undefined || flux === undefined) return undefined;
-  const directory = join(tree.directory, flux.manifests);
-  if (statSync(directory, { throwIfNoEntry: false })?.isDirectory() !== true) return undefined;
+  const path = join(tree.directory, flux.manifests);
+  const status = statSync(path, { throwIfNoEntry: false });
+  if (status?.isFile() === true) refuseAliases(path);
+  if (status?.isDirectory() !== true) return undefined;
   const build = withinLimits(PROGRAMS.kustomize, isOffline);
-  const text = await build(directory).catch((error: unknown) => {
+  const text = await build(path).catch((error: unknown) => {
     if (isOffline && isUnavailable(error)) throw error;
     throw new pulumi.RunError(`gitops.flux.manifests cannot be built: ${messageOf(error)}`);
   });

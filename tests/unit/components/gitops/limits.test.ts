@@ -1,8 +1,11 @@
 /** A tree beyond a limit is refused with the file, before kustomize sees it. */
-import { truncateSync } from "node:fs";
+import { truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { digestOfBuild } from "../../../../components/gitops/siteGitOps";
 import { parseGoYaml } from "../../../../components/gitops/tree/goYaml";
 import { TREE_LIMITS } from "../../../../components/gitops/tree/limits";
+import { loadSiteWithWarnings } from "../../../../site/load";
+import { copyCase } from "../../../fixtures/gitops-cases/cases";
 import { configMap, kustomization, saidAbout, yamlOf } from "./layouts";
 import { removeTrees, simplePrograms, treeOf } from "./simpleTree";
 
@@ -99,6 +102,17 @@ test("aliases in a directory of the bootstrap", async () => {
   const flux = { manifests: "flux.yaml", bootstrap: ["start"] };
   expect((await saidAbout(root, { flux }, {}, programs)).error).toMatch(/x.yaml:\d+: its aliases/);
   expect(programs.kustomize).not.toHaveBeenCalled();
+});
+
+test("aliases in Flux's manifests, which no Kustomization applies", async () => {
+  const root = treeOf({});
+  const { gitOps } = loadSiteWithWarnings(copyCase({ name: "flux-instance-chart" }, root)).model;
+  const digestOf = (text: string) => {
+    writeFileSync(join(root, "tree/flux.yaml"), text);
+    return gitOps && digestOfBuild(gitOps);
+  };
+  await expect(digestOf(aliases(2))).resolves.toBeUndefined();
+  await expect(digestOf(ALIASES)).rejects.toThrow(/flux.yaml:\d+: its aliases repeat too many/);
 });
 
 test("aliases in a text of values", () => {
