@@ -168,7 +168,7 @@ describe("Cilium with a ServiceMonitor", () => {
     expect(await get("-n e daemonsets", "..metadata.name")).toBe("e");
   });
 
-  test("names the pods that restart for first values, or when the kind exists", async () => {
+  soakTest("names the pods that restart for first values, or when the kind exists", async () => {
     const site = ofTree("f", { note: "later", adapts: true }, FIRST);
     expect(await harness.previewWithoutCluster(site)).toContain(
       "at the adoption, and pods restart: DaemonSet f/f, Deployment f/adapting",

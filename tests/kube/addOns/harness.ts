@@ -52,7 +52,10 @@ export async function startHarness() {
   await cluster.request("POST", "/api/v1/nodes", { metadata: { name: "kw1" }, status });
   const ending = new AbortController();
   const reporting = (async () => {
-    for (; !ending.signal.aborted; await sleep(1000)) await reportReady(cluster);
+    while (!ending.signal.aborted) {
+      await reportReady(cluster);
+      await sleep(1000);
+    }
   })();
 
   const stack = new TalkingStack("prod", () => ({ hosts: "{}", helm: cluster.helm }), 300);

@@ -34,6 +34,7 @@ test("known variables are looked up once for each Kustomization", async () => {
     sources: new Sources(await Checkout.of(programs.command, copy), root),
     builder: new Builder(programs.kustomize, scratch),
     secrets: { sops: { run: programs.command, scratch } },
+    isOffline: false,
   };
   const { objects, unread } = await walk(workspace, root, [settings]);
   expect(unread).toEqual([]);
