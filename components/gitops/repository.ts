@@ -1,7 +1,9 @@
 /** Checks the Git repository with the GitOps tree before it is pushed to the cluster. */
+import { existsSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import * as pulumi from "../sdk/pulumi";
-import { KUSTOMIZATION_FILES } from "./tree/artifact";
+import { upward } from "../project/siteFile";
+import { KUSTOMIZATION_FILES, repositoryRoot } from "./tree/artifact";
 import { runCommand } from "./tree/commands";
 
 export interface SiteRepository {
@@ -63,16 +65,23 @@ export async function inspectRepository(
   ]);
   const submodules = links
     .map(({ path }) => path)
-    .filter((path) => named.some((one) => !isAbove(relative(path, one))));
+    .filter(
+      (path) =>
+        named.some((one) => !isAbove(relative(path, one))) ||
+        isScannedButEmpty(repositoryRoot(directory) ?? directory, path, paths),
+    );
   // Git reports a change in a submodule only for the submodule's own path.
   const read = [...named, ...submodules].map((path) => `:(top,literal)${path}`);
   const [readSubmodule] = submodules;
+  // `ignore` in .gitmodules would hide changes that the preview has read.
+  const status = ["status", "--porcelain", "--untracked-files=normal"];
+  if (readSubmodule !== undefined) status.push("--ignore-submodules=none");
   const [commit, content, shallow, branch, changed, partial] = await Promise.all([
     git("rev-parse", "--verify", "HEAD^{commit}"),
     git("rev-parse", "--verify", "HEAD^{tree}"),
     git("rev-parse", "--is-shallow-repository"),
     git("branch", "--show-current"),
-    git("status", "--porcelain", "--untracked-files=normal", "--", ".", ...read),
+    git(...status, "--", ".", ...read),
     git("config", "--get-regexp", String.raw`^remote\..*\.promisor$`).catch(() => ""),
   ]).catch((error: unknown) => {
     throw new pulumi.RunError(noRepository(directory, error));
@@ -92,6 +101,20 @@ export async function inspectRepository(
       ...(partial === "" ? [] : ["it is a partial clone: make a full one"]),
     ],
   };
+}
+
+/**
+ * Without a kustomization file, Flux applies all files below a path. If such a submodule is not
+ * checked out, nothing reads it. Flux would then stop cloning it, and delete its objects.
+ */
+function isScannedButEmpty(root: string, submodule: string, paths: readonly string[]): boolean {
+  const has = (...parts: string[]): boolean => existsSync(join(root, ...parts));
+  if (has(submodule, ".git")) return false;
+  for (const directory of upward(dirname(submodule))) {
+    if (KUSTOMIZATION_FILES.some((name) => has(directory, name))) return false;
+    if (paths.some((one) => relative(one, directory) === "")) return true;
+  }
+  return false;
 }
 
 /**

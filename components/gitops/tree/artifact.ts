@@ -9,6 +9,8 @@ import { inPlace, requireWithin } from "./limits";
 export interface ArtifactFile {
   /** Where it is in the repository, relative to the root. */
   origin: string;
+  /** The innermost submodule that it is in. */
+  submodule?: string;
   /** For messages. */
   shown: string;
   /** Always the same content. Throws a LimitError. */

@@ -101,7 +101,7 @@ export class Checkout {
     for (const name of new Set(listed.split("\0").filter((one) => /[^/]$/.test(one)))) {
       const path = join(below, name);
       const status = lstatSync(join(this.root, path), { throwIfNoEntry: false });
-      if (status?.isFile() === true) this.add(path);
+      if (status?.isFile() === true) this.add(path, below);
       if (status?.isDirectory() !== true) continue;
       const isCheckedOut = existsSync(join(this.root, path, ".git"));
       if (isCheckedOut || readdirSync(join(this.root, path)).length === 0) {
@@ -119,8 +119,10 @@ export class Checkout {
     }
   }
 
-  private add(path: string): void {
-    this.files.set(path, fileOnDisk(this.root, path));
+  private add(path: string, submodule = ""): void {
+    const file = fileOnDisk(this.root, path);
+    if (submodule !== "") file.submodule = submodule;
+    this.files.set(path, file);
     requireWithin("files", this.files.size, this.root);
   }
 }

@@ -20,8 +20,13 @@ export class NotInstalled extends CommandError {}
 /** Builds of kustomize may fetch bases; everything else takes less than a second. */
 const DEADLINE_MS = 120_000;
 
+/** Git sets them for its hooks. They are wrong for a submodule, and for another repository. */
+const OF_HOOKS = ["GIT_DIR", "GIT_INDEX_FILE", "GIT_WORK_TREE"];
+
 export const runCommand: Command = async (program, args, { environment = {} } = {}) => {
-  const env = { ...withoutConfiguration(process.env), ...environment };
+  const inherited = Object.entries(withoutConfiguration(process.env));
+  const kept = inherited.filter(([name]) => !OF_HOOKS.includes(name));
+  const env = { ...Object.fromEntries(kept), ...environment };
   try {
     return await outputOf(program, args, { env, timeoutMs: DEADLINE_MS });
   } catch (error) {

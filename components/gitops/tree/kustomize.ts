@@ -43,7 +43,7 @@ export interface Output {
   documents: Printed[];
   /** Flux too would annotate objects with their origin. */
   keepsOrigin: boolean;
-  /** The directories of the repository from which a generator has copied its inputs. */
+  /** Where its inputs come from, beside its path: what a generator has copied, and submodules. */
   copied: string[];
 }
 
@@ -97,7 +97,8 @@ export class Builder {
       const documents = this.started.get(key) ?? this.documentsOf(job, isSecret ? undefined : key);
       this.started.set(key, documents);
       const moved = [...job.inputs.files].filter(([path, { origin }]) => path !== origin);
-      const copied = moved.map(([, { origin }]) => dirname(origin));
+      const submodules = [...job.inputs.files.values()].flatMap((one) => one.submodule ?? []);
+      const copied = [...moved.map(([, { origin }]) => dirname(origin)), ...submodules];
       return { documents: await documents, keepsOrigin, copied };
     } catch (error) {
       if (error instanceof LimitError) this.stop ??= error;
