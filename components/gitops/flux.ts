@@ -115,7 +115,8 @@ export class Flux extends pulumi.ComponentResource {
       .map((what) => object(login, what, [controllers]));
     const ownRoot = (): pulumi.Resource => {
       const repository = object("git-repository", gitRepository(source), [...credentials, seed]);
-      const root = rootKustomization(path, (ageKey ?? bootstrap?.ageKey) !== undefined);
+      const listed = ageKey === undefined ? bootstrap?.ageSecret : undefined;
+      const root = rootKustomization(path, (ageKey ?? listed) !== undefined, listed);
       return object("kustomization", objectOf(root, { spec: root.spec }), [repository, ...needed]);
     };
     const handOver = new FluxHandOver(

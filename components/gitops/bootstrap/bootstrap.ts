@@ -13,7 +13,7 @@ import type { Programs } from "../tree/commands";
 import { substitute } from "../tree/envsubst/evaluate";
 import { at, isTrueAt, listAt, merged, textAt } from "../tree/json";
 import { FLUX_GROUPS, dataOf, groupOf, isSame, keyOf, shown } from "../tree/objects";
-import { SECRETS, SETTINGS } from "../tree/pulumiObjects";
+import { AGE_SECRET, FLUX_SYNC, SECRETS, SETTINGS } from "../tree/pulumiObjects";
 import { PLACEHOLDER } from "../tree/sops";
 import { statedObjects } from "./files";
 import type { StatedObject } from "./files";
@@ -26,6 +26,8 @@ export interface Bootstrap {
   sync?: StatedSync | undefined;
   /** The keys of the Secret with which the root Kustomization decrypts. */
   ageKey?: string | undefined;
+  /** The name of that Secret. */
+  ageSecret?: string | undefined;
   administrator?: Administrator | undefined;
 }
 
@@ -73,7 +75,7 @@ export async function readBootstrap(
   ];
   refuseBootstrap(directory, all);
   const administrator = administratorIn(objects, giteaOf(gitOps).namespace);
-  return { objects, sync, ageKey: ageKeyIn(objects, sync), administrator };
+  return { objects, sync, ...ageKeyIn(objects, sync), administrator };
 }
 
 export function refuseBootstrap(directory: string, faults: readonly Fault[]): void {
@@ -133,7 +135,7 @@ function syncIn(
       const what = `it applies ${pathOf(object.object)}, but gitops.path is ${path}`;
       return { object, path: ["spec", "path"], what, remedy };
     });
-    return { faults };
+    return { faults: faults.length > 0 ? faults : objects.flatMap(secondOwnerFaults) };
   }
   const reference = at(root.object, "spec", "sourceRef");
   const namespace = textAt(reference, "namespace") || root.namespace;
@@ -155,6 +157,18 @@ function syncIn(
     return [{ object, path: ["metadata", "namespace"], what, remedy }];
   });
   return { sync: { root, source }, faults };
+}
+
+/** Without a root Kustomization in the bootstrap, Pulumi makes one, and its GitRepository. */
+function secondOwnerFaults(object: StatedObject): Fault[] {
+  if (object.namespace !== FLUX_NAMESPACE || object.name !== FLUX_SYNC) return [];
+  if (isKustomization(object)) {
+    const what = "Flux would not read the Gitea of the site";
+    return [{ object, path: ["spec", "sourceRef"], what, remedy: "write kind: GitRepository" }];
+  }
+  if (object.kind !== "GitRepository") return [];
+  const what = "the bootstrap does not have the root Kustomization that reads it";
+  return [{ object, path: [], what, remedy: "add that file to gitops.flux.bootstrap" }];
 }
 
 /** What the root Kustomization waits for, but only it could apply. */
@@ -201,14 +215,18 @@ function objectFaults(
 }
 
 /** kustomize-controller imports every entry whose name ends with .agekey (ImportKeys). */
-function ageKeyIn(objects: readonly StatedObject[], sync?: StatedSync): string | undefined {
+function ageKeyIn(objects: readonly StatedObject[], sync?: StatedSync) {
   const name = textAt(sync?.root.object, "spec", "decryption", "secretRef", "name");
   const secrets = objects.filter(
     (one) =>
       one.kind === "Secret" && one.namespace === FLUX_NAMESPACE && [one.name, ""].includes(name),
   );
-  const keys = secrets
-    .flatMap(({ object }) => Object.entries(dataOf(object)))
-    .filter(([entry, key]) => entry.endsWith(".agekey") && key !== PLACEHOLDER);
-  return keys.length === 0 ? undefined : keys.map(([, key]) => key).join("\n");
+  const keysOf = ({ object }: StatedObject): string[] =>
+    Object.entries(dataOf(object))
+      .filter(([entry, key]) => entry.endsWith(".agekey") && key !== PLACEHOLDER)
+      .map(([, key]) => key);
+  const names = secrets.filter((one) => keysOf(one).length > 0).map((one) => one.name);
+  if (names.length === 0) return {};
+  const ageSecret = names.includes(AGE_SECRET) ? AGE_SECRET : names[0];
+  return { ageKey: secrets.flatMap(keysOf).join("\n"), ageSecret };
 }

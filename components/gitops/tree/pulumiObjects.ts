@@ -30,7 +30,7 @@ export const SECRETS = {
  * names a ServiceAccount, because the default one may apply nothing in a Flux with multi-tenancy
  * lockdown.
  */
-export function rootKustomization(path: string, hasAgeKey: boolean) {
+export function rootKustomization(path: string, hasAgeKey: boolean, ageSecret = AGE_SECRET) {
   return {
     apiVersion: "kustomize.toolkit.fluxcd.io/v1",
     kind: "Kustomization",
@@ -41,7 +41,7 @@ export function rootKustomization(path: string, hasAgeKey: boolean) {
       prune: true,
       serviceAccountName: "kustomize-controller",
       sourceRef: { kind: "GitRepository", name: FLUX_SYNC },
-      ...(hasAgeKey && { decryption: { provider: "sops", secretRef: { name: AGE_SECRET } } }),
+      ...(hasAgeKey && { decryption: { provider: "sops", secretRef: { name: ageSecret } } }),
     },
   };
 }

@@ -29,6 +29,7 @@ const SETTINGS = {
   ...{ apiVersion: "v1", kind: "ConfigMap", data: { name: "prod" } },
   metadata: { ...metadata, name: "cluster-settings" },
 };
+const USUAL_NAME = { metadata: { name: "flux-system" } };
 const source = (spec: JsonMap): JsonMap[] => [merged(SOURCE, { spec }), ROOT];
 const root = (spec: JsonMap): JsonMap[] => [SOURCE, merged(ROOT, { spec })];
 
@@ -77,6 +78,16 @@ test.each<[string, object[], RegExp]>([
   ["another path", root({ path: "./test" }), /applies test, but gitops.path is prod/],
   ["a suspension", root({ suspend: true }), /Kustomization flux-system\/ops: it is suspended/],
   ["no source", [ROOT], /does not have its GitRepository flux-system\/ops/],
+  [
+    "the GitRepository flux-system alone",
+    [merged(SOURCE, USUAL_NAME)],
+    /GitRepository flux-system\/flux-system: .* not have the root Kustomization/,
+  ],
+  [
+    "a root Kustomization that reads no Git",
+    [merged(ROOT, { ...USUAL_NAME, spec: { sourceRef: { kind: "OCIRepository" } } })],
+    /Kustomization flux-system\/flux-system: .* write kind: GitRepository/,
+  ],
   ["no key", root({ decryption: { secretRef: { name: "key" } } }), /the Secret flux-system\/key/],
   [
     "no variables",
@@ -87,6 +98,11 @@ test.each<[string, object[], RegExp]>([
   ["another document", [ROOT, { resources: [] }], /document 2 is not a Kubernetes object/],
 ])("a bootstrap with %s is refused", async (_, objects, says) => {
   await expect(read(objects)).rejects.toThrow(says);
+});
+
+test("an age key without a root Kustomization keeps the name of its Secret", async () => {
+  const key = { apiVersion: "v1", kind: "Secret", metadata, stringData: { "a.agekey": "key" } };
+  expect(await read([key])).toMatchObject({ ageKey: "key", ageSecret: "ops" });
 });
 
 test("settings of the site are not lost in silence", async () => {

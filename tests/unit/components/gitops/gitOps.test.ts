@@ -277,6 +277,18 @@ test.each([
   expect(marked.map(nameOf).sort()).toEqual(expected);
 });
 
+test("the root Kustomization decrypts with the Secret that the bootstrap lists", async () => {
+  const { names, find } = await registered(undefined, false, () => ({
+    ...gitOps(),
+    secrets: { giteaPassword: pulumi.secret(CANARY) },
+    bootstrap: { objects: [], ageKey: "key", ageSecret: "own-key", isRootInTree: false },
+  }));
+  await until(() => names().includes("FluxHandOver flux"));
+  expect(inputsOf(find("Kustomization kustomization"))["spec"]).toMatchObject({
+    decryption: { secretRef: { name: "own-key" } },
+  });
+});
+
 test("the output `ownership` has what each resource sees", async () => {
   const { site } = await registerSite(SITE, undefined, false, undefined, gitOps);
   const ownership = await new Promise((resolve) => void site.ownership?.apply(resolve));
