@@ -25,6 +25,7 @@ const created = z.looseObject({
   username: z.string().toLowerCase().default(""),
   default_branch: z.string().default("main"),
   password: z.string().default(""),
+  private: z.boolean().default(true),
 });
 
 type Answer = [status: number, body: object];
@@ -33,6 +34,8 @@ const NOT_FOUND: Answer = [404, { message: "not found" }];
 export class GiteaStandIn {
   /** Received `GET /api/v1/...` requests, in their order. */
   readonly requests: string[] = [];
+  /** OWNER/NAME. Only noted: each request still needs a login. */
+  readonly publicRepositories = new Set<string>();
   /** Organization -> its owner. */
   private readonly organizations = new Map<string, string>();
   private readonly server: Server;
@@ -139,6 +142,11 @@ export class GiteaStandIn {
         return [201, { username: given.username }];
       case "POST user":
         return this.make(user, given);
+      case "PATCH orgs":
+        return [200, { username: owner }];
+      case "PATCH repos":
+        this.publicRepositories[given.private ? "delete" : "add"](`${owner}/${name}`);
+        return [200, { full_name: `${owner}/${name}` }];
       case "PATCH admin":
         this.options.users[name] = given.password;
         return [200, { login: name }];

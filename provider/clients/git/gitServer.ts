@@ -98,6 +98,12 @@ export class GitServer {
     await this.change("PATCH", made, { private: false });
   }
 
+  /** Requires a login for the repository, if it exists. */
+  async makePrivate({ owner, name }: Repository): Promise<void> {
+    const path = `repos/${owner}/${name}`;
+    if ((await this.get(path)) !== undefined) await this.change("PATCH", path, { private: true });
+  }
+
   /** The ids of the repository's webhooks that call the URL. */
   async webhooks({ owner, name }: Repository, url: string): Promise<number[]> {
     const all = hooks.parse((await this.get(`repos/${owner}/${name}/hooks?limit=50`)) ?? []);

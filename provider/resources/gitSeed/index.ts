@@ -8,6 +8,7 @@ import { FLUX_NAMESPACE, FLUX_SYNC } from "../../../contract/gitops";
 import { ProviderError, isSilence } from "../../base/errors";
 import { Commits } from "../../clients/git/commits";
 import type { Destination, Relation } from "../../clients/git/commits";
+import { repositoryOf } from "../../clients/git/gitServer";
 import { within } from "../../base/wait";
 import type { Context, Resource } from "../../lifecycle/resource";
 import { UNKNOWN } from "../../base/wire";
@@ -192,6 +193,11 @@ async function converge(
       await pushSubmodules(limits, wanted, to.server);
       if (relation === "behind") await commits.push(limits, to);
     });
+    if (before?.isPublic === true && wanted.isPublic !== true) {
+      for (const { repository } of [before, ...(before.submodules ?? [])]) {
+        await to.server.makePrivate(repositoryOf(repository));
+      }
+    }
     await to.server.setWebhook(to.repository, wanted.webhook, before?.webhook);
     return { status: "seeded", seeded: commit };
   });

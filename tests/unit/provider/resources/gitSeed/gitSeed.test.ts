@@ -60,6 +60,15 @@ test("pushes to a repository of the user itself, and continues after a crash", a
   expect(await converge(wanted)).toMatchObject({ seeded: commit, status: "seeded" });
 });
 
+test("a public repository becomes private when Flux gets a login", async () => {
+  bench.user.commit("one");
+  const before = bench.user.inputs({ isPublic: true });
+  const state = await converge(before);
+  expect([...bench.gitea.publicRepositories]).toEqual(["platform/cluster"]);
+  await gitSeed.converge(context(), bench.user.inputs(), state, state, before);
+  expect([...bench.gitea.publicRepositories]).toEqual([]);
+});
+
 test("a further commit is a fast-forward", async () => {
   bench.user.commit("one");
   const state = await converge(bench.user.inputs());
