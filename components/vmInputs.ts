@@ -83,8 +83,8 @@ export function wantsOf(vm: VmModel): VmWants {
 /** The inputs of `Hypervisor` that describe its networks. */
 export function linksOf({ nic, bridge, lacksLan, bonds, networks }: HypervisorModel): HostLinks {
   return {
-    bridge: lacksLan === true ? undefined : bridge,
-    nic: nic === "" ? undefined : nic,
+    bridge: lacksLan === true ? "" : bridge,
+    nic,
     bonds: bonds && Object.fromEntries(bonds.map(({ name, nics }) => [name, nics])),
     networks,
   };

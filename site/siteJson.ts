@@ -111,7 +111,8 @@ function volumeSlice(volume: VolumeModel): Slice<VolumeModel, "onDelete" | "prot
 
 /**
  * What k0s is configured with. A worker gets its configuration from the controllers, so it depends
- * only on the version and the address families. No slice names other members: who joins or leaves restarts nobody.
+ * only on the version and the address families. No slice names other members: who joins or leaves
+ * restarts nobody.
  */
 function clusterSlice({ cluster }: SiteModel, vm: VmModel): object | undefined {
   const { role } = vm;

@@ -3,7 +3,7 @@ import type { HostNetwork } from "../../contract/resources/network";
 import { CliError, EXIT } from "../errors";
 import type { Facts } from "./facts";
 import { firstFree, formatAddress } from "./lan";
-import type { Uplink } from "./lan";
+import type { Uplink } from "./uplink";
 import { shellWord } from "./quote";
 import type { Hop } from "./ssh";
 

@@ -4,25 +4,11 @@ import type { Cidr } from "../../site/parse/network";
 import { CliError, EXIT } from "../errors";
 import type { Address, Facts, Link } from "./facts";
 import { natUplink } from "./nat";
-import type { Nat } from "./nat";
+import type { Uplink } from "./uplink";
 
 export interface Range {
   first: number;
   last: number;
-}
-
-/** The place of one host in a LAN. */
-export interface Uplink {
-  network: Cidr;
-  /** The link that has the host's address now. */
-  link: Link;
-  address: Address;
-  /** `link`, or its port if it is a bridge. */
-  nic: Link;
-  bridge: string;
-  gateway: string | undefined;
-  /** The host has no LAN. `network` and `bridge` are then those of this nat network. */
-  nat?: Nat;
 }
 
 /** These can be the port of a bridge. A host that is a container has a veth as its card. */

@@ -2,13 +2,7 @@
 import { contains, isCidr, overlap } from "../../contract/ip";
 import { parseCidr, parseIp } from "../../site/parse/network";
 import type { Facts, Link } from "./facts";
-import type { Uplink } from "./lan";
-
-export interface Nat {
-  /** Its name in the site. */
-  name: string;
-  cidr: string;
-}
+import type { Nat, Uplink } from "./uplink";
 
 /** None of them overlaps the default networks of k0s. */
 const CANDIDATES = ["10.0", "172.30", "192.168"].flatMap((start) =>

@@ -10,7 +10,7 @@ import type { Facts } from "./facts";
 import { validName } from "./hosts";
 import type { Host } from "./hosts";
 import { firstFree, formatAddress, formatNetwork, overlap } from "./lan";
-import type { Uplink } from "./lan";
+import type { Uplink } from "./uplink";
 import { staticIPv6 } from "./nat";
 import { roomOf } from "./proposal";
 import type { Proposal, Size } from "./proposal";

@@ -141,10 +141,11 @@ const SEED_KEYS = [
   "namespace",
   "releaseName",
   "values.*",
+  "firstValues.*",
   "releases",
 ];
 
-const OF_GITEA = SEED_KEYS.filter((key) => !key.startsWith("helmRelease"));
+const OF_GITEA = SEED_KEYS.filter((key) => !/^(helmRelease|firstValues)/.test(key));
 
 const seed = (name: SeedName, kind: KindName = "addOn", keys = SEED_KEYS): Rows => ({
   [`seeds.${name}`]: kind,
@@ -159,6 +160,7 @@ const GITOPS: Rows = {
   repository: "fluxSource",
   "settings.*": "fluxSource",
   "flux.manifests": "addOn",
+  "flux.bootstrap": "fluxSource",
   ...seed("cilium"),
   ...seed("openebs"),
   ...seed("rookCeph"),

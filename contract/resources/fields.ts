@@ -31,6 +31,14 @@ export const interfaceName = z
   .string()
   .regex(/^[A-Za-z0-9_][A-Za-z0-9_.-]{0,14}$/, "must be the name of a network interface");
 
+export const interfaceNameOrEmpty = z
+  .string()
+  .refine(
+    (text) => text === "" || interfaceName.safeParse(text).success,
+    "must be the name of a network interface",
+  )
+  .default("");
+
 export const ip = z.string().refine(isIp, "must be an IP address");
 
 export const cidr = z.string().refine(isCidr, "must be an IP address with a prefix length");

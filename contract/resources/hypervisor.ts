@@ -1,7 +1,7 @@
 /** The inputs and outputs of `Hypervisor`. */
 import { z } from "zod";
 import { CHECK_MODES, forEachCheck } from "../names";
-import { interfaceName, name, storePath } from "./fields";
+import { interfaceName, interfaceNameOrEmpty, name, storePath } from "./fields";
 import { hostNetwork } from "./network";
 import { onHost } from "./placement";
 import { vmWants } from "./vm";
@@ -21,10 +21,10 @@ export const inputs = z.object({
     .string()
     .default("")
     .describe("How the host is reached, for reviewers. The provider uses its own configuration."),
-  bridge: interfaceName.optional().describe("The bridge of the VMs in the LAN. Default: none."),
-  nic: interfaceName
-    .optional()
-    .describe("The physical network card. It must be a port of the bridge, if there is one."),
+  bridge: interfaceNameOrEmpty.describe("The bridge of the VMs in the LAN. Empty without one."),
+  nic: interfaceNameOrEmpty.describe(
+    "The physical network card, or empty. It must be a port of the bridge, if there is one.",
+  ),
   bonds: z
     .record(z.string(), z.array(interfaceName))
     .optional()

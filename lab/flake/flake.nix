@@ -42,7 +42,8 @@
         else
           throw "the lab's flake has named networks and IPv6 only after FlakeCopy.addModules";
       cardOf = machine: if machine.network ? card then rendered.machines.${machine.name} else null;
-      ifCard = machine: attributes: if cardOf machine == null then { } else attributes (cardOf machine);
+      ifCard =
+        machine: attributes: if cardOf machine == null then { } else attributes (cardOf machine);
 
       isQemu = machine: builtins.substring 0 2 machine.name == "kq";
       bridgeOf = machine: (siteData.hypervisors.${machine.hypervisor} or { }).bridge or "br0";

@@ -1,45 +1,17 @@
 /** Whether the members of the cluster reach each other, and how clients reach its API. Pure. */
-import { addressOf, contains, familyOf, isCidr, isIp } from "../../contract/ip";
-import type { HypervisorDraft } from "../hypervisor/resolve";
+import { contains, familyOf, isCidr } from "../../contract/ip";
+import { API_PORT } from "../../contract/names";
 import { wrong } from "../network/rules";
 import type { Issue } from "../parse/issues";
 import type { SiteDraft } from "../resolve";
 import type { VmDraft } from "../vm/resolve";
+import { forwards } from "./front";
 import type { ClusterDraft } from "./resolve";
 
-const API_PORT = 6443;
 /** Without node-local load balancing, members also reach konnectivity and the join API there. */
 const MEMBER_PORTS = [8132, 9443];
 
 const isBehindNat = ({ origin }: VmDraft): boolean => origin.card.named?.kind.value === "nat";
-
-function forwards({ networks = [] }: HypervisorDraft, targets: string[], port: number): boolean {
-  return networks
-    .flatMap(({ forward }) => forward)
-    .some(
-      (one) =>
-        one.protocol === "tcp" &&
-        one.port === port &&
-        one.toPort === port &&
-        targets.includes(one.to),
-    );
-}
-
-/** The hypervisor that forwards the port of the API to a controller or to the virtual IP. */
-export function frontOf(
-  hypervisors: readonly HypervisorDraft[],
-  controllers: readonly VmDraft[],
-  virtualIp: string | undefined,
-) {
-  const host = hypervisors.find(({ name }) => name === controllers[0]?.hypervisor.value);
-  const targets = [...controllers.map(({ ip }) => ip.value), virtualIp].flatMap((one) => one ?? []);
-  if (host === undefined || !forwards(host, targets, API_PORT)) return undefined;
-  // A name without a dot is probably an alias of the SSH configuration.
-  const { value: ssh = "" } = host.endpoint.address;
-  const isUsable = isIp(ssh) ? familyOf(ssh) === 4 : /^[a-z0-9-]+(\.[a-z0-9-]+)+$/i.test(ssh);
-  const address = addressOf(host.hostIp.value ?? "") || (isUsable ? ssh.toLowerCase() : undefined);
-  return { host, targets, address };
-}
 
 export function checkReach(site: SiteDraft, cluster: ClusterDraft): Issue[] {
   const members = site.vms.filter(({ role }) => role.value !== undefined);

@@ -6,7 +6,7 @@ import { read } from "../parse/keys";
 import type { Place } from "../parse/place";
 import { mapValue, withDefault } from "../parse/value";
 import type { VmDraft } from "../vm/resolve";
-import { frontOf } from "./reach";
+import { frontOf } from "./front";
 import { API, BACKUP, CLUSTER, DRAIN, NETWORKS } from "./schema";
 
 export type ClusterDraft = ReturnType<typeof resolveCluster>;

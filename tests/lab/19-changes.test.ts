@@ -33,6 +33,9 @@ let site = new SiteCopy();
 const HOST = "hv1";
 const WRITTEN = "/var/lib/data/written";
 
+const inFile = (file: string, keys: string[]): Record<string, string> =>
+  Object.fromEntries(keys.map((key) => [key, file]));
+
 /** Keys that are changed by other scenarios. */
 const ELSEWHERE: Readonly<Record<string, string>> = {
   "vms.*": "lab/01-converge.test.ts",
@@ -40,6 +43,18 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   "vms.*.volumes.*.wipe": "lab/03-volumes.test.ts",
   "vms.*.tap.vhost": "lab/18-machines.test.ts",
   "vms.*.pciDevices": "lab/18-machines.test.ts",
+  ...inFile("lab/46-networks.test.ts", [
+    ...["network.name", "vms.*.network.name", "hypervisors.*.gateway", "networks.*"],
+    ...["kind", "cidr", "gateway", "nameservers", "forward", "allowFrom", "advertise"].map(
+      (key) => `networks.*.${key}`,
+    ),
+    ...["hypervisors.*.networks.*", "hypervisors.*.networks.*.bridge"],
+  ]),
+  ...inFile("lab/47-vlans.test.ts", [
+    "networks.*.id",
+    ...["", ".nics", ".mode"].map((key) => `hypervisors.*.bonds.*${key}`),
+    ...["nic", "hostIp", "gateway"].map((key) => `hypervisors.*.networks.*.${key}`),
+  ]),
   "hypervisors.*": "lab/15-operators.test.ts",
   "hypervisors.*.renamedFrom": "lab/26-gone-and-moved.test.ts",
   "hypervisors.*.forget": "lab/26-gone-and-moved.test.ts",

@@ -198,6 +198,38 @@ soakTest("allowFrom opens one direction, and a network leaves with its last VM",
   await operator.up({});
 });
 
+soakTest("a change of a network affects only its VMs, as the table of changes says", async () => {
+  const others = await boots("c1", "w1", "web");
+  const [before] = await boots("alone");
+  const live = {
+    "networks.other.cidr": "198.19.2.0/23",
+    "networks.other.gateway": "198.19.2.2",
+    "networks.other.nameservers": [ROUTER[0]],
+    "networks.other.forward": [{ port: 2222, to: "alone", toPort: 22 }],
+    "networks.private.advertise": true,
+  };
+  await operator.up(live);
+  await operator.expectEmptyPreview(live);
+  expect(await on("alone", "ip route show default")).toContain("via 198.19.2.2");
+  expect(await connects("operator", "198.18.0.11", 2222)).toBe(true);
+  expect(await boots("alone")).toEqual([before]);
+
+  for (const changes of [
+    { "hypervisors.hv1.networks.other.bridge": "br-new" },
+    { "networks.other": { kind: "routed" }, "vms.alone.network": { name: "other" } },
+  ]) {
+    const [last] = await boots("alone");
+    await site.set({ ...BASE, ...changes });
+    expect(await previewText()).toMatch(/alone: restarts: /);
+    await up();
+    await expectNoChanges();
+    expect(await boots("alone")).not.toEqual([last]);
+  }
+  expect(await links("hv1")).not.toMatch(/br-other|br-new/);
+  expect(await boots("c1", "w1", "web")).toEqual(others);
+  await operator.up({});
+});
+
 soakTest("a network that overlaps an interface of the host gets another cidr", async () => {
   await on("hv1", "ip link add taken type bridge; ip address add 198.19.4.1/24 dev taken");
   const third = (cidr: string): Changes => ({

@@ -234,6 +234,7 @@ export const REMEDIES: Record<string, Entry> = {
   "keep one of the two in gitops.flux.bootstrap": BOOTSTRAP,
   "Add gitops.seeds.openebs": addOns("never gets a default class of Ceph"),
   "Add the chart rook-ceph": addOns("gets its kinds from an earlier release"),
+  "set ipam.mode: kubernetes": { other: "it changes the values of a chart" },
   "set a shorter releaseName": { other: "it changes a HelmRelease" },
 };
 

@@ -465,7 +465,8 @@ in
             inherit (cfg.network) ip gateway;
             ipv6 = builtins.filter (one: familyOf one == "-6") (cfg.network.card.addresses or [ ]);
             awaitIPv6 =
-              cidr: await cidr "address show to ${builtins.head (lib.splitString "/" cidr)} -tentative";
+              cidr:
+              await cidr "address show to ${builtins.head (lib.splitString "/" cidr)} -tentative";
           in
           await ip "address show to ${ip}"
           + lib.concatMapStringsSep "" awaitIPv6 ipv6

@@ -4,16 +4,14 @@ import type { HostLinks } from "../../../contract/resources/hypervisor";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { diskShortages, memoryShortage } from "./capacity";
 import type { Demand } from "./capacity";
+import type { Finding } from "./finding";
 import { overlapping, undeclared } from "./networks";
 
 export interface Requirements extends Demand, HostLinks {
   shared?: boolean;
 }
 
-export interface Finding {
-  what: string;
-  remedy: string;
-}
+export type { Finding };
 
 const MAX_CLOCK_SKEW_SECONDS = 30;
 const LOAD_KVM = "On the host: modprobe kvm_intel, or kvm_amd for a CPU of AMD.";
@@ -52,10 +50,10 @@ export const CHECK: Record<CheckName, (facts: HostFacts, required: Requirements)
     if (facts.bridges === undefined) return noAnswer("ip link");
     const { bridge, nic, networks = [], shared = false } = required;
     if (networks.length > 0 && facts.networks === undefined) return noAnswer("ip address");
-    const hasLan = bridge !== undefined && nic !== undefined;
+    const hasLan = bridge !== "" && nic !== "";
     return [
       ...(hasLan ? lanFindings(facts.bridges, bridge, nic) : []),
-      ...beforeSwitch(facts, { ...required, nic: hasLan ? undefined : nic }),
+      ...beforeSwitch(facts, { ...required, nic: hasLan ? "" : nic }),
       ...networks.flatMap((network) => undeclared(facts, network, shared)),
     ];
   },
@@ -137,9 +135,8 @@ function lanFindings(
 
 /** The physical cards that the site names. */
 export function cardsOf({ nic, bonds = {}, networks = [] }: HostLinks): string[] {
-  const named = [nic, ...networks.map((one) => one.nic), ...Object.values(bonds).flat()];
-  const cards = named.flatMap((one) => (one === undefined || Object.hasOwn(bonds, one) ? [] : one));
-  return [...new Set(cards)];
+  const named = [nic, ...networks.map((one) => one.nic ?? ""), ...Object.values(bonds).flat()];
+  return [...new Set(named)].filter((one) => one !== "" && !Object.hasOwn(bonds, one));
 }
 
 /** The findings of the check `bridge` that no new system can mend. */

@@ -7,7 +7,7 @@ import { portOf } from "../../../contract/resources/network";
 import type { HostNetwork } from "../../../contract/resources/network";
 import { printable } from "../../base/printable";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import type { Finding } from "./checks";
+import type { Finding } from "./finding";
 
 const declaredAs = ({ networks }: HostFacts, name: string): HostNetwork | undefined =>
   networks?.declared.find((one) => one.name === name);

@@ -141,6 +141,7 @@ describe("drift", () => {
           machineId: "",
           hostname: "",
           verdicts: { kvm: "failed" },
+          networkFaults: ["there is no bridge br-own"],
           ownership: foreign,
         }),
       ),
