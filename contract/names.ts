@@ -94,5 +94,5 @@ export const ZONE_LABEL = "topology.kubernetes.io/zone";
 /** A PCI device as Linux names it: domain, bus, slot and function. */
 export const PCI_ADDRESS = /^[0-9a-f]{4,8}:[0-9a-f]{2}:[01][0-9a-f]\.[0-7]$/;
 
-/** Of Kubernetes. */
+/** The port of the API, on each controller and at the endpoint. */
 export const API_PORT = 6443;

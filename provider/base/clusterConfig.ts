@@ -3,7 +3,6 @@ import type { ClusterConfig } from "../../contract/resources/config";
 
 export type { ClusterConfig };
 
-/** The port of the API, on each controller and at the endpoint. */
 export { API_PORT } from "../../contract/names";
 /** The port on which the members of etcd reach each other. */
 export const ETCD_PORT = 2380;
