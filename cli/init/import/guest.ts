@@ -52,6 +52,8 @@ export function parseGuest(answer: Answer, name: string) {
       return { tag, source: absolute(source), readOnly: lines("read-only").includes(tag) };
     }),
     isEtcInPlace: has("etc-in-place"),
+    /** Its share of /etc is on another file system than its directory. */
+    isEtcElsewhere: has("etc-elsewhere"),
     hostKey: /^ssh-ed25519 [A-Za-z0-9+/]{68}/.exec(lines("host-key")[0] ?? "")?.[0],
     hostName: lines("host-name")[0],
     /** With their prefix lengths. */

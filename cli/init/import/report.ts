@@ -64,12 +64,19 @@ function on({ hop }: Host, command: string): string {
 }
 
 /** The provider looks for the host key of a VM in etc/. The link keeps the old system working. */
-function moveEtc({ name, host, guest }: Imported): string[] {
+function moveEtc(vm: Imported): string[] {
+  const { name, host, guest } = vm;
   const source = guest.shares.find(({ tag }) => tag === "etc")?.source;
   if (source === undefined || guest.isEtcInPlace) return [];
   const [from, to] = [shellWord(source), posix.join(VMS_DIRECTORY, name, "etc")];
-  return [on(host, `mv -T ${from} ${to} && ln -s ${to} ${from}`)];
+  const [move, unit] = [`mv -T ${from} ${to} && ln -s ${to} ${from}`, `microvm@${name}`];
+  if (!mustStop(vm)) return [on(host, move)];
+  const daemons = `microvm-virtiofsd@${name}`;
+  return [on(host, `systemctl stop ${unit} ${daemons} && ${move} && systemctl start ${unit}`)];
 }
+
+/** Between file systems, mv deletes the directory that virtiofsd has open. */
+const mustStop = ({ guest }: Imported): boolean => guest.isRunning && guest.isEtcElsewhere;
 
 const step = (text: string, commands: readonly string[]): string[] =>
   commands.length === 0 ? [] : [`${text}\n${indented(commands)}`];
@@ -83,7 +90,12 @@ export function stepsBefore(vms: readonly Imported[], model: SiteModel, caFailur
   return [
     ...step(
       "Move each share of /etc to where Pulumi looks for the VM's host key. The VM keeps running:",
-      vms.flatMap(moveEtc),
+      vms.filter((vm) => !mustStop(vm)).flatMap(moveEtc),
+    ),
+    ...step(
+      "These shares of /etc must move to another file system, so their VMs restart. Move one at " +
+        "a\ntime, and drain its node first:",
+      vms.filter(mustStop).flatMap(moveEtc),
     ),
     ...step("Start the members that are stopped:", systemctl("start", stopped)),
     ...step(

@@ -36,6 +36,9 @@ export function describeVm(found: Found) {
   }
   if (hardware === undefined) return "its runner starts neither QEMU nor Cloud Hypervisor";
   if (!guest.hasSystem) return "its runner names no system; set microvm.systemSymlink = true";
+  if (guest.shares.some(({ tag, source }) => tag === "etc" && source === "/etc")) {
+    return "its share etc is /etc of its host, but it needs a directory of its own";
+  }
   const [mac] = hardware.macs;
   if (mac === undefined) return "it has no network card";
   const ip = addressOf(found);

@@ -27,6 +27,7 @@ survey_vm() {
     *) etc=$directory/$etc ;;
   esac
   holds "$1/etc-in-place" test "$(readlink -f "$etc")" = "$(readlink -f "$directory")/etc"
+  holds "$1/etc-elsewhere" test "$(stat -L -c %d -- "$etc" "$directory" | uniq | wc -l)" = 2
   [ -z "$etc" ] || say "$1/host-key" public_key "$etc/ssh"
 
   files=$runner/share/microvm/system/etc

@@ -172,6 +172,16 @@ test("a cluster is written as it runs, beside the flake of the repository", asyn
   expect(text()).toBe(written);
 });
 
+test("a share of /etc is not moved away from under its user", async () => {
+  install("far", 21);
+  install("host", 22);
+  put("store/far/share/microvm/virtiofs/etc/source", "/proc/self/fd\n");
+  put("store/host/share/microvm/virtiofs/etc/source", "/etc\n");
+  const out = await init("far\nhost");
+  expect(out).toMatch(/systemctl stop microvm@far .*&& mv -T .* && systemctl start microvm@far/);
+  expect(out).toContain("host is left out: its share etc is /etc of its host");
+});
+
 test("each VM that is not simply running gets a line", async () => {
   const names = ["stopped", "updated", "unlisted", "owned", "xfs", "other", "Upper"];
   names.forEach((name, index) => install(name, 21 + index));
