@@ -18,6 +18,9 @@ const EVERY_TEXT = ALL.map(textOf).join("\n");
 /** NixOS gives a service only coreutils, findutils, grep, sed and systemd. */
 const BEYOND_A_SERVICE = ["awk", "flock", "ip", "nc", "nix"];
 
+/** Scripts call these only where they exist. */
+const OPTIONAL = ["zpool"];
+
 export function scriptsOfHypervisor({ units }: System): string[] {
   const hasNetworks = "microvm-networks.service" in units;
   const isOfNetworks = (path: string): boolean => /\/(host-networks|network-rules)$/.test(path);
@@ -47,7 +50,7 @@ export async function checkPrograms(
   await report.check(`${title}: the system has the programs of the provider's scripts`, () => {
     const missing = scripts.flatMap((path) =>
       programsCalled(textOf(path), EVERY_TEXT)
-        .filter((program) => !system.programs.has(program))
+        .filter((program) => !system.programs.has(program) && !OPTIONAL.includes(program))
         .map((program) => `${program} (${path}.sh)`),
     );
     same(missing, [], "programs that the system or packages.ts lacks");
