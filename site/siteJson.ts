@@ -50,11 +50,24 @@ export function siteJson(site: SiteModel): string {
     hostSlice(host),
   ]);
   const json = {
-    version: 1,
+    version: versionOf(site),
     machines: Object.fromEntries(machines),
     hypervisors: Object.fromEntries(hypervisors),
   };
   return textOf(json);
+}
+
+/**
+ * The flake pins our modules on its own. Those that know only version 1 would ignore these keys,
+ * and put a VM of a named network into the LAN. They refuse another version.
+ */
+function versionOf({ vms, hypervisors }: SiteModel): number {
+  const newer = [
+    ...vms.flatMap((vm) => [vm.card, vm.writableStore, vm.pciDevices, vm.vhost]),
+    ...vms.flatMap(({ volumes }) => volumes.find(({ mountPoint }) => mountPoint === "/")),
+    ...hypervisors.flatMap((host) => [host.lacksLan, host.uplink, host.bonds, host.networks]),
+  ];
+  return newer.some((one) => one !== undefined) ? 2 : 1;
 }
 
 /** `nic`, `bridge` and `hostIp` are for `microvm-bridge`, the others for `microvm-networks`. */

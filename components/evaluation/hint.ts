@@ -23,9 +23,15 @@ export function withHint(flake: string, message: string): string {
   const hint = NO_NETWORK.some((pattern) => pattern.test(error))
     ? "Nix cannot download an input of the flake. Check the network and the proxy of this " +
       "machine. `pulumi-microvm validate --no-flake` checks the site file without them."
-    : untrackedHint(flake, error);
+    : (outdatedHint(error) ?? untrackedHint(flake, error));
   return hint === undefined ? message : `${message}\n  ${hint}`;
 }
+
+const outdatedHint = (error: string): string | undefined =>
+  /site\.json has version \d+; mkSite supports/.test(error)
+    ? "The site has keys that the flake's input pulumi-microvm does not know. Update that input " +
+      "to the version of this program: docs/operations.md#upgrade-pulumi-microvm."
+    : undefined;
 
 /** Only for a file that is on the disk: `git add` does not help with a mistyped name. */
 function untrackedHint(flake: string, error: string): string | undefined {

@@ -45,9 +45,12 @@ let
 
   # All faults are reported together, so that a user can fix them in one pass.
   faults =
-    if site.version or null != 1 then
+    if !(elem (site.version or null) [ 1 2 ]) then
       [
-        "site.json has version ${toString (site.version or "none")}; mkSite supports version 1"
+        (
+          "site.json has version ${toString (site.version or "none")}; "
+          + "mkSite supports version 1 and 2"
+        )
       ]
     else
       map (
@@ -217,7 +220,7 @@ let
   hypervisorSettings = host: {
     _file = "site.json, hypervisor ${host.name}";
     networking.hostName = lib.mkDefault host.name;
-    networking.useNetworkd = lib.mkDefault true;
+    networking.useNetworkd = lib.mkIf (!(host ? bridge)) (lib.mkDefault true);
     microvm-bridge = lib.optionalAttrs (host ? bridge) {
       enable = true;
       physicalNic = host.nic;

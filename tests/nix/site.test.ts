@@ -287,8 +287,8 @@ describe("mkSite rejects", () => {
   });
 
   test("a site of another version", () => {
-    expect(complaint("t.systems { version = 2; } { }")).toContain(
-      "site.json has version 2; mkSite supports version 1",
+    expect(complaint("t.systems { version = 3; } { }")).toContain(
+      "site.json has version 3; mkSite supports version 1 and 2",
     );
   });
 });

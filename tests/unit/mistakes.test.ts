@@ -126,3 +126,8 @@ describe("flake not found", () => {
     expect(withHint("/srv/site", "error: syntax error")).toBe("error: syntax error");
   });
 });
+
+test("a flake input that is older than the site's keys gets a remedy", () => {
+  const message = "error: mkSite:\n  site.json has version 2; mkSite supports version 1";
+  expect(withHint("/srv/site", message)).toContain("Update that input");
+});

@@ -1,6 +1,7 @@
 /** site.json for Nix: the content of a slice decides which closures an edit changes. */
 import { parseSite } from "../../siteFiles";
 import { siteFiles, siteJson } from "../../../site/siteJson";
+import { SITE } from "./cases";
 
 const KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIK1BP2FxcZgl/MDbgbNVrmHOgZKU28m9OepzjxrxIP6q";
 const yaml = `
@@ -48,5 +49,32 @@ test.each([
   const files = siteFiles(parseSite(yaml + more, "/site.yaml"));
   expect(JSON.parse(files["hosts.json"] ?? "")).toEqual({
     hv1: { gateway, nameservers: ["192.0.2.53"], operatorKeys: [KEY] },
+  });
+});
+
+describe("the version of site.json, which keeps older modules from ignoring a key", () => {
+  const versionOf = (text: string): unknown =>
+    Reflect.get(Object(JSON.parse(siteJson(parseSite(text, "stacks/x.yaml")))), "version");
+
+  test("is 1 without such keys, also if they are off", () => {
+    expect(versionOf(SITE)).toBe(1);
+    expect(versionOf(SITE.replace("vsockCid: 31", "writableStore: false"))).toBe(1);
+  });
+
+  test.each([
+    ["vsockCid: 31", "writableStore: true"],
+    ["vsockCid: 31", "tap: { vhost: true }"],
+    ["mountPoint: /var", "mountPoint: /"],
+    ["ip: 192.0.2.31", "ip: 10.1.0.5\n    network: private"],
+    ["hostIp: 192.0.2.11/24", "hostIp: [192.0.2.11/24, 2001:db8::11/64]"],
+    ["nic: eno1", "nic: bond0\n    bonds: { bond0: { nics: [eno1, eno2] } }"],
+  ])("is 2 if %j becomes %j", (from, to) => {
+    const networks = "networks: { private: { kind: nat, cidr: 10.1.0.0/24 } }\n";
+    expect(versionOf(networks + SITE.replace(from, to))).toBe(2);
+  });
+
+  test("is 2 with a PCI device", () => {
+    const text = SITE.replace("vsockCid: 31", 'pciDevices: ["0000:01:00.0"]');
+    expect(versionOf(text.replace("memoryTarget: 512MiB", ""))).toBe(2);
   });
 });
