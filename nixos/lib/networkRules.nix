@@ -55,6 +55,10 @@ let
 
   # In a network without an address of the host, it neither routes nor offers its services.
   closedOf = { bridge, ... }: "iifname \"${bridge}\" meta nfproto ipv4 ct state new";
+  # Its routes to the VMs there are for itself. Others would bypass the router of that network.
+  bypassOf =
+    { bridge, ... }:
+    "oifname \"${bridge}\" iifname != \"${bridge}\" meta nfproto ipv4 ct state new drop";
 
   chain =
     name: head: rules:
@@ -83,6 +87,7 @@ let
     ))
     (hook "forward" "filter" 0 (
       map (one: "${closedOf one} oifname != \"${one.bridge}\" drop") unnumbered
+      ++ map bypassOf unnumbered
       ++ concatMap filterOf nat
     ))
     (hook "input" "filter" 0 (map (one: "${closedOf one} drop") unnumbered))

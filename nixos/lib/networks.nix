@@ -206,7 +206,7 @@ let
   members = concatMap (bond: bond.nics) bonds;
 in
 {
-  inherit networks settings;
+  inherit networks settings trunks;
   natBridges = map (one: one.bridge) (ofKind [ "nat" ]);
   ownsCards = hasUplink || ports != [ ] || bonds != [ ];
 

@@ -88,6 +88,34 @@ let
     nameservers = list address [ "192.0.2.53" ] "Name servers.";
   };
 
+  # networkd applies only the first unit of a card. Ours would drop the addresses of another one.
+  rivalsOf =
+    nic:
+    let
+      all = config.systemd.network.networks;
+      isRival =
+        name:
+        !(builtins.elem name [ "10-${nic}" "40-${nic}" ])
+        && all.${name}.enable or true
+        && builtins.elem (all.${name}.matchConfig.Name or null) [ nic [ nic ] ];
+    in
+    builtins.filter isRival (builtins.attrNames all);
+  checksOfTrunk = nic: [
+    {
+      assertion = rivalsOf nic == [ ];
+      message =
+        "microvm-networks: the unit with the VLANs of ${nic} competes with "
+        + "${toString (rivalsOf nic)} in systemd.network.networks; move the addresses of ${nic} "
+        + "to microvm-networks.uplink or networking.interfaces.${nic}, and remove that unit.";
+    }
+    {
+      assertion = !networking.networkmanager.enable || (networking.interfaces or { }) ? ${nic};
+      message =
+        "microvm-networks: ${nic} has VLANs, so NetworkManager no longer configures it; state its "
+        + "addresses in networking.interfaces.${nic}, or set useDHCP there.";
+    }
+  ];
+
   isComplete =
     one:
     (one.bridge == null) == (one.kind == "routed")
@@ -118,6 +146,7 @@ in
           "microvm-networks: ${one.name} does not fit its kind ${one.kind}; set bridge unless it is "
           + "routed, nic only for bridge and vlan, and id only for vlan.";
       }) made.networks
+      ++ builtins.concatMap checksOfTrunk made.trunks
       ++ [
         {
           assertion = !(networking.nftables.enable && networking.nftables.flushRuleset);
