@@ -32,6 +32,7 @@ export function checkReach(site: SiteDraft, cluster: ClusterDraft): Issue[] {
         .flatMap((other) => checkPair(other, vm))
         .slice(0, 1),
     ),
+    ...checkBesideRouted(site, members),
     ...checkFront(cluster),
   ];
 }
@@ -67,6 +68,11 @@ function checkPair(a: VmDraft, b: VmDraft): Issue[] {
     if (ofA.named === ofB.named || (admits(a, b) && admits(b, a))) return [];
     return apart("their nat networks are isolated", "name each network in allowFrom of the other");
   }
+  const [idOfA, idOfB] = [ofA, ofB].map(({ named }) => named?.id.value);
+  const areVlans = idOfA !== undefined && idOfB !== undefined && idOfA !== idOfB;
+  if (areVlans && ofA.cidrs.some((cidr) => contains(cidr, b.ip.value ?? ""))) {
+    return apart("their VLANs have the same addresses", "put both into one network");
+  }
   const lost = [
     [a, b],
     [b, a],
@@ -76,6 +82,22 @@ function checkPair(a: VmDraft, b: VmDraft): Issue[] {
     `${lost.name} has no gateway`,
     "set a gateway for its network, or put both into one network",
   );
+}
+
+/** A host routes nothing into a network where it has no address: nixos/lib/networkRules.nix. */
+function checkBesideRouted({ hypervisors }: SiteDraft, members: readonly VmDraft[]): Issue[] {
+  return hypervisors.flatMap(({ name, origin: { networks } }) => {
+    const memberOf = (kinds: string[], { named, users }: (typeof networks.own)[number]) =>
+      kinds.includes(named.kind.value ?? "") ? users.find((vm) => members.includes(vm)) : undefined;
+    const [routed] = networks.own.flatMap((one) => memberOf(["routed"], one) ?? []);
+    return networks.own.flatMap((one) => {
+      const vm = memberOf(["bridge", "vlan"], one);
+      const { path, isFaulty, value = [] } = one.hostIp;
+      if (!routed || !vm || isFaulty || value.some((ip) => familyOf(ip) === 4)) return [];
+      const what = `the members ${routed.name} and ${vm.name} cannot reach each other`;
+      return [wrong(path, what, `set an IPv4 address of ${name} in the network ${one.named.name}`)];
+    });
+  });
 }
 
 const admits = ({ origin }: VmDraft, from: VmDraft): boolean =>

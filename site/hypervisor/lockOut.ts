@@ -52,7 +52,43 @@ function exampleHostKey({ hostKey: { path, value } }: HopDraft): Issue[] {
  * knows it for sure, so a run does not repeat these warnings: the provider asks the host.
  */
 export function endangeredAddresses({ hypervisors }: SiteDraft): Issue[] {
-  return hypervisors.flatMap(endangeredAddress);
+  return hypervisors
+    .filter(({ system }) => system?.allowLockOut.value !== true)
+    .flatMap((host) => {
+      const closed = inClosedNetwork(host);
+      return [...(closed.length > 0 ? closed : endangeredAddress(host)), ...withoutGateway(host)];
+    });
+}
+
+/** A host accepts no connection from a bridge or a VLAN where it has no address. */
+function inClosedNetwork({ name, endpoint, uplink, origin }: HypervisorDraft): Issue[] {
+  const { path, value: address = "" } = endpoint.address;
+  const { addresses, own } = origin.networks;
+  const stated = [...addresses, ...own.flatMap(({ hostIp }) => hostIp.value ?? [])];
+  if (uplink?.dhcp === true || stated.map(addressOf).includes(canonical(address))) return [];
+  const network = own.find(
+    ({ named: { kind, cidr } }) =>
+      (kind.value === "bridge" || kind.value === "vlan") &&
+      cidr.value?.some((one) => isHostOf(one, address)),
+  );
+  if (network === undefined) return [];
+  const what = `is in the network ${network.named.name}, where ${name} does not get this address`;
+  const remedy =
+    `set ${network.hostIp.path.join(".")} to ${address}, and gateway beside it. ` +
+    `Ignore this if ${address} is on a card that this network does not use`;
+  return [{ path, code: "lock-out", what, remedy }];
+}
+
+/** The gateway of the site is never inside a /32, so the host does not inherit it. */
+function withoutGateway({ name, hostIp, origin: { networks } }: HypervisorDraft): Issue[] {
+  const gateways = [
+    ...networks.gateways,
+    ...networks.own.flatMap((one) => one.gateway.value ?? []),
+  ];
+  if (!hostIp.value.endsWith("/32") || gateways.length > 0) return [];
+  const what = `${hostIp.value} has no neighbours, and ${name} has no gateway, so it is cut off`;
+  const remedy = `set gateway of ${name}. Ignore this if your own modules set its routes`;
+  return [{ path: hostIp.path, code: "lock-out", what, remedy }];
 }
 
 function endangeredAddress(host: HypervisorDraft): Issue[] {
@@ -61,12 +97,13 @@ function endangeredAddress(host: HypervisorDraft): Issue[] {
   const hostIp = ofFamily(addresses, familyOf(address)) ?? addresses[0];
   const { value: nic = "" } = host.nic;
   if (hostIp === undefined || host.uplink?.dhcp === true) return [];
-  if (addressOf(hostIp) === canonical(address) || host.system?.allowLockOut.value === true)
-    return [];
+  const named = host.origin.networks.own.flatMap((one) => one.hostIp.value ?? []);
+  if ([hostIp, ...named].map(addressOf).includes(canonical(address))) return [];
   if (!isPublic(address) && !isHostOf(hostIp, address)) return [];
   const what =
     `is not the address of hostIp. If ${address} is on ${nic}, ` +
-    `${host.lacksLan === true ? "its system" : "the bridge"} replaces it with ${hostIp}, and the host is cut off`;
+    `${host.lacksLan === true ? "its system" : "the bridge"} replaces it with ${hostIp}, ` +
+    "and the host is cut off";
   const remedy =
     `set hostIp to ${address} with its prefix length, or set nic to another card. ` +
     `Ignore this if ${address} is not on ${nic}`;

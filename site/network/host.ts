@@ -53,7 +53,8 @@ export function resolveHostNetworks(
     const users = vms.filter(({ origin }) => origin.card.named === named);
     const at = place.at("networks").at(named.name);
     const keys = read(ON_HOST, at);
-    return at.isStated || users.length > 0 ? [{ named, users, at, ...keys }] : [];
+    const isListed = at.isStated && !place.at("networks").isFaulty;
+    return isListed || users.length > 0 ? [{ named, users, at, ...keys }] : [];
   });
   const host = { name, place, addresses, nic: stated.nic.value, own };
   const lanLink = hasLan ? stated.bridge.value : host.nic;
@@ -132,9 +133,7 @@ function hostNetworkOf(host: Host, own: OnHost, lanLink?: string): HostNetwork |
     addresses: kind === "routed" ? [] : addressesOn(host.name, own),
     gateways: own.gateway.value ?? [],
     forward: (named.forward.value ?? []).flatMap((one) => forwardsOf(one, users)),
-    allowFrom: (named.allowFrom.value ?? [])
-      .filter((one) => isCidr(one) || isHere(one))
-      .map(canonical),
+    allowFrom: (named.allowFrom.value ?? []).filter((one) => isCidr(one) || isHere(one)),
     advertise: named.advertise.value === true,
     ...(needsProxy && lanLink !== undefined && { proxyArp: lanLink }),
   };

@@ -8,7 +8,7 @@ import type { Claim, Issue } from "../parse/issues";
 import { checkReference, missing } from "../parse/value";
 import type { SiteDraft } from "../resolve";
 import { forwardsOf } from "./host";
-import { onlyFor, reaches, wrong } from "./rules";
+import { onlyFor, otherNetwork, reaches, wrong } from "./rules";
 
 type OnHost = HypervisorDraft["origin"]["networks"]["own"][number];
 
@@ -16,7 +16,8 @@ export function checkHostNetworks(site: SiteDraft, host: HypervisorDraft): Issue
   const { own } = host.origin.networks;
   const stated = site.origin.file.at("hypervisors").at(host.name).at("networks");
   return [
-    ...checkUplink(host),
+    ...checkUplink(site, host),
+    ...checkLanFamily(host),
     ...stated.names.flatMap((name) => {
       const reference = { ...host.nic, path: stated.at(name).path, value: name };
       return checkReference(reference, "network", site.origin.file.at("networks"));
@@ -29,11 +30,14 @@ export function checkHostNetworks(site: SiteDraft, host: HypervisorDraft): Issue
   ];
 }
 
-function checkUplink({ name, lacksLan, origin }: HypervisorDraft): Issue[] {
+function checkUplink(site: SiteDraft, { name, lacksLan, origin }: HypervisorDraft): Issue[] {
   const { stated, addresses, vms } = origin.networks;
   const { nic, bridge, hostIp, gateway } = stated;
   const needed = lacksLan === undefined ? [nic, hostIp] : hostIp.isStated ? [nic] : [];
-  const inLan = vms.filter((vm) => vm.origin.card.isInLan).map((vm) => vm.name);
+  const ofLan = vms.filter((vm) => vm.origin.card.isInLan);
+  const inLan = ofLan.map((vm) => vm.name);
+  const others = ofLan.flatMap((vm) => otherNetwork(site, vm) ?? []).slice(0, 1);
+  const unset = ["set it (text)", ...others].join(", or ");
   const faultsOf = (cidr: string): Issue[] => {
     if (!isHostOf(cidr, addressOf(cidr))) {
       const example = familyOf(cidr) === 4 ? "192.0.2.11/24" : "2001:db8::11/64";
@@ -43,7 +47,8 @@ function checkUplink({ name, lacksLan, origin }: HypervisorDraft): Issue[] {
     if (lacksLan === true || familyOf(cidr) === 6 || prefixOf(cidr) <= 30) return [];
     const remedy =
       inLan.length > 0
-        ? `write the prefix length of the LAN, or set a nat or routed network for ${inLan.join(", ")}`
+        ? `write the prefix length of the LAN, such as ${addressOf(cidr)}/24, or set a nat or ` +
+          `routed network for ${inLan.join(", ")}`
         : `remove ${bridge.path.join(".")}`;
     return [wrong(hostIp.path, `${cidr} leaves no address for VMs in the LAN of ${name}`, remedy)];
   };
@@ -52,7 +57,7 @@ function checkUplink({ name, lacksLan, origin }: HypervisorDraft): Issue[] {
       ofFamily(addresses, familyOf(one)) === undefined || addresses.map(addressOf).includes(one),
   );
   return [
-    ...needed.filter(({ isStated }) => !isStated).map(({ path }) => missing(path, "set it (text)")),
+    ...needed.filter(({ isStated }) => !isStated).map(({ path }) => missing(path, unset)),
     ...addresses.flatMap(faultsOf),
     ...unreached.map((one) => {
       const what = `${one} requires another static IPv${familyOf(one)} address in hostIp`;
@@ -61,13 +66,28 @@ function checkUplink({ name, lacksLan, origin }: HypervisorDraft): Issue[] {
   ];
 }
 
+/** The provider logs in to a VM from its hypervisor. */
+function checkLanFamily({ name, origin }: HypervisorDraft): Issue[] {
+  const { stated, addresses, vms } = origin.networks;
+  if (stated.hostIp.value === undefined || ofFamily(addresses, 6) !== undefined) return [];
+  const vm = vms.find(
+    ({ ip, origin: { card } }) =>
+      card.isInLan && familyOf(ip.value ?? "") === 6 && ofFamily(card.cidrs, 6) !== undefined,
+  );
+  if (vm === undefined) return [];
+  const what = `has no IPv6 address, from which ${name} reaches ${vm.name}`;
+  return [wrong(stated.hostIp.path, what, "write a list with both families")];
+}
+
 function checkKeys(
   host: HypervisorDraft,
   { named, nic, bridge, hostIp, gateway }: OnHost,
 ): Issue[] {
   const kind = named.kind.value;
   const lacksCard = kind === "bridge" || (kind === "vlan" && !host.nic.isStated);
-  const remedy = `set the card of ${host.name} for the network ${named.name}`;
+  const remedy =
+    `set the card of ${host.name} for the network ${named.name}` +
+    (kind === "bridge" ? ". A bridge without a card is the kind nat" : "");
   return [
     ...(lacksCard && !nic.isStated ? [missing(nic.path, remedy)] : []),
     ...[nic, hostIp, gateway].flatMap((key) => onlyFor(["bridge", "vlan"], named, key)),
@@ -114,9 +134,12 @@ function checkAddresses({ name }: HypervisorDraft, own: OnHost): Issue[] {
 }
 
 function checkBonds({ bonds = [] }: HypervisorDraft): Issue[] {
-  return bonds
-    .filter(({ nics }) => !nics.isFaulty && (nics.value ?? []).length === 0)
-    .map(({ nics }) => missing(nics.path, "set the cards of the bond: [eno1, eno2]"));
+  const remedy = "set the cards of the bond: [eno1, eno2]";
+  return bonds.flatMap(({ nics: { path, isFaulty, value = [] } }) => {
+    if (!isFaulty && value.length === 0) return [missing(path, remedy)];
+    const bond = bonds.find(({ name }) => value.includes(name));
+    return bond === undefined ? [] : [wrong(path, `${bond.name} is a bond`, remedy)];
+  });
 }
 
 /** An interface has one name, and is in at most one bridge or bond. */

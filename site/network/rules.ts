@@ -64,6 +64,10 @@ function checkCidr(named: NamedDraft, all: readonly NamedDraft[]): Issue[] {
       const what = `${cidr} is not the first address of its network`;
       return [wrong(path, what, `write ${networkOf(cidr)}`)];
     }
+    // Hosts take addresses from there: linkLocalOf in host.ts.
+    if (isLinkLocal(cidr)) {
+      return [wrong(path, `${cidr} is link-local`, "use a private network: 10.0.0.0/24")];
+    }
     if (named.kind.value !== "routed" && prefixOf(cidr) > bitsOf(cidr) - 2) {
       return [wrong(path, `${cidr} has no room for VMs`, "use a shorter prefix, or kind: routed")];
     }
@@ -143,6 +147,15 @@ function checkChoice({ origin: { file } }: SiteDraft, { origin }: VmDraft): Issu
   );
 }
 
+/** The remedy for a VM whose address is in a named network that it has not chosen. */
+export function otherNetwork({ origin }: SiteDraft, vm: VmDraft): string | undefined {
+  const { named, ips } = vm.origin.card;
+  const fitting = origin.networks.find(
+    (one) => one !== named && one.cidr.value?.some((cidr) => isHostOf(cidr, ips[0] ?? "")),
+  );
+  return fitting && `set network: ${fitting.name} for ${vm.name}`;
+}
+
 function checkAddresses(site: SiteDraft, vm: VmDraft): Issue[] {
   const { stated, cidrs, gateways, named } = vm.origin.card;
   const { path, value: ips = [] } = stated;
@@ -156,7 +169,8 @@ function checkAddresses(site: SiteDraft, vm: VmDraft): Issue[] {
     const issues: Issue[] = [];
     if (isRouted ? !contains(cidr, ip) : !isHostOf(cidr, ip)) {
       const what = `${ip} is not a host address of the network ${cidr}`;
-      const remedy = "use an address of that network, neither its first nor its last";
+      const remedy =
+        otherNetwork(site, vm) ?? "use an address of that network, neither its first nor its last";
       issues.push(wrong(path, what, remedy));
     }
     const gateway = ofFamily(gateways.value ?? [], familyOf(ip));
@@ -176,7 +190,8 @@ function checkAddresses(site: SiteDraft, vm: VmDraft): Issue[] {
 }
 
 /** The VM's network has no addresses of this family. Other faults may be the cause. */
-function checkUnknown({ hypervisors, origin }: SiteDraft, vm: VmDraft, ip: string): Issue[] {
+function checkUnknown(site: SiteDraft, vm: VmDraft, ip: string): Issue[] {
+  const { hypervisors, origin } = site;
   const { stated, named, isInLan } = vm.origin.card;
   const host = hypervisors.find(({ name }) => name === vm.hypervisor.value);
   const maps = [vm.origin.place, vm.origin.profile, origin.file];
@@ -187,5 +202,6 @@ function checkUnknown({ hypervisors, origin }: SiteDraft, vm: VmDraft, ip: strin
   if (!isKnown) return [];
   const what = `the VM's network has no IPv${familyOf(ip)} addresses, such as ${ip}`;
   const key = named === undefined ? "network.cidr" : `networks.${named.name}.cidr`;
-  return [wrong(stated.path, what, `add their network to ${key}`)];
+  const other = ip === vm.ip.value ? otherNetwork(site, vm) : undefined;
+  return [wrong(stated.path, what, other ?? `add their network to ${key}`)];
 }

@@ -82,7 +82,9 @@ function pair(check: Check): z.ZodType<string> {
   });
 }
 
-export const addresses = pair(mayHavePrefix);
+const NO_DHCP = { what: "must be a static address", remedy: "write a free one of the network" };
+
+export const addresses = pair((one) => (one === DHCP ? NO_DHCP : mayHavePrefix(one)));
 export const gateways = pair(faultOfGateway);
 export const networks = pair(faultOfNetwork);
 export const anyNetworks = pair(faultOfAnyNetwork);
@@ -103,4 +105,15 @@ const nameOr = (check: Check): z.ZodType<string> =>
   text((value) => (/^[a-z][a-z0-9-]*$/.test(value) ? undefined : check(value)));
 
 export const nameOrAddress = nameOr(faultOfAddress);
-export const nameOrNetwork = spelled(nameOr(faultOfAnyNetwork), { separator: /[\s,]+/ });
+
+const EVERYONE = ["0.0.0.0/0", "::/0"];
+
+/** A name, a network or one address. */
+export const source = spelled(
+  nameOr((value) => (EVERYONE.includes(value) ? undefined : mayHavePrefix(value))),
+  { separator: /[\s,]+/ },
+);
+
+/** One address becomes a network. */
+export const sourceOf = (value: string): string =>
+  canonical(isIp(value) ? `${value}/${prefixOf(value)}` : value);

@@ -6,7 +6,7 @@ import { choice, defaulted, flag, key, section } from "../parse/keys";
 import * as scalar from "../parse/scalars";
 import { spelled } from "../parse/spelling";
 import { addresses, anyNetworks, gateways, hostAddresses, networks, pairKey } from "./scalars";
-import { nameOrAddress, nameOrNetwork, nameserver } from "./scalars";
+import { nameOrAddress, nameserver, source, sourceOf } from "./scalars";
 
 const nameservers = (text: string) =>
   defaulted(z.array(nameserver), [], text).map((all) => all.map(canonical));
@@ -15,8 +15,8 @@ const nameservers = (text: string) =>
 export const NETWORK = {
   name: key(
     scalar.name.nullable(),
-    "A name of networks. `network: NAME` means the same. null or default: the LAN, on the " +
-      "bridge of the hypervisor.",
+    "A name of networks. `network: NAME` means the same. Default, and with null: the LAN, on " +
+      "the bridge of the hypervisor.",
   ).map((name) => name ?? undefined),
   cidr: pairKey(
     networks,
@@ -63,11 +63,11 @@ export const NAMED = {
       "Default: none.",
   ),
   allowFrom: defaulted(
-    z.array(nameOrNetwork),
+    z.array(source),
     [],
-    "For nat: who may connect to its VMs. Names of other nat networks, or networks such as " +
-      "192.0.2.0/24. Default: only the host.",
-  ),
+    "For nat: who may connect to its VMs. Names of other nat networks, addresses, or networks " +
+      "such as 192.0.2.0/24. Default: only the host.",
+  ).map((all) => all.map(sourceOf)),
   advertise: flag(false, "For nat: the host announces the IPv6 prefix, which must be a /64."),
 };
 

@@ -113,6 +113,8 @@ function outOfRange(path: Path, remedy: string): Issue {
 }
 
 function wrongType(expected: string, value: unknown): Fault {
+  // Only an item of a list has keys that zod requires.
+  if (value === undefined) return { what: "is missing", remedy: `set it (${wordFor(expected)})` };
   const what = `must be ${wordFor(expected)}`;
   const remedies: Readonly<Record<string, string>> = {
     record: "write {}, or keys below it",

@@ -71,6 +71,16 @@ describe("behind NAT", () => {
 const IN_VLAN = { ...CLUSTER, "vms.web.role": "controller+worker" };
 
 describe("across networks", () => {
+  const ROUTED = {
+    "networks.public": { kind: "routed" },
+    ...worker("hv2", "public", "203.0.113.9"),
+  };
+
+  test("a host with an address in the VLAN connects a routed member", () => {
+    const own = { "hypervisors.hv2.networks.servers.hostIp": "198.51.100.12" };
+    expect(siteWith({ ...IN_VLAN, ...ROUTED, ...own }).warnings).toEqual([]);
+  });
+
   test("gateways connect the members", () => {
     expect(siteWith({ ...IN_VLAN, "vms.old.role": "worker" }).warnings).toEqual([]);
   });
@@ -78,6 +88,14 @@ describe("across networks", () => {
   testOneFault(
     [
       [{ "vms.old.role": "worker", "networks.servers.gateway": undefined }, "web has no gateway"],
+      [ROUTED, "servers.hostIp: the members kw1 and web cannot reach each other"],
+      [
+        {
+          "networks.twin": { kind: "vlan", id: 21, cidr: "198.51.100.0/24" },
+          ...worker("hv2", "twin", "198.51.100.31"),
+        },
+        "their VLANs have the same addresses",
+      ],
       [
         {
           "networks.public": { kind: "routed" },

@@ -102,6 +102,17 @@ test("the host answers ARP only for a routed VM in its own network", () => {
   expect(host("hv2", routed("198.51.100.40"))?.networks?.[0]).not.toHaveProperty("proxyArp");
 });
 
+test("allowFrom takes one address, and everyone", () => {
+  const allowFrom = ["192.0.2.7", "2001:DB8::7", "0.0.0.0/0", "::/0"];
+  const { networks } = host("hv1", { "networks.private.allowFrom": allowFrom }) ?? {};
+  expect(networks?.[0]?.allowFrom).toEqual([
+    "192.0.2.7/32",
+    "2001:db8::7/128",
+    "0.0.0.0/0",
+    "::/0",
+  ]);
+});
+
 test("a new VM in a network changes no host and no other VM", () => {
   const files = (changes: Changes): unknown =>
     JSON.parse(siteFiles(siteWith(changes).model)["site.json"] ?? "");

@@ -1,5 +1,6 @@
 /** Faults of networks, of cards, and of the networks of hosts. */
-import { testOneFault } from "./site";
+import { siteWith, testOneFault } from "./site";
+import type { Changes } from "./site";
 
 const forward = (...ports: object[]) => ({ "networks.private.forward": ports });
 const BOND = { "hypervisors.hv2.bonds.bond0": { nics: ["eno1", "eno2"] } };
@@ -21,6 +22,12 @@ describe("a named network", () => {
     [{ "networks.private.advertise": true }, "requires an IPv6 network of the size /64"],
     [{ "networks.other": { kind: "nat", cidr: "10.0.0.0/16" } }, "overlaps the network other"],
     [{ "networks.private.allowFrom": ["servers"] }, "there is no nat network servers"],
+    [
+      { "networks.other": { kind: "nat", cidr: "169.254.10.0/24" } },
+      "169.254.10.0/24 is link-local",
+    ],
+    [forward({ to: "kc1" }), "forward[0].port: is missing"],
+    [forward({ port: 80 }), "forward[0].to: is missing"],
     [forward({ port: 80, to: "kc2" }), "there is no VM kc2; did you mean kc1?"],
     [forward({ port: 80, to: "web" }), "web is not in the network private"],
     [forward({ port: 80, to: "10.0.1.5" }), "10.0.1.5 is not in the network private"],
@@ -34,6 +41,12 @@ describe("the card of a VM", () => {
   testOneFault([
     [{ "vms.web.network": "server" }, "there is no network server; did you mean servers?"],
     [{ "vms.kc1.ip": "10.0.1.21" }, "10.0.1.21 is not a host address of the network 10.0.0.0/24"],
+    [{ "vms.old.ip": "198.51.100.31" }, "set network: servers for old"],
+    [{ "vms.old.ip": "dhcp" }, "vms.old.ip: must be a static address"],
+    [
+      { "network.cidr": "2001:db8::/64", "vms.old.ip": "2001:db8::31" },
+      "hostIp: has no IPv6 address, from which hv2 reaches old",
+    ],
     [{ "vms.kc1.ip": "10.0.0.1" }, "address 10.0.0.1 is already used by networks.private"],
     [{ "vms.kc1.ip": ["10.0.0.21", "fd00::21"] }, "add their network to networks.private.cidr"],
     [{ "vms.old.ip": ["192.0.2.31", "fd00::21"] }, "add their network to network.cidr"],
@@ -83,10 +96,31 @@ describe("a hypervisor", () => {
       },
       "the card eno1.20 is already used",
     ],
+    [{ "hypervisors.hv2.networks": ["servers"] }, "hypervisors.hv2.networks: must be a map"],
+    [{ "hypervisors.hv2.bonds.bond0": { nics: ["bond0", "eno2"] } }, "bond0 is a bond"],
     [{ "hypervisors.hv2.bonds.bond0": {} }, "set the cards of the bond"],
     [
       { ...BOND, "hypervisors.hv2.nic": "bond0", "hypervisors.hv2.networks.servers.nic": "eno2" },
       "eno2 is a card of a bond",
     ],
   ]);
+});
+
+describe("a host that would be cut off", () => {
+  const warningsOf = (changes: Changes): string[] =>
+    siteWith(changes).lockOuts.map(({ what, remedy }) => `${what}; ${remedy}`);
+
+  test("is reached in a VLAN where it has no address", () => {
+    const reached = { "hypervisors.hv2.address": "198.51.100.12" };
+    const key = "hypervisors.hv2.networks.servers.hostIp";
+    expect(warningsOf(reached)).toEqual([expect.stringContaining(`set ${key} to 198.51.100.12`)]);
+    expect(warningsOf({ ...reached, [key]: "198.51.100.12" })).toEqual([]);
+  });
+
+  test("has a /32, and only the site has its gateway", () => {
+    expect(warningsOf({})).toEqual([]);
+    expect(warningsOf({ "hypervisors.hv1.gateway": undefined })).toEqual([
+      expect.stringContaining("hv1 has no gateway, so it is cut off; set gateway of hv1"),
+    ]);
+  });
 });
