@@ -100,6 +100,7 @@ export default tseslint.config(
     `^(?!\\.|zod$)|${up("site", "components", "provider", "cli", "lab")}`,
   ),
   boundary(["contract/process.ts"], "^(?!node:child_process$)"),
+  boundary(["contract/ip.ts"], "^(?!ipaddr\\.js$)"),
   boundary(["contract/guestKey.ts"], "^(?!(node:crypto|\\./age)$)"),
   boundary(
     ["site/**/*.ts"],

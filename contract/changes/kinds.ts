@@ -37,7 +37,7 @@ export const KINDS = {
       "Workers get the configuration from the controllers. Other VMs are not affected.",
   },
   clusterFixed: {
-    what: "the name, the networks, the address families or the node-local load balancing of a k0s cluster",
+    what: "the name, networks, address families or node-local load balancing of a k0s cluster",
     vms: always("refused"),
     remedy:
       "k0s cannot change it in a cluster that exists. Create another cluster in another stack, " +

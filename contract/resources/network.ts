@@ -4,13 +4,10 @@
  */
 import { z } from "zod";
 import { isCidr } from "../ip";
+import { NETWORK_KINDS, PROTOCOLS } from "../networks";
 import { cidr, interfaceName, ip, name } from "./fields";
 
-export const NETWORK_KINDS = ["bridge", "vlan", "nat", "routed"] as const;
-export type NetworkKind = (typeof NETWORK_KINDS)[number];
 const kind = z.enum(NETWORK_KINDS).meta({ id: "NetworkKind" });
-
-export const PROTOCOLS = ["tcp", "udp"] as const;
 
 const bridge = interfaceName.optional().describe("Its bridge. A routed network has none.");
 
@@ -60,13 +57,3 @@ export const hostNetwork = z
   })
   .meta({ id: "HostNetwork" });
 export type HostNetwork = z.infer<typeof hostNetwork>;
-
-/** The name of a VLAN's interface, as nixos/lib/networks.nix chooses it. */
-export function portOf({ kind, nic, id, bridge }: HostNetwork): string | undefined {
-  if (kind !== "vlan") return nic;
-  const plain = `${nic}.${id}`;
-  return plain.length <= 15 ? plain : `${bridge?.slice(0, 10)}.${id}`;
-}
-
-/** The gateways of a routed VM. The host has them on each tap: scripts/machines/card.sh. */
-export const ROUTED_GATEWAYS = ["169.254.0.1", "fe80::1"];

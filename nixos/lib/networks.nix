@@ -39,7 +39,7 @@ let
   isLinkLocal = text: match "169[.]254[.].*" text != null;
   isUnnumbered = { addresses, ... }: any isLinkLocal addresses;
 
-  # As portOf in contract/resources/network.ts.
+  # As portOf in contract/networks.ts.
   portOf =
     one:
     let
@@ -178,7 +178,12 @@ let
   ++ optional takesMac {
     networks."10-${lan.name}".networkConfig.DHCP = lib.mkForce "ipv4";
     # Neither networkd nor udev gives it a MAC of its own.
-    netdevs."10-${lan.name}".netdevConfig.MACAddress = "none";
+    netdevs."10-${lan.name}".netdevConfig = {
+      # NixOS requires these two in each definition.
+      Name = lan.name;
+      Kind = "bridge";
+      MACAddress = "none";
+    };
     links."10-${lan.name}" = {
       matchConfig.OriginalName = lan.name;
       linkConfig.MACAddressPolicy = "none";
@@ -193,7 +198,9 @@ let
   settings = lib.unique (
     optional (routes != [ ]) "net/ipv4/conf/all/forwarding"
     ++ optional (any routesIPv6 routes) "net/ipv6/conf/all/forwarding"
-    ++ concatMap (one: optional (one.proxyArp != null) "net/ipv4/conf/${one.proxyArp}/proxy_arp") routes
+    ++ concatMap (
+      one: optional (one.proxyArp != null) "net/ipv4/conf/${one.proxyArp}/proxy_arp"
+    ) routes
     # Otherwise, the host answers there for the addresses of its other interfaces.
     ++ map (one: "net/ipv4/conf/${one.bridge}/arp_ignore") (filter isUnnumbered bridged)
   );

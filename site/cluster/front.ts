@@ -32,6 +32,6 @@ export function frontOf(
   // A name without a dot is probably an alias of the SSH configuration.
   const { value: ssh = "" } = host.endpoint.address;
   const isUsable = isIp(ssh) ? familyOf(ssh) === 4 : /^[a-z0-9-]+(\.[a-z0-9-]+)+$/i.test(ssh);
-  const address = addressOf(host.hostIp.value ?? "") || (isUsable ? ssh.toLowerCase() : undefined);
+  const address = addressOf(host.hostIp.value) || (isUsable ? ssh.toLowerCase() : undefined);
   return { host, targets, address };
 }

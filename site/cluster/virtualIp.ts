@@ -37,7 +37,7 @@ function ownerOf({ vms, hypervisors, origin }: SiteDraft, address: string): stri
     vms.find(({ ip }) => ip.value === address) ??
     hypervisors.find(
       ({ hostIp, endpoint }) =>
-        hostIp.value?.split("/")[0] === address || endpoint.address.value === address,
+        hostIp.value.split("/")[0] === address || endpoint.address.value === address,
     );
   if (machine !== undefined) return machine.name;
   if (vms.some(({ gateway }) => gateway.value === address)) return "the gateway";

@@ -1,7 +1,7 @@
 /** Rules about the networks of one hypervisor. Pure. */
 import { addressOf, familyOf, isHostOf, isLinkLocal, ofFamily } from "../../contract/ip";
 import { overlap, prefixOf } from "../../contract/ip";
-import { portOf } from "../../contract/resources/network";
+import { portOf } from "../../contract/networks";
 import type { HypervisorDraft } from "../hypervisor/resolve";
 import { claim, duplicates } from "../parse/issues";
 import type { Claim, Issue } from "../parse/issues";

@@ -1,7 +1,7 @@
 /** The named networks of the site file. Pure. */
 import { createHash } from "node:crypto";
 import { familyOf, firstHostOf, ofFamily } from "../../contract/ip";
-import { ROUTED_GATEWAYS } from "../../contract/resources/network";
+import { ROUTED_GATEWAYS } from "../../contract/networks";
 import { read } from "../parse/keys";
 import type { Place } from "../parse/place";
 import { NAMED } from "./schema";

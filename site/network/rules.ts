@@ -1,7 +1,7 @@
 /** Rules about the named networks, and about the cards of VMs. Pure. */
 import { addressOf, bitsOf, contains, familyOf, isCidr, isHostOf, isIp } from "../../contract/ip";
 import { isLinkLocal, networkOf, ofFamily, overlap, prefixOf } from "../../contract/ip";
-import type { NetworkKind } from "../../contract/resources/network";
+import type { NetworkKind } from "../../contract/networks";
 import { suggestion } from "../parse/issues";
 import type { Issue, Path } from "../parse/issues";
 import { checkReference, missing } from "../parse/value";

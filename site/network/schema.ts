@@ -1,7 +1,7 @@
 /** The keys of networks: the named ones, that of a VM, and the part of a hypervisor in them. */
 import { z } from "zod";
 import { canonical } from "../../contract/ip";
-import { NETWORK_KINDS, PROTOCOLS } from "../../contract/resources/network";
+import { NETWORK_KINDS, PROTOCOLS } from "../../contract/networks";
 import { choice, defaulted, flag, key, section } from "../parse/keys";
 import * as scalar from "../parse/scalars";
 import { spelled } from "../parse/spelling";

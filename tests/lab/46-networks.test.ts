@@ -128,7 +128,7 @@ afterAll(async () => {
   rmSync(scratch, { recursive: true, force: true });
 });
 
-test("a dual-stack cluster behind NAT answers at the forwarded port of a rented server", async () => {
+test("a dual-stack cluster behind NAT answers at a forwarded port of its host", async () => {
   await expectNoChanges();
   expect(await on("hv1", "ip -o link show dev eno1")).not.toContain("master");
   expect(await on("hv1", "ip route show default")).toMatch(/via 198\.18\.0\.1 dev eno1 .*onlink/);

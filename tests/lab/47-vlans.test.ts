@@ -1,7 +1,7 @@
 /**
- * VLANs, bonds and DHCP with the real systemd-networkd and the files that our modules generate. They
- * run in QEMU with Debian's kernel, because the kernel of this machine may lack them. That machine
- * has no network card: vlans/scenario.sh makes a switch, a host and a VM of namespaces.
+ * VLANs, bonds and DHCP with the real systemd-networkd and the files that our modules generate.
+ * They run in QEMU with Debian's kernel, because the kernel of this machine may lack them. That
+ * machine has no network card: vlans/scenario.sh makes a switch, a host and a VM of namespaces.
  */
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

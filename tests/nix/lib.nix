@@ -131,7 +131,8 @@ let
         types:
         one "one of several types" (value: any (type: type.check value) types)
         // {
-          merge = path: values: (head (filter (type: all type.check values) types)).merge path values;
+          merge =
+            path: values: (head (filter (type: all type.check values) types)).merge path values;
         };
       nullOr = inner: {
         name = "null or ${inner.name}";

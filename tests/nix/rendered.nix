@@ -54,7 +54,9 @@ let
     + sections "IPv6Prefix" unit.ipv6Prefixes;
   netdev =
     unit:
-    section "NetDev" unit.netdevConfig + section "VLAN" unit.vlanConfig + section "Bond" unit.bondConfig;
+    section "NetDev" unit.netdevConfig
+    + section "VLAN" unit.vlanConfig
+    + section "Bond" unit.bondConfig;
   link = unit: section "Match" unit.matchConfig + section "Link" unit.linkConfig;
 
   filesOf =
@@ -97,7 +99,8 @@ let
         // filesOf "netdev" netdev netdevs
         // filesOf "link" link links
         // lib.optionalAttrs (services ? systemd-networkd) {
-          "systemd/system/systemd-networkd.service.d/modules.conf" = service services.systemd-networkd;
+          "systemd/system/systemd-networkd.service.d/modules.conf" =
+            service services.systemd-networkd;
         }
         // lib.optionalAttrs (services ? microvm-networks) {
           "systemd/system/microvm-networks.service" = service services.microvm-networks;

@@ -27,14 +27,16 @@ export async function checkRunner(report: Report, title: string, guest: Guest): 
   const vmm = /^\/nix\/store\/\w+-microvm-(qemu|cloud-hypervisor)-/.exec(
     output.runner.outPath,
   )?.[1];
+  const hasDevices = "pciDevices" in site;
 
   await report.check(`${title}: the runner has the programs that the units start`, () => {
     const expected = [...PROGRAMS, ...(vmm === undefined ? [] : PROGRAMS_OF_A_VMM)];
+    if (hasDevices) expected.push("pci-setup");
     same(readdirSync(join(runner, "bin")).sort(), expected.sort(), "bin");
   });
   await report.check(`${title}: the runner names its system and one interface`, () => {
     same(readlinkSync(join(share, "system")), output.toplevel.outPath, "share/microvm/system");
-    const tap = vmm === undefined ? /^vb-\S+$/ : /^vm-\S{1,12}$/;
+    const tap = vmm === undefined ? /^vb-\S+$/ : /^v[mn]-\S{1,12}$/;
     matches(read(share, "tap-interfaces"), tap, "share/microvm/tap-interfaces");
   });
   await report.check(`${title}: init reads the hardware from the runner`, () => {
@@ -60,7 +62,11 @@ export async function checkRunner(report: Report, title: string, guest: Guest): 
   await report.check(`${title}: ${vmm} is the main process, with a socket and a balloon`, () => {
     const script = read(runner, "bin", "microvm-run");
     matches(script, new RegExp(`^exec .*${vmm}`, "m"), "microvm-run");
-    for (const argument of ARGUMENTS[vmm] ?? []) matches(script, argument, "microvm-run");
+    for (const argument of ARGUMENTS[vmm] ?? []) {
+      // A device needs all memory of its VM.
+      const isBalloon = argument.source.includes("balloon");
+      matches(script, hasDevices && isBalloon ? /vfio-pci|--device/ : argument, "microvm-run");
+    }
     if (vmm === "qemu" && site.volumes.length > 0) {
       matches(script, /-drive ['"]?id=[^,]+,\S*file=[^,]+/, "microvm-run");
     }

@@ -128,7 +128,9 @@ in
       The named networks, by their names in the site. If one is missing or differs, the preview
       prints its definition.
     '';
-    bonds = withDefault { } (types.attrsOf bond) { bond0.nics = [ "eno1" "eno2" ]; } "Bonds by name.";
+    bonds = withDefault { } (types.attrsOf bond) { bond0.nics = [ "eno1" "eno2" ]; } ''
+      Bonds by name.
+    '';
     uplink = optional uplink { nic = "eno1"; dhcp = true; } ''
       The host's own addresses. They are on the bridge of microvm-bridge if that is enabled, and
       otherwise on the card. null leaves them to other modules.
@@ -143,16 +145,16 @@ in
       map (one: {
         assertion = isComplete one;
         message =
-          "microvm-networks: ${one.name} does not fit its kind ${one.kind}; set bridge unless it is "
-          + "routed, nic only for bridge and vlan, and id only for vlan.";
+          "microvm-networks: ${one.name} does not fit its kind ${one.kind}; set bridge unless it "
+          + "is routed, nic only for bridge and vlan, and id only for vlan.";
       }) made.networks
       ++ builtins.concatMap checksOfTrunk made.trunks
       ++ [
         {
           assertion = !(networking.nftables.enable && networking.nftables.flushRuleset);
           message =
-            "microvm-networks: networking.nftables.flushRuleset deletes the rules of these networks "
-            + "when the firewall changes; set it to false and move your rules to "
+            "microvm-networks: networking.nftables.flushRuleset deletes the rules of these "
+            + "networks when the firewall changes; set it to false and move your rules to "
             + "networking.nftables.tables.";
         }
       ];

@@ -3,7 +3,7 @@
  * so the provider can restore a network, but cannot create or change one. Pure.
  */
 import { isLinkLocal, networkOf, overlap } from "../../../contract/ip";
-import { portOf } from "../../../contract/resources/network";
+import { portOf } from "../../../contract/networks";
 import type { HostNetwork } from "../../../contract/resources/network";
 import { printable } from "../../base/printable";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";

@@ -1,6 +1,6 @@
 /** The taps of a `MicroVm`. Pure. scripts/machines/tap.sh connects them. */
 import { createHash } from "node:crypto";
-import { ROUTED_GATEWAYS } from "../../../contract/resources/network";
+import { ROUTED_GATEWAYS } from "../../../contract/networks";
 import type { Card } from "../../../contract/resources/network";
 import { addressOf, familyOf, ofFamily } from "../../../contract/ip";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";

@@ -1,6 +1,6 @@
 #!/bin/bash
-# This machine is the host. Its cards eno1 to eno3 lead to the namespace `switch`, which is the router
-# of the LAN and of the VLANs 20 and 30. The namespace `web` is a VM in the VLAN 20.
+# This machine is the host. Its cards eno1 to eno3 lead to the namespace `switch`, which is the
+# router of the LAN and of the VLANs 20 and 30. The namespace `web` is a VM in the VLAN 20.
 set -u
 export PATH=/usr/sbin:/usr/bin
 
@@ -101,6 +101,11 @@ echo "scenario: the host reaches its VM without an address in the VLAN, and is c
 eventually reaches host 198.19.20.30
 never reaches web "$(ip -o -4 address show dev br-servers | sed 's/.* inet \([^/]*\).*/\1/')"
 ip route get 198.19.20.1 | grep -q 'via 198.18.0.1' || failed "the route to the rest of the VLAN"
+inside switch ip route add 198.19.20.30 via 198.18.0.12 dev lan
+echo 1 >/proc/sys/net/ipv4/conf/all/forwarding
+never reaches switch 198.19.20.30
+inside switch ip route delete 198.19.20.30
+eventually reaches switch 198.19.20.30
 
 echo "scenario: another VLAN, another mode of the bond, and a second card"
 inside switch ip -batch - <<'LINKS' || failed "the switch"

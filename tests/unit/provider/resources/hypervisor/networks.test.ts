@@ -115,7 +115,7 @@ describe("the tap of a routed VM", () => {
     ["needs a restart if gone", { link: "tap\tweb\tvn-web\tmissing", joined: [] }, "tapMissing"],
   ])("%s", (_, changes, change) => {
     const lines = Object.values({ ...LINES, ...changes }).flat();
-    const vm = ["autostart\tweb", "active\tmicrovm@web.service\tactive"];
+    const vm = ["booted-toplevel\tweb", "active\tmicrovm@web.service\tactive"];
     const taps = tapsOf(factsOf([], ...vm, ...lines), "web");
     expect(taps).toHaveLength(1);
     expect(tapChange({ taps }, { card })).toBe(change);
