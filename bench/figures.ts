@@ -41,7 +41,7 @@ export interface Figures {
   ansibleBatchedSeconds: Record<string, number>;
   /** `up` of a floor whose resources have our inputs. */
   floorWithInputsSeconds: Record<string, number>;
-  /** `nix eval`, which is not part of the other figures. */
+  /** A process that evaluates the site with an empty cache. The other figures leave that out. */
   evaluationSeconds: Record<string, number>;
   /** All measured seconds by number of VMs. */
   rounds: Record<string, Rounds>;
@@ -133,7 +133,7 @@ const COLUMNS = [
   "Ansible",
   "times",
   "batched",
-  "nix eval",
+  "evaluation",
 ];
 
 /** The figures as a table: seconds, and two ratios. */

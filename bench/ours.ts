@@ -6,6 +6,7 @@ import { labEnvironment } from "../lab/environment";
 import { HOSTS, inOperator, type LabHost } from "../lab/network";
 import { checkout, labSource, stateDirectory } from "../lab/paths";
 import { hostKey, operatorKey } from "../lab/ssh";
+import { passCommand } from "./evaluation/command";
 import { benchSite, type ClusterPlace, type SiteHost } from "./site";
 import { Stack, byType, seconds } from "./stack";
 
@@ -56,8 +57,7 @@ export class Ours {
   evaluate(): Promise<number> {
     const scratch = join(directory, "evaluation");
     rmSync(scratch, { recursive: true, force: true });
-    const words = [siteFile, join(scratch, "site"), join(scratch, "pass.json")];
-    const pass = [process.execPath, join(__dirname, "evaluation", "pass.js"), ...words];
+    const pass = passCommand(siteFile, join(scratch, "site"), join(scratch, "pass.json"));
     const env = { ...labEnvironment(), XDG_CACHE_HOME: join(scratch, "cache") };
     return seconds(inOperator(pass), { env, timeoutSeconds: 600 });
   }

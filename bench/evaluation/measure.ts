@@ -8,6 +8,7 @@ import { ensureNix } from "../../lab/nix";
 import { step } from "../../lab/progress";
 import { encodePath } from "../../site/flakePath";
 import { USAGE, type Options } from "../options";
+import { passCommand } from "./command";
 import { pass, type Measured, type Pass } from "./figures";
 import { STUBS_FILE, asInput, completionOf, currentModules, modulesAt } from "./inputs";
 import { Repository, SITE_FILE } from "./repository";
@@ -79,8 +80,7 @@ const siteOf = ({ directory }: Repository): string => join(directory, ".site", "
 
 async function evaluate(repository: Repository, scratch: string): Promise<Pass> {
   const result = join(scratch, "pass.json");
-  const words = [join(repository.directory, SITE_FILE), siteOf(repository), result];
-  await run([process.execPath, join(__dirname, "pass.js"), ...words], {
+  await run(passCommand(join(repository.directory, SITE_FILE), siteOf(repository), result), {
     env: repository.environment,
     timeoutSeconds: TIMEOUT_SECONDS,
   });
