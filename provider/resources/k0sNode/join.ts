@@ -252,9 +252,16 @@ async function refuseClockOf({ call, cluster, guest, wanted }: Joining): Promise
   refuseClocks(await of(guest), await of(controller));
 }
 
-/** Waits until the member is ready. `endToken` also ends the token of an interrupted join. */
-async function finish(joining: Joining, seen: Seen): Promise<Joined> {
-  const observed = await ready(joining, seen);
+/**
+ * Waits until the member is ready. `endToken` also ends the token of an interrupted join. Returns
+ * undefined if it has lost its vote: another step follows.
+ */
+async function finish(joining: Joining, seen: Seen): Promise<Joined | undefined> {
+  // After `k0s etcd leave`, the object of a controller says Joined until the leader has looked.
+  const hasLeft = (now: Observed): boolean =>
+    seen.isVoter && listedOf(joining.wanted, now).etcd?.isJoined === false;
+  const observed = await ready(joining, seen, hasLeft);
+  if (hasLeft(observed)) return undefined;
   const endToken = async (): Promise<void> => {
     if (seen.k0s.token === "real") await retireToken(joining, false);
   };
@@ -262,7 +269,11 @@ async function finish(joining: Joining, seen: Seen): Promise<Joined> {
 }
 
 /** Waits until it is ready. A member that joins again has another id than before. */
-function ready(joining: Joining, { isVoter, memberId }: Seen): Promise<Observed> {
+function ready(
+  joining: Joining,
+  { isVoter, memberId }: Seen,
+  isInVain: (observed: Observed) => boolean = () => false,
+): Promise<Observed> {
   const { call, cluster, wanted } = joining;
   const isNew = (observed: Observed): boolean =>
     isVoter || !isController(wanted.role) || listedOf(wanted, observed).etcd?.memberId !== memberId;
@@ -270,7 +281,7 @@ function ready(joining: Joining, { isVoter, memberId }: Seen): Promise<Observed>
     ...awaiting(joining),
     ...(isVoter && { remedy: checkLog(wanted) }),
     what: isWorker(wanted.role) ? "its node is Ready" : "it votes in etcd",
-    until: (observed) => isReady(wanted, observed) && isNew(observed),
+    until: (observed) => (isReady(wanted, observed) && isNew(observed)) || isInVain(observed),
     why: (observed) => listedOf(wanted, observed).node?.notReady ?? "",
   });
 }

@@ -228,6 +228,25 @@ test("a controller that left sets its state aside, joins, and has another id", a
   expect(kc1.done).toEqual(["mint controller kc2", "invalidate kc2"]);
 });
 
+test("a controller that etcd has removed joins again when its object says so", async () => {
+  guest.facts = { ...CONTROLLER, isApiReady: false };
+  const listed = (isJoined: boolean) =>
+    observedOf([], [etcdMember("kc1"), etcdMember("kc2", { memberId: "old", isJoined })], ["kc1"]);
+  cluster.observed = listed(true);
+  jest.spyOn(guest, "readAgain").mockImplementationOnce(() => {
+    setImmediate(() => (cluster.observed = listed(false)));
+    return guest.read();
+  });
+  votes("new");
+  const voting = guest.after;
+  guest.after = (step) => {
+    if (step === "set aside") guest.facts = { ...EMPTY, stopped: "set aside" };
+    voting(step);
+  };
+  await join(controller);
+  expect(guest.done).toEqual(["set aside", "join TOKEN", "retire token"]);
+});
+
 test("a controller that joins reads the members of etcd once", async () => {
   const probes = jest.spyOn(kc1, "readAgain");
   votes("new");
