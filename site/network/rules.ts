@@ -27,7 +27,11 @@ export function checkNetworks(site: SiteDraft): Issue[] {
       ...checkForwards(site, named),
       ...checkAllowed(site, named),
     ]),
-    ...site.vms.flatMap((vm) => [...checkChoice(site, vm), ...checkAddresses(site, vm)]),
+    ...site.vms.flatMap((vm) => [
+      ...checkChoice(site, vm),
+      ...checkAddresses(site, vm),
+      ...checkRouted(networks, vm),
+    ]),
   ];
 }
 
@@ -187,6 +191,19 @@ function checkAddresses(site: SiteDraft, vm: VmDraft): Issue[] {
     }
     return issues;
   });
+}
+
+/** The host would translate its packets, and the VMs of that network would not find it. */
+function checkRouted(networks: readonly NamedDraft[], { name, origin }: VmDraft): Issue[] {
+  const { named, ips, stated } = origin.card;
+  if (named?.kind.value !== "routed") return [];
+  const nat = networks.find(
+    ({ kind, cidr }) =>
+      kind.value === "nat" && cidr.value?.some((one) => ips.some((ip) => contains(one, ip))),
+  );
+  if (nat === undefined) return [];
+  const remedy = `use another address, or set network: ${nat.name} for ${name}`;
+  return [wrong(stated.path, `is in the nat network ${nat.name}`, remedy)];
 }
 
 /** The VM's network has no addresses of this family. Other faults may be the cause. */

@@ -42,6 +42,10 @@ describe("the card of a VM", () => {
     [{ "vms.web.network": "server" }, "there is no network server; did you mean servers?"],
     [{ "vms.kc1.ip": "10.0.1.21" }, "10.0.1.21 is not a host address of the network 10.0.0.0/24"],
     [{ "vms.old.ip": "198.51.100.31" }, "set network: servers for old"],
+    [
+      { "networks.open": { kind: "routed" }, "vms.web.network": "open", "vms.web.ip": "10.0.0.9" },
+      "vms.web.ip: is in the nat network private",
+    ],
     [{ "vms.old.ip": "dhcp" }, "vms.old.ip: must be a static address"],
     [
       { "network.cidr": "2001:db8::/64", "vms.old.ip": "2001:db8::31" },
