@@ -43,6 +43,7 @@ test("the flake has no inputs, and the documented outputs", () => {
       "k0s-node": [true],
       "microvm-bridge": [true],
       "microvm-guest": [true],
+      "microvm-networks": [true],
       virtualization: [true],
     },
     lib: ["mkDevShell", "mkSite"],

@@ -18,7 +18,13 @@ const NARROWED: Record<string, string[]> = {
 function accepts(now: string | undefined, released: string): boolean {
   const type = released.replace(/^(optional|required) /, "");
   const wider = [released, `optional ${type}`, `optional null or ${type}`];
-  return now !== undefined && (wider.includes(now) || now === "optional");
+  if (now === undefined) return false;
+  return wider.includes(now) || now === "optional" || hasHigherLimit(now, released);
+}
+
+function hasHigherLimit(now: string, released: string): boolean {
+  const [is, was] = [now, released].map((offer) => /^(.* between \d+ and )(\d+)$/.exec(offer));
+  return is?.[1] === was?.[1] && Number(is?.[2]) > Number(was?.[2]);
 }
 
 describe.each(releasesWith(NIX))(
@@ -37,7 +43,14 @@ describe.each(releasesWith(NIX))(
 
     test("are all that is required", () => {
       const added = Object.entries(now).filter(([name]) => !(name in released));
-      expect(added.filter(([, offer]) => offer.startsWith("required"))).toEqual([]);
+      // An option within a new optional one is required only of those who use that.
+      const isWithinNew = (name: string): boolean =>
+        added.some(
+          ([outer, offer]) => name.startsWith(`${outer}.`) && offer.startsWith("optional"),
+        );
+      expect(
+        added.filter(([name, offer]) => offer.startsWith("required") && !isWithinNew(name)),
+      ).toEqual([]);
     });
   },
 );

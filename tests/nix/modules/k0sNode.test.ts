@@ -258,7 +258,7 @@ describe("k0s-node", () => {
 
   test("rejects data and a token that a reboot would lose, and a k0s-nix without the unit", () => {
     const more = `{ k0s-node.tokenFile = "/run/token"; systemd.services.k0scontroller = { };
-      fileSystems = t.lib.mkForce { "/" = { }; "/va" = { }; }; }`;
+      fileSystems = t.lib.mkForce { "/".fsType = "tmpfs"; "/va" = { }; }; }`;
     const failing = evaluate(`t.failing (t.k0sNode ${node("controller", more)})`);
     expect(failing).toEqual([
       expect.stringContaining("k1: this k0s-nix has no unit k0s; update the flake input k0s-nix"),

@@ -11,10 +11,14 @@ describe("microvm-bridge", () => {
       inherit (c.systemd.network) netdevs networks;
       stopIfChanged = c.systemd.services.systemd-networkd.stopIfChanged;
     }`);
-    const none = { address: [], gateway: [], dns: [], routes: [], vlan: [] };
+    const none = {
+      ...{ address: [], gateway: [], dns: [], routes: [], vlan: [] },
+      ...{ addresses: [], ipv6Prefixes: [], dhcpV4Config: {} },
+    };
+    const netdevConfig = { Name: "br0", Kind: "bridge", MTUBytes: "9000" };
     expect(found).toEqual({
       failing: [],
-      netdevs: { "10-br0": { netdevConfig: { Name: "br0", Kind: "bridge", MTUBytes: "9000" } } },
+      netdevs: { "10-br0": { netdevConfig, bondConfig: {}, vlanConfig: {} } },
       networks: {
         "10-br0": {
           matchConfig: { Name: "br0" },
