@@ -87,7 +87,9 @@ export const KINDS = {
     vms: onRunning("restart", "nextStart"),
     byPolicy: true,
     host: "As for `nic`, if the host gains or loses a network.",
-    note: "VMs of other networks are not affected.",
+    note:
+      "VMs of other networks are not affected. A nat network gets another bridge only while its " +
+      "VMs are stopped.",
   },
   networkAddresses: {
     what: "the addresses of a named network",

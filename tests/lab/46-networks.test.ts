@@ -214,17 +214,20 @@ soakTest("a change of a network affects only its VMs, as the table of changes sa
   expect(await connects("operator", "198.18.0.11", 2222)).toBe(true);
   expect(await boots("alone")).toEqual([before]);
 
-  for (const changes of [
-    { "hypervisors.hv1.networks.other.bridge": "br-new" },
-    { "networks.other": { kind: "routed" }, "vms.alone.network": { name: "other" } },
-  ]) {
-    const [last] = await boots("alone");
-    await site.set({ ...BASE, ...changes });
-    expect(await previewText()).toMatch(/alone: restarts: /);
-    await up();
-    await expectNoChanges();
-    expect(await boots("alone")).not.toEqual([last]);
-  }
+  const bridge = { "hypervisors.hv1.networks.other.bridge": "br-new" };
+  await followRemedy(operator, {
+    refused: bridge,
+    says: ["cannot get another bridge while VMs use br-other", "Set running: false for its VMs"],
+    steps: [{ "vms.alone.running": false }, bridge],
+  });
+
+  const [last] = await boots("alone");
+  const routed = { "networks.other": { kind: "routed" }, "vms.alone.network": { name: "other" } };
+  await site.set({ ...BASE, ...routed });
+  expect(await previewText()).toMatch(/alone: restarts: /);
+  await up();
+  await expectNoChanges();
+  expect(await boots("alone")).not.toEqual([last]);
   expect(await links("hv1")).not.toMatch(/br-other|br-new/);
   expect(await boots("c1", "w1", "web")).toEqual(others);
   await operator.up({});

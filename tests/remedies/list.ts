@@ -112,6 +112,7 @@ export const REMEDIES: Record<string, Entry> = {
 
   // Their networks
   "Give the network another cidr": networks("a network that overlaps an interface"),
+  "Set running: false for its VMs": networks("a change of a network affects only its VMs"),
   "to a hostIp of the hypervisor": networks("a rented server keeps the address"),
   "Set gateway of the hypervisor": {
     gap: "lockOut.test.ts shows that a default route ends the refusal; the lab has no far client",

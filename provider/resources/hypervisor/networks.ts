@@ -81,6 +81,10 @@ export function overlapping({ networks, bridges }: HostFacts, wanted: HostNetwor
   );
   if (other === undefined) return [];
   const device = printable(other.device);
+  if (networks.declared.some((one) => one.name === wanted.name && one.bridge === other.device)) {
+    const what = `the network ${wanted.name} cannot get another bridge while VMs use ${device}`;
+    return [{ what, remedy: "Set running: false for its VMs, and run up. Then change bridge." }];
+  }
   const what = `the network ${wanted.name} overlaps ${networkOf(other.cidr)} on ${device}`;
   const renamed = isOurs(other.device)
     ? ` If it only has a new name, set its bridge to ${device} in networks of the hypervisor.`
