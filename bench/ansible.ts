@@ -37,6 +37,11 @@ export class Ansible {
     return new Ansible(path);
   }
 
+  /** The directory of its programs. */
+  get programs(): string {
+    return join(this.environment, "bin");
+  }
+
   /** Writes the expected facts of each VM, and opens the connections. */
   async expect(vms: readonly Vm[]): Promise<void> {
     mkdirSync(directory, { recursive: true });
@@ -66,7 +71,7 @@ export class Ansible {
   }
 
   private play(playbook: string): Promise<number> {
-    const program = join(this.environment, "bin", "ansible-playbook");
+    const program = join(this.programs, "ansible-playbook");
     const command = [program, "--inventory", inventory, join(source, playbook)];
     const env = {
       ...labEnvironment(),

@@ -1,11 +1,11 @@
-/** Ansible inventories. With ansible-inventory on PATH, it must read the same from each. */
+/** Ansible inventories. In a soak run, ansible-inventory must read the same from each. */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { machinesOf } from "../../../../cli/init/inventory/machines";
 import { listWithAnsible, readFiles, readInventory } from "../../../../cli/init/inventory/read";
-import { isOnPath } from "../../../../lab/command";
-import { testIf } from "../../../machine";
+import { Ansible } from "../../../../bench/ansible";
+import { soakTest } from "../../../selection";
 
 type Tree = Readonly<Record<string, string>>;
 
@@ -136,14 +136,19 @@ describe.each(CASES)("%s", (_, tree, expected) => {
     expect(linesOf(listed(write(tree)))).toEqual(expected);
   });
 
-  testIf(isOnPath("ansible-inventory"))(
+  soakTest(
     "is read by Ansible",
     async () => {
+      const { programs } = await Ansible.ensure();
+      jest.replaceProperty(process, "env", {
+        ...process.env,
+        PATH: `${programs}:${process.env["PATH"]}`,
+      });
       const path = write(tree);
       const hosts = (await listWithAnsible(path)) ?? [];
       expect(linesOf(machinesOf({ hosts, unread: [] }, path))).toEqual(expected);
     },
-    120_000,
+    600_000,
   );
 });
 
