@@ -34,10 +34,10 @@ type clusterConfig struct {
 			} `json:"etcd"`
 		} `json:"storage"`
 		Network struct {
-			PodCIDR                string `json:"podCIDR"`
-			ServiceCIDR            string `json:"serviceCIDR"`
-			ClusterDomain          string `json:"clusterDomain"`
-			DualStack              struct {
+			PodCIDR       string `json:"podCIDR"`
+			ServiceCIDR   string `json:"serviceCIDR"`
+			ClusterDomain string `json:"clusterDomain"`
+			DualStack     struct {
 				Enabled         bool   `json:"enabled"`
 				IPv6PodCIDR     string `json:"IPv6podCIDR"`
 				IPv6ServiceCIDR string `json:"IPv6serviceCIDR"`

@@ -260,7 +260,7 @@ func nodeStatus(server string) (object, error) {
 	}
 	return object{
 		"addresses": append(addresses, object{"type": "Hostname", "address": hostName()}),
-		"capacity": size, "allocatable": size,
+		"capacity":  size, "allocatable": size,
 		"daemonEndpoints": object{"kubeletEndpoint": object{"Port": 10250}},
 		"nodeInfo": object{
 			"machineID": id, "systemUUID": id, "bootID": strings.TrimSpace(string(boot)),
