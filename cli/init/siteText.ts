@@ -51,7 +51,7 @@ const IMPORT_COMMENTS = {
 const COMMENTS: Readonly<Record<string, string>> = {
   operatorKeys: "These keys may log in as root: to the VMs, and to hypervisors with `system`.",
   network: "The LAN of the VMs.",
-  networks: "The VMs of a host without a LAN. Whoever reaches the host reaches a forwarded port.",
+  networks: "For hosts without a LAN. A forwarded port is open to everyone who reaches the host.",
   cluster: "The k0s cluster of the VMs that have a role.",
   virtualIp: "One controller at a time has this address.",
   gitops:

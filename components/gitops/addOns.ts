@@ -1,6 +1,7 @@
 /** The add-ons: Helm releases that are installed in order. gitea.ts builds on them. */
 import { chartName } from "../../contract/gitops";
 import type { HelmAction, SeedName } from "../../contract/gitops";
+import { API_PORT } from "../../contract/names";
 import type { SeedGate, SeedRelease } from "../../contract/resources/seed";
 import * as pulumi from "../sdk/pulumi";
 import { Seed } from "./resources";
@@ -102,7 +103,6 @@ export interface CiliumArgs extends Pick<AddOnArgs, "seed" | "after"> {
 
 /** k0s's load balancer on each node. */
 const LOCAL = { k8sServiceHost: "localhost", k8sServicePort: 7443 };
-const API_PORT = 6443;
 
 /**
  * The pod network. Nodes become Ready only with it. So it does not wait for them, and everything

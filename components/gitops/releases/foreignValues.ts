@@ -1,6 +1,7 @@
 /** Values that were written for Talos, k3s or another cluster, and cannot work here. Pure. */
 import { chartName } from "../../../contract/gitops";
 import type { SeedChart } from "../../../contract/gitops";
+import { API_PORT } from "../../../contract/names";
 import type { SeedModel } from "../../../site/gitops/model";
 import { parseCidr } from "../../../site/parse/network";
 import { at, isTrueAt, listAt, mapAt, textAt } from "../tree/json";
@@ -28,7 +29,6 @@ const NO_CNI = "the containerd of k0s would not find Cilium, and start no pod";
 
 /** The ports of k0s's load balancer on each node, and of the API on a controller. */
 const BALANCER_PORT = "7443";
-const API_PORT = "6443";
 const OTHER_PORTS: Readonly<Record<string, string>> = { 7445: "Talos", 6444: "k3s" };
 
 export function foreignFaults(chart: SeedChart, values: JsonMap, network?: Network): ValueFault[] {
