@@ -21,6 +21,9 @@ export interface CommandResult {
   stderr: string;
 }
 
+/** Exit codes of a command that was ended by SIGINT or SIGTERM. */
+export const CANCELLED: readonly number[] = [130, 143];
+
 /** A command failed. The message ends with the command's output. */
 export class CommandError extends Error {}
 
@@ -77,7 +80,7 @@ export async function run(
 /** Runs a command on this terminal, and returns its exit code. */
 export function handOver(
   command: readonly string[],
-  options: Pick<CommandOptions, "cwd" | "env"> = {},
+  options: Pick<CommandOptions, "cwd" | "env" | "onStderr"> = {},
 ): Promise<number> {
   const [program, ...args] = command;
   if (program === undefined) throw new CommandError("empty command");
@@ -85,7 +88,11 @@ export function handOver(
     const child = spawn(program, args, {
       cwd: options.cwd,
       env: options.env ?? process.env,
-      stdio: "inherit",
+      stdio: ["inherit", "inherit", options.onStderr === undefined ? "inherit" : "pipe"],
+    });
+    child.stderr?.on("data", (chunk: Buffer) => {
+      process.stderr.write(chunk);
+      options.onStderr?.(chunk.toString());
     });
     // A terminal signals the whole foreground group. The child decides whether to end.
     const ignore = (): void => undefined;

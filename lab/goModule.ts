@@ -1,10 +1,12 @@
 /** Programs that the lab builds from their Go modules, once for each version of their sources. */
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
 import { hashOfFiles, makeOnce } from "./cache";
-import { isOnPath, run } from "./command";
+import { CommandError, attempt, failure, isOnPath } from "./command";
+import type { CommandOptions, CommandResult } from "./command";
 import { cacheDirectory, labSource } from "./paths";
-import { step } from "./progress";
+import { say, step } from "./progress";
 
 export interface GoProgram {
   /** Directory below lab/ with its go.mod and go.sum. */
@@ -61,7 +63,7 @@ export async function goBuild(
   const flags = ["-v", "-trimpath", "-buildvcs=false", "-ldflags", `-s -w${set.join("")}`];
   if (tags !== undefined) flags.push("-tags", tags.join(" "));
   const command = ["go", "build", ...flags, "-o", output, name];
-  await run([...(lowPriority ? LOW_PRIORITY : []), ...command], {
+  const result = await attemptGo([...(lowPriority ? LOW_PRIORITY : []), ...command], {
     cwd: module,
     // The compiler collects less garbage, for more memory.
     env: { ...process.env, CGO_ENABLED: tags === undefined ? "0" : "1", GOGC: "400" },
@@ -70,4 +72,26 @@ export async function goBuild(
       for (const line of text.split("\n")) if (/^[\w./-]+$/.test(line)) onPackage?.(line);
     },
   });
+  if (result.code !== 0) throw new CommandError(failure(command, result));
+}
+
+const ATTEMPTS = 4;
+const PAUSE_MS = 5_000;
+
+/**
+ * Go gives up at the first failed download, and a build needs hundreds. Such errors name a URL.
+ * What was downloaded or compiled stays in Go's caches for the next attempt.
+ */
+export async function attemptGo(
+  command: readonly string[],
+  options: CommandOptions,
+  pauseMs: number = PAUSE_MS,
+): Promise<CommandResult> {
+  for (let count = 1; ; count++) {
+    const result = await attempt(command, options);
+    const download = result.stderr.split("\n").find((line) => /https?:\/\//.test(line));
+    if (result.code === 0 || download === undefined || count === ATTEMPTS) return result;
+    say(`  a download failed, and Go tries again: ${download}`);
+    await pause(pauseMs * count);
+  }
 }

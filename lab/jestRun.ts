@@ -18,6 +18,8 @@ export interface Result {
   skipped?: number;
   /** The files and suites that failed and ran a second time. Default: none. */
   repeated?: readonly string[];
+  /** What failed, for the closing lines. Default: nothing. */
+  causes?: readonly string[];
   /** The exit code of the command that ran the part. */
   code: number;
 }
@@ -44,8 +46,8 @@ export interface Tests {
   options?: readonly string[];
   /** A command that starts Jest, with its options. Default: none. */
   launcher?: readonly string[];
-  /** Called first. An exit code other than 0 fails the run without tests. Default: nothing. */
-  prepare?: () => Promise<number>;
+  /** Called first. If it fails, no test runs. Default: nothing. */
+  prepare?: () => Promise<Result>;
 }
 
 /** Which tests run. */
@@ -83,7 +85,7 @@ const MOST_FILES = 6;
 export async function runTests(
   tests: readonly Tests[],
   { env, files = [] }: Choice,
-  prepareAgain?: () => Promise<void>,
+  prepareAgain?: () => Promise<Result>,
 ): Promise<Result> {
   const runs = await Promise.all(tests.map((one) => firstRun(one, env, files)));
   const first = joined(runs);
@@ -93,12 +95,13 @@ export async function runTests(
   const isBroken = runs.some(({ code, files }) => code !== 0 && files.length === 0);
   if (isBroken || paths.length === 0 || paths.length > MOST_FILES) return first;
   say(`tests: these files failed, and run once more, alone: ${paths.join(" ")}`);
-  await prepareAgain();
+  const prepared = await prepareAgain();
+  if (prepared.code !== 0) return total([first, prepared]);
   const projects = tests.flatMap((one) => one.projects);
   const alone = ["--runInBand", "--runTestsByPath", ...paths];
   const second = await jest({ name: "alone", projects }, env, alone);
   for (const title of unstable(first, second)) say(`tests: unstable, passed alone: ${title}`);
-  return combined(first, second);
+  return total([combined(first, second), prepared]);
 }
 
 async function firstRun(
@@ -107,9 +110,10 @@ async function firstRun(
   chosen: readonly string[],
 ): Promise<Run> {
   const { workers, options = [], prepare } = tests;
-  const code = (await prepare?.()) ?? 0;
-  if (code !== 0) return { passed: 0, failed: 1, code, files: [] };
-  return jest(tests, env, [`--maxWorkers=${workers}`, ...options, ...chosen]);
+  const prepared = { ...((await prepare?.()) ?? total([])), files: [] };
+  if (prepared.code !== 0) return prepared;
+  const run = await jest(tests, env, [`--maxWorkers=${workers}`, ...options, ...chosen]);
+  return joined([prepared, run]);
 }
 
 /** The sums of runs. The exit code comes from the first run that failed. */
@@ -118,7 +122,9 @@ export function total(results: readonly Result[]): Required<Result> {
     results.reduce((counted, result) => counted + (result[of] ?? 0), 0);
   const code = results.find((result) => result.code !== 0)?.code ?? 0;
   const repeated = results.flatMap((result) => result.repeated ?? []);
-  return { passed: sum("passed"), failed: sum("failed"), skipped: sum("skipped"), repeated, code };
+  const causes = results.flatMap((result) => result.causes ?? []);
+  const sums = { passed: sum("passed"), failed: sum("failed"), skipped: sum("skipped") };
+  return { ...sums, repeated, causes, code };
 }
 
 const joined = (runs: readonly Run[]): Run => ({
@@ -129,10 +135,10 @@ const joined = (runs: readonly Run[]): Run => ({
 /** For files that ran twice, the second run counts. */
 export function combined(first: Run, second: Run): Result {
   const before = first.files.reduce((sum, { passed }) => sum + passed, 0);
-  const { failed, code } = second;
+  const { failed, causes = [], code } = second;
   const passed = first.passed - before + second.passed;
-  const repeated = first.files.map(({ path }) => path);
-  return { passed, failed, skipped: first.skipped ?? 0, repeated, code };
+  const repeated = [...(first.repeated ?? []), ...first.files.map(({ path }) => path)];
+  return { passed, failed, skipped: first.skipped ?? 0, repeated, causes, code };
 }
 
 /** Tests that failed only in the first run. Empty if the second run was killed. */
@@ -162,11 +168,19 @@ async function jest(
     const run = resultsIn(output);
     if (existsSync(output)) copyFileSync(output, join(cacheDirectory, `tests-${name}.json`));
     // Jest itself may fail without a failed test.
-    return { ...run, failed: Math.max(run.failed, code === 0 ? 0 : 1), code };
+    const failed = Math.max(run.failed, code === 0 ? 0 : 1);
+    const causes = failuresIn(run.files);
+    if (failed > 0 && causes.length === 0) causes.push(`jest ${name}: exit code ${code}`);
+    return { ...run, failed, causes, code };
   } finally {
     rmSync(scratch, { recursive: true, force: true });
   }
 }
+
+export const failuresIn = (files: readonly FailedFile[]): string[] =>
+  files.flatMap(({ path, failed }) =>
+    failed.length === 0 ? [path] : failed.map((title) => `${path}: ${title}`),
+  );
 
 /** A file that does not load has no tests. A killed jest writes no report. */
 export function resultsIn(output: string): Omit<Run, "code"> {

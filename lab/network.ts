@@ -2,12 +2,19 @@
  * The lab's network: a namespace for the operator, whose bridge `fabric` connects the hosts, and a
  * namespace for each host, whose network card is `eno1`. The machine's own network is not changed.
  */
+import { statfsSync } from "node:fs";
+import { join } from "node:path";
+import { hashOf } from "./cache";
 import { attempt, run } from "./command";
-import { labName } from "./paths";
+import { labName, stateDirectory } from "./paths";
 import { changeState, loadState } from "./state";
 
 const OPERATOR_NAMESPACE = `${labName}-op`;
 const OPERATOR_ADDRESS = "198.18.0.1/24";
+/** The alias of the loopback device in each namespace of this lab. */
+const MARK = `lab-${hashOf(stateDirectory)}`;
+/** The type of the file system of a namespace, from statfs(2). */
+const NSFS_MAGIC = 0x6e736673;
 
 export interface LabHost {
   name: string;
@@ -73,17 +80,12 @@ async function ensureNamespace(name: string): Promise<void> {
   const recorded = loadState().namespaces.includes(name);
   const exists = (await namespaces()).has(name);
   if (exists && recorded) return;
-  if (exists) {
-    throw new Error(
-      `the network namespace ${name} exists, and this lab did not make it. ` +
-        `If nothing uses it, remove it: ip netns delete ${name}`,
-    );
-  }
+  if (exists) await removeLeftOver(name);
   changeState((state) => {
     if (!recorded) state.namespaces.push(name);
   });
   await run(["ip", "netns", "add", name]);
-  await inside(name, "link set lo up");
+  await run(["ip", "-n", name, "link", "set", "lo", "alias", MARK, "up"]);
   // Frames between the ports of a bridge must not pass through iptables. The reverse path filter
   // must not drop them either.
   const settings = [
@@ -96,6 +98,21 @@ async function ensureNamespace(name: string): Promise<void> {
     "settings",
     ...settings,
   ]);
+}
+
+/**
+ * Removes a namespace that the state does not have: one of this lab after the loss of its state, or
+ * the empty file that a reboot leaves where /run is on a disk.
+ */
+async function removeLeftOver(name: string): Promise<void> {
+  const isFile = statfsSync(join("/run/netns", name)).type !== NSFS_MAGIC;
+  if (!isFile && !(await inside(name, "link show lo")).includes(`alias ${MARK}\n`)) {
+    throw new Error(
+      `the network namespace ${name} exists, and this lab did not make it. ` +
+        `If nothing uses it, remove it: ip netns delete ${name}`,
+    );
+  }
+  await run(["ip", "netns", "delete", name]);
 }
 
 async function namespaces(): Promise<Set<string>> {

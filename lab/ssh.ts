@@ -37,7 +37,7 @@ export async function ensureAgent(): Promise<void> {
   agent.unref();
   recordProcess("ssh-agent", agent.pid);
   const add = ["ssh-add", "-q", "-"];
-  await waitFor("the lab's ssh-agent", 10, async () => {
+  await waitFor("the lab's ssh-agent", 60, async () => {
     const added = await attempt(add, {
       env: { ...process.env, SSH_AUTH_SOCK: agentSocket },
       input: operatorKey.privateKey,

@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "no
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { z } from "zod";
-import { attempt, handOver } from "./command";
+import { CANCELLED, attempt, handOver } from "./command";
 import { isUp } from "./hosts";
 import { runTests, total } from "./jestRun";
 import type { Choice, Result, Tests } from "./jestRun";
@@ -12,6 +12,8 @@ import { checkout, labDirectories, stackOfLab, stateDirectory } from "./paths";
 import { ensureSystemPackages, requireMachine } from "./prerequisites";
 import { say } from "./progress";
 import { passedIn, soakRecord } from "./soakRecord";
+import { labCommand, startLabs } from "./testLabs";
+import type { Lab } from "./testLabs";
 import { ensureTools } from "./tools";
 import { verifyNixAndGo, verifySource } from "./verify";
 
@@ -133,11 +135,18 @@ async function summed(...parts: Promise<Result>[]): Promise<number> {
   return good ? 0 : 1;
 }
 
+/** The end of a long log is often all that CI shows. */
+const MOST_CAUSES = 30;
+
 /** `good`: no test and no command failed. The last line is the sum, which .ci/run reads. */
 export function summary(results: readonly Result[]): { good: boolean; lines: string[] } {
-  const { passed, failed, skipped, repeated, code } = total(results);
+  const { passed, failed, skipped, repeated, causes, code } = total(results);
   const sum = `${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ""}`;
-  const lines = [...repeated.map((name) => `failed and ran a second time: ${name}`), sum];
+  const lines = [
+    ...repeated.map((name) => `failed and ran a second time: ${name}`),
+    ...causes.slice(0, MOST_CAUSES).map((cause) => `failed: ${cause}`),
+    sum,
+  ];
   return { good: failed === 0 && code === 0, lines };
 }
 
@@ -161,7 +170,8 @@ async function contractRun(suite: Suite): Promise<Result> {
     const command = ["lab/run", "contract", suite, "--json", output];
     const code = await handOver(command, { cwd: checkout });
     const { passed, failed } = contractCounts(output);
-    return { passed, failed: Math.max(failed, code === 0 ? 0 : 1), code };
+    const causes = code === 0 ? [] : [`contract ${suite}`];
+    return { passed, failed: Math.max(failed, causes.length), causes, code };
   } finally {
     rmSync(scratch, { recursive: true, force: true });
   }
@@ -172,9 +182,6 @@ export function contractCounts(output: string): Pick<Result, "passed" | "failed"
   const text = existsSync(output) ? readFileSync(output, "utf8") : "";
   return text === "" ? { passed: 0, failed: 1 } : contractReport.parse(JSON.parse(text));
 }
-
-/** Exit codes of a part that was ended by SIGINT or SIGTERM. */
-const CANCELLED = [130, 143];
 
 /** Exists while tests use the lab. If a killed run has left it, the lab can be in any state. */
 const inTests = join(stateDirectory, "in-tests");
@@ -196,11 +203,12 @@ async function inLabs(choice: Choice, checks: Promise<Result>): Promise<Result> 
     const left = ours.filter((one) => existsSync(one.PULUMI_MICROVM_LAB_DIR));
     if (left.length > 0) say("tests: removing labs that an earlier run has left");
     await labCommand(["down"], left);
-    const checked = checks.then(({ code }) => (CANCELLED.includes(code) ? code : 0));
-    const hostsUp = async (): Promise<number> => {
-      const code = await labCommand(["hosts-up"], labs);
-      if (code === 0) writeFileSync(inTests, "");
-      return code === 0 ? checked : code;
+    const checked = checks.then(({ code }) =>
+      total(CANCELLED.includes(code) ? [{ passed: 0, failed: 1, code }] : []),
+    );
+    const hostsUp = async (): Promise<Result> => {
+      const started = await startForTests(labs);
+      return started.code === 0 ? total([started, await checked]) : started;
     };
     const directories = labs.map((lab) => lab.PULUMI_MICROVM_LAB_DIR).join(":");
     const env = { ...choice.env, PULUMI_MICROVM_LAB_DIRS: directories };
@@ -212,8 +220,7 @@ async function inLabs(choice: Choice, checks: Promise<Result>): Promise<Result> 
     return await runTests(tests, { ...choice, env }, async () => {
       // The failure may have left something behind, and the other labs use processors.
       await labCommand(["down"], labs);
-      await labCommand(["hosts-up"], labs.slice(0, 1));
-      writeFileSync(inTests, "");
+      return startForTests(labs.slice(0, 1));
     });
   } finally {
     await labCommand(["down"], ours);
@@ -223,11 +230,8 @@ async function inLabs(choice: Choice, checks: Promise<Result>): Promise<Result> 
   }
 }
 
-/** Runs a command of several labs side by side. Returns the first exit code other than 0. */
-async function labCommand(words: string[], labs: NodeJS.ProcessEnv[]): Promise<number> {
-  const command = ["lab/run", "lab", ...words];
-  const codes = await Promise.all(
-    labs.map((lab) => handOver(command, { cwd: checkout, env: { ...process.env, ...lab } })),
-  );
-  return codes.find((code) => code !== 0) ?? 0;
+async function startForTests(labs: readonly Lab[]): Promise<Result> {
+  const started = await startLabs(labs);
+  if (started.code === 0) writeFileSync(inTests, "");
+  return started;
 }

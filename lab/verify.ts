@@ -5,6 +5,7 @@
 import { closeSync, openSync, readFileSync, readSync, readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { attempt, isOnPath } from "./command";
+import { attemptGo } from "./goModule";
 import { total } from "./jestRun";
 import type { Result } from "./jestRun";
 import { longLines } from "./longLines";
@@ -78,7 +79,8 @@ async function runCheck(check: Check, root: string): Promise<Result> {
   // With a larger heap for young objects, ESLint collects less garbage.
   const nodeOptions = `${process.env["NODE_OPTIONS"] ?? ""} --max-semi-space-size=64`;
   const env = { ...process.env, CGO_ENABLED: "0", NODE_OPTIONS: nodeOptions };
-  const ran = await attempt(check, { cwd: root, env, timeoutSeconds: TIMEOUT_SECONDS });
+  const start = program === "go" ? attemptGo : attempt;
+  const ran = await start(check, { cwd: root, env, timeoutSeconds: TIMEOUT_SECONDS });
   // nix-instantiate prints the parsed files. gofmt prints the names of unformatted files, and
   // succeeds.
   const faults = program === "nix-instantiate" ? "" : ran.stdout;
@@ -88,7 +90,8 @@ async function runCheck(check: Check, root: string): Promise<Result> {
 
 function verdict(name: string, hasPassed: boolean, output: string): Result {
   if (!hasPassed) say(`verify: ${name} failed:\n${output}`);
-  return { passed: 0, failed: Number(!hasPassed), code: Number(!hasPassed) };
+  const causes = hasPassed ? [] : [name];
+  return { passed: 0, failed: causes.length, causes, code: causes.length };
 }
 
 /** Recognises a shell script by its extension or its first line. */

@@ -1,7 +1,7 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { combined, resultsIn, unstable } from "../../../lab/jestRun";
+import { combined, failuresIn, resultsIn, unstable } from "../../../lab/jestRun";
 import type { Result, Run } from "../../../lab/jestRun";
 import { checkout } from "../../../lab/paths";
 import { passedIn } from "../../../lab/soakRecord";
@@ -32,6 +32,18 @@ test("the closing lines name what ran twice, and count what was skipped", () => 
   expect(lines).toEqual([
     expect.stringContaining("lab/13.test.ts"),
     "3 passed, 0 failed, 4 skipped",
+  ]);
+});
+
+test("the closing lines name what failed", () => {
+  const causes = failuresIn([
+    { path: "a.test.ts", passed: 1, failed: ["reboots"] },
+    { path: "b.test.ts", passed: 0, failed: [] },
+  ]);
+  expect(summary([verified, { passed: 1, failed: 2, causes, code: 1 }]).lines).toEqual([
+    "failed: a.test.ts: reboots",
+    "failed: b.test.ts",
+    "1 passed, 2 failed",
   ]);
 });
 
