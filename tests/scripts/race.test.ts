@@ -6,8 +6,8 @@ import * as fs from "node:fs";
 import { script } from "../../provider/clients/ssh/script";
 import { parseFacts } from "../../provider/clients/host/facts/hostFacts";
 import type { HostFacts } from "../../provider/clients/host/facts/hostFacts";
-import { host, storePath, volume } from "./operations";
-import { appears, operate, replace as replaceIn, runText } from "./background";
+import { host, storePath, vm, volume } from "./operations";
+import { appears, operate, replace as replaceIn, runText, wrap } from "./background";
 import type { Ended } from "./background";
 import { NONCE, Sandbox } from "./sandbox";
 
@@ -88,6 +88,30 @@ describe("objects that vanish during a probe cause no error, and the others are 
     expect(code).not.toBe(0);
     expect(output).toContain("Input/output error");
   });
+});
+
+/** Runs `restart` once: before systemd describes the units of VMs, or after it. */
+const RESTARTS = (moment: string, restart: string): string => `
+case "$*" in *--property=Id,ActiveState,InvocationID*) ;; *) exec "$STUB" "$@" ;; esac
+id=old
+[ ${moment} = after ] || { ${restart}; id=new; }
+echo "InvocationID=$id"
+"$STUB" "$@"
+[ ${moment} = before ] || { ${restart}; }`;
+
+test.each([
+  ["before", "new"],
+  ["after", "old"],
+])("a VM restarts %s the probe reads its unit: no fact is older than that", async (moment, id) => {
+  expect(box.run("microvm-apply", vm())).toMatchObject({ code: 0 });
+  const [runner, home] = [box.moved(storePath("next")), box.path("microvms/kc1")];
+  const restart =
+    `PATH=$REAL_PATH; ln -sfn ${runner} ${home}/current; ln -sfn ${runner} ${home}/booted; ` +
+    `echo '{"restart":"again"}' >"$BOX/state/vms/kc1.json"`;
+  wrap(box, "systemctl", RESTARTS(moment, restart));
+  const { vms, records } = await probed();
+  expect(vms.get("kc1")).toMatchObject({ invocation: id, booted: runner });
+  expect(records.get("vms/kc1")).toBe('{"restart":"again"}');
 });
 
 describe("an operation whose first call was killed before it started the unit", () => {

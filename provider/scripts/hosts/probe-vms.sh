@@ -111,8 +111,6 @@ probe_vms() {
     \( -name current -o -name booted \) -printf 'link-time\t%P\t%Ts\n' \
     -o -name flake -type f -printf 'flake\t%P\n' \)
   probe_shares
-  find_known_units
-  set --
   for directory in "$MICROVMS"/[a-z]*; do
     [ -d "$directory" ] || continue
     vm=${directory##*/}
@@ -126,13 +124,8 @@ probe_vms() {
       esac
     fi
     if has_other_runner_only "$directory"; then fact booted-toplevel "$vm"; fi
-    case $known in
-      *" microvm@$vm.service "*) set -- "$@" "microvm@$vm.service" ;;
-    esac
   done
-  [ $# -gt 0 ] || return 0
-  probe_vm_units "$@"
-  probe_runners
+  [ "$has_units" = no ] || probe_runners
 }
 
 # has_other_runner_only DIRECTORY: the VM was started with the installed system, by another runner.
@@ -141,8 +134,24 @@ has_other_runner_only() {
   [ "$1/booted/share/microvm/system" -ef "$1/toplevel" ] && ! [ "$1/booted" -ef "$1/current" ]
 }
 
-# probe_vm_units UNIT...: prints the state of each unit, and its VMM.
+# Prints the state of each VM's unit, and its VMM. Sets `has_units`. This comes before all other
+# facts about VMs and their taps: an operation takes an unchanged InvocationID as proof that those
+# describe the running VM (is_as_seen in microvm-apply.sh).
 probe_vm_units() {
+  has_units=no
+  [ -d "$MICROVMS" ] || return 0
+  find_known_units
+  set --
+  for directory in "$MICROVMS"/[a-z]*; do
+    [ -d "$directory" ] || continue
+    vm=${directory##*/}
+    case $vm in *[!a-z0-9-]*) continue ;; esac
+    case $known in
+      *" microvm@$vm.service "*) set -- "$@" "microvm@$vm.service" ;;
+    esac
+  done
+  [ $# -gt 0 ] || return 0
+  has_units=yes
   # systemctl prints one block per unit. Its lines are in any order, and an empty line follows it.
   unit='' active='' invocation='' started=''
   require_answer systemctl show --timestamp=unix \

@@ -284,6 +284,7 @@ probe() {
   probe_file_systems
   probe_kvm
   probe_libvirtd
+  probe_vm_units
   probe_links
   probe_networks
   probe_units
