@@ -213,6 +213,9 @@ describe("what happens in a year", () => {
     const words = "etcd of lab has the alarm NOSPACE";
     expect((await pulumi("preview", STACK)).text).toContain(words);
     expect(await status()).toContain(words);
+    await site.set(clusterSite({ ...SHAPE, workers: 2 }));
+    expect(await failingPreview()).toContain("w2 cannot join while etcd of lab has the alarm");
+    await site.set(JOINED);
 
     expect(await on("c1", `${compact}\n${disarm}`)).toMatch(/"dbSize":"\d+"\n"dbSizeInUse":"\d+"/);
     await on("c1", create);

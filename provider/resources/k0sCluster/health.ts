@@ -2,6 +2,7 @@
 import { isController } from "../../../contract/names";
 import { expiresSoon } from "../../clients/k0s/k0sGuest";
 import { ProviderError } from "../../base/errors";
+import { describeAlarm } from "../member/alarms";
 import { apiReady, peersOf } from "../member/view";
 import type { ClusterView } from "../member/view";
 import { minorOf, namesOf, quorumSize } from "../../clients/k0s/members";
@@ -75,20 +76,9 @@ function certificateWarnings({ members }: Inputs, view: ClusterView): string[] {
     });
 }
 
-const ALARMS: Readonly<Record<string, string>> = {
-  NOSPACE:
-    "its database is full, and the cluster accepts no changes. Compact and defragment it, then " +
-    "disarm the alarm: docs/recovery.md#a-full-etcd",
-  CORRUPT:
-    "the data of its members differs, and the cluster rejects all requests. Remove the member " +
-    "that the log of etcd names, then disarm the alarm: docs/recovery.md#the-alarm-corrupt",
-};
-
 function alarmWarnings({ name }: Inputs, { controllers }: ClusterView): string[] {
   const alarms = new Set(controllers.flatMap(({ k0s }) => k0s?.etcdAlarms ?? []));
-  return [...alarms].map(
-    (alarm) => `etcd of ${name} has the alarm ${alarm}: ${ALARMS[alarm] ?? "see its log"}`,
-  );
+  return [...alarms].map((alarm) => describeAlarm(name, alarm));
 }
 
 /** Addresses of etcd members that are not controllers in the site. */

@@ -19,6 +19,8 @@ import { list } from "../../rollout/planText";
 import { podName } from "../../rollout/podRules";
 import type { Target } from "../../rollout/podRules";
 import { describeKept, keptOf } from "../k0sNode/finalizers";
+import { isWorking } from "../k0sNode/state";
+import { refuseAlarm } from "../member/alarms";
 import { ifClusterAnswers, reportForecast } from "../member/drainCheck";
 import { readController, recordedMembers } from "../member/view";
 import type { Member } from "../member/view";
@@ -60,6 +62,8 @@ export async function checkLeaves(
       const hostName = hostNameAt(member.address, observed);
       return hostName === undefined ? [] : [{ ...member, name, hostName }];
     });
+    const working = leavers.filter((one) => isWorking(one, observed)).map(({ name }) => name);
+    if (working.length > 0) await refuseAlarm(call, cluster, `${list(working)} cannot leave`);
     const api = await cluster.api(call);
     const nodes: LeavingNode[] = [];
     for (const leaver of leavers) {

@@ -23,7 +23,7 @@ import type { Joined } from "./join";
 import { RANKS, changeInSlot, changeMember, recordMember, slotWaitOf } from "./change";
 import { leaveCluster, reach } from "./leave";
 import { updateNode, recordTaints, warnOfReplacedLabels } from "./nodeObject";
-import { explainChange, refuseChange } from "./preview";
+import { explainChange, refuseChange, refuseJoin } from "./preview";
 import { refuseImported, refuseTakenAddress, refuseTakenName } from "./refusals";
 import {
   JOINING,
@@ -249,6 +249,7 @@ export const k0sNode: Resource<Inputs, State> = {
       refuseTakenAddress(wanted, observed);
       if (state === undefined) refuseImported(wanted);
       if (recorded === undefined) refuseTakenName(wanted, observed);
+      await refuseJoin(context, wanted, state);
       warnOfReplacedLabels(context, wanted, observed, recorded);
     } catch (error) {
       if (!isLinkLost(error)) throw error;

@@ -19,6 +19,7 @@ import { nextStep, refuseClocks, refuseForeignData, runs } from "./steps";
 import type { Found, Step } from "./steps";
 import type { Rollout } from "../../rollout/rollout";
 import { NotYet, poll, withGrace, within } from "../../base/wait";
+import { refuseAlarm } from "../member/alarms";
 import { REGISTERS_AGAIN } from "../member/data";
 
 /** Each state needs only a few steps. More steps mean that they repeat without progress. */
@@ -27,7 +28,7 @@ const MOST_STEPS = 6;
 const REGISTER_SECONDS = 30;
 /** The same for the founder, which may start its first kubelet on a slow machine. */
 const FOUNDER_REGISTER_SECONDS = 300;
-/** Before these steps, the clocks are compared. */
+/** Before these steps, the clocks are compared, and etcd must have no alarm. */
 const LEADS_TO_A_TOKEN: readonly Step[] = ["set-aside", "remove", "join"];
 
 /**
@@ -109,7 +110,10 @@ async function takeStep(joining: Joining): Promise<Joined | undefined> {
     return finish(joining, found);
   }
   refuseImported(wanted);
-  if (LEADS_TO_A_TOKEN.includes(step)) await refuseClockOf(joining);
+  if (LEADS_TO_A_TOKEN.includes(step)) {
+    await refuseClockOf(joining);
+    await refuseAlarm(call, joining.cluster, `${wanted.name} cannot join`);
+  }
   return ACTS[step](joining, found);
 }
 

@@ -4,7 +4,8 @@ import type { Context } from "../../lifecycle/resource";
 import { explain, plan } from "../vm/decision";
 import { warnOfKeptVolumes } from "../vm/keptVolumes";
 import { vmOf } from "../vm/memberVm";
-import { checkDrainBeforeRestart } from "../member/drainCheck";
+import { refuseAlarm } from "../member/alarms";
+import { checkDrainBeforeRestart, ifClusterAnswers } from "../member/drainCheck";
 import { refuseKeyChange } from "../vm/operatorKeys";
 import { contact } from "../member/view";
 import {
@@ -13,7 +14,8 @@ import {
   refuseUntimedWorker,
   refuseUpgradeBefore,
 } from "./refusals";
-import type { Inputs } from "./state";
+import { JOINING } from "./state";
+import type { Inputs, State } from "./state";
 import { losesNode } from "./formerNode";
 import { effectOnMember, findVm, hasChange, isDrainedFirst, pendingOf } from "./vm";
 import { refuseDeclared, refuseLossOfImage, refuseWithoutShares } from "../vm/refusals";
@@ -45,6 +47,18 @@ export async function refuseChange(
   if (isDrainedFirst(found, node, before)) {
     await checkDrainBeforeRestart(context, [{ ...node, isLeaving: losesNode(node, before) }]);
   }
+}
+
+/** Throws if the cluster does not list the member, and cannot take it in. */
+export async function refuseJoin(
+  context: Context,
+  { name, vm }: Inputs,
+  state: State | undefined,
+): Promise<void> {
+  if (vm?.running === false || (state !== undefined && state.status !== JOINING.status)) return;
+  await ifClusterAnswers(context, name, (call) =>
+    refuseAlarm(call, context.pool.cluster(), `${name} cannot join`),
+  );
 }
 
 /**

@@ -10,6 +10,7 @@ import { forecastOf } from "../../rollout/drainForecast";
 import type { Forecast } from "../../rollout/drainForecast";
 import { list } from "../../rollout/planText";
 import type { Obstacle } from "../../rollout/podRules";
+import { refuseAlarm } from "./alarms";
 
 /** Does nothing if the API does not answer. The change itself reports that, or repairs it. */
 export async function ifClusterAnswers(
@@ -42,7 +43,13 @@ export async function checkDrainBeforeRestart(
     const targets = openWorkers(members, await cluster.members(call));
     const ready = members.filter(({ hostName }) => nodes.get(hostName)?.isReady === true);
     const leaving = ready.filter(({ isLeaving }) => isLeaving).map(({ hostName }) => hostName);
-    if (targets.length + leaving.length === 0 || ready.length === 0) return;
+    if (ready.length === 0) return;
+    const names = ready.map(({ name }) => name);
+    // A node is cordoned even if no other node takes its pods.
+    if (condition === undefined) {
+      await refuseAlarm(call, cluster, `${list(names)} cannot be drained`);
+    }
+    if (targets.length + leaving.length === 0) return;
     const api = await cluster.api(call);
     const lists = await Promise.all(ready.map(({ hostName }) => api.listPods(hostName)));
     const pods = lists.flat();
@@ -55,7 +62,6 @@ export async function checkDrainBeforeRestart(
       rules,
       ...(leaving.length > 0 && { leaving }),
     });
-    const names = ready.map(({ name }) => name);
     reportForecast(context, names, forecast, condition);
   });
 }

@@ -69,6 +69,8 @@ export class Machines {
   readonly failing = new Set<string>();
   /** The hypervisor of each backup. */
   readonly backups: string[] = [];
+  /** The alarms of etcd. */
+  readonly alarms = new Set<string>();
   private readonly disks = new Map<string, Disk>();
   private readonly founders = new Map<string, string>();
 
@@ -227,6 +229,7 @@ export class Machines {
       ...(hasData && isController(k0s.role) && { identity: base64(identity.cert) }),
       ...(answers && {
         api: "yes",
+        alarms: JSON.stringify({ alarms: [...this.alarms].map((alarm) => ({ alarm })) }),
         members: JSON.stringify({ members: this.api.peers() }),
         "api-certificate": k0s.names.includes(BALANCER) ? WITH_BALANCER : OWN,
       }),

@@ -76,6 +76,20 @@ describe("a member", () => {
     });
   });
 
+  test.each([
+    ["kw2 cannot join", members("kc1", "kw1"), TWO_WORKERS],
+    ["kw1 cannot be drained", TWO_WORKERS, { ...TWO_WORKERS, "vms.kw1.restart": "1" }],
+  ])("changes after the alarm of etcd is disarmed: %s", async (what, first, wanted) => {
+    const operator = await operatorOf(first);
+    const { alarms } = operator.machines;
+    alarms.add("NOSPACE");
+    await followRemedy(operator, {
+      refused: wanted,
+      says: [`${what} while etcd of production has the alarm NOSPACE`, "disarm the alarm"],
+      steps: [() => alarms.clear(), wanted],
+    });
+  });
+
   const [UPGRADE, NODE] = [
     { "cluster.k0sVersion": "1.37" },
     { "vms.kc1.role": "controller+worker" },

@@ -76,6 +76,14 @@ test("a pod without a controller is refused, if the node is ours and is drained"
   }
 });
 
+test("while etcd has an alarm, only a member that is down can leave", async () => {
+  const controller = new GuestStandIn("c1", { ...EMPTY, etcdAlarms: ["CORRUPT"] });
+  cluster.survivor = () => Promise.resolve(controller);
+  await expect(check()).rejects.toThrow(/w1 cannot leave while .* has the alarm CORRUPT/);
+  show({ isReady: false });
+  expect(await check()).toBe("");
+});
+
 describe("the last worker that takes CoreDNS", () => {
   const REFUSAL = /cannot be drained, .*kube-system\/coredns[^]*Add a worker without taints/;
   const WAITS = "the drain waits";

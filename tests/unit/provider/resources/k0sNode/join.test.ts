@@ -451,3 +451,10 @@ test("nothing changes with clocks that differ, data of another cluster, or no qu
   await expect(join()).rejects.toThrow(/^kw1: etcd has no quorum: 1 of 2 controllers healthy/);
   expect([guest.done, kc1.done, cluster.done]).toEqual([[], [], []]);
 });
+
+test("the data of a former member is not set aside while etcd has an alarm", async () => {
+  kc1.facts = { ...CONTROLLER, etcdAlarms: ["NOSPACE"] };
+  guest.facts = { ...RUNS, unit: "inactive", stopped: "it left" };
+  await expect(join()).rejects.toThrow(/^kw1 cannot join while .* has the alarm NOSPACE/);
+  expect([guest.done, kc1.done, cluster.done]).toEqual([[], [], []]);
+});

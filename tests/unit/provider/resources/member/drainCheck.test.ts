@@ -49,3 +49,11 @@ test("passes if no other node takes pods, or if the API does not answer", async 
   await check(["w1"]);
   expect(warnings).toEqual([]);
 });
+
+test("refuses during an alarm of etcd, also if no other node takes pods", async () => {
+  const controller = new GuestStandIn("c1", { ...EMPTY, etcdAlarms: ["NOSPACE"] });
+  cluster.survivor = () => Promise.resolve(controller);
+  await expect(check(["w1", "w2"])).rejects.toThrow(/cannot be drained while .* alarm NOSPACE/);
+  controller.isSilent = true;
+  await expect(check(["w1"])).rejects.toThrow(/w1 cannot be drained, .*default\/debug/);
+});
