@@ -50,7 +50,10 @@ async function checkPush(gitOps: GitOpsModel, read: GitOpsReading, warn: Warn): 
     warn(`${tree.directory} is in no Git repository, so it cannot be pushed; commit it`);
     return;
   }
-  const pushed = await inspectRepository(tree.directory, read.paths).catch(() => undefined);
+  const pushed = await inspectRepository(tree.directory, read.paths).catch((error: unknown) => {
+    warn(`the repository is not checked: ${messageOf(error)}`);
+    return undefined;
+  });
   const { faults = [], warnings = [] } =
     (pushed && (await submodulesOf(gitOps, read, pushed))) ?? {};
   for (const text of [...faults.map((one) => `an up is refused: ${one}`), ...warnings]) warn(text);

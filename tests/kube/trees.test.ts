@@ -59,6 +59,14 @@ test.each([
   expect(result.code).toBe(code);
 });
 
+test("validate says that it cannot check a repository without a commit", async () => {
+  const prepare = "sed -i /values:/,+2d tree/prod/instance.yaml && git init --quiet tree";
+  const site = copyCase({ name: "flux-instance-chart", prepare }, treeOf({}));
+  const { code, stderr } = await validate(site);
+  expect(stderr).toMatch(/the repository is not checked: .* no Git repository with a commit/);
+  expect(code).toBe(0);
+});
+
 test("validate builds the directory of Flux's manifests", async () => {
   const prepare = `rm -r tree/prod/* && echo 'resources: []' >tree/prod/kustomization.yaml
     mkdir tree/flux && echo 'resources: [gone.yaml]' >tree/flux/kustomization.yaml
