@@ -20,14 +20,31 @@ export const bitsOf = (text: string): number => (familyOf(text) === 4 ? 32 : 128
 /** Without a prefix length, the text is one address. */
 export const prefixOf = (cidr: string): number => Number(cidr.split("/")[1] ?? bitsOf(cidr));
 
-/** IPv4 only as four decimal numbers, and IPv6 without a zone. */
+/** Only four decimal numbers. */
+export const isIPv4 = (text: string): boolean => IPv4.isValidFourPartDecimal(text);
+
+/** IPv6 only without a zone. */
 export const isIp = (text: string): boolean =>
-  IPv4.isValidFourPartDecimal(text) || (IPv6.isValid(text) && !text.includes("%"));
+  isIPv4(text) || (IPv6.isValid(text) && !text.includes("%"));
 
 export function isCidr(text: string): boolean {
   const [, address = "", prefix = ""] = /^([^/]+)\/(0|[1-9]\d{0,2})$/.exec(text) ?? [];
   return isIp(address) && Number(prefix) <= bitsOf(address);
 }
+
+/** With room for several machines: its prefix length is 1 to 30. */
+export const isIPv4Network = (text: string): boolean =>
+  familyOf(text) === 4 && isCidr(text) && prefixOf(text) >= 1 && prefixOf(text) <= 30;
+
+/** `255.255.255.0` -> 24. Undefined for a text that is no netmask. */
+export const prefixOfMask = (mask: string): number | undefined =>
+  (isIPv4(mask) ? IPv4.parse(mask).prefixLengthFromSubnetMask() : null) ?? undefined;
+
+/** An IPv4 address as a number, for ranges of addresses. */
+export const numberOf = (ip: string): number =>
+  Buffer.from(IPv4.parse(ip).toByteArray()).readUInt32BE();
+
+export const ipOfNumber = (number: number): string => IPv4.parse(String(number)).toString();
 
 /** As `ip address` and sshd print it (RFC 5952). A prefix length stays. */
 export function canonical(text: string): string {

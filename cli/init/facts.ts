@@ -1,6 +1,6 @@
 /** Parses the answer of survey.sh. Pure. Every text in it is the host's, and is not trusted. */
 import { z } from "zod";
-import { parseIp } from "../../site/parse/network";
+import { isIPv4 } from "../../contract/ip";
 
 /** The lines of each fact. */
 export type Answer = ReadonlyMap<string, readonly string[]>;
@@ -111,7 +111,7 @@ function json<T>(schema: z.ZodType<T>, lines: readonly string[]): T | undefined 
 
 /** Only the host itself reaches a loopback address, or the resolver of Tailscale. */
 const servesVms = (ip: string): boolean =>
-  parseIp(ip) !== undefined && !ip.startsWith("127.") && ip !== "100.100.100.100";
+  isIPv4(ip) && !ip.startsWith("127.") && ip !== "100.100.100.100";
 
 const routes = z.array(
   z.object({

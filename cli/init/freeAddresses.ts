@@ -2,7 +2,7 @@
 import { CliError, EXIT } from "../errors";
 import { parseNeighbours } from "./facts";
 import type { Host } from "./hosts";
-import { candidates, differentLans, formatNetwork } from "./lan";
+import { candidates, differentLans } from "./lan";
 import type { Range } from "./lan";
 import { survey } from "./ssh";
 
@@ -36,7 +36,7 @@ export async function freeAddresses(
     free.push(...batch.filter((ip) => !answering.includes(ip)));
   }
   if (free.length >= count) return free.slice(0, count);
-  const where = range === undefined ? formatNetwork(asker.uplink.network) : "--addresses";
+  const where = range === undefined ? asker.uplink.network : "--addresses";
   throw new CliError(
     `${where} has too few free addresses: found ${free.length}, the site needs ${count}`,
     EXIT.usage,

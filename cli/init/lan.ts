@@ -1,6 +1,16 @@
 /** Chooses the LAN of the VMs, and how each host connects them to it. Pure. */
-import { formatIp, isHostOf, parseCidr, parseIp } from "../../site/parse/network";
-import type { Cidr } from "../../site/parse/network";
+import {
+  addressOf,
+  bitsOf,
+  ipOfNumber,
+  isHostOf,
+  isIPv4,
+  isIPv4Network,
+  networkOf,
+  numberOf,
+  overlap,
+  prefixOf,
+} from "../../contract/ip";
 import { CliError, EXIT } from "../errors";
 import type { Address, Facts, Link } from "./facts";
 import { natUplink } from "./nat";
@@ -18,23 +28,22 @@ const PORTS = ["card", "bond", "vlan", "veth"];
 const NOT_PUBLIC = [
   ...["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "198.18.0.0/15"],
   ...["192.0.2.0/24", "198.51.100.0/24", "203.0.113.0/24"],
-].flatMap((text) => parseCidr(text) ?? []);
-
-export const formatNetwork = ({ network, prefixLength }: Cidr): string =>
-  `${formatIp(network)}/${prefixLength}`;
+];
 
 export const formatAddress = ({ ip, prefixLength }: Address): string => `${ip}/${prefixLength}`;
 
-export const overlap = (a: Cidr, b: Cidr): boolean =>
-  a.network <= b.broadcast && b.network <= a.broadcast;
+function rangeOfNetwork(cidr: string): Range {
+  const first = numberOf(addressOf(networkOf(cidr)));
+  return { first, last: first + 2 ** (bitsOf(cidr) - prefixOf(cidr)) - 1 };
+}
 
 /** FIRST-LAST, or a network. */
 export function parseRange(text: string): Range | undefined {
-  const cidr = parseCidr(text);
-  if (cidr !== undefined) return { first: cidr.network, last: cidr.broadcast };
-  const [first, last, ...rest] = text.split("-").map(parseIp);
-  const isRange = first !== undefined && last !== undefined && first <= last && rest.length === 0;
-  return isRange ? { first, last } : undefined;
+  if (isIPv4Network(text)) return rangeOfNetwork(text);
+  const [first = "", last = "", ...rest] = text.split("-");
+  if (!isIPv4(first) || !isIPv4(last) || rest.length > 0) return undefined;
+  const range = { first: numberOf(first), last: numberOf(last) };
+  return range.first <= range.last ? range : undefined;
 }
 
 type Connected<Host> = Host & { uplink: Uplink };
@@ -69,14 +78,14 @@ function connectToLan<Host extends { name: string; facts: Facts }>(
   const offers = hosts.map((host) => ({ host, uplinks: usableUplinks(host, range) }));
   for (const { network } of offers[0]?.uplinks ?? []) {
     const connected = offers.flatMap(({ host, uplinks }) => {
-      const uplink = uplinks.find((one) => formatNetwork(one.network) === formatNetwork(network));
+      const uplink = uplinks.find((one) => one.network === network);
       return uplink === undefined ? [] : [{ ...host, uplink }];
     });
     if (connected.length === hosts.length) return connected;
   }
   const places = offers.map(
     ({ host, uplinks }) =>
-      `${host.name} is in ${uplinks.map(({ network }) => formatNetwork(network)).join(" and ")}`,
+      `${host.name} is in ${uplinks.map(({ network }) => network).join(" and ")}`,
   );
   throw differentLans(places.join(", "));
 }
@@ -91,7 +100,7 @@ export const differentLans = (why: string): CliError =>
 const verdictsOf = (facts: Facts, range: Range | undefined) =>
   facts.links.flatMap((link) =>
     link.addresses
-      .filter(({ ip }) => parseIp(ip) !== undefined)
+      .filter(({ ip }) => isIPv4(ip))
       .map((address) => ({ link, address, verdict: uplinkOf(facts, link, address, range) })),
   );
 
@@ -131,15 +140,16 @@ function uplinkOf(
     ({ kind, name }) => PORTS.includes(kind) && (kind !== "veth" || /^(en|eth|host)/.test(name)),
   );
   if (nic === undefined) return "has no wired card";
-  const network = parseCidr(formatAddress(address));
-  if (network === undefined) return "leaves no address for a VM";
+  if (!isIPv4Network(formatAddress(address))) return "leaves no address for a VM";
+  const network = networkOf(formatAddress(address));
   if (range === undefined && !NOT_PUBLIC.some((one) => overlap(one, network))) {
     return "is public, so its neighbours may belong to others";
   }
-  if (range !== undefined && (range.first < network.network || range.last > network.broadcast)) {
+  const all = rangeOfNetwork(network);
+  if (range !== undefined && (range.first < all.first || range.last > all.last)) {
     return "is not in the network of --addresses";
   }
-  if (gateway !== undefined && !isHostOf(network, parseIp(gateway) ?? 0)) {
+  if (gateway !== undefined && !isHostOf(network, gateway)) {
     return `has its gateway ${gateway} in another network`;
   }
   const taken = facts.links.map(({ name }) => name);
@@ -163,12 +173,11 @@ const MAX_CANDIDATES = 256;
  * most DHCP servers give out lower ones first.
  */
 export function candidates({ network, address }: Uplink, range: Range | undefined): string[] {
-  const near = parseCidr(`${address.ip}/${Math.max(24, network.prefixLength)}`) ?? network;
-  const { first, last } = range ?? { first: near.network, last: near.broadcast };
+  const near = `${address.ip}/${Math.max(24, prefixOf(network))}`;
+  const { first, last } = range ?? rangeOfNetwork(near);
   const size = last - first + 1;
   const start = range === undefined ? Math.floor((size * 200) / 256) : 0;
   return Array.from({ length: Math.min(size, MAX_CANDIDATES) }, (_, index) => index)
-    .map((index) => first + ((start + index) % size))
-    .filter((ip) => isHostOf(network, ip))
-    .map(formatIp);
+    .map((index) => ipOfNumber(first + ((start + index) % size)))
+    .filter((ip) => isHostOf(network, ip));
 }

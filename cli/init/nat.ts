@@ -1,6 +1,5 @@
 /** A host without a LAN for VMs, such as a rented server, gets a nat network. Pure. */
-import { contains, isCidr, overlap } from "../../contract/ip";
-import { parseCidr, parseIp } from "../../site/parse/network";
+import { contains, isCidr, isIPv4, overlap } from "../../contract/ip";
 import type { Facts, Link } from "./facts";
 import type { Nat, Uplink } from "./uplink";
 
@@ -18,7 +17,7 @@ const FIRST_VM = 21;
 export function natUplink(facts: Facts, taken: string): Uplink | undefined {
   const route = facts.routes.find(({ dst }) => dst === "default");
   const link = facts.links.find(({ name }) => name === route?.dev);
-  const own = link?.addresses.filter(({ ip }) => parseIp(ip) !== undefined) ?? [];
+  const own = link?.addresses.filter(({ ip }) => isIPv4(ip)) ?? [];
   const address = own.find(({ ip }) => ip === facts.reachedAt) ?? own[0];
   if (link === undefined || address === undefined) return undefined;
   if (!["card", "bond", "vlan", "veth"].includes(link.kind)) return undefined;
@@ -31,13 +30,13 @@ export function natUplink(facts: Facts, taken: string): Uplink | undefined {
     ...(taken.match(/\d+(\.\d+){3}(\/\d+)?/g) ?? []),
   ];
   const cidr = CANDIDATES.find((one) => !used.some((other) => overlap(one, other)));
-  const network = parseCidr(cidr ?? "");
-  if (cidr === undefined || network === undefined) return undefined;
+  if (cidr === undefined) return undefined;
   const isFree = (name: string): boolean => !new RegExp(`\\b${name}\\b`).test(taken);
   let name = "private";
   for (let number = 2; !isFree(name); number++) name = `private${number}`;
   const nat = { name, cidr };
-  return { network, link, address, nic: link, bridge: `br-${name}`, gateway: route?.gateway, nat };
+  const gateway = route?.gateway;
+  return { network: cidr, link, address, nic: link, bridge: `br-${name}`, gateway, nat };
 }
 
 /** The address of the VM with this index on its host. */

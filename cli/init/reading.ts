@@ -1,7 +1,7 @@
 /** Logs in to the hosts, reads them, and tells those of the site from new ones. */
 import { fingerprint, keyBlob } from "../../provider/clients/ssh/hostKey";
 import type { HypervisorModel, SshEndpoint } from "../../site/model";
-import { isHostOf, parseCidr, parseIp } from "../../site/parse/network";
+import { isHostOf, isIPv4Network } from "../../contract/ip";
 import { CliError, EXIT } from "../errors";
 import type { Terminal } from "../terminal";
 import { askStateVersion, keyConfirmation } from "./dialog";
@@ -90,12 +90,13 @@ export async function readHosts(
 function lanOfVms({ hop, facts }: Omit<Host, "uplink">, listed: readonly ListedVm[]) {
   const networks = facts.links
     .flatMap(({ addresses }) => addresses)
-    .flatMap((address) => parseCidr(formatAddress(address)) ?? []);
+    .map(formatAddress)
+    .filter(isIPv4Network);
   const ip = listed
     .filter(({ destination }) => destination === hop.destination)
-    .flatMap(({ address }) => parseIp(address ?? "") ?? [])
+    .map(({ address = "" }) => address)
     .find((one) => networks.some((network) => isHostOf(network, one)));
-  return ip === undefined ? undefined : { first: ip, last: ip };
+  return ip === undefined ? undefined : parseRange(`${ip}-${ip}`);
 }
 
 function asInSite(host: Omit<Host, "uplink">, entry: HypervisorModel): Host[] {

@@ -3,13 +3,13 @@ import { Document, isMap, isScalar, parse, parseDocument } from "yaml";
 import { z } from "zod";
 import type { SiteModel } from "../../site/model";
 import { withPlainLines } from "../../site/parse/encoding";
-import { isHostOf, parseCidr, parseIp } from "../../site/parse/network";
+import { isHostOf, isIPv4Network, networkOf, overlap } from "../../contract/ip";
 import { formatSize } from "../../site/parse/units";
 import { CliError, EXIT } from "../errors";
 import type { Facts } from "./facts";
 import { validName } from "./hosts";
 import type { Host } from "./hosts";
-import { firstFree, formatAddress, formatNetwork, overlap } from "./lan";
+import { firstFree, formatAddress } from "./lan";
 import type { Uplink } from "./uplink";
 import { staticIPv6 } from "./nat";
 import { roomOf } from "./proposal";
@@ -81,7 +81,7 @@ export function newSite(proposal: Proposal, site: NewSite): string {
   };
   const inLan = hosts.filter(({ uplink }) => uplink.nat === undefined);
   const network =
-    inLan.map(networkOf).find(({ gateway }) => gateway !== undefined) ?? isolated(inLan);
+    inLan.map(networkKeysOf).find(({ gateway }) => gateway !== undefined) ?? isolated(inLan);
   const hasCluster = vms.some(({ kind }) => kind === "controller");
   const body = render({
     flake: "..",
@@ -140,12 +140,11 @@ function withEntries(text: string, model: SiteModel, proposal: Proposal, choices
   const hypervisors = hypervisorsOf(hosts, choices, jumps);
   const ownNetwork = (host: Host): object | string | undefined => {
     if (host.uplink.nat !== undefined) return host.uplink.nat.name;
-    const cidr = formatNetwork(host.uplink.network);
-    const isThere = model.hypervisors.every(({ hostIp }) => {
-      const network = parseCidr(hostIp);
-      return network !== undefined && formatNetwork(network) === cidr;
-    });
-    const { gateway = null, nameservers } = networkOf(host);
+    const cidr = host.uplink.network;
+    const isThere = model.hypervisors.every(
+      ({ hostIp }) => isIPv4Network(hostIp) && networkOf(hostIp) === cidr,
+    );
+    const { gateway = null, nameservers } = networkKeysOf(host);
     const inherits = isThere && (stated.network != null || gateway === null);
     return inherits ? undefined : { cidr, gateway, nameservers };
   };
@@ -210,7 +209,7 @@ function natNetworksOf({ hosts, vms }: Proposal): object | undefined {
     if (nat === undefined) return [];
     const controller = vms.find((vm) => vm.host === host && vm.kind === "controller");
     const forward = controller && [{ port: 6443, to: controller.name }];
-    const { nameservers } = networkOf(host);
+    const { nameservers } = networkKeysOf(host);
     return [[nat.name, { kind: "nat", cidr: nat.cidr, nameservers, forward }] as const];
   });
   return entries.length === 0 ? undefined : Object.fromEntries(entries);
@@ -246,7 +245,7 @@ class JumpHosts {
   }
 }
 
-function networkOf({ facts, uplink: { gateway } }: Host) {
+function networkKeysOf({ facts, uplink: { gateway } }: Host) {
   const fallback = gateway === undefined ? [] : [gateway];
   return { gateway, nameservers: facts.nameservers.length > 0 ? facts.nameservers : fallback };
 }
@@ -254,7 +253,7 @@ function networkOf({ facts, uplink: { gateway } }: Host) {
 /** Without a gateway, VMs reach only the name servers in the LAN. */
 function isolated(hosts: readonly Host[]): object | undefined {
   const inLan = hosts.flatMap(({ facts, uplink }) =>
-    facts.nameservers.filter((ip) => isHostOf(uplink.network, parseIp(ip) ?? 0)),
+    facts.nameservers.filter((ip) => isHostOf(uplink.network, ip)),
   );
   return inLan.length === 0 ? undefined : { nameservers: [...new Set(inLan)] };
 }
@@ -263,10 +262,9 @@ function clusterOf({ hosts, vms, virtualIp }: Proposal, { project, template }: N
   const { cluster, gitops } = z
     .object({ cluster: z.object({ k0sVersion: z.string() }), gitops: z.unknown() })
     .parse(parse(template));
-  const collides = ["10.244.0.0/16", "10.96.0.0/12"].some((text) => {
-    const inner = parseCidr(text);
-    return inner !== undefined && hosts.some(({ uplink }) => overlap(inner, uplink.network));
-  });
+  const collides = ["10.244.0.0/16", "10.96.0.0/12"].some((inner) =>
+    hosts.some(({ uplink }) => overlap(inner, uplink.network)),
+  );
   const { uplink } = vms.find(({ kind }) => kind === "controller")?.host ?? {};
   return {
     cluster: {

@@ -1,5 +1,4 @@
 /** How a host connects its VMs. */
-import type { Cidr } from "../../site/parse/network";
 import type { Address, Link } from "./facts";
 
 export interface Nat {
@@ -10,7 +9,8 @@ export interface Nat {
 
 /** The place of one host in a LAN. */
 export interface Uplink {
-  network: Cidr;
+  /** With its first address. */
+  network: string;
   /** The link that has the host's address now. */
   link: Link;
   address: Address;

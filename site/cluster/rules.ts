@@ -1,11 +1,9 @@
 /** Rules about the k0s cluster: its version, its endpoint, its networks and its nodes. Pure. */
-import { ofFamily } from "../../contract/ip";
+import { contains, isIPv4Network, networkOf, ofFamily, overlap, prefixOf } from "../../contract/ip";
 import { isController, isWorker } from "../../contract/names";
 import { plural } from "../../contract/plural";
 import { duplicates } from "../parse/issues";
 import type { Issue } from "../parse/issues";
-import { formatIp, parseCidr, parseIp } from "../parse/network";
-import type { Cidr } from "../parse/network";
 import type { Value } from "../parse/value";
 import type { SiteDraft } from "../resolve";
 import type { VmDraft } from "../vm/resolve";
@@ -99,13 +97,13 @@ const SERVICE_PREFIXES = { shortest: 12, longest: 28 };
 interface Network {
   /** With its owner, for the message. */
   name: string;
-  cidr: Cidr;
+  cidr: string;
 }
 
 /** The networks inside the cluster must not overlap each other or those of the VMs. */
 function checkNetworks(site: SiteDraft, cluster: ClusterDraft): Issue[] {
-  const pods = networkOf("the network of the pods", cluster.podNetwork.value);
-  const services = networkOf("the network of the services", cluster.serviceNetwork.value);
+  const pods = namedNetwork("the network of the pods", cluster.podNetwork.value);
+  const services = namedNetwork("the network of the services", cluster.serviceNetwork.value);
   const outside = networksOutside(site);
   const isVirtual = cluster.virtualIp.isStated && !cluster.endpoint.isStated;
   return [
@@ -122,65 +120,57 @@ function checkNetworks(site: SiteDraft, cluster: ClusterDraft): Issue[] {
   ];
 }
 
-function networkOf(name: string, value = ""): Network[] {
-  const cidr = parseCidr(value);
-  return cidr === undefined ? [] : [{ name: `${name} ${value}`, cidr }];
+function namedNetwork(name: string, value = ""): Network[] {
+  return isIPv4Network(value) ? [{ name: `${name} ${value}`, cidr: networkOf(value) }] : [];
 }
 
 /** The networks of VMs and hypervisors. Each appears once, with the name of its first owner. */
 function networksOutside({ vms, hypervisors }: SiteDraft): Network[] {
   const all = [
-    ...hypervisors.flatMap(({ name, hostIp }) => networkOf(`the network of ${name}`, hostIp.value)),
+    ...hypervisors.flatMap(({ name, hostIp }) =>
+      namedNetwork(`the network of ${name}`, hostIp.value),
+    ),
     ...vms.flatMap(({ name, origin }) =>
-      networkOf(`the network of ${name}`, ofFamily(origin.card.cidrs, 4)),
+      namedNetwork(`the network of ${name}`, ofFamily(origin.card.cidrs, 4)),
     ),
   ];
-  return all.filter(
-    ({ cidr }, index) =>
-      all.findIndex(
-        ({ cidr: other }) =>
-          other.network === cidr.network && other.prefixLength === cidr.prefixLength,
-      ) === index,
-  );
+  return all.filter(({ cidr }, index) => all.findIndex((other) => other.cidr === cidr) === index);
 }
 
-function checkBase({ path, value }: Value<string>): Issue[] {
-  const cidr = parseCidr(value ?? "");
-  if (cidr === undefined || value === undefined) return [];
-  const base = `${formatIp(cidr.network)}/${cidr.prefixLength}`;
+function checkBase({ path, value = "" }: Value<string>): Issue[] {
+  if (!isIPv4Network(value)) return [];
+  const base = networkOf(value);
   if (base === value) return [];
   const what = `${value} is not the first address of its network`;
   return [{ path, code: "network", what, remedy: `write ${base}` }];
 }
 
-function checkPodSize({ vms }: SiteDraft, { path, value }: Value<string>): Issue[] {
-  const cidr = parseCidr(value ?? "");
-  if (cidr === undefined) return [];
+function checkPodSize({ vms }: SiteDraft, { path, value = "" }: Value<string>): Issue[] {
+  if (!isIPv4Network(value)) return [];
   const nodes = vms.filter(({ role }) => isWorker(role.value)).length;
-  const room = Math.floor(2 ** (NODE_PREFIX - cidr.prefixLength));
+  const room = Math.floor(2 ** (NODE_PREFIX - prefixOf(value)));
   if (nodes <= room) return [];
-  const what = `${String(value)} has room for ${plural(room, "node")}, but the site has ${nodes}`;
+  const what = `${value} has room for ${plural(room, "node")}, but the site has ${nodes}`;
   const remedy = `use a shorter prefix; each node takes a /${NODE_PREFIX}`;
   return [{ path, code: "capacity", what, remedy }];
 }
 
-function checkServiceSize({ path, value }: Value<string>): Issue[] {
+function checkServiceSize({ path, value = "" }: Value<string>): Issue[] {
   const { shortest, longest } = SERVICE_PREFIXES;
-  const prefix = parseCidr(value ?? "")?.prefixLength ?? longest;
+  const prefix = isIPv4Network(value) ? prefixOf(value) : longest;
   if (prefix >= shortest && prefix <= longest) return [];
   const what = `Kubernetes accepts no network of services with a prefix of ${prefix}`;
   return [{ path, code: "network", what, remedy: `use /${shortest} to /${longest}` }];
 }
 
-function overlaps({ path, value }: Value<string>, others: readonly Network[]): Issue[] {
-  const own = parseCidr(value ?? "");
-  if (own === undefined) return [];
+function overlaps({ path, value = "" }: Value<string>, others: readonly Network[]): Issue[] {
+  if (!isIPv4Network(value)) return [];
   return others
-    .filter(({ cidr }) => own.network <= cidr.broadcast && cidr.network <= own.broadcast)
+    .filter(({ cidr }) => overlap(value, cidr))
     .map(({ name }) => ({
       path,
       code: "network",
-      what: `${String(value)} overlaps ${name}`,
+      what: `${value} overlaps ${name}`,
       remedy: "use a network that nothing else has",
     }));
 }
@@ -190,8 +180,7 @@ function inside(
   { name, cidr }: Network,
   whose: string,
 ): Issue[] {
-  const ip = parseIp(value ?? "");
-  if (ip === undefined || ip < cidr.network || ip > cidr.broadcast) return [];
+  if (!contains(cidr, value ?? "")) return [];
   const what = `${whose} ${String(value)} is in ${name}, which exists only inside the cluster`;
   return [{ path, code: "network", what, remedy: "use an address outside it" }];
 }

@@ -1,9 +1,9 @@
 /** The keys of `cluster`. */
 import { z } from "zod";
 import { isAgeKey } from "../../contract/age";
+import { isIPv4 } from "../../contract/ip";
 import { listOf, networks } from "../network/scalars";
 import { choice, defaulted, duration, flag, key, section } from "../parse/keys";
-import { parseIp } from "../parse/network";
 import { isDnsName, matching, name, text } from "../parse/scalars";
 import { spelled } from "../parse/spelling";
 import { cleanKey, faultOfKey } from "../parse/sshKeys";
@@ -11,7 +11,7 @@ import { cleanKey, faultOfKey } from "../parse/sshKeys";
 /** k0s takes a name of digits and dots for an address. */
 const apiName = spelled(
   text({
-    test: (value) => parseIp(value) !== undefined || (isDnsName(value) && !/^[0-9.]+$/.test(value)),
+    test: (value) => isIPv4(value) || (isDnsName(value) && !/^[0-9.]+$/.test(value)),
     what: "is neither an IPv4 address nor a DNS name",
     remedy: "write it without port: 192.0.2.20, k8s.example.org",
   }),
@@ -25,7 +25,7 @@ const apiName = spelled(
 
 function parseVirtualIp(value: string): { address: string; prefixLength?: number } | undefined {
   const [, address = "", prefix] = /^([^/]*)(?:\/([1-9]|[12][0-9]|3[0-2]))?$/.exec(value) ?? [];
-  if (parseIp(address) === undefined) return undefined;
+  if (!isIPv4(address)) return undefined;
   return prefix === undefined ? { address } : { address, prefixLength: Number(prefix) };
 }
 

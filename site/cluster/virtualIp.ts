@@ -1,14 +1,13 @@
 /** The virtual IP of the API: its derived VRRP settings, and its rules. Pure. */
 import { createHash } from "node:crypto";
-import { ofFamily } from "../../contract/ip";
+import { isHostOf, isIPv4Network, ofFamily, prefixOf } from "../../contract/ip";
 import type { Issue } from "../parse/issues";
-import { isHostOf, parseCidr, parseIp } from "../parse/network";
 import type { SiteDraft } from "../resolve";
 import type { ClusterDraft } from "./resolve";
 
 /** The last byte, so that two clusters in one /24 differ. VRRP has no id 0. */
 export function routerIdOf(address: string): number {
-  return (parseIp(address) ?? 0) % 256 || 255;
+  return Number(address.split(".")[3]) || 255;
 }
 
 /** VRRP sends its 8 characters in plain text. They only keep two clusters apart. */
@@ -53,14 +52,13 @@ function checkNetwork(
 ): Issue[] {
   return origin.controllers.flatMap(({ name, origin: { card } }): Issue[] => {
     const cidr = ofFamily(card.cidrs, 4) ?? "";
-    const network = parseCidr(cidr);
-    if (network === undefined) return [];
-    if (!isHostOf(network, parseIp(address) ?? 0)) {
+    if (!isIPv4Network(cidr)) return [];
+    if (!isHostOf(cidr, address)) {
       const what = `${address} is not a host address of ${cidr}, the network of ${name}`;
       const remedy = "use a free address of a network that all controllers are in";
       return [{ path, code: "network", what, remedy }];
     }
-    if ([undefined, 32, network.prefixLength].includes(prefixLength)) return [];
+    if ([undefined, 32, prefixOf(cidr)].includes(prefixLength)) return [];
     const what = `has another prefix than ${cidr}, the network of ${name}`;
     return [{ path, code: "network", what, remedy: `write ${address}` }];
   });

@@ -1,14 +1,13 @@
 /** Addresses as tools print them, and why a text is none. Pure. */
 import { z } from "zod";
+import { isIPv4, isIPv4Network, prefixOfMask } from "../../contract/ip";
 import type { Fault } from "./issues";
-import { formatIp, parseCidr, parseIp } from "./network";
 
 const IPV6 = z.ipv6();
 const isIPv6 = (text: string): boolean =>
   /^[0-9a-f.]*:[0-9a-f:.]+$/i.test(text) && IPV6.safeParse(text).success;
 
-const FIRST_USABLE = 2 ** 24;
-const FIRST_MULTICAST = 224 * 2 ** 24;
+const FIRST_MULTICAST = 224;
 const QUAD = /^\d{1,3}(?:\.\d{1,3}){3}(?![\d.])/;
 
 /** The fault of the address with which the text starts. */
@@ -16,9 +15,9 @@ function faultOfQuad(text: string, what: string): Fault | undefined {
   const [quad] = QUAD.exec(text) ?? [];
   if (quad === undefined) return undefined;
   const decimal = quad.split(".").map(Number).join(".");
-  const ip = parseIp(decimal);
-  if (ip === undefined) return { what: `${what}: a number is above 255`, remedy: "correct it" };
-  if (ip < FIRST_USABLE || ip >= FIRST_MULTICAST) {
+  if (!isIPv4(decimal)) return { what: `${what}: a number is above 255`, remedy: "correct it" };
+  const first = parseInt(decimal, 10);
+  if (first === 0 || first >= FIRST_MULTICAST) {
     const remedy = "write an address whose first number is 1 to 223";
     return { what: `${what} that a machine can have: it is multicast or reserved`, remedy };
   }
@@ -30,7 +29,7 @@ function faultOfQuad(text: string, what: string): Fault | undefined {
 export function faultOfIp(text: string): Fault | undefined {
   const what = "is not an IPv4 address";
   const fault = faultOfQuad(text, what);
-  if (fault !== undefined || parseIp(text) !== undefined) return fault;
+  if (fault !== undefined || isIPv4(text)) return fault;
   const [quad] = QUAD.exec(text) ?? [];
   if (quad === undefined) return { what, remedy: "write four numbers: 192.0.2.21" };
   return { what, remedy: `write only the address: ${quad}` };
@@ -39,7 +38,7 @@ export function faultOfIp(text: string): Fault | undefined {
 export function faultOfCidr(text: string): Fault | undefined {
   const what = "is not an IPv4 network";
   const fault = faultOfQuad(text, what);
-  if (fault !== undefined || parseCidr(text) !== undefined) return fault;
+  if (fault !== undefined || isIPv4Network(text)) return fault;
   const [quad] = QUAD.exec(text) ?? [];
   if (quad === undefined) return { what, remedy: "write address/prefix: 192.0.2.0/24" };
   const why = quad === text ? "it has no prefix length" : "its prefix length must be 1 to 30";
@@ -51,9 +50,7 @@ export function faultOfCidr(text: string): Fault | undefined {
 export function cleanCidr(text: string): string {
   const bare = text.replace(/^inet\s+/, "").replace(/\s(?:brd|broadcast|metric|scope) .*/s, "");
   const [, address, mask] = /^([\d.]+)(?:\/|\s+(?:netmask )?)([\d.]{7,15})\s*$/.exec(bare) ?? [];
-  const prefix = Array.from({ length: 33 }, (_, length) => length).find(
-    (length) => formatIp(2 ** 32 - 2 ** (32 - length)) === mask,
-  );
+  const prefix = prefixOfMask(mask ?? "");
   return address === undefined || prefix === undefined ? bare.trim() : `${address}/${prefix}`;
 }
 
@@ -74,7 +71,7 @@ export function cleanMac(text: string): string {
 export function cleanAddress(text: string): string {
   const bare = text.replace(/^\[([^\]]*)\]$/, "$1").replace(/(?<=[a-z])\.$/i, "");
   const [, ip = ""] = /^([^/]*)\/\d{1,3}$/.exec(bare) ?? [];
-  return parseIp(ip) !== undefined || isIPv6(ip) ? ip : bare;
+  return isIPv4(ip) || isIPv6(ip) ? ip : bare;
 }
 
 const HOST_NAME = /^[A-Za-z0-9]([\w.-]*[A-Za-z0-9])?$/;

@@ -3,7 +3,7 @@ import { posix } from "node:path";
 import { z } from "zod";
 import { VMS_DIRECTORY } from "../../../contract/names";
 import type { K0sRole } from "../../../contract/names";
-import { parseIp } from "../../../site/parse/network";
+import { isIPv4 } from "../../../contract/ip";
 import { parseJson } from "../../json";
 import { matches } from "../facts";
 import type { Answer } from "../facts";
@@ -61,7 +61,7 @@ export function parseGuest(answer: Answer, name: string) {
     gateway: setting("Gateway")[0],
     nameservers: matches(lines("network"), /^DNS=(.*)/)
       .flatMap((list) => list.split(" "))
-      .filter((ip) => parseIp(ip) !== undefined),
+      .filter(isIPv4),
     k0s: k0sOf(lines("k0s"), lines("k0s-configuration").join("\n")),
   };
 }

@@ -2,13 +2,13 @@
 import { posix } from "node:path";
 import { PCI_ADDRESS, VMS_DIRECTORY, defaultImage } from "../../../contract/names";
 import { RAW_TYPES } from "../../../contract/resources/volume";
-import { isHostOf, parseCidr, parseIp } from "../../../site/parse/network";
+import { isHostOf, isIPv4, isIPv4Network, networkOf } from "../../../contract/ip";
 import * as scalar from "../../../site/parse/scalars";
 import { formatSize } from "../../../site/parse/units";
 import { validName } from "../hosts";
 import type { Host } from "../hosts";
 import type { ListedVm } from "../inventory/machines";
-import { firstFree, formatNetwork } from "../lan";
+import { firstFree } from "../lan";
 import type { Guest, Image } from "./guest";
 
 /** What a host knows of a VM of the inventory. */
@@ -70,24 +70,22 @@ export function describeVm(found: Found) {
     }),
     ...(shares.entries.length > 0 && { shares: Object.fromEntries(shares.entries) }),
   };
-  return { ...found, name, keys, volumes, lacking, network: networkOf(found, ip) };
+  return { ...found, name, keys, volumes, lacking, network: networkKeysOf(found, ip) };
 }
 
 /** ansible_host may be a name, or an address of a VPN. */
 function addressOf({ listed: { address = "" }, host, guest, seenAt }: Found): string | undefined {
   const own = guest.addresses.map((one) => one.split("/")[0] ?? "");
   const isListedWrong = own.length > 0 && !own.includes(address);
-  const all = [...(isListedWrong ? [] : [address]), ...own, seenAt ?? ""].filter(
-    (ip) => parseIp(ip) !== undefined,
-  );
-  return all.find((ip) => isHostOf(host.uplink.network, parseIp(ip) ?? 0)) ?? all[0];
+  const all = [...(isListedWrong ? [] : [address]), ...own, seenAt ?? ""].filter(isIPv4);
+  return all.find((ip) => isHostOf(host.uplink.network, ip)) ?? all[0];
 }
 
 /** Without systemd-networkd, the system of a guest does not tell. Its host's settings fit then. */
-function networkOf({ host: { uplink, facts }, guest }: Found, ip: string) {
-  const own = parseCidr(guest.addresses.find((one) => one.startsWith(`${ip}/`)) ?? "");
-  const cidr = formatNetwork(own ?? uplink.network);
-  const isInLan = cidr === formatNetwork(uplink.network);
+function networkKeysOf({ host: { uplink, facts }, guest }: Found, ip: string) {
+  const own = guest.addresses.find((one) => one.startsWith(`${ip}/`)) ?? "";
+  const cidr = isIPv4Network(own) ? networkOf(own) : uplink.network;
+  const isInLan = cidr === uplink.network;
   const gateway = guest.gateway ?? (isInLan ? uplink.gateway : undefined);
   const nameservers = [
     guest.nameservers,

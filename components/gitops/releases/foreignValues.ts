@@ -1,9 +1,9 @@
 /** Values that were written for Talos, k3s or another cluster, and cannot work here. Pure. */
 import { chartName } from "../../../contract/gitops";
 import type { SeedChart } from "../../../contract/gitops";
+import { isIPv4Network, overlap, prefixOf } from "../../../contract/ip";
 import { API_PORT } from "../../../contract/names";
 import type { SeedModel } from "../../../site/gitops/model";
-import { parseCidr } from "../../../site/parse/network";
 import { at, isTrueAt, listAt, mapAt, textAt } from "../tree/json";
 import type { JsonMap } from "../tree/json";
 import type { ValueFault } from "./fault";
@@ -132,10 +132,10 @@ function localApi(values: JsonMap, network: Network | undefined): ValueFault[] {
 /** With its own pool, Cilium does not use the pod network of k0s. */
 function otherPodNetwork(values: JsonMap, network: Network | undefined): ValueFault[] {
   const path = ["ipv4NativeRoutingCIDR"];
-  const [stated, pods] = [textAt(values, ...path), network?.podNetwork ?? ""].map(parseCidr);
+  const [stated, pods] = [textAt(values, ...path), network?.podNetwork ?? ""];
   const isOfK0s = ["", "kubernetes"].includes(textAt(values, "ipam", "mode"));
-  if (stated === undefined || pods === undefined || !isOfK0s) return [];
-  if (stated.network <= pods.network && pods.broadcast <= stated.broadcast) return [];
+  if (!isIPv4Network(stated) || !isIPv4Network(pods) || !isOfK0s) return [];
+  if (overlap(stated, pods) && prefixOf(stated) <= prefixOf(pods)) return [];
   const what = "ipv4NativeRoutingCIDR lacks the pod network, so Cilium masquerades its traffic";
-  return [{ path, what, remedy: `set ipv4NativeRoutingCIDR: ${network?.podNetwork}` }];
+  return [{ path, what, remedy: `set ipv4NativeRoutingCIDR: ${pods}` }];
 }

@@ -7,7 +7,7 @@ import { checkout } from "../../../lab/paths";
 import { jsonSchema } from "../../../lab/schema/jsonSchema";
 import { siteFilePage } from "../../../lab/schema/siteFilePage";
 import { parseSite, plainLabSite } from "../../siteFiles";
-import { isHostOf, parseCidr, parseIp } from "../../../site/parse/network";
+import { ipOfNumber, isHostOf, numberOf } from "../../../contract/ip";
 import { siteJson } from "../../../site/siteJson";
 import { formatSize, parseDuration, parseSize } from "../../../site/parse/units";
 
@@ -59,13 +59,12 @@ test("the first and the last address of a network are not host addresses", () =>
   fc.assert(
     fc.property(fc.nat(2 ** 32 - 1), fc.integer({ min: 1, max: 30 }), (ip, prefix) => {
       const dotted = [24, 16, 8, 0].map((shift) => Math.floor(ip / 2 ** shift) % 256).join(".");
-      expect(parseIp(dotted)).toBe(ip);
-      const cidr = parseCidr(`${dotted}/${prefix}`);
-      if (cidr === undefined) throw new Error("a network");
-      expect(cidr.broadcast - cidr.network + 1).toBe(2 ** (32 - prefix));
-      expect(isHostOf(cidr, cidr.network)).toBe(false);
-      expect(isHostOf(cidr, cidr.broadcast)).toBe(false);
-      expect(isHostOf(cidr, cidr.network + 1)).toBe(true);
+      expect([numberOf(dotted), ipOfNumber(ip)]).toEqual([ip, dotted]);
+      const size = 2 ** (32 - prefix);
+      const first = ip - (ip % size);
+      const isHost = (offset: number) =>
+        isHostOf(`${dotted}/${prefix}`, ipOfNumber(first + offset));
+      expect([0, 1, size - 2, size - 1].map(isHost)).toEqual([false, true, true, false]);
     }),
   );
 });
