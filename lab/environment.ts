@@ -1,9 +1,9 @@
 /** The environment of the lab's commands: its own Pulumi home, backend, SSH agent and Nix. */
-import { mkdirSync } from "node:fs";
+import { chmodSync, mkdirSync, statSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { compileCacheDirectory } from "../compileCache";
 import { pathWithEngine } from "./engine";
-import { labSource, stateDirectory } from "./paths";
+import { cacheDirectory, labSource, stateDirectory } from "./paths";
 import { agentSocket } from "./ssh";
 
 export const pulumiHome = join(stateDirectory, "pulumi");
@@ -13,8 +13,13 @@ export const backend = join(stateDirectory, "backend");
 export const programDirectory = join(stateDirectory, "bin");
 export const kubeconfigFile = join(stateDirectory, "kubeconfig");
 
+const SETGID = 0o2000;
+
 export function ensureDirectories(): void {
   mkdirSync(stateDirectory, { recursive: true, mode: 0o700 });
+  mkdirSync(cacheDirectory, { recursive: true });
+  // The hosts' roots would inherit the bit, and Nix forbids a build to set it.
+  for (const one of [stateDirectory, cacheDirectory]) chmodSync(one, statSync(one).mode & ~SETGID);
   for (const directory of [pulumiHome, backend, programDirectory])
     mkdirSync(directory, { recursive: true });
 }
