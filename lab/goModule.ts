@@ -42,6 +42,9 @@ export interface BuildOptions {
   onPackage?: (name: string) => void;
 }
 
+/** Go's cache depends on them. The linker drops debug data, so the compiler need not make it. */
+export const COMPILER_FLAGS: readonly string[] = ["-trimpath", "-gcflags=all=-dwarf=false"];
+
 const LOW_PRIORITY = ["nice", "-n", "19", "ionice", "-c", "3"];
 /** On a machine where everything else comes first. */
 const TIMEOUT_SECONDS = 4 * 3600;
@@ -60,7 +63,7 @@ export async function goBuild(
   }
   const { linked = {}, tags, lowPriority = false, onPackage } = options;
   const set = Object.entries(linked).map(([variable, text]) => ` -X ${variable}=${text}`);
-  const flags = ["-v", "-trimpath", "-buildvcs=false", "-ldflags", `-s -w${set.join("")}`];
+  const flags = ["-v", ...COMPILER_FLAGS, "-buildvcs=false", "-ldflags", `-s -w${set.join("")}`];
   if (tags !== undefined) flags.push("-tags", tags.join(" "));
   const command = ["go", "build", ...flags, "-o", output, name];
   const result = await attemptGo([...(lowPriority ? LOW_PRIORITY : []), ...command], {

@@ -5,7 +5,7 @@
 import { closeSync, openSync, readFileSync, readSync, readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { attempt, isOnPath } from "./command";
-import { attemptGo } from "./goModule";
+import { COMPILER_FLAGS, attemptGo } from "./goModule";
 import { total } from "./jestRun";
 import type { Result } from "./jestRun";
 import { longLines } from "./longLines";
@@ -60,7 +60,7 @@ export function verifyNixAndGo(isThorough = false): Promise<Result> {
     ["nix-instantiate", "--parse", ...files.filter((file) => file.endsWith(".nix"))],
     ["gofmt", "-l", ...go],
     // With the flags of the lab's builds, so that both use the same cache.
-    ...vetted.map((folder): Check => ["go", "-C", folder, "vet", "-trimpath", "."]),
+    ...vetted.map((folder): Check => ["go", "-C", folder, "vet", ...COMPILER_FLAGS, "."]),
   ];
   return runChecks(checks, checkout);
 }

@@ -39,7 +39,7 @@ export function onlyController(): void {
     await expectNoChanges();
   });
 
-  test("it becomes a worker too, and a pure controller again", async () => {
+  soakTest("it becomes a worker too, and a pure controller again", async () => {
     const ca = await caFingerprint("c1");
     await siteWith({ "vms.c1.role": "controller+worker" });
     await up();
