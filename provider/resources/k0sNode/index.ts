@@ -249,7 +249,7 @@ export const k0sNode: Resource<Inputs, State> = {
       refuseTakenAddress(wanted, observed);
       if (state === undefined) refuseImported(wanted);
       if (recorded === undefined) refuseTakenName(wanted, observed);
-      await refuseJoin(context, wanted, state);
+      await refuseJoin(context, wanted, observed);
       warnOfReplacedLabels(context, wanted, observed, recorded);
     } catch (error) {
       if (!isLinkLost(error)) throw error;

@@ -1,5 +1,7 @@
 /** What a change of a member would do, and why it is refused. */
 import { isController } from "../../../contract/names";
+import { isListed } from "../../clients/k0s/observed";
+import type { Observed } from "../../clients/k0s/observed";
 import type { Context } from "../../lifecycle/resource";
 import { explain, plan } from "../vm/decision";
 import { warnOfKeptVolumes } from "../vm/keptVolumes";
@@ -14,8 +16,7 @@ import {
   refuseUntimedWorker,
   refuseUpgradeBefore,
 } from "./refusals";
-import { JOINING } from "./state";
-import type { Inputs, State } from "./state";
+import type { Inputs } from "./state";
 import { losesNode } from "./formerNode";
 import { effectOnMember, findVm, hasChange, isDrainedFirst, pendingOf } from "./vm";
 import { refuseDeclared, refuseLossOfImage, refuseWithoutShares } from "../vm/refusals";
@@ -52,10 +53,10 @@ export async function refuseChange(
 /** Throws if the cluster does not list the member, and cannot take it in. */
 export async function refuseJoin(
   context: Context,
-  { name, vm }: Inputs,
-  state: State | undefined,
+  { name, hostName, role, vm }: Inputs,
+  observed: Observed,
 ): Promise<void> {
-  if (vm?.running === false || (state !== undefined && state.status !== JOINING.status)) return;
+  if (vm?.running === false || isListed(hostName, role, observed)) return;
   await ifClusterAnswers(context, name, (call) =>
     refuseAlarm(call, context.pool.cluster(), `${name} cannot join`),
   );
