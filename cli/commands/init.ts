@@ -120,7 +120,7 @@ async function write(
     );
   }
 
-  if (!request.hasProject && request.pin === undefined) {
+  if (!request.hasProject) {
     const content = await terminal.during("packing pulumi-microvm", () => tarballOf(root, scratch));
     plan.files.set(TARBALL, { content });
   }

@@ -41,14 +41,14 @@ export interface Project {
 
 export const templateOf = (root: string): string => join(root, "templates", "site");
 
-export const packageSpec = (pin: GitPin | undefined): string =>
-  pin === undefined ? `file:${TARBALL}` : `git+${pin.url}#${pin.rev}`;
+/** Never a Git URL: npm 12 refuses one by default, and each installation would compile it. */
+const PACKAGE_SPEC = `file:${TARBALL}`;
 
-/** Without its examples of a site and of a host. */
+/** Without its examples of a site and of a host, and without its permission for Git URLs. */
 function templateFiles(root: string): Files {
   const files: Files = new Map(
     [...filesBelow(templateOf(root))].filter(
-      ([path]) => !/^(stacks|hypervisors)\/|^\.npmignore/.test(path),
+      ([path]) => !/^(stacks|hypervisors)\/|^\.npm(ignore|rc)/.test(path),
     ),
   );
   if (!files.has(".gitignore")) {
@@ -72,7 +72,7 @@ export function projectFiles({ name, stack, hosts, hasWorkers, root, pin }: Proj
   const manifest = z.record(z.string(), z.unknown()).parse(JSON.parse(textOf("package.json")));
   const dependencies = {
     ...z.looseObject({}).parse(manifest["dependencies"]),
-    "pulumi-microvm": packageSpec(pin),
+    "pulumi-microvm": PACKAGE_SPEC,
   };
   const own = { ...manifest, name: name.toLowerCase(), dependencies };
   files.set("package.json", { content: `${JSON.stringify(own, undefined, 2)}\n` });
@@ -131,10 +131,10 @@ export function ownPaths(
   ];
 }
 
-/** A package.json that `npm install` has made may name a tarball outside the repository. */
+/** A package.json that `npm install` has made may name a Git URL, or a tarball elsewhere. */
 export function packagesToInstall(directory: string): string[] {
-  const isOutside = /^file:(\.\.|\/)/.test(dependencyOf(directory) ?? "");
-  return isOutside && existsSync(join(directory, TARBALL)) ? [packageSpec(undefined)] : [];
+  const isOutside = /^(file:(\.\.|\/)|git)/.test(dependencyOf(directory) ?? "");
+  return isOutside && existsSync(join(directory, TARBALL)) ? [PACKAGE_SPEC] : [];
 }
 
 /**

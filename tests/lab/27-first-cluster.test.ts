@@ -49,9 +49,9 @@ test("with the step on the hosts, at most six commands lead to Ready nodes", asy
   expect(text).toMatch(/^kw1 +Ready .*\nkw2 +Ready /m);
 });
 
-test("the repository pins the commit, Git has all files, and the preview is empty", async () => {
+test("the repository has the package, Git has all files, and the preview is empty", async () => {
   const file = (name: string): string => readFileSync(join(user.directory, name), "utf8");
-  expect(file("package.json")).toMatch(new RegExp(`"git\\+${user.url}#[0-9a-f]{40}"`));
+  expect(file("package.json")).toContain('"file:vendor/pulumi-microvm.tgz"');
   expect(await ok(later("git ls-files --others --exclude-standard"))).toBe("");
   await ok(later("pulumi preview --expect-no-changes"));
 });

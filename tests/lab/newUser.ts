@@ -15,7 +15,7 @@ import { sshConfigFile } from "../../lab/ssh";
 import { execute, start } from "./lab";
 import type { Ended, Started } from "./lab";
 
-/** `npx` and `init` each compile the package. */
+/** `npx` compiles the package. */
 export const LIMIT_MS = 1_800_000;
 const CHARTS_PORT = "18879";
 const CHARTS = `http://127.0.0.1:${CHARTS_PORT}`;

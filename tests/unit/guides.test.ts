@@ -55,14 +55,16 @@ function pathsIn(words: readonly string[]): string[] {
   );
 }
 
-const NPM = ["ci", "install", "update"];
+const NPM = ["ci", "install", "pack", "update"];
 const GIT = ["add", "commit", "init", "push", "switch"];
 
 /** How each program's words are checked. A program without an entry is a failure. */
 const CHECK: Record<string, (words: string[]) => Promise<void> | void> = {
-  npx: ([program, ...words]) => {
-    expect(["pulumi-microvm", "git+URL"]).toContain(program);
-    return parseCommandLine(words);
+  npx: (words) => {
+    // npm 12 refuses a Git URL without the option.
+    const start = words[0] === "pulumi-microvm" ? [words[0]] : ["--allow-git=root", "git+URL"];
+    expect(words.slice(0, start.length)).toEqual(start);
+    return parseCommandLine(words.slice(start.length));
   },
   "pulumi-microvm": parseCommandLine,
   npm: ([command = "", script = ""]) => {

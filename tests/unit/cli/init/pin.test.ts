@@ -48,12 +48,13 @@ test("an installed package has the pin of its lock file, or is packed as it is",
   }
 });
 
-test("the npm package, the flake and a host get the same commit", () => {
+test("the flake and a host get the commit, and npm the compiled package", () => {
   const hosts = [hostOf(1, { git: "yes" })];
   const project = { name: "My.Site", stack: "1.10", hosts, hasWorkers: false };
   const files = projectFiles({ ...project, root: packageRoot(), pin: PIN });
   const text = (path: string): string => String(files.get(path)?.content);
-  expect(text("package.json")).toContain(`"pulumi-microvm": "git+${PIN.url}#${REV}"`);
+  expect(text("package.json")).toContain('"pulumi-microvm": "file:vendor/pulumi-microvm.tgz"');
+  expect(files.has(".npmrc")).toBe(false);
   expect(text("flake.nix")).toContain(`pulumi-microvm.url = "git+${PIN.url}?rev=${REV}";`);
   expect(text("flake.nix")).toContain("# roles.worker");
   expect(text(".github/workflows/apply.yml")).toContain('STACK: "1.10"');
