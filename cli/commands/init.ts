@@ -156,7 +156,7 @@ async function finish(
       networks: model.hypervisors.find(({ name }) => name === host.name)?.networks,
     }));
   const paths = ownPaths(request, hosts);
-  const packages = packagesToInstall(directory);
+  const packages = packagesToInstall(directory, request.hasProject);
   const failures = await setUp(terminal, { directory, stack, paths, packages, kept, pin });
   if (failures.length > 0) {
     throw new CliError(

@@ -12,7 +12,7 @@ export const GET_NIX =
   "Install it with: curl -fsSL https://nixos.org/nix/install | sh -s -- --daemon\n  " +
   "To upgrade it, run as root: nix upgrade-nix. On NixOS, upgrade the system instead.";
 
-/** The command for a package of nixpkgs. Not from nixos-26.05, which has only Helm 3. */
+/** The command for a package of nixpkgs. Not from the user's release, which may have Helm 3. */
 export const fromNixpkgs = (attribute: string): string =>
   "nix --extra-experimental-features 'nix-command flakes' profile install " +
   `'github:NixOS/nixpkgs/nixos-unstable#${attribute}'`;

@@ -59,7 +59,7 @@ export function parseFacts(answer: Answer) {
     platform: `${first("platform")}-linux`,
     processors: Number(first("processors")) || 1,
     memoryMiB: memoryMiB("MemTotal"),
-    availableMiB: memoryMiB("MemAvailable"),
+    availableMiB: memoryMiB("MemAvailable") + zfsCacheMiB(lines("zfs-cache")),
     hasKvm: answer.has("kvm"),
     hasGit: answer.has("git"),
     volumes: mountOf(lines("volumes")),
@@ -84,8 +84,22 @@ export function parseFacts(answer: Answer) {
     hardware: answer.has("hardware") ? lasting(`${lines("hardware").join("\n")}\n`) : undefined,
     /** The open encrypted devices. A host also boots without its swap. */
     encrypted: matches(lines("devices"), /^crypt (\S+)(?: (?!swap$)|$)/),
+    /** GRUB unlocks a disk, or the initrd has a key for one. Its SSH keys unlock none. */
+    hasUnlockSettings:
+      answer.has("grub-unlocks") ||
+      answer.has("key-file") ||
+      lines("initrd-secrets").some((line) => !line.includes("ssh")),
+    /** A name, or the path of a file that the present configuration builds. */
+    keyMap: matches(lines("console"), /^KEYMAP="?([^"\s]+)/)[0],
     login: loginOf(lines),
   };
+}
+
+/** MemAvailable omits the cache of ZFS, which shrinks to its minimum when VMs need the memory. */
+function zfsCacheMiB(lines: readonly string[]): number {
+  const bytes = (name: string): number =>
+    Number(matches(lines, new RegExp(`^${name} +\\d+ +(\\d+)`))[0] ?? 0);
+  return Math.floor(Math.max(0, bytes("size") - bytes("c_min")) / 2 ** 20);
 }
 
 /** The addresses that a device has answered for. */
@@ -219,9 +233,9 @@ function loginOf(lines: (name: string) => readonly string[]) {
   return {
     uid: Number(uid),
     home,
-    ports: matches(lines("sshd"), /^listenaddress .*:(\d+)$/).map(Number),
+    ports: matches(lines("sshd"), /^listenaddress .*:(\d+)$/i).map(Number),
     allowsForwarding: !lines("sshd").some((line) =>
-      /^(allowtcpforwarding (no|remote)|disableforwarding yes)$/.test(line),
+      /^(allowtcpforwarding (no|remote)|disableforwarding yes)$/i.test(line),
     ),
     authorizedKeys: keys("authorized"),
     authorities: keys("authorities"),

@@ -1,4 +1,5 @@
 /** The hosts of a proposal: their names, what rules them out, and what the user must know. Pure. */
+import { isIP } from "node:net";
 import type { HostNetwork } from "../../contract/resources/network";
 import { CliError, EXIT } from "../errors";
 import type { Facts } from "./facts";
@@ -75,6 +76,12 @@ export function requireManageable({ name, hop, facts, uplink }: Host): void {
   // nixos-generate-config misses an encrypted device below LVM or ZFS.
   const locked = facts.encrypted.find((one) => hardware?.includes(`devices."${one}"`) === false);
   if (locked !== undefined) refuse(`the new system would not unlock the disk ${locked} at boot`);
+  if (facts.encrypted.length > 0 && facts.hasUnlockSettings) {
+    refuse("GRUB or a key file unlocks its disks, and init cannot copy these settings");
+  }
+  if (facts.encrypted.length > 0 && facts.keyMap?.startsWith("/") === true) {
+    refuse("init cannot copy the keyboard layout in which you type the passphrase of its disks");
+  }
   if (["bond", "vlan"].includes(uplink.nic.kind)) {
     refuse(`its uplink ${uplink.nic.name} is a ${uplink.nic.kind}`);
   }
@@ -104,7 +111,7 @@ export function requireManageable({ name, hop, facts, uplink }: Host): void {
 }
 
 /** What may need the user's attention, but does not prevent a site. */
-export function warningsOf({ name, facts, uplink }: Host): string[] {
+export function warningsOf({ name, hop, facts, uplink }: Host): string[] {
   const { address, link, gateway } = uplink;
   const routes = facts.routes.filter(
     ({ dst, dev, gateway: via }) => dev === link.name && dst !== "default" && via !== undefined,
@@ -118,6 +125,15 @@ export function warningsOf({ name, facts, uplink }: Host): string[] {
       address.isDynamic &&
       `has ${formatAddress(address)} from DHCP, and keeps it as a static address of the bridge. ` +
         "Exclude it from the range of the DHCP server.",
+    isMoved &&
+      address.isDynamic &&
+      facts.reachedAt === address.ip &&
+      isIP(hop.address) === 0 &&
+      `is reached by the name ${hop.address}. A name that the router knows from DHCP ends with ` +
+        `the lease. Give it a fixed DNS entry, or set its address in the site to ${address.ip}.`,
+    facts.encrypted.length > 0 &&
+      "has encrypted disks. A reboot that undoes a failed switch may wait for their passphrase, " +
+        "so keep its console within reach.",
     isMoved &&
       routes.length > 0 &&
       `has routes through ${link.name} to ${routes.map(({ dst }) => dst).join(", ")}. Add them ` +

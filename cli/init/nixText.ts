@@ -129,6 +129,7 @@ function cardSettings({ uplink: { link, address }, facts }: Host): Line[] {
 /** For a host whose system `up` deploys: hypervisors/NAME.nix. */
 export function systemModule(host: Host, inherited: Inherited): string {
   const { name, facts } = host;
+  const { keyMap = "us" } = facts;
   const hasOtherName =
     facts.hostName !== name && /^[a-z0-9]([\w-]{0,61}[a-z0-9])?$/i.test(facts.hostName);
   return moduleText(
@@ -142,6 +143,7 @@ export function systemModule(host: Host, inherited: Inherited): string {
     [
       hasOtherName && `networking.hostName = ${nixString(facts.hostName)};`,
       facts.hostId !== undefined && `networking.hostId = ${nixString(facts.hostId)};`,
+      keyMap !== "us" && !keyMap.startsWith("/") && `console.keyMap = ${nixString(keyMap)};`,
     ],
     facts.bootLoader === undefined ? [] : bootLines(facts.bootLoader),
     bridgeSettings(host, inherited),

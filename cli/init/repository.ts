@@ -131,9 +131,13 @@ export function ownPaths(
   ];
 }
 
-/** A package.json that `npm install` has made may name a Git URL, or a tarball elsewhere. */
-export function packagesToInstall(directory: string): string[] {
-  const isOutside = /^(file:(\.\.|\/)|git)/.test(dependencyOf(directory) ?? "");
+/**
+ * A package.json that `npm install` has made may name a tarball outside the repository, or a Git
+ * URL. In an existing project, a Git URL is the user's choice.
+ */
+export function packagesToInstall(directory: string, hasProject: boolean): string[] {
+  const dependency = dependencyOf(directory) ?? "";
+  const isOutside = /^file:(\.\.|\/)/.test(dependency) || (!hasProject && /^git/.test(dependency));
   return isOutside && existsSync(join(directory, TARBALL)) ? [PACKAGE_SPEC] : [];
 }
 

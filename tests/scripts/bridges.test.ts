@@ -1,4 +1,4 @@
-/** A rollback of the host's system removes the bridge that only the rejected system has. */
+/** A rollback of the host's system restores the network of the previous system. */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { system } from "./operations";
@@ -53,4 +53,15 @@ test("a system that was never activated has no bridge to remove", () => {
   expect(box.run("system-switch", wanted).code).toBe(1);
   expect(box.running()).toEqual({ current: "a", phase: "none" });
   expect(changes()).toBe("");
+});
+
+test("a rollback gives a static card its address again", () => {
+  const wanted = system(box);
+  const unit = "network-addresses-eno1.service";
+  mkdirSync(box.path("store/a/etc/systemd/system"), { recursive: true });
+  box.write(`store/a/etc/systemd/system/${unit}`, "[Service]\n");
+  expect(box.run("system-switch", wanted).code).toBe(0);
+  expect(existsSync(box.path("units", unit))).toBe(false);
+  expect(rollBack().code).toBe(0);
+  expect(existsSync(box.path("units", unit))).toBe(true);
 });

@@ -52,7 +52,7 @@ export function answerOf(number: number, changes: Changes = {}): Answer {
   const hardware = join(labSource, "host/files/etc/nixos/hardware-configuration.nix");
   const facts: Changes = {
     connection: `192.0.2.99 50000 ${ip} 22`,
-    ...{ nixos: "yes", kvm: "yes", release: "26.05.20260601.0000000 (Yarara)" },
+    ...{ nixos: "yes", kvm: "yes", release: "26.11.20261201.0000000 (Zokor)" },
     ...{ name: `hv${number}`, platform: "x86_64", processors: "8", ...memory(32) },
     ...{ volumes: mount(500), store: mount(500), ...network([link("eno1", [`${ip}/24`])]) },
     resolvers: "nameserver 192.0.2.1\noptions edns0",

@@ -95,7 +95,8 @@ export const CHECK: Record<CheckName, (facts: HostFacts, required: Requirements)
     return unless(
       skew <= MAX_CLOCK_SKEW_SECONDS,
       `the clock is ${skew} s from this machine's`,
-      "Start a time service (systemd-timesyncd, chrony) on the host or on this machine.",
+      "Set networking.timeServers of the host to servers that it can reach. If its clock is " +
+        "right, synchronize the clock of this machine.",
     );
   },
   memory: (facts, required) => {

@@ -84,6 +84,6 @@ export function refuseClocks(
   throw new ProviderError(
     "checks",
     `${one.name}: its clock is ${seconds} s from ${other.name}'s clock; nothing was changed`,
-    "Start a time service (systemd-timesyncd, chrony) in both guests.",
+    "Set networking.timeServers of both guests to servers that they can reach.",
   );
 }

@@ -18,6 +18,7 @@ survey_machine() {
   say platform uname -m
   say processors nproc
   say memory cat /proc/meminfo
+  say zfs-cache grep -E '^(size|c_min) ' /proc/spl/kstat/zfs/arcstats
   # As the check in probe.sh. A container can have the device on a processor without KVM.
   if [ -c /dev/kvm ]; then holds kvm grep -Eqw 'vmx|svm|CPU implementer' /proc/cpuinfo; fi
   holds git command -v git
@@ -50,11 +51,17 @@ survey_system() {
   say efi-entries ls "$(sed -n 5p /boot/grub/state 2>/dev/null)/EFI"
   say host-id od -An -tx4 -N4 /etc/hostid
   say devices lsblk --raw --noheadings --output TYPE,NAME,FSTYPE
+  say console cat /etc/vconsole.conf
+  holds grub-unlocks grep -qw cryptomount /boot/grub/grub.cfg
+  say initrd-secrets grep -a '^ *cp ' "$SYSTEMS/current-system/append-initrd-secrets"
+  holds key-file grep -rqsE --include='*.nix' '^[^#]*luks.*keyFile' /etc/nixos/
   say hardware nixos-generate-config --show-hardware-config
 }
 
 survey_login() {
-  settings=$(sshd -T -C "user=$p_user,host=localhost,addr=127.0.0.1" 2>/dev/null)
+  # OpenSSH 10.4 and newer print the names in mixed case. The values keep their case.
+  settings=$(sshd -T -C "user=$p_user,host=localhost,addr=127.0.0.1" 2>/dev/null |
+    awk '{ print tolower($1) substr($0, length($1) + 1) }')
   say sshd printf '%s\n' "$settings"
   say account getent passwd "$p_user"
   home=$(getent passwd "$p_user" | cut -d : -f 6)

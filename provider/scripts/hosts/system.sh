@@ -62,6 +62,17 @@ drop_bridges() {
   done
 }
 
+# start_addresses: starts the units that give cards the static addresses of $previous. Since NixOS
+# 26.05 only the card's device wants such a unit, so a switch does not start it. Does not wait,
+# because a card may be missing.
+start_addresses() {
+  for addresses in "$previous"/etc/systemd/system/network-addresses-*.service; do
+    [ -f "$addresses" ] || continue
+    journal "starting ${addresses##*/} of $previous"
+    order systemctl start --no-block "${addresses##*/}" || true
+  done
+}
+
 # roll_back: activates $previous again. $previous is the default of the next boot all the time.
 # Returns false if $previous could not be activated. Stops the running switch first, because it
 # holds the lock of switch-to-configuration.
@@ -77,6 +88,7 @@ roll_back() {
     order systemctl try-restart systemd-networkd.service || true
     return 1
   fi
+  start_addresses
   disarm
   give_up
 }

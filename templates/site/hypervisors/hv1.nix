@@ -4,7 +4,7 @@
   imports = [ ./hv1-hardware.nix ];
 
   # Copy this value from the host's current configuration. Do not set it to the current release.
-  system.stateVersion = "26.05";
+  system.stateVersion = "26.11";
 
   boot.loader.systemd-boot.enable = true;
   boot.loader.efi.canTouchEfiVariables = true;
