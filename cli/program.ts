@@ -128,7 +128,7 @@ function addReviewCommands(program: Command, { terminal, shared, end }: Invocati
     .command("apply")
     .description("run pulumi up if the plan has not changed since its review")
     .argument("[pulumi-options...]", "options for pulumi preview and pulumi up, after --")
-    .option("--hash <hash>", "hash of the reviewed plan; default: from the comment")
+    .option("--hash <hash>", "hash of the reviewed plan; default: from the comment, or ask")
     .option("--pull-request <number>", "default: the one merged with the commit", wholeNumber)
     .option("--account <name>", "owner of the comment; default: the token's account")
     .action(async (args: string[], flags: Omit<ApplyFlags, "directory" | "stack">) => {

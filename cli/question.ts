@@ -2,6 +2,7 @@
 import { createInterface } from "node:readline/promises";
 import { printableLines } from "../provider/base/printable";
 import { CliError, EXIT } from "./errors";
+import { interruptible } from "./interrupt";
 
 /** `remedy`: how to answer without a terminal. Throws if `signal` is aborted. */
 export async function ask(question: string, remedy: string, signal: AbortSignal): Promise<string> {
@@ -13,5 +14,21 @@ export async function ask(question: string, remedy: string, signal: AbortSignal)
     return (await lines.question(printableLines(question), { signal })).trim();
   } finally {
     lines.close();
+  }
+}
+
+export const answerTo = (question: string, remedy: string): Promise<string> =>
+  interruptible((signal) => ask(question, remedy, signal));
+
+/** `remedy`: the flag that answers it. An unclear answer repeats the question. */
+export async function agrees(
+  question: string,
+  remedy: string,
+  byDefault: boolean,
+): Promise<boolean> {
+  for (;;) {
+    const answer = await answerTo(`${question} ${byDefault ? "[Y/n]" : "[y/N]"} `, remedy);
+    if (answer === "") return byDefault;
+    if (/^(y|yes|n|no)$/i.test(answer)) return /^y/i.test(answer);
   }
 }

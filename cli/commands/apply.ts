@@ -10,6 +10,7 @@ import { planDifference } from "../preview/hash";
 import type { PlanHash } from "../preview/hash";
 import { runUp } from "../preview/run";
 import { shortName } from "../preview/urn";
+import { agrees } from "../question";
 import { failureText } from "../report/failure";
 import { textSummary } from "../report/text";
 import { pulumiText, stackOption } from "../state/pulumi";
@@ -41,6 +42,9 @@ const REVIEW_HERE =
   "contains secrets, the hash in a comment is valid only with the workflow's " +
   "PULUMI_MICROVM_PLAN_KEY.";
 
+/** The remedy if no terminal can ask. */
+const PASS_HASH = "Review the plan above, and pass its hash: pulumi-microvm apply --hash HASH";
+
 /** A plan that a person has seen. */
 interface Reviewed {
   hash: string;
@@ -67,6 +71,11 @@ export async function apply(
   if (Object.keys(now.hash.entries).length === 0 && now.model.drift.length === 0) {
     // The engine reports new stack outputs and aliases as no change, but only an `up` records them.
     terminal.note("There is nothing to review. pulumi up records new stack outputs and aliases.");
+  } else if (isReviewedHere(flags)) {
+    if (!(await agrees(`Apply this plan to ${now.stack}?`, PASS_HASH, false))) {
+      terminal.note("Nothing was changed.");
+      return EXIT.notReviewed;
+    }
   } else {
     const reviewed = await reviewedPlan(terminal, flags, now);
     if (!isSamePlan(reviewed.hash, now.hash.hash)) {
@@ -83,6 +92,11 @@ export async function apply(
     );
   }
   return up(terminal, flags, args, now);
+}
+
+/** True if nothing names a reviewed plan, and no workflow runs this command. */
+function isReviewedHere({ hash, pullRequest }: ApplyFlags): boolean {
+  return hash === undefined && pullRequest === undefined && !process.env["GITHUB_API_URL"];
 }
 
 /**

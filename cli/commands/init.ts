@@ -9,7 +9,6 @@ import type { SiteModel } from "../../site/model";
 import { encodeLike } from "../../site/parse/encoding";
 import { CliError, EXIT } from "../errors";
 import type { ExitCode } from "../errors";
-import { agrees } from "../init/dialog";
 import type { Host } from "../init/hosts";
 import { readImport } from "../init/import";
 import { machinesOf } from "../init/inventory/machines";
@@ -34,6 +33,7 @@ import { requestOf } from "../init/request";
 import type { InitFlags, Request } from "../init/request";
 import { setUp } from "../init/setUp";
 import { savedPassphrase, requireUnusedName } from "../init/stack";
+import { agrees } from "../question";
 import type { Terminal } from "../terminal";
 
 export async function init(

@@ -1,24 +1,7 @@
 /** The questions of init. A flag can answer each of them. */
 import { fingerprint, keyBlob } from "../../provider/clients/ssh/hostKey";
 import { CliError, EXIT } from "../errors";
-import { interruptible } from "../interrupt";
-import { ask } from "../question";
-
-const answerTo = (question: string, remedy: string): Promise<string> =>
-  interruptible((signal) => ask(question, remedy, signal));
-
-/** `remedy`: the flag that answers it. An unclear answer repeats the question. */
-export async function agrees(
-  question: string,
-  remedy: string,
-  byDefault: boolean,
-): Promise<boolean> {
-  for (;;) {
-    const answer = await answerTo(`${question} ${byDefault ? "[Y/n]" : "[y/N]"} `, remedy);
-    if (answer === "") return byDefault;
-    if (/^(y|yes|n|no)$/i.test(answer)) return /^y/i.test(answer);
-  }
-}
+import { agrees, answerTo } from "../question";
 
 export async function askStateVersion(host: string): Promise<string | undefined> {
   const question = `What is system.stateVersion in the configuration of ${host}? `;

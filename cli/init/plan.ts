@@ -6,7 +6,7 @@ import { parseSiteWithWarnings } from "../../site/load";
 import type { SiteModel } from "../../site/model";
 import { SiteError } from "../../site/parse/issues";
 import { CliError, EXIT } from "../errors";
-import { agrees } from "./dialog";
+import { agrees } from "../question";
 import { freeAddresses } from "./freeAddresses";
 import { PLATFORMS, warningsOf } from "./hosts";
 import type { Host } from "./hosts";
