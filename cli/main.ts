@@ -8,12 +8,17 @@ import { endWithout } from "./interrupt";
 import { printableLines } from "../provider/base/printable";
 import { version } from "../provider/version";
 import { makeProgram } from "./program";
+import { useSavedPassphrase } from "./state/passphrase";
 import { processTerminal } from "./terminal";
 
 async function main(): Promise<number> {
   endWithout(process.stdout, process.stderr);
   const result: { code: number } = { code: EXIT.done };
   const program = makeProgram(processTerminal(), version(), (code) => (result.code = code));
+  // `init` must see that the user's shell lacks the setting, to print it.
+  program.hook("preAction", (_, command) => {
+    if (command.name() !== "init") useSavedPassphrase();
+  });
   try {
     await program.parseAsync(process.argv);
     return result.code;

@@ -32,8 +32,9 @@ import {
 import { requestOf } from "../init/request";
 import type { InitFlags, Request } from "../init/request";
 import { setUp } from "../init/setUp";
-import { savedPassphrase, requireUnusedName } from "../init/stack";
+import { requireUnusedName } from "../init/stack";
 import { agrees } from "../question";
+import { savedPassphrase } from "../state/passphrase";
 import type { Terminal } from "../terminal";
 
 export async function init(

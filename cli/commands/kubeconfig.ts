@@ -1,14 +1,15 @@
 /** `pulumi-microvm kubeconfig`: writes the kubeconfig of the stack to a file with mode 0600. */
 import { randomUUID } from "node:crypto";
-import { mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
+import { parseUrn } from "../../provider/base/urn";
 import { reveal } from "../../provider/base/wire";
 import { CliError, EXIT, messageOf } from "../errors";
 import type { ExitCode } from "../errors";
 import { CLUSTER } from "../state/cluster";
-import { pulumiText, stackOption } from "../state/pulumi";
+import { pulumiText, selectedStack, stackOption } from "../state/pulumi";
 import { readRecorded } from "../state/state";
-import type { StackFlags } from "../state/state";
+import type { StackFlags, StackState } from "../state/state";
 import type { Terminal } from "../terminal";
 
 export async function kubeconfig(
@@ -16,19 +17,39 @@ export async function kubeconfig(
   file: string,
   flags: StackFlags,
 ): Promise<ExitCode> {
-  const text = (await recordedKubeconfig(terminal, flags)) ?? (await exportedKubeconfig(flags));
+  const state = await readRecorded(terminal, flags.directory, flags.stack);
+  const stack =
+    state === undefined
+      ? await selectedStack(flags.directory, flags.stack)
+      : parseUrn(state.prefix).stack;
+  const text = recordedKubeconfig(state) ?? (await exportedKubeconfig(flags));
   const path = resolve(file);
+  const replaced = serversIn(path).filter((server) => !serversOf(text).includes(server));
   writePrivately(path, text);
+  terminal.note(`Stack: ${stack}`);
+  if (replaced.length > 0) {
+    terminal.note(
+      `${path} no longer reaches ${replaced.join(", ")}. To keep one file for each stack, ` +
+        "name it: pulumi-microvm -s STACK kubeconfig kubeconfig-STACK",
+    );
+  }
   terminal.print(`${path} is written. Use it: export KUBECONFIG=${path}`);
   return EXIT.done;
 }
 
+const serversOf = (text: string): string[] => text.match(/(?<=^ *server: )\S+/gm) ?? [];
+
+/** Empty if the file cannot be read. */
+function serversIn(path: string): string[] {
+  try {
+    return statSync(path).isFile() ? serversOf(readFileSync(path, "utf8")) : [];
+  } catch {
+    return [];
+  }
+}
+
 /** The one of the cluster in the state. After a failed first `up`, the stack has no outputs. */
-async function recordedKubeconfig(
-  terminal: Terminal,
-  { directory, stack }: StackFlags,
-): Promise<string | undefined> {
-  const state = await readRecorded(terminal, directory, stack);
+function recordedKubeconfig(state: StackState | undefined): string | undefined {
   const cluster = state?.resources.find(({ type }) => type === CLUSTER);
   const { kubeconfig: text } = reveal(cluster?.outputs ?? {});
   return typeof text === "string" && text !== "" ? text : undefined;

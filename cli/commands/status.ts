@@ -2,6 +2,7 @@
  * `pulumi-microvm status`: the current state of the hosts, as the provider reads it. Changes
  * nothing.
  */
+import { parseUrn } from "../../provider/base/urn";
 import { pause } from "../../provider/base/wait";
 import { EXIT } from "../errors";
 import type { ExitCode } from "../errors";
@@ -26,6 +27,7 @@ export async function status(terminal: Terminal, flags: StatusFlags): Promise<Ex
   for (;;) {
     // Outside of `interruptible`, so that a signal ends the program at once.
     const state = await readState(terminal, flags.directory, flags.stack);
+    if (!flags.json) terminal.note(`Stack: ${parseUrn(state.prefix).stack}`);
     const isDone = await interruptible(async (signal) => {
       const found = await terminal.during("looking at the hosts", () => observe(state, signal));
       if (found === undefined) return true;

@@ -6,6 +6,7 @@ import { dirname, join, resolve } from "node:path";
 import { z } from "zod";
 import { isNotInstalled, outputOf } from "../../contract/process";
 import { CliError, EXIT, messageOf } from "../errors";
+import { passphraseFile } from "../state/passphrase";
 import { writeWhole } from "./repository";
 
 const setting = (name: string): string | undefined => process.env[name] || undefined;
@@ -43,19 +44,6 @@ export async function requireUnusedName(scratch: string, project: string, stack:
     EXIT.usage,
     "Give this project another name: --name NAME",
   );
-}
-
-/** The file that the user must name in PULUMI_CONFIG_PASSPHRASE_FILE, unless they have set one. */
-export function savedPassphrase(): string | undefined {
-  const file = passphraseFile();
-  return file !== undefined && existsSync(file) ? file : undefined;
-}
-
-function passphraseFile(): string | undefined {
-  const isSet = "PULUMI_CONFIG_PASSPHRASE" in process.env;
-  if (isSet || setting("PULUMI_CONFIG_PASSPHRASE_FILE") !== undefined) return undefined;
-  const configuration = setting("XDG_CONFIG_HOME") ?? join(homedir(), ".config");
-  return join(configuration, "pulumi-microvm", "passphrase");
 }
 
 /** Keeps an existing passphrase, because other stacks need it. */

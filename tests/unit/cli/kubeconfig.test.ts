@@ -26,7 +26,7 @@ test("writes the secret output with mode 0600, and prints no part of it", async 
   expect(code).toBe(0);
   expect(readFileSync(file(), "utf8")).toBe("apiVersion: v1\nhunter2\n");
   expect(statSync(file()).mode & 0o777).toBe(0o600);
-  expect(out).toBe(`${file()} is written. Use it: export KUBECONFIG=${file()}`);
+  expect(out).toBe(`Stack: prod\n${file()} is written. Use it: export KUBECONFIG=${file()}`);
   expect(calls().at(-1)).toMatch(/^stack output --json --show-secrets --stack=prod/);
 });
 
@@ -39,6 +39,14 @@ test("after a failed first up, the state has it, but the stack has no outputs", 
   ]);
   expect(await run("kubeconfig", file())).toMatchObject({ code: 0 });
   expect(readFileSync(file(), "utf8")).toBe("new");
+});
+
+test("says when it replaces the kubeconfig of another cluster, and only then", async () => {
+  writeFileSync(file(), "    server: https://192.0.2.20:6443\n");
+  outputs({ kubeconfig: "    server: https://192.0.2.40:6443\n" });
+  const write = async () => (await run("-s", "staging", "kubeconfig", file())).out;
+  expect(await write()).toMatch(/^Stack: staging\n.* no longer reaches https:..192.0.2.20:6443/);
+  expect(await write()).not.toContain("no longer");
 });
 
 test("a file that others could read is replaced, not filled", async () => {

@@ -1,0 +1,24 @@
+/** The file in which `init` keeps the passphrase of the stacks. */
+import { existsSync } from "node:fs";
+import { homedir } from "node:os";
+import { join } from "node:path";
+
+/** Undefined if the user has set a passphrase or a file. */
+export function passphraseFile(): string | undefined {
+  const { env } = process;
+  if ("PULUMI_CONFIG_PASSPHRASE" in env || env["PULUMI_CONFIG_PASSPHRASE_FILE"]) return undefined;
+  const configuration = env["XDG_CONFIG_HOME"] || join(homedir(), ".config");
+  return join(configuration, "pulumi-microvm", "passphrase");
+}
+
+/** The file that `pulumi` needs in PULUMI_CONFIG_PASSPHRASE_FILE, unless the user has set one. */
+export function savedPassphrase(): string | undefined {
+  const file = passphraseFile();
+  return file !== undefined && existsSync(file) ? file : undefined;
+}
+
+/** Passes that file to each `pulumi` that this process starts. */
+export function useSavedPassphrase(): void {
+  const file = savedPassphrase();
+  if (file !== undefined) process.env["PULUMI_CONFIG_PASSPHRASE_FILE"] = file;
+}
