@@ -30,8 +30,10 @@ const MADE = [
   "flake.lock",
   "hypervisors/hv2.nix",
   "vendor/",
+  "./vendor/",
   "hosts/",
   "package-lock.json",
+  "pnpm-workspace.yaml",
   "stack.json",
 ];
 

@@ -23,7 +23,7 @@ test.each([
 ])("the answer %j ends with code %i, after %i up", async (answer, code, count) => {
   mockQuestion.mockResolvedValue(answer);
   const result = await run("apply");
-  expect(result).toMatchObject({ code, out: expect.stringContaining("kw1") as string });
+  expect(result).toMatchObject({ code, out: expect.stringContaining("1 to update") as string });
   expect(ups()).toHaveLength(count);
 });
 
