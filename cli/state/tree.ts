@@ -1,10 +1,16 @@
 /** Reads the GitOps tree as a preview does, but contacts no host, cluster or server of charts. */
 import { z } from "zod";
+import { exampleKeyWarnings } from "../../components/gitops/exampleKey";
 import { readGitOps } from "../../components/gitops/readGitOps";
 import type { GitOpsReading, GitOpsSecrets } from "../../components/gitops/readGitOps";
 import { disksOf } from "../../components/gitops/releases/cephDisks";
 import { inspectRepository } from "../../components/gitops/repository";
-import { digestOfBuild, submodulesOf } from "../../components/gitops/siteGitOps";
+import {
+  NO_PASSWORD,
+  digestOfBuild,
+  needsPassword,
+  submodulesOf,
+} from "../../components/gitops/siteGitOps";
 import { repositoryRoot } from "../../components/gitops/tree/artifact";
 import { PROGRAMS } from "../../components/gitops/tree/commands";
 import { isUnavailable } from "../../components/gitops/tree/inputs";
@@ -27,7 +33,11 @@ export async function checkTree(
 ): Promise<void> {
   const { tree } = gitOps;
   const warn = (text: string): void => terminal.note(`warning: ${text}`);
-  const secrets = (tree && flags && (await secretsOf(flags))) ?? { areUnknown: true };
+  const isNeeded = tree !== undefined || needsPassword(gitOps);
+  const stated = isNeeded && flags !== undefined ? await secretsOf(flags) : undefined;
+  if (stated?.hasPassword === false && needsPassword(gitOps)) warn(NO_PASSWORD);
+  const secrets = stated ?? { areUnknown: true };
+  if (tree !== undefined) exampleKeyWarnings(tree.directory).forEach((text) => warn(text));
   const disks = disksOf(vms, hypervisors);
   const skipping = (what: string) => (error: unknown) => {
     if (!isUnavailable(error)) throw new CliError(messageOf(error), EXIT.findings);
@@ -91,8 +101,13 @@ const configuration = z.record(
   z.object({ value: z.string().optional(), objectValue: z.unknown().optional() }),
 );
 
+interface StackSecrets extends GitOpsSecrets {
+  /** Of Gitea. */
+  hasPassword: boolean;
+}
+
 /** Undefined if Pulumi cannot decrypt them. */
-async function secretsOf({ directory, stack }: StackFlags): Promise<GitOpsSecrets | undefined> {
+async function secretsOf({ directory, stack }: StackFlags): Promise<StackSecrets | undefined> {
   const args = ["config", "--json", "--open", "--show-secrets", ...stackOption(stack)];
   const text = await tryPulumi(directory, args);
   if (text === undefined) return undefined;
@@ -102,5 +117,9 @@ async function secretsOf({ directory, stack }: StackFlags): Promise<GitOpsSecret
   const stated = entry("clusterSecrets");
   const clusterSecrets = texts.safeParse(stated?.objectValue).data;
   if (stated !== undefined && clusterSecrets === undefined) return undefined;
-  return { ...(ageKey !== undefined && { ageKey }), ...(clusterSecrets && { clusterSecrets }) };
+  return {
+    hasPassword: entry("giteaPassword") !== undefined,
+    ...(ageKey !== undefined && { ageKey }),
+    ...(clusterSecrets && { clusterSecrets }),
+  };
 }

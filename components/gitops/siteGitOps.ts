@@ -22,6 +22,7 @@ import type { StatedObject } from "./bootstrap/files";
 import { giteaOf } from "./bootstrap/gitServer";
 import type { Administrator } from "./bootstrap/gitServer";
 import type { ClusterSecrets, PushedTree, SiteGitOps } from "./gitOps";
+import { exampleKeyWarnings } from "./exampleKey";
 import { readGitOps } from "./readGitOps";
 import { disksOf } from "./releases/cephDisks";
 import type { GitOpsReading, GitOpsSecrets } from "./readGitOps";
@@ -37,21 +38,28 @@ import { inPlace } from "./tree/limits";
 import { at, isTrueAt } from "./tree/json";
 
 const SET = "pulumi config set --secret";
+export const NO_PASSWORD = `gitops.seeds.gitea needs a password: ${SET} giteaPassword`;
 /**
  * Gitea's default MIN_PASSWORD_LENGTH, in bytes. The first start accepts any password. At each
  * later start, the chart runs `change-password`, which requires this length.
  */
 const SHORTEST_PASSWORD = 8;
 
+/** A bootstrap may have the password in a Secret instead. */
+export const needsPassword = ({ seeds, flux }: GitOpsModel): boolean =>
+  seeds.some(({ name }) => name === "gitea") && flux?.bootstrap === undefined;
+
 export async function readSiteGitOps(
   gitOps: GitOpsModel,
   { vms, hypervisors }: Pick<SiteModel, "vms" | "hypervisors">,
 ): Promise<SiteGitOps> {
   const secrets = configured();
-  const hasGitea = gitOps.seeds.some(({ name }) => name === "gitea");
-  if (hasGitea && gitOps.flux?.bootstrap === undefined) await requirePassword(secrets);
+  if (needsPassword(gitOps)) await requirePassword(secrets);
   const read = await readGitOps(gitOps, disksOf(vms, hypervisors), await plainOf(secrets));
   const { bootstrap } = read;
+  for (const text of gitOps.tree ? exampleKeyWarnings(gitOps.tree.directory) : []) {
+    void pulumi.log.warn(text);
+  }
   return {
     seeds: read.seeds,
     tree: await pushedTree(gitOps, read),
@@ -84,9 +92,7 @@ async function withPasswordOf(
 }
 
 async function requirePassword({ giteaPassword }: ClusterSecrets): Promise<void> {
-  if (giteaPassword === undefined) {
-    throw new pulumi.RunError(`gitops.seeds.gitea needs a password: ${SET} giteaPassword`);
-  }
+  if (giteaPassword === undefined) throw new pulumi.RunError(NO_PASSWORD);
   if (Buffer.byteLength(await valueOf(giteaPassword)) >= SHORTEST_PASSWORD) return;
   throw new pulumi.RunError(
     `giteaPassword has fewer than ${SHORTEST_PASSWORD} characters, so Gitea would not start ` +
@@ -178,8 +184,14 @@ function recurses(root: string, source: StatedObject | undefined, needed?: strin
 }
 
 /** The tree need not apply this file. It is long, so it is parsed only if it may have an anchor. */
-function refuseAliases(file: string): void {
+function checkManifests(file: string): void {
   const text = readFileSync(file, "utf8");
+  // The shell leaves such a file if `flux` is missing or fails.
+  if (text.trim() === "") {
+    throw new pulumi.RunError(
+      `gitops.flux.manifests: ${file} is empty. Write it with: flux install --export`,
+    );
+  }
   if (!/(^|[\s[{,])&[^\s&]/.test(text)) return;
   try {
     inPlace(file, () => checkLimits(text));
@@ -197,7 +209,7 @@ export async function digestOfBuild(
   if (tree === undefined || flux === undefined) return undefined;
   const path = join(tree.directory, flux.manifests);
   const status = statSync(path, { throwIfNoEntry: false });
-  if (status?.isFile() === true) refuseAliases(path);
+  if (status?.isFile() === true) checkManifests(path);
   if (status?.isDirectory() !== true) return undefined;
   const build = withinLimits(PROGRAMS.kustomize, isOffline);
   const text = await build(path).catch((error: unknown) => {
