@@ -57,6 +57,15 @@ export function connect<Host extends { name: string; facts: Facts }>(
   range: Range | undefined,
   site = "",
 ): Connected<Host>[] {
+  const [only, ...more] = hosts;
+  if (
+    range !== undefined &&
+    only !== undefined &&
+    more.length === 0 &&
+    isInternal(only.facts, range)
+  ) {
+    return connect(hosts, undefined, site);
+  }
   const behindNat: Connected<Host>[] = [];
   for (const host of range === undefined ? hosts : []) {
     if (verdictsOf(host.facts, range).some(({ verdict }) => typeof verdict !== "string")) continue;
@@ -122,6 +131,26 @@ function usableUplinks({ name, facts }: { name: string; facts: Facts }, range: R
   );
 }
 
+/** The link itself, or its port if it is a bridge. */
+export function wiredPort({ links }: Facts, link: Link): Link | undefined {
+  const ports =
+    link.kind === "bridge" ? links.filter(({ master }) => master === link.name) : [link];
+  // The other veths lead to containers, as on the bridge of Docker.
+  return ports.find(
+    ({ kind, name }) => PORTS.includes(kind) && (kind !== "veth" || /^(en|eth|host)/.test(name)),
+  );
+}
+
+/** An import names the address of one VM. On a bridge without a card, or a tap, it shows no LAN. */
+const isInternal = (facts: Facts, { first, last }: Range): boolean =>
+  first === last &&
+  facts.links.some(
+    (link) =>
+      ["bridge", "tun"].includes(link.kind) &&
+      wiredPort(facts, link) === undefined &&
+      link.addresses.some((one) => isHostOf(formatAddress(one), ipOfNumber(first))),
+  );
+
 /** A text says why the VMs cannot use this network. */
 function uplinkOf(
   facts: Facts,
@@ -134,11 +163,7 @@ function uplinkOf(
   const gateway = facts.routes.find(
     ({ dst, dev }) => dst === "default" && dev === link.name,
   )?.gateway;
-  const ports = isBridge ? facts.links.filter(({ master }) => master === link.name) : [link];
-  // The other veths lead to containers, as on the bridge of Docker.
-  const nic = ports.find(
-    ({ kind, name }) => PORTS.includes(kind) && (kind !== "veth" || /^(en|eth|host)/.test(name)),
-  );
+  const nic = wiredPort(facts, link);
   if (nic === undefined) return "has no wired card";
   if (!isIPv4Network(formatAddress(address))) return "leaves no address for a VM";
   const network = networkOf(formatAddress(address));

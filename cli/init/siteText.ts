@@ -32,7 +32,10 @@ export interface NewSite extends Choices {
 export interface ImportSite extends Choices {
   operatorKeys: readonly string[];
   hosts: readonly Host[];
-  network: object;
+  /** Further keys of each hypervisor, by its name. */
+  ofHosts: ReadonlyMap<string, object>;
+  network: object | undefined;
+  networks: object | undefined;
   cluster?: object;
   vms: object;
 }
@@ -42,6 +45,7 @@ const HEAD =
   "# The hypervisors and VMs of this stack. Edit it, then run `pulumi up`.\n";
 
 const IMPORT_COMMENTS = {
+  networks: "The other networks of the VMs, as the hosts have them. See docs/networks.md.",
   gitops: "The cluster has a pod network, and your Flux continues to manage the add-ons.",
   vms:
     "As they run. Without import: true, a VM restarts once, with the system of this site.\n" +
@@ -81,7 +85,9 @@ export function newSite(proposal: Proposal, site: NewSite): string {
   };
   const inLan = hosts.filter(({ uplink }) => uplink.nat === undefined);
   const network =
-    inLan.map(networkKeysOf).find(({ gateway }) => gateway !== undefined) ?? isolated(inLan);
+    inLan.map(networkKeysOf).find(({ gateway }) => gateway !== undefined) ??
+    isolated(inLan) ??
+    guessed(hosts);
   const hasCluster = vms.some(({ kind }) => kind === "controller");
   const body = render({
     flake: "..",
@@ -102,12 +108,12 @@ export function newSite(proposal: Proposal, site: NewSite): string {
 }
 
 export function importSite(site: ImportSite): string {
-  const { hosts, operatorKeys, network, cluster, vms } = site;
+  const { hosts, operatorKeys, ofHosts, network, networks, cluster, vms } = site;
   const jumps = new JumpHosts([]);
   // The memory that a host has free says nothing about the VMs that it already runs.
-  const hypervisors = hypervisorsOf(hosts, site, jumps, { limitsMemory: false });
+  const hypervisors = hypervisorsOf(hosts, site, jumps, { limitsMemory: false, ofHosts });
   const entries = {
-    ...{ flake: "..", ssh: { operatorKeys, jumpHosts: jumps.added() }, network },
+    ...{ flake: "..", ssh: { operatorKeys, jumpHosts: jumps.added() }, network, networks },
     ...(cluster && { cluster, gitops: { seeds: { cilium: { skip: true } } } }),
     ...{ hypervisors, vms },
   };
@@ -167,7 +173,10 @@ function hypervisorsOf(
   hosts: readonly Host[],
   choices: Choices,
   jumps: JumpHosts,
-  { limitsMemory } = { limitsMemory: true },
+  {
+    limitsMemory = true,
+    ofHosts,
+  }: { limitsMemory?: boolean; ofHosts?: ImportSite["ofHosts"] } = {},
 ): object {
   const entries = hosts.map(({ name, hop, facts, uplink }) => {
     const { address, ...ssh } = jumps.keysOf(hop);
@@ -177,6 +186,7 @@ function hypervisorsOf(
       ...(uplink.nat === undefined
         ? { bridge: uplink.bridge, hostIp: formatAddress(uplink.address) }
         : ownAddresses(uplink, facts)),
+      ...ofHosts?.get(name),
       ...(limitsMemory && { memory: formatSize(Math.max(1, roomOf(facts).memoryMiB)) }),
       ...(facts.platform !== choices.platform && { build: "host" }),
       ...(!facts.hasKvm && { checks: { kvm: "warn" } }),
@@ -187,13 +197,15 @@ function hypervisorsOf(
   return Object.fromEntries(entries);
 }
 
+/** The value of a key that takes both families. */
+export function oneOrList(...all: (string | undefined)[]): string | string[] | undefined {
+  const known = all.filter((one) => one !== undefined);
+  return known.length > 1 ? known : known[0];
+}
+
 /** The card of a host without a LAN keeps what it has. */
 function ownAddresses({ link, address, gateway }: Uplink, facts: Facts): object {
   const { address: ipv6, gateway: gateway6 } = staticIPv6(link, facts);
-  const oneOrList = (...all: (string | undefined)[]): string | string[] | undefined => {
-    const known = all.filter((one) => one !== undefined);
-    return known.length > 1 ? known : known[0];
-  };
   return {
     hostIp: oneOrList(
       address.isDynamic ? "dhcp" : formatAddress(address),
@@ -209,7 +221,8 @@ function natNetworksOf({ hosts, vms }: Proposal): object | undefined {
     if (nat === undefined) return [];
     const controller = vms.find((vm) => vm.host === host && vm.kind === "controller");
     const forward = controller && [{ port: 6443, to: controller.name }];
-    const { nameservers } = networkKeysOf(host);
+    // Without the key, network.nameservers applies, which the warning about this host names.
+    const nameservers = host.facts.nameservers.length > 0 ? host.facts.nameservers : undefined;
     return [[nat.name, { kind: "nat", cidr: nat.cidr, nameservers, forward }] as const];
   });
   return entries.length === 0 ? undefined : Object.fromEntries(entries);
@@ -248,6 +261,14 @@ class JumpHosts {
 function networkKeysOf({ facts, uplink: { gateway } }: Host) {
   const fallback = gateway === undefined ? [] : [gateway];
   return { gateway, nameservers: facts.nameservers.length > 0 ? facts.nameservers : fallback };
+}
+
+/** For nat networks whose host has no name server that VMs can reach. */
+function guessed(hosts: readonly Host[]): object | undefined {
+  const host = hosts.find(
+    ({ facts, uplink }) => uplink.nat !== undefined && facts.nameservers.length === 0,
+  );
+  return host && { nameservers: networkKeysOf(host).nameservers };
 }
 
 /** Without a gateway, VMs reach only the name servers in the LAN. */

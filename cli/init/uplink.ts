@@ -18,6 +18,9 @@ export interface Uplink {
   nic: Link;
   bridge: string;
   gateway: string | undefined;
-  /** The host has no LAN. `network` and `bridge` are then those of this nat network. */
+  /**
+   * The host has no LAN. `network` and `bridge` are then those of this nat network. In an
+   * import, it can be a named network of another kind.
+   */
   nat?: Nat;
 }

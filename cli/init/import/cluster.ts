@@ -4,6 +4,7 @@ import { z } from "zod";
 import { isController } from "../../../contract/names";
 import type { K0sRole } from "../../../contract/names";
 import { validName } from "../hosts";
+import { oneOrList } from "../siteText";
 import type { Imported } from "./vm";
 
 /** The groups do not tell whether a controller also runs pods. Its unit does. */
@@ -29,6 +30,7 @@ const configuration = z.object({
       network: optional(
         z.object({
           ...{ podCIDR: text, serviceCIDR: text },
+          dualStack: optional(z.object({ enabled, IPv6podCIDR: text, IPv6serviceCIDR: text })),
           nodeLocalLoadBalancing: optional(z.object({ enabled })),
           controlPlaneLoadBalancing: optional(
             z.object({
@@ -48,6 +50,8 @@ const configuration = z.object({
 
 /** Of k0s, for the first instance. */
 const DEFAULT_ROUTER_ID = 51;
+const DEFAULT_PODS = "10.244.0.0/16";
+const DEFAULT_SERVICES = "10.96.0.0/12";
 
 /** A text says why there is no cluster to take over. */
 export function clusterKeys(vms: readonly Imported[], caFingerprint: string | undefined) {
@@ -71,12 +75,20 @@ export function clusterKeys(vms: readonly Imported[], caFingerprint: string | un
     ...(endpoint !== undefined && { endpoint }),
     ...(sans.length > 0 && { sans }),
   };
+  const { podCIDR: pods, serviceCIDR: services, dualStack } = network ?? {};
+  const ranges =
+    dualStack?.enabled === true
+      ? {
+          pods: oneOrList(pods ?? DEFAULT_PODS, dualStack.IPv6podCIDR),
+          services: oneOrList(services ?? DEFAULT_SERVICES, dualStack.IPv6serviceCIDR),
+        }
+      : { pods, services };
   return {
     name: validName(metadata?.name ?? "") || "k0s",
     k0sVersion: k0s.version,
     caFingerprint,
     ...(Object.keys(ofApi).length > 0 && { api: ofApi }),
-    network: { pods: network?.podCIDR, services: network?.serviceCIDR },
+    network: ranges,
     nodeLocalLoadBalancing: network?.nodeLocalLoadBalancing?.enabled ?? false,
   };
 }

@@ -3,10 +3,12 @@ import { posix } from "node:path";
 import { z } from "zod";
 import { VMS_DIRECTORY } from "../../../contract/names";
 import type { K0sRole } from "../../../contract/names";
-import { isIPv4 } from "../../../contract/ip";
+import { canonical } from "../../../contract/ip";
 import { parseJson } from "../../json";
 import { matches } from "../facts";
 import type { Answer } from "../facts";
+import type { Host } from "../hosts";
+import type { ListedVm } from "../inventory/machines";
 import { commandOf, hardwareOf } from "./vmm";
 
 export type Guest = ReturnType<typeof parseGuest>;
@@ -16,6 +18,16 @@ export interface Image {
   /** As blkid names it. Empty if it finds nothing. */
   type: string;
   label: string;
+}
+
+/** What a host knows of a VM of the inventory. */
+export interface Found {
+  listed: ListedVm;
+  host: Host;
+  guest: Guest;
+  images: ReadonlyMap<string, Image | undefined>;
+  /** The address that the host has seen with its MAC. */
+  seenAt: string | undefined;
 }
 
 export function parseGuest(answer: Answer, name: string) {
@@ -28,8 +40,10 @@ export function parseGuest(answer: Answer, name: string) {
   const mounts = lines("fstab").map((line) => line.trim().split(/\s+/));
   const mountPointOf = (...devices: string[]): string | undefined =>
     mounts.find(([device = "", place]) => devices.includes(device) && place?.startsWith("/"))?.[1];
-  const setting = (key: string): string[] =>
-    matches(lines("network"), new RegExp(`^${key}=(\\d+\\.[\\d./]+)`));
+  const setting = (key: string): string[] => {
+    const lists = matches(lines("network"), new RegExp(`^${key}=(.*)`));
+    return [...new Set(lists.flatMap((list) => list.match(/[!-~]+/g) ?? []).map(canonical))];
+  };
   return {
     isInstalled: answer.get("installed")?.includes(name) === true,
     isRunning: has("running"),
@@ -56,12 +70,10 @@ export function parseGuest(answer: Answer, name: string) {
     isEtcElsewhere: has("etc-elsewhere"),
     hostKey: /^ssh-ed25519 [A-Za-z0-9+/]{68}/.exec(lines("host-key")[0] ?? "")?.[0],
     hostName: lines("host-name")[0],
-    /** With their prefix lengths. */
+    /** Of both families, with their prefix lengths. */
     addresses: setting("Address"),
-    gateway: setting("Gateway")[0],
-    nameservers: matches(lines("network"), /^DNS=(.*)/)
-      .flatMap((list) => list.split(" "))
-      .filter(isIPv4),
+    gateways: setting("Gateway"),
+    nameservers: setting("DNS"),
     k0s: k0sOf(lines("k0s"), lines("k0s-configuration").join("\n")),
   };
 }

@@ -7,6 +7,7 @@ import { choicesOf, notesOf, planWith } from "../plan";
 import type { Draft } from "../plan";
 import type { Request } from "../request";
 import { clusterKeys } from "./cluster";
+import { uplinkFor } from "./networks";
 import { readCa, readVms } from "./reading";
 import { importNotes, importText, stepsAfter, stepsBefore } from "./report";
 import { selectVms, siteOf } from "./site";
@@ -19,6 +20,10 @@ export interface Import {
   steps(model: SiteModel): { before: string[]; after: string[] };
 }
 
+/** Warnings about the network of new VMs. Imported VMs have their own. */
+const FOR_NEW_VMS = /^\S+ has no (LAN for VMs|name server that VMs can reach)/;
+
+/** Also corrects the `uplink` of each host, from which its NixOS module is written. */
 export async function readImport(
   terminal: Terminal,
   hosts: readonly Host[],
@@ -29,6 +34,7 @@ export async function readImport(
     Promise.all(hosts.map((host) => readVms(host, listed.vms))),
   );
   const { vms, notes } = selectVms(read, site?.model);
+  for (const host of hosts) host.uplink = uplinkFor(host, vms);
   const needsCa =
     flags.cluster !== false &&
     (site === undefined || (site.model.cluster && site.model.cluster.caFingerprint === undefined));
@@ -48,8 +54,8 @@ export async function readImport(
       });
       const plan = planWith(text, hosts, request);
       const notesWith = (kept: readonly string[]): string[] => [
-        ...importNotes(vms, plan.model, noCluster),
-        ...notesOf(hosts, request, plan, kept),
+        ...importNotes(hosts, vms, plan.model, noCluster),
+        ...notesOf(hosts, request, plan, kept).filter((note) => !FOR_NEW_VMS.test(note)),
         ...(request.isNested
           ? [
               `The repository has its own flake.nix or hosts, so the site is in ${directory}. ` +

@@ -6,7 +6,8 @@ import type { ListedVm } from "../inventory/machines";
 import { behind, survey } from "../ssh";
 import { controllersOf } from "./cluster";
 import { neighbourWith, parseGuest, parseImage } from "./guest";
-import type { Found, Imported } from "./vm";
+import type { Found } from "./guest";
+import type { Imported } from "./vm";
 
 export interface OfHost {
   host: Host;

@@ -7,6 +7,7 @@ import { shellWord } from "../quote";
 import { hostLine, indented } from "../report";
 import { forSsh } from "../ssh";
 import { controllersOf } from "./cluster";
+import { networksOf } from "./networks";
 import type { Imported } from "./vm";
 
 const inSite = (model: SiteModel, { name }: Imported) => model.vms.find((vm) => vm.name === name);
@@ -24,12 +25,19 @@ export function importText(hosts: readonly Host[], vms: readonly Imported[], mod
 }
 
 /** `noCluster`: why the site has none. */
-export function importNotes(vms: readonly Imported[], model: SiteModel, noCluster?: string) {
+export function importNotes(
+  hosts: readonly Host[],
+  vms: readonly Imported[],
+  model: SiteModel,
+  noCluster?: string,
+) {
+  const networks = networksOf(hosts, vms);
   const roles = vms.flatMap(({ name, listed, guest }) =>
     listed.role === undefined ? [] : [`${name}: ${guest.k0s?.role ?? listed.role}`],
   );
   const notes = vms.flatMap((vm) => {
-    const { name, guest, listed, lacking } = vm;
+    const { name, guest, listed } = vm;
+    const lacking = [...vm.lacking, ...(networks.lacking.get(name) ?? [])];
     const isMember = inSite(model, vm)?.role !== undefined;
     return [
       !guest.isRunning &&
@@ -50,6 +58,7 @@ export function importNotes(vms: readonly Imported[], model: SiteModel, noCluste
     ];
   });
   return [
+    ...networks.notes,
     ...notes,
     noCluster !== undefined &&
       roles.length > 0 &&

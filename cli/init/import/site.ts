@@ -1,5 +1,4 @@
 /** The site that imports the VMs of an inventory. Pure. */
-import { isDeepStrictEqual } from "node:util";
 import { stringify } from "yaml";
 import { VMS_DIRECTORY } from "../../../contract/names";
 import type { SiteModel } from "../../../site/model";
@@ -9,6 +8,7 @@ import { modelOf } from "../plan";
 import { importSite } from "../siteText";
 import type { ImportSite } from "../siteText";
 import { roleOf } from "./cluster";
+import { conflictOf, networksOf } from "./networks";
 import type { OfHost } from "./reading";
 import { describeVm } from "./vm";
 import type { Imported } from "./vm";
@@ -22,8 +22,10 @@ export function selectVms(hosts: readonly OfHost[], stated: SiteModel | undefine
     const { name } = found.listed;
     const entry = stated?.vms.find((vm) => vm.name === name);
     if (entry?.import === false) continue;
-    const vm =
+    const described =
       found.guest.isOwned && entry === undefined ? "a stack already owns it" : describeVm(found);
+    const vm =
+      typeof described === "string" ? described : (conflictOf(described, vms) ?? described);
     if (typeof vm === "string") notes.push(`${name} is left out: ${vm}.`);
     else if (stated === undefined || entry !== undefined) vms.push(vm);
     else notes.push(`${name} is not in the site. To add it, see docs/import.md.`);
@@ -51,10 +53,9 @@ export function siteOf(
   hosts: readonly Host[],
   vms: readonly Imported[],
   cluster: object | string,
-  choices: Omit<ImportSite, "hosts" | "network" | "cluster" | "vms">,
+  choices: Omit<ImportSite, "hosts" | "ofHosts" | "network" | "networks" | "cluster" | "vms">,
 ): { text: string; noCluster: string | undefined } {
-  const { gateway = null, nameservers = [] } = vms[0]?.network ?? {};
-  const network = { gateway, nameservers };
+  const { network, networks, ofHosts, ofVms } = networksOf(hosts, vms);
   const entries = vms.map((vm) => {
     const role = typeof cluster === "string" ? undefined : roleOf(vm);
     const keys = {
@@ -62,11 +63,11 @@ export function siteOf(
       // A member must be started before the import.
       ...(!vm.guest.isRunning && role === undefined && { running: false }),
       ...vm.keys,
-      ...(!isDeepStrictEqual(vm.network, network) && { network: vm.network }),
+      ...ofVms.get(vm.name),
     };
     return [vm.name, keys] as const;
   });
-  const site = { ...choices, hosts, network, vms: Object.fromEntries(entries) };
+  const site = { ...choices, hosts, ofHosts, network, networks, vms: Object.fromEntries(entries) };
   if (typeof cluster === "string") return { text: importSite(site), noCluster: cluster };
   const text = importSite({ ...site, cluster });
   try {

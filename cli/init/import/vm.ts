@@ -2,24 +2,12 @@
 import { posix } from "node:path";
 import { PCI_ADDRESS, VMS_DIRECTORY, defaultImage } from "../../../contract/names";
 import { RAW_TYPES } from "../../../contract/resources/volume";
-import { isHostOf, isIPv4, isIPv4Network, networkOf } from "../../../contract/ip";
 import * as scalar from "../../../site/parse/scalars";
 import { formatSize } from "../../../site/parse/units";
 import { validName } from "../hosts";
-import type { Host } from "../hosts";
-import type { ListedVm } from "../inventory/machines";
 import { firstFree } from "../lan";
-import type { Guest, Image } from "./guest";
-
-/** What a host knows of a VM of the inventory. */
-export interface Found {
-  listed: ListedVm;
-  host: Host;
-  guest: Guest;
-  images: ReadonlyMap<string, Image | undefined>;
-  /** The address that the host has seen with its MAC. */
-  seenAt: string | undefined;
-}
+import { cardOf } from "./card";
+import type { Found, Guest } from "./guest";
 
 export type Imported = Exclude<ReturnType<typeof describeVm>, string>;
 
@@ -41,8 +29,8 @@ export function describeVm(found: Found) {
   }
   const [mac] = hardware.macs;
   if (mac === undefined) return "it has no network card";
-  const ip = addressOf(found);
-  if (ip === undefined) return "its IPv4 address is unknown; set ansible_host to it";
+  const card = cardOf(found);
+  if (typeof card === "string") return card;
   const volumes = volumesOf(found);
   if (typeof volumes === "string") return volumes;
   const shares = sharesOf(guest);
@@ -51,6 +39,7 @@ export function describeVm(found: Found) {
   const lacking = [
     hardware.macs.length > 1 && "its other network cards",
     pciDevices.length < hardware.pciDevices.length && "its PCI devices without a full address",
+    hardware.hasUserNetwork && "its user-mode network",
     hardware.hasUsb && "its USB devices",
     hardware.has9p && "its 9p shares",
     ...guest.disks.map(({ image, isReadOnly }) => isReadOnly && `read-only access to ${image}`),
@@ -58,7 +47,7 @@ export function describeVm(found: Found) {
   ].filter((what) => what !== false);
   const hasOtherName = guest.hostName !== name && scalar.name.safeParse(guest.hostName).success;
   const keys = {
-    ...{ ip, mac, vsockCid: hardware.vsockCid },
+    ...{ ip: card.ip, mac, vsockCid: hardware.vsockCid },
     ...(hasOtherName && { hostName: guest.hostName }),
     vcpu: hardware.vcpu,
     memory: formatSize(hardware.memoryMiB),
@@ -70,33 +59,7 @@ export function describeVm(found: Found) {
     }),
     ...(shares.entries.length > 0 && { shares: Object.fromEntries(shares.entries) }),
   };
-  return { ...found, name, keys, volumes, lacking, network: networkKeysOf(found, ip) };
-}
-
-/** ansible_host may be a name, or an address of a VPN. */
-function addressOf({ listed: { address = "" }, host, guest, seenAt }: Found): string | undefined {
-  const own = guest.addresses.map((one) => one.split("/")[0] ?? "");
-  const isListedWrong = own.length > 0 && !own.includes(address);
-  const all = [...(isListedWrong ? [] : [address]), ...own, seenAt ?? ""].filter(isIPv4);
-  return all.find((ip) => isHostOf(host.uplink.network, ip)) ?? all[0];
-}
-
-/** Without systemd-networkd, the system of a guest does not tell. Its host's settings fit then. */
-function networkKeysOf({ host: { uplink, facts }, guest }: Found, ip: string) {
-  const own = guest.addresses.find((one) => one.startsWith(`${ip}/`)) ?? "";
-  const cidr = isIPv4Network(own) ? networkOf(own) : uplink.network;
-  const isInLan = cidr === uplink.network;
-  const gateway = guest.gateway ?? (isInLan ? uplink.gateway : undefined);
-  const nameservers = [
-    guest.nameservers,
-    facts.nameservers,
-    gateway === undefined ? [] : [gateway],
-  ];
-  return {
-    ...(!isInLan && { cidr }),
-    gateway: gateway ?? null,
-    nameservers: nameservers.find((list) => list.length > 0) ?? [],
-  };
+  return { ...found, name, keys, volumes, lacking, card };
 }
 
 function volumesOf({ listed, guest, images }: Found) {

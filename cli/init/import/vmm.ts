@@ -6,6 +6,9 @@ export interface Hardware {
   vcpu: number;
   memoryMiB: number;
   macs: string[];
+  /** Of the first card, if the arguments name them. */
+  tap: string | undefined;
+  bridge: string | undefined;
   /** In the order of the guest's devices. A path may be relative to the directory of the VM. */
   disks: { path: string; isReadOnly: boolean }[];
   vsockCid: number | undefined;
@@ -15,6 +18,7 @@ export interface Hardware {
   /** The site has no keys for these. */
   hasUsb: boolean;
   has9p: boolean;
+  hasUserNetwork: boolean;
 }
 
 /** The words of the last line of bin/microvm-run. */
@@ -56,7 +60,11 @@ function ofQemu(words: readonly string[]): Hardware {
     valuesOf(words, "-device").filter((device) => device.startsWith(kind));
   // Of several, as with microvm.qemu.extraArgs, the last one counts.
   const [smp = "", memory] = ["-smp", "-m"].map((option) => valuesOf(words, option).at(-1));
+  const backends = valuesOf(words, "-netdev");
   return {
+    tap: field(backends[0], "ifname"),
+    bridge: field(backends[0], "br"),
+    hasUserNetwork: backends.some((one) => one.startsWith("user")),
     vcpu: Number.parseInt(field(smp, "cpus") ?? smp),
     memoryMiB: mebibytes(field(memory, "size") ?? memory),
     macs: devices("virtio-net").flatMap((device) => field(device, "mac") ?? []),
@@ -66,7 +74,7 @@ function ofQemu(words: readonly string[]): Hardware {
     })),
     vsockCid: optionalNumber(field(devices("vhost-vsock")[0], "guest-cid")),
     pciDevices: devices("vfio-pci").map((device) => field(device, "host") ?? ""),
-    hasVhost: field(valuesOf(words, "-netdev")[0], "vhost") === "on",
+    hasVhost: field(backends[0], "vhost") === "on",
     hasUsb: devices("usb-host").length > 0,
     has9p: valuesOf(words, "-fsdev").some((share) => field(share, "path") !== "/nix/store"),
   };
@@ -86,6 +94,9 @@ function ofCloudHypervisor(words: readonly string[]): Hardware {
     pciDevices: valuesOf(words, "--device").map((device) =>
       posix.basename(field(device, "path") ?? ""),
     ),
+    tap: of("--net", "tap"),
+    bridge: undefined,
+    hasUserNetwork: false,
     hasVhost: false,
     hasUsb: false,
     has9p: false,

@@ -8,6 +8,7 @@ import { parse } from "yaml";
 import { parseAnswer, type Answer } from "../../../../cli/init/facts";
 import type { Hop } from "../../../../cli/init/ssh";
 import { OPERATOR_KEY, answerOf, hopOf } from "../../../../lab/contract/nixos/surveys";
+import { link, network, type Changes } from "../../../../lab/contract/nixos/surveys";
 import { loadSiteWithWarnings } from "../../../../site/load";
 import { NONCE, Sandbox } from "../../../scripts/sandbox";
 import { writeSetUpPrograms } from "../../../setUpPrograms";
@@ -17,13 +18,14 @@ const [CA = ""] = rootCertificates;
 const SECRET = "hunter2";
 let box: Sandbox;
 let refusesLogin = false;
+let facts: Changes = {};
 
 jest.mock("../../../../cli/init/ssh", () => ({
   forSsh: (destination: string) => destination,
   reach: (destination: string) => Promise.resolve(hopOf(1, { destination })),
   behind: (hop: Hop) => hop,
   survey(_: Hop, parameters: Record<string, string>, name = "survey"): Promise<Answer> {
-    if (name === "survey") return Promise.resolve(answerOf(1));
+    if (name === "survey") return Promise.resolve(answerOf(1, facts));
     if (name === "survey-cluster") {
       if (refusesLogin) return Promise.reject(new Error("Permission denied"));
       return Promise.resolve(new Map([["ca", CA.split("\n")]]));
@@ -105,7 +107,7 @@ async function init(inventory: string, ...words: string[]): Promise<string> {
 }
 
 beforeEach(() => {
-  [box, refusesLogin] = [new Sandbox(), false];
+  [box, refusesLogin, facts] = [new Sandbox(), false, {}];
   box.stub("systemctl", "case $* in *@stopped*) exit 3 ;; show*) echo 0 ;; esac");
   box.stub("blkid", 'case $* in *TYPE*) shift 6; head -n 1 "$1" ;; esac');
   box.stub("ip", "echo []");
@@ -242,4 +244,165 @@ test("nothing is written without a VM, or with hosts as well", async () => {
   await expect(init("gone")).rejects.toThrow(/no VM of the inventory can be imported:\n +gone/);
   await expect(init("gone", "hv1")).rejects.toThrow(/takes the hosts from the inventory/);
   expect(fs.existsSync(box.path("ops/pulumi"))).toBe(false);
+});
+
+describe("networks", () => {
+  const bridge = (name: string, ...addresses: string[]) =>
+    link(name, addresses, { kind: "bridge" });
+  const lan = (...more: string[]) => [
+    link("eno1", [], { master: "br0" }),
+    bridge("br0", "192.0.2.11/24", ...more),
+  ];
+  const vlan = (name: string) => link(name, [], { kind: "vlan", master: "br20" });
+  const model = () => loadSiteWithWarnings(box.path("ops/pulumi/stacks/prod.yaml")).model;
+  const IN_VLAN = "Address=198.51.100.21/24 Gateway=198.51.100.1";
+  const IN_NAT = "Address=10.0.0.21/24 Gateway=10.0.0.1";
+
+  function plug(
+    name: string,
+    number: number,
+    backend: string,
+    settings: string,
+    k0s?: string,
+  ): void {
+    install(name, number, k0s, (mac) => qemu(mac).replace("br=br0", backend));
+    const unit = `store/${name}/share/microvm/system/etc/systemd/network/40-eth0.network`;
+    put(unit, `${settings.replaceAll(" ", "\n")}\n`);
+  }
+
+  test("both families of a VM, its host and its cluster are in the site", async () => {
+    facts = network(lan("2001:db8::11/64"), "br0");
+    const settings =
+      "Address=192.0.2.21/24 Address=2001:db8::21/64 Gateway=192.0.2.1 Gateway=fe80::1";
+    plug("one", 21, "br=br0", `${settings} DNS=2001:db8::53`, CONTROLLER);
+    const dualStack = { enabled: true, IPv6podCIDR: "fd00::/56", IPv6serviceCIDR: "fd01::/108" };
+    put(
+      "store/one/share/microvm/system/etc/k0s/k0s.yaml",
+      JSON.stringify({ spec: { network: { dualStack } } }),
+    );
+    expect(await init("[controllers]\none")).not.toContain("no keys");
+    expect(parse(text())).toMatchObject({
+      network: {
+        gateway: ["192.0.2.1", "fe80::1"],
+        nameservers: ["2001:db8::53", "192.0.2.53", "192.0.2.54"],
+      },
+      cluster: { network: { pods: ["10.244.0.0/16", "fd00::/56"] } },
+      hypervisors: { hv1: { hostIp: ["192.0.2.11/24", "2001:db8::11/64"] } },
+      vms: { one: { ip: ["192.0.2.21", "2001:db8::21"] } },
+    });
+  });
+
+  test("IPv6 needs no address of the host, and a note names what is too much", async () => {
+    facts = network(lan(), "br0");
+    plug(
+      "one",
+      21,
+      "br=br0",
+      "Address=192.0.2.21/24 Address=192.0.2.99/24 Address=fd00::21/64 Address=fd01::21/64 " +
+        "Gateway=192.0.2.1 Gateway=192.0.2.2 DNS=192.0.2.5:5353",
+    );
+    expect(await init("one")).toContain(
+      "parts of one: its address 192.0.2.99/24, its address fd01::21/64, its gateway 192.0.2.2, " +
+        "its name server 192.0.2.5:5353.",
+    );
+    expect(model().vms[0]?.card?.addresses).toEqual(["192.0.2.21/24", "fd00::21/64"]);
+  });
+
+  test("a VM in a VLAN gets a vlan network, beside one in the LAN", async () => {
+    facts = network([...lan(), vlan("eno1.20"), bridge("br20", "198.51.100.11/24")], "br0");
+    plug("one", 21, "br=br20", `${IN_VLAN} Address=2001:db8:20::21/64 Gateway=fe80::1`);
+    plug("two", 22, "br=br0", "Address=192.0.2.22/24 Gateway=192.0.2.1");
+    await init("one\ntwo");
+    expect(model().hypervisors[0]).toMatchObject({
+      bridge: "br0",
+      networks: [
+        { kind: "vlan", id: 20, nic: "eno1", bridge: "br20", addresses: ["198.51.100.11/24"] },
+      ],
+    });
+    expect(model().vms).toMatchObject([
+      { card: { network: { name: "vlan20" }, gateways: ["198.51.100.1", "fe80::1"] } },
+      { gateway: "192.0.2.1" },
+    ]);
+  });
+
+  test("a VLAN with the address of the inventory is the LAN, and other bridges stay", async () => {
+    facts = network([...lan(), vlan("eno1.20"), bridge("br20", "198.51.100.11/24")], "br0");
+    plug("one", 21, "br=br20", IN_VLAN);
+    plug("two", 22, "br=br0", "Address=192.0.2.22/24 Gateway=192.0.2.1");
+    expect(await init("one ansible_host=198.51.100.21\ntwo")).toContain("is the VLAN eno1.20");
+    expect(model().hypervisors[0]).toMatchObject({
+      bridge: "br20",
+      networks: [{ kind: "bridge", nic: "eno1", bridge: "br0", gateways: ["192.0.2.1"] }],
+    });
+  });
+
+  test("the tap shows a bridge where the host has no address", async () => {
+    const tap = link("tap1", [], { kind: "tun", master: "br20" });
+    facts = network([...lan(), vlan("servers"), bridge("br20"), tap], "br0");
+    plug("one", 21, "ifname=tap1", IN_VLAN);
+    expect(await init("one")).toContain("parts of br20 on hv1: the vlan servers.");
+    expect(model().hypervisors[0]?.networks).toMatchObject([{ kind: "bridge", nic: "servers" }]);
+  });
+
+  test.each([
+    ["192.0.2.11/24", "192.0.2.1", "one"],
+    ["192.0.2.11/24", "192.0.2.1", "one ansible_host=10.0.0.21"],
+    ["203.0.113.5/32", "203.0.113.1", "one"],
+    ["203.0.113.5/32", "203.0.113.1", "one ansible_host=10.0.0.21"],
+  ])("a host with %s and %s keeps its card and the nat network of %s", async (ip, via, line) => {
+    facts = network([link("eno1", [ip]), bridge("brnat", "10.0.0.1/24")], "eno1", via);
+    plug("one", 21, "br=brnat", IN_NAT);
+    const out = await init(line);
+    expect(model().hypervisors[0]).toMatchObject({
+      lacksLan: true,
+      uplink: { addresses: [ip], gateways: [via] },
+      networks: [{ kind: "nat", bridge: "brnat", addresses: ["10.0.0.1/24"] }],
+    });
+    expect(model().vms[0]).toMatchObject({ ip: "10.0.0.21", gateway: "10.0.0.1" });
+    expect(out).toContain("set networks.brnat.forward");
+    expect(out).toContain('microvm-networks.networks."brnat"');
+    expect(out).not.toMatch(/microvm-bridge|br0|behind NAT/);
+    expect(await init(line)).not.toMatch(/microvm-bridge|left out/);
+  });
+
+  test("a nat network has both families", async () => {
+    facts = network([...lan(), bridge("brnat", "10.0.0.254/24", "fd00::fe/64")], "br0");
+    plug("one", 21, "ifname=gone", "Address=10.0.0.21/24 Address=fd00::21/64 Gateway=fd00::fe");
+    await init("one");
+    expect(model().vms[0]?.card?.gateways).toEqual(["10.0.0.254", "fd00::fe"]);
+  });
+
+  test("a VM with a route of its own gets a routed network", async () => {
+    const routes = [
+      { dst: "default", gateway: "203.0.113.1", dev: "eno1" },
+      { dst: "198.51.100.30", dev: "tap1" },
+    ];
+    const links = [link("eno1", ["203.0.113.5/32"]), link("tap1", [], { kind: "tun" })];
+    facts = { ...network(links), routes: JSON.stringify(routes) };
+    plug("one", 21, "ifname=tap1", "Address=198.51.100.30/32 Gateway=203.0.113.5");
+    await init("one");
+    expect(model().vms[0]?.card?.network?.kind).toBe("routed");
+  });
+
+  test("a second network on one bridge is named, and the site stays valid", async () => {
+    facts = network([...lan(), bridge("brnat", "10.0.0.1/24", "10.0.1.1/24")], "br0");
+    plug("one", 21, "br=brnat", IN_NAT);
+    plug("two", 22, "br=brnat", "Address=10.0.1.22/24");
+    const out = await init("one\ntwo");
+    expect(out).toContain("two is left out: it shares only its bridge");
+    expect(out).toContain("parts of brnat on hv1: the address 10.0.1.1/24.");
+  });
+
+  test("a VM whose network is unknown or has no kind is named", async () => {
+    facts = network([...lan(), bridge("closed")], "br0");
+    plug("far", 21, "ifname=gone", IN_VLAN);
+    plug("inner", 22, "br=closed", IN_NAT);
+    plug("six", 23, "br=br0", "Address=2001:db8::23/64");
+    plug("leased", 24, "br=br0", "DHCP=yes");
+    const out = await init("far\ninner\nsix\nleased ansible_host=192.0.2.24");
+    expect(out).toContain("does not show the bridge of far");
+    expect(out).toContain("inner is left out: its bridge closed has neither");
+    expect(out).toContain("six is left out: it has only IPv6");
+    expect(out).toContain("leased shows no static address");
+  });
 });

@@ -1,4 +1,6 @@
 /** What init proposes for a host without a LAN. */
+import { parseDocument } from "yaml";
+import { warningsOf } from "../../../../cli/init/hosts";
 import { connect } from "../../../../cli/init/lan";
 import { hostLines, systemModule } from "../../../../cli/init/nixText";
 import { cluster, oneEach, propose } from "../../../../cli/init/proposal";
@@ -62,4 +64,13 @@ test("--add gives it a network of its own", () => {
   const proposal = propose(hosts, oneEach(hosts, "vm"), [], []);
   const { model } = load(extendedSite({ text, model: load(text).model }, proposal, CHOICES));
   expect(model.vms.at(-1)).toMatchObject({ hypervisor: "hv2", ip: "10.0.1.21" });
+});
+
+test("with only the resolver of Tailscale, the key of the warning sets the name servers", () => {
+  const host = hostOf(1, { ...rented("11.0.0.7/32"), resolvers: "nameserver 100.100.100.100" });
+  expect(warningsOf(host).join()).toContain("network.nameservers");
+  const document = parseDocument(siteOf([host]));
+  document.setIn(["network", "nameservers"], ["192.0.2.53"]);
+  const { vms } = load(document.toString()).model;
+  expect(vms.map(({ nameservers }) => nameservers)).toEqual([["192.0.2.53"], ["192.0.2.53"]]);
 });
