@@ -8,6 +8,7 @@ import { askStateVersion, keyConfirmation } from "./dialog";
 import { parseFacts } from "./facts";
 import { nameOf, requireHypervisor, requireManageable } from "./hosts";
 import type { Host } from "./hosts";
+import { seenFromHypervisor } from "./inventory/machines";
 import type { ListedVm } from "./inventory/machines";
 import { connect, formatAddress, parseRange } from "./lan";
 import { natUplink } from "./nat";
@@ -94,6 +95,7 @@ function lanOfVms({ hop, facts }: Omit<Host, "uplink">, listed: readonly ListedV
     .filter(isIPv4Network);
   const ip = listed
     .filter(({ destination }) => destination === hop.destination)
+    .map(seenFromHypervisor)
     .map(({ address = "" }) => address)
     .find((one) => networks.some((network) => isHostOf(network, one)));
   return ip === undefined ? undefined : parseRange(`${ip}-${ip}`);

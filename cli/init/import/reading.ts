@@ -2,6 +2,7 @@
 import { X509Certificate } from "node:crypto";
 import { messageOf } from "../../errors";
 import type { Host } from "../hosts";
+import { seenFromHypervisor } from "../inventory/machines";
 import type { ListedVm } from "../inventory/machines";
 import { behind, survey } from "../ssh";
 import { controllersOf } from "./cluster";
@@ -17,7 +18,9 @@ export interface OfHost {
 }
 
 export async function readVms(host: Host, all: readonly ListedVm[]): Promise<OfHost> {
-  const own = all.filter(({ destination }) => destination === host.hop.destination);
+  const own = all
+    .filter(({ destination }) => destination === host.hop.destination)
+    .map(seenFromHypervisor);
   const vms = own.map(({ name }) => name).filter((name) => /^\w[\w.-]*$/.test(name));
   const answer = await survey(host.hop, { vms: vms.join(" "), images: "" }, "survey-vms");
   const guests = own.map((listed) => ({ listed, guest: parseGuest(answer, listed.name) }));

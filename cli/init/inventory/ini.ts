@@ -1,18 +1,23 @@
 /** An inventory in Ansible's INI format. Pure. */
 import { shellWords } from "../shellWords";
+import type { Position } from "./limits";
 import { faultAt } from "./model";
-import type { Groups, Position, Variables } from "./model";
+import type { Groups, Variables } from "./model";
 
 const SECTION = /^\[([^:\]\s]+)(?::(\w+))?\]\s*(?:#.*)?$/;
 
 export function parseIni(text: string, file: string, groups: Groups): void {
   let [group, kind] = ["ungrouped", "hosts"];
+  // As in Ansible, the rest of this file may declare these groups, but a later file may not.
+  const used: { name: string; at: Position }[] = [];
   for (const [index, whole] of text.split(/\r\n?|\n/).entries()) {
     const [line, at] = [whole.trim(), { file, line: index + 1 }];
     if (/^([#;]|$)/.test(line)) continue;
     const [, name, suffix = "hosts"] = SECTION.exec(line) ?? [];
     if (name !== undefined && ["hosts", "vars", "children"].includes(suffix)) {
       [group, kind] = [name, suffix];
+      if (kind === "vars") used.push({ name, at });
+      else groups.declare(name, at);
     } else if (name !== undefined || /^\[.*\]$/.test(line)) {
       const remedy = "Write [GROUP], [GROUP:vars] or [GROUP:children].";
       throw faultAt(at, "the section is not valid", remedy);
@@ -21,6 +26,7 @@ export function parseIni(text: string, file: string, groups: Groups): void {
     } else if (kind === "children") {
       const [, child] = /^([^:\]\s]+)\s*(?:#.*)?$/.exec(line) ?? [];
       if (child === undefined) throw faultAt(at, "this is not a group", "Write one on each line.");
+      used.push({ name: child, at });
       groups.addChild(group, child, at);
     } else {
       const [pattern, ...words] = shellWords(line) ?? [];
@@ -31,13 +37,22 @@ export function parseIni(text: string, file: string, groups: Groups): void {
       groups.addHosts(group, pattern, variablesOf(words, at), at);
     }
   }
+  const unknown = used.find(({ name }) => !groups.isDeclared(name));
+  if (unknown !== undefined) {
+    const remedy = "Correct its name, or add a section [GROUP] for it to this file.";
+    throw faultAt(unknown.at, "this group is not defined", remedy);
+  }
 }
 
 function variablesOf(assignments: readonly string[], at: Position): Variables {
   return new Map(
     assignments.map((assignment) => {
-      const [, name, value = ""] = /^([^=]+?)\s*=\s*(.*)$/.exec(assignment) ?? [];
-      if (name === undefined) throw faultAt(at, "a variable has no value", "Write NAME=VALUE.");
+      const equals = assignment.indexOf("=");
+      if (equals < 1) throw faultAt(at, "a variable has no value", "Write NAME=VALUE.");
+      const [name, value] = [
+        assignment.slice(0, equals).trim(),
+        assignment.slice(equals + 1).trim(),
+      ];
       // Ansible reads a value as a literal of Python if it is one. Only that may have a comment.
       const [, single, double, number] =
         /^(?:'([^']*)'|"([^"]*)"|(\d+))\s*(?:#.*)?$/.exec(value) ?? [];

@@ -1,16 +1,15 @@
 /** The hosts, groups and variables of an Ansible inventory, with Ansible's precedence. Pure. */
 import { CliError, EXIT } from "../../errors";
-
-export interface Position {
-  file: string;
-  line?: number;
-}
+import { Budget, LimitError, placeOf } from "./limits";
+import type { Position } from "./limits";
 
 export interface Variable {
   at: Position;
   /** Empty for null. Undefined for a list, a map or an encrypted value. */
   text: string | undefined;
   isEncrypted?: boolean;
+  /** The group `all` sets it. */
+  isOfAll?: boolean;
 }
 
 export type Variables = Map<string, Variable>;
@@ -28,37 +27,63 @@ export interface Inventory {
   unread: string[];
 }
 
-export const placeOf = ({ file, line }: Position): string =>
-  line === undefined ? file : `${file}:${line}`;
-
 /** `what` must not quote the file: any of its lines may have a password. */
 export const faultAt = (at: Position, what: string, remedy: string): CliError =>
   new CliError(`${placeOf(at)}: ${what}`, EXIT.usage, remedy);
 
+interface Link {
+  child: string;
+  at: Position;
+  /** Later links have higher numbers. */
+  order: number;
+}
+
 interface Group {
-  parents: Set<string>;
+  parents: Map<string, Link>;
   variables: Variables;
 }
 
-const MAX_HOSTS = 10_000;
+interface Host {
+  at: Position;
+  groups: Set<string>;
+  variables: Variables;
+}
+
+const MAX_RANGE = 10_000;
+const MAX_NAME = 512;
+export const MAX_DEPTH = 100;
 const LETTERS = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
 
 /** Collects what the files of an inventory state. */
 export class Groups {
   private readonly groups = new Map<string, Group>();
-  private readonly hosts = new Map<string, { groups: Set<string>; variables: Variables }>();
+  private readonly declared = new Set(["all", "ungrouped"]);
+  private readonly hosts = new Map<string, Host>();
+  private links = 0;
+
+  constructor(private readonly budget = new Budget()) {}
 
   private group(name: string): Group {
-    const group: Group = this.groups.get(name) ?? { parents: new Set(), variables: new Map() };
+    const group: Group = this.groups.get(name) ?? { parents: new Map(), variables: new Map() };
     this.groups.set(name, group);
     return group;
   }
 
+  declare(name: string, at: Position): void {
+    checkName(name, at);
+    if (!this.declared.has(name)) this.budget.spend("groups", 1, at);
+    this.declared.add(name);
+  }
+
+  isDeclared(name: string): boolean {
+    return this.declared.has(name);
+  }
+
   addChild(parent: string, child: string, at: Position): void {
-    if (this.withAncestors([parent]).includes(child)) {
-      throw faultAt(at, `the group ${child} contains itself`, "Remove it from these children.");
-    }
-    this.group(child).parents.add(parent);
+    const link = { child, at, order: this.links++ };
+    if (child === "all") throw circleAt(link);
+    const { parents } = this.group(child);
+    if (!parents.has(parent)) parents.set(parent, link);
   }
 
   addVariables(group: string, variables: Variables): void {
@@ -67,12 +92,18 @@ export class Groups {
 
   /** `pattern`: a name, which may have ranges and a port. */
   addHosts(group: string, pattern: string, variables: Variables, at: Position): void {
-    const [, names = pattern, port] = /^((?:[^:[\]]|\[[^\]]*\])+):(\d+)$/.exec(pattern) ?? [];
-    for (const name of expand(names, at)) {
-      const host = this.hosts.get(name) ?? {
+    checkName(pattern, at);
+    const { names, port } = splitPort(pattern);
+    const expanded = expand(names, at);
+    this.budget.spend("mentions", expanded.length, at);
+    this.budget.spend("values", expanded.length * variables.size, at);
+    for (const name of expanded) {
+      if (!this.hosts.has(name)) this.budget.spend("hosts", 1, at);
+      const host: Host = this.hosts.get(name) ?? {
+        at,
         groups: new Set(),
         variables: new Map<string, Variable>(
-          port === undefined ? [] : [["ansible_port", { at, text: port }]],
+          port === undefined ? [] : [["ansible_port", { at, text: String(Number(port)) }]],
         ),
       };
       this.hosts.set(name, host);
@@ -81,36 +112,105 @@ export class Groups {
     }
   }
 
-  /** `beside`: the variables in group_vars/ and host_vars/. */
-  resolve(beside: (folder: "group_vars" | "host_vars", name: string) => Variables) {
+  /** The distance of each group from `all`. Refuses circles, and groups that are too deep. */
+  depths(): Map<string, number> {
     const depths = new Map([["all", 0]]);
+    const path: Link[] = [];
     const depthOf = (name: string): number => {
-      const depth =
-        depths.get(name) ?? 1 + Math.max(0, ...[...this.group(name).parents].map(depthOf));
+      const known = depths.get(name);
+      if (known !== undefined) return known;
+      const start = path.findIndex(({ child }) => child === name);
+      if (start >= 0)
+        throw circleAt(path.slice(start).reduce((a, b) => (a.order > b.order ? a : b)));
+      let depth = 1;
+      for (const [parent, link] of this.group(name).parents) {
+        path.push(link);
+        depth = Math.max(depth, path.length > MAX_DEPTH ? Infinity : 1 + depthOf(parent));
+        path.pop();
+        if (depth > MAX_DEPTH) {
+          const what = `groups are nested deeper than the limit of ${MAX_DEPTH} levels`;
+          throw new LimitError(link.at, what, "Use fewer levels of children.");
+        }
+      }
       depths.set(name, depth);
       return depth;
     };
-    const priorityOf = (name: string): number =>
-      Number(this.group(name).variables.get("ansible_group_priority")?.text ?? 1);
-    return [...this.hosts].map(([name, host]): InventoryHost => {
+    for (const name of this.groups.keys()) depthOf(name);
+    return depths;
+  }
+
+  /** `beside`: the variables in group_vars/ and host_vars/. It is asked once for each name. */
+  resolve(beside: (folder: "group_vars" | "host_vars", name: string) => Variables) {
+    const depths = this.depths();
+    const layerOf = memoized((name) => {
+      const [stated, files] = [this.group(name).variables, beside("group_vars", name)];
+      const marked = (variables: Variables): Variables =>
+        name === "all"
+          ? new Map([...variables].map(([key, one]) => [key, { ...one, isOfAll: true }]))
+          : variables;
+      const priority = Number(stated.get("ansible_group_priority")?.text ?? 1);
+      const depth = depths.get(name) ?? 1;
+      return { name, depth, priority, stated: marked(stated), files: marked(files) };
+    });
+    // Everything is counted before the first variable is copied.
+    const counted = [...this.hosts].map(([name, host]) => {
       const own = [...host.groups].filter((group) => !["all", "ungrouped"].includes(group));
-      const groups = this.withAncestors(own.length > 0 ? own : ["ungrouped"]).sort(
-        (a, b) => depthOf(a) - depthOf(b) || priorityOf(a) - priorityOf(b) || (a < b ? -1 : 1),
+      const groups = this.withAncestors(own.length > 0 ? own : ["ungrouped"], host.at).map(layerOf);
+      const files = beside("host_vars", name);
+      const count = groups.reduce((sum, one) => sum + one.stated.size + one.files.size, files.size);
+      this.budget.spend("values", count, host.at);
+      return { name, groups, own: [host.variables, files] };
+    });
+    return counted.map(({ name, groups, own }): InventoryHost => {
+      groups.sort(
+        (a, b) => a.depth - b.depth || a.priority - b.priority || (a.name < b.name ? -1 : 1),
       );
       const layers = [
-        ...groups.map((group) => this.group(group).variables),
-        ...groups.map((group) => beside("group_vars", group)),
-        ...[host.variables, beside("host_vars", name)],
+        ...groups.map((one) => one.stated),
+        ...groups.map((one) => one.files),
+        ...own,
       ];
-      return { name, groups, variables: new Map(layers.flatMap((layer) => [...layer])) };
+      const variables: Variables = new Map();
+      for (const layer of layers) for (const [key, one] of layer) variables.set(key, one);
+      return { name, groups: groups.map((one) => one.name), variables };
     });
   }
 
-  private withAncestors(names: readonly string[]): string[] {
+  private withAncestors(names: readonly string[], at: Position): string[] {
     const found = new Set(["all", ...names]);
-    for (const name of found) for (const parent of this.group(name).parents) found.add(parent);
+    for (const name of found) {
+      const { parents } = this.group(name);
+      this.budget.spend("values", Math.max(1, parents.size), at);
+      for (const parent of parents.keys()) found.add(parent);
+    }
     return [...found];
   }
+}
+
+export function memoized<T extends object>(compute: (key: string) => T): (key: string) => T {
+  const known = new Map<string, T>();
+  return (key) => {
+    const value = known.get(key) ?? compute(key);
+    known.set(key, value);
+    return value;
+  };
+}
+
+const circleAt = ({ child, at }: Link): CliError =>
+  faultAt(at, `the group ${child} contains itself`, "Remove it from these children.");
+
+function checkName(name: string, at: Position): void {
+  if (name.length <= MAX_NAME) return;
+  throw faultAt(at, `the name is longer than the limit of ${MAX_NAME} characters`, "Shorten it.");
+}
+
+/** kw[1:3]:2222, and [ADDRESS]:2222 unless the brackets are those of a range. */
+function splitPort(pattern: string): { names: string; port: string | undefined } {
+  const [, names = pattern, port] =
+    /^(?!\[\w*:\w+(?::\d+)?\])\[((?:[^[\]]|\[[^[\]]*\])+)\]:(\d+)$/.exec(pattern) ??
+    /^((?:[^:[\]]|\[[^\]]*\])+):(\d+)$/.exec(pattern) ??
+    [];
+  return { names, port };
 }
 
 /** kw[01:03] and kw-[a:e:2]. */
@@ -126,8 +226,9 @@ function expand(pattern: string, at: Position): string[] {
   if (last === "" || !(count > 0) || (width > 0 && last.length !== width)) {
     throw faultAt(at, "the range of hosts is not valid", "Write it like kw[01:03] or kw-[a:c].");
   }
-  if (count * tails.length > MAX_HOSTS) {
-    throw faultAt(at, `the range has more than ${MAX_HOSTS} hosts`, "Correct its bounds.");
+  if (count * tails.length > MAX_RANGE) {
+    const what = `the range has more than the limit of ${MAX_RANGE} hosts`;
+    throw new LimitError(at, what, "Correct its bounds.");
   }
   return Array.from({ length: count }, (_, index) => numberOf(first) + index * Number(step))
     .map((number) => (isLetters ? LETTERS.charAt(number) : String(number).padStart(width, "0")))

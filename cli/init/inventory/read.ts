@@ -1,5 +1,5 @@
 /** Reads an inventory: through ansible-inventory where that works, else from its files. */
-import { readFileSync, readdirSync, statSync } from "node:fs";
+import { closeSync, openSync, readSync, readdirSync, statSync } from "node:fs";
 import { dirname, extname, join, resolve } from "node:path";
 import { z } from "zod";
 import { runProgram } from "../../../contract/process";
@@ -7,11 +7,13 @@ import { decode } from "../../../site/parse/encoding";
 import { CliError, messageOf } from "../../errors";
 import { parseJson } from "../../json";
 import { parseIni } from "./ini";
+import { Budget, LimitError } from "./limits";
 import { Groups, faultAt } from "./model";
 import type { Inventory, InventoryHost, Variable, Variables } from "./model";
 import { ONLY_ANSIBLE, YamlFile } from "./yaml";
 
 const TIMEOUT_MS = 120_000;
+const CHUNK_BYTES = 16_384;
 /** In the order in which Ansible looks for the variables of a group or a host. */
 const YAML_EXTENSIONS = ["", ".yml", ".yaml", ".json"];
 /** What Ansible skips in a directory that is an inventory. */
@@ -20,7 +22,7 @@ const IGNORED_EXTENSIONS = /\.(pyc|pyo|swp|bak|rpm|md|txt|rst|orig|cfg|retry)$/;
 
 const statusOf = (path: string) => {
   try {
-    return statSync(path);
+    return statSync(path, { throwIfNoEntry: false });
   } catch {
     return undefined;
   }
@@ -30,21 +32,28 @@ const baseOf = (path: string): string => (isDirectory(path) ? path : dirname(pat
 const isEncrypted = (text: string): boolean => text.startsWith("$ANSIBLE_VAULT;");
 
 export async function readInventory(path: string): Promise<Inventory> {
+  // The files come first, so that Ansible does not start on an inventory above a limit.
+  let stated: Inventory | CliError;
+  try {
+    stated = readFiles(path);
+  } catch (error) {
+    if (!(error instanceof CliError) || error instanceof LimitError) throw error;
+    stated = error;
+  }
   // Ansible would take a missing file with a comma in its name for a list of hosts.
   const listed = statusOf(path) === undefined ? undefined : await listWithAnsible(path);
-  if (listed === undefined) return readFiles(path);
-  // Ansible does not tell where a variable is set.
-  let stated: InventoryHost[] = [];
-  try {
-    stated = readFiles(path).hosts;
-  } catch (error) {
-    if (!(error instanceof CliError)) throw error;
+  if (stated instanceof CliError) {
+    if (listed === undefined) throw stated;
+    return { hosts: listed, unread: [] };
   }
+  if (listed === undefined) return stated;
+  // Ansible does not tell where a variable is set.
+  const byName = new Map(stated.hosts.map(({ name, variables }) => [name, variables]));
   for (const { name, variables } of listed) {
-    const own = stated.find((host) => host.name === name)?.variables;
     for (const [key, variable] of variables) {
-      const found = own?.get(key);
-      if (found !== undefined && found.text === variable.text) variable.at = found.at;
+      const found = byName.get(name)?.get(key);
+      if (found === undefined || found.text !== variable.text) continue;
+      variables.set(key, { ...found, ...variable, at: found.at });
     }
   }
   return { hosts: listed, unread: [] };
@@ -75,6 +84,7 @@ export async function listWithAnsible(path: string): Promise<InventoryHost[] | u
 
   const [groups, at] = [new Groups(), { file: path }];
   for (const [group, { hosts, children }] of Object.entries(found)) {
+    if (group !== "_meta") groups.declare(group, at);
     for (const child of children) groups.addChild(group, child, at);
     for (const host of hosts) groups.addHosts(group, host, new Map(), at);
   }
@@ -83,10 +93,11 @@ export async function listWithAnsible(path: string): Promise<InventoryHost[] | u
     z.null().transform(() => ""),
     z.object({ __ansible_unsafe: z.string() }).transform((value) => value.__ansible_unsafe),
   ]);
+  const vault = z.object({ __ansible_vault: z.string() });
   const variableOf = (value: unknown): Variable => ({
     at,
     text: plain.safeParse(value).data,
-    isEncrypted: z.object({ __ansible_vault: z.string() }).safeParse(value).success,
+    isEncrypted: vault.safeParse(value).success,
   });
   return groups.resolve((folder, name) => {
     const values = folder === "host_vars" ? found["_meta"]?.hostvars[name] : undefined;
@@ -95,39 +106,35 @@ export async function listWithAnsible(path: string): Promise<InventoryHost[] | u
 }
 
 export function readFiles(path: string): Inventory {
-  const groups = new Groups();
-  for (const file of filesAt(
-    path,
-    (name) => !IGNORED.test(name) && !IGNORED_EXTENSIONS.test(name),
-  )) {
-    const [text, at] = [textOf(file), { file, line: 1 }];
+  const budget = new Budget();
+  const groups = new Groups(budget);
+  const counts = (name: string): boolean => !IGNORED.test(name) && !IGNORED_EXTENSIONS.test(name);
+  for (const file of filesAt(path, counts, budget)) {
+    const [text, at] = [textOf(file, budget), { file, line: 1 }];
     if (isEncrypted(text)) throw faultAt(at, "only Ansible can decrypt the file", ONLY_ANSIBLE);
     if (text.startsWith("#!")) throw faultAt(at, "only Ansible runs a script", ONLY_ANSIBLE);
     if (file.endsWith(".toml")) throw faultAt(at, "only Ansible reads TOML", ONLY_ANSIBLE);
     const extension = extname(file);
-    const yaml = YAML_EXTENSIONS.includes(extension) ? new YamlFile(text, file) : undefined;
+    const yaml = YAML_EXTENSIONS.includes(extension) ? new YamlFile(text, file, budget) : undefined;
     if (yaml !== undefined && (extension !== "" || yaml.isMap)) yaml.addTo(groups);
     else parseIni(text, file, groups);
   }
 
   const unread: string[] = [];
-  const known = new Map<string, Variables>();
-  const hosts = groups.resolve((folder, name) => {
-    const stem = join(baseOf(path), folder, name);
-    const variables = known.get(stem) ?? variablesAt(stem, unread);
-    known.set(stem, variables);
-    return variables;
-  });
+  const base = baseOf(path);
+  const hosts = groups.resolve((folder, name) =>
+    variablesAt(join(base, folder, name), unread, budget),
+  );
   return { hosts, unread };
 }
 
-function variablesAt(stem: string, unread: string[]): Variables {
+function variablesAt(stem: string, unread: string[], budget: Budget): Variables {
   const path = YAML_EXTENSIONS.map((extension) => stem + extension).find(statusOf);
   const counts = (name: string): boolean =>
     !/^\.|~$/.test(name) && YAML_EXTENSIONS.includes(extname(name));
-  const entries = (path === undefined ? [] : filesAt(path, counts)).flatMap((file) => {
-    const text = textOf(file);
-    if (!isEncrypted(text)) return [...new YamlFile(text, file).variables()];
+  const entries = (path === undefined ? [] : filesAt(path, counts, budget)).flatMap((file) => {
+    const text = textOf(file, budget);
+    if (!isEncrypted(text)) return [...new YamlFile(text, file, budget).variables()];
     unread.push(file);
     return [];
   });
@@ -135,18 +142,36 @@ function variablesAt(stem: string, unread: string[]): Variables {
 }
 
 /** The file itself, or the files below a directory. */
-function filesAt(path: string, counts: (name: string) => boolean): string[] {
+function filesAt(path: string, counts: (name: string) => boolean, budget: Budget): string[] {
   if (!isDirectory(path)) return [path];
-  return readdirSync(path)
+  const entries = readdirSync(path);
+  budget.spend("files", entries.length, { file: path });
+  return entries
     .filter(counts)
     .sort()
-    .flatMap((name) => filesAt(join(path, name), counts));
+    .flatMap((name) => filesAt(join(path, name), counts, budget));
 }
 
-function textOf(file: string): string {
+/** In chunks, because a pipe has no size. */
+function bytesOf(file: string, budget: Budget): Buffer {
+  const [descriptor, buffer] = [openSync(file, "r"), Buffer.alloc(CHUNK_BYTES)];
+  const chunks: Buffer[] = [];
   try {
-    return decode(readFileSync(file)).text.replace(/^\uFEFF+/, "");
+    for (let size = readSync(descriptor, buffer); size > 0; size = readSync(descriptor, buffer)) {
+      budget.spend("bytes", size, { file });
+      chunks.push(Buffer.from(buffer.subarray(0, size)));
+    }
+    return Buffer.concat(chunks);
+  } finally {
+    closeSync(descriptor);
+  }
+}
+
+function textOf(file: string, budget: Budget): string {
+  try {
+    return decode(bytesOf(file, budget)).text.replace(/^\uFEFF+/, "");
   } catch (error) {
+    if (error instanceof LimitError) throw error;
     const remedy = "Name the inventory as for ansible-playbook -i.";
     throw faultAt({ file }, `the file cannot be read: ${messageOf(error)}`, remedy);
   }

@@ -1,8 +1,20 @@
 /** An inventory, or a file of variables, in YAML or JSON. Pure. */
-import { LineCounter, isAlias, isMap, isNode, isScalar, isSeq, parseDocument } from "yaml";
+import {
+  LineCounter,
+  isAlias,
+  isCollection,
+  isMap,
+  isNode,
+  isPair,
+  isScalar,
+  isSeq,
+  parseDocument,
+} from "yaml";
 import type { Document } from "yaml";
-import { faultAt } from "./model";
-import type { Groups, Position, Variables } from "./model";
+import { LimitError } from "./limits";
+import type { Budget, Position } from "./limits";
+import { MAX_DEPTH, faultAt } from "./model";
+import type { Groups, Variables } from "./model";
 
 interface Entry {
   key: string;
@@ -10,24 +22,29 @@ interface Entry {
   at: Position;
 }
 
-/** Aliases can repeat a map without end. */
-const MAX_ENTRIES = 200_000;
-const MAX_DEPTH = 100;
-
 export const ONLY_ANSIBLE =
   "Put ansible-inventory on PATH, and check that this works: ansible-inventory --list -i FILE";
 
 export class YamlFile {
   private readonly lines = new LineCounter();
   private readonly document: Document;
-  private entries = 0;
+  private readonly entries = new Map<unknown, readonly Entry[]>();
+  private readonly targets: Map<unknown, unknown>;
 
   constructor(
     text: string,
     private readonly file: string,
+    private readonly budget: Budget,
   ) {
     const options = { version: "1.1", uniqueKeys: false, prettyErrors: false } as const;
-    this.document = parseDocument(text, { ...options, lineCounter: this.lines });
+    try {
+      this.document = parseDocument(text, { ...options, lineCounter: this.lines });
+    } catch (error) {
+      // The parser is recursive.
+      if (!(error instanceof RangeError)) throw error;
+      throw faultAt({ file }, "the YAML is nested too deeply", "Use fewer levels.");
+    }
+    this.targets = targetsOf(this.document);
   }
 
   /** Ansible tries YAML first for a file without an extension. */
@@ -50,7 +67,10 @@ export class YamlFile {
     for (const entry of entries) this.addGroup(entry, groups);
   }
 
-  private addGroup({ key: group, value }: Entry, groups: Groups): void {
+  private addGroup({ key: group, value, at }: Entry, groups: Groups, depth = 0): void {
+    groups.declare(group, at);
+    // Aliases can nest groups without end. This call then names the circle or the limit.
+    if (depth > MAX_DEPTH) groups.depths();
     for (const section of this.entriesOf(value)) {
       if (section.key === "vars") groups.addVariables(group, this.variablesOf(section.value));
       if (!["hosts", "children"].includes(section.key)) continue;
@@ -65,7 +85,7 @@ export class YamlFile {
           groups.addHosts(group, member.key, this.variablesOf(member.value), member.at);
         } else {
           groups.addChild(group, member.key, member.at);
-          this.addGroup(member, groups);
+          this.addGroup(member, groups, depth + 1);
         }
       }
     }
@@ -88,14 +108,21 @@ export class YamlFile {
     );
   }
 
-  /** With those of merge keys. */
-  private entriesOf(node: unknown, depth = 0): Entry[] {
+  /** With those of merge keys. Each map is read once, and counts for each of its uses. */
+  private entriesOf(node: unknown, depth = 0): readonly Entry[] {
+    const entries = this.entries.get(node) ?? this.read(node, depth);
+    this.entries.set(node, entries);
+    this.budget.spend("entries", Math.max(1, entries.length), this.of(node));
+    return entries;
+  }
+
+  private read(node: unknown, depth: number): Entry[] {
     if (isNull(node)) return [];
     if (!isMap(node))
       throw faultAt(this.of(node), "a map is required", "Write NAME: on each line.");
-    this.entries += node.items.length;
-    if (this.entries > MAX_ENTRIES || depth > MAX_DEPTH) {
-      throw faultAt(this.of(node), "aliases repeat this map too often", "Use fewer aliases.");
+    if (depth > MAX_DEPTH) {
+      const what = `aliases repeat this map more often than the limit of ${MAX_DEPTH} levels`;
+      throw new LimitError(this.of(node), what, "Use fewer aliases.");
     }
     const own = node.items.map(({ key, value }) => ({
       key: textOf(this.target(key)) ?? "",
@@ -112,7 +139,7 @@ export class YamlFile {
 
   private target(node: unknown): unknown {
     if (!isAlias(node)) return node;
-    const target = node.resolve(this.document);
+    const target = this.targets.get(node);
     if (target !== undefined) return target;
     throw faultAt(this.of(node), "the alias has no anchor", "Quote a text that starts with *.");
   }
@@ -124,6 +151,20 @@ export class YamlFile {
   private at(offset: number): Position {
     return { file: this.file, line: Math.max(1, this.lines.linePos(offset).line) };
   }
+}
+
+/** The node of each alias, in one pass. The library searches the whole document for each alias. */
+function targetsOf({ contents }: Document): Map<unknown, unknown> {
+  const [anchors, targets] = [new Map<string, unknown>(), new Map<unknown, unknown>()];
+  const pending: unknown[] = [contents];
+  while (pending.length > 0) {
+    const node = pending.pop();
+    if (isAlias(node)) targets.set(node, anchors.get(node.source));
+    else if (isNode(node) && node.anchor !== undefined) anchors.set(node.anchor, node);
+    if (isPair(node)) pending.push(node.value, node.key);
+    else if (isCollection(node)) for (const item of node.items.toReversed()) pending.push(item);
+  }
+  return targets;
 }
 
 const isNull = (node: unknown): boolean => node === null || (isScalar(node) && node.value === null);

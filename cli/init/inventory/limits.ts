@@ -1,0 +1,44 @@
+/** Limits for an inventory as a whole. Ranges, aliases and groups multiply a small file. Pure. */
+import { CliError, EXIT } from "../../errors";
+
+export interface Position {
+  file: string;
+  line?: number;
+}
+
+export const placeOf = ({ file, line }: Position): string =>
+  line === undefined ? file : `${file}:${line}`;
+
+const SMALLER = "Use a copy of the inventory that has only the VMs and their hypervisors.";
+
+/** It also holds if Ansible could read the inventory. */
+export class LimitError extends CliError {
+  override readonly name = "LimitError";
+
+  constructor(at: Position, what: string, remedy = SMALLER) {
+    super(`${placeOf(at)}: ${what}`, EXIT.usage, remedy);
+  }
+}
+
+const MIB = 2 ** 20;
+const LIMITS = {
+  bytes: [4 * MIB, "4 MiB"],
+  files: [50_000, "50000 files"],
+  hosts: [20_000, "20000 hosts"],
+  groups: [20_000, "20000 groups"],
+  mentions: [500_000, "500000 entries of hosts in groups"],
+  entries: [1_000_000, "1000000 YAML entries, with those that aliases repeat"],
+  values: [5_000_000, "5000000 variables and groups, summed over all hosts"],
+} as const;
+
+/** Counts what one inventory uses. Call it before the work that it counts. */
+export class Budget {
+  private readonly used = new Map<keyof typeof LIMITS, number>();
+
+  spend(kind: keyof typeof LIMITS, count: number, at: Position): void {
+    const [limit, name] = LIMITS[kind];
+    const used = (this.used.get(kind) ?? 0) + count;
+    if (used > limit) throw new LimitError(at, `the inventory has more than the limit of ${name}`);
+    this.used.set(kind, used);
+  }
+}
