@@ -1,5 +1,5 @@
 /** `validate` names the steps of the template's README that were left out. */
-import { cpSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { checkout } from "../../../lab/paths";
 import { copyCase } from "../../fixtures/gitops-cases/cases";
@@ -13,6 +13,8 @@ beforeEach(() => {
   writeFileSync(place("Pulumi.yaml"), "name: site\n");
   rmSync(place("case"), { recursive: true, force: true });
   site = copyCase({ name: "flux-instance-chart" }, place("case"));
+  rmSync(place("case/tree/prod"), { recursive: true });
+  mkdirSync(place("case/tree/prod"));
 });
 
 test("empty manifests of Flux are refused", async () => {
