@@ -6,6 +6,7 @@ import { findProgram } from "../../components/evaluation/nix";
 import { CliError, EXIT, messageOf } from "../errors";
 import type { ExitCode } from "../errors";
 import { addOnFindings } from "../doctor/addOns";
+import { builderFindings } from "../doctor/builder";
 import { here } from "../doctor/finding";
 import type { Finding } from "../doctor/finding";
 import { localFindings } from "../doctor/local";
@@ -46,6 +47,7 @@ async function siteFindings(
     const model = readSite(terminal, await siteFile(directory, stack, site));
     const { gitOps } = model;
     const programs = [
+      ...(await builderFindings(model)),
       ...(await pluginFindings(directory, model)),
       ...(gitOps === undefined ? [] : await addOnFindings(directory, stack, gitOps)),
     ];

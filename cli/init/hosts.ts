@@ -146,7 +146,7 @@ export function warningsOf({ name, hop, facts, uplink }: Host): string[] {
         "addresses beside it, name them with --addresses.",
     gateway !== undefined &&
       facts.nameservers.length === 0 &&
-      "has no name server that VMs can reach, so they ask the gateway. Check network.nameservers.",
+      "has no name server that VMs can reach. Check that network.nameservers names one.",
     link.mtu < 1500 &&
       `has an MTU of ${link.mtu}. Set it for the VMs too: see microvm-bridge in docs/nixos.md.`,
   ];
