@@ -132,6 +132,8 @@ let
 
   # networkd applies only the first unit of an interface, so ours repeats what NixOS would set.
   trunks = lib.unique (filter (nic: !(elem nic (ownCards ++ ports))) (map (one: one.nic) vlans));
+  # Its default of DHCP applies only to physical cards.
+  isBareBond = nic: cfg.bonds ? ${nic} && stated nic == { };
   dhcpOf =
     nic:
     let
@@ -140,7 +142,7 @@ let
     in
     if value != null then
       value
-    else if own == { } && useDHCP then
+    else if own == { } && useDHCP && !(isBareBond nic) then
       "yes"
     else
       "no";
@@ -150,7 +152,10 @@ let
       address = (stated nic).address or [ ];
       routes = (stated nic).routes or [ ];
       vlan = (stated nic).vlan or [ ];
-      networkConfig.DHCP = dhcpOf nic;
+      networkConfig = {
+        DHCP = dhcpOf nic;
+      }
+      // optionalAttrs (isBareBond nic) { IPv6AcceptRA = lib.mkDefault false; };
     };
 
   hostLink = if lan != null then lan.name else uplink.nic;
@@ -194,7 +199,7 @@ let
     "nat"
     "routed"
   ];
-  routesIPv6 = one: one.kind == "routed" || any isIPv6 one.addresses;
+  routesIPv6 = one: if one.kind == "routed" then one.ipv6 else any isIPv6 one.addresses;
   settings = lib.unique (
     optional (routes != [ ]) "net/ipv4/conf/all/forwarding"
     ++ optional (any routesIPv6 routes) "net/ipv6/conf/all/forwarding"
@@ -215,6 +220,19 @@ in
 {
   inherit networks settings trunks;
   natBridges = map (one: one.bridge) (ofKind [ "nat" ]);
+  # The interfaces that are a port of a bridge or of a bond.
+  attached =
+    map (one: {
+      card = portOf one;
+      master = one.bridge;
+    }) (filter (one: one.nic != null) bridged)
+    ++ concatMap (
+      bond:
+      map (card: {
+        inherit card;
+        master = bond.name;
+      }) bond.nics
+    ) bonds;
   ownsCards = hasUplink || ports != [ ] || bonds != [ ];
 
   units =

@@ -30,6 +30,7 @@ in
 {
   imports = [
     ./microvm/bridge.nix
+    ./microvm/dhcpcd.nix
     ./microvm/gateways.nix
     ./microvm/networks.nix
     ./virtualization.nix
@@ -65,9 +66,6 @@ in
         address = builtins.filter (address: address != cfg.address) (ofCard "address");
         routes = ofCard "routes";
       };
-
-      # Otherwise, each start of networkd removes the rules of other programs, such as a VPN.
-      systemd.network.config.networkConfig.ManageForeignRoutingPolicyRules = mkDefault false;
     })
   ];
 }

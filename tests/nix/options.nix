@@ -204,6 +204,7 @@ in
     mem = option types.ints.positive 512;
     balloon = bool;
     deflateOnOOM = option types.bool true;
+    storeOnDisk = bool;
     writableStoreOverlay = nullOr types.str;
     qemu.machine = option types.str "microvm";
     qemu.machineOpts = nullOr (types.attrsOf types.str);

@@ -20,6 +20,7 @@ import { checkHostUnits } from "./hostUnits";
 import { checkInit } from "./init";
 import { checkKeptHosts, checkPlainHost } from "./kept";
 import { fromTheLab } from "./lab";
+import { checkOtherJobs } from "./otherJobs";
 import { checkPrograms, scriptsOfGuest, scriptsOfHypervisor } from "./programs";
 import { fromRealInputs, type Inputs } from "./real";
 import { checkRunner } from "./runner";
@@ -61,6 +62,7 @@ export async function nixosSuite(
   for (const site of setups()) await check(oneOfEachShape(site));
   await checkPlainHost(report, inputs);
   await checkKeptHosts(report, inputs);
+  await checkOtherJobs(report, inputs);
   await checkSharedPkgs(report, mkdtempSync(join(record.directory, "shared-")), inputs);
   await checkInit(report, mkdtempSync(join(record.directory, "init-")), inputs);
 }

@@ -17,6 +17,10 @@ let
     ;
   cfg = config.microvm-bridge;
   releaseBridge = import ../../lib/scripts.nix { inherit lib; } "release-bridge";
+  cardChecks = import ../../lib/cardChecks.nix {
+    module = "microvm-bridge";
+    units = config.systemd.network.networks;
+  };
 
   interfaceName = types.strMatching "[A-Za-z0-9_][A-Za-z0-9_.-]{0,14}";
   mtu = optionalAttrs (cfg.mtu != null) { MTUBytes = toString cfg.mtu; };
@@ -168,7 +172,10 @@ in
           + "networking.networkmanager.enable = false, or add ${quoted managed} to "
           + "networking.networkmanager.unmanaged.";
       }
-    ];
+    ]
+    ++ lib.optionals (cfg.physicalNic != null && cfg.physicalNic != cfg.name) (
+      cardChecks.ofPort cfg.physicalNic cfg.name
+    );
 
     warnings = optional (cfg.address != null && hasNoRoute) (
       "microvm-bridge: no default route is configured, so the host is reachable only from the "
@@ -181,6 +188,8 @@ in
 
     systemd.network = {
       enable = true;
+      # Otherwise, each new tap makes networkd remove the rules of other programs, such as a VPN.
+      config.networkConfig.ManageForeignRoutingPolicyRules = mkDefault false;
 
       netdevs."10-${cfg.name}".netdevConfig = {
         Name = cfg.name;

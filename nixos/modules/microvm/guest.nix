@@ -489,6 +489,12 @@ in
             + "microvm-guest.storeShare = \"virtiofs\".";
         }
         {
+          assertion = !config.microvm.storeOnDisk;
+          message =
+            "VM ${cfg.name}: pulumi-microvm delivers each system through the store of the "
+            + "hypervisor, so a VM cannot have its store on a disk; remove microvm.storeOnDisk.";
+        }
+        {
           # https://github.com/microvm-nix/microvm.nix/issues/171
           assertion = config.microvm.hypervisor != "qemu" || config.microvm.mem != 2048;
           message =
@@ -561,15 +567,19 @@ in
           autoCreate = false;
         }) cfg.volumes;
 
-        shares = [
-          {
-            tag = "ro-store";
-            source = "/nix/store";
-            mountPoint = "/nix/.ro-store";
-            proto = cfg.storeShare;
-            # virtiofsd runs as root. Without this, root in the guest could write to the store.
-            readOnly = true;
-          }
+        # Its own default depends on the shares.
+        storeOnDisk = mkWeakDefault false;
+
+        # The mount of a store disk would conflict with this share, and hide the assertion above.
+        shares = optional (!config.microvm.storeOnDisk) {
+          tag = "ro-store";
+          source = "/nix/store";
+          mountPoint = "/nix/.ro-store";
+          proto = cfg.storeShare;
+          # virtiofsd runs as root. Without this, root in the guest could write to the store.
+          readOnly = true;
+        }
+        ++ [
           {
             tag = "etc";
             source = "${stateDirectory}/etc";

@@ -16,6 +16,10 @@ let
   inherit (config) networking;
   cfg = config.microvm-networks;
   script = import ../../lib/scripts.nix { inherit lib; } "host-networks";
+  cardChecks = import ../../lib/cardChecks.nix {
+    module = "microvm-networks";
+    units = config.systemd.network.networks;
+  };
 
   made = import ../../lib/networks.nix {
     inherit lib cfg;
@@ -73,6 +77,10 @@ let
     '';
     advertise = flag "Whether the host announces the IPv6 prefix of a nat network.";
     proxyArp = optional interface "eno1" "The interface on which the host answers for routed VMs.";
+    ipv6 = withDefault true types.bool false ''
+      Whether a routed network has VMs with IPv6. The host then forwards IPv6, and the kernel
+      ignores router advertisements.
+    '';
   };
 
   bond = submodule {
@@ -99,7 +107,7 @@ let
         && all.${name}.enable or true
         && builtins.elem (all.${name}.matchConfig.Name or null) [ nic [ nic ] ];
     in
-    builtins.filter isRival (builtins.attrNames all);
+    lib.unique (cardChecks.earlier nic ++ builtins.filter isRival (builtins.attrNames all));
   checksOfTrunk = nic: [
     {
       assertion = rivalsOf nic == [ ];
@@ -149,6 +157,7 @@ in
           + "is routed, nic only for bridge and vlan, and id only for vlan.";
       }) made.networks
       ++ builtins.concatMap checksOfTrunk made.trunks
+      ++ builtins.concatMap ({ card, master }: cardChecks.ofPort card master) made.attached
       ++ [
         {
           assertion = !(networking.nftables.enable && networking.nftables.flushRuleset);
@@ -163,15 +172,16 @@ in
 
     # The provider compares this file with the site.
     environment.etc."microvm-networks.json".text = builtins.toJSON (
-      map withoutNull made.networks
+      map (one: withoutNull (removeAttrs one [ "ipv6" ])) made.networks
     );
     environment.systemPackages = [ pkgs.nftables ];
 
-    # Otherwise, systemd-sysctl switches them off again.
+    # Otherwise, systemd-sysctl switches them off again. Two definitions with the same priority
+    # conflict even if they agree, and NixOS uses 97 to 99 for Tailscale, Docker and its own NAT.
     boot.kernel.sysctl = builtins.listToAttrs (
       map (setting: {
         name = builtins.replaceStrings [ "/" "." ] [ "." "/" ] setting;
-        value = lib.mkOverride 98 1;
+        value = lib.mkOverride 77 1;
       }) made.settings
     );
 

@@ -26,6 +26,12 @@ test("a volume at / counts as a volume for every path, and a root in memory for 
   expect(found).toEqual(["/dev/disk/by-label/kw1-root", true, false]);
 });
 
+test("a store on a disk is refused", () => {
+  expect(evaluate(`t.failing ${guest("", "microvm.storeOnDisk = true;")}`)).toContainEqual(
+    expect.stringMatching(/^VM kw1: .*; remove microvm\.storeOnDisk/),
+  );
+});
+
 test("a writable store is verified if its database survives a restart", () => {
   const found = evaluate(`map (c: [
     c.microvm.writableStoreOverlay

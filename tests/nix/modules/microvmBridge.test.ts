@@ -159,6 +159,46 @@ describe("microvm-bridge", () => {
     });
   });
 
+  test("keeps the routing rules of other programs", () => {
+    const found = evaluate(`(t.bridge [ {
+      microvm-bridge = { enable = true; physicalNic = "eno1"; };
+    } ]).systemd.network.config.networkConfig`);
+    expect(found).toEqual({ ManageForeignRoutingPolicyRules: false });
+  });
+
+  describe("a networkd unit of the host", () => {
+    const failing = (name: string, settings: string): unknown =>
+      evaluate(`t.failing (t.bridge [ {
+        microvm-bridge = { enable = true; physicalNic = "eno1"; };
+        systemd.network.networks."${name}" = { ${settings} };
+      } ])`);
+
+    test.each([
+      ["10-eno1", 'address = [ "192.0.2.11/24" ];'],
+      ["10-eno1", 'networkConfig.Address = "192.0.2.11/24";'],
+      ["05-lan", 'matchConfig.Name = "eno1";'],
+      ["05-lan", 'matchConfig.Name = [ "eth0" "en*" ];'],
+      ["05-lan", 'matchConfig.Name = "!wl* lo";'],
+      ["05-lan", 'matchConfig.Name = "eno[!2]";'],
+      ["10-eno1-lan", 'matchConfig.Type = "ether";'],
+    ])("%s with %s is refused", (name, settings) => {
+      expect(failing(name, settings)).toEqual([
+        expect.stringMatching(`eno1 .* port of br0.*"${name}".*; remove`),
+      ]);
+    });
+
+    test.each([
+      ["10-eno1", 'linkConfig.MTUBytes = "9000";'],
+      ["20-lan", 'matchConfig.Name = "eno1";'],
+      ["05-lan", 'matchConfig.Name = "eno1"; networkConfig.Bridge = "br0";'],
+      ["05-wan", 'matchConfig.Name = "eno10";'],
+      ["05-wan", 'matchConfig.Name = "!eno1";'],
+      ["05-wan", 'matchConfig = { Name = "en*"; MACAddress = "02:00:00:00:00:02"; };'],
+    ])("%s with %s is accepted", (name, settings) => {
+      expect(failing(name, settings)).toEqual([]);
+    });
+  });
+
   test("does nothing unless it is enabled", () => {
     expect(evaluate("(t.bridge [ ]).systemd.network.netdevs")).toEqual({});
   });

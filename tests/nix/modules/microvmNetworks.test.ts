@@ -1,4 +1,4 @@
-/** What microvm-networks refuses. tests/lab/46 and 47 run what it generates. */
+/** What microvm-networks refuses and sets. tests/lab/46 and 47 run what it generates. */
 import { evaluate } from "../nix";
 
 const failing = (more: string): unknown =>
@@ -9,6 +9,17 @@ const failing = (more: string): unknown =>
 
 test.each([
   [`systemd.network.networks."20-wan".matchConfig.Name = "eno1";`, "competes with 20-wan"],
+  [`systemd.network.networks."05-wan".matchConfig.Name = "eno?";`, "competes with 05-wan"],
+  [
+    `microvm-networks.bonds.bond0.nics = [ "eno2" ];
+    systemd.network.networks."05-wan".matchConfig.Name = "eno2";`,
+    "eno2 cannot become a port of bond0",
+  ],
+  [
+    `microvm-networks.networks.b = { kind = "bridge"; bridge = "br-b"; nic = "eno2"; };
+    systemd.network.networks."10-eno2".networkConfig.DHCP = "yes";`,
+    "eno2 becomes a port of br-b",
+  ],
   ["networking.networkmanager.enable = true;", "NetworkManager no longer configures it"],
   ["networking.nftables = { enable = true; flushRuleset = true; };", "flushRuleset deletes"],
   [`microvm-networks.networks.n.kind = "nat";`, "n does not fit its kind nat"],
@@ -18,4 +29,32 @@ test.each([
 
 test("a unit for another card is accepted", () => {
   expect(failing(`systemd.network.networks."20-wan".matchConfig.Name = "eno2";`)).toEqual([]);
+});
+
+const IPV4 = "net.ipv4.conf.all.forwarding";
+const IPV6 = "net.ipv6.conf.all.forwarding";
+const sysctl = (more: string): unknown =>
+  evaluate(`(t.networks [
+    { microvm-networks.networks.public.kind = "routed"; } { ${more} }
+  ]).boot.kernel.sysctl`);
+
+test.each([97, 98, 99])("another module may turn on forwarding with priority %d", (priority) => {
+  const other = `boot.kernel.sysctl."${IPV4}" = t.lib.mkOverride ${priority} true;`;
+  expect(sysctl(other)).toEqual({ [IPV4]: 1, [IPV6]: 1 });
+});
+
+test("a routed network without IPv6 forwards only IPv4", () => {
+  expect(sysctl("microvm-networks.networks.public.ipv6 = false;")).toEqual({ [IPV4]: 1 });
+});
+
+test.each([
+  ["bond0", "", { DHCP: "no", IPv6AcceptRA: false }],
+  ["bond0", `systemd.network.networks."40-bond0".networkConfig.DHCP = "yes";`, { DHCP: "yes" }],
+  ["eno3", "", { DHCP: "yes" }],
+])("%s with VLANs and { %s } has %j", (nic, more, expected) => {
+  const found = evaluate(`(t.networks [ {
+    microvm-networks.bonds.bond0.nics = [ "eno1" "eno2" ];
+    microvm-networks.networks.s = { kind = "vlan"; bridge = "br-s"; nic = "${nic}"; id = 20; };
+  } { ${more} } ]).systemd.network.networks."10-${nic}".networkConfig`);
+  expect(found).toEqual(expected);
 });
