@@ -1,5 +1,5 @@
 /** The part of the site that Nix gets: the files of the input `site` of the user's flake. Pure. */
-import { isHostOf } from "../contract/ip";
+import { familyOf, isHostOf } from "../contract/ip";
 import { sorted } from "../contract/json";
 import { isController } from "../contract/names";
 import { routerIdOf, vrrpPassword } from "./cluster/virtualIp";
@@ -47,7 +47,7 @@ export function siteJson(site: SiteModel): string {
   const machines = site.vms.map((vm): [string, object] => [vm.name, machineSlice(site, vm)]);
   const hypervisors = site.hypervisors.map((host): [string, object] => [
     host.name,
-    hostSlice(host),
+    hostSlice(site, host),
   ]);
   const json = {
     version: versionOf(site),
@@ -71,8 +71,19 @@ function versionOf({ vms, hypervisors }: SiteModel): number {
 }
 
 /** `nic`, `bridge` and `hostIp` are for `microvm-bridge`, the others for `microvm-networks`. */
-function hostSlice(host: HypervisorModel): object {
-  const { name, nic, bridge, hostIp, lacksLan, uplink, bonds, networks } = host;
+function hostSlice(site: SiteModel, host: HypervisorModel): object {
+  const { name, nic, bridge, hostIp, lacksLan, uplink, bonds } = host;
+  const hasIPv6 = (network: string): boolean =>
+    site.vms.some(
+      ({ hypervisor, card }) =>
+        hypervisor === name &&
+        card?.network?.name === network &&
+        card.addresses.some((one) => familyOf(one) === 6),
+    );
+  // IPv6 forwarding would remove the routes that the host has from router advertisements.
+  const networks = host.networks?.map((one) =>
+    one.kind === "routed" && !hasIPv6(one.name) ? { ...one, ipv6: false } : one,
+  );
   const lan = lacksLan === true ? {} : { nic, bridge, hostIp: hostIp === "" ? undefined : hostIp };
   return { name, ...lan, uplink, bonds, networks };
 }

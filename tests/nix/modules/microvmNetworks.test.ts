@@ -1,4 +1,6 @@
 /** What microvm-networks refuses and sets. tests/lab/46 and 47 run what it generates. */
+import { siteJson } from "../../../site/siteJson";
+import { siteWith } from "../../unit/site/network/site";
 import { evaluate } from "../nix";
 
 const failing = (more: string): unknown =>
@@ -57,4 +59,17 @@ test.each([
     microvm-networks.networks.s = { kind = "vlan"; bridge = "br-s"; nic = "${nic}"; id = 20; };
   } { ${more} } ]).systemd.network.networks."10-${nic}".networkConfig`);
   expect(found).toEqual(expected);
+});
+
+test.each([
+  [["198.51.100.30"], [IPV4]],
+  [
+    ["198.51.100.30", "2001:db8:20::30"],
+    [IPV4, IPV6],
+  ],
+])("a site with a routed VM at %j sets %j", (ip, expected) => {
+  const { model } = siteWith({ "networks.servers": { kind: "routed" }, "vms.web.ip": ip });
+  const host = "(t.systems site { hypervisors.hv2 = { }; }).hypervisors.hv2";
+  const found = evaluate(`${host}.boot.kernel.sysctl`, siteJson(model));
+  expect([IPV4, IPV6].filter((key) => JSON.stringify(found).includes(key))).toEqual(expected);
 });
