@@ -20,8 +20,9 @@ export const bitsOf = (text: string): number => (familyOf(text) === 4 ? 32 : 128
 /** Without a prefix length, the text is one address. */
 export const prefixOf = (cidr: string): number => Number(cidr.split("/")[1] ?? bitsOf(cidr));
 
-/** Only four decimal numbers. */
-export const isIPv4 = (text: string): boolean => IPv4.isValidFourPartDecimal(text);
+/** Only four decimal numbers. The library throws inside for other texts, which is slow. */
+export const isIPv4 = (text: string): boolean =>
+  /^\d+(\.\d+){3}$/.test(text) && IPv4.isValidFourPartDecimal(text);
 
 /** IPv6 only without a zone. */
 export const isIp = (text: string): boolean =>
@@ -65,6 +66,13 @@ export function contains(cidr: string, address: string): boolean {
 
 export const overlap = (a: string, b: string): boolean =>
   contains(a, addressOf(b)) || contains(b, addressOf(a));
+
+/** The family, and the bits of the prefix. Networks overlap if one text starts with the other. */
+export function prefixBitsOf(cidr: string): string {
+  const bytes = parse(addressOf(cidr)).toByteArray();
+  const bits = bytes.map((byte) => byte.toString(2).padStart(8, "0")).join("");
+  return `${familyOf(cidr)}${bits.slice(0, prefixOf(cidr))}`;
+}
 
 const classOf = (cidr: string): typeof IPv4 | typeof IPv6 => (familyOf(cidr) === 4 ? IPv4 : IPv6);
 

@@ -7,6 +7,7 @@ import { absoluteFlake } from "./flakePath";
 import type { FileKind, Paths } from "./flakePath";
 import { endangeredAddresses, exampleKeys } from "./hypervisor/lockOut";
 import type { SiteModel } from "./model";
+import { loopbackNameservers } from "./network/rules";
 import { checkSchema } from "./parse/checkSchema";
 import { causeOf, suspectsOf } from "./parse/damage";
 import { parseSiteDocument } from "./parse/document";
@@ -129,7 +130,12 @@ function read(
   const draft = resolveSite(checked.file, paths);
   const issues = [...known, ...checked.issues, ...checkRules(draft)];
   if (issues.length > 0) return { issues };
-  const warnings = [...warningsOf(draft), ...exampleKeys(draft), ...endangeredAddresses(draft)];
+  const warnings = [
+    ...warningsOf(draft),
+    ...exampleKeys(draft),
+    ...endangeredAddresses(draft),
+    ...loopbackNameservers(draft),
+  ];
   return { model: modelOf(draft), issues: warnings };
 }
 

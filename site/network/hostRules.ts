@@ -36,7 +36,9 @@ function checkUplink(site: SiteDraft, { name, lacksLan, origin }: HypervisorDraf
   const needed = lacksLan === undefined ? [nic, hostIp] : hostIp.isStated ? [nic] : [];
   const ofLan = vms.filter((vm) => vm.origin.card.isInLan);
   const inLan = ofLan.map((vm) => vm.name);
-  const others = ofLan.flatMap((vm) => otherNetwork(site, vm) ?? []).slice(0, 1);
+  const lacking = needed.filter(({ isStated }) => !isStated);
+  const others =
+    lacking.length === 0 ? [] : ofLan.flatMap((vm) => otherNetwork(site, vm) ?? []).slice(0, 1);
   const unset = ["set it (text)", ...others].join(", or ");
   const faultsOf = (cidr: string): Issue[] => {
     if (!isHostOf(cidr, addressOf(cidr))) {
@@ -57,7 +59,7 @@ function checkUplink(site: SiteDraft, { name, lacksLan, origin }: HypervisorDraf
       ofFamily(addresses, familyOf(one)) === undefined || addresses.map(addressOf).includes(one),
   );
   return [
-    ...needed.filter(({ isStated }) => !isStated).map(({ path }) => missing(path, unset)),
+    ...lacking.map(({ path }) => missing(path, unset)),
     ...addresses.flatMap(faultsOf),
     ...unreached.map((one) => {
       const what = `${one} requires another static IPv${familyOf(one)} address in hostIp`;

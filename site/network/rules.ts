@@ -1,6 +1,6 @@
 /** Rules about the named networks, and about the cards of VMs. Pure. */
 import { addressOf, bitsOf, contains, familyOf, isCidr, isHostOf, isIp } from "../../contract/ip";
-import { isLinkLocal, networkOf, ofFamily, overlap, prefixOf } from "../../contract/ip";
+import { isLinkLocal, networkOf, ofFamily, prefixOf, rangeOf } from "../../contract/ip";
 import type { NetworkKind } from "../../contract/networks";
 import { suggestion } from "../parse/issues";
 import type { Issue, Path } from "../parse/issues";
@@ -9,6 +9,7 @@ import type { Value } from "../parse/value";
 import type { SiteDraft } from "../resolve";
 import type { VmDraft } from "../vm/resolve";
 import type { NamedDraft } from "./named";
+import { overlapSearch } from "./overlaps";
 
 export const wrong = (path: Path, what: string, remedy: string): Issue => ({
   path,
@@ -17,20 +18,28 @@ export const wrong = (path: Path, what: string, remedy: string): Issue => ({
   remedy,
 });
 
+type Search = (cidr: string) => NamedDraft | undefined;
+
+const isNat = ({ kind }: NamedDraft): boolean => kind.value === "nat";
+
 export function checkNetworks(site: SiteDraft): Issue[] {
   const { networks } = site.origin;
+  const cidrsOf = ({ cidr }: NamedDraft): string[] => cidr.value ?? [];
+  const findAny = overlapSearch(networks, cidrsOf);
+  const findNat = overlapSearch(networks.filter(isNat), cidrsOf);
+  const byName = new Map(networks.map((named) => [named.name, named]));
   return [
     ...networks.flatMap((named) => [
       ...checkKeys(named),
-      ...checkCidr(named, networks),
+      ...checkCidr(named, isNat(named) ? findAny : findNat),
       ...checkGateways(named),
       ...checkForwards(site, named),
-      ...checkAllowed(site, named),
+      ...checkAllowed(byName, named),
     ]),
     ...site.vms.flatMap((vm) => [
       ...checkChoice(site, vm),
       ...checkAddresses(site, vm),
-      ...checkRouted(networks, vm),
+      ...checkRouted(findNat, vm),
     ]),
   ];
 }
@@ -59,10 +68,8 @@ function checkKeys(named: NamedDraft): Issue[] {
   ];
 }
 
-function checkCidr(named: NamedDraft, all: readonly NamedDraft[]): Issue[] {
+function checkCidr(named: NamedDraft, find: Search): Issue[] {
   const { path, value = [] } = named.cidr;
-  const isNat = ({ kind }: NamedDraft): boolean => kind.value === "nat";
-  const earlier = all.slice(0, all.indexOf(named)).filter((one) => isNat(one) || isNat(named));
   return value.flatMap((cidr): Issue[] => {
     if (networkOf(cidr) !== cidr) {
       const what = `${cidr} is not the first address of its network`;
@@ -75,8 +82,9 @@ function checkCidr(named: NamedDraft, all: readonly NamedDraft[]): Issue[] {
     if (named.kind.value !== "routed" && prefixOf(cidr) > bitsOf(cidr) - 2) {
       return [wrong(path, `${cidr} has no room for VMs`, "use a shorter prefix, or kind: routed")];
     }
-    const other = earlier.find((one) => one.cidr.value?.some((its) => overlap(its, cidr)));
-    if (other === undefined) return [];
+    const other = find(cidr);
+    // The networks are sorted by name, and the later one gets the issue.
+    if (other === undefined || other.name >= named.name) return [];
     const remedy = "give each nat network addresses that no other network has";
     return [wrong(path, `${cidr} overlaps the network ${other.name}`, remedy)];
   });
@@ -119,15 +127,35 @@ function checkForwards({ vms, origin }: SiteDraft, named: NamedDraft): Issue[] {
   });
 }
 
-function checkAllowed({ origin: { networks } }: SiteDraft, { allowFrom }: NamedDraft): Issue[] {
-  const names = networks.filter(({ kind }) => kind.value === "nat" || kind.isFaulty);
-  return (allowFrom.value ?? []).flatMap((from, index): Issue[] => {
-    if (isCidr(from) || names.some(({ name }) => name === from)) return [];
-    const other = networks.find(({ name }) => name === from);
-    const known = names.map(({ name }) => name);
-    const remedy = other === undefined ? suggestion(from, known) : "write its addresses instead";
-    const what = `there is no nat network ${from}`;
-    return [{ path: [...allowFrom.path, index], code: "unknown-reference", what, remedy }];
+/** One issue for the list: each word of a pasted firewall rule looks like a name. */
+function checkAllowed(all: ReadonlyMap<string, NamedDraft>, { allowFrom }: NamedDraft): Issue[] {
+  const mayBeNat = (one?: NamedDraft): boolean =>
+    one !== undefined && (isNat(one) || one.kind.isFaulty);
+  const sources = allowFrom.value ?? [];
+  const unknown = sources.filter((from) => !isCidr(from) && !mayBeNat(all.get(from)));
+  const [first] = unknown;
+  if (first === undefined) return [];
+  const known = [...all.values()].filter(mayBeNat).map(({ name }) => name);
+  const remedy = all.has(first)
+    ? "write its addresses instead"
+    : /^(any|all|anywhere)$/.test(first)
+      ? 'for everyone, write 0.0.0.0/0 and "::/0"'
+      : suggestion(first, known);
+  const what = `there is no nat network ${unknown.join(", ")}`;
+  const path = [...allowFrom.path, sources.indexOf(first)];
+  return [{ path, code: "unknown-reference", what, remedy }];
+}
+
+/** A warning: /etc/resolv.conf often names only the stub of systemd-resolved. */
+export function loopbackNameservers({ network, vms, origin }: SiteDraft): Issue[] {
+  const all = [network ?? [], origin.networks, vms].flat().map(({ nameservers }) => nameservers);
+  const stated = new Map(all.map((one) => [JSON.stringify(one.statedAt), one]));
+  return [...stated.values()].flatMap(({ statedAt, value = [] }) => {
+    const own = value.find((one) => rangeOf(one) === "loopback");
+    if (own === undefined) return [];
+    const what = `${own} is a loopback address, so a VM asks itself and not the host`;
+    const remedy = "write the servers that `resolvectl dns` shows on the host";
+    return [wrong(statedAt, what, remedy)];
   });
 }
 
@@ -194,13 +222,10 @@ function checkAddresses(site: SiteDraft, vm: VmDraft): Issue[] {
 }
 
 /** The host would translate its packets, and the VMs of that network would not find it. */
-function checkRouted(networks: readonly NamedDraft[], { name, origin }: VmDraft): Issue[] {
+function checkRouted(findNat: Search, { name, origin }: VmDraft): Issue[] {
   const { named, ips, stated } = origin.card;
   if (named?.kind.value !== "routed") return [];
-  const nat = networks.find(
-    ({ kind, cidr }) =>
-      kind.value === "nat" && cidr.value?.some((one) => ips.some((ip) => contains(one, ip))),
-  );
+  const [nat] = ips.flatMap((ip) => findNat(ip) ?? []);
   if (nat === undefined) return [];
   const remedy = `use another address, or set network: ${nat.name} for ${name}`;
   return [wrong(stated.path, `is in the nat network ${nat.name}`, remedy)];

@@ -1,7 +1,9 @@
 /** Addresses of either or both families, in zod. Pure. */
 import { z } from "zod";
-import { addressOf, canonical, familyOf, isCidr, isIp, prefixOf, rangeOf } from "../../contract/ip";
-import { cleanCidr, faultOfCidr, faultOfIp } from "../parse/addresses";
+import { addressOf, bitsOf, canonical, familyOf, isCidr, isIp } from "../../contract/ip";
+import { prefixOf, rangeOf } from "../../contract/ip";
+import { cleanCidr, faultOfCidr, faultOfIp, faultOfMore } from "../parse/addresses";
+import { onlyAddress, withPort } from "../parse/addresses";
 import type { Fault } from "../parse/issues";
 import { key } from "../parse/keys";
 import type { Key } from "../parse/keys";
@@ -22,7 +24,7 @@ function faultOfIPv6(value: string, mayBeLinkLocal = false): Fault | undefined {
   const what = "is not an IPv6 address";
   const bare = value.replace(/^\[|[%/\]].*/g, "");
   if (!isIp(bare)) return { what, remedy: "write it as `ip address` does: 2001:db8::21" };
-  if (bare !== value) return { what, remedy: `write only the address: ${bare}` };
+  if (bare !== value) return { what, remedy: onlyAddress(bare, value) };
   const range = rangeOf(value);
   if (!RESERVED.includes(range) && (mayBeLinkLocal || range !== "linkLocal")) return undefined;
   const why = range === "linkLocal" ? "only a gateway can be link-local" : "it is reserved";
@@ -30,6 +32,10 @@ function faultOfIPv6(value: string, mayBeLinkLocal = false): Fault | undefined {
 }
 
 function faultOfNetwork6(value: string): Fault | undefined {
+  const bare = value.replace(/[[\]]|%[^/]*/g, "");
+  if (bare !== value && isCidr(bare)) {
+    return { what: "is not an IPv6 network", remedy: `write ${bare}` };
+  }
   const fault = faultOfIPv6(addressOf(value));
   if (fault !== undefined || (isCidr(value) && prefixOf(value) > 0)) return fault;
   const why = value.includes("/")
@@ -42,7 +48,7 @@ function faultOfNetwork6(value: string): Fault | undefined {
 const either =
   (ipv4: Check, ipv6: Check): Check =>
   (value) =>
-    looksLikeIPv6(value) ? ipv6(value) : ipv4(value);
+    faultOfMore(value) ?? (looksLikeIPv6(value) ? ipv6(value) : ipv4(value));
 
 const faultOfAddress = either(faultOfIp, faultOfIPv6);
 const faultOfGateway = either(faultOfIp, (value) => faultOfIPv6(value, true));
@@ -52,16 +58,28 @@ const faultOfNetwork = either(faultOfCidr, faultOfNetwork6);
 const faultOfAnyNetwork: Check = (value) =>
   faultOfNetwork(value.replace(/^([\d.]+)\/3[12]$/, "$1/30"));
 
-const mayHavePrefix: Check = (value) =>
-  faultOfAnyNetwork(value) === undefined ? undefined : faultOfAddress(value);
+/** The remedy names no length: a guess would allow other addresses than the user means. */
+const mayHavePrefix: Check = (value) => {
+  if (!value.includes("/")) return faultOfAddress(value);
+  const fault = faultOfAnyNetwork(value);
+  const address = addressOf(value);
+  if (fault === undefined || faultOfMore(value) || faultOfAddress(address)) return fault;
+  const remedy = `write a number of 1 to ${bitsOf(address)} after the /`;
+  return { what: "has no valid prefix length or netmask", remedy };
+};
 
 const partsOf = (value: string): string[] => value.split(/, ?/);
 
 const cleanOne = (value: string): string =>
-  /^dhcp$/i.test(value.trim()) ? DHCP : cleanCidr(value.trim().replace(/^inet6\s+/, ""));
+  /^dhcp$/i.test(value.trim()) ? DHCP : cleanCidr(value.trim());
+
+/** From the one default route that `ip route` prints. */
+const cleanGateway = (value: string): string =>
+  /^(?:default|0\.0\.0\.0\/0|::\/0) via (\S+)(?!.* via )(?: .*)?$/.exec(value.trim())?.[1] ??
+  cleanOne(value);
 
 /** One value, or a list with one of each family. The loader joins a list with commas. */
-function pair(check: Check): z.ZodType<string> {
+function pair(check: Check, clean = cleanOne): z.ZodType<string> {
   const faultOf = (value: string): Fault | undefined => {
     const parts = partsOf(value);
     for (const part of parts) {
@@ -74,7 +92,7 @@ function pair(check: Check): z.ZodType<string> {
     if (new Set(parts.map(familyOf)).size === parts.length) return undefined;
     return { what: "has several values of one family", remedy: "keep one of IPv4 and one of IPv6" };
   };
-  const joined = (parts: string[]): string => parts.map(cleanOne).join(", ");
+  const joined = (parts: string[]): string => parts.map(clean).join(", ");
   return spelled(text(faultOf), {
     clean: (value) => joined(partsOf(value)),
     structure: z.array(z.string()).min(1).transform(joined),
@@ -85,7 +103,7 @@ function pair(check: Check): z.ZodType<string> {
 const NO_DHCP = { what: "must be a static address", remedy: "write a free one of the network" };
 
 export const addresses = pair((one) => (one === DHCP ? NO_DHCP : mayHavePrefix(one)));
-export const gateways = pair(faultOfGateway);
+export const gateways = pair(faultOfGateway, cleanGateway);
 export const networks = pair(faultOfNetwork);
 export const anyNetworks = pair(faultOfAnyNetwork);
 export const hostAddresses = pair((one) => (one === DHCP ? undefined : faultOfAnyNetwork(one)));
@@ -97,8 +115,18 @@ export const listOf = (value: string | null): string[] =>
 export const pairKey = (type: z.ZodType<string | null>, description: string): Key<string[]> =>
   key(type, description).map(listOf);
 
+/** From resolv.conf, resolvectl and systemd's `DNS=`. 53 is the port that VMs use anyway. */
+function cleanNameserver(value: string): string {
+  const bare = value.replace(/^(nameserver\s+|DNS=|(Current )?DNS Servers?:\s+)/, "");
+  const { host = bare, port = "53" } = withPort(bare) ?? {};
+  return port === "53" ? host : bare;
+}
+
 /** A list of them may be written as in systemd's `DNS=`. */
-export const nameserver = spelled(text(faultOfAddress), { separator: /[\s,]+/ });
+export const nameserver = spelled(text(faultOfAddress), {
+  clean: cleanNameserver,
+  separator: /[\s,]+/,
+});
 
 /** Whether it is a name. Otherwise it must pass the check. */
 const nameOr = (check: Check): z.ZodType<string> =>
@@ -108,11 +136,20 @@ export const nameOrAddress = nameOr(faultOfAddress);
 
 const EVERYONE = ["0.0.0.0/0", "::/0"];
 
+function faultOfSource(value: string): Fault | undefined {
+  if (EVERYONE.includes(value)) return undefined;
+  const fault = mayHavePrefix(value);
+  if (fault === undefined || faultOfMore(value)) return fault;
+  if (/^(\*|0\.0\.0\.0|::|0\/0)$/.test(value)) {
+    return { what: "is not a network", remedy: 'for everyone, write 0.0.0.0/0 and "::/0"' };
+  }
+  if (looksLikeIPv6(value) || /^\d+(\.\d+){3}(\/|$)/.test(value)) return fault;
+  const remedy = "write the name of a nat network, an address, or a network such as 192.0.2.0/24";
+  return { what: "is not a name, an address or a network", remedy };
+}
+
 /** A name, a network or one address. */
-export const source = spelled(
-  nameOr((value) => (EVERYONE.includes(value) ? undefined : mayHavePrefix(value))),
-  { separator: /[\s,]+/ },
-);
+export const source = spelled(nameOr(faultOfSource), { clean: cleanCidr, separator: /[\s,]+/ });
 
 /** One address becomes a network. */
 export const sourceOf = (value: string): string =>

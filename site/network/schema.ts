@@ -1,12 +1,13 @@
 /** The keys of networks: the named ones, that of a VM, and the part of a hypervisor in them. */
 import { z } from "zod";
 import { canonical } from "../../contract/ip";
-import { NETWORK_KINDS, PROTOCOLS } from "../../contract/networks";
+import { NETWORK_KINDS } from "../../contract/networks";
 import { choice, defaulted, flag, key, section } from "../parse/keys";
 import * as scalar from "../parse/scalars";
 import { spelled } from "../parse/spelling";
+import { forward } from "./forward";
 import { addresses, anyNetworks, gateways, hostAddresses, networks, pairKey } from "./scalars";
-import { nameOrAddress, nameserver, source, sourceOf } from "./scalars";
+import { nameserver, source, sourceOf } from "./scalars";
 
 const nameservers = (text: string) =>
   defaulted(z.array(nameserver), [], text).map((all) => all.map(canonical));
@@ -34,11 +35,12 @@ export const networkSchema = spelled(section(NETWORK), { shortFor: "name" }).des
   "Network settings. The VM overrides its profile, and the profile overrides the site.",
 );
 
-const forward = z.strictObject({
-  port: scalar.port,
-  to: nameOrAddress,
-  toPort: scalar.port.optional(),
-  protocol: z.enum(PROTOCOLS).optional(),
+/** `eno1 eno2`, as in /etc/network/interfaces and in sysfs. */
+const cards = spelled(z.array(scalar.interfaceName), {
+  explain: (value) => {
+    if (typeof value !== "string" || !/^\w[\w., -]*$/.test(value)) return undefined;
+    return { what: "must be a list", remedy: `write [${value.split(/[, ]+/).join(", ")}]` };
+  },
 });
 
 export const NAMED = {
@@ -90,7 +92,7 @@ export const ON_HOST = {
 };
 
 export const BOND = {
-  nics: key(z.array(scalar.interfaceName), "Its cards.").requiredByRule(),
+  nics: key(cards, "Its cards.").requiredByRule(),
   mode: choice(
     ["active-backup", "802.3ad"],
     "active-backup (default): one card at a time. 802.3ad: LACP, which the switch must support.",

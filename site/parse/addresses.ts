@@ -1,6 +1,7 @@
 /** Addresses as tools print them, and why a text is none. Pure. */
 import { z } from "zod";
-import { isIPv4, isIPv4Network, prefixOfMask } from "../../contract/ip";
+import { addressOf, bitsOf, canonical, isCidr, isIPv4, isIPv4Network } from "../../contract/ip";
+import { isIp, networkOf, prefixOf, prefixOfMask } from "../../contract/ip";
 import type { Fault } from "./issues";
 
 const IPV6 = z.ipv6();
@@ -32,7 +33,64 @@ export function faultOfIp(text: string): Fault | undefined {
   if (fault !== undefined || isIPv4(text)) return fault;
   const [quad] = QUAD.exec(text) ?? [];
   if (quad === undefined) return { what, remedy: "write four numbers: 192.0.2.21" };
-  return { what, remedy: `write only the address: ${quad}` };
+  return { what, remedy: onlyAddress(quad, text) };
+}
+
+/** The remedy for an address with more text. A network does not stand for its first address. */
+export function onlyAddress(address: string, text: string): string {
+  const isNetwork =
+    isCidr(text) && prefixOf(text) < bitsOf(text) - 1 && networkOf(text) === canonical(text);
+  return isNetwork ? `write one address of ${text}` : `write only the address: ${address}`;
+}
+
+const isAddress = (word: string): boolean => isIp(addressOf(word)) && !/^(0|255)\./.test(word);
+
+/** `192.0.2.1:53`, dnsmasq's `192.0.2.1#53`, `[2001:db8::1]:53`. */
+export function withPort(text: string): { host: string; port: string } | undefined {
+  const [, plain, bracketed, port] = /^(?:([\w.-]+)|\[([\w:.]+)\])[:#](\d+)$/.exec(text) ?? [];
+  const host = plain ?? bracketed;
+  return host === undefined || port === undefined ? undefined : { host, port };
+}
+
+/** The fault of a text that says more than one address or network. No remedy may drop the rest. */
+export function faultOfMore(text: string): Fault | undefined {
+  const { host = "", port = "" } = withPort(text.replace(/\/\d+(?=:)/, "")) ?? {};
+  if (isIp(host)) {
+    const remedy = "this key has no port: write an address that works without one";
+    return { what: `has the port ${port}`, remedy };
+  }
+  const [, first = ""] = /^([\da-f.:]{2,45}?) ?(?:-|\.\.|to) ?[\da-f]/i.exec(text) ?? [];
+  if (isIp(first)) {
+    const remedy = "write each address, or a network with its prefix length if the key takes one";
+    return { what: "is a range of addresses", remedy };
+  }
+  const words = text.split(/[\s,;]+/).filter((word) => word !== "");
+  const [address = "", wildcard = "", ...rest] = words.flatMap((word) => word.split("/"));
+  if (isIPv4(address) && isIPv4(wildcard) && wildcard.startsWith("0.") && rest.length === 0) {
+    const prefix = prefixOfMask(wildcard.replace(/\d+/g, (byte) => String(255 - Number(byte))));
+    // 0.0.0.0 is one address as a wildcard mask, and all addresses as a netmask.
+    if (prefix !== undefined && prefix < 32) {
+      return { what: "has a wildcard mask", remedy: `write ${address}/${prefix}` };
+    }
+  }
+  if (words.length < 2 || !/\d\.\d|::/.test(text)) return undefined;
+  const found = words.filter(isAddress);
+  if (found.length === words.length) {
+    const list = found.map((one) => (one.includes(":") ? `"${one}"` : one)).join(", ");
+    return { what: "has several addresses", remedy: `write each as an item of a list: [${list}]` };
+  }
+  const [only = ""] = found;
+  // Another word can be a mask, a mistyped address, or a negation.
+  const isPlain = words.every(
+    (word) => word === only || /^(?!not$|except$)[a-z-][\w-]*:?$/i.test(word),
+  );
+  if (found.length === 1 && isPlain && (isIp(only) || isCidr(only))) {
+    return { what: "has more than the address", remedy: `write only ${only}` };
+  }
+  const other = words.find((word) => !isAddress(word)) ?? "";
+  const remedy =
+    "write only addresses, and a prefix length as in 192.0.2.0/24 if the key takes one";
+  return { what: `has ${JSON.stringify(other)}, which is not an address`, remedy };
 }
 
 export function faultOfCidr(text: string): Fault | undefined {
@@ -48,7 +106,13 @@ export function faultOfCidr(text: string): Fault | undefined {
 
 /** From a line of `ip address` or ifconfig, or with a netmask. */
 export function cleanCidr(text: string): string {
-  const bare = text.replace(/^inet\s+/, "").replace(/\s(?:brd|broadcast|metric|scope) .*/s, "");
+  const bare = text
+    .replace(/^inet6?\s+/, "")
+    .replace(/\s(?:brd|broadcast|metric|scope|scopeid) .*/s, "")
+    .replace(/(?<=\S)\s+prefixlen (\d+)\s*$/, "/$1")
+    .replace(/(?<=netmask )0x([0-9a-f]{8})\b/, (_, hex: string) =>
+      Buffer.from(hex, "hex").join("."),
+    );
   const [, address, mask] = /^([\d.]+)(?:\/|\s+(?:netmask )?)([\d.]{7,15})\s*$/.exec(bare) ?? [];
   const prefix = prefixOfMask(mask ?? "");
   return address === undefined || prefix === undefined ? bare.trim() : `${address}/${prefix}`;

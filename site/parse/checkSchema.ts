@@ -120,8 +120,8 @@ function wrongType(expected: string, value: unknown): Fault {
     record: "write {}, or keys below it",
     object: "write {}, or keys below it",
     array: "write it as a list: [...]",
-    int: "write digits only: 2",
-    number: "write digits only: 2",
+    int: "write one whole number",
+    number: "write one whole number",
     boolean: "write one of them",
   };
   const remedy = remedies[expected];
@@ -134,7 +134,8 @@ function wrongType(expected: string, value: unknown): Fault {
     return { what: `${what}, not a flag`, remedy: "write the value itself, or delete the line" };
   }
   if (Array.isArray(value)) {
-    return { what: "must be one value, not a list", remedy: "write it without [ ] or -" };
+    const remedy = value.length > 1 ? "choose one of them" : "write it without [ ] or -";
+    return { what: "must be one value, not a list", remedy };
   }
   const why = isMap(value) ? ', but YAML reads ": " and { } as a map' : "";
   return { what: `${what}${why}`, remedy: "put the whole value in quotes" };

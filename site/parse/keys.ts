@@ -8,7 +8,7 @@ import * as scalar from "./scalars";
 import { parseDuration, parseSize } from "./units";
 import type { Value } from "./value";
 
-interface Traits<Always, Unit> extends Pick<Value<unknown>, "isRequired"> {
+interface Traits<Always, Unit> extends Pick<Value<unknown>, "isRequired" | "choices"> {
   isAlways: Always;
   /** The end of the key's name in the model: `memory` is `memoryMiB`. */
   unit: Unit;
@@ -47,11 +47,15 @@ export class Key<T, Always extends boolean = false, Unit extends string = ""> {
   }
 }
 
+function choicesOf(type: z.core.$ZodType): Pick<Value<unknown>, "choices"> {
+  return type instanceof z.ZodEnum ? { choices: type.options.map(String) } : {};
+}
+
 /** A key that is optional in the file and in the model. */
 export function key<T>(type: z.ZodType<T>, text: string): Key<T> {
   const read = (stated: unknown) => (stated === undefined ? undefined : type.parse(stated));
   const traits = { isAlways: false, isRequired: false, unit: "" } as const;
-  return new Key(type.optional().describe(text), read, traits);
+  return new Key(type.optional().describe(text), read, { ...traits, ...choicesOf(type) });
 }
 
 /** `text` names the default. */

@@ -71,6 +71,11 @@ export const mac = spelled(
 export const processors = spelled(z.int().min(1).max(512), {
   clean: (value) => value.replace(/^(\d+)000m$/, "$1"),
   pattern: /^\s*[0-9]+(000m)?\s*$/,
+  explain: (value) => {
+    const match = typeof value === "string" ? /^(?:(\d+) [a-z]{3,}|\D*)$/i.exec(value) : null;
+    if (match === null) return undefined;
+    return { what: "must be a number", remedy: `write digits only: ${match[1] ?? 2}` };
+  },
 });
 
 const PATH_PATTERN = /^\/[A-Za-z0-9._/@+-]*$/;
@@ -149,6 +154,14 @@ export const interfaceName = spelled(
     // `ip link` prints a VLAN with its parent: `eno1.10@eno1:`.
     clean: (value) => value.replace(/^([\w.-]+)(@[\w.-]+)?:?$/, "$1"),
     pattern: /^\s*[A-Za-z0-9_.-]{1,15}(@[A-Za-z0-9_.-]+)?:?\s*$/,
+    explain: (value) => {
+      const line = typeof value === "string" ? value : "";
+      const [, card] = /^\d+: ([\w.-]{1,15})(?:@[\w.-]+)?:? [^\n]*$/.exec(line) ?? [];
+      if (card !== undefined) return { what: "has more than the name", remedy: `write ${card}` };
+      if (!Array.isArray(value) || value.length < 2) return undefined;
+      const remedy = "write one name. For several cards, name a bond of the key bonds";
+      return { what: "must be one value, not a list", remedy };
+    },
   },
 );
 export const user = matching(

@@ -4,7 +4,7 @@
  */
 import { z } from "zod";
 import { resolved } from "./goScalars";
-import type { Issue, Path } from "./issues";
+import type { Fault, Issue, Path } from "./issues";
 import { isExtension, isInChart, nameOf } from "./tree";
 import type { Leaf, Tree } from "./tree";
 
@@ -17,6 +17,8 @@ export interface Spelling {
   structure?: z.ZodType<string>;
   /** What to write instead of another map or list. */
   remedy?: string;
+  /** For a rejected value: one fault that replaces all those that the schema finds in it. */
+  explain?: (value: unknown) => Fault | undefined;
   /** A list of these values may be one text with this separator. */
   separator?: RegExp;
   /** A text in place of this map is the value of this key. */
@@ -54,17 +56,42 @@ function unwrap(schema: z.core.$ZodType): z.core.$ZodType {
     : schema;
 }
 
+const accepts = (schema: z.core.$ZodType, value: unknown): boolean =>
+  z.safeParse(schema, value).success;
+
 /** The plain value of a file, with each value in its clean form. */
 export function cleanValue(root: z.ZodType, file: Tree): { value: unknown; issues: Issue[] } {
   const issues: Issue[] = [];
   const plain = (tree: Tree, schema: z.core.$ZodType, path: Path, isData = false): unknown => {
+    const value = cleaned(tree, schema, path, isData);
+    if (tree.kind !== "scalar" || !Array.isArray(value)) return explained(value, schema, path);
+    const item = schemaBelow(schema, 0);
+    return value.map((one: unknown, index) => explained(one, item, [...path, index]));
+  };
+  const explained = (value: unknown, schema: z.core.$ZodType, path: Path): unknown => {
+    const { explain } = spellingOf(schema);
+    if (explain === undefined || value === null || accepts(schema, value)) return value;
+    const fault = explain(value);
+    if (fault === undefined) return value;
+    issues.push({ path, code: "malformed", ...fault });
+    // The schema rejects null, and does not report a path that already has an issue.
+    return null;
+  };
+  const cleaned = (tree: Tree, schema: z.core.$ZodType, path: Path, isData: boolean): unknown => {
     if (tree.kind === "scalar") {
       return schema instanceof z.ZodUnknown ? tree.chartValue : cleanScalar(tree, schema, isData);
     }
     const { structure } = spellingOf(schema);
+    // A map in place of a list has one issue, and so has a list in place of a map.
+    const isMisplaced = schema instanceof (tree.kind === "map" ? z.ZodArray : z.ZodRecord);
     const holdsData = structure !== undefined || schema instanceof z.ZodRecord;
     const below = (inner: Tree, part: string | number): unknown =>
-      plain(inner, structure ? TEXT : schemaBelow(schema, part), [...path, part], holdsData);
+      plain(
+        inner,
+        structure || isMisplaced ? TEXT : schemaBelow(schema, part),
+        [...path, part],
+        holdsData,
+      );
     if (tree.kind === "list") return fromStructure(tree.items.map(below), schema);
     const entries = [...tree.entries].flatMap(([name, { key, value }]) => {
       if (path.length === 0 && isExtension([name])) return [];
@@ -104,7 +131,7 @@ function fromStructure(value: object, schema: z.core.$ZodType): unknown {
  * in data such as labels: `restart: false` must not be a new text, which would restart the VM.
  */
 function cleanScalar({ value, source }: Leaf, schema: z.core.$ZodType, isData: boolean): unknown {
-  if (value === null || z.safeParse(schema, value).success) return value;
+  if (value === null || accepts(schema, value)) return value;
   if (typeof value === "boolean" && !isData) return value;
   return cleanText(source.trim(), schema) ?? value;
 }
@@ -123,7 +150,20 @@ function cleanText(text: string, schema: z.core.$ZodType): unknown {
   const item = schemaBelow(schema, 0);
   const { separator } = spellingOf(item);
   if (separator === undefined || text === "") return undefined;
-  return withoutComments(text.split(separator)).map((one) => cleanText(one, item));
+  return itemsOf(text, item, separator);
+}
+
+/**
+ * Spaces separate the items of a list, but also the words of a line that a tool prints. Such a line
+ * stays one item, so that it gets one issue.
+ */
+function itemsOf(text: string, item: z.core.$ZodType, separator: RegExp): unknown[] {
+  const clean = (parts: string[]): unknown[] =>
+    withoutComments(parts).map((one) => cleanText(one, item));
+  const words = clean(text.split(separator));
+  if (!separator.test(" ") || words.every((one) => accepts(item, one))) return words;
+  const lines = clean(withoutComments(text.split("\n")).flatMap((line) => line.split(",")));
+  return lines.every((one) => accepts(item, one)) ? lines : [text];
 }
 
 export const DIGITS = /^(0|[1-9][0-9]*)$/;

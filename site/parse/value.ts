@@ -18,6 +18,8 @@ export interface Value<T, Always extends boolean = boolean> {
   isStated: boolean;
   /** The file must state it. */
   isRequired: boolean;
+  /** The words of which it must be one. */
+  choices?: readonly string[];
   /** Each model has it. */
   isAlways: Always;
 }
@@ -45,7 +47,9 @@ export function checkReference({ path, value }: Value<string>, kind: string, map
 export function checkRequired(draft: unknown): Issue[] {
   if (typeof draft !== "object" || draft === null || draft instanceof Place) return [];
   if (!isValue(draft)) return Object.values(draft).flatMap(checkRequired);
-  return draft.isRequired && !draft.isStated ? [missing(draft.statedAt, "set it (text)")] : [];
+  if (!draft.isRequired || draft.isStated) return [];
+  const { statedAt, choices } = draft;
+  return [missing(statedAt, choices ? `set one of ${choices.join(", ")}` : "set it (text)")];
 }
 
 export function missing(path: Path, remedy: string): Issue {
