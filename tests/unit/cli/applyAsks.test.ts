@@ -23,7 +23,8 @@ test.each([
 ])("the answer %j ends with code %i, after %i up", async (answer, code, count) => {
   mockQuestion.mockResolvedValue(answer);
   const result = await run("apply");
-  expect(result).toMatchObject({ code, out: expect.stringContaining("1 to update") as string });
+  expect(result.code).toBe(code);
+  expect(result.out).toContain("1 to update");
   expect(ups()).toHaveLength(count);
 });
 
@@ -39,7 +40,7 @@ test("a stack that changes while the question is open is left alone", async () =
 test("without a terminal, the remedy is the hash that was printed", async () => {
   process.stdin.isTTY = false;
   const { out, failure } = await run("apply");
-  expect(failure).toMatchObject({ exitCode: 2, remedy: expect.stringMatching(/--hash/) as string });
+  expect(failure).toMatchObject({ exitCode: 2, remedy: expect.stringMatching(/--hash/) });
   expect(ups()).toEqual([]);
   const [hash = ""] = /\b[0-9a-f]{12,}\b/.exec(out) ?? [];
   expect((await run("apply", "--hash", hash)).code).toBe(0);
