@@ -82,6 +82,8 @@ function addInitCommand(program: Command, { terminal, end }: Invocation): void {
     .option("-y, --yes", "accept the proposal; never trusts a host key")
     .option("--cluster", "a Kubernetes cluster; default: if the hosts have room for one")
     .option("--no-cluster", "only VMs")
+    .option("--gitops", "Flux runs the cluster, with Gitea, OpenEBS, and Ceph if it fits")
+    .option("--no-gitops", "only Cilium; the default, but a terminal asks")
     .option("--manage-system", "replace the hosts' own configuration with one in the repository")
     .option("--add", "add the hosts to the existing site")
     .option("--name <name>", "of the project; default: that of the directory")

@@ -2,13 +2,18 @@
  * `pulumi-microvm init`: reads NixOS hosts, and writes the repository of a site that fits them. It
  * changes no host. Every refusal comes before the first file, and a second run resumes.
  */
-import { mkdtempSync, readFileSync, realpathSync, rmSync, statSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { SiteModel } from "../../site/model";
 import { encodeLike } from "../../site/parse/encoding";
 import { CliError, EXIT } from "../errors";
 import type { ExitCode } from "../errors";
+import { leaveRoom } from "../init/gitops/ceph";
+import { RESUME, complete } from "../init/gitops/complete";
+import { hasTree, unchanged, withGitOps } from "../init/gitops/draft";
+import { asksForGitOps, prepare } from "../init/gitops/prepare";
+import type { GitOps } from "../init/gitops/prepare";
 import type { Host } from "../init/hosts";
 import { readImport } from "../init/import";
 import { machinesOf } from "../init/inventory/machines";
@@ -17,6 +22,7 @@ import { operatorKeys } from "../init/operatorKeys";
 import { tarballOf } from "../init/pin";
 import { chooseVms, notesOf, place, planOf } from "../init/plan";
 import type { Draft } from "../init/plan";
+import type { Vm } from "../init/proposal";
 import { readHosts } from "../init/reading";
 import { proposalText, remainingText } from "../init/report";
 import type { Remaining } from "../init/report";
@@ -48,6 +54,7 @@ export async function init(
   const listed = path === undefined ? undefined : machinesOf(await readInventory(path), path);
   printNotes(terminal, listed?.notes ?? []);
   const keys = site === undefined ? await operatorKeys(flags.operatorKey ?? []) : [];
+  let gitOps = flags.gitops === true ? await prepare(request) : undefined;
   const scratch = mkdtempSync(join(tmpdir(), "pulumi-microvm-init-"));
   try {
     if (site === undefined && !request.hasProject) await requireUnusedName(scratch, project, stack);
@@ -56,14 +63,23 @@ export async function init(
     const hosts = [...known, ...fresh];
     const found = listed && (await readImport(terminal, hosts, { listed, request, scratch }));
     printNotes(terminal, found?.leftOut ?? []);
-    let model = site?.model;
-    if (model !== undefined && fresh.length === 0) {
+    let model: SiteModel;
+    const hasHosts = site !== undefined && fresh.length === 0;
+    if (hasHosts && (gitOps === undefined || hasTree(site.model, request))) {
+      model = site.model;
       terminal.note(`${request.sitePath} already has these hosts, and stays as it is.`);
     } else {
-      const draft = found?.draft(keys) ?? (await propose(terminal, fresh, request, keys));
+      let draft = hasHosts ? unchanged(site) : found?.draft(keys);
+      if (draft === undefined) {
+        const vms = await chooseVms(fresh, request);
+        if (await asksForGitOps(vms, request)) gitOps = await prepare(request);
+        const sized = gitOps === undefined ? vms : leaveRoom(vms);
+        draft = await propose(terminal, fresh, sized, request, keys);
+      }
+      if (gitOps !== undefined) draft = withGitOps(draft, hosts, request, gitOps);
       model = await write(terminal, draft, request, { keys, scratch });
     }
-    await finish(terminal, hosts, request, model, found?.steps(model));
+    await finish(terminal, hosts, request, model, { steps: found?.steps(model), gitOps });
     return EXIT.done;
   } finally {
     rmSync(scratch, { recursive: true, force: true });
@@ -78,10 +94,10 @@ function printNotes(terminal: Terminal, notes: readonly string[]): void {
 async function propose(
   terminal: Terminal,
   hosts: readonly Host[],
+  vms: readonly Vm[],
   request: Request,
   keys: readonly string[],
 ): Promise<Draft> {
-  const vms = await chooseVms(hosts, request);
   const proposal = await terminal.during("looking for free addresses", () =>
     place(hosts, vms, request),
   );
@@ -126,6 +142,9 @@ async function write(
     plan.files.set(TARBALL, { content });
   }
   writeFiles(directory, plan.files);
+  for (const [path, { content }] of plan.replacements ?? []) {
+    writeWhole(join(directory, path), content, 0o666);
+  }
   // Last, because a second run takes a site with these hosts for a complete repository.
   if (site === undefined) {
     writeFiles(directory, new Map([[request.sitePath, { content: plan.siteText }]]));
@@ -145,7 +164,7 @@ async function finish(
   hosts: readonly Host[],
   request: Request,
   model: SiteModel,
-  steps: Remaining["steps"],
+  { steps, gitOps }: { steps: Remaining["steps"]; gitOps: GitOps | undefined },
 ): Promise<void> {
   const { directory, stack, pin } = request;
   const isManaged = (host: Host): boolean =>
@@ -163,9 +182,12 @@ async function finish(
     throw new CliError(
       `the site is written, but not ready:\n  ${failures.join("\n  ")}`,
       EXIT.failed,
-      "Correct that, and run the same command again: it keeps the files, and resumes.",
+      gitOps === undefined
+        ? "Correct that, and run the same command again: it keeps the files, and resumes."
+        : RESUME,
     );
   }
+  if (gitOps !== undefined) await complete(terminal, request, gitOps, paths);
   const linesOf = ({ name }: Host): string =>
     readFileSync(join(directory, linesFile(name)), "utf8");
   terminal.print(
@@ -176,6 +198,7 @@ async function finish(
       managed: hosts.filter(isManaged),
       pin,
       passphraseFile: savedPassphrase(),
+      ageKeyFile: gitOps !== undefined && existsSync(gitOps.keyFile) ? gitOps.keyFile : undefined,
       hasCluster: model.cluster !== undefined,
       firstVm: model.vms[0]?.name,
       steps,

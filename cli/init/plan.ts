@@ -34,6 +34,8 @@ export interface Plan {
   files: Files;
   /** Paths that must not exist yet. */
   absent: string[];
+  /** Files that take the place of unedited ones of the template. */
+  replacements?: Files;
 }
 
 /** What the user is asked to accept. */
@@ -62,10 +64,10 @@ export async function chooseVms(hosts: readonly Host[], { flags, site }: Request
     throw new CliError("the site has no cluster that the hosts could join", EXIT.usage, remedy);
   }
   const members = cluster(hosts);
-  if (flags.cluster === true && members === undefined)
-    throw tooSmall(hosts, "controller", "worker");
+  const needsCluster = flags.cluster === true || flags.gitops === true;
+  if (needsCluster && members === undefined) throw tooSmall(hosts, "controller", "worker");
   if (members === undefined) return oneEach(hosts, "vm");
-  const isDecided = flags.cluster === true || flags.yes === true || !process.stdin.isTTY;
+  const isDecided = needsCluster || flags.yes === true || !process.stdin.isTTY;
   const question = "Run a Kubernetes cluster in the VMs?";
   const isWanted = isDecided || (await agrees(question, "Pass --cluster or --no-cluster.", true));
   return isWanted ? members : oneEach(hosts, "vm");

@@ -39,6 +39,8 @@ export interface Remaining {
   managed: readonly Host[];
   pin: GitPin | undefined;
   passphraseFile: string | undefined;
+  /** With --gitops. */
+  ageKeyFile?: string | undefined;
   hasCluster: boolean;
   firstVm: string | undefined;
   /** Of an import: what is left to do before and after the first `pulumi up`. */
@@ -99,6 +101,9 @@ export function remainingText(remaining: Remaining): string {
     ...(passphraseFile === undefined
       ? []
       : [`Keep a copy of ${passphraseFile} in a safe place: it opens the state.`]),
+    ...(remaining.ageKeyFile === undefined
+      ? []
+      : [`Keep a copy of ${remaining.ageKeyFile} too: it opens the secrets in gitops/.`]),
     ...(steps?.before ?? []),
     `Next:\n${indented(commands)}`,
     ...(steps?.after ?? []),

@@ -15,6 +15,8 @@ export interface InitFlags {
   yes?: boolean;
   /** Default: a cluster if one fits. */
   cluster?: boolean;
+  /** Default: a question on a terminal, else no. */
+  gitops?: boolean;
   manageSystem?: boolean;
   add?: boolean;
   name?: string;
@@ -92,6 +94,12 @@ function checkArguments(destinations: readonly string[], flags: InitFlags): void
   if (flags.fromInventory !== undefined && flags.add === true) {
     refuse("--from-inventory does not extend a site", "Omit --add. For a second site: -s STACK");
   }
+  if (flags.gitops === true && flags.fromInventory !== undefined) {
+    refuse("--gitops does not take over an imported cluster", "Omit it, and see docs/import.md.");
+  }
+  if (flags.gitops === true && flags.cluster === false) {
+    refuse("--gitops needs a cluster", "Omit --gitops or --no-cluster.");
+  }
   for (const destination of destinations) {
     if (/^(ssh:\/\/)?(\w[\w.@-]*@)?[\w[][\w.:[\]-]*$/.test(destination)) continue;
     refuse(`${JSON.stringify(destination)} is not a host`, "Write [USER@]HOST as for ssh.");
@@ -124,13 +132,14 @@ const nameAfter = (directory: string): string =>
     .replace(/^[_.-]+/, "")
     .slice(0, 100) || "site";
 
-function siteIn(file: string, { add }: InitFlags) {
+function siteIn(file: string, { add, gitops }: InitFlags) {
   const { model } = loadSiteWithWarnings(file);
   const bytes = readFileSync(file);
   const { text, isLossy } = decode(bytes);
-  if (isLossy && add === true) {
+  if (isLossy && (add === true || gitops === true)) {
+    const flag = add === true ? "--add" : "--gitops";
     refuse(
-      `${file} has characters in another encoding, such as Latin-1, which --add would damage`,
+      `${file} has characters in another encoding, such as Latin-1, which ${flag} would damage`,
       "Save it as UTF-8.",
     );
   }

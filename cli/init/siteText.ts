@@ -52,7 +52,7 @@ const IMPORT_COMMENTS = {
     " Disks are attached in the order of their names.",
 };
 
-const COMMENTS: Readonly<Record<string, string>> = {
+export const COMMENTS: Readonly<Record<string, string>> = {
   operatorKeys: "These keys may log in as root: to the VMs, and to hypervisors with `system`.",
   network: "The LAN of the VMs.",
   networks: "For hosts without a LAN. A forwarded port is open to everyone who reaches the host.",
@@ -126,12 +126,16 @@ export function extendedSite(
   proposal: Proposal,
   choices: Choices,
 ): string {
+  return editedSite(text, (plain) => withEntries(plain, model, proposal, choices));
+}
+
+/** Keeps the byte order mark and the line breaks of the text. */
+export function editedSite(text: string, edit: (plain: string) => string): string {
   const mark = /^\uFEFF*/.exec(text)?.[0] ?? "";
   // The parser knows only LF and CR LF as line breaks.
   const other = /\r\r\n|\r(?!\n)/.exec(text)?.[0];
   const plain = other === undefined ? text.slice(mark.length) : withPlainLines(text);
-  const extended = withEntries(plain, model, proposal, choices);
-  return mark + extended.replaceAll("\n", other ?? "\n");
+  return mark + edit(plain).replaceAll("\n", other ?? "\n");
 }
 
 function withEntries(text: string, model: SiteModel, proposal: Proposal, choices: Choices): string {
@@ -320,7 +324,7 @@ const beyond = (profile: Size, { vcpu, memoryMiB, diskMiB }: Size) => ({
 });
 
 /** YAML with comments. `path`: where the entries will be in the site. */
-function render(entries: object, path: readonly string[] = [], comments = COMMENTS): string {
+export function render(entries: object, path: readonly string[] = [], comments = COMMENTS): string {
   const document = new Document(entries, { aliasDuplicateObjects: false });
   const annotate = (node: unknown, above: readonly string[]): void => {
     if (!isMap(node)) return;
@@ -344,7 +348,7 @@ function render(entries: object, path: readonly string[] = [], comments = COMMEN
 }
 
 /** Appends entries to the map at `path`, and creates the maps that are missing. */
-function insert(text: string, path: readonly string[], entries: object): string {
+export function insert(text: string, path: readonly string[], entries: object): string {
   if (Object.keys(entries).length === 0) return text;
   const document = parseDocument(text);
   const map: unknown = path.length === 0 ? document.contents : document.getIn(path, true);

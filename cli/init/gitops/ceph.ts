@@ -1,0 +1,142 @@
+/** Chooses the workers, volumes and values of Ceph that fit the hosts. Pure. */
+import { isMap, isSeq, parseAllDocuments } from "yaml";
+import type { SiteModel, VmModel } from "../../../site/model";
+import { formatSize } from "../../../site/parse/units";
+import type { Host } from "../hosts";
+import { roomOf } from "../proposal";
+import type { Vm } from "../proposal";
+
+const GIB = 1024;
+export const VOLUME = "osd";
+
+/** Of a worker: an OSD, a monitor, a manager and the CSI drivers, beside the other add-ons. */
+const LEAST = { vcpu: 2, memoryMiB: 6 * GIB, varMiB: 20 * GIB, osdMiB: 10 * GIB };
+/** Volumes start small, because they can grow and never shrink. */
+const MOST = { varMiB: 40 * GIB, osdMiB: 32 * GIB };
+/** With less, the daemons request less than in the template. */
+const AMPLE_MEMORY_MIB = 8 * GIB;
+
+export interface Ceph {
+  /** At most one on each hypervisor. Empty: no Ceph. */
+  workers: VmModel[];
+  /** Of the raw volume, for the workers that lack it. */
+  sizeMiB: number;
+  /** Why the other hypervisors have no storage worker. */
+  reasons: string[];
+}
+
+const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0);
+
+const canRunCeph = ({ vcpu, memoryMiB }: { vcpu: number; memoryMiB: number }): boolean =>
+  vcpu >= LEAST.vcpu && memoryMiB >= LEAST.memoryMiB;
+
+/** Shrinks the proposed /var of each worker that can then have a raw volume. */
+export function leaveRoom(vms: readonly Vm[]): Vm[] {
+  return vms.map((vm) => {
+    if (vm.kind !== "worker" || !canRunCeph(vm)) return vm;
+    const others = vms.filter((other) => other !== vm && other.host === vm.host);
+    const room = roomOf(vm.host.facts).diskMiB - sum(others.map(({ diskMiB }) => diskMiB));
+    if (room < LEAST.varMiB + LEAST.osdMiB) return vm;
+    const osd = Math.min(MOST.osdMiB, Math.floor(room / 3 / GIB) * GIB);
+    return { ...vm, diskMiB: Math.min(vm.diskMiB, MOST.varMiB, room - osd) };
+  });
+}
+
+export const hasVolume = ({ volumes }: VmModel): boolean =>
+  volumes.some(({ name }) => name === VOLUME);
+
+/** The volumes of the site count in full, because their images are sparse or do not exist yet. */
+export function chooseCeph({ vms }: SiteModel, hosts: readonly Host[]): Ceph {
+  const ceph: Ceph = { workers: [], sizeMiB: MOST.osdMiB, reasons: [] };
+  for (const { name, facts } of hosts) {
+    const own = vms.filter(({ hypervisor }) => hypervisor === name);
+    const workers = own.filter(({ role }) => role === "worker");
+    if (workers.length === 0) continue;
+    const able = workers.filter(canRunCeph);
+    const worker = able.find(hasVolume) ?? able[0];
+    const claimed = sum(own.flatMap(({ volumes }) => volumes.map(({ sizeMiB }) => sizeMiB)));
+    const spare = Math.max(0, Math.floor((roomOf(facts).diskMiB - claimed) / GIB));
+    if (worker === undefined) {
+      const least = `${LEAST.vcpu} vCPU and ${formatSize(LEAST.memoryMiB)} of memory`;
+      ceph.reasons.push(`no worker on ${name} has ${least}`);
+    } else if (worker.volumes.some((one) => one.name === VOLUME && one.fsType !== "none")) {
+      ceph.reasons.push(`the volume ${VOLUME} of ${worker.name} has a file system`);
+    } else if (hasVolume(worker)) {
+      ceph.workers.push(worker);
+    } else if (spare * GIB < LEAST.osdMiB) {
+      const least = formatSize(LEAST.osdMiB);
+      ceph.reasons.push(`${name} can spare ${spare}GiB of disk, and a raw volume needs ${least}`);
+    } else {
+      ceph.workers.push(worker);
+      ceph.sizeMiB = Math.min(ceph.sizeMiB, spare * GIB);
+    }
+  }
+  return ceph;
+}
+
+const copiesOf = ({ workers }: Ceph): number => Math.min(3, workers.length);
+/** Two monitors would stop if either fails. */
+const monitorsOf = (ceph: Ceph): number => (copiesOf(ceph) === 3 ? 3 : 1);
+
+export function describeCeph(ceph: Ceph): string[] {
+  const { workers, sizeMiB, reasons } = ceph;
+  if (workers.length === 0) return [`There is no Ceph, because ${reasons.join("; ")}.`];
+  const copies = copiesOf(ceph);
+  const safety = [
+    "1 copy and 1 monitor: the data is lost with that disk",
+    "2 copies and 1 monitor: Ceph stops while the host of the monitor is down",
+    "3 copies and 3 monitors",
+  ];
+  return [
+    `Ceph: ${safety[copies - 1] ?? ""}`,
+    ...workers.map((vm) =>
+      hasVolume(vm)
+        ? `  ${vm.name}  its raw volume ${VOLUME}`
+        : `  ${vm.name}  a new raw volume ${VOLUME} of ${formatSize(sizeMiB)}`,
+    ),
+    ...reasons.map((reason) => `  left out: ${reason}`),
+  ];
+}
+
+/** The template's rook-ceph.yaml with these workers. Only its last document changes. */
+export function rookText(template: string, ceph: Ceph): string {
+  const start = template.lastIndexOf("\n---\n") + "\n---\n".length;
+  const [release] = parseAllDocuments(template.slice(start));
+  const values = ["spec", "values"];
+  const cluster = [...values, "cephClusterSpec"];
+  const spec = release?.getIn(cluster);
+  const pools = release?.getIn([...values, "cephBlockPools"]);
+  if (release === undefined || !isMap(spec) || !isSeq(pools)) {
+    throw new Error("the template's rook-ceph.yaml does not end with the values of the cluster");
+  }
+  const set = (path: readonly string[], value: unknown): void =>
+    release.setIn([...cluster, ...path], release.createNode(value));
+  const [copies, monitors] = [copiesOf(ceph), monitorsOf(ceph)];
+
+  if (monitors > 1) {
+    set(["mon"], { count: monitors });
+    set(["mgr"], { count: 2 });
+    spec.commentBefore = " Monitors and copies are at most the number of hypervisors with an OSD.";
+  } else if (copies > 1) {
+    spec.commentBefore =
+      " With nodes on three or more hypervisors, remove `mon` and `mgr`, and set `size: 3` in\n" +
+      " both pools.";
+  }
+  if (ceph.workers.some(({ memoryMiB }) => memoryMiB < AMPLE_MEMORY_MIB)) {
+    set(["resources", "mon", "requests", "memory"], "512Mi");
+    set(["resources", "osd", "requests", "memory"], "1Gi");
+  }
+  set(
+    ["storage", "nodes"],
+    ceph.workers.map(({ name }) => ({
+      name,
+      devices: [{ name: `/dev/disk/by-id/virtio-${VOLUME}` }],
+    })),
+  );
+  if (copies > 1) {
+    for (const index of pools.items.keys()) {
+      pools.setIn([index, "spec", "replicated"], release.createNode({ size: copies }));
+    }
+  }
+  return template.slice(0, start) + release.toString({ lineWidth: 0 });
+}

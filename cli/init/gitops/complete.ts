@@ -1,0 +1,131 @@
+/** What follows the stack: Flux's manifests, the secrets, the commit. Each step can be repeated. */
+import { randomBytes } from "node:crypto";
+import { existsSync, mkdirSync, readFileSync } from "node:fs";
+import { dirname, join, resolve } from "node:path";
+import { z } from "zod";
+import { outputOf, runProgram } from "../../../contract/process";
+import { CliError, EXIT, messageOf } from "../../errors";
+import { savedPassphrase } from "../../state/passphrase";
+import type { Terminal } from "../../terminal";
+import { templateOf, writeWhole } from "../repository";
+import type { Request } from "../request";
+import { treePaths } from "./draft";
+import { TREE, manifestsPath, textIn } from "./prepare";
+import type { GitOps } from "./prepare";
+
+export const RESUME = "Correct that, and run the same command with --gitops: it resumes.";
+
+const SOPS = `${TREE}/.sops.yaml`;
+const EXAMPLE_KEY = /\bage1q{20}\w*/g;
+const EXAMPLE_COMMENT = /^# Replace the key .*\r?\n/;
+
+/** `paths`: all that init may have written without --gitops. */
+export async function complete(
+  terminal: Terminal,
+  request: Request,
+  gitOps: GitOps,
+  paths: readonly string[],
+): Promise<void> {
+  const step = <T>(name: string, work: () => Promise<T>): Promise<T> =>
+    terminal.during(name, work).catch((error: unknown) => {
+      const what = `the site is written, but not ready:\n  ${name} failed: ${messageOf(error)}`;
+      throw new CliError(what, EXIT.failed, RESUME);
+    });
+  const manifests = `${TREE}/${manifestsPath(request.shortStack)}`;
+  const file = join(request.directory, manifests);
+  // A site that already had the tree may have an empty file.
+  if (gitOps.manifests !== undefined && (textIn(file) ?? "").trim() === "") {
+    writeWhole(file, gitOps.manifests, 0o666);
+  }
+  await step("setting the secrets", () => ensureSecrets(request, gitOps));
+  await step("git commit", () => commit(request, manifests, paths));
+}
+
+function pulumiConfig(request: Request, args: readonly string[], input = ""): Promise<string> {
+  const file = savedPassphrase() ?? process.env["PULUMI_CONFIG_PASSPHRASE_FILE"];
+  const options = [`--stack=${request.stack}`, "--non-interactive", "--color=never"];
+  return outputOf("pulumi", ["config", ...args, ...options], {
+    cwd: request.directory,
+    env: { ...process.env, ...(file ? { PULUMI_CONFIG_PASSPHRASE_FILE: resolve(file) } : {}) },
+    input,
+  });
+}
+
+const configuration = z.record(z.string(), z.object({ value: z.string().optional() }));
+
+/** Existing secrets stay. */
+async function ensureSecrets(request: Request, { keyFile }: GitOps): Promise<void> {
+  const { directory, project, root } = request;
+  const listed = await pulumiConfig(request, ["--json", "--open", "--show-secrets"]);
+  const all = configuration.parse(JSON.parse(listed));
+  if (all[`${project}:giteaPassword`] === undefined) {
+    const password = randomBytes(24).toString("hex");
+    await pulumiConfig(request, ["set", "--secret", "giteaPassword"], password);
+  }
+
+  const rules = textIn(join(directory, SOPS)) ?? readFileSync(join(templateOf(root), SOPS), "utf8");
+  const hasExample = rules.search(EXAMPLE_KEY) >= 0;
+  const stated = all[`${project}:ageKey`]?.value;
+  if (stated !== undefined && !hasExample) return;
+  const key = stated ?? textIn(keyFile) ?? (hasExample ? await newKey(keyFile) : undefined);
+  const recipient = key === undefined ? undefined : await recipientOf(key);
+  if (key === undefined || recipient === undefined || !(hasExample || rules.includes(recipient))) {
+    throw new Error(
+      `${SOPS} has a key that is not in ${keyFile}. Give the stack its private key: ` +
+        "pulumi config set --secret ageKey <KEY_FILE",
+    );
+  }
+  if (hasExample) {
+    const text = rules.replace(EXAMPLE_COMMENT, "").replace(EXAMPLE_KEY, recipient);
+    writeWhole(join(directory, SOPS), text, 0o666);
+  }
+  if (stated === undefined) await pulumiConfig(request, ["set", "--secret", "ageKey"], key);
+}
+
+/** age-keygen creates the file with mode 0600, and overwrites none. */
+async function newKey(file: string): Promise<string> {
+  mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
+  await outputOf("age-keygen", ["-o", file]);
+  return readFileSync(file, "utf8");
+}
+
+/** Of the first identity. The message of age-keygen may quote the key, so it is left out. */
+async function recipientOf(key: string): Promise<string> {
+  const { stdout } = await runProgram("age-keygen", ["-y"], { input: key });
+  const recipient = /^age1\w+/.exec(stdout)?.[0];
+  if (recipient !== undefined) return recipient;
+  throw new Error("the secret ageKey, or else the project's file in ~/.config/sops/age, is no key");
+}
+
+/** Commits what --gitops changes, and the files of init that no commit has. Only once. */
+async function commit(
+  request: Request,
+  manifests: string,
+  paths: readonly string[],
+): Promise<void> {
+  const { directory: cwd, sitePath, shortStack } = request;
+  const git = (...args: string[]): Promise<string> => outputOf("git", args, { cwd });
+  const committed = async (path: string): Promise<string> =>
+    (await runProgram("git", ["show", `HEAD:${path}`], { cwd })).stdout;
+  const settings = `Pulumi.${shortStack}.yaml`;
+  const isDone =
+    (await committed(manifests)).trim() !== "" &&
+    (await committed(sitePath)).includes(manifestsPath(shortStack)) &&
+    (await committed(settings)).includes(":ageKey:");
+  if (isDone) return;
+
+  const own = [sitePath, settings, SOPS, manifests, ...treePaths(request).map(([path]) => path)];
+  const existing = own.filter((path) => existsSync(join(cwd, path)));
+  await git("add", "--force", "--", ...existing);
+  const staged = async (...args: string[]): Promise<string[]> =>
+    (await git("diff", "--cached", "--name-only", "--no-renames", "-z", ...args))
+      .split("\0")
+      .filter(Boolean);
+  const files = new Set([
+    ...(await staged("--", ...existing)),
+    ...(await staged("--diff-filter=A", "--", ...paths)),
+  ]);
+  if (files.size === 0) return;
+  const message = `--message=Let Flux run the cluster of ${shortStack}`;
+  await git("commit", "--quiet", "--only", message, "--", ...files);
+}

@@ -1,0 +1,191 @@
+/** Adds the key `gitops`, the raw volumes and the tree to a draft. Nothing is written here. */
+import { existsSync, readFileSync, readdirSync } from "node:fs";
+import { join } from "node:path";
+import { isMap, isNode, isScalar, parse, parseDocument } from "yaml";
+import { z } from "zod";
+import type { SiteModel } from "../../../site/model";
+import { formatSize } from "../../../site/parse/units";
+import type { Host } from "../hosts";
+import type { Files } from "../pin";
+import { modelOf } from "../plan";
+import type { Draft } from "../plan";
+import { templateOf } from "../repository";
+import type { Request } from "../request";
+import { COMMENTS, editedSite, insert, render } from "../siteText";
+import { VOLUME, chooseCeph, describeCeph, hasVolume, rookText } from "./ceph";
+import type { Ceph } from "./ceph";
+import { TREE, clusterPath, manifestsPath, refuse, textIn } from "./prepare";
+import type { GitOps } from "./prepare";
+
+const BY_HAND = `omit --gitops, and follow "Without init" in ${TREE}/README.md`;
+const GITEA = { repository: "https://dl.gitea.com/charts", name: "gitea", version: "12.4.0" };
+const ROOK = ["rook-ceph", "ceph-csi-drivers", "rook-ceph-cluster"];
+const COMMENT = "# `pulumi up` installs these add-ons. Then Flux applies gitops/: see its README.";
+
+/** True if a previous run has written the site. Refuses a tree that is laid out differently. */
+export function hasTree({ gitOps }: SiteModel, request: Request): boolean {
+  if (gitOps?.tree === undefined) return false;
+  if (gitOps.flux?.manifests !== manifestsPath(request.shortStack)) {
+    refuse(`${request.siteFile} already refers to a tree of your own`, "Omit --gitops.");
+  }
+  return true;
+}
+
+/** The draft for a site that gets no new host. */
+export const unchanged = ({ text, model }: { text: string; model: SiteModel }): Draft => ({
+  plan: { siteText: text, model, files: new Map(), absent: [] },
+  summary: "",
+  notesWith: () => [],
+});
+
+export function withGitOps(
+  draft: Draft,
+  hosts: readonly Host[],
+  request: Request,
+  { branch, manifests }: GitOps,
+): Draft {
+  const { plan } = draft;
+  if (hasTree(plan.model, request)) return draft;
+  const workers = plan.model.vms.filter(({ role }) => role === "worker");
+  const [roomiest] = [...workers].sort((a, b) => b.memoryMiB - a.memoryMiB);
+  if (roomiest === undefined) {
+    refuse(
+      "--gitops needs a cluster with a worker, and the site has none",
+      "Omit --gitops, or first add a cluster to the site: docs/cluster.md.",
+    );
+  }
+  const unread = [...new Set(workers.map(({ hypervisor }) => hypervisor))].filter(
+    (hypervisor) => !hosts.some(({ name }) => name === hypervisor),
+  );
+  if (unread.length > 0) {
+    refuse(
+      `--gitops must read the free disk of each host with a worker, also of ${unread.join(", ")}`,
+      "Name these hosts too.",
+    );
+  }
+
+  const ceph = chooseCeph(plan.model, hosts);
+  const key = keyOf(request.shortStack, branch, roomiest.name, ceph);
+  const osd = { [VOLUME]: { size: formatSize(ceph.sizeMiB), fsType: "none" } };
+  const withVolumes = editedSite(plan.siteText, (text) =>
+    ceph.workers
+      .filter((vm) => !hasVolume(vm))
+      .reduce((edited, { name }) => insert(edited, ["vms", name, "volumes"], osd), text),
+  );
+  // The key refers to files that do not exist yet, so the model is that of the site without it.
+  const model = modelOf(withVolumes, request.siteFile);
+  const siteText = editedSite(withVolumes, (text) => withKey(text, key, request));
+  const replacements = treeFiles(request, ceph);
+  if (manifests !== undefined) {
+    replacements.set(`${TREE}/${manifestsPath(request.shortStack)}`, { content: manifests });
+  }
+  const files = new Map([...plan.files].filter(([path]) => !replacements.has(path)));
+  const summary = [
+    ...(draft.summary === "" ? [] : [draft.summary]),
+    `Flux runs Cilium and OpenEBS from ${TREE}/, which it reads from Gitea on ${roomiest.name}.`,
+    ...describeCeph(ceph),
+  ].join("\n");
+  return { ...draft, plan: { ...plan, siteText, model, files, replacements }, summary };
+}
+
+function keyOf(stack: string, branch: string, node: string, ceph: Ceph): object {
+  return {
+    tree: `../${TREE}`,
+    path: clusterPath(stack),
+    repository: "platform/cluster",
+    ...(branch !== "main" && { branch }),
+    flux: { manifests: manifestsPath(stack) },
+    seeds: {
+      cilium: { helmRelease: "kube-system/cilium" },
+      openebs: { helmRelease: "openebs/openebs" },
+      ...(ceph.workers.length > 0 && {
+        rookCeph: { helmReleases: ROOK.map((name) => `rook-ceph/${name}`) },
+      }),
+      gitea: { chart: GITEA, node },
+    },
+  };
+}
+
+const keyIn = (text: string): unknown =>
+  z.looseObject({}).parse(parse(text, { merge: true, maxAliasCount: -1 }))["gitops"];
+
+const rangeOf = (node: unknown): readonly number[] => (isNode(node) ? node.range : undefined) ?? [];
+
+/** Replaces the key only if it is as init writes it without --gitops. */
+function withKey(text: string, key: object, { root, siteFile }: Request): string {
+  const { contents } = parseDocument(text);
+  const pair = isMap(contents)
+    ? contents.items.find((item) => isScalar(item.key) && item.key.value === "gitops")
+    : undefined;
+  if (pair === undefined) return insert(text, [], { gitops: key });
+  const start = rangeOf(pair.key)[0] ?? 0;
+  const old = text.slice(start, rangeOf(pair.value)[1] ?? start).trimEnd();
+  const template = readFileSync(join(templateOf(root), "stacks", "prod.yaml"), "utf8");
+  if (old.includes("#") || JSON.stringify(keyIn(text)) !== JSON.stringify(keyIn(template))) {
+    const line = text.slice(0, start).split("\n").length;
+    refuse(
+      `${siteFile}:${line}: gitops differs from what init writes, and --gitops would replace it`,
+      `Remove the key, run init again, and move your settings to ${TREE}/. Or ${BY_HAND}.`,
+    );
+  }
+  const lines = (block: string): string =>
+    text.includes("\r\n") ? block.replaceAll("\n", "\r\n") : block;
+  const oldComment = `# ${(COMMENTS["gitops"] ?? "").replaceAll("\n", "\n#")}`;
+  return (
+    text.slice(0, start).replace(lines(oldComment), COMMENT) +
+    lines(render({ gitops: key }, [], {}).trimEnd()) +
+    text.slice(start + old.length)
+  );
+}
+
+/** The values of Ceph name the workers of one stack, so each further stack has its own add-ons. */
+function addOnsPath({ directory, sitePath, shortStack }: Request): string {
+  const stacks = join(directory, "stacks");
+  const isShared = (existsSync(stacks) ? readdirSync(stacks) : [])
+    .filter((name) => /\.ya?ml$/.test(name) && `stacks/${name}` !== sitePath)
+    .some((name) => /^[^#\n]*\btree"?:/m.test(readFileSync(join(stacks, name), "utf8")));
+  return isShared ? `infrastructure-${shortStack}` : "infrastructure";
+}
+
+/** Each file of the tree that the stack needs, with its path in the template. */
+export function treePaths(request: Request): [path: string, source: string][] {
+  const folders = [
+    [clusterPath(request.shortStack), clusterPath("prod")],
+    [addOnsPath(request), "infrastructure"],
+    ["apps", "apps"],
+  ] as const;
+  return folders.flatMap(([folder, source]) =>
+    readdirSync(join(templateOf(request.root), TREE, source)).map((name): [string, string] => [
+      `${TREE}/${folder}/${name}`,
+      `${TREE}/${source}/${name}`,
+    ]),
+  );
+}
+
+/** The files that are missing or must change. Refuses to change one that the user has edited. */
+function treeFiles(request: Request, ceph: Ceph): Files {
+  const hasCeph = ceph.workers.length > 0;
+  const edits: Record<string, (text: string) => string> = {
+    [`${TREE}/${clusterPath("prod")}/infrastructure.yaml`]: (text) =>
+      text.replace(`./${TREE}/infrastructure`, `./${TREE}/${addOnsPath(request)}`),
+    [`${TREE}/infrastructure/kustomization.yaml`]: (text) =>
+      hasCeph ? text : text.replace("- rook-ceph.yaml", "# - rook-ceph.yaml"),
+    [`${TREE}/infrastructure/rook-ceph.yaml`]: (text) => (hasCeph ? rookText(text, ceph) : text),
+  };
+  const files: Files = new Map();
+  const edited: string[] = [];
+  for (const [path, source] of treePaths(request)) {
+    const template = readFileSync(join(templateOf(request.root), source), "utf8");
+    const content = edits[source]?.(template) ?? template;
+    const present = textIn(join(request.directory, path))?.replaceAll("\r\n", "\n");
+    if (present === undefined || present === template) files.set(path, { content });
+    else if (present !== content && content !== template) edited.push(path);
+  }
+  if (edited.length > 0) {
+    refuse(
+      `--gitops would overwrite your changes in ${edited.join(", ")}`,
+      `Move these files away, run init again, and repeat your changes. Or ${BY_HAND}.`,
+    );
+  }
+  return files;
+}

@@ -1,0 +1,108 @@
+/** Finds out whether Flux is wanted, and refuses what is missing for it. Writes nothing. */
+import { existsSync, readFileSync, realpathSync } from "node:fs";
+import { homedir } from "node:os";
+import { dirname, join, resolve, sep } from "node:path";
+import { findProgram } from "../../../components/evaluation/nix";
+import { outputOf, runProgram } from "../../../contract/process";
+import { fromNixpkgs } from "../../doctor/programs";
+import { CliError, EXIT, messageOf } from "../../errors";
+import { agrees } from "../../question";
+import type { Vm } from "../proposal";
+import type { Request } from "../request";
+
+export interface GitOps {
+  /** The output of `flux install --export`. Undefined if the repository has it. */
+  manifests: string | undefined;
+  /** The branch that is checked out. */
+  branch: string;
+  /** One for all stacks of the project, because they share `.sops.yaml`. */
+  keyFile: string;
+}
+
+export const TREE = "gitops";
+export const clusterPath = (stack: string): string => `clusters/${stack}`;
+/** In the tree. */
+export const manifestsPath = (stack: string): string =>
+  `${clusterPath(stack)}/flux-system/gotk-components.yaml`;
+
+export function refuse(what: string, remedy: string): never {
+  throw new CliError(what, EXIT.usage, remedy);
+}
+
+export const textIn = (file: string): string | undefined =>
+  existsSync(file) ? readFileSync(file, "utf8") : undefined;
+
+/** Asks only about a new site with a cluster. */
+export async function asksForGitOps(
+  vms: readonly Vm[],
+  { flags, site }: Request,
+): Promise<boolean> {
+  const isDecided = flags.gitops !== undefined || flags.yes === true || !process.stdin.isTTY;
+  if (isDecided || site !== undefined || !vms.some(({ kind }) => kind === "worker")) return false;
+  const question = "Let Flux run the cluster, with Gitea, OpenEBS, and Ceph if it fits?";
+  return agrees(question, "Pass --gitops or --no-gitops.", false);
+}
+
+const PACKAGES = { git: "git", flux: "fluxcd", "age-keygen": "age" };
+
+export async function prepare({ directory, project, shortStack }: Request): Promise<GitOps> {
+  const missing = Object.entries(PACKAGES).filter(([name]) => findProgram(name) === undefined);
+  if (missing.length > 0) {
+    refuse(
+      `--gitops needs ${missing.map(([name]) => name).join(" and ")} on PATH`,
+      `Run: ${missing.map(([, attribute]) => fromNixpkgs(attribute)).join(" && ")}`,
+    );
+  }
+  const configuration = process.env["XDG_CONFIG_HOME"] || join(homedir(), ".config");
+  const keyFile = resolve(configuration, "sops", "age", `${project}.agekey`);
+  if (keyFile.startsWith(directory + sep)) {
+    refuse(
+      `the private key ${keyFile} would be inside the repository`,
+      "Use another directory: -C DIRECTORY",
+    );
+  }
+  const branch = await checkGit(directory);
+  const present = textIn(join(directory, TREE, manifestsPath(shortStack))) ?? "";
+  return { manifests: present.trim() === "" ? await exportFlux() : undefined, branch, keyFile };
+}
+
+/** Returns the branch of the first commit. */
+async function checkGit(directory: string): Promise<string> {
+  let cwd = directory;
+  while (!existsSync(cwd)) cwd = dirname(cwd);
+  const git = (...args: string[]) => runProgram("git", args, { cwd });
+  const isOwn = existsSync(join(directory, ".git"));
+  const flake = join(realpathSync(cwd), directory.slice(cwd.length), "flake.nix");
+  // 1: a repository has this directory, and does not ignore it.
+  if (!isOwn && (await git("check-ignore", "--quiet", flake)).code === 1) {
+    refuse(
+      `${directory} is inside another Git repository, which \`up\` would push to the cluster`,
+      "Use a directory outside it, or run `git init --initial-branch=main` in this one.",
+    );
+  }
+  for (const identity of ["GIT_AUTHOR_IDENT", "GIT_COMMITTER_IDENT"]) {
+    if ((await git("var", identity)).code === 0) continue;
+    refuse(
+      "--gitops makes a commit, and Git does not know your name and address",
+      'Run: git config --global user.name "NAME" && git config --global user.email ADDRESS',
+    );
+  }
+  if (!isOwn) return "main";
+  const { code, stdout } = await git("symbolic-ref", "--quiet", "--short", "HEAD");
+  if (code !== 0) refuse(`no branch is checked out in ${directory}`, "Run: git switch BRANCH");
+  return stdout.trim();
+}
+
+/** The program has the manifests built in, so it contacts neither a cluster nor a server. */
+async function exportFlux(): Promise<string> {
+  const remedy = `Install Flux 2.7 or newer: ${fromNixpkgs(PACKAGES.flux)}`;
+  const text = await outputOf("flux", ["install", "--export"]).catch((error: unknown) =>
+    refuse(`flux install --export failed: ${messageOf(error)}`, remedy),
+  );
+  if (!/^kind: Deployment$/m.test(text)) {
+    refuse("flux install --export printed no controllers", remedy);
+  }
+  const old = /^# Flux Version: (v2\.[0-6]\.\S+)/m.exec(text)?.[1];
+  if (old !== undefined) refuse(`Flux ${old} lacks the strategy RetryOnFailure`, remedy);
+  return text;
+}

@@ -1,0 +1,245 @@
+/** `init --gitops` from its arguments to its commit. Git is real; the others are stand-ins. */
+import { execFileSync } from "node:child_process";
+import {
+  appendFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { delimiter, dirname, join } from "node:path";
+import { parseAllDocuments } from "yaml";
+import type { Answer } from "../../../../cli/init/facts";
+import type { Hop } from "../../../../cli/init/ssh";
+import {
+  OPERATOR_KEY,
+  answerOf,
+  hopOf,
+  memory,
+  mount,
+  type Changes,
+} from "../../../../lab/contract/nixos/surveys";
+import { loadSiteWithWarnings } from "../../../../site/load";
+import { LOCK } from "../../../setUpPrograms";
+import { run } from "../standIns";
+
+const PEERS = ["192.0.2.11", "192.0.2.12", "192.0.2.13"];
+const world: { facts: Changes; questions: string[]; wantsFlux?: boolean | undefined } = {
+  facts: {},
+  questions: [],
+};
+
+jest.mock("../../../../cli/init/ssh", () => ({
+  forSsh: (destination: string) => destination,
+  reach: (destination: string) => Promise.resolve(hopOf(Number(destination))),
+  survey({ address }: Hop, { ask }: { ask: string }): Promise<Answer> {
+    const table = ask
+      .split(" ")
+      .map((dst) => ({ dst, ...(PEERS.includes(dst) && { lladdr: "x" }) }));
+    const neighbours = JSON.stringify(table);
+    return Promise.resolve(answerOf(PEERS.indexOf(address) + 1, { ...world.facts, neighbours }));
+  },
+}));
+jest.mock("../../../../cli/question", () => ({
+  agrees(question: string, _: string, byDefault: boolean): Promise<boolean> {
+    world.questions.push(question);
+    return Promise.resolve((question.includes("Flux") ? world.wantsFlux : undefined) ?? byDefault);
+  },
+}));
+
+const RECIPIENT = "age10rv73d4sxn66yv9z4vrv3saa3sna8d5plgg5f0evln2nhphpupzq0r3g3m";
+/** `flux` and `age-keygen` print what Flux 2.8.8 and age 1 print, in short. */
+const PROGRAMS = {
+  ssh: "exit 1",
+  "ssh-add": `echo '${OPERATOR_KEY} me'`,
+  nix: `echo '${JSON.stringify(LOCK)}' >flake.lock`,
+  npm: `if [ "$1" = pack ]; then echo packed >"$5/p.tgz"; echo p.tgz
+    else echo {} >package-lock.json; fi`,
+  flux: `printf '%s\\n' --- "# Flux Version: \${FLUX:-v2.8.8}" 'kind: Deployment'`,
+  "age-keygen": `if [ "$1" = -y ]; then grep -q ^AGE-SECRET-KEY-1 && echo ${RECIPIENT}
+    else umask 77; set -C
+      printf '# public key: ${RECIPIENT}\\nAGE-SECRET-KEY-1%s\\n' $$ >"$2"; fi`,
+  pulumi: `echo "$*" >>"$HOME/calls"
+    for word; do case $word in --stack=*) stack=\${word#*=} ;; esac; done
+    [ "$1" != config ] || [ -s "$PULUMI_CONFIG_PASSPHRASE_FILE" ] || exit 1
+    case $2 in
+      ls) echo [] ;;
+      init) echo salt >Pulumi.$stack.yaml ;;
+      set) [ ! -e "$HOME/no-$4" ] || { echo locked >&2; exit 1; }
+        cat >"$HOME/$stack-$4"; echo "site:$4: secure" >>Pulumi.$stack.yaml ;;
+      --json) printf {; for name in ageKey giteaPassword; do
+          [ ! -e "$HOME/$stack-$name" ] ||
+            printf '"site:%s": {"value": "%s"},' $name "$(tail -n 1 "$HOME/$stack-$name")"
+        done; echo '"other:key": {}}' ;;
+    esac`,
+};
+
+const before = { env: process.env, isTTY: process.stdin.isTTY };
+let home = "";
+const place = (path: string): string => join(home, path);
+const read = (path: string): string => readFileSync(place(path), "utf8");
+const put = (path: string, text: string, mode = 0o644): void => {
+  mkdirSync(dirname(place(path)), { recursive: true });
+  writeFileSync(place(path), text, { mode });
+};
+const init = (...words: string[]) => run("-C", place("site"), "init", ...words);
+const flux = (...words: string[]) => init("--gitops", "--yes", ...words);
+const git = (...args: string[]): string =>
+  String(execFileSync("git", args, { cwd: place("site"), env: process.env }));
+const site = (stack = "prod") => loadSiteWithWarnings(place(`site/stacks/${stack}.yaml`)).model;
+const volumes = (): string[] =>
+  site()
+    .vms.filter(({ role }) => role === "worker")
+    .map((vm) => vm.volumes.map(({ name, sizeMiB }) => `${name} ${sizeMiB / 1024}`).join(", "));
+const ROOK = "site/gitops/infrastructure/rook-ceph.yaml";
+const KEY = "config/sops/age/site.agekey";
+const rook = (): unknown => parseAllDocuments(read(ROOK)).at(-1)?.toJS();
+const pools = (size: number): object[] => [0, 1].map(() => ({ spec: { replicated: { size } } }));
+
+beforeEach(() => {
+  home = mkdtempSync(join(tmpdir(), "pulumi-microvm-gitops-test-"));
+  for (const [name, text] of Object.entries(PROGRAMS))
+    put(`bin/${name}`, `#!/bin/sh\n${text}\n`, 0o755);
+  put(".gitconfig", "[user]\nname = Me\nemail = me@example.org\n");
+  process.env = {
+    PATH: `${place("bin")}${delimiter}${before.env["PATH"] ?? ""}`,
+    ...{ HOME: home, XDG_CONFIG_HOME: place("config"), PULUMI_HOME: place("pulumi") },
+  };
+  process.stdin.isTTY = false;
+  Object.assign(world, { facts: {}, questions: [], wantsFlux: undefined });
+});
+afterEach(() => {
+  process.env = before.env;
+  process.stdin.isTTY = before.isTTY;
+  rmSync(home, { recursive: true });
+});
+
+test("three hosts get three copies, the secrets, and a commit of our files", async () => {
+  put("site/notes", "mine");
+  git("init", "--quiet", "--initial-branch=trunk");
+  git("add", "notes");
+  const { failure, out } = await flux("1", "2", "3");
+  expect(failure).toBeUndefined();
+  expect(volumes()).toEqual(PEERS.map(() => "osd 32, var 40"));
+  expect(site().gitOps).toMatchObject({ branch: "trunk", tree: { path: "clusters/prod" } });
+  const nodes = ["kw1", "kw2", "kw3"].map((name) => ({ name }));
+  const cephClusterSpec = { mon: { count: 3 }, storage: { nodes } };
+  expect(rook()).toMatchObject({ spec: { values: { cephClusterSpec, cephBlockPools: pools(3) } } });
+  expect(read(ROOK)).not.toMatch(/requireSafeReplicaSize|no second copy/);
+
+  expect(statSync(place(KEY)).mode & 0o777).toBe(0o600);
+  expect(read("prod-ageKey")).toBe(read(KEY));
+  expect(read("site/gitops/.sops.yaml")).toContain(`age: ${RECIPIENT}\n`);
+  expect(read("prod-giteaPassword")).toMatch(/^\w{48}$/);
+  for (const secret of ["AGE-SECRET", read("prod-giteaPassword")])
+    expect(read("calls") + out).not.toContain(secret);
+  expect(git("status", "--short")).toBe("A  notes\n");
+  expect(out).toContain(`Keep a copy of ${place(KEY)}`);
+  expect(out).toContain("export PULUMI_CONFIG_PASSPHRASE_FILE=");
+});
+
+test("two modest hosts get two copies, one monitor and smaller requests", async () => {
+  world.facts = { ...memory(14), volumes: mount(60) };
+  expect((await flux("1", "2")).failure).toBeUndefined();
+  expect(volumes()).toEqual(["osd 10, var 22", "osd 10, var 32"]);
+  const cephClusterSpec = {
+    mon: { count: 1 },
+    resources: { osd: { requests: { memory: "1Gi" } } },
+  };
+  expect(rook()).toMatchObject({ spec: { values: { cephClusterSpec, cephBlockPools: pools(2) } } });
+});
+
+test.each([
+  [memory(8), "no worker on hv1 has 2 vCPU and 6GiB of memory"],
+  [{ volumes: mount(30) }, "hv1 can spare 0GiB of disk"],
+])("a small host gets no Ceph, and the reason: %#", async (facts, reason) => {
+  world.facts = facts;
+  const { failure, out } = await flux("1");
+  expect(failure).toBeUndefined();
+  expect(out).toContain(`There is no Ceph, because ${reason}`);
+  expect(read("site/stacks/prod.yaml")).not.toMatch(/osd|rookCeph/);
+  expect(read("site/gitops/infrastructure/kustomization.yaml")).toContain("# - rook-ceph.yaml");
+});
+
+test("a second run resumes, and a third changes nothing", async () => {
+  put("no-ageKey", "");
+  expect(String((await flux("1")).failure)).toMatch(/setting the secrets failed: locked/);
+  const secrets = [read(KEY), read("prod-giteaPassword")];
+  rmSync(place("no-ageKey"));
+  expect((await flux("1")).failure).toBeUndefined();
+  expect([read("prod-ageKey"), read("prod-giteaPassword")]).toEqual(secrets);
+  expect(git("status", "--short")).toBe("");
+  appendFileSync(place(ROOK), "# mine\n");
+  expect((await flux("1")).failure).toBeUndefined();
+  expect(git("status", "--short")).toBe("M  gitops/infrastructure/rook-ceph.yaml\n");
+  expect(git("rev-list", "--count", "HEAD")).toBe("1\n");
+});
+
+test("an earlier repository is extended, unless an edit would be lost", async () => {
+  await init("1", "2", "--yes");
+  git("commit", "--quiet", "--message=first");
+  expect(String((await flux("1")).failure)).toMatch(/free disk .* also of hv2/);
+  appendFileSync(place(ROOK), "# mine\n");
+  expect(String((await flux("1", "2")).failure)).toMatch(/your changes in .*rook-ceph.yaml/);
+  expect(git("status", "--short")).toBe(" M gitops/infrastructure/rook-ceph.yaml\n");
+  rmSync(place(ROOK));
+  const text = read("site/stacks/prod.yaml");
+  put("site/stacks/prod.yaml", text.replace(/version: [\d.]+/, "version: 1.19.0"));
+  expect(String((await flux("1", "2")).failure)).toMatch(/prod.yaml:\d+: gitops differs/);
+
+  put("site/stacks/prod.yaml", `${text}# mine\n`.replaceAll("\n", "\r\n"));
+  appendFileSync(place("site/modules/all.nix"), "# mine\n");
+  expect((await flux("1", "2")).failure).toBeUndefined();
+  expect(volumes()).toEqual(["osd 32, var 100", "osd 32, var 100"]);
+  expect(read("site/stacks/prod.yaml")).toContain("# mine\r\n");
+  expect(read("site/stacks/prod.yaml")).not.toMatch(/[^\r]\n/);
+  expect(git("status", "--short")).toBe("M  modules/all.nix\n");
+});
+
+test("a second stack has its own add-ons, and the same key", async () => {
+  await flux("1", "2");
+  const first = read(ROOK);
+  expect((await flux("3", "-s", "staging")).failure).toBeUndefined();
+  expect(read(ROOK)).toBe(first);
+  expect(site("staging").gitOps?.tree?.path).toBe("clusters/staging");
+  expect(read("site/gitops/clusters/staging/infrastructure.yaml")).toContain(
+    "path: ./gitops/infrastructure-staging\n",
+  );
+  expect(read("staging-ageKey")).toBe(read("prod-ageKey"));
+  expect(git("status", "--short")).toBe("");
+});
+
+test("what is missing is refused before any file", async () => {
+  const refusal = async (...words: string[]): Promise<string> => {
+    const { failure } = await flux("1", ...words);
+    expect(existsSync(place("site"))).toBe(false);
+    return String(failure);
+  };
+  expect(await refusal("--no-cluster")).toMatch(/needs a cluster/);
+  process.env["FLUX"] = "v2.6.4";
+  expect(await refusal()).toMatch(/Flux v2.6.4 lacks/);
+  put(".gitconfig", "[user]\nuseConfigOnly = true\n");
+  expect(await refusal()).toMatch(/Git does not know your name/);
+  execFileSync("git", ["init", "--quiet", home], { env: process.env });
+  expect(await refusal()).toMatch(/inside another Git repository/);
+  rmSync(place("bin/flux"));
+  process.env["PATH"] = place("bin");
+  expect(await refusal()).toMatch(/needs git and flux on PATH/);
+});
+
+test.each([
+  { words: [], wantsFlux: true, isAsked: true, hasTree: true },
+  { words: [], wantsFlux: undefined, isAsked: true, hasTree: false },
+  { words: ["--yes"], wantsFlux: true, isAsked: false, hasTree: false },
+  { words: ["--no-gitops"], wantsFlux: true, isAsked: false, hasTree: false },
+])("on a terminal: %j", async ({ words, wantsFlux, isAsked, hasTree }) => {
+  process.stdin.isTTY = true;
+  world.wantsFlux = wantsFlux;
+  expect((await init("1", ...words)).failure).toBeUndefined();
+  expect(world.questions.some((question) => question.includes("Flux"))).toBe(isAsked);
+  expect(site().gitOps?.tree !== undefined).toBe(hasTree);
+});
