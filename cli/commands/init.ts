@@ -188,6 +188,7 @@ async function finish(
     );
   }
   if (gitOps !== undefined) await complete(terminal, request, gitOps, paths);
+  terminal.print(`The stack ${stack} is selected.\n`);
   const linesOf = ({ name }: Host): string =>
     readFileSync(join(directory, linesFile(name)), "utf8");
   terminal.print(

@@ -3,14 +3,14 @@ import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 
 /** It has the form of a key, but sops rejects its checksum. */
-const EXAMPLE = /^[^#]*\bage1q{20}/;
+export const EXAMPLE_KEY = /\bage1q{20}\w*/g;
 
 /** Warnings, because the key matters only when the user encrypts a file. */
 export function exampleKeyWarnings(tree: string): string[] {
   const file = join(tree, ".sops.yaml");
   if (statSync(file, { throwIfNoEntry: false })?.isFile() !== true) return [];
   const lines = readFileSync(file, "utf8").split("\n");
-  const line = lines.findIndex((text) => EXAMPLE.test(text)) + 1;
+  const line = lines.findIndex((text) => text.replace(/#.*/, "").search(EXAMPLE_KEY) >= 0) + 1;
   if (line === 0) return [];
   return [
     `${file}:${line} has the example key of the template, for which sops cannot encrypt; ` +

@@ -3,6 +3,7 @@ import { randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { z } from "zod";
+import { EXAMPLE_KEY } from "../../../components/gitops/exampleKey";
 import { outputOf, runProgram } from "../../../contract/process";
 import { CliError, EXIT, messageOf } from "../../errors";
 import { savedPassphrase } from "../../state/passphrase";
@@ -16,7 +17,6 @@ import type { GitOps } from "./prepare";
 export const RESUME = "Correct that, and run the same command with --gitops: it resumes.";
 
 const SOPS = `${TREE}/.sops.yaml`;
-const EXAMPLE_KEY = /\bage1q{20}\w*/g;
 const EXAMPLE_COMMENT = /^# Replace the key .*\r?\n/;
 
 /** `paths`: all that init may have written without --gitops. */

@@ -89,28 +89,28 @@ function ipOf(
   return networks.flatMap((cidr) => all.filter((ip) => isHostOf(cidr, ip)))[0] ?? all[0];
 }
 
-function attachmentOf(found: Found, device: Link | undefined): Attachment | string {
+function attachmentOf(found: Found, link: Link | undefined): Attachment | string {
   const { name, facts, uplink } = found.host;
-  if (device === undefined || device.name === uplink.link.name) {
-    if (uplink.nat === undefined) return { kind: "lan", link: device };
+  const ofKind = (kind: Attachment["kind"]): Attachment => ({ kind, link });
+  if (link === undefined || link.name === uplink.link.name) {
+    if (uplink.nat === undefined) return ofKind("lan");
     return `${name} has no LAN, and shows neither a bridge nor a route for the VM`;
   }
-  if (device.kind === "tun") return { kind: "routed", link: device };
-  if (device.kind !== "bridge")
-    return `its network is on ${device.name}, which is not a Linux bridge`;
-  const port = wiredPort(facts, device);
+  if (link.kind === "tun") return ofKind("routed");
+  if (link.kind !== "bridge") return `its network is on ${link.name}, which is not a Linux bridge`;
+  const port = wiredPort(facts, link);
   if (port === undefined) {
     const tunnel = facts.links.find(
-      ({ master, kind }) => master === device.name && !["tun", "veth", "dummy"].includes(kind),
+      ({ master, kind }) => master === link.name && !["tun", "veth", "dummy"].includes(kind),
     );
-    if (tunnel === undefined) return { kind: "nat", link: device };
-    return { kind: "bridge", link: device, nic: tunnel.name };
+    if (tunnel === undefined) return ofKind("nat");
+    return { ...ofKind("bridge"), nic: tunnel.name };
   }
   // Only the name of a VLAN tells its card and its ID. Any other one is a port like a card.
   const [, nic, id] = /^(.+)\.(\d+)$/.exec(port.name) ?? [];
   const isVlan = port.kind === "vlan" && facts.links.some((one) => one.name === nic);
-  if (isVlan && nic !== undefined) return { kind: "vlan", link: device, nic, id: Number(id) };
-  return { kind: "bridge", link: device, nic: port.name };
+  if (isVlan && nic !== undefined) return { ...ofKind("vlan"), nic, id: Number(id) };
+  return { ...ofKind("bridge"), nic: port.name };
 }
 
 const isGlobal6 = (one: string): boolean =>
