@@ -62,9 +62,9 @@ describe.each(releasesWith("state.json"))("the site of %s", (_, recording) => {
     const drift = [{ resource: "K0sNode kc1", path: "memberId" }];
     const counts = { create: 0, update: 0, delete: 0, other: 0 };
     expect(preview).toMatchObject({ isWhole: true, changes: [], drift, problems: [], counts });
-    // Only a plan with steps in the cluster has the field `cluster`.
+    // Only a plan with changes has the fields `cluster` and `losses`.
     const recorded = Object.keys(recording.readJson("preview.json", fields));
-    expect([...Object.keys(fields.parse(preview)), "cluster"]).toEqual(
+    expect([...Object.keys(fields.parse(preview)), "cluster", "losses"]).toEqual(
       expect.arrayContaining(recorded),
     );
   });

@@ -1,5 +1,5 @@
 /** The site files of each release are valid, and work with the flake that users have pinned. */
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { faultsOf, parseOutput } from "../../../components/evaluation/output";
@@ -8,11 +8,26 @@ import { siteJson } from "../../../site/siteJson";
 import { releasesWith } from "../../releases";
 import { parseSite } from "../../siteFiles";
 
-const examples = releasesWith("examples").flatMap(([commit, recording]) =>
-  readdirSync(recording.at("examples"), { recursive: true, encoding: "utf8" })
+/** Has the paths that a recorded site names. */
+const project = mkdtempSync(join(tmpdir(), "pulumi-microvm-release-"));
+afterAll(() => rmSync(project, { recursive: true }));
+
+/** The lab generates its tree, so no recording has it among the examples. */
+function writeLabTree(directory: string): void {
+  const flux = join(directory, "gitops", "clusters", "lab", "flux-system");
+  mkdirSync(flux, { recursive: true });
+  writeFileSync(join(flux, "gotk-components.yaml"), "");
+}
+writeLabTree(project);
+
+const examples = releasesWith("examples").flatMap(([commit, recording]) => {
+  const copy = join(project, commit);
+  cpSync(recording.at("examples"), copy, { recursive: true });
+  writeLabTree(join(copy, ".site"));
+  return readdirSync(recording.at("examples"), { recursive: true, encoding: "utf8" })
     .filter((name) => name.endsWith(".yaml"))
-    .map((name) => [commit, name, recording.at(`examples/${name}`)]),
-);
+    .map((name) => [commit, name, join(copy, name)]);
+});
 
 test.each(examples)("%s: %s is valid, and warns if it has no cluster", (_, __, file) => {
   const { model, warnings } = loadSiteWithWarnings(file);
@@ -20,13 +35,6 @@ test.each(examples)("%s: %s is valid, and warns if it has no cluster", (_, __, f
   const isWarned = JSON.stringify(warnings).includes("the site has no cluster");
   expect(isWarned).toBe(model.cluster === undefined);
 });
-
-/** Has the paths that a recorded site names. */
-const project = mkdtempSync(join(tmpdir(), "pulumi-microvm-release-"));
-const flux = join(project, "gitops", "clusters", "lab", "flux-system");
-mkdirSync(flux, { recursive: true });
-writeFileSync(join(flux, "gotk-components.yaml"), "");
-afterAll(() => rmSync(project, { recursive: true }));
 
 describe.each(releasesWith("site.yaml"))("the site of %s", (_, recording) => {
   const model = parseSite(recording.read("site.yaml"), join(project, "site.yaml"));
