@@ -4,6 +4,7 @@
  * tests/lab requires the lab, which installs Nix (lab/run).
  */
 const { env } = process;
+const newest = env.PULUMI_MICROVM_LAB_NEWEST ?? "<rootDir>";
 
 const transform = {
   "^.+\\.ts$": [
@@ -43,7 +44,7 @@ const newestSdk = {
     "<rootDir>/tests/unit/components/{cluster,project,sdkDiagnostics}.test.ts",
     "<rootDir>/tests/grpc/{failingProgram,loading}.test.ts",
   ],
-  moduleNameMapper: { "^@pulumi/pulumi(/.*)?$": "<rootDir>/node_modules/pulumi-newest$1" },
+  moduleNameMapper: { "^@pulumi/pulumi(/.*)?$": `${newest}/node_modules/pulumi-newest$1` },
 };
 module.exports = {
   testSequencer: "<rootDir>/tests/sequencer.mjs",

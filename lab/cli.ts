@@ -11,6 +11,7 @@ import { stopChartRepository, writeGitOpsTree } from "./gitops";
 import { linkPrograms, writeKubeconfig } from "./kubeconfig";
 import { awaitAddOn, awaitK0s, beginK0s, stopMakingK0s } from "./kubernetes/background";
 import { HOSTS, ensureNetwork, removeNetwork, type LabHost } from "./network";
+import { testNewest } from "./newest/suite";
 import { serveObjects } from "./objectStore";
 import { cacheDirectory, checkout, labStack, stackOfLab, stateDirectory } from "./paths";
 import { ensurePlugins } from "./plugins";
@@ -167,6 +168,7 @@ const COMMANDS = new Map(
     test: testDefault,
     "test-lab": testLab,
     soak: testSoak,
+    newest: testNewest,
   }),
 );
 

@@ -1,13 +1,15 @@
 /** The root file system of hosts and guests: Debian with the packages of a hypervisor. */
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join, relative } from "node:path";
 import { hashOf, hashOfFiles, makeOnce } from "./cache";
 import { run } from "./command";
-import { cacheDirectory, labSource } from "./paths";
+import { cacheDirectory, labSource, newestDirectory } from "./paths";
 import { step } from "./progress";
 
 /** Its Nix, OpenSSH and systemd are of the same years as those of the supported NixOS. */
 export const SUITE = "trixie";
+/** Its index expires after a week, and a mirror may be older. apt still checks the signature. */
+const NEWEST = ['--aptopt=Acquire::Check-Valid-Until "false"', "testing"];
 const PACKAGES = [
   ...["systemd", "systemd-sysv", "systemd-container", "dbus", "libpam-systemd", "udev"],
   ...["openssh-server", "openssh-client", "iproute2", "iputils-ping", "netbase", "procps", "kmod"],
@@ -39,18 +41,33 @@ const FORGET_IDENTITY =
 /** The cached root. The first call makes it, from mmdebstrap's default archive. */
 export function debianRoot(): Promise<string> {
   const hooks = [hashOfFiles(GUEST), readFileSync(SHAPE, "utf8")];
-  const version = hashOf(SUITE, FORGET_IDENTITY, ...hooks, ...PACKAGES);
-  const path = join(cacheDirectory, `debian-${version}`);
+  const suite = newestDirectory === undefined ? [SUITE] : NEWEST;
+  const version = hashOf(...suite, FORGET_IDENTITY, ...hooks, ...PACKAGES);
+  const path = join(newestDirectory ?? cacheDirectory, `debian-${version}`);
   return makeOnce(path, (partial) =>
     step("making the hosts' Debian root with mmdebstrap (takes 1 to 4 minutes)", () =>
       run([
         "mmdebstrap",
         ...["--quiet", "--variant=minbase", `--include=${PACKAGES.join(",")}`],
-        `--customize-hook=${join(GUEST, "make-boot-files.sh")}`,
+        // `test:newest` starts no QEMU guest.
+        ...(suite === NEWEST ? [] : [`--customize-hook=${join(GUEST, "make-boot-files.sh")}`]),
         `--customize-hook=${SHAPE}`,
         `--customize-hook=${FORGET_IDENTITY}`,
-        ...[SUITE, partial],
+        ...[...suite, partial],
       ]).then(() => undefined),
     ),
   );
+}
+
+/** Each runs a program of `root` with its loader and libraries, which the machine may lack. */
+export function writeLaunchers(bin: string, root: string, programs: readonly string[]): void {
+  for (const program of programs) {
+    const text = `#!/bin/sh
+export NIX_BIN_DIR="\${0%/*}"
+usr=$NIX_BIN_DIR/${relative(bin, root)}/usr
+exec "$usr/lib/x86_64-linux-gnu/ld-linux-x86-64.so.2" --argv0 ${program} \\
+  --library-path "$usr/lib/x86_64-linux-gnu:$usr/lib" "$usr/bin/${program}" "$@"
+`;
+    writeFileSync(join(bin, program), text, { mode: 0o755 });
+  }
 }

@@ -5,7 +5,7 @@ import { attempt } from "./command";
 import { kubeconfigFile, labEnvironment, programDirectory } from "./environment";
 import { addOnDirectory, k0sDirectory } from "./kubernetes/ensure";
 import { inOperator } from "./network";
-import { checkout, labStack } from "./paths";
+import { checkout, labStack, newestDirectory } from "./paths";
 
 /** Links programs that are not built yet too. The shell skips broken links in PATH. */
 export function linkPrograms(): void {
@@ -16,6 +16,7 @@ export function linkPrograms(): void {
   };
   for (const program of ["kubectl", "helm", "age", "age-keygen"]) link(k0sDirectory(), program);
   link(addOnDirectory("flux"), "sops");
+  if (newestDirectory !== undefined) link(join(newestDirectory, "bin"), "helm");
 }
 
 /** Writes the kubeconfig of the stack. Returns false if the stack has no cluster. */

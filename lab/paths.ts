@@ -15,6 +15,9 @@ function base(variable: string, fallback: string): string {
 /** Shared by all checkouts. `down` keeps it. */
 export const cacheDirectory = join(base("XDG_CACHE_HOME", ".cache"), "pulumi-microvm");
 
+/** Set by `npm run test:newest`: the programs that replace the usual ones. */
+export const newestDirectory: string | undefined = process.env["PULUMI_MICROVM_LAB_NEWEST"];
+
 const defaultStateDirectory = join(base("XDG_STATE_HOME", ".local/state"), "pulumi-microvm", "lab");
 
 /** The running lab. `down` removes it. With another directory a second lab can run beside it. */

@@ -129,7 +129,7 @@ const contracts = async (): Promise<Result> =>
 const randomSeed = (): string => String(Math.floor(Math.random() * 1_000_000));
 
 /** Waits for all parts, and prints the closing lines. Returns the exit code. */
-async function summed(...parts: Promise<Result>[]): Promise<number> {
+export async function summed(...parts: Promise<Result>[]): Promise<number> {
   const { good, lines } = summary(await Promise.all(parts));
   process.stdout.write(`${lines.join("\n")}\n`);
   return good ? 0 : 1;

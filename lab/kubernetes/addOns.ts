@@ -33,6 +33,30 @@ export const FLUX: Source = {
   minutes: 16,
 };
 
+const FLUX_CLI_VERSION = "2.8.8";
+const fluxFile = (ending: string): string =>
+  `https://github.com/fluxcd/flux2/releases/download/v${FLUX_CLI_VERSION}/` +
+  `flux_${FLUX_CLI_VERSION}_${ending}`;
+
+/** For `init --gitops`. It cannot be built: its Go module lacks the manifests that it embeds. */
+export const FLUX_CLI: Source = {
+  name: "flux-cli",
+  version: FLUX_CLI_VERSION,
+  programs: ["flux"],
+  versionOf: (program) => [program, "--version"],
+  accepted: /^flux version v?2\.[89]\./,
+  packages: [],
+  linked: {},
+  minutes: 0,
+  release: {
+    kind: "archive",
+    url: fluxFile("linux_amd64.tar.gz"),
+    sumsUrl: fluxFile("checksums.txt"),
+    root: "",
+  },
+  condaPackage: "flux>=2.8,<2.10",
+};
+
 const giteaAsset = (directory: string): [string, { module: string; directory: string }] => [
   `assets/${directory}`,
   { module: "code.gitea.io/gitea", directory },

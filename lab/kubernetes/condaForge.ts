@@ -7,16 +7,19 @@ import { say, step } from "../progress";
 import { copyFromPath } from "./onPath";
 import type { Source } from "./programs";
 
+/** Installs the packages that follow it into ROOT/prefix. */
+export const condaCommand = (root: string): string[] => [
+  ...["micromamba", "create", "--yes", "--quiet", "--root-prefix", root],
+  ...["--prefix", join(root, "prefix"), "--override-channels", "--channel", "conda-forge"],
+];
+
 /** Copies all programs of a source from its package. Returns false if that is unavailable. */
 export async function copyFromCondaForge(source: Source, target: string): Promise<boolean> {
   const { condaPackage } = source;
   if (condaPackage === undefined || !isOnPath("micromamba")) return false;
   const root = mkdtempSync(join(tmpdir(), "pulumi-microvm-conda-"));
   const prefix = join(root, "prefix");
-  const command = [
-    ...["micromamba", "create", "--yes", "--quiet", "--root-prefix", root, "--prefix", prefix],
-    ...["--override-channels", "--channel", "conda-forge", "--no-deps", condaPackage],
-  ];
+  const command = [...condaCommand(root), "--no-deps", condaPackage];
   try {
     const result = await step(`installing ${condaPackage} from conda-forge`, () =>
       attempt(command),

@@ -27,8 +27,9 @@ export async function download(source: Source, directory: string): Promise<void>
     const sum = parseSum(await text(release.sumsUrl), basename(release.url));
     await fetchFile(release.url, sum, archive);
     const root = release.root ?? basename(release.url, ".tar.gz");
-    const inside = programs.map((program) => `${root}/${program}`);
-    await run(["tar", "-xzf", archive, "-C", directory, "--strip-components=1", ...inside]);
+    const inside = programs.map((program) => join(root, program));
+    const strip = `--strip-components=${root === "" ? 0 : 1}`;
+    await run(["tar", "-xzf", archive, "-C", directory, strip, ...inside]);
     rmSync(archive);
   }
   for (const program of programs) chmodSync(join(directory, program), 0o755);

@@ -4,7 +4,7 @@ import { labSource } from "../paths";
 
 /** Programs that come together, from one release or one Go module. */
 export interface Source {
-  name: "etcd" | "kubernetes" | "kubelet" | "kwok" | "helm" | "flux" | "gitea";
+  name: "etcd" | "kubernetes" | "kubelet" | "kwok" | "helm" | "flux" | "flux-cli" | "gitea";
   version: string;
   programs: readonly string[];
   /** Prints the version of a program on PATH. */
@@ -32,7 +32,7 @@ export type Release =
       kind: "archive";
       url: string;
       sumsUrl: string;
-      /** The directory in the archive. Default: the archive's name. */
+      /** The directory in the archive, or empty for none. Default: the archive's name. */
       root?: string;
     };
 

@@ -10,6 +10,7 @@ import { join, resolve } from "node:path";
 import { ApiServer } from "../../lab/kubernetes/apiServer";
 import { ClusterAccess } from "../../provider/clients/k0s/access";
 import { clusterSchema } from "../../contract/resources/config";
+import { newestDirectory } from "../../lab/paths";
 import { ObjectClient } from "../../provider/clients/kube/objectClient";
 import type { KubeObject } from "../../provider/clients/kube/objectClient";
 import type { ApiAnswer } from "../../provider/clients/kube/connection";
@@ -83,7 +84,8 @@ export async function startCluster(): Promise<Cluster> {
   };
   const objects = new ObjectClient({ request: (_, one) => send(limits(), one) }, limits());
   const cut = (now: boolean): void => void (isCut = now);
-  const [helm, { kubeconfig }] = [join(programs, "helm"), api];
+  const helm = join(newestDirectory ? join(newestDirectory, "bin") : programs, "helm");
+  const { kubeconfig } = api;
   return { access, helm, kubeconfig, requests, objects, request, cut, stop };
 }
 

@@ -1,24 +1,31 @@
 /**
  * The machine of a new user: an empty home, and our repository at a Git URL. Its commands run in
- * the lab, which has no internet. So small programs in front of PATH supply their downloads.
+ * the lab, which has no internet. So the published copy names the lab's Helm repository, and small
+ * programs in front of PATH supply the other downloads.
  */
 import { cpSync, mkdirSync, mkdtempSync, realpathSync, rmSync } from "node:fs";
-import { symlinkSync, writeFileSync } from "node:fs";
+import { readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { shellWord } from "../../cli/init/quote";
 import { run } from "../../lab/command";
 import { labEnvironment } from "../../lab/environment";
 import { inOperator } from "../../lab/network";
-import { checkout, labSource } from "../../lab/paths";
+import { checkout, labSource, newestDirectory } from "../../lab/paths";
 import { sshConfigFile } from "../../lab/ssh";
-import { execute, start } from "./lab";
+import { blocks, read } from "../documents";
+import { execute, on, releaseHosts, removeVolumes, start } from "./lab";
 import type { Ended, Started } from "./lab";
 
 /** `npx` compiles the package. */
 export const LIMIT_MS = 1_800_000;
 const CHARTS_PORT = "18879";
-const CHARTS = `http://127.0.0.1:${CHARTS_PORT}`;
+const OPERATOR = "198.18.0.1";
+const CHARTS = `http://${OPERATOR}:${CHARTS_PORT}`;
+const PUBLIC_CHARTS = [
+  ...["helm.cilium.io", "openebs.github.io/openebs", "charts.rook.io/release"],
+  ...["ceph.github.io/ceph-csi-operator", "dl.gitea.com/charts"],
+].map((place) => `https://${place}`);
 const NOT_PUBLISHED = /^(node_modules|bin|tests|\.git|\.site|Pulumi\.lab.*)$/;
 
 /** The lab's systems in place of NixOS. `init` looks for the input microvm in the lock file. */
@@ -28,21 +35,45 @@ const flake = (microvm: string): string => `{
   outputs = { self, site, ... }: (import ./lab/flake.nix).outputs { inherit self site; };
 }`;
 
+/** Real hosts have a gateway, which `init` gives to the VMs. */
+const gateway = (verb: "replace" | "del") =>
+  Promise.all(["hv1", "hv2"].map((host) => on(host, `ip route ${verb} default via ${OPERATOR}`)));
+
 export class NewUser {
   /** Outside the checkout. */
   private readonly root = realpathSync(mkdtempSync(join(tmpdir(), "pulumi-microvm-new-")));
   private readonly published = join(this.root, "published");
   private readonly home = join(this.root, "home");
-  private readonly programs = join(this.root, "programs");
+  readonly programs = join(this.root, "programs");
   private charts: Started | undefined;
   readonly directory = join(this.root, "first-cluster");
   readonly url = `file://${this.published}`;
 
-  async prepare(ciliumVersion: string): Promise<void> {
+  async prepare(): Promise<void> {
+    await releaseHosts();
+    await removeVolumes();
+    await gateway("replace");
     for (const folder of [this.home, this.programs, this.directory]) mkdirSync(folder);
     await this.publish();
-    await this.serveCilium(ciliumVersion);
+    await this.serveCharts();
     await this.writePrograms();
+  }
+
+  /** The first commands of a page. On a terminal, the user answers the questions. */
+  commandsOf(page: string, options = ""): string[] {
+    const [block = ""] = blocks(read(page), "");
+    return block
+      .trimEnd()
+      .replace("URL", this.url)
+      .replace("HOSTS", `hv1 hv2 --yes ${options}`)
+      .replace("pulumi up", "pulumi up --yes")
+      .split("\n");
+  }
+
+  /** As `shell`, with the passphrase. */
+  later(...lines: string[]): Promise<Ended> {
+    const exports = this.commandsOf("README.md").filter((line) => line.startsWith("export "));
+    return this.shell([...exports, ...lines]);
   }
 
   /** Runs lines of shell in the user's directory, up to the first one that fails. */
@@ -57,7 +88,13 @@ export class NewUser {
     return start(["exec", "sh", "-ec", script.join("\n")], "", LIMIT_MS).ended;
   }
 
-  async remove(): Promise<void> {
+  async remove(...stacks: string[]): Promise<void> {
+    const steps = ["cancel", "destroy --skip-preview", "stack rm --force"];
+    for (const stack of stacks) {
+      await this.later(...steps.map((step) => `pulumi ${step} --yes --stack ${stack} || true`));
+    }
+    await gateway("del");
+    await removeVolumes();
     if (this.charts !== undefined) process.kill(-this.charts.pid);
     await this.charts?.ended;
     rmSync(this.root, { recursive: true, force: true });
@@ -69,17 +106,32 @@ export class NewUser {
     const author = ["-c", "user.name=lab", "-c", "user.email=lab@example.org"];
     const git = (...words: string[]) => run(["git", "-C", this.published, ...author, ...words]);
     await git("init", "--quiet");
+    const patterns = PUBLIC_CHARTS.flatMap((url) => ["-e", url]);
+    const found = await git("grep", "--untracked", "-lF", ...patterns, "templates", "cli");
+    for (const path of found.trim().split("\n")) {
+      const file = join(this.published, path);
+      const text = readFileSync(file, "utf8");
+      writeFileSync(file, PUBLIC_CHARTS.reduce((all, url) => all.replaceAll(url, CHARTS), text));
+    }
     await git("add", "--all");
     await git("commit", "--quiet", "--no-gpg-sign", "--message", "The checkout");
   }
 
-  private async serveCilium(version: string): Promise<void> {
+  /** The lab's charts, with the versions that the template names. */
+  private async serveCharts(): Promise<void> {
     const charts = join(this.root, "charts");
-    const chart = join(labSource, "gitops", "charts", "cilium");
-    await execute("helm", "package", chart, "--version", version, "--destination", charts);
+    const pack = (name: string, ...options: string[]) =>
+      execute("helm", "package", join(labSource, "gitops/charts", name), "-d", charts, ...options);
+    const releases = ["cilium", "openebs", "rook-ceph"]
+      .map((name) => read(`templates/site/gitops/infrastructure/${name}.yaml`))
+      .join("");
+    for (const [, name = "", version = ""] of releases.matchAll(/chart: (\S+).*?version: (\S+)/gs)) {
+      await pack(name, "--version", version);
+    }
+    await pack("gitea");
     await execute("helm", "repo", "index", charts, "--url", CHARTS);
     const server = [process.execPath, join(labSource, "chartRepository.mjs"), charts, CHARTS_PORT];
-    this.charts = start(["exec", ...server], "", 0);
+    this.charts = start(["exec", ...server, OPERATOR], "", 0);
     await this.charts.printed(/serving/);
   }
 
@@ -93,17 +145,8 @@ export class NewUser {
       shellWord((await run(["sh", "-c", `command -v ${name}`], { env: labEnvironment() })).trim());
 
     write(
-      "helm",
-      "for word; do",
-      "  shift",
-      `  case $word in *https://helm.cilium.io) word=\${word%https://*}${CHARTS} ;; esac`,
-      '  set -- "$@" "$word"',
-      "done",
-      `exec ${await real("helm")} "$@"`,
-    );
-    write(
       "nix",
-      'if [ "${1:-} ${2:-}" = "flake lock" ]; then',
+      'if [ "${1:-} ${2:-}" = "flake lock" ] && [ ! -e lab ]; then',
       `  cp -R ${shellWord(join(labSource, "flake"))} lab`,
       `  printf '%s\\n' ${shellWord(flake(join(this.root, "charts")))} >flake.nix`,
       "  git add lab flake.nix",
@@ -121,7 +164,7 @@ export class NewUser {
       script_shell: shell,
       cache,
       userconfig: process.env["npm_config_userconfig"] ?? join(homedir(), ".npmrc"),
-      prefer_offline: "true",
+      prefer_offline: String(newestDirectory === undefined),
       yes: "true",
     };
     for (const name of ["npm", "npx"]) {

@@ -107,7 +107,8 @@ async function evaluate(options: string[], to: Destination): Promise<string | un
 function parseSettings(destination: string, text: string): Settings {
   // The token %n has neither the user nor the port.
   const host = destination.replace(/^ssh:\/\/(.*):\d+$/, "$1").replace(/^.*@/, "");
-  const lines = text.split("\n");
+  // `sshd -T` prints its names in mixed case since OpenSSH 10.4, and `ssh -G` prints some so.
+  const lines = text.split("\n").map((line) => line.replace(/^\S+/, (key) => key.toLowerCase()));
   const all = (key: string): string[] =>
     lines.filter((line) => line.startsWith(`${key} `)).map((line) => line.slice(key.length + 1));
   const one = (key: string): string | undefined => all(key).find((value) => value !== "none");

@@ -1,0 +1,56 @@
+/** `npm run test:newest`: a user's first day, and what parses a program's text, with new tools. */
+import { delimiter, join } from "node:path";
+import { isOnPath } from "../command";
+import { runTests } from "../jestRun";
+import type { Tests } from "../jestRun";
+import { newestDirectory } from "../paths";
+import { ensureSystemPackages, requireMachine } from "../prerequisites";
+import { say } from "../progress";
+import { summed } from "../suite";
+import { labCommand, startLabs } from "../testLabs";
+import { installNewest, versionLines } from "./tools";
+
+/** lab/run has selected a lab of its own, whose hosts have the new programs too. */
+const LAB = [{}];
+
+const filesOf = (...patterns: string[]): string[] => ["--testPathPatterns", ...patterns];
+
+const SCENARIOS: Tests = {
+  name: "newest-lab",
+  projects: ["lab"],
+  workers: 1,
+  options: filesOf("lab/30-whole-stack", "lab/46-networks"),
+  prepare: () => startLabs(LAB),
+};
+
+/** They run the real OpenSSH, Nix, Helm, Git or SDK. */
+const PARSERS: Tests = {
+  name: "newest-parsers",
+  projects: ["ssh", "nix", "kube", "unit", "sdk"],
+  workers: 1,
+  options: filesOf(
+    "tests/ssh/",
+    "tests/nix/(batches|build|evaluation|evaluationHabits|evaluationKeys|flake)\\.",
+    "tests/kube/(faults|registry|seed)\\.",
+    "/(gitSeed|gitops/repository|gitops/submodules|init/gitops)\\.test",
+    "/(components/cluster|components/project|sdkDiagnostics|failingProgram|loading)\\.test",
+  ),
+};
+
+export async function testNewest(): Promise<number> {
+  if (newestDirectory === undefined) throw new Error("start it with: npm run test:newest");
+  await requireMachine();
+  const missing = ["go", "micromamba"].filter((program) => !isOnPath(program));
+  if (missing.length > 0) throw new Error(`test:newest needs ${missing.join(" and ")} on PATH`);
+  await ensureSystemPackages();
+  await labCommand(["down"], LAB);
+  await installNewest(newestDirectory);
+  process.env["PATH"] = [join(newestDirectory, "bin"), process.env["PATH"]].join(delimiter);
+  const versions = (await versionLines(newestDirectory)).join("\n");
+  say(versions);
+  const tests = runTests([SCENARIOS, PARSERS], { env: { TEST_SOAK: "1" } }).finally(async () => {
+    await labCommand(["down"], LAB);
+    say(versions);
+  });
+  return summed(tests);
+}
