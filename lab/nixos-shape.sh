@@ -27,6 +27,9 @@ printf '[Manager]\nDefaultEnvironment=PATH=%s\n' "$paths/systemd" \
 link_programs service coreutils findutils grep sed systemd
 
 # libvirtd looks for QEMU in its PATH, which NixOS extends for it.
-mkdir -p "$root/etc/systemd/system/libvirtd.service.d"
-printf '[Service]\nEnvironment=PATH=/usr/sbin:/usr/bin\n' \
-  >"$root/etc/systemd/system/libvirtd.service.d/lab.conf"
+# The second unit, of libvirt 12, calls dd.
+for unit in libvirtd virt-secret-init-encryption; do
+  mkdir -p "$root/etc/systemd/system/$unit.service.d"
+  printf '[Service]\nEnvironment=PATH=/usr/sbin:/usr/bin\n' \
+    >"$root/etc/systemd/system/$unit.service.d/lab.conf"
+done

@@ -23,9 +23,10 @@ export async function installNewest(directory: string): Promise<void> {
   for (const day of readdirSync(dirname(directory)).filter((one) => one !== basename(directory))) {
     await run(["rm", "-rf", "--one-file-system", join(dirname(directory), day)]);
   }
+  const root = await debianRoot();
   await makeOnce(join(directory, "bin"), async (bin) => {
     mkdirSync(bin);
-    writeLaunchers(bin, await debianRoot(), FROM_DEBIAN);
+    writeLaunchers(bin, root, FROM_DEBIAN);
     const programs = [...(await fromNpm(directory)), await git(directory), await helm()];
     for (const program of programs) symlinkSync(program, join(bin, basename(program)));
   });
