@@ -44,7 +44,11 @@ const newestSdk = {
     "<rootDir>/tests/unit/components/{cluster,project,sdkDiagnostics}.test.ts",
     "<rootDir>/tests/grpc/{failingProgram,loading}.test.ts",
   ],
-  moduleNameMapper: { "^@pulumi/pulumi(/.*)?$": `${newest}/node_modules/pulumi-newest$1` },
+  moduleNameMapper: {
+    "^@pulumi/pulumi(/.*)?$": `${newest}/node_modules/pulumi-newest$1`,
+    // The SDK accepts only messages of its own copy.
+    "^(google-protobuf.*)$": `${newest}/node_modules/$1`,
+  },
 };
 module.exports = {
   testSequencer: "<rootDir>/tests/sequencer.mjs",

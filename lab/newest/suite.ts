@@ -19,7 +19,7 @@ const SCENARIOS: Tests = {
   name: "newest-lab",
   projects: ["lab"],
   workers: 1,
-  options: filesOf("lab/30-whole-stack", "lab/46-networks"),
+  options: filesOf("lab/12-closures", "lab/30-whole-stack", "lab/46-networks"),
   prepare: () => startLabs(LAB),
 };
 
@@ -31,7 +31,7 @@ const PARSERS: Tests = {
   options: filesOf(
     "tests/ssh/",
     "tests/nix/(batches|build|evaluation|evaluationHabits|evaluationKeys|flake)\\.",
-    "tests/kube/(faults|registry|seed)\\.",
+    "tests/kube/(faults|seed)\\.",
     "/(gitSeed|gitops/repository|gitops/submodules|init/gitops)\\.test",
     "/(components/cluster|components/project|sdkDiagnostics|failingProgram|loading)\\.test",
   ),

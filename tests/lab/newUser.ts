@@ -111,7 +111,10 @@ export class NewUser {
     for (const path of found.trim().split("\n")) {
       const file = join(this.published, path);
       const text = readFileSync(file, "utf8");
-      writeFileSync(file, PUBLIC_CHARTS.reduce((all, url) => all.replaceAll(url, CHARTS), text));
+      writeFileSync(
+        file,
+        PUBLIC_CHARTS.reduce((all, url) => all.replaceAll(url, CHARTS), text),
+      );
     }
     await git("add", "--all");
     await git("commit", "--quiet", "--no-gpg-sign", "--message", "The checkout");
@@ -125,7 +128,9 @@ export class NewUser {
     const releases = ["cilium", "openebs", "rook-ceph"]
       .map((name) => read(`templates/site/gitops/infrastructure/${name}.yaml`))
       .join("");
-    for (const [, name = "", version = ""] of releases.matchAll(/chart: (\S+).*?version: (\S+)/gs)) {
+    for (const [, name = "", version = ""] of releases.matchAll(
+      /chart: (\S+).*?version: (\S+)/gs,
+    )) {
       await pack(name, "--version", version);
     }
     await pack("gitea");

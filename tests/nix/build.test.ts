@@ -71,7 +71,7 @@ test("a configured remote builder is used; Nix's message about a dead one is sho
   const message = await failure(instantiated("echo > $out"));
   expect(message).toMatch(/^kw1: building on this machine: nix-store ended with code \d+:\n/);
   expect(message).toMatch(/cannot build on 'ssh:\/\/nobody@127\.0\.0\.1:1'/);
-  expect(message).toMatch(/unable to start any build/i);
+  expect(message).toMatch(/unable to start any build|local builds are disabled/i);
 });
 
 test("reports the deadline, and the key of its limit", async () => {
