@@ -9,7 +9,7 @@ import type { SiteModel } from "../../site/model";
 import { encodeLike } from "../../site/parse/encoding";
 import { CliError, EXIT } from "../errors";
 import type { ExitCode } from "../errors";
-import { leaveRoom } from "../init/gitops/ceph";
+import { notShared } from "../init/claims";
 import { RESUME, complete } from "../init/gitops/complete";
 import { hasTree, unchanged, withGitOps } from "../init/gitops/draft";
 import { asksForGitOps, prepare } from "../init/gitops/prepare";
@@ -72,9 +72,10 @@ export async function init(
       let draft = hasHosts ? unchanged(site) : found?.draft(keys);
       if (draft === undefined) {
         const vms = await chooseVms(fresh, request);
+        const obstacle = notShared(fresh);
+        if (obstacle !== undefined) throw new CliError(obstacle.what, EXIT.usage, obstacle.remedy);
         if (await asksForGitOps(vms, request)) gitOps = await prepare(request);
-        const sized = gitOps === undefined ? vms : leaveRoom(vms);
-        draft = await propose(terminal, fresh, sized, request, keys);
+        draft = await propose(terminal, fresh, vms, request, keys);
       }
       if (gitOps !== undefined) draft = withGitOps(draft, hosts, request, gitOps);
       model = await write(terminal, draft, request, { keys, scratch });
@@ -170,7 +171,7 @@ async function finish(
   const isManaged = (host: Host): boolean =>
     model.hypervisors.some(({ name, system }) => name === host.name && system !== undefined);
   const kept = hosts
-    .filter((host) => !isManaged(host))
+    .filter((host) => !isManaged(host) && !host.facts.claims.isManaged)
     .map((host) => ({
       ...host,
       networks: model.hypervisors.find(({ name }) => name === host.name)?.networks,
@@ -188,7 +189,9 @@ async function finish(
     );
   }
   if (gitOps !== undefined) await complete(terminal, request, gitOps, paths);
-  terminal.print(`The stack ${stack} is selected.\n`);
+  const other = request.otherSites[0]?.stack;
+  const back = other === undefined ? "" : ` To change that: pulumi stack select ${other}`;
+  terminal.print(`The stack ${stack} is selected.${back}\n`);
   const linesOf = ({ name }: Host): string =>
     readFileSync(join(directory, linesFile(name)), "utf8");
   terminal.print(

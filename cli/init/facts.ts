@@ -1,6 +1,8 @@
 /** Parses the answer of survey.sh. Pure. Every text in it is the host's, and is not trusted. */
 import { z } from "zod";
 import { isIPv4 } from "../../contract/ip";
+import { hostNetwork } from "../../contract/resources/network";
+import type { HostNetwork } from "../../contract/resources/network";
 
 /** The lines of each fact. */
 export type Answer = ReadonlyMap<string, readonly string[]>;
@@ -32,6 +34,31 @@ export interface Mount {
 export type BootLoader =
   | { kind: "systemd-boot"; esp: string }
   | { kind: "grub"; devices: string[]; efi?: { esp: string; isRemovable: boolean } };
+
+/** What other stacks have or want on a host, also for VMs that are stopped or do not exist yet. */
+export interface Claims {
+  /** As messages name them. */
+  stacks: string[];
+  /** The stacks without `shared: true`. */
+  exclusive: string[];
+  /** One of them deploys the system of the host. */
+  isManaged: boolean;
+  /** Of VMs. Their taps and images derive from them. */
+  names: string[];
+  addresses: string[];
+  clusters: string[];
+  routerIds: number[];
+  networks: HostNetwork[];
+  /** By VM. */
+  memoryMiB: ReadonlyMap<string, number>;
+  /** By image. */
+  diskMiB: ReadonlyMap<string, number>;
+}
+
+const NO_CLAIMS: Claims = {
+  ...{ stacks: [], exclusive: [], isManaged: false, names: [], addresses: [], clusters: [] },
+  ...{ routerIds: [], networks: [], memoryMiB: new Map(), diskMiB: new Map() },
+};
 
 export type Facts = ReturnType<typeof parseFacts>;
 
@@ -69,6 +96,18 @@ export function parseFacts(answer: Answer) {
     vmNames: lines("vms"),
     /** Also those of VMs that are stopped, and so do not answer. */
     vmAddresses: matches(lines("guests"), /^\S+ (\S+)/),
+    /** The ownership records, by `KIND/NAME`. */
+    records: new Map(pairs(lines("records"), /^[^:]*\/(\w+\/[^/:]+)\.json:(.*)/)),
+    /** They depend on the stack that asks: claims.ts. */
+    claims: NO_CLAIMS,
+    networks: json(z.array(hostNetwork), lines("networks")) ?? [],
+    /** The memory that each VM uses now. */
+    residentMiB: sizesOf(lines("resident")),
+    /** The space that each sparse image takes now. */
+    allocatedMiB: sizesOf(lines("images")),
+    /** From the systems of the installed controllers. No record has them. */
+    virtualIps: matches(lines("virtual-ips"), /(?:^\W*|virtualIPs\W+)(\d+(?:\.\d+){3})/),
+    routerIds: matches(lines("virtual-ips"), /virtualRouterID\W+(\d+)/).map(Number),
     /** The host's own address in our connection. */
     reachedAt: first("connection").split(" ")[2],
     links: linksOf(lines("links"), matches(lines("wireless"), /^\/sys\/class\/net\/([^/]+)/)),
@@ -114,6 +153,17 @@ export function parseNeighbours(answer: Answer): string[] | undefined {
 export function matches(lines: readonly string[], pattern: RegExp): string[] {
   return [...new Set(lines.flatMap((line) => pattern.exec(line)?.[1] ?? []))];
 }
+
+function pairs(lines: readonly string[], pattern: RegExp): [string, string][] {
+  return lines.flatMap((line) => {
+    const [, first, second] = pattern.exec(line) ?? [];
+    return first === undefined || second === undefined ? [] : [[first, second]];
+  });
+}
+
+/** MiB by name, from lines with KiB and a name. */
+const sizesOf = (lines: readonly string[]): ReadonlyMap<string, number> =>
+  new Map(pairs(lines, /^(\d+)\s(.+)/).map(([kib, name]) => [name, Number(kib) / 1024]));
 
 function json<T>(schema: z.ZodType<T>, lines: readonly string[]): T | undefined {
   try {
@@ -233,9 +283,9 @@ function loginOf(lines: (name: string) => readonly string[]) {
   return {
     uid: Number(uid),
     home,
-    ports: matches(lines("sshd"), /^listenaddress .*:(\d+)$/i).map(Number),
+    ports: matches(lines("sshd"), /^listenaddress .*:(\d+)$/).map(Number),
     allowsForwarding: !lines("sshd").some((line) =>
-      /^(allowtcpforwarding (no|remote)|disableforwarding yes)$/i.test(line),
+      /^(allowtcpforwarding (no|remote)|disableforwarding yes)$/.test(line),
     ),
     authorizedKeys: keys("authorized"),
     authorities: keys("authorities"),

@@ -21,6 +21,8 @@ export async function freeAddresses(
     ...facts.routes.flatMap(({ gateway }) => gateway ?? []),
     ...facts.nameservers,
     ...facts.vmAddresses,
+    ...facts.virtualIps,
+    ...facts.claims.addresses,
   ]);
   const open = candidates(asker.uplink, range).filter((ip) => ![...known, ...taken].includes(ip));
   const peers = others.map(({ uplink }) => uplink.address.ip);

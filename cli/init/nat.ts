@@ -1,5 +1,5 @@
 /** A host without a LAN for VMs, such as a rented server, gets a nat network. Pure. */
-import { contains, isCidr, isIPv4, overlap } from "../../contract/ip";
+import { contains, isCidr, isIPv4, networkOf, overlap } from "../../contract/ip";
 import type { Facts, Link } from "./facts";
 import type { Nat, Uplink } from "./uplink";
 
@@ -9,6 +9,12 @@ const CANDIDATES = ["10.0", "172.30", "192.168"].flatMap((start) =>
 );
 
 const FIRST_VM = 21;
+
+/** Every IPv4 address that a text mentions. */
+export const addressesIn = (text: string): string[] => text.match(/\d+(\.\d+){3}/g) ?? [];
+
+/** The named networks that the host has, or gets from another stack. */
+export const networksOf = ({ networks, claims }: Facts) => [...networks, ...claims.networks];
 
 /**
  * Undefined unless the default route uses a wired card with an address of its own. `taken`: the
@@ -21,6 +27,27 @@ export function natUplink(facts: Facts, taken: string): Uplink | undefined {
   const address = own.find(({ ip }) => ip === facts.reachedAt) ?? own[0];
   if (link === undefined || address === undefined) return undefined;
   if (!["card", "bond", "vlan", "veth"].includes(link.kind)) return undefined;
+  const nat = sharedNat(facts, taken) ?? newNat(facts, taken + JSON.stringify(networksOf(facts)));
+  if (nat === undefined) return undefined;
+  const gateway = route?.gateway;
+  return { network: nat.cidr, link, address, nic: link, bridge: `br-${nat.name}`, gateway, nat };
+}
+
+const mentions = (text: string, name: string): boolean => new RegExp(`\\b${name}\\b`).test(text);
+
+/** A network as init writes it for another stack. A new one would need a switch of the host. */
+function sharedNat(facts: Facts, taken: string): Nat | undefined {
+  if (facts.claims.stacks.length === 0) return undefined;
+  return networksOf(facts)
+    .flatMap(({ name, kind, bridge, addresses: [own = ""] }) =>
+      kind === "nat" && bridge === `br-${name}` && own.endsWith(".1/24")
+        ? [{ name, cidr: networkOf(own) }]
+        : [],
+    )
+    .find(({ name, cidr }) => !mentions(taken, name) && !taken.includes(cidr));
+}
+
+function newNat(facts: Facts, taken: string): Nat | undefined {
   const used = [
     ...facts.links.flatMap(({ addresses }) =>
       addresses.map((one) => `${one.ip}/${one.prefixLength}`),
@@ -31,17 +58,14 @@ export function natUplink(facts: Facts, taken: string): Uplink | undefined {
   ];
   const cidr = CANDIDATES.find((one) => !used.some((other) => overlap(one, other)));
   if (cidr === undefined) return undefined;
-  const isFree = (name: string): boolean => !new RegExp(`\\b${name}\\b`).test(taken);
   let name = "private";
-  for (let number = 2; !isFree(name); number++) name = `private${number}`;
-  const nat = { name, cidr };
-  const gateway = route?.gateway;
-  return { network: cidr, link, address, nic: link, bridge: `br-${name}`, gateway, nat };
+  for (let number = 2; mentions(taken, name); number++) name = `private${number}`;
+  return { name, cidr };
 }
 
-/** The address of the VM with this index on its host. */
-export const natAddress = ({ cidr }: Nat, index: number): string =>
-  cidr.replace(/0\/24$/, String(FIRST_VM + index));
+/** The address of the VM with this number on its host, from 1. */
+export const natAddress = ({ cidr }: Nat, number: number): string =>
+  cidr.replace(/0\/24$/, String(FIRST_VM + number - 1));
 
 /** An address or a route from a router advertisement returns by itself. */
 export const staticIPv6 = (link: Link, { routes6 }: Facts) => ({

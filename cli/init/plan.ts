@@ -2,15 +2,19 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { findProgram } from "../../components/evaluation/nix";
+import { nixOf } from "../../provider/resources/hypervisor/networks";
 import { parseSiteWithWarnings } from "../../site/load";
 import type { SiteModel } from "../../site/model";
 import { SiteError } from "../../site/parse/issues";
 import { CliError, EXIT } from "../errors";
 import { agrees } from "../question";
+import { isShared } from "./claims";
 import { freeAddresses } from "./freeAddresses";
 import { PLATFORMS, warningsOf } from "./hosts";
 import type { Host } from "./hosts";
+import { addressesIn, networksOf } from "./nat";
 import { fetchable } from "./nixText";
+import { entriesOf } from "./otherSites";
 import type { Files } from "./pin";
 import { addressesNeeded, cluster, oneEach, propose, tooSmall } from "./proposal";
 import type { Kind, Proposal, Vm } from "./proposal";
@@ -65,7 +69,9 @@ export async function chooseVms(hosts: readonly Host[], { flags, site }: Request
   }
   const members = cluster(hosts);
   const needsCluster = flags.cluster === true || flags.gitops === true;
-  if (needsCluster && members === undefined) throw tooSmall(hosts, "controller", "worker");
+  // Beside another cluster, plain VMs are not what the user expects.
+  const isExpected = hosts.some((host) => isShared(host) && host.facts.claims.clusters.some(Boolean));
+  if ((needsCluster || isExpected) && members === undefined) throw tooSmall(hosts, "controller", "worker");
   if (members === undefined) return oneEach(hosts, "vm");
   const isDecided = needsCluster || flags.yes === true || !process.stdin.isTTY;
   const question = "Run a Kubernetes cluster in the VMs?";
@@ -76,18 +82,19 @@ export async function chooseVms(hosts: readonly Host[], { flags, site }: Request
 export async function place(
   hosts: readonly Host[],
   vms: readonly Vm[],
-  { site, range }: Request,
+  { site, range, otherSites }: Request,
 ): Promise<Proposal> {
-  const { hypervisors = [], vms: stated = [] } = site?.model ?? {};
-  // Every address that the site mentions, also a virtual IP or one in a comment.
-  const taken = site?.text.match(/\d+(\.\d+){3}/g) ?? [];
+  const sites = [...(site === undefined ? [] : [site]), ...otherSites];
+  const machines = sites.flatMap(({ model }) => (model ? [...model.hypervisors, ...model.vms] : []));
+  // Also a virtual IP, or an address in a comment.
+  const taken = sites.flatMap(({ text }) => addressesIn(text));
   const inLan = hosts.filter(({ uplink }) => uplink.nat === undefined);
   const free = await freeAddresses(inLan, addressesNeeded(vms), { range, taken });
   return propose(
     hosts,
     vms,
     free,
-    [...hypervisors, ...stated].map(({ name }) => name),
+    machines.map(({ name }) => name),
   );
 }
 
@@ -104,7 +111,7 @@ type Destination = Pick<
   | "root"
   | "pin"
   | "site"
->;
+> & Partial<Pick<Request, "otherSites">>;
 
 export const choicesOf = ({ manageSystem }: InitFlags): Choices => ({
   managesSystem: manageSystem === true,
@@ -121,7 +128,7 @@ export function planOf(
   const template = readFileSync(join(templateOf(root), "stacks", "prod.yaml"), "utf8");
   const siteText =
     site === undefined
-      ? newSite(proposal, { ...choices, project, operatorKeys, template })
+      ? newSite(proposal, { ...choices, project, stack: request.shortStack, operatorKeys, template })
       : extendedSite(site, proposal, choices);
   return planWith(siteText, proposal.hosts, request);
 }
@@ -133,9 +140,11 @@ export function planWith(siteText: string, hosts: readonly Host[], request: Dest
   const model = modelOf(siteText, request.siteFile);
 
   const hasWorkers = model.vms.some(({ role }) => role === "worker");
+  const managed = hosts.filter((host) => choices.managesSystem && !isShared(host));
+  const kept = hosts.filter((host) => !managed.includes(host) && !host.facts.claims.isManaged);
   const needsCopy =
     (!hasProject && pin === undefined) ||
-    (!choices.managesSystem && hosts.some((host) => fetchable(host, pin) === undefined));
+    kept.some((host) => fetchable(host, pin) === undefined);
   const hasCopy = hasProject && existsSync(join(directory, VENDORED));
   // The modules/host.nix of an existing repository may not pass these on.
   const inherited = {
@@ -151,11 +160,11 @@ export function planWith(siteText: string, hosts: readonly Host[], request: Dest
       ? []
       : projectFiles({ name: project, stack: request.shortStack, hosts, hasWorkers, root, pin })),
     ...(needsCopy && !hasCopy ? vendoredFiles(root) : []),
-    ...(choices.managesSystem ? systemFiles(hosts, inherited) : []),
+    ...systemFiles(managed, inherited),
   ]);
   // The lines of a previous host with the same name would give this host that host's address.
   const absent = [
-    ...hosts.map(({ name }) => linesFile(name)),
+    ...hosts.filter(({ hop }) => entriesOf(request.otherSites ?? [], hop.hostKey).length === 0).map(({ name }) => linesFile(name)),
     ...(hasProject ? [] : ["Pulumi.yml"]),
   ];
   return { siteText, model, files, absent };
@@ -202,6 +211,7 @@ export function notesOf(
   const missing = ["helm", "kubectl"].filter((program) => findProgram(program) === undefined);
   const notes = [
     ...hosts.flatMap(warningsOf),
+    ...hosts.filter(isShared).flatMap((host) => sharingNotes(host, model, flags)),
     ...hosts.flatMap(({ name, facts }) => [
       releaseNote(name, facts.release, release, flags.manageSystem === true),
       hasProject &&
@@ -223,6 +233,26 @@ export function notesOf(
       `.gitignore stays as it is. Add these lines to it: ${unignored.join(" ")}`,
   ];
   return notes.filter((note) => note !== false);
+}
+
+function sharingNotes({ name, facts, uplink }: Host, model: SiteModel, flags: InitFlags) {
+  const { stacks, isManaged } = facts.claims;
+  const missing = (model.hypervisors.find((one) => one.name === name)?.networks ?? []).filter(
+    (wanted) => !networksOf(facts).some((one) => one.name === wanted.name),
+  );
+  const controller = model.vms.find((vm) => vm.hypervisor === name && vm.role === "controller");
+  return [
+    `${name} is shared with ${stacks.join(" and ")}.` +
+      (isManaged || flags.manageSystem === true ? " This stack does not deploy its system." : ""),
+    isManaged &&
+      !facts.isPrepared &&
+      `${name} is no hypervisor yet. First run \`pulumi up\` in the stack that has its system.`,
+    ...missing.map((one) => `Add this to the configuration of ${name}, and switch: ${nixOf(one)}`),
+    uplink.nat !== undefined &&
+      controller !== undefined &&
+      `${name} forwards no port to ${controller.name}, so kubectl needs a tunnel: see ` +
+        "docs/getting-started.md#a-second-stack.",
+  ];
 }
 
 function releaseNote(

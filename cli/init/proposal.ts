@@ -1,6 +1,7 @@
 /** Proposes VMs that fit the hosts. Pure. */
 import { formatSize } from "../../site/parse/units";
 import { CliError, EXIT } from "../errors";
+import { isShared, notShared } from "./claims";
 import type { Facts } from "./facts";
 import type { Host } from "./hosts";
 import { firstFree } from "./lan";
@@ -28,11 +29,19 @@ export interface Proposal {
 const GIB = 1024;
 const PREFIX = { controller: "kc", worker: "kw", vm: "vm" };
 
-/** k0s documents 1 GB for a controller and 0.5 GB for a worker. Cilium and NixOS need the rest. */
+/** What a worker needs for Ceph. Room for a second stack is not taken from it. */
+export const CEPH_MEMORY_MIB = 6 * GIB;
+/** The least that a first stack leaves for the controller and the worker of a second one. */
+const SECOND_STACK_MIB = 3 * GIB;
+
+/**
+ * k0s documents 1 GB for a controller and 0.5 GB for a worker. Cilium and NixOS need the rest.
+ * Volumes start small, because they can grow and never shrink.
+ */
 const SIZES: Record<Kind, { least: Size; most: Size }> = {
-  controller: { least: size(2, 1, 4), most: size(2, 4, 20) },
-  worker: { least: size(1, 1.5, 8), most: size(4, 16, 100) },
-  vm: { least: size(1, 0.5, 1), most: size(2, 4, 20) },
+  controller: { least: size(2, 1, 4), most: size(2, 4, 8) },
+  worker: { least: size(1, 1.5, 8), most: size(4, 16, 20) },
+  vm: { least: size(1, 0.5, 1), most: size(2, 4, 10) },
 };
 
 function size(vcpu: number, memoryGiB: number, diskGiB: number): Size {
@@ -42,14 +51,28 @@ function size(vcpu: number, memoryGiB: number, diskGiB: number): Size {
 /**
  * What the VMs may use. The host keeps the memory that it uses now and some more, and at least a
  * quarter. It keeps a fifth of the free disk, and at least 5 GiB for the systems of the VMs.
+ * The claims of other stacks count in full. `ownImages`: their present space counts as room.
  */
-export function roomOf({ processors, memoryMiB, availableMiB, volumes }: Facts): Size {
-  const free = volumes?.freeMiB ?? 0;
+export function roomOf(facts: Facts, ownImages: readonly string[] = []): Size {
+  const { processors, memoryMiB, availableMiB, volumes, claims, residentMiB, allocatedMiB } = facts;
+  const resident = [...claims.memoryMiB].map(([vm, mib]) => Math.min(mib, residentMiB.get(vm) ?? 0));
+  const memory = Math.min(memoryMiB * 0.75, availableMiB + sum(resident) - GIB / 2);
+  const images = [...claims.diskMiB.keys(), ...ownImages];
+  const free = (volumes?.freeMiB ?? 0) + sum(images.map((image) => allocatedMiB.get(image) ?? 0));
   return {
     vcpu: processors,
-    memoryMiB: roundDown(Math.min(memoryMiB * 0.75, availableMiB - GIB / 2), GIB / 2),
-    diskMiB: roundDown(Math.min(free * 0.8, free - 5 * GIB), GIB),
+    memoryMiB: roundDown(memory - sum(claims.memoryMiB.values()), GIB / 2),
+    diskMiB: roundDown(Math.min(free * 0.8, free - 5 * GIB) - sum(claims.diskMiB.values()), GIB),
   };
+}
+
+export const sum = (numbers: Iterable<number>): number => [...numbers].reduce((a, b) => a + b, 0);
+
+/** The memory that the first stack on a host leaves for a second one. */
+function spareMiB(host: Host): number {
+  const { memoryMiB } = roomOf(host.facts);
+  if (isShared(host) || memoryMiB < 2 * SECOND_STACK_MIB) return 0;
+  return Math.max(SECOND_STACK_MIB, memoryMiB / 3);
 }
 
 /** To whole GiB. Small amounts of memory have halves. */
@@ -64,15 +87,18 @@ const fits = (kind: Kind, room: Size): boolean =>
 /** A VM that takes this share of the room, within the limits of its kind. */
 function vmIn(host: Host, kind: Kind, room: Size, share = 1): Vm {
   const { least, most } = SIZES[kind];
-  const part = (key: "memoryMiB" | "diskMiB", step: number): number =>
-    Math.max(least[key], Math.min(most[key], roundDown(room[key] * share, step)));
-  const memoryMiB = part("memoryMiB", GIB / 2);
+  const within = (key: "memoryMiB" | "diskMiB", mib: number, step: number): number =>
+    Math.max(least[key], Math.min(most[key], roundDown(mib, step)));
+  const forCeph = kind === "worker" && room.memoryMiB >= CEPH_MEMORY_MIB ? CEPH_MEMORY_MIB : 0;
+  const wanted = Math.max(forCeph, (room.memoryMiB - spareMiB(host)) * share);
+  const memoryMiB = within("memoryMiB", wanted, GIB / 2);
   return {
     ...{ kind, host },
     vcpu: Math.min(most.vcpu, room.vcpu),
     // QEMU hangs with exactly 2 GiB.
     memoryMiB: memoryMiB === 2 * GIB ? memoryMiB - 128 : memoryMiB,
-    diskMiB: part("diskMiB", GIB),
+    // Only a worker needs much from the start, for the images of its containers.
+    diskMiB: within("diskMiB", room.diskMiB * (kind === "worker" ? share : share / 2), GIB),
   };
 }
 
@@ -135,12 +161,21 @@ export function tooSmall(hosts: readonly Host[], ...kinds: Kind[]): CliError {
   const needs = kinds.map(
     (kind) => `a ${kind === "vm" ? "VM" : kind} needs ${amounts(SIZES[kind].least)}`,
   );
-  const has = hosts.map(({ name, facts }) => `${name} can spare ${amounts(roomOf(facts))}`);
-  const other = kinds.length > 1 ? ", or pass --no-cluster" : "";
+  const has = hosts.map(({ name, facts }) =>
+    [`${name} can spare ${amounts(roomOf(facts))}`, ...facts.claims.stacks].join(" beside "),
+  );
+  const hasRoomForVm = hosts.some(({ facts }) => fits("vm", roomOf(facts)));
+  const other = kinds.length > 1 && hasRoomForVm ? ", or pass --no-cluster" : "";
+  const remedies = [
+    `Free some memory or disk space, or use a larger host${other}.`,
+    hosts.some(isShared) &&
+      "To free memory of another stack, lower `memory` of its VMs, and run up there.",
+    notShared(hosts)?.remedy,
+  ];
   return new CliError(
     `the hosts are too small: ${needs.join(", ")}; ${has.join(", ")}`,
     EXIT.usage,
-    `Free some memory or disk space, or use a larger host${other}.`,
+    remedies.filter(Boolean).join(" "),
   );
 }
 
@@ -157,17 +192,19 @@ export function propose(
   free: readonly string[],
   taken: readonly string[],
 ): Proposal {
-  const names = [...taken, ...hosts.flatMap(({ name, facts }) => [name, ...facts.vmNames])];
+  const names = [...taken, ...hosts.flatMap(({ name, facts }) => [name, ...facts.vmNames, ...facts.claims.names])];
+  const used = hosts.flatMap(({ facts }) => [...facts.vmAddresses, ...facts.claims.addresses]);
   const addresses = [...free];
   const virtualIp = needsVirtualIp(vms) ? addresses.shift() : undefined;
   const named = [...vms]
     .sort((a, b) => a.kind.localeCompare(b.kind))
-    .map((vm, index, all) => {
+    .map((vm) => {
       const name = firstFree(names, (number) => `${PREFIX[vm.kind]}${number}`);
       names.push(name);
       const { nat } = vm.host.uplink;
-      const before = all.slice(0, index).filter(({ host }) => host === vm.host).length;
-      return { ...vm, name, ip: nat ? natAddress(nat, before) : (addresses.shift() ?? "") };
+      const ip = nat ? firstFree(used, (number) => natAddress(nat, number)) : addresses.shift();
+      used.push(ip ?? "");
+      return { ...vm, name, ip: ip ?? "" };
     });
   return { hosts, vms: named, virtualIp };
 }

@@ -4,6 +4,7 @@ import type { HypervisorModel, SshEndpoint } from "../../site/model";
 import { isHostOf, isIPv4Network } from "../../contract/ip";
 import { CliError, EXIT } from "../errors";
 import type { Terminal } from "../terminal";
+import { claimsOn, isShared } from "./claims";
 import { askStateVersion, keyConfirmation } from "./dialog";
 import { parseFacts } from "./facts";
 import { nameOf, requireHypervisor, requireManageable } from "./hosts";
@@ -12,6 +13,7 @@ import { seenFromHypervisor } from "./inventory/machines";
 import type { ListedVm } from "./inventory/machines";
 import { connect, formatAddress, parseRange } from "./lan";
 import { natUplink } from "./nat";
+import { entriesOf } from "./otherSites";
 import type { Request } from "./request";
 import { reach, survey } from "./ssh";
 import type { Hop } from "./ssh";
@@ -29,9 +31,10 @@ export async function readHosts(
   scratch: string,
   listed: readonly ListedVm[] = [],
 ): Promise<Hosts> {
-  const { flags, site, range } = request;
+  const { flags, site, range, otherSites } = request;
   const stated = site?.model.hypervisors ?? [];
-  const pinned = stated.flatMap(({ endpoint }) => keysOf(endpoint));
+  const ofOthers = otherSites.flatMap(({ model }) => model?.hypervisors ?? []);
+  const pinned = [...stated, ...ofOthers].flatMap(({ endpoint }) => keysOf(endpoint));
   const confirm = keyConfirmation([...(flags.hostKey ?? []), ...pinned]);
   const hops: Hop[] = [];
   // One after another, because each may ask a question.
@@ -63,9 +66,14 @@ export async function readHosts(
   const names = [...stated, ...(site?.model.vms ?? []), ...listed].map(({ name }) => name);
   const named = answers.map(({ hop, facts }) => {
     requireHypervisor(hop, facts);
-    const name = inSite(hop)?.name ?? nameOf(facts.hostName, names);
+    // The files in hosts/ and hypervisors/ serve all stacks, so a name means one machine.
+    const usual = entriesOf(otherSites, hop.hostKey).map(({ entry }) => entry.name);
+    const name =
+      inSite(hop)?.name ??
+      usual.find((one) => !names.includes(one)) ??
+      nameOf(facts.hostName, [...names, ...ofOthers.map((one) => one.name)]);
     names.push(name);
-    return { name, hop, facts };
+    return { name, hop, facts: { ...facts, claims: claimsOn(hop, facts, request) } };
   });
   const known = named.flatMap((host) => {
     const entry = inSite(host.hop);
@@ -74,10 +82,10 @@ export async function readHosts(
   const others = named.filter(({ hop }) => added.includes(hop));
   const fresh =
     listed.length === 0
-      ? connect(others, range, site?.text)
+      ? connect(others, range, site?.text).map((host) => withUsualBridge(host, request))
       : others.flatMap((host) => connect([host], range ?? lanOfVms(host, listed)));
   if (flags.manageSystem === true) {
-    for (const host of fresh) {
+    for (const host of fresh.filter((one) => !isShared(one))) {
       host.facts.stateVersion ??= flags.stateVersion;
       if (process.stdin.isTTY && flags.yes !== true)
         host.facts.stateVersion ??= await askStateVersion(host.name);
@@ -85,6 +93,16 @@ export async function readHosts(
     }
   }
   return { known, fresh };
+}
+
+/** The bridge that another site states for the same address may not exist yet. */
+function withUsualBridge(host: Host, { otherSites }: Request): Host {
+  const { hop, uplink } = host;
+  const usual = entriesOf(otherSites, hop.hostKey).find(
+    ({ entry }) => entry.lacksLan !== true && entry.hostIp === formatAddress(uplink.address),
+  );
+  if (usual === undefined || uplink.nat !== undefined) return host;
+  return { ...host, uplink: { ...uplink, bridge: usual.entry.bridge } };
 }
 
 /** VMs that exist show which LAN of their host is theirs. It may also be a public one. */

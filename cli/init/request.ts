@@ -7,6 +7,7 @@ import { decode } from "../../site/parse/encoding";
 import { CliError, EXIT } from "../errors";
 import { projectName } from "../state/pulumi";
 import { parseRange } from "./lan";
+import { otherSites } from "./otherSites";
 import { gitPinOf, packageRoot } from "./pin";
 
 export interface InitFlags {
@@ -70,6 +71,7 @@ export function requestOf(destinations: readonly string[], flags: InitFlags) {
   return {
     ...{ flags, directory, stack, shortStack, project, hasProject, sitePath, siteFile, root },
     isNested,
+    otherSites: hasProject ? otherSites(directory, project, shortStack) : [],
     pin: gitPinOf(root),
     range: parseRange(flags.addresses ?? ""),
     site: found === undefined ? undefined : siteIn(siteFile, flags),

@@ -1,11 +1,13 @@
 /** A proposal as the text of a site file, new or extended. Pure. */
 import { Document, isMap, isScalar, parse, parseDocument } from "yaml";
 import { z } from "zod";
+import { routerIdOf } from "../../site/cluster/virtualIp";
 import type { SiteModel } from "../../site/model";
 import { withPlainLines } from "../../site/parse/encoding";
 import { isHostOf, isIPv4Network, networkOf, overlap } from "../../contract/ip";
 import { formatSize } from "../../site/parse/units";
 import { CliError, EXIT } from "../errors";
+import { isShared } from "./claims";
 import type { Facts } from "./facts";
 import { validName } from "./hosts";
 import type { Host } from "./hosts";
@@ -24,6 +26,7 @@ export interface Choices {
 
 export interface NewSite extends Choices {
   project: string;
+  stack: string;
   operatorKeys: readonly string[];
   /** The site file of the template. It has the versions of k0s and Cilium. */
   template: string;
@@ -68,6 +71,7 @@ export const COMMENTS: Readonly<Record<string, string>> = {
 /** For the keys of a hypervisor. */
 const HOST_COMMENTS: Readonly<Record<string, string>> = {
   nic: "The card of the host, and its address. In a LAN, the bridge of the VMs takes both.",
+  shared: "Other stacks may use this host too.",
   memory: "What its VMs may use together. The rest is reserved for the host.",
   build: "The machine that ran init cannot build for this platform.",
   checks: "The host had no KVM. Remove this key when it has.",
@@ -191,10 +195,11 @@ function hypervisorsOf(
         ? { bridge: uplink.bridge, hostIp: formatAddress(uplink.address) }
         : ownAddresses(uplink, facts)),
       ...ofHosts?.get(name),
+      shared: true,
       ...(limitsMemory && { memory: formatSize(Math.max(1, roomOf(facts).memoryMiB)) }),
       ...(facts.platform !== choices.platform && { build: "host" }),
       ...(!facts.hasKvm && { checks: { kvm: "warn" } }),
-      ...(choices.managesSystem && { system: {} }),
+      ...(choices.managesSystem && !isShared({ facts }) && { system: {} }),
     };
     return [name, keys] as const;
   });
@@ -224,7 +229,8 @@ function natNetworksOf({ hosts, vms }: Proposal): object | undefined {
     const { nat } = host.uplink;
     if (nat === undefined) return [];
     const controller = vms.find((vm) => vm.host === host && vm.kind === "controller");
-    const forward = controller && [{ port: 6443, to: controller.name }];
+    // On a shared host, the port is taken, or needs a switch that this stack does not make.
+    const forward = controller && !isShared(host) ? [{ port: 6443, to: controller.name }] : undefined;
     // Without the key, network.nameservers applies, which the warning about this host names.
     const nameservers = host.facts.nameservers.length > 0 ? host.facts.nameservers : undefined;
     return [[nat.name, { kind: "nat", cidr: nat.cidr, nameservers, forward }] as const];
@@ -283,24 +289,32 @@ function isolated(hosts: readonly Host[]): object | undefined {
   return inLan.length === 0 ? undefined : { nameservers: [...new Set(inLan)] };
 }
 
-function clusterOf({ hosts, vms, virtualIp }: Proposal, { project, template }: NewSite): object {
+function clusterOf({ hosts, vms, virtualIp }: Proposal, { project, stack, template }: NewSite): object {
   const { cluster, gitops } = z
     .object({ cluster: z.object({ k0sVersion: z.string() }), gitops: z.unknown() })
     .parse(parse(template));
   const collides = ["10.244.0.0/16", "10.96.0.0/12"].some((inner) =>
     hosts.some(({ uplink }) => overlap(inner, uplink.network)),
   );
-  const { uplink } = vms.find(({ kind }) => kind === "controller")?.host ?? {};
+  const host = vms.find(({ kind }) => kind === "controller")?.host;
+  const names = [project, `${project}-${stack}`].map((one) => validName(one) || "cluster");
+  const taken = hosts.flatMap(({ facts }) => facts.claims.clusters);
   return {
     cluster: {
-      name: validName(project) || "cluster",
+      name: firstFree(taken, (number) => names[number - 1] ?? `${names[1] ?? ""}-${number - 1}`),
       ...cluster,
-      ...(virtualIp !== undefined && { api: { virtualIp } }),
-      ...(uplink?.nat !== undefined && { api: { endpoint: uplink.address.ip } }),
+      ...(virtualIp !== undefined && { api: virtualIpKeys(virtualIp, hosts) }),
+      ...(host?.uplink.nat !== undefined && !isShared(host) && { api: { endpoint: host.uplink.address.ip } }),
       ...(collides && { network: { pods: "172.28.0.0/16", services: "172.29.0.0/16" } }),
     },
     gitops,
   };
+}
+
+function virtualIpKeys(virtualIp: string, hosts: readonly Host[]): object {
+  const taken = hosts.flatMap(({ facts }) => [...facts.routerIds, ...facts.claims.routerIds]);
+  if (!taken.includes(routerIdOf(virtualIp))) return { virtualIp };
+  return { virtualIp, virtualRouterId: Number(firstFree(taken.map(String), String)) };
 }
 
 const vmKeys = ({ host, kind, ip }: Proposal["vms"][number]) => ({

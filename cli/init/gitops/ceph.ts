@@ -3,16 +3,15 @@ import { isMap, isSeq, parseAllDocuments } from "yaml";
 import type { SiteModel, VmModel } from "../../../site/model";
 import { formatSize } from "../../../site/parse/units";
 import type { Host } from "../hosts";
-import { roomOf } from "../proposal";
-import type { Vm } from "../proposal";
+import { CEPH_MEMORY_MIB, roomOf, sum } from "../proposal";
 
 const GIB = 1024;
 export const VOLUME = "osd";
 
 /** Of a worker: an OSD, a monitor, a manager and the CSI drivers, beside the other add-ons. */
-const LEAST = { vcpu: 2, memoryMiB: 6 * GIB, varMiB: 20 * GIB, osdMiB: 10 * GIB };
+const LEAST = { vcpu: 2, memoryMiB: CEPH_MEMORY_MIB, osdMiB: 10 * GIB };
 /** Volumes start small, because they can grow and never shrink. */
-const MOST = { varMiB: 40 * GIB, osdMiB: 32 * GIB };
+const MOST_OSD_MIB = 32 * GIB;
 /** With less, the daemons request less than in the template. */
 const AMPLE_MEMORY_MIB = 8 * GIB;
 
@@ -25,37 +24,25 @@ export interface Ceph {
   reasons: string[];
 }
 
-const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0);
-
 const canRunCeph = ({ vcpu, memoryMiB }: { vcpu: number; memoryMiB: number }): boolean =>
   vcpu >= LEAST.vcpu && memoryMiB >= LEAST.memoryMiB;
-
-/** Shrinks the proposed /var of each worker that can then have a raw volume. */
-export function leaveRoom(vms: readonly Vm[]): Vm[] {
-  return vms.map((vm) => {
-    if (vm.kind !== "worker" || !canRunCeph(vm)) return vm;
-    const others = vms.filter((other) => other !== vm && other.host === vm.host);
-    const room = roomOf(vm.host.facts).diskMiB - sum(others.map(({ diskMiB }) => diskMiB));
-    if (room < LEAST.varMiB + LEAST.osdMiB) return vm;
-    const osd = Math.min(MOST.osdMiB, Math.floor(room / 3 / GIB) * GIB);
-    return { ...vm, diskMiB: Math.min(vm.diskMiB, MOST.varMiB, room - osd) };
-  });
-}
 
 export const hasVolume = ({ volumes }: VmModel): boolean =>
   volumes.some(({ name }) => name === VOLUME);
 
 /** The volumes of the site count in full, because their images are sparse or do not exist yet. */
 export function chooseCeph({ vms }: SiteModel, hosts: readonly Host[]): Ceph {
-  const ceph: Ceph = { workers: [], sizeMiB: MOST.osdMiB, reasons: [] };
+  const ceph: Ceph = { workers: [], sizeMiB: MOST_OSD_MIB, reasons: [] };
   for (const { name, facts } of hosts) {
     const own = vms.filter(({ hypervisor }) => hypervisor === name);
     const workers = own.filter(({ role }) => role === "worker");
     if (workers.length === 0) continue;
     const able = workers.filter(canRunCeph);
     const worker = able.find(hasVolume) ?? able[0];
-    const claimed = sum(own.flatMap(({ volumes }) => volumes.map(({ sizeMiB }) => sizeMiB)));
-    const spare = Math.max(0, Math.floor((roomOf(facts).diskMiB - claimed) / GIB));
+    const volumes = own.flatMap((vm) => vm.volumes);
+    const images = volumes.map(({ image }) => image);
+    const claimed = sum(volumes.map(({ sizeMiB }) => sizeMiB));
+    const spare = Math.max(0, Math.floor((roomOf(facts, images).diskMiB - claimed) / GIB));
     if (worker === undefined) {
       const least = `${LEAST.vcpu} vCPU and ${formatSize(LEAST.memoryMiB)} of memory`;
       ceph.reasons.push(`no worker on ${name} has ${least}`);
@@ -68,7 +55,8 @@ export function chooseCeph({ vms }: SiteModel, hosts: readonly Host[]): Ceph {
       ceph.reasons.push(`${name} can spare ${spare}GiB of disk, and a raw volume needs ${least}`);
     } else {
       ceph.workers.push(worker);
-      ceph.sizeMiB = Math.min(ceph.sizeMiB, spare * GIB);
+      // The rest is for volumes that grow, and for another stack.
+      ceph.sizeMiB = Math.min(ceph.sizeMiB, Math.max(LEAST.osdMiB, Math.floor(spare / 3) * GIB));
     }
   }
   return ceph;

@@ -29,6 +29,31 @@ survey_machine() {
   say guests cat "$STATE"/guests/*
 }
 
+# What the stacks on this host claim, and how much of that is in use now.
+survey_claims() {
+  say records grep -H '' "$STATE"/*/*.json
+  say networks cat /etc/microvm-networks.json
+  say resident resident_memory
+  say images allocated_images
+  say virtual-ips grep -hEA1 'virtual(IPs|RouterID)' \
+    "$MICROVMS"/*/current/share/microvm/system/etc/k0s/k0s.yaml
+}
+
+resident_memory() {
+  for record in "$STATE"/vms/*.json; do
+    [ -f "$record" ] || continue
+    vm=$(basename "$record" .json)
+    pid=$(systemctl show --property=MainPID --value "microvm@$vm.service")
+    awk -v vm="$vm" '$1 == "VmRSS:" { print $2, vm }' "/proc/$pid/status"
+  done
+}
+
+allocated_images() {
+  sed -n 's/.*"image":"\([^"]*\)".*/\1/p' "$STATE"/volumes/*.json | while IFS= read -r image; do
+    du -Dk -- "$image"
+  done
+}
+
 survey_network() {
   say links ip -json -details address show
   say routes ip -json -4 route show
@@ -90,6 +115,7 @@ if [ -n "$p_ask" ]; then
   ask_lan
 else
   survey_machine
+  survey_claims
   survey_network
   survey_system
   survey_login

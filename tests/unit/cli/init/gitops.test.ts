@@ -15,14 +15,19 @@ import { delimiter, dirname, join } from "node:path";
 import { parseAllDocuments } from "yaml";
 import type { Answer } from "../../../../cli/init/facts";
 import type { Hop } from "../../../../cli/init/ssh";
+import { wantsOf } from "../../../../components/vmInputs";
 import {
   OPERATOR_KEY,
   answerOf,
   hopOf,
+  link,
   memory,
   mount,
+  network,
   type Changes,
 } from "../../../../lab/contract/nixos/surveys";
+import { makeRecord } from "../../../../provider/base/ownership";
+import { conflicts } from "../../../../provider/resources/hypervisor/reservations";
 import { loadSiteWithWarnings } from "../../../../site/load";
 import { LOCK } from "../../../setUpPrograms";
 import { run } from "../standIns";
@@ -124,7 +129,7 @@ test("three hosts get three copies, the secrets, and a commit of our files", asy
   git("add", "notes");
   const { failure, out } = await flux("1", "2", "3");
   expect(failure).toBeUndefined();
-  expect(volumes()).toEqual(PEERS.map(() => "osd 32, var 40"));
+  expect(volumes()).toEqual(PEERS.map(() => "osd 32, var 20"));
   expect(site().gitOps).toMatchObject({ branch: "trunk", tree: { path: "clusters/prod" } });
   const nodes = ["kw1", "kw2", "kw3"].map((name) => ({ name }));
   const cephClusterSpec = { mon: { count: 3 }, storage: { nodes } };
@@ -145,7 +150,7 @@ test("three hosts get three copies, the secrets, and a commit of our files", asy
 test("two modest hosts get two copies, one monitor and smaller requests", async () => {
   world.facts = { ...memory(14), volumes: mount(60) };
   expect((await flux("1", "2")).failure).toBeUndefined();
-  expect(volumes()).toEqual(["osd 10, var 22", "osd 10, var 32"]);
+  expect(volumes()).toEqual(["osd 10, var 20", "osd 10, var 20"]);
   const cephClusterSpec = {
     mon: { count: 1 },
     resources: { osd: { requests: { memory: "1Gi" } } },
@@ -194,7 +199,7 @@ test("an earlier repository is extended, unless an edit would be lost", async ()
   put("site/stacks/prod.yaml", `${text}# mine\n`.replaceAll("\n", "\r\n"));
   appendFileSync(place("site/modules/all.nix"), "# mine\n");
   expect((await flux("1", "2")).failure).toBeUndefined();
-  expect(volumes()).toEqual(["osd 32, var 100", "osd 32, var 100"]);
+  expect(volumes()).toEqual(["osd 32, var 20", "osd 32, var 20"]);
   expect(read("site/stacks/prod.yaml")).toContain("# mine\r\n");
   expect(read("site/stacks/prod.yaml")).not.toMatch(/[^\r]\n/);
   expect(git("status", "--short")).toBe("M  modules/all.nix\n");
@@ -242,4 +247,111 @@ test.each([
   expect((await init("1", ...words)).failure).toBeUndefined();
   expect(world.questions.some((question) => question.includes("Flux"))).toBe(isAsked);
   expect(site().gitOps?.tree !== undefined).toBe(hasTree);
+});
+
+describe("a second stack on the same hosts", () => {
+  const staging = (...words: string[]) => init("-s", "staging", "--yes", ...words);
+  const edit = (from: RegExp, to: string): void =>
+    put("site/stacks/prod.yaml", read("site/stacks/prod.yaml").replace(from, to));
+  const URN = "urn:pulumi:prod::site::microvm:index:Hypervisor::hv1";
+  const record = (key: string, fields: Parameters<typeof makeRecord>[1]): string =>
+    `/var/lib/pulumi-microvm/${key}.json:${makeRecord(URN, fields)}`;
+
+  function expectNoConflict(first = site()): void {
+    const second = site("staging");
+    const others = [{ urn: URN, vms: first.vms.map(wantsOf), cluster: first.cluster?.name }];
+    expect(conflicts(second.vms.map(wantsOf), others, second.cluster?.name)).toEqual([]);
+    expect(second.vms.map(({ role }) => role)).toContain("worker");
+    expect([...first.hypervisors, ...second.hypervisors].filter((one) => !one.shared)).toEqual([]);
+    for (const { name, memoryMiB = 0 } of first.hypervisors) {
+      const vms = [...first.vms, ...second.vms].filter(({ hypervisor }) => hypervisor === name);
+      expect(vms.reduce((all, vm) => all + vm.memoryMiB, 0)).toBeLessThanOrEqual(memoryMiB);
+    }
+  }
+
+  test.each([
+    ["--gitops", "--no-gitops"],
+    ["--gitops", "--gitops"],
+    ["--no-gitops", "--gitops"],
+    ["--manage-system", "--manage-system"],
+  ])("fits beside one that is not up: %s, then %s", async (first, second) => {
+    world.facts = { ...memory(16), volumes: mount(70) };
+    await init("1", "2", "3", "--yes", first);
+    edit(/virtualIp: .*/, "$&\n    virtualRouterId: 207");
+    git("commit", "--quiet", "--all", "--message=first");
+    git("tag", "first");
+    const { failure, out } = await staging("1", "2", "3", second);
+    expect(failure).toBeUndefined();
+    expectNoConflict();
+    expect(site("staging").cluster).toMatchObject({
+      name: "site-staging",
+      virtualIp: { address: "192.0.2.207" },
+      virtualRouterId: 1,
+    });
+    expect(site("staging").hypervisors.filter(({ system }) => system)).toEqual([]);
+    const used = first === "--gitops" ? "." : ":!gitops";
+    expect(git("diff", "--name-only", "--diff-filter=a", "first", "--", used)).toBe("");
+    expect(out).toContain("staging is selected. To change that: pulumi stack select prod");
+  });
+
+  test("counts the VMs of another repository once, whether they run or not", async () => {
+    world.facts = { ...memory(16), volumes: mount(70) };
+    await flux("1");
+    const first = site();
+    const stopped = {
+      ...world.facts,
+      records: record("hosts/shared-1", { wants: first.vms.map(wantsOf), cluster: "site" }),
+      "virtual-ips": "  - virtualIPs:\n    - 192.0.2.202/24\n    virtualRouterID: 202",
+    };
+    const running = {
+      ...{ ...stopped, ...memory(16, 9.5), volumes: mount(60) },
+      resident: `${6 * 2 ** 20} kw1`,
+      images: `${10 * 2 ** 20}\t${first.vms[1]?.volumes[0]?.image ?? ""}`,
+    };
+    for (const facts of [stopped, running]) {
+      rmSync(place("site"), { recursive: true });
+      world.facts = facts;
+      expect((await staging("1")).failure).toBeUndefined();
+      expectNoConflict(first);
+      expect(site("staging").vms).toMatchObject([
+        { name: "kc2", ip: "192.0.2.203", memoryMiB: 1024, volumes: [{ sizeMiB: 4096 }] },
+        { name: "kw2", ip: "192.0.2.204", memoryMiB: 2560, volumes: [{ sizeMiB: 14336 }] },
+      ]);
+    }
+  });
+
+  test("joins the nat network, so that the host needs no switch", async () => {
+    world.facts = network([link("eno1", ["11.0.0.7/26"])], "eno1", "11.0.0.1");
+    await init("1", "--yes");
+    expect((await staging("1")).out).toContain("hv1 forwards no port to kc2");
+    expectNoConflict();
+    const [first, second] = [site(), site("staging")].map((one) => one.hypervisors[0]?.networks);
+    expect(second).toEqual([{ ...first?.[0], forward: [] }]);
+  });
+
+  test("gets one error beside a full site of an earlier release, and its remedy works", async () => {
+    await init("1", "--yes");
+    edit(/shared: true/, "shared: false");
+    edit(/memory: 12GiB/, "memory: 20GiB");
+    const { failure } = await staging("1");
+    expect(String(failure)).toMatch(/hv1 can spare 0 MiB .* beside stack prod of project site/);
+    expect(failure).toHaveProperty("remedy", expect.stringMatching(/lower `memory`.*shared: true/));
+    expect(existsSync(place("site/stacks/staging.yaml"))).toBe(false);
+    edit(/memory: 20GiB/, "memory: 12GiB");
+    edit(/shared: false/, "shared: true");
+    expect((await staging("1")).failure).toBeUndefined();
+    expectNoConflict();
+  });
+
+  test("is refused while claims are exclusive or unknown", async () => {
+    await init("1", "--yes");
+    world.facts = { records: record("hosts/host", {}) };
+    expect(String((await staging("1")).failure)).toMatch(/stack prod .* does not share hv1/);
+    expect((await init("1", "--yes")).failure).toBeUndefined();
+    world.facts = { records: record("hosts/shared-1", { wants: 1 }) };
+    expect(String((await staging("1")).failure)).toMatch(/shared-1.json cannot be read/);
+    world.facts = {};
+    edit(/vcpu:/, "vpcu:");
+    expect(String((await staging("1")).failure)).toMatch(/prod.yaml also uses .* has errors/);
+  });
 });

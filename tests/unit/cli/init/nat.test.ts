@@ -17,7 +17,7 @@ const load = (text: string) => parseSiteWithWarnings(text, "/site/stacks/prod.ya
 function siteOf(hosts: Host[], free: string[] = []) {
   const template = read("templates/site/stacks/prod.yaml");
   const site = { ...CHOICES, project: "shop", operatorKeys: [hopOf(1).hostKey], template };
-  return newSite(propose(hosts, cluster(hosts) ?? [], free, []), site);
+  return newSite(propose(hosts, cluster(hosts) ?? [], free, []), { ...site, stack: "prod" });
 }
 
 test.each(["11.0.0.7/26", "11.0.0.7/32"])("a host with %s gets a cluster behind NAT", (address) => {

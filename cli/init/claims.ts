@@ -1,0 +1,114 @@
+/** What other stacks claim on a host: by its records, and by the sites of this repository. Pure. */
+import { z } from "zod";
+import { wantsOf } from "../../components/vmInputs";
+import { vmWants } from "../../contract/resources/vm";
+import { prefixOf, stackPrefix } from "../../provider/base/urn";
+import { parseRecord, refuseNewer } from "../../provider/base/record";
+import { describeStack } from "../../provider/resources/hypervisor/reservations";
+import { routerIdOf } from "../../site/cluster/virtualIp";
+import { CliError, EXIT } from "../errors";
+import type { Claims, Facts } from "./facts";
+import type { Host } from "./hosts";
+import { addressesIn } from "./nat";
+import { entriesOf } from "./otherSites";
+import { shellWord } from "./quote";
+import type { Request } from "./request";
+import type { Hop } from "./ssh";
+
+type Repository = Pick<Request, "project" | "shortStack" | "otherSites">;
+
+/** An exclusive claim has none of these. */
+const hostClaim = z.object({
+  wants: z.array(vmWants).default([]),
+  leaving: z.array(vmWants).default([]),
+  cluster: z.string().optional(),
+});
+
+export function claimsOn(hop: Hop, facts: Facts, repository: Repository): Claims {
+  const { project, shortStack, otherSites } = repository;
+  requireReadable(hop, facts, repository);
+  const own = prefixOf({ project, stack: shortStack });
+  const sites = entriesOf(otherSites, hop.hostKey).map((site) => ({
+    ...site,
+    urn: prefixOf({ project, stack: site.stack }),
+    vms: site.model.vms.filter(({ hypervisor }) => hypervisor === site.entry.name).map(wantsOf),
+  }));
+  const records = [...facts.records].flatMap(([key, text]) => {
+    const [kind, name = ""] = key.split("/");
+    const record = parseRecord(text);
+    return record && stackPrefix(record.urn) !== own ? [{ ...record, kind, name, text }] : [];
+  });
+  const recordsOf = (...kinds: string[]) => records.filter(({ kind = "" }) => kinds.includes(kind));
+  const shared = recordsOf("hosts").map(({ text }) => {
+    const { wants, leaving, cluster } = hostClaim.parse(JSON.parse(text));
+    const left = leaving.filter(({ name }) => facts.records.has(`vms/${name}`));
+    return { vms: [...wants, ...left], cluster };
+  });
+  const vms = [...shared, ...sites].flatMap((stack) => stack.vms);
+  const clusters = otherSites.flatMap(({ model }) => model?.cluster ?? []);
+  const exclusive = [
+    ...recordsOf("hosts").filter(({ name }) => name === "host"),
+    ...sites.filter(({ entry }) => !entry.shared),
+  ];
+  return {
+    stacks: stacksOf([...recordsOf("hosts", "systems"), ...sites]),
+    exclusive: stacksOf(exclusive),
+    isManaged: recordsOf("systems").length > 0 || sites.some(({ entry }) => entry.system),
+    names: [...vms, ...recordsOf("vms", "closures", "shares")].map(({ name }) => name),
+    addresses: addressesIn(JSON.stringify([vms, recordsOf("vms")])),
+    clusters: [
+      ...shared.flatMap(({ cluster }) => cluster ?? []),
+      ...[...recordsOf("clusters"), ...clusters].map(({ name }) => name),
+    ],
+    routerIds: clusters.flatMap(({ virtualIp, virtualRouterId }) =>
+      virtualIp === undefined ? [] : (virtualRouterId ?? routerIdOf(virtualIp.address)),
+    ),
+    networks: sites.flatMap(({ entry }) => entry.networks ?? []),
+    memoryMiB: largest(vms.map(({ name, memoryMiB }) => [name, memoryMiB])),
+    diskMiB: largest([
+      ...vms.flatMap(({ volumes }) => volumes.map((one) => [one.image, one.sizeMiB] as const)),
+      ...recordsOf("volumes").map(({ image = "", bytes = 0 }) => [image, bytes / 2 ** 20] as const),
+    ]),
+  };
+}
+
+const stacksOf = (all: readonly { urn: string }[]): string[] => [
+  ...new Set(all.map(({ urn }) => describeStack(urn))),
+];
+
+/** A site and its records differ until the next `up`. */
+const largest = (sizes: (readonly [string, number])[]): Map<string, number> =>
+  new Map(sizes.sort(([, a], [, b]) => a - b));
+
+function requireReadable({ destination, hostKey }: Hop, facts: Facts, { otherSites }: Repository) {
+  for (const [key, text] of facts.records) {
+    const what = `${destination}: /var/lib/pulumi-microvm/${key}.json`;
+    refuseNewer(what, text);
+    if (!key.startsWith("hosts/")) continue;
+    if (parseRecord(text) && hostClaim.safeParse(JSON.parse(text)).success) continue;
+    const remedy = "Run up in the stack that has written it.";
+    throw new CliError(`${what} cannot be read`, EXIT.failed, remedy);
+  }
+  const faulty = otherSites.find(({ model, text }) => !model && text.includes(hostKey));
+  if (faulty === undefined) return;
+  throw new CliError(
+    `${faulty.path} also uses ${destination}, but has errors, so its VMs are unknown`,
+    EXIT.usage,
+    `Correct them: npx pulumi-microvm validate --site ${shellWord(faulty.path)}`,
+  );
+}
+
+/** Undefined if every other stack shares these hosts. */
+export function notShared(hosts: readonly Host[]): { what: string; remedy: string } | undefined {
+  const owned = hosts.filter(({ facts }) => facts.claims.exclusive.length > 0);
+  if (owned.length === 0) return undefined;
+  const names = owned.map(({ name }) => name).join(", ");
+  const stacks = [...new Set(owned.flatMap(({ facts }) => facts.claims.exclusive))].join(" and ");
+  return {
+    what: `${stacks} does not share ${names}`,
+    remedy: `Set shared: true for ${names} in the site of ${stacks}, and run up there first.`,
+  };
+}
+
+/** A system of this stack would replace what the other stacks need. */
+export const isShared = ({ facts }: Pick<Host, "facts">): boolean => facts.claims.stacks.length > 0;
