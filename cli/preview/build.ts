@@ -1,6 +1,7 @@
 /** The model of a preview, from what the engine and the provider wrote. Pure. */
 import { parseUrn } from "../../provider/base/urn";
 import { plannedLosses } from "../loss/planned";
+import { newAddOns } from "./addOns";
 import { driftOf } from "./drift";
 import { parseEventLog } from "./events";
 import type { EventLog } from "./events";
@@ -11,7 +12,7 @@ import { machinesOf } from "./machines";
 import type { PreviewModel, Problem } from "./model";
 import { parseNotices } from "./notices";
 import { parsePlanFile, withPlannedSecrets } from "./planFile";
-import { changesOf, countsOf, deletionsOf, isChange, volumeChanges } from "./plan";
+import { changesOf, countsOf, deletionsOf, isChange, keptVolumes, volumeChanges } from "./plan";
 import { problemsOf, unreadOf, warningsOf } from "./problems";
 import { ValueReader } from "./values";
 
@@ -44,6 +45,7 @@ export function buildPreview(recording: Recording, key: string | undefined): Pre
   const problems = problemsOf(log, notices, reader.redact(recording.stderr.trim()));
   const isWhole = log.isComplete && recording.exitCode === 0 && problems.length === 0;
   const losses = isWhole ? plannedLosses(log.steps) : [];
+  const [kept, addOns] = [keptVolumes(log.steps), newAddOns(log.steps)];
   const model: PreviewModel = {
     stack: stackOf(log),
     isWhole,
@@ -52,6 +54,8 @@ export function buildPreview(recording: Recording, key: string | undefined): Pre
     warnings: warningsOf(log, problems),
     unread: unreadOf(log, notices),
     deletions: deletionsOf(log.steps),
+    ...(kept.length > 0 && { keptVolumes: kept }),
+    ...(addOns.length > 0 && { newAddOns: addOns }),
     volumes: volumeChanges(log.steps),
     machines: machinesOf(log, notices, isWhole),
     ...(notices.cluster !== undefined && { cluster: notices.cluster }),

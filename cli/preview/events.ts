@@ -4,7 +4,7 @@
  */
 import { z } from "zod";
 import { parseJson } from "../json";
-import { isEvaluator } from "./urn";
+import { byUrn, isEvaluator } from "./urn";
 import { ValueReader } from "./values";
 import type { ValueMap } from "./values";
 
@@ -47,6 +47,8 @@ const eventSchema = z.object({
     .optional(),
   resourcePreEvent: metadata.optional(),
   resOutputsEvent: metadata.optional(),
+  resOpFailedEvent: metadata.optional(),
+  stdoutEvent: z.object({ message: z.string() }).optional(),
   policyEvent: z
     .object({
       resourceUrn: z.string().default(""),
@@ -57,6 +59,7 @@ const eventSchema = z.object({
   summaryEvent: z.object({ result: z.string().default("") }).optional(),
   errorEvent: z.object({ error: z.string() }).optional(),
 });
+export type EngineEvent = z.infer<typeof eventSchema>;
 
 export interface ResourceState {
   id: string;
@@ -98,7 +101,7 @@ export interface Diagnostic {
 }
 
 export interface EventLog {
-  /** Planned operations, `same` included, in the order of the log. */
+  /** Planned operations, `same` included, in the order of their URNs. */
   steps: Step[];
   /** What the refresh before the plan read. */
   refreshes: Step[];
@@ -114,7 +117,7 @@ type RawState = z.infer<typeof stateSchema>;
 
 /** Reads a log. The last line may be cut off. */
 export function parseEventLog(text: string, reader: ValueReader): EventLog {
-  const events = lines(text);
+  const events = parseEvents(text);
   const hasGaps = events.some(({ sequence }, index) => sequence !== index);
   const log: EventLog = { steps: [], refreshes: [], diagnostics: [], isComplete: false, hasGaps };
   for (const event of events) {
@@ -132,19 +135,20 @@ export function parseEventLog(text: string, reader: ValueReader): EventLog {
   // Must happen after all values were read, because a diagnostic may quote a secret of a later
   // event.
   for (const diagnostic of log.diagnostics) diagnostic.text = reader.redact(diagnostic.text);
+  for (const list of [log.steps, log.refreshes, log.diagnostics]) list.sort(byUrn);
   return log;
 }
 
 const REFRESH = "refresh";
 
-function lines(text: string): z.infer<typeof eventSchema>[] {
+export function parseEvents(text: string): EngineEvent[] {
   return text.split("\n").flatMap((line) => {
     const parsed = eventSchema.safeParse(parseJson(line));
     return parsed.success ? [parsed.data] : [];
   });
 }
 
-function diagnosticsOf(event: z.infer<typeof eventSchema>): Diagnostic[] {
+export function diagnosticsOf(event: EngineEvent): Diagnostic[] {
   const { diagnosticEvent: diagnostic, policyEvent: policy, errorEvent: error } = event;
   const found: Diagnostic[] = [];
   if (diagnostic !== undefined && !diagnostic.ephemeral) {
@@ -164,7 +168,7 @@ function severityOf(text: string): Diagnostic["severity"] {
 }
 
 /** Without the engine's marks for colors, such as `<{%reset%}>`. */
-function plain(text: string): string {
+export function plain(text: string): string {
   return text.replace(/<\{%[^%]*%\}>/g, "").trim();
 }
 

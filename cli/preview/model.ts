@@ -13,6 +13,10 @@ export interface PreviewModel {
   warnings: Problem[];
   unread: UnreadHost[];
   deletions: Deletion[];
+  /** The resources of `deletions` that are volumes whose image stays. Absent if there are none. */
+  keptVolumes?: string[];
+  /** Absent if there are none. */
+  newAddOns?: AddOn[];
   volumes: VolumeChange[];
   machines: Machine[];
   /** What happens to the k0s cluster. Absent if it does not change, or if there is none. */
@@ -60,6 +64,13 @@ export interface Deletion {
   fate: string;
   /** Data is lost. */
   losesData: boolean;
+}
+
+export interface AddOn {
+  /** The name of its Helm release, or `flux`. */
+  name: string;
+  /** What is installed, and where. */
+  text: string;
 }
 
 export interface VolumeChange {

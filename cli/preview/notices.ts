@@ -4,6 +4,7 @@ import { CLUSTER_ACTIONS, PLAN_EFFECTS } from "../../contract/notices";
 import type { ClusterNotice, ClusterPlan } from "../../contract/notices";
 import type { FailureNotice, Notice, PlanNotice } from "../../contract/notices";
 import { parseJson } from "../json";
+import { byUrn } from "./urn";
 import type { ValueReader } from "./values";
 
 const change = z.object({
@@ -63,7 +64,7 @@ export function parseNotices(text: string, reader: ValueReader): Notices {
     else if (found.kind === "cluster") cluster = planIn(found);
     else failures.set(JSON.stringify([found.urn, found.cause, found.what]), found);
   }
-  return { plans, failures: [...failures.values()], cluster };
+  return { plans, failures: [...failures.values()].sort(byUrn), cluster };
 }
 
 function planIn({ name, steps, interruption, unread, remark }: ClusterNotice): ClusterPlan {

@@ -13,7 +13,7 @@ export const MICRO_VM = "microvm:index:MicroVm";
 export const K0S_NODE = "microvm:index:K0sNode";
 
 /** Operations that change nothing. */
-const SILENT: readonly string[] = ["same", "read", "read-discard"];
+export const SILENT: readonly string[] = ["same", "read", "read-discard"];
 const DELETING: readonly string[] = ["delete", "delete-replaced", "discard", "discard-replaced"];
 const CREATING: readonly string[] = ["create", "create-replacement"];
 const IMPORTING: readonly string[] = ["import", "import-replacement"];
@@ -181,6 +181,16 @@ function fateOfVolume({ onDelete, image }: ValueMap): Fate {
     default:
       return { fate: `the image ${path} stays on the host`, losesData: false };
   }
+}
+
+/** The volumes that only leave the state: their images stay where they are. */
+export function keptVolumes(steps: readonly Step[]): string[] {
+  return steps
+    .filter((step) => parseUrn(step.urn).type === VOLUME && isDeletion(step))
+    .filter(
+      ({ isForgotten, before }) => isForgotten === true || before?.inputs["onDelete"] === "retain",
+    )
+    .map(({ urn }) => shortName(urn));
 }
 
 export function volumeChanges(steps: readonly Step[]): VolumeChange[] {

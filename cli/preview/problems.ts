@@ -48,13 +48,14 @@ const OF_CHECK = /^microvm:index:\w+ resource '[^']*' has a problem: /;
 
 /** How the engine begins the error of a change that was made in part. */
 const ONE = /^1 error occurred:\s+\* /;
+export const withoutCount = (error: string): string => error.replace(ONE, "");
 
 /** `key` is the same for errors with the same cause. */
 function problemOf(
   { urn, text }: Diagnostic,
   failures: readonly FailureNotice[],
 ): { key: string; problem: Problem } {
-  const plain = { resource: shortName(urn), text: text.replace(ONE, ""), remedy: "", others: 0 };
+  const plain = { resource: shortName(urn), text: withoutCount(text), remedy: "", others: 0 };
   if (OF_CHECK.test(text)) {
     const fault = text.replace(OF_CHECK, "");
     return { key: fault, problem: { ...plain, text: fault } };

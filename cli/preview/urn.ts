@@ -4,6 +4,12 @@ import { parseUrn } from "../../provider/base/urn";
 const OWN = "microvm:index:";
 const COMPONENTS = "pulumi-microvm:components:";
 
+const NATURAL = new Intl.Collator("en", { numeric: true });
+
+/** The engine works on resources in parallel, so only the events of one resource have an order. */
+export const byUrn = (a: { urn: string }, b: { urn: string }): number =>
+  NATURAL.compare(a.urn, b.urn) || Number(a.urn > b.urn) - Number(a.urn < b.urn);
+
 /** A group of resources. It is nothing real. */
 export const isComponent = (urn: string): boolean => parseUrn(urn).type.startsWith(COMPONENTS);
 

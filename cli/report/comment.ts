@@ -80,7 +80,7 @@ function blocks(model: PreviewModel, run: RunInfo, kind: Kind): Block[] {
     section("If a hypervisor is lost", lossTable(model.losses ?? []), "hypervisors", 7),
     section("Drift", driftTable(model.drift, drift), "differences", 5),
     section("Warnings", warningItems(warnings), "warnings", 6),
-    details(model.changes),
+    details(model.changes, model.keptVolumes),
     fixed(again(run, renewal)),
   ];
 }

@@ -3,7 +3,14 @@
  * that deletions, restarts and blockers are always among the first lines. Pure.
  */
 import { plural } from "../../contract/plural";
-import type { Machine, MachineEffect, PreviewModel, Problem, UnreadHost } from "../preview/model";
+import type {
+  Deletion,
+  Machine,
+  MachineEffect,
+  PreviewModel,
+  Problem,
+  UnreadHost,
+} from "../preview/model";
 import { summaryOf } from "../preview/summary";
 import { clusterHeadline, clusterOverview } from "./cluster";
 import { code } from "./escape";
@@ -19,7 +26,8 @@ export function headline(model: PreviewModel): string {
   const parts = [
     ...counted(model.problems, "problem").map((text) => `blocked by ${text}`),
     ...clusterHeadline(model.cluster),
-    ...counted(model.deletions, "deletion"),
+    ...counted(deleted(model), "deletion"),
+    ...counted(kept(model), "kept volume"),
     ...counted(erased, "erased volume"),
     ...counted(machinesWith(model, "reboot"), "reboot"),
     ...counted(machinesWith(model, "restart"), "restart"),
@@ -51,12 +59,7 @@ export function overview(model: PreviewModel): string {
     lines("Blocked", model.problems.map(problemLine)),
     ...cluster.facts.map(([what, text]) => fact(what, text)),
     ...cluster.lists.map(([what, names]) => line(what, names)),
-    lines(
-      "Deleted",
-      model.deletions.map(({ resource, fate }) =>
-        fate === "" ? resource : `${resource}: ${fate}`,
-      ),
-    ),
+    lines("Deleted", deleted(model).map(fateLine)),
     line(
       "Data lost",
       model.volumes.filter(({ losesData }) => losesData).map(({ volume }) => volume),
@@ -71,6 +74,8 @@ export function overview(model: PreviewModel): string {
     line("Members on which k0s restarts", names(machinesWith(model, "k0sRestart"))),
     line("VMs that stop", names(machinesWith(model, "stop"))),
     ...unreadHosts(model),
+    lines("Kept, but no longer managed", kept(model).map(fateLine)),
+    line("New add-ons", names(model.newAddOns ?? []), Number.POSITIVE_INFINITY),
     line("Drift", driftedResources(model)),
   ].filter((text) => text !== "");
   const list = found.length === 0 ? "" : `\n${found.join("\n")}\n`;
@@ -83,21 +88,33 @@ function problemLine({ resource, text }: Problem): string {
   return resource === "" ? what : `${resource}: ${what}`;
 }
 
+export const deleted = ({ deletions, keptVolumes = [] }: PreviewModel): Deletion[] =>
+  deletions.filter(({ resource }) => !keptVolumes.includes(resource));
+
+/** Pulumi calls these deletions too, because they leave the state. */
+export const kept = ({ deletions, keptVolumes = [] }: PreviewModel): Deletion[] =>
+  deletions.filter(({ resource }) => keptVolumes.includes(resource));
+
+export const fateLine = ({ resource, fate }: Deletion): string =>
+  fate === "" ? resource : `${resource}: ${fate}`;
+
 /** Deletions have their own line. */
 export function volumesThatStay({ volumes }: PreviewModel): PreviewModel["volumes"] {
   return volumes.filter(({ isDeleted }) => !isDeleted);
 }
 
-const names = (machines: readonly Machine[]): string[] => machines.map(({ name }) => name);
+const names = (all: readonly { name: string }[]): string[] => all.map(({ name }) => name);
 
 /** `6 to update, 14 unchanged`. */
 export function countsText({
   counts: { create, update, delete: removed, same, other },
+  keptVolumes = [],
 }: PreviewModel): string {
   const all: [number, string][] = [
     [create, "to create"],
     [update, "to update"],
-    [removed, "to delete"],
+    [removed - keptVolumes.length, "to delete"],
+    [keptVolumes.length, "to keep unmanaged"],
     [other, "to import or replace"],
     [same, "unchanged"],
   ];

@@ -162,13 +162,14 @@ function withIt(one: Drift, drift: readonly Drift[]): string {
 }
 
 /** Folded: one block for each resource. */
-export function details(changes: readonly Change[]): Block {
+export function details(changes: readonly Change[], keptVolumes: readonly string[] = []): Block {
   const real = changes.filter(({ urn }) => !isComponent(urn));
   const items = real.map(({ resource, op, paths }) => {
+    const title = `${keptVolumes.includes(resource) ? "keep" : op} ${resource}`;
     // Two properties can come from one key.
     const lines = [...new Set(paths.map((path) => pathLine(resource, path)))];
-    const summary = `<summary>${html(`${op} ${resource}`)}</summary>`;
-    if (lines.length === 0) return `- ${code(`${op} ${resource}`)}\n`;
+    const summary = `<summary>${html(title)}</summary>`;
+    if (lines.length === 0) return `- ${code(title)}\n`;
     return `\n<details>${summary}\n\n${lines.join("")}\n</details>\n\n`;
   });
   const head = items.length === 0 ? "" : "\n### Details\n\n";

@@ -5,7 +5,16 @@ import { clusterLines } from "./cluster";
 import type { RunInfo } from "./comment";
 import { oneLine } from "./escape";
 import { problemText } from "./failure";
-import { countsText, headline, machinesWith, volumesThatStay, whyUnread } from "./overview";
+import {
+  countsText,
+  deleted,
+  fateLine,
+  headline,
+  kept,
+  machinesWith,
+  volumesThatStay,
+  whyUnread,
+} from "./overview";
 import { driftInSiteWords, resourcesByWarning } from "./sections";
 
 /** The last line has the hash that `apply --hash` takes, in full. */
@@ -28,17 +37,17 @@ export function textSummary(
       const text = parts.filter((part) => part !== "").join("; ");
       return `${paint("yellow", "not read")} ${one.host}: ${text}`;
     }),
-    ...model.deletions.map(
-      ({ resource, fate, losesData }) =>
-        `${paint(losesData ? "red" : "yellow", "delete")} ${resource}` +
-        (fate === "" ? "" : `: ${fate}`),
+    ...deleted(model).map(
+      (one) => `${paint(one.losesData ? "red" : "yellow", "delete")} ${fateLine(one)}`,
     ),
+    ...kept(model).map((one) => `keep ${fateLine(one)}`),
     ...volumesThatStay(model).map(
       ({ volume, text, losesData }) =>
         `${losesData ? paint("red", "data lost") : "volume"} ${volume}: ${oneLine(text)}`,
     ),
     ...clusterLines(model.cluster).map((line) => oneLine(line, LONGEST)),
     ...machinesWith(model, ...SHOWN).map((machine) => machineLine(machine, paint)),
+    ...(model.newAddOns ?? []).map(({ name, text }) => `new add-on ${name}: ${oneLine(text)}`),
     ...model.drift
       .filter(({ isConsequence }) => !isConsequence)
       .map((one) => {

@@ -5,6 +5,7 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { buildPreview } from "../../../cli/preview/build";
+import { parseEvents } from "../../../cli/preview/events";
 import type { Preview } from "../../../cli/preview/build";
 import {
   RECORDINGS,
@@ -13,6 +14,7 @@ import {
   readRecording,
   recordingNames,
 } from "../../previewRecordings";
+import { logOf } from "./eventLog";
 
 const FIRST_LINES = 25;
 
@@ -38,6 +40,14 @@ describe.each(recordingNames())("%s", (name) => {
     if (process.env["UPDATE_COMMENTS"] === "1") writeFileSync(file, text);
     expect(existsSync(file)).toBe(true);
     expect(text).toBe(readFileSync(file, "utf8"));
+  });
+
+  test("the order of the engine's events does not matter", () => {
+    const recording = readRecording(name);
+    const reversed = parseEvents(recording.events).reverse();
+    const events = logOf(...reversed.map((event, sequence) => ({ ...event, sequence })));
+    const notices = recording.notices.split("\n").reverse().join("\n");
+    expect(buildPreview({ ...recording, events, notices }, "key")).toEqual(previewOf(name));
   });
 
   test(`deletions, restarts and blockers stand within the first ${FIRST_LINES} lines`, () => {

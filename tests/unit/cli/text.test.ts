@@ -1,4 +1,5 @@
 /** The result of a preview on a terminal, which people review before `apply --hash`. */
+import { overview } from "../../../cli/report/overview";
 import { textSummary } from "../../../cli/report/text";
 import { processTerminal } from "../../../cli/terminal";
 import { END, build, said, step, urnOf } from "./eventLog";
@@ -35,4 +36,38 @@ test("a warning of several resources is one line", () => {
     "<yellow>warning Hypervisor hv1, Hypervisor hv2: no KVM",
     "plan h",
   ]);
+});
+
+test.each([
+  ["retain", "1 kept volume", "1 to keep unmanaged", "keep"],
+  ["trash", "1 deletion", "1 to delete", "<yellow>delete"],
+  ["delete", "1 deletion", "1 to delete", "<red>delete"],
+])("a removed volume with onDelete: %s is %s", (onDelete, title, counts, word) => {
+  const removed = step("Volume", "a", { op: "delete", old: { onDelete, image: "/i" }, new: null });
+  expect(linesOf(removed)).toEqual([
+    expect.stringContaining(title),
+    `Resources: ${counts}`,
+    expect.stringContaining(`${word} Volume a: the image /i`),
+    "plan h",
+  ]);
+  expect(build([removed, END]).model).toMatchObject({ counts: { delete: 1 }, deletions: [{}] });
+});
+
+test("each new add-on is named, also in the comment", () => {
+  const seed = (op: string, releaseName: string, chart: object): object =>
+    step("Seed", releaseName, { op, new: { releaseName, namespace: "n", chart } });
+  const events = [
+    seed("create", "gitea", { url: "oci://r/gitea", version: "2" }),
+    seed("same", "openebs", {}),
+    step("FluxControllers", "flux", { op: "create", new: { namespace: "f" } }),
+    seed("create", "cilium", { url: "https://r", name: "cilium", version: "1" }),
+  ];
+  expect(linesOf(...events).slice(2, -1)).toEqual([
+    "new add-on cilium: chart cilium 1 in namespace n",
+    "new add-on flux: its controllers in namespace f",
+    "new add-on gitea: chart oci://r/gitea 2 in namespace n",
+  ]);
+  expect(overview(build([...events, END]).model)).toContain(
+    "add-ons (3)**: `cilium`, `flux`, `gitea`",
+  );
 });
