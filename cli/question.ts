@@ -12,6 +12,10 @@ export async function ask(question: string, remedy: string, signal: AbortSignal)
   const lines = createInterface({ input: process.stdin, output: process.stderr });
   try {
     return (await lines.question(printableLines(question), { signal })).trim();
+  } catch (error) {
+    // After Ctrl-C, the cursor is still behind the question.
+    process.stderr.write("\n");
+    throw error;
   } finally {
     lines.close();
   }

@@ -1,6 +1,8 @@
 /** What the program writes to people: results to stdout, progress and errors to stderr. */
 import { styleText } from "node:util";
 import { printableLines } from "../provider/base/printable";
+import { fitted } from "./progress/display";
+import type { Screen } from "./progress/display";
 
 type Style = "red" | "yellow" | "green" | "bold" | "dim";
 
@@ -13,6 +15,8 @@ export interface Terminal {
   paint(style: Style, text: string): string;
   /** Tells what is done for as long as it takes, if that is more than a second. */
   during<T>(what: string, work: () => Promise<T>): Promise<T>;
+  /** For lines that update. Absent if an output goes to a log. */
+  screen?: Screen;
 }
 
 const AFTER_MS = 1_000;
@@ -30,10 +34,11 @@ const safe = (text: string): string =>
     .join("");
 
 export function processTerminal(): Terminal {
-  const isTerminal = process.stderr.isTTY;
+  const isTerminal = process.stderr.isTTY && process.env["TERM"] !== "dumb";
   // Clears the line, which may show the progress of `during`.
   const clear = isTerminal ? "\r\u001b[K" : "";
   return {
+    ...(isTerminal && process.stdout.isTTY && { screen: process.stderr }),
     print: (text) => void process.stdout.write(`${safe(text)}\n`),
     note: (text) => void process.stderr.write(`${clear}${safe(text)}\n`),
     // Looks at NO_COLOR, FORCE_COLOR and the terminal.
@@ -43,7 +48,7 @@ export function processTerminal(): Terminal {
       const say = (): void => {
         const seconds = Math.round((Date.now() - start) / 1000);
         const line = `${what} ... ${seconds} s`;
-        process.stderr.write(isTerminal ? `${clear}${line}` : `${line}\n`);
+        process.stderr.write(isTerminal ? `${clear}${fitted(line, process.stderr)}` : `${line}\n`);
       };
       const state: { timer: NodeJS.Timeout | undefined; isShown: boolean } = {
         timer: undefined,

@@ -10,6 +10,7 @@ import { planDifference } from "../preview/hash";
 import type { PlanHash } from "../preview/hash";
 import { runUp } from "../preview/run";
 import { shortName } from "../preview/urn";
+import { progressOn } from "../progress/follow";
 import { agrees } from "../question";
 import { failureText } from "../report/failure";
 import { textSummary } from "../report/text";
@@ -212,7 +213,8 @@ async function up(
   args: readonly string[],
   { savedPlan }: Reported,
 ): Promise<ExitCode> {
-  const recording = await runUp({ directory, stack, args });
+  const progress = terminal.screen && progressOn(terminal.screen, savedPlan);
+  const recording = await runUp({ directory, stack, args }, progress);
   if (recording.exitCode === 0) return EXIT.done;
   const problems = problemsOfUp({ ...recording, plan: savedPlan });
   // Pulumi has failed before its first event, and its last line says why.

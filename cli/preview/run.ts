@@ -4,6 +4,7 @@ import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync }
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { startProgram } from "../../contract/process";
+import type { Finished } from "../../contract/process";
 import { NOTICES_FILE } from "../../contract/notices";
 import type { Recording } from "./build";
 
@@ -15,6 +16,12 @@ interface RunOptions {
   /** More arguments for Pulumi. */
   args: readonly string[];
 }
+
+/** Shows a run from its event log, until Pulumi has finished. */
+export type Follower = (eventLog: string, finished: Promise<Finished>) => Promise<void>;
+
+/** With these options, the user asks for Pulumi's own output. */
+const OF_OUTPUT = /^(-[djv]|--(diff|json|debug|verbose|logtostderr|output|show-))/;
 
 /** How many lines of stderr a report shows if the engine wrote no event. */
 const MOST_LINES = 40;
@@ -30,16 +37,20 @@ export function runPreview(options: RunOptions): Promise<Recording> {
   ]);
 }
 
-/** Pulumi shows its progress. It omits the stack outputs, which would follow its errors. */
-export function runUp(options: RunOptions): Promise<Recording> {
+/** Without `follow`, Pulumi shows the progress. The stack outputs would hide its errors. */
+export function runUp(options: RunOptions, follow?: Follower): Promise<Recording> {
   const command = ["up", "--yes", "--skip-preview", "--non-interactive", "--suppress-outputs"];
-  return record(options, "inherit", () => command);
+  if (follow === undefined || options.args.some((word) => OF_OUTPUT.test(word))) {
+    return record(options, "inherit", () => command);
+  }
+  return record(options, "text", () => [...command, "--color=never"], follow);
 }
 
 async function record(
   { directory, stack, args }: RunOptions,
-  output: "discard" | "inherit",
+  output: "discard" | "inherit" | "text",
   command: (planFile: string) => string[],
+  follow?: Follower,
 ): Promise<Recording> {
   const place = mkdtempSync(join(tmpdir(), "pulumi-microvm-preview-"));
   const [events, notices, plan] = [
@@ -54,6 +65,7 @@ async function record(
     const words = [...command(plan), ...log, ...args];
     const pulumi = startProgram("pulumi", words, { cwd: directory, env, output });
     passSignals(pulumi.child);
+    await follow?.(events, pulumi.finished);
     const { code, stderr } = await pulumi.finished;
     const read = (file: string): string => readFileSync(file, "utf8");
     const files = { events: read(events), notices: read(notices), plan: read(plan) };

@@ -1,0 +1,31 @@
+/** Lines at the bottom of a terminal that are replaced, below text that stays. */
+import { printable, printableLines } from "../../provider/base/printable";
+
+export interface Screen {
+  /** 0 if the terminal does not report its size. */
+  columns: number;
+  rows: number;
+  write(text: string): unknown;
+}
+
+const CSI = "\u001b[";
+
+/** Leaves the last column empty, because some terminals wrap there. */
+export function fitted(line: string, { columns }: Pick<Screen, "columns">): string {
+  const width = (columns || 80) - 1;
+  const characters = Array.from(printable(line));
+  if (characters.length <= width) return characters.join("");
+  return `${characters.slice(0, Math.max(0, width - 1)).join("")}…`;
+}
+
+/**
+ * Replaces the `live` lines of the previous call. The cursor rests on the first of them, so a
+ * resize that wraps them cannot make the next call erase other text. Wrapping is off while they are
+ * written, because a character can take two columns.
+ */
+export function draw(screen: Screen, lasting: readonly string[], live: readonly string[]): void {
+  const above = lasting.map((text) => `${printableLines(text)}\n`).join("");
+  const lines = live.slice(0, (screen.rows || 24) - 1).map((line) => fitted(line, screen));
+  const back = lines.length > 1 ? `${CSI}${lines.length - 1}A` : "";
+  screen.write(`\r${CSI}J${above}${CSI}?7l${lines.join("\n")}${CSI}?7h${back}\r`);
+}

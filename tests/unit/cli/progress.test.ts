@@ -1,0 +1,114 @@
+/** The progress of `apply` on a terminal. */
+import { appendFileSync, writeFileSync } from "node:fs";
+import { runUp } from "../../../cli/preview/run";
+import { draw } from "../../../cli/progress/display";
+import { progressOn } from "../../../cli/progress/follow";
+import { Tracker } from "../../../cli/progress/tracker";
+import { processTerminal } from "../../../cli/terminal";
+import type { Finished } from "../../../contract/process";
+import { END, componentStep, logOf, plain, planOf, refresh, said, step, urnOf } from "./eventLog";
+import { place, useStandIns } from "./standIns";
+
+useStandIns();
+afterEach(() => jest.useRealTimers());
+
+const KW1 = urnOf("MicroVm", "kw1");
+const begun = (name: string): object => step("MicroVm", name, { op: "create" });
+const status = (message: string): object => ({
+  diagnosticEvent: { urn: KW1, message, severity: "info", ephemeral: true },
+});
+
+function screenOf(columns = 80, rows = 24) {
+  const frames: string[] = [];
+  return { columns, rows, frames, write: (text: string) => frames.push(text) };
+}
+
+test("many resources take a few lines, and leave none", () => {
+  const tracker = new Tracker(String);
+  const vms = Array.from({ length: 30 }, (_, index) => begun(`kw${index}`));
+  const idle = [componentStep("a", { op: "create" }), step("Volume", "a", { op: "same" })];
+  const ended = [refresh("Volume", "a", {}), refresh("MicroVm", "kw0", { op: "create" })];
+  expect(tracker.read(logOf(...idle, ...vms, status("one"), status("two"), ...ended))).toEqual([]);
+  expect(tracker.headline(3)).toBe("pulumi up: 1 change done, 3 s");
+  expect(tracker.activities()).toEqual([
+    "  MicroVm kw1: two",
+    ...[2, 3, 4, 5].map((index) => `  MicroVm kw${index}: creating`),
+    "  and 24 more",
+  ]);
+});
+
+test("each message stays once, wherever the log is cut", () => {
+  const tracker = new Tracker(String);
+  const log = logOf(
+    begun("kw1"),
+    said("debug", "noise"),
+    said("warning", "two\nlines", KW1),
+    said("warning", "two\nlines", KW1),
+    { stdoutEvent: { message: "<{%reset%}>^C received\n" } },
+    status("stays cordoned"),
+    said("error", "no boot\njournal", KW1),
+    { resOpFailedEvent: { metadata: { op: "create", urn: KW1 } } },
+    said("error", "cannot save the state"),
+  );
+  expect(log.split("").flatMap((part) => tracker.read(part))).toEqual([
+    "warning MicroVm kw1: two\nlines",
+    "^C received",
+    "error MicroVm kw1: no boot\n  last status: stays cordoned",
+    "error: cannot save the state",
+  ]);
+  expect(tracker.headline(1)).toContain("0 changes done, 1 failed");
+});
+
+test("a small terminal cuts only the lines that update, and no text controls it", () => {
+  const screen = screenOf(8, 3);
+  draw(screen, ["a long\u001b warning"], ["0123456789", "a\n\u001bb", "third"]);
+  expect(screen.frames.join().replaceAll("\u001b", "^")).toBe(
+    "\r^[Ja long  warning\n^[?7l012345…\na b^[?7h^[1A\r",
+  );
+});
+
+test.each([
+  ["whole", [END], false],
+  ["without an end", [], true],
+  ["with a gap", [{ ...END, sequence: 9 }], true],
+])("a growing log, %s, loses no message and shows no secret", async (_, end, showsOutput) => {
+  jest.useFakeTimers();
+  const screen = screenOf();
+  const first = [begun("kw1"), status("uses hunter22")];
+  writeFileSync(place("log"), logOf(...first));
+  const result = { code: 1, signal: null, stdout: "plain log", stderr: "panic hunter22" };
+  const finished = new Promise<Finished>((done) => setTimeout(() => done(result), 1000));
+  const shown = progressOn(screen, planOf({ a: { b: plain("hunter22") } }))(place("log"), finished);
+  await jest.advanceTimersByTimeAsync(900);
+  expect(screen.frames.at(-1)).toContain("kw1: uses [secret]");
+  const whole = logOf(...first, said("warning", "late hunter22"), ...end);
+  appendFileSync(place("log"), whole.slice(logOf(...first).length));
+  await jest.advanceTimersByTimeAsync(100);
+  await shown;
+  expect(screen.frames.join()).toMatch(/late \[secret][^]*panic \[secret]/);
+  expect(screen.frames.join().includes("plain log")).toBe(showsOutput);
+  expect(jest.getTimerCount()).toBe(0);
+});
+
+test.each([
+  ["--continue-on-error", 1],
+  ["--diff", 0],
+])("an up with %s is followed %i times", async (option, count) => {
+  const follow = jest.fn();
+  await runUp({ directory: place(""), stack: undefined, args: [option] }, follow);
+  expect(follow).toHaveBeenCalledTimes(count);
+});
+
+test.each([
+  [true, true, "xterm", true],
+  [false, true, "xterm", false],
+  [true, false, "xterm", false],
+  [true, true, "dumb", false],
+])("terminals on stdout: %s, on stderr: %s, %s; lines update: %s", (out, error, term, updates) => {
+  const { stdout, stderr, env } = process;
+  const before = [stdout.isTTY, stderr.isTTY] as const;
+  [stdout.isTTY, stderr.isTTY, env["TERM"]] = [out, error, term];
+  const { screen } = processTerminal();
+  [stdout.isTTY, stderr.isTTY] = before;
+  expect(screen !== undefined).toBe(updates);
+});
