@@ -7,7 +7,7 @@
 import { createHash } from "node:crypto";
 import { parseUrn } from "../../provider/base/urn";
 import { CHECKOUT_INPUTS } from "../../contract/checkouts";
-import { joinPath } from "../../provider/base/diff";
+import { isIgnored, joinPath } from "../../provider/base/diff";
 import type { Step } from "./events";
 import {
   fateOf,
@@ -23,6 +23,11 @@ import type { Value, ValueMap } from "./values";
 
 /** Must change if the same plan gets another hash. All plans must then be reviewed again. */
 const VERSION = "2";
+
+/** Inputs that decide only about a warning. Plans of older releases lack them. */
+const WARNING_INPUTS: Readonly<Record<string, readonly string[]>> = {
+  "microvm:index:Hypervisor": ["memoryLimitMiB", "stoppedVms"],
+};
 
 export interface PlanHash {
   hash: string;
@@ -49,7 +54,9 @@ function whatHappens(step: Step): string | undefined {
   if (!isChange(step)) return undefined;
   const { after } = step;
   const op = operationOf(step);
-  const left = CHECKOUT_INPUTS[parseUrn(step.urn).type] ?? [];
+  const { type } = parseUrn(step.urn);
+  const ofWarnings = WARNING_INPUTS[type] ?? [];
+  const left = [...(CHECKOUT_INPUTS[type] ?? []), ...ofWarnings];
   if (isCreation(step) || isImport(step)) {
     return `${op} ${canonical(after?.options)} ${canonical(without(left, after?.inputs ?? {}))}`;
   }
@@ -57,7 +64,7 @@ function whatHappens(step: Step): string | undefined {
   if (isDeletion(step)) return `${op} ${fateOf(step).fate}`;
   if (op !== "update") return op;
   const intended = valueChanges(step).filter(
-    ({ isIntended, path }) => isIntended && !left.includes(path),
+    ({ isIntended, path }) => isIntended && !left.includes(path) && !isIgnored(path, ofWarnings),
   );
   if (intended.length === 0) return undefined;
   const paths = intended.map(({ path, kind, after: value }) => {

@@ -1,8 +1,10 @@
 /** Compares the memory and disk space that all stacks require on a host with what it has. Pure. */
 import type { FileSystemFact, HostFacts } from "../../clients/host/facts/hostFacts";
+import { isStopped } from "../../clients/host/facts/vmFacts";
 import { fileSystemOf } from "../shared/fileSystems";
 import { describeStack } from "./reservations";
 import type { StackReservations } from "./reservations";
+import type { CheckMode } from "../../../contract/names";
 import type { VmWants } from "../../../contract/resources/vm";
 
 export interface Demand {
@@ -27,6 +29,66 @@ export function memoryShortage(facts: HostFacts, demand: Demand): string | undef
   const has = Math.floor(facts.memoryKiB / 1024);
   if (!isShort(shares, has)) return undefined;
   return `the VMs need ${total(shares)} MiB of memory${breakdown(shares)}, the host has ${has} MiB`;
+}
+
+/** What the site wants of one host. */
+export interface MemoryPlan {
+  wants: readonly VmWants[];
+  renamedVms: Readonly<Record<string, string>>;
+  stoppedVms?: readonly string[] | undefined;
+  memoryLimitMiB?: number | undefined;
+  checks: { memory: CheckMode };
+}
+
+/**
+ * A warning if the VMs fit after a run, but not at each moment of it. No order can prevent that:
+ * Pulumi removes VMs last, and new members of a cluster start before the others restart.
+ */
+export function memoryPeak(
+  facts: HostFacts,
+  plan: MemoryPlan,
+  before: readonly VmWants[],
+  others: readonly StackReservations[],
+): string | undefined {
+  const vms = memoryChanges(facts, plan, before);
+  const taking = vms
+    .filter(({ now, later }) => later > now)
+    .map(({ name }) => name)
+    .join(", ");
+  const freeing = vms
+    .filter(({ now, later }) => later < now)
+    .map(({ name }) => name)
+    .join(", ");
+  const peak = sum(vms.map(({ now, later }) => Math.max(now, later)));
+  const claimed = sum(others.flatMap((other) => other.vms).map(({ memoryMiB }) => memoryMiB));
+  const has =
+    plan.checks.memory === "off" ? Infinity : Math.floor(facts.memoryKiB / 1024) - claimed;
+  const limit = Math.min(has, plan.memoryLimitMiB ?? Infinity);
+  // The check `memory` reports a shortage that remains.
+  if (taking === "" || peak <= limit || sum(vms.map(({ later }) => later)) > limit)
+    return undefined;
+  const source = limit < has ? "its limit in the site is" : "the host has room for";
+  return (
+    `during this run, its VMs can need ${peak} MiB of memory, but ${source} ${limit} MiB: ` +
+    `${taking} can start or grow before the memory of ${freeing} is free. To stay within the ` +
+    `limit, run up with only the change of ${freeing} first`
+  );
+}
+
+/** The MiB that each VM uses before and after the run, in the order of their names. */
+function memoryChanges(
+  facts: HostFacts,
+  { wants, renamedVms, stoppedVms = [] }: MemoryPlan,
+  before: readonly VmWants[],
+): { name: string; now: number; later: number }[] {
+  const newNames = new Map(Object.entries(renamedVms).map(([name, former]) => [former, name]));
+  const running = before.filter(({ name }) => !isStopped(facts.vms.get(name)));
+  const now = new Map(running.map((vm) => [newNames.get(vm.name) ?? vm.name, vm.memoryMiB]));
+  const started = wants.filter(({ name }) => !stoppedVms.includes(name));
+  const later = new Map(started.map((vm) => [vm.name, vm.memoryMiB]));
+  return [...new Set([...now.keys(), ...later.keys()])]
+    .sort()
+    .map((name) => ({ name, now: now.get(name) ?? 0, later: later.get(name) ?? 0 }));
 }
 
 /**

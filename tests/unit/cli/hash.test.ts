@@ -141,3 +141,13 @@ describe("the hash", () => {
     });
   });
 });
+
+test.each(["create", "update"])("%s: the inputs of the memory warning are not covered", (op) => {
+  const of = (more: object, diff: object) => {
+    const parts = { op, new: { nic: "a", ...more }, diff: { nic: "input" as const, ...diff } };
+    return build([step("Hypervisor", "hv1", parts), END]).hash?.hash;
+  };
+  const diff = { memoryLimitMiB: "input", "stoppedVms[0]": "input" };
+  expect(of({ memoryLimitMiB: 1, stoppedVms: ["a"] }, diff)).toBe(of({}, {}));
+  expect(of({ nic: "b" }, {})).not.toBe(of({}, {}));
+});

@@ -3,6 +3,7 @@ import type { HostFacts, ImageFact } from "../../../../../provider/clients/host/
 import { makeRecord } from "../../../../../provider/base/ownership";
 import {
   diskShortages,
+  memoryPeak,
   memoryShortage,
 } from "../../../../../provider/resources/hypervisor/capacity";
 import { fileSystemOf } from "../../../../../provider/resources/shared/fileSystems";
@@ -262,5 +263,45 @@ describe("a shared claim", () => {
     expect(claimsDigest(facts(own(first)))).not.toBe(none);
     const two = [own(first), record("hosts/host", "{}")];
     expect(claimsDigest(facts(...two))).toBe(claimsDigest(facts(...two.reverse())));
+  });
+});
+
+describe("memory during a run, on a host with 4 GiB", () => {
+  type Sizes = Record<string, number>;
+  const vmsOf = (sizes: Sizes): VmWants[] =>
+    Object.entries(sizes).map(([name, gib]) => vm(name, { memoryMiB: gib * GIB }));
+
+  /** Only `a` and `b` run before. */
+  function peak(before: Sizes, after: Sizes, more: object = {}, others = prod()) {
+    const running = { active: "active", hasFlake: false, autostart: true, memoryPending: false };
+    const host = { ...facts(), vms: new Map(["a", "b"].map((name) => [name, running])) };
+    const plan = { wants: vmsOf(after), renamedVms: {}, checks: { memory: "require" as const } };
+    return memoryPeak(host, { ...plan, ...more }, vmsOf(before), others);
+  }
+
+  test.each<[Sizes, Sizes, object, RegExp]>([
+    [{ a: 3 }, { a: 1, c: 2 }, {}, /5120 MiB.*room for 4096 MiB: c can .* of a is/],
+    [{ a: 3 }, { c: 2 }, {}, /5120 MiB/],
+    [{ a: 3, b: 1 }, { a: 1, b: 3 }, {}, /6144 MiB.*: b can/],
+    [{ a: 2 }, { a: 1, c: 1 }, { memoryLimitMiB: 2048 }, /3072 MiB.*in the site is 2048/],
+    [{ a: 3 }, { a: 1, c: 2 }, { stoppedVms: ["a"] }, /5120 MiB/],
+    [{ a: 3, c: 1 }, { a: 1, c: 1 }, { memoryLimitMiB: 2048 }, /4096 MiB/],
+  ])("%j to %j with %j is a warning", (before, after, more, text) => {
+    expect(peak(before, after, more)).toMatch(text);
+  });
+
+  test.each<[Sizes, Sizes, object]>([
+    [{ a: 3 }, { a: 1, c: 1 }, {}],
+    [{ a: 3 }, { a: 1 }, { memoryLimitMiB: 1024 }],
+    [{ a: 3 }, { c: 3 }, { renamedVms: { c: "a" } }],
+    [{ a: 3 }, { a: 1, c: 2 }, { stoppedVms: ["c"] }],
+    [{ c: 3 }, { d: 3 }, {}],
+    [{ a: 3 }, { c: 3 }, { checks: { memory: "off" } }],
+  ])("%j to %j with %j is none", (before, after, more) => {
+    expect(peak(before, after, more)).toBeUndefined();
+  });
+
+  test("the claims of other stacks count", () => {
+    expect(peak({ a: 2 }, { c: 2 }, {}, prod(vm("x")))).toContain("room for 3072 MiB");
   });
 });
