@@ -13,7 +13,7 @@ import { localFindings } from "../doctor/local";
 import { hostFindings } from "../doctor/hosts";
 import { pluginFindings } from "../doctor/plugins";
 import { optionalPrograms } from "../doctor/programs";
-import { readSite, siteFile } from "../state/site";
+import { evaluateFlake, readSite, siteFile } from "../state/site";
 import type { StackFlags } from "../state/state";
 import type { Terminal } from "../terminal";
 
@@ -47,7 +47,7 @@ async function siteFindings(
     const model = readSite(terminal, await siteFile(directory, stack, site));
     const { gitOps } = model;
     const programs = [
-      ...(await builderFindings(model)),
+      ...(await builderFindings(model, () => evaluateFlake(terminal, directory, model))),
       ...(await pluginFindings(directory, model)),
       ...(gitOps === undefined ? [] : await addOnFindings(directory, stack, gitOps)),
     ];

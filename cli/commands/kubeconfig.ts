@@ -6,6 +6,7 @@ import { parseUrn } from "../../provider/base/urn";
 import { reveal } from "../../provider/base/wire";
 import { CliError, EXIT, messageOf } from "../errors";
 import type { ExitCode } from "../errors";
+import { keepOutOfGit } from "../gitIgnore";
 import { CLUSTER } from "../state/cluster";
 import { pulumiText, selectedStack, stackOption } from "../state/pulumi";
 import { readRecorded } from "../state/state";
@@ -24,7 +25,7 @@ export async function kubeconfig(
       : parseUrn(state.prefix).stack;
   const text = recordedKubeconfig(state) ?? (await exportedKubeconfig(flags));
   const path = resolve(file);
-  const replaced = serversIn(path).filter((server) => !serversOf(text).includes(server));
+  const replaced = lostClusters(textIn(path), text);
   writePrivately(path, text);
   terminal.note(`Stack: ${stack}`);
   if (replaced.length > 0) {
@@ -33,18 +34,31 @@ export async function kubeconfig(
         "name it: pulumi-microvm -s STACK kubeconfig kubeconfig-STACK",
     );
   }
+  const aboutGit = await keepOutOfGit(path);
+  if (aboutGit !== undefined) terminal.note(aboutGit);
   terminal.print(`${path} is written. Use it: export KUBECONFIG=${path}`);
   return EXIT.done;
 }
 
-const serversOf = (text: string): string[] => text.match(/(?<=^ *server: )\S+/gm) ?? [];
+/** Clusters in separate networks can have the same endpoint. Their CAs differ. */
+function lostClusters(before: string, now: string): string[] {
+  const lost = (key: string): string[] =>
+    valuesOf(key, before).filter((value) => !valuesOf(key, now).includes(value));
+  const servers = lost("server");
+  if (servers.length > 0 || lost("certificate-authority(?:-data)?").length === 0) return servers;
+  return [`the cluster with another CA at ${valuesOf("server", now).join(", ")}`];
+}
+
+/** A kubeconfig can be YAML or JSON. */
+const valuesOf = (key: string, text: string): string[] =>
+  text.match(new RegExp(`(?<=\\b${key}"?: ?["']?)[^\\s"',}]+`, "g")) ?? [];
 
 /** Empty if the file cannot be read. */
-function serversIn(path: string): string[] {
+function textIn(path: string): string {
   try {
-    return statSync(path).isFile() ? serversOf(readFileSync(path, "utf8")) : [];
+    return statSync(path).isFile() ? readFileSync(path, "utf8") : "";
   } catch {
-    return [];
+    return "";
   }
 }
 

@@ -1,5 +1,8 @@
 /** The site file of a stack, and the flake of it. */
-import { resolve } from "node:path";
+import { join, resolve } from "node:path";
+import { evaluateSite } from "../../components/evaluation/evaluate";
+import type { FlakeOutput } from "../../components/evaluation/evaluate";
+import { runDirectly } from "../../components/evaluation/nix";
 import { hostsJson } from "../../components/site";
 import {
   NoSiteFile,
@@ -58,6 +61,19 @@ export function readSite(
     if (error instanceof SiteError) throw new CliError(error.message, EXIT.findings);
     throw error;
   }
+}
+
+/** Uses a separate directory, so that a faulty site does not replace the site.json of a stack. */
+export function evaluateFlake(
+  terminal: Terminal,
+  directory: string,
+  model: SiteModel,
+): Promise<FlakeOutput> {
+  const place = join(directory, ".site", ".validate");
+  const note = (text: string): void => terminal.note(text);
+  return terminal.during(`evaluating ${model.flake}`, () =>
+    evaluateSite(model, place, runDirectly, runDirectly, { progress: note, note }),
+  );
 }
 
 /** The provider's configuration for the hosts of a site, without the cluster. */

@@ -9,6 +9,8 @@ import {
   statSync,
   writeFileSync,
 } from "node:fs";
+import { outputOf } from "../../../contract/process";
+import { makeKubeconfig } from "../../../provider/clients/k0s/kubeconfig";
 import { plain, urnOf } from "./eventLog";
 import { calls, place, run, useStandIns } from "./standIns";
 
@@ -84,4 +86,28 @@ test("a path that cannot be written is an error, and leaves no part", async () =
   expect(String(failure)).toContain("cannot write");
   expect(String(failure)).not.toContain("hunter2");
   expect(readdirSync(place(".")).filter((name) => name !== "calls")).toEqual(before);
+});
+
+test("the CA tells two clusters with one endpoint apart; a renewal is silent", async () => {
+  const write = async (ca: string, cert: string): Promise<string> => {
+    outputs({ kubeconfig: makeKubeconfig("k", "https://192.0.2.1:6443", { ca, cert, key: "k" }) });
+    return (await run("kubeconfig", file())).out;
+  };
+  await write("prod", "old");
+  expect(await write("prod", "new")).not.toContain("no longer");
+  expect(await write("staging", "new")).toContain("no longer reaches the cluster with another CA");
+});
+
+test("Git ignores the file under any name, and a tracked file is a warning", async () => {
+  mkdirSync(place("repository"));
+  const git = (...args: string[]) => outputOf("git", args, { cwd: place("repository") });
+  const write = async () => (await run("kubeconfig", place("repository/a b/[prod].yaml"))).out;
+  await git("init");
+  outputs({ kubeconfig: "new" });
+  expect(await write()).toContain("Git now ignores");
+  expect(await git("status", "--porcelain")).toBe("");
+  await git("add", "--force", ".");
+  expect(await write()).toContain("warning: Git does not ignore");
+  await git("rm", "--cached", "-r", ".");
+  expect(await write()).not.toContain("Git ");
 });
