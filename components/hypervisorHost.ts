@@ -74,6 +74,7 @@ export class HypervisorHost extends pulumi.ComponentResource {
     { hypervisor, vms, system, cluster }: HypervisorHostArgs,
     dependsOn: NixosSystem | undefined,
   ): Hypervisor {
+    const stopped = vms.filter(({ running }) => !running).map(({ name }) => name);
     return new Hypervisor(
       hypervisor.name,
       {
@@ -83,6 +84,8 @@ export class HypervisorHost extends pulumi.ComponentResource {
         ...linksOf(hypervisor),
         shared: hypervisor.shared,
         wants: vms.map(wantsOf),
+        stoppedVms: stopped.length > 0 ? stopped : undefined,
+        memoryLimitMiB: hypervisor.memoryMiB,
         cluster: hypervisor.shared ? cluster : undefined,
         renamedVms: Object.fromEntries(
           vms.flatMap(({ name, renamedFrom }) =>

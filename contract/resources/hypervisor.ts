@@ -45,6 +45,15 @@ export const inputs = z.object({
     .record(name, name)
     .default({})
     .describe("VM -> the name that it had before. Default: none."),
+  stoppedVms: z
+    .array(name)
+    .optional()
+    .describe("The VMs of `wants` that do not run. Default: none."),
+  memoryLimitMiB: z
+    .int()
+    .min(0)
+    .optional()
+    .describe("The preview warns if the VMs can need more during the run. Default: no limit."),
   system: storePath
     .optional()
     .describe("The NixOS system that this host must run before the checks apply."),

@@ -62,6 +62,18 @@ test("a removed VM with a volume", async () => {
   ]);
 });
 
+soakTest("a peak of memory above the limit of a host is a warning", async () => {
+  const shrunk = { ...base, "hypervisors.hv1.memory": "448MiB", "vms.kc1.memory": "192MiB" };
+  const warnings = async (changes: Record<string, string>): Promise<string> => {
+    await site.set(changes);
+    return JSON.stringify(buildPreview(await recorded(), "key").model.warnings);
+  };
+  expect(await warnings({ ...shrunk, "vms.kw1.memory": "256MiB" })).toMatch(
+    /need 512 MiB .* is 448 MiB: kw1 .* change of kc1 first/,
+  );
+  expect(await warnings(shrunk)).not.toContain("during this run");
+});
+
 test("drift", async () => {
   await on("hv1", "systemctl stop microvm@kw1");
   try {

@@ -15,6 +15,7 @@ import { host } from "../../../contract/resources/placement";
 import { importable, notAnId, requireMachine } from "../shared/fields";
 import { otherStacks, vmsOf } from "./hostRecords";
 import { isFormerName } from "../shared/renamed";
+import { memoryPeak } from "./capacity";
 import { refuseNewDevices } from "./devices";
 import { refuseHeldAddresses } from "./heldAddresses";
 import { explainForeignRemovals, explainStrayVolumes, refuseRemovals } from "./leaving";
@@ -194,7 +195,7 @@ export const hypervisor: Resource<Inputs, State> = {
   formerName: ({ renamedFrom }) => renamedFrom,
   recordedName: ({ host }) => host,
   isRenamed: isFormerName,
-  incidental: ["renamedFrom", "renamedVms"],
+  incidental: ["renamedFrom", "renamedVms", "stoppedVms", "memoryLimitMiB"],
   mirrored: [],
   id: (wanted) => wanted.host,
 
@@ -251,6 +252,9 @@ export const hypervisor: Resource<Inputs, State> = {
     for (const text of explainForeignRemovals(facts, wanted, before, context)) {
       context.log.warning(context.urn, text);
     }
+    const others = wanted.shared ? otherStacks(wanted.host, facts, context.urn) : [];
+    const peak = memoryPeak(facts, wanted, before.wants, others);
+    if (peak !== undefined) context.log.warning(context.urn, `${wanted.host}: ${peak}`);
   },
 
   owned: (state) => state.ownership === "owned",

@@ -12,9 +12,14 @@ enter() {
   fi
 }
 
+# ensure_directory PATH: the operation of another volume may create it at the same time.
+ensure_directory() {
+  [ -d "$1" ] || mkdir -m 0755 "$1" || [ -d "$1" ]
+}
+
 # make_entered NAME: enters a directory, and creates it if it does not exist.
 make_entered() {
-  if [ ! -d "./$1" ]; then mkdir -m 0755 "./$1"; fi
+  ensure_directory "./$1"
   enter "$1"
 }
 
@@ -27,7 +32,7 @@ require_own_directory() {
 # enter_vm NAME: enters the VM's directory, and sets the owner that microvm.nix uses. No other user
 # may enter it: the guest's root can put programs with the setuid bit into its /etc share.
 enter_vm() {
-  [ -d "$MICROVMS" ] || mkdir -m 0755 "$MICROVMS"
+  ensure_directory "$MICROVMS"
   cd "$MICROVMS"
   make_entered "$1"
   if [ "$(stat -c %U:%a .)" != microvm:700 ]; then
