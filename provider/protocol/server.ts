@@ -199,6 +199,7 @@ export class Provider {
       workSeconds: asked > 0 ? asked : resource.timeoutSeconds,
       signal: this.cancelled.signal,
       status: (text) => this.log.status(urn, text),
+      warn: (text) => this.log.warning(urn, text),
       pool: this.pool,
       log: this.log,
     };

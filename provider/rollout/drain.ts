@@ -1,6 +1,7 @@
 /** Drains a node: cordons it and evicts its pods. Evictions respect PodDisruptionBudgets. */
 import { plural } from "../../contract/plural";
 import { ProviderError, messageOf } from "../base/errors";
+import { warn } from "../clients/host/operation";
 import type { Call } from "../clients/host/operation";
 import type { DrainConfig } from "../../contract/resources/config";
 import { NotYet, poll, withGrace, within } from "../base/wait";
@@ -142,7 +143,7 @@ export async function uncordonAfterwards(
       uncordon(await api(own), node.name),
     );
   } catch (error) {
-    call.status(`${node.name} stays cordoned: ${messageOf(error)}`);
+    warn(call, `${node.name} stays cordoned: ${messageOf(error)}`);
   }
 }
 

@@ -4,6 +4,7 @@
  */
 import { randomUUID } from "node:crypto";
 import { ProviderError, messageOf } from "../base/errors";
+import { warn } from "../clients/host/operation";
 import type { Call } from "../clients/host/operation";
 import { withGrace, within } from "../base/wait";
 import { drainCordoned } from "./disruption";
@@ -68,7 +69,7 @@ export async function drainHost(wanted: HostDrain): Promise<string[]> {
     const limits = withGrace(within(call, UNCORDON_SECONDS), UNCORDON_SECONDS);
     await markedBy(run, undrained, { call: limits, cluster })
       .then((kept) => release(limits, cluster, kept))
-      .catch((reason: unknown) => call.status(`the nodes stay cordoned: ${messageOf(reason)}`));
+      .catch((reason: unknown) => warn(call, `the nodes stay cordoned: ${messageOf(reason)}`));
     throw error;
   }
   return namesOf(own);

@@ -17,7 +17,11 @@ export interface Call extends Limits {
   /** The URN under the former name of the resource, while the site has `renamedFrom`. */
   formerUrn?: string | undefined;
   status: (text: string) => void;
+  /** For a text that must stay on the screen. Absent: status lines stay too. */
+  warn?: (text: string) => void;
 }
+
+export const warn = (call: Call, text: string): void => (call.warn ?? call.status)(text);
 
 /** A call with the limits of a wait, for work that several calls wait for. */
 export function callFor(wait: Wait): Call {

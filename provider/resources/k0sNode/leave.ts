@@ -10,6 +10,7 @@ import type { NodeCluster } from "../../rollout/gate";
 import { awaitCluster } from "../../clients/k0s/waiting";
 import { ProviderError, isSilence, messageOf } from "../../base/errors";
 import { END_CLUSTER } from "../../base/remedies";
+import { warn } from "../../clients/host/operation";
 import type { Call } from "../../clients/host/operation";
 import { within } from "../../base/wait";
 import { isInEtcd } from "./etcd";
@@ -223,7 +224,7 @@ async function revokeLeave({ call, cluster, wanted }: Leaving, wasAlive: boolean
     if (etcd?.isJoined !== true || isGoing) return;
     await (await cluster.api(own)).setLeave(etcd.name, false);
   } catch (error) {
-    call.status(`k0s may still remove ${wanted.name} from etcd: ${messageOf(error)}`);
+    warn(call, `k0s may still remove ${wanted.name} from etcd: ${messageOf(error)}`);
   }
 }
 
