@@ -123,15 +123,23 @@ export function parseFacts(answer: Answer) {
     hardware: answer.has("hardware") ? lasting(`${lines("hardware").join("\n")}\n`) : undefined,
     /** The open encrypted devices. A host also boots without its swap. */
     encrypted: matches(lines("devices"), /^crypt (\S+)(?: (?!swap$)|$)/),
-    /** GRUB unlocks a disk, or the initrd has a key for one. Its SSH keys unlock none. */
+    /** GRUB unlocks a disk, or the initrd has a secret that may. `unlocks` shows named keys. */
     hasUnlockSettings:
       answer.has("grub-unlocks") ||
-      answer.has("key-file") ||
-      lines("initrd-secrets").some((line) => !line.includes("ssh")),
+      lines("initrd-secrets").some((line) => !line.includes("ssh") || line.includes("cryptsetup")),
+    unlocks: lines("unlocks").map(unlockOf),
     /** A name, or the path of a file that the present configuration builds. */
     keyMap: matches(lines("console"), /^KEYMAP="?([^"\s]+)/)[0],
     login: loginOf(lines),
   };
+}
+
+/** From a line of the initrd's crypttab, or of its script. `isPlain`: only by a passphrase. */
+function unlockOf(line: string): { name: string | undefined; isPlain: boolean } {
+  const [, opened] = /cryptsetup luksOpen \S+ (\S+)/.exec(line) ?? [];
+  if (opened !== undefined) return { name: opened, isPlain: !/--key-file|--header/.test(line) };
+  const [name, , key = "", options = ""] = line.split(" ");
+  return { name, isPlain: /^(-|none)$/.test(key) && !/header|tpm2|fido2|pkcs11/.test(options) };
 }
 
 /** MemAvailable omits the cache of ZFS, which shrinks to its minimum when VMs need the memory. */

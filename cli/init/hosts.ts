@@ -76,8 +76,12 @@ export function requireManageable({ name, hop, facts, uplink }: Host): void {
   // nixos-generate-config misses an encrypted device below LVM or ZFS.
   const locked = facts.encrypted.find((one) => hardware?.includes(`devices."${one}"`) === false);
   if (locked !== undefined) refuse(`the new system would not unlock the disk ${locked} at boot`);
-  if (facts.encrypted.length > 0 && facts.hasUnlockSettings) {
-    refuse("GRUB or a key file unlocks its disks, and init cannot copy these settings");
+  for (const disk of facts.encrypted) {
+    const ways = facts.unlocks.filter((one) => one.name === disk);
+    if (facts.hasUnlockSettings || ways.some(({ isPlain }) => !isPlain)) {
+      refuse("a token, GRUB or a key file unlocks its disks, and init cannot copy these settings");
+    }
+    if (ways.length === 0) refuse(`its initrd does not show how the disk ${disk} is unlocked`);
   }
   if (facts.encrypted.length > 0 && facts.keyMap?.startsWith("/") === true) {
     refuse("init cannot copy the keyboard layout in which you type the passphrase of its disks");
@@ -111,7 +115,10 @@ export function requireManageable({ name, hop, facts, uplink }: Host): void {
 }
 
 /** What may need the user's attention, but does not prevent a site. */
-export function warningsOf({ name, hop, facts, uplink }: Host): string[] {
+export function warningsOf(
+  { name, hop, facts, uplink }: Host,
+  { hasNewVms = true, managesSystem = false } = {},
+): string[] {
   const { address, link, gateway } = uplink;
   const routes = facts.routes.filter(
     ({ dst, dev, gateway: via }) => dev === link.name && dst !== "default" && via !== undefined,
@@ -141,12 +148,18 @@ export function warningsOf({ name, hop, facts, uplink }: Host): string[] {
     gateway === undefined &&
       `has no default route through ${link.name}, so its VMs reach only the LAN. If the LAN has ` +
         "a router, set network.gateway in the site.",
-    uplink.nat !== undefined &&
+    hasNewVms &&
+      uplink.nat !== undefined &&
       `has no LAN for VMs, so they are behind NAT, in ${uplink.nat.cidr}. If you own further ` +
         "addresses beside it, name them with --addresses.",
-    gateway !== undefined &&
+    hasNewVms &&
+      gateway !== undefined &&
       facts.nameservers.length === 0 &&
       "has no name server that VMs can reach. Check that network.nameservers names one.",
+    managesSystem &&
+      facts.keyMap?.startsWith("/") === true &&
+      "has a keyboard layout that init cannot copy. Add your settings of console and " +
+        `services.xserver.xkb to hypervisors/${name}.nix.`,
     link.mtu < 1500 &&
       `has an MTU of ${link.mtu}. Set it for the VMs too: see microvm-bridge in docs/nixos.md.`,
   ];

@@ -8,7 +8,7 @@ import type { SiteModel } from "../../site/model";
 import { SiteError } from "../../site/parse/issues";
 import { CliError, EXIT } from "../errors";
 import { agrees } from "../question";
-import { isShared } from "./claims";
+import { isShared, notShared } from "./claims";
 import { freeAddresses } from "./freeAddresses";
 import { PLATFORMS, warningsOf } from "./hosts";
 import type { Host } from "./hosts";
@@ -70,8 +70,11 @@ export async function chooseVms(hosts: readonly Host[], { flags, site }: Request
   const members = cluster(hosts);
   const needsCluster = flags.cluster === true || flags.gitops === true;
   // Beside another cluster, plain VMs are not what the user expects.
-  const isExpected = hosts.some((host) => isShared(host) && host.facts.claims.clusters.some(Boolean));
-  if ((needsCluster || isExpected) && members === undefined) throw tooSmall(hosts, "controller", "worker");
+  const isExpected = hosts.some(
+    (host) => isShared(host) && host.facts.claims.clusters.some(Boolean),
+  );
+  if ((needsCluster || isExpected) && members === undefined)
+    throw tooSmall(hosts, "controller", "worker");
   if (members === undefined) return oneEach(hosts, "vm");
   const isDecided = needsCluster || flags.yes === true || !process.stdin.isTTY;
   const question = "Run a Kubernetes cluster in the VMs?";
@@ -85,7 +88,9 @@ export async function place(
   { site, range, otherSites }: Request,
 ): Promise<Proposal> {
   const sites = [...(site === undefined ? [] : [site]), ...otherSites];
-  const machines = sites.flatMap(({ model }) => (model ? [...model.hypervisors, ...model.vms] : []));
+  const machines = sites.flatMap(({ model }) =>
+    model ? [...model.hypervisors, ...model.vms] : [],
+  );
   // Also a virtual IP, or an address in a comment.
   const taken = sites.flatMap(({ text }) => addressesIn(text));
   const inLan = hosts.filter(({ uplink }) => uplink.nat === undefined);
@@ -111,7 +116,8 @@ type Destination = Pick<
   | "root"
   | "pin"
   | "site"
-> & Partial<Pick<Request, "otherSites">>;
+> &
+  Partial<Pick<Request, "otherSites">>;
 
 export const choicesOf = ({ manageSystem }: InitFlags): Choices => ({
   managesSystem: manageSystem === true,
@@ -128,7 +134,13 @@ export function planOf(
   const template = readFileSync(join(templateOf(root), "stacks", "prod.yaml"), "utf8");
   const siteText =
     site === undefined
-      ? newSite(proposal, { ...choices, project, stack: request.shortStack, operatorKeys, template })
+      ? newSite(proposal, {
+          ...choices,
+          project,
+          stack: request.shortStack,
+          operatorKeys,
+          template,
+        })
       : extendedSite(site, proposal, choices);
   return planWith(siteText, proposal.hosts, request);
 }
@@ -143,8 +155,7 @@ export function planWith(siteText: string, hosts: readonly Host[], request: Dest
   const managed = hosts.filter((host) => choices.managesSystem && !isShared(host));
   const kept = hosts.filter((host) => !managed.includes(host) && !host.facts.claims.isManaged);
   const needsCopy =
-    (!hasProject && pin === undefined) ||
-    kept.some((host) => fetchable(host, pin) === undefined);
+    (!hasProject && pin === undefined) || kept.some((host) => fetchable(host, pin) === undefined);
   const hasCopy = hasProject && existsSync(join(directory, VENDORED));
   // The modules/host.nix of an existing repository may not pass these on.
   const inherited = {
@@ -164,7 +175,9 @@ export function planWith(siteText: string, hosts: readonly Host[], request: Dest
   ]);
   // The lines of a previous host with the same name would give this host that host's address.
   const absent = [
-    ...hosts.filter(({ hop }) => entriesOf(request.otherSites ?? [], hop.hostKey).length === 0).map(({ name }) => linesFile(name)),
+    ...hosts
+      .filter(({ hop }) => entriesOf(request.otherSites ?? [], hop.hostKey).length === 0)
+      .map(({ name }) => linesFile(name)),
     ...(hasProject ? [] : ["Pulumi.yml"]),
   ];
   return { siteText, model, files, absent };
@@ -209,11 +222,17 @@ export function notesOf(
     (line) => ignored?.includes(line) === false,
   );
   const missing = ["helm", "kubectl"].filter((program) => findProgram(program) === undefined);
+  const hasNewVms = flags.fromInventory === undefined;
+  const isManaged = (name: string): boolean =>
+    model.hypervisors.some((one) => one.name === name && one.system !== undefined);
   const notes = [
-    ...hosts.flatMap(warningsOf),
+    ...hosts.flatMap((host) =>
+      warningsOf(host, { hasNewVms, managesSystem: isManaged(host.name) }),
+    ),
+    notShared(hosts)?.remedy,
     ...hosts.filter(isShared).flatMap((host) => sharingNotes(host, model, flags)),
     ...hosts.flatMap(({ name, facts }) => [
-      releaseNote(name, facts.release, release, flags.manageSystem === true),
+      releaseNote(name, facts.release, release, isManaged(name)),
       hasProject &&
         facts.platform === PLATFORMS.arm &&
         `${name} has ARM processors. Give its VMs that platform: in ${PLATFORM_MODULE} if the ` +
@@ -221,10 +240,10 @@ export function notesOf(
     ]),
     site === undefined &&
       flags.cluster !== false &&
-      flags.fromInventory === undefined &&
+      hasNewVms &&
       cluster(hosts) === undefined &&
       `There is no cluster, because ${tooSmall(hosts, "controller", "worker").message}.`,
-    flags.fromInventory === undefined &&
+    hasNewVms &&
       model.cluster !== undefined &&
       missing.length > 0 &&
       `The cluster needs ${missing.join(" and ")} on PATH. For the commands that install ` +
@@ -232,7 +251,7 @@ export function notesOf(
     unignored.length > 0 &&
       `.gitignore stays as it is. Add these lines to it: ${unignored.join(" ")}`,
   ];
-  return notes.filter((note) => note !== false);
+  return notes.filter((note) => typeof note === "string");
 }
 
 function sharingNotes({ name, facts, uplink }: Host, model: SiteModel, flags: InitFlags) {

@@ -55,7 +55,9 @@ function size(vcpu: number, memoryGiB: number, diskGiB: number): Size {
  */
 export function roomOf(facts: Facts, ownImages: readonly string[] = []): Size {
   const { processors, memoryMiB, availableMiB, volumes, claims, residentMiB, allocatedMiB } = facts;
-  const resident = [...claims.memoryMiB].map(([vm, mib]) => Math.min(mib, residentMiB.get(vm) ?? 0));
+  const resident = [...claims.memoryMiB].map(([vm, mib]) =>
+    Math.min(mib, residentMiB.get(vm) ?? 0),
+  );
   const memory = Math.min(memoryMiB * 0.75, availableMiB + sum(resident) - GIB / 2);
   const images = [...claims.diskMiB.keys(), ...ownImages];
   const free = (volumes?.freeMiB ?? 0) + sum(images.map((image) => allocatedMiB.get(image) ?? 0));
@@ -192,7 +194,10 @@ export function propose(
   free: readonly string[],
   taken: readonly string[],
 ): Proposal {
-  const names = [...taken, ...hosts.flatMap(({ name, facts }) => [name, ...facts.vmNames, ...facts.claims.names])];
+  const names = [
+    ...taken,
+    ...hosts.flatMap(({ name, facts }) => [name, ...facts.vmNames, ...facts.claims.names]),
+  ];
   const used = hosts.flatMap(({ facts }) => [...facts.vmAddresses, ...facts.claims.addresses]);
   const addresses = [...free];
   const virtualIp = needsVirtualIp(vms) ? addresses.shift() : undefined;

@@ -230,7 +230,8 @@ function natNetworksOf({ hosts, vms }: Proposal): object | undefined {
     if (nat === undefined) return [];
     const controller = vms.find((vm) => vm.host === host && vm.kind === "controller");
     // On a shared host, the port is taken, or needs a switch that this stack does not make.
-    const forward = controller && !isShared(host) ? [{ port: 6443, to: controller.name }] : undefined;
+    const forward =
+      controller && !isShared(host) ? [{ port: 6443, to: controller.name }] : undefined;
     // Without the key, network.nameservers applies, which the warning about this host names.
     const nameservers = host.facts.nameservers.length > 0 ? host.facts.nameservers : undefined;
     return [[nat.name, { kind: "nat", cidr: nat.cidr, nameservers, forward }] as const];
@@ -289,7 +290,10 @@ function isolated(hosts: readonly Host[]): object | undefined {
   return inLan.length === 0 ? undefined : { nameservers: [...new Set(inLan)] };
 }
 
-function clusterOf({ hosts, vms, virtualIp }: Proposal, { project, stack, template }: NewSite): object {
+function clusterOf(
+  { hosts, vms, virtualIp }: Proposal,
+  { project, stack, template }: NewSite,
+): object {
   const { cluster, gitops } = z
     .object({ cluster: z.object({ k0sVersion: z.string() }), gitops: z.unknown() })
     .parse(parse(template));
@@ -304,7 +308,8 @@ function clusterOf({ hosts, vms, virtualIp }: Proposal, { project, stack, templa
       name: firstFree(taken, (number) => names[number - 1] ?? `${names[1] ?? ""}-${number - 1}`),
       ...cluster,
       ...(virtualIp !== undefined && { api: virtualIpKeys(virtualIp, hosts) }),
-      ...(host?.uplink.nat !== undefined && !isShared(host) && { api: { endpoint: host.uplink.address.ip } }),
+      ...(host?.uplink.nat !== undefined &&
+        !isShared(host) && { api: { endpoint: host.uplink.address.ip } }),
       ...(collides && { network: { pods: "172.28.0.0/16", services: "172.29.0.0/16" } }),
     },
     gitops,

@@ -1,14 +1,16 @@
 /** The file in which `init` keeps the passphrase of the stacks. */
 import { existsSync } from "node:fs";
 import { homedir } from "node:os";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
+
+export const configHome = (): string =>
+  resolve(process.env["XDG_CONFIG_HOME"] || join(homedir(), ".config"));
 
 /** Undefined if the user has set a passphrase or a file. */
 export function passphraseFile(): string | undefined {
   const { env } = process;
   if ("PULUMI_CONFIG_PASSPHRASE" in env || env["PULUMI_CONFIG_PASSPHRASE_FILE"]) return undefined;
-  const configuration = env["XDG_CONFIG_HOME"] || join(homedir(), ".config");
-  return join(configuration, "pulumi-microvm", "passphrase");
+  return join(configHome(), "pulumi-microvm", "passphrase");
 }
 
 /** The file that `pulumi` needs in PULUMI_CONFIG_PASSPHRASE_FILE, unless the user has set one. */
@@ -21,4 +23,16 @@ export function savedPassphrase(): string | undefined {
 export function useSavedPassphrase(): void {
   const file = savedPassphrase();
   if (file !== undefined) process.env["PULUMI_CONFIG_PASSPHRASE_FILE"] = file;
+}
+
+/** The same only during `work`. The user's own file may be relative to our directory. */
+export async function withPassphrase(work: () => Promise<void>): Promise<void> {
+  const before = process.env["PULUMI_CONFIG_PASSPHRASE_FILE"];
+  if (before) process.env["PULUMI_CONFIG_PASSPHRASE_FILE"] = resolve(before);
+  useSavedPassphrase();
+  try {
+    await work();
+  } finally {
+    if (!before) delete process.env["PULUMI_CONFIG_PASSPHRASE_FILE"];
+  }
 }

@@ -53,7 +53,11 @@ export function projectName(directory: string): string {
   return z.object({ name: z.string() }).parse(parse(text)).name;
 }
 
-const configuration = z.record(z.string(), z.object({ value: z.string().optional() }));
+/** The output of `pulumi config --json`. */
+export const configuration = z.record(
+  z.string(),
+  z.object({ value: z.string().optional(), objectValue: z.unknown().optional() }),
+);
 
 /**
  * The path of the site file in the stack's configuration. Undefined if it is not set. `config get`

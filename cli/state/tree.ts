@@ -1,5 +1,6 @@
 /** Reads the GitOps tree as a preview does, but contacts no host, cluster or server of charts. */
 import { z } from "zod";
+import { isImported } from "../../components/gitops/emptyManifests";
 import { exampleKeyWarnings } from "../../components/gitops/exampleKey";
 import { readGitOps } from "../../components/gitops/readGitOps";
 import type { GitOpsReading, GitOpsSecrets } from "../../components/gitops/readGitOps";
@@ -19,7 +20,7 @@ import type { GitOpsModel } from "../../site/gitops/model";
 import type { SiteModel } from "../../site/model";
 import { CliError, EXIT, messageOf } from "../errors";
 import type { Terminal } from "../terminal";
-import { projectName, stackOption, tryPulumi } from "./pulumi";
+import { configuration, projectName, stackOption, tryPulumi } from "./pulumi";
 import type { StackFlags } from "./state";
 
 type Warn = (text: string) => void;
@@ -28,7 +29,7 @@ type Warn = (text: string) => void;
 export async function checkTree(
   terminal: Terminal,
   gitOps: GitOpsModel,
-  { vms, hypervisors }: SiteModel,
+  site: SiteModel,
   flags: StackFlags | undefined,
 ): Promise<void> {
   const { tree } = gitOps;
@@ -38,7 +39,7 @@ export async function checkTree(
   if (stated?.hasPassword === false && needsPassword(gitOps)) warn(NO_PASSWORD);
   const secrets = stated ?? { areUnknown: true };
   if (tree !== undefined) exampleKeyWarnings(tree.directory).forEach((text) => warn(text));
-  const disks = disksOf(vms, hypervisors);
+  const disks = disksOf(site.vms, site.hypervisors);
   const skipping = (what: string) => (error: unknown) => {
     if (!isUnavailable(error)) throw new CliError(messageOf(error), EXIT.findings);
     warn(`${what} is not checked: ${messageOf(error)}`);
@@ -48,7 +49,11 @@ export async function checkTree(
   const read = await reading.catch(skipping("the GitOps tree"));
   if (read === undefined) return;
   await refuseUnlessAdopted(read, flags, warn);
-  await digestOfBuild(gitOps, true).catch(skipping("gitops.flux.manifests"));
+  const ifEmpty = async (fault: string): Promise<void> => {
+    if (isImported(site) || (flags !== undefined && (await hasFlux(flags)) === true)) warn(fault);
+    else throw new Error(`${fault}. If Flux already runs, validate needs access to the stack`);
+  };
+  await digestOfBuild(gitOps, ifEmpty, true).catch(skipping("gitops.flux.manifests"));
   await checkPush(gitOps, read, warn).catch(skipping("the repository"));
 }
 
@@ -95,11 +100,6 @@ async function hasFlux({ directory, stack }: StackFlags): Promise<boolean | unde
   const owners = z.object({ ownership: texts }).safeParse(JSON.parse(text)).data?.ownership;
   return Object.values(owners ?? {}).some((owner) => controllerOf(owner) !== undefined);
 }
-
-const configuration = z.record(
-  z.string(),
-  z.object({ value: z.string().optional(), objectValue: z.unknown().optional() }),
-);
 
 interface StackSecrets extends GitOpsSecrets {
   /** Of Gitea. */

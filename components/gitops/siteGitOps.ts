@@ -16,12 +16,13 @@ import { messageOf } from "../../contract/errors";
 import { FLUX_NAMESPACE } from "../../contract/gitops";
 import * as pulumi from "../sdk/pulumi";
 import type { GitOpsModel } from "../../site/gitops/model";
-import type { SiteModel } from "../../site/model";
 import { refuseBootstrap } from "./bootstrap/bootstrap";
 import type { StatedObject } from "./bootstrap/files";
 import { giteaOf } from "./bootstrap/gitServer";
 import type { Administrator } from "./bootstrap/gitServer";
 import type { ClusterSecrets, PushedTree, SiteGitOps } from "./gitOps";
+import { refuseUnlessFluxRuns } from "./emptyManifests";
+import type { Machines } from "./emptyManifests";
 import { exampleKeyWarnings } from "./exampleKey";
 import { readGitOps } from "./readGitOps";
 import { disksOf } from "./releases/cephDisks";
@@ -36,6 +37,7 @@ import { isUnavailable } from "./tree/inputs";
 import { withinLimits } from "./tree/kustomize";
 import { inPlace } from "./tree/limits";
 import { at, isTrueAt } from "./tree/json";
+import { hasNoObjects } from "./tree/noObjects";
 
 const SET = "pulumi config set --secret";
 export const NO_PASSWORD = `gitops.seeds.gitea needs a password: ${SET} giteaPassword`;
@@ -49,10 +51,8 @@ const SHORTEST_PASSWORD = 8;
 export const needsPassword = ({ seeds, flux }: GitOpsModel): boolean =>
   seeds.some(({ name }) => name === "gitea") && flux?.bootstrap === undefined;
 
-export async function readSiteGitOps(
-  gitOps: GitOpsModel,
-  { vms, hypervisors }: Pick<SiteModel, "vms" | "hypervisors">,
-): Promise<SiteGitOps> {
+export async function readSiteGitOps(gitOps: GitOpsModel, site: Machines): Promise<SiteGitOps> {
+  const { vms, hypervisors } = site;
   const secrets = configured();
   if (needsPassword(gitOps)) await requirePassword(secrets);
   const read = await readGitOps(gitOps, disksOf(vms, hypervisors), await plainOf(secrets));
@@ -65,7 +65,7 @@ export async function readSiteGitOps(
     tree: await pushedTree(gitOps, read),
     settings: gitOps.settings,
     manifests: gitOps.flux?.manifests,
-    manifestsDigest: await digestOfBuild(gitOps),
+    manifestsDigest: await digestOfBuild(gitOps, (fault) => refuseUnlessFluxRuns(site, fault)),
     bootstrap,
     secrets: bootstrap ? await withPasswordOf(bootstrap.administrator, secrets) : secrets,
   };
@@ -184,14 +184,7 @@ function recurses(root: string, source: StatedObject | undefined, needed?: strin
 }
 
 /** The tree need not apply this file. It is long, so it is parsed only if it may have an anchor. */
-function checkManifests(file: string): void {
-  const text = readFileSync(file, "utf8");
-  // The shell leaves such a file if `flux` is missing or fails.
-  if (text.trim() === "") {
-    throw new pulumi.RunError(
-      `gitops.flux.manifests: ${file} is empty. Write it with: flux install --export`,
-    );
-  }
+function checkManifests(file: string, text: string): void {
   if (!/(^|[\s[{,])&[^\s&]/.test(text)) return;
   try {
     inPlace(file, () => checkLimits(text));
@@ -200,22 +193,32 @@ function checkManifests(file: string): void {
   }
 }
 
-/** Undefined if the manifests are a file. `isOffline`: as in `Reader`. */
+/**
+ * Undefined if the manifests are a file. `ifEmpty` gets the fault of manifests without
+ * an object, as the shell leaves them if `flux` fails. `isOffline`: as in `Reader`.
+ */
 export async function digestOfBuild(
   gitOps: GitOpsModel,
+  ifEmpty: (fault: string) => Promise<void>,
   isOffline = false,
 ): Promise<string | undefined> {
   const { tree, flux } = gitOps;
   if (tree === undefined || flux === undefined) return undefined;
   const path = join(tree.directory, flux.manifests);
   const status = statSync(path, { throwIfNoEntry: false });
-  if (status?.isFile() === true) checkManifests(path);
+  const empty = `gitops.flux.manifests: ${path} is empty. Write it with: flux install --export`;
+  if (status?.isFile() === true) {
+    const text = readFileSync(path, "utf8");
+    if (hasNoObjects(text)) await ifEmpty(empty);
+    checkManifests(path, text);
+  }
   if (status?.isDirectory() !== true) return undefined;
   const build = withinLimits(PROGRAMS.kustomize, isOffline);
   const text = await build(path).catch((error: unknown) => {
     if (isOffline && isUnavailable(error)) throw error;
     throw new pulumi.RunError(`gitops.flux.manifests cannot be built: ${messageOf(error)}`);
   });
+  if (hasNoObjects(text)) await ifEmpty(empty);
   // A bootstrap by hand often has Flux and Gitea in one kustomization.
   const { namespace } = giteaOf(gitOps);
   if (namespace !== FLUX_NAMESPACE && text.includes(`\n  namespace: ${namespace}\n`)) {

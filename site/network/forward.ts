@@ -39,7 +39,7 @@ const isSeveral = (value: unknown): boolean =>
     : typeof value === "string" && /(^|:)\d+ ?(-|\.\.|,| ) ?\d/.test(value);
 
 /** `8080:80/udp`, or `8080:web:80`. */
-function faultOfPorts(text: string): Fault | undefined {
+function faultOfPorts(text: string, start = "write"): Fault | undefined {
   const [, outer, to, inner, protocol] =
     /^(\d+)(?::(?:([a-z][\w-]*|\d+(?:\.\d+){3}):)?(\d+))?(?:\/(tcp|udp))?$/i.exec(text) ?? [];
   if (outer === undefined) return undefined;
@@ -49,7 +49,7 @@ function faultOfPorts(text: string): Fault | undefined {
     .join(", ");
   // Docker means two ports by 30000:30010, and iptables a range.
   const range = inner === undefined || to !== undefined ? "" : `. For a range, ${EACH_PORT}`;
-  return { what: "has more than a number in port", remedy: `write ${entry}${range}` };
+  return { what: "has more than a number in port", remedy: `${start} ${entry}${range}` };
 }
 
 /** `to` with a port, as in the DNAT rules of iptables. */
@@ -72,7 +72,7 @@ function explain(value: unknown): Fault | undefined {
     if (isSeveral(value)) return SEVERAL;
     const text = typeof value === "string" ? value : "";
     if (isBound(text)) return BOUND;
-    const remedy = faultOfPorts(text)?.remedy.replace("write", "write a map with to and");
+    const remedy = faultOfPorts(text, "write a map with to and")?.remedy;
     return { ...SHAPE, ...(remedy !== undefined && { remedy }) };
   }
   const { port: outer, to, toPort, protocol } = value;

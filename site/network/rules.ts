@@ -28,10 +28,18 @@ export function checkNetworks(site: SiteDraft): Issue[] {
   const findAny = overlapSearch(networks, cidrsOf);
   const findNat = overlapSearch(networks.filter(isNat), cidrsOf);
   const byName = new Map(networks.map((named) => [named.name, named]));
+  const places = new Map(networks.map((named, index) => [named, index]));
+  /** Of two networks that overlap, only the later one gets the issue. */
+  const before =
+    (named: NamedDraft, index: number): Search =>
+    (cidr) => {
+      const first = (isNat(named) ? findAny : findNat)(cidr);
+      return first !== undefined && (places.get(first) ?? index) < index ? first : undefined;
+    };
   return [
-    ...networks.flatMap((named) => [
+    ...networks.flatMap((named, index) => [
       ...checkKeys(named),
-      ...checkCidr(named, isNat(named) ? findAny : findNat),
+      ...checkCidr(named, before(named, index)),
       ...checkGateways(named),
       ...checkForwards(site, named),
       ...checkAllowed(byName, named),
@@ -83,8 +91,7 @@ function checkCidr(named: NamedDraft, find: Search): Issue[] {
       return [wrong(path, `${cidr} has no room for VMs`, "use a shorter prefix, or kind: routed")];
     }
     const other = find(cidr);
-    // The networks are sorted by name, and the later one gets the issue.
-    if (other === undefined || other.name >= named.name) return [];
+    if (other === undefined) return [];
     const remedy = "give each nat network addresses that no other network has";
     return [wrong(path, `${cidr} overlaps the network ${other.name}`, remedy)];
   });

@@ -19,6 +19,8 @@ export interface Spelling {
   remedy?: string;
   /** For a rejected value: one fault that replaces all those that the schema finds in it. */
   explain?: (value: unknown) => Fault | undefined;
+  /** For a list: whether its items are parts of one line, which YAML has split at commas. */
+  isOneLine?: (items: unknown[]) => boolean;
   /** A list of these values may be one text with this separator. */
   separator?: RegExp;
   /** A text in place of this map is the value of this key. */
@@ -63,6 +65,11 @@ const accepts = (schema: z.core.$ZodType, value: unknown): boolean =>
 export function cleanValue(root: z.ZodType, file: Tree): { value: unknown; issues: Issue[] } {
   const issues: Issue[] = [];
   const plain = (tree: Tree, schema: z.core.$ZodType, path: Path, isData = false): unknown => {
+    const { isOneLine } = spellingOf(schema);
+    if (tree.kind === "list" && isOneLine !== undefined) {
+      const items = tree.items.map((item, index) => cleaned(item, TEXT, [...path, index], false));
+      if (isOneLine(items)) return explained({ items }, schema, path);
+    }
     const value = cleaned(tree, schema, path, isData);
     if (tree.kind !== "scalar" || !Array.isArray(value)) return explained(value, schema, path);
     const item = schemaBelow(schema, 0);

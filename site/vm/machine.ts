@@ -58,6 +58,8 @@ const pciAddress = spelled(
 
 /** Without quotes, YAML reads a line of lspci as a map. */
 const pciAddresses = spelled(z.array(pciAddress), {
+  isOneLine: (items) =>
+    items.length > 1 && items.some((item) => /\.[0-7] +\S/.test(JSON.stringify(item))),
   explain: (value) => {
     if (Array.isArray(value)) return undefined;
     return { what: "must be a list of PCI addresses", remedy: explain(value).remedy };

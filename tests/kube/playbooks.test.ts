@@ -52,7 +52,7 @@ soakDescribe("a repository of the playbooks", () => {
   beforeAll(async () => {
     await start();
     const { home, chart } = platform;
-    await sh("rm ~/config/* ~/.config/sops/age/age.agekey");
+    await sh("rm ~/config/* ~/.config/sops/age/PROJECT.agekey");
     renameSync(join(home, "site"), join(home, "lab"));
     mkdirSync(join(home, "site"));
     const env = { PATH: process.env["PATH"], HOME: home };

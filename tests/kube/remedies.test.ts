@@ -139,7 +139,7 @@ soakDescribe("a cluster with Gitea and Flux", () => {
       site,
     ]);
     const key = "kubectl -n flux-system get secret sops-age -o 'jsonpath={.data.age\\.agekey}'";
-    expect(atob(await sh(key))).toBe(await sh("cat ~/.config/sops/age/age.agekey"));
+    expect(atob(await sh(key))).toBe(await sh("cat ~/.config/sops/age/PROJECT.agekey"));
   });
 
   test("gets a new volume of Gitea after its hypervisor is forgotten", async () => {

@@ -1,5 +1,6 @@
 /** Chooses the workers, volumes and values of Ceph that fit the hosts. Pure. */
 import { isMap, isSeq, parseAllDocuments } from "yaml";
+import { ZONE_LABEL } from "../../../contract/names";
 import type { SiteModel, VmModel } from "../../../site/model";
 import { formatSize } from "../../../site/parse/units";
 import type { Host } from "../hosts";
@@ -35,7 +36,7 @@ export function chooseCeph({ vms }: SiteModel, hosts: readonly Host[]): Ceph {
   const ceph: Ceph = { workers: [], sizeMiB: MOST_OSD_MIB, reasons: [] };
   for (const { name, facts } of hosts) {
     const own = vms.filter(({ hypervisor }) => hypervisor === name);
-    const workers = own.filter(({ role }) => role === "worker");
+    const workers = own.filter(({ role, running }) => role === "worker" && running);
     if (workers.length === 0) continue;
     const able = workers.filter(canRunCeph);
     const worker = able.find(hasVolume) ?? able[0];
@@ -46,6 +47,8 @@ export function chooseCeph({ vms }: SiteModel, hosts: readonly Host[]): Ceph {
     if (worker === undefined) {
       const least = `${LEAST.vcpu} vCPU and ${formatSize(LEAST.memoryMiB)} of memory`;
       ceph.reasons.push(`no worker on ${name} has ${least}`);
+    } else if (zoneOf(worker) === undefined) {
+      ceph.reasons.push(`${worker.name} lacks the label ${ZONE_LABEL}`);
     } else if (worker.volumes.some((one) => one.name === VOLUME && one.fsType !== "none")) {
       ceph.reasons.push(`the volume ${VOLUME} of ${worker.name} has a file system`);
     } else if (hasVolume(worker)) {
@@ -62,7 +65,14 @@ export function chooseCeph({ vms }: SiteModel, hosts: readonly Host[]): Ceph {
   return ceph;
 }
 
-const copiesOf = ({ workers }: Ceph): number => Math.min(3, workers.length);
+/** As `nodeLabels` of components/cluster.ts gives it. */
+function zoneOf(vm: VmModel): string | undefined {
+  const isStated = vm.import || Object.keys(vm.labels).some((key) => key.startsWith("topology."));
+  return isStated ? vm.labels[ZONE_LABEL] : vm.hypervisor;
+}
+
+/** A pool needs a zone for each copy. */
+const copiesOf = ({ workers }: Ceph): number => Math.min(3, new Set(workers.map(zoneOf)).size);
 /** Two monitors would stop if either fails. */
 const monitorsOf = (ceph: Ceph): number => (copiesOf(ceph) === 3 ? 3 : 1);
 

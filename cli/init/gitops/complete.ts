@@ -1,12 +1,13 @@
 /** What follows the stack: Flux's manifests, the secrets, the commit. Each step can be repeated. */
 import { randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
-import { dirname, join, resolve } from "node:path";
-import { z } from "zod";
+import { dirname, join } from "node:path";
 import { EXAMPLE_KEY } from "../../../components/gitops/exampleKey";
+import { hasNoObjects } from "../../../components/gitops/tree/noObjects";
 import { outputOf, runProgram } from "../../../contract/process";
 import { CliError, EXIT, messageOf } from "../../errors";
-import { savedPassphrase } from "../../state/passphrase";
+import { withPassphrase } from "../../state/passphrase";
+import { readSecrets, setSecret } from "../../state/pulumi";
 import type { Terminal } from "../../terminal";
 import { templateOf, writeWhole } from "../repository";
 import type { Request } from "../request";
@@ -34,38 +35,24 @@ export async function complete(
   const manifests = `${TREE}/${manifestsPath(request.shortStack)}`;
   const file = join(request.directory, manifests);
   // A site that already had the tree may have an empty file.
-  if (gitOps.manifests !== undefined && (textIn(file) ?? "").trim() === "") {
+  if (gitOps.manifests !== undefined && hasNoObjects(textIn(file) ?? "")) {
     writeWhole(file, gitOps.manifests, 0o666);
   }
-  await step("setting the secrets", () => ensureSecrets(request, gitOps));
+  await step("setting the secrets", () => withPassphrase(() => ensureSecrets(request, gitOps)));
   await step("git commit", () => commit(request, manifests, paths));
 }
 
-function pulumiConfig(request: Request, args: readonly string[], input = ""): Promise<string> {
-  const file = savedPassphrase() ?? process.env["PULUMI_CONFIG_PASSPHRASE_FILE"];
-  const options = [`--stack=${request.stack}`, "--non-interactive", "--color=never"];
-  return outputOf("pulumi", ["config", ...args, ...options], {
-    cwd: request.directory,
-    env: { ...process.env, ...(file ? { PULUMI_CONFIG_PASSPHRASE_FILE: resolve(file) } : {}) },
-    input,
-  });
-}
-
-const configuration = z.record(z.string(), z.object({ value: z.string().optional() }));
-
 /** Existing secrets stay. */
 async function ensureSecrets(request: Request, { keyFile }: GitOps): Promise<void> {
-  const { directory, project, root } = request;
-  const listed = await pulumiConfig(request, ["--json", "--open", "--show-secrets"]);
-  const all = configuration.parse(JSON.parse(listed));
-  if (all[`${project}:giteaPassword`] === undefined) {
-    const password = randomBytes(24).toString("hex");
-    await pulumiConfig(request, ["set", "--secret", "giteaPassword"], password);
+  const { directory, stack, root } = request;
+  const secrets = await readSecrets(directory, stack);
+  if (!secrets.has("giteaPassword")) {
+    await setSecret(directory, stack, "giteaPassword", randomBytes(24).toString("hex"));
   }
 
   const rules = textIn(join(directory, SOPS)) ?? readFileSync(join(templateOf(root), SOPS), "utf8");
   const hasExample = rules.search(EXAMPLE_KEY) >= 0;
-  const stated = all[`${project}:ageKey`]?.value;
+  const stated = secrets.get("ageKey");
   if (stated !== undefined && !hasExample) return;
   const key = stated ?? textIn(keyFile) ?? (hasExample ? await newKey(keyFile) : undefined);
   const recipient = key === undefined ? undefined : await recipientOf(key);
@@ -79,7 +66,7 @@ async function ensureSecrets(request: Request, { keyFile }: GitOps): Promise<voi
     const text = rules.replace(EXAMPLE_COMMENT, "").replace(EXAMPLE_KEY, recipient);
     writeWhole(join(directory, SOPS), text, 0o666);
   }
-  if (stated === undefined) await pulumiConfig(request, ["set", "--secret", "ageKey"], key);
+  if (stated === undefined) await setSecret(directory, stack, "ageKey", key);
 }
 
 /** age-keygen creates the file with mode 0600, and overwrites none. */
@@ -109,7 +96,7 @@ async function commit(
     (await runProgram("git", ["show", `HEAD:${path}`], { cwd })).stdout;
   const settings = `Pulumi.${shortStack}.yaml`;
   const isDone =
-    (await committed(manifests)).trim() !== "" &&
+    !hasNoObjects(await committed(manifests)) &&
     (await committed(sitePath)).includes(manifestsPath(shortStack)) &&
     (await committed(settings)).includes(":ageKey:");
   if (isDone) return;

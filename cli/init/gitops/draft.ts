@@ -18,8 +18,6 @@ import { TREE, clusterPath, manifestsPath, refuse, textIn } from "./prepare";
 import type { GitOps } from "./prepare";
 
 const BY_HAND = `omit --gitops, and follow "Without init" in ${TREE}/README.md`;
-const GITEA = { repository: "https://dl.gitea.com/charts", name: "gitea", version: "12.4.0" };
-const ROOK = ["rook-ceph", "ceph-csi-drivers", "rook-ceph-cluster"];
 const COMMENT = "# `pulumi up` installs these add-ons. Then Flux applies gitops/: see its README.";
 
 /** True if a previous run has written the site. Refuses a tree that is laid out differently. */
@@ -46,11 +44,11 @@ export function withGitOps(
 ): Draft {
   const { plan } = draft;
   if (hasTree(plan.model, request)) return draft;
-  const workers = plan.model.vms.filter(({ role }) => role === "worker");
+  const workers = plan.model.vms.filter(({ role, running }) => role === "worker" && running);
   const [roomiest] = [...workers].sort((a, b) => b.memoryMiB - a.memoryMiB);
   if (roomiest === undefined) {
     refuse(
-      "--gitops needs a cluster with a worker, and the site has none",
+      "--gitops needs a cluster with a running worker, and the site has none",
       "Omit --gitops, or first add a cluster to the site: docs/cluster.md.",
     );
   }
@@ -65,7 +63,7 @@ export function withGitOps(
   }
 
   const ceph = chooseCeph(plan.model, hosts);
-  const key = keyOf(request.shortStack, branch, roomiest.name, ceph);
+  const key = keyOf(request, branch, roomiest.name, ceph);
   const osd = { [VOLUME]: { size: formatSize(ceph.sizeMiB), fsType: "none" } };
   const withVolumes = editedSite(plan.siteText, (text) =>
     ceph.workers
@@ -88,7 +86,19 @@ export function withGitOps(
   return { ...draft, plan: { ...plan, siteText, model, files, replacements }, summary };
 }
 
-function keyOf(stack: string, branch: string, node: string, ceph: Ceph): object {
+const example = z.object({
+  seeds: z.record(z.string(), z.looseObject({})),
+});
+
+/** The seeds are those that the README of the tree shows. */
+function keyOf(
+  { root, shortStack: stack }: Request,
+  branch: string,
+  node: string,
+  ceph: Ceph,
+): object {
+  const readme = readFileSync(join(templateOf(root), TREE, "README.md"), "utf8");
+  const { seeds } = example.parse(keyIn(/^gitops:\r?\n(?: .*\r?\n)+/m.exec(readme)?.[0] ?? ""));
   return {
     tree: `../${TREE}`,
     path: clusterPath(stack),
@@ -96,12 +106,9 @@ function keyOf(stack: string, branch: string, node: string, ceph: Ceph): object 
     ...(branch !== "main" && { branch }),
     flux: { manifests: manifestsPath(stack) },
     seeds: {
-      cilium: { helmRelease: "kube-system/cilium" },
-      openebs: { helmRelease: "openebs/openebs" },
-      ...(ceph.workers.length > 0 && {
-        rookCeph: { helmReleases: ROOK.map((name) => `rook-ceph/${name}`) },
-      }),
-      gitea: { chart: GITEA, node },
+      ...seeds,
+      ...(ceph.workers.length === 0 && { rookCeph: undefined }),
+      gitea: { ...seeds["gitea"], node },
     },
   };
 }

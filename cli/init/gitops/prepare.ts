@@ -1,12 +1,13 @@
 /** Finds out whether Flux is wanted, and refuses what is missing for it. Writes nothing. */
 import { existsSync, readFileSync, realpathSync } from "node:fs";
-import { homedir } from "node:os";
-import { dirname, join, resolve, sep } from "node:path";
+import { dirname, join, sep } from "node:path";
 import { findProgram } from "../../../components/evaluation/nix";
+import { hasNoObjects } from "../../../components/gitops/tree/noObjects";
 import { outputOf, runProgram } from "../../../contract/process";
 import { fromNixpkgs } from "../../doctor/programs";
 import { CliError, EXIT, messageOf } from "../../errors";
 import { agrees } from "../../question";
+import { configHome } from "../../state/passphrase";
 import type { Vm } from "../proposal";
 import type { Request } from "../request";
 
@@ -53,8 +54,7 @@ export async function prepare({ directory, project, shortStack }: Request): Prom
       `Run: ${missing.map(([, attribute]) => fromNixpkgs(attribute)).join(" && ")}`,
     );
   }
-  const configuration = process.env["XDG_CONFIG_HOME"] || join(homedir(), ".config");
-  const keyFile = resolve(configuration, "sops", "age", `${project}.agekey`);
+  const keyFile = join(configHome(), "sops", "age", `${project}.agekey`);
   if (keyFile.startsWith(directory + sep)) {
     refuse(
       `the private key ${keyFile} would be inside the repository`,
@@ -63,7 +63,7 @@ export async function prepare({ directory, project, shortStack }: Request): Prom
   }
   const branch = await checkGit(directory);
   const present = textIn(join(directory, TREE, manifestsPath(shortStack))) ?? "";
-  return { manifests: present.trim() === "" ? await exportFlux() : undefined, branch, keyFile };
+  return { manifests: hasNoObjects(present) ? await exportFlux() : undefined, branch, keyFile };
 }
 
 /** Returns the branch of the first commit. */

@@ -7,6 +7,7 @@ import { choicesOf, notesOf, planWith } from "../plan";
 import type { Draft } from "../plan";
 import type { Request } from "../request";
 import { clusterKeys } from "./cluster";
+import { firewallNotes } from "./firewall";
 import { uplinkFor } from "./networks";
 import { readCa, readVms } from "./reading";
 import { importNotes, importText, stepsAfter, stepsBefore } from "./report";
@@ -19,9 +20,6 @@ export interface Import {
   /** What is left to do before and after the first `pulumi up`. */
   steps(model: SiteModel): { before: string[]; after: string[] };
 }
-
-/** Warnings about the network of new VMs. Imported VMs have their own. */
-const FOR_NEW_VMS = /^\S+ has no (LAN for VMs|name server that VMs can reach)/;
 
 /** Also corrects the `uplink` of each host, from which its NixOS module is written. */
 export async function readImport(
@@ -55,7 +53,8 @@ export async function readImport(
       const plan = planWith(text, hosts, request);
       const notesWith = (kept: readonly string[]): string[] => [
         ...importNotes(hosts, vms, plan.model, noCluster),
-        ...notesOf(hosts, request, plan, kept).filter((note) => !FOR_NEW_VMS.test(note)),
+        ...read.flatMap((one) => firewallNotes(one, plan.model, listed.vms)),
+        ...notesOf(hosts, request, plan, kept),
         ...(request.isNested
           ? [
               `The repository has its own flake.nix or hosts, so the site is in ${directory}. ` +

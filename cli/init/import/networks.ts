@@ -188,7 +188,7 @@ function notesOn(host: Host, named: Named): string[] {
     `${link.name} of ${host.name}, with ${users.join(", ")}, becomes the ${kind} network ${key}. ` +
       "Remove your own definition of this bridge when the host gets that of the site.",
     kind === "nat" &&
-      `init does not read the firewall of ${host.name}. If other machines connect to the VMs on ` +
+      `init does not copy the firewall of ${host.name}. If other machines connect to the VMs on ` +
         `${link.name}, set ${key}.forward or ${key}.allowFrom before you switch the host.`,
     lacking.length > 0 &&
       `The site lacks these parts of ${link.name} on ${host.name}: ${lacking.join(", ")}. Keep ` +

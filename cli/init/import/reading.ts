@@ -15,6 +15,8 @@ export interface OfHost {
   found: Found[];
   /** The names of all its VMs. */
   installed: readonly string[];
+  /** The rules of nftables and iptables. */
+  firewall: readonly string[];
 }
 
 export async function readVms(host: Host, all: readonly ListedVm[]): Promise<OfHost> {
@@ -33,7 +35,12 @@ export async function readVms(host: Host, all: readonly ListedVm[]): Promise<OfH
     ...{ listed, host, guest, images },
     seenAt: neighbourWith(answer, guest.hardware?.macs[0] ?? ""),
   }));
-  return { host, found, installed: answer.get("installed") ?? [] };
+  return {
+    host,
+    found,
+    installed: answer.get("installed") ?? [],
+    firewall: answer.get("firewall") ?? [],
+  };
 }
 
 /** Logs in to a controller through its hypervisor, which has its host key. */

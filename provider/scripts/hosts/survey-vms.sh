@@ -60,6 +60,11 @@ for directory in "$MICROVMS"/*; do
   [ ! -e "$directory/current" ] || say installed echo "${directory##*/}"
 done
 say neighbours ip -json -4 neighbour show
+if [ -n "$p_vms" ]; then
+  say firewall nft --stateless list ruleset
+  say firewall iptables-save
+  say firewall ip6tables-save
+fi
 for vm in $p_vms; do survey_vm "$vm"; done
 number=0
 printf '%s\n' "$p_images" | tr , '\n' | while IFS= read -r image; do

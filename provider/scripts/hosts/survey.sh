@@ -65,6 +65,17 @@ survey_network() {
   holds our-bridge test -e /etc/systemd/network/10-microvm-ports.network
 }
 
+# How the initrd unlocks disks: the lines of its crypttab, or of its script. The microcode of the
+# processor may come before the archive, which starts with the magic number of zstd.
+unlock_lines() (
+  export LC_ALL=C
+  initrd=$SYSTEMS/current-system/initrd
+  for at in $(grep -aboF "$(printf '\050\265\057\375')" "$initrd" | cut -d : -f 1 | head -n 3); do
+    tail -c "+$((at + 1))" "$initrd" | zstd -dc | tr -s '\000' '\n' |
+      grep -aE '^[[:graph:]]+ (/dev/|[A-Z]+=)[[:graph:]]+ [-/n]|cryptsetup luksOpen ' && break
+  done
+)
+
 # The running system does not record its stateVersion, and an evaluation would write to the store.
 survey_system() {
   say state-version grep -rhsE --include='*.nix' '^[^#]*system\.stateVersion' \
@@ -79,7 +90,7 @@ survey_system() {
   say console cat /etc/vconsole.conf
   holds grub-unlocks grep -qw cryptomount /boot/grub/grub.cfg
   say initrd-secrets grep -a '^ *cp ' "$SYSTEMS/current-system/append-initrd-secrets"
-  holds key-file grep -rqsE --include='*.nix' '^[^#]*luks.*keyFile' /etc/nixos/
+  if lsblk --raw --output TYPE 2>/dev/null | grep -qx crypt; then say unlocks unlock_lines; fi
   say hardware nixos-generate-config --show-hardware-config
 }
 

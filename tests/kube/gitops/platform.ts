@@ -39,14 +39,14 @@ npx() { [ "$*" = "pulumi-microvm kubeconfig $HOME/.kube/prod" ]; }
 /** From the lab's tree: OpenEBS as the only seed, and an application with an encrypted Secret. */
 const FIRST_COMMIT = `mkdir -p ~/config ~/.config/sops/age
 printf ${PASSWORD} | pulumi config set --secret giteaPassword
-age-keygen -o ~/.config/sops/age/age.agekey
-pulumi config set --secret ageKey <~/.config/sops/age/age.agekey
+age-keygen -o ~/.config/sops/age/PROJECT.agekey
+pulumi config set --secret ageKey <~/.config/sops/age/PROJECT.agekey
 helm package gitops/charts/gitea --destination ~/charts && helm repo index ~/charts
 cd gitops
 sed -i '/cilium\\|rook/d' infrastructure/kustomization.yaml
 sed -i 's|: \\./|: ./gitops/|' clusters/lab/*.yaml infrastructure/*.yaml
 echo '  decryption: { provider: sops, secretRef: { name: sops-age } }' >>clusters/lab/apps.yaml
-sed -i "s/age1.*/$(age-keygen -y ~/.config/sops/age/age.agekey)/" .sops.yaml
+sed -i "s/age1.*/$(age-keygen -y ~/.config/sops/age/PROJECT.agekey)/" .sops.yaml
 kubectl create secret generic token -n hello --from-literal=a=b --dry-run=client -o yaml \\
   >apps/token.sops.yaml
 sops encrypt --in-place apps/token.sops.yaml

@@ -1,7 +1,11 @@
-/** `validate` names the steps of the template's README that were left out. */
-import { cpSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+/** `validate` and the preview name the steps of the template's README that were left out. */
+import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import * as pulumi from "@pulumi/pulumi";
+import { readSiteGitOps } from "../../../components/gitops/siteGitOps";
+import { log } from "../../../components/sdk/pulumi";
 import { checkout } from "../../../lab/paths";
+import { loadSiteWithWarnings } from "../../../site/load";
 import { copyCase } from "../../fixtures/gitops-cases/cases";
 import { place, run, useStandIns } from "./standIns";
 
@@ -17,12 +21,46 @@ beforeEach(() => {
   mkdirSync(place("case/tree/prod"));
 });
 
-test("empty manifests of Flux are refused", async () => {
-  expect((await validate()).code).toBe(0);
-  writeFileSync(place("case/tree/flux.yaml"), "");
+afterEach(() => jest.restoreAllMocks());
+
+/** The warnings of the program. `outputs`: the resources of its last run. */
+async function preview(outputs = {}): Promise<string> {
+  const mocks = { newResource: () => ({ id: "x", state: {} }), call: () => ({ outputs }) };
+  await pulumi.runtime.setMocks(mocks, "site", "prod", true);
+  pulumi.runtime.setAllConfig({ "site:giteaPassword": "12345678" });
+  const warn = jest.spyOn(log, "warn").mockResolvedValue().mockClear();
+  const { model } = loadSiteWithWarnings(site);
+  if (model.gitOps === undefined) throw new Error("the case has no gitops");
+  const gitOps = { ...model.gitOps };
+  delete gitOps.repository;
+  await readSiteGitOps(gitOps, model);
+  return warn.mock.calls.join("\n");
+}
+
+const EMPTY = /flux.yaml is empty.* flux install --export/;
+
+test.each(["", "---\r\n# Flux\r\n"])("the manifests %j are refused until written", async (text) => {
+  const file = place("case/tree/flux.yaml");
+  const exported = readFileSync(file);
+  writeFileSync(file, text);
   const { failure } = await validate();
   expect(failure).toMatchObject({ exitCode: 5 });
-  expect(String(failure)).toMatch(/flux.yaml is empty.* flux install --export/);
+  expect(String(failure)).toMatch(EMPTY);
+  await expect(preview()).rejects.toThrow(EMPTY);
+  writeFileSync(file, exported);
+  expect((await validate()).code).toBe(0);
+  expect(await preview()).not.toMatch(EMPTY);
+});
+
+test("empty manifests get only a warning once Flux runs", async () => {
+  writeFileSync(place("case/tree/flux.yaml"), "");
+  const writers = { "Deployment flux-system/source-controller": "kustomize-controller: a/b" };
+  writeFileSync(place("outputs"), JSON.stringify({ ownership: writers }));
+  const { code, out } = await validate();
+  expect(code).toBe(0);
+  expect(out).toMatch(EMPTY);
+  const flux = { type: "microvm:index:FluxControllers", outputs: { writers } };
+  expect(await preview({ flux })).toMatch(EMPTY);
 });
 
 test("Gitea's password is named until it is set", async () => {
@@ -35,6 +73,8 @@ test("the example key is named until it is replaced", async () => {
   const file = place("case/tree/.sops.yaml");
   cpSync(join(checkout, "templates/site/gitops/.sops.yaml"), file);
   expect((await validate()).out).toContain(`warning: ${file}:5 has the example key`);
+  expect(await preview()).toContain(`${file}:5 has the example key`);
   writeFileSync(file, `creation_rules: [{ age: age1${"x".repeat(58)} }]\n`);
   expect((await validate()).out).not.toContain("example key of the template");
+  expect(await preview()).not.toContain("example key");
 });

@@ -172,7 +172,7 @@ test.each([
 
 test("a second run resumes, and a third changes nothing", async () => {
   put("no-ageKey", "");
-  expect(String((await flux("1")).failure)).toMatch(/setting the secrets failed: locked/);
+  expect(String((await flux("1")).failure)).toMatch(/setting the secrets failed: .*locked/);
   const secrets = [read(KEY), read("prod-giteaPassword")];
   rmSync(place("no-ageKey"));
   expect((await flux("1")).failure).toBeUndefined();
@@ -203,6 +203,18 @@ test("an earlier repository is extended, unless an edit would be lost", async ()
   expect(read("site/stacks/prod.yaml")).toContain("# mine\r\n");
   expect(read("site/stacks/prod.yaml")).not.toMatch(/[^\r]\n/);
   expect(git("status", "--short")).toBe("M  modules/all.nix\n");
+});
+
+test("a later --gitops finds disk on modest hosts, and keeps one copy for each zone", async () => {
+  world.facts = { ...memory(16), volumes: mount(50) };
+  await init("1", "2", "3", "--yes");
+  const text = read("site/stacks/prod.yaml")
+    .replace(/kw[12]:\n/g, "$&    labels: { topology.kubernetes.io/zone: cellar }\n")
+    .replace(/kw3:\n/, "$&    labels: { topology.kubernetes.io/region: north }\n");
+  put("site/stacks/prod.yaml", text);
+  expect((await flux("1", "2", "3")).out).toContain("left out: kw3 lacks the label");
+  expect(volumes()).toEqual(["osd 10, var 20", "osd 10, var 20", "var 20"]);
+  expect(rook()).toMatchObject({ spec: { values: { cephBlockPools: pools(1) } } });
 });
 
 test("a second stack has its own add-ons, and the same key", async () => {

@@ -111,6 +111,7 @@ beforeEach(() => {
   box.stub("systemctl", "case $* in *@stopped*) exit 3 ;; show*) echo 0 ;; esac");
   box.stub("blkid", 'case $* in *TYPE*) shift 6; head -n 1 "$1" ;; esac');
   box.stub("ip", "echo []");
+  for (const name of ["nft", "iptables-save", "ip6tables-save"]) box.stub(name, "exit 1");
   put("key.pub", OPERATOR_KEY);
   put("ops/flake.nix", "theirs");
   execFileSync("git", ["init", "--quiet", box.path("ops")]);
@@ -363,6 +364,20 @@ describe("networks", () => {
     expect(out).toContain('microvm-networks.networks."brnat"');
     expect(out).not.toMatch(/microvm-bridge|br0|behind NAT/);
     expect(await init(line)).not.toMatch(/microvm-bridge|left out/);
+  });
+
+  test("a forwarded SSH port and the rules for a VM are named", async () => {
+    facts = network([...lan(), bridge("brnat", "10.0.0.1/24")], "br0");
+    plug("one", 21, "br=brnat", IN_NAT);
+    box.stub("nft", "echo '\ttcp dport 2201 dnat to 10.0.0.21:22'; echo ip daddr 10.0.0.210 drop");
+    box.stub("iptables-save", "echo '-A FORWARD -i brnat -j DROP'");
+    const out = await init("192.0.2.11\none ansible_host=192.0.2.11 ansible_port=2201");
+    expect(out).toContain("dnat to 10.0.0.21:22\n    -A FORWARD -i brnat -j DROP\n");
+    const [, entry = ""] = /add (.*) to networks.brnat.forward/.exec(out) ?? [];
+    put("ops/pulumi/stacks/prod.yaml", text().replace("kind: nat", `$&\n    forward: [${entry}]`));
+    expect(model().hypervisors[0]?.networks?.[0]?.forward).toEqual([
+      { protocol: "tcp", port: 2201, to: "10.0.0.21", toPort: 22 },
+    ]);
   });
 
   test("a nat network has both families", async () => {

@@ -1,14 +1,15 @@
 /** `init` on hosts with newer programs, or with another job. */
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { parseAnswer, parseFacts } from "../../../../cli/init/facts";
 import { requireManageable, warningsOf } from "../../../../cli/init/hosts";
 import { systemModule } from "../../../../cli/init/nixText";
 import { roomOf } from "../../../../cli/init/proposal";
 import { hostOf, memory, network } from "../../../../lab/contract/nixos/surveys";
 import { COMMAND, encodeStdin, script } from "../../../../provider/clients/ssh/script";
+import { NONCE, Sandbox } from "../../../scripts/sandbox";
 
 test.each([
   ["10.3", ["listenaddress", "hostkey", "allowtcpforwarding", "trustedusercakeys"]],
@@ -67,13 +68,17 @@ test.each([
 describe("a host with LUKS", () => {
   const LUKS = {
     devices: "crypt root ext4",
+    unlocks: "root /dev/sda2 - discard",
     hardware: '{ boot.initrd.luks.devices."root".device = "/dev/sda2"; }',
   };
   const secret = (path: string) => `  cp -a ${path} "$tmp/.initrd-secrets/${path}"`;
 
   test.each([
     [{ "grub-unlocks": "yes" }, /GRUB or a key file/],
-    [{ "key-file": "yes" }, /GRUB or a key file/],
+    [{ unlocks: "root /dev/sda2 /dev/sdb keyfile-size=4096" }, /key file/],
+    [{ unlocks: "root /dev/sda2 - tpm2-device=auto" }, /a token/],
+    [{ unlocks: "  cryptsetup luksOpen /dev/sda2 root --key-file=/etc/ssh/disk" }, /key file/],
+    [{ unlocks: undefined }, /does not show how the disk root/],
     [{ "initrd-secrets": secret("/boot/crypto_keyfile.bin") }, /GRUB or a key file/],
     [{ console: "KEYMAP=/nix/store/0000-xkb-console-keymap" }, /keyboard layout/],
   ])("keeps its own configuration with %j", (changes, cause) => {
@@ -89,4 +94,41 @@ describe("a host with LUKS", () => {
     expect(systemModule(host, inherited)).toContain('console.keyMap = "de-latin1";');
     expect(warningsOf(host)).toEqual([expect.stringMatching(/reboot .* passphrase/)]);
   });
+});
+
+test("a keyboard layout that a managed system loses is named", () => {
+  const host = hostOf(1, { console: "KEYMAP=/nix/store/0000-xkb-console-keymap" });
+  expect(warningsOf(host)).toEqual([]);
+  expect(warningsOf(host, { managesSystem: true })).toEqual([expect.stringContaining("keyboard")]);
+});
+
+test("the survey reads records, sparse images, and the crypttab behind the microcode", () => {
+  const box = new Sandbox();
+  const put = (path: string, content: string | Buffer): void => {
+    mkdirSync(dirname(box.path(path)), { recursive: true });
+    writeFileSync(box.path(path), content);
+  };
+  try {
+    const image = box.moved("/var/lib/microvms/kw1/var.img");
+    put("microvms/kw1/var.img", "");
+    truncateSync(image, 2 ** 30);
+    put("state/volumes/kw1.var.json", `${JSON.stringify({ image })}\n`);
+    put("state/vms/kw1.json", "{}\n");
+    const initrd = "microcode\n(\xb5/\xfdcrypttab\0\0root /dev/sda2 /dev/sdb \nhome /dev/sda3 - \n";
+    put("systems/current-system/initrd", Buffer.from(initrd, "latin1"));
+    box.stub("zstd", '[ "$(dd bs=1 count=1)" = "(" ] && cat');
+    box.stub("lsblk", "echo crypt");
+    box.stub("systemctl", `echo ${process.pid}`);
+    const output = box.ask(["survey"], { user: "nobody", interface: "", ask: "" });
+    const facts = parseFacts(parseAnswer(output, NONCE));
+    expect([...facts.records.keys()]).toEqual(["vms/kw1", "volumes/kw1.var"]);
+    expect(facts.allocatedMiB.get(image)).toBeLessThan(1);
+    expect(facts.residentMiB.get("kw1")).toBeGreaterThan(1);
+    expect(facts.unlocks).toEqual([
+      { name: "root", isPlain: false },
+      { name: "home", isPlain: true },
+    ]);
+  } finally {
+    box.remove();
+  }
 });

@@ -168,7 +168,11 @@ test("a system keeps its disks, also encrypted ones, but not the mounts of conta
   ];
   const file = (entries: string[]): string => `{\n${entries.join("")}  swapDevices = [ ];\n}`;
   const hardware = file(disks.flatMap((disk, index) => [disk, containers[index] ?? ""]));
-  const host = hostOf(1, { hardware, devices: "crypt root ext4\ncrypt paging swap" });
+  const host = hostOf(1, {
+    hardware,
+    unlocks: "root /dev/sda2 - ",
+    devices: "crypt root ext4\ncrypt paging swap",
+  });
   expect(host.facts.hardware).toBe(`${file(disks)}\n`);
   expect(() => requireManageable(host)).not.toThrow();
 });

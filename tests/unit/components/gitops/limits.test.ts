@@ -109,7 +109,7 @@ test("aliases in Flux's manifests, which no Kustomization applies", async () => 
   const { gitOps } = loadSiteWithWarnings(copyCase({ name: "flux-instance-chart" }, root)).model;
   const digestOf = (text: string) => {
     writeFileSync(join(root, "tree/flux.yaml"), text);
-    return gitOps && digestOfBuild(gitOps);
+    return gitOps && digestOfBuild(gitOps, jest.fn());
   };
   await expect(digestOf(aliases(2))).resolves.toBeUndefined();
   await expect(digestOf(ALIASES)).rejects.toThrow(/flux.yaml:\d+: its aliases repeat too many/);

@@ -91,6 +91,10 @@ describe("a PCI device", () => {
     [{ [PCI]: [{ "02:00.0 VGA compatible controller": "Example" }] }, "device: 0000:02:00.0"],
     [{ [PCI]: [{ bus: "pci", path: "0000:02:00.0" }] }, "is not a PCI address; write only"],
     [{ [PCI]: { bus: "pci", path: "0000:02:00.0" } }, "must be a list of PCI addresses"],
+    [
+      { [PCI]: ["01:00.0", { "02:00.0 VGA controller": "Devices" }, "Inc. Navi"] },
+      "device: 0000:01:00.0, 0000:02:00.0",
+    ],
     [{ [PCI]: ["pci_0000_02_00_1"] }, "device: 0000:02:00.1"],
     [{ [PCI]: ["/sys/devices/pci0000:00/0000:00:01.0/0000:02:00.0"] }, "device: 0000:02:00.0"],
     [{ [PCI]: "10de:2684,10de:22ba" }, "lspci -D -d 10de:2684"],

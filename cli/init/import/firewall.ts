@@ -1,0 +1,53 @@
+/**
+ * Names what the firewall of a host does for imported VMs. Nothing is copied: a port in `forward`
+ * is open to everyone, and the host's rule may not be. Pure.
+ */
+import { addressOf, networkOf } from "../../../contract/ip";
+import { printable } from "../../../provider/base/printable";
+import type { SiteModel, VmModel } from "../../../site/model";
+import type { ListedVm } from "../inventory/machines";
+import { indented } from "../report";
+import type { OfHost } from "./reading";
+
+const MAX_RULES = 20;
+
+export function firewallNotes(
+  { host, firewall }: OfHost,
+  model: SiteModel,
+  listed: readonly ListedVm[],
+): string[] {
+  const vms = model.vms.filter(({ hypervisor }) => hypervisor === host.name);
+  const ports = new Map(listed.filter((vm) => vm.isBehindPort).map((vm) => [vm.name, vm.port]));
+  const notes = vms.flatMap((vm) => portNote(vm, ports.get(vm.name)));
+  const marks = new Set(
+    vms.flatMap(({ ip, card }) => [
+      ip,
+      card?.network?.bridge,
+      ...(card?.addresses ?? []).flatMap((one) => [addressOf(one), addressOf(networkOf(one))]),
+    ]),
+  );
+  const rules = [...new Set(firewall.map((line) => printable(line.trim())))].filter((line) =>
+    line
+      .split(/[\s",/[\]]+/)
+      .some((word) => marks.has(word) || marks.has(word.replace(/:[\d-]+$/, ""))),
+  );
+  if (rules.length === 0) return notes;
+  const more = rules.length > MAX_RULES ? [`and ${rules.length - MAX_RULES} more`] : [];
+  return [
+    ...notes,
+    `The site lacks these firewall rules of ${host.name}, which name its VMs or their networks:\n` +
+      indented([...rules.slice(0, MAX_RULES), ...more]),
+  ];
+}
+
+function portNote({ name, hypervisor, card }: VmModel, port: number | undefined): string[] {
+  if (port === undefined) return [];
+  const remedy =
+    card?.network?.kind === "nat"
+      ? `add { port: ${port}, to: ${name}, toPort: 22 } to networks.${card.network.name}.forward`
+      : "leave its rule in the configuration of the host";
+  return [
+    `The inventory reaches ${name} at port ${port} of ${hypervisor}. Pulumi does not need that ` +
+      `port. To keep it, ${remedy}.`,
+  ];
+}
