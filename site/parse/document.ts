@@ -110,7 +110,14 @@ const REMEDIES: Partial<Record<ErrorCode, string>> = {
 /** Lines of known_hosts, and addresses with a port, that start with a character of YAML. */
 const NEEDS_QUOTES = /(?::|^ *-) +(?:\|1\||\[[\w.:-]+\]:\d)/;
 
+/** The name of a device has colons, commas and brackets. */
+const OF_LSPCI = /^[^#]*\b[0-9a-f]{2}:[01][0-9a-f]\.[0-7] [A-Z3][^:]*: /;
+
 function syntaxIssue({ code, message }: YAMLError, line: string): Issue {
+  if (OF_LSPCI.test(line.slice(0, 200))) {
+    const remedy = "write only the address of each device in pciDevices";
+    return { path: [], code: "syntax", what: "a line of lspci is not YAML", remedy };
+  }
   if (NEEDS_QUOTES.test(line)) {
     const what = "the value starts with a character that has a meaning in YAML";
     return { path: [], code: "syntax", what, remedy: "put the value in quotes" };
