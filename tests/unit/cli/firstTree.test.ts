@@ -34,7 +34,7 @@ async function preview(outputs = {}): Promise<string> {
   const gitOps = { ...model.gitOps };
   delete gitOps.repository;
   await readSiteGitOps(gitOps, model);
-  return warn.mock.calls.join("\n");
+  return warn.mock.calls.map(([text]) => text).join("\n");
 }
 
 const EMPTY = /flux.yaml is empty.* flux install --export/;

@@ -341,7 +341,7 @@ describe("a second stack on the same hosts", () => {
     expect(second).toEqual([{ ...first?.[0], forward: [] }]);
   });
 
-  test("gets one error beside a full site of an earlier release, and its remedy works", async () => {
+  test("gets one error beside a full and exclusive site, and its remedy works", async () => {
     await init("1", "--yes");
     edit(/shared: true/, "shared: false");
     edit(/memory: 12GiB/, "memory: 20GiB");
