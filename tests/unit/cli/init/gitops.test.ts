@@ -360,7 +360,7 @@ describe("a second stack on the same hosts", () => {
     world.facts = { records: record("hosts/host", {}) };
     expect(String((await staging("1")).failure)).toMatch(/stack prod .* does not share hv1/);
     expect((await init("1", "--yes")).failure).toBeUndefined();
-    world.facts = { records: record("hosts/shared-1", { wants: 1 }) };
+    world.facts = { records: record("hosts/shared-1", { wants: "all" }) };
     expect(String((await staging("1")).failure)).toMatch(/shared-1.json cannot be read/);
     world.facts = {};
     edit(/vcpu:/, "vpcu:");
