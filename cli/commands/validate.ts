@@ -1,11 +1,8 @@
 /** `pulumi-microvm validate`: checks the site file, its GitOps tree and its flake. */
-import { join } from "node:path";
 import { plural } from "../../contract/plural";
-import { evaluateSite } from "../../components/evaluation/evaluate";
-import { runDirectly } from "../../components/evaluation/nix";
 import { CliError, EXIT, messageOf } from "../errors";
 import type { ExitCode } from "../errors";
-import { readSite, siteFile } from "../state/site";
+import { evaluateFlake, readSite, siteFile } from "../state/site";
 import { staleCopies } from "../state/siteCopy";
 import type { StackFlags } from "../state/state";
 import { checkTree } from "../state/tree";
@@ -31,14 +28,8 @@ export async function validate(terminal: Terminal, flags: ValidateFlags): Promis
   const counts = `${plural(hypervisors.length, "hypervisor")}, ${plural(vms.length, "VM")}`;
   terminal.print(`${file}: ${counts}: no errors`);
   if (!flake) return EXIT.done;
-  // A separate directory, so that a faulty site does not replace the site.json of a stack.
-  const place = join(directory, ".site", ".validate");
   try {
-    const note = (text: string): void => terminal.note(text);
-    const report = { progress: note, note };
-    const output = await terminal.during(`evaluating ${model.flake}`, () =>
-      evaluateSite(model, place, runDirectly, runDirectly, report),
-    );
+    const output = await evaluateFlake(terminal, directory, model);
     const machines = Object.keys(output.machines).length;
     terminal.print(`${model.flake}: evaluates, ${plural(machines, "VM")}`);
     return EXIT.done;

@@ -7,10 +7,22 @@ import { join } from "node:path";
 import { FLUX_CLI } from "../../lab/kubernetes/addOns";
 import { makeSource } from "../../lab/kubernetes/ensure";
 import { soakDescribe } from "../selection";
-import { awaitBuilt, ok } from "./lab";
+import { awaitBuilt, ok, on } from "./lab";
 import { LIMIT_MS, NewUser } from "./newUser";
 
 jest.setTimeout(2 * LIMIT_MS);
+
+/** What `init` proposes must not depend on the free disk of this machine. The image is sparse. */
+const MOUNT_DISK = `set -e
+truncate -s 200G /var/tmp/disk
+mkfs.ext4 -q -T largefile4 -O ^has_journal /var/tmp/disk
+mount -o loop,noinit_itable /var/tmp/disk /var/lib/microvms
+rm -r /var/tmp/disk /var/lib/microvms/lost+found
+install -d -o microvm -g kvm -m 0775 /var/lib/microvms`;
+
+async function onHosts(script: string) {
+  for (const host of ["hv1", "hv2"]) await on(host, script);
+}
 
 soakDescribe("a new user", () => {
   const user = new NewUser();
@@ -25,17 +37,21 @@ soakDescribe("a new user", () => {
   for (const program of ["k0s", "flux", "gitea"] as const) awaitBuilt(program);
   beforeAll(async () => {
     await user.prepare();
+    await onHosts(MOUNT_DISK);
     symlinkSync(join(await makeSource(FLUX_CLI), "flux"), join(user.programs, "flux"));
     await sh("git config --global user.name lab", "git config --global user.email lab@example.org");
   });
-  afterAll(() => user.remove("staging", "prod"));
+  afterAll(async () => {
+    await user.remove("staging", "prod");
+    await onHosts("umount /var/lib/microvms");
+  });
 
   test("with the step on the hosts, at most six commands lead to Ready HelmReleases", async () => {
     const commands = user.commandsOf("README.md", "--gitops");
     expect(commands.length + 1).toBeLessThanOrEqual(6);
     const text = await ok(user.shell(commands));
     expect(text).toMatch(/^kw1 +Ready .*\nkw2 +Ready /m);
-    // The hosts have the memory and the disk of this machine.
+    // The hosts have the memory of this machine.
     const ceph = text.includes("There is no Ceph, because")
       ? []
       : ["ceph-csi-drivers", "rook-ceph", "rook-ceph-cluster"];
