@@ -1,6 +1,7 @@
 /** A rollback of the host's system restores the network of the previous system. */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { wrap } from "./background";
 import { system } from "./operations";
 import { Sandbox } from "./sandbox";
 
@@ -55,13 +56,36 @@ test("a system that was never activated has no bridge to remove", () => {
   expect(changes()).toBe("");
 });
 
-test("a rollback gives a static card its address again", () => {
-  const wanted = system(box);
+describe("a rollback to a system with a static card", () => {
   const unit = "network-addresses-eno1.service";
-  mkdirSync(box.path("store/a/etc/systemd/system"), { recursive: true });
-  box.write(`store/a/etc/systemd/system/${unit}`, "[Service]\n");
-  expect(box.run("system-switch", wanted).code).toBe(0);
-  expect(existsSync(box.path("units", unit))).toBe(false);
-  expect(rollBack().code).toBe(0);
-  expect(existsSync(box.path("units", unit))).toBe(true);
+  const hasAddress = (): boolean => existsSync(box.path("units", unit));
+  beforeEach(() => {
+    const wanted = system(box);
+    mkdirSync(box.path("store/a/etc/systemd/system"), { recursive: true });
+    box.write(`store/a/etc/systemd/system/${unit}`, "[Service]\n");
+    expect(box.run("system-switch", wanted).code).toBe(0);
+  });
+
+  test("gives the card its address again", () => {
+    expect(hasAddress()).toBe(false);
+    expect(rollBack().code).toBe(0);
+    expect(hasAddress()).toBe(true);
+  });
+
+  test("is repeated if the address fails", () => {
+    wrap(box, "systemctl", `[ "$*" != "start ${unit}" ] && exec "$STUB" "$@"`);
+    const failed = rollBack();
+    expect(failed.code).toBe(1);
+    expect(JSON.stringify(failed)).toContain(`did not start: ${unit}`);
+    expect(box.running()).toEqual({ current: "a", phase: "rolling-back" });
+    wrap(box, "systemctl", 'exec "$STUB" "$@"');
+    expect(rollBack().code).toBe(0);
+    expect(hasAddress()).toBe(true);
+  });
+
+  test("does not wait for a missing card", () => {
+    box.stub("ip", "exit 1");
+    expect(rollBack().code).toBe(0);
+    expect(hasAddress()).toBe(false);
+  });
 });

@@ -63,20 +63,24 @@ drop_bridges() {
 }
 
 # start_addresses: starts the units that give cards the static addresses of $previous. Since NixOS
-# 26.05 only the card's device wants such a unit, so a switch does not start it. Does not wait,
-# because a card may be missing.
+# 26.05 only the card's device wants such a unit, so a switch does not start it. Sets `unstarted` to
+# those that failed. The unit of a missing card starts when the card appears.
 start_addresses() {
   for addresses in "$previous"/etc/systemd/system/network-addresses-*.service; do
     [ -f "$addresses" ] || continue
-    journal "starting ${addresses##*/} of $previous"
-    order systemctl start --no-block "${addresses##*/}" || true
+    addresses=${addresses##*/}
+    card=${addresses#network-addresses-}
+    ip link show dev "${card%.service}" >/dev/null 2>&1 || continue
+    journal "starting $addresses of $previous"
+    order systemctl start "$addresses" || unstarted="$unstarted $addresses"
   done
 }
 
 # roll_back: activates $previous again. $previous is the default of the next boot all the time.
-# Returns false if $previous could not be activated. Stops the running switch first, because it
-# holds the lock of switch-to-configuration.
+# Returns false if $previous could not be activated, or lacks an address. Stops the running switch
+# first, because it holds the lock of switch-to-configuration.
 roll_back() {
+  unstarted=
   status "rolling back to $previous"
   journal "rolling back from $new to $previous"
   put_trial rolling-back
@@ -89,12 +93,15 @@ roll_back() {
     return 1
   fi
   start_addresses
+  [ -z "$unstarted" ] || return 1
   disarm
   give_up
 }
 
 no_way_back() {
-  fail operation "the rollback to $previous failed: $(meaning "$code"): $(switch_lines)" \
+  cause="$(meaning "$code"): $(switch_lines)"
+  [ -z "$unstarted" ] || cause="these units did not start:$unstarted"
+  fail operation "the rollback to $previous failed: $cause" \
     "The host retries. Reboot it to boot $previous, or run up with another system."
 }
 
