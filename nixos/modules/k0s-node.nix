@@ -42,6 +42,9 @@ let
     balancing.keepalived.vrrpInstances or [ ]
   );
 
+  card = config.systemd.network.networks."10-site";
+  gateways = card.gateway ++ builtins.catAttrs "Gateway" card.routes;
+
   isDualStack = cfg.dualStack != null;
   # k0s-nix has no option for it, and declaring one would change the k0s.yaml of every cluster.
   dualStackConfiguration = (pkgs.formats.yaml { }).generate "k0s.yaml" {
@@ -395,6 +398,30 @@ in
         ManageForeignRoutingPolicyRules = false;
       };
     }
+
+    # So a networkd that restarts also keeps the route through a previous gateway.
+    (mkIf (config.microvm-guest.network or null != null) {
+      systemd.services.pulumi-microvm-gateways = {
+        description = "Remove the default routes through previous gateways";
+        wantedBy = [ "multi-user.target" ];
+        after = [ "systemd-networkd.service" ];
+        path = [ pkgs.iproute2 ];
+        serviceConfig = {
+          Type = "oneshot";
+          RemainAfterExit = true;
+        };
+        script = ''
+          record=/run/pulumi-microvm-gateways
+          gateways="${toString gateways}"
+          for previous in $(cat "$record" 2>/dev/null); do
+            case " $gateways " in *" $previous "*) continue ;; esac
+            # After a reload, networkd has removed it already.
+            ip route delete default via "$previous" proto static 2>/dev/null || true
+          done
+          echo "$gateways" >"$record"
+        '';
+      };
+    })
 
     (mkIf (isController && cfg.backup.schedule != "none") {
       systemd.services.k0s-backup = {

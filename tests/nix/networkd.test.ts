@@ -2,7 +2,7 @@
  * The bridge of a hypervisor under the real systemd-networkd: which addresses and routes remain.
  */
 import { SOAK } from "../selection";
-import { NetworkdHost, bridgeUnits } from "./networkd";
+import { NetworkdHost, bridgeUnits, controllerUnits } from "./networkd";
 
 let host: NetworkdHost;
 beforeEach(async () => {
@@ -86,6 +86,18 @@ test("an edited gateway replaces the previous route, and a removed one removes i
   await host.configured("br0", "eno1");
   expect(host.defaultRoutes()).toEqual([]);
   expect(host.addresses("br0")).toEqual(["192.0.2.11"]);
+});
+
+test("a controller keeps its virtual IP and has one route after each gateway", async () => {
+  host.ip("host", "address add 192.0.2.20/32 dev eno1");
+  for (const gateway of ["192.0.2.1", "192.0.2.254", "192.0.2.254", "192.0.2.1"]) {
+    const units = controllerUnits(gateway);
+    await host.restart(units);
+    await host.until("the route", () => host.defaultRoutes().includes(`${gateway} eno1`));
+    expect(host.run(units.script)).toBe(0);
+    expect(host.defaultRoutes()).toEqual([`${gateway} eno1`]);
+  }
+  expect(host.addresses("eno1").sort()).toEqual(["192.0.2.20", "192.0.2.21"]);
 });
 
 test("an earlier unit connects a VM to the bridge of another stack", async () => {

@@ -59,11 +59,32 @@ export function bridgeUnits(options: string, card = "eno1"): Units {
         startPre = c.systemd.services.systemd-networkd.serviceConfig.ExecStartPre;
       }`),
   );
-  const files: Record<string, string> = {};
+  const files = networkFiles(found.networks);
   for (const [name, { netdevConfig }] of Object.entries(found.netdevs)) {
     files[`${name}.netdev`] = section("NetDev", netdevConfig);
   }
-  for (const [name, unit] of Object.entries(found.networks)) {
+  return { files, release: found.startPre[0].split(" ").slice(2) };
+}
+
+/** A controller with the virtual IP. `script` runs after networkd has started. */
+export function controllerUnits(gateway: string): Units & { script: string } {
+  const found = z.object({ networks, script: z.string() }).parse(
+    evaluate(`let c = t.guest [ t.k0sModule t.ours.k0s-node {
+        microvm-guest.network =
+          { ip = "192.0.2.21"; prefixLength = 24; gateway = "${gateway}"; };
+        k0s-node = { enable = true; role = "controller"; virtualIp.address = "192.0.2.20"; };
+      } ];
+      in {
+        networks.site = c.systemd.network.networks."10-site" // { matchConfig.Name = "eno1"; };
+        inherit (c.systemd.services.pulumi-microvm-gateways) script;
+      }`),
+  );
+  return { files: networkFiles(found.networks), script: found.script };
+}
+
+function networkFiles(units: z.infer<typeof networks>): Record<string, string> {
+  const files: Record<string, string> = {};
+  for (const [name, unit] of Object.entries(units)) {
     const lists = [
       ...unit.address.map((value) => `Address=${value}`),
       ...unit.gateway.map((value) => `Gateway=${value}`),
@@ -74,7 +95,7 @@ export function bridgeUnits(options: string, card = "eno1"): Units {
       section("Link", unit.linkConfig) +
       section("Network", unit.networkConfig, lists);
   }
-  return { files, release: found.startPre[0].split(" ").slice(2) };
+  return files;
 }
 
 const PLACES = ["host", "lan", "vm"] as const;
@@ -179,6 +200,11 @@ export class NetworkdHost {
   isOnline(): boolean {
     const command = [`${daemon ?? ""}-wait-online`, "--any", "--timeout=5"];
     return spawnSync("nsenter", [...this.within("host", ["-m"]), ...command]).status === 0;
+  }
+
+  /** Runs the script of a unit, and returns its exit code. */
+  run(script: string): number | null {
+    return spawnSync("nsenter", [...this.within("host", ["-m"]), "bash", "-ec", script]).status;
   }
 
   /** The ports of a bridge. */
