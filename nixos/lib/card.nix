@@ -28,6 +28,10 @@ let
       concatStringsSep " " ([ network.name (network.bridge or "-") ] ++ routed)
     }
   '';
+  # With br_netfilter, the bridge itself returns what a VM sends to its own forwarded port.
+  hairpin = lib.optionalString (kind == "nat") ''
+    PATH=${pkgs.iproute2}/bin:$PATH ip link set dev ${namedTap} type bridge_slave hairpin on
+  '';
 in
 {
   tap = if network == null then tap else namedTap;
@@ -49,7 +53,7 @@ in
   };
 
   binScripts = lib.optionalAttrs (network != null) {
-    tap-up = lib.mkAfter (command "join");
+    tap-up = lib.mkAfter (command "join" + hairpin);
     tap-down = lib.mkAfter (command "leave");
   };
 }

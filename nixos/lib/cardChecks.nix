@@ -39,13 +39,20 @@ let
     in
     toString (keys.Name or null) == card || (keys != { } && all holds (attrNames keys));
 
-  earlier =
-    card:
+  mayMatch =
+    card: keys:
+    any (key: keys ? ${key}) [ "MACAddress" "PermanentMACAddress" "Path" "Driver" "Property" ]
+    && hasName card (keys.Name or "*")
+    && !(matches card keys);
+
+  earlier = earlierThat matches;
+  earlierThat =
+    selects: card:
     filter (
       name:
       "${name}.network" < "10-${card}.network"
       && units.${name}.enable or true
-      && matches card units.${name}.matchConfig
+      && selects card units.${name}.matchConfig
     ) (attrNames units);
 
   hasAddress =
@@ -70,6 +77,16 @@ let
 in
 {
   inherit earlier;
+
+  # Warnings, because an evaluation does not know the hardware.
+  doubts =
+    card:
+    map (
+      name:
+      "${module}: ${optionsOf [ name ]} selects a card by its hardware. If that is ${card}, "
+      + "networkd ignores our unit and the VMs are cut off; remove that unit, or add the name of "
+      + "its card as matchConfig.Name."
+    ) (earlierThat mayMatch card);
 
   # master: the bridge or the bond. An earlier unit may add the card to it in place of ours.
   ofPort =

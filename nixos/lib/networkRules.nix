@@ -63,13 +63,26 @@ let
   chain =
     name: head: rules:
     [ "  chain ${name} {" ] ++ map (line: "    ${line}") (head ++ rules) ++ [ "  }" ];
-  hook =
-    name: type: priority:
-    chain name [ "type ${type} hook ${name} priority ${toString priority};" ];
+  hookAs =
+    name: place: type: priority:
+    chain name [ "type ${type} hook ${place} priority ${toString priority};" ];
+  hook = name: hookAs name name;
   toForwarded = "fib daddr type local jump forwarded";
   table = "table inet microvm-networks";
 
+  # Only packets with this mark pass the lock of a network: host-networks.sh. They have it only
+  # while they are routed, so other rules do not see it.
+  unlock = _: cidr: "${ipOf cidr} daddr ${cidr} fib daddr type unicast mark set mark | 0x10000000";
+  unmark = _: cidr: "${ipOf cidr} daddr ${cidr} mark set mark & 0xefffffff";
+
+  # A routed VM must not become the router of the host.
+  ofRouted = hookAs "routed" "input" "filter" 0 [
+    "iifname \"vn-*\" icmpv6 type nd-router-advert drop"
+  ];
+
   chains = [
+    (hookAs "unlock" "prerouting" "filter" 1000 (eachAddress unlock))
+    (hookAs "unmark" "forward" "filter" (-1000) (eachAddress unmark))
     (chain "forwarded" [ ] (concatMap (one: map forwardOf one.forward) nat))
     (hook "prerouting" "nat" (-100) [ toForwarded ])
     (hook "output" "nat" (-100) [
@@ -93,7 +106,7 @@ let
     (hook "input" "filter" 0 (map (one: "${closedOf one} drop") unnumbered))
   ];
 in
-# One transaction replaces the table. Without chains, it makes the kernel track no connection.
+# One transaction replaces the table. Without `chains`, it makes the kernel track no connection.
 concatStringsSep "\n" (
   [
     table
@@ -101,5 +114,6 @@ concatStringsSep "\n" (
     "${table} {"
   ]
   ++ (if nat ++ unnumbered == [ ] then [ ] else builtins.concatLists chains)
+  ++ (if any ({ kind, ... }: kind == "routed") networks then ofRouted else [ ])
   ++ [ "}\n" ]
 )

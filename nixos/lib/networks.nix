@@ -210,6 +210,12 @@ let
     ++ map (one: "net/ipv4/conf/${one.bridge}/arp_ignore") (filter isUnnumbered bridged)
   );
 
+  # The first form holds before the bridge exists, and the second after it has left the site.
+  locksOf = bridge: cidr: [ "dst ${cidr}" "dst ${cidr} dev ${bridge}" ];
+  locks =
+    concatMap (one: concatMap (locksOf one.bridge) one.addresses) (ofKind [ "nat" ])
+    ++ map (one: "dst 0.0.0.0/0 dev ${one.bridge}") (filter isUnnumbered bridged);
+
   fixed = name: {
     inherit name;
     dhcp = false;
@@ -219,6 +225,7 @@ let
 in
 {
   inherit networks settings trunks;
+  bridges = map (one: one.bridge) bridged;
   natBridges = map (one: one.bridge) (ofKind [ "nat" ]);
   # The interfaces that are a port of a bridge or of a bond.
   attached =
@@ -252,7 +259,8 @@ in
     );
 
   plan = concatStringsSep "\n" (
-    [ "rules ${builtins.toFile "microvm-networks.nft" (import ./networkRules.nix networks)}" ]
+    map (selector: "lock ${selector}") locks
+    ++ [ "rules ${builtins.toFile "microvm-networks.nft" (import ./networkRules.nix networks)}" ]
     ++ optional (lan != null) "lan ${lan.name}"
     ++ map (one: "link ${portOf one} vlan:${one.nic}") vlans
     ++ map (one: "link ${one.bridge} bridge") bridged

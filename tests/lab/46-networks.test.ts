@@ -171,7 +171,11 @@ test("up restores bridges, rules, taps and routes, and restarts no VM", async ()
     `set -e; ip link set vb-dual nomaster; ip link set vn-near down
     echo 0 >/proc/sys/net/ipv4/conf/br0/proxy_arp`,
   );
+  await on("hv1", "ip xfrm policy flush; systemd-run --unit=own-service /usr/bin/nc -dlk 6443");
   const text = await previewText();
+  await on("hv1", "systemctl stop own-service");
+  expect(text).toContain("hv1: nc listens on the tcp port 6443");
+  expect(text).toContain("an IPsec policy that isolates a network is missing");
   expect(text).toMatch(/hv1: its networks are restored: there is no bridge br-other; the rules/);
   for (const name of ["w1", "alone", "web", "dual", "near"]) {
     expect(text).toContain(`${name}: its tap is connected to`);
@@ -182,6 +186,35 @@ test("up restores bridges, rules, taps and routes, and restarts no VM", async ()
   expect(await connects("operator", "198.18.0.11", 6443)).toBe(true);
   expect(await connects("alone", "198.19.1.31")).toBe(false);
   await awaitConnection("operator", "2001:2:0:9::21");
+});
+
+soakTest("a nat network stays closed while its unit is stopped", async () => {
+  await on("hv1", "systemctl stop microvm-networks");
+  expect(await connects("hv1", "198.19.1.31")).toBe(true);
+  expect(await connects("web", "198.19.1.31")).toBe(false);
+  expect(await connects("web", "2001:2:0:1::31")).toBe(false);
+  await up();
+  await expectNoChanges();
+  expect(await connects("operator", "198.18.0.11", 6443)).toBe(true);
+});
+
+soakTest("a firewall that cuts the VMs off gets the rules of the remedy", async () => {
+  await on("hv1", "iptables -P FORWARD DROP");
+  expect(await connects("w1", "198.18.0.71")).toBe(false);
+  const cure = (await operator.refusal({})).match(/iptables -t filter .*?ACCEPT/g) ?? [];
+  // With a switch ahead, the preview cannot know whether the new system has the rules.
+  const next = { "networks.private.advertise": true };
+  await followRemedy(operator, {
+    refused: next,
+    says: ["drops the packets of the VMs on br-private", "set checks.bridge to warn until it runs"],
+    steps: [
+      { ...next, "hypervisors.hv1.checks.bridge": "warn" },
+      () => on("hv1", cure.join(";")),
+      {},
+    ],
+  });
+  expect(await connects("w1", "198.18.0.71")).toBe(true);
+  await on("hv1", "iptables -P FORWARD ACCEPT; iptables -F FORWARD");
 });
 
 soakTest("allowFrom opens one direction, and a network leaves with its last VM", async () => {

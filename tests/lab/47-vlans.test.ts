@@ -1,5 +1,6 @@
 /**
  * VLANs, bonds and DHCP with the real systemd-networkd and the files that our modules generate.
+ * vlans/other-jobs.sh adds br_netfilter, both firewalls of NixOS, and the loss of our rules.
  * They run in QEMU with Debian's kernel, because the kernel of this machine may lack them. That
  * machine has no network card: vlans/scenario.sh makes a switch, a host and a VM of namespaces.
  */
@@ -32,6 +33,21 @@ const BASE: Changes = {
 };
 const SYSTEMS: Record<string, Changes> = {
   first: {},
+  busy: {
+    "networks.private": {
+      kind: "nat",
+      cidr: ["198.19.1.0/24", "2001:2:0:1::/64"],
+      forward: [{ port: 8080, to: "app" }],
+    },
+    "vms.app": {
+      hypervisor: "hv2",
+      vcpu: 1,
+      memory: "1GiB",
+      network: "private",
+      ip: ["198.19.1.21", "2001:2:0:1::21"],
+    },
+    "hypervisors.hv2.hostIp": ["198.18.0.12/24", "2001:2::12/64"],
+  },
   second: {
     "networks.servers.id": 30,
     "hypervisors.hv2.bonds.bond0.mode": "active-backup",
@@ -49,21 +65,23 @@ const SYSTEMS: Record<string, Changes> = {
 
 const texts = z.record(z.string(), z.string());
 const rendered = z.object({
-  hypervisors: z.object({ hv2: z.object({ files: texts }) }),
-  machines: z.object({ web: texts.optional() }),
+  hypervisors: z.object({ hv2: z.object({ files: texts, firewall: z.string() }) }),
+  machines: z.record(z.string(), texts),
 });
 
-/** Writes the host's files below NAME/etc, and those of the VM to NAME/web. */
-async function writeSystem(name: string, changes: Changes): Promise<void> {
+/** Writes the host's files below NAME/etc, its firewall, and those of each VM to NAME/VM. */
+async function writeSystem(name: string, changes: Changes, module = ""): Promise<void> {
   const files = siteFiles(siteWith({ ...BASE, ...changes }).model);
   const expression = `import ${checkout}/tests/nix/rendered.nix {
     site = builtins.fromJSON (builtins.getEnv "SITE");
     hosts = builtins.fromJSON (builtins.getEnv "HOSTS");
+    module = { ${module} };
   }`;
   const env = { ...process.env, SITE: files["site.json"], HOSTS: files["hosts.json"] };
   const words = ["--eval", "--strict", "--json", "--read-write-mode", "--expr", expression];
   const found = rendered.parse(JSON.parse(await run(["nix-instantiate", ...words], { env })));
-  const parts = { etc: found.hypervisors.hv2.files, web: found.machines.web ?? {} };
+  const { files: etc, firewall } = found.hypervisors.hv2;
+  const parts = { etc, ".": { firewall }, ...found.machines };
   for (const [part, all] of Object.entries(parts)) {
     for (const [path, text] of Object.entries(all)) {
       const file = join(scratch, name, part, path);
@@ -73,8 +91,9 @@ async function writeSystem(name: string, changes: Changes): Promise<void> {
   }
 }
 
-test("a host has VLANs on a bond, changes them, and then gets its address by DHCP", async () => {
+test("a host has VLANs on a bond, also beside other jobs, changes them, and then gets its address by DHCP", async () => {
   for (const [name, changes] of Object.entries(SYSTEMS)) await writeSystem(name, changes);
+  await writeSystem("nftables", SYSTEMS["busy"] ?? {}, "networking.nftables.enable = true;");
   cpSync(join(__dirname, "vlans"), scratch, { recursive: true });
   const printed = await run(
     [

@@ -62,6 +62,9 @@ in
     networking.firewall.extraCommands = option types.lines "";
     networking.firewall.extraForwardRules = option types.lines "";
     networking.firewall.extraInputRules = option types.lines "";
+    networking.firewall.extraReversePathFilterRules = option types.lines "";
+    networking.firewall.extraStopCommands = option types.lines "";
+    networking.nftables.tables = attrsOf types.raw;
     networking.nftables.enable = bool;
     networking.nftables.flushRuleset = bool;
     networking.proxy.httpProxy = nullOr types.str;

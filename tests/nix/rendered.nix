@@ -2,7 +2,12 @@
 # them with the real systemd-networkd.
 #
 # site, hosts  the parsed site.json and hosts.json
-{ site, hosts }:
+# module       a further module of each host
+{
+  site,
+  hosts,
+  module ? { },
+}:
 let
   inherit (builtins)
     attrNames
@@ -17,7 +22,10 @@ let
   inherit (t) lib;
 
   # As the template's modules/host.nix.
-  ofHost = name: _: { microvm-bridge.gateway = hosts.${name}.gateway; };
+  ofHost = name: _: {
+    imports = [ module ];
+    microvm-bridge.gateway = hosts.${name}.gateway;
+  };
   systems = t.systems site { hypervisors = mapAttrs ofHost site.hypervisors; };
 
   linesOf =
@@ -102,10 +110,16 @@ let
           "systemd/system/systemd-networkd.service.d/modules.conf" =
             service services.systemd-networkd;
         }
+        // listToAttrs (
+          map (name: {
+            name = "systemd/system/${name}.service";
+            value = service services.${name};
+          }) (builtins.filter (lib.hasPrefix "microvm-networks") (attrNames services))
+        )
         // lib.optionalAttrs (services ? microvm-networks) {
-          "systemd/system/microvm-networks.service" = service services.microvm-networks;
           "microvm-networks.json" = config.environment.etc."microvm-networks.json".text;
         };
+      firewall = import ./firewall.nix config.networking;
       access = (import ../../nixos/lib/access.nix config).network or null;
     };
 

@@ -3,58 +3,21 @@
 # nixpkgs, microvm  the directories of the inputs
 { nixpkgs, microvm }:
 let
-  # As nixos-generate-config writes it, with the lines that the documentation adds.
-  base =
-    { lib, ... }:
-    {
-      imports = [
-        "${microvm}/nixos-modules/host"
-        ../../../nixos/modules/hypervisor.nix
-      ];
-      networking.useDHCP = lib.mkDefault true;
-      nixpkgs.hostPlatform = lib.mkDefault "x86_64-linux";
-      boot.loader.systemd-boot.enable = true;
-      fileSystems."/" = {
-        device = "/dev/disk/by-label/nixos";
-        fsType = "ext4";
-      };
-      system.stateVersion = "25.11";
-    };
-  lan.microvm-bridge = {
-    physicalNic = "eno1";
-    address = "192.0.2.11/24";
-    gateway = "192.0.2.1";
-  };
-  nat.microvm-networks.networks.private = {
-    kind = "nat";
-    bridge = "br-private";
-    addresses = [ "10.0.0.1/24" ];
-  };
+  inherit (import ./hosts.nix { inherit nixpkgs microvm; }) kept faultsOf lan nat;
   on = address: prefixLength: [ { inherit address prefixLength; } ];
 
   factsOf =
     name: networking:
     let
-      inherit
-        (import "${nixpkgs}/nixos" {
-          system = null;
-          configuration = {
-            imports = [
-              base
-              (if name == "natOnly" then nat else lan)
-            ];
-            inherit networking;
-          };
-        })
-        config
-        ;
+      config = kept [
+        (if name == "natOnly" then nat else lan)
+        { inherit networking; }
+      ];
       inherit (config.systemd.network) networks;
       gatewaysOf = unit: map (route: route.Gateway) (networks.${unit}.routes or [ ]);
     in
     {
-      faults =
-        config.warnings
-        ++ map (one: one.message) (builtins.filter (one: !one.assertion) config.assertions);
+      faults = faultsOf config;
       address = networks."10-br0".address or [ ];
       gateways = gatewaysOf "10-br0";
       otherGateways = gatewaysOf "40-eno2";

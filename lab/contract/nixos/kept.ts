@@ -48,7 +48,7 @@ export async function checkPlainHost(report: Report, inputs: Inputs): Promise<vo
     const packages = strings.parse(await evaluate("plain.nix", { nixpkgs }));
     const programs = new Set(packages.flatMap(programsOfPackage));
     const missing = programsOfScripts(FIRST_SCRIPTS).filter((one) => !programs.has(one));
-    // The probe calls them only if the host has named networks, and while libvirtd runs.
+    // The probe needs them only if the host has named networks, and while libvirtd runs.
     same(missing.sort(), ["nft", "virsh"], "programs that it lacks");
   });
 }

@@ -12,10 +12,55 @@ const facts = z.object({
   failing: z.object({ ownUnits: strings, storeOnDisk: strings }),
 });
 
+const firewall = z.object({ real: z.string(), lab: z.string() });
+const firewalls = z.object({ iptables: firewall, nftables: firewall });
+
+/** As in otherJobs.nix. */
+const JOBS = [
+  "Docker and networking.nat",
+  "Tailscale and WireGuard",
+  "NetworkManager, ZFS and LUKS",
+  "nftables and all other jobs",
+];
+
+const linesOf = (text: string): string[] =>
+  text
+    .split("\n")
+    .map((line) =>
+      line
+        .replace(/#.*| comment ".*"/, "")
+        .replace(/ +/g, " ")
+        .trim(),
+    )
+    .filter((line) => !["", "}", "RULES"].includes(line));
+
+/** The rules for packets that pass through the host. */
+const PASSING = {
+  iptables: (text: string) => linesOf(text).filter((line) => line.includes("-t mangle")),
+  nftables: (text: string) =>
+    linesOf(
+      text.slice(text.indexOf("chain rpfilter {")).replace(/chain input .*(?=chain forward )/s, ""),
+    ),
+};
+
 export async function checkOtherJobs(report: Report, inputs: Inputs): Promise<void> {
+  const { nixpkgs, microvm } = directoriesOf(inputs);
+  const valueOf = (part: string) => evaluate("otherJobs.nix", { nixpkgs, microvm, part });
+  for (const job of JOBS) {
+    await report.check(`every kind of network evaluates beside ${job}`, async () => {
+      same(strings.parse(await valueOf(job)), [], "warnings and failed assertions");
+    });
+  }
+  await report.check("tests/nix/firewall.nix has the rules of both firewalls", async () => {
+    const found = firewalls.parse(await valueOf("firewalls"));
+    for (const kind of ["iptables", "nftables"] as const) {
+      const real = PASSING[kind](found[kind].real);
+      matches(real.join(), /br-servers/, `our rules for ${kind}`);
+      same(PASSING[kind](found[kind].lab), real, `rules for ${kind}`);
+    }
+  });
   await report.check("a host keeps its other jobs, and conflicts are refused", async () => {
-    const { nixpkgs, microvm } = directoriesOf(inputs);
-    const found = facts.parse(await evaluate("otherJobs.nix", { nixpkgs, microvm }));
+    const found = facts.parse(await valueOf("options"));
     const { warnings, failing } = found;
     const forwarded = { docker: ["ipv4"], all: ["ipv4", "ipv6"], onlyIPv4: ["ipv4"] };
     same(found.forwarded, forwarded, "forwarded families");

@@ -24,6 +24,7 @@ const PROGRAMS: Readonly<Record<string, string>> = {
   gzip: "gunzip gzip zcat",
   iproute2: "bridge ip ss",
   nftables: "nft",
+  iptables: "iptables-save",
   iputils: "ping",
   k0s: "k0s",
   // NixOS's netcat.

@@ -19,7 +19,11 @@ const EVERY_TEXT = ALL.map(textOf).join("\n");
 const BEYOND_A_SERVICE = ["awk", "flock", "ip", "nc", "nix"];
 
 /** Scripts call these only where they exist. */
-const OPTIONAL = ["zpool"];
+const OPTIONAL = [
+  "zpool (machines/pci-devices.sh)",
+  "iptables-save (hosts/probe-firewall.sh)",
+  "nft (hosts/probe-firewall.sh)",
+];
 
 export function scriptsOfHypervisor({ units }: System): string[] {
   const hasNetworks = "microvm-networks.service" in units;
@@ -50,8 +54,9 @@ export async function checkPrograms(
   await report.check(`${title}: the system has the programs of the provider's scripts`, () => {
     const missing = scripts.flatMap((path) =>
       programsCalled(textOf(path), EVERY_TEXT)
-        .filter((program) => !system.programs.has(program) && !OPTIONAL.includes(program))
-        .map((program) => `${program} (${path}.sh)`),
+        .filter((program) => !system.programs.has(program))
+        .map((program) => `${program} (${path}.sh)`)
+        .filter((call) => !OPTIONAL.includes(call)),
     );
     same(missing, [], "programs that the system or packages.ts lacks");
   });

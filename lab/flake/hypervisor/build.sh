@@ -53,9 +53,9 @@ ln -s ../lab-system.service "$out/etc/systemd/system/multi-user.target.wants/"
 while read -r path file; do
   install -D -m 0644 "$file" "$out/etc/$path"
 done <<<"$generated"
-if [ -e "$out/etc/systemd/system/microvm-networks.service" ]; then
-  ln -s ../microvm-networks.service "$out/etc/systemd/system/multi-user.target.wants/"
-fi
+for unit in "$out"/etc/systemd/system/microvm-networks*.service; do
+  [ ! -e "$unit" ] || ln -s "../${unit##*/}" "$out/etc/systemd/system/multi-user.target.wants/"
+done
 mkdir -p "$out"/etc/lab-programs/{iproute2,nftables}
 ln -s /usr/sbin/ip "$out/etc/lab-programs/iproute2/"
 ln -s /usr/sbin/nft "$out/etc/lab-programs/nftables/"

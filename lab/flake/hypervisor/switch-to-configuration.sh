@@ -78,13 +78,19 @@ echo "activating the configuration..."
 "$toplevel/activate" || code=2
 systemctl reset-failed
 systemctl daemon-reload || code=3
+restarted=
 for unit in $changed; do
-  verb=restart
-  if grep -qsx 'X-ReloadIfChanged=true' "$toplevel/etc/systemd/system/$unit"; then
-    verb=reload-or-restart
+  if grep -qsx 'X-ReloadIfChanged=true' "$toplevel/etc/systemd/system/$unit" &&
+    systemctl is-active --quiet "$unit"; then
+    echo "reloading $unit"
+    systemctl reload "$unit" || code=4
+  else
+    restarted="$restarted $unit"
   fi
+done
+for unit in $restarted; do
   echo "restarting $unit"
-  systemctl "$verb" "$unit" || code=4
+  systemctl restart "$unit" || code=4
 done
 failed=$(systemctl list-units --failed --plain --no-legend | cut -d ' ' -f 1 | tr '\n' ' ')
 if [ -n "$failed" ]; then

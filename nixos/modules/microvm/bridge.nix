@@ -21,6 +21,12 @@ let
     module = "microvm-bridge";
     units = config.systemd.network.networks;
   };
+  firewall = import ../../lib/firewall.nix {
+    inherit lib;
+    inherit (config) networking;
+    module = "microvm-bridge";
+    bridges = [ cfg.name ];
+  };
 
   interfaceName = types.strMatching "[A-Za-z0-9_][A-Za-z0-9_.-]{0,14}";
   mtu = optionalAttrs (cfg.mtu != null) { MTUBytes = toString cfg.mtu; };
@@ -80,6 +86,8 @@ let
   ];
 in
 {
+  imports = [ { networking = mkIf cfg.enable firewall; } ];
+
   options.microvm-bridge = {
     enable = mkEnableOption "the bridge that VMs are attached to";
 
@@ -180,7 +188,8 @@ in
     warnings = optional (cfg.address != null && hasNoRoute) (
       "microvm-bridge: no default route is configured, so the host is reachable only from the "
       + "network of ${cfg.name}; set microvm-bridge.gateway."
-    );
+    )
+    ++ lib.optionals (cfg.physicalNic != null) (cardChecks.doubts cfg.physicalNic);
 
     networking.useNetworkd = mkDefault true;
     # Without networkd, dhcpcd configures the other cards.

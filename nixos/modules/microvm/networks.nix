@@ -36,6 +36,29 @@ let
   withoutNull =
     set: removeAttrs set (builtins.filter (key: set.${key} == null) (builtins.attrNames set));
 
+  path = [
+    pkgs.iproute2
+    pkgs.nftables
+  ];
+  # A shutdown does not stop these units, so the network remains.
+  service =
+    unit: commands:
+    unit
+    // {
+      inherit path;
+      wantedBy = [ "multi-user.target" ];
+      unitConfig.DefaultDependencies = false;
+      serviceConfig = builtins.mapAttrs (_: words: "/bin/sh ${script} ${words}") commands // {
+        Type = "oneshot";
+        RemainAfterExit = true;
+      };
+    };
+  firewall = import ../../lib/firewall.nix {
+    inherit lib networking;
+    inherit (made) bridges;
+    module = "microvm-networks";
+  };
+
   interface = types.strMatching "[A-Za-z0-9_][A-Za-z0-9_.-]{0,14}";
   address = types.strMatching "[0-9a-f.:]+";
   cidr = types.strMatching "[0-9a-f.:]+/[0-9]+";
@@ -78,8 +101,7 @@ let
     advertise = flag "Whether the host announces the IPv6 prefix of a nat network.";
     proxyArp = optional interface "eno1" "The interface on which the host answers for routed VMs.";
     ipv6 = withDefault true types.bool false ''
-      Whether a routed network has VMs with IPv6. The host then forwards IPv6, and the kernel
-      ignores router advertisements.
+      Whether a routed network has VMs with IPv6. The host then forwards IPv6.
     '';
   };
 
@@ -131,6 +153,8 @@ let
     && (one.id != null) == (one.kind == "vlan");
 in
 {
+  imports = [ { networking = mkIf isUsed firewall; } ];
+
   options.microvm-networks = {
     networks = withDefault { } (types.attrsOf network) { public.kind = "routed"; } ''
       The named networks, by their names in the site. If one is missing or differs, the preview
@@ -168,6 +192,10 @@ in
         }
       ];
 
+    warnings = builtins.concatMap cardChecks.doubts (
+      made.trunks ++ map ({ card, ... }: card) made.attached
+    );
+
     microvm-networks = { inherit (made) interfaces; };
 
     # The provider compares this file with the site.
@@ -183,6 +211,11 @@ in
         name = builtins.replaceStrings [ "/" "." ] [ "." "/" ] setting;
         value = lib.mkOverride 77 1;
       }) made.settings
+      # A routed VM must not become the router of the host, also without our rules.
+      ++ lib.optional (builtins.any (one: one.kind == "routed") made.networks) {
+        name = "net.ipv6.conf.vn-*.accept_ra";
+        value = mkDefault 0;
+      }
     );
 
     networking = {
@@ -217,36 +250,58 @@ in
       systemd-networkd = mkIf (made.units != [ ]) {
         # As in microvm-bridge: a new plan restarts networkd once, and the host stays reachable.
         stopIfChanged = false;
-        path = [
-          pkgs.iproute2
-          pkgs.nftables
-        ];
+        inherit path;
         serviceConfig.ExecStartPre = [ "-+/bin/sh ${script} release ${plan}" ];
       };
 
-      microvm-networks = {
-        description = "Rules and settings of the networks of MicroVMs";
-        wantedBy = [ "multi-user.target" ];
+      systemd-sysctl = mkIf (builtins.elem "net/ipv6/conf/all/forwarding" made.settings) {
+        inherit path;
+        serviceConfig.ExecStartPre = [ "-/bin/sh ${script} keep-routers" ];
+      };
+
+      # A unit of its own, so the locks remain if microvm-networks fails or is stopped.
+      microvm-networks-locks =
+        service
+          {
+            description = "Isolation of the networks of MicroVMs";
+            before = [
+              "systemd-networkd.service"
+              "microvm-networks.service"
+            ];
+            reloadIfChanged = true;
+          }
+          {
+            ExecStart = "lock ${plan}";
+            ExecReload = "lock ${plan}";
+            ExecStop = "unlock";
+          };
+
+      microvm-networks =
+        service
+          {
+            description = "Rules and settings of the networks of MicroVMs";
+            after = [
+              "systemd-networkd.service"
+              "systemd-sysctl.service"
+            ];
+            before = [ "network-online.target" ];
+            # Only a system without this unit stops it.
+            reloadIfChanged = true;
+          }
+          {
+            ExecStart = "apply ${plan}";
+            ExecReload = "reload ${plan}";
+            ExecStop = "remove";
+          };
+
+      # A switch reloads microvm-networks before it restarts networkd, and starts this one after.
+      microvm-networks-links = service {
+        description = "Rules and settings of new networks of MicroVMs";
         after = [
           "systemd-networkd.service"
-          "systemd-sysctl.service"
+          "microvm-networks.service"
         ];
-        before = [ "network-online.target" ];
-        path = [
-          pkgs.iproute2
-          pkgs.nftables
-        ];
-        # Only a system without this unit stops it. A shutdown does not, so the network remains.
-        reloadIfChanged = true;
-        unitConfig.DefaultDependencies = false;
-        serviceConfig = {
-          Type = "oneshot";
-          RemainAfterExit = true;
-          ExecStart = "/bin/sh ${script} apply ${plan}";
-          ExecReload = "/bin/sh ${script} apply ${plan}";
-          ExecStop = "/bin/sh ${script} remove";
-        };
-      };
+      } { ExecStart = "apply ${plan}"; };
     };
   };
 }

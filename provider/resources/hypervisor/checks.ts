@@ -6,6 +6,7 @@ import { diskShortages, memoryShortage } from "./capacity";
 import type { Demand } from "./capacity";
 import type { Finding } from "./finding";
 import { overlapping, undeclared } from "./networks";
+import { cutOff } from "./otherJobs";
 
 export interface Requirements extends Demand, HostLinks {
   shared?: boolean;
@@ -53,8 +54,9 @@ export const CHECK: Record<CheckName, (facts: HostFacts, required: Requirements)
     const hasLan = bridge !== "" && nic !== "";
     return [
       ...(hasLan ? lanFindings(facts.bridges, bridge, nic) : []),
-      ...beforeSwitch(facts, { ...required, nic: hasLan ? "" : nic }),
+      ...linkFindings(facts, { ...required, nic: hasLan ? "" : nic }),
       ...networks.flatMap((network) => undeclared(facts, network, shared)),
+      ...cutOff(facts, required, "now"),
     ];
   },
   units: ({ units }) => {
@@ -140,8 +142,12 @@ export function cardsOf({ nic, bonds = {}, networks = [] }: HostLinks): string[]
   return [...new Set(named)].filter((one) => one !== "" && !Object.hasOwn(bonds, one));
 }
 
-/** The findings of the check `bridge` that no new system can mend. */
+/** The findings of the check `bridge` that our modules in a new system cannot mend. */
 export function beforeSwitch(facts: HostFacts, links: HostLinks): Finding[] {
+  return [...linkFindings(facts, links), ...cutOff(facts, links, "before the switch")];
+}
+
+function linkFindings(facts: HostFacts, links: HostLinks): Finding[] {
   return [
     ...cardsOf(links).flatMap((card) => missingCard(facts, card)),
     ...(links.networks ?? []).flatMap((network) => overlapping(facts, network)),

@@ -30,6 +30,7 @@ import {
 } from "./claim";
 import type { Finding } from "./checks";
 import { faultsOf } from "./networks";
+import { takenPorts } from "./otherJobs";
 import { checkedNetworks, restoreNetworks } from "./restoreNetworks";
 import { describeStack, withPresentImages } from "./reservations";
 import { refuseReplacedOfRemoved } from "../shared/replacedImages";
@@ -226,7 +227,8 @@ export const hypervisor: Resource<Inputs, State> = {
     if (recorded === undefined) warnOfTakeover(context, wanted.host, facts);
     else requireMachine(facts, wanted.host, recorded.machineId);
     context.pool.registerMachine(wanted.host, facts.machineId);
-    for (const line of report(facts, { ...wanted, urn: context.urn }, "warn")) {
+    const failing = report(facts, { ...wanted, urn: context.urn }, "warn");
+    for (const line of [...failing, ...takenPorts(facts, checkedNetworks(wanted) ?? [])]) {
       context.log.warning(context.urn, `${wanted.host}: ${line}`);
     }
     warnOfSameCluster(context, wanted, facts, before);

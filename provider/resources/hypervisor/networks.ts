@@ -117,6 +117,7 @@ export function linkFaults({ bridges, networks }: HostFacts, network: HostNetwor
 
 const LOST: Readonly<Record<string, string>> = {
   rules: "the rules of the table microvm-networks are missing or were changed",
+  locks: "an IPsec policy that isolates a network is missing",
   settings: "forwarding or a setting of ARP was switched off",
 };
 

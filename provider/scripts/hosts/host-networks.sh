@@ -3,6 +3,10 @@
 #   release PLAN   before networkd starts: removes what the previous plan had and this one has not.
 #                  networkd itself leaves an interface that no longer has a unit as it is
 #   apply PLAN     loads the rules, and sets what networkd cannot
+#   reload PLAN    the same, unless the plan has new interfaces. An `apply` then follows
+#   lock PLAN      before networkd starts: closes the networks to all that our rules have not seen
+#   unlock         the new system has no locks
+#   keep-routers   before IPv6 forwarding starts: keeps the routes from router advertisements
 #   remove         the new system has no such networks
 # The lines of a plan, which nixos/lib/networks.nix writes:
 #   link NAME FORM    networkd creates this interface. With another FORM, it is created again
@@ -11,10 +15,12 @@
 #   mac BRIDGE CARD   the bridge takes the MAC of the card, and so its lease
 #   enable SETTING    a file below /proc/sys that must be 1
 #   rules FILE
+#   lock SELECTOR     without our rules, the host forwards nothing there: `dst CIDR [dev BRIDGE]`
 set -u
 action=$1
 plan=${2:-/dev/null}
 LINKS_RECORD=/run/pulumi-microvm/network-links
+LOCKS_RECORD=/run/pulumi-microvm/network-locks
 
 master_of() {
   ip -o link show dev "$1" 2>/dev/null | sed -n 's/.* master \([^ ]*\) .*/\1/p'
@@ -67,8 +73,40 @@ take_mac() {
   ip -o link show dev "$1" | grep -qF " link/ether $mac " || ip link set dev "$1" address "$mac"
 }
 
+# An IPsec policy is independent of nftables. Unlike a routing rule, no VPN can get ahead of it.
+add_lock() {
+  grep -qsxF "lock $1" "$LOCKS_RECORD" || echo "lock $1" >>"$LOCKS_RECORD"
+  case $1 in *' dev '*) await_link "${1##* }" ;; esac
+  lock_policies update "$1"
+}
+
+lock_addresses() {
+  sed -n '/ dev /d; s/^lock //p' "$plan" | while read -r one; do add_lock "$one" || exit 1; done
+}
+
+# A bridge that remains for its VMs keeps its lock, which has no effect once the bridge is gone.
+release_locks() {
+  [ -e "$LOCKS_RECORD" ] || return 0
+  grep -vxFf "$plan" "$LOCKS_RECORD" | while read -r _ one; do
+    # `unlock` retires no bridge: the system of an older release may use it without locks.
+    [ "$action" = unlock ] || keeps_running_vms "${one##* }"
+    ip -o link show dev "${one##* }" 2>/dev/null | grep -q ' alias retired$' ||
+      lock_policies delete "$one" 2>/dev/null || true
+  done
+}
+
+# With forwarding, only the value 2 accepts advertisements. 0 stays: dhcpcd, NetworkManager and
+# networkd set it, and read the advertisements themselves.
+keep_routers() {
+  for file in /proc/sys/net/ipv6/conf/*/accept_ra; do
+    case $file in */all/* | */vn-*) continue ;; esac
+    if read -r value <"$file" && [ "$value" = 1 ]; then echo 2 >"$file"; fi
+  done
+}
+
 enable_setting() {
   case $1 in
+    net/ipv6/conf/all/forwarding) keep_routers ;;
     */conf/all/*) ;;
     */conf/*)
       interface=${1#*/conf/}
@@ -83,15 +121,23 @@ apply() {
   code=0
   cat "$plan" >"$PLAN_RECORD"
   rm -f "$RULES_RECORD"
+  release_locks
   while read -r kind first second; do
     case $kind in
       # Without them, the host must not forward.
       rules) nft -f "$first" && rules_digest >"$RULES_RECORD" || return 1 ;;
+      lock) add_lock "$first $second" || code=1 ;;
       enable) enable_setting "$first" || code=1 ;;
       mac) take_mac "$first" "$second" || code=1 ;;
     esac
   done <"$plan"
   return "$code"
+}
+
+# NixOS reloads units before it restarts networkd, so new interfaces cannot appear during a reload.
+awaits_networkd() {
+  known=$(cat "$PLAN_RECORD" 2>/dev/null) || return 1
+  grep -E '^(link|lan) ' "$plan" | grep -qvxF "$known"
 }
 
 umask 077
@@ -102,6 +148,10 @@ case $action in
     release_lan
     ;;
   apply) apply ;;
+  reload) awaits_networkd || apply ;;
+  lock) lock_addresses ;;
+  unlock) release_locks ;;
+  keep-routers) keep_routers ;;
   remove)
     release
     # shellcheck disable=SC2086

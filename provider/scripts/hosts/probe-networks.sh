@@ -1,4 +1,4 @@
-# needs: facts network-rules
+# needs: facts network-rules probe-firewall
 # The facts of named networks, for probe.sh, which has set `links`. Parsed by facts/networkFacts.ts.
 probe_networks() {
   ask ip -o address show || return 0
@@ -10,6 +10,7 @@ probe_networks() {
     fact networks "$first"
     probe_settings
   fi
+  [ -z "$answer" ] || probe_firewall
   case $links in *' vn-'*) probe_joined_taps ;; esac
 }
 
@@ -18,7 +19,10 @@ probe_settings() {
     fact network-lost rules
   fi
   [ -f "$PLAN_RECORD" ] || return 0
-  while read -r kind setting _; do
+  while read -r kind setting; do
+    if [ "$kind" = lock ] && ! lock_policies get "$setting" >/dev/null 2>&1; then
+      fact network-lost locks
+    fi
     if [ "$kind" = enable ] && first_line "/proc/sys/$setting" && [ "$first" != 1 ]; then
       fact network-lost settings
     fi

@@ -8,6 +8,8 @@ failed() {
   echo "scenario: FAILED: $*"
   ip address
   ip route
+  ip xfrm policy
+  nft list ruleset
   tail -n 30 /tmp/*.log
   exit 1
 }
@@ -54,13 +56,28 @@ start_networkd() {
 # switch_to SYSTEM: runs the commands of its units, as systemd does.
 switch_to() {
   local units=/scenario/$1/etc/systemd
+  run_unit "$1" microvm-networks-locks Start || failed "lock $1"
   sed -n 's/^ExecStartPre=-+//p' "$units"/system/systemd-networkd.service.d/* | sh
   start_networkd host "$units/network"
-  sed -n 's/^ExecStart=//p' "$units/system/microvm-networks.service" | sh -e || failed "apply $1"
+  run_unit "$1" microvm-networks Start
+}
+
+# run_unit SYSTEM UNIT Start|Reload|Stop
+run_unit() {
+  sed -n "s/^Exec$3=//p" "/scenario/$1/etc/systemd/system/$2.service" | sh -e
+}
+
+# start_vm SYSTEM NAME
+start_vm() {
+  ip link add "$(cat "/scenario/$1/$2/tap")" up type veth peer name host0 netns "${holder[$2]}"
+  sh -e "/scenario/$1/$2/tapUp" || failed "tap-up of $2"
+  mkdir "/tmp/$2-units"
+  cp "/scenario/$1/$2/unit" "/tmp/$2-units/10-site.network"
+  start_networkd "$2" "/tmp/$2-units"
 }
 
 mount -t sysfs -o ro sysfs /sys
-for place in switch web; do
+for place in switch web old app; do
   unshare --net sleep infinity &
   holder[$place]=$!
   eventually is_apart $!
@@ -87,12 +104,8 @@ address add 198.19.2.1/24 dev port3
 LINKS
 
 echo "scenario: the LAN and a VLAN on a bond with LACP"
-switch_to first
-ip link add vn-web up type veth peer name host0 netns "${holder[web]}"
-sh -e /scenario/first/web/tapUp || failed "tap-up"
-mkdir /tmp/web-units
-cp /scenario/first/web/unit /tmp/web-units/10-site.network
-start_networkd web /tmp/web-units
+switch_to first || failed "the switch"
+start_vm first web
 eventually reaches switch 198.18.0.12
 eventually reaches web 198.19.20.1
 eventually reaches web 2001:2:0:99::1
@@ -107,6 +120,9 @@ never reaches switch 198.19.20.30
 inside switch ip route delete 198.19.20.30
 eventually reaches switch 198.19.20.30
 
+# shellcheck source=tests/lab/vlans/other-jobs.sh
+. /scenario/other-jobs.sh
+
 echo "scenario: another VLAN, another mode of the bond, and a second card"
 inside switch ip -batch - <<'LINKS' || failed "the switch"
 link delete lacp
@@ -115,11 +131,15 @@ link set port2 master lan up
 link delete vlan20
 address add 198.19.20.1/24 dev vlan30
 LINKS
-switch_to second
+run_unit second microvm-networks Reload || failed "the reload before the restart of networkd"
+switch_to second || failed "the switch"
 eventually reaches web 198.19.20.1
 eventually reaches host 198.19.20.30
 eventually reaches switch 198.19.2.12
 never ip link show bond0.20
+# The nat network has left the site, and its VM still runs.
+eventually reaches host 198.19.1.21
+never delivers switch app 198.19.1.21
 for card in 1 2; do
   inside switch ip link set "port$card" down
   eventually reaches switch 198.18.0.12
@@ -131,7 +151,7 @@ mkdir /tmp/switch-units
 printf '%s\n' '[Match]' Name=lan '[Network]' Address=198.18.0.1/24 DHCPServer=yes \
   '[DHCPServer]' PersistLeases=no >/tmp/switch-units/lan.network
 start_networkd switch /tmp/switch-units
-switch_to third
+switch_to third || failed "the switch"
 has_lease() { ip -o -4 address show dev br0 | grep -q dynamic; }
 eventually has_lease
 mac_of() { ip -o link show dev "$1" | sed 's|.* link/ether \([^ ]*\).*|\1|'; }

@@ -33,8 +33,22 @@ test("a unit for another card is accepted", () => {
   expect(failing(`systemd.network.networks."20-wan".matchConfig.Name = "eno2";`)).toEqual([]);
 });
 
+test.each([
+  ["05-wan", "", 1],
+  ["05-wan", 'Name = "en*";', 1],
+  ["05-wan", 'Name = "eno2";', 0],
+  ["20-wan", "", 0],
+])("the unit %s with a MAC and { %s } gets %d warnings", (name, more, count) => {
+  const warnings = evaluate(`(t.networks [ {
+    microvm-bridge = { enable = true; physicalNic = "eno1"; };
+    systemd.network.networks."${name}".matchConfig = { MACAddress = "02:00:00:00:00:01"; ${more} };
+  } ]).warnings`);
+  expect(warnings).toEqual(Array(count).fill(expect.stringContaining(`"${name}" selects a card`)));
+});
+
 const IPV4 = "net.ipv4.conf.all.forwarding";
 const IPV6 = "net.ipv6.conf.all.forwarding";
+const TAPS = { "net.ipv6.conf.vn-*.accept_ra": 0 };
 const sysctl = (more: string): unknown =>
   evaluate(`(t.networks [
     { microvm-networks.networks.public.kind = "routed"; } { ${more} }
@@ -42,11 +56,17 @@ const sysctl = (more: string): unknown =>
 
 test.each([97, 98, 99])("another module may turn on forwarding with priority %d", (priority) => {
   const other = `boot.kernel.sysctl."${IPV4}" = t.lib.mkOverride ${priority} true;`;
-  expect(sysctl(other)).toEqual({ [IPV4]: 1, [IPV6]: 1 });
+  expect(sysctl(other)).toEqual({ ...TAPS, [IPV4]: 1, [IPV6]: 1 });
+});
+
+test("router advertisements are kept before systemd-sysctl turns on IPv6 forwarding", () => {
+  const found = evaluate(`(t.networks [ { microvm-networks.networks.public.kind = "routed"; } ])
+    .systemd.services.systemd-sysctl.serviceConfig.ExecStartPre`);
+  expect(found).toEqual([expect.stringMatching(/host-networks keep-routers$/)]);
 });
 
 test("a routed network without IPv6 forwards only IPv4", () => {
-  expect(sysctl("microvm-networks.networks.public.ipv6 = false;")).toEqual({ [IPV4]: 1 });
+  expect(sysctl("microvm-networks.networks.public.ipv6 = false;")).toEqual({ ...TAPS, [IPV4]: 1 });
 });
 
 test.each([

@@ -2,6 +2,8 @@
 import { z } from "zod";
 import { hostNetwork } from "../../../../contract/resources/network";
 import type { HostNetwork } from "../../../../contract/resources/network";
+import { FIREWALL_SHAPES, parseFirewall } from "./firewall";
+import type { FirewallFacts } from "./firewall";
 import type { Rows } from "./vmFacts";
 
 /** How a tap was connected when its VM started. */
@@ -24,6 +26,7 @@ export interface NetworkFacts {
   taps: ReadonlyMap<string, TapJoin>;
   /** `ADDRESS DEVICE` of each route to one address. */
   routes: ReadonlySet<string>;
+  firewall: FirewallFacts;
 }
 
 const ANY = /^/;
@@ -31,9 +34,10 @@ const ANY = /^/;
 export const NETWORK_SHAPES: readonly [string, readonly RegExp[]][] = [
   ["address", [ANY, ANY]],
   ["networks", [ANY]],
-  ["network-lost", [/^(rules|settings)$/]],
+  ["network-lost", [/^(rules|settings|locks)$/]],
   ["joined", [ANY, ANY]],
   ["route", [ANY, ANY]],
+  ...FIREWALL_SHAPES,
 ];
 
 /** Undefined if the host has printed no address, and so none of these facts. */
@@ -49,6 +53,7 @@ export function parseNetworks(of: Rows): NetworkFacts | undefined {
     lost: [...new Set(of("network-lost").flat())],
     taps: new Map(taps),
     routes: new Set(of("route").map((row) => row.join(" "))),
+    firewall: parseFirewall(of),
   };
 }
 

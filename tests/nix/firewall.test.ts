@@ -1,0 +1,142 @@
+/** What the preview finds with the real iptables, nft and ss, each time in an empty network. */
+import { z } from "zod";
+import type { HostLinks } from "../../contract/resources/hypervisor";
+import type { Forward, HostNetwork } from "../../contract/resources/network";
+import { run } from "../../lab/command";
+import { debianRoot } from "../../lab/debian";
+import { checkout } from "../../lab/paths";
+import { parseFacts } from "../../provider/clients/host/facts/hostFacts";
+import type { HostFacts } from "../../provider/clients/host/facts/hostFacts";
+import { script } from "../../provider/clients/ssh/script";
+import { cutOff, takenPorts } from "../../provider/resources/hypervisor/otherJobs";
+import { healthyFacts } from "../grpc/scriptedHost";
+import { evaluate } from "./nix";
+
+let root: string;
+beforeAll(async () => {
+  root = await debianRoot();
+}, 900_000);
+
+/** This machine may lack br_netfilter, so the test states whether it is loaded. */
+async function factsAfter(commands: string, bridgeFilter = 1): Promise<HostFacts> {
+  const text = `${script("probe-firewall")}
+    PATH=/usr/sbin:/usr/bin
+    ip link set lo up; ip link add br0 up type bridge; ip route add default dev br0
+    ${commands}
+    probe_firewall`;
+  const apart = ["unshare", "--net", "--pid", "--fork", "--mount-proc", `--root=${root}`];
+  const printed = await run([...apart, "/bin/bash", "-c", text]);
+  const stated = [`bridge-filter\t${bridgeFilter}`, "address\tbr0\t198.18.0.11/24"];
+  return parseFacts("hv1", [...stated, ...printed.split("\n"), ...healthyFacts()], 1);
+}
+
+const EMPTY = { addresses: [], gateways: [], forward: [], allowFrom: [], advertise: false };
+const NAT: HostNetwork = { ...EMPTY, name: "n", kind: "nat", bridge: "br-n" };
+const LINKS: HostLinks = {
+  ...{ bridge: "br0", nic: "eno1" },
+  networks: [
+    { ...EMPTY, name: "v", kind: "vlan", bridge: "br-v" },
+    NAT,
+    { ...EMPTY, name: "r", kind: "routed" },
+  ],
+};
+const ALL = ["br0", "br-v", "br-n", "vn-*"];
+const devices = (facts: HostFacts): unknown[] =>
+  cutOff(facts, LINKS, "now").map(({ what }) => /VMs on ([^,]+)/.exec(what)?.[1]);
+
+const iptables = (...rules: string[]): string => rules.map((one) => `iptables ${one}\n`).join("");
+const nft = (rules: string, more = ""): string =>
+  `nft 'table inet own { ${more}\n chain pass { type filter hook forward priority 0; ${rules}; }; }'`;
+const DOCKER = iptables(
+  ...["-P FORWARD DROP", "-N DOCKER-USER", "-A FORWARD -j DOCKER-USER", "-A DOCKER-USER -j RETURN"],
+  "-A FORWARD -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT",
+  "-A FORWARD -i docker0 ! -o docker0 -j ACCEPT",
+);
+const TAILSCALE = iptables(
+  "-A FORWARD -i tailscale0 -j MARK --set-xmark 0x40000/0xff0000",
+  "-A FORWARD -m mark --mark 0x40000/0xff0000 -j ACCEPT",
+);
+
+test.each([
+  ["no firewall", [], ""],
+  ["Docker's policy beside Tailscale", ALL, DOCKER + TAILSCALE],
+  ["an exception in DOCKER-USER", ["vn-*"], DOCKER + iptables("-I DOCKER-USER -i br+ -j ACCEPT")],
+  ["an exception for one tap", ALL.slice(0, 3), DOCKER + iptables("-I FORWARD -i vn-a -j ACCEPT")],
+  ["an exception for addresses", [], DOCKER + iptables("-I FORWARD -s 198.18.0.0/15 -j ACCEPT")],
+  ["a drop of some addresses", [], iptables("-A FORWARD -s 198.19.7.0/24 -j DROP")],
+  ["a drop of all but br0", ["br-v"], iptables("-A FORWARD ! -o br0 -j DROP")],
+  ["a loose filter", [], iptables("-t mangle -A PREROUTING -m rpfilter --loose --invert -j DROP")],
+  ["a final reject", ALL, nft("ct state established,related accept; counter reject")],
+  ["a set of names", ["br-v", "vn-*"], nft('policy drop; iifname { "br0", "br-n" } accept')],
+  ["a named set", [], nft("policy drop; iifname @ok accept", "set ok { type ifname; }")],
+  ["a goto that ends in the policy", [], nft("goto other; drop", "chain other { counter; }")],
+  ["a dormant table", [], nft("policy drop", "flags dormant;")],
+])("%s cuts off %j", async (_, expected, commands) => {
+  expect(devices(await factsAfter(commands))).toEqual(expected);
+});
+
+test("without br_netfilter, a firewall cuts off only what the host routes", async () => {
+  expect(devices(await factsAfter(DOCKER, 0))).toEqual(["br-n", "vn-*"]);
+});
+
+test.each([
+  ["iptables", DOCKER, /iptables .*?ACCEPT/g, (rule: string) => rule],
+  [
+    "nft",
+    nft("drop"),
+    /.ifname .*?accept/g,
+    (rule: string) => `nft 'insert rule inet own pass ${rule}'`,
+  ],
+])("the remedy for %s cures the host", async (_, broken, pattern, commandOf) => {
+  const findings = cutOff(await factsAfter(broken), LINKS, "before the switch");
+  const cure = findings.flatMap(({ remedy }) => remedy.match(pattern) ?? []).map(commandOf);
+  expect(findings).toHaveLength(ALL.length);
+  expect(devices(await factsAfter([broken, ...cure].join("\n")))).toEqual([]);
+});
+
+describe.each([
+  [false, ["br-v"], (text: string) => text.replace("--validmark", "$& --loose")],
+  [true, ALL, (text: string) => text.replace(" . iif", "")],
+])("the firewall of NixOS with nftables.enable = %s", (isNft, expected, loosened) => {
+  const firewall = (settings = ""): string =>
+    z.string().parse(
+      evaluate(`import ${checkout}/tests/nix/firewall.nix (t.networks [
+        { networking.nftables.enable = ${isNft}; } ${settings} ]).networking`),
+    );
+
+  test("cuts off bridges of the host's own, until it has the settings of the remedy", async () => {
+    const facts = await factsAfter(firewall());
+    expect(devices(facts)).toEqual(expected);
+    expect(cutOff(facts, LINKS, "before the switch")).toEqual([]);
+    expect(JSON.stringify(cutOff(facts, LINKS, "now"))).toContain("checkReversePath");
+    const left = cutOff(await factsAfter(loosened(firewall())), LINKS, "now");
+    const settings = left.map(({ remedy }) => `{ ${remedy.replace(/^.*?: /, "")} }`).join(" ");
+    expect(devices(await factsAfter(loosened(firewall(settings))))).toEqual([]);
+  });
+
+  test("passes the networks of our modules", async () => {
+    const ours = firewall(`{
+      microvm-bridge = { enable = true; physicalNic = "eno1"; };
+      microvm-networks.networks.v = { kind = "vlan"; bridge = "br-v"; nic = "eno1"; id = 20; };
+      microvm-networks.networks.n = { kind = "nat"; bridge = "br-n"; };
+    }`);
+    expect(devices(await factsAfter(ours))).toEqual([]);
+  });
+});
+
+test("a service is named if a forward takes its port, protocol and family", async () => {
+  const facts = await factsAfter(`
+    nc -dl 0.0.0.0 80 & nc -dl 127.0.0.1 81 & nc -dlu 0.0.0.0 82 &
+    socat TCP6-LISTEN:83,ipv6only=1 - & socat TCP6-LISTEN:84,ipv6only=0 - &
+    until [ "$(ss -Hlntu | wc -l)" = 5 ]; do sleep 0.05; done`);
+  const forward = [80, 81, 82, 83, 84].map((port): Forward => ({
+    protocol: "tcp",
+    port,
+    to: "198.19.1.21",
+    toPort: port,
+  }));
+  expect(takenPorts(facts, [{ ...NAT, forward }]).map((text) => text.split(",")[0])).toEqual([
+    "nc listens on the tcp port 80",
+    "socat listens on the tcp port 84",
+  ]);
+});
