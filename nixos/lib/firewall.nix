@@ -17,7 +17,8 @@ let
   inherit (networking) firewall;
   backend = firewall.backend or (if networking.nftables.enable then "nftables" else "iptables");
   filtersPaths =
-    kind: bridges != [ ] && firewall.enable && firewall.checkReversePath != false && backend == kind;
+    kind:
+    bridges != [ ] && firewall.enable && firewall.checkReversePath != false && backend == kind;
   each = rule: lib.concatMapStringsSep "\n" rule bridges;
   name = "${module}-rpfilter";
   mark = "0x2000000";

@@ -5,7 +5,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { followRemedy } from "../remedies/follow";
+import { followProcedure, followRemedy } from "../remedies/follow";
 import { soakTest } from "../selection";
 import { awaitNodes, kubectl } from "./cluster";
 import {
@@ -215,6 +215,20 @@ soakTest("a firewall that cuts the VMs off gets the rules of the remedy", async 
   });
   expect(await connects("w1", "198.18.0.71")).toBe(true);
   await on("hv1", "iptables -P FORWARD ACCEPT; iptables -F FORWARD");
+});
+
+soakTest("a service keeps its port if the site forwards another one", async () => {
+  await on("hv1", "systemd-run --unit=own-server /usr/bin/nc -dlk 2222");
+  const from = (port: number): Changes => ({
+    "networks.other.forward": [{ port, to: "alone", toPort: 22 }],
+  });
+  await site.set({ ...BASE, ...from(2222) });
+  expect(await previewText()).toMatch(/nc listens on the tcp port 2222.*forward another port/);
+  await followProcedure(operator, [from(2223)]);
+  expect(await previewText()).not.toContain("listens on");
+  for (const port of [2222, 2223]) await awaitConnection("operator", "198.18.0.11", port);
+  await on("hv1", "systemctl stop own-server");
+  await operator.up({});
 });
 
 soakTest("allowFrom opens one direction, and a network leaves with its last VM", async () => {

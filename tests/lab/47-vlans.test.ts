@@ -91,7 +91,7 @@ async function writeSystem(name: string, changes: Changes, module = ""): Promise
   }
 }
 
-test("a host has VLANs on a bond, also beside other jobs, changes them, and then gets its address by DHCP", async () => {
+test("a host has VLANs on a bond and other jobs, changes them, and then uses DHCP", async () => {
   for (const [name, changes] of Object.entries(SYSTEMS)) await writeSystem(name, changes);
   await writeSystem("nftables", SYSTEMS["busy"] ?? {}, "networking.nftables.enable = true;");
   cpSync(join(__dirname, "vlans"), scratch, { recursive: true });

@@ -46,7 +46,8 @@ const devices = (facts: HostFacts): unknown[] =>
 
 const iptables = (...rules: string[]): string => rules.map((one) => `iptables ${one}\n`).join("");
 const nft = (rules: string, more = ""): string =>
-  `nft 'table inet own { ${more}\n chain pass { type filter hook forward priority 0; ${rules}; }; }'`;
+  `nft 'table inet own { ${more}
+    chain pass { type filter hook forward priority 0; ${rules}; }; }'`;
 const DOCKER = iptables(
   ...["-P FORWARD DROP", "-N DOCKER-USER", "-A FORWARD -j DOCKER-USER", "-A DOCKER-USER -j RETURN"],
   "-A FORWARD -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT",

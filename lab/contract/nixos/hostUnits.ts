@@ -72,8 +72,8 @@ const UNITS: Readonly<Record<string, string>> = {
 const IGNORED = /^(Description|Environment|SyslogIdentifier|X-RestartIfChanged)$/;
 
 export async function checkHostUnits(report: Report, title: string, host: System): Promise<void> {
-  // The lab runs that unit as the module writes it.
-  const names = Object.keys(host.units).filter((name) => name !== "microvm-networks.service");
+  // The lab runs those units as the module writes them.
+  const names = Object.keys(host.units).filter((name) => !name.startsWith("microvm-networks"));
   await report.check(`${title} has these units of microvm.nix and of ours, and no others`, () =>
     same(names.sort(), Object.keys(UNITS).sort(), "units"),
   );
