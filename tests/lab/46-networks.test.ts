@@ -200,7 +200,7 @@ soakTest("a nat network stays closed while its unit is stopped", async () => {
 
 soakTest("a firewall that cuts the VMs off gets the rules of the remedy", async () => {
   await on("hv1", "iptables -P FORWARD DROP");
-  expect(await connects("w1", "198.18.0.71")).toBe(false);
+  await expect(on("w1", `ping -c 1 -w 3 ${ROUTER[0]}`)).rejects.toThrow();
   const cure = (await operator.refusal({})).match(/iptables -t filter .*?ACCEPT/g) ?? [];
   // With a switch ahead, the preview cannot know whether the new system has the rules.
   const next = { "networks.private.advertise": true };
@@ -213,7 +213,7 @@ soakTest("a firewall that cuts the VMs off gets the rules of the remedy", async 
       {},
     ],
   });
-  expect(await connects("w1", "198.18.0.71")).toBe(true);
+  await on("w1", `ping -c 1 -w 30 ${ROUTER[0]}`);
   await on("hv1", "iptables -P FORWARD ACCEPT; iptables -F FORWARD");
 });
 
