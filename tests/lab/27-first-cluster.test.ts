@@ -20,7 +20,7 @@ test("with the step on the hosts, at most six commands lead to Ready nodes", asy
   const printed = await ok(user.shell([init]));
   expect(printed).toContain("kubectl --kubeconfig kubeconfig get nodes");
   const text = await ok(user.shell(others));
-  expect(text).toMatch(/^kw1 +Ready .*\nkw2 +Ready /m);
+  expect(text).toMatch(/^kw\d+ +Ready .*\nkw\d+ +Ready /m);
 });
 
 test("the repository has the package, Git has all files, and the preview is empty", async () => {

@@ -50,7 +50,7 @@ soakDescribe("a new user", () => {
     const commands = user.commandsOf("README.md", "--gitops");
     expect(commands.length + 1).toBeLessThanOrEqual(6);
     const text = await ok(user.shell(commands));
-    expect(text).toMatch(/^kw1 +Ready .*\nkw2 +Ready /m);
+    expect(text).toMatch(/^kw\d+ +Ready .*\nkw\d+ +Ready /m);
     // The hosts have the memory of this machine.
     const ceph = text.includes("There is no Ceph, because")
       ? []
@@ -74,7 +74,8 @@ soakDescribe("a new user", () => {
     await sh("pulumi up --yes", "npx pulumi-microvm kubeconfig staging.kubeconfig");
     const nodes = await sh("kubectl --kubeconfig staging.kubeconfig get nodes");
     expect(nodes).toMatch(/^\S+ +Ready /m);
-    expect(nodes).not.toMatch(/^kw[12] /m);
+    const ofProd = await sh("kubectl --kubeconfig kubeconfig get nodes");
+    expect(ofProd).not.toContain(/^kw\d+ /m.exec(nodes)?.[0]);
     for (const stack of ["staging", "prod"]) {
       await sh(`pulumi preview --stack ${stack} --expect-no-changes --diff`);
     }

@@ -3,6 +3,7 @@ import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { isMap, isNode, isScalar, parse, parseDocument } from "yaml";
 import { z } from "zod";
+import { contains, isCidr } from "../../../contract/ip";
 import type { SiteModel } from "../../../site/model";
 import { formatSize } from "../../../site/parse/units";
 import type { Host } from "../hosts";
@@ -62,6 +63,8 @@ export function withGitOps(
     );
   }
 
+  requireReachableApi(plan.model);
+
   const ceph = chooseCeph(plan.model, hosts);
   const key = keyOf(request, branch, roomiest.name, ceph);
   const osd = { [VOLUME]: { size: formatSize(ceph.sizeMiB), fsType: "none" } };
@@ -91,6 +94,23 @@ const example = z.object({
 });
 
 /** The seeds are those that the README of the tree shows. */
+/** With Gitea, `up` connects to the endpoint itself, and not through a hypervisor. */
+function requireReachableApi({ cluster, hypervisors }: SiteModel): void {
+  const endpoint = cluster?.endpoint ?? "";
+  const closed = hypervisors
+    .flatMap(({ networks = [] }) => networks)
+    .filter(({ kind, allowFrom }) => kind === "nat" && !allowFrom.some(isCidr))
+    .find(({ addresses }) =>
+      addresses.some((cidr) => contains(cidr, endpoint) && !cidr.startsWith(`${endpoint}/`)),
+    );
+  if (closed === undefined) return;
+  refuse(
+    `--gitops needs a connection to the API, but only the host reaches ${endpoint}, behind NAT`,
+    "Run init without --gitops. To add it afterwards, route a VPN to that network, and put the " +
+      `addresses of the VPN into networks.${closed.name}.allowFrom of each site on this host.`,
+  );
+}
+
 function keyOf(
   { root, shortStack: stack }: Request,
   branch: string,

@@ -341,6 +341,18 @@ describe("a second stack on the same hosts", () => {
     expect(second).toEqual([{ ...first?.[0], forward: [] }]);
   });
 
+  test("gets Flux behind NAT only if a VPN reaches its API", async () => {
+    world.facts = network([link("eno1", ["11.0.0.7/26"])], "eno1", "11.0.0.1");
+    expect((await init("1", "--yes", "--gitops")).failure).toBeUndefined();
+    expect(String((await staging("1", "--gitops")).failure)).toContain("only the host reaches");
+    const file = place("site/stacks/staging.yaml");
+    expect(existsSync(file)).toBe(false);
+    await staging("1");
+    const vpn = "$&\n    allowFrom: [100.64.0.0/10]";
+    writeFileSync(file, readFileSync(file, "utf8").replace("kind: nat", vpn));
+    expect((await staging("1", "--gitops")).failure).toBeUndefined();
+  });
+
   test("gets one error beside a full and exclusive site, and its remedy works", async () => {
     await init("1", "--yes");
     edit(/shared: true/, "shared: false");

@@ -442,7 +442,7 @@ test("nothing changes with clocks that differ, data of another cluster, or no qu
   guest.offset = 60;
   await expect(join()).rejects.toThrow("its clock is 60 s from kc1's clock");
   guest.facts = { ...RUNS, unit: "inactive", stopped: "it left" };
-  await expect(join()).rejects.toThrow("its clock is 60 s");
+  await expect(join()).rejects.toThrow(/its clock is 60 s.*networking\.timeServers/s);
   guest.offset = 0;
   guest.facts = { ...RUNS, caFingerprint: "AA:BB" };
   await expect(join()).rejects.toMatchObject({ reason: "foreign" });
