@@ -27,6 +27,7 @@ async function factsAfter(commands: string, bridgeFilter = 1): Promise<HostFacts
   const apart = ["unshare", "--net", "--pid", "--fork", "--mount-proc", `--root=${root}`];
   const printed = await run([...apart, "/bin/bash", "-c", text]);
   const stated = [`bridge-filter\t${bridgeFilter}`, "address\tbr0\t198.18.0.11/24"];
+  stated.push("bridge\tpodman0\tup\t", "address\tpodman0\t198.19.88.1/24");
   return parseFacts("hv1", [...stated, ...printed.split("\n"), ...healthyFacts()], 1);
 }
 
@@ -64,6 +65,9 @@ test.each([
   ["an exception in DOCKER-USER", ["vn-*"], DOCKER + iptables("-I DOCKER-USER -i br+ -j ACCEPT")],
   ["an exception for one tap", ALL.slice(0, 3), DOCKER + iptables("-I FORWARD -i vn-a -j ACCEPT")],
   ["an exception for addresses", [], DOCKER + iptables("-I FORWARD -s 198.18.0.0/15 -j ACCEPT")],
+  ["an exception for a container", ALL, DOCKER + iptables("-I FORWARD -d 198.19.88.2 -j ACCEPT")],
+  ["an exception for containers", ALL, nft("policy drop; ip saddr 198.19.88.0/24 accept")],
+  ["an exception for more than those", [], nft("policy drop; ip saddr 198.19.64.0/18 accept")],
   ["a drop of some addresses", [], iptables("-A FORWARD -s 198.19.7.0/24 -j DROP")],
   ["a drop of all but br0", ["br-v"], iptables("-A FORWARD ! -o br0 -j DROP")],
   ["a loose filter", [], iptables("-t mangle -A PREROUTING -m rpfilter --loose --invert -j DROP")],

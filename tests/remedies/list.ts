@@ -111,6 +111,8 @@ export const REMEDIES: Record<string, Entry> = {
   "set ssh.user": LOGIN,
 
   // Their networks
+  "If the new system has this, set checks.bridge": networks("a firewall that cuts the VMs off"),
+  "To keep the service reachable": networks("a service keeps its port"),
   "Give the network another cidr": networks("a network that overlaps an interface"),
   "Set running: false for its VMs": networks("a change of a network affects only its VMs"),
   "to a hostIp of the hypervisor": networks("a rented server keeps the address"),

@@ -83,6 +83,12 @@ describe("a rollback to a system with a static card", () => {
     expect(hasAddress()).toBe(true);
   });
 
+  test("ends if the unit fails after it has set the address", () => {
+    wrap(box, "systemctl", `[ "$*" != "start ${unit}" ] && exec "$STUB" "$@"`);
+    box.stub("ip", "echo 2: eno1 inet 192.0.2.11/24 scope global");
+    expect(rollBack().code).toBe(0);
+  });
+
   test("does not wait for a missing card", () => {
     box.stub("ip", "exit 1");
     expect(rollBack().code).toBe(0);

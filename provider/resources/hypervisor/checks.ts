@@ -5,7 +5,7 @@ import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { diskShortages, memoryShortage } from "./capacity";
 import type { Demand } from "./capacity";
 import type { Finding } from "./finding";
-import { overlapping, undeclared } from "./networks";
+import { overlapping, undeclared, withoutIPv6 } from "./networks";
 import { cutOff } from "./otherJobs";
 
 export interface Requirements extends Demand, HostLinks {
@@ -56,6 +56,10 @@ export const CHECK: Record<CheckName, (facts: HostFacts, required: Requirements)
       ...(hasLan ? lanFindings(facts.bridges, bridge, nic) : []),
       ...linkFindings(facts, { ...required, nic: hasLan ? "" : nic }),
       ...networks.flatMap((network) => undeclared(facts, network, shared)),
+      ...withoutIPv6(
+        facts,
+        required.own.flatMap(({ card }) => card ?? []),
+      ),
       ...cutOff(facts, required, "now"),
     ];
   },

@@ -2,9 +2,9 @@
  * Compares the named networks of a site with those of a host. The host's own system declares them,
  * so the provider can restore a network, but cannot create or change one. Pure.
  */
-import { isLinkLocal, networkOf, overlap } from "../../../contract/ip";
+import { familyOf, isLinkLocal, networkOf, overlap } from "../../../contract/ip";
 import { portOf } from "../../../contract/networks";
-import type { HostNetwork } from "../../../contract/resources/network";
+import type { Card, HostNetwork } from "../../../contract/resources/network";
 import { printable } from "../../base/printable";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import type { Finding } from "./finding";
@@ -25,6 +25,23 @@ export function undeclared(facts: HostFacts, wanted: HostNetwork, isShared: bool
   const keep = isShared ? ", and keep what other stacks need" : "";
   const remedy = `Write this in the host's configuration${keep}, and switch: ${nixOf(wanted)}`;
   return [{ what, remedy }];
+}
+
+/** Routed VMs with IPv6 on a host whose system has `ipv6 = false`. `up` restores a lost setting. */
+export function withoutIPv6(facts: HostFacts, cards: readonly Card[]): Finding[] {
+  const { networks } = facts;
+  if (networks?.isIPv6ForwardingOff !== true || networks.lost.includes("settings")) return [];
+  const names = cards.flatMap(({ network, addresses }) =>
+    network?.kind === "routed" && addresses.some((one) => familyOf(one) === 6) ? network.name : [],
+  );
+  return [...new Set(names)]
+    .filter((name) => declaredAs(facts, name) !== undefined)
+    .map((name) => ({
+      what: `the host does not forward IPv6 to the VMs of the network ${name}`,
+      remedy:
+        "Write this in the host's configuration, and switch: " +
+        `microvm-networks.networks."${name}".ipv6 = lib.mkForce true;`,
+    }));
 }
 
 /** A bridge that the host's own configuration makes is as good as one of our module. */

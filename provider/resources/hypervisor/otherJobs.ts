@@ -50,7 +50,7 @@ const isOfNixos = ({ table }: Chain): boolean => table === "inet nixos-fw";
  * and our rules for the firewall of NixOS, so before it only other forward chains count.
  */
 export function cutOff(
-  { networks }: HostFacts,
+  { networks, bridges }: HostFacts,
   links: HostLinks,
   time: "before the switch" | "now",
 ): Finding[] {
@@ -63,8 +63,15 @@ export function cutOff(
   );
   const later =
     time === "now" ? "" : " If the new system has this, set checks.bridge to warn until it runs.";
+  const ours = [links, ...(links.networks ?? []), ...networks.declared].map(({ bridge }) => bridge);
+  const inUse = [...ours, ...networks.firewall.waysOut];
+  const elsewhere = networks.addresses
+    .filter(({ device }) => bridges?.has(device) === true && !inUse.includes(device))
+    .map(({ cidr }) => cidr);
   return pathsOf(networks, links).flatMap((path) => {
-    const chain = starts.find((one) => path.packets.every((packet) => drops(chains, one, packet)));
+    const chain = starts.find((one) =>
+      path.packets.every((packet) => drops(chains, one, { ...packet, elsewhere })),
+    );
     if (chain === undefined) return [];
     const what =
       `the chain ${chain.name} of the ${chain.program} table ${chain.table} drops the packets of ` +

@@ -100,6 +100,8 @@ release_locks() {
 keep_routers() {
   for file in /proc/sys/net/ipv6/conf/*/accept_ra; do
     case $file in */all/* | */vn-*) continue ;; esac
+    # An interface that forwards already has ignored advertisements, and must go on doing so.
+    if read -r value <"${file%/*}/forwarding" && [ "$value" != 0 ]; then continue; fi
     if read -r value <"$file" && [ "$value" = 1 ]; then echo 2 >"$file"; fi
   done
 }

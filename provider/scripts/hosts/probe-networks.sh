@@ -15,6 +15,7 @@ probe_networks() {
 }
 
 probe_settings() {
+  if first_line /proc/sys/net/ipv6/conf/all/forwarding; then fact ipv6-forwarding "$first"; fi
   if ! first_line "$RULES_RECORD" || [ "$first" != "$(rules_digest)" ]; then
     fact network-lost rules
   fi

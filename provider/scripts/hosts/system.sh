@@ -64,7 +64,8 @@ drop_bridges() {
 
 # start_addresses: starts the units that give cards the static addresses of $previous. Since NixOS
 # 26.05 only the card's device wants such a unit, so a switch does not start it. Sets `unstarted` to
-# those that failed. The unit of a missing card starts when the card appears.
+# those that left their card without an address: a unit also fails for one bad route.
+# The unit of a missing card starts when the card appears.
 start_addresses() {
   for addresses in "$previous"/etc/systemd/system/network-addresses-*.service; do
     [ -f "$addresses" ] || continue
@@ -72,7 +73,9 @@ start_addresses() {
     card=${addresses#network-addresses-}
     ip link show dev "${card%.service}" >/dev/null 2>&1 || continue
     journal "starting $addresses of $previous"
-    order systemctl start "$addresses" || unstarted="$unstarted $addresses"
+    order systemctl start "$addresses" ||
+      ip -o address show dev "${card%.service}" scope global | grep -q . ||
+      unstarted="$unstarted $addresses"
   done
 }
 

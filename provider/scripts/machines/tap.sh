@@ -51,6 +51,10 @@ rejoin_network() {
   printed=$(join_network "$1" $2 2>&1) ||
     fail operation "$1 of VM $p_name was not connected to ${2%% *}: $(one_line "$printed")" \
       "Check the interfaces of the host: ip address"
+  # As nixos/lib/card.nix does for a nat network. Only there the words end with a locked bridge.
+  if grep -qs "^lock .* dev ${2##* }\$" /run/pulumi-microvm/network-plan; then
+    ip link set dev "$1" type bridge_slave hairpin on
+  fi
 }
 
 # connect_new_tap: after a start, connects the VM's tap to p_bridge. If the host has connected it to

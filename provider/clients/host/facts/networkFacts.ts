@@ -22,6 +22,7 @@ export interface NetworkFacts {
   declared: HostNetwork[];
   /** What microvm-networks.service has set, and is different now. */
   lost: string[];
+  isIPv6ForwardingOff: boolean;
   /** By the name of the tap. */
   taps: ReadonlyMap<string, TapJoin>;
   /** `ADDRESS DEVICE` of each route to one address. */
@@ -35,6 +36,7 @@ export const NETWORK_SHAPES: readonly [string, readonly RegExp[]][] = [
   ["address", [ANY, ANY]],
   ["networks", [ANY]],
   ["network-lost", [/^(rules|settings|locks)$/]],
+  ["ipv6-forwarding", [ANY]],
   ["joined", [ANY, ANY]],
   ["route", [ANY, ANY]],
   ...FIREWALL_SHAPES,
@@ -51,6 +53,7 @@ export function parseNetworks(of: Rows): NetworkFacts | undefined {
     addresses: of("address").map(([device = "", cidr = ""]) => ({ device, cidr })),
     declared: declaredIn(of("networks")[0]?.[0] ?? "[]"),
     lost: [...new Set(of("network-lost").flat())],
+    isIPv6ForwardingOff: of("ipv6-forwarding")[0]?.[0] === "0",
     taps: new Map(taps),
     routes: new Set(of("route").map((row) => row.join(" "))),
     firewall: parseFirewall(of),

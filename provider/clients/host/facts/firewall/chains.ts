@@ -2,6 +2,7 @@
  * Follows the first packet of a TCP connection over IPv4 through a firewall. Only its interfaces
  * are known. A rule that depends on more may or may not apply, and both cases are followed. Pure.
  */
+import { addressOf, contains, isCidr, isIp, prefixOf } from "../../../../../contract/ip";
 
 export interface Packet {
   /** Interfaces. A name that ends with `*` stands for several. */
@@ -9,6 +10,8 @@ export interface Packet {
   to: string;
   /** The host has no route to the sender through `from`. */
   failsReversePath: boolean;
+  /** Networks in which it has neither address, such as those of containers. Default: none. */
+  elsewhere?: readonly string[];
 }
 
 /** Undefined: it cannot be told. */
@@ -53,6 +56,14 @@ export const applies = ({ conditions }: Rule): Condition =>
   not((packet) => some(conditions.map((one) => not(one)(packet))));
 
 export const hasReversePath: Condition = (packet) => (packet.failsReversePath ? false : undefined);
+
+/** For a rule about the sender or the receiver. */
+export function hasAddressIn({ elsewhere = [] }: Packet, range: string): Answer {
+  if (!isIp(range) && !isCidr(range)) return undefined;
+  const covers = (one: string): boolean =>
+    prefixOf(one) <= prefixOf(range) && contains(one, addressOf(range));
+  return elsewhere.some(covers) ? false : undefined;
+}
 
 export function isNamed(name: string, pattern: string): Answer {
   const covers = (glob: string, text: string): boolean =>

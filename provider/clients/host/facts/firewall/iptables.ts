@@ -1,5 +1,5 @@
 /** Reads the output of iptables-save, which has no JSON. Pure. */
-import { UNKNOWN, applies, hasReversePath, isNamed, not } from "./chains";
+import { UNKNOWN, applies, hasAddressIn, hasReversePath, isNamed, not } from "./chains";
 import type { Action, Chain, Condition, Rule } from "./chains";
 
 const TARGETS = new Map<string, Action>([
@@ -63,6 +63,9 @@ function conditionOf(option: string, value: string, words: readonly string[]): C
     case "-i":
     case "-o":
       return ({ from, to }) => isNamed(option === "-i" ? from : to, value.replace(/\+$/, "*"));
+    case "-s":
+    case "-d":
+      return (packet) => hasAddressIn(packet, value);
     case "-p":
       return () => ["tcp", "6"].includes(value);
     case "--state":

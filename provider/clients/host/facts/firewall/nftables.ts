@@ -1,10 +1,11 @@
 /** Reads the output of `nft --json list ruleset`: libnftables-json(5). Pure. */
 import { z } from "zod";
 import { isMap } from "../../../../../contract/json";
-import { UNKNOWN, hasReversePath, isNamed, not, some } from "./chains";
+import { UNKNOWN, hasAddressIn, hasReversePath, isNamed, not, some } from "./chains";
 import type { Action, Answer, Chain, Condition, Packet, Rule } from "./chains";
 
 const text = z.string();
+const prefix = z.object({ addr: text, len: z.number() });
 const inTable = z.object({ family: text, table: text });
 const ruleset = z.object({
   nftables: z.array(
@@ -99,6 +100,10 @@ function equals(left: unknown, value: unknown, packet: Packet): Answer {
   const flags = listOf(at(left, "fib", "flags"));
   if (flags.includes("saddr") && flags.includes("iif") && typeof value === "boolean") {
     return (value ? hasReversePath : not(hasReversePath))(packet);
+  }
+  if (["saddr", "daddr"].some((one) => one === at(left, "payload", "field"))) {
+    const range = prefix.safeParse(at(value, "prefix")).data;
+    return hasAddressIn(packet, range ? `${range.addr}/${range.len}` : String(value));
   }
   // The probe does not list the elements of named sets.
   if (typeof value !== "string" || value.startsWith("@")) return undefined;

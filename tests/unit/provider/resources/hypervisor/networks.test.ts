@@ -4,7 +4,11 @@ import type { Card, HostNetwork } from "../../../../../contract/resources/networ
 import { commonAddresses } from "../../../../../provider/base/addresses";
 import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts";
 import { beforeSwitch } from "../../../../../provider/resources/hypervisor/checks";
-import { faultsOf, undeclared } from "../../../../../provider/resources/hypervisor/networks";
+import {
+  faultsOf,
+  undeclared,
+  withoutIPv6,
+} from "../../../../../provider/resources/hypervisor/networks";
 import { tapChange, tapsOf } from "../../../../../provider/resources/vm/tap";
 import { healthyFacts } from "../../../../grpc/scriptedHost";
 
@@ -55,6 +59,19 @@ describe("the check", () => {
     expect(whats(undeclared(factsOf([declared]), wanted, false))).toEqual([
       `the network ${wanted.name} of the host has another ${key}`,
     ]);
+  });
+
+  test("finds a routed VM whose IPv6 the host does not forward", () => {
+    const network = { name: "r", kind: "routed" } as const;
+    const found = (address: string, ...lines: string[]) =>
+      withoutIPv6(factsOf([networkOf(network)], ...lines), [
+        { addresses: [address], gateways: [], network },
+      ]);
+    const [off, ipv6] = ["ipv6-forwarding\t0", "2001:db8::2/128"];
+    expect(found(ipv6, off)[0]?.remedy).toContain('"r".ipv6 = lib.mkForce true');
+    expect(found(ipv6, "ipv6-forwarding\t1")).toEqual([]);
+    expect(found(ipv6, off, "network-lost\tsettings")).toEqual([]);
+    expect(found("192.0.2.2/32", off)).toEqual([]);
   });
 
   test("accepts the forwarded port of another stack only on a shared host", () => {
