@@ -4,9 +4,12 @@ import (
 	"bytes"
 	"context"
 	_ "embed"
+	"errors"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 )
 
 // The stages of kwok that make a node Ready, and its pods run, complete and end.
@@ -35,9 +38,38 @@ func (w *worker) startKwok(ctx context.Context, kubeconfigPath string) (*process
 	}, defaultGrace)
 }
 
+// restartPodsOnce lets kwok start the containers of the previous boot again. A restart of k0s alone
+// leaves them running. As with a real kubelet, the node is Ready regardless of its pods.
+func (w *worker) restartPodsOnce(ctx context.Context, kubeconfigPath string) {
+	mark := filepath.Join(w.vars.RunDir, "pods-started")
+	client, err := kubeClientFromFile(kubeconfigPath)
+	if err != nil || exists(mark) {
+		return
+	}
+	var pods struct{ Items []pod }
+	query := url.Values{"fieldSelector": {"status.phase=Running,spec.nodeName=" + hostName()}}
+	ended := object{"status": object{"phase": "Pending", "containerStatuses": nil,
+		"conditions": []object{{"type": "Ready", "status": "False"}}}}
+	err = retry(ctx, 10, time.Second, time.Second, func() error {
+		failures := []error{client.get(ctx, "/api/v1/pods?"+query.Encode(), &pods)}
+		for _, one := range pods.Items {
+			path := one.path() + "/status"
+			failures = append(failures, client.patch(ctx, path, mergePatch, ended, nil))
+		}
+		return errors.Join(failures...)
+	})
+	if err = errors.Join(err, os.WriteFile(mark, nil, 0o644)); err != nil {
+		logError("kubelet", "failed to restart the pods: %v", err)
+	}
+}
+
+// Tests write names of images to this file. From the next start of k0s, their pods do not start.
+const brokenImages = "/etc/k0s/lab-broken-images"
+
 // kwokConfig leaves pods with a program to the pod agent: their images' names are in no stage.
 func kwokConfig() []byte {
-	names := []string{"none"}
+	broken, _ := os.ReadFile(brokenImages)
+	names := append(strings.Fields(string(broken)), "none")
 	if os.Getenv(podProgramsVariable) != "" {
 		for _, program := range labPrograms {
 			names = append(names, program.image)

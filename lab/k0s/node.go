@@ -49,6 +49,7 @@ func (w *worker) start(ctx context.Context) (func(), string, error) {
 		cancel()
 		return nil, "", err
 	}
+	w.restartPodsOnce(ctx, path)
 	kubelet, err := w.startKwok(ctx, path)
 	if err != nil {
 		cancel()

@@ -1,19 +1,23 @@
 /**
  * Every change of a member goes through these steps: check that the cluster allows it, drain the
- * nodes, make the change, wait until the members are Ready, make the nodes schedulable.
+ * nodes, make the change, wait until the members are Ready, make the nodes schedulable, wait until
+ * their pod network and their daemons of Ceph work.
  */
 import { checkK0sLog } from "../base/remedies";
 import { isController, isWorker } from "../../contract/names";
 import type { K0sRole } from "../../contract/names";
 import { ProviderError, isRefused } from "../base/errors";
 import type { Call } from "../clients/host/operation";
-import { cordon, drain, uncordonAfterwards } from "./drain";
+import { DUTIES, nameOfDuty, recordedDuties } from "../clients/kube/duties";
+import { CORDONED, cordon, drain, isCordonedByOthers, uncordon, uncordonAfterwards } from "./drain";
 import { gateAll } from "./gate";
 import type { GatedMember, GatedMembers, NodeCluster } from "./gate";
+import type { KubeApi } from "../clients/kube/client";
 import type { KubeNode } from "../clients/kube/objects";
 import { openWorkers } from "../clients/k0s/members";
-import { isHealthy } from "../clients/k0s/observed";
+import { DRAINED, isHealthy } from "../clients/k0s/observed";
 import type { Action } from "./planBlockers";
+import { NOT_BACK } from "./planText";
 import { awaitCluster } from "../clients/k0s/waiting";
 import type { Rollout } from "./rollout";
 
@@ -72,6 +76,9 @@ export async function disrupt<T>(
   const gated = { ...disruption, wanted: members, areDown: effect === "start" };
   await gateAll({ ...gated, onOpen }, action);
   const nodes: KubeNode[] = [];
+  const api = (own: Call): Promise<KubeApi> => cluster.api(own);
+  const uncordonAll = (): Promise<unknown> =>
+    Promise.all(nodes.splice(0).map((node) => uncordonAfterwards(call, { api, node })));
   let staysCordoned = false;
   try {
     if (effect === "restart" || effect === "stop") await drainAll(disruption, nodes);
@@ -81,17 +88,17 @@ export async function disrupt<T>(
       staysCordoned = call.signal.aborted;
       throw error;
     });
-    if (effect !== "stop") await awaitReady(disruption);
     // A node counts as Ready for a while after its VM has stopped, so it stays cordoned. The node
     // is uncordoned when the VM next starts.
-    else staysCordoned = true;
+    staysCordoned = effect === "stop";
+    if (staysCordoned) return result;
+    await awaitReady(disruption);
+    // An evicted OSD returns only to a schedulable node.
+    await uncordonAll();
+    await awaitDuties(disruption);
     return result;
   } finally {
-    if (!staysCordoned) {
-      await Promise.all(
-        nodes.map((node) => uncordonAfterwards(call, { api: (own) => cluster.api(own), node })),
-      );
-    }
+    if (!staysCordoned) await uncordonAll();
     for (const name of taken) rollout.goingDown.delete(name);
     cluster.forget();
   }
@@ -115,9 +122,28 @@ async function drainAll(disruption: Disruption, nodes: KubeNode[]): Promise<void
   const { call, cluster } = disruption;
   nodes.push(...(await readyNodes(disruption)));
   const api = await cluster.api(call);
+  if (disruption.isLeaving !== true) {
+    await Promise.all(nodes.map((node) => recordDuties(api, node, disruption)));
+  }
   // Cordons all nodes first. Otherwise, pods could move to a node that is drained next.
   const cordoned = await Promise.all(nodes.map((node) => cordon(api, node)));
   await drainCordoned(disruption, cordoned);
+}
+
+/** Duties that an earlier change has broken stay recorded, because this one should repair them. */
+async function recordDuties(api: KubeApi, node: KubeNode, { effect }: Disruption): Promise<void> {
+  const missing = recordedDuties(node).filter((one) =>
+    node.missingDuties?.includes(nameOfDuty(one)),
+  );
+  // Evicted pods do not return to a node that stays cordoned. Stopped members start one at a time,
+  // and the OSD of the first may need the monitors of the others.
+  const podsReturn =
+    effect !== "stop" && !isCordonedByOthers(node) && node.annotations[DRAINED] === undefined;
+  const duties = [...(await api.workingDuties(node)), ...missing].filter(
+    ({ kind }) => podsReturn || kind === "DaemonSet",
+  );
+  if (duties.length === 0 && node.annotations[DUTIES] === undefined) return;
+  await api.patchNode(node.name, { annotations: { [DUTIES]: JSON.stringify(duties) } });
 }
 
 /** Drains nodes that come back. Pods that no other node takes start again with their nodes. */
@@ -160,11 +186,12 @@ async function readyNodes({ call, cluster, members }: Disruption): Promise<KubeN
 
 /**
  * Waits until the members are healthy. A node counts as Ready for a while after its kubelet has
- * stopped, so this also waits until the kubelet renews its lease.
+ * stopped, so this also waits until the kubelet renews its lease. That can precede its report of a
+ * new boot. So a node with duties that still shows the previous boot must renew it twice.
  */
 export async function awaitReady(disruption: Disruption): Promise<void> {
   const { call, cluster, members, effect, pollMs } = disruption;
-  const before = new Map<string, string | undefined>();
+  const leases = new Map<string, Set<string | undefined>>();
   const renewed = new Set<string>();
   const isBack = (name: string, role: K0sRole): boolean =>
     effect === "live" || !isWorker(role) || renewed.has(name);
@@ -178,14 +205,44 @@ export async function awaitReady(disruption: Disruption): Promise<void> {
         ...(pollMs !== undefined && { pollMs }),
         until: (observed) => isHealthy(hostName, role, observed) && isBack(name, role),
         why: ({ nodes }) => nodes.get(hostName)?.notReady ?? "",
-        act: async () => {
+        act: async ({ nodes }) => {
           if (isBack(name, role)) return;
           const now = await (await cluster.api(call)).kubeletRenewal(hostName);
-          if (!before.has(name)) before.set(name, now);
-          else if (now !== undefined && now !== before.get(name)) renewed.add(name);
+          const seen = leases.get(name) ?? new Set([now]);
+          leases.set(name, now === undefined ? seen : seen.add(now));
+          const node = nodes.get(hostName);
+          const isSameBoot = node && recordedDuties(node).some((one) => one.bootId === node.bootId);
+          if (seen.size > (isSameBoot === true ? 2 : 1)) renewed.add(name);
         },
         remedy: `No other member was changed after it. ${checkK0sLog(name)}`,
       }),
     ),
   );
+}
+
+/** Waits until the recorded duties of the members work in this boot, and removes the records. */
+export async function awaitDuties({ call, cluster, members, pollMs }: Disruption): Promise<void> {
+  const working = members.filter(({ role, isStopped }) => isWorker(role) && isStopped !== true);
+  for (const { name, hostName } of working) {
+    const { nodes } = await awaitCluster(call, cluster, {
+      name,
+      what: "its pod network and its storage work again",
+      seconds: call.workSeconds,
+      ...(pollMs !== undefined && { pollMs }),
+      until: ({ nodes }) => {
+        const node = nodes.get(hostName);
+        return node?.isReady === true && node.missingDuties === undefined;
+      },
+      act: async ({ nodes }) => {
+        // An interrupted run has left the cordon.
+        const isOurs = nodes.get(hostName)?.annotations[CORDONED] !== undefined;
+        if (isOurs) await uncordon(await cluster.api(call), hostName);
+      },
+      why: ({ nodes }) =>
+        `not ready: ${nodes.get(hostName)?.missingDuties?.join(", ") ?? "its node"}`,
+      remedy: `No other member was changed after it. Repair that, or undo the change: ${NOT_BACK}`,
+    });
+    if (nodes.get(hostName)?.annotations[DUTIES] === undefined) continue;
+    await (await cluster.api(call)).patchNode(hostName, { annotations: { [DUTIES]: null } });
+  }
 }

@@ -28,6 +28,9 @@ import type { Target } from "./podRules";
  */
 export const CORDONED = "pulumi-microvm/cordoned";
 
+export const isCordonedByOthers = ({ isUnschedulable, annotations }: KubeNode): boolean =>
+  isUnschedulable && annotations[CORDONED] === undefined;
+
 const RETRY_MS = 2_000;
 /**
  * The scheduler may bind pods for a moment after the cordon, so the drain also waits for the pods
@@ -134,7 +137,7 @@ export async function uncordonAfterwards(
   call: Call,
   { api, node }: Pick<Drain, "api" | "node">,
 ): Promise<void> {
-  if (node.isUnschedulable && node.annotations[CORDONED] === undefined) return;
+  if (isCordonedByOthers(node)) return;
   const own = withGrace(within(call, RETURN_SECONDS), UNCORDON_SECONDS);
   const doing = `waiting for the API, to make ${node.name} schedulable again`;
   try {

@@ -83,9 +83,10 @@ export async function gateAll(gated: GatedMembers, action: Action): Promise<void
     }
     // Members that this process brings up have their own time limits. Waiting for them uses no
     // attempt.
+    const back = { isHealthy: true, missingDuties: undefined };
     const soon = members.map((one) => ({
       ...one,
-      ...(!names.includes(one.name) && isComing(gated, one) && { isHealthy: true }),
+      ...(!names.includes(one.name) && isComing(gated, one) && back),
     }));
     if (blockerOf(gated, action, names, soon) !== undefined) attempt += 1;
     const who = wanted.map(({ name }) => name).join(", ");

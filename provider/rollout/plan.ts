@@ -7,6 +7,7 @@ import {
   controllersOf,
   drainedAsDown,
   findMember,
+  isAvailable,
   hasQuorum,
   minorOf,
   namesOf,
@@ -187,7 +188,7 @@ function changeOf(desired: DesiredCluster, { name, role, runs }: ObservedMember)
   return { reasons: [`role ${wanted.role}`, ...change.reasons], isDisruptive: true };
 }
 
-const down = (members: Members): Members => members.filter(({ isHealthy }) => !isHealthy);
+const down = (members: Members): Members => members.filter((member) => !isAvailable(member));
 
 /** How many more members may go down. At least one, so that the plan can name the blocked step. */
 const room = ({ maxUnavailable }: DesiredCluster, members: Members): number =>

@@ -7,6 +7,7 @@ import {
   controllersOf,
   findMember,
   hasQuorum,
+  isAvailable,
   minorOf,
   namesOf,
   quorumOf,
@@ -44,6 +45,8 @@ export interface Down {
   inMaintenance?: string[];
   /** Those whose hypervisor is drained. */
   drained?: string[];
+  /** For those that are Ready: `DaemonSet kube-system/cilium on kw1`. */
+  missingDuties?: string[];
 }
 
 export interface DesiredCluster {
@@ -226,8 +229,12 @@ export function quorumOnHost(voters: readonly string[], names: readonly string[]
 function asDown(members: readonly ObservedMember[]): Down {
   const inMaintenance = namesOf(members.filter((one) => one.isInMaintenance === true));
   const drained = namesOf(members.filter((one) => one.isDrained === true));
+  const missingDuties = members.flatMap((one) =>
+    (one.missingDuties ?? []).map((duty) => `${duty} on ${one.name}`),
+  );
   return {
     down: namesOf(members),
+    ...(missingDuties.length > 0 && { missingDuties }),
     ...(inMaintenance.length > 0 && { inMaintenance }),
     ...(drained.length > 0 && { drained }),
   };
@@ -292,7 +299,7 @@ export function votesWithout(
 /** Members that are down. Workers that the site stops do not count. */
 export function unavailable(members: readonly ObservedMember[]): ObservedMember[] {
   return members.filter(
-    ({ isHealthy, isStopped, role }) => !isHealthy && (isStopped !== true || isController(role)),
+    (member) => !isAvailable(member) && (member.isStopped !== true || isController(member.role)),
   );
 }
 

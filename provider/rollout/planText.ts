@@ -88,9 +88,12 @@ export const asSentence = (remedy: string): string =>
  * Members in maintenance or on a drained hypervisor only count as down. They must not be repaired
  * or removed, so their remedy is to end that state.
  */
-function remedyFor({ inMaintenance, drained }: Down, remedy: string): string {
+function remedyFor({ inMaintenance, drained, missingDuties }: Down, remedy: string): string {
   if (inMaintenance !== undefined) {
     return `end the maintenance of the hypervisor of ${list(inMaintenance)} first`;
+  }
+  if (missingDuties !== undefined) {
+    return `repair ${list(missingDuties)} first, or undo the last change: ${NOT_BACK}`;
   }
   if (drained === undefined) return remedy;
   return `undrain the hypervisor of ${list(drained)} first: pulumi-microvm undrain HYPERVISOR`;
@@ -102,6 +105,8 @@ const UPDATE_FIRST =
 
 /** The only controller cannot leave, so each change that requires a leave takes this way. */
 export const REPLACE_ONLY = "docs/cluster.md#replace-the-only-controller";
+
+export const NOT_BACK = "docs/cluster.md#when-a-member-is-back";
 
 /** k0s cannot be downgraded in place. */
 export const GO_BACK = "to go back, follow docs/recovery.md#back-to-the-previous-minor-version";

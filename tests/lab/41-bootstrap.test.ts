@@ -6,6 +6,7 @@ import { randomBytes } from "node:crypto";
 import { readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
+import { soakTest } from "../selection";
 import { PROVIDER_USER, auditedBefore } from "./audit";
 import { clusterSite, kubectl, useCluster } from "./cluster";
 import { PASSWORD, withGitea } from "./flux";
@@ -13,9 +14,11 @@ import { GITEA_CHART, LabGitOps, gitIn, giteaChart, setSecret } from "./gitOpsSi
 import {
   STACK,
   awaitBuilt,
+  bootId,
   destroy,
   execute,
   expectNoChanges,
+  failingUp,
   leftOn,
   on,
   program,
@@ -63,7 +66,7 @@ afterAll(async () => {
   await gitOps.close();
 });
 
-function setSite(region: string): Promise<void> {
+function setSite(region: string, more: object = {}): Promise<void> {
   return site.set({
     ...clusterSite({ controllers: 1, workers: 2 }),
     // The log of its API server survives the destroy.
@@ -71,6 +74,7 @@ function setSite(region: string): Promise<void> {
     // The disk that the tree names for Ceph, and the one OSD that must be up.
     "vms.w1.volumes.osd": { size: "16MiB", fsType: "none", onDelete: "delete" },
     gitops: siteGitOps(region),
+    ...more,
   });
 }
 
@@ -262,6 +266,33 @@ test("Flux upgrades Cilium by a commit, and the preview stays empty", async () =
   await until("the new revision of Cilium", 180, async () =>
     ((await revisions("kube-system", "cilium"))[0] ?? 0) > 2 ? true : undefined,
   );
+  await expectNoChanges();
+});
+
+soakTest("a roll stops at a worker without its pod network, also in the next run", async () => {
+  const workers = ["w1", "w2"];
+  const onBoth = (command: string) => Promise.all(workers.map((name) => on(name, command)));
+  const restart = (text: string, startTimeout: string) =>
+    setSite("elsewhere", {
+      ...{ "vms.w1.restart": text, "vms.w1.startTimeout": startTimeout },
+      ...{ "vms.w2.restart": text, "vms.w2.startTimeout": startTimeout },
+    });
+  const before = await Promise.all(workers.map(bootId));
+  const restarted = async () =>
+    (await Promise.all(workers.map(bootId))).filter((id) => !before.includes(id)).length;
+
+  await onBoth("echo cilium/cilium >/etc/k0s/lab-broken-images");
+  await restart("broken", "60s");
+  expect(await failingUp()).toContain("not ready: DaemonSet kube-system/cilium");
+  await kubectl("c1", "wait --for=condition=Ready nodes --all");
+  expect(await failingUp()).toMatch(/repair DaemonSet kube-system\/cilium on w[12] first/i);
+  expect(await restarted()).toBe(1);
+
+  await onBoth("rm /etc/k0s/lab-broken-images");
+  await restart("repaired", "5m");
+  await up();
+  expect(await restarted()).toBe(2);
+  expect(await kubectl("c1", "get nodes -o json")).not.toContain("pulumi-microvm/duties");
   await expectNoChanges();
 });
 

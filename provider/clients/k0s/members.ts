@@ -37,6 +37,8 @@ export interface ObservedMember {
   etcd?: "voter" | "learner";
   /** A controller's API answers, a worker's node is Ready. */
   isHealthy: boolean;
+  /** Its node is Ready, but these have not worked since its last change. Absent: all work. */
+  missingDuties?: readonly string[] | undefined;
   /** An operator has drained its hypervisor, so it may go down at any time. */
   isDrained?: boolean;
   /** Its hypervisor is in maintenance. The provider does not contact controllers there. */
@@ -92,6 +94,10 @@ export function controllersOf<T extends { role: K0sRole }>(members: readonly T[]
 export function workersOf<T extends { role: K0sRole }>(members: readonly T[]): T[] {
   return members.filter(({ role }) => !isController(role));
 }
+
+/** Whether it is healthy, and has the pod network and the storage that it had before a change. */
+export const isAvailable = ({ isHealthy, missingDuties }: ObservedMember): boolean =>
+  isHealthy && missingDuties === undefined;
 
 /** The other members whose nodes take pods now. Each pod must also tolerate their `barriers`. */
 export function openWorkers(

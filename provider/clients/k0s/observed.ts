@@ -81,13 +81,14 @@ export function membersOf(
 
 function ofNode(
   node: KubeNode | undefined,
-): Pick<ObservedMember, "kubelet" | "isCordoned" | "barriers"> {
+): Pick<ObservedMember, "kubelet" | "isCordoned" | "barriers" | "missingDuties"> {
   if (node === undefined) return {};
   const barriers = barriersOf(node);
   return {
     kubelet: node.version,
     ...(node.isUnschedulable && { isCordoned: true }),
     ...(barriers.length > 0 && { barriers }),
+    ...(node.missingDuties && { missingDuties: node.missingDuties }),
   };
 }
 

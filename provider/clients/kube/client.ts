@@ -6,6 +6,8 @@ import type * as kubernetes from "@kubernetes/client-node";
 import { z } from "zod";
 import type { Limits } from "../../base/wait";
 import type { Controllers } from "./controllers";
+import { workingDuties } from "./duties";
+import type { Duty } from "./duties";
 import { isConflict, isNamespaceEnding, isNotFound } from "./failure";
 import { ETCD_MEMBERS, PAGE, listNodes } from "./lists";
 import { ObjectClient } from "./objectClient";
@@ -50,6 +52,7 @@ export interface KubeApi {
   deleteControlNode(name: string): Promise<void>;
   /** When the kubelet of a node last renewed its lease. Changes about every 10 s while it runs. */
   kubeletRenewal(node: string): Promise<string | undefined>;
+  workingDuties(node: KubeNode): Promise<Duty[]>;
   listPods(node: string): Promise<Pod[]>;
   listBudgets(): Promise<Budget[]>;
   /**
@@ -108,6 +111,10 @@ export class KubeClient implements KubeApi {
     const path = `/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases/${name}`;
     const found = await new ObjectClient(this.controllers, this.limits).get(path);
     return lease.safeParse(found?.spec).data?.renewTime;
+  }
+
+  workingDuties(node: KubeNode): Promise<Duty[]> {
+    return workingDuties(new ObjectClient(this.controllers, this.limits), node);
   }
 
   async listPods(node: string): Promise<Pod[]> {

@@ -50,6 +50,9 @@ export interface KubeNode extends Deletable {
   resourceVersion: string;
   /** `v1.36.3+k0s`. */
   version: string;
+  bootId?: string;
+  /** What worked before its last change, and does not work yet: duties.ts. Absent: nothing. */
+  missingDuties?: string[];
 }
 
 const texts = z.record(z.string(), z.string()).optional();
@@ -78,7 +81,7 @@ export const node = z.object({
         .array(z.object({ type: z.string(), status: z.string(), message: z.string().optional() }))
         .optional(),
       addresses: z.array(z.object({ address: z.string() })).optional(),
-      nodeInfo: z.object({ kubeletVersion: z.string() }).optional(),
+      nodeInfo: z.object({ kubeletVersion: z.string(), bootID: z.string().optional() }).optional(),
     })
     .optional(),
 });
@@ -97,6 +100,7 @@ export function nodeOf({ metadata, spec, status }: z.infer<typeof node>): KubeNo
     addresses: (status?.addresses ?? []).map(({ address }) => address),
     resourceVersion: metadata?.resourceVersion ?? "",
     version: status?.nodeInfo?.kubeletVersion ?? "",
+    ...(status?.nodeInfo?.bootID !== undefined && { bootId: status.nodeInfo.bootID }),
     ...deletableOf(metadata),
   };
 }

@@ -4,7 +4,7 @@
  * updated.
  */
 import { declaration } from "../../../contract/resources/hypervisorReboot";
-import { awaitReady, disrupt } from "../../rollout/disruption";
+import { awaitDuties, awaitReady, disrupt } from "../../rollout/disruption";
 import type { Disruption } from "../../rollout/disruption";
 import { describeReboot, membersOn, refusalsOfLayout } from "../../rollout/hostReboot";
 import type { ObservedMember } from "../../clients/k0s/members";
@@ -105,6 +105,7 @@ async function finishEarlierReboot(task: BootTask, facts: HostFacts): Promise<Ho
   await endBoot(task, facts);
   const after = await makeDefault(task);
   await awaitReady(disruptionOf(task));
+  await awaitDuties(disruptionOf(task));
   return after;
 }
 

@@ -19,7 +19,7 @@ import { losesNode } from "./formerNode";
 import { joinCluster } from "./join";
 import { k0sVersionOf } from "./preview";
 import { isUpgrade } from "./refusals";
-import { isReady } from "./state";
+import { isReady, listedOf } from "./state";
 import type { Inputs } from "./state";
 import { changeVm, effectOf, findVm, hasChange, pendingOf, secondsOf } from "./vm";
 import { backUpDaily } from "../member/upgradeBackup";
@@ -76,7 +76,9 @@ async function isHealthyNow(
   cluster: ClusterAccess,
   node: Inputs,
 ): Promise<boolean> {
-  return (await answers(context, cluster)) && isReady(node, await cluster.observe(context));
+  if (!(await answers(context, cluster))) return false;
+  const observed = await cluster.observe(context);
+  return isReady(node, observed) && listedOf(node, observed).node?.missingDuties === undefined;
 }
 
 async function answers(context: Context, cluster: ClusterAccess): Promise<boolean> {

@@ -238,6 +238,7 @@ export class ClusterStandIn implements NodeCluster {
     deleteEtcdMember: (name) => this.call(`delete etcd member ${name}`),
     deleteControlNode: (name) => this.call(`delete control node ${name}`),
     kubeletRenewal: () => Promise.resolve(String(this.renewals++)),
+    workingDuties: () => Promise.resolve([]),
     listPods: () => Promise.resolve(this.pods),
     listBudgets: () => Promise.resolve([]),
     evict: ({ name }) => {

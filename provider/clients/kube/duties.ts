@@ -1,0 +1,115 @@
+/**
+ * The duties of a node: its pod network, and its OSDs and monitors of Ceph. A node is Ready right
+ * after a reboot, because the CNI's file survives in /etc. Its duties work minutes later, or never.
+ */
+import { z } from "zod";
+import type { KubeObject, ObjectApi } from "./objectClient";
+import type { KubeNode } from "./objects";
+
+/**
+ * Annotation with the duties that worked before a change. It stays until they work again, so a
+ * later run also counts the node as unavailable.
+ */
+export const DUTIES = "pulumi-microvm/duties";
+
+const LABELS = ["k8s-app=cilium", "app=rook-ceph-osd", "app=rook-ceph-mon"];
+
+const objectName = z.string().regex(/^[a-z0-9][a-z0-9.-]*$/);
+const duty = z.object({
+  kind: z.enum(["DaemonSet", "Deployment"]),
+  namespace: objectName,
+  name: objectName,
+  /** The node's boot, and the start of the containers, when the duty last worked. */
+  bootId: z.string(),
+  started: z.string(),
+});
+export type Duty = z.infer<typeof duty>;
+
+export const nameOfDuty = ({ kind, namespace, name }: Duty): string =>
+  `${kind} ${namespace}/${name}`;
+
+const pod = z.object({
+  metadata: z.object({
+    namespace: z.string(),
+    deletionTimestamp: z.string().optional(),
+    ownerReferences: z.array(z.object({ kind: z.string(), name: z.string() })).default([]),
+  }),
+  status: z
+    .object({
+      conditions: z.array(z.object({ type: z.string(), status: z.string() })).default([]),
+      containerStatuses: z.array(z.object({ state: z.unknown() })).default([]),
+    })
+    .prefault({}),
+});
+const running = z.object({ running: z.object({ startedAt: z.string() }) });
+
+/** Empty unless the pod is ready, and belongs to a DaemonSet or a Deployment. */
+function dutyOf(object: KubeObject, { bootId = "" }: KubeNode): Duty[] {
+  const { metadata, status } = pod.parse(object);
+  const isReady = status.conditions.some((one) => one.type === "Ready" && one.status === "True");
+  if (!isReady || metadata.deletionTimestamp !== undefined) return [];
+  const started = status.containerStatuses
+    .map(({ state }) => running.safeParse(state).data?.running.startedAt)
+    .join();
+  const common = { namespace: metadata.namespace, bootId, started };
+  return metadata.ownerReferences.flatMap(({ kind, name }): Duty[] => {
+    if (kind === "DaemonSet") return [{ kind, name, ...common }];
+    const deployment = name.replace(/-[^-]+$/, "");
+    return kind === "ReplicaSet" ? [{ kind: "Deployment", name: deployment, ...common }] : [];
+  });
+}
+
+const onNode = ({ name }: KubeNode): Record<string, string> => ({
+  fieldSelector: `spec.nodeName=${name}`,
+});
+
+/** Empty in a cluster without Cilium and Rook. */
+export async function workingDuties(objects: ObjectApi, node: KubeNode): Promise<Duty[]> {
+  const hasDuty = ({ metadata }: KubeObject): boolean =>
+    Object.entries(metadata.labels).some((label) => LABELS.includes(label.join("=")));
+  const pods = await objects.list("/api/v1/pods", onNode(node));
+  return pods.filter(hasDuty).flatMap((one) => dutyOf(one, node));
+}
+
+/** A damaged annotation counts as removed. */
+export function recordedDuties({ annotations }: KubeNode): Duty[] {
+  try {
+    return z.array(duty).parse(JSON.parse(annotations[DUTIES] ?? "[]"));
+  } catch {
+    return [];
+  }
+}
+
+/** Adds the recorded duties that do not work. Without a record, this sends no request. */
+export async function withMissingDuties(objects: ObjectApi, node: KubeNode): Promise<KubeNode> {
+  const recorded = node.isReady ? recordedDuties(node) : [];
+  const missing = await Promise.all(
+    recorded.map(async (one) => ((await isMissing(objects, node, one)) ? [nameOfDuty(one)] : [])),
+  );
+  return missing.flat().length === 0 ? node : { ...node, missingDuties: missing.flat() };
+}
+
+const workload = z.object({
+  replicas: z.number().default(1),
+  selector: z.object({ matchLabels: z.record(z.string(), z.string()).default({}) }),
+});
+
+async function isMissing(objects: ObjectApi, node: KubeNode, before: Duty): Promise<boolean> {
+  const { kind, namespace, name } = before;
+  const path = `/apis/apps/v1/namespaces/${namespace}/${kind.toLowerCase()}s/${name}`;
+  const found = await objects.get(path);
+  // Rook has replaced the monitor, or somebody has removed the OSD.
+  if (found === undefined) return false;
+  const { replicas, selector } = workload.parse(found.spec);
+  if (replicas === 0) return false;
+  const labels = Object.entries(selector.matchLabels).map((label) => label.join("="));
+  const pods = await objects.list(`/api/v1/namespaces/${namespace}/pods`, {
+    labelSelector: labels.join(),
+    // A daemon of Ceph whose data is on a claim may have moved to another node.
+    ...(kind === "DaemonSet" && onNode(node)),
+  });
+  // After a reboot, a pod keeps its old status until the kubelet reports again.
+  const isCurrent = (now: Duty): boolean =>
+    now.bootId === before.bootId || now.started !== before.started;
+  return !pods.flatMap((one) => dutyOf(one, node)).some(isCurrent);
+}

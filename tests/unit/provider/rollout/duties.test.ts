@@ -1,0 +1,189 @@
+/** A restarted worker is back when its pod network and its daemons of Ceph work in this boot. */
+import { membersOf } from "../../../../provider/clients/k0s/observed";
+import { KubeClient } from "../../../../provider/clients/kube/client";
+import { DUTIES } from "../../../../provider/clients/kube/duties";
+import { failureOf } from "../../../../provider/clients/kube/failure";
+import { disrupt } from "../../../../provider/rollout/disruption";
+import type { DisruptionEffect } from "../../../../provider/rollout/disruption";
+import { ClusterStandIn, EMPTY, GuestStandIn, etcdMember, observedOf } from "../clusterStandIns";
+import { contextOf } from "../context";
+
+const LABELS = {
+  cilium: { "k8s-app": "cilium" },
+  "rook-ceph-osd-0": { app: "rook-ceph-osd" },
+  "rook-ceph-mon-a": { app: "rook-ceph-mon" },
+  web: { app: "web" },
+};
+type Workload = keyof typeof LABELS;
+const ALL = Object.keys(LABELS) as Workload[];
+
+/** Two workers. w1 has a pod of each workload. */
+function world(workloads = ALL) {
+  const nodes = ["w1", "w2"].map((name) => ({
+    metadata: { name, annotations: {} as Record<string, string | undefined> },
+    spec: { unschedulable: false },
+    status: {
+      conditions: [{ type: "Ready", status: "True" }],
+      nodeInfo: { kubeletVersion: "v1.36.3+k0s", bootID: "boot" },
+    },
+  }));
+  const w1 = nodes[0] as (typeof nodes)[number];
+  const pods = new Map(workloads.map((name) => [name, { ready: "True", startedAt: "boot" }]));
+  const hooks = { beforeRequest: (): unknown => undefined };
+  let renewals = 0;
+
+  const podList = () =>
+    [...pods].map(([name, { ready, startedAt }]) => ({
+      metadata: {
+        namespace: "ns",
+        labels: LABELS[name],
+        ownerReferences: [
+          name === "cilium"
+            ? { kind: "DaemonSet", name }
+            : { kind: "ReplicaSet", name: `${name}-5f` },
+        ],
+      },
+      status: {
+        conditions: [{ type: "Ready", status: ready }],
+        containerStatuses: [{ state: { running: { startedAt } } }],
+      },
+    }));
+
+  function answer(path: string, body = "{}"): object {
+    hooks.beforeRequest();
+    const { pathname, searchParams: query } = new URL(path, "https://cluster");
+    const last = pathname.split("/").pop() as Workload;
+    if (pathname.endsWith("/nodes")) return { items: nodes };
+    if (pathname.includes("/leases/")) return { spec: { renewTime: String(renewals++) } };
+    if (pathname.endsWith("/pods")) {
+      const onNode = query.get("fieldSelector") === "spec.nodeName=w2" ? [] : podList();
+      const matches = (labels: object) =>
+        [null, Object.entries(labels).flat().join("=")].includes(query.get("labelSelector"));
+      return { items: onNode.filter(({ metadata }) => matches(metadata.labels)) };
+    }
+    if (pods.has(last)) return { spec: { selector: { matchLabels: LABELS[last] } } };
+    const node = nodes.find(({ metadata }) => metadata.name === last);
+    if (node === undefined) throw failureOf(404, JSON.stringify({ reason: "NotFound" }));
+    const { metadata, spec } = JSON.parse(body) as typeof w1;
+    for (const [key, value] of Object.entries(metadata.annotations)) {
+      node.metadata.annotations[key] = value ?? undefined;
+    }
+    Object.assign(node.spec, spec);
+    return node;
+  }
+
+  const request = (_: object, { path, body }: { path: string; body?: string }) =>
+    Promise.resolve().then(() => ({ status: 200, body: JSON.stringify(answer(path, body)) }));
+  const api = new KubeClient({ request } as never, contextOf("K0sNode"));
+  api.listPods = () => Promise.resolve([]);
+  const cluster = new ClusterStandIn(observedOf([], [], []), [], new GuestStandIn("c1", EMPTY));
+  for (const name of ["w1", "w2"]) {
+    cluster.config.members[name] = { host: "hv1", address: "192.0.2.1", role: "worker" };
+  }
+  cluster.api = () => Promise.resolve(api);
+  cluster.observe = async () => observedOf(await api.listNodes(), [etcdMember("c1")], ["c1"]);
+  cluster.observeAgain = cluster.observe;
+  cluster.members = async () => membersOf(cluster.config, await cluster.observe());
+
+  const start = (...names: Workload[]) => {
+    for (const name of names)
+      pods.set(name, { ready: "True", startedAt: w1.status.nodeInfo.bootID });
+  };
+  /** The other pods keep the status of the previous boot. */
+  const reboot = (...started: Workload[]) => {
+    w1.status.nodeInfo.bootID += "+";
+    start(...started);
+  };
+  const change = (name: string, work: () => unknown, effect: DisruptionEffect = "restart") => {
+    const members = [{ name, hostName: name, role: "worker" as const }];
+    const call = { ...contextOf("K0sNode"), workSeconds: 30 };
+    const { rollout } = cluster;
+    const options = { call, cluster, rollout, members, effect, pollMs: 1000 };
+    const ended = disrupt({ ...options, action: "change" }, () => Promise.resolve(work())).then(
+      () => "back",
+      (error: unknown) => String(error),
+    );
+    return jest.advanceTimersByTimeAsync(100_000).then(() => ended);
+  };
+  return { w1, pods, hooks, start, reboot, change };
+}
+
+jest.mock("node:timers/promises", () => ({
+  setTimeout: (ms: number) => new Promise((resolve) => setTimeout(resolve, ms)),
+}));
+jest.useFakeTimers();
+
+const nothing = () => undefined;
+const allBut = (name: Workload) => ALL.filter((one) => one !== name);
+
+test.each([
+  ["cilium", "DaemonSet ns/cilium"],
+  ["rook-ceph-osd-0", "Deployment ns/rook-ceph-osd-0"],
+  ["rook-ceph-mon-a", "Deployment ns/rook-ceph-mon-a"],
+] as const)("without %s, no other worker changes until it is repaired", async (name, duty) => {
+  const { w1, reboot, change } = world();
+  expect(await change("w1", () => reboot(...allBut(name)))).toContain(`not ready: ${duty}\n`);
+  expect(await change("w2", nothing)).toContain(`repair ${duty} on w1 first`);
+  expect(await change("w1", () => reboot(...ALL))).toBe("back");
+  expect(w1.metadata.annotations[DUTIES]).toBeUndefined();
+  expect(await change("w2", nothing)).toBe("back");
+});
+
+test("a second change that does not repair it fails too", async () => {
+  const { pods, reboot, change } = world(["cilium"]);
+  const crash = () => (reboot(), pods.set("cilium", { ready: "False", startedAt: "now" }));
+  expect(await change("w1", crash)).toContain("not ready: DaemonSet ns/cilium");
+  expect(await change("w1", crash)).toContain("not ready: DaemonSet ns/cilium");
+});
+
+test("a lease that precedes the report of the new boot proves nothing", async () => {
+  const { reboot, change } = world(["cilium"]);
+  expect(await change("w1", () => setTimeout(reboot, 2500))).toContain("not ready: DaemonSet");
+});
+
+test("an evicted OSD gets a schedulable node", async () => {
+  const { w1, hooks, start, reboot, change } = world();
+  hooks.beforeRequest = () => w1.spec.unschedulable || start("rook-ceph-osd-0");
+  expect(await change("w1", () => reboot(...allBut("rook-ceph-osd-0")))).toBe("back");
+});
+
+test("a stopped worker starts with its pod network, and does not wait for Ceph", async () => {
+  const { reboot, change } = world();
+  await change("w1", nothing, "stop");
+  expect(await change("w1", reboot, "start")).toContain("not ready: DaemonSet ns/cilium\n");
+});
+
+test("removing the annotation lets the others change", async () => {
+  const { w1, reboot, change } = world();
+  expect(await change("w1", reboot)).toContain("timed out");
+  w1.metadata.annotations[DUTIES] = undefined;
+  expect(await change("w2", nothing)).toBe("back");
+});
+
+describe("nothing waits for", () => {
+  test("other pods", async () => {
+    const { reboot, change } = world(["web"]);
+    expect(await change("w1", reboot)).toBe("back");
+  });
+
+  test("new containers, if only k0s restarts", async () => {
+    expect(await world().change("w1", nothing)).toBe("back");
+  });
+
+  test("an OSD that was down before", async () => {
+    const { pods, reboot, change } = world(["rook-ceph-osd-0"]);
+    pods.set("rook-ceph-osd-0", { ready: "False", startedAt: "boot" });
+    expect(await change("w1", reboot)).toBe("back");
+  });
+
+  test("a monitor that Rook has replaced", async () => {
+    const { pods, reboot, change } = world(["rook-ceph-mon-a"]);
+    expect(await change("w1", () => (reboot(), pods.clear()))).toBe("back");
+  });
+
+  test("Ceph on a node that somebody has cordoned", async () => {
+    const { w1, reboot, change } = world();
+    w1.spec.unschedulable = true;
+    expect(await change("w1", () => reboot("cilium"))).toBe("back");
+  });
+});
