@@ -15,6 +15,7 @@ import { host } from "../../../contract/resources/placement";
 import { importable, notAnId, requireMachine } from "../shared/fields";
 import { otherStacks, vmsOf } from "./hostRecords";
 import { isFormerName } from "../shared/renamed";
+import { memoryPeak } from "./capacity";
 import { refuseNewDevices } from "./devices";
 import { refuseHeldAddresses } from "./heldAddresses";
 import { explainForeignRemovals, explainStrayVolumes, refuseRemovals } from "./leaving";
@@ -30,6 +31,7 @@ import {
 } from "./claim";
 import type { Finding } from "./checks";
 import { faultsOf } from "./networks";
+import { takenPorts } from "./otherJobs";
 import { checkedNetworks, restoreNetworks } from "./restoreNetworks";
 import { describeStack, withPresentImages } from "./reservations";
 import { refuseReplacedOfRemoved } from "../shared/replacedImages";
@@ -194,7 +196,7 @@ export const hypervisor: Resource<Inputs, State> = {
   formerName: ({ renamedFrom }) => renamedFrom,
   recordedName: ({ host }) => host,
   isRenamed: isFormerName,
-  incidental: ["renamedFrom", "renamedVms"],
+  incidental: ["renamedFrom", "renamedVms", "stoppedVms", "memoryLimitMiB"],
   mirrored: [],
   id: (wanted) => wanted.host,
 
@@ -226,7 +228,8 @@ export const hypervisor: Resource<Inputs, State> = {
     if (recorded === undefined) warnOfTakeover(context, wanted.host, facts);
     else requireMachine(facts, wanted.host, recorded.machineId);
     context.pool.registerMachine(wanted.host, facts.machineId);
-    for (const line of report(facts, { ...wanted, urn: context.urn }, "warn")) {
+    const failing = report(facts, { ...wanted, urn: context.urn }, "warn");
+    for (const line of [...failing, ...takenPorts(facts, checkedNetworks(wanted) ?? [])]) {
       context.log.warning(context.urn, `${wanted.host}: ${line}`);
     }
     warnOfSameCluster(context, wanted, facts, before);
@@ -251,6 +254,9 @@ export const hypervisor: Resource<Inputs, State> = {
     for (const text of explainForeignRemovals(facts, wanted, before, context)) {
       context.log.warning(context.urn, text);
     }
+    const others = wanted.shared ? otherStacks(wanted.host, facts, context.urn) : [];
+    const peak = memoryPeak(facts, wanted, before.wants, others);
+    if (peak !== undefined) context.log.warning(context.urn, `${wanted.host}: ${peak}`);
   },
 
   owned: (state) => state.ownership === "owned",
