@@ -70,6 +70,8 @@ export function membersOf(
       ...(isVoter && { etcd: "voter" as const }),
       ...(isStopped && { isStopped }),
       ...ofNode(observed.nodes.get(hostName)),
+      // Nobody will repair a member that has left the site.
+      ...(configured[name] === undefined && { missingDuties: undefined }),
       isHealthy: isHealthy(hostName, role, observed),
       ...(drained.has(host) && { isDrained: true }),
       ...(closed(host) === "in maintenance" && { isInMaintenance: true }),

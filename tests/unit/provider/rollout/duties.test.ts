@@ -105,7 +105,7 @@ function world(workloads = ALL) {
     );
     return jest.advanceTimersByTimeAsync(100_000).then(() => ended);
   };
-  return { w1, pods, hooks, start, reboot, change };
+  return { cluster, w1, pods, hooks, start, reboot, change };
 }
 
 jest.mock("node:timers/promises", () => ({
@@ -161,6 +161,13 @@ test("removing the annotation lets the others change", async () => {
 });
 
 describe("nothing waits for", () => {
+  test("a member that has left the site", async () => {
+    const { cluster, reboot, change } = world();
+    expect(await change("w1", reboot)).toContain("timed out");
+    delete cluster.config.members["w1"];
+    expect(await change("w2", nothing)).toBe("back");
+  });
+
   test("other pods", async () => {
     const { reboot, change } = world(["web"]);
     expect(await change("w1", reboot)).toBe("back");
