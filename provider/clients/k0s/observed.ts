@@ -70,6 +70,8 @@ export function membersOf(
       ...(isVoter && { etcd: "voter" as const }),
       ...(isStopped && { isStopped }),
       ...ofNode(observed.nodes.get(hostName)),
+      // Nobody will repair a member that has left the site.
+      ...(configured[name] === undefined && { missingDuties: undefined }),
       isHealthy: isHealthy(hostName, role, observed),
       ...(drained.has(host) && { isDrained: true }),
       ...(closed(host) === "in maintenance" && { isInMaintenance: true }),
@@ -81,13 +83,14 @@ export function membersOf(
 
 function ofNode(
   node: KubeNode | undefined,
-): Pick<ObservedMember, "kubelet" | "isCordoned" | "barriers"> {
+): Pick<ObservedMember, "kubelet" | "isCordoned" | "barriers" | "missingDuties"> {
   if (node === undefined) return {};
   const barriers = barriersOf(node);
   return {
     kubelet: node.version,
     ...(node.isUnschedulable && { isCordoned: true }),
     ...(barriers.length > 0 && { barriers }),
+    ...(node.missingDuties && { missingDuties: node.missingDuties }),
   };
 }
 
