@@ -127,7 +127,7 @@ test("a controller that leaves the site is a step of the plan, and no stranger",
   await provider.logged("began its removal");
 });
 
-test("changed taints are recorded in the guest, and nothing restarts", async () => {
+test("changed taints and zones are recorded in the guest, and nothing restarts", async () => {
   const [state, oldInputs] = [stateOf("kw1"), inputsOf("kw1")];
   const update = (more: ValueMap) =>
     provider.update("K0sNode", "production/kw1", state, inputsOf("kw1", more), 60, { oldInputs });
@@ -136,11 +136,13 @@ test("changed taints are recorded in the guest, and nothing restarts", async () 
   const sent: string[] = [];
   const { onExec } = guests.kw1;
   guests.kw1.onExec = (exec) => {
-    sent.push(...(exec.stdin.match(/^doing=.*$|^taints=.*NoSchedule$/gm) ?? []));
+    sent.push(...(exec.stdin.match(/^doing=.*$|^taints=.*NoSchedule$|^labels=.*hv9$/gm) ?? []));
     onExec(exec);
   };
   await update({ taints: ["a=b:NoSchedule"] });
   expect(sent.sort()).toEqual(["doing=k0s-taints", "taints=a=b:NoSchedule"]);
+  await update({ labels: { "topology.kubernetes.io/zone": "hv9" } });
+  expect(sent).toContain("labels=topology.kubernetes.io/zone=hv9");
   expect([host.operations, events]).toEqual([[], []]);
 });
 

@@ -310,3 +310,20 @@ describe("the recorded taints", () => {
     expect(start().argument).toBe(withTokenFile());
   });
 });
+
+describe("the recorded labels", () => {
+  const FILE = "data/pulumi-microvm/labels";
+  const ZONE = "topology.kubernetes.io/zone=hv1";
+  beforeEach(() => put(TOKEN, realToken("worker")));
+
+  test("are passed to a worker that joins, also if its unit has taints and labels", () => {
+    put(FILE, `${ZONE}\n`);
+    put("units/k0s.service", "ExecStart=k0s worker --taints=slow:NoExecute --labels=a=b\n");
+    expect(start("worker").argument).toBe(`${withTokenFile()} --labels=${ZONE}`);
+  });
+
+  test("are left out if the file has more than labels", () => {
+    put(FILE, `${ZONE} --single\n`);
+    expect(start("worker").argument).toBe(withTokenFile());
+  });
+});

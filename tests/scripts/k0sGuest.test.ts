@@ -47,12 +47,13 @@ function facts(): K0sFacts | undefined {
   return parseGuestFacts("kc1", box.ask(["guest-probe", "read"]).split("\n"), 0).k0s;
 }
 
-test("taints are recorded and removed, and k0s does not start for it", () => {
+test("taints and labels are recorded and removed, and k0s does not start for it", () => {
   installK0s(box);
-  box.run("k0s-taints", { taints: "a=b:NoSchedule,c:NoExecute" });
+  box.run("k0s-taints", { taints: "a=b:NoSchedule,c:NoExecute", labels: "d=e" });
   expect(facts()).toMatchObject({ taints: "a=b:NoSchedule,c:NoExecute", unit: "inactive" });
-  box.run("k0s-taints", { taints: "" });
-  expect(facts()).toMatchObject({ taints: undefined, unit: "inactive" });
+  expect(facts()?.labels).toBe("d=e");
+  box.run("k0s-taints", { taints: "", labels: "" });
+  expect(facts()).toMatchObject({ taints: undefined, labels: undefined, unit: "inactive" });
 });
 
 describe("the facts", () => {

@@ -9,6 +9,7 @@ import type { ClusterSettings } from "../../base/record";
 import type { Host } from "../host/host";
 import type { Call } from "../host/operation";
 import type { Parameters } from "../ssh/script";
+import type { Registration } from "./registration";
 import { makeRecord } from "../../base/ownership";
 import { dummyToken, parseJoinToken } from "./joinToken";
 import type { TokenRole } from "./joinToken";
@@ -117,14 +118,14 @@ export class K0sGuest {
   }
 
   /**
-   * Records the taints with which the kubelet registers its node. Taints that the API sets later
-   * come too late for pods that wait for a node. Restarts nothing, and skips a unit that is not
-   * ours.
+   * Records the taints and labels with which the kubelet registers its node. Those that the API
+   * sets later come too late for pods that wait for a node. Restarts nothing, and skips a unit that
+   * is not ours.
    */
-  async ensureTaints(call: Call, wanted: readonly string[]): Promise<void> {
-    const { cluster, taints: found = "" } = await this.read(call);
-    const taints = wanted.join(",");
-    if (cluster !== "" && found !== taints) await this.operate(call, "k0s-taints", { taints });
+  async ensureRegistration(call: Call, wanted: Registration): Promise<void> {
+    const { cluster, taints = "", labels = "" } = await this.read(call);
+    if (cluster === "" || (taints === wanted.taints && labels === wanted.labels)) return;
+    await this.operate(call, "k0s-taints", { ...wanted });
   }
 
   /** Creates a join token on a controller, for the member with this host name. It expires soon. */

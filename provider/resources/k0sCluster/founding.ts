@@ -1,4 +1,5 @@
 /** Creates a cluster, or resumes it with the data that its controllers have. */
+import { registrationOf } from "../../clients/k0s/registration";
 import type { K0sFacts } from "../../clients/k0s/k0sGuest";
 import { quorumSize } from "../../clients/k0s/members";
 import { ProviderError, hasReason } from "../../base/errors";
@@ -35,7 +36,9 @@ export async function foundCluster(
   context.status(`${founder.name} creates the cluster ${wanted.name}`);
   await recordFounder(context, wanted, founder);
   const guest = guestOf(context, founder);
-  await guest.ensureTaints(context, wanted.taints?.[founder.name] ?? []);
+  // Its labels can wait for the API: a new cluster has no add-on that reads them.
+  const taints = wanted.taints?.[founder.name];
+  await guest.ensureRegistration(context, registrationOf({ taints }));
   await guest.found(context, wanted);
 }
 

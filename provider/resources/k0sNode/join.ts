@@ -4,6 +4,7 @@ import { X509Certificate } from "node:crypto";
 import { isController, isWorker } from "../../../contract/names";
 import type { K0sFacts, ClusterGuest } from "../../clients/k0s/k0sGuest";
 import type { Observed } from "../../clients/k0s/observed";
+import { registrationOf } from "../../clients/k0s/registration";
 import { gate } from "../../rollout/gate";
 import type { NodeCluster } from "../../rollout/gate";
 import { awaitCluster, untilReachable } from "../../clients/k0s/waiting";
@@ -103,7 +104,7 @@ async function takeStep(joining: Joining): Promise<Joined | undefined> {
   const { call, guest, wanted } = joining;
   const found = await look(joining);
   refuseForeignData(wanted.name, wanted.cluster, found);
-  if (!wanted.imported) await guest.ensureTaints(call, wanted.taints);
+  if (!wanted.imported) await guest.ensureRegistration(call, registrationOf(wanted));
   const step = nextStep(found);
   if (step === "wait") {
     joining.onBegin?.();

@@ -53,7 +53,8 @@ start() {
     cat "$UNIT" >"$RUN/k0s.service.new"
     mv -f "$RUN/k0s.service.new" "$RUN/k0s.service"
   fi
-  if read_taints; then set -- "$@" "--taints=$taints"; fi
+  if read_list taints && ! unit_has_taints; then set -- "$@" "--taints=$list"; fi
+  if read_list labels; then set -- "$@" "--labels=$list"; fi
   # systemd splits the value into arguments. Another name would change the unit, and restart k0s.
   printf 'K0S_TOKEN_ARGUMENT=%s\n' "$*" >"$environment.new"
   mv -f "$environment.new" "$environment"
@@ -61,13 +62,16 @@ start() {
   exit 0
 }
 
-# Sets `taints` to what k0s-taints.sh has recorded. The kubelet registers its node with them, so no
-# pod gets there before them. Taints in the unit come first, because a node with the same taint
-# twice is rejected.
-read_taints() {
-  taints=$(cat "$data/pulumi-microvm/taints" 2>/dev/null) || return 1
-  case $taints in '' | *[!A-Za-z0-9._/=:,-]*) return 1 ;; esac
-  ! grep -qs '^ExecStart=.* --taints' "$UNIT"
+# read_list taints|labels: sets `list` to what k0s-taints.sh has recorded. The kubelet registers its
+# node with them, so no pod gets there before them.
+read_list() {
+  list=$(cat "$data/pulumi-microvm/$1" 2>/dev/null) || return 1
+  case $list in '' | *[!A-Za-z0-9._/=:,-]*) return 1 ;; esac
+}
+
+# Taints in the unit come first, because a node with the same taint twice is rejected. Labels merge.
+unit_has_taints() {
+  grep -qs '^ExecStart=.* --taints' "$UNIT"
 }
 
 # etcd creates its database before it contacts its peers, and its log after that. If there is only a

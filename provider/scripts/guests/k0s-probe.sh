@@ -38,6 +38,7 @@ probe_k0s_files() {
   if first_line "$k0s_own/version"; then fact k0s stopped-version "$first"; fi
   if first_line "$k0s_own/cluster.json"; then fact k0s record "$first"; fi
   if first_line "$k0s_own/taints"; then fact k0s taints "$first"; fi
+  if first_line "$k0s_own/labels"; then fact k0s labels "$first"; fi
   find_ca
   [ -z "$ca" ] || fact k0s ca "$ca"
   # k0s renews all certificates of a controller at each start. The site can set different validity

@@ -32,6 +32,7 @@ interface Disk {
   stoppedVersion?: string;
   record?: string | undefined;
   taints?: string;
+  labels?: string;
 }
 
 export interface Vm {
@@ -171,7 +172,7 @@ export class Machines {
 
   private operateGuest(name: string, script: string, parameters: Parameters): void {
     const disk = this.disk(name);
-    const { record, reason, taints = "", address } = parameters;
+    const { record, reason, taints = "", labels = "", address } = parameters;
     if (script === "k0s-found" || script === "k0s-join") {
       if (!disk.hasData && script === "k0s-found") this.api.clear();
       if (!disk.hasData) this.api.admit(name);
@@ -194,7 +195,7 @@ export class Machines {
       disk.hasData = true;
     }
     if (script === "k0s-join-end") disk.token = "dummy";
-    if (script === "k0s-taints") disk.taints = taints;
+    if (script === "k0s-taints") Object.assign(disk, { taints, labels });
     if (script === "k0s-leave") this.api.removePeer(address);
     if (script === "k0s-backup") this.backups.push(this.vm(name).host);
   }
@@ -214,7 +215,7 @@ export class Machines {
   private guestFacts(name: string): string[] {
     const { toplevel: system = "", k0s, address } = this.system(name) ?? {};
     if (k0s === undefined) return guestFacts({ name, system });
-    const { hasData, token, stopped, stoppedVersion, record, taints } = this.disk(name);
+    const { hasData, token, stopped, stoppedVersion, record, taints, labels } = this.disk(name);
     const isActive = hasData && stopped === undefined;
     const answers = this.api.answersAt(address);
     const facts = {
@@ -222,7 +223,7 @@ export class Machines {
       cluster: this.vm(name).isForeign === true ? "" : "production",
       unit: isActive ? "active" : "inactive",
       data: hasData ? "yes" : "no",
-      ...{ token, stopped, record, taints },
+      ...{ token, stopped, record, taints, labels },
       ...(stopped !== undefined && { "stopped-version": stoppedVersion }),
       ...(hasData && { ca: base64(identity.ca) }),
       ...(isActive && { version: `v${k0s.version}` }),

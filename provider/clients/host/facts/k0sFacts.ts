@@ -25,6 +25,8 @@ export interface K0sFacts {
   record: string | undefined;
   /** The taints with which the kubelet registers its node, separated by commas. */
   taints: string | undefined;
+  /** The same for its labels. */
+  labels: string | undefined;
   /** SHA-256 of the CA's certificate: `AB:CD:...`. */
   caFingerprint: string | undefined;
   /** When the CA expires. k0s creates all CAs at the same time, and never renews them. */
@@ -85,6 +87,7 @@ export function parseK0sFacts(lines: readonly (readonly string[])[]): K0sFacts |
     isRestored: field("restored") === "yes",
     record: field("record"),
     taints: field("taints"),
+    labels: field("labels"),
     caFingerprint: certificateOf(field("ca"))?.fingerprint256,
     caExpires: expiryOf(field("ca")),
     identity: expires === undefined ? undefined : { expires },

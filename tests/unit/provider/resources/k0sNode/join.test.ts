@@ -82,6 +82,19 @@ test("a worker joins by a token, which is invalidated and replaced by a dummy", 
   expect(cluster.done).toEqual([]);
 });
 
+test("the guest has its topology before k0s starts, and no label that stops it", async () => {
+  const labels = {
+    "topology.rook.io/rack": "r1",
+    "topology.kubernetes.io/zone": "hv1",
+    "topology.kubernetes.io/zones": "2",
+    "node-role.kubernetes.io/storage": "",
+  };
+  const recorded = "topology.kubernetes.io/zone=hv1,topology.rook.io/rack=r1";
+  comesUp("kw1", { labels: recorded });
+  await join(wantedOf("kw1", { labels }));
+  expect(guest.done).toEqual([`labels ${recorded}`, "join TOKEN", "retire token"]);
+});
+
 test("the guest has the taints before k0s starts, so no waiting pod gets its node", async () => {
   comesUp("kw1", { taints: "a=b:NoSchedule" });
   await join(wantedOf("kw1", { taints: ["a=b:NoSchedule"] }));
