@@ -83,7 +83,8 @@ in
         RemainAfterExit = true;
         TimeoutStartSec = 30;
       };
-      # QEMU exits at a reboot. The option overrides locks that block, but not those that delay.
+      # QEMU exits at a reboot. The option does not skip the kubelet's delay. With a lock that
+      # blocks shutdowns, the VM still stops, but does not wait for the pods.
       script = "systemctl reboot --check-inhibitors=no";
     };
 
