@@ -90,6 +90,14 @@ let
       + "${cfg.version}, or correct cluster.k0sVersion in the site"
     ));
 
+  shutdown = import ../lib/nodeShutdown.nix { inherit config lib; };
+  withKubeletFlags = import ../lib/kubeletArguments.nix { inherit lib; };
+  kubeletFlags = optionals isWorker (
+    # Otherwise, k0s looks up the host name, and fails without an answer for both families.
+    optional isDualStack "--node-ip=${cfg.address},${cfg.dualStack.address}"
+    ++ [ shutdown.kubeletFlag ]
+  );
+
   # The condition sets $K0S_TOKEN_ARGUMENT. If it is empty, systemd passes no argument.
   command = concatStringsSep " " (
     [
@@ -104,12 +112,8 @@ let
     ]
     # The node gets only the site's taints.
     ++ optional (isController && isWorker) "--enable-worker --no-taints"
-    # Otherwise, k0s looks up the host name, and fails without an answer for both families.
-    ++ optional (
-      isWorker && isDualStack
-    ) "--kubelet-extra-args=--node-ip=${cfg.address},${cfg.dualStack.address}"
     ++ [ "$K0S_TOKEN_ARGUMENT" ]
-    ++ optional (config.services.k0s.extraArgs != "") config.services.k0s.extraArgs
+    ++ withKubeletFlags kubeletFlags config.services.k0s.extraArgs
   );
 in
 {
@@ -473,6 +477,8 @@ in
       };
     })
 
+    (mkIf isWorker shutdown.settings)
+
     (mkIf isWorker {
       # systemd sets rp_filter of each new interface: cilium/cilium#10645.
       boot.kernel.sysctl = {
@@ -491,6 +497,14 @@ in
         "ceph"
         "nbd"
       ];
+
+      # ceph-volume runs the node's LVM programs, and searches the PATH of its container for them.
+      systemd.tmpfiles.rules = [ "L /usr/sbin - - - - /run/current-system/sw/bin" ];
+
+      # Cilium marks the packets that it redirects to its proxies, such as that for DNS. Its own
+      # rule accepts them, but in nftables each table must do so.
+      networking.firewall.extraInputRules =
+        mkIf nftables.enable "meta mark & 0xf00 == 0x200 accept";
     })
 
     (optionalAttrs hasK0s {

@@ -36,7 +36,8 @@ in
 
     environment.etc = attrsOf (
       types.submodule (set {
-        source = required types.path;
+        # NixOS makes it from the text.
+        source = option types.path "/nix/store/etc-text";
         text = nullOr types.lines;
       })
     );
@@ -148,6 +149,14 @@ in
             (types.listOf types.str)
           ]
         );
+      })
+    );
+
+    systemd.targets = attrsOf (
+      types.submodule (set {
+        description = option types.str "";
+        wants = listOf types.str;
+        unitConfig = settings;
       })
     );
 

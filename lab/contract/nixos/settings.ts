@@ -84,7 +84,8 @@ async function checkK0s(report: Report, title: string, guest: Guest): Promise<vo
     matches(start, / \$K0S_TOKEN_ARGUMENT( |$)/);
     same(start.includes(" --config=/etc/k0s/k0s.yaml "), command === "controller", "--config");
     same(start.includes(" --enable-worker "), role === "controller+worker", "--enable-worker");
-    same(setting("X-Restart-Triggers") !== "", command === "controller", "has restart triggers");
+    const readsFiles = command === "controller" || start.includes("--config-dir=");
+    same(setting("X-Restart-Triggers") !== "", readsFiles, "has restart triggers");
     const keys = ["KillMode", "Delegate", "Restart", "TimeoutStartSec", "X-StopOnRemoval"];
     same(keys.map(setting), ["process", "yes", "always", "0", "no"], keys.join(", "));
     holds(guest.output.k0s?.version.startsWith(`${cluster.k0sVersion}.`) === true, "its version");

@@ -531,6 +531,7 @@ in
           shutsDown = builtins.elem config.systemd.ctrlAltDelUnit [
             "reboot.target"
             "poweroff.target"
+            (import ../../lib/nodeShutdown.nix { inherit config lib; }).target
           ];
           warnIf =
             condition: cause: remedy:

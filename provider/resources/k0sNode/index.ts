@@ -1,7 +1,7 @@
 /**
  * `K0sNode`: one member of the cluster. Reads the member from lists of the API, which all nodes
  * share, and from its hypervisor. Contacts the guest only when the member joins, changes or leaves,
- * or gets other taints.
+ * or gets other taints or another zone.
  */
 import { declaration } from "../../../contract/resources/k0sNode";
 import { VM_INCIDENTAL } from "../../../contract/resources/vm";
@@ -22,7 +22,7 @@ import { hasJoined, joinCluster } from "./join";
 import type { Joined } from "./join";
 import { RANKS, changeInSlot, changeMember, recordMember, slotWaitOf } from "./change";
 import { leaveCluster, reach } from "./leave";
-import { updateNode, recordTaints, warnOfReplacedLabels } from "./nodeObject";
+import { updateNode, recordRegistration, warnOfReplacedLabels } from "./nodeObject";
 import { explainChange, refuseChange, refuseJoin } from "./preview";
 import { refuseImported, refuseTakenAddress, refuseTakenName } from "./refusals";
 import {
@@ -65,7 +65,7 @@ async function converge(
 ): Promise<State> {
   const cluster = context.pool.cluster();
   const change = async (): Promise<void> => {
-    await recordTaints(context, wanted, before);
+    await recordRegistration(context, wanted, before);
     await changeMember(context, wanted, before);
   };
   if (recorded !== undefined) await change();

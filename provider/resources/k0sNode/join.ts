@@ -9,6 +9,7 @@ import { gate } from "../../rollout/gate";
 import type { NodeCluster } from "../../rollout/gate";
 import { awaitCluster, untilReachable } from "../../clients/k0s/waiting";
 import { ProviderError, hasReason, isLinkLost, messageOf } from "../../base/errors";
+import { warn } from "../../clients/host/operation";
 import type { Call } from "../../clients/host/operation";
 import { untilInTime } from "../shared/slots";
 import { RESTART_OTHERS, isInEtcd } from "./etcd";
@@ -323,7 +324,7 @@ async function tryToInvalidate(joining: Joining): Promise<boolean> {
     return true;
   } catch (error) {
     const { call, wanted } = joining;
-    call.status(`the join token of ${wanted.name} is still valid: ${messageOf(error)}`);
+    warn(call, `the join token of ${wanted.name} is still valid: ${messageOf(error)}`);
     return false;
   }
 }

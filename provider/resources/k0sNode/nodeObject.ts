@@ -1,4 +1,5 @@
 /** Sets the labels and taints of a member's node, and ends the cordon of a drain. */
+import { isDeepStrictEqual } from "node:util";
 import type { ClusterAccess } from "../../clients/k0s/access";
 import { CORDONED, uncordon } from "../../rollout/drain";
 import { DUTIES } from "../../clients/kube/duties";
@@ -6,6 +7,7 @@ import { isConflict } from "../../clients/kube/failure";
 import type { KubeNode } from "../../clients/kube/objects";
 import { labelsAndTaintsPatch, replacedLabels } from "./labelsAndTaints";
 import type { Observed } from "../../clients/k0s/observed";
+import { registrationOf } from "../../clients/k0s/registration";
 import type { Context } from "../../lifecycle/resource";
 import { contact, guestOf } from "../member/view";
 import { listedOf } from "./state";
@@ -60,18 +62,19 @@ async function patchNode(
 }
 
 /**
- * Records changed taints in the guest, for the next registration of its node. A controller that
- * becomes a worker too registers one without a join. Skips a guest that does not answer: the API
- * sets the taints anyway, and each join records them again.
+ * Records changed taints and labels in the guest. A controller that becomes a worker too registers
+ * a node without a join, and a kubelet sets its recorded zone again at each start. Skips a guest
+ * that does not answer: the API sets them anyway, and each join records them again.
  */
-export async function recordTaints(
+export async function recordRegistration(
   context: Context,
   wanted: Inputs,
   before: Inputs | undefined,
 ): Promise<void> {
-  if (wanted.imported || wanted.taints.join() === (before?.taints ?? []).join()) return;
+  const registration = registrationOf(wanted);
+  if (wanted.imported || isDeepStrictEqual(registration, registrationOf(before ?? {}))) return;
   if ((await contact(context, wanted)).k0s === undefined) return;
-  await guestOf(context, wanted).ensureTaints(context, wanted.taints);
+  await guestOf(context, wanted).ensureRegistration(context, registration);
 }
 
 export function warnOfReplacedLabels(

@@ -107,6 +107,7 @@ describe("k0s-node", () => {
   });
 
   const ARGUMENTS = "--data-dir=/var/lib/k0s";
+  const KUBELET = "--kubelet-extra-args=--config-dir=/etc/k0s/kubelet.conf.d";
   const CONTROLLER = "--config=/etc/k0s/k0s.yaml --disable-components=autopilot,update-prober";
   test.each([
     ["worker", `worker ${ARGUMENTS}`],
@@ -123,7 +124,8 @@ describe("k0s-node", () => {
     });
     const [program = "", ...words] = String(serviceConfig["ExecStart"]).split(" ");
     expect(program).toMatch(/^\/nix\/store\/[^ ]*k0s-1\.36\.3[^ ]*\/bin\/k0s$/);
-    expect(words.join(" ")).toBe(`${command} $K0S_TOKEN_ARGUMENT`);
+    const kubelet = role === "controller" ? "" : ` ${KUBELET}`;
+    expect(words.join(" ")).toBe(`${command} $K0S_TOKEN_ARGUMENT${kubelet}`);
     expect(rest).toMatchObject({
       unitConfig: { ConditionPathExists: [], RequiresMountsFor: "/var/lib/k0s" },
     });
@@ -139,7 +141,7 @@ describe("k0s-node", () => {
 
   test("the users' own arguments come last", () => {
     const { serviceConfig } = unit("worker", '{ services.k0s.extraArgs = "--debug"; }');
-    expect(serviceConfig["ExecStart"]).toMatch(/ \$K0S_TOKEN_ARGUMENT --debug$/);
+    expect(serviceConfig["ExecStart"]).toMatch(/ \$K0S_TOKEN_ARGUMENT \S+ --debug$/);
   });
 
   test("containerd pulls images through the proxy of the system, and k0s does not use it", () => {
@@ -158,7 +160,7 @@ describe("k0s-node", () => {
     const more = '{ k0s-node.apiNames = [ "k8s.example.org" ]; }';
     expect(triggers("controller")).toHaveLength(1);
     expect(triggers("controller", more)).not.toEqual(triggers("controller"));
-    expect(triggers("worker")).toEqual([]);
+    expect(triggers("worker", more)).toEqual(triggers("worker"));
   });
 
   test("controllers make backups by the schedule, and only with one", () => {

@@ -1,5 +1,6 @@
 /** Stand-ins for a guest with k0s, and what tests of the cluster's members share. */
 import { clusterSchema } from "../../../contract/resources/config";
+import type { Registration } from "../../../provider/clients/k0s/registration";
 import type { ClusterConfig } from "../../../provider/base/clusterConfig";
 import type { ClusterGuest, K0sFacts } from "../../../provider/clients/k0s/k0sGuest";
 import type { Annotations, KubeApi } from "../../../provider/clients/kube/client";
@@ -26,6 +27,7 @@ export const EMPTY: K0sFacts = {
   isRestored: false,
   record: undefined,
   taints: undefined,
+  labels: undefined,
   caFingerprint: undefined,
   caExpires: undefined,
   identity: undefined,
@@ -131,10 +133,12 @@ export class GuestStandIn implements ClusterGuest {
   async ensureIdentity() {
     await this.step("ensure identity");
   }
-  async ensureTaints(_call: object, taints: readonly string[]) {
-    if (taints.join() === (this.facts.taints ?? "")) return;
-    this.facts = { ...this.facts, taints: taints.join() };
-    await this.step(`taints ${taints.join()}`);
+  async ensureRegistration(_call: object, wanted: Registration) {
+    for (const list of ["taints", "labels"] as const) {
+      if (wanted[list] === (this.facts[list] ?? "")) continue;
+      this.facts = { ...this.facts, [list]: wanted[list] };
+      await this.step(`${list} ${wanted[list]}`);
+    }
   }
   async readIdentity() {
     const { hasData, identity: own } = await this.read();
