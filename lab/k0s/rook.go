@@ -11,13 +11,15 @@ import (
 
 // In place of Rook's operator: one OSD for each device that a CephCluster lists, as a Deployment
 // whose pod belongs to kwok, and the phase Ready. As with Rook, a cluster without OSDs is Ready
-// too.
+// too. Each CephBlockPool becomes Ready, whatever its size.
 
 const (
 	rookCommand  = "lab-rook"
 	clustersPath = "/apis/ceph.rook.io/v1/cephclusters"
+	poolsPath    = "/apis/ceph.rook.io/v1/cephblockpools"
 )
 
+// A CephBlockPool has the same metadata and status.
 type cephCluster struct {
 	Metadata struct {
 		Name       string `json:"name"`
@@ -49,28 +51,46 @@ func runRook(ctx context.Context, _ []string) error {
 	if err != nil {
 		return err
 	}
+	go reconcileCeph(ctx, client, poolsPath, createPool)
+	reconcileCeph(ctx, client, clustersPath, orchestrate)
+	return nil
+}
+
+func reconcileCeph(
+	ctx context.Context, client *kubeClient, path string,
+	step func(context.Context, *kubeClient, *cephCluster) error,
+) {
 	for {
 		// It fails until the CRD is there.
-		_ = client.watch(ctx, clustersPath, nil, func(content json.RawMessage) bool {
+		_ = client.watch(ctx, path, nil, func(content json.RawMessage) bool {
 			var found cephCluster
-			if json.Unmarshal(content, &found) == nil {
-				if err := orchestrate(ctx, client, &found); err != nil {
+			if json.Unmarshal(content, &found) == nil && !found.isReady() {
+				if err := step(ctx, client, &found); err != nil {
 					logError("rook", "%s: %v", found.Metadata.Name, err)
 				}
 			}
 			return false
 		})
 		if !pause(ctx, time.Second) {
-			return nil
+			return
 		}
 	}
 }
 
+func (c *cephCluster) isReady() bool {
+	return c.Status.Phase == "Ready" && c.Status.ObservedGeneration == c.Metadata.Generation
+}
+
+func createPool(ctx context.Context, client *kubeClient, pool *cephCluster) error {
+	meta := pool.Metadata
+	path := "/apis/ceph.rook.io/v1/namespaces/" + meta.Namespace + "/cephblockpools/" + meta.Name
+	return client.patch(ctx, path+"/status", mergePatch, object{"status": object{
+		"phase": "Ready", "observedGeneration": meta.Generation,
+	}}, nil)
+}
+
 func orchestrate(ctx context.Context, client *kubeClient, cluster *cephCluster) error {
 	meta := cluster.Metadata
-	if cluster.Status.Phase == "Ready" && cluster.Status.ObservedGeneration == meta.Generation {
-		return nil
-	}
 	number := 0
 	for _, node := range cluster.Spec.Storage.Nodes {
 		for range node.Devices {

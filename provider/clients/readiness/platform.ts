@@ -2,7 +2,7 @@
 import { z } from "zod";
 import { plural } from "../../../contract/plural";
 import type { KubeObject, ObjectApi } from "../kube/objectClient";
-import type { Gate } from "./gate";
+import type { Gate, Unmet } from "./gate";
 import { isTrue } from "./reasons";
 
 const NODES = "/api/v1/nodes";
@@ -64,17 +64,27 @@ export const defaultStorageClass: Gate = {
   },
 };
 
+const ROOK = "/apis/ceph.rook.io/v1/namespaces";
+
 const ceph = z.object({
   phase: z.string().default("unknown"),
   message: z.string().default(""),
+  observedGeneration: z.number().optional(),
+  ceph: z
+    .object({ details: z.record(z.string(), z.object({ message: z.string() })).optional() })
+    .optional(),
 });
 
-/** Also checks the OSDs, because a CephCluster is Ready even without any OSD. */
-export const cephReady = (namespace: string, name: string, osds: number): Gate => ({
+/** A CephCluster is Ready even without any OSD, and with pools that take no write. */
+export const cephReady = (
+  namespace: string,
+  name: string,
+  osds: number,
+  needsWrites = true,
+): Gate => ({
   what: `CephCluster ${namespace}/${name} is Ready with ${plural(osds, "OSD")}`,
   async look(objects) {
-    const path = `/apis/ceph.rook.io/v1/namespaces/${namespace}/cephclusters/${name}`;
-    const object = await objects.get(path);
+    const object = await objects.get(`${ROOK}/${namespace}/cephclusters/${name}`);
     if (object === undefined) return { why: "it does not exist", about: [] };
     const about = [
       { kind: "object", object },
@@ -85,9 +95,45 @@ export const cephReady = (namespace: string, name: string, osds: number): Gate =
     const phase = `it is ${status.phase}${status.message === "" ? "" : `: ${status.message}`}`;
     if (status.phase !== "Ready") return { why: phase, about };
     const found = await upOsds(objects.list.bind(objects), namespace);
-    return found >= osds ? undefined : { why: `${phase}, with ${plural(found, "OSD")} up`, about };
+    if (found < osds) return { why: `${phase}, with ${plural(found, "OSD")} up`, about };
+    return needsWrites ? blockedWrites(objects, namespace, name) : undefined;
   },
 });
+
+/** Health checks of Ceph that mean blocked writes. Rook reports `error` if Ceph does not answer. */
+const BLOCKING = ["PG_AVAILABILITY", "OSD_FULL", "POOL_FULL", "error"];
+
+/**
+ * Why a pool takes no write. Rook makes a block pool Ready after `rbd pool init`, which writes to
+ * it (pkg/operator/ceph/pool/controller.go). Other pools show only in the health of the cluster.
+ */
+export async function blockedWrites(
+  objects: ObjectApi,
+  namespace: string,
+  name: string,
+): Promise<Unmet | undefined> {
+  const cluster = await objects.get(`${ROOK}/${namespace}/cephclusters/${name}`);
+  const checks = Object.entries(ceph.parse(cluster?.status ?? {}).ceph?.details ?? {})
+    .filter(([code]) => BLOCKING.includes(code))
+    .map(([code, { message }]) => `${code}: ${message}`);
+  const pools = (await objects.list(`${ROOK}/${namespace}/cephblockpools`)).filter(isPoolPending);
+  const reasons = [
+    ...pools.map(({ metadata }) => `CephBlockPool ${metadata.name} is not Ready`),
+    ...checks,
+  ];
+  if (reasons.length === 0) return undefined;
+  return {
+    why: `not all pools take writes (${reasons.join("; ")})`,
+    about: pools.map((object) => ({ kind: "object", object })),
+  };
+}
+
+/** Rook keeps a deleted pool as long as it has images. */
+function isPoolPending({ metadata, status }: KubeObject): boolean {
+  const { phase, observedGeneration = metadata.generation } = ceph.parse(status ?? {});
+  const isReady = phase === "Ready" && observedGeneration >= metadata.generation;
+  return !isReady && metadata["deletionTimestamp"] === undefined;
+}
 
 type List = (path: string, query: Record<string, string>) => Promise<KubeObject[]>;
 

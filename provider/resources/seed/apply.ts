@@ -5,6 +5,7 @@ import { Applier } from "../../clients/kube/apply";
 import { awaitGates } from "../../clients/readiness/gate";
 import type { Gate } from "../../clients/readiness/gate";
 import {
+  blockedWrites,
   cephReady,
   crdEstablished,
   defaultStorageClass,
@@ -61,6 +62,7 @@ export async function applySeed(
   if (isHandedOver(before, recorded)) return leftToFlux(context, wanted, before, recorded);
   refuseFaults(wanted);
   if (before.release !== undefined) refuseForeign(context, wanted, before.release);
+  const needsWrites = recorded?.ready !== true || (await tookWrites(context, wanted));
   try {
     const whole = withFirstValues(await withStorageClass(context, wanted, before), before.release);
     const step = stepFor(wanted, before.release, before.hasNewKinds);
@@ -78,9 +80,25 @@ export async function applySeed(
   const versions = await translating(wanted.releaseName, wanted.cluster, () =>
     versionsOf(context, made),
   );
-  const gates = gatesOf(wanted.gate, made, stoppedNodes(context));
+  const gates = gatesOf(wanted.gate, made, stoppedNodes(context), needsWrites);
   await passGates(context, wanted, gates, leftOutOf(release));
   return { ...(await finished(context, wanted, after, recorded)), ...versions };
+}
+
+/** An upgrade does not wait for pools that were blocked before it, such as an unused one. */
+async function tookWrites(
+  context: Context,
+  { gate, releaseName, cluster }: Inputs,
+): Promise<boolean> {
+  if (gate.cephCluster === undefined) return true;
+  const { namespace, name } = gate.cephCluster;
+  const objects = context.pool.gitOps().cluster.objects(context);
+  const unmet = await translating(releaseName, cluster, () =>
+    blockedWrites(objects, namespace, name),
+  );
+  if (unmet === undefined) return true;
+  context.log.warning(context.urn, `${releaseName}: before this change, ${unmet.why}`);
+  return false;
 }
 
 /**
@@ -299,6 +317,7 @@ export function gatesOf(
   gate: Inputs["gate"],
   made: readonly Workload[],
   stopped: ReadonlySet<string> = new Set(),
+  needsWrites = true,
 ): Gate[] {
   const { workloads, nodes, crds, defaultStorageClass: needsClass } = gate;
   return [
@@ -306,11 +325,11 @@ export function gatesOf(
     ...crds.map(crdEstablished),
     ...(nodes ? [nodesReady(stopped)] : []),
     ...(needsClass ? [defaultStorageClass] : []),
-    ...cephGates(gate),
+    ...cephGates(gate, needsWrites),
   ];
 }
 
-function cephGates({ cephCluster }: Inputs["gate"]): Gate[] {
+function cephGates({ cephCluster }: Inputs["gate"], needsWrites = true): Gate[] {
   if (cephCluster === undefined) return [];
-  return [cephReady(cephCluster.namespace, cephCluster.name, cephCluster.osds)];
+  return [cephReady(cephCluster.namespace, cephCluster.name, cephCluster.osds, needsWrites)];
 }

@@ -113,6 +113,24 @@ test("a CephCluster that is Ready needs its OSDs too", async () => {
   expect(await why(gate, { ...cluster("Ready"), [osds]: up })).toBeUndefined();
 });
 
+test("the pools of a CephCluster must take a write", async () => {
+  const rook = "/apis/ceph.rook.io/v1/namespaces/r";
+  const look = (status: object, details = {}, needsWrites = true) =>
+    why(cephReady("r", "c", 1, needsWrites), {
+      [`${rook}/cephclusters/c`]: { status: { phase: "Ready", ceph: { details } } },
+      [`${rook}/cephblockpools`]: { metadata: { name: "p", generation: 2 }, status },
+      "/apis/apps/v1/namespaces/r/deployments": ready("Available"),
+    });
+  const good = { phase: "Ready", observedGeneration: 2 };
+  for (const status of [{}, { phase: "Failure" }, { ...good, observedGeneration: 1 }]) {
+    expect(await look(status)).toMatch("CephBlockPool p is not Ready");
+  }
+  const inactive = { PG_AVAILABILITY: { message: "Reduced data availability: 1 pg inactive" } };
+  expect(await look(good, inactive)).toMatch("1 pg inactive");
+  expect(await look(good, inactive, false)).toBeUndefined();
+  expect(await look(good, { PG_DEGRADED: { message: "1 pg undersized" } })).toBeUndefined();
+});
+
 describe("a wait for gates", () => {
   const closed = (what: string): Gate => {
     return { what, look: () => Promise.resolve({ why: "no", about: [] }) };

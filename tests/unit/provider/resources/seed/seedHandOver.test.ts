@@ -45,6 +45,20 @@ describe("the OSDs of a release that Flux has", () => {
   });
 });
 
+test("a blocked pool stops a new Ceph, and not the change of one that was ready", async () => {
+  seeds.release("deployed");
+  const rook = "/apis/ceph.rook.io/v1/namespaces/apps";
+  const status = { conditions: [{ type: "Available", status: "True" }] };
+  seeds.api.set("/apis/apps/v1/namespaces/apps/deployments/osd", { status });
+  seeds.api.set(`${rook}/cephclusters/ceph`, { status: { phase: "Ready" } });
+  seeds.api.set(`${rook}/cephblockpools/unused`, { status: { phase: "Failure" } });
+  const gate = { workloads: false, cephCluster: { namespace: "apps", name: "ceph", osds: 1 } };
+  const update = (ready: boolean) =>
+    seeds.update({ ...RECORDED, ready }, { gate, timeoutSeconds: 1 });
+  await expect(update(false)).rejects.toThrow("not all pools take writes");
+  expect(await update(true)).toMatchObject({ ready: true });
+});
+
 test("a gate that was closed is waited for again, also after a refresh", async () => {
   seeds.release("deployed");
   const crds = ["x.example.com"];
