@@ -20,7 +20,7 @@ export interface Member {
   isRunning: boolean;
   memoryMiB: number;
   hasGitea: boolean;
-  /** Undefined unless it is a worker with a raw volume, in a cluster with Ceph. */
+  /** Undefined unless it is a worker with a raw volume and a zone, in a cluster with Ceph. */
   cephZone: string | undefined;
 }
 
@@ -76,7 +76,7 @@ export function layoutOf(resources: readonly Declared[]): Layout | undefined {
       isRunning: member.running,
       memoryMiB: vms.find((vm) => vm.name === name)?.memoryMiB ?? 0,
       hasGitea: gitea?.node === hostName,
-      cephZone: hasOsd ? (labels[ZONE_LABEL] ?? member.host) : undefined,
+      cephZone: hasOsd ? labels[ZONE_LABEL] : undefined,
     };
   });
   return {

@@ -122,6 +122,11 @@ describe("the recorded state of the lab", () => {
     expect(status.isFine).toBe(true);
   });
 
+  test("has no zone of Ceph if the worker has no zone label", () => {
+    const racks = text.replaceAll("topology.kubernetes.io/zone", "topology.rook.io/rack");
+    expect(lossesOf(layoutOf(declared(racks))).map((row) => row.cephZones)).toEqual([null, null]);
+  });
+
   test("is not worse after the rename of a hypervisor", () => {
     const stateOf = ({ inputs }: Declared): ResourceState => ({
       ...{ id: "", options: {}, outputs: {}, initErrors: [] },
