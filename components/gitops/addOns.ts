@@ -130,7 +130,11 @@ function ciliumValues(cluster: CiliumArgs["cluster"]): Values {
     ...(dualStack && { ipv6: { enabled: true }, k8s: { requireIPv6PodCIDR: true } }),
     // Each replica needs its own running node without taints. If it tolerated all taints, it would
     // return to a node that is being drained (cilium#28549).
-    operator: { replicas: 1 },
+    operator: { replicas: 1, rollOutPods: true },
+    // The pods read their ConfigMap only when they start. Bad values stop at the first agent.
+    rollOutCiliumPods: true,
+    envoy: { rollOutPods: true },
+    updateStrategy: { rollingUpdate: { maxUnavailable: 1 } },
     // systemd has mounted it. `bpf.autoMount` stays enabled, although systemd has mounted that file
     // system too: without it, the pods of Envoy do not see Cilium's maps.
     cgroup: { autoMount: { enabled: false }, hostRoot: "/sys/fs/cgroup" },
@@ -142,6 +146,7 @@ export type OpenEbsArgs = Pick<AddOnArgs, "cluster" | "seed" | "after">;
 /** OpenEBS's other engines, and what the chart installs beside them since 4.3. */
 const OPENEBS_VALUES: Values = {
   "localpv-provisioner": {
+    analytics: { enabled: false },
     hostpathClass: { isDefaultClass: true, basePath: "/var/openebs/local" },
   },
   engines: {

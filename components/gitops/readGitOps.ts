@@ -8,6 +8,7 @@ import type { Bootstrap } from "./bootstrap/bootstrap";
 import { webhookIn, withGiteaValues } from "./bootstrap/gitServer";
 import type { Disks } from "./releases/cephDisks";
 import { formatFault, locator } from "./releases/fault";
+import { isInstalled } from "./releases/installed";
 import { readSeeds } from "./releases/seeds";
 import type { ReadSeed, SeedsReading, TreeContext } from "./releases/seeds";
 import { conflictFaults } from "./releases/conflicts";
@@ -41,9 +42,15 @@ export interface Reader {
   warn: (text: string) => void;
   /** Remote bases are not fetched, and a program or a key that the machine lacks is no fault. */
   isOffline: boolean;
+  /** Whether the stack has this Helm release. Undefined: unknown. */
+  isInstalled?: (release: string) => Promise<boolean | undefined>;
 }
 
-const PROGRAM: Reader = { warn: (text) => void pulumi.log.warn(text), isOffline: false };
+const PROGRAM: Reader = {
+  warn: (text) => void pulumi.log.warn(text),
+  isOffline: false,
+  isInstalled,
+};
 
 /** The repository that the tree is in. */
 export interface TreeRepository {
@@ -74,11 +81,12 @@ export async function readGitOps(
   disks: Disks,
   secrets: GitOpsSecrets = {},
   programs: Programs = PROGRAMS,
-  { warn, isOffline }: Reader = PROGRAM,
+  reader: Reader = PROGRAM,
 ): Promise<GitOpsReading> {
+  const { warn, isOffline } = reader;
   const { tree, settings } = gitOps;
   if (tree === undefined) {
-    return { seeds: required(await readSeeds(gitOps.seeds, undefined, disks), warn) };
+    return { seeds: await required(await readSeeds(gitOps.seeds, undefined, disks), reader) };
   }
   const repository = repositoryOf(tree);
   const { directory, path } = repository;
@@ -139,7 +147,7 @@ export async function readGitOps(
   });
   const { paths, notApplied, webhook, isRootInTree } = read;
   const stated = bootstrap && { bootstrap: { ...bootstrap, isRootInTree }, webhook };
-  return { seeds: required(read, warn), repository, paths, notApplied, ...stated };
+  return { seeds: await required(read, reader), repository, paths, notApplied, ...stated };
 }
 
 /** Also reports what was not read: in the error, which it may explain, or else as warnings. */
@@ -162,12 +170,20 @@ async function seedsIn(
 }
 
 /** For `validate`, if it lacks a part of the tree or a secret that a preview has. */
-function asWarnings({ seeds, faults, untilAdopted, warnings }: SeedsReading): SeedsReading {
-  const doubts = [...faults, ...untilAdopted].map((fault) => `a preview may refuse this: ${fault}`);
+function asWarnings(read: SeedsReading): SeedsReading {
+  const { seeds, faults, untilAdopted, warnings } = read;
+  const all = [...faults, ...untilAdopted, ...read.unlessInstalled.map(({ fault }) => fault)];
+  const doubts = all.map((fault) => `a preview may refuse this: ${fault}`);
   for (const { release } of seeds.flatMap(({ releases }) => releases)) {
     delete release.adopter?.faults;
   }
-  return { seeds, faults: [], untilAdopted: [], warnings: [...warnings, ...doubts] };
+  return {
+    seeds,
+    faults: [],
+    untilAdopted: [],
+    unlessInstalled: [],
+    warnings: [...warnings, ...doubts],
+  };
 }
 
 export function repositoryOf({ directory, path }: TreeModel): TreeRepository {
@@ -175,11 +191,15 @@ export function repositoryOf({ directory, path }: TreeModel): TreeRepository {
   return { directory: root, path: relative(root, join(directory, path)) };
 }
 
-function required(
-  { seeds, faults, untilAdopted, warnings }: SeedsReading,
-  warn: Reader["warn"],
-): ReadSeed[] {
-  for (const warning of warnings) warn(warning);
+async function required(read: SeedsReading, reader: Reader): Promise<ReadSeed[]> {
+  const { seeds, untilAdopted } = read;
+  const faults = [...read.faults];
+  for (const warning of read.warnings) reader.warn(warning);
+  // A Ceph that runs may work nevertheless: an OSD keeps its zone, and outlasts a new taint.
+  for (const { release, fault } of read.unlessInstalled) {
+    if ((await reader.isInstalled?.(release)) === false) faults.push(fault);
+    else reader.warn(fault);
+  }
   if (faults.length === 0) return seeds;
   const more = ["Also, unless Flux has the release already:", ...untilAdopted];
   const all = untilAdopted.length === 0 ? faults : [...faults, ...more];

@@ -3,6 +3,7 @@ import { isMap, isSeq, parseAllDocuments } from "yaml";
 import { ZONE_LABEL } from "../../../contract/names";
 import type { SiteModel, VmModel } from "../../../site/model";
 import { formatSize } from "../../../site/parse/units";
+import { nodeLabels } from "../../../site/vm/nodeLabels";
 import type { Host } from "../hosts";
 import { CEPH_MEMORY_MIB, roomOf, sum } from "../proposal";
 
@@ -28,6 +29,9 @@ export interface Ceph {
 const canRunCeph = ({ vcpu, memoryMiB }: { vcpu: number; memoryMiB: number }): boolean =>
   vcpu >= LEAST.vcpu && memoryMiB >= LEAST.memoryMiB;
 
+const isTainted = ({ taints }: VmModel): boolean =>
+  taints.some(({ effect }) => effect !== "PreferNoSchedule");
+
 export const hasVolume = ({ volumes }: VmModel): boolean =>
   volumes.some(({ name }) => name === VOLUME);
 
@@ -39,7 +43,8 @@ export function chooseCeph({ vms }: SiteModel, hosts: readonly Host[]): Ceph {
     const workers = own.filter(({ role, running }) => role === "worker" && running);
     if (workers.length === 0) continue;
     const able = workers.filter(canRunCeph);
-    const worker = able.find(hasVolume) ?? able[0];
+    const free = able.filter((vm) => !isTainted(vm));
+    const worker = free.find(hasVolume) ?? free[0] ?? able[0];
     const volumes = own.flatMap((vm) => vm.volumes);
     const images = volumes.map(({ image }) => image);
     const claimed = sum(volumes.map(({ sizeMiB }) => sizeMiB));
@@ -49,6 +54,8 @@ export function chooseCeph({ vms }: SiteModel, hosts: readonly Host[]): Ceph {
       ceph.reasons.push(`no worker on ${name} has ${least}`);
     } else if (zoneOf(worker) === undefined) {
       ceph.reasons.push(`${worker.name} lacks the label ${ZONE_LABEL}`);
+    } else if (isTainted(worker)) {
+      ceph.reasons.push(`${worker.name} has a taint that Ceph does not tolerate`);
     } else if (worker.volumes.some((one) => one.name === VOLUME && one.fsType !== "none")) {
       ceph.reasons.push(`the volume ${VOLUME} of ${worker.name} has a file system`);
     } else if (hasVolume(worker)) {
@@ -65,11 +72,7 @@ export function chooseCeph({ vms }: SiteModel, hosts: readonly Host[]): Ceph {
   return ceph;
 }
 
-/** As `nodeLabels` of components/cluster.ts gives it. */
-function zoneOf(vm: VmModel): string | undefined {
-  const isStated = vm.import || Object.keys(vm.labels).some((key) => key.startsWith("topology."));
-  return isStated ? vm.labels[ZONE_LABEL] : vm.hypervisor;
-}
+const zoneOf = (vm: VmModel): string | undefined => nodeLabels(vm)[ZONE_LABEL];
 
 /** A pool needs a zone for each copy. */
 const copiesOf = ({ workers }: Ceph): number => Math.min(3, new Set(workers.map(zoneOf)).size);

@@ -1,4 +1,5 @@
 /** Adds the key `gitops`, the raw volumes and the tree to a draft. Nothing is written here. */
+import { createHash } from "node:crypto";
 import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { isMap, isNode, isScalar, parse, parseDocument } from "yaml";
@@ -169,6 +170,16 @@ export function treePaths(request: Request): [path: string, source: string][] {
   );
 }
 
+/** SHA-256 of the files that earlier releases wrote. Add one when a file of the tree changes. */
+const RELEASED = new Set([
+  "3f52cc2f3c91e6bf1924fb777ced19354ac8f1d24f33350ff7bd7e5a0bd3504c", // cilium.yaml
+  "15389a75b7f789e56118f66416a98c67823df3aa626b50f464522752e438aca6", // openebs.yaml
+  "27e2b13633db6c1ffc60df5c3d4212a7529e0dfd78dbdbd1805813ab9976e436", // rook-ceph.yaml
+]);
+
+const isReleased = (text: string): boolean =>
+  RELEASED.has(createHash("sha256").update(text).digest("hex"));
+
 /** The files that are missing or must change. Refuses to change one that the user has edited. */
 function treeFiles(request: Request, ceph: Ceph): Files {
   const hasCeph = ceph.workers.length > 0;
@@ -185,7 +196,8 @@ function treeFiles(request: Request, ceph: Ceph): Files {
     const template = readFileSync(join(templateOf(request.root), source), "utf8");
     const content = edits[source]?.(template) ?? template;
     const present = textIn(join(request.directory, path))?.replaceAll("\r\n", "\n");
-    if (present === undefined || present === template) files.set(path, { content });
+    const isUnedited = present === undefined || present === template || isReleased(present);
+    if (isUnedited) files.set(path, { content });
     else if (present !== content && content !== template) edited.push(path);
   }
   if (edited.length > 0) {

@@ -3,11 +3,14 @@
  * a guest finds by the serial number of the virtual disk. Pure.
  */
 import { volumeSerial } from "../../../contract/names";
+import type { VmModel } from "../../../site/model";
+import type { LabelledVm } from "../../../site/vm/nodeLabels";
 import { at, isTrueAt, listAt, textAt } from "../tree/json";
 import type { JsonMap } from "../tree/json";
 import type { ValueFault } from "./fault";
 
 interface NodeDisks {
+  vm: DiskOwner;
   /** Serial number of a disk -> its file system; `none` for a raw one. */
   fsTypes: ReadonlyMap<string, string>;
   /** The site stops the VM, or closes its hypervisor. */
@@ -17,10 +20,10 @@ interface NodeDisks {
 /** The keys are names of nodes. */
 export type Disks = ReadonlyMap<string, NodeDisks>;
 
-interface DiskOwner {
-  hostName: string;
-  hypervisor: string;
-  running: boolean;
+export interface DiskOwner
+  extends
+    LabelledVm,
+    Pick<VmModel, "hostName" | "running" | "taints" | "vcpu" | "memoryMiB" | "pciDevices"> {
   volumes: readonly { name: string; fsType: string }[];
 }
 
@@ -34,11 +37,12 @@ export function disksOf(vms: readonly DiskOwner[], hypervisors: readonly DiskHos
   const isClosed = ({ maintenance, forget }: DiskHost): boolean => maintenance || forget;
   const closed = new Set(hypervisors.filter(isClosed).map(({ name }) => name));
   return new Map(
-    vms.map(({ hostName, hypervisor, running, volumes }) => [
-      hostName,
+    vms.map((vm) => [
+      vm.hostName,
       {
-        fsTypes: new Map(volumes.map(({ name, fsType }) => [volumeSerial(name), fsType])),
-        isStopped: !running || closed.has(hypervisor),
+        vm,
+        fsTypes: new Map(vm.volumes.map(({ name, fsType }) => [volumeSerial(name), fsType])),
+        isStopped: !vm.running || closed.has(vm.hypervisor),
       },
     ]),
   );
@@ -122,7 +126,7 @@ interface StorageNode {
   devices: { path: string[]; name: string }[];
 }
 
-function nodesOf(values: JsonMap): StorageNode[] {
+export function nodesOf(values: JsonMap): StorageNode[] {
   return listAt(values, ...STORAGE, "nodes").map((node, index) => {
     const path = [...STORAGE, "nodes", String(index)];
     const devices = listAt(node, "devices").map((device, at) => ({

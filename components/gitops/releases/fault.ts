@@ -24,6 +24,12 @@ export interface ValueFault {
   remedy: string;
 }
 
+/** A value that does not fit the VMs of the site. */
+export interface Misfit extends ValueFault {
+  /** A new installation certainly cannot work. */
+  isFatal: boolean;
+}
+
 /** `gitops/apps/x.yaml:12 HelmRelease a/b: what; remedy` */
 export function formatFault(locate: Locate, { object, path, what, remedy }: Fault): string {
   return `${locate(object, ...path)} ${shown(object)}: ${what}; ${remedy}`;

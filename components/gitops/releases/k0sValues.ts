@@ -18,6 +18,9 @@ export function rookValues({ chart, namespace }: SeedRelease): JsonMap {
       return nested(OF_ROOK, KUBELET_DIRECTORY);
     case "ceph-csi-drivers":
       return merged(driversOfRook(namespace), nested(OF_DRIVERS, KUBELET_DIRECTORY));
+    case "rook-ceph-cluster":
+      // With the chart's 500m, the job that detects Ceph's version may not fit on a small node.
+      return nested(["cephClusterSpec", "resources", "cmd-reporter", "requests", "cpu"], "50m");
     default:
       return {};
   }
@@ -81,6 +84,18 @@ function missingValues(chart: SeedChart, values: JsonMap, network?: Network): Va
     default:
       return [];
   }
+}
+
+/** The pods of Cilium read their ConfigMap only when they start. A stated `false` is accepted. */
+export function stalePods(chart: SeedChart, values: JsonMap): ValueFault[] {
+  const missing = [["rollOutCiliumPods"], ["operator", "rollOutPods"], ["envoy", "rollOutPods"]]
+    .filter((path) => at(values, ...path) === undefined)
+    .filter(([part = ""]) => at(values, part, "enabled") !== false);
+  const [path] = missing;
+  if (chartName(chart) !== "cilium" || path === undefined) return [];
+  const what = "changed values would have no effect until the pods of Cilium restart";
+  const keys = missing.map((one) => `${one.join(".")}: true`).join(", ");
+  return [{ path, what, remedy: `set ${keys}, which also restarts them once` }];
 }
 
 function withoutKubeProxy(values: JsonMap): ValueFault[] {

@@ -7,6 +7,7 @@ import { isMap, merged, sortedJson } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";
 import type { TreeObject } from "../tree/objects";
 import type { Tree } from "../tree/walk";
+import { cephMisfits } from "./ceph/fit";
 import { diskFaults, osdsOf } from "./cephDisks";
 import type { Disks } from "./cephDisks";
 import type { Sources } from "./chart";
@@ -14,7 +15,7 @@ import { formatFault } from "./fault";
 import type { Locate, ValueFault } from "./fault";
 import { foreignFaults } from "./foreignValues";
 import type { Network } from "./foreignValues";
-import { k0sFaults, needsDriversChart } from "./k0sValues";
+import { k0sFaults, needsDriversChart, stalePods } from "./k0sValues";
 import { isHelmRelease, readRelease } from "./release";
 import type { ReadRelease } from "./release";
 
@@ -41,6 +42,8 @@ export interface SeedsReading {
   untilAdopted: string[];
   /** Releases that would be installed, but would not work. */
   warnings: string[];
+  /** Why a release cannot work if it is new. `release`: as in the stack output `ownership`. */
+  unlessInstalled: { release: string; fault: string }[];
 }
 
 /** Absent: the site has no tree. */
@@ -52,6 +55,7 @@ export async function readSeeds(
   const faults: string[] = [];
   const warnings: string[] = [];
   const read: ReadSeed[] = [];
+  const unlessInstalled: SeedsReading["unlessInstalled"] = [];
   for (const { helmReleases, releases, firstValues = {}, network, ...seed } of seeds) {
     const key = `gitops.seeds.${seed.name}`;
     const stated = releases.map((one) => fromSite(key, one, disks, network));
@@ -65,12 +69,15 @@ export async function readSeeds(
     const all = [...stated, ...found];
     faults.push(...all.flatMap((one) => one.faults));
     warnings.push(...all.flatMap((one) => one.warnings));
+    const misfits = all.flatMap((one) => misfitsOf(one, disks, seed.osds === undefined));
+    unlessInstalled.push(...misfits.filter(({ isFatal }) => isFatal));
+    warnings.push(...misfits.filter(({ isFatal }) => !isFatal).map(({ fault }) => fault));
     const known = inOrder(all.flatMap(({ release }) => release ?? []));
     warnings.push(...missingDrivers(key, known, context?.tree.objects));
     const osds = seed.osds ?? (seed.name === "rookCeph" ? osdsOfRook(known, disks) : undefined);
     read.push({ ...seed, ...(osds !== undefined && { osds }), releases: known });
   }
-  return { seeds: read, faults, untilAdopted: sharedFaults(read), warnings };
+  return { seeds: read, faults, untilAdopted: sharedFaults(read), warnings, unlessInstalled };
 }
 
 /** Gives all faults to each adopter that has some, so that the first refusal shows all of them. */
@@ -87,6 +94,21 @@ interface Result {
   release?: ReadRelease;
   faults: string[];
   warnings: string[];
+  /** Adds the place to a fault of its values. Absent if they may be incomplete. */
+  said?: (fault: ValueFault) => string;
+}
+
+function misfitsOf({ release: read, said }: Result, disks: Disks, needsAllOsds: boolean) {
+  if (read === undefined || said === undefined) return [];
+  const { chart, namespace, releaseName } = read.release;
+  const values = valuesOf(read);
+  // Wrong disks have their own faults.
+  if (diskFaults(values, disks).length > 0) return [];
+  return cephMisfits(chart, values, disks, needsAllOsds).map((one) => ({
+    release: `Helm release ${namespace}/${releaseName}`,
+    fault: said(one),
+    isFatal: one.isFatal,
+  }));
 }
 
 /**
@@ -152,6 +174,7 @@ function withOverrides(
   if (read === undefined) return result;
   const more = checkStated(`${key}: firstValues`, read.release.chart, first, disks, network);
   return {
+    ...result,
     release: { ...read, release: { ...read.release, overrides: sortedJson(first) } },
     faults: [...result.faults, ...more.faults],
     warnings: [...result.warnings, ...more.warnings],
@@ -168,6 +191,7 @@ function checkStated(
   const said = ({ path, what, remedy }: ValueFault): string =>
     `${where}.${path.join(".")}: ${what}; ${remedy}`;
   return {
+    said,
     faults: diskFaults(values, disks).map(said),
     warnings: foreignFaults(chart, values, network).map(said),
   };
@@ -228,9 +252,13 @@ async function fromTree(
     formatFault(locate, { object: found, path: ["spec", "values", ...path], ...fault });
   const values = valuesOf(read);
   return {
+    said,
     release: refusedFor(read, diskFaults(values, disks).map(said)),
     faults: [],
-    warnings: k0sFaults(read.release.chart, values, network).map(said),
+    warnings: [
+      ...k0sFaults(read.release.chart, values, network),
+      ...stalePods(read.release.chart, values),
+    ].map(said),
   };
 }
 

@@ -21,6 +21,11 @@ spec:
       mode: kubernetes
     operator:
       replicas: 1
+      rollOutPods: true
+    # Changed values restart the pods, which read them only when they start.
+    rollOutCiliumPods: true
+    envoy:
+      rollOutPods: true
     cgroup:
       autoMount:
         enabled: false

@@ -11,6 +11,7 @@ import type { GitOpsSecrets } from "../../../components/gitops/readGitOps";
 import { disksOf } from "../../../components/gitops/releases/cephDisks";
 import { checkout } from "../../../lab/paths";
 import { loadSite } from "../../siteFiles";
+import { STORAGE_WORKER } from "../components/gitops/releaseTree";
 import { simplePrograms } from "../components/gitops/simpleTree";
 
 const LAB = join(checkout, "lab", "gitops");
@@ -170,8 +171,7 @@ describe("the template's tree in a repository of its own", () => {
   });
   afterAll(() => rmSync(repository, { recursive: true }));
 
-  const volumes = [{ name: "osd", fsType: "none" }];
-  const disks = disksOf([{ hostName: "kw1", hypervisor: "hv1", running: true, volumes }], []);
+  const disks = disksOf([STORAGE_WORKER], []);
   const read = (secrets: GitOpsSecrets) => {
     const helmReleases = NAMES.map((one) => {
       const [namespace = "", name = ""] = one.split("/");

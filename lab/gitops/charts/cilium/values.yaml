@@ -3,6 +3,8 @@ image:
   tag: v1.18.2
 operator:
   replicas: 2
+  rollOutPods: false
+rollOutCiliumPods: false
 kubeProxyReplacement: "false"
 k8sServiceHost: ""
 k8sServicePort: ""

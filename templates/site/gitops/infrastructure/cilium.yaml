@@ -41,6 +41,11 @@ spec:
     operator:
       # Two need two nodes.
       replicas: 1
+      rollOutPods: true
+    # Changed values restart the pods, which read them only when they start.
+    rollOutCiliumPods: true
+    envoy:
+      rollOutPods: true
     # NixOS mounts it. Do not disable `bpf.autoMount` too: the pods of Envoy need that mount.
     cgroup:
       autoMount:

@@ -57,6 +57,8 @@ spec:
     alloy:
       enabled: false
     localpv-provisioner:
+      analytics:
+        enabled: false
       hostpathClass:
         isDefaultClass: true
         basePath: /var/openebs/local

@@ -164,6 +164,9 @@ spec:
         prepareosd:
           requests:
             cpu: 100m
+        cmd-reporter:
+          requests:
+            cpu: 50m
       storage:
         useAllNodes: false
         useAllDevices: false

@@ -12,7 +12,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
-import { parseAllDocuments } from "yaml";
+import { parseAllDocuments, parseDocument } from "yaml";
 import type { Answer } from "../../../../cli/init/facts";
 import type { Hop } from "../../../../cli/init/ssh";
 import { wantsOf } from "../../../../components/vmInputs";
@@ -182,6 +182,27 @@ test("a second run resumes, and a third changes nothing", async () => {
   expect((await flux("1")).failure).toBeUndefined();
   expect(git("status", "--short")).toBe("M  gitops/infrastructure/rook-ceph.yaml\n");
   expect(git("rev-list", "--count", "HEAD")).toBe("1\n");
+});
+
+test("unedited files of an earlier release get today's values", async () => {
+  await init("1", "--yes");
+  const added = Object.entries({
+    cilium: / +rollOutPods: true\n[^]*rollOutPods: true\n/,
+    openebs: / +analytics:\n +enabled: false\n/,
+    "rook-ceph": / +cmd-reporter:\n +requests:\n +cpu: 50m\n/,
+  }).map(([name, lines]) => ({ file: `site/gitops/infrastructure/${name}.yaml`, lines }));
+  for (const { file, lines } of added) put(file, read(file).replace(lines, ""));
+  expect((await flux("1")).failure).toBeUndefined();
+  for (const { file, lines } of added) expect(read(file)).toMatch(lines);
+});
+
+test("a tainted worker gets no OSD", async () => {
+  await init("1", "--yes");
+  const document = parseDocument(read("site/stacks/prod.yaml"));
+  document.setIn(["vms", "kw1", "taints"], ["gpu:NoSchedule"]);
+  put("site/stacks/prod.yaml", document.toString());
+  expect((await flux("1")).failure).toBeUndefined();
+  expect(site().gitOps?.seeds.map(({ name }) => name)).not.toContain("rookCeph");
 });
 
 test("an earlier repository is extended, unless an edit would be lost", async () => {

@@ -13,6 +13,7 @@ import { objectsOfPulumi } from "../../../../components/gitops/releases/conflict
 import { keyOf, shown } from "../../../../components/gitops/tree/objects";
 import { tokenOf } from "../../../../components/gitops/kubernetes";
 import { PLUGIN_VERSION } from "../../../../components/gitops/pluginVersion";
+import { rookValues } from "../../../../components/gitops/releases/k0sValues";
 import { at, isMap, merged } from "../../../../components/gitops/tree/json";
 import type { SiteGitOps } from "../../../../components/gitops/gitOps";
 import { parseSite } from "../../../siteFiles";
@@ -359,6 +360,15 @@ describe("the volume of Gitea", () => {
   });
 });
 
+test("OpenEBS sends no analytics, and the job of Rook requests little", async () => {
+  const { find } = await registered(undefined, false, gitOps);
+  await until(() => find("Seed gitea-gitea") !== undefined);
+  const values: unknown = JSON.parse(String(inputsOf(find("Seed openebs-openebs"))["values"]));
+  expect(values).toHaveProperty("localpv-provisioner.analytics.enabled", false);
+  const rook = rookValues(release("rook-ceph-cluster", "rook-ceph").release);
+  expect(rook).toHaveProperty("cephClusterSpec.resources.cmd-reporter.requests.cpu", "50m");
+});
+
 test("Gitea keeps its node if the hypervisor of that node is forgotten", async () => {
   jest.spyOn(pulumi.log, "warn").mockResolvedValue();
   const lost = SITE.hypervisors.map((one) => ({ ...one, name: "hv2", forget: true }));
@@ -474,6 +484,12 @@ test("the pod network alone needs no way to the API but that of the hypervisors"
   await until(() => names().includes("Seed cilium-cilium") && names().includes("K0sNode kw1"));
   // One of the two nodes may have taints, or be stopped.
   const { values } = inputsOf(find("Seed cilium-cilium"));
+  const rolled = { rollOutPods: true };
+  expect(JSON.parse(String(values))).toMatchObject({
+    rollOutCiliumPods: true,
+    operator: rolled,
+    envoy: rolled,
+  });
   expect(JSON.parse(String(values))).toMatchObject({ operator: { replicas: 1 } });
   await new Promise((wake) => setTimeout(wake, 200));
   expect(names().filter((name) => /ClusterApi|kubernetes/.test(name))).toEqual([]);

@@ -2,21 +2,20 @@
 import type { SeedChart } from "../../../../contract/gitops";
 import { disksOf, osdsOf } from "../../../../components/gitops/releases/cephDisks";
 import type { Disks } from "../../../../components/gitops/releases/cephDisks";
-import { k0sFaults, rookValues } from "../../../../components/gitops/releases/k0sValues";
+import { k0sFaults, rookValues, stalePods } from "../../../../components/gitops/releases/k0sValues";
 import { KUBELET_DIRECTORY } from "../../../../components/gitops/releases/foreignValues";
 import { readSeeds } from "../../../../components/gitops/releases/seeds";
 import type { JsonMap } from "../../../../components/gitops/tree/json";
 import type { TreeObject } from "../../../../components/gitops/tree/objects";
-import { RELEASE, REPOSITORY, reading, refusalOf } from "./releaseTree";
+import { RELEASE, REPOSITORY, STORAGE_WORKER, reading, refusalOf } from "./releaseTree";
 import type { Files } from "./releaseTree";
 import { removeTrees } from "./simpleTree";
 
 afterAll(removeTrees);
 
 const WORKER = {
+  ...STORAGE_WORKER,
   hostName: "worker-1",
-  hypervisor: "hv1",
-  running: true,
   volumes: [
     { name: "var", fsType: "ext4" },
     { name: "osd", fsType: "none" },
@@ -142,6 +141,19 @@ describe("values that k0s needs", () => {
     );
     const pool = { operator: { clusterPoolIPv4PodCIDRList: ["10.244.0.0/16"] } };
     expect(says(chart("cilium"), { ...right, ipam: pool })).toEqual([]);
+  });
+
+  test("changed values of Cilium restart its pods, unless the user decides otherwise", () => {
+    const remedies = (values: JsonMap) =>
+      stalePods(chart("cilium"), values).map((one) => one.remedy);
+    expect(remedies({}).join()).toMatch(
+      "set rollOutCiliumPods: true, operator.rollOutPods: true, envoy.rollOutPods: true",
+    );
+    const part = { rollOutPods: true };
+    expect(remedies({ rollOutCiliumPods: true, operator: part, envoy: part })).toEqual([]);
+    expect(
+      remedies({ rollOutCiliumPods: false, operator: part, envoy: { enabled: false } }),
+    ).toEqual([]);
   });
 
   const network = {

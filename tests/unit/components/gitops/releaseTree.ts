@@ -1,7 +1,7 @@
 /** A tree with one HelmRelease, edits of it, and what is read from it. */
 import { readGitOps } from "../../../../components/gitops/readGitOps";
 import type { GitOpsReading } from "../../../../components/gitops/readGitOps";
-import type { Disks } from "../../../../components/gitops/releases/cephDisks";
+import type { DiskOwner, Disks } from "../../../../components/gitops/releases/cephDisks";
 import type { ReadRelease } from "../../../../components/gitops/releases/release";
 import type { GitOpsModel } from "../../../../site/gitops/model";
 import { simplePrograms, treeOf } from "./simpleTree";
@@ -35,6 +35,12 @@ spec:
   url: https://helm.cilium.io/
 `;
 export const FILES = { "cluster/release.yaml": RELEASE, "cluster/repository.yaml": REPOSITORY };
+
+export const STORAGE_WORKER: DiskOwner = {
+  ...{ hostName: "kw1", hypervisor: "hv1", role: "worker", running: true, import: false },
+  ...{ vcpu: 4, memoryMiB: 16384, labels: {}, taints: [], pciDevices: [] },
+  volumes: [{ name: "osd", fsType: "none" }],
+};
 
 export type Files = Readonly<Record<string, string>>;
 export type Wanted = Partial<GitOpsModel["seeds"][number]>;

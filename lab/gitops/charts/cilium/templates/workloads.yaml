@@ -1,3 +1,4 @@
+{{- $checksum := include (print .Template.BasePath "/config.yaml") . | sha256sum -}}
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
@@ -14,8 +15,10 @@ spec:
   updateStrategy: {{- toYaml .Values.updateStrategy | nindent 4 }}
   template:
     metadata:
+      {{- if .Values.rollOutCiliumPods }}
       annotations:
-        cilium.io/cilium-configmap-checksum: {{ .Values | toJson | sha256sum | quote }}
+        cilium.io/cilium-configmap-checksum: {{ $checksum | quote }}
+      {{- end }}
       labels:
         k8s-app: cilium
         app.kubernetes.io/name: cilium-agent
@@ -55,6 +58,10 @@ spec:
       name: cilium-operator
   template:
     metadata:
+      {{- if .Values.operator.rollOutPods }}
+      annotations:
+        cilium.io/cilium-configmap-checksum: {{ $checksum | quote }}
+      {{- end }}
       labels:
         io.cilium/app: operator
         name: cilium-operator
