@@ -29,7 +29,7 @@ export interface Ceph {
 const canRunCeph = ({ vcpu, memoryMiB }: { vcpu: number; memoryMiB: number }): boolean =>
   vcpu >= LEAST.vcpu && memoryMiB >= LEAST.memoryMiB;
 
-const isTainted = ({ taints }: VmModel): boolean =>
+export const isTainted = ({ taints }: VmModel): boolean =>
   taints.some(({ effect }) => effect !== "PreferNoSchedule");
 
 export const hasVolume = ({ volumes }: VmModel): boolean =>

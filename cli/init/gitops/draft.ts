@@ -13,7 +13,7 @@ import type { Draft } from "../plan";
 import { templateOf } from "../repository";
 import type { Request } from "../request";
 import { COMMENTS, editedSite, insert, render } from "../siteText";
-import { VOLUME, chooseCeph, describeCeph, hasVolume, rookText } from "./ceph";
+import { VOLUME, chooseCeph, describeCeph, hasVolume, isTainted, rookText } from "./ceph";
 import type { Ceph } from "./ceph";
 import { TREE, clusterPath, manifestsPath, refuse, textIn } from "./prepare";
 import type { GitOps } from "./prepare";
@@ -46,7 +46,10 @@ export function withGitOps(
   const { plan } = draft;
   if (hasTree(plan.model, request)) return draft;
   const workers = plan.model.vms.filter(({ role, running }) => role === "worker" && running);
-  const [roomiest] = [...workers].sort((a, b) => b.memoryMiB - a.memoryMiB);
+  const [roomiest] = workers.filter((vm) => !isTainted(vm)).sort((a, b) => b.memoryMiB - a.memoryMiB);
+  if (roomiest === undefined && workers.length > 0) {
+    refuse("--gitops needs a worker without a taint for Gitea", `Add one, or ${BY_HAND}.`);
+  }
   if (roomiest === undefined) {
     refuse(
       "--gitops needs a cluster with a running worker, and the site has none",

@@ -196,13 +196,14 @@ test("unedited files of an earlier release get today's values", async () => {
   for (const { file, lines } of added) expect(read(file)).toMatch(lines);
 });
 
-test("a tainted worker gets no OSD", async () => {
-  await init("1", "--yes");
+test("a tainted worker gets neither an OSD nor Gitea", async () => {
+  await init("1", "2", "--yes");
   const document = parseDocument(read("site/stacks/prod.yaml"));
   document.setIn(["vms", "kw1", "taints"], ["gpu:NoSchedule"]);
   put("site/stacks/prod.yaml", document.toString());
-  expect((await flux("1")).failure).toBeUndefined();
-  expect(site().gitOps?.seeds.map(({ name }) => name)).not.toContain("rookCeph");
+  expect((await flux("1", "2")).failure).toBeUndefined();
+  expect(read(ROOK).match(/name: kw\d/g)).toEqual(["name: kw2"]);
+  expect(site().gitOps?.seeds.find(({ name }) => name === "gitea")?.node).toBe("kw2");
 });
 
 test("an earlier repository is extended, unless an edit would be lost", async () => {
