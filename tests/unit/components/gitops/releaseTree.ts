@@ -21,13 +21,20 @@ spec:
         kind: HelmRepository
         name: cilium
   values:
-    operator: { replicas: 1 }
+    operator: { replicas: 1, rollOutPods: true }
     ipam: { mode: kubernetes }
     kubeProxyReplacement: true
     k8sServiceHost: localhost
+    rollOutCiliumPods: true
+    envoy: { rollOutPods: true }
 `;
 /** Without them a release of Cilium is a warning. */
-export const FOR_K0S = { kubeProxyReplacement: true, k8sServiceHost: "localhost" };
+export const FOR_K0S = {
+  kubeProxyReplacement: true,
+  k8sServiceHost: "localhost",
+  rollOutCiliumPods: true,
+  envoy: { rollOutPods: true },
+};
 export const REPOSITORY = `apiVersion: source.toolkit.fluxcd.io/v1
 kind: HelmRepository
 metadata: { name: cilium, namespace: kube-system }

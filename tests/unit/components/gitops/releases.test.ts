@@ -32,10 +32,12 @@ test("a release as Flux would install it", async () => {
         version: "1.19.3",
       },
       values: JSON.stringify({
+        envoy: { rollOutPods: true },
         ipam: { mode: "kubernetes" },
         k8sServiceHost: "localhost",
         kubeProxyReplacement: true,
-        operator: { replicas: 1 },
+        operator: { replicas: 1, rollOutPods: true },
+        rollOutCiliumPods: true,
       }),
       adopter: {
         namespace: "kube-system",

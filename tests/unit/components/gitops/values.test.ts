@@ -106,7 +106,7 @@ describe("values", () => {
     expect(values).toEqual({
       a: 1,
       b: 2,
-      operator: { replicas: 1, x: 1 },
+      operator: { replicas: 1, x: 1, rollOutPods: true },
       ipam: { mode: "kubernetes" },
       ...FOR_K0S,
     });
@@ -168,7 +168,7 @@ describe("values", () => {
     );
     const maps = { "cluster/maps.yaml": map("a", "data: { k: v }") };
     expect(await valuesIn({ ...files, ...maps })).toEqual({
-      operator: { replicas: 1 },
+      operator: { replicas: 1, rollOutPods: true },
       ipam: { mode: "kubernetes" },
       ...FOR_K0S,
     });
