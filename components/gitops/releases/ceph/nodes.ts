@@ -21,7 +21,7 @@ type Problem = Omit<ValueFault, "path">;
 
 /** A PCI device may have any number of disks. */
 export const mostDisks = ({ volumes, pciDevices }: DiskOwner): number =>
-  pciDevices.length > 0 ? Infinity : volumes.filter(({ fsType }) => fsType === "none").length;
+  pciDevices !== undefined ? Infinity : volumes.filter(({ fsType }) => fsType === "none").length;
 
 const workersOf = (disks: Disks): DiskOwner[] =>
   [...disks.values()].map(({ vm }) => vm).filter(({ role }) => isWorker(role));

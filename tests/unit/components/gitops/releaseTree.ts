@@ -45,7 +45,7 @@ export const FILES = { "cluster/release.yaml": RELEASE, "cluster/repository.yaml
 
 export const STORAGE_WORKER: DiskOwner = {
   ...{ hostName: "kw1", hypervisor: "hv1", role: "worker", running: true, import: false },
-  ...{ vcpu: 4, memoryMiB: 16384, labels: {}, taints: [], pciDevices: [] },
+  ...{ vcpu: 4, memoryMiB: 16384, labels: {}, taints: [] },
   volumes: [{ name: "osd", fsType: "none" }],
 };
 
