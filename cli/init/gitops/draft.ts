@@ -1,4 +1,5 @@
 /** Adds the key `gitops`, the raw volumes and the tree to a draft. Nothing is written here. */
+import { createHash } from "node:crypto";
 import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { isMap, isNode, isScalar, parse, parseDocument } from "yaml";
@@ -13,7 +14,7 @@ import type { Draft } from "../plan";
 import { templateOf } from "../repository";
 import type { Request } from "../request";
 import { COMMENTS, editedSite, insert, render } from "../siteText";
-import { VOLUME, chooseCeph, describeCeph, hasVolume, rookText } from "./ceph";
+import { VOLUME, chooseCeph, describeCeph, hasVolume, isTainted, rookText } from "./ceph";
 import type { Ceph } from "./ceph";
 import { TREE, clusterPath, manifestsPath, refuse, textIn } from "./prepare";
 import type { GitOps } from "./prepare";
@@ -46,7 +47,10 @@ export function withGitOps(
   const { plan } = draft;
   if (hasTree(plan.model, request)) return draft;
   const workers = plan.model.vms.filter(({ role, running }) => role === "worker" && running);
-  const [roomiest] = [...workers].sort((a, b) => b.memoryMiB - a.memoryMiB);
+  const [roomiest] = workers.filter((vm) => !isTainted(vm)).sort((a, b) => b.memoryMiB - a.memoryMiB);
+  if (roomiest === undefined && workers.length > 0) {
+    refuse("--gitops needs a worker without a taint for Gitea", `Add one, or ${BY_HAND}.`);
+  }
   if (roomiest === undefined) {
     refuse(
       "--gitops needs a cluster with a running worker, and the site has none",
@@ -189,6 +193,16 @@ export function treePaths(request: Request): [path: string, source: string][] {
   );
 }
 
+/** SHA-256 of the files that earlier releases wrote. Add one when a file of the tree changes. */
+const RELEASED = new Set([
+  "3f52cc2f3c91e6bf1924fb777ced19354ac8f1d24f33350ff7bd7e5a0bd3504c", // cilium.yaml
+  "15389a75b7f789e56118f66416a98c67823df3aa626b50f464522752e438aca6", // openebs.yaml
+  "27e2b13633db6c1ffc60df5c3d4212a7529e0dfd78dbdbd1805813ab9976e436", // rook-ceph.yaml
+]);
+
+const isReleased = (text: string): boolean =>
+  RELEASED.has(createHash("sha256").update(text).digest("hex"));
+
 /** The files that are missing or must change. Refuses to change one that the user has edited. */
 function treeFiles(request: Request, ceph: Ceph): Files {
   const hasCeph = ceph.workers.length > 0;
@@ -205,7 +219,8 @@ function treeFiles(request: Request, ceph: Ceph): Files {
     const template = readFileSync(join(templateOf(request.root), source), "utf8");
     const content = edits[source]?.(template) ?? template;
     const present = textIn(join(request.directory, path))?.replaceAll("\r\n", "\n");
-    if (present === undefined || present === template) files.set(path, { content });
+    const isUnedited = present === undefined || present === template || isReleased(present);
+    if (isUnedited) files.set(path, { content });
     else if (present !== content && content !== template) edited.push(path);
   }
   if (edited.length > 0) {

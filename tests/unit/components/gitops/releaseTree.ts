@@ -1,7 +1,7 @@
 /** A tree with one HelmRelease, edits of it, and what is read from it. */
 import { readGitOps } from "../../../../components/gitops/readGitOps";
 import type { GitOpsReading } from "../../../../components/gitops/readGitOps";
-import type { Disks } from "../../../../components/gitops/releases/cephDisks";
+import type { DiskOwner, Disks } from "../../../../components/gitops/releases/cephDisks";
 import type { ReadRelease } from "../../../../components/gitops/releases/release";
 import type { GitOpsModel } from "../../../../site/gitops/model";
 import { simplePrograms, treeOf } from "./simpleTree";
@@ -21,13 +21,20 @@ spec:
         kind: HelmRepository
         name: cilium
   values:
-    operator: { replicas: 1 }
+    operator: { replicas: 1, rollOutPods: true }
     ipam: { mode: kubernetes }
     kubeProxyReplacement: true
     k8sServiceHost: localhost
+    rollOutCiliumPods: true
+    envoy: { rollOutPods: true }
 `;
 /** Without them a release of Cilium is a warning. */
-export const FOR_K0S = { kubeProxyReplacement: true, k8sServiceHost: "localhost" };
+export const FOR_K0S = {
+  kubeProxyReplacement: true,
+  k8sServiceHost: "localhost",
+  rollOutCiliumPods: true,
+  envoy: { rollOutPods: true },
+};
 export const REPOSITORY = `apiVersion: source.toolkit.fluxcd.io/v1
 kind: HelmRepository
 metadata: { name: cilium, namespace: kube-system }
@@ -35,6 +42,12 @@ spec:
   url: https://helm.cilium.io/
 `;
 export const FILES = { "cluster/release.yaml": RELEASE, "cluster/repository.yaml": REPOSITORY };
+
+export const STORAGE_WORKER: DiskOwner = {
+  ...{ hostName: "kw1", hypervisor: "hv1", role: "worker", running: true, import: false },
+  ...{ vcpu: 4, memoryMiB: 16384, labels: {}, taints: [] },
+  volumes: [{ name: "osd", fsType: "none" }],
+};
 
 export type Files = Readonly<Record<string, string>>;
 export type Wanted = Partial<GitOpsModel["seeds"][number]>;
