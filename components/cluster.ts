@@ -4,15 +4,10 @@
  * whole cluster, so members do not leave it one by one.
  */
 import type { ClusterConfig } from "../contract/resources/config";
-import {
-  ROLES_WITHOUT_CLUSTER,
-  ZONE_LABEL,
-  isController,
-  isWorker,
-  taintText,
-} from "../contract/names";
+import { ROLES_WITHOUT_CLUSTER, isController, taintText } from "../contract/names";
 import * as pulumi from "./sdk/pulumi";
 import type { ClusterModel, SiteModel, VmModel } from "../site/model";
+import { nodeLabels } from "../site/vm/nodeLabels";
 import type { MicroVm } from "./microVm";
 import { dependencyOn, ifRegistered } from "./sdk/registration";
 import { K0sCluster, K0sNode } from "./resources";
@@ -222,19 +217,6 @@ function registerNode(args: NodesArgs, vm: VmModel, after: Dependencies): K0sNod
 async function neededBy(machine: MicroVm, after: Dependencies): Promise<pulumi.Resource[]> {
   const made = await Promise.all([machine.started, ...after]);
   return [...made, ...(machine.volumes ?? [])];
-}
-
-/**
- * The labels of its node. The default zone is the hypervisor: the scheduler and Ceph spread copies
- * over zones. Rook refuses labels that contradict each other, so a site that states one label of
- * the topology states all of them. The node of an imported VM keeps its zone.
- */
-export function nodeLabels(vm: VmModel): Record<string, string> {
-  const { role, labels, hypervisor } = vm;
-  const hasTopology = Object.keys(labels).some((key) => key.startsWith("topology."));
-  return !isWorker(role) || vm.import || hasTopology
-    ? labels
-    : { [ZONE_LABEL]: hypervisor, ...labels };
 }
 
 /** The evaluation requires `k0s` of each machine with a role. */

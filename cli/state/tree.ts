@@ -45,7 +45,12 @@ export async function checkTree(
     warn(`${what} is not checked: ${messageOf(error)}`);
     return undefined;
   };
-  const reading = readGitOps(gitOps, disks, secrets, PROGRAMS, { warn, isOffline: true });
+  const isInstalled = async (release: string): Promise<boolean | undefined> => {
+    const owners = flags === undefined ? {} : await ownersOf(flags);
+    return owners && release in owners;
+  };
+  const reader = { warn, isOffline: true, isInstalled };
+  const reading = readGitOps(gitOps, disks, secrets, PROGRAMS, reader);
   const read = await reading.catch(skipping("the GitOps tree"));
   if (read === undefined) return;
   await refuseUnlessAdopted(read, flags, warn);
@@ -94,11 +99,15 @@ async function refuseUnlessAdopted(
 const texts = z.record(z.string(), z.string());
 
 /** Undefined if Pulumi cannot read the outputs of the stack. */
-async function hasFlux({ directory, stack }: StackFlags): Promise<boolean | undefined> {
+async function ownersOf({ directory, stack }: StackFlags) {
   const text = await tryPulumi(directory, ["stack", "output", "--json", ...stackOption(stack)]);
   if (text === undefined) return undefined;
-  const owners = z.object({ ownership: texts }).safeParse(JSON.parse(text)).data?.ownership;
-  return Object.values(owners ?? {}).some((owner) => controllerOf(owner) !== undefined);
+  return z.object({ ownership: texts }).safeParse(JSON.parse(text)).data?.ownership ?? {};
+}
+
+async function hasFlux(flags: StackFlags): Promise<boolean | undefined> {
+  const owners = await ownersOf(flags);
+  return owners && Object.values(owners).some((owner) => controllerOf(owner) !== undefined);
 }
 
 interface StackSecrets extends GitOpsSecrets {

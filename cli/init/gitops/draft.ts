@@ -47,7 +47,9 @@ export function withGitOps(
   const { plan } = draft;
   if (hasTree(plan.model, request)) return draft;
   const workers = plan.model.vms.filter(({ role, running }) => role === "worker" && running);
-  const [roomiest] = workers.filter((vm) => !isTainted(vm)).sort((a, b) => b.memoryMiB - a.memoryMiB);
+  const [roomiest] = workers
+    .filter((vm) => !isTainted(vm))
+    .sort((a, b) => b.memoryMiB - a.memoryMiB);
   if (roomiest === undefined && workers.length > 0) {
     refuse("--gitops needs a worker without a taint for Gitea", `Add one, or ${BY_HAND}.`);
   }

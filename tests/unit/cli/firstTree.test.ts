@@ -78,3 +78,25 @@ test("the example key is named until it is replaced", async () => {
   expect((await validate()).out).not.toContain("example key of the template");
   expect(await preview()).not.toContain("example key");
 });
+
+test("a Ceph on a VM without a role is refused, unless the stack has it", async () => {
+  const text = readFileSync(site, "utf8").replace(
+    "vms:\n",
+    "$&  nas: { hypervisor: hv1, profile: all, ip: 192.0.2.41 }\n",
+  );
+  const chart = { repository: "https://charts", name: "rook-ceph-cluster", version: "1.0.0" };
+  const storage = { useAllNodes: false, nodes: [{ name: "nas", devices: [{ name: "sdb" }] }] };
+  const seed = { chart, values: { cephClusterSpec: { storage } } };
+  writeFileSync(site, `${text}    rookCeph: ${JSON.stringify(seed)}\n`);
+  writeFileSync(place("outputs"), "{}");
+  const fault = "values.cephClusterSpec.storage.nodes.0: nas has no role";
+  expect(String((await validate()).failure)).toMatch(fault);
+  await expect(preview()).rejects.toThrow(fault);
+
+  const writers = { "Helm release rook-ceph/rook-ceph-cluster": "pulumi" };
+  writeFileSync(place("outputs"), JSON.stringify({ ownership: writers }));
+  expect((await validate()).code).toBe(0);
+  expect(await preview({ rook: { type: "microvm:index:Seed", outputs: { writers } } })).toMatch(
+    fault,
+  );
+});

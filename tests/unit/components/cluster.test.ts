@@ -1,6 +1,7 @@
 /** The cluster of a site: what waits for what, and which outputs the stack gets. */
 import * as pulumi from "@pulumi/pulumi";
-import { clusterJson, nodeLabels } from "../../../components/cluster";
+import { clusterJson } from "../../../components/cluster";
+import { nodeLabels } from "../../../site/vm/nodeLabels";
 import { outputsOf } from "../../../components/site";
 import { clusterSchema } from "../../../contract/resources/config";
 import { parseSite } from "../../siteFiles";
