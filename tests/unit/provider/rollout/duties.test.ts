@@ -1,6 +1,8 @@
 /** A restarted worker is back when its pod network and its daemons of Ceph work in this boot. */
+import { z } from "zod";
 import { membersOf } from "../../../../provider/clients/k0s/observed";
 import { KubeClient } from "../../../../provider/clients/kube/client";
+import { Controllers } from "../../../../provider/clients/kube/controllers";
 import { DUTIES } from "../../../../provider/clients/kube/duties";
 import { failureOf } from "../../../../provider/clients/kube/failure";
 import { disrupt } from "../../../../provider/rollout/disruption";
@@ -8,26 +10,29 @@ import type { DisruptionEffect } from "../../../../provider/rollout/disruption";
 import { ClusterStandIn, EMPTY, GuestStandIn, etcdMember, observedOf } from "../clusterStandIns";
 import { contextOf } from "../context";
 
-const LABELS = {
+const LABELS: Record<string, object> = {
   cilium: { "k8s-app": "cilium" },
   "rook-ceph-osd-0": { app: "rook-ceph-osd" },
   "rook-ceph-mon-a": { app: "rook-ceph-mon" },
   web: { app: "web" },
 };
-type Workload = keyof typeof LABELS;
-const ALL = Object.keys(LABELS) as Workload[];
+const ALL = Object.keys(LABELS);
+
+const anyMap = z.looseObject({});
+const patch = z.object({ metadata: z.object({ annotations: anyMap }), spec: anyMap });
 
 /** Two workers. w1 has a pod of each workload. */
 function world(workloads = ALL) {
-  const nodes = ["w1", "w2"].map((name) => ({
-    metadata: { name, annotations: {} as Record<string, string | undefined> },
+  const nodeOf = (name: string, annotations: Record<string, unknown> = {}) => ({
+    metadata: { name, annotations },
     spec: { unschedulable: false },
     status: {
       conditions: [{ type: "Ready", status: "True" }],
       nodeInfo: { kubeletVersion: "v1.36.3+k0s", bootID: "boot" },
     },
-  }));
-  const w1 = nodes[0] as (typeof nodes)[number];
+  });
+  const w1 = nodeOf("w1");
+  const nodes = [w1, nodeOf("w2")];
   const pods = new Map(workloads.map((name) => [name, { ready: "True", startedAt: "boot" }]));
   const hooks = { beforeRequest: (): unknown => undefined };
   let renewals = 0;
@@ -52,19 +57,19 @@ function world(workloads = ALL) {
   function answer(path: string, body = "{}"): object {
     hooks.beforeRequest();
     const { pathname, searchParams: query } = new URL(path, "https://cluster");
-    const last = pathname.split("/").pop() as Workload;
+    const last = pathname.split("/").pop() ?? "";
     if (pathname.endsWith("/nodes")) return { items: nodes };
     if (pathname.includes("/leases/")) return { spec: { renewTime: String(renewals++) } };
     if (pathname.endsWith("/pods")) {
       const onNode = query.get("fieldSelector") === "spec.nodeName=w2" ? [] : podList();
-      const matches = (labels: object) =>
+      const matches = (labels: object = {}) =>
         [null, Object.entries(labels).flat().join("=")].includes(query.get("labelSelector"));
       return { items: onNode.filter(({ metadata }) => matches(metadata.labels)) };
     }
     if (pods.has(last)) return { spec: { selector: { matchLabels: LABELS[last] } } };
     const node = nodes.find(({ metadata }) => metadata.name === last);
     if (node === undefined) throw failureOf(404, JSON.stringify({ reason: "NotFound" }));
-    const { metadata, spec } = JSON.parse(body) as typeof w1;
+    const { metadata, spec } = patch.parse(JSON.parse(body));
     for (const [key, value] of Object.entries(metadata.annotations)) {
       node.metadata.annotations[key] = value ?? undefined;
     }
@@ -72,9 +77,14 @@ function world(workloads = ALL) {
     return node;
   }
 
-  const request = (_: object, { path, body }: { path: string; body?: string }) =>
-    Promise.resolve().then(() => ({ status: 200, body: JSON.stringify(answer(path, body)) }));
-  const api = new KubeClient({ request } as never, contextOf("K0sNode"));
+  const controllers = new Controllers("production", []);
+  controllers.request = (_, { path, body }) =>
+    Promise.resolve().then(() => ({
+      status: 200,
+      headers: {},
+      body: JSON.stringify(answer(path, body)),
+    }));
+  const api = new KubeClient(controllers, contextOf("K0sNode"));
   api.listPods = () => Promise.resolve([]);
   const cluster = new ClusterStandIn(observedOf([], [], []), [], new GuestStandIn("c1", EMPTY));
   for (const name of ["w1", "w2"]) {
@@ -85,12 +95,12 @@ function world(workloads = ALL) {
   cluster.observeAgain = cluster.observe;
   cluster.members = async () => membersOf(cluster.config, await cluster.observe());
 
-  const start = (...names: Workload[]) => {
+  const start = (...names: string[]) => {
     for (const name of names)
       pods.set(name, { ready: "True", startedAt: w1.status.nodeInfo.bootID });
   };
   /** The other pods keep the status of the previous boot. */
-  const reboot = (...started: Workload[]) => {
+  const reboot = (...started: string[]) => {
     w1.status.nodeInfo.bootID += "+";
     start(...started);
   };
@@ -114,7 +124,7 @@ jest.mock("node:timers/promises", () => ({
 jest.useFakeTimers();
 
 const nothing = () => undefined;
-const allBut = (name: Workload) => ALL.filter((one) => one !== name);
+const allBut = (name: string) => ALL.filter((one) => one !== name);
 
 test.each([
   ["cilium", "DaemonSet ns/cilium"],
@@ -185,7 +195,7 @@ describe("nothing waits for", () => {
 
   test("a monitor that Rook has replaced", async () => {
     const { pods, reboot, change } = world(["rook-ceph-mon-a"]);
-    expect(await change("w1", () => (reboot(), pods.clear()))).toBe("back");
+    expect(await change("w1", () => pods.delete("rook-ceph-mon-a") && reboot())).toBe("back");
   });
 
   test("Ceph on a node that somebody has cordoned", async () => {
