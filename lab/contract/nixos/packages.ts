@@ -37,6 +37,7 @@ const PROGRAMS: Readonly<Record<string, string>> = {
   systemd: "bootctl busctl journalctl networkctl systemctl systemd-detect-virt systemd-run udevadm",
   "util-linux": `blkdiscard blkid blockdev fallocate findmnt flock ionice logger losetup lsblk mount
     mountpoint nsenter setpriv setsid umount unshare wipefs`,
+  zstd: "zstd",
 };
 
 /** `name`: the name of a derivation or of its output, such as `util-linux-2.42-bin`. */
