@@ -99,7 +99,6 @@ const example = z.object({
   seeds: z.record(z.string(), z.looseObject({})),
 });
 
-/** The seeds are those that the README of the tree shows. */
 /** With Gitea, `up` connects to the endpoint itself, and not through a hypervisor. */
 function requireReachableApi({ cluster, hypervisors }: SiteModel): void {
   const endpoint = cluster?.endpoint ?? "";
@@ -117,6 +116,7 @@ function requireReachableApi({ cluster, hypervisors }: SiteModel): void {
   );
 }
 
+/** The seeds are those that the README of the tree shows. */
 function keyOf(
   { root, shortStack: stack }: Request,
   branch: string,
