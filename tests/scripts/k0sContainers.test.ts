@@ -84,6 +84,35 @@ test("they keep running if k0s only stops, and their state stays where it is", a
   expect(isRunning(running)).toBe(true);
 });
 
+describe("a pod with a volume of Ceph", () => {
+  const CLAIM = "data/kubelet/pods/4a-7f/volumes/kubernetes.io~csi/claim/mount";
+  afterEach(() => spawnSync("umount", [box.path(CLAIM)]));
+
+  /** Its last write takes a moment, and requires the OSD. */
+  async function writerIn(cgroup: string, osd: ChildProcess): Promise<void> {
+    for (const one of [CLAIM, cgroup]) fs.mkdirSync(box.path(one), { recursive: true });
+    spawnSync("mount", ["-t", "tmpfs", "/dev/rbd0", box.path(CLAIM)]);
+    const write = `sleep 0.5; grep -q ") [^Z]" /proc/${osd.pid}/stat && : >${box.path("last")}`;
+    const procs = box.path(cgroup, "cgroup.procs");
+    const writer = `trap '${write}; exit' TERM; echo $$ >${procs}; while [ -e ${procs} ]; do`;
+    // The outer shell reads its exit code, as a shim does.
+    start("/bin/sh", ["-c", '/bin/sh -c "$0"; exit', `${writer} sleep 0.1; done`]);
+    while (!fs.existsSync(procs)) await new Promise((resolve) => setTimeout(resolve, 20));
+  }
+
+  test.each([
+    ["the cluster ends", "pod4a-7f/1", { pod_seconds: "", cluster_ends: "1" }, true],
+    ["the member leaves", "kubepods-pod4a_7f.slice/1", { pod_seconds: "20" }, false],
+  ])("ends before the OSD if %s", async (_, cgroup, parameters, osdStays) => {
+    const osd = await pod();
+    await writerIn(`kubepods/${cgroup}`, osd);
+    expect(box.run("k0s-stop", { reason: "r", ...parameters })).toMatchObject({ code: 0 });
+    expect(fs.existsSync(box.path("last"))).toBe(true);
+    expect(fs.readFileSync("/proc/self/mountinfo", "utf8")).not.toContain(box.path(CLAIM));
+    expect(isRunning(osd)).toBe(osdStays);
+  });
+});
+
 describe("after a restore", () => {
   const parameters = { pod_seconds: "1" };
   const idle = (ignored: string): ChildProcess =>

@@ -37,6 +37,8 @@ const START_SECONDS = 600;
 const COMMAND_SECONDS = 180;
 /** The default grace period of a pod in Kubernetes. */
 const POD_SECONDS = 30;
+/** For a stop of k0s, and then of its pods in their order. */
+const END_SECONDS = 300;
 /**
  * The time limit for the API to answer. It may be unavailable for a moment while a controller
  * joins.
@@ -187,13 +189,19 @@ export class K0sGuest {
     return this.operate(call, "k0s-stop", { reason, pod_seconds: "" });
   }
 
+  /** Like `stopAndForbidStart`, when the whole cluster stops. Also ends the pods that use Ceph. */
+  stopWithCluster(call: Call, reason: string): Promise<K0sFacts> {
+    const parameters = { reason, pod_seconds: "", cluster_ends: "1" };
+    return this.operate(call, "k0s-stop", parameters, END_SECONDS);
+  }
+
   /**
    * Like `stopAndForbidStart`, for a member that leaves. Also ends its containers:
    * k0s-containers.sh.
    */
   endMembership(call: Call): Promise<K0sFacts> {
     const parameters = { reason: "it left the cluster", pod_seconds: String(POD_SECONDS) };
-    return this.operate(call, "k0s-stop", parameters);
+    return this.operate(call, "k0s-stop", parameters, END_SECONDS);
   }
 
   /** Ends the containers that remain after k0s has restarted without its kubelet. */

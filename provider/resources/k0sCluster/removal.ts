@@ -77,7 +77,7 @@ async function stopMember(context: Context, name: string, member: Member): Promi
     case undefined:
       if (seen.k0s?.stopped !== undefined && seen.k0s.unit !== "active") return;
       try {
-        await guestOf(context, seen).stopAndForbidStart(context, DESTROYED);
+        await guestOf(context, seen).stopWithCluster(context, DESTROYED);
       } catch (error) {
         await requireGone(context, name, member, error);
       }

@@ -6,6 +6,9 @@
 K0S_RUN=/run/k0s
 # The kubelet's cgroup for all pods: `kubepods` or `kubepods.slice`.
 K0S_PODS=/sys/fs/cgroup/kubepods
+# As for ordinary pods in nixos/lib/nodeShutdown.nix.
+CEPH_CLIENT_SECONDS=60
+UNMOUNT_SECONDS=30
 
 pods_run() {
   grep -qsx 'populated 1' "$K0S_PODS"*/cgroup.events
@@ -24,15 +27,16 @@ containers_have_ended() {
   [ -z "$(k0s_shims)" ]
 }
 
-# mounts_below DIRECTORY: prints the mounts below it, the innermost first.
+# mounts_below DIRECTORY: reads a mountinfo, and prints the mounts below it, the innermost first.
 mounts_below() {
   while read -r _ _ _ _ place _; do
     case $place in "$1"/*) printf '%s\n' "$place" ;; esac
-  done </proc/self/mountinfo | sort -r
+  done | sort -r
 }
 
+# pod_processes [TEST...]: takes tests of `find` for the cgroups.
 pod_processes() {
-  find "$K0S_PODS"* -name cgroup.procs -exec cat {} + 2>/dev/null || true
+  find "$K0S_PODS"* "$@" -name cgroup.procs -exec cat {} + 2>/dev/null || true
 }
 
 # signal_all SIGNAL PROCESS...: returns false if none of the processes exists.
@@ -46,6 +50,22 @@ signal_all() {
   return "$exists"
 }
 
+# await_processes SECONDS PROCESS...: returns when they have ended, or after this time.
+await_processes() {
+  until_seconds=$(($(date +%s) + $1))
+  shift
+  while signal_all 0 "$@" && [ "$(date +%s)" -lt "$until_seconds" ]; do sleep 0.5; done
+}
+
+# end_processes SECONDS PROCESS...: kills those that still run after this time.
+end_processes() {
+  grace_seconds=$1
+  shift
+  signal_all TERM "$@" || return 0
+  await_processes "$grace_seconds" "$@"
+  signal_all KILL "$@" || true
+}
+
 # restart_containers: ends the containers, and the kubelet starts them again. After a restore, their
 # programs would wait for changes that are newer than the restored API. Does not wait for a program
 # that does not end. It may be writing to Ceph, whose daemons end here too. p_pod_seconds
@@ -54,17 +74,44 @@ restart_containers() {
   [ -n "$processes" ] || return 0
   journal "restarting the containers"
   status "restarting the containers"
-  until_seconds=$(($(date +%s) + p_pod_seconds))
   # shellcheck disable=SC2086
-  signal_all TERM $processes || return 0
-  # shellcheck disable=SC2086
-  while signal_all 0 $processes && [ "$(date +%s)" -lt "$until_seconds" ]; do sleep 0.5; done
-  # shellcheck disable=SC2086
-  signal_all KILL $processes || true
+  end_processes "$p_pod_seconds" $processes
+}
+
+# Prints the kubelet's mounts of Ceph's volumes: RBD, also encrypted or through NBD, and CephFS.
+ceph_mounts() {
+  grep -E ' - ([^ ]*ceph|[^ ]+ /dev/(mapper/luks-)?[rn]bd)' /proc/self/mountinfo |
+    mounts_below "$k0s_data/kubelet"
+}
+
+ceph_client_processes() {
+  # The name of a pod's cgroup has its UID, with `-` or `_`.
+  ceph_mounts | sed -n 's|.*/pods/\([0-9a-f-]*\)/.*|\1|p' | sort -u | tr - '?' |
+    while read -r uid; do pod_processes -path "*pod$uid*"; done
+}
+
+# Ends the pods with a volume of Ceph, and unmounts it, while Ceph's own pods still run. Without a
+# kubelet, nothing else keeps this order, and their last writes would be lost.
+end_ceph_clients() {
+  [ -n "$(ceph_mounts)" ] || return 0
+  journal "ending the pods that use volumes of Ceph"
+  status "ending the pods that use volumes of Ceph"
+  # shellcheck disable=SC2046
+  end_processes "$CEPH_CLIENT_SECONDS" $(ceph_client_processes)
+  # If Ceph is down, this never ends and cannot be killed. So it must not inherit a lock.
+  (
+    exec >/dev/null 2>&1 3>&- 4>&- 5>&- 6>&- 7>&- 8>&- 9>&-
+    ceph_mounts | while IFS= read -r place; do
+      sync -f "$place" || true
+      umount "$place" || true
+    done
+  ) &
+  await_processes "$UNMOUNT_SECONDS" $!
 }
 
 # end_containers SECONDS: ends all containers, and kills those that still run after this time.
 end_containers() {
+  end_ceph_clients
   journal "ending the containers that k0s has left"
   status "ending the containers"
   # shellcheck disable=SC2046
@@ -77,7 +124,7 @@ end_containers() {
     "Restart the VM, then run up again."
   # Mounts that are in use remain. k0s-set-aside.sh reports them.
   for directory in "$k0s_data/kubelet" "$K0S_RUN"; do
-    mounts_below "$directory" |
+    mounts_below "$directory" </proc/self/mountinfo |
       while IFS= read -r place; do umount "$place" 2>/dev/null || true; done
   done
 }

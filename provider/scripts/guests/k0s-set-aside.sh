@@ -11,7 +11,7 @@ require_unused() {
   containers_have_ended || fail operation \
     "containers of the old membership still run, so its state in $k0s_data stays as it is" \
     "Restart the VM, then run up again."
-  mount=$(mounts_below "$k0s_data" | head -n 1)
+  mount=$(mounts_below "$k0s_data" </proc/self/mountinfo | head -n 1)
   [ -z "$mount" ] || fail operation \
     "$mount is a mount, so the old state in $k0s_data stays as it is" \
     "Unmount it or restart the VM, then run up again."

@@ -1,6 +1,7 @@
 # needs: k0s-operation k0s-containers
 # Stops k0s, and prevents a start until the provider founds, joins or resumes. p_reason
 # p_pod_seconds: the time for containers to end. Empty: they keep running.
+# p_cluster_ends: if set, the pods that use Ceph end. Ceph goes on for the clients on other nodes.
 
 # Records the version of k0s. The data can outlive the VM, and the next system may have another
 # version.
@@ -18,5 +19,6 @@ remove_files "$K0S_MARK"
 record_version
 forbid_start "$p_reason"
 stop_k0s
+[ -z "${p_cluster_ends:-}" ] || end_ceph_clients
 [ -z "$p_pod_seconds" ] || end_containers "$p_pod_seconds"
 finish
