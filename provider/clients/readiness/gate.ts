@@ -61,7 +61,11 @@ export async function awaitGates(
   let closed: Closed[] = [];
   await poll(pace, async ({ waitedMs }) => {
     const limits = { ...call, deadline: Math.min(deadline, Date.now() + LOOK_SECONDS * 1000) };
-    closed = await look(limits, cluster, gates, closed);
+    const waiting = closed.map(({ gate }) => gate);
+    const others = gates.filter((gate) => !waiting.includes(gate));
+    closed = await look(limits, cluster, waiting);
+    // An open gate can close again: a DaemonSet is ready as long as no node has joined.
+    if (closed.length === 0) closed = await look(limits, cluster, others);
     if (call.signal.aborted) throw cancelled(name);
     if (closed.length === 0) return;
     const waited = (): number => Math.round(waitedMs() / 1000);
@@ -79,14 +83,8 @@ export async function awaitGates(
 
 const lineOf = ({ gate, unmet }: Closed): string => `${gate.what}: ${unmet.why}`;
 
-/** Returns the gates that are still closed. A gate that was open once is not checked again. */
-async function look(
-  limits: Call,
-  cluster: GateCluster,
-  gates: readonly Gate[],
-  before: readonly Closed[],
-): Promise<Closed[]> {
-  const asked = before.length === 0 ? gates : before.map(({ gate }) => gate);
+/** Returns the gates that are closed. */
+async function look(limits: Call, cluster: GateCluster, asked: readonly Gate[]): Promise<Closed[]> {
   try {
     const objects = cluster.objects(limits);
     const looks = asked.map(async (gate): Promise<Closed[]> => {

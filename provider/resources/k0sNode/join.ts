@@ -241,7 +241,7 @@ async function joinByToken(joining: Joining, seen: Seen): Promise<Joined> {
   // k0s answers only after it has used the token, so the token can be invalidated now.
   const invalidated = tryToInvalidate(joining);
   try {
-    const observed = await ready(joining, seen);
+    const observed = await withPodNetwork(joining, await ready(joining, seen));
     return { observed, endToken: async () => retireToken(joining, await invalidated) };
   } catch (error) {
     await invalidated;
@@ -289,6 +289,24 @@ function ready(
     what: isWorker(wanted.role) ? "its node is Ready" : "it votes in etcd",
     until: (observed) => (isReady(wanted, observed) && isNew(observed)) || isInVain(observed),
     why: (observed) => listedOf(wanted, observed).node?.notReady ?? "",
+  });
+}
+
+/** Cilium's operator keeps this taint on a node until its agent is ready. */
+const NO_AGENT = "node.cilium.io/agent-not-ready";
+
+/** A new node is Ready minutes before it takes pods, and a drain of another node may follow. */
+async function withPodNetwork(joining: Joining, observed: Observed): Promise<Observed> {
+  const { call, cluster, wanted } = joining;
+  const until = (now: Observed): boolean =>
+    listedOf(wanted, now).node?.taints.some(({ key }) => key === NO_AGENT) !== true;
+  // A taint of the site does not prove that Cilium is installed.
+  if (until(observed) || wanted.taints.some((one) => one.startsWith(NO_AGENT))) return observed;
+  return awaitCluster(call, cluster, {
+    ...awaiting(joining),
+    what: "Cilium's agent on its node is ready",
+    until,
+    remedy: "Read its log, repair it, and run up again. To find it: kubectl get pods -A -o wide",
   });
 }
 

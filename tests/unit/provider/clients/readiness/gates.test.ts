@@ -147,6 +147,24 @@ describe("a wait for gates", () => {
     expect(looks).toBe(1);
   });
 
+  test("a DaemonSet that was ready without nodes must be ready on them too", async () => {
+    const path = "/apis/apps/v1/namespaces/kube-system/daemonsets/cilium";
+    const metadata = { name: "cilium", namespace: "kube-system" };
+    const status = { desiredNumberScheduled: 0, updatedNumberScheduled: 2 };
+    const objects = () => apiWith({ [path]: { metadata, spec: {}, status: { ...status } } });
+    const nodes: Gate = {
+      what: "nodes",
+      look() {
+        const unmet = status.desiredNumberScheduled === 0 ? { why: "none", about: [] } : undefined;
+        status.desiredNumberScheduled = 2;
+        return Promise.resolve(unmet);
+      },
+    };
+    const gates = [workloadReady({ kind: "DaemonSet", ...metadata, path }), nodes];
+    const work = awaitGates(contextOf("urn"), { objects }, { ...waiting, seconds: 2, gates });
+    await expect(work).rejects.toThrow("0 of 2 pods are ready");
+  });
+
   test("names the volume claim of a pod that does not start", async () => {
     const metadata = { name: "gitea", namespace: "gitea" };
     const path = "/apis/apps/v1/namespaces/gitea/deployments/gitea";

@@ -82,6 +82,15 @@ test("a worker joins by a token, which is invalidated and replaced by a dummy", 
   expect(cluster.done).toEqual([]);
 });
 
+test("a node that is Ready has not joined while Cilium's agent is not", async () => {
+  const taints = [{ key: "node.cilium.io/agent-not-ready", value: "", effect: "NoSchedule" }];
+  guest.after = () => {
+    guest.facts = { ...RUNS, token: "real" };
+    cluster.observed = observedOf([node("kw1", { taints })], [etcdMember("kc1")], ["kc1"]);
+  };
+  await expect(join(wantedOf("kw1"), 1)).rejects.toThrow("Cilium's agent on its node is ready");
+});
+
 test("the guest has its topology before k0s starts, and no label that stops it", async () => {
   const labels = {
     "topology.rook.io/rack": "r1",
