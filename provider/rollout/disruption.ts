@@ -8,7 +8,9 @@ import { isController, isWorker } from "../../contract/names";
 import type { K0sRole } from "../../contract/names";
 import { ProviderError, isRefused } from "../base/errors";
 import type { Call } from "../clients/host/operation";
-import { DUTIES, nameOfDuty, recordedDuties } from "../clients/kube/duties";
+import { warn } from "../clients/host/operation";
+import { DUTIES, isPodNetwork, nameOfDuty, recordedDuties } from "../clients/kube/duties";
+import { ApiFailure } from "../clients/kube/failure";
 import { CORDONED, cordon, drain, isCordonedByOthers, uncordon, uncordonAfterwards } from "./drain";
 import { gateAll } from "./gate";
 import type { GatedMember, GatedMembers, NodeCluster } from "./gate";
@@ -140,7 +142,7 @@ async function recordDuties(api: KubeApi, node: KubeNode, { effect }: Disruption
   const podsReturn =
     effect !== "stop" && !isCordonedByOthers(node) && node.annotations[DRAINED] === undefined;
   const duties = [...(await api.workingDuties(node)), ...missing].filter(
-    ({ kind }) => podsReturn || kind === "DaemonSet",
+    (one) => podsReturn || isPodNetwork(one),
   );
   if (duties.length === 0 && node.annotations[DUTIES] === undefined) return;
   await api.patchNode(node.name, { annotations: { [DUTIES]: JSON.stringify(duties) } });
@@ -224,6 +226,9 @@ export async function awaitReady(disruption: Disruption): Promise<void> {
 export async function awaitDuties({ call, cluster, members, pollMs }: Disruption): Promise<void> {
   const working = members.filter(({ role, isStopped }) => isWorker(role) && isStopped !== true);
   for (const { name, hostName } of working) {
+    const before = (await cluster.observe(call)).nodes.get(hostName);
+    const isProbed = before !== undefined && recordedDuties(before).some(isPodNetwork);
+    if (isProbed) await startProbe(call, await cluster.api(call), hostName);
     const { nodes } = await awaitCluster(call, cluster, {
       name,
       what: "its pod network and its storage work again",
@@ -242,7 +247,21 @@ export async function awaitDuties({ call, cluster, members, pollMs }: Disruption
         `not ready: ${nodes.get(hostName)?.missingDuties?.join(", ") ?? "its node"}`,
       remedy: `No other member was changed after it. Repair that, or undo the change: ${NOT_BACK}`,
     });
+    if (isProbed) await (await cluster.api(call)).resetNetworkProbe(hostName, false);
     if (nodes.get(hostName)?.annotations[DUTIES] === undefined) continue;
     await (await cluster.api(call)).patchNode(hostName, { annotations: { [DUTIES]: null } });
+  }
+}
+
+/** A policy of the cluster can refuse the pod. That must not prevent every restart. */
+async function startProbe(call: Call, api: KubeApi, node: string): Promise<void> {
+  try {
+    await api.resetNetworkProbe(node, true);
+  } catch (error) {
+    if (!(error instanceof ApiFailure)) throw error;
+    warn(
+      call,
+      `${node}: no pod tests its network, so only Cilium's agent counts: ${error.message}`,
+    );
   }
 }

@@ -4,6 +4,7 @@ import type { DrainConfig } from "../../contract/resources/config";
 import { selects, tolerates } from "../clients/kube/objects";
 import type { Budget, Pod } from "../clients/kube/objects";
 import type { ObservedMember } from "../clients/k0s/members";
+import { isNetworkProbe } from "../clients/kube/networkProbe";
 
 export type DrainRules = Pick<DrainConfig, "localStorage" | "unmanagedPods">;
 
@@ -12,6 +13,7 @@ export type Verdict = "evict" | "wait" | "leave" | "local-storage" | "unmanaged"
 
 export function verdictOf(pod: Pod, { localStorage, unmanagedPods }: DrainRules): Verdict {
   if (pod.isFinished || pod.isMirror || pod.controller === "DaemonSet") return "leave";
+  if (isNetworkProbe(pod)) return "leave";
   if (pod.isTerminating) return "wait";
   if (pod.controller === undefined && unmanagedPods === "refuse") return "unmanaged";
   if (pod.emptyDirs.length > 0 && localStorage === "refuse") return "local-storage";

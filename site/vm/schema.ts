@@ -78,7 +78,8 @@ export const PROFILE = {
   ),
   startTimeout: duration(
     "10m",
-    "Time limit for a start, from the start of the unit until SSH answers.",
+    "Time limit for a start, from the start of the unit until SSH answers. A restarted member " +
+      "gets this time again for its node, and again for its pod network and its daemons of Ceph.",
   ),
   switchTimeout: duration("10m", "Time limit for a live switch to a new system in the guest."),
   volumeTimeout: duration("24h", "Time limit for work on the image of one volume."),

@@ -10,6 +10,7 @@ import { workingDuties } from "./duties";
 import type { Duty } from "./duties";
 import { isConflict, isNamespaceEnding, isNotFound } from "./failure";
 import { ETCD_MEMBERS, PAGE, listNodes } from "./lists";
+import { resetNetworkProbe } from "./networkProbe";
 import { ObjectClient } from "./objectClient";
 import type { KubeObject } from "./objectClient";
 import { budgetOf, node, nodeOf, podOf } from "./objects";
@@ -53,6 +54,7 @@ export interface KubeApi {
   /** When the kubelet of a node last renewed its lease. Changes about every 10 s while it runs. */
   kubeletRenewal(node: string): Promise<string | undefined>;
   workingDuties(node: KubeNode): Promise<Duty[]>;
+  resetNetworkProbe(node: string, anew: boolean): Promise<void>;
   listPods(node: string): Promise<Pod[]>;
   listBudgets(): Promise<Budget[]>;
   /**
@@ -115,6 +117,10 @@ export class KubeClient implements KubeApi {
 
   workingDuties(node: KubeNode): Promise<Duty[]> {
     return workingDuties(new ObjectClient(this.controllers, this.limits), node);
+  }
+
+  resetNetworkProbe(node: string, anew: boolean): Promise<void> {
+    return resetNetworkProbe(this.controllers, this.limits, node, anew);
   }
 
   async listPods(node: string): Promise<Pod[]> {

@@ -3,6 +3,7 @@
  * after a reboot, because the CNI's file survives in /etc. Its duties work minutes later, or never.
  */
 import { z } from "zod";
+import { waitingProbe } from "./networkProbe";
 import type { KubeObject, ObjectApi } from "./objectClient";
 import type { KubeNode } from "./objects";
 
@@ -27,6 +28,8 @@ export type Duty = z.infer<typeof duty>;
 
 export const nameOfDuty = ({ kind, namespace, name }: Duty): string =>
   `${kind} ${namespace}/${name}`;
+
+export const isPodNetwork = ({ kind }: Duty): boolean => kind === "DaemonSet";
 
 const pod = z.object({
   metadata: z.object({
@@ -86,6 +89,9 @@ export async function withMissingDuties(objects: ObjectApi, node: KubeNode): Pro
   const missing = await Promise.all(
     recorded.map(async (one) => ((await isMissing(objects, node, one)) ? [nameOfDuty(one)] : [])),
   );
+  if (missing.flat().length === 0 && recorded.some(isPodNetwork)) {
+    missing.push(await waitingProbe(objects, node.name));
+  }
   return missing.flat().length === 0 ? node : { ...node, missingDuties: missing.flat() };
 }
 

@@ -243,6 +243,7 @@ export class ClusterStandIn implements NodeCluster {
     deleteControlNode: (name) => this.call(`delete control node ${name}`),
     kubeletRenewal: () => Promise.resolve(String(this.renewals++)),
     workingDuties: () => Promise.resolve([]),
+    resetNetworkProbe: () => Promise.resolve(),
     listPods: () => Promise.resolve(this.pods),
     listBudgets: () => Promise.resolve([]),
     evict: ({ name }) => {

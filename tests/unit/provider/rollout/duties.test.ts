@@ -35,6 +35,7 @@ function world(workloads = ALL) {
   const nodes = [w1, nodeOf("w2")];
   const pods = new Map(workloads.map((name) => [name, { ready: "True", startedAt: "boot" }]));
   const hooks = { beforeRequest: (): unknown => undefined };
+  const network = { works: true, isProbed: false, refusesPods: false };
   let renewals = 0;
 
   const podList = () =>
@@ -54,12 +55,20 @@ function world(workloads = ALL) {
       },
     }));
 
-  function answer(path: string, body = "{}"): object {
+  function answer(method: string, path: string, body = "{}"): object {
     hooks.beforeRequest();
     const { pathname, searchParams: query } = new URL(path, "https://cluster");
     const last = pathname.split("/").pop() ?? "";
     if (pathname.endsWith("/nodes")) return { items: nodes };
     if (pathname.includes("/leases/")) return { spec: { renewTime: String(renewals++) } };
+    if (method === "POST" && network.refusesPods) throw failureOf(403, "{}");
+    if (["POST", "DELETE"].includes(method)) {
+      network.isProbed = method === "POST";
+      return {};
+    }
+    if (last === "pulumi-microvm-network-w1" && network.isProbed) {
+      return { status: { phase: "Pending", ...(network.works && { podIP: "192.0.2.9" }) } };
+    }
     if (pathname.endsWith("/pods")) {
       const onNode = query.get("fieldSelector") === "spec.nodeName=w2" ? [] : podList();
       const matches = (labels: object = {}) =>
@@ -78,11 +87,11 @@ function world(workloads = ALL) {
   }
 
   const controllers = new Controllers("production", []);
-  controllers.request = (_, { path, body }) =>
+  controllers.request = (_, { method, path, body }) =>
     Promise.resolve().then(() => ({
       status: 200,
       headers: {},
-      body: JSON.stringify(answer(path, body)),
+      body: JSON.stringify(answer(method, path, body)),
     }));
   const api = new KubeClient(controllers, contextOf("K0sNode"));
   api.listPods = () => Promise.resolve([]);
@@ -115,7 +124,7 @@ function world(workloads = ALL) {
     );
     return jest.advanceTimersByTimeAsync(100_000).then(() => ended);
   };
-  return { cluster, w1, pods, hooks, start, reboot, change };
+  return { cluster, w1, pods, hooks, network, start, reboot, change };
 }
 
 jest.mock("node:timers/promises", () => ({
@@ -137,6 +146,24 @@ test.each([
   expect(await change("w1", () => reboot(...ALL))).toBe("back");
   expect(w1.metadata.annotations[DUTIES]).toBeUndefined();
   expect(await change("w2", nothing)).toBe("back");
+});
+
+test("an agent that is ready must also give a pod its address", async () => {
+  const { network, reboot, change } = world();
+  const probe = "the network of pod kube-system/pulumi-microvm-network-w1";
+  network.works = false;
+  expect(await change("w1", () => reboot(...ALL))).toContain(`not ready: ${probe}`);
+  expect(await change("w2", nothing)).toContain(`repair ${probe} on w1 first`);
+  network.works = true;
+  expect(await change("w1", () => reboot(...ALL))).toBe("back");
+  expect(network.isProbed).toBe(false);
+});
+
+test("if a policy refuses that pod, the agent decides", async () => {
+  const { network, reboot, change } = world(["cilium"]);
+  network.refusesPods = true;
+  expect(await change("w1", reboot)).toContain("not ready: DaemonSet");
+  expect(await change("w1", () => reboot("cilium"))).toBe("back");
 });
 
 test("a second change that does not repair it fails too", async () => {

@@ -1,0 +1,46 @@
+/**
+ * A pod that shows whether a node has a pod network. Cilium's agent is also ready if it cannot set
+ * up its tunnel or load its programs. A pod gets its address before its image, so this has none.
+ */
+import { z } from "zod";
+import type { Limits } from "../../base/wait";
+import { isNotFound } from "./failure";
+import type { KubeRequests, ObjectApi } from "./objectClient";
+
+const PODS = "/api/v1/namespaces/kube-system/pods";
+const PREFIX = "pulumi-microvm-network-";
+const headers = { accept: "application/json", "content-type": "application/json" };
+
+export const isNetworkProbe = ({ name }: { name: string }): boolean => name.startsWith(PREFIX);
+
+/** Removes the probe of a node at once. `anew`: starts another one. */
+export async function resetNetworkProbe(
+  api: KubeRequests,
+  limits: Limits,
+  node: string,
+  anew: boolean,
+): Promise<void> {
+  const name = PREFIX + node;
+  const path = `${PODS}/${name}?gracePeriodSeconds=0`;
+  await api.request(limits, { method: "DELETE", path, headers }).catch((error: unknown) => {
+    if (!isNotFound(error)) throw error;
+  });
+  if (!anew) return;
+  const spec = {
+    nodeName: node,
+    tolerations: [{ operator: "Exists" }],
+    automountServiceAccountToken: false,
+    containers: [{ name: "none", image: "pulumi-microvm.invalid/none", imagePullPolicy: "Never" }],
+  };
+  const body = JSON.stringify({ apiVersion: "v1", kind: "Pod", metadata: { name }, spec });
+  await api.request(limits, { method: "POST", path: PODS, headers, body });
+}
+
+const withoutAddress = z.object({ phase: z.literal("Pending"), podIP: z.undefined().optional() });
+
+/** The node's probe in words, if it waits for its address. */
+export async function waitingProbe(objects: ObjectApi, node: string): Promise<string[]> {
+  const pod = await objects.get(`${PODS}/${PREFIX}${node}`);
+  const waits = withoutAddress.safeParse(pod?.status).success;
+  return waits ? [`the network of pod kube-system/${PREFIX}${node}`] : [];
+}
