@@ -65,5 +65,6 @@ module.exports = {
     project("nix"),
     project("ssh", modules),
     project("lab", { setupFilesAfterEnv: ["<rootDir>/tests/lab/setup.ts"] }),
+    project("vms", { setupFilesAfterEnv: ["<rootDir>/tests/lab/setup.ts"] }),
   ],
 };

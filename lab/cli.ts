@@ -25,6 +25,7 @@ import { statusText } from "./status";
 import { testDefault, testLab, testSoak } from "./suite";
 import { bringUp, execute, gitOpsTree } from "./up";
 import { verify } from "./verify";
+import { testVms } from "./vms/suite";
 
 const USAGE = `usage: npm run lab                              starts it, and brings it up to Flux
        npm run lab -- hosts-up                  starts it without \`pulumi up\`
@@ -169,6 +170,7 @@ const COMMANDS = new Map(
     "test-lab": testLab,
     soak: testSoak,
     newest: testNewest,
+    vms: testVms,
   }),
 );
 

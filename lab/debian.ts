@@ -10,16 +10,20 @@ import { step } from "./progress";
 export const SUITE = "trixie";
 /** Its index expires after a week, and a mirror may be older. apt still checks the signature. */
 const NEWEST = ['--aptopt=Acquire::Check-Valid-Until "false"', "testing"];
-const PACKAGES = [
-  ...["systemd", "systemd-sysv", "systemd-container", "dbus", "libpam-systemd", "udev"],
-  ...["openssh-server", "openssh-client", "iproute2", "iputils-ping", "netbase", "procps", "kmod"],
-  ...["libvirt-daemon-system", "libvirt-clients", "qemu-system-x86", "qemu-utils", "virtiofsd"],
-  ...["nix-bin", "e2fsprogs", "util-linux", "ca-certificates", "sudo"],
-  // On real hosts microvm.nix's runners contain the first two, and NixOS has the third. QEMU guests
-  // need the last one.
-  ...["socat", "jq", "netcat-openbsd", "busybox-static"],
+export const GUEST_PACKAGES: readonly string[] = [
+  ...["systemd", "systemd-sysv", "dbus", "udev", "openssh-server", "iproute2", "netbase"],
+  ...["procps", "kmod", "e2fsprogs", "util-linux", "ca-certificates", "jq"],
+  // For the initramfs of QEMU guests.
+  "busybox-static",
   // As every NixOS has it. The probe of a controller asks etcd with it.
   "curl",
+];
+const PACKAGES = [
+  ...GUEST_PACKAGES,
+  ...["systemd-container", "libpam-systemd", "openssh-client", "iputils-ping", "nix-bin", "sudo"],
+  ...["libvirt-daemon-system", "libvirt-clients", "qemu-system-x86", "qemu-utils", "virtiofsd"],
+  // On real hosts microvm.nix's runners contain the first, and NixOS has the second.
+  ...["socat", "netcat-openbsd"],
   // The module microvm-networks adds it.
   "nftables",
   // Gitea runs it.
@@ -38,17 +42,19 @@ const SHAPE = join(labSource, "nixos-shape.sh");
 const FORGET_IDENTITY =
   'rm -f "$1"/etc/ssh/ssh_host_* "$1"/etc/resolv.conf "$1"/etc/hostname; : >"$1"/etc/machine-id';
 
-/** The cached root. The first call makes it, from mmdebstrap's default archive. */
-export function debianRoot(): Promise<string> {
+export const debianRoot = (): Promise<string> => makeDebianRoot("hosts", PACKAGES);
+
+/** A cached root. The first call makes it, from mmdebstrap's default archive. */
+export function makeDebianRoot(machines: string, packages: readonly string[]): Promise<string> {
   const hooks = [hashOfFiles(GUEST), readFileSync(SHAPE, "utf8")];
   const suite = newestDirectory === undefined ? [SUITE] : NEWEST;
-  const version = hashOf(...suite, FORGET_IDENTITY, ...hooks, ...PACKAGES);
+  const version = hashOf(...suite, FORGET_IDENTITY, ...hooks, ...packages);
   const path = join(newestDirectory ?? cacheDirectory, `debian-${version}`);
   return makeOnce(path, (partial) =>
-    step("making the hosts' Debian root with mmdebstrap (takes 1 to 4 minutes)", () =>
+    step(`making the ${machines}' Debian root with mmdebstrap (takes 1 to 4 minutes)`, () =>
       run([
         "mmdebstrap",
-        ...["--quiet", "--variant=minbase", `--include=${PACKAGES.join(",")}`],
+        ...["--quiet", "--variant=minbase", `--include=${packages.join(",")}`],
         // `test:newest` starts no QEMU guest.
         ...(suite === NEWEST ? [] : [`--customize-hook=${join(GUEST, "make-boot-files.sh")}`]),
         `--customize-hook=${SHAPE}`,

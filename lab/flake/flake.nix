@@ -38,6 +38,7 @@
           import ./modules/tests/nix/rendered.nix {
             site = siteData;
             hosts = builtins.fromJSON (builtins.readFile "${site}/hosts.json");
+            guestModule = if builtins.pathExists ./guest.nix then ./guest.nix else { };
           }
         else
           throw "the lab's flake has named networks and IPv6 only after FlakeCopy.addModules";
@@ -46,6 +47,10 @@
         machine: attributes: if cardOf machine == null then { } else attributes (cardOf machine);
 
       isQemu = machine: builtins.substring 0 2 machine.name == "kq";
+      # A QEMU guest with a role runs systemd and real pods, on the root of lab/vms.
+      isQemuWorker = machine: isQemu machine && machine ? cluster;
+      ifQemuWorker = machine: attributes: if isQemuWorker machine then attributes else { };
+      workerRoot = builtins.readFile ./worker-root;
       bridgeOf = machine: (siteData.hypervisors.${machine.hypervisor} or { }).bridge or "br0";
       lines = builtins.concatStringsSep "\n";
 
@@ -89,7 +94,11 @@
         };
 
       k0sOf =
-        machine: if machine ? cluster then import ./k0s.nix { inherit build machine; } else null;
+        machine:
+        let
+          real = ifQemuWorker machine { inherit (rendered.machines.${machine.name}) k0sArguments; };
+        in
+        if machine ? cluster then import ./k0s.nix ({ inherit build machine; } // real) else null;
 
       toplevelOf =
         machine: k0s:
@@ -121,6 +130,12 @@
           fault = faults.${machine.name} or "";
         }
         // ifCard machine (card: { networkUnit = card.unit; })
+        // ifQemuWorker machine {
+          inherit workerRoot;
+          init = "qemu/worker-init.sh";
+          generated = generatedOf rendered.machines.${machine.name};
+          inherit (rendered.machines.${machine.name}) ctrlAltDelUnit;
+        }
         // (
           if k0s == null then
             { }
@@ -164,6 +179,7 @@
           hardware = builtins.toJSON (hardwareOf machine);
         }
         // ifCard machine (card: { inherit (card) tap tapUp tapDown; })
+        // ifQemuWorker machine { inherit workerRoot; }
         // rootOf machine
         # Another runner with the same hardware. The lab's kernel may have no vhost-net.
         // builtins.intersectAttrs { vhost = 1; } machine);
@@ -188,16 +204,19 @@
           start = ./hypervisor/start.sh;
           kernel = ./hypervisor/kernel;
         }
-        // (if hasModules then { generated = generatedOf hypervisor; } else { }));
+        // (
+          if hasModules then
+            { generated = generatedOf rendered.hypervisors.${hypervisor.name}; }
+          else
+            { }
+        ));
 
       # One line for each file: its path below /etc, and its content in the store.
       generatedOf =
-        hypervisor:
+        { files, ... }:
         lines (
           builtins.attrValues (
-            builtins.mapAttrs (
-              path: text: "${path} ${builtins.toFile "generated" text}"
-            ) rendered.hypervisors.${hypervisor.name}.files
+            builtins.mapAttrs (path: text: "${path} ${builtins.toFile "generated" text}") files
           )
         );
 

@@ -6,8 +6,13 @@
 # - k0s's waits are short, etcd does not wait for the disk, and k0s stops its API server sooner.
 # - A start that fails is repeated after 3 s, not 10 s.
 # - The API servers have an audit log, for tests.
-# A QEMU guest of the lab has no systemd, and ignores all of it.
-{ build, machine }:
+#
+# k0sArguments  for a real kubelet: what the module puts at the end of the command
+{
+  build,
+  machine,
+  k0sArguments ? [ ],
+}:
 let
   inherit (builtins)
     concatStringsSep
@@ -148,6 +153,7 @@ let
         [ ]
     )
     ++ [ "$K0S_TOKEN_ARGUMENT" ]
+    ++ k0sArguments
     ++ (if isController then [ "--api-server-stop-timeout=4s" ] else [ ])
   );
 

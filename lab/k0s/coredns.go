@@ -83,7 +83,7 @@ func dnsDeployment(replicas int) object {
 			"whenUnsatisfiable": "ScheduleAnyway", "labelSelector": dnsSelector,
 		}},
 		"containers": []object{{
-			"name": "coredns", "image": "k0sproject/coredns",
+			"name": "coredns", "image": "lab.invalid/coredns:1",
 			"resources": object{"requests": object{"cpu": "100m", "memory": "70Mi"}},
 		}},
 	}

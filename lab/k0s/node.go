@@ -45,6 +45,17 @@ func (w *worker) start(ctx context.Context) (func(), string, error) {
 			return nil, "", err
 		}
 	}
+	if exists(imageArchive) {
+		stop, err := w.startKubelet(ctx, path)
+		if err != nil {
+			cancel()
+			return nil, "", err
+		}
+		return func() {
+			stop()
+			cancel()
+		}, path, nil
+	}
 	if err := w.register(ctx, path); err != nil {
 		cancel()
 		return nil, "", err

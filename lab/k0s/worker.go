@@ -17,8 +17,8 @@ import (
 )
 
 type workerFlags struct {
-	tokenFile, profile string
-	labels, taints     listFlag
+	tokenFile, profile, kubeletArguments string
+	labels, taints                       listFlag
 }
 
 func (f *workerFlags) add(flags *flag.FlagSet) {
@@ -26,8 +26,9 @@ func (f *workerFlags) add(flags *flag.FlagSet) {
 	flags.StringVar(&f.profile, "profile", "default", "")
 	flags.Var(&f.labels, "labels", "")
 	flags.Var(&f.taints, "taints", "")
+	flags.StringVar(&f.kubeletArguments, "kubelet-extra-args", "", "")
 	for _, name := range []string{
-		"kubelet-extra-args", "kubelet-root-dir", "cri-socket", "iptables-mode", "logging", "l",
+		"kubelet-root-dir", "cri-socket", "iptables-mode", "logging", "l",
 	} {
 		flags.String(name, "", "")
 	}
@@ -76,6 +77,8 @@ type worker struct {
 	taints []string
 	// The profile's name, of --profile.
 	profile string
+	// Of --kubelet-extra-args.
+	kubeletArguments string
 	// Returns a kubeconfig that may ask for the certificate of a kubelet.
 	bootstrap func() (*kubeconfig, error)
 	// Address of the API server of the controller beside it.
@@ -118,6 +121,7 @@ func runWorker(ctx context.Context, args []string) error {
 	defer cleanup()
 	w := &worker{
 		vars: vars, labels: flags.labels, taints: flags.taints, profile: flags.profile,
+		kubeletArguments: flags.kubeletArguments,
 		bootstrap: func() (*kubeconfig, error) {
 			text, err := token.read()
 			if err != nil {
@@ -154,9 +158,10 @@ func runWorker(ctx context.Context, args []string) error {
 func (c *controller) startEmbeddedWorker(ctx context.Context) {
 	w := &worker{
 		vars: c.vars, profile: c.flags.worker.profile,
-		labels: append(c.flags.worker.labels, "node.k0sproject.io/role=control-plane"),
-		taints: c.flags.worker.taints,
-		direct: c.config.localURL(),
+		kubeletArguments: c.flags.worker.kubeletArguments,
+		labels:           append(c.flags.worker.labels, "node.k0sproject.io/role=control-plane"),
+		taints:           c.flags.worker.taints,
+		direct:           c.config.localURL(),
 		bootstrap: func() (*kubeconfig, error) {
 			return readKubeconfig(c.vars.AdminKubeConfigPath)
 		},

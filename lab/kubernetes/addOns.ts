@@ -71,9 +71,45 @@ export const GITEA_SOURCE: Source = {
   accepted: /^gitea version 1\.2[56]\./i,
   packages: ["code.gitea.io/gitea"],
   linked: { "main.Version": GITEA },
+  hasOwnModule: true,
   tags: ["sqlite", "sqlite_unlock_notify"],
   assets: Object.fromEntries(["options", "templates"].map(giteaAsset)),
   minutes: 12,
   release: { kind: "files", url: () => giteaUrl, sumUrl: () => `${giteaUrl}.sha256` },
   condaPackage: "gitea>=1.25,<1.27",
+};
+
+const CILIUM_VERSION = "1.20.5";
+const CILIUM_MODULE = "github.com/cilium/cilium";
+/** Program -> its package. */
+const CILIUM_PROGRAMS = {
+  "cilium-agent": "daemon",
+  "cilium-operator-generic": "operator",
+  "cilium-dbg": "cilium-dbg",
+  "cilium-cni": "plugins/cilium-cni",
+  "cilium-sysctlfix": "tools/sysctlfix",
+  "cilium-health-responder": "cilium-health/responder",
+};
+const ofCilium = (directory: string): { module: string; directory: string } => ({
+  module: CILIUM_MODULE,
+  directory,
+});
+
+/** For `npm run test:vms`. Its programs run only in QEMU guests, because they load BPF programs. */
+export const CILIUM: Source = {
+  name: "cilium",
+  version: CILIUM_VERSION,
+  programs: Object.keys(CILIUM_PROGRAMS),
+  versionOf: (program) => [program, "--version"],
+  packages: Object.values(CILIUM_PROGRAMS).map((name) => `${CILIUM_MODULE}/${name}`),
+  linked: { [`${CILIUM_MODULE}/pkg/version.ciliumVersion`]: CILIUM_VERSION },
+  hasOwnModule: true,
+  assets: {
+    bpf: ofCilium("bpf"),
+    chart: ofCilium("install/kubernetes/cilium"),
+    "scripts/init-container.sh": ofCilium("images/cilium/init-container.sh"),
+    "scripts/install-plugin.sh": ofCilium("plugins/cilium-cni/install-plugin.sh"),
+    "scripts/cni-uninstall.sh": ofCilium("plugins/cilium-cni/cni-uninstall.sh"),
+  },
+  minutes: 12,
 };

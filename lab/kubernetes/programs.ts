@@ -4,7 +4,7 @@ import { labSource } from "../paths";
 
 /** Programs that come together, from one release or one Go module. */
 export interface Source {
-  name: "etcd" | "kubernetes" | "kubelet" | "kwok" | "helm" | "flux" | "flux-cli" | "gitea";
+  name: string;
   version: string;
   programs: readonly string[];
   /** Prints the version of a program on PATH. */
@@ -16,6 +16,8 @@ export interface Source {
   linked: Readonly<Record<string, string>>;
   /** Build tags. With them the programs are built with C. */
   tags?: readonly string[];
+  /** Its go.mod is in lab/kubernetes/NAME. Default: it is part of `programsModule`. */
+  hasOwnModule?: true;
   /** Files that the programs or their users require: place in the result -> where they are. */
   assets?: Readonly<Record<string, { module: string; directory: string }>>;
   /** Of processor time. */
@@ -117,10 +119,10 @@ export const SOURCES: readonly Source[] = [
 ];
 
 /**
- * The Go module of all programs that are built without C. With the same versions of the modules
- * that they share, the compiler works on those once.
+ * The Go module of most programs. With the same versions of the modules that they share,
+ * the compiler works on those once.
  */
 export const programsModule = join(labSource, "programs");
 
 export const moduleDirectory = (source: Source): string =>
-  source.tags === undefined ? programsModule : join(labSource, "kubernetes", source.name);
+  source.hasOwnModule ? join(labSource, "kubernetes", source.name) : programsModule;

@@ -54,7 +54,7 @@ export async function ensureRealK0s(binary: K0sBinary): Promise<string> {
 }
 
 /** From the same release or Go module as the lab's Kubernetes. */
-function kubeletSource(): Source {
+export function kubeletSource(): Source {
   const kubernetes = SOURCES.find(({ name }) => name === "kubernetes");
   if (kubernetes === undefined) throw new Error("the lab has no source of Kubernetes");
   const packages = ["k8s.io/kubernetes/cmd/kubelet"];

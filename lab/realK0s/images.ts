@@ -1,11 +1,12 @@
-/** The images for a real k0s in the lab, which has no registry. Each runs the program in pod/. */
+/** The images for real kubelets in the lab, which has no registry. They run the program in pod/. */
 import { createHash } from "node:crypto";
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { run } from "../command";
 import { builtProgram } from "../goModule";
 
-const NAMES = ["pause", "app", "coredns", "envoy"] as const;
+/** `tools` is for pods that name their command, and run as root. */
+const NAMES = ["pause", "app", "coredns", "envoy", "tools"] as const;
 type Name = (typeof NAMES)[number];
 
 /** As k0s's configuration names an image. */
@@ -26,22 +27,23 @@ export const IMAGE_SETTINGS = {
 /** k0s's pods refuse to run as root. */
 const USER = "65532";
 
-/** Writes all images into one file, in the format of `docker save`. They share their layer. */
-export async function writeImages(archive: string): Promise<void> {
-  const program = await builtProgram({
-    module: "realK0s/pod",
-    package: ".",
-    binary: "pod",
-    duration: "some seconds",
-  });
+export const podProgram = (): Promise<string> =>
+  builtProgram({ module: "realK0s/pod", package: ".", binary: "pod", duration: "some seconds" });
+
+/**
+ * Writes all images into one file, in the format of `docker save`. They share their layer.
+ * `more`: a directory with further files for it.
+ */
+export async function writeImages(archive: string, more?: string): Promise<void> {
   const files = `${archive}.files`;
   mkdirSync(files);
-  copyFileSync(program, join(files, "pod"));
-  await run(["tar", "-cf", "layer.tar", "--mode=0755", "pod"], { cwd: files });
+  copyFileSync(await podProgram(), join(files, "pod"));
+  const content = ["pod", ...(more === undefined ? [] : ["-C", more, "."])];
+  await run(["tar", "-cf", "layer.tar", "--mode=0755", ...content], { cwd: files });
   const layer = createHash("sha256").update(readFileSync(join(files, "layer.tar")));
   const rootfs = { type: "layers", diff_ids: [`sha256:${layer.digest("hex")}`] };
   const manifest = NAMES.map((name) => {
-    const config = { Entrypoint: ["/pod", name], User: USER };
+    const config = name === "tools" ? {} : { Entrypoint: ["/pod", name], User: USER };
     const image = { architecture: "amd64", os: "linux", config, rootfs };
     writeFileSync(join(files, `${name}.json`), JSON.stringify(image));
     return { Config: `${name}.json`, RepoTags: [imageOf(name)], Layers: ["layer.tar"] };

@@ -1,12 +1,14 @@
-# The files that our modules generate for the networks of a site, as NixOS writes them. The lab runs
-# them with the real systemd-networkd.
+# The files that our modules generate for the networks and the workers of a site, as NixOS writes
+# them. The lab runs them with the real systemd.
 #
 # site, hosts  the parsed site.json and hosts.json
 # module       a further module of each host
+# guestModule  a further module of each VM
 {
   site,
   hosts,
   module ? { },
+  guestModule ? { },
 }:
 let
   inherit (builtins)
@@ -26,7 +28,10 @@ let
     imports = [ module ];
     microvm-bridge.gateway = hosts.${name}.gateway;
   };
-  systems = t.systems site { hypervisors = mapAttrs ofHost site.hypervisors; };
+  systems = t.systems site {
+    hypervisors = mapAttrs ofHost site.hypervisors;
+    machines = mapAttrs (_: _: guestModule) site.machines;
+  };
 
   linesOf =
     key: value:
@@ -123,6 +128,50 @@ let
       access = (import ../../nixos/lib/access.nix config).network or null;
     };
 
+  # What a worker with a kernel of its own has below /etc. The lab has its own unit of k0s.
+  workerFiles =
+    config:
+    let
+      inherit (config) boot systemd;
+      inherit (config.environment) etc;
+      inherit (systemd.services) k0s;
+      each = names: files: builtins.foldl' (all: name: all // files name) { } names;
+      text = lib.concatMapStringsSep "" (line: "${line}\n");
+      scriptUnit =
+        file:
+        let
+          unit = systemd.services.${builtins.head (builtins.split "[.]" file)};
+          start.ExecStart = "/bin/sh -e /etc/unit-scripts/${file}";
+        in
+        {
+          "unit-scripts/${file}" = unit.script;
+          "systemd/system/${file}" = service unit + section "Service" start;
+        };
+    in
+    each (builtins.filter (name: etc.${name}.text != null) (attrNames etc)) (name: {
+      ${name} = etc.${name}.text;
+    })
+    // each (attrNames systemd.targets) (
+      name:
+      with systemd.targets.${name};
+      each wants scriptUnit
+      // {
+        "systemd/system/${name}.target" = section "Unit" (unitConfig // { Wants = wants; });
+      }
+    )
+    // {
+      "modprobe.d/nixos.conf" = boot.extraModprobeConfig;
+      "modules-load.d/nixos.conf" = text boot.kernelModules;
+      "sysctl.d/60-nixos.conf" = text (
+        map (key: "${key}=${toString boot.kernel.sysctl.${key}}") (attrNames boot.kernel.sysctl)
+      );
+      "systemd/networkd.conf" = section "Network" systemd.network.config.networkConfig;
+      "systemd/system/k0s.service.d/modules.conf" = section "Unit" {
+        Wants = k0s.wants;
+        After = k0s.after;
+      };
+    };
+
   # systemd-nspawn calls the card of a guest host0.
   machine =
     name: config:
@@ -142,6 +191,11 @@ let
       tap = (builtins.head config.microvm.interfaces).id;
       tapUp = config.microvm.binScripts.tap-up or "";
       tapDown = config.microvm.binScripts.tap-down or "";
+      files = workerFiles config;
+      inherit (config.systemd) ctrlAltDelUnit;
+      k0sArguments =
+        builtins.match ".*K0S_TOKEN_ARGUMENT(.*)"
+          config.systemd.services.k0s.serviceConfig.ExecStart;
     };
 in
 {

@@ -86,3 +86,12 @@ if [ -n "${k0sPackage:-}" ]; then
   printf '%s\n' "$k0sUnit" >"$out/etc/systemd/system/k0s.service"
   ln -s ../k0s.service "$out/etc/systemd/system/multi-user.target.wants/k0s.service"
 fi
+
+# A QEMU worker has devices and a kernel of its own, and gets the files of our modules.
+if [ -n "${workerRoot:-}" ]; then
+  printf '%s\n' "$workerRoot" >"$out/worker-root"
+  install -m 0755 "$scripts/init.sh" "$out/stage-2"
+  rm "$out"/etc/systemd/system/systemd-{logind,udevd}.service
+  while read -r path file; do install -D -m 0644 "$file" "$out/etc/$path"; done <<<"$generated"
+  ln -s "$ctrlAltDelUnit" "$out/etc/systemd/system/ctrl-alt-del.target"
+fi

@@ -21,7 +21,13 @@ printf 'vm-%s\n' "$machineName" >"$share/tap-interfaces"
 mkdir -p "$share/virtiofs/ro-store" "$share/virtiofs/etc"
 printf '/nix/store\n' >"$share/virtiofs/ro-store/source"
 printf '/var/lib/microvms/%s/etc\n' "$machineName" >"$share/virtiofs/etc/source"
-for tag in ro-store etc; do
+lab=/usr/local/lib/pulumi-microvm-lab
+printf '%s\n' "${workerRoot:-}$lab/qemu" >"$share/boot"
+if [ -n "${workerRoot:-}" ]; then
+  mkdir "$share/virtiofs/lab"
+  printf '%s\n' "$lab" >"$share/virtiofs/lab/source"
+fi
+for tag in ro-store etc ${workerRoot:+lab}; do
   printf '%s-virtiofs-%s.sock\n' "$machineName" "$tag" >"$share/virtiofs/$tag/socket"
 done
 printf '%s\n' "$hardware" >"$share/hardware.json"

@@ -6,7 +6,7 @@ set -eu
 # The real script names its programs by their store paths.
 export PATH=/usr/sbin:/usr/bin
 share=$(dirname "$(dirname "$(readlink -f "$0")")")/share/microvm
-boot=/usr/local/lib/pulumi-microvm-lab/qemu
+boot=$(cat "$share/boot")
 name=$(cat "$share/name")
 memory=$(cat "$share/memoryMiB")
 tap=$(cat "$share/tap-interfaces")
@@ -16,6 +16,14 @@ system=$(readlink -f "$share/system")
 accel=tcg
 if [ -w /dev/kvm ] && grep -Eqw 'vmx|svm' /proc/cpuinfo; then accel=kvm; fi
 
+cpu=max
+parameters="reboot=t panic=-1 quiet"
+# Newer instructions, the mitigations and precise timers are slow under emulation.
+if [ "$accel" = tcg ]; then
+  cpu=Westmere
+  parameters+=" mitigations=off highres=off preempt=none audit=0 lsm=yama psi=0"
+fi
+
 # shellcheck disable=SC2054 # QEMU's commas
 arguments=(
   -name "$name"
@@ -24,8 +32,8 @@ arguments=(
   -nodefaults -no-user-config -no-reboot
   -kernel "$boot/vmlinuz" -initrd "$boot/initrd"
   -chardev stdio,id=stdio,signal=off -device virtio-rng-pci -serial chardev:stdio
-  -cpu max
-  -append "earlyprintk=ttyS0 console=ttyS0 reboot=t panic=-1 quiet init=$system/init"
+  -cpu "$cpu"
+  -append "earlyprintk=ttyS0 console=ttyS0 $parameters init=$system/init"
   -nographic -sandbox on
   -qmp "unix:$name.sock,server,nowait"
   -device virtio-balloon,free-page-reporting=on,id=balloon0,deflate-on-oom=on

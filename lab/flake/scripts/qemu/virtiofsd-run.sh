@@ -7,9 +7,11 @@ share=$(dirname "$(dirname "$(readlink -f "$0")")")/share/microvm
 for directory in "$share"/virtiofs/*/; do
   socket=$(cat "${directory}socket")
   rm -f "$socket"
+  # Programs that are read again must also be translated again by the emulation.
+  case $directory in */lab/) cache=always ;; *) cache=auto ;; esac
   # virtiofsd ends with its guest. The loop restarts it for the next guest.
   while /usr/libexec/virtiofsd --socket-path="$socket" --socket-group=kvm \
-    --shared-dir="$(cat "${directory}source")" --sandbox=chroot --cache=auto --xattr; do :; done &
+    --shared-dir="$(cat "${directory}source")" --sandbox=chroot --cache=$cache --xattr; do :; done &
 done
 for directory in "$share"/virtiofs/*/; do
   until [ -S "$(cat "${directory}socket")" ]; do sleep 0.05; done

@@ -1,0 +1,149 @@
+/**
+ * Real kernels, kubelets, containers, Cilium and Ceph under `pulumi up`. Each scenario continues
+ * with the cluster of the previous one.
+ */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { kubectl } from "../lab/cluster";
+import {
+  STACK,
+  awaitBuilt,
+  bootId,
+  destroy,
+  expectNoChanges,
+  failing,
+  lab,
+  ok,
+  on,
+  start,
+  until,
+} from "../lab/lab";
+import type { Ended } from "../lab/lab";
+import { QemuSite, WORKERS } from "./site";
+
+const AN_HOUR_MS = 3_600_000;
+jest.setTimeout(2 * AN_HOUR_MS);
+
+const site = new QemuSite();
+const MORE_MEMORY = { "profiles.worker.memory": "4GiB" };
+
+awaitBuilt("k0s");
+beforeAll(() => site.open());
+afterAll(() => site.close());
+
+const UP = ["exec", "pulumi", "up", "--yes", "--non-interactive", "--color=never", STACK];
+const up = (): Promise<Ended> => start(UP, "", AN_HOUR_MS).ended;
+const kube = (words: string): Promise<string> => kubectl("c1", words);
+const bootIds = (): Promise<string[]> => Promise.all(WORKERS.map(bootId));
+const report = (text: string): boolean => process.stderr.write(`${text}\n`);
+
+async function apply(file: string, ...workloads: string[]): Promise<void> {
+  const text = readFileSync(join(__dirname, file), "utf8");
+  await ok(lab(["ssh", "c1", "k0s kubectl apply -f -"], text));
+  for (const workload of workloads) await kube(`rollout status ${workload} --timeout=14m`);
+}
+
+/** A field of the pod with this label on a node. */
+const ofPod = (label: string, node: string, field = "metadata.name"): Promise<string> =>
+  kube(
+    `get pods -A -l ${label} --field-selector spec.nodeName=${node},status.phase=Running ` +
+      `-o jsonpath='{.items[0].${field}}'`,
+  );
+
+/** The name of the pod that answers the client on a node. */
+async function call(node: string, address: string): Promise<string> {
+  const client = await ofPod("app=client", node);
+  return kube(`exec ${client} -- curl --silent --fail --max-time 30 http://${address}:8080`);
+}
+
+/** The clients must get answers during `work`. Some calls may time out on a stalled machine. */
+async function expectService(during: string, work: () => Promise<unknown>): Promise<void> {
+  const onAll = (command: string): Promise<string[]> =>
+    Promise.all(WORKERS.map((node) => on(node, `${command} /var/calls/statuses`)));
+  await onAll("truncate --size 0");
+  await work();
+  const statuses = (await onAll("cat")).flatMap((text) => text.match(/\d+/g) ?? []);
+  const failed = statuses.filter((status) => status !== "200").length;
+  report(`${during}: ${failed} of ${statuses.length} calls failed`);
+  expect(failed).toBeLessThan(statuses.length / 100);
+}
+
+/** `work` restarts the writer's node. The writer has one file for each boot. */
+async function expectLastWrite(work: () => Promise<unknown>): Promise<void> {
+  const boot = await bootId("kq1");
+  const written = (): Promise<string> =>
+    until("the writer", 900, () => kube(`exec deployment/writer -- grep . /volume/${boot}`));
+  expect(await written()).not.toContain("last");
+  await work();
+  expect(await bootId("kq1")).not.toBe(boot);
+  const lines = (await written()).split("\n");
+  expect(lines).toEqual([...lines.slice(1).map((_, index) => String(index + 1)), "last"]);
+}
+
+test("up installs Cilium, and a pod reaches a pod on the other node, and a Service", async () => {
+  await site.set();
+  await ok(up());
+  expect(await kube("get -n kube-system ds/cilium -o jsonpath='{.status.numberReady}'")).toBe("2");
+  await apply("web.yaml", "deployment/web", "daemonset/client");
+
+  const service = await kube("get service web -o jsonpath='{.spec.clusterIP}'");
+  for (const [from, to] of Object.entries({ kq1: "kq2", kq2: "kq1" })) {
+    const address = await ofPod("app=web", to, "status.podIP");
+    expect(await call(from, address)).toBe(await ofPod("app=web", to));
+    expect(await call(from, service)).toMatch(/^web-/);
+  }
+  await expectNoChanges();
+});
+
+test("a memory edit rolls both workers, and the Service keeps answering", async () => {
+  await site.set(MORE_MEMORY);
+  await expectService("the roll", () => ok(up()));
+
+  for (const node of WORKERS) {
+    const kibibytes = await on(node, "awk '/^MemTotal/ { print $2 }' /proc/meminfo");
+    expect(Number(kibibytes)).toBeGreaterThan(3 * 2 ** 20);
+  }
+  await expectNoChanges();
+});
+
+test("a change that breaks the agent stops at the first worker, and can be undone", async () => {
+  const before = await bootIds();
+  // The agent still becomes ready, but no pod gets an address.
+  const noTunnel = '{ boot.extraModprobeConfig = "install vxlan /bin/false"; }';
+  await site.set({ ...MORE_MEMORY, "profiles.worker.startTimeout": "3m" }, noTunnel);
+  await expectService("the broken change", async () => {
+    expect(await failing(up())).toMatch(/not ready: (the network of pod|DaemonSet) kube-system/);
+  });
+  const restarted = async (): Promise<string[]> =>
+    bootIds().then((now) => WORKERS.filter((_, index) => now[index] !== before[index]));
+  const [broken = "", ...others] = await restarted();
+  expect(others).toEqual([]);
+  // The agent is not merely slow.
+  const cause = "grep -r 'failed to setup vxlan' /var/log/pods/*/cilium-agent";
+  await until("the agent to fail", 600, () => on(broken, cause));
+
+  await site.set(MORE_MEMORY);
+  await expectService("the undo", () => ok(up()));
+  expect(await restarted()).toEqual([broken]);
+  await expectNoChanges();
+});
+
+test("the last write to a volume of Ceph survives a restart without a drain", async () => {
+  // As with the template's only worker, no other node takes the pods.
+  await kube("cordon kq2");
+  await kube("delete --ignore-not-found deployment/web daemonset/client");
+  await apply("ceph.yaml", "deployment/mon", "deployment/osd");
+  await kube("exec deployment/osd -- rbd create --size 64M --image-feature layering volumes/lines");
+  await apply("writer.yaml", "deployment/writer");
+
+  await site.set({ ...MORE_MEMORY, "vms.kq1.restart": "once" });
+  await expectLastWrite(async () => {
+    await ok(up());
+    expect(await kube("get deployments mon osd -o jsonpath='{..readyReplicas}'")).toBe("1 1");
+  });
+});
+
+test("the last write also survives a destroy, after which up resumes the cluster", async () => {
+  await site.set(MORE_MEMORY);
+  await expectLastWrite(() => destroy().then(() => ok(up())));
+});
