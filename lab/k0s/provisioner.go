@@ -40,11 +40,32 @@ type storageClass struct {
 	ReclaimPolicy string `json:"reclaimPolicy"`
 }
 
+// volumeSource is the part of a volume's spec that a provisioner decides. Nil: no volume.
+type volumeSource func(wanted *claim, class *storageClass, name string) object
+
 func runProvisioner(ctx context.Context, _ []string) error {
 	client, err := kubeClientFromFile(os.Getenv("KUBECONFIG"))
 	if err != nil {
 		return err
 	}
+	return provisionClaims(ctx, client, localVolume)
+}
+
+func localVolume(wanted *claim, class *storageClass, name string) object {
+	node := wanted.Metadata.Annotations[selectedNode]
+	if node == "" || class.Provisioner != provisionerName {
+		return nil
+	}
+	return object{
+		"local": object{"path": "/var/openebs/local/" + name},
+		"nodeAffinity": object{"required": object{"nodeSelectorTerms": []object{{
+			"matchExpressions": []object{{"key": "kubernetes.io/hostname", "operator": "In",
+				"values": []string{node}}},
+		}}}},
+	}
+}
+
+func provisionClaims(ctx context.Context, client *kubeClient, source volumeSource) error {
 	for {
 		err := client.watch(ctx, "/api/v1/persistentvolumeclaims", nil,
 			func(content json.RawMessage) bool {
@@ -52,7 +73,7 @@ func runProvisioner(ctx context.Context, _ []string) error {
 				if json.Unmarshal(content, &found) != nil {
 					return false
 				}
-				if err := provision(ctx, client, &found); err != nil {
+				if err := provision(ctx, client, &found, source); err != nil {
 					logError("provisioner", "%s: %v", found.Metadata.Name, err)
 				}
 				return false
@@ -65,36 +86,32 @@ func runProvisioner(ctx context.Context, _ []string) error {
 	}
 }
 
-func provision(ctx context.Context, client *kubeClient, wanted *claim) error {
-	node := wanted.Metadata.Annotations[selectedNode]
-	if node == "" || wanted.Spec.VolumeName != "" {
+func provision(ctx context.Context, client *kubeClient, wanted *claim, source volumeSource) error {
+	if wanted.Spec.VolumeName != "" {
 		return nil
 	}
 	var class storageClass
 	path := "/apis/storage.k8s.io/v1/storageclasses/" + wanted.Spec.StorageClassName
-	if err := client.get(ctx, path, &class); err != nil || class.Provisioner != provisionerName {
+	if err := client.get(ctx, path, &class); err != nil {
 		return err
 	}
 	name := "pvc-" + wanted.Metadata.UID
+	spec := source(wanted, &class, name)
+	if spec == nil {
+		return nil
+	}
+	spec["accessModes"] = wanted.Spec.AccessModes
+	spec["capacity"] = object{"storage": wanted.Spec.Resources.Requests["storage"]}
+	spec["persistentVolumeReclaimPolicy"] = class.ReclaimPolicy
+	spec["storageClassName"] = wanted.Spec.StorageClassName
+	spec["claimRef"] = object{"apiVersion": "v1", "kind": "PersistentVolumeClaim",
+		"namespace": wanted.Metadata.Namespace, "name": wanted.Metadata.Name,
+		"uid": wanted.Metadata.UID}
 	err := client.create(ctx, volumesPath, object{
-		"apiVersion": "v1", "kind": "PersistentVolume",
+		"apiVersion": "v1", "kind": "PersistentVolume", "spec": spec,
 		"metadata": object{"name": name, "annotations": object{
-			"pv.kubernetes.io/provisioned-by": provisionerName,
+			"pv.kubernetes.io/provisioned-by": class.Provisioner,
 		}},
-		"spec": object{
-			"accessModes":                   wanted.Spec.AccessModes,
-			"capacity":                      object{"storage": wanted.Spec.Resources.Requests["storage"]},
-			"persistentVolumeReclaimPolicy": class.ReclaimPolicy,
-			"storageClassName":              wanted.Spec.StorageClassName,
-			"local":                         object{"path": "/var/openebs/local/" + name},
-			"claimRef": object{"apiVersion": "v1", "kind": "PersistentVolumeClaim",
-				"namespace": wanted.Metadata.Namespace, "name": wanted.Metadata.Name,
-				"uid": wanted.Metadata.UID},
-			"nodeAffinity": object{"required": object{"nodeSelectorTerms": []object{{
-				"matchExpressions": []object{{"key": "kubernetes.io/hostname", "operator": "In",
-					"values": []string{node}}},
-			}}}},
-		},
 	}, nil)
 	if isStatus(err, http.StatusConflict) {
 		return nil

@@ -1,25 +1,36 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"os"
+	"strings"
 	"time"
 )
 
 // In place of Rook's operator: one OSD for each device that a CephCluster lists, as a Deployment
 // whose pod belongs to kwok, and the phase Ready. As with Rook, a cluster without OSDs is Ready
-// too. Each CephBlockPool becomes Ready, whatever its size.
+// too. A CephBlockPool becomes Ready only if it could take a write. In place of the CSI driver, a
+// claim of an RBD class gets a volume without content.
 
 const (
 	rookCommand  = "lab-rook"
 	clustersPath = "/apis/ceph.rook.io/v1/cephclusters"
 	poolsPath    = "/apis/ceph.rook.io/v1/cephblockpools"
+	// Labels of an OSD, with its place in the CRUSH map.
+	locationLabel = "topology-location-"
 )
 
-// A CephBlockPool has the same metadata and status.
+type labelledObject struct {
+	Metadata struct {
+		Labels map[string]string `json:"labels"`
+	} `json:"metadata"`
+}
+
+// It also has the fields of a CephBlockPool.
 type cephCluster struct {
 	Metadata struct {
 		Name       string `json:"name"`
@@ -28,6 +39,11 @@ type cephCluster struct {
 		Generation int    `json:"generation"`
 	} `json:"metadata"`
 	Spec struct {
+		Name          string `json:"name"`
+		FailureDomain string `json:"failureDomain"`
+		Replicated    struct {
+			Size int `json:"size"`
+		} `json:"replicated"`
 		CephVersion struct {
 			Image string `json:"image"`
 		} `json:"cephVersion"`
@@ -52,8 +68,15 @@ func runRook(ctx context.Context, _ []string) error {
 		return err
 	}
 	go reconcileCeph(ctx, client, poolsPath, createPool)
-	reconcileCeph(ctx, client, clustersPath, orchestrate)
-	return nil
+	go reconcileCeph(ctx, client, clustersPath, orchestrate)
+	return provisionClaims(ctx, client, rbdVolume)
+}
+
+func rbdVolume(_ *claim, class *storageClass, name string) object {
+	if !strings.HasSuffix(class.Provisioner, ".rbd.csi.ceph.com") {
+		return nil
+	}
+	return object{"csi": object{"driver": class.Provisioner, "volumeHandle": name}}
 }
 
 func reconcileCeph(
@@ -61,15 +84,18 @@ func reconcileCeph(
 	step func(context.Context, *kubeClient, *cephCluster) error,
 ) {
 	for {
+		hasFailed := false
 		// It fails until the CRD is there.
-		_ = client.watch(ctx, path, nil, func(content json.RawMessage) bool {
+		_ = client.watchEvents(ctx, path, nil, func(event string, content json.RawMessage) bool {
 			var found cephCluster
-			if json.Unmarshal(content, &found) == nil && !found.isReady() {
+			if event != "DELETED" && json.Unmarshal(content, &found) == nil && !found.isReady() {
 				if err := step(ctx, client, &found); err != nil {
 					logError("rook", "%s: %v", found.Metadata.Name, err)
+					hasFailed = true
 				}
 			}
-			return false
+			// The next list repeats the step.
+			return hasFailed && event != eventListed
 		})
 		if !pause(ctx, time.Second) {
 			return
@@ -81,21 +107,54 @@ func (c *cephCluster) isReady() bool {
 	return c.Status.Phase == "Ready" && c.Status.ObservedGeneration == c.Metadata.Generation
 }
 
+// createPool fails like Rook's `rbd pool init`, which hangs with fewer failure domains than the
+// pool's min_size. Rook does not write to the pool of the manager.
 func createPool(ctx context.Context, client *kubeClient, pool *cephCluster) error {
 	meta := pool.Metadata
+	domains, err := countDomains(ctx, client, meta.Namespace, cmp.Or(pool.Spec.FailureDomain, "host"))
+	if err != nil {
+		return err
+	}
+	status := object{"phase": "Ready", "observedGeneration": meta.Generation}
+	if least := (pool.Spec.Replicated.Size + 1) / 2; domains < least && pool.Spec.Name != ".mgr" {
+		status = object{"phase": "Failure"}
+		err = fmt.Errorf("a write needs %d failure domains, and Ceph has %d", least, domains)
+	}
 	path := "/apis/ceph.rook.io/v1/namespaces/" + meta.Namespace + "/cephblockpools/" + meta.Name
-	return client.patch(ctx, path+"/status", mergePatch, object{"status": object{
-		"phase": "Ready", "observedGeneration": meta.Generation,
-	}}, nil)
+	return cmp.Or(client.patch(ctx, path+"/status", mergePatch, object{"status": status}, nil), err)
+}
+
+func countDomains(ctx context.Context, client *kubeClient, namespace, domain string) (int, error) {
+	var deployments struct {
+		Items []labelledObject `json:"items"`
+	}
+	err := client.get(ctx, "/apis/apps/v1/namespaces/"+namespace+"/deployments", &deployments)
+	label := locationLabel + domain
+	if domain == "osd" {
+		label = "ceph-osd-id"
+	}
+	places := map[string]bool{}
+	for _, one := range deployments.Items {
+		if place := one.Metadata.Labels[label]; place != "" {
+			places[place] = true
+		}
+	}
+	return len(places), err
 }
 
 func orchestrate(ctx context.Context, client *kubeClient, cluster *cephCluster) error {
 	meta := cluster.Metadata
 	number := 0
 	for _, node := range cluster.Spec.Storage.Nodes {
+		var found labelledObject
+		err := client.get(ctx, "/api/v1/nodes/"+node.Name, &found)
+		// The chart of a recorded release does not allow this request.
+		if err != nil && !isStatus(err, http.StatusForbidden) {
+			return err
+		}
 		for range node.Devices {
 			path := "/apis/apps/v1/namespaces/" + meta.Namespace + "/deployments"
-			err := client.create(ctx, path, osd(cluster, node.Name, number), nil)
+			err := client.create(ctx, path, osd(cluster, node.Name, found.Metadata.Labels, number), nil)
 			if err != nil && !isStatus(err, http.StatusConflict) {
 				return err
 			}
@@ -113,10 +172,15 @@ func orchestrate(ctx context.Context, client *kubeClient, cluster *cephCluster) 
 	}}, nil)
 }
 
-func osd(cluster *cephCluster, node string, number int) object {
+func osd(cluster *cephCluster, node string, ofNode map[string]string, number int) object {
 	name := fmt.Sprintf("rook-ceph-osd-%d", number)
 	labels := object{"app": "rook-ceph-osd", "ceph-osd-id": fmt.Sprint(number),
-		"rook_cluster": cluster.Metadata.Namespace}
+		"rook_cluster": cluster.Metadata.Namespace, locationLabel + "host": node}
+	for key, value := range ofNode {
+		if prefix, domain, _ := strings.Cut(key, "/"); strings.HasPrefix(prefix, "topology.") {
+			labels[locationLabel+domain] = value
+		}
+	}
 	return object{
 		"apiVersion": "apps/v1", "kind": "Deployment",
 		"metadata": object{"name": name, "labels": labels, "ownerReferences": []object{{

@@ -50,3 +50,9 @@ spec:
           - name: ${OSD_NODE:=kw1}
             devices:
               - name: /dev/disk/by-id/virtio-osd
+    cephBlockPools:
+      - name: ceph-blockpool
+        spec:
+          failureDomain: host
+          replicated: { size: 1, requireSafeReplicaSize: false }
+        storageClass: { enabled: true, name: ceph-block, isDefault: true }

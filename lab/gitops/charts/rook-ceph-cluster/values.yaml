@@ -9,3 +9,9 @@ cephClusterSpec:
   storage:
     useAllNodes: true
     useAllDevices: true
+cephBlockPools:
+  - name: ceph-blockpool
+    spec:
+      failureDomain: host
+      replicated: { size: 3 }
+    storageClass: { enabled: true, name: ceph-block, isDefault: true }
