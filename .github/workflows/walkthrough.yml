@@ -12,7 +12,7 @@ permissions:
 
 jobs:
   nixos:
-    # Requires KVM with nested virtualization, and 12 GiB of memory.
+    # Requires KVM with nested virtualization, and 16 GiB of memory.
     runs-on: ${{ vars.KVM_RUNNER || 'ubuntu-latest' }}
     timeout-minutes: 180
     steps:
@@ -34,4 +34,4 @@ jobs:
       - uses: azure/setup-helm@v5
         with:
           version: v4.2.4
-      - run: npm run test:nixos
+      - run: nix shell nixpkgs#kubectl nixpkgs#fluxcd nixpkgs#age --command npm run test:nixos

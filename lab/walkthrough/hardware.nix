@@ -6,8 +6,8 @@
 
   virtualisation = {
     cores = 4;
-    memorySize = 8192;
-    diskSize = 30720;
+    memorySize = 12288;
+    diskSize = 61440;
     graphics = false;
     # With a boot loader, the store is on ext4, as on a real host. virtiofsd needs its ACLs.
     useBootLoader = true;

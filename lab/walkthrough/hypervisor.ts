@@ -1,11 +1,13 @@
-/** The hypervisor hv1 on real NixOS: a QEMU process, with one port of the loopback address. */
+/** The hypervisor hv1 on real NixOS: a QEMU process, with two ports on loopback addresses. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { openSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { API_PORT } from "../../provider/base/clusterConfig";
 import { attempt, run } from "../command";
 import { freePorts } from "../freePorts";
 import { waitFor } from "../progress";
+import { ENDPOINT } from "./stage";
 
 /** The addresses of the template. They exist only in QEMU's user network, which has NAT. */
 const NETWORK = "net=192.0.2.0/24,host=192.0.2.1,dns=192.0.2.3,ipv6=off";
@@ -31,7 +33,11 @@ export class Hypervisor {
     const [port = 0] = await freePorts(1);
     writeFileSync(join(directory, "ssh_config"), sshConfig(directory, port, keyFile));
     const log = openSync(join(directory, "console.log"), "w");
-    const QEMU_NET_OPTS = `${NETWORK},hostfwd=tcp:127.0.0.1:${port}-${ADDRESSES.hv1}:22`;
+    const QEMU_NET_OPTS = [
+      NETWORK,
+      `hostfwd=tcp:127.0.0.1:${port}-${ADDRESSES.hv1}:22`,
+      `hostfwd=tcp:${ENDPOINT}:${API_PORT}-${ADDRESSES.kc1}:${API_PORT}`,
+    ].join();
     const env = { ...process.env, QEMU_NET_OPTS, TMPDIR: directory, USE_TMPDIR: "1" };
     const qemu = spawn(program, [], { cwd: directory, env, stdio: ["ignore", log, log] });
     await once(qemu, "spawn");
@@ -61,16 +67,18 @@ export class Hypervisor {
     return (await run(this.ssh(machine, command), { timeoutSeconds: COMMAND_SECONDS })).trimEnd();
   }
 
-  /** The last lines of the console and of each journal that can be read. */
+  /** The last lines of the console and of each journal that can be read, and the state of pods. */
   async logs(): Promise<string> {
     const lines = readFileSync(join(this.directory, "console.log"), "utf8").split("\n");
-    const journals = Object.keys(ADDRESSES).map(async (machine) => {
-      const command = this.ssh(machine, `journalctl --boot --lines=${LOG_LINES}`);
-      const { stdout, stderr } = await attempt(command, { timeoutSeconds: 60 });
-      return `--- journal of ${machine}\n${stdout}${stderr}`;
-    });
-    const screen = ["--- console of hv1", ...lines.slice(-LOG_LINES)];
-    return [...screen, ...(await Promise.all(journals))].join("\n");
+    const read = async (machine: string, command: string): Promise<string> => {
+      const { stdout, stderr } = await attempt(this.ssh(machine, command), { timeoutSeconds: 60 });
+      return `--- ${machine}: ${command}\n${stdout}${stderr}`;
+    };
+    const parts = await Promise.all([
+      ...Object.keys(ADDRESSES).map((one) => read(one, `journalctl --boot --lines=${LOG_LINES}`)),
+      read("kc1", "k0s kubectl get pods,pvc -A; k0s kubectl events -A --types=Warning"),
+    ]);
+    return ["--- console of hv1", ...lines.slice(-LOG_LINES), ...parts].join("\n");
   }
 
   private ssh(machine: string, command: string): string[] {

@@ -1,6 +1,6 @@
 /**
  * `npm run test:nixos`: the steps of steps.ts with a NixOS hypervisor in QEMU, NixOS guests in it,
- * and the real k0s. This machine is the operator.
+ * and the real k0s with its add-ons. This machine is the operator.
  */
 import { accessSync, constants, existsSync, readFileSync, rmSync } from "node:fs";
 import { Command } from "commander";
@@ -9,7 +9,7 @@ import { say, step } from "../progress";
 import { Hypervisor } from "./hypervisor";
 import { NixosSite } from "./site";
 import type { Inputs } from "./site";
-import { FIRST_UP, LATER_STEPS } from "./steps";
+import { CLUSTER_STEPS, FIRST_UP, LAST_STEPS } from "./steps";
 
 interface Options {
   evaluate?: true;
@@ -46,7 +46,9 @@ async function walk(site: NixosSite, program: string): Promise<void> {
   try {
     const hostKey = await step("booting the hypervisor", () => hypervisor.awaitBoot());
     const stage = await site.stageOn(hypervisor, hostKey);
-    for (const { title, run } of [FIRST_UP, ...LATER_STEPS]) await step(title, () => run(stage));
+    for (const { title, run } of [FIRST_UP, ...CLUSTER_STEPS, ...LAST_STEPS]) {
+      await step(title, () => run(stage));
+    }
   } catch (error) {
     say(await hypervisor.logs());
     throw error;
@@ -56,7 +58,8 @@ async function walk(site: NixosSite, program: string): Promise<void> {
 }
 
 function missingToBoot(): string[] {
-  const programs = ["pulumi", "helm", "ssh"].filter((program) => !isOnPath(program));
+  const needed = ["pulumi", "helm", "ssh", "kubectl", "flux", "age-keygen"];
+  const programs = needed.filter((program) => !isOnPath(program));
   if (process.platform !== "linux" || process.arch !== "x64") return ["Linux on x86_64"];
   try {
     accessSync("/dev/kvm", constants.R_OK | constants.W_OK);
@@ -73,7 +76,7 @@ function missingToBoot(): string[] {
 for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => process.exit(130));
 
 const options = new Command("npm run test:nixos --")
-  .description("Tests the packed provider with real NixOS and the real k0s. Requires KVM.")
+  .description("Tests the packed provider with real NixOS, k0s, Ceph and Flux. Requires KVM.")
   .option("--evaluate", "only evaluate the systems; requires no KVM")
   .option("--nixpkgs <flake>", "default: the input of the template")
   .option("--microvm <flake>", "default: the input of the template")

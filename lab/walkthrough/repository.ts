@@ -1,8 +1,8 @@
 /** A repository as users have it: made from the template, with the packed npm package installed. */
-import { cpSync, mkdtempSync, readFileSync, readdirSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, readdirSync } from "node:fs";
 import { realpathSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { parseDocument } from "yaml";
 import { run } from "../command";
 import { checkout } from "../paths";
@@ -16,6 +16,7 @@ export class Repository {
   readonly directory = join(this.root, "site");
   /** The published part of our repository: what `nix flake new` and `pulumi new` download. */
   readonly published = join(this.root, "published");
+  readonly template = join(this.published, "templates", "site");
 
   constructor() {
     for (const part of ["flake.nix", "nixos", "provider/scripts", "templates"]) {
@@ -51,7 +52,18 @@ export class Repository {
     this.write(SITE_FILE, document.toString());
   }
 
+  replace(file: string, pattern: RegExp, text: string): void {
+    const before = this.read(file);
+    if (before.search(pattern) < 0)
+      throw new Error(`${file} of the template has no ${pattern.source}`);
+    this.write(
+      file,
+      before.replace(pattern, () => text),
+    );
+  }
+
   write(file: string, text: string): void {
+    mkdirSync(dirname(join(this.directory, file)), { recursive: true });
     writeFileSync(join(this.directory, file), text);
   }
 

@@ -2,14 +2,12 @@
 import { randomUUID } from "node:crypto";
 import { mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { parse } from "yaml";
-import { z } from "zod";
 import { CommandError, attempt } from "../command";
 import { labSource } from "../paths";
 import { NAME_SERVER } from "./hypervisor";
 import type { Hypervisor } from "./hypervisor";
 import { Repository, SITE_FILE } from "./repository";
-import type { Stage } from "./steps";
+import type { Stage } from "./stage";
 
 /** Input of the template's flake -> the flake reference that replaces it. */
 export type Inputs = Record<string, string>;
@@ -17,14 +15,9 @@ export type Inputs = Record<string, string>;
 /** The first `up` builds the guests. */
 const COMMAND_SECONDS = 3600;
 const VM = ".#nixosConfigurations.hv1.config.system.build.vm";
-const templateSchema = z.object({
-  gitops: z.object({ seeds: z.object({ cilium: z.looseObject({}) }) }),
-});
 
 export class NixosSite extends Repository {
   readonly keyFile = join(this.root, "operator");
-  /** The seed of the template. */
-  private cilium: object = {};
   private readonly env = {
     ...process.env,
     NIX_CONFIG: [process.env["NIX_CONFIG"], "extra-experimental-features = nix-command flakes"]
@@ -47,7 +40,7 @@ export class NixosSite extends Repository {
       const text = JSON.stringify(url).replaceAll("${", "\\${");
       this.replace("flake.nix", new RegExp(`(?<= ${name}\\.url = )".*"`), text);
     }
-    await this.run(["git", "init", "--quiet"]);
+    await this.run(["git", "init", "--quiet", "--initial-branch=main"]);
     await this.run(["git", "add", "--all"]);
     await this.run(["nix", "flake", "lock"]);
     await this.run(["git", "add", "--all"]);
@@ -82,28 +75,28 @@ export class NixosSite extends Repository {
     mkdirSync(join(this.root, "state"));
     await pulumi("stack", "init");
     return {
+      repository: this,
+      run: (command, input) => this.run(command, this.directory, input),
       pulumi,
       on: (machine, command) => hypervisor.on(machine, command),
-      edit: (changes) => this.edit(changes),
       changePackages: () => this.replace("modules/guest.nix", /pkgs\.htop/, "pkgs.hello"),
       hypervisors: ["hv1"],
-      memory: "3328MiB",
-      cilium: { ...this.cilium, timeout: "30m" },
+      memory: "7GiB",
+      osdSize: "10GiB",
     };
   }
 
   /** The VMs fit into the memory and the disk of hardware.nix. */
   private setValues(key: string): void {
-    const sized = (memory: string, size: string): object => ({
-      vcpu: 2,
+    const sized = (vcpu: number, memory: string, size: string): object => ({
+      vcpu,
       memory,
       volumes: { var: { size, mountPoint: "/var" } },
     });
-    this.cilium = templateSchema.parse(parse(this.read(SITE_FILE))).gitops.seeds.cilium;
     this.edit({
       ssh: { operatorKeys: [key], identityFiles: [this.keyFile], agent: false },
       "network.nameservers": [NAME_SERVER],
-      profiles: { controller: sized("2560MiB", "4GiB"), worker: sized("3GiB", "10GiB") },
+      profiles: { controller: sized(2, "3GiB", "4GiB"), worker: sized(4, "6GiB", "24GiB") },
       "hypervisors.hv1.nic": "eth0",
       // QEMU starts the system. It has no boot loader that a switch could install.
       "hypervisors.hv1.system": undefined,
@@ -112,18 +105,9 @@ export class NixosSite extends Repository {
     this.write("hypervisors/hv1-hardware.nix", hardware);
   }
 
-  private replace(file: string, pattern: RegExp, text: string): void {
-    const before = this.read(file);
-    if (!pattern.test(before)) throw new Error(`${file} of the template has no ${pattern.source}`);
-    this.write(
-      file,
-      before.replace(pattern, () => text),
-    );
-  }
-
   /** The error has the whole output, because Pulumi prints its errors before its summary. */
-  private async run(command: string[], cwd = this.directory): Promise<string> {
-    const options = { cwd, env: this.env, timeoutSeconds: COMMAND_SECONDS };
+  private async run(command: string[], cwd = this.directory, input = ""): Promise<string> {
+    const options = { cwd, input, env: this.env, timeoutSeconds: COMMAND_SECONDS };
     const { code, stdout, stderr } = await attempt(command, options);
     if (code === 0) return stdout;
     throw new CommandError(`${command.join(" ")}: exit code ${code}:\n${stdout}${stderr}`);

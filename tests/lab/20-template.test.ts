@@ -1,13 +1,19 @@
-/** A user's own repository, from the template to a cluster and its removal. */
+/** A user's own repository, from the template to a cluster that Flux runs, and its removal. */
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, statSync } from "node:fs";
 import { renameSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { soakDescribe, soakTest } from "../selection";
+import { FLUX_CLI } from "../../lab/kubernetes/addOns";
+import { makeSource } from "../../lab/kubernetes/ensure";
 import { checkout } from "../../lab/paths";
-import { FIRST_UP, LATER_STEPS, planOf } from "../../lab/walkthrough/steps";
-import type { Stage } from "../../lab/walkthrough/steps";
-import { awaitBuilt, ok, on, releaseHosts, removeVolumes } from "./lab";
+import { ENDPOINT, planOf } from "../../lab/walkthrough/stage";
+import type { Stage } from "../../lab/walkthrough/stage";
+import { CLUSTER_STEPS, FIRST_UP, LAST_STEPS } from "../../lab/walkthrough/steps";
+import { terminate } from "./kill";
+import { awaitBuilt, lab, ok, on, releaseHosts, removeVolumes, start } from "./lab";
+import type { Ended, Started } from "./lab";
+import { CHARTS, serveCharts, useLabCharts } from "./templateCharts";
 import { UserRepository } from "./userRepository";
 
 const user = new UserRepository();
@@ -20,6 +26,7 @@ beforeAll(async () => {
   await removeVolumes();
   // Other tests break units on purpose.
   await Promise.all(HOSTS.map((host) => on(host, "systemctl reset-failed")));
+  useLabCharts(user.template);
   await user.makeByNix();
 });
 afterAll(async () => {
@@ -28,24 +35,31 @@ afterAll(async () => {
   rmSync(scratch, { recursive: true, force: true });
 });
 
-async function pulumi(words: string[], settings: string[] = []): Promise<string> {
-  const { code, stdout, text } = await user.pulumi(words, settings);
+async function outputOf(command: Promise<Ended>): Promise<string> {
+  const { code, stdout, text } = await command;
   if (code !== 0) throw new Error(text);
   return stdout;
 }
+
+const pulumi = (words: string[], settings: string[] = []): Promise<string> =>
+  outputOf(user.pulumi(words, settings));
 
 const plan = (...settings: string[]): Promise<Record<string, string>> =>
   planOf({ pulumi: (...words) => pulumi(words, settings) });
 
 /** `npm run test:nixos` takes the same steps on real NixOS. */
 const stage: Stage = {
+  repository: user,
+  async run([name = "", ...words], input) {
+    const program = name === "flux" ? join(await makeSource(FLUX_CLI), name) : name;
+    return outputOf(lab(["exec", "env", "-C", user.directory, program, ...words], input));
+  },
   pulumi: (...words) => pulumi(words),
   on,
-  edit: (changes) => user.edit(changes),
   changePackages: () => user.write("systems/packages.json", '{ "hello": "2.12" }\n'),
   hypervisors: HOSTS,
-  memory: "224MiB",
-  cilium: { skip: true },
+  memory: "3GiB",
+  osdSize: "16MiB",
 };
 
 /** Path -> content. */
@@ -77,6 +91,7 @@ test("nix flake new and pulumi new make the same files, but for the project's na
 test("npm installs the package, and makes the provider's script executable", async () => {
   await user.install();
   user.pointAtLab();
+  user.edit({ "hypervisors.hv1.memory": "6GiB" });
   expect(statSync(join(user.directory, SCRIPT)).mode & 0o111).toBe(0o111);
   await ok(user.pulumi(["stack", "init"]));
 });
@@ -161,8 +176,37 @@ soakTest("a link to a big tree is reported", async () => {
   expect(text).toMatch(/warning: result links to .*node_modules: .*nix build --no-link/);
 });
 
+/** As QEMU does for real NixOS. */
+const FORWARD_API = `net.createServer((client) => {
+  stream.pipeline(client, net.connect(6443, "198.18.0.21"), client, () => {});
+}).listen(6443, "${ENDPOINT}", () => console.log("serving"))`;
+
 // Lab file 27 makes a cluster with an installed package in each run.
 soakDescribe("the next steps", () => {
-  awaitBuilt("k0s");
-  for (const { title, run } of LATER_STEPS) test(title, () => run(stage));
+  const servers: Started[] = [];
+  for (const program of ["k0s", "flux", "gitea"] as const) awaitBuilt(program);
+  beforeAll(async () => {
+    const forward = start(["exec", "node", "-e", FORWARD_API], "", 0);
+    servers.push(forward);
+    await forward.printed(/serving/);
+    servers.push(await serveCharts(join(scratch, "charts")));
+  });
+  afterAll(() => Promise.all(servers.map((server) => terminate(server))));
+
+  for (const { title, run } of CLUSTER_STEPS) test(title, () => run(stage));
+
+  // The preview does not know the defaults of a copied chart. The next step sets one copy.
+  test("up fails for a pool with three copies on one OSD", async () => {
+    const version = /version: (\S+)/.exec(user.read("gitops/infrastructure/rook-ceph.yaml"))?.[1];
+    const chart = (name: string): object => ({ repository: CHARTS, name, version });
+    const nodes = [{ name: "kw1", devices: [{ name: "/dev/disk/by-id/virtio-osd" }] }];
+    const values = { cephClusterSpec: { storage: { useAllNodes: false, nodes } } };
+    const releases = [{ chart: chart("rook-ceph") }, { chart: chart("rook-ceph-cluster"), values }];
+    user.edit({ "gitops.seeds.rookCeph": { releases, timeout: "60s" } });
+    await expect(pulumi(["up", "--yes", "--skip-preview"])).rejects.toThrow(
+      "CephBlockPool ceph-blockpool is not Ready",
+    );
+  });
+
+  for (const { title, run } of LAST_STEPS) test(title, () => run(stage));
 });

@@ -12,7 +12,7 @@ import { inOperator } from "../../lab/network";
 import { checkout } from "../../lab/paths";
 import { growingPause } from "../../lab/progress";
 import { sshCommand, sshTarget } from "../../lab/ssh";
-import { shortName } from "../../lab/walkthrough/steps";
+import { shortName } from "../../lab/walkthrough/stage";
 
 const CLI = join(checkout, "bin", "lab", "cli.js");
 /** The program `pulumi-microvm`. */

@@ -4,7 +4,7 @@
  * programs in front of PATH supply the other downloads.
  */
 import { cpSync, mkdirSync, mkdtempSync, realpathSync, rmSync } from "node:fs";
-import { readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { symlinkSync, writeFileSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { shellWord } from "../../cli/init/quote";
@@ -14,18 +14,12 @@ import { inOperator } from "../../lab/network";
 import { checkout, labSource, newestDirectory } from "../../lab/paths";
 import { sshConfigFile } from "../../lab/ssh";
 import { blocks, read } from "../documents";
-import { execute, on, releaseHosts, removeVolumes, start } from "./lab";
+import { on, releaseHosts, removeVolumes, start } from "./lab";
 import type { Ended, Started } from "./lab";
+import { OPERATOR, serveCharts, useLabCharts } from "./templateCharts";
 
 /** `npx` compiles the package. */
 export const LIMIT_MS = 1_800_000;
-const CHARTS_PORT = "18879";
-const OPERATOR = "198.18.0.1";
-const CHARTS = `http://${OPERATOR}:${CHARTS_PORT}`;
-const PUBLIC_CHARTS = [
-  ...["helm.cilium.io", "openebs.github.io/openebs", "charts.rook.io/release"],
-  ...["ceph.github.io/ceph-csi-operator", "dl.gitea.com/charts"],
-].map((place) => `https://${place}`);
 const NOT_PUBLISHED = /^(node_modules|bin|tests|\.git|\.site|Pulumi\.lab.*)$/;
 
 /** The lab's systems in place of NixOS. `init` looks for the input microvm in the lock file. */
@@ -55,7 +49,7 @@ export class NewUser {
     await gateway("replace");
     for (const folder of [this.home, this.programs, this.directory]) mkdirSync(folder);
     await this.publish();
-    await this.serveCharts();
+    this.charts = await serveCharts(join(this.root, "charts"));
     await this.writePrograms();
   }
 
@@ -106,38 +100,9 @@ export class NewUser {
     const author = ["-c", "user.name=lab", "-c", "user.email=lab@example.org"];
     const git = (...words: string[]) => run(["git", "-C", this.published, ...author, ...words]);
     await git("init", "--quiet");
-    const patterns = PUBLIC_CHARTS.flatMap((url) => ["-e", url]);
-    const found = await git("grep", "--untracked", "-lF", ...patterns, "templates", "cli");
-    for (const path of found.trim().split("\n")) {
-      const file = join(this.published, path);
-      const text = readFileSync(file, "utf8");
-      writeFileSync(
-        file,
-        PUBLIC_CHARTS.reduce((all, url) => all.replaceAll(url, CHARTS), text),
-      );
-    }
+    for (const part of ["templates", "cli"]) useLabCharts(join(this.published, part));
     await git("add", "--all");
     await git("commit", "--quiet", "--no-gpg-sign", "--message", "The checkout");
-  }
-
-  /** The lab's charts, with the versions that the template names. */
-  private async serveCharts(): Promise<void> {
-    const charts = join(this.root, "charts");
-    const pack = (name: string, ...options: string[]) =>
-      execute("helm", "package", join(labSource, "gitops/charts", name), "-d", charts, ...options);
-    const releases = ["cilium", "openebs", "rook-ceph"]
-      .map((name) => read(`templates/site/gitops/infrastructure/${name}.yaml`))
-      .join("");
-    for (const [, name = "", version = ""] of releases.matchAll(
-      /chart: (\S+).*?version: (\S+)/gs,
-    )) {
-      await pack(name, "--version", version);
-    }
-    await pack("gitea");
-    await execute("helm", "repo", "index", charts, "--url", CHARTS);
-    const server = [process.execPath, join(labSource, "chartRepository.mjs"), charts, CHARTS_PORT];
-    this.charts = start(["exec", ...server, OPERATOR], "", 0);
-    await this.charts.printed(/serving/);
   }
 
   private async writePrograms(): Promise<void> {

@@ -16,7 +16,7 @@ export class UserRepository extends Repository {
   /** By Pulumi, into another directory. */
   async makeByPulumi(name: string): Promise<string> {
     const directory = join(this.root, name);
-    const template = join(this.published, "templates", "site");
+    const { template } = this;
     const words = ["new", template, "--dir", directory, "--name", name, "--generate-only", "--yes"];
     mkdirSync(directory);
     await ok(lab(["exec", "pulumi", ...words]));
