@@ -16,7 +16,7 @@ import { guestKeysOf, warnOfStrayKeys } from "./guestKeys";
 import { withStackMacs } from "./macs";
 import { treesBehindLinks } from "./project/links";
 import { requireNode } from "./project/nodeVersion";
-import { loadSite, projectDirectory } from "./project/project";
+import { fileOfSite, loadSite, projectDirectory } from "./project/project";
 import { keepLastOutputs } from "./sdk/lastOutputs";
 import { Site, outputsOf } from "./site";
 import type { SiteArgs, SiteOutputs } from "./site";
@@ -56,7 +56,7 @@ async function readGitOpsOf(model: SiteModel): Promise<SiteGitOps | undefined> {
   const { gitOps } = model;
   if (gitOps === undefined) return undefined;
   const { readSiteGitOps } = await import("./gitops/siteGitOps.js");
-  return readSiteGitOps(gitOps, model);
+  return readSiteGitOps(gitOps, model, fileOfSite(model));
 }
 
 /**

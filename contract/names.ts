@@ -49,6 +49,21 @@ export function taintText({ key, value, effect }: NodeTaint): string {
   return value === "" ? `${key}:${effect}` : `${key}=${value}:${effect}`;
 }
 
+/** An empty key or effect matches all. `value` is undefined for the operator Exists. */
+export interface Toleration {
+  key: string;
+  value: string | undefined;
+  effect: string;
+}
+
+export function tolerates({ key, value, effect }: Toleration, taint: NodeTaint): boolean {
+  return (
+    ["", taint.key].includes(key) &&
+    [undefined, taint.value].includes(value) &&
+    ["", taint.effect].includes(effect)
+  );
+}
+
 /** What a failed check does: stops the run or warns. `off`: not checked. */
 export const CHECK_MODES = ["require", "warn", "off"] as const;
 export type CheckMode = (typeof CHECK_MODES)[number];

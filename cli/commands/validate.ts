@@ -23,7 +23,7 @@ export async function validate(terminal: Terminal, flags: ValidateFlags): Promis
   const { vms, hypervisors, gitOps } = model;
   if (tree && gitOps !== undefined) {
     const hasStack = site === undefined || stack !== undefined;
-    await checkTree(terminal, gitOps, model, hasStack ? flags : undefined);
+    await checkTree(terminal, { ...gitOps, siteFile: file }, model, hasStack ? flags : undefined);
   }
   const counts = `${plural(hypervisors.length, "hypervisor")}, ${plural(vms.length, "VM")}`;
   terminal.print(`${file}: ${counts}: no errors`);

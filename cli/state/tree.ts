@@ -3,7 +3,11 @@ import { z } from "zod";
 import { isImported } from "../../components/gitops/emptyManifests";
 import { exampleKeyWarnings } from "../../components/gitops/exampleKey";
 import { readGitOps } from "../../components/gitops/readGitOps";
-import type { GitOpsReading, GitOpsSecrets } from "../../components/gitops/readGitOps";
+import type {
+  GitOpsReading,
+  GitOpsSecrets,
+  StatedGitOps,
+} from "../../components/gitops/readGitOps";
 import { disksOf } from "../../components/gitops/releases/cephDisks";
 import { inspectRepository } from "../../components/gitops/repository";
 import {
@@ -28,7 +32,7 @@ type Warn = (text: string) => void;
 /** Prints the warnings, and throws the errors. `flags` is absent for a site without its stack. */
 export async function checkTree(
   terminal: Terminal,
-  gitOps: GitOpsModel,
+  gitOps: StatedGitOps,
   site: SiteModel,
   flags: StackFlags | undefined,
 ): Promise<void> {

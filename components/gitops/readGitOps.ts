@@ -28,6 +28,9 @@ import { FLUX_GROUPS, groupOf, isSame } from "./tree/objects";
 import { AGE_SECRET, FLUX_NAMESPACE, FLUX_SYNC } from "./tree/pulumiObjects";
 import type { ObjectKey } from "./tree/objects";
 
+/** `siteFile` gives positions to faults. A model that a program has made has none. */
+export type StatedGitOps = GitOpsModel & { siteFile?: string | undefined };
+
 /** From the stack's secrets. */
 export interface GitOpsSecrets {
   ageKey?: string;
@@ -77,16 +80,17 @@ export interface GitOpsReading {
  * matters only until Flux has a release: the provider refuses that.
  */
 export async function readGitOps(
-  gitOps: GitOpsModel,
+  gitOps: StatedGitOps,
   disks: Disks,
   secrets: GitOpsSecrets = {},
   programs: Programs = PROGRAMS,
   reader: Reader = PROGRAM,
 ): Promise<GitOpsReading> {
   const { warn, isOffline } = reader;
-  const { tree, settings } = gitOps;
+  const { tree, settings, siteFile } = gitOps;
   if (tree === undefined) {
-    return { seeds: await required(await readSeeds(gitOps.seeds, undefined, disks), reader) };
+    const read = await readSeeds(gitOps.seeds, undefined, disks, siteFile);
+    return { seeds: await required(read, reader) };
   }
   const repository = repositoryOf(tree);
   const { directory, path } = repository;
@@ -122,7 +126,7 @@ export async function readGitOps(
       root: directory,
       locate: locator(directory),
     };
-    const seeds = await seedsIn(context, wanted, disks);
+    const seeds = await seedsIn(context, { ...wanted, siteFile }, disks);
     const conflicts = await conflictFaults(context, gitOps, secrets, seeds.seeds, bootstrap);
     // Several Kustomizations can apply the same file.
     const faults = [...new Set([...seeds.faults, ...conflicts])];
@@ -153,12 +157,12 @@ export async function readGitOps(
 /** Also reports what was not read: in the error, which it may explain, or else as warnings. */
 async function seedsIn(
   context: TreeContext,
-  { seeds }: GitOpsModel,
+  { seeds, siteFile }: StatedGitOps,
   disks: Disks,
 ): Promise<SeedsReading> {
   const { tree } = context;
   const guesses = tree.guessed?.size ?? 0;
-  const found = await readSeeds(seeds, context, disks);
+  const found = await readSeeds(seeds, context, disks, siteFile);
   // A placeholder in a variable can make a Kustomization fail.
   const isDoubtful = (one: Unread): boolean => one.isUnavailable ?? (one.isFault && guesses > 0);
   const isPartial = (tree.guessed?.size ?? 0) > guesses || tree.unread.some(isDoubtful);

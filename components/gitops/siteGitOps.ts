@@ -51,11 +51,15 @@ const SHORTEST_PASSWORD = 8;
 export const needsPassword = ({ seeds, flux }: GitOpsModel): boolean =>
   seeds.some(({ name }) => name === "gitea") && flux?.bootstrap === undefined;
 
-export async function readSiteGitOps(gitOps: GitOpsModel, site: Machines): Promise<SiteGitOps> {
-  const { vms, hypervisors } = site;
+export async function readSiteGitOps(
+  gitOps: GitOpsModel,
+  site: Machines,
+  siteFile: string | undefined,
+): Promise<SiteGitOps> {
+  const disks = disksOf(site.vms, site.hypervisors);
   const secrets = configured();
   if (needsPassword(gitOps)) await requirePassword(secrets);
-  const read = await readGitOps(gitOps, disksOf(vms, hypervisors), await plainOf(secrets));
+  const read = await readGitOps({ ...gitOps, siteFile }, disks, await plainOf(secrets));
   const { bootstrap } = read;
   for (const text of gitOps.tree ? exampleKeyWarnings(gitOps.tree.directory) : []) {
     void pulumi.log.warn(text);

@@ -10,6 +10,8 @@ import { loadSiteWithWarnings, locateIn } from "../../site/load";
 /** The file of each site that was read. */
 const files = new WeakMap<SiteModel, string>();
 
+export const fileOfSite = (model: SiteModel): string | undefined => files.get(model);
+
 /** For faults that only the stack shows. A model that a program has made has no positions. */
 export function siteError(model: SiteModel, issues: readonly Issue[]): pulumi.RunError {
   const file = files.get(model);

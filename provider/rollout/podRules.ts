@@ -1,7 +1,8 @@
 /** Which pods of a node a drain evicts, leaves or refuses: the rules of kubectl. Pure. */
+import { tolerates } from "../../contract/names";
 import { plural } from "../../contract/plural";
 import type { DrainConfig } from "../../contract/resources/config";
-import { selects, tolerates } from "../clients/kube/objects";
+import { selects } from "../clients/kube/objects";
 import type { Budget, Pod } from "../clients/kube/objects";
 import type { ObservedMember } from "../clients/k0s/members";
 

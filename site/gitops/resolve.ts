@@ -123,7 +123,10 @@ function helmReleaseOf(text: string, path: Path) {
 function resolveRelease(place: Place, seed: SeedName) {
   const chart = read(CHART, place.at("chart"));
   const keys = read(RELEASE, place);
+  const index = place.path.at(-1);
   return {
+    /** Its position in `releases`, for messages. */
+    index: typeof index === "number" ? index : undefined,
     chart,
     ...keys,
     namespace: withDefault(keys.namespace, DEFAULT_NAMESPACES[seed]),

@@ -6,8 +6,8 @@ import { volumeSerial } from "../../../contract/names";
 import type { VmModel } from "../../../site/model";
 import type { LabelledVm } from "../../../site/vm/nodeLabels";
 import { at, isTrueAt, listAt, textAt } from "../tree/json";
-import type { JsonMap } from "../tree/json";
-import type { ValueFault } from "./fault";
+import type { Json, JsonMap } from "../tree/json";
+import type { Problem, ValueFault } from "./fault";
 
 interface NodeDisks {
   vm: DiskOwner;
@@ -49,7 +49,8 @@ export function disksOf(vms: readonly DiskOwner[], hypervisors: readonly DiskHos
 }
 
 const BY_SERIAL = "/dev/disk/by-id/virtio-";
-const STORAGE = ["cephClusterSpec", "storage"];
+export const SPEC = "cephClusterSpec";
+const STORAGE = [SPEC, "storage"];
 
 /**
  * Finds disks that Rook could not use. It would wait for a disk that does not exist, and ignore one
@@ -73,7 +74,7 @@ function faultOf(
   node: string,
   fsTypes: ReadonlyMap<string, string>,
   device: string,
-): Omit<ValueFault, "path"> | undefined {
+): Problem | undefined {
   if (/^(\/dev\/)?vd[a-z]+$/.test(device)) {
     const what = `${device} may be another disk of ${node} after its next start`;
     return { what, remedy: `write ${BY_SERIAL}VOLUME` };
@@ -95,7 +96,7 @@ function faultOf(
  * stopped.
  */
 export function osdsOf(chart: string, values: JsonMap, disks: Disks): number | undefined {
-  const isExternal = isTrueAt(values, "cephClusterSpec", "external", "enable");
+  const isExternal = isTrueAt(values, SPEC, "external", "enable");
   const makesOsds = chart === "rook-ceph-cluster" && !isExternal;
   const diskCount = namedDisks(values, disks);
   if (diskCount === 0) return undefined;
@@ -124,6 +125,7 @@ interface StorageNode {
   path: string[];
   name: string;
   devices: { path: string[]; name: string }[];
+  entry: Json;
 }
 
 export function nodesOf(values: JsonMap): StorageNode[] {
@@ -133,6 +135,6 @@ export function nodesOf(values: JsonMap): StorageNode[] {
       path: [...path, "devices", String(at), "name"],
       name: textAt(device, "name"),
     }));
-    return { path, name: textAt(node, "name"), devices };
+    return { path, name: textAt(node, "name"), devices, entry: node };
   });
 }

@@ -1,9 +1,12 @@
-/** Says why a release in the tree cannot be seeded, and where: FILE:LINE. */
+/** Says why a release cannot be seeded, and where: FILE:LINE. */
 import type { TreeObject } from "../tree/objects";
 import { shown } from "../tree/objects";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { LineCounter, isMap, isScalar, isSeq, parseAllDocuments } from "yaml";
+import { locateIn } from "../../../site/load";
+import { formatIssue } from "../../../site/parse/issues";
+import type { Issue, Path } from "../../../site/parse/issues";
 import { shownPath } from "../../project/siteFile";
 
 export interface Fault {
@@ -24,6 +27,8 @@ export interface ValueFault {
   remedy: string;
 }
 
+export type Problem = Omit<ValueFault, "path">;
+
 /** A value that does not fit the VMs of the site. */
 export interface Misfit extends ValueFault {
   /** A new installation certainly cannot work. */
@@ -34,6 +39,19 @@ export interface Misfit extends ValueFault {
 export function formatFault(locate: Locate, { object, path, what, remedy }: Fault): string {
   return `${locate(object, ...path)} ${shown(object)}: ${what}; ${remedy}`;
 }
+
+/** Adds the place to a fault of a value. */
+export type Say = (fault: ValueFault) => string;
+
+/** For the values that the site states at `place`. */
+export const inSite =
+  (file: string | undefined, place: Path): Say =>
+  ({ path, what, remedy }) => {
+    const keys = path.map((key) => (/^\d+$/.test(key) ? Number(key) : key));
+    const issue: Issue = { path: [...place, ...keys], code: "inconsistent", what, remedy };
+    const [located] = file === undefined ? [] : locateIn(file, [issue]);
+    return formatIssue(located ?? { ...issue, file: "site" });
+  };
 
 /** Finds FILE:LINE of a path in an object. `root` is the directory of the repository. */
 export type Locate = (object: TreeObject, ...path: string[]) => string;

@@ -3,7 +3,8 @@ import { chartName } from "../../../contract/gitops";
 import type { SeedChart, SeedName } from "../../../contract/gitops";
 import type { SeedRelease } from "../../../contract/resources/seed";
 import type { NamespacedName, ReleaseModel, SeedModel } from "../../../site/gitops/model";
-import { isMap, merged, sortedJson } from "../tree/json";
+import type { Path } from "../../../site/parse/issues";
+import { at, isMap, merged, sortedJson } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";
 import type { TreeObject } from "../tree/objects";
 import type { Tree } from "../tree/walk";
@@ -11,8 +12,8 @@ import { cephMisfits } from "./ceph/fit";
 import { diskFaults, osdsOf } from "./cephDisks";
 import type { Disks } from "./cephDisks";
 import type { Sources } from "./chart";
-import { formatFault } from "./fault";
-import type { Locate, ValueFault } from "./fault";
+import { formatFault, inSite } from "./fault";
+import type { Locate, Say, ValueFault } from "./fault";
 import { foreignFaults } from "./foreignValues";
 import type { Network } from "./foreignValues";
 import { k0sFaults, needsDriversChart, stalePods } from "./k0sValues";
@@ -51,6 +52,7 @@ export async function readSeeds(
   seeds: readonly SeedModel[],
   context: TreeContext | undefined,
   disks: Disks,
+  siteFile?: string,
 ): Promise<SeedsReading> {
   const faults: string[] = [];
   const warnings: string[] = [];
@@ -58,12 +60,18 @@ export async function readSeeds(
   const unlessInstalled: SeedsReading["unlessInstalled"] = [];
   for (const { helmReleases, releases, firstValues = {}, network, ...seed } of seeds) {
     const key = `gitops.seeds.${seed.name}`;
-    const stated = releases.map((one) => fromSite(key, one, disks, network));
+    const below = (...path: Path): Say => inSite(siteFile, ["gitops", "seeds", seed.name, ...path]);
+    const stated = releases.map((one) => {
+      const place = one.index === undefined ? [] : ["releases", one.index];
+      return fromSite(below(...place, "values"), one, disks, network);
+    });
     const found = await Promise.all(
       helmReleases.map(async (wanted) => {
         const result = await fromTree(context, key, wanted, disks, network);
-        const first = jsonOf(firstValues[`${wanted.namespace}/${wanted.name}`]);
-        return isMap(first) ? withOverrides(result, key, first, disks, network) : result;
+        const name = `${wanted.namespace}/${wanted.name}`;
+        const first = jsonOf(firstValues[name]);
+        const said = below("firstValues", ...(helmReleases.length > 1 ? [name] : []));
+        return isMap(first) ? withOverrides(result, said, first, disks, network) : result;
       }),
     );
     const all = [...stated, ...found];
@@ -95,7 +103,7 @@ interface Result {
   faults: string[];
   warnings: string[];
   /** Adds the place to a fault of its values. Absent if they may be incomplete. */
-  said?: (fault: ValueFault) => string;
+  said?: Say;
 }
 
 function misfitsOf({ release: read, said }: Result, disks: Disks, needsAllOsds: boolean) {
@@ -149,7 +157,7 @@ function valuesOf({ release: { values, overrides = "{}" } }: ReadRelease): JsonM
 
 /** The add-on sets what k0s requires as defaults, so only the stated values are checked. */
 function fromSite(
-  key: string,
+  said: Say,
   stated: ReleaseModel,
   disks: Disks,
   network: Network | undefined,
@@ -158,38 +166,42 @@ function fromSite(
   const values = valuesOf(release);
   return {
     release,
-    ...checkStated(`${key}: values`, release.release.chart, values, disks, network),
+    ...checkStated(said, release.release.chart, values, disks, network),
   };
 }
 
 /** `first`: values of the site, for the time before Flux has the release. */
 function withOverrides(
   result: Result,
-  key: string,
+  said: Say,
   first: JsonMap,
   disks: Disks,
   network: Network | undefined,
 ): Result {
-  const { release: read } = result;
+  const { release: read, said: inTree } = result;
   if (read === undefined) return result;
-  const more = checkStated(`${key}: firstValues`, read.release.chart, first, disks, network);
+  const more = checkStated(said, read.release.chart, first, disks, network);
   return {
     ...result,
+    ...(inTree && { said: (fault) => (decides(first, fault.path) ? said : inTree)(fault) }),
     release: { ...read, release: { ...read.release, overrides: sortedJson(first) } },
     faults: [...result.faults, ...more.faults],
     warnings: [...result.warnings, ...more.warnings],
   };
 }
 
+/** Helm merges maps. Any other value replaces all that is below its path. */
+function decides(value: Json | undefined, [key, ...rest]: readonly string[]): boolean {
+  return key !== undefined && isMap(value) ? decides(at(value, key), rest) : value !== undefined;
+}
+
 function checkStated(
-  where: string,
+  said: Say,
   chart: SeedChart,
   values: JsonMap,
   disks: Disks,
   network: Network | undefined,
 ): Result {
-  const said = ({ path, what, remedy }: ValueFault): string =>
-    `${where}.${path.join(".")}: ${what}; ${remedy}`;
   return {
     said,
     faults: diskFaults(values, disks).map(said),

@@ -1,6 +1,7 @@
 /** The fields of Kubernetes' objects that the provider reads. Pure. */
 import type { V1Pod, V1PodDisruptionBudget, V1LabelSelector } from "@kubernetes/client-node";
 import { z } from "zod";
+import type { Toleration } from "../../../contract/names";
 import { printable } from "../../base/printable";
 
 export type Labels = Readonly<Record<string, string>>;
@@ -165,21 +166,6 @@ export function etcdMembersOf(list: unknown): EtcdMember[] {
 
 /** The lowest priority of the classes system-cluster-critical and system-node-critical. */
 const SYSTEM_CRITICAL = 2_000_000_000;
-
-/** An empty key or effect matches all. `value` is undefined for the operator Exists. */
-export interface Toleration {
-  key: string;
-  value: string | undefined;
-  effect: string;
-}
-
-export function tolerates({ key, value, effect }: Toleration, taint: Taint): boolean {
-  return (
-    ["", taint.key].includes(key) &&
-    [undefined, taint.value].includes(value) &&
-    ["", taint.effect].includes(effect)
-  );
-}
 
 /** Kubernetes and Cilium set these by the state of a node, and remove them some time later. */
 const PASSING = /^node\.(kubernetes|cilium)\.io\//;

@@ -33,7 +33,7 @@ async function preview(outputs = {}): Promise<string> {
   if (model.gitOps === undefined) throw new Error("the case has no gitops");
   const gitOps = { ...model.gitOps };
   delete gitOps.repository;
-  await readSiteGitOps(gitOps, model);
+  await readSiteGitOps(gitOps, model, site);
   return warn.mock.calls.map(([text]) => text).join("\n");
 }
 
@@ -79,17 +79,20 @@ test("the example key is named until it is replaced", async () => {
   expect(await preview()).not.toContain("example key");
 });
 
-test("a Ceph on a VM without a role is refused, unless the stack has it", async () => {
+test.each(["values", "releases[0].values"])("a new Ceph without a worker: %s", async (key) => {
   const text = readFileSync(site, "utf8").replace(
     "vms:\n",
     "$&  nas: { hypervisor: hv1, profile: all, ip: 192.0.2.41 }\n",
   );
   const chart = { repository: "https://charts", name: "rook-ceph-cluster", version: "1.0.0" };
   const storage = { useAllNodes: false, nodes: [{ name: "nas", devices: [{ name: "sdb" }] }] };
-  const seed = { chart, values: { cephClusterSpec: { storage } } };
-  writeFileSync(site, `${text}    rookCeph: ${JSON.stringify(seed)}\n`);
+  const release = { chart, values: { cephClusterSpec: { storage } } };
+  const line = `    rookCeph: ${JSON.stringify(key === "values" ? release : { releases: [release] })}`;
+  writeFileSync(site, `${text}${line}\n`);
   writeFileSync(place("outputs"), "{}");
-  const fault = "values.cephClusterSpec.storage.nodes.0: nas has no role";
+  const fault =
+    `.yaml:${text.split("\n").length}:${line.indexOf('{"name":"nas"') + 1} ` +
+    `gitops.seeds.rookCeph.${key}.cephClusterSpec.storage.nodes[0]: nas has no role`;
   expect(String((await validate()).failure)).toMatch(fault);
   await expect(preview()).rejects.toThrow(fault);
 

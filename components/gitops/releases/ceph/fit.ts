@@ -3,10 +3,12 @@ import { chartName } from "../../../../contract/gitops";
 import type { SeedChart } from "../../../../contract/gitops";
 import { isTrueAt, listAt, merged } from "../../tree/json";
 import type { JsonMap } from "../../tree/json";
+import { SPEC } from "../cephDisks";
 import type { Disks } from "../cephDisks";
 import type { Misfit } from "../fault";
-import { SPEC, monitorMisfits, storageOf } from "./nodes";
+import { daemonMisfits, storageOf, workersOf } from "./nodes";
 import { poolMisfits } from "./pools";
+import { labelMisfits } from "./topology";
 
 const ROOKS_CHART = /^(https:\/\/charts\.rook\.io|oci:\/\/ghcr\.io\/rook)\//;
 const THREE = { replicated: { size: 3 } };
@@ -15,11 +17,12 @@ const THREE = { replicated: { size: 3 } };
 const DEFAULTS: JsonMap = {
   [SPEC]: {
     mon: { count: 3, allowMultiplePerNode: false },
-    mgr: { count: 2, allowMultiplePerNode: false },
+    logCollector: { enabled: true },
     resources: {
       mon: { requests: { cpu: "1000m", memory: "1Gi" } },
       mgr: { requests: { cpu: "500m", memory: "512Mi" } },
       osd: { requests: { cpu: "1000m", memory: "4Gi" } },
+      logcollector: { requests: { cpu: "100m", memory: "100Mi" } },
     },
   },
   cephBlockPools: [{ name: "ceph-blockpool", spec: THREE }],
@@ -43,7 +46,12 @@ export function cephMisfits(
   const { usable, misfits } = storageOf(values, disks, needsAllOsds);
   // The remedies of the nodes come first.
   const ofPools = misfits.some(({ isFatal }) => isFatal) ? [] : poolMisfits(values, stated, usable);
-  const all = [...misfits, ...monitorMisfits(values, disks), ...ofPools];
+  const all = [
+    ...misfits,
+    ...daemonMisfits(values, disks),
+    ...labelMisfits(workersOf(disks)),
+    ...ofPools,
+  ];
   // An imported cluster may have labels, nodes and OSDs that the site does not state.
   const isImported = [...disks.values()].some(({ vm }) => vm.import && vm.role !== undefined);
   return isImported ? all.map((one) => ({ ...one, isFatal: false })) : all;

@@ -1,13 +1,13 @@
 /** Which VMs can run the daemons of Ceph, and why the others cannot. Pure. */
-import { isWorker, taintText } from "../../../../contract/names";
+import { isWorker, taintText, tolerates } from "../../../../contract/names";
+import type { Toleration } from "../../../../contract/names";
 import { plural } from "../../../../contract/plural";
-import { at, listAt, textAt } from "../../tree/json";
+import { at, isTrueAt, listAt, textAt } from "../../tree/json";
 import type { Json, JsonMap } from "../../tree/json";
-import { nodesOf } from "../cephDisks";
+import { SPEC, nodesOf } from "../cephDisks";
 import type { DiskOwner, Disks } from "../cephDisks";
-import type { Misfit, ValueFault } from "../fault";
-
-export const SPEC = "cephClusterSpec";
+import type { Misfit, Problem } from "../fault";
+import { amountOf, sizeProblem } from "./requests";
 
 export interface OsdNode {
   vm: DiskOwner;
@@ -15,15 +15,15 @@ export interface OsdNode {
   path: string[];
   /** How many disks the values name. 0: Rook chooses them. */
   devices: number;
+  /** In `nodes`. */
+  entry?: Json;
 }
-
-type Problem = Omit<ValueFault, "path">;
 
 /** A PCI device may have any number of disks. */
 export const mostDisks = ({ volumes, pciDevices }: DiskOwner): number =>
   pciDevices !== undefined ? Infinity : volumes.filter(({ fsType }) => fsType === "none").length;
 
-const workersOf = (disks: Disks): DiskOwner[] =>
+export const workersOf = (disks: Disks): DiskOwner[] =>
   [...disks.values()].map(({ vm }) => vm).filter(({ role }) => isWorker(role));
 
 /** Stopped VMs count, because they come back. */
@@ -34,19 +34,22 @@ export function storageOf(
 ): { usable: OsdNode[]; misfits: Misfit[] } {
   const usable: OsdNode[] = [];
   const misfits: Misfit[] = [];
-  // With so many of them, each worker has one.
-  const others = ["mon", "mgr"].filter((one) => nodesFor(values, one) >= workersOf(disks).length);
   for (const node of selected(values, disks)) {
     const { vm, path, devices } = node;
-    const bar = roleProblem(vm) ?? taintProblem(values, vm) ?? sizeProblem(values, vm, ["osd"]);
+    const others = ["mon", "mgr"].filter((daemon) => mustRun(values, disks, vm, daemon));
+    const bar =
+      roleProblem(vm) ??
+      diskProblem(values, node) ??
+      taintProblem(values, vm) ??
+      sizeProblem(values, vm, ["osd", ...others]);
     if (bar === undefined) usable.push(node);
     const osds = Array.from({ length: Math.max(1, devices) }, () => "osd");
-    const lost = bar ?? sizeProblem(values, vm, osds);
-    const problem = lost ?? sizeProblem(values, vm, [...osds, ...others]);
-    const isFatal = lost !== undefined && devices > 0 && needsAllOsds;
+    const problem = bar ?? sizeProblem(values, vm, [...osds, ...others]);
+    const isFatal = devices > 0 && needsAllOsds;
     if (problem !== undefined) misfits.push({ ...problem, path, isFatal });
   }
-  return { usable, misfits };
+  const hasNoOsd = usable.length === 0;
+  return { usable, misfits: misfits.map((one) => ({ ...one, isFatal: one.isFatal || hasNoOsd })) };
 }
 
 /** Rook ignores `nodes` unless `useAllNodes` is false. */
@@ -57,10 +60,31 @@ function selected(values: JsonMap, disks: Disks): OsdNode[] {
       .filter((vm) => mostDisks(vm) > 0)
       .map((vm) => ({ vm, path: all, devices: 0 }));
   }
-  return nodesOf(values).flatMap(({ name, path, devices }) => {
+  return nodesOf(values).flatMap(({ name, path, devices, entry }) => {
     const vm = disks.get(name)?.vm;
-    return vm === undefined ? [] : [{ vm, path, devices: devices.length }];
+    return vm === undefined ? [] : [{ vm, path, devices: devices.length, entry }];
   });
+}
+
+/** A node inherits each key that selects disks. Named disks have their own checks. */
+function diskProblem(values: JsonMap, { vm, devices, entry }: OsdNode): Problem | undefined {
+  const storage = at(values, SPEC, "storage");
+  const lists = (key: string): boolean =>
+    [entry, storage].some((one) => listAt(one, key).length > 0);
+  if (devices > 0 || lists("volumeClaimTemplates")) return undefined;
+  if (mostDisks(vm) === 0) {
+    const what = `${vm.hostName} has no raw volume, so it runs no OSD`;
+    return { what, remedy: "give the VM a volume with fsType: none" };
+  }
+  const hasFilter = ["deviceFilter", "devicePathFilter"].some(
+    (key) => textAt(entry, key) + textAt(storage, key) !== "",
+  );
+  const usesAll = (at(entry, "useAllDevices") ?? at(storage, "useAllDevices")) !== false;
+  if (usesAll || hasFilter || lists("devices")) return undefined;
+  return {
+    what: `the values select no disk of ${vm.hostName}, so it runs no OSD`,
+    remedy: `name its devices in ${SPEC}.storage.nodes, which requires useAllNodes: false`,
+  };
 }
 
 function roleProblem({ hostName, role }: DiskOwner): Problem | undefined {
@@ -71,71 +95,71 @@ function roleProblem({ hostName, role }: DiskOwner): Problem | undefined {
   };
 }
 
-/** An OSD needs two pods: the first prepares the disk. Each has its own placement, beside `all`. */
-function taintProblem(values: JsonMap, { hostName, taints }: DiskOwner): Problem | undefined {
-  const of = (key: string): Json[] => listAt(values, SPEC, "placement", key, "tolerations");
-  const pods = ["prepareosd", "osd"].map((key) => [...of("all"), ...of(key)]);
-  const taint = taints
-    .filter(({ effect }) => effect !== "PreferNoSchedule")
-    .find((one) => pods.some((all) => !all.some((toleration) => tolerates(toleration, one))));
+/** An OSD needs two pods: the first prepares the disk. */
+function taintProblem(values: JsonMap, vm: DiskOwner): Problem | undefined {
+  const pods = ["prepareosd", "osd"];
+  const shared = isTrueAt(values, SPEC, "storage", "onlyApplyOSDPlacement") ? [] : ["all"];
+  const [taint] = pods.flatMap((pod) => barriers(values, vm, [...shared, pod]));
   if (taint === undefined) return undefined;
   return {
-    what: `Ceph does not tolerate the taint ${taintText(taint)} of ${hostName}, so it runs no OSD`,
-    remedy: `add { key: ${taint.key}, operator: Exists } to ${SPEC}.placement.all.tolerations`,
+    what: `Ceph does not tolerate the taint ${taintText(taint)} of ${vm.hostName}, so it runs no OSD`,
+    remedy: tolerate(taint.key, shared.length > 0 ? shared : pods),
   };
 }
 
-const tolerates = (toleration: Json, taint: DiskOwner["taints"][number]): boolean =>
-  ["", taint.key].includes(textAt(toleration, "key")) &&
-  ["", taint.effect].includes(textAt(toleration, "effect")) &&
-  (textAt(toleration, "operator") === "Exists" || textAt(toleration, "value") === taint.value);
+const tolerate = (key: string, placements: string[]): string =>
+  `add { key: ${key}, operator: Exists } to ` +
+  placements.map((one) => `${SPEC}.placement.${one}.tolerations`).join(" and ");
 
-function sizeProblem(values: JsonMap, vm: DiskOwner, daemons: string[]): Problem | undefined {
-  const sum = (resource: string): number =>
-    daemons.reduce((all, one) => all + amountOf(at(requestsOf(values, vm, one), resource)), 0);
-  const [cpu, memoryMiB] = [Math.round(sum("cpu") * 1000) / 1000, sum("memory") / 2 ** 20];
-  const problem = (has: string, needs: string, key: string): Problem => ({
-    what: `${vm.hostName} has ${has}, too little for requests of ${needs} (${daemons.join(", ")})`,
-    remedy: `raise ${key} of the VM, or lower the requests in ${SPEC}.resources`,
-  });
-  // The kernel and the kubelet keep a part of the memory.
-  if (memoryMiB >= vm.memoryMiB) {
-    return problem(`${vm.memoryMiB}MiB of memory`, `${Math.ceil(memoryMiB)}MiB`, "memory");
-  }
-  return cpu > vm.vcpu ? problem(`${vm.vcpu} vCPU`, String(cpu), "vcpu") : undefined;
+/** The taints that keep a pod with these keys of `placement` off the VM. */
+function barriers(values: JsonMap, { taints }: DiskOwner, placements: string[]) {
+  const all = placements
+    .flatMap((key) => listAt(values, SPEC, "placement", key, "tolerations"))
+    .map(tolerationOf);
+  return taints.filter(
+    (taint) => taint.effect !== "PreferNoSchedule" && !all.some((one) => tolerates(one, taint)),
+  );
 }
 
-/** A node or a device class can have its own requests. The class of a disk is unknown here. */
-function requestsOf(values: JsonMap, { hostName }: DiskOwner, daemon: string): Json | undefined {
-  const all = at(values, SPEC, "resources");
-  if (daemon !== "osd") return at(all, daemon, "requests");
-  if (Object.keys(all ?? {}).some((key) => key.startsWith("osd-"))) return undefined;
-  const node = listAt(values, SPEC, "storage", "nodes").find((one) => at(one, "name") === hostName);
-  return at(at(node, "resources") ?? at(all, "osd"), "requests");
-}
+const tolerationOf = (stated: Json): Toleration => ({
+  key: textAt(stated, "key"),
+  value: textAt(stated, "operator") === "Exists" ? undefined : textAt(stated, "value"),
+  effect: textAt(stated, "effect"),
+});
 
-const UNITS: Record<string, number> = {
-  ...{ "": 1, m: 1e-3, k: 1e3, M: 1e6, G: 1e9, T: 1e12 },
-  ...{ Ki: 2 ** 10, Mi: 2 ** 20, Gi: 2 ** 30, Ti: 2 ** 40 },
-};
+/** The workers whose taints the monitors or the managers tolerate. */
+const hostsOf = (values: JsonMap, disks: Disks, daemon: string): DiskOwner[] =>
+  workersOf(disks).filter((vm) => barriers(values, vm, ["all", daemon]).length === 0);
 
-/** A number, or a quantity of Kubernetes. 0 for anything else. */
-export function amountOf(value: Json | undefined): number {
-  if (typeof value === "number") return value;
-  const [, digits = "0", unit = ""] = /^(\d+(?:\.\d+)?)([mkKMGT]i?)?$/.exec(textAt(value)) ?? [];
-  return Number(digits) * (UNITS[unit] ?? 0);
-}
-
-/** How many nodes the monitors or the managers need at least. */
+/** Rook waits for all monitors, but one manager is enough. */
 function nodesFor(values: JsonMap, daemon: string): number {
-  const count = amountOf(at(values, SPEC, daemon, "count"));
-  return at(values, SPEC, daemon, "allowMultiplePerNode") === false ? count : Math.min(1, count);
+  const isSpread = daemon === "mon" && at(values, SPEC, daemon, "allowMultiplePerNode") === false;
+  return isSpread ? Math.max(1, amountOf(at(values, SPEC, daemon, "count"))) : 1;
 }
 
-export function monitorMisfits(values: JsonMap, disks: Disks): Misfit[] {
-  const [needed, workers] = [nodesFor(values, "mon"), workersOf(disks).length];
-  if (needed <= Math.max(1, workers)) return [];
-  const what = `${needed} monitors need a node each, and the site has ${plural(workers, "worker")}`;
-  const remedy = `set ${SPEC}.mon.count: 1, or add workers`;
-  return [{ path: [SPEC, "mon", "count"], what, remedy, isFatal: true }];
+function mustRun(values: JsonMap, disks: Disks, vm: DiskOwner, daemon: string): boolean {
+  const hosts = hostsOf(values, disks, daemon);
+  return hosts.includes(vm) && hosts.length <= nodesFor(values, daemon);
+}
+
+/** Finds monitors and managers without a node. A site without workers has its own warning. */
+export function daemonMisfits(values: JsonMap, disks: Disks): Misfit[] {
+  const workers = workersOf(disks);
+  return ["mon", "mgr"].flatMap((daemon): Misfit[] => {
+    const needed = nodesFor(values, daemon);
+    if (needed > Math.max(1, workers.length)) {
+      const has = plural(workers.length, "worker");
+      const what = `${needed} monitors need a node each, and the site has ${has}`;
+      const remedy = `set ${SPEC}.mon.count: 1, or add workers`;
+      return [{ path: [SPEC, daemon, "count"], what, remedy, isFatal: true }];
+    }
+    const found = hostsOf(values, disks, daemon).length;
+    const [taint] = workers.flatMap((vm) => barriers(values, vm, ["all", daemon]));
+    if (found >= needed || taint === undefined) return [];
+    const what =
+      `${daemon} needs ${plural(needed, "node")} and finds ${found}, because it does not ` +
+      `tolerate the taint ${taintText(taint)}`;
+    const remedy = tolerate(taint.key, ["all"]);
+    return [{ path: [SPEC, "placement"], what, remedy, isFatal: true }];
+  });
 }

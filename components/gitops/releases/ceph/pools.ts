@@ -1,11 +1,12 @@
 /** Whether the pools of Ceph find a failure domain for each copy. Pure. */
 import { plural } from "../../../../contract/plural";
-import { nodeLabels } from "../../../../site/vm/nodeLabels";
 import { at, listAt, textAt } from "../../tree/json";
 import type { Json, JsonMap } from "../../tree/json";
 import type { Misfit } from "../fault";
-import { amountOf, mostDisks } from "./nodes";
+import { mostDisks } from "./nodes";
 import type { OsdNode } from "./nodes";
+import { amountOf } from "./requests";
+import { LEVELS, labelOf, placeOf } from "./topology";
 
 interface Pool {
   name: string;
@@ -43,22 +44,12 @@ function poolsOf(values: JsonMap): Pool[] {
 
 const domainOf = ({ spec }: Pool): string => textAt(spec, "failureDomain") || "host";
 
-/** rook pkg/operator/ceph/cluster/osd/topology/topology.go */
-const labelOf = (domain: string): string =>
-  `topology.${["zone", "region"].includes(domain) ? "kubernetes" : "rook"}.io/${domain}`;
-
-/** Empty: the node is in none. An imported node may have a label that the site does not state. */
-function placeOf({ vm }: OsdNode, domain: string): string {
-  if (["host", "osd"].includes(domain)) return vm.hostName;
-  return nodeLabels(vm)[labelOf(domain)] ?? (vm.import ? vm.hostName : "");
-}
-
 function missingLabels(domain: string, nodes: readonly OsdNode[]): Misfit[] {
-  const missing = nodes.filter((node) => placeOf(node, domain) === "");
+  const missing = nodes.filter(({ vm }) => placeOf(vm, domain) === "");
   return missing.map(({ vm, path }) => ({
     path,
     what: `${vm.hostName} is in no ${domain}, so pools with this failureDomain do not use its OSDs`,
-    remedy: `add ${labelOf(domain)} to the labels of the VM`,
+    remedy: `add ${labelOf(domain)} to the labels of the VM, with a value other than ${vm.hostName}`,
     isFatal: missing.length === nodes.length,
   }));
 }
@@ -70,7 +61,7 @@ const mentions = (values: JsonMap, setting: RegExp): boolean =>
 /** An upper bound. */
 function countDomains(domain: string, values: JsonMap, nodes: readonly OsdNode[]): number {
   if (domain !== "osd") {
-    return new Set(nodes.map((node) => placeOf(node, domain)).filter(Boolean)).size;
+    return new Set(nodes.map(({ vm }) => placeOf(vm, domain)).filter(Boolean)).size;
   }
   if (mentions(values, /osdsPerDevice/)) return Infinity;
   return nodes.reduce((sum, { vm, devices }) => sum + Math.max(devices, mostDisks(vm)), 0);
@@ -95,9 +86,14 @@ function needsOf({ spec }: Pool, values: JsonMap) {
 
 function missingDomains(pool: Pool, stated: JsonMap, nodes: readonly OsdNode[]): Misfit[] {
   const domain = domainOf(pool);
+  if (!["root", ...LEVELS, "host", "osd"].includes(domain)) {
+    const what = `Ceph has no failure domain ${domain}`;
+    const remedy = `write one of ${LEVELS.join(", ")}, host, osd`;
+    return [{ path: [...pool.path, "failureDomain"], what, remedy, isFatal: true }];
+  }
   const found = countDomains(domain, stated, nodes);
   const { all, least, key } = needsOf(pool, stated);
-  const hasNoLabels = nodes.length > 0 && nodes.every((node) => placeOf(node, domain) === "");
+  const hasNoLabels = nodes.length > 0 && nodes.every(({ vm }) => placeOf(vm, domain) === "");
   if (found >= all || hasNoLabels) return [];
   const isFatal = found < least;
   const what =

@@ -218,7 +218,7 @@ describe("values that k0s needs", () => {
       network,
     };
     expect((await readSeeds([seed], undefined, new Map())).warnings).toEqual([
-      expect.stringMatching(/^gitops.seeds.cilium: values.k8sServicePort: .*Talos.*: 7443$/),
+      expect.stringMatching(/^site gitops.seeds.cilium.values.k8sServicePort: .*Talos.*: 7443$/),
     ]);
   });
 

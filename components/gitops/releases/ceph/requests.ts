@@ -1,0 +1,52 @@
+/** Whether the pods of Ceph fit on a VM. Pure. */
+import { at, isTrueAt, listAt, mapAt, textAt } from "../../tree/json";
+import type { Json, JsonMap } from "../../tree/json";
+import { SPEC } from "../cephDisks";
+import type { DiskOwner } from "../cephDisks";
+import type { Problem } from "../fault";
+
+export function sizeProblem(
+  values: JsonMap,
+  vm: DiskOwner,
+  daemons: string[],
+): Problem | undefined {
+  const sidecars = isTrueAt(values, SPEC, "logCollector", "enabled") ? ["logcollector"] : [];
+  const all = daemons
+    .flatMap((one) => [one, ...sidecars])
+    .map((one) => requestsOf(values, vm, one));
+  const sum = (resource: string): number =>
+    all.reduce((total, one) => total + amountOf(one[resource]), 0);
+  const [cpu, memoryMiB] = [Math.round(sum("cpu") * 1000) / 1000, sum("memory") / 2 ** 20];
+  const pods = [daemons.join(", "), ...sidecars].join(", each with a ");
+  const problem = (has: string, needs: string, key: string): Problem => ({
+    what: `${vm.hostName} has ${has}, too little for requests of ${needs} (${pods})`,
+    remedy: `raise ${key} of the VM, or lower the requests in ${SPEC}.resources`,
+  });
+  // The kernel and the kubelet keep a part of the memory.
+  if (memoryMiB >= vm.memoryMiB) {
+    return problem(`${vm.memoryMiB}MiB of memory`, `${Math.ceil(memoryMiB)}MiB`, "memory");
+  }
+  return cpu > vm.vcpu ? problem(`${vm.vcpu} vCPU`, String(cpu), "vcpu") : undefined;
+}
+
+/** A node or a device class can have its own requests. The class of a disk is unknown here. */
+function requestsOf(values: JsonMap, { hostName }: DiskOwner, container: string): JsonMap {
+  const all = mapAt(values, SPEC, "resources");
+  const isOsd = container === "osd";
+  if (isOsd && Object.keys(all).some((key) => key.startsWith("osd-"))) return {};
+  const node = listAt(values, SPEC, "storage", "nodes").find((one) => at(one, "name") === hostName);
+  const own = mapAt(node, "resources", "requests");
+  return isOsd && Object.keys(own).length > 0 ? own : mapAt(all, container, "requests");
+}
+
+const UNITS: Record<string, number> = {
+  ...{ "": 1, m: 1e-3, k: 1e3, M: 1e6, G: 1e9, T: 1e12 },
+  ...{ Ki: 2 ** 10, Mi: 2 ** 20, Gi: 2 ** 30, Ti: 2 ** 40 },
+};
+
+/** A number, or a quantity of Kubernetes. 0 for anything else. */
+export function amountOf(value: Json | undefined): number {
+  if (typeof value === "number") return value;
+  const [, digits = "0", unit = ""] = /^(\d+(?:\.\d+)?)([mkKMGT]i?)?$/.exec(textAt(value)) ?? [];
+  return Number(digits) * (UNITS[unit] ?? 0);
+}
