@@ -96,7 +96,9 @@ export const cephReady = (
     if (status.phase !== "Ready") return { why: phase, about };
     const found = await upOsds(objects.list.bind(objects), namespace);
     if (found < osds) return { why: `${phase}, with ${plural(found, "OSD")} up`, about };
-    return needsWrites ? blockedWrites(objects, namespace, name) : undefined;
+    if (!needsWrites) return undefined;
+    if (isStale(object)) return { why: "Rook has not applied its last change yet", about };
+    return blockedWrites(objects, namespace, name);
   },
 });
 
@@ -128,11 +130,15 @@ export async function blockedWrites(
   };
 }
 
+/** After a change, the phase stays Ready until Rook begins with it. */
+function isStale({ metadata: { generation }, status }: KubeObject): boolean {
+  return (ceph.parse(status ?? {}).observedGeneration ?? generation) < generation;
+}
+
 /** Rook keeps a deleted pool as long as it has images. */
-function isPoolPending({ metadata, status }: KubeObject): boolean {
-  const { phase, observedGeneration = metadata.generation } = ceph.parse(status ?? {});
-  const isReady = phase === "Ready" && observedGeneration >= metadata.generation;
-  return !isReady && metadata["deletionTimestamp"] === undefined;
+function isPoolPending(pool: KubeObject): boolean {
+  const isReady = ceph.parse(pool.status ?? {}).phase === "Ready" && !isStale(pool);
+  return !isReady && pool.metadata["deletionTimestamp"] === undefined;
 }
 
 type List = (path: string, query: Record<string, string>) => Promise<KubeObject[]>;

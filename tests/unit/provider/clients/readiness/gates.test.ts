@@ -111,6 +111,11 @@ test("a CephCluster that is Ready needs its OSDs too", async () => {
   expect(await why(gate, cluster("Ready"))).toBe("it is Ready, with 0 OSDs up");
   const up = [ready("Available"), ready("Available")];
   expect(await why(gate, { ...cluster("Ready"), [osds]: up })).toBeUndefined();
+  const changed = {
+    metadata: { generation: 3 },
+    status: { phase: "Ready", observedGeneration: 2 },
+  };
+  expect(await why(gate, { [path]: changed, [osds]: up })).toMatch("not applied its last change");
 });
 
 test("the pools of a CephCluster must take a write", async () => {
