@@ -39,7 +39,6 @@ type cephCluster struct {
 		Generation int    `json:"generation"`
 	} `json:"metadata"`
 	Spec struct {
-		Name          string `json:"name"`
 		FailureDomain string `json:"failureDomain"`
 		Replicated    struct {
 			Size int `json:"size"`
@@ -108,7 +107,7 @@ func (c *cephCluster) isReady() bool {
 }
 
 // createPool fails like Rook's `rbd pool init`, which hangs with fewer failure domains than the
-// pool's min_size. Rook does not write to the pool of the manager.
+// pool's min_size.
 func createPool(ctx context.Context, client *kubeClient, pool *cephCluster) error {
 	meta := pool.Metadata
 	domains, err := countDomains(ctx, client, meta.Namespace, cmp.Or(pool.Spec.FailureDomain, "host"))
@@ -116,7 +115,7 @@ func createPool(ctx context.Context, client *kubeClient, pool *cephCluster) erro
 		return err
 	}
 	status := object{"phase": "Ready", "observedGeneration": meta.Generation}
-	if least := (pool.Spec.Replicated.Size + 1) / 2; domains < least && pool.Spec.Name != ".mgr" {
+	if least := (pool.Spec.Replicated.Size + 1) / 2; domains < least {
 		status = object{"phase": "Failure"}
 		err = fmt.Errorf("a write needs %d failure domains, and Ceph has %d", least, domains)
 	}
