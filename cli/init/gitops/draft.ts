@@ -200,6 +200,7 @@ const RELEASED = new Set([
   "3f52cc2f3c91e6bf1924fb777ced19354ac8f1d24f33350ff7bd7e5a0bd3504c", // cilium.yaml
   "15389a75b7f789e56118f66416a98c67823df3aa626b50f464522752e438aca6", // openebs.yaml
   "27e2b13633db6c1ffc60df5c3d4212a7529e0dfd78dbdbd1805813ab9976e436", // rook-ceph.yaml
+  "fdca9ca63ab20ac2bf70975db5fb40b54251a14d33b0bc7dcb904eb70c8562b0", // rook-ceph.yaml
 ]);
 
 const isReleased = (text: string): boolean =>

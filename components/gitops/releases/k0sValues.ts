@@ -80,7 +80,11 @@ function missingValues(chart: SeedChart, values: JsonMap, network?: Network): Va
         ? ignoredDirectory(values)
         : kubeletDirectory(values, OF_ROOK);
     case "ceph-csi-drivers":
-      return [...kubeletDirectory(values, OF_DRIVERS), ...driverName(values)];
+      return [
+        ...kubeletDirectory(values, OF_DRIVERS),
+        ...driverName(values),
+        ...pluginPriority(values),
+      ];
     default:
       return [];
   }
@@ -144,6 +148,16 @@ function driverName(values: JsonMap): ValueFault[] {
   const what = "Rook's StorageClasses name other drivers, so no volume would be made";
   const remedy = "set the values of Rook's deploy/charts/ceph-csi-drivers/values.yaml";
   return [{ path, what, remedy }];
+}
+
+/** A node that shuts down ends its pods by priority. The chart gives the plugin none. */
+function pluginPriority(values: JsonMap): ValueFault[] {
+  const key = ["nodePlugin", "priorityClassName"];
+  const path = ["operatorConfig", "driverSpecDefaults", ...key];
+  const stated = textAt(values, "drivers", "rbd", ...key) || textAt(values, ...path);
+  if (stated !== "") return [];
+  const what = "when a node shuts down, the CSI plugin would end before it unmounts the volumes";
+  return [{ path, what, remedy: `set ${path.join(".")}: system-node-critical` }];
 }
 
 function ignoredDirectory(values: JsonMap): ValueFault[] {

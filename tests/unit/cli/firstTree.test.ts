@@ -87,7 +87,8 @@ test.each(["values", "releases[0].values"])("a new Ceph without a worker: %s", a
   const chart = { repository: "https://charts", name: "rook-ceph-cluster", version: "1.0.0" };
   const storage = { useAllNodes: false, nodes: [{ name: "nas", devices: [{ name: "sdb" }] }] };
   const release = { chart, values: { cephClusterSpec: { storage } } };
-  const line = `    rookCeph: ${JSON.stringify(key === "values" ? release : { releases: [release] })}`;
+  const seed = key === "values" ? release : { releases: [release] };
+  const line = `    rookCeph: ${JSON.stringify(seed)}`;
   writeFileSync(site, `${text}${line}\n`);
   writeFileSync(place("outputs"), "{}");
   const fault =

@@ -102,7 +102,9 @@ function taintProblem(values: JsonMap, vm: DiskOwner): Problem | undefined {
   const [taint] = pods.flatMap((pod) => barriers(values, vm, [...shared, pod]));
   if (taint === undefined) return undefined;
   return {
-    what: `Ceph does not tolerate the taint ${taintText(taint)} of ${vm.hostName}, so it runs no OSD`,
+    what:
+      `Ceph does not tolerate the taint ${taintText(taint)} of ${vm.hostName}, ` +
+      "so it runs no OSD",
     remedy: tolerate(taint.key, shared.length > 0 ? shared : pods),
   };
 }

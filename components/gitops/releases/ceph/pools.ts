@@ -49,7 +49,7 @@ function missingLabels(domain: string, nodes: readonly OsdNode[]): Misfit[] {
   return missing.map(({ vm, path }) => ({
     path,
     what: `${vm.hostName} is in no ${domain}, so pools with this failureDomain do not use its OSDs`,
-    remedy: `add ${labelOf(domain)} to the labels of the VM, with a value other than ${vm.hostName}`,
+    remedy: `add ${labelOf(domain)} to the VM's labels, with a value other than ${vm.hostName}`,
     isFatal: missing.length === nodes.length,
   }));
 }

@@ -167,6 +167,10 @@ spec:
         cmd-reporter:
           requests:
             cpu: 50m
+        # One runs beside each daemon.
+        logcollector:
+          requests:
+            cpu: 10m
       storage:
         useAllNodes: false
         useAllDevices: false

@@ -189,7 +189,7 @@ test("unedited files of an earlier release get today's values", async () => {
   const added = Object.entries({
     cilium: / +rollOutPods: true\n[^]*rollOutPods: true\n/,
     openebs: / +analytics:\n +enabled: false\n/,
-    "rook-ceph": / +cmd-reporter:\n +requests:\n +cpu: 50m\n/,
+    "rook-ceph": / +cmd-reporter:[^]*?logcollector:\n +requests:\n +cpu: 10m\n/,
   }).map(([name, lines]) => ({ file: `site/gitops/infrastructure/${name}.yaml`, lines }));
   for (const { file, lines } of added) put(file, read(file).replace(lines, ""));
   expect((await flux("1")).failure).toBeUndefined();

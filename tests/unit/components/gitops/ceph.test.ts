@@ -28,13 +28,21 @@ const TAINTED: Vm = { taints: [{ key: "gpu", value: "", effect: "NoSchedule" }] 
 type Vm = Partial<DiskOwner>;
 
 /** The warnings. Rejects with the refusal. */
-async function check(text: string, vms: Vm[] = [{}], isInstalled = false): Promise<string> {
+async function check(
+  text: string,
+  vms: Vm[] = [{}],
+  isInstalled = false,
+  first: object = {},
+): Promise<string> {
   const all = vms.map((vm, at) => ({
     ...{ ...STORAGE_WORKER, hostName: `kw${at + 1}`, hypervisor: `hv${at + 1}` },
     ...vm,
   }));
   const helmReleases = [{ namespace: "rook-ceph", name: "rook-ceph-cluster" }];
-  const seeds = [{ name: "rookCeph" as const, helmReleases, releases: [], timeoutSeconds: 1 }];
+  const firstValues = { "rook-ceph/rook-ceph-cluster": first };
+  const seeds = [
+    { name: "rookCeph" as const, helmReleases, firstValues, releases: [], timeoutSeconds: 1 },
+  ];
   const tree = { directory: treeOf({ "cluster/rook.yaml": text }), path: "cluster" };
   const warnings: string[] = [];
   const model = { tree, branch: "main", settings: {}, seeds };
@@ -68,7 +76,7 @@ test.each<[string, string, Vm, string]>([
     "placement:",
   ],
   ["requests of 3884MiB .osd, mon, mgr, each", TEMPLATE, { memoryMiB: 3840 }, "name: kw1"],
-  ["4 vCPU, too little", TEMPLATE.replace("200m", "4500m"), {}, "name: kw1"],
+  ["4 vCPU, too little for requests of 4.73 ", TEMPLATE.replace("200m", "4500m"), {}, "name: kw1"],
 ])("a new Ceph is refused, and one that runs is not: %s", async (what, text, vm, place) => {
   const line = text.split("\n").findIndex((one) => one.endsWith(place)) + 1;
   const fault = new RegExp(`rook.yaml:${line} HelmRelease .*${what}`);
@@ -127,6 +135,13 @@ test("labels that Rook rejects cause a warning", async () => {
   expect(await check(TEMPLATE, [vm("a", "r"), vm("b", "r")])).toMatch("r is in a and in b");
   expect(await check(TEMPLATE, [vm("a", "r"), vm("b", "a")])).toMatch("a is a zone and a rack");
   expect(await check(TEMPLATE, [vm("a", "r"), vm("b", "s")])).toBe("");
+});
+
+test("a fault of firstValues names the site, and not the tree", async () => {
+  const first = { cephBlockPools: [{ name: "p", spec: { replicated: { size: 3 } } }] };
+  await expect(check(TEMPLATE, [{}], false, first)).rejects.toThrow(
+    "gitops.seeds.rookCeph.firstValues.cephBlockPools[0].spec.replicated.size: the pool p",
+  );
 });
 
 test("an imported node may have its zone, and is never refused", async () => {

@@ -234,6 +234,7 @@ describe("values that k0s needs", () => {
     expect(says(chart("ceph-csi-drivers"), {})).toEqual([
       expect.stringMatching(/^set operatorConfig\..*: \/var\/lib\/k0s\/kubelet$/),
       expect.stringContaining("Rook's deploy/charts/ceph-csi-drivers/values.yaml"),
+      expect.stringContaining("nodePlugin.priorityClassName: system-node-critical"),
     ]);
   });
 
