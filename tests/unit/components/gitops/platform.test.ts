@@ -218,7 +218,7 @@ describe("values that k0s needs", () => {
       network,
     };
     expect((await readSeeds([seed], undefined, new Map())).warnings).toEqual([
-      expect.stringMatching(/^gitops.seeds.cilium: values.k8sServicePort: .*Talos.*: 7443$/),
+      expect.stringMatching(/^site gitops.seeds.cilium.values.k8sServicePort: .*Talos.*: 7443$/),
     ]);
   });
 
@@ -234,6 +234,7 @@ describe("values that k0s needs", () => {
     expect(says(chart("ceph-csi-drivers"), {})).toEqual([
       expect.stringMatching(/^set operatorConfig\..*: \/var\/lib\/k0s\/kubelet$/),
       expect.stringContaining("Rook's deploy/charts/ceph-csi-drivers/values.yaml"),
+      expect.stringContaining("nodePlugin.priorityClassName: system-node-critical"),
     ]);
   });
 
