@@ -54,7 +54,7 @@ export const needsPassword = ({ seeds, flux }: GitOpsModel): boolean =>
 export async function readSiteGitOps(
   gitOps: GitOpsModel,
   site: Machines,
-  siteFile: string | undefined,
+  siteFile?: string,
 ): Promise<SiteGitOps> {
   const disks = disksOf(site.vms, site.hypervisors);
   const secrets = configured();
