@@ -16,14 +16,14 @@ export interface Paths {
  * Other references stay.
  */
 export function absoluteFlake(reference: string, directory: string): string {
-  const [, scheme, path] = LOCAL.exec(reference) ?? [];
+  const [, scheme, path, query = ""] = LOCAL.exec(reference) ?? [];
   if (path === undefined) return reference;
   // Nix takes a reference without a scheme as a path, not as a URL.
-  if (scheme === undefined) return resolve(directory, path);
-  return `${scheme}${resolve(encodePath(directory), encodeStated(path))}`;
+  if (scheme === undefined) return resolve(directory, path) + query;
+  return `${scheme}${resolve(encodePath(directory), encodeStated(path))}${encodeStated(query)}`;
 }
 
-const LOCAL = /^(path:|git\+file:)?((?:\.{1,2}(?:\/|$)|\/).*)$/;
+const LOCAL = /^(path:|git\+file:)?(\.$|\.\.|\.{0,2}\/[^?]*)(\?.*)?$/;
 
 /** Whether the reference is a name that Nix looks up in its registry. */
 export function isIndirect(reference: string): boolean {

@@ -11,7 +11,8 @@ export interface Measured {
   cores: number;
   /** Whether shellcheck and pandoc are stubs, on both sides. */
   hasStubs: boolean;
-  passes: Record<"cold" | "editNotCommitted" | "editCommitted", Pass>;
+  /** All others are edits of one VM. */
+  passes: Record<string, Pass> & { cold: Pass };
   /** Passes that must not evaluate. */
   cached: Record<string, Pass>;
   /** A plain `nix eval` of the edited VM. */
@@ -20,30 +21,38 @@ export interface Measured {
   plain: Usage & { systems: number; source: string };
 }
 
+export type Flakes = Record<"template" | "usual", Measured>;
+
 const rounded = (value: number): number => Math.round(value * 100) / 100;
 
-export function evaluationFiguresOf(measured: Measured) {
+export function evaluationFiguresOf({ template, usual }: Flakes) {
+  return { evaluation: { ...figuresOf(template), usual: figuresOf(usual) } };
+}
+
+function figuresOf(measured: Measured) {
   const { systems, passes, cached, oneSystem, plain } = measured;
-  const edits = [passes.editNotCommitted, passes.editCommitted];
+  const edits = Object.values(passes).filter((one) => one !== passes.cold);
   const editSeconds = Math.max(...edits.map((one) => one.processorSeconds));
   const scaledSeconds = (plain.processorSeconds * systems) / plain.systems;
   const all = [...Object.values(passes), ...Object.values(cached)];
   const note = `measured on ${plain.systems} systems, and scaled to ${systems}`;
   return {
-    evaluation: {
       ...measured,
-      /** Of the slower edit. */
+      /** Of the slowest edit. */
       oneEditToOneSystem: rounded(editSeconds / oneSystem.processorSeconds),
       coldToPlain: rounded(passes.cold.processorSeconds / scaledSeconds),
       peakMiB: Math.max(...all.map((one) => one.peakMiB)),
       coresUsed: rounded(passes.cold.processorSeconds / passes.cold.wallSeconds),
       needlessEvaluations: Object.values(cached).reduce((sum, one) => sum + one.evaluations, 0),
       plain: { ...plain, scaledSeconds: rounded(scaledSeconds), note },
-    },
   };
 }
 
 export function evaluationTable({ evaluation }: ReturnType<typeof evaluationFiguresOf>): string {
+  return `the template\n\n${tableOf(evaluation)}\na usual flake\n\n${tableOf(evaluation.usual)}`;
+}
+
+function tableOf(evaluation: ReturnType<typeof figuresOf>): string {
   const { passes, cached, oneSystem, plain } = evaluation;
   const row = (name: string, one: Usage & { evaluations?: number }): string =>
     `| ${name} | ${one.processorSeconds.toFixed(1)} | ${one.wallSeconds.toFixed(1)} | ` +

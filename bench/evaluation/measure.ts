@@ -1,5 +1,5 @@
 /** Evaluations of a site with the real nixpkgs: cold, after edits, and by a plain `nix eval`. */
-import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import { run } from "../../lab/command";
@@ -9,17 +9,18 @@ import { step } from "../../lab/progress";
 import { encodePath } from "../../site/flakePath";
 import { USAGE, type Options } from "../options";
 import { passCommand } from "./command";
-import { pass, type Measured, type Pass } from "./figures";
+import { pass, type Flakes, type Measured, type Pass } from "./figures";
 import { STUBS_FILE, asInput, completionOf, currentModules, modulesAt } from "./inputs";
 import { Repository, SITE_FILE } from "./repository";
 import { EDITED, hypervisorsOf, sampleOf, withKey } from "./site";
 import { usageOf, type Usage } from "./usage";
+import { addHabits, moduleOf } from "./usual";
 
 /** The release that evaluated all systems with one plain `nix eval`. */
 const PLAIN_COMMIT = "b19cacdc";
 const TIMEOUT_SECONDS = 3600;
 
-export async function measureEvaluation({ sizes: [systems], inputs }: Options): Promise<Measured> {
+export async function measureEvaluation({ sizes: [systems], inputs }: Options): Promise<Flakes> {
   if (systems === undefined || inputs === undefined) throw new Error(USAGE);
   await ensureNix();
   const scratch = mkdtempSync(join(tmpdir(), "pulumi-microvm-bench-"));
@@ -32,8 +33,7 @@ export async function measureEvaluation({ sizes: [systems], inputs }: Options): 
   }
 }
 
-async function measureIn(scratch: string, systems: number, inputs: Inputs): Promise<Measured> {
-  const repository = new Repository(scratch);
+async function measureIn(scratch: string, systems: number, inputs: Inputs): Promise<Flakes> {
   const { nixpkgs, microvm, k0s } = directoriesOf(inputs);
   const changes = completionOf(nixpkgs);
   const hasStubs = STUBS_FILE in changes;
@@ -44,7 +44,19 @@ async function measureIn(scratch: string, systems: number, inputs: Inputs): Prom
     "k0s-nix": await asInput(k0s, at("k0s-nix")),
     "pulumi-microvm": await asInput(currentModules(join(scratch, "modules")), at("modules")),
   }));
-  await step("locking the flake", () => repository.create(systems, urls));
+  const machine = { systems, cores: availableParallelism(), hasStubs };
+  const measure = async (name: keyof Flakes): Promise<Measured> => {
+    const repository = new Repository(join(scratch, name));
+    await step(`locking the ${name} flake`, async () => {
+      await repository.create(systems, urls);
+      if (name === "usual") await addHabits(repository, systems, at("secrets"));
+    });
+    return { ...machine, ...(await measureFlake(repository, join(scratch, name), systems)) };
+  };
+  return { usual: await measure("usual"), template: await measure("template") };
+}
+
+async function measureFlake(repository: Repository, scratch: string, systems: number) {
   const passOf = (title: string): Promise<Pass> => step(title, () => evaluate(repository, scratch));
   const edit = (key: string, value: unknown): void =>
     repository.edit(SITE_FILE, (text) => withKey(text, key, value));
@@ -59,6 +71,11 @@ async function measureIn(scratch: string, systems: number, inputs: Inputs): Prom
   edit("memory", "24GiB");
   await repository.commit();
   const editCommitted = await passOf("an edit, committed");
+  const passes: Measured["passes"] = { cold, editNotCommitted, editCommitted };
+  if (existsSync(join(repository.directory, moduleOf(EDITED)))) {
+    repository.edit(moduleOf(EDITED), (text) => text.replace("8080", "8081"));
+    passes["editOfOwnModule"] = await passOf("an edit of its own module");
+  }
   const one = `.machines.${EDITED}`;
   const oneSystem = await step("plain, one system", () => plainEval(repository, one, []));
 
@@ -72,8 +89,7 @@ async function measureIn(scratch: string, systems: number, inputs: Inputs): Prom
   cached["unreadFile"] = await passOf("a file that Nix does not read");
 
   const plain = await measurePlain(repository, join(scratch, "plain"), systems);
-  const passes = { cold, editNotCommitted, editCommitted };
-  return { systems, cores: availableParallelism(), hasStubs, passes, cached, oneSystem, plain };
+  return { passes, cached, oneSystem, plain };
 }
 
 const siteOf = ({ directory }: Repository): string => join(directory, ".site", "prod");

@@ -47,6 +47,10 @@ export class Repository {
         .replace("microvm.url", 'microvm.inputs.spectrum.follows = "k0s-nix"; $&'),
     );
     await this.run("git", "init", "--quiet");
+    await this.lock();
+  }
+
+  async lock(): Promise<void> {
     await this.commit();
     await this.run("nix", "flake", "lock");
     await this.commit();

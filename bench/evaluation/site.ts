@@ -10,7 +10,7 @@ const namesOf = (prefix: string, count: number): string[] =>
 export const hypervisorsOf = (systems: number): string[] => namesOf("hv", Math.ceil(systems / 10));
 
 /** By profile. 30 systems have 3 controllers, 18 workers and 6 VMs without a role. */
-function vmsOf(systems: number): Record<string, string[]> {
+export function vmsOf(systems: number): Record<string, string[]> {
   const controller = namesOf("kc", systems < 30 ? 1 : 3);
   const service = namesOf("s", Math.floor(systems / 5));
   const others = hypervisorsOf(systems).length + controller.length + service.length;

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { z } from "zod";
 import { messageOf } from "../../contract/errors";
 import { outputOf } from "../../contract/process";
-import { evaluateBatch, nixMessage } from "./nix";
+import { evaluateBatch, nixMessage, nixValue } from "./nix";
 import type { References, Run } from "./nix";
 import { parseWarnings } from "./warnings";
 
@@ -108,10 +108,13 @@ export class Batch {
     return Number(kiB ?? 0) / 1024;
   }
 
-  /** With SIGKILL, because Nix ignores other signals while it computes. Its store stays valid. */
+  /**
+   * With SIGKILL, because Nix ignores other signals while it computes. Its store stays valid. After
+   * its last system, it ends by itself.
+   */
   stop(): void {
     const pid = this.pid();
-    if (pid === undefined || this.isStopped) return;
+    if (pid === undefined || this.isStopped || this.pending.length === 0) return;
     try {
       this.isStopped = process.kill(pid, "SIGKILL");
     } catch {
@@ -158,12 +161,11 @@ export class Batch {
 
 /** The function for `--apply`. It traces the outline, and then each system in the given order. */
 function selection(systems: readonly SystemName[], marker: string): string {
-  const json = JSON.stringify(systems.map(({ kind, name }) => ({ kind, name })));
   return `output: with builtins; let
   report = value: trace "${marker} \${toJSON value}";
   all = { inherit (output) machines; hypervisors = output.hypervisors or { }; };
   version = output.version or null;
-  wanted = fromJSON "${json.replace(/["\\$]/g, "\\$&")}";
+  wanted = ${nixValue(systems.map(({ kind, name }) => ({ kind, name })))};
   add = done: { kind, name }: let value = all.\${kind}.\${name}; in
     report value (done // { \${kind} = done.\${kind} // { \${name} = value; }; });
 in report (mapAttrs (_: attrNames) all // { inherit version; })

@@ -3,11 +3,14 @@
  * one process share the work for nixpkgs, so a process continues until the memory is used up. A
  * new process then takes the rest of its list.
  */
+import { existsSync } from "node:fs";
 import { availableParallelism } from "node:os";
+import { dirname } from "node:path";
 import { plural } from "../../contract/plural";
 import { Batch } from "./batch";
 import type { EvaluatedSystem, Outline, SystemName } from "./batch";
 import type { References, Run } from "./nix";
+import { derivationsIn } from "./output";
 
 export type { EvaluatedSystem, Outline, SystemName } from "./batch";
 
@@ -71,11 +74,17 @@ export async function evaluateSystems(
     while (running.size < processes && !faults.isGeneral) {
       const next = queue.shift();
       if (next === undefined) return;
-      const batch = new Batch(next, onDone);
+      const late: EvaluatedSystem[] = [];
+      const batch = new Batch(next, (one) => (isWritten(one) ? onDone(one) : late.push(one)));
       running.add(batch);
       const message = await batch.evaluate(run, references, heapOf(limits.memoryMiB / processes));
       running.delete(batch);
       outline ??= batch.outline;
+      const wasCut = batch.isStopped || (message !== undefined && batch.pending.length > 0);
+      for (const system of late) {
+        if (wasCut && !isWritten(system)) queue.push([system]);
+        else onDone(system);
+      }
       if (message !== undefined) faults.add(message, batch.outline && batch.pending.shift());
       // Its first system did not fit beside the other processes.
       if (batch.isStopped && batch.done === 0) processes = Math.max(1, processes - 1);
@@ -85,8 +94,16 @@ export async function evaluateSystems(
   };
 
   await watched(Promise.all(queue.map(() => Promise.resolve().then(work))), running, limits);
-  if (outline === undefined || faults.any()) throw new Error(faults.text(queue.flat().length));
+  if (outline === undefined || faults.any()) throw faults.error(queue.flat().length);
   return outline;
+}
+
+/**
+ * Determinate Nix writes derivations in the background, so a process that is killed can lose some.
+ * A store that is not visible here cannot be checked.
+ */
+function isWritten(system: EvaluatedSystem): boolean {
+  return (derivationsIn(system) ?? []).every((one) => existsSync(one) || !existsSync(dirname(one)));
 }
 
 /** The heap that Nix fills before its first garbage collection. It needs other memory too. */
@@ -126,14 +143,26 @@ export function toStop<T extends { done: number }>(
   return bySize.find(({ done }) => done > 0) ?? (bySize.length > 1 ? bySize.at(-1) : undefined);
 }
 
+export class EvaluationError extends Error {
+  constructor(
+    message: string,
+    /** Nix's message for each process that has failed. */
+    readonly failures: readonly { system: SystemName | undefined; message: string }[],
+  ) {
+    super(message);
+  }
+}
+
 /** Nix's messages, one for each cause. */
 class Faults {
   /** Whether the other systems would probably fail in the same way. */
   isGeneral = false;
+  private readonly failures: EvaluationError["failures"][number][] = [];
   private readonly byCause = new Map<string, { names: string[]; message: string }>();
 
   /** Without a system, the flake itself has failed. */
   add(message: string, system: SystemName | undefined): void {
+    this.failures.push({ system, message });
     const cause = message.slice(Math.max(0, message.lastIndexOf("error:")));
     const fault = this.byCause.get(cause) ?? { names: [], message };
     this.isGeneral ||= system === undefined || this.byCause.has(cause);
@@ -145,13 +174,13 @@ class Faults {
     return this.byCause.size > 0;
   }
 
-  text(skipped: number): string {
+  error(skipped: number): EvaluationError {
     const faults = [...this.byCause.values()];
     const texts = faults.map(({ names, message }) =>
       names.length === 0 ? message : `${names.sort().join(", ")}: ${message}`,
     );
     const hasNames = faults.some(({ names }) => names.length > 0);
     const rest = hasNames && skipped > 0 ? [`Not evaluated: ${plural(skipped, "system")}.`] : [];
-    return [...texts.sort(), ...rest].join("\n");
+    return new EvaluationError([...texts.sort(), ...rest].join("\n"), this.failures);
   }
 }

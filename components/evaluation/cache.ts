@@ -2,6 +2,7 @@
  * The cache of evaluations on the operator's machine. Each file is about one system or the outline
  * of a flake's output, and is named by its key. A file that cannot be used counts as absent.
  */
+import { createHash } from "node:crypto";
 import { mkdirSync, readFileSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { statSync, utimesSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
@@ -18,10 +19,21 @@ export function cacheDirectory(environment: NodeJS.ProcessEnv = process.env): st
   return join(cache, "pulumi-microvm", "evaluations");
 }
 
+export const sha256 = (data: string | Buffer): string =>
+  createHash("sha256").update(data).digest("hex");
+export const hashOf = (value: unknown): string => sha256(JSON.stringify(value));
+
 const texts = z.array(z.string());
-const obstacle = z.object({ place: z.string(), reason: z.string() });
+const hashes = z.record(z.string(), z.string());
+const obstacle = z.object({
+  place: z.string(),
+  reason: z.string(),
+  remedy: z.string(),
+  scope: z.enum(["names", "site", "tree"]),
+});
+const names = z.object({ near: z.string(), all: z.string() }).optional();
 const entry = z.union([
-  z.object({ system: z.object({ value: z.unknown(), warnings: texts }) }),
+  z.object({ system: z.object({ value: z.unknown(), warnings: texts }), names }),
   z.object({
     outline: z.object({
       version: z.unknown(),
@@ -29,9 +41,11 @@ const entry = z.union([
       hypervisors: texts,
       warnings: texts,
     }),
+    names,
   }),
   /** The system needs a wider key than this one. */
   z.object({ obstacle }),
+  z.object({ lastPass: z.object({ files: hashes, flakeLines: texts, systems: hashes }) }),
 ]);
 export type CacheEntry = z.infer<typeof entry>;
 

@@ -1,53 +1,33 @@
 /**
- * Whether code could notice the sealed copy in a way that no token shows. That code needs a path as
- * a value: a path that is only imported or read leads nowhere else. Pure.
+ * Whether the result of the sealed copy must be compared with that of the flake itself. It must,
+ * unless the flake is so simple that its code never learns where a file is. Pure.
  */
-import { modulePathsOf } from "./groups";
-import { ancestorsOf } from "./reach";
-import type { Entry, Reach } from "./reach";
-import type { Token } from "./tokens";
+import type { Inputs } from "./identity";
+import { literalsIn } from "./reach";
+import type { Literal, Reach } from "./reach";
+import { OF_SOME_TREES } from "./seal";
+import { FETCHERS } from "./sight";
 
-/** The inputs of the template. reach.ts lists their functions that leave a given path. */
-const KNOWN_INPUTS = ["nixpkgs", "microvm", "k0s-nix", "pulumi-microvm"];
-/** Functions that give only the content of a path. */
-const READERS = ["import", "readFile", "readDir", "pathExists", "importJSON", "importTOML"];
-/** Functions whose result depends on a text, and need not contain it. */
-const CUTTERS = [
-  ...["hashString", "substring", "stringLength", "stringToCharacters", "replaceStrings"],
-  ...["match", "split", "splitString", "hasInfix", "hasPrefix", "removePrefix"],
-];
+/** Besides a path, these tell of the tree: the flake, positions, and the records of modules. */
+const SOURCES = new Set([
+  ...["self", ...OF_SOME_TREES],
+  ...["__curPos", "unsafeGetAttrPos", "__unsafeGetAttrPos"],
+  ...["options", "evalModules", "extendModules"],
+  ...FETCHERS,
+]);
 
-/** `inputs` are the names of the flake's inputs, without `site`. */
-export function isInDoubt(reach: Reach, inputs: string[]): boolean {
-  const files = [...reach.tokens.values()];
-  const names = new Set(files.flat().flatMap(({ kind, text }) => (kind === "name" ? text : [])));
-  const cutsPaths = names.has("toString") && CUTTERS.some((name) => names.has(name));
-  if (!cutsPaths && inputs.every((name) => KNOWN_INPUTS.includes(name))) return false;
-  const modules = new Set(modulePathsOf(reach));
-  return files.some((tokens) =>
-    tokens.some(
-      (token, index) => reach.prefixes.has(token) && !modules.has(token) && !isRead(tokens, index),
-    ),
+export function isInDoubt(reach: Reach, inputs: Inputs): boolean {
+  // After `import`, the `imports` of a file are values like any other.
+  const hasModules = (file: string): boolean =>
+    literalsIn(reach, file).some(({ use }) => use === "module");
+  const isSimple = ({ use, named }: Literal): boolean =>
+    use === "module" || use === "read" || (use === "import" && !named.some(hasModules));
+  return (
+    inputs.further.length > 0 ||
+    [...reach.code.values()].some(
+      ({ tokens, literals }) =>
+        !literals.every(isSimple) ||
+        tokens.some(({ text }, i) => SOURCES.has(text) && tokens[i + 1]?.text !== "="),
+    )
   );
-}
-
-function isRead(tokens: Token[], index: number): boolean {
-  const textAt = (at: number): string => tokens[at]?.text ?? "";
-  if (READERS.includes(textAt(index - 1))) return true;
-  if (textAt(index - 1) === "${" && textAt(index + 1) === "}") return true;
-  let first = index;
-  while (tokens[first - 1]?.kind === "path") first -= 1;
-  return [3, 2, 1].map((back) => textAt(first - back)).join("") === "imports=[";
-}
-
-/**
- * A trap for each name that the copy of `files` omits from the directories above them. Code that
- * leaves its path then sees the true names, and fails if it reads one or looks into it.
- */
-export function trapsAround(files: Iterable<string>, { listings }: Reach): Map<string, Entry> {
-  const kept = new Set(files);
-  const above = new Set([...kept].flatMap(ancestorsOf));
-  const beside = [...above].flatMap((directory) => listings.get(directory) ?? []);
-  const omitted = beside.filter((path) => !kept.has(path) && !above.has(path));
-  return new Map(omitted.sort().map((path) => [path, { kind: "trap" }]));
 }

@@ -5,20 +5,17 @@
  * The flake has the output `pulumiMicrovm` (docs/nixos.md) and the input `site`. That input
  * is overridden by a directory with site.json, so that the flake repeats nothing of the YAML.
  */
-import { existsSync, mkdirSync, renameSync, writeFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { messageOf } from "../../contract/errors";
 import * as pulumi from "../sdk/pulumi";
-import { decodePath, encodePath } from "../../site/flakePath";
+import { decodePath } from "../../site/flakePath";
 import type { SiteModel } from "../../site/model";
 import { siteFiles } from "../../site/siteJson";
 import type { SystemName } from "./batches";
 import { withHint } from "./hint";
-import { identityOf, lacksSite } from "./identity";
-import type { Identity } from "./identity";
-import { readIfExists } from "./cache";
-import { findProgram, metadata, runDirectly, runLocally } from "./nix";
-import type { Program, References, Run } from "./nix";
+import { findProgram, runDirectly, runLocally } from "./nix";
+import type { Program, Run } from "./nix";
 import { faultsOf, outputFrom, parseOutput } from "./output";
 import type { FlakeOutput } from "./output";
 import { Pass } from "./pass";
@@ -26,10 +23,15 @@ import { engineReport } from "./report";
 import type { Report } from "./report";
 import { scopesOf } from "./scopes";
 import { secretLines, warningsOf, withoutSecrets } from "./warnings";
-import { watchTree } from "./workTree";
+import { privateSite, writeSite } from "./siteInput";
+import { sourceOf, withoutLinks } from "./source";
+import { withScratch } from "./tree";
 import { upward } from "../project/siteFile";
 
 export type { FlakeOutput, HypervisorSystem, Machine } from "./output";
+
+/** With the value `plain`, Nix evaluates the flake itself, without a copy and a cache. */
+const PLAIN_VARIABLE = "PULUMI_MICROVM_EVALUATION";
 
 /**
  * What the flake builds for the site, from the cache or else from Nix. Logs each warning of the
@@ -45,23 +47,27 @@ export async function evaluateSite(
   report: Report = engineReport,
 ): Promise<FlakeOutput> {
   const { flake } = model;
-  const files = siteFiles(model);
-  for (const [name, text] of Object.entries(files)) writeSiteFile(directory, name, text);
+  const site = writeSite(directory, siteFiles(model));
   const nix = requireNix();
   const fault = missingFlake(flake);
   if (fault !== undefined) throw new pulumi.RunError(fault);
+  const isPlain = wantsPlain();
 
-  const stated = { flake, site: `path:${encodePath(directory)}` };
-  const identity = await identify(inspect, stated, directory);
-  const pass = new Pass(systemsOf(model), identity && scopesOf(identity, files, nix), run, report);
-  const json = await pass
-    .complete(identity?.references ?? stated, () =>
-      watchTree(identity, () => identify(inspect, stated, directory)),
-    )
-    .catch((error: unknown) => {
+  const json = await withScratch(async (scratch) => {
+    const stated = { flake: withoutLinks(flake), site: privateSite(join(scratch, "site"), site) };
+    const source = await sourceOf(inspect, stated, scratch);
+    const { identity } = source;
+    if (source.note !== undefined) report.note(source.note);
+    const scopes = isPlain ? undefined : identity && scopesOf(identity, site, nix, inspect);
+    const pass = new Pass(systemsOf(model), scopes, source, run, report);
+    const complete = await pass.complete(directory).catch((error: unknown) => {
       const message = withHint(flake, messageOf(error));
       throw new pulumi.RunError(`${flake} could not be evaluated:\n${message}`);
     });
+    const why = isPlain ? `${PLAIN_VARIABLE} is plain` : source.fault;
+    if (why !== undefined) report.note(`the cache of evaluations is off: ${why}`);
+    return complete;
+  });
 
   const output = required(outputFrom(json), flake);
   requireAll(output, model);
@@ -91,25 +97,13 @@ function systemsOf({ vms, hypervisors }: SiteModel): SystemName[] {
   ];
 }
 
-/**
- * The identity of the evaluation. Undefined if it cannot be cached. The evaluation itself reports
- * faults of the flake, except a missing input `site`, which would not make it fail.
- */
-async function identify(
-  inspect: Run,
-  references: References,
-  directory: string,
-): Promise<Identity | undefined> {
-  const text = await metadata(inspect, references).catch(() => undefined);
-  if (text === undefined) return undefined;
-  if (lacksSite(text)) throw new pulumi.RunError(withoutInput(references.flake));
-  return identityOf(text, directory);
+function wantsPlain(): boolean {
+  const value = process.env[PLAIN_VARIABLE] ?? "";
+  if (value === "" || value === "plain") return value === "plain";
+  throw new pulumi.RunError(
+    `${PLAIN_VARIABLE} is ${JSON.stringify(value)}; set it to plain, or unset it`,
+  );
 }
-
-const withoutInput = (flake: string): string =>
-  `${flake}: its flake.nix has no input \`site\`, so the site file would have no effect; add ` +
-  '`inputs.site = { url = "path:./site"; flake = false; };`, commit the empty site of the ' +
-  "template as site/site.json, and pass `site` to mkSite";
 
 function required(output: FlakeOutput | { fault: string }, flake: string): FlakeOutput {
   if (!("fault" in output)) return output;
@@ -126,17 +120,6 @@ export function requireEntry<T>(all: Record<string, T>, name: string): T {
 function requireAll(output: FlakeOutput, model: SiteModel): void {
   const faults = faultsOf(output, model);
   if (faults.length > 0) throw new pulumi.RunError(`${model.flake}: ${faults.join("\n  ")}`);
-}
-
-/** Writes only if the text differs, and atomically. */
-function writeSiteFile(directory: string, name: string, text: string): void {
-  mkdirSync(directory, { recursive: true });
-  const file = join(directory, name);
-  if (readIfExists(file) === text) return;
-  // Beside the directory, since Nix hashes everything in it.
-  const unfinished = `${directory}.${process.pid}`;
-  writeFileSync(unfinished, text);
-  renameSync(unfinished, file);
 }
 
 /** Undefined if the flake is elsewhere, or if its flake.nix exists. */

@@ -23,7 +23,7 @@ export function withHint(flake: string, message: string): string {
   const hint = NO_NETWORK.some((pattern) => pattern.test(error))
     ? "Nix cannot download an input of the flake. Check the network and the proxy of this " +
       "machine. `pulumi-microvm validate --no-flake` checks the site file without them."
-    : (outdatedHint(error) ?? untrackedHint(flake, error));
+    : (outdatedHint(error) ?? revisionHint(error) ?? untrackedHint(flake, error));
   return hint === undefined ? message : `${message}\n  ${hint}`;
 }
 
@@ -31,6 +31,12 @@ const outdatedHint = (error: string): string | undefined =>
   /site\.json has version \d+; mkSite supports/.test(error)
     ? "The site has keys that the flake's input pulumi-microvm does not know. Update that input " +
       "to the version of this program: docs/operations.md#upgrade-pulumi-microvm."
+    : undefined;
+
+const revisionHint = (error: string): string | undefined =>
+  /error: attribute '(rev|shortRev|revCount|dirtyRev|dirtyShortRev)' missing/.test(error)
+    ? "If this is the revision of `self`: Nix gives a commit none while the input `site` is " +
+      "overridden. Remove it, or add a default, as in `self.rev or self.dirtyRev or null`."
     : undefined;
 
 /** Only for a file that is on the disk: `git add` does not help with a mistyped name. */

@@ -1,40 +1,46 @@
 /**
- * What `nix flake metadata` says about a flake: its tree, its inputs and the directory of the site.
+ * What `nix flake metadata` says about a flake: its tree and its inputs.
  * Pure, except that it reads files of the flake in the store.
  */
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
-import { decodePath, encodePath } from "../../site/flakePath";
-import type { References } from "./nix";
-import type { Obstacle } from "./reach";
-import type { Inputs } from "./seal";
+import { readIfExists } from "./cache";
+import type { Obstacle } from "./report";
+import { tokensOf } from "./tokens";
 
 export interface Identity {
-  /** The flake and the input `site`. Each names its content, unless there is a `workTree`. */
-  references: References;
   /** The hash of the tree, with its revision and its time. */
   locked: Locked;
-  /** The copy of the tree in the store, if this Nix makes one. */
-  source: string | undefined;
+  /** The copy of the tree in the store. */
+  source: string;
   /** The directory of flake.nix in the tree. */
   directory: string;
-  /** The repository, if it has uncommitted changes. No reference names that content. */
-  workTree: string | undefined;
   inputs: Inputs;
   /** False if an input may resolve to another one when Nix evaluates the flake itself. */
   areInputsLocked: boolean;
   /** An input that can read the tree or the site. */
   obstacle: Obstacle | undefined;
-  /** Of the content of the site's directory. Its path and its times do not matter. */
-  siteHash: string;
 }
+
+/** The flake's locked inputs, without `site`. */
+export interface Inputs {
+  names: string[];
+  lockFile: string;
+  /** The input that is a copy of this package in the tree. */
+  vendored: { name: string; path: string } | undefined;
+  /** Those that the template lacks, with their own inputs. */
+  further: { name: string; locked: Locked }[];
+}
+
+const OF_THE_TEMPLATE = ["nixpkgs", "microvm", "k0s-nix", "pulumi-microvm"];
 
 const locked = z.looseObject({
   type: z.string(),
   narHash: z.string().optional(),
   rev: z.string().optional(),
+  lastModified: z.number().optional(),
   dir: z.string().optional(),
   path: z.string().optional(),
   url: z.string().optional(),
@@ -54,73 +60,72 @@ type LockGraph = z.infer<typeof lockFile>;
 const metadata = z.looseObject({
   url: z.string(),
   path: z.string().optional(),
+  /** What the user has stated, after a lookup in the registry. */
+  resolved: locked.optional(),
   locked,
   locks: lockFile,
 });
+export type Metadata = z.infer<typeof metadata>;
 
-/**
- * `text` is the JSON of `nix flake metadata`. Undefined, so nothing is cached, if it lacks the hash
- * of the tree, of an input or of the site.
- */
-export function identityOf(text: string, siteDirectory: string): Identity | undefined {
-  const found = parse(text);
-  if (found?.locked.narHash === undefined) return undefined;
-  const { root, nodes } = found.locks;
-  const { site, ...others } = nodes[root]?.inputs ?? {};
-  const siteHash = typeof site === "string" ? nodes[site]?.locked?.narHash : undefined;
-  if (siteHash === undefined) return undefined;
-  const workTree = isPinned(found.locked) ? undefined : localPath(found.locked);
-  if (!isPinned(found.locked) && workTree === undefined) return undefined;
+/** Throws if the text is something else. */
+export const parseMetadata = (text: string): Metadata => metadata.parse(JSON.parse(text));
 
-  const kept = Object.entries(nodes).filter(([name]) => name !== site);
-  const locks = { ...found.locks, nodes: Object.fromEntries(kept) };
-  locks.nodes[root] = { inputs: others };
-  const fetched = kept.flatMap(([, one]) => (isRelative(one) ? [] : (one.locked ?? [])));
-  if (fetched.some(({ narHash }) => narHash === undefined)) return undefined;
-  const directory = found.locked.dir ?? "";
-  const vendored = vendoredAmong(locks, found.path, directory);
+/** `source` has the tree that `locked` describes. Throws if nothing identifies an input. */
+export function identityOf(graph: LockGraph, locked: Locked, source: string): Identity {
+  const locks = without(graph, (name) => name === "site");
+  const fetched = fetchedAmong(locks, Object.keys(locks.nodes));
+  const loose = fetched.find((one) => (one.locked.narHash ?? one.locked.rev) === undefined);
+  if (loose !== undefined) throw new Error(`the input ${loose.name} has no hash`);
+  const directory = locked.dir ?? "";
+  const vendored = vendoredAmong(locks, source, directory);
+  const names = Object.keys(locks.nodes[locks.root]?.inputs ?? {});
+  const further = fetchedAmong(locks, furtherNodes(locks));
   return {
-    references: {
-      flake: found.url,
-      site: `path:${encodePath(siteDirectory)}?narHash=${encodeURIComponent(siteHash)}`,
-    },
-    locked: found.locked,
-    source: found.path,
+    locked,
+    source,
     directory,
-    workTree,
-    inputs: { names: Object.keys(others), lockFile: JSON.stringify(locks), vendored },
-    areInputsLocked: isInLockFile(fetched, found.path, directory),
-    obstacle: obstacleAmong(locks, vendored, directory),
-    siteHash,
+    inputs: { names, lockFile: JSON.stringify(locks), vendored, further },
+    areInputsLocked: isInLockFile(fetched, join(source, directory, "flake.lock")),
+    obstacle: obstacleAmong(locks, vendored, source, join(directory, "flake.nix")),
   };
 }
 
-/**
- * Whether the flake's own input `site` is missing. Nix only warns then, and evaluates whatever the
- * flake has instead of the site file. Unreadable metadata proves nothing.
- */
-export function lacksSite(text: string): boolean {
-  const locks = parse(text)?.locks;
-  return locks !== undefined && !Object.hasOwn(locks.nodes[locks.root]?.inputs ?? {}, "site");
-}
+/** Nix only warns then, and evaluates whatever the flake has instead of the site file. */
+export const lacksSite = ({ locks }: Metadata): boolean =>
+  !Object.hasOwn(locks.nodes[locks.root]?.inputs ?? {}, "site");
 
-function parse(text: string): z.infer<typeof metadata> | undefined {
-  try {
-    return metadata.parse(JSON.parse(text));
-  } catch {
-    return undefined;
+/** The text of a flake.lock without the entries that its own tree determines. */
+export const withoutRelativeInputs = (text: string): string =>
+  JSON.stringify(without(lockFile.parse(JSON.parse(text)), (_, one) => isRelative(one)));
+
+/** Removes direct inputs of the flake. */
+function without(graph: LockGraph, isGone: (name: string, one: LockNode) => boolean): LockGraph {
+  const nodes = new Map(Object.entries(graph.nodes));
+  const inputs = new Map(Object.entries(nodes.get(graph.root)?.inputs ?? {}));
+  for (const [name, target] of inputs) {
+    if (typeof target !== "string" || !isGone(name, nodes.get(target) ?? {})) continue;
+    inputs.delete(name);
+    nodes.delete(target);
   }
+  nodes.set(graph.root, { inputs: Object.fromEntries(inputs) });
+  return { ...graph, nodes: Object.fromEntries(nodes) };
 }
 
-/** A copied tree is pinned by its hash. A tree of a version control needs its revision. */
-function isPinned({ type, rev, ...rest }: Locked): boolean {
-  if ("dirtyRev" in rest) return false;
-  return ["path", "tarball", "file"].includes(type) || rev !== undefined;
+function fetchedAmong({ nodes }: LockGraph, names: string[]): Inputs["further"] {
+  return names.flatMap((name) => {
+    const one = nodes[name];
+    return one?.locked === undefined || isRelative(one) ? [] : { name, locked: one.locked };
+  });
 }
 
-function localPath({ url = "" }: Locked): string | undefined {
-  const path = /^file:\/\/(\/[^?#]*)/.exec(url)?.[1];
-  return path === undefined ? undefined : decodePath(path);
+function furtherNodes({ root, nodes }: LockGraph): string[] {
+  const found = new Set([root]);
+  for (const one of found) {
+    for (const [name, target] of Object.entries(nodes[one]?.inputs ?? {})) {
+      if (typeof target === "string" && !OF_THE_TEMPLATE.includes(name)) found.add(target);
+    }
+  }
+  return [...found];
 }
 
 /** Such an input is a part of the tree of another flake. */
@@ -131,12 +136,12 @@ function isRelative({ locked }: LockNode): boolean {
 /** `init` may put this package's flake into the tree. It reads nothing outside its directory. */
 function vendoredAmong(
   { root, nodes }: LockGraph,
-  source: string | undefined,
+  source: string,
   directory: string,
 ): Inputs["vendored"] {
   for (const [name, target] of Object.entries(nodes[root]?.inputs ?? {})) {
     const one = typeof target === "string" ? nodes[target] : undefined;
-    if (source === undefined || one === undefined || !isRelative(one)) continue;
+    if (one === undefined || !isRelative(one)) continue;
     const path = join(directory, one.locked?.path ?? "", ".").replace(/\/$/, "");
     const isOurs = existsSync(join(source, path, "nixos", "lib", "mkSite.nix"));
     if (isOurs && !path.startsWith(".")) return { name, path };
@@ -147,30 +152,33 @@ function vendoredAmong(
 function obstacleAmong(
   { root, nodes }: LockGraph,
   vendored: Inputs["vendored"],
-  directory: string,
+  source: string,
+  flakeFile: string,
 ): Obstacle | undefined {
   const ours = vendored && nodes[root]?.inputs?.[vendored.name];
-  const place = join(directory, "flake.nix");
+  const at = (word: string, reason: string, remedy: string): Obstacle => {
+    const tokens = tokensOf(readIfExists(join(source, flakeFile)) ?? "");
+    const line = tokens.find(({ text }) => text === word)?.line ?? 1;
+    return { place: `${flakeFile}:${line}`, reason, remedy, scope: "tree" };
+  };
   for (const [name, one] of Object.entries(nodes)) {
     if (name !== ours && isRelative(one) && (one.parent ?? []).length === 0) {
-      return { place, reason: `has the input ${name} with a relative path` };
+      return at(name, `has the input ${name} with a relative path`, "import its files instead");
     }
     for (const [input, target] of Object.entries(one.inputs ?? {})) {
       if (typeof target === "string" || (target[0] ?? "site") !== "site") continue;
-      return { place, reason: `lets the input ${input} follow "${target.join("/")}"` };
+      const reason = `lets the input ${input} follow "${target.join("/")}"`;
+      return at(input, reason, 'if it is not used, let it follow "nixpkgs"');
     }
   }
   return undefined;
 }
 
-function isInLockFile(inputs: Locked[], source: string | undefined, directory: string): boolean {
-  if (inputs.length === 0) return true;
-  if (source === undefined) return false;
+function isInLockFile(inputs: Inputs["further"], file: string): boolean {
   try {
-    const file = readFileSync(join(source, directory, "flake.lock"), "utf8");
-    const written = Object.values(lockFile.parse(JSON.parse(file)).nodes);
-    return inputs.every((input) => written.some((one) => isDeepStrictEqual(one.locked, input)));
+    const written = Object.values(lockFile.parse(JSON.parse(readFileSync(file, "utf8"))).nodes);
+    return inputs.every(({ locked }) => written.some((one) => isDeepStrictEqual(one.locked, locked)));
   } catch {
-    return false;
+    return inputs.length === 0;
   }
 }

@@ -1,6 +1,7 @@
-/** The two Nix commands that the program runs, and how it finds programs. */
+/** The Nix commands that the program runs, and how it finds programs. */
 import { accessSync, constants, realpathSync, statSync } from "node:fs";
 import { delimiter, join } from "node:path";
+import { z } from "zod";
 import { outputOf } from "../../contract/process";
 import { messageOf } from "../../contract/errors";
 import { plural } from "../../contract/plural";
@@ -58,14 +59,18 @@ export function findProgram(name: string, path = process.env["PATH"] ?? ""): Pro
   return undefined;
 }
 
-/** Passed to both commands in the environment, so that no text of the site is in a command. */
+/** Passed to the commands in the environment, so that no text of the site is in a command. */
 export interface References {
   flake: string;
   site: string;
+  /** A file that Nix reads instead of flake.lock. */
+  lock?: string;
 }
 
 const NIX = 'nix --extra-experimental-features "nix-command flakes"';
-const WITH_SITE = '--no-write-lock-file --override-input site "$MICROVM_SITE"';
+const WITH_SITE =
+  '--no-write-lock-file --override-input site "$MICROVM_SITE" ' +
+  '${MICROVM_LOCK:+--reference-lock-file "$MICROVM_LOCK"}';
 
 /** The JSON of `nix flake metadata`. */
 export async function metadata(run: Run, references: References): Promise<string> {
@@ -75,6 +80,39 @@ export async function metadata(run: Run, references: References): Promise<string
   );
   return stdout;
 }
+
+const prefetched = z.object({
+  storePath: z.string(),
+  hash: z.string(),
+});
+
+/** Copies the tree of a flake to the store. `cache` replaces Nix's own cache directory. */
+export async function prefetch(
+  run: Run,
+  flake: string,
+  cache?: string,
+): Promise<z.infer<typeof prefetched>> {
+  // Nix would download the global registry, also for a reference that needs none.
+  const words = 'flake prefetch --json --option flake-registry ""';
+  const { stdout } = await run(`exec ${NIX} ${words} "$MICROVM_FLAKE"`, {
+    MICROVM_FLAKE: flake,
+    ...(cache !== undefined && { XDG_CACHE_HOME: cache, NIX_CACHE_HOME: cache }),
+  });
+  return prefetched.parse(JSON.parse(stdout));
+}
+
+/** The store path of an input, by its entry `locked` in flake.lock. */
+export async function fetchInput(run: Run, locked: object): Promise<string> {
+  const tree = `builtins.fetchTree (${nixValue({ ...locked, dir: undefined })})`;
+  const { stdout } = await run(`exec ${NIX} eval --raw --expr "$MICROVM_INPUT"`, {
+    MICROVM_INPUT: `builtins.path { name = "source"; path = ${tree}; }`,
+  });
+  return stdout;
+}
+
+/** A Nix expression with this value. */
+export const nixValue = (value: unknown): string =>
+  `builtins.fromJSON "${JSON.stringify(value).replace(/["\\$]/g, "\\$&")}"`;
 
 export interface BatchOptions {
   /** A Nix function of the output, without comments. It is passed as one line. */
@@ -105,9 +143,13 @@ export function evaluateBatch(
   );
 }
 
-function environmentOf({ flake, site }: References): Record<string, string> {
-  return { MICROVM_FLAKE: flake, MICROVM_SITE: site };
+function environmentOf({ flake, site, lock = "" }: References): Record<string, string> {
+  return { MICROVM_FLAKE: flake, MICROVM_SITE: site, MICROVM_LOCK: lock };
 }
+
+/** The first line of the innermost error. */
+export const causeIn = (message: string): string =>
+  message.split("error:").at(-1)?.trim().split("\n")[0] ?? "";
 
 const FIRST_LINES = 60;
 const LAST_LINES = 140;

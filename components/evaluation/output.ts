@@ -93,6 +93,12 @@ export function derivationsOf({ machines, hypervisors }: FlakeOutput): string[] 
   ].map(({ drvPath }) => drvPath);
 }
 
+/** Those of one entry. Undefined if it is not as documented. */
+export function derivationsIn(entry: { kind: string; value: unknown }): string[] | undefined {
+  const output = outputFrom({ version: 1, machines: {}, [entry.kind]: { one: entry.value } });
+  return "fault" in output ? undefined : derivationsOf(output);
+}
+
 /** Everything that the output lacks, each with its remedy. */
 export function faultsOf(output: FlakeOutput, model: SiteModel): string[] {
   const { machines, hypervisors } = output;

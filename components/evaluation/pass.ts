@@ -3,24 +3,25 @@ import { existsSync } from "node:fs";
 import { isDeepStrictEqual } from "node:util";
 import { messageOf } from "../../contract/errors";
 import * as pulumi from "../sdk/pulumi";
-import { evaluateSystems } from "./batches";
+import { EvaluationError, evaluateSystems } from "./batches";
 import type { EvaluatedSystem, Outline, SystemName } from "./batches";
-import { cacheDirectory, readCache, removeOldest, writeCache } from "./cache";
+import { blameDifference, blameFailure, blameUnknown } from "./blame";
+import { cacheDirectory, hashOf, readCache, removeOldest, writeCache } from "./cache";
 import type { CacheEntry } from "./cache";
+import { needlessText, recordOf } from "./lastPass";
 import { LeakSearch } from "./leaks";
-import type { References, Run } from "./nix";
-import { derivationsOf, outputFrom } from "./output";
-import type { Obstacle } from "./reach";
+import type { Run } from "./nix";
+import { derivationsIn } from "./output";
 import { obstacleText, progressText } from "./report";
-import type { Report } from "./report";
+import type { Obstacle, Report } from "./report";
 import type { Keys, Scopes, Sealed } from "./scopes";
 import { unwrap, withUserNames } from "./seal";
+import type { Source } from "./source";
 import { secretLines, withoutSecrets } from "./warnings";
 
 /** A shorter evaluation shows no progress. */
 const LONG_MS = 2_000;
-const HAS_PATH = "contains the store path of the repository, as `toString ./FILE` gives it";
-const DIFFERS = "depends on where a file is in the repository, or on the files around it";
+const NOT_LOCKED = "flake.lock lacks an input, so the evaluation is not kept; run `nix flake lock`";
 
 export class Pass {
   private outline: Outline | undefined;
@@ -28,14 +29,12 @@ export class Pass {
   private readonly done = new Map<SystemName, EvaluatedSystem>();
   private readonly cached: SystemName[] = [];
   /** The results of copies that need a check. */
-  private readonly unchecked = new Map<SystemName, { value: unknown; keys: Keys }>();
-  private uncheckedOutline: { outline: Outline; keys: Keys } | undefined;
+  private readonly unchecked = new Map<SystemName, { value: unknown; keys: Sealed }>();
+  private uncheckedOutline: { outline: Outline; keys: Sealed } | undefined;
   /** What has failed in this pass, by key. It is stored once a wider scope has succeeded. */
   private readonly obstacles = new Map<string, Obstacle>();
-  /** Why the widest scope of this pass was needed. */
-  private obstacle: Obstacle | undefined;
-  /** Whether a system of this pass has no narrower key than the tree. */
-  private needsTree = false;
+  /** Why a system, or else the flake, has needed its widest scope. */
+  private readonly causes = new Map<SystemName | undefined, Obstacle>();
   private isLong = false;
   private cacheState: "read" | "written" | "unwritable" = "read";
   private readonly directory = cacheDirectory();
@@ -44,25 +43,31 @@ export class Pass {
   constructor(
     private readonly systems: readonly SystemName[],
     private readonly scopes: Scopes | undefined,
+    private readonly source: Source,
     private readonly run: Run,
     private readonly report: Report,
   ) {
-    this.obstacle = scopes?.obstacle;
+    if (scopes?.obstacle) this.causes.set(undefined, scopes.obstacle);
   }
 
   /**
-   * The flake's output with Nix's warnings, not validated. Rejects with Nix's message. `references`
-   * name the flake itself. `watch` is `watchTree` for it.
+   * The flake's output with Nix's warnings, not validated. Rejects with Nix's message. `name` is the
+   * same for all passes over one site.
    */
-  async complete(
-    references: References,
-    watch: () => (() => Promise<boolean>) | undefined,
-  ): Promise<unknown> {
-    for (const keys of [...(this.scopes?.sealed ?? []), this.scopes?.tree ?? []].flat()) {
-      this.readFrom(keys);
+  async complete(name: string): Promise<unknown> {
+    try {
+      for (const keys of [...(this.scopes?.sealed ?? []), this.scopes?.tree ?? []].flat()) {
+        await this.readFrom(keys);
+      }
+      if (!this.isComplete()) await this.evaluate();
+      this.compareWithLast(hashOf(name));
+      return this.output();
+    } finally {
+      if (this.cacheState === "written") this.tryTo(() => removeOldest(this.directory));
     }
-    if (this.isComplete()) return this.output();
+  }
 
+  private async evaluate(): Promise<void> {
     const timer = setTimeout(() => {
       this.isLong = true;
       this.showProgress();
@@ -71,26 +76,36 @@ export class Pass {
       for (const sealed of this.scopes?.sealed ?? []) {
         if (this.isComplete() || (await this.evaluateSealed(sealed)) === "needsTree") break;
       }
-      if (!this.isComplete()) await this.evaluateTree(references, watch());
+      if (!this.isComplete()) await this.evaluateTree();
       for (const [key, obstacle] of this.obstacles) this.store(key, { obstacle });
       if (this.isLong) this.report.note(this.progress());
-      if (this.obstacle) this.report.note(obstacleText(this.obstacle, this.needsTree));
-      return this.output();
+      const texts = new Set([...this.causes.values()].map(obstacleText));
+      for (const text of texts) this.report.note(text);
     } finally {
       clearTimeout(timer);
-      if (this.cacheState === "written") this.tryTo(() => removeOldest(this.directory));
     }
+  }
+
+  private compareWithLast(key: string): void {
+    const sealed = this.scopes?.sealed.find(({ scope }) => scope === "system");
+    if (sealed === undefined) return;
+    const lastPass = recordOf(sealed, [...this.done.values()]);
+    const entry = readCache(this.directory, key);
+    if (!isDeepStrictEqual(entry, { lastPass })) this.store(key, { lastPass });
+    if (entry === undefined || !("lastPass" in entry) || this.causes.size > 0) return;
+    const text = needlessText(sealed, this.evaluated(), entry.lastPass, lastPass);
+    if (text !== undefined) this.report.note(text);
   }
 
   /**
    * A preview builds nothing. Otherwise an entry counts only while its derivations exist, because
    * only an evaluation creates them again.
    */
-  private readFrom(keys: Keys): void {
-    const outline = this.outline === undefined && readCache(this.directory, keys.keyOf());
+  private async readFrom(keys: Keys): Promise<void> {
+    const outline = this.outline === undefined && (await this.read(keys));
     if (outline && "outline" in outline) this.outline = outline.outline;
     for (const name of this.pending()) {
-      const entry = readCache(this.directory, keys.keyOf(name));
+      const entry = await this.read(keys, name);
       if (entry === undefined || !("system" in entry)) continue;
       const system = { ...name, ...entry.system };
       const isUsable = (path: string): boolean => pulumi.isDryRun() || existsSync(path);
@@ -100,10 +115,25 @@ export class Pass {
     }
   }
 
+  /** An entry from a tree with other names is valid if no code can see these. */
+  private async read(keys: Keys, system?: SystemName): Promise<CacheEntry | undefined> {
+    const entry = readCache(this.directory, keys.keyOf(system));
+    if (entry === undefined || !("names" in entry)) return entry;
+    const names = keys.namesOf?.(system);
+    if (names === undefined || names.all === entry.names?.all) return entry;
+    const sight = await this.scopes?.sight?.();
+    if (sight !== undefined && names[sight.range] !== entry.names?.[sight.range]) {
+      if (system !== undefined) this.causes.set(system, sight.obstacle);
+      return undefined;
+    }
+    this.store(keys.keyOf(system), { ...entry, names });
+    return entry;
+  }
+
   /** Never fails: the flake itself decides whether there is an error, and which. */
   private async evaluateSealed(sealed: Sealed): Promise<"needsTree" | undefined> {
     const names = this.pending().filter(
-      (name) => !this.unchecked.has(name) && !this.isKnownToFail(sealed.keyOf(name)),
+      (name) => !this.unchecked.has(name) && !this.isKnownToFail(name, sealed),
     );
     const listed = this.outline ?? this.uncheckedOutline?.outline;
     const isListed = ({ kind, name }: SystemName) => listed?.[kind].includes(name) ?? true;
@@ -112,41 +142,41 @@ export class Pass {
     const onDone = (printed: EvaluatedSystem): void => {
       const { value, copyHash } = unwrap(printed.value);
       const system = { ...printed, value, warnings: printed.warnings.map(withUserNames) };
-      if (
-        leaks.finds(copyHash, derivationsIn(system) ?? []) ||
-        withoutWarnings(value).includes(copyHash)
-      ) {
-        this.leaveToTree(system, HAS_PATH);
-      } else if (sealed.needsCheck)
-        this.unchecked.set(this.nameOf(system), { value, keys: sealed });
+      const needsCheck =
+        sealed.needsCheck ||
+        withoutWarnings(value).includes(copyHash) ||
+        leaks.mayFind(copyHash, derivationsIn(system) ?? []);
+      if (needsCheck) this.unchecked.set(this.nameOf(system), { value, keys: sealed });
       else this.finish(system, sealed);
     };
     try {
-      const outline = await sealed.withCopy((references) =>
-        evaluateSystems(this.run, references, names, onDone),
+      const { site } = this.source.references;
+      const outline = await sealed.withCopy((flake) =>
+        evaluateSystems(this.run, { flake, site }, names, onDone),
       );
       if (sealed.needsCheck) this.uncheckedOutline ??= { outline, keys: sealed };
       else this.setOutline({ ...outline, warnings: outline.warnings.map(withUserNames) }, sealed);
       return undefined;
     } catch (error) {
-      const found = sealed.explain(messageOf(error));
-      if (found === undefined) return "needsTree";
-      const { needsTree, ...obstacle } = found;
-      this.obstacle = obstacle;
-      // Not for the systems that were skipped: their keys may not cover the cause.
-      for (const name of names.filter((one) => isBlamed(one, messageOf(error)))) {
-        for (const failing of needsTree ? (this.scopes?.sealed ?? []) : [sealed]) {
-          this.obstacles.set(failing.keyOf(name), obstacle);
-        }
-      }
-      return needsTree ? "needsTree" : undefined;
+      const general = [{ system: undefined, message: messageOf(error) }];
+      const failures = error instanceof EvaluationError ? error.failures : general;
+      const scopes = failures.map(({ system, message }) => {
+        const files = sealed.filesOf(system);
+        const obstacle = blameFailure(message, sealed.reach, files);
+        if (obstacle !== undefined) this.widen(system, obstacle);
+        // Not stored, because it may be a fault of the network or the memory.
+        else this.causes.set(system, blameUnknown(message, sealed.reach, files));
+        return obstacle?.scope;
+      });
+      return scopes.includes("site") ? undefined : "needsTree";
     }
   }
 
-  private leaveToTree(system: SystemName, reason: string): void {
-    this.obstacle = { place: system.name, reason };
-    for (const keys of this.scopes?.sealed ?? []) {
-      this.obstacles.set(keys.keyOf(system), this.obstacle);
+  /** Not for the systems that were skipped: their keys may not cover the cause. */
+  private widen(system: SystemName | undefined, obstacle: Obstacle): void {
+    this.causes.set(system && this.nameOf(system), obstacle);
+    for (const { scope, keyOf } of system === undefined ? [] : (this.scopes?.sealed ?? [])) {
+      if (scope !== obstacle.scope) this.obstacles.set(keyOf(system), obstacle);
     }
   }
 
@@ -155,24 +185,24 @@ export class Pass {
     const copy = this.unchecked.get(this.nameOf(system));
     if (copy === undefined) return undefined;
     if (withoutWarnings(copy.value) === withoutWarnings(system.value)) return copy.keys;
-    this.leaveToTree(system, DIFFERS);
+    this.widen(system, blameDifference(copy.keys.reach, copy.keys.filesOf(system)));
     return undefined;
   }
 
-  private isKnownToFail(key: string): boolean {
+  private isKnownToFail(system: SystemName, keys: Keys): boolean {
+    const key = keys.keyOf(system);
     if (this.obstacles.has(key)) return true;
     const entry = readCache(this.directory, key);
     if (entry === undefined || !("obstacle" in entry)) return false;
-    this.obstacle = entry.obstacle;
+    this.causes.set(system, entry.obstacle);
     return true;
   }
 
-  /** With `isUnchanged`, the results are stored only at the end. */
-  private async evaluateTree(
-    references: References,
-    isUnchanged: (() => Promise<boolean>) | undefined,
-  ): Promise<void> {
+  /** The results for a work tree are stored only at the end. */
+  private async evaluateTree(): Promise<void> {
+    const { references, watch } = this.source;
     const keys = this.scopes?.tree;
+    const isUnchanged = keys && watch?.();
     const keysNow = isUnchanged === undefined ? keys : undefined;
     const evaluated: EvaluatedSystem[] = [];
     const outline = await evaluateSystems(this.run, references, this.pending(), (system) => {
@@ -186,12 +216,15 @@ export class Pass {
       outline,
     );
     this.setOutline(outline, isConfirmed ? copy?.keys : keysNow);
-    this.needsTree = evaluated.length > 0 || !isConfirmed;
-    if (!this.needsTree || keys === undefined || isUnchanged === undefined) return;
+    if (evaluated.length === 0 && isConfirmed) return;
+    if (this.scopes !== undefined && keys === undefined) this.report.note(NOT_LOCKED);
+    if (keys === undefined || isUnchanged === undefined) return;
     if (await isUnchanged()) {
       for (const system of evaluated) this.storeSystem(system, keys);
       this.setOutline(outline, keys);
     } else {
+      this.obstacles.clear();
+      this.causes.clear();
       this.report.note("the repository has changed during the evaluation, which is not kept");
     }
   }
@@ -211,12 +244,13 @@ export class Pass {
   private storeSystem(system: EvaluatedSystem, keys: Keys): void {
     if (derivationsIn(system) === undefined) return;
     const { value, warnings } = system;
-    this.store(keys.keyOf(system), { system: { value, warnings: redacted(warnings) } });
+    const names = keys.namesOf?.(system);
+    this.store(keys.keyOf(system), { system: { value, warnings: redacted(warnings) }, names });
   }
 
   private setOutline(outline: Outline, keys: Keys | undefined): void {
     this.outline = { ...outline, warnings: redacted(outline.warnings) };
-    if (keys !== undefined) this.store(keys.keyOf(), { outline: this.outline });
+    if (keys) this.store(keys.keyOf(), { outline: this.outline, names: keys.namesOf?.() });
   }
 
   private store(key: string, entry: CacheEntry): void {
@@ -248,9 +282,12 @@ export class Pass {
     return this.outline !== undefined && this.pending().length === 0;
   }
 
+  private evaluated(): SystemName[] {
+    return [...this.done.keys()].filter((name) => !this.cached.includes(name));
+  }
+
   private progress(): string {
-    const evaluated = [...this.done.keys()].filter((name) => !this.cached.includes(name));
-    return progressText(this.offered().length, this.cached, evaluated);
+    return progressText(this.offered().length, this.cached, this.evaluated());
   }
 
   private showProgress(): void {
@@ -274,18 +311,6 @@ export class Pass {
       warnings: [...new Set(redacted(warnings))],
     };
   }
-}
-
-/** `evaluateSystems` starts each of its messages with the systems that have failed. */
-function isBlamed({ kind, name }: SystemName, message: string): boolean {
-  const lists = message.match(/^(?:machines|hypervisors)\.[^:\n]+(?=: )/gm) ?? [];
-  return lists.some((list) => list.split(", ").includes(`${kind}.${name}`));
-}
-
-/** Undefined if the system is not as documented. */
-function derivationsIn({ kind, name, value }: EvaluatedSystem): string[] | undefined {
-  const output = outputFrom({ version: 1, machines: {}, [kind]: { [name]: value } });
-  return "fault" in output ? undefined : derivationsOf(output);
 }
 
 /** As JSON. A warning may name a file of the copy, which changes no system. */

@@ -2,7 +2,6 @@
 import { plural } from "../../contract/plural";
 import * as pulumi from "../sdk/pulumi";
 import type { SystemName } from "./batches";
-import type { Obstacle } from "./reach";
 
 export interface Report {
   /** A state, which the next one replaces. */
@@ -28,13 +27,27 @@ export function progressText(all: number, cached: SystemName[], evaluated: Syste
 }
 
 /** The last ones, so that the text shows what was just done. */
-function namesOf(systems: SystemName[]): string {
+export function namesOf(systems: SystemName[]): string {
   const names = systems.slice(-MOST_NAMES).map(({ name }) => name);
   const more = systems.length - names.length;
   return names.join(", ") + (more > 0 ? ` and ${more} more` : "");
 }
 
-export function obstacleText({ place, reason }: Obstacle, needsTree: boolean): string {
-  const change = needsTree ? "the repository or the site" : "the site";
-  return `${place} ${reason}, so any change of ${change} repeats the evaluation`;
+/** Why a key must cover more. */
+export interface Obstacle {
+  /** `FILE:LINE`, or the nearest to it that is known. */
+  place: string;
+  /** Continues a sentence that starts with the place. */
+  reason: string;
+  remedy: string;
+  scope: keyof typeof CHANGES;
 }
+
+const CHANGES = {
+  names: "a new or removed file",
+  site: "any change of the site",
+  tree: "any change of the repository or the site",
+};
+
+export const obstacleText = ({ place, reason, remedy, scope }: Obstacle): string =>
+  `${place} ${reason}, so ${CHANGES[scope]} repeats the evaluation; ${remedy}`;

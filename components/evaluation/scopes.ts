@@ -6,38 +6,52 @@
  * - `site`: all reachable files, and the whole site
  * - `tree`: the whole tree with its revision, and the whole site
  */
-import { createHash } from "node:crypto";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { z } from "zod";
 import { messageOf } from "../../contract/errors";
-import { encodePath } from "../../site/flakePath";
 import type { SystemName } from "./batches";
+import { ownOutput } from "./blame";
+import { hashOf } from "./cache";
 import { isInDoubt } from "./doubt";
-import { selects } from "./groups";
+import { groupsOf, mentionsOfMkSite, selects } from "./groups";
+import type { Group } from "./groups";
 import type { Identity } from "./identity";
-import type { Program, References } from "./nix";
+import { isolated } from "./isolate";
+import type { Program, Run } from "./nix";
 import { reachOf } from "./reach";
-import type { Obstacle, Reach } from "./reach";
-import { OWN_OUTPUT, obstacleIn, sealedTree, textTree, writeTree } from "./seal";
-import type { SealedScope, SealedTree, Tree } from "./seal";
+import type { Reach } from "./reach";
+import type { Obstacle } from "./report";
+import { SEAL, sealedTree } from "./seal";
+import type { SealedScope } from "./seal";
+import { namesIn, ownSight, sightOf } from "./sight";
+import type { Names, Sight } from "./sight";
+import { pathReference } from "./source";
+import { digestOf, withScratch, writeTree } from "./tree";
+import type { Tree } from "./tree";
 
 /** Version of the cached files. A new version does not find the files of an older one. */
-const FORMAT = 4;
+const FORMAT = 5;
 
+/** Without a system, each function is about the outline. */
 export interface Keys {
-  /** 64 hexadecimal digits. Without a system, the key of the outline. */
+  /** 64 hexadecimal digits. */
   keyOf: (system?: SystemName) => string;
+  /** Stored with an entry. If they differ later, `Scopes.sight` decides. */
+  namesOf?: (system?: SystemName) => Names;
 }
 
 export interface Sealed extends Keys {
   scope: SealedScope;
+  reach: Reach;
+  /** Of each entry that the flake can reach. */
+  digests: Map<string, string>;
+  groupsOf: (system?: SystemName) => Group[];
+  /** Those that its key covers. The files of all systems are last. */
+  filesOf: (system?: SystemName) => string[];
   /** Whether a result counts only if the flake itself gives the same. */
   needsCheck: boolean;
-  /** Calls `use` with a copy that exists until it ends. */
-  withCopy: <T>(use: (references: References) => Promise<T>) => Promise<T>;
-  explain: (message: string) => ReturnType<typeof obstacleIn>;
+  /** Calls `use` with the reference of a copy that exists until it ends. */
+  withCopy: <T>(use: (flake: string) => Promise<T>) => Promise<T>;
 }
 
 export interface Scopes {
@@ -47,52 +61,67 @@ export interface Scopes {
   tree: Keys | undefined;
   /** Why `sealed` lacks a scope. */
   obstacle: Obstacle | undefined;
+  sight?: () => Promise<Sight | undefined>;
 }
 
-/** What a key covers besides the common files. */
-type PartOf = (system: SystemName | undefined) => unknown;
-
-/** `site` has the texts of the files in the site's directory. */
-export function scopesOf(identity: Identity, site: Record<string, string>, nix: Program): Scopes {
-  const { inputs, locked, siteHash, directory } = identity;
-  const wholeSite = hashOf({ siteHash, site });
-  const keysOf = (files: unknown, partOf: PartOf = () => wholeSite): Keys => {
-    const common = hashOf({ format: FORMAT, nix, directory, files });
-    return {
-      keyOf: (system) => hashOf([common, system?.kind, system?.name, partOf(system)]),
-    };
-  };
-  const tree = identity.areInputsLocked ? keysOf({ locked, inputs }) : undefined;
+export function scopesOf(identity: Identity, site: Tree, nix: Program, inspect: Run): Scopes {
+  const { inputs, locked, directory, source } = identity;
+  const base = hashOf([FORMAT, SEAL, nix, dirname(source), directory, inputs]);
+  const keyOf = (system: SystemName | undefined, ...parts: unknown[]): string =>
+    hashOf([base, system?.kind, system?.name, parts]);
+  const wholeSite = [...digestsOf(site)];
+  const ofTree: Keys = { keyOf: (system) => keyOf(system, locked, wholeSite) };
+  const tree = identity.areInputsLocked ? ofTree : undefined;
 
   const reach = identity.obstacle ?? tryToReach(identity);
   if ("reason" in reach) return { sealed: [], tree, obstacle: reach };
-  const place = reach.flakeFile;
-  const hasMkSite = [...reach.tokens.values()].flat().some(({ text }) => text === "mkSite");
-  const needsCheck = isInDoubt(reach, inputs.names);
-  const sealed: Sealed[] = [];
-  for (const scope of hasMkSite ? (["system", "site"] as const) : (["site"] as const)) {
-    const files = sealedTree(reach, inputs, scope, needsCheck);
-    if (files === undefined) {
-      return { sealed: [], tree, obstacle: { place, reason: "has no plain `outputs =`" } };
-    }
-    sealed.push({
-      scope,
-      needsCheck,
-      ...keysOf(digestOf(files.common), scope === "system" ? partsOf(site, files) : undefined),
-      withCopy: (use) => withCopy(files, scope === "system" ? site : undefined, identity, use),
-      explain: (message) => obstacleIn(message, reach),
-    });
-  }
-  return { sealed, tree, obstacle: hasMkSite ? undefined : { place, reason: OWN_OUTPUT } };
+  const needsCheck = isInDoubt(reach, inputs);
+  const own = needsCheck ? ownSight(reach) : undefined;
+  if (own?.range === "all") return { sealed: [], tree, obstacle: { ...own.obstacle, scope: "tree" } };
+
+  const reached = new Map([...reach.entries, ...reach.vendored]);
+  const digests = digestsOf(reached);
+  const names = needsCheck ? namesIn(reach) : undefined;
+  const { machines, partOf } = partsOf(site);
+  const sealedAs = (scope: SealedScope): Sealed => {
+    const groups = groupsOf(reach, scope === "system");
+    const selected = (system?: SystemName): Group[] =>
+      groups.filter((one) => !system || selects(one, system, machines[system.name] ?? {}));
+    const filesOf = (system?: SystemName): string[] =>
+      selected(system).flatMap(({ files }) => [...files]);
+    return {
+      ...{ scope, reach, digests, groupsOf: selected, filesOf, needsCheck },
+      ...(names && { namesOf: (system) => names(filesOf(system)) }),
+      keyOf: (system) => {
+        const files = filesOf(system).map((path) => [path, digests.get(path)]);
+        return keyOf(system, scope, files, system && scope === "system" ? partOf(system) : wholeSite);
+      },
+      withCopy: (use) =>
+        withScratch((scratch) => {
+          // Some versions of Nix print this name in place of the one in the store.
+          const copy = join(scratch, "sealed-source");
+          const files = needsCheck ? isolated(reach, groups) : reached;
+          writeTree(copy, sealedTree(files, identity, scope, needsCheck));
+          return use(pathReference(copy, { dir: directory }));
+        }),
+    };
+  };
+  const hasMkSite = mentionsOfMkSite(reach) > 0;
+  let sight: Promise<Sight | undefined> | undefined;
+  return {
+    sealed: [...(hasMkSite ? [sealedAs("system")] : []), sealedAs("site")],
+    tree,
+    obstacle: hasMkSite ? undefined : ownOutput(reach),
+    sight: () => (sight ??= sightOf(reach, inputs, inspect)),
+  };
 }
 
 function tryToReach({ source, directory, inputs }: Identity): Reach | Obstacle {
-  const place = "the flake";
-  if (source === undefined) return { place, reason: "is not copied to the store by this Nix" };
   try {
     return reachOf(source, directory, inputs.vendored?.path);
   } catch (error) {
-    return { place, reason: `cannot be read in the store (${messageOf(error)})` };
+    const reason = `cannot be read in the store (${messageOf(error)})`;
+    return { place: "the flake", reason, remedy: "use a local Nix store", scope: "tree" };
   }
 }
 
@@ -100,48 +129,15 @@ const byName = z.record(z.string(), z.unknown());
 const machine = z.looseObject({ profile: z.string().optional(), role: z.string().optional() });
 const siteJson = z.looseObject({ machines: z.record(z.string(), machine), hypervisors: byName });
 
-/** What mkSite gives a system: its part of the site, and its groups of modules. */
-function partsOf(files: Record<string, string>, { groups }: SealedTree): PartOf {
-  const { machines, hypervisors, ...rest } = siteJson.parse(JSON.parse(files["site.json"] ?? ""));
-  const hosts = byName.parse(JSON.parse(files["hosts.json"] ?? ""));
-  const hashed = groups.map(({ group, tree }) => ({ group, hash: hashOf(digestOf(tree)) }));
-  return (system) => {
-    if (system === undefined) return [files, hashed.map(({ hash }) => hash)];
-    const { kind, name } = system;
-    const own = hashed.filter(({ group }) => selects(group, system, machines[name] ?? {}));
-    const part = kind === "machines" ? machines[name] : [hypervisors[name], hosts[name]];
-    return [rest, part, own.map(({ hash }) => hash)];
-  };
+/** What mkSite gives a system of the site. */
+function partsOf(site: Tree) {
+  const read = (name: string): unknown => JSON.parse(site.get(name)?.content.toString() ?? "");
+  const { machines, hypervisors, ...rest } = siteJson.parse(read("site.json"));
+  const hosts = byName.parse(read("hosts.json"));
+  const partOf = ({ kind, name }: SystemName): unknown =>
+    kind === "machines" ? [rest, machines[name]] : [rest, hypervisors[name], hosts[name]];
+  return { machines, partOf };
 }
 
-/** The site is copied too if keys have parts of its text: another pass may write its directory. */
-async function withCopy<T>(
-  { common, groups }: SealedTree,
-  site: Record<string, string> | undefined,
-  { directory, references }: Identity,
-  use: (references: References) => Promise<T>,
-): Promise<T> {
-  const copy = mkdtempSync(join(tmpdir(), "pulumi-microvm-sealed-"));
-  const referenceOf = (name: string, trees: Tree[]): string => {
-    for (const tree of trees) writeTree(join(copy, name), tree);
-    return `path:${encodePath(join(copy, name))}`;
-  };
-  try {
-    const query = directory === "" ? "" : `?dir=${encodeURIComponent(directory)}`;
-    return await use({
-      flake: referenceOf("flake", [common, ...groups.map(({ tree }) => tree)]) + query,
-      site: site === undefined ? references.site : referenceOf("site", [textTree(site, "")]),
-    });
-  } finally {
-    rmSync(copy, { recursive: true, force: true });
-  }
-}
-
-function digestOf(files: Tree): string[][] {
-  return [...files].map(([path, entry]) =>
-    "content" in entry ? [path, entry.kind, sha256(entry.content)] : [path, entry.kind],
-  );
-}
-
-const sha256 = (data: string | Buffer): string => createHash("sha256").update(data).digest("hex");
-const hashOf = (value: unknown): string => sha256(JSON.stringify(value));
+const digestsOf = (tree: Tree): Map<string, string> =>
+  new Map([...tree].map(([path, entry]) => [path, digestOf(entry)]));

@@ -10,7 +10,7 @@ export interface Token {
   /** The offset in the file. */
   start: number;
   line: number;
-  /** How many braces and strings are open at its start. */
+  /** How many braces, parentheses and strings are open at its start. */
   depth: number;
 }
 
@@ -42,8 +42,8 @@ export function tokensOf(source: string): Token[] {
     start += text.length;
     line += text.split("\n").length - 1;
     if (kind !== "sign") continue;
-    if (text === (content === undefined ? "}" : quote)) open.pop();
-    else if (["{", "${", '"', "''"].includes(text)) open.push(text);
+    if ((content === undefined ? ["}", ")"] : [quote]).includes(text)) open.pop();
+    else if (["(", "{", "${", '"', "''"].includes(text)) open.push(text);
   }
   return tokens;
 }

@@ -1,5 +1,5 @@
 /** The evaluation of a list of systems by several processes of the real Nix. */
-import { mkdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { evaluateSystems } from "../../components/evaluation/batches";
 import type { EvaluatedSystem, Limits } from "../../components/evaluation/batches";
@@ -88,4 +88,18 @@ test("a process that has used up the memory is replaced, and no system is lost",
   await evaluateSystems(counted, references, systems, onDone, { memoryMiB: 1, cores: 2 });
   expect(done.map(({ name }) => name)).toEqual(["a", "b"]);
   expect(counted).toHaveBeenCalledTimes(2);
+});
+
+test("a system is evaluated again if its process has ended before it wrote the derivation", async () => {
+  // As with Determinate Nix, the file exists only after a process that was not cut short.
+  const drvPath = join(at.directory, "late.drv");
+  at.write(flakeText(`assert name == "a"; deployment name // { drvPath = "${drvPath}"; }`));
+  counted.mockImplementation(async (...command) => {
+    const printed = await run(...command);
+    writeFileSync(drvPath, "");
+    return printed;
+  });
+  expect(await failure(["a", "b"])).toMatch(/^Error: machines\.b: /);
+  expect(namesDone()).toEqual(["a"]);
+  expect(existsSync(drvPath)).toBe(true);
 });

@@ -29,12 +29,13 @@ export class CountedNix {
 
   /**
    * The commands since the last call of this method: `eval`, `flake`, `copy`. The batches of an
-   * evaluation count as one, because their number depends on the cores.
+   * evaluation count as one, because their number depends on the cores. So do the commands that
+   * inspect a flake, whose number depends on the version of Nix.
    */
   processes(): string[] {
     const lines = existsSync(this.log) ? readFileSync(this.log, "utf8").trimEnd().split("\n") : [];
     rmSync(this.log, { force: true });
     const commands = lines.map((line) => /flakes (\w+)/.exec(line)?.[1] ?? line);
-    return commands.filter((name, index) => name !== "eval" || commands[index - 1] !== "eval");
+    return commands.filter((name, index) => name === "copy" || commands[index - 1] !== name);
   }
 }

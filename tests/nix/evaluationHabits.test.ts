@@ -1,10 +1,10 @@
 /** Flakes as users write them. Every result is compared with a plain evaluation. */
-import { execFileSync } from "node:child_process";
 import { chmodSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import { soakTest } from "../selection";
-import { SiteRepository } from "./siteRepository";
+import { documented } from "../troubleshooting";
+import { HELPERS, SiteRepository } from "./siteRepository";
 
 let repository: SiteRepository;
 
@@ -21,32 +21,9 @@ afterEach(() => {
 const WORKERS = ["kw1", "kw2"];
 const fileOf = (path: string): string => join(repository.root, path);
 const evaluated = async (): Promise<string[]> => (await repository.checkedPass()).evaluated;
-const addMemory = (name: string): void =>
-  repository.editVm(name, ({ memoryMiB }) => ({ memoryMiB: memoryMiB + 64 }));
-
-function workersRead(expression: string): void {
-  repository.write("modules/worker.nix", `{ inputs, ... }:\n{\n  facts.value = ${expression};\n}`);
-}
-
-/** The input `helpers`, which is not one of the template. */
-function addHelpers(): void {
-  const directory = join(repository.at.directory, "helpers");
-  execFileSync("mkdir", [directory]);
-  writeFileSync(join(directory, "flake.nix"), HELPERS);
-  repository.replace("flake.nix", "site.flake", `helpers.url = "path:${directory}"; site.flake`);
-  repository.lock();
-}
-
-const HELPERS = `{
-  outputs = _: with builtins; rec {
-    mkFlake = { inputs }: module: (module { inherit inputs; inherit (inputs) self; }).flake;
-    secret = file: if pathExists file then { inherit file; hash = hashFile "sha256" file; } else 0;
-    above = path: name: pathExists (dirOf path + "/\${name}");
-    ignored = path: above path ".ignore" && readFile (dirOf path + "/.ignore") == "all";
-    project = file: path { name = "project"; path = dirOf file; };
-    id = file: hashString "md5" (toString file);
-  };
-}`;
+const addMemory = (name: string): void => repository.addMemory(name);
+const workersRead = (expression: string): void => repository.workersRead(expression);
+const addHelpers = (): void => repository.addInput("helpers", HELPERS);
 
 soakTest("what Git has of a directory counts: modes and deletions, not other files", async () => {
   repository.write("hosts/default.nix", "{ listed = builtins.readDir ./.; copy = ./scripts; }");
@@ -64,18 +41,9 @@ soakTest("what Git has of a directory counts: modes and deletions, not other fil
 });
 
 soakTest("a submodule counts with its uncommitted changes", async () => {
-  const git = (...words: string[]): void => {
-    const who = ["-c", "user.name=t", "-c", "user.email=t@example.org"];
-    execFileSync("git", [...who, ...words], { cwd: repository.root, stdio: "pipe" });
-  };
-  git("init", "-q", "shared");
-  writeFileSync(fileOf("shared/motd"), "one");
-  git("-C", "shared", "add", "-A");
-  git("-C", "shared", "commit", "-q", "-m", "one");
-  git("submodule", "add", fileOf("shared"), "shared");
+  repository.addSubmodule();
   workersRead("builtins.readFile ../shared/motd");
   repository.commit();
-  repository.model = { ...repository.model, flake: `git+file://${repository.root}?submodules=1` };
   const first = await repository.checkedPass();
   writeFileSync(fileOf("shared/motd"), "two");
   expect((await repository.checkedPass()).output).not.toEqual(first.output);
@@ -152,10 +120,96 @@ describe("a path that another input gets", () => {
 soakTest.each([
   ["hashes a path", 'map (file: builtins.hashString "md5" (toString file)) [ ../data/a ]'],
   ["skips hidden files", 'map (file: builtins.match ".*/[.].*" (toString file)) [ ../data/a ]'],
+  ["has `imports` as data", "{ imports = [ ../data ]; }"],
+  ["has its own readFile", 'let readFile = p: builtins.hashString "md5" (toString p); in readFile ../data'],
+  ["hashes its position", 'builtins.hashString "md5" __curPos.file'],
   ["imports a file of another type", "import ../data/a"],
 ])("a module that %s gives the system of the flake", async (_, expression) => {
   repository.write("data/a", '"${./.}"');
   repository.write("data/b", "");
   workersRead(expression);
   await repository.checkedPass();
+});
+
+test("a source filter that skips hidden files gives the files, and follows an edit", async () => {
+  repository.write("files/app.conf", "one");
+  workersRead('builtins.filterSource (path: _: builtins.match ".*/[.].*" path == null) ../files');
+  const first = await repository.checkedPass();
+  repository.write("files/app.conf", "two");
+  const second = await repository.checkedPass();
+  expect(second.evaluated).toEqual(WORKERS);
+  expect(second.output).not.toEqual(first.output);
+});
+
+test("a flake with the usual habits evaluates only what an edit concerns", async () => {
+  repository.addInput("sops", '{ outputs = _: { hash = builtins.hashFile "sha256"; }; }');
+  repository.replace("flake.nix", "devShells =", "nixosModules.base = ./base.nix; devShells =");
+  repository.write("base.nix", '{ facts.base = { rev = "v1"; file = ./common.yaml; }; }');
+  repository.write("common.yaml", "");
+  repository.write("tuning.nix", "{ facts.tuning = ./common.yaml; }");
+  for (const name of WORKERS) {
+    const list = `[ inputs.self.nixosModules.base { imports = [ ./vms/${name} ]; } ]`;
+    repository.replace("flake.nix", "hosts =", `machines.${name} = ${list}; hosts =`);
+    const set = "{ imports = [ ../../tuning.nix ]; facts.one = inputs.sops.hash ./secret; }";
+    repository.write(`vms/${name}/default.nix`, `{ inputs, ... }: ${set}`);
+    repository.write(`vms/${name}/secret`, name);
+  }
+  await repository.pass();
+  repository.write("NOTES.md", "new");
+  repository.commit();
+  expect((await repository.pass()).processes).toBe(0);
+  repository.replace("vms/kw1/default.nix", "one", "two");
+  expect(await repository.checkedPass()).toMatchObject({ evaluated: ["kw1"], notes: [] });
+  repository.write("tuning.nix", "{ }");
+  expect(await repository.checkedPass()).toMatchObject({ evaluated: WORKERS, notes: [] });
+});
+
+test("a note names the line that gives one VM's module to others, and its remedy works", async () => {
+  const computed = "machines = builtins.mapAttrs (n: _: ./vms/${n}) (builtins.readDir ./vms);";
+  const edited = async (value: number) => {
+    repository.write("vms/kw1/default.nix", `{ facts.value = ${value}; }`);
+    return repository.pass();
+  };
+  repository.replace("flake.nix", "hosts =", `${computed} hosts =`);
+  await edited(1);
+  expect((await edited(2)).notes).toEqual([
+    expect.stringMatching(/^flake.nix:42 leads to the edited vms.kw1.default.nix.*\(kc1, kw2\)/),
+  ]);
+  repository.replace("flake.nix", computed, "machines.kw1 = ./vms/kw1;");
+  expect((await edited(2)).notes).toEqual([expect.stringMatching(/^flake.nix:42 was edited/)]);
+  expect(await edited(3)).toMatchObject({ evaluated: ["kw1"], notes: [] });
+});
+
+describe("self", () => {
+  test("as a path names its module, not the line that passes it on", async () => {
+    repository.replace("flake.nix", "inherit inputs", "inherit (inputs) self; inherit inputs");
+    repository.write("modules/worker.nix", '{ self, ... }:\n{ facts.a = self + "/README.md"; }');
+    const { notes } = await repository.checkedPass();
+    expect(notes.join()).toMatch(documented("slow previews"));
+    expect(notes).toEqual([
+      expect.stringMatching(/^modules.worker.nix:2 uses `self`.* write a relative path/),
+    ]);
+    workersRead("../README.md");
+    expect((await repository.pass()).notes).toEqual([]);
+    repository.commit();
+    expect((await repository.pass()).processes).toBe(0);
+  });
+
+  test("has no revision in a commit, and the remedy of that error works", async () => {
+    workersRead("let inherit (inputs) self; in self.rev or self.dirtyRev");
+    repository.commit();
+    const error = await repository.pass().then(() => "", String);
+    expect(error).toMatch(documented("no revision"));
+    const remedy = /as in `(.*)`\.$/.exec(error)?.[1];
+    repository.replace("modules/worker.nix", "self.rev or self.dirtyRev", remedy ?? "no remedy");
+    repository.commit();
+    await repository.checkedPass();
+  });
+
+  soakTest("that is only asked whether it is dirty follows a commit", async () => {
+    workersRead("inputs.self ? dirtyRev");
+    const { output } = await repository.checkedPass();
+    repository.commit();
+    expect((await repository.checkedPass()).output).not.toEqual(output);
+  });
 });

@@ -27,14 +27,8 @@ const some =
 const WORKERS = ["kw1", "kw2"];
 const evaluated = async (): Promise<string[]> => (await repository.checkedPass()).evaluated;
 const processes = async (): Promise<number> => (await repository.pass()).processes;
-const addMemory = (name: string): void =>
-  repository.editVm(name, ({ memoryMiB }) => ({ memoryMiB: memoryMiB + 64 }));
-
-/** The workers get the value of this expression, which is in line 3 of their module. */
-function workersRead(expression: string): void {
-  const module = `{ inputs, systems, machine, lib, ... }:\n{\n  facts.value = ${expression};\n}\n`;
-  repository.write("modules/worker.nix", module);
-}
+const addMemory = (name: string): void => repository.addMemory(name);
+const workersRead = (expression: string): void => repository.workersRead(expression);
 
 describe("the template", () => {
   test("evaluates only the VM that was edited, committed or not", async () => {
@@ -227,23 +221,23 @@ test.each(
     ],
     ["what self throws", "builtins.tryEval inputs.self.narHash", ":3 uses `self`"],
     ["the root", '"${../.}"', ":3 uses ../., which includes the flake"],
-    ["a parent", 'builtins.readFile (../site + "/../README.md")', ':3 has ".."'],
-    ["dirOf", 'builtins.readFile (dirOf ../data + "/README.md")', ":3 uses dirOf"],
+    ["a parent", 'builtins.readFile (../site + "/../README.md")', ":3 reads README.md"],
+    ["dirOf", 'builtins.readFile (dirOf ../data + "/README.md")', ":3 reads README.md"],
     [
       "a computed listing",
       'builtins.readDir (../site + "/.${"."}")',
-      ":3 uses readDir on a computed",
+      ":3 can look for files outside",
     ],
     [
       "a computed parent",
       'builtins.readFile (../site + "/.${"."}/README.md")',
       ":3 reads README.md",
     ],
-    ["the name of a path", "toString ./all.nix", ":3 uses toString"],
+    ["the name of a path", "toString ./all.nix", ":3 probably depends on where"],
     [
       "a path that an input names",
       "inputs.nixpkgs.lib.nameOf ./all.nix",
-      " contains the store path",
+      ":3 probably depends on where",
     ],
     [
       "a file that an input finds",

@@ -2,7 +2,7 @@
 import * as pulumi from "@pulumi/pulumi";
 import * as fc from "fast-check";
 import { SOAK } from "../selection";
-import { SiteRepository } from "./siteRepository";
+import { HELPERS, SiteRepository } from "./siteRepository";
 
 /** What a module reads. With these, a system depends on its own part of the site only. */
 const NARROW = [
@@ -17,6 +17,11 @@ const NARROW = [
   "import ../data/value.nix",
   "builtins.readFile ./guest.nix",
   "inputs.self.shared",
+  "builtins.readFile ../shared/motd",
+  "../shared",
+  'builtins.filterSource (path: _: builtins.match ".*/[.].*" path == null) ../data',
+  'builtins.path { path = ../data; filter = path: _: baseNameOf path != "b"; }',
+  "inputs.helpers.secret ../data/b",
 ];
 const WIDE = [
   '(builtins.fromJSON (builtins.readFile "${inputs.site}/site.json")).machines.kc1',
@@ -31,6 +36,14 @@ const WIDE = [
   'inputs.nixpkgs.lib.readBeside ../data "README.md"',
   'inputs.nixpkgs.lib.readBeside ./all.nix "kw1.nix"',
   "inputs.nixpkgs.lib.nameOf ../data/a",
+  'builtins.filterSource (path: _: builtins.match ".*-source/data/b" path != null) ../data',
+  'inputs.helpers.above ../data "flag"',
+  'inputs.helpers.above ../data "gitops/app.yaml"',
+  "inputs.helpers.project ../data/a",
+  "inputs.helpers.id ../data",
+  "inputs.self ? dirtyRev",
+  'inputs.self + "/data/a"',
+  "builtins.mapAttrs (_: input: input.lastModified or null) inputs",
 ];
 const MODULES = ["modules/guest.nix", "modules/worker.nix", "modules/kw1.nix"];
 const UNREAD = ["README.md", "gitops/app.yaml"];
@@ -45,6 +58,7 @@ const edit = fc.oneof(
   fc.record({ kind: tagged("labels"), vm, step }),
   fc.record({ kind: tagged("thirdWorker") }),
   fc.record({ kind: tagged("commit") }),
+  fc.record({ kind: tagged("submodule"), tag: fc.constantFrom("old", "new") }),
   {
     weight: 3,
     arbitrary: fc.record({
@@ -82,6 +96,9 @@ function apply(repository: SiteRepository, one: Edit): void {
     case "commit":
       repository.commit();
       return;
+    case "submodule":
+      repository.git("-C", "shared", "checkout", "-q", one.tag);
+      return;
     case "write":
       repository.write(one.file, String(one.step));
       return;
@@ -109,7 +126,7 @@ function affectedBy(one: Edit): string[] | undefined {
   if (one.kind === "memory" || one.kind === "vcpu") return [one.vm];
   if (one.kind === "thirdWorker") return ["kw3"];
   if (one.kind === "labels" || one.kind === "commit") return [];
-  return UNREAD.includes(one.file) ? [] : undefined;
+  return "file" in one && UNREAD.includes(one.file) ? [] : undefined;
 }
 
 const RUNS = SOAK ? 60 : 2;
@@ -129,6 +146,11 @@ test("the cache gives what a plain evaluation gives, and spares what it can", as
         apply(repository, one);
       };
       try {
+        if (JSON.stringify([guests, workers, edits]).includes("helpers")) {
+          repository.addInput("helpers", HELPERS);
+        }
+        repository.addSubmodule();
+        repository.write("gitops/kustomization.yaml", "");
         repository.passInputs();
         repository.replace("flake.nix", "devShells =", "shared = 1; devShells =");
         repository.replace("flake.nix", "hosts =", "machines.kw1 = ./modules/kw1.nix; hosts =");

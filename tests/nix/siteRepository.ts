@@ -1,6 +1,6 @@
 /** A git repository of the template, with the real mkSite and a small stand-in for nixpkgs. */
 import { execFileSync } from "node:child_process";
-import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { evaluateSite, parseEvaluation } from "../../components/evaluation/evaluate";
 import type { FlakeOutput } from "../../components/evaluation/evaluate";
@@ -30,6 +30,7 @@ export class SiteRepository {
   /** The input that is nixpkgs, microvm.nix, k0s-nix and pulumi-microvm at once. */
   readonly input = join(this.at.directory, "input");
   model: SiteModel;
+  private readonly realNix = this.at.nix.file;
 
   /** `directory` is that of the flake in the repository. */
   constructor(private readonly directory = "") {
@@ -61,6 +62,38 @@ export class SiteRepository {
     this.replace("flake.nix", /pulumi-microvm\.url = .*/, input);
     this.commit();
     this.lock();
+  }
+
+  /** An input that the template lacks. */
+  addInput(name: string, flake: string): void {
+    const directory = join(this.at.directory, name);
+    mkdirSync(directory);
+    writeFileSync(join(directory, "flake.nix"), flake);
+    this.replace("flake.nix", "site.flake", `${name}.url = "path:${directory}"; site.flake`);
+    this.lock();
+  }
+
+  /** `shared`, with the commits `old` and `new`. Its file motd has that word. */
+  addSubmodule(): void {
+    this.git("init", "-q", "shared");
+    for (const text of ["old", "new"]) {
+      writeFileSync(join(this.root, "shared", "motd"), text);
+      this.git("-C", "shared", "add", "-A");
+      this.git("-C", "shared", "commit", "-q", "-m", text);
+      this.git("-C", "shared", "tag", text);
+    }
+    this.git("submodule", "add", join(this.root, "shared"), "shared");
+    this.model = { ...this.model, flake: `git+file://${this.root}?submodules=1` };
+  }
+
+  /** The workers get the value of this expression, which is in line 3 of their module. */
+  workersRead(expression: string): void {
+    const head = "{ inputs, systems, machine, lib, ... }:";
+    this.write("modules/worker.nix", `${head}\n{\n  facts.value = ${expression};\n}\n`);
+  }
+
+  addMemory(name: string): void {
+    this.editVm(name, ({ memoryMiB }) => ({ memoryMiB: memoryMiB + 64 }));
   }
 
   lock(): void {
@@ -140,11 +173,13 @@ export class SiteRepository {
     return seen;
   }
 
+  /** With an empty cache, so that Nix reads the files as they are. */
   private nix(...words: string[]): string {
-    return execFileSync("nix", [...NIX, ...words], { encoding: "utf8", stdio: "pipe" });
+    const env = { ...process.env, XDG_CACHE_HOME: mkdtempSync(join(this.at.directory, "cache-")) };
+    return execFileSync(this.realNix, [...NIX, ...words], { encoding: "utf8", stdio: "pipe", env });
   }
 
-  private git(...words: string[]): void {
+  git(...words: string[]): void {
     const who = ["-c", "user.name=t", "-c", "user.email=t@example.org"];
     execFileSync("git", [...who, ...words], { cwd: this.root, stdio: "pipe" });
   }
@@ -162,3 +197,15 @@ const INPUT = `{
     small // { lib = small.lib // product.lib; };
 }
 `;
+
+/** A further input, with functions that leave the path that they get. */
+export const HELPERS = `{
+  outputs = _: with builtins; rec {
+    mkFlake = { inputs }: module: (module { inherit inputs; inherit (inputs) self; }).flake;
+    secret = file: if pathExists file then { inherit file; hash = hashFile "sha256" file; } else 0;
+    above = path: name: pathExists (dirOf path + "/\${name}");
+    ignored = path: above path ".ignore" && readFile (dirOf path + "/.ignore") == "all";
+    project = file: path { name = "project"; path = dirOf file; };
+    id = file: hashString "md5" (toString file);
+  };
+}`;

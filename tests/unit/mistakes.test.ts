@@ -23,8 +23,8 @@ describe("docs/troubleshooting.md", () => {
   const all = mistakes();
 
   test("has each mistake once", () => {
-    expect(all).toHaveLength(26);
-    expect(new Set(all.map(({ name }) => name)).size).toBe(26);
+    expect(all).toHaveLength(28);
+    expect(new Set(all.map(({ name }) => name)).size).toBe(28);
   });
 
   test("has only messages that some test produces", () => {

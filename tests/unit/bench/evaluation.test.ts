@@ -32,15 +32,18 @@ test("the ratios use the slower edit, the scaled baseline and the highest peak",
   const pass = (processorSeconds: number, peakMiB = 0, evaluations = 1) => ({
     ...{ processorSeconds, wallSeconds: 30, peakMiB, evaluations },
   });
-  const { evaluation } = evaluationFiguresOf({
+  const template = {
     ...{ systems: 30, cores: 2, hasStubs: false },
     passes: { cold: pass(60, 2000), editNotCommitted: pass(12, 2100), editCommitted: pass(9) },
     cached: { noChange: pass(1, 0, 0), labels: pass(9, 0, 1) },
     oneSystem: pass(10),
     plain: { ...pass(50, 6000), systems: 10, source: "a commit" },
-  });
+  };
+  const passes = { ...template.passes, cold: pass(120, 2900), editOfOwnModule: pass(15) };
+  const { evaluation } = evaluationFiguresOf({ template, usual: { ...template, passes } });
   expect(evaluation).toMatchObject({
     ...{ systems: 30, oneEditToOneSystem: 1.2, coldToPlain: 0.4, peakMiB: 2100 },
     ...{ coresUsed: 2, needlessEvaluations: 1 },
+    usual: { oneEditToOneSystem: 1.5, coldToPlain: 0.8, peakMiB: 2900 },
   });
 });

@@ -48,11 +48,13 @@ test("a flake without the input `site` is refused before the evaluation", async 
 const paths = { drvPath: "/nix/store/x.drv", outputs: { out: "/nix/store/x" } };
 const machine = { ...paths, toplevel: paths, closureInfo: paths, hardware: "" };
 
+const note = jest.fn();
+
 /** Evaluates the site of the lab with a flake that has this output. */
 function evaluate(output: object): Promise<unknown> {
   const inspect: Run = () => Promise.reject(new Error("no metadata"));
   const run = printing({ version: 1, ...output });
-  return evaluateSite(lab, join(directory, "site"), run, inspect);
+  return evaluateSite(lab, join(directory, "site"), run, inspect, { progress: note, note });
 }
 
 test("one error names everything that the output lacks, with remedies", async () => {
@@ -67,6 +69,7 @@ test("one error names everything that the output lacks, with remedies", async ()
       "kw1 has a role, but pulumiMicrovm has no k0s for it; add kw1.k0s, as mkSite does",
     ].join("\n  "),
   );
+  expect(note).toHaveBeenCalledWith(expect.stringMatching(/cache .* is off: .*\(no metadata\)/));
 });
 
 test("a VM that is built for another platform than its hypervisor is refused", async () => {

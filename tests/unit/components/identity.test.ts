@@ -2,8 +2,9 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { identityOf } from "../../../components/evaluation/identity";
+import { identityOf, parseMetadata } from "../../../components/evaluation/identity";
 import { scopesOf } from "../../../components/evaluation/scopes";
+import { fileWith } from "../../../components/evaluation/tree";
 
 const nix = { file: "/nix/store/x-nix-2.31.2/bin/nix", size: 1, modifiedMs: 1000 };
 const NIXPKGS = {
@@ -59,38 +60,27 @@ function metadata(locked: object = GIT, nixpkgs: object = NIXPKGS, site?: object
   };
 }
 
-const identify = (of: object) => identityOf(JSON.stringify(of), "/srv/.site");
+function identify(of: object) {
+  const { locks, locked } = parseMetadata(JSON.stringify(of));
+  return identityOf(locks, locked, source);
+}
 
 /** The widest key. */
 function key(of: object, siteJson = "{}", program = nix): string | undefined {
-  const identity = identify(of);
-  return identity && scopesOf(identity, { "site.json": siteJson }, program).tree?.keyOf();
+  const site = new Map([["site.json", fileWith(siteJson)]]);
+  return scopesOf(identify(of), site, program, jest.fn()).tree?.keyOf();
 }
-
-test("a locked flake has a key and references with content hashes", () => {
-  expect(key(metadata())).toMatch(/^[0-9a-f]{64}$/);
-  expect(identify(metadata())?.references).toEqual({
-    flake: "git+file:///srv/site?rev=a",
-    site: "path:/srv/.site?narHash=sha256-dir%2B%2F%3D",
-  });
-});
-
-test("the reference of a site below a directory with a space is a URL", () => {
-  const site = identityOf(JSON.stringify(metadata()), "/srv/my site/.site")?.references.site;
-  expect(site).toMatch(/^path:\/srv\/my%20site\/\.site\?narHash=/);
-});
 
 test("the key changes with everything that the evaluation can read", () => {
   writeLock("", { ...NIXPKGS, rev: "c".repeat(40) });
   const other = key(metadata(GIT, { ...NIXPKGS, rev: "c".repeat(40) }));
   writeLock("", NIXPKGS);
-  const site = { locked: { type: "path", narHash: "sha256-other" } };
   const keys = [
     key(metadata()),
     other,
     key(metadata({ ...GIT, lastModified: 4 })),
     key(metadata({ ...GIT, narHash: "sha256-another" })),
-    key(metadata(GIT, NIXPKGS, site)),
+    key(metadata({ ...GIT, rev: undefined, dirtyRev: "a-dirty" })),
     key(metadata(), '{"version":1}'),
     key(metadata(), "{}", { ...nix, file: "/nix/store/y-nix-2.32.0/bin/nix" }),
   ];
@@ -110,18 +100,6 @@ test("a flake below the root of its tree has its lock file in its own directory"
   expect(key(metadata({ ...GIT, dir: "nix" }))).toBeDefined();
 });
 
-const uncommitted = { ...GIT, rev: undefined };
-const unhashed = { ...GIT, narHash: undefined };
-test.each([
-  ["of Nix 2.8", uncommitted],
-  ["of Nix 2.17", { ...uncommitted, dirtyRev: "a-dirty" }],
-  ["with a revision too", { ...GIT, dirtyRev: "a-dirty" }],
-])("uncommitted changes have a key, and a tree to watch, in the output %s", (_, locked) => {
-  expect(key(metadata(locked))).not.toBe(key(metadata()));
-  expect(identify(metadata(locked))?.workTree).toBe("/srv/site");
-  expect(identify(metadata())?.workTree).toBeUndefined();
-});
-
 test.each([
   [
     { locked: { type: "path", path: "./other" }, parent: [] },
@@ -133,20 +111,16 @@ test.each([
   const root = { inputs: { other: "other", site: "site" } };
   const nodes = { root, other, site: { locked: { type: "path", narHash: "sha256-x" } } };
   const identity = identify({ ...metadata(), locks: { root: "root", nodes } });
-  expect(identity?.obstacle?.reason).toContain(reason);
+  expect(identity.obstacle?.reason).toContain(reason);
 });
 
-test.each([
-  ["no content hash of the tree", metadata(unhashed)],
-  ["an input without a hash", metadata(GIT, { ...NIXPKGS, narHash: undefined })],
-  ["an input with another revision in the lock file", metadata(GIT, { ...NIXPKGS, rev: "c" })],
-  ["no content hash of the site", metadata(GIT, NIXPKGS, { locked: { type: "path" } })],
-  ["no input `site`", { ...metadata(), locks: { root: "root", nodes: { root: {} } } }],
-  ["no known fields", {}],
-])("there is no key with %s", (_, of) => {
-  expect(key(of)).toBeUndefined();
+test("there is no key for an input with another revision in the lock file", () => {
+  expect(key(metadata(GIT, { ...NIXPKGS, rev: "c" }))).toBeUndefined();
 });
 
-test("there is no key for output that is not JSON", () => {
-  expect(identityOf("warning: ...", "/srv/.site")).toBeUndefined();
+test("an input needs a hash, or a revision as in the locks of Determinate Nix", () => {
+  const lazy = { ...NIXPKGS, narHash: undefined };
+  writeLock("", lazy);
+  expect(key(metadata(GIT, lazy))).toMatch(/^[0-9a-f]{64}$/);
+  expect(() => key(metadata(GIT, { ...lazy, rev: undefined }))).toThrow("nixpkgs has no hash");
 });

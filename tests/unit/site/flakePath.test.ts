@@ -11,6 +11,8 @@ test.each([
   ["path:../infra", "path:/srv/my%20site/infra"],
   ["path:../pläne 1?dir=a", "path:/srv/my%20site/pl%C3%A4ne%201?dir=a"],
   ["git+file:../pl%C3%A4ne?dir=a%20b", "git+file:/srv/my%20site/pl%C3%A4ne?dir=a%20b"],
+  ["git+file:..?ref=a/b", "git+file:/srv/my%20site?ref=a/b"],
+  ["../..?dir=a", "/srv?dir=a"],
   ["path:/srv/a@b+c", "path:/srv/a@b+c"],
   ["github:me/site", "github:me/site"],
 ])("%s", (reference, expected) => {
