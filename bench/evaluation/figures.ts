@@ -37,14 +37,14 @@ function figuresOf(measured: Measured) {
   const all = [...Object.values(passes), ...Object.values(cached)];
   const note = `measured on ${plain.systems} systems, and scaled to ${systems}`;
   return {
-      ...measured,
-      /** Of the slowest edit. */
-      oneEditToOneSystem: rounded(editSeconds / oneSystem.processorSeconds),
-      coldToPlain: rounded(passes.cold.processorSeconds / scaledSeconds),
-      peakMiB: Math.max(...all.map((one) => one.peakMiB)),
-      coresUsed: rounded(passes.cold.processorSeconds / passes.cold.wallSeconds),
-      needlessEvaluations: Object.values(cached).reduce((sum, one) => sum + one.evaluations, 0),
-      plain: { ...plain, scaledSeconds: rounded(scaledSeconds), note },
+    ...measured,
+    /** Of the slowest edit. */
+    oneEditToOneSystem: rounded(editSeconds / oneSystem.processorSeconds),
+    coldToPlain: rounded(passes.cold.processorSeconds / scaledSeconds),
+    peakMiB: Math.max(...all.map((one) => one.peakMiB)),
+    coresUsed: rounded(passes.cold.processorSeconds / passes.cold.wallSeconds),
+    needlessEvaluations: Object.values(cached).reduce((sum, one) => sum + one.evaluations, 0),
+    plain: { ...plain, scaledSeconds: rounded(scaledSeconds), note },
   };
 }
 

@@ -12,7 +12,11 @@ import { vmsOf } from "./site";
 export const moduleOf = (vm: string): string => `vms/${vm}/default.nix`;
 
 /** `input` becomes the repository of the further input. */
-export async function addHabits(repository: Repository, systems: number, input: string): Promise<void> {
+export async function addHabits(
+  repository: Repository,
+  systems: number,
+  input: string,
+): Promise<void> {
   writeFiles(`${input}-files`, new Map([["flake.nix", { content: SECRETS_FLAKE }]]));
   const url = nixString(await asInput(`${input}-files`, input));
   const vms = Object.values(vmsOf(systems)).flat();

@@ -56,7 +56,12 @@ export function blameFailure(printed: string, reach: Reach, files: string[]): Ob
   if (what === undefined) {
     const [missing] = MISSING.flatMap((pattern) => pattern.exec(message)?.[1] ?? []);
     if (missing === undefined) return undefined;
-    return { place, reason: `reads ${missing} by a computed path`, remedy: WRITE_OUT, scope: "tree" };
+    return {
+      place,
+      reason: `reads ${missing} by a computed path`,
+      remedy: WRITE_OUT,
+      scope: "tree",
+    };
   }
   if (written !== undefined) {
     const reason = `uses ${what}, which includes the flake itself`;
@@ -113,7 +118,9 @@ function suspectIn(reach: Reach, files: string[]): string {
   const suspects = [
     ...values.filter((place) => texts.includes(place)),
     ...placesOf(reach, files, isUseOf("self")),
-    ...files.flatMap((one) => sightIn(one, reach.code.get(one)?.tokens ?? [])?.obstacle.place ?? []),
+    ...files.flatMap(
+      (one) => sightIn(one, reach.code.get(one)?.tokens ?? [])?.obstacle.place ?? [],
+    ),
     ...values,
   ];
   return suspects[0] ?? reach.flakeFile;

@@ -177,7 +177,9 @@ function obstacleAmong(
 function isInLockFile(inputs: Inputs["further"], file: string): boolean {
   try {
     const written = Object.values(lockFile.parse(JSON.parse(readFileSync(file, "utf8"))).nodes);
-    return inputs.every(({ locked }) => written.some((one) => isDeepStrictEqual(one.locked, locked)));
+    return inputs.every(({ locked }) =>
+      written.some((one) => isDeepStrictEqual(one.locked, locked)),
+    );
   } catch {
     return inputs.length === 0;
   }

@@ -37,7 +37,8 @@ export function isolated(reach: Reach, groups: Group[]): Tree {
     const content = rewritten(entry.content, literals, (literal) => {
       const { token, target } = literal;
       if (target === undefined) {
-        return `./\${builtins.abort (${nixValue(`${MARK} ${token.text} in ${file}:${token.line}`)})}`;
+        const message = nixValue(`${MARK} ${token.text} in ${file}:${token.line}`);
+        return `./\${builtins.abort (${message})}`;
       }
       if (partOf(literal, part) === part) return token.text;
       const up = "../".repeat(posix.join(part, file).split("/").length - 1);

@@ -51,8 +51,8 @@ export class Pass {
   }
 
   /**
-   * The flake's output with Nix's warnings, not validated. Rejects with Nix's message. `name` is the
-   * same for all passes over one site.
+   * The flake's output with Nix's warnings, not validated. Rejects with Nix's message. `name` is
+   * the same for all passes over one site.
    */
   async complete(name: string): Promise<unknown> {
     try {

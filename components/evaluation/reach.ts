@@ -35,7 +35,13 @@ export interface Reach {
 export function reachOf(root: string, directory: string, vendored?: string): Reach | Obstacle {
   const flakeFile = posix.join(directory, "flake.nix");
   const own = [flakeFile, posix.join(directory, "flake.lock")];
-  const reach: Reach = { root, flakeFile, entries: new Map(), vendored: new Map(), code: new Map() };
+  const reach: Reach = {
+    root,
+    flakeFile,
+    entries: new Map(),
+    vendored: new Map(),
+    code: new Map(),
+  };
   const keep = (tree: Tree, place: string, paths: string[], target = ""): Obstacle | undefined => {
     const link = [...ancestorsOf(`${target}x`), ...paths].find((p) => kindAt(root, p) === "link");
     if (link !== undefined) {

@@ -77,7 +77,8 @@ export function scopesOf(identity: Identity, site: Tree, nix: Program, inspect: 
   if ("reason" in reach) return { sealed: [], tree, obstacle: reach };
   const needsCheck = isInDoubt(reach, inputs);
   const own = needsCheck ? ownSight(reach) : undefined;
-  if (own?.range === "all") return { sealed: [], tree, obstacle: { ...own.obstacle, scope: "tree" } };
+  if (own?.range === "all")
+    return { sealed: [], tree, obstacle: { ...own.obstacle, scope: "tree" } };
 
   const reached = new Map([...reach.entries, ...reach.vendored]);
   const digests = digestsOf(reached);
@@ -94,7 +95,12 @@ export function scopesOf(identity: Identity, site: Tree, nix: Program, inspect: 
       ...(names && { namesOf: (system) => names(filesOf(system)) }),
       keyOf: (system) => {
         const files = filesOf(system).map((path) => [path, digests.get(path)]);
-        return keyOf(system, scope, files, system && scope === "system" ? partOf(system) : wholeSite);
+        return keyOf(
+          system,
+          scope,
+          files,
+          system && scope === "system" ? partOf(system) : wholeSite,
+        );
       },
       withCopy: (use) =>
         withScratch((scratch) => {

@@ -1,5 +1,5 @@
 /** The directory that overrides the flake's input `site`. */
-import { mkdirSync, renameSync, statSync, utimesSync, writeFileSync } from "node:fs";
+import { lstatSync, lutimesSync, mkdirSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { encodePath } from "../../site/flakePath";
 import { readIfExists } from "./cache";
@@ -34,7 +34,7 @@ export function privateSite(directory: string, site: Tree): string {
 
 function resetTimes(directory: string, site: Tree): void {
   for (const path of [".", ...site.keys()].map((one) => join(directory, one))) {
-    if (statSync(path).mtimeMs === MODIFIED_SECONDS * 1000) continue;
-    utimesSync(path, MODIFIED_SECONDS, MODIFIED_SECONDS);
+    if (lstatSync(path).mtimeMs === MODIFIED_SECONDS * 1000) continue;
+    lutimesSync(path, MODIFIED_SECONDS, MODIFIED_SECONDS);
   }
 }

@@ -59,13 +59,18 @@ async function identify(inspect: Run, stated: References, scratch: string): Prom
   const { storePath, hash } = stored ?? (await prefetch(inspect, url, cache));
   const locked = { ...found.locked, narHash: hash };
   const isStale =
-    workTree !== undefined && hash !== (found.locked.narHash ?? (await prefetch(inspect, url)).hash);
+    workTree !== undefined &&
+    hash !== (found.locked.narHash ?? (await prefetch(inspect, url)).hash);
 
   if (isStale || (locked.type === "path" && existsSync(storePath))) {
     const { lastModified, dir } = locked;
     return {
       references: { ...stated, flake: pathReference(storePath, { lastModified, dir }) },
-      identity: identityOf(found.locks, { type: "path", narHash: hash, lastModified, dir }, storePath),
+      identity: identityOf(
+        found.locks,
+        { type: "path", narHash: hash, lastModified, dir },
+        storePath,
+      ),
       ...(isStale && { note: staleText(workTree) }),
     };
   }
@@ -82,7 +87,8 @@ async function identify(inspect: Run, stated: References, scratch: string): Prom
 
 /** Nix refuses a local flake behind a symbolic link. */
 export function withoutLinks(flake: string): string {
-  const [, scheme, stated = "", rest = ""] = /^((?:path|git\+file):(?:\/\/)?)?(\/[^?#]*)(.*)$/.exec(flake) ?? [];
+  const [, scheme, stated = "", rest = ""] =
+    /^((?:path|git\+file):(?:\/\/)?)?(\/[^?#]*)(.*)$/.exec(flake) ?? [];
   const path = scheme === undefined ? stated : decodePath(stated);
   if (!existsSync(path)) return flake;
   const real = realpathSync(path);
@@ -107,7 +113,8 @@ function storedTree({ path = "", locked: { narHash } }: Metadata) {
 /** The local repository, unless the user has stated a branch or a commit of it. */
 function workTreeOf({ locked, resolved = locked }: Metadata): string | undefined {
   const path = /^file:(?:\/\/)?(\/[^?#]*)/.exec(resolved.url ?? "")?.[1];
-  const isWorkTree = ["git", "hg"].includes(resolved.type) && !("ref" in resolved || "rev" in resolved);
+  const isWorkTree =
+    ["git", "hg"].includes(resolved.type) && !("ref" in resolved || "rev" in resolved);
   return isWorkTree && path !== undefined ? decodePath(path) : undefined;
 }
 

@@ -90,7 +90,7 @@ test("a process that has used up the memory is replaced, and no system is lost",
   expect(counted).toHaveBeenCalledTimes(2);
 });
 
-test("a system is evaluated again if its process has ended before it wrote the derivation", async () => {
+test("a system is evaluated again if its process has lost the derivation", async () => {
   // As with Determinate Nix, the file exists only after a process that was not cut short.
   const drvPath = join(at.directory, "late.drv");
   at.write(flakeText(`assert name == "a"; deployment name // { drvPath = "${drvPath}"; }`));

@@ -121,7 +121,10 @@ soakTest.each([
   ["hashes a path", 'map (file: builtins.hashString "md5" (toString file)) [ ../data/a ]'],
   ["skips hidden files", 'map (file: builtins.match ".*/[.].*" (toString file)) [ ../data/a ]'],
   ["has `imports` as data", "{ imports = [ ../data ]; }"],
-  ["has its own readFile", 'let readFile = p: builtins.hashString "md5" (toString p); in readFile ../data'],
+  [
+    "has its own readFile",
+    'let readFile = p: builtins.hashString "md5" (toString p); in readFile ../data',
+  ],
   ["hashes its position", 'builtins.hashString "md5" __curPos.file'],
   ["imports a file of another type", "import ../data/a"],
 ])("a module that %s gives the system of the flake", async (_, expression) => {
@@ -164,7 +167,7 @@ test("a flake with the usual habits evaluates only what an edit concerns", async
   expect(await repository.checkedPass()).toMatchObject({ evaluated: WORKERS, notes: [] });
 });
 
-test("a note names the line that gives one VM's module to others, and its remedy works", async () => {
+test("a note names the line that gives a VM's module to others; its remedy works", async () => {
   const computed = "machines = builtins.mapAttrs (n: _: ./vms/${n}) (builtins.readDir ./vms);";
   const edited = async (value: number) => {
     repository.write("vms/kw1/default.nix", `{ facts.value = ${value}; }`);

@@ -28,6 +28,8 @@ export function imitate(name: OtherNix, at: Workplace): void {
   const bin = join(at.directory, "bin");
   mkdirSync(bin);
   const head = `#!/bin/sh\nreal='${at.nix.file}' node='${process.execPath}'`;
-  writeFileSync(join(bin, "nix"), `${head}\n${SCRIPTS[name]}\nexec "$real" "$@"\n`, { mode: 0o755 });
+  writeFileSync(join(bin, "nix"), `${head}\n${SCRIPTS[name]}\nexec "$real" "$@"\n`, {
+    mode: 0o755,
+  });
   process.env["PATH"] = [bin, process.env["PATH"]].join(delimiter);
 }
