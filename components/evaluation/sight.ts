@@ -30,7 +30,10 @@ const UPWARD = /^(__)?(dirOf|curPos|splitRoot|locateDominatingFile)$/;
 const PARENT = /(^|\/)\.\.(\/|$)|\/\.$/;
 const CUTTER = /^(substring|match|split|splitString|removeSuffix|replaceStrings)$/;
 const PROBE = /^(__)?(pathExists|pathIs[A-Z]\w+|maybeMissing)$/;
-const LISTER = /^(__)?(readDir|listFilesRecursive|filterSource|cleanSourceWith|fileFilter)$/;
+const LISTER = new RegExp(
+  "^(__)?(readDir|listFilesRecursive|packagesFromDirectoryRecursive|filterSource|" +
+    "cleanSourceWith|sourceByRegex|sourceFilesBySuffices|fileFilter)$",
+);
 const REMEDY = "write each path out, as in ./directory/file";
 
 export function namesIn(reach: Reach): (files: string[]) => Names {

@@ -67,6 +67,9 @@ test.each([
   ["pathExists (x + y)", "near"],
   ['removeSuffix "a" (toString x)', "near"],
   ["readDir (dirOf x)", "all"],
+  ["lib.sourceByRegex (dirOf x) y", "all"],
+  ["lib.sourceFilesBySuffices (dirOf x) y", "all"],
+  ["lib.packagesFromDirectoryRecursive { directory = dirOf x; }", "all"],
 ])("the names that %j can see outside its paths: %j", (text, range) => {
   expect(sightIn("a.nix", tokensOf(text))?.range).toBe(range);
 });
