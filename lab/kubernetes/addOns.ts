@@ -111,5 +111,5 @@ export const CILIUM: Source = {
     "scripts/install-plugin.sh": ofCilium("plugins/cilium-cni/install-plugin.sh"),
     "scripts/cni-uninstall.sh": ofCilium("plugins/cilium-cni/cni-uninstall.sh"),
   },
-  minutes: 12,
+  minutes: 20,
 };

@@ -227,8 +227,9 @@ export async function awaitDuties({ call, cluster, members, pollMs }: Disruption
   const working = members.filter(({ role, isStopped }) => isWorker(role) && isStopped !== true);
   for (const { name, hostName } of working) {
     const before = (await cluster.observe(call)).nodes.get(hostName);
-    const isProbed = before !== undefined && recordedDuties(before).some(isPodNetwork);
-    if (isProbed) await startProbe(call, await cluster.api(call), hostName);
+    const hadNetwork = before !== undefined && recordedDuties(before).some(isPodNetwork);
+    const isProbed = hadNetwork && (await startProbe(call, await cluster.api(call), hostName));
+    if (isProbed) cluster.forget();
     const { nodes } = await awaitCluster(call, cluster, {
       name,
       what: "its pod network and its storage work again",
@@ -253,15 +254,19 @@ export async function awaitDuties({ call, cluster, members, pollMs }: Disruption
   }
 }
 
-/** A policy of the cluster can refuse the pod. That must not prevent every restart. */
-async function startProbe(call: Call, api: KubeApi, node: string): Promise<void> {
+/** The statuses with which admission controllers deny a request. */
+const DENIED = [400, 403, 422];
+
+/** Returns false if a policy of the cluster refuses the pod. That must not prevent all restarts. */
+async function startProbe(call: Call, api: KubeApi, node: string): Promise<boolean> {
   try {
     await api.resetNetworkProbe(node, true);
+    return true;
   } catch (error) {
-    if (!(error instanceof ApiFailure)) throw error;
-    warn(
-      call,
-      `${node}: no pod tests its network, so only Cilium's agent counts: ${error.message}`,
-    );
+    const isPolicy =
+      error instanceof ApiFailure && (DENIED.includes(error.code) || /webhook/.test(error.message));
+    if (!isPolicy) throw error;
+    warn(call, `${node}: no pod tests its network, so only its agent counts: ${error.message}`);
+    return false;
   }
 }

@@ -236,6 +236,7 @@ export const REMEDIES: Record<string, Entry> = {
   "add that file to gitops.flux.bootstrap": BOOTSTRAP,
   "keep one of the two in gitops.flux.bootstrap": BOOTSTRAP,
   "Add gitops.seeds.openebs": addOns("never gets a default class of Ceph"),
+  "give the VM a volume with": { gap: "unit tests check the values; no real Ceph runs" },
   "give it replicated": { gap: "unit tests check the values; no real Ceph runs" },
   "Add the chart rook-ceph": addOns("gets its kinds from an earlier release"),
   "set ipam.mode: kubernetes": { other: "it changes the values of a chart" },

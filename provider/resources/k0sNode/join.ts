@@ -268,6 +268,8 @@ async function finish(joining: Joining, seen: Seen): Promise<Joined | undefined>
     seen.isVoter && listedOf(joining.wanted, now).etcd?.isJoined === false;
   const observed = await ready(joining, seen, hasLeft);
   if (hasLeft(observed)) return undefined;
+  // An earlier run has begun this join.
+  if (seen.k0s.token === "real") await withPodNetwork(joining, observed);
   const endToken = async (): Promise<void> => {
     if (seen.k0s.token === "real") await retireToken(joining, false);
   };

@@ -87,7 +87,9 @@ ceph_mounts() {
 ceph_client_processes() {
   # The name of a pod's cgroup has its UID, with `-` or `_`.
   ceph_mounts | sed -n 's|.*/pods/\([0-9a-f-]*\)/.*|\1|p' | sort -u | tr - '?' |
-    while read -r uid; do pod_processes -path "*pod$uid*"; done
+    while read -r uid; do pod_processes -path "*pod$uid*"; done |
+    # In a pod that shares its processes, the end of `pause` would kill the others at once.
+    while read -r pid; do grep -qsx pause "/proc/$pid/comm" || echo "$pid"; done
 }
 
 # Ends the pods with a volume of Ceph, and unmounts it, while Ceph's own pods still run. Without a
