@@ -191,6 +191,8 @@ let
       tap = (builtins.head config.microvm.interfaces).id;
       tapUp = config.microvm.binScripts.tap-up or "";
       tapDown = config.microvm.binScripts.tap-down or "";
+    }
+    // lib.optionalAttrs (config.systemd.services ? k0s) {
       files = workerFiles config;
       inherit (config.systemd) ctrlAltDelUnit;
       k0sArguments =

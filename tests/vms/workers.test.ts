@@ -110,9 +110,9 @@ test("a change that breaks the agent stops at the first worker, and can be undon
   const before = await bootIds();
   // The agent still becomes ready, but no pod gets an address.
   const noTunnel = '{ boot.extraModprobeConfig = "install vxlan /bin/false"; }';
-  await site.set({ ...MORE_MEMORY, "profiles.worker.startTimeout": "3m" }, noTunnel);
+  await site.set({ ...MORE_MEMORY, "profiles.worker.startTimeout": "5m" }, noTunnel);
   await expectService("the broken change", async () => {
-    expect(await failing(up())).toMatch(/not ready: (the network of pod|DaemonSet) kube-system/);
+    expect(await failing(up())).toMatch(/not ready: .*the network of pod kube-system/);
   });
   const restarted = async (): Promise<string[]> =>
     bootIds().then((now) => WORKERS.filter((_, index) => now[index] !== before[index]));
