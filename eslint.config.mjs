@@ -28,13 +28,9 @@ const LAYERS = [
   ["lifecycle"],
   ["rollout"],
   ["backup"],
-  ["clients/git", "clients/flux", "clients/helm", "clients/readiness"],
-  ["clients/k0s"],
-  ["clients/kube"],
-  ["clients/host"],
-  ["clients/ssh"],
-  ["base"],
 ];
+/** The same for the folders of clients/. */
+const CLIENTS = [["git", "flux", "helm", "readiness"], ["k0s"], ["kube"], ["host"], ["ssh"]];
 /** The folders of provider/resources that all resources may import. */
 const COMMON = ["vm", "member", "shared"];
 /** The other folders there that one may import, because it works on the same object. */
@@ -47,16 +43,21 @@ const BUILDS_ON = {
 const RESOURCES = readdirSync(`${import.meta.dirname}/provider/resources`).filter(
   (name) => !name.endsWith(".ts"),
 );
-const OUTSIDE = ["components", "site", "cli", "lab", "bench", "tests", "index"];
+const TOP = ["cli", "tools", "lab", "bench", "tests", "index"];
+const OUTSIDE = [...TOP, "components", "evaluation", "gitops", "site"];
 
-function layer(folder, line, more = []) {
-  const above = LAYERS.slice(
-    0,
-    LAYERS.findIndex((names) => names.includes(line)),
-  ).flat();
-  const names = above.map((name) => name.replace("clients/", "(clients/)?"));
-  return boundary([`provider/${folder}/**/*.ts`], up(...OUTSIDE, ...names, ...more));
-}
+const above = (lines, name) =>
+  lines
+    .slice(
+      0,
+      lines.findIndex((line) => line.includes(name)),
+    )
+    .flat();
+
+const layer = (folder, line, more = []) =>
+  boundary([`provider/${folder}/**/*.ts`], up(...OUTSIDE, ...above(LAYERS, line), ...more));
+const client = (name) =>
+  boundary([`clients/${name}/**/*.ts`], up(...OUTSIDE, "provider", ...above(CLIENTS, name)));
 
 function resource(name) {
   const allowed = [name, ...(name === "shared" ? [] : COMMON), ...(BUILDS_ON[name] ?? [])];
@@ -94,12 +95,13 @@ export default tseslint.config(
     .flat()
     .map((folder) => layer(folder, folder)),
   ...RESOURCES.map(resource),
+  ...CLIENTS.flat().map(client),
+  boundary(["base/**/*.ts"], up(...OUTSIDE, "provider", "clients")),
   boundary(["cli/**/*.ts"], `${up("lab", "bench", "tests", "index")}|${WHOLE_SDK}`),
   boundary(
     ["contract/**/*.ts"],
     `^(?!\\.|zod$)|${up("site", "components", "provider", "cli", "lab")}`,
   ),
-  boundary(["contract/process.ts"], "^(?!node:child_process$)"),
   boundary(["contract/ip.ts"], "^(?!ipaddr\\.js$)"),
   boundary(["contract/guestKey.ts"], "^(?!(node:crypto|\\./age)$)"),
   boundary(

@@ -1,7 +1,7 @@
 /** Keeps a file with secrets out of the Git repository that it is in. */
 import { appendFileSync, mkdirSync, realpathSync } from "node:fs";
 import { basename, dirname, resolve } from "node:path";
-import { outputOf, runProgram } from "../contract/process";
+import { outputOf, runProgram } from "../base/process";
 
 /** Returns a note for the user. Undefined if Git ignores the file already, or does not see it. */
 export async function keepOutOfGit(path: string): Promise<string | undefined> {

@@ -5,7 +5,7 @@ import { CommanderError } from "commander";
 import { GET_PULUMI } from "./doctor/programs";
 import { CliError, EXIT, messageOf } from "./errors";
 import { endWithout } from "./interrupt";
-import { printableLines } from "../provider/base/printable";
+import { printableLines } from "../base/printable";
 import { version } from "../provider/version";
 import { makeProgram } from "./program";
 import { useSavedPassphrase } from "./state/passphrase";

@@ -3,7 +3,7 @@ import { statSync } from "node:fs";
 import { resolve } from "node:path";
 import { InvalidArgumentError } from "commander";
 import type { Command } from "commander";
-import { nearestProject } from "../components/project/siteFile";
+import { nearestProject } from "../base/project";
 import { apply } from "./commands/apply";
 import type { ApplyFlags } from "./commands/apply";
 import { authorizeKeys } from "./commands/authorizeKeys";

@@ -1,6 +1,6 @@
 /** Asks people on the terminal. */
 import { createInterface } from "node:readline/promises";
-import { printableLines } from "../provider/base/printable";
+import { printableLines } from "../base/printable";
 import { CliError, EXIT } from "./errors";
 import { interruptible } from "./interrupt";
 

@@ -1,6 +1,6 @@
 /** What the program writes to people: results to stdout, progress and errors to stderr. */
 import { styleText } from "node:util";
-import { printableLines } from "../provider/base/printable";
+import { printableLines } from "../base/printable";
 import { fitted } from "./progress/display";
 import type { Screen } from "./progress/display";
 

@@ -12,11 +12,11 @@ import type { MicroVm } from "./microVm";
 import { dependencyOn, ifRegistered } from "./sdk/registration";
 import { K0sCluster, K0sNode } from "./resources";
 import type { K0sMember, PlannedMember } from "./resources";
-import type { FlakeOutput } from "./evaluation/evaluate";
+import type { FlakeOutput } from "../evaluation/evaluate";
 import type { HypervisorHost } from "./hypervisorHost";
 import { aliasesOf } from "./sdk/options";
 import { vmInputs } from "./vmInputs";
-import { requireEntry } from "./evaluation/evaluate";
+import { requireEntry } from "../evaluation/evaluate";
 
 /**
  * The stack output `cluster`. If the cluster has failed in this run, it contains only the values of

@@ -7,7 +7,7 @@ import type { Verdict } from "../contract/resources/hypervisor";
 import type { SystemAccess } from "../contract/resources/systemAccess";
 import * as pulumi from "./sdk/pulumi";
 import type { HypervisorModel, SshEndpoint, SystemModel, VmModel } from "../site/model";
-import type { HypervisorSystem } from "./evaluation/evaluate";
+import type { HypervisorSystem } from "../evaluation/evaluate";
 import { aliasesOf } from "./sdk/options";
 import { dependencyOn, ifRegistered } from "./sdk/registration";
 import { Hypervisor, HypervisorReboot, NixosSystem } from "./resources";

@@ -11,7 +11,7 @@
  */
 import { join } from "node:path";
 import * as pulumi from "./sdk/pulumi";
-import { evaluateSite } from "./evaluation/evaluate";
+import { evaluateSite } from "../evaluation/evaluate";
 import { guestKeysOf, warnOfStrayKeys } from "./guestKeys";
 import { withStackMacs } from "./macs";
 import { treesBehindLinks } from "./project/links";

@@ -6,7 +6,7 @@ import type { HostLinks } from "../contract/resources/hypervisor";
 import type { MemberVm, VmWants } from "../contract/resources/vm";
 import type { Complete } from "./sdk/managed";
 import type { HypervisorModel, VmModel } from "../site/model";
-import type { Machine } from "./evaluation/evaluate";
+import type { Machine } from "../evaluation/evaluate";
 
 export interface VmSource {
   vm: VmModel;

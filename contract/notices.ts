@@ -89,7 +89,7 @@ export interface FailureNotice {
   urn: string;
   /** What failed to answer: the hypervisor of the resource, or `cluster NAME`. */
   host: string;
-  /** One of the causes in provider/base/errors.ts. */
+  /** One of the causes in base/errors.ts. */
   cause: string;
   what: string;
   remedy?: string;

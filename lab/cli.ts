@@ -24,7 +24,7 @@ import { stopProcess } from "./state";
 import { statusText } from "./status";
 import { testDefault, testLab, testSoak } from "./suite";
 import { bringUp, execute, gitOpsTree } from "./up";
-import { verify } from "./verify";
+import { verify } from "../tools/verify";
 import { testVms } from "./vms/suite";
 
 const USAGE = `usage: npm run lab                              starts it, and brings it up to Flux

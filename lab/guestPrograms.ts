@@ -11,7 +11,7 @@
  */
 import { mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { script } from "../provider/clients/ssh/script";
+import { script } from "../clients/ssh/script";
 import { addOnDirectory, k0sDirectory } from "./kubernetes/ensure";
 
 /** Brings the programs below the root of a host up to date. Its running guests see them too. */

@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { closeSync, mkdirSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { script } from "../provider/clients/ssh/script";
+import { script } from "../clients/ssh/script";
 import { hashOf, hashOfFiles, makeOnce } from "./cache";
 import { failure, run } from "./command";
 import { debianRoot } from "./debian";

@@ -15,7 +15,7 @@ import { passedIn, soakRecord } from "./soakRecord";
 import { labCommand, startLabs } from "./testLabs";
 import type { Lab } from "./testLabs";
 import { ensureTools } from "./tools";
-import { verifyNixAndGo, verifySource } from "./verify";
+import { verifyNixAndGo, verifySource } from "../tools/verify";
 
 /** The files in which a soak run differs from the other runs. */
 const SELECTED = ["--findRelatedTests", "tests/selection.ts"];

@@ -2,7 +2,7 @@
 import * as grpc from "@grpc/grpc-js";
 import { NOTICES_FILE } from "../contract/notices";
 import { watchEngine } from "./protocol/engineWatch";
-import { engineLog, onceEach, silentLog, withNotices } from "./base/log";
+import { engineLog, onceEach, silentLog, withNotices } from "../base/log";
 import { SERVICE } from "./protocol/messages";
 import { RegisteredResources } from "./protocol/registeredResources";
 import { Provider } from "./protocol/server";

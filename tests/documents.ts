@@ -1,7 +1,7 @@
 /** The documentation, taken apart: its commands, YAML, links, and the words in its text. */
 import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { blocks } from "../lab/markdown";
+import { blocks } from "../tools/markdown";
 import { checkout } from "../lab/paths";
 
 export { blocks };

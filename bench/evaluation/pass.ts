@@ -3,8 +3,8 @@
  * is a process of its own, so that it remembers only what is in the cache.
  */
 import { readFileSync, writeFileSync } from "node:fs";
-import { evaluateSite } from "../../components/evaluation/evaluate";
-import { runDirectly, type Run } from "../../components/evaluation/nix";
+import { evaluateSite } from "../../evaluation/evaluate";
+import { runDirectly, type Run } from "../../evaluation/nix";
 import { messageOf } from "../../contract/errors";
 import { say } from "../../lab/progress";
 import { parseSiteWithWarnings } from "../../site/load";

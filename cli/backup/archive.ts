@@ -8,7 +8,7 @@ import { extract, pack } from "tar-stream";
 import type { Header } from "tar-stream";
 import { parse, parseDocument } from "yaml";
 import { z } from "zod";
-import { startProgram } from "../../contract/process";
+import { startProgram } from "../../base/process";
 import type { Origin } from "../../provider/resources/k0sCluster/restore";
 import { install } from "../doctor/programs";
 import { CliError, EXIT, messageOf } from "../errors";

@@ -3,13 +3,13 @@
  * our keys, through their hypervisors. It restarts nothing.
  */
 import { z } from "zod";
-import { ProviderError, hasReason } from "../../provider/base/errors";
-import { Wait, retry } from "../../provider/base/wait";
-import { reveal } from "../../provider/base/wire";
-import { isStopped } from "../../provider/clients/host/facts/vmFacts";
-import { KEY_HOURS, authorizeInGuest, hasOwnKey } from "../../provider/clients/host/guestKeys";
-import { GuestLogin } from "../../provider/clients/host/guestLogin";
-import { ownKeys } from "../../provider/clients/ssh/ownKeys";
+import { ProviderError, hasReason } from "../../base/errors";
+import { Wait, retry } from "../../base/wait";
+import { reveal } from "../../base/wire";
+import { isStopped } from "../../clients/host/facts/vmFacts";
+import { KEY_HOURS, authorizeInGuest, hasOwnKey } from "../../clients/host/guestKeys";
+import { GuestLogin } from "../../clients/host/guestLogin";
+import { ownKeys } from "../../clients/ssh/ownKeys";
 import { HostPool } from "../../provider/lifecycle/pool";
 import { CliError, EXIT, messageOf } from "../errors";
 import type { ExitCode } from "../errors";

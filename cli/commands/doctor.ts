@@ -2,7 +2,7 @@
  * `pulumi-microvm doctor`: lists missing requirements of this machine and of each host. Changes
  * nothing.
  */
-import { findProgram } from "../../components/evaluation/nix";
+import { findProgram } from "../../evaluation/nix";
 import { CliError, EXIT, messageOf } from "../errors";
 import type { ExitCode } from "../errors";
 import { addOnFindings } from "../doctor/addOns";

@@ -2,8 +2,8 @@
 import { randomUUID } from "node:crypto";
 import { mkdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
-import { parseUrn } from "../../provider/base/urn";
-import { reveal } from "../../provider/base/wire";
+import { parseUrn } from "../../base/urn";
+import { reveal } from "../../base/wire";
 import { CliError, EXIT, messageOf } from "../errors";
 import type { ExitCode } from "../errors";
 import { keepOutOfGit } from "../gitIgnore";

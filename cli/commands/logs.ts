@@ -4,8 +4,8 @@
  */
 import { PassThrough, Writable } from "node:stream";
 import { StringDecoder } from "node:string_decoder";
-import { hasReason } from "../../provider/base/errors";
-import { printable } from "../../provider/base/printable";
+import { hasReason } from "../../base/errors";
+import { printable } from "../../base/printable";
 import { HostPool } from "../../provider/lifecycle/pool";
 import { CliError, EXIT } from "../errors";
 import type { ExitCode } from "../errors";

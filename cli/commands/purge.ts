@@ -1,9 +1,9 @@
 /** `pulumi-microvm purge NAME`: removes one object that is not in the state, and its data. */
 import { CliError, EXIT } from "../errors";
 import type { ExitCode } from "../errors";
-import { parseRecord } from "../../provider/base/record";
-import { END_CLUSTER } from "../../provider/base/remedies";
-import type { HostFacts } from "../../provider/clients/host/facts/hostFacts";
+import { parseRecord } from "../../base/record";
+import { END_CLUSTER } from "../../base/remedies";
+import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import type { Context } from "../../provider/lifecycle/resource";
 import { RESOURCES } from "../../provider/resources";
 import { mayBeMember } from "../../provider/resources/microVm/leavingMember";
@@ -12,7 +12,7 @@ import { withHosts } from "../state/hosts";
 import type { Orphan, StackHosts } from "../state/hosts";
 import type { StackFlags, StateResource } from "../state/state";
 import type { Terminal } from "../terminal";
-import type { ValueMap } from "../../provider/base/wire";
+import type { ValueMap } from "../../base/wire";
 
 export interface PurgeFlags extends StackFlags {
   /** The hypervisor, if several have an object of that name. */

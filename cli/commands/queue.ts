@@ -9,7 +9,7 @@ import { forgeOf, giteaRun } from "../forge/environment";
 import { runningJobs } from "../forge/jobs";
 import type { Job } from "../forge/jobs";
 import type { Terminal } from "../terminal";
-import { NotYet, poll } from "../../provider/base/wait";
+import { NotYet, poll } from "../../base/wait";
 
 const POLL_SECONDS = 10;
 

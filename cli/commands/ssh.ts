@@ -2,22 +2,19 @@
 import { writeFileSync } from "node:fs";
 import { constants } from "node:os";
 import { join } from "node:path";
-import { findProgram } from "../../components/evaluation/nix";
-import { startProgram } from "../../contract/process";
+import { findProgram } from "../../evaluation/nix";
+import { startProgram } from "../../base/process";
 import type { SshHop } from "../../contract/resources/config";
-import { hostConfig } from "../../provider/base/configSchema";
-import { hasReason } from "../../provider/base/errors";
-import {
-  sweepPrivateDirectories,
-  withPrivateDirectory,
-} from "../../provider/base/privateDirectory";
-import { Wait } from "../../provider/base/wait";
-import { isStopped } from "../../provider/clients/host/facts/vmFacts";
-import { GuestLogin } from "../../provider/clients/host/guestLogin";
-import type { Call } from "../../provider/clients/host/operation";
-import { connect } from "../../provider/clients/ssh/connection";
-import { alias, sshFiles } from "../../provider/clients/ssh/sshConfig";
-import type { SshTarget } from "../../provider/clients/ssh/sshConfig";
+import { hostConfig } from "../../base/configSchema";
+import { hasReason } from "../../base/errors";
+import { sweepPrivateDirectories, withPrivateDirectory } from "../../base/privateDirectory";
+import { Wait } from "../../base/wait";
+import { isStopped } from "../../clients/host/facts/vmFacts";
+import { GuestLogin } from "../../clients/host/guestLogin";
+import type { Call } from "../../clients/host/operation";
+import { connect } from "../../clients/ssh/connection";
+import { alias, sshFiles } from "../../clients/ssh/sshConfig";
+import type { SshTarget } from "../../clients/ssh/sshConfig";
 import { HostPool } from "../../provider/lifecycle/pool";
 import { install } from "../doctor/programs";
 import { CliError, EXIT } from "../errors";

@@ -2,8 +2,8 @@
  * `pulumi-microvm status`: the current state of the hosts, as the provider reads it. Changes
  * nothing.
  */
-import { parseUrn } from "../../provider/base/urn";
-import { pause } from "../../provider/base/wait";
+import { parseUrn } from "../../base/urn";
+import { pause } from "../../base/wait";
 import { EXIT } from "../errors";
 import type { ExitCode } from "../errors";
 import { interruptible } from "../interrupt";

@@ -1,6 +1,6 @@
 /** The programs that the add-ons of a site need on this machine. */
-import { outputOf } from "../../contract/process";
-import { findProgram } from "../../components/evaluation/nix";
+import { outputOf } from "../../base/process";
+import { findProgram } from "../../evaluation/nix";
 import type { GitOpsModel, TreeModel } from "../../site/gitops/model";
 import { stackOption, tryPulumi } from "../state/pulumi";
 import { here } from "./finding";
@@ -8,7 +8,7 @@ import type { Finding } from "./finding";
 import { tooOld, versionOf } from "./local";
 import { fromNixpkgs, install } from "./programs";
 
-/** The provider refuses older versions: provider/clients/helm/helm.ts. */
+/** The provider refuses older versions: clients/helm/helm.ts. */
 const OLDEST_HELM = [4];
 
 export async function addOnFindings(

@@ -1,7 +1,7 @@
 /** Checks that a machine without Linux, such as a Mac, has a way to build the systems. */
 import { existsSync, readFileSync } from "node:fs";
 import { z } from "zod";
-import { isNotInstalled, outputOf } from "../../contract/process";
+import { isNotInstalled, outputOf } from "../../base/process";
 import type { SiteModel } from "../../site/model";
 import { messageOf } from "../errors";
 import { parseJson } from "../json";

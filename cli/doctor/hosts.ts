@@ -1,8 +1,8 @@
 /** Finds missing requirements on the hypervisors of a site, with the checks of the provider. */
 import { CHECK_NAMES } from "../../contract/names";
 import { linksOf, wantsOf } from "../../components/vmInputs";
-import { ProviderError } from "../../provider/base/errors";
-import type { HostFacts } from "../../provider/clients/host/facts/hostFacts";
+import { ProviderError } from "../../base/errors";
+import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { HostPool } from "../../provider/lifecycle/pool";
 import { CHECK, beforeSwitch } from "../../provider/resources/hypervisor/checks";
 import type { HypervisorModel, SiteModel } from "../../site/model";

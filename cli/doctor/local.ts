@@ -1,6 +1,6 @@
 /** Finds missing requirements on this machine. */
 import { join } from "node:path";
-import { outputOf } from "../../contract/process";
+import { outputOf } from "../../base/process";
 import { treesBehindLinks } from "../../components/project/links";
 import { OLDEST_NODE } from "../../components/project/nodeVersion";
 import { isInNetwork } from "../../provider/resources/clusterApi/proxy";

@@ -7,7 +7,7 @@
 import { z } from "zod";
 import { ForgeError, isRefusal, send } from "./request";
 import type { Answer, Request } from "./request";
-import { NotYet, poll, retry } from "../../provider/base/wait";
+import { NotYet, poll, retry } from "../../base/wait";
 
 export interface ForgeOptions {
   /** $GITHUB_API_URL. */

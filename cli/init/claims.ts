@@ -2,8 +2,8 @@
 import { z } from "zod";
 import { wantsOf } from "../../components/vmInputs";
 import { vmWants } from "../../contract/resources/vm";
-import { prefixOf, stackPrefix } from "../../provider/base/urn";
-import { parseRecord, refuseNewer } from "../../provider/base/record";
+import { prefixOf, stackPrefix } from "../../base/urn";
+import { parseRecord, refuseNewer } from "../../base/record";
 import { describeStack } from "../../provider/resources/hypervisor/reservations";
 import { routerIdOf } from "../../site/cluster/virtualIp";
 import { CliError, EXIT } from "../errors";

@@ -1,5 +1,5 @@
 /** The questions of init. A flag can answer each of them. */
-import { fingerprint, keyBlob } from "../../provider/clients/ssh/hostKey";
+import { fingerprint, keyBlob } from "../../clients/ssh/hostKey";
 import { CliError, EXIT } from "../errors";
 import { agrees, answerTo } from "../question";
 

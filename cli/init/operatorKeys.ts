@@ -2,8 +2,8 @@
 import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
-import { outputOf } from "../../contract/process";
-import { printable } from "../../provider/base/printable";
+import { outputOf } from "../../base/process";
+import { printable } from "../../base/printable";
 import { operatorKey } from "../../site/parse/scalars";
 import { CliError, EXIT, messageOf } from "../errors";
 

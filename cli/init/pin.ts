@@ -5,7 +5,7 @@ import { buffer } from "node:stream/consumers";
 import { gzipSync } from "node:zlib";
 import { pack } from "tar-stream";
 import { z } from "zod";
-import { outputOf } from "../../contract/process";
+import { outputOf } from "../../base/process";
 import { parseJson } from "../json";
 
 export interface GitPin {

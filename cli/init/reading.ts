@@ -1,5 +1,5 @@
 /** Logs in to the hosts, reads them, and tells those of the site from new ones. */
-import { fingerprint, keyBlob } from "../../provider/clients/ssh/hostKey";
+import { fingerprint, keyBlob } from "../../clients/ssh/hostKey";
 import type { HypervisorModel, SshEndpoint } from "../../site/model";
 import { isHostOf, isIPv4Network } from "../../contract/ip";
 import { CliError, EXIT } from "../errors";

@@ -1,7 +1,7 @@
 /** What follows the files: Git, the lock files and the stack. Each step can be repeated. */
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { isNotInstalled, outputOf, runProgram } from "../../contract/process";
+import { isNotInstalled, outputOf, runProgram } from "../../base/process";
 import { messageOf } from "../errors";
 import type { Terminal } from "../terminal";
 import type { Host } from "./hosts";

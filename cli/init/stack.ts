@@ -4,7 +4,7 @@ import { chmodSync, existsSync, mkdirSync, readFileSync, statSync } from "node:f
 import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { z } from "zod";
-import { isNotInstalled, outputOf } from "../../contract/process";
+import { isNotInstalled, outputOf } from "../../base/process";
 import { CliError, EXIT, messageOf } from "../errors";
 import { passphraseFile } from "../state/passphrase";
 import { writeWhole } from "./repository";

@@ -5,7 +5,7 @@
 import { z } from "zod";
 import { ZONE_LABEL, isWorker } from "../../contract/names";
 import { role } from "../../contract/resources/fields";
-import { parseUrn } from "../../provider/base/urn";
+import { parseUrn } from "../../base/urn";
 import { parseJson } from "../json";
 
 export interface Declared {

@@ -1,5 +1,5 @@
 /** The losses of hypervisors before and after a plan. Pure. */
-import { parseUrn } from "../../provider/base/urn";
+import { parseUrn } from "../../base/urn";
 import type { Step } from "../preview/events";
 import { isDeletion } from "../preview/plan";
 import { layoutOf } from "./layout";

@@ -1,5 +1,5 @@
 /** The add-ons that a plan brings into the cluster. Pure. */
-import { parseUrn } from "../../provider/base/urn";
+import { parseUrn } from "../../base/urn";
 import type { Step } from "./events";
 import type { AddOn } from "./model";
 import { isCreation, textOf } from "./plan";

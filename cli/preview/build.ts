@@ -1,5 +1,5 @@
 /** The model of a preview, from what the engine and the provider wrote. Pure. */
-import { parseUrn } from "../../provider/base/urn";
+import { parseUrn } from "../../base/urn";
 import { plannedLosses } from "../loss/planned";
 import { newAddOns } from "./addOns";
 import { driftOf } from "./drift";

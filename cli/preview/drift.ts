@@ -1,7 +1,7 @@
 /** Drift: what differs from the recorded state, apart from what the change intends. Pure. */
 import { z } from "zod";
 import type { State as VmState } from "../../contract/resources/microVm";
-import { parseUrn } from "../../provider/base/urn";
+import { parseUrn } from "../../base/urn";
 import { RESOURCES } from "../../provider/resources";
 import type { EventLog, ResourceState, Step } from "./events";
 import type { Drift } from "./model";

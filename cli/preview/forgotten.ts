@@ -1,7 +1,7 @@
 /** Hosts with `forget: true`: a deletion there only takes a resource out of the state. Pure. */
 import { z } from "zod";
-import { parseUrn } from "../../provider/base/urn";
-import { nameOf } from "../../provider/base/configSchema";
+import { parseUrn } from "../../base/urn";
+import { nameOf } from "../../base/configSchema";
 import { parseJson } from "../json";
 import type { EventLog, Step } from "./events";
 import { textOf } from "./plan";

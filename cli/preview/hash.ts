@@ -5,9 +5,9 @@
  * content. docs/design.md#reviewed-plans explains why. Pure.
  */
 import { createHash } from "node:crypto";
-import { parseUrn } from "../../provider/base/urn";
+import { parseUrn } from "../../base/urn";
 import { CHECKOUT_INPUTS } from "../../contract/checkouts";
-import { isIgnored, joinPath } from "../../provider/base/diff";
+import { isIgnored, joinPath } from "../../base/diff";
 import type { Step } from "./events";
 import {
   fateOf,

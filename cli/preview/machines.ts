@@ -1,5 +1,5 @@
 /** What happens to each machine: one row for each VM and each hypervisor of the stack. Pure. */
-import { parseUrn } from "../../provider/base/urn";
+import { parseUrn } from "../../base/urn";
 import type { PackageChange } from "../../contract/notices";
 import type { EventLog, Step } from "./events";
 import type { Machine, MachineEffect } from "./model";

@@ -1,6 +1,6 @@
 /** The planned changes: of resources, of volumes, and what is deleted. Pure. */
-import { parseUrn } from "../../provider/base/urn";
-import { joinPath } from "../../provider/base/diff";
+import { parseUrn } from "../../base/urn";
+import { joinPath } from "../../base/diff";
 import type { ResourceState, Step } from "./events";
 import type { Change, ChangedPath, Counts, Deletion, VolumeChange } from "./model";
 import { siteKeyField } from "./siteKeys";

@@ -3,8 +3,8 @@ import type { ChildProcess } from "node:child_process";
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { startProgram } from "../../contract/process";
-import type { Finished } from "../../contract/process";
+import { startProgram } from "../../base/process";
+import type { Finished } from "../../base/process";
 import { NOTICES_FILE } from "../../contract/notices";
 import type { Recording } from "./build";
 

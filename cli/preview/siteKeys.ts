@@ -1,6 +1,6 @@
 /** Properties of resources in the words of the site file. Pure. */
 import { siteKeyOf } from "../../contract/changes/siteWords";
-import { parseUrn } from "../../provider/base/urn";
+import { parseUrn } from "../../base/urn";
 import type { Step } from "./events";
 import { at } from "./values";
 

@@ -1,5 +1,5 @@
 /** The name of a stack for a preview that failed before it said which it is. */
-import { outputOf } from "../../contract/process";
+import { outputOf } from "../../base/process";
 import { projectName } from "../state/pulumi";
 
 const TIMEOUT_MS = 30_000;

@@ -1,5 +1,5 @@
 /** What the URNs of a preview stand for. Pure. */
-import { parseUrn } from "../../provider/base/urn";
+import { parseUrn } from "../../base/urn";
 
 const OWN = "microvm:index:";
 const COMPONENTS = "pulumi-microvm:components:";

@@ -3,7 +3,7 @@
  * that nothing after this file can show it.
  */
 import { createHmac } from "node:crypto";
-import { SECRET_SIGNATURE, SIGNATURE_KEY, isUnknown } from "../../provider/base/wire";
+import { SECRET_SIGNATURE, SIGNATURE_KEY, isUnknown } from "../../base/wire";
 
 /** A secret, of which only a keyed hash is kept. Empty without a key, or without the value. */
 export class Hidden {

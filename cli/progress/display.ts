@@ -1,5 +1,5 @@
 /** Lines at the bottom of a terminal that are replaced, below text that stays. */
-import { printable, printableLines } from "../../provider/base/printable";
+import { printable, printableLines } from "../../base/printable";
 
 export interface Screen {
   /** 0 if the terminal does not report its size. */

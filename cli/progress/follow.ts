@@ -1,7 +1,7 @@
 /** Shows a running `pulumi up` on a terminal, in place of Pulumi's own output. */
 import { closeSync, openSync, readFileSync } from "node:fs";
 import { StringDecoder } from "node:string_decoder";
-import type { Finished } from "../../contract/process";
+import type { Finished } from "../../base/process";
 import { parsePlanFile } from "../preview/planFile";
 import type { Follower } from "../preview/run";
 import { ValueReader } from "../preview/values";

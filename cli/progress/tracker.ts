@@ -1,6 +1,6 @@
 /** The progress of a `pulumi up`, from its event log. Pure. */
 import { plural } from "../../contract/plural";
-import { parseUrn } from "../../provider/base/urn";
+import { parseUrn } from "../../base/urn";
 import { diagnosticsOf, parseEvents, plain } from "../preview/events";
 import type { Diagnostic, EngineEvent } from "../preview/events";
 import { SILENT } from "../preview/plan";

@@ -1,8 +1,8 @@
 /** The status of a stack, for people and as JSON. Pure. */
 import { z } from "zod";
 import { siteKeyOf } from "../../contract/changes/siteWords";
-import type { Closed } from "../../provider/base/configSchema";
-import type { ValueMap } from "../../provider/base/wire";
+import type { Closed } from "../../base/configSchema";
+import type { ValueMap } from "../../base/wire";
 import type { Loss } from "../loss/losses";
 import { shownColumns } from "../loss/table";
 import type { HostStatus, Observations, ResourceStatus } from "../state/hosts";

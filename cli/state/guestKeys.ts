@@ -1,11 +1,11 @@
 /** The SSH host key that a VM has already: on its hypervisor, or as far as the state knows. */
 import { GuestKey, KEY_FORMAT } from "../../contract/guestKey";
 import { VMS_DIRECTORY } from "../../contract/names";
-import { ProviderError, messageOf } from "../../provider/base/errors";
-import { otherOwnerOf, refuseOthers, stackOwnership } from "../../provider/base/ownership";
-import { reveal } from "../../provider/base/wire";
-import type { HostFacts } from "../../provider/clients/host/facts/hostFacts";
-import { isStopped } from "../../provider/clients/host/facts/vmFacts";
+import { ProviderError, messageOf } from "../../base/errors";
+import { otherOwnerOf, refuseOthers, stackOwnership } from "../../base/ownership";
+import { reveal } from "../../base/wire";
+import type { HostFacts } from "../../clients/host/facts/hostFacts";
+import { isStopped } from "../../clients/host/facts/vmFacts";
 import type { HostPool } from "../../provider/lifecycle/pool";
 import type { VmModel } from "../../site/model";
 import type { StackState } from "./state";

@@ -1,17 +1,17 @@
 /** Reads the hosts of a stack as a refresh does: one connection and one probe for each. */
-import { withoutParents } from "../../provider/base/urn";
+import { withoutParents } from "../../base/urn";
 import type { FailureNotice } from "../../contract/notices";
-import { InitFailed, ProviderError } from "../../provider/base/errors";
-import type { HostFacts } from "../../provider/clients/host/facts/hostFacts";
-import { parseRecord } from "../../provider/base/record";
+import { InitFailed, ProviderError } from "../../base/errors";
+import type { HostFacts } from "../../clients/host/facts/hostFacts";
+import { parseRecord } from "../../base/record";
 import { HostPool } from "../../provider/lifecycle/pool";
-import { nameOf } from "../../provider/base/configSchema";
-import type { Closed } from "../../provider/base/configSchema";
-import { silentLog } from "../../provider/base/log";
+import { nameOf } from "../../base/configSchema";
+import type { Closed } from "../../base/configSchema";
+import { silentLog } from "../../base/log";
 import type { Context } from "../../provider/lifecycle/resource";
 import { RESOURCES } from "../../provider/resources";
 import { BYTES_PER_MIB } from "../../provider/resources/volume/state";
-import type { ValueMap } from "../../provider/base/wire";
+import type { ValueMap } from "../../base/wire";
 import { messageOf } from "../errors";
 import { interruptible } from "../interrupt";
 import type { Terminal } from "../terminal";

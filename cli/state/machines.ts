@@ -1,7 +1,7 @@
 /** Finds a hypervisor or a VM by its name, in the site file and in the state. */
-import type { ProviderConfig } from "../../provider/base/configSchema";
-import { nameOf } from "../../provider/base/configSchema";
-import { reveal } from "../../provider/base/wire";
+import type { ProviderConfig } from "../../base/configSchema";
+import { nameOf } from "../../base/configSchema";
+import { reveal } from "../../base/wire";
 import { CliError, EXIT, messageOf } from "../errors";
 import type { Terminal } from "../terminal";
 import { hostConfig, readSite, siteFile } from "./site";

@@ -2,9 +2,9 @@
 import { readFileSync } from "node:fs";
 import { parse } from "yaml";
 import { z } from "zod";
-import { runProgram } from "../../contract/process";
-import { projectFile } from "../../components/project/siteFile";
-import type { Finished } from "../../contract/process";
+import { runProgram } from "../../base/process";
+import { projectFile } from "../../base/project";
+import type { Finished } from "../../base/process";
 import { CliError, EXIT } from "../errors";
 
 /** Stdout of `pulumi ARGS`. Its own message is the error if it fails. */

@@ -1,17 +1,12 @@
 /** The site file of a stack, and the flake of it. */
 import { join, resolve } from "node:path";
-import { evaluateSite } from "../../components/evaluation/evaluate";
-import type { FlakeOutput } from "../../components/evaluation/evaluate";
-import { runDirectly } from "../../components/evaluation/nix";
+import { evaluateSite } from "../../evaluation/evaluate";
+import type { FlakeOutput } from "../../evaluation/evaluate";
+import { runDirectly } from "../../evaluation/nix";
 import { hostsJson } from "../../components/site";
-import {
-  NoSiteFile,
-  nearestProject,
-  shownPath,
-  siteFileOf,
-} from "../../components/project/siteFile";
+import { NoSiteFile, nearestProject, shownPath, siteFileOf } from "../../base/project";
 import { parseConfig } from "../../provider/protocol/configuration";
-import type { ProviderConfig } from "../../provider/base/configSchema";
+import type { ProviderConfig } from "../../base/configSchema";
 import { loadSiteWithWarnings } from "../../site/load";
 import { SiteError, formatIssue } from "../../site/parse/issues";
 import type { SiteModel } from "../../site/model";

@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
-import { shownPath } from "../../components/project/siteFile";
+import { shownPath } from "../../base/project";
 import { decodePath } from "../../site/flakePath";
 import type { SiteModel } from "../../site/model";
 

@@ -1,11 +1,11 @@
 /** The state of a stack: what the provider manages, and how it reaches the hosts. */
 import { z } from "zod";
 import { clusterJson } from "../../components/cluster";
-import { prefixOf, stackPrefix } from "../../provider/base/urn";
+import { prefixOf, stackPrefix } from "../../base/urn";
 import { parseConfig } from "../../provider/protocol/configuration";
-import type { ProviderConfig } from "../../provider/base/configSchema";
-import { SIGNATURE_KEY, Secret, toMap, toValue } from "../../provider/base/wire";
-import type { Value, ValueMap } from "../../provider/base/wire";
+import type { ProviderConfig } from "../../base/configSchema";
+import { SIGNATURE_KEY, Secret, toMap, toValue } from "../../base/wire";
+import type { Value, ValueMap } from "../../base/wire";
 import type { Declared } from "../loss/layout";
 import type { Terminal } from "../terminal";
 import { projectName, pulumiText, selectedStack, stackOption } from "./pulumi";

@@ -2,24 +2,20 @@
 import { z } from "zod";
 import { isImported } from "../../components/gitops/emptyManifests";
 import { exampleKeyWarnings } from "../../components/gitops/exampleKey";
-import { readGitOps } from "../../components/gitops/readGitOps";
-import type {
-  GitOpsReading,
-  GitOpsSecrets,
-  StatedGitOps,
-} from "../../components/gitops/readGitOps";
-import { disksOf } from "../../components/gitops/releases/cephDisks";
-import { inspectRepository } from "../../components/gitops/repository";
+import { readGitOps } from "../../gitops/readGitOps";
+import type { GitOpsReading, GitOpsSecrets, StatedGitOps } from "../../gitops/readGitOps";
+import { disksOf } from "../../gitops/releases/cephDisks";
+import { inspectRepository } from "../../gitops/repository";
 import {
   NO_PASSWORD,
   digestOfBuild,
   needsPassword,
   submodulesOf,
 } from "../../components/gitops/siteGitOps";
-import { repositoryRoot } from "../../components/gitops/tree/artifact";
-import { PROGRAMS } from "../../components/gitops/tree/commands";
-import { isUnavailable } from "../../components/gitops/tree/inputs";
-import { controllerOf } from "../../provider/clients/flux/writers";
+import { repositoryRoot } from "../../gitops/tree/artifact";
+import { PROGRAMS } from "../../gitops/tree/commands";
+import { isUnavailable } from "../../gitops/tree/inputs";
+import { controllerOf } from "../../clients/flux/writers";
 import type { GitOpsModel } from "../../site/gitops/model";
 import type { SiteModel } from "../../site/model";
 import { CliError, EXIT, messageOf } from "../errors";

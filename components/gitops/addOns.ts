@@ -5,9 +5,18 @@ import { API_PORT } from "../../contract/names";
 import type { SeedGate, SeedRelease } from "../../contract/resources/seed";
 import * as pulumi from "../sdk/pulumi";
 import { Seed } from "./resources";
-import { at, isMap, isTrueAt, listAt, mapAt, merged, sortedJson, textAt } from "./tree/json";
-import type { JsonMap } from "./tree/json";
-import { rookValues } from "./releases/k0sValues";
+import {
+  at,
+  isMap,
+  isTrueAt,
+  listAt,
+  mapAt,
+  merged,
+  sortedJson,
+  textAt,
+} from "../../gitops/tree/json";
+import type { JsonMap } from "../../gitops/tree/json";
+import { rookValues } from "../../gitops/releases/k0sValues";
 
 /** A seed of the site, with the releases that the program has read. */
 export interface SeedSpec {

@@ -7,15 +7,15 @@ import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { messageOf } from "../../contract/errors";
 import * as pulumi from "../sdk/pulumi";
-import type { Bootstrap } from "./bootstrap/bootstrap";
-import type { StatedObject } from "./bootstrap/files";
+import type { Bootstrap } from "../../gitops/bootstrap/bootstrap";
+import type { StatedObject } from "../../gitops/bootstrap/files";
 import { FluxControllers, FluxHandOver } from "./resources";
 import type { GitSeed, Writing } from "./resources";
 import { KubernetesObject, secretData } from "./kubernetes";
 import type { ObjectArgs } from "./kubernetes";
-import { merged, sortedJson, textAt } from "./tree/json";
-import type { JsonMap } from "./tree/json";
-import { dataOf, isSame, shown } from "./tree/objects";
+import { merged, sortedJson, textAt } from "../../gitops/tree/json";
+import type { JsonMap } from "../../gitops/tree/json";
+import { dataOf, isSame, shown } from "../../gitops/tree/objects";
 import {
   AGE_SECRET,
   FLUX_NAMESPACE,
@@ -24,7 +24,7 @@ import {
   SECRETS,
   SETTINGS,
   rootKustomization,
-} from "./tree/pulumiObjects";
+} from "../../gitops/tree/pulumiObjects";
 
 const NAME = "flux";
 

@@ -14,11 +14,11 @@ import { dependencyOn, ifRegistered } from "../sdk/registration";
 import type { SeedSpec } from "./addOns";
 import { Cilium, OpenEbs, RookCeph } from "./addOns";
 import { GITEA_USER, Gitea } from "./gitea";
-import type { Bootstrap } from "./bootstrap/bootstrap";
+import type { Bootstrap } from "../../gitops/bootstrap/bootstrap";
 import { Flux } from "./flux";
 import { KubernetesProvider } from "./kubernetes";
-import type { SiteRepository } from "./repository";
-import { at, sortedJson } from "./tree/json";
+import type { SiteRepository } from "../../gitops/repository";
+import { at, sortedJson } from "../../gitops/tree/json";
 
 const NAME = "gitops";
 

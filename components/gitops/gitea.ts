@@ -6,8 +6,8 @@ import type { SeedRelease } from "../../contract/resources/seed";
 import * as pulumi from "../sdk/pulumi";
 import { KubernetesObject, secretData } from "./kubernetes";
 import type { Writing } from "./resources";
-import { GITEA_ADMIN as ADMIN } from "./tree/pulumiObjects";
-import { at, isMap } from "./tree/json";
+import { GITEA_ADMIN as ADMIN } from "../../gitops/tree/pulumiObjects";
+import { at, isMap } from "../../gitops/tree/json";
 import { AddOn, textIn } from "./addOns";
 import type { AddOnArgs, Values } from "./addOns";
 

@@ -1,7 +1,7 @@
 /** The user's Pulumi project: its directory, and the site file of the stack. */
 import { isAbsolute, resolve } from "node:path";
 import * as pulumi from "../sdk/pulumi";
-import { NoSiteFile, nearestProject, shownPath, siteFileOf } from "./siteFile";
+import { NoSiteFile, nearestProject, shownPath, siteFileOf } from "../../base/project";
 import type { SiteModel } from "../../site/model";
 import { SiteError, formatIssue } from "../../site/parse/issues";
 import type { Issue } from "../../site/parse/issues";

@@ -7,7 +7,7 @@ import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import type { Account } from "../../provider/clients/git/gitServer";
+import type { Account } from "../../clients/git/gitServer";
 import { attempt } from "../command";
 import type { CommandResult } from "../command";
 import { freePorts } from "../freePorts";

@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
 import { mkdirSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { makeKubeconfig } from "../../provider/clients/k0s/kubeconfig";
+import { makeKubeconfig } from "../../clients/k0s/kubeconfig";
 import { attempt } from "../command";
 import { freePorts } from "../freePorts";
 import { checkout } from "../paths";

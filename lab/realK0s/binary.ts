@@ -1,6 +1,6 @@
 /** The k0s that the user passes to the lab. */
 import { statSync } from "node:fs";
-import { minorOf } from "../../provider/clients/k0s/members";
+import { minorOf } from "../../clients/k0s/members";
 import { attempt, failure } from "../command";
 
 const OLDEST_MINOR = 36;

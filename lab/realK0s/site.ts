@@ -2,7 +2,7 @@
 import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { isMap, parseDocument, visit, type Document } from "yaml";
-import { minorOf } from "../../provider/clients/k0s/members";
+import { minorOf } from "../../clients/k0s/members";
 import { labSource } from "../paths";
 import { siteWithoutAddOns } from "../site";
 import { IMAGE_SETTINGS } from "./images";

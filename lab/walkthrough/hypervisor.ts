@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { openSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { API_PORT } from "../../provider/base/clusterConfig";
+import { API_PORT } from "../../base/clusterConfig";
 import { attempt, run } from "../command";
 import { freePorts } from "../freePorts";
 import { waitFor } from "../progress";

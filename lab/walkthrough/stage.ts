@@ -1,7 +1,7 @@
 /** What the steps need of the lab or of real NixOS, and the commands that they share. */
 import { deepEqual } from "node:assert/strict";
 import { z } from "zod";
-import { parseUrn } from "../../provider/base/urn";
+import { parseUrn } from "../../base/urn";
 import type { Repository } from "./repository";
 
 /**

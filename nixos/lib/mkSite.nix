@@ -21,7 +21,7 @@ let
 
   # The program caches a system by its own part of the site and its own entries of `modules`, so it
   # must not depend on those of other systems here. To prove that nothing else reads the site or the
-  # systems, the program passes a sealed site: components/evaluation/seal.ts.
+  # systems, the program passes a sealed site: evaluation/seal.ts.
   siteDirectory = site.unsealed or site;
   seal = site.seal or (result: result);
 

@@ -1,5 +1,5 @@
 # A script of provider/scripts as one file, after the scripts that it needs. Each script lists those
-# in its head, `# needs: lib vmm`. provider/clients/ssh/script.ts reads the same lines.
+# in its head, `# needs: lib vmm`. clients/ssh/script.ts reads the same lines.
 { lib }:
 let
   root = ../../provider/scripts;

@@ -3,13 +3,13 @@
  * guest's reach, and a second hypervisor gets a copy: docs/design.md#backups.
  */
 import type { Writable } from "node:stream";
-import { ProviderError, messageOf } from "../base/errors";
-import type { Call } from "../clients/host/operation";
+import { ProviderError, messageOf } from "../../base/errors";
+import type { Call } from "../../clients/host/operation";
 import { copyEarlier, copyNew } from "./copies";
 import { byName, collect, listOn } from "./hosts";
 import type { BackupHosts, Found } from "./hosts";
 import type { BackupConfig } from "../../contract/resources/config";
-import type { ClusterConfig } from "../base/clusterConfig";
+import type { ClusterConfig } from "../../base/clusterConfig";
 
 export interface Backup {
   /** `20261218T235800Z.tar.gz.age`. Names sort by time. */

@@ -2,8 +2,8 @@
  * Keeps each backup on two hypervisors, so that the loss of one hypervisor loses no backup:
  * docs/design.md#backups.
  */
-import { messageOf } from "../base/errors";
-import type { Call } from "../clients/host/operation";
+import { messageOf } from "../../base/errors";
+import type { Call } from "../../clients/host/operation";
 import { collect, controllersOn, copy, listOn, otherHosts } from "./hosts";
 import type { BackupHosts } from "./hosts";
 

@@ -1,11 +1,11 @@
 /** Lists the encrypted backups on the hypervisors, and copies them between hypervisors. */
 import { PassThrough } from "node:stream";
 import { isController } from "../../contract/names";
-import { messageOf } from "../base/errors";
-import type { Hypervisor } from "../clients/host/host";
-import type { Call, Operation } from "../clients/host/operation";
-import type { ClusterAccess } from "../clients/k0s/access";
-import type { ClusterConfig } from "../base/clusterConfig";
+import { messageOf } from "../../base/errors";
+import type { Hypervisor } from "../../clients/host/host";
+import type { Call, Operation } from "../../clients/host/operation";
+import type { ClusterAccess } from "../../clients/k0s/access";
+import type { ClusterConfig } from "../../base/clusterConfig";
 
 /** The part of a hypervisor that backups use. Tests replace it. */
 export interface BackupHost extends Pick<Hypervisor, "ask" | "transfer"> {

@@ -3,14 +3,14 @@
  * true` for them. Their resources keep the recorded state. Only the resources of a forgotten host
  * can be deleted, and only from the state.
  */
-import { parseUrn } from "../base/urn";
+import { parseUrn } from "../../base/urn";
 import type { PlanNotice } from "../../contract/notices";
-import { ProviderError, hasReason } from "../base/errors";
-import type { Cause } from "../base/errors";
-import { ReportedElsewhere } from "../clients/host/failures";
-import type { Closed } from "../base/configSchema";
+import { ProviderError, hasReason } from "../../base/errors";
+import type { Cause } from "../../base/errors";
+import { ReportedElsewhere } from "../../clients/host/failures";
+import type { Closed } from "../../base/configSchema";
 import type { Context } from "./resource";
-import type { ValueMap } from "../base/wire";
+import type { ValueMap } from "../../base/wire";
 
 function hostOf(inputs: ValueMap): string | undefined {
   const { host } = inputs;

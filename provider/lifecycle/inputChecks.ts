@@ -1,8 +1,8 @@
 /** Checks a resource's inputs: their shape, and changes of immutable ones. Pure. */
 import { z } from "zod";
 import type { Checked, InputFault, Resource } from "./resource";
-import { containsUnknown, equal, markLike, reveal, toValue } from "../base/wire";
-import type { ValueMap } from "../base/wire";
+import { containsUnknown, equal, markLike, reveal, toValue } from "../../base/wire";
+import type { ValueMap } from "../../base/wire";
 
 /** Checks each property by itself, so that an unknown property hides no fault of another. */
 export function checkShape(schema: z.ZodObject, news: ValueMap): Checked {

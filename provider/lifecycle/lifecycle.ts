@@ -1,9 +1,9 @@
 /** Implements Pulumi's methods (check, diff, create, read, update, delete) for all resources. */
 import type { z } from "zod";
-import type { Changes } from "../base/diff";
-import { InitFailed, NotRead, PartialFailure, ProviderError } from "../base/errors";
-import { isSilence, messageOf } from "../base/errors";
-import { asOwner } from "../base/ownership";
+import type { Changes } from "../../base/diff";
+import { InitFailed, NotRead, PartialFailure, ProviderError } from "../../base/errors";
+import { isSilence, messageOf } from "../../base/errors";
+import { asOwner } from "../../base/ownership";
 import { checkShape, immutableFaults, isMoved } from "./inputChecks";
 import {
   isClosed,
@@ -13,7 +13,7 @@ import {
   planOfClosed,
   refuseIfClosed,
 } from "./closedHosts";
-import { ReportedElsewhere } from "../clients/host/failures";
+import { ReportedElsewhere } from "../../clients/host/failures";
 import type {
   BoundResource,
   Change,
@@ -28,8 +28,8 @@ import { diffResource } from "./resourceDiff";
 import type { HostPool } from "./pool";
 import { waitsForApi, withoutStoppedApi } from "./stoppedApi";
 import { ResourceValues } from "./resourceValues";
-import { containsSecret, containsUnknown, toMap } from "../base/wire";
-import type { ValueMap } from "../base/wire";
+import { containsSecret, containsUnknown, toMap } from "../../base/wire";
+import type { ValueMap } from "../../base/wire";
 
 const LOOK_AGAIN_MS = 20_000;
 

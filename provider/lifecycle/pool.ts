@@ -1,25 +1,25 @@
 /** The machines of one provider process. Each has one connection and one probe. */
-import { ClusterAccess } from "../clients/k0s/access";
-import type { MemberHosts } from "../clients/k0s/access";
-import { K0sGuest } from "../clients/k0s/k0sGuest";
-import { ProviderError, isRefused } from "../base/errors";
-import { ClusterReleases } from "../clients/helm/releases";
-import { Faults } from "../clients/host/faults";
+import { ClusterAccess } from "../../clients/k0s/access";
+import type { MemberHosts } from "../../clients/k0s/access";
+import { K0sGuest } from "../../clients/k0s/k0sGuest";
+import { ProviderError, isRefused } from "../../base/errors";
+import { ClusterReleases } from "../../clients/helm/releases";
+import { Faults } from "../../clients/host/faults";
 import { Rollout, RolloutQueue } from "../rollout/rollout";
-import { GUEST_PROBE } from "../clients/host/facts/guestFacts";
-import type { GuestFacts } from "../clients/host/facts/guestFacts";
-import { HOST_PROBE } from "../clients/host/facts/hostFacts";
-import type { HostFacts } from "../clients/host/facts/hostFacts";
-import { HostFailures } from "../clients/host/failures";
-import type { GuestAddress } from "../clients/host/guest";
-import { GuestLogin } from "../clients/host/guestLogin";
-import { Host } from "../clients/host/host";
-import type { Hypervisor } from "../clients/host/host";
-import { hostConfig, nameOf } from "../base/configSchema";
-import type { Closed, HostConfig, ProviderConfig } from "../base/configSchema";
-import { connect } from "../clients/ssh/connection";
-import { Transport } from "../clients/ssh/transport";
-import { Limiter } from "../base/limit";
+import { GUEST_PROBE } from "../../clients/host/facts/guestFacts";
+import type { GuestFacts } from "../../clients/host/facts/guestFacts";
+import { HOST_PROBE } from "../../clients/host/facts/hostFacts";
+import type { HostFacts } from "../../clients/host/facts/hostFacts";
+import { HostFailures } from "../../clients/host/failures";
+import type { GuestAddress } from "../../clients/host/guest";
+import { GuestLogin } from "../../clients/host/guestLogin";
+import { Host } from "../../clients/host/host";
+import type { Hypervisor } from "../../clients/host/host";
+import { hostConfig, nameOf } from "../../base/configSchema";
+import type { Closed, HostConfig, ProviderConfig } from "../../base/configSchema";
+import { connect } from "../../clients/ssh/connection";
+import { Transport } from "../../clients/ssh/transport";
+import { Limiter } from "../../base/limit";
 
 const BUILDS_AT_ONCE = 2;
 /** Each copy asks the host which paths it lacks. Parallel copies would send shared paths twice. */

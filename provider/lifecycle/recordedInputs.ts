@@ -1,9 +1,9 @@
 /** Inputs that an earlier run recorded, possibly with an older schema. Pure. */
 import { z } from "zod";
-import { parseUrn } from "../base/urn";
-import { ProviderError } from "../base/errors";
-import { markLike, reveal, toValue } from "../base/wire";
-import type { ValueMap } from "../base/wire";
+import { parseUrn } from "../../base/urn";
+import { ProviderError } from "../../base/errors";
+import { markLike, reveal, toValue } from "../../base/wire";
+import type { ValueMap } from "../../base/wire";
 
 export class RecordedInputs<I extends object> {
   constructor(

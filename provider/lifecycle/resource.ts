@@ -4,11 +4,11 @@
  */
 import type { z } from "zod";
 import type { Plan } from "../../contract/notices";
-import type { Changes } from "../base/diff";
-import type { Call } from "../clients/host/operation";
+import type { Changes } from "../../base/diff";
+import type { Call } from "../../clients/host/operation";
 import type { HostPool } from "./pool";
-import type { Log } from "../base/log";
-import type { PlainMap, ValueMap } from "../base/wire";
+import type { Log } from "../../base/log";
+import type { PlainMap, ValueMap } from "../../base/wire";
 
 /** The context of a call to a resource. */
 export interface Context extends Call {

@@ -1,10 +1,10 @@
 /** The difference between a resource and its new inputs, as the engine shows it. Pure. */
-import { changesBetween, drop, isIgnored } from "../base/diff";
-import type { Changes } from "../base/diff";
+import { changesBetween, drop, isIgnored } from "../../base/diff";
+import type { Changes } from "../../base/diff";
 import type { Resource } from "./resource";
 import type { ResourceValues } from "./resourceValues";
-import { containsUnknown, pick } from "../base/wire";
-import type { ValueMap } from "../base/wire";
+import { containsUnknown, pick } from "../../base/wire";
+import type { ValueMap } from "../../base/wire";
 
 interface DiffRequest {
   state: ValueMap;

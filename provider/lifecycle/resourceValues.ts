@@ -10,8 +10,8 @@ import {
   reveal,
   toMap,
   withSecrets,
-} from "../base/wire";
-import type { ValueMap } from "../base/wire";
+} from "../../base/wire";
+import type { ValueMap } from "../../base/wire";
 
 export class ResourceValues<I extends object, S extends object> {
   readonly recordedInputs: RecordedInputs<I>;

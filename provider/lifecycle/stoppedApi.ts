@@ -4,7 +4,7 @@
  */
 import { isController } from "../../contract/names";
 import { stopsApi } from "../../contract/smallCluster";
-import { ProviderError } from "../base/errors";
+import { ProviderError } from "../../base/errors";
 import type { Context, Resource } from "./resource";
 
 /** The controllers whose `running: false` stops the API. Empty if the site does not stop it. */

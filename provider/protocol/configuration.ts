@@ -2,14 +2,14 @@
 import { z } from "zod";
 import { ROLES_WITHOUT_CLUSTER } from "../../contract/names";
 import { SECRET_CONFIG } from "../../contract/resources/secrets";
-import { changesBetween } from "../base/diff";
-import type { Changes } from "../base/diff";
-import { ProviderError } from "../base/errors";
-import { configSchema } from "../base/configSchema";
-import type { ProviderConfig } from "../base/configSchema";
+import { changesBetween } from "../../base/diff";
+import type { Changes } from "../../base/diff";
+import { ProviderError } from "../../base/errors";
+import { configSchema } from "../../base/configSchema";
+import type { ProviderConfig } from "../../base/configSchema";
 import type { Checked, InputFault } from "../lifecycle/resource";
-import { Secret, containsUnknown, reveal, withSecrets } from "../base/wire";
-import type { Value, ValueMap } from "../base/wire";
+import { Secret, containsUnknown, reveal, withSecrets } from "../../base/wire";
+import type { Value, ValueMap } from "../../base/wire";
 
 /** The engine passes structured configuration as JSON text. */
 function opened(value: Value): unknown {

@@ -6,7 +6,7 @@
 import * as pb from "@pulumi/pulumi/proto/provider_pb";
 import { ResourceProviderService } from "@pulumi/pulumi/proto/provider_grpc_pb";
 import { Reader, Writer, decodeStruct } from "./struct";
-import type { ValueMap } from "../base/wire";
+import type { ValueMap } from "../../base/wire";
 
 /** The Struct fields of a message: name -> field number. */
 type Fields = Readonly<Record<string, number>>;

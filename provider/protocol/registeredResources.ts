@@ -8,12 +8,12 @@ import { createHash } from "node:crypto";
 import { appendFileSync, existsSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { ProviderError, messageOf } from "../base/errors";
+import { ProviderError, messageOf } from "../../base/errors";
 import {
   makePrivateDirectory,
   privateDirectories,
   removePrivateDirectory,
-} from "../base/privateDirectory";
+} from "../../base/privateDirectory";
 
 const UNREAD = "unread objects";
 

@@ -3,8 +3,8 @@
  * program that creates resources itself gets messages about each resource and its properties.
  */
 import { wholeSiteKeyOf } from "../../contract/changes/siteWords";
-import { parseUrn } from "../base/urn";
-import { containsSecret, reveal } from "../base/wire";
+import { parseUrn } from "../../base/urn";
+import { containsSecret, reveal } from "../../base/wire";
 import type { Checked, InputFault } from "../lifecycle/resource";
 
 const SITE = "pulumi-microvm:components:Site$";

@@ -12,8 +12,8 @@ import {
   secretMarks,
   unknownOr,
   UNKNOWN_STRING,
-} from "../base/wire";
-import type { Value, ValueMap } from "../base/wire";
+} from "../../base/wire";
+import type { Value, ValueMap } from "../../base/wire";
 
 /** The tag of a field: its number and the encoding of its value. */
 const tag = (field: number, encoding: number): number => (field << 3) | encoding;

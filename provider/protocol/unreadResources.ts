@@ -8,9 +8,9 @@
  * state if the site has corrected an address or a key.
  */
 import { UNREAD_CAUSES } from "../../contract/notices";
-import { NotRead, ProviderError } from "../base/errors";
-import type { ValueMap } from "../base/wire";
-import { machineOf } from "../clients/host/failures";
+import { NotRead, ProviderError } from "../../base/errors";
+import type { ValueMap } from "../../base/wire";
+import { machineOf } from "../../clients/host/failures";
 import type { HostPool } from "../lifecycle/pool";
 import type { BoundResource, Context, Found } from "../lifecycle/resource";
 import { isApiStopped } from "../lifecycle/stoppedApi";

@@ -3,24 +3,24 @@
  * nodes, make the change, wait until the members are Ready, make the nodes schedulable, wait until
  * their pod network and their daemons of Ceph work.
  */
-import { checkK0sLog } from "../base/remedies";
+import { checkK0sLog } from "../../base/remedies";
 import { isController, isWorker } from "../../contract/names";
 import type { K0sRole } from "../../contract/names";
-import { ProviderError, isRefused } from "../base/errors";
-import type { Call } from "../clients/host/operation";
-import { warn } from "../clients/host/operation";
-import { DUTIES, isPodNetwork, nameOfDuty, recordedDuties } from "../clients/kube/duties";
-import { ApiFailure } from "../clients/kube/failure";
+import { ProviderError, isRefused } from "../../base/errors";
+import type { Call } from "../../clients/host/operation";
+import { warn } from "../../clients/host/operation";
+import { DUTIES, isPodNetwork, nameOfDuty, recordedDuties } from "../../clients/kube/duties";
+import { ApiFailure } from "../../clients/kube/failure";
 import { CORDONED, cordon, drain, isCordonedByOthers, uncordon, uncordonAfterwards } from "./drain";
 import { gateAll } from "./gate";
 import type { GatedMember, GatedMembers, NodeCluster } from "./gate";
-import type { KubeApi } from "../clients/kube/client";
-import type { KubeNode } from "../clients/kube/objects";
-import { openWorkers } from "../clients/k0s/members";
-import { DRAINED, isHealthy } from "../clients/k0s/observed";
+import type { KubeApi } from "../../clients/kube/client";
+import type { KubeNode } from "../../clients/kube/objects";
+import { openWorkers } from "../../clients/k0s/members";
+import { DRAINED, isHealthy } from "../../clients/k0s/observed";
 import type { Action } from "./planBlockers";
 import { NOT_BACK } from "./planText";
-import { awaitCluster } from "../clients/k0s/waiting";
+import { awaitCluster } from "../../clients/k0s/waiting";
 import type { Rollout } from "./rollout";
 
 /** Five minutes. If the check gave up earlier, the next attempt would have to drain again. */

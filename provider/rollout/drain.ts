@@ -1,15 +1,15 @@
 /** Drains a node: cordons it and evicts its pods. Evictions respect PodDisruptionBudgets. */
 import { plural } from "../../contract/plural";
-import { ProviderError, messageOf } from "../base/errors";
-import { warn } from "../clients/host/operation";
-import type { Call } from "../clients/host/operation";
+import { ProviderError, messageOf } from "../../base/errors";
+import { warn } from "../../clients/host/operation";
+import type { Call } from "../../clients/host/operation";
 import type { DrainConfig } from "../../contract/resources/config";
-import { NotYet, poll, withGrace, within } from "../base/wait";
-import { DRAINED } from "../clients/k0s/observed";
-import { untilReachable } from "../clients/k0s/waiting";
-import type { KubeApi } from "../clients/kube/client";
-import { hasSeveralBudgets, isTooManyRequests } from "../clients/kube/failure";
-import type { KubeNode, Pod } from "../clients/kube/objects";
+import { NotYet, poll, withGrace, within } from "../../base/wait";
+import { DRAINED } from "../../clients/k0s/observed";
+import { untilReachable } from "../../clients/k0s/waiting";
+import type { KubeApi } from "../../clients/kube/client";
+import { hasSeveralBudgets, isTooManyRequests } from "../../clients/kube/failure";
+import type { KubeNode, Pod } from "../../clients/kube/objects";
 import { ADD_NODE } from "./drainForecast";
 import {
   canMove,

@@ -1,6 +1,6 @@
 /** Predicts what stops or delays a drain, from the pods and budgets as they are now. Pure. */
 import { plural } from "../../contract/plural";
-import type { Budget, Pod } from "../clients/kube/objects";
+import type { Budget, Pod } from "../../clients/kube/objects";
 import { budgetsOf, canMove, isLeft, podName, refusalOf, verdictOf } from "./podRules";
 import type { DrainRules, Obstacle, Target } from "./podRules";
 

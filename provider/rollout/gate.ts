@@ -1,14 +1,14 @@
 /** Checks right before a step whether the cluster still allows it. */
 import { isController } from "../../contract/names";
 import type { K0sRole } from "../../contract/names";
-import { ProviderError } from "../base/errors";
-import type { Call } from "../clients/host/operation";
-import { NotYet, poll } from "../base/wait";
-import type { ClusterAccess } from "../clients/k0s/access";
-import { memberNames } from "../base/clusterConfig";
-import type { ClusterConfig } from "../base/clusterConfig";
-import { drainedAsDown, namesOf } from "../clients/k0s/members";
-import type { ObservedMember } from "../clients/k0s/members";
+import { ProviderError } from "../../base/errors";
+import type { Call } from "../../clients/host/operation";
+import { NotYet, poll } from "../../base/wait";
+import type { ClusterAccess } from "../../clients/k0s/access";
+import { memberNames } from "../../base/clusterConfig";
+import type { ClusterConfig } from "../../base/clusterConfig";
+import { drainedAsDown, namesOf } from "../../clients/k0s/members";
+import type { ObservedMember } from "../../clients/k0s/members";
 import { blockersOf, votesWithout } from "./planBlockers";
 import type { Action, Reason, Target } from "./planBlockers";
 import { list, sentence } from "./planText";

@@ -3,16 +3,16 @@
  * separate annotation. Until the undrain, `up` does not uncordon them, and counts them as down.
  */
 import { randomUUID } from "node:crypto";
-import { ProviderError, messageOf } from "../base/errors";
-import { warn } from "../clients/host/operation";
-import type { Call } from "../clients/host/operation";
-import { withGrace, within } from "../base/wait";
+import { ProviderError, messageOf } from "../../base/errors";
+import { warn } from "../../clients/host/operation";
+import type { Call } from "../../clients/host/operation";
+import { withGrace, within } from "../../base/wait";
 import { drainCordoned } from "./disruption";
 import type { DisruptedMember } from "./disruption";
 import { gateAll } from "./gate";
 import type { MemberName, NodeCluster } from "./gate";
-import type { EtcdMember, KubeNode } from "../clients/kube/objects";
-import { DRAINED, DRAINING, drainedHost } from "../clients/k0s/observed";
+import type { EtcdMember, KubeNode } from "../../clients/kube/objects";
+import { DRAINED, DRAINING, drainedHost } from "../../clients/k0s/observed";
 import { CORDONED, UNCORDON_SECONDS } from "./drain";
 import type { Rollout } from "./rollout";
 

@@ -1,9 +1,15 @@
 /** What a reboot of a hypervisor does to the members of the cluster there. Pure. */
 import { isController, isWorker } from "../../contract/names";
-import type { ClusterConfig } from "../base/clusterConfig";
+import type { ClusterConfig } from "../../base/clusterConfig";
 import type { DisruptedMember } from "./disruption";
-import { drainedAsDown, hasQuorum, namesOf, openWorkers, quorumOf } from "../clients/k0s/members";
-import type { ObservedMember } from "../clients/k0s/members";
+import {
+  drainedAsDown,
+  hasQuorum,
+  namesOf,
+  openWorkers,
+  quorumOf,
+} from "../../clients/k0s/members";
+import type { ObservedMember } from "../../clients/k0s/members";
 import { blockersOf, quorumOnHost } from "./planBlockers";
 import type { Reason } from "./planBlockers";
 import { list, sentence } from "./planText";

@@ -13,8 +13,8 @@ import {
   namesOf,
   quorumOf,
   workersOf,
-} from "../clients/k0s/members";
-import type { ObservedMember, Quorum, Runs, WantedMember } from "../clients/k0s/members";
+} from "../../clients/k0s/members";
+import type { ObservedMember, Quorum, Runs, WantedMember } from "../../clients/k0s/members";
 import {
   blockersOf,
   refusalsOf,

@@ -13,8 +13,8 @@ import {
   quorumOf,
   quorumSize,
   votersOf,
-} from "../clients/k0s/members";
-import type { ObservedMember, Runs, WantedMember } from "../clients/k0s/members";
+} from "../../clients/k0s/members";
+import type { ObservedMember, Runs, WantedMember } from "../../clients/k0s/members";
 
 /** `reboot`: the reboot of a hypervisor with all its members. It is not a step of a plan. */
 export type Action = ClusterAction | "reboot";

@@ -1,8 +1,8 @@
 /** Describes a plan in words, for the preview. Pure. */
-import { END_CLUSTER } from "../base/remedies";
+import { END_CLUSTER } from "../../base/remedies";
 import type { ClusterAction, ClusterStep } from "../../contract/notices";
-import { hasQuorum, quorumSize } from "../clients/k0s/members";
-import type { Quorum } from "../clients/k0s/members";
+import { hasQuorum, quorumSize } from "../../clients/k0s/members";
+import type { Quorum } from "../../clients/k0s/members";
 import type { Plan, Step } from "./plan";
 import type { Down, Reason } from "./planBlockers";
 

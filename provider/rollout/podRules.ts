@@ -2,10 +2,10 @@
 import { tolerates } from "../../contract/names";
 import { plural } from "../../contract/plural";
 import type { DrainConfig } from "../../contract/resources/config";
-import { selects } from "../clients/kube/objects";
-import type { Budget, Pod } from "../clients/kube/objects";
-import type { ObservedMember } from "../clients/k0s/members";
-import { isNetworkProbe } from "../clients/kube/networkProbe";
+import { selects } from "../../clients/kube/objects";
+import type { Budget, Pod } from "../../clients/kube/objects";
+import type { ObservedMember } from "../../clients/k0s/members";
+import { isNetworkProbe } from "../../clients/kube/networkProbe";
 
 export type DrainRules = Pick<DrainConfig, "localStorage" | "unmanagedPods">;
 

@@ -4,12 +4,12 @@
  */
 import { isController } from "../../contract/names";
 import type { K0sRole } from "../../contract/names";
-import type { ClusterConfig } from "../base/clusterConfig";
-import { ProviderError, isRefused } from "../base/errors";
-import { Limiter } from "../base/limit";
-import type { QueueOptions } from "../base/limit";
-import type { Wait } from "../base/wait";
-import type { Call } from "../clients/host/operation";
+import type { ClusterConfig } from "../../base/clusterConfig";
+import { ProviderError, isRefused } from "../../base/errors";
+import { Limiter } from "../../base/limit";
+import type { QueueOptions } from "../../base/limit";
+import type { Wait } from "../../base/wait";
+import type { Call } from "../../clients/host/operation";
 
 /**
  * How long the first change waits for others. Changes that arrive together run in the order of the

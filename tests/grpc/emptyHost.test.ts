@@ -2,8 +2,8 @@
  * A host without records of the stack, although the state has some. It is more likely that its disk
  * is not mounted than that everything must be created again.
  */
-import { makeRecord } from "../../provider/base/ownership";
-import type { ValueMap } from "../../provider/base/wire";
+import { makeRecord } from "../../base/ownership";
+import type { ValueMap } from "../../base/wire";
 import { configOf, hypervisor, vm, volume } from "./inputs";
 import { ProviderProcess, failure } from "./providerProcess";
 import { MACHINE_ID, keyPair, startScriptedHost } from "./scriptedHost";

@@ -5,9 +5,9 @@
 import { closeSync, openSync, readFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
-import { makeRecord } from "../../provider/base/ownership";
-import { Secret } from "../../provider/base/wire";
-import type { ValueMap } from "../../provider/base/wire";
+import { makeRecord } from "../../base/ownership";
+import { Secret } from "../../base/wire";
+import type { ValueMap } from "../../base/wire";
 import { Sandbox } from "../scripts/sandbox";
 import { startSandboxHost } from "../scripts/sandboxHost";
 import { ProviderProcess } from "./providerProcess";

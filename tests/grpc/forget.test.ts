@@ -1,6 +1,6 @@
 /** A host that is gone: how a removal names the way out, and that it changes only the state. */
-import { Secret } from "../../provider/base/wire";
-import type { ValueMap } from "../../provider/base/wire";
+import { Secret } from "../../base/wire";
+import type { ValueMap } from "../../base/wire";
 import { Sandbox } from "../scripts/sandbox";
 import { startSandboxHost } from "../scripts/sandboxHost";
 import type { SandboxHost } from "../scripts/sandboxHost";

@@ -1,6 +1,6 @@
 /** The resources of the hand-over to Flux, by Pulumi's protocol: secrets, diffs, no cluster yet. */
-import { Secret, UNKNOWN } from "../../provider/base/wire";
-import type { ValueMap } from "../../provider/base/wire";
+import { Secret, UNKNOWN } from "../../base/wire";
+import type { ValueMap } from "../../base/wire";
 import { ProviderProcess, failure } from "./providerProcess";
 
 const CANARY = "hunter2-canary";

@@ -4,7 +4,7 @@
  */
 import { createServer } from "node:net";
 import type { Server } from "node:net";
-import type { ValueMap } from "../../provider/base/wire";
+import type { ValueMap } from "../../base/wire";
 import { configOf, storePath, vm } from "./inputs";
 import { ProviderProcess, SLACK_MS, failure } from "./providerProcess";
 import type { Failure } from "./providerProcess";

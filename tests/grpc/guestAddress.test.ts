@@ -1,6 +1,6 @@
 /** The host knows where a guest is: logins before a change of its address go to the old one. */
-import type { ValueMap } from "../../provider/base/wire";
-import { openRecord } from "../../provider/base/ownership";
+import type { ValueMap } from "../../base/wire";
+import { openRecord } from "../../base/ownership";
 import { configOf, storePath, vm, volume } from "./inputs";
 import { ProviderProcess, failure, urn } from "./providerProcess";
 import { answerWell, keyPair, startScriptedHost } from "./scriptedHost";

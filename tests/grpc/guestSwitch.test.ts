@@ -2,7 +2,7 @@
  * A live switch of a guest: the provider logs in to the guest through its hypervisor. It confirms
  * the switch only if the guest proves its key in time.
  */
-import type { ValueMap } from "../../provider/base/wire";
+import type { ValueMap } from "../../base/wire";
 import { configOf, storePath, vm } from "./inputs";
 import { ProviderProcess, SLACK_MS, failure } from "./providerProcess";
 import type { Failure } from "./providerProcess";

@@ -1,6 +1,6 @@
 /** If a step fails after others succeeded, the state has the live values for the next `up`. */
-import { makeRecord, openRecord } from "../../provider/base/ownership";
-import type { ValueMap } from "../../provider/base/wire";
+import { makeRecord, openRecord } from "../../base/ownership";
+import type { ValueMap } from "../../base/wire";
 import { closure, configOf, storePath, vm, volume } from "./inputs";
 import { ProviderProcess, failure, urn } from "./providerProcess";
 import { answerWell, healthyFacts, keyPair, startScriptedHost } from "./scriptedHost";

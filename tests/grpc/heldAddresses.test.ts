@@ -1,7 +1,7 @@
 /** A VM is to get an address that another VM still has: seen before anything is made. */
 import { readFileSync, writeFileSync } from "node:fs";
-import { Secret } from "../../provider/base/wire";
-import type { ValueMap } from "../../provider/base/wire";
+import { Secret } from "../../base/wire";
+import type { ValueMap } from "../../base/wire";
 import { MACHINE, Sandbox } from "../scripts/sandbox";
 import { startSandboxHost } from "../scripts/sandboxHost";
 import type { SandboxHost } from "../scripts/sandboxHost";

@@ -1,7 +1,7 @@
 /** A host belongs to one stack. Its owner is recorded on the host and named in previews. */
 import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
-import { makeRecord } from "../../provider/base/ownership";
-import type { ValueMap } from "../../provider/base/wire";
+import { makeRecord } from "../../base/ownership";
+import type { ValueMap } from "../../base/wire";
 import type { Sandbox } from "../scripts/sandbox";
 import { documented } from "../troubleshooting";
 import { hypervisor } from "./inputs";

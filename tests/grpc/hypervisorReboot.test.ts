@@ -1,5 +1,5 @@
 /** The reboot of a hypervisor with members of a cluster, where the provider needs no cluster. */
-import type { ValueMap } from "../../provider/base/wire";
+import type { ValueMap } from "../../base/wire";
 import { configOf, storePath } from "./inputs";
 import { ProviderProcess, failure } from "./providerProcess";
 import { MACHINE_ID, healthyFacts, keyPair, startScriptedHost } from "./scriptedHost";

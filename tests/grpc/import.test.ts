@@ -1,6 +1,6 @@
 /** An import records the objects as they are. The next `up` only adds ownership records. */
-import { makeRecord } from "../../provider/base/ownership";
-import type { ValueMap } from "../../provider/base/wire";
+import { makeRecord } from "../../base/ownership";
+import type { ValueMap } from "../../base/wire";
 import { Sandbox } from "../scripts/sandbox";
 import { startSandboxHost } from "../scripts/sandboxHost";
 import { configOf, storePath } from "./inputs";

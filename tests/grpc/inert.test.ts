@@ -1,7 +1,7 @@
 /** Each input of a program is either refused or reaches the script on the host unchanged. */
 import * as fc from "fast-check";
-import { Secret } from "../../provider/base/wire";
-import type { ValueMap } from "../../provider/base/wire";
+import { Secret } from "../../base/wire";
+import type { ValueMap } from "../../base/wire";
 import { closure, hypervisor, storePath, vm, volume } from "./inputs";
 import { ProviderProcess, failure } from "./providerProcess";
 import { keyPair, startScriptedHost } from "./scriptedHost";

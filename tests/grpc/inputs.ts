@@ -1,6 +1,6 @@
 /** Inputs of one resource of each kind, as a program sets them, for the host of scriptedHost.ts. */
-import { Secret } from "../../provider/base/wire";
-import type { ValueMap } from "../../provider/base/wire";
+import { Secret } from "../../base/wire";
+import type { ValueMap } from "../../base/wire";
 import { MACHINE_ID } from "./scriptedHost";
 
 export const storePath = (name: string): string => `/nix/store/${"0".repeat(32)}-${name}`;

@@ -1,7 +1,7 @@
 /**
  * A host behind a jump host. Each hop must prove its own pinned key before anything is sent to it.
  */
-import { Secret } from "../../provider/base/wire";
+import { Secret } from "../../base/wire";
 import { volume } from "./inputs";
 import { ProviderProcess, SLACK_MS, failure } from "./providerProcess";
 import { keyPair, startScriptedHost } from "./scriptedHost";

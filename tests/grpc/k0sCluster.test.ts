@@ -2,9 +2,9 @@
  * The beginning and the end of a cluster on two hypervisors, as the engine asks for them. The only
  * controller of the site is on hv1. hv2 may have the record of an earlier founder.
  */
-import { makeRecord } from "../../provider/base/ownership";
-import type { ValueMap } from "../../provider/base/wire";
-import { identity } from "../unit/provider/clients/kube/apiServer";
+import { makeRecord } from "../../base/ownership";
+import type { ValueMap } from "../../base/wire";
+import { identity } from "../unit/clients/kube/apiServer";
 import { configOf, storePath } from "./inputs";
 import { ProviderProcess, failure, urn } from "./providerProcess";
 import {

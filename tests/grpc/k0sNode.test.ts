@@ -2,8 +2,8 @@
  * Members of a cluster as the engine asks for them: through the hypervisor, by the API of whichever
  * controller answers, and with one login to a guest. What cannot be read stays as it was recorded.
  */
-import type { ValueMap } from "../../provider/base/wire";
-import type { ApiServer } from "../unit/provider/clients/kube/apiServer";
+import type { ValueMap } from "../../base/wire";
+import type { ApiServer } from "../unit/clients/kube/apiServer";
 import { configOf, storePath } from "./inputs";
 import { ProviderProcess, failure } from "./providerProcess";
 import {

@@ -2,8 +2,8 @@
  * The most likely mistakes of a new user that a host shows: the preview says which host, what, and
  * how to mend it, as in docs/troubleshooting.md. Nothing is changed.
  */
-import { Secret } from "../../provider/base/wire";
-import type { ValueMap } from "../../provider/base/wire";
+import { Secret } from "../../base/wire";
+import type { ValueMap } from "../../base/wire";
 import { documented } from "../troubleshooting";
 import { configOf, hypervisor, vm } from "./inputs";
 import { ProviderProcess, failure } from "./providerProcess";

@@ -1,7 +1,7 @@
 /**
  * Closures through the provider's protocol. A recorded closure stays known if its paths are gone.
  */
-import { makeRecord } from "../../provider/base/ownership";
+import { makeRecord } from "../../base/ownership";
 import { closure as wanted, configOf, storePath } from "./inputs";
 import { ProviderProcess, failure, urn } from "./providerProcess";
 import { healthyFacts, keyPair, startScriptedHost } from "./scriptedHost";

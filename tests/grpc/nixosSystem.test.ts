@@ -1,6 +1,6 @@
 /** A host's own system through the provider's protocol: operations, connections and messages. */
-import { makeRecord } from "../../provider/base/ownership";
-import type { ValueMap } from "../../provider/base/wire";
+import { makeRecord } from "../../base/ownership";
+import type { ValueMap } from "../../base/wire";
 import { configOf } from "./inputs";
 import { ProviderProcess, failure, urn } from "./providerProcess";
 import { answerWell, healthyFacts, keyPair, startScriptedHost } from "./scriptedHost";

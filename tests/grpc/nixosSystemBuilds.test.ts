@@ -5,8 +5,8 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
-import { makeRecord } from "../../provider/base/ownership";
-import type { ValueMap } from "../../provider/base/wire";
+import { makeRecord } from "../../base/ownership";
+import type { ValueMap } from "../../base/wire";
 import { configOf } from "./inputs";
 import { ProviderProcess, failure, urn } from "./providerProcess";
 import { answerWell, healthyFacts, keyPair, startScriptedHost } from "./scriptedHost";

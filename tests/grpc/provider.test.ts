@@ -1,6 +1,6 @@
-import { makeRecord } from "../../provider/base/ownership";
-import { Secret, UNKNOWN } from "../../provider/base/wire";
-import type { ValueMap } from "../../provider/base/wire";
+import { makeRecord } from "../../base/ownership";
+import { Secret, UNKNOWN } from "../../base/wire";
+import type { ValueMap } from "../../base/wire";
 import { configOf, hypervisor, storePath, vm, volume } from "./inputs";
 import { ProviderProcess, failure, urn } from "./providerProcess";
 import { MACHINE_ID, healthyFacts, keyPair, startScriptedHost } from "./scriptedHost";

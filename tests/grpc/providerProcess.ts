@@ -11,7 +11,7 @@ import { ResourceProviderClient } from "@pulumi/pulumi/proto/provider_grpc_pb";
 import * as pb from "@pulumi/pulumi/proto/provider_pb";
 import { Status } from "@pulumi/pulumi/proto/status_pb";
 import { decodeStruct, encodeStruct } from "../../provider/protocol/struct";
-import type { ValueMap } from "../../provider/base/wire";
+import type { ValueMap } from "../../base/wire";
 import { startEngine } from "./engine";
 import type { Engine } from "./engine";
 

@@ -3,13 +3,13 @@
  * guests, and the API of both controllers. Tests change the fields to break something.
  */
 import { X509Certificate } from "node:crypto";
-import { makeKubeconfig } from "../../provider/clients/k0s/kubeconfig";
-import { script } from "../../provider/clients/ssh/script";
-import { makeRecord } from "../../provider/base/ownership";
-import { Secret } from "../../provider/base/wire";
-import type { ValueMap } from "../../provider/base/wire";
-import { identity, startApiServer } from "../unit/provider/clients/kube/apiServer";
-import type { ApiServer, Request } from "../unit/provider/clients/kube/apiServer";
+import { makeKubeconfig } from "../../clients/k0s/kubeconfig";
+import { script } from "../../clients/ssh/script";
+import { makeRecord } from "../../base/ownership";
+import { Secret } from "../../base/wire";
+import type { ValueMap } from "../../base/wire";
+import { identity, startApiServer } from "../unit/clients/kube/apiServer";
+import type { ApiServer, Request } from "../unit/clients/kube/apiServer";
 import { storePath } from "./inputs";
 import { urn } from "./providerProcess";
 import { MACHINE_ID, answerWell, startScriptedHost } from "./scriptedHost";

@@ -7,7 +7,7 @@ import { connect, createServer } from "node:net";
 import type { Socket } from "node:net";
 import { Server, utils } from "ssh2";
 import type { Connection, ServerChannel, Session } from "ssh2";
-import { script } from "../../provider/clients/ssh/script";
+import { script } from "../../clients/ssh/script";
 
 /** What the host does at a step: it continues, never answers, or drops the connection. */
 export type Step = "go" | "hold" | "drop";

@@ -1,6 +1,6 @@
 /** A VM on a host: the guest is a host of its own, and each operation ends as the test wants. */
-import { script } from "../../provider/clients/ssh/script";
-import type { ValueMap } from "../../provider/base/wire";
+import { script } from "../../clients/ssh/script";
+import type { ValueMap } from "../../base/wire";
 import { storePath, vm } from "./inputs";
 import type { Failure } from "./providerProcess";
 import { answerWell, startScriptedHost } from "./scriptedHost";

@@ -1,10 +1,10 @@
 /** A host that several stacks share: their claims, and what preview and `up` refuse. */
 import { existsSync, mkdirSync, readFileSync, readdirSync, rmSync } from "node:fs";
 import { totalmem } from "node:os";
-import { messageOf } from "../../provider/base/errors";
-import { makeRecord } from "../../provider/base/ownership";
+import { messageOf } from "../../base/errors";
+import { makeRecord } from "../../base/ownership";
 import { sharedName } from "../../provider/resources/hypervisor/hostRecords";
-import type { Value, ValueMap } from "../../provider/base/wire";
+import type { Value, ValueMap } from "../../base/wire";
 import type { Sandbox } from "../scripts/sandbox";
 import { hypervisor } from "./inputs";
 import { failure } from "./providerProcess";

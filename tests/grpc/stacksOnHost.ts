@@ -1,5 +1,5 @@
 /** Several stacks, each with its own provider process, on one host in a sandbox. */
-import { Secret } from "../../provider/base/wire";
+import { Secret } from "../../base/wire";
 import { Sandbox } from "../scripts/sandbox";
 import { startSandboxHost } from "../scripts/sandboxHost";
 import type { SandboxHost } from "../scripts/sandboxHost";

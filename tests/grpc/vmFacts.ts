@@ -1,5 +1,5 @@
 /** Facts of a host with VMs in a given state, and of a guest. */
-import { makeRecord, openRecord } from "../../provider/base/ownership";
+import { makeRecord, openRecord } from "../../base/ownership";
 import { storePath } from "./inputs";
 import { urn as urnOf } from "./providerProcess";
 import { healthyFacts } from "./scriptedHost";

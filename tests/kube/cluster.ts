@@ -8,14 +8,14 @@ import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { ApiServer } from "../../lab/kubernetes/apiServer";
-import { ClusterAccess } from "../../provider/clients/k0s/access";
+import { ClusterAccess } from "../../clients/k0s/access";
 import { clusterSchema } from "../../contract/resources/config";
 import { newestDirectory } from "../../lab/paths";
-import { ObjectClient } from "../../provider/clients/kube/objectClient";
-import type { KubeObject } from "../../provider/clients/kube/objectClient";
-import type { ApiAnswer } from "../../provider/clients/kube/connection";
+import { ObjectClient } from "../../clients/kube/objectClient";
+import type { KubeObject } from "../../clients/kube/objectClient";
+import type { ApiAnswer } from "../../clients/kube/connection";
 import { EMPTY, GuestStandIn } from "../unit/provider/clusterStandIns";
-import { identity } from "../unit/provider/clients/kube/apiServer";
+import { identity } from "../unit/clients/kube/apiServer";
 
 const ADDRESS = "198.18.0.21";
 

@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fluxControllers } from "../../provider/resources/flux/controllers";
 import type { Context } from "../../provider/lifecycle/resource";
-import { identity } from "../unit/provider/clients/kube/apiServer";
+import { identity } from "../unit/clients/kube/apiServer";
 import { contextOf } from "../unit/provider/context";
 import { settle, startCluster } from "./cluster";
 import type { Cluster } from "./cluster";

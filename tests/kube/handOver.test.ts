@@ -1,7 +1,7 @@
 /** A seed and Flux: from when its HelmRelease exists, nothing of it is changed here. */
-import { InitFailed } from "../../provider/base/errors";
-import { Applier } from "../../provider/clients/kube/apply";
-import type { ValueMap } from "../../provider/base/wire";
+import { InitFailed } from "../../base/errors";
+import { Applier } from "../../clients/kube/apply";
+import type { ValueMap } from "../../base/wire";
 import { limits, settle } from "./cluster";
 import { makeKind } from "./kinds";
 import { Seeds, bound, failed } from "./seeds";

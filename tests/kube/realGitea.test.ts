@@ -12,7 +12,7 @@ import {
   USER,
   UserRepository,
   contextWith,
-} from "../unit/provider/clients/git/gitServers";
+} from "../unit/clients/git/gitServers";
 
 const built = addOnDirectory("gitea");
 /** The build has a low priority, and waits for the lab's other builds. */

@@ -3,7 +3,7 @@
  * leak while it is founded and a worker joins and leaves, and proves that the search works.
  */
 import { gunzipSync } from "node:zlib";
-import { dummyToken } from "../../provider/clients/k0s/joinToken";
+import { dummyToken } from "../../clients/k0s/joinToken";
 import { clusterSite } from "./cluster";
 import { STACK, lab, on, pulumi, start, until } from "./lab";
 import type { SiteCopy } from "./site";

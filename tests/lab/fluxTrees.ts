@@ -1,6 +1,6 @@
 /** What the real kustomize-controller applies from a tree, for the comparison with the reader. */
 import { z } from "zod";
-import { SECRETS, SETTINGS, rootKustomization } from "../../components/gitops/tree/pulumiObjects";
+import { SECRETS, SETTINGS, rootKustomization } from "../../gitops/tree/pulumiObjects";
 import { messageOf } from "../../contract/errors";
 import { settingsOf } from "../fixtures/gitops-trees/trees";
 import { kubectl } from "./cluster";

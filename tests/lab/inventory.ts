@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { labKey } from "../../lab/keys";
 import { HOSTS } from "../../lab/network";
 import { hostKey, sshConfigFile } from "../../lab/ssh";
-import { fingerprint, keyBlob } from "../../provider/clients/ssh/hostKey";
+import { fingerprint, keyBlob } from "../../clients/ssh/hostKey";
 import { writeSetUpPrograms } from "../setUpPrograms";
 import { MAIN, execute } from "./lab";
 

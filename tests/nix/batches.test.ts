@@ -1,8 +1,8 @@
 /** The evaluation of a list of systems by several processes of the real Nix. */
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { evaluateSystems } from "../../components/evaluation/batches";
-import type { EvaluatedSystem, Limits } from "../../components/evaluation/batches";
+import { evaluateSystems } from "../../evaluation/batches";
+import type { EvaluatedSystem, Limits } from "../../evaluation/batches";
 import { Workplace, flakeText, run } from "./flakes";
 
 const NAMES = ["a", "b", "c", "d", "e", 'f"${x}\\'];

@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { checkout } from "../../lab/paths";
-import { build } from "../../provider/clients/host/nix";
+import { build } from "../../clients/host/nix";
 
 const before = { ...process.env };
 let directory: string;

@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { z } from "zod";
-import { parseEvaluation } from "../../components/evaluation/evaluate";
+import { parseEvaluation } from "../../evaluation/evaluate";
 import { checkout } from "../../lab/paths";
 import { loadSite } from "../siteFiles";
 import { siteFiles } from "../../site/siteJson";

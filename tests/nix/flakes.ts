@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Run } from "../../components/evaluation/nix";
+import type { Run } from "../../evaluation/nix";
 import { checkout } from "../../lab/paths";
 import { CountedNix } from "./countedNix";
 

@@ -1,6 +1,6 @@
 /** The scripts of units, which nixos/lib/scripts.nix writes without comments. */
 import { spawnSync } from "node:child_process";
-import { script } from "../../provider/clients/ssh/script";
+import { script } from "../../clients/ssh/script";
 import { withoutComments } from "./modules/storePath";
 
 /** The commands as bash parses them. It runs none of them. */

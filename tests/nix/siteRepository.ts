@@ -2,9 +2,9 @@
 import { execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { evaluateSite, parseEvaluation } from "../../components/evaluation/evaluate";
-import type { FlakeOutput } from "../../components/evaluation/evaluate";
-import type { Run } from "../../components/evaluation/nix";
+import { evaluateSite, parseEvaluation } from "../../evaluation/evaluate";
+import type { FlakeOutput } from "../../evaluation/evaluate";
+import type { Run } from "../../evaluation/nix";
 import { checkout } from "../../lab/paths";
 import type { SiteModel, VmModel } from "../../site/model";
 import { plainLabModel } from "../siteFiles";

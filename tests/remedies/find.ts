@@ -94,7 +94,9 @@ export function remedies(): Found[] {
   const isRemedy = instruction();
   const inFiles = (files: string[], textsOf: (file: string) => string[]): Found[] =>
     files.flatMap((file) => textsOf(file).map((text) => ({ file, text })));
-  const programs = ["provider", "components"].flatMap((folder) => filesIn(folder, ".ts"));
+  const programs = ["provider", "clients", "base", "components", "evaluation", "gitops"].flatMap(
+    (folder) => filesIn(folder, ".ts"),
+  );
   const ofKinds = Object.values(KINDS).flatMap((kind) => ("remedy" in kind ? [kind.remedy] : []));
   return [
     ...inFiles(programs, textsOfProgram),

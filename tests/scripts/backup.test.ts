@@ -3,7 +3,7 @@ import { execFileSync, spawnSync } from "node:child_process";
 import * as fs from "node:fs";
 import { createHash } from "node:crypto";
 import { join } from "node:path";
-import { script } from "../../provider/clients/ssh/script";
+import { script } from "../../clients/ssh/script";
 import { installK0s } from "./fakeK0s";
 import { MACHINE, NONCE, Sandbox } from "./sandbox";
 import type { Ran } from "./sandbox";

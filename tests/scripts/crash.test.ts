@@ -15,7 +15,7 @@ import {
   writeFileSync,
   writeSync,
 } from "node:fs";
-import { makeRecord, openRecord } from "../../provider/base/ownership";
+import { makeRecord, openRecord } from "../../base/ownership";
 import { closure, host, ours, rename, storePath, system, urn, vm, volume } from "./operations";
 import { Sandbox } from "./sandbox";
 import { GUARD, SELECTION, killPoints } from "../selection";

@@ -7,7 +7,7 @@
  * (the lines of objects that kubectl prints).
  */
 import * as fs from "node:fs";
-import { script } from "../../provider/clients/ssh/script";
+import { script } from "../../clients/ssh/script";
 import type { Sandbox } from "./sandbox";
 
 /** A certificate of a CA. It is valid until 2126. */

@@ -1,5 +1,5 @@
 /** The probe and the check `nix` say whether Nix runs on a host, and whether flakes are enabled. */
-import { parseFacts } from "../../provider/clients/host/facts/hostFacts";
+import { parseFacts } from "../../clients/host/facts/hostFacts";
 import { CHECK } from "../../provider/resources/hypervisor/checks";
 import { Sandbox } from "./sandbox";
 

@@ -4,9 +4,9 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
-import { dummyToken, parseJoinToken } from "../../provider/clients/k0s/joinToken";
-import type { TokenRole } from "../../provider/clients/k0s/joinToken";
-import { script } from "../../provider/clients/ssh/script";
+import { dummyToken, parseJoinToken } from "../../clients/k0s/joinToken";
+import type { TokenRole } from "../../clients/k0s/joinToken";
+import { script } from "../../clients/ssh/script";
 import { CA, EXPIRED } from "./fakeK0s";
 import { located } from "./stubs";
 

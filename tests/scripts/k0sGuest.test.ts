@@ -2,10 +2,10 @@
 import { spawnSync } from "node:child_process";
 import * as fs from "node:fs";
 import { gzipSync } from "node:zlib";
-import { dummyToken } from "../../provider/clients/k0s/joinToken";
-import { parseGuestFacts } from "../../provider/clients/host/facts/guestFacts";
-import { parsePeers } from "../../provider/clients/host/facts/k0sFacts";
-import type { K0sFacts } from "../../provider/clients/host/facts/k0sFacts";
+import { dummyToken } from "../../clients/k0s/joinToken";
+import { parseGuestFacts } from "../../clients/host/facts/guestFacts";
+import { parsePeers } from "../../clients/host/facts/k0sFacts";
+import type { K0sFacts } from "../../clients/host/facts/k0sFacts";
 import { CA, CA_FINGERPRINT, EXPIRED, installK0s } from "./fakeK0s";
 import { NONCE, Sandbox } from "./sandbox";
 import type { Ran } from "./sandbox";

@@ -3,8 +3,8 @@
  * restarts. Their images are then kept, as with `onDelete: retain`.
  */
 import { existsSync, readFileSync } from "node:fs";
-import { parseRecord } from "../../provider/base/record";
-import { ownership } from "../../provider/base/ownership";
+import { parseRecord } from "../../base/record";
+import { ownership } from "../../base/ownership";
 import { ours, volume } from "./operations";
 import { World, programOf } from "./world";
 

@@ -1,7 +1,7 @@
 /** system-login.sh finds the SSH connection of its session. */
 import { spawnSync } from "node:child_process";
-import { parseLogin } from "../../provider/clients/host/facts/loginFacts";
-import { COMMAND, encodeStdin, script } from "../../provider/clients/ssh/script";
+import { parseLogin } from "../../clients/host/facts/loginFacts";
+import { COMMAND, encodeStdin, script } from "../../clients/ssh/script";
 
 const program = COMMAND.replace(/^exec /, "");
 

@@ -1,7 +1,7 @@
 /** Parameters of operations as the resources send them, for a sandbox. */
 import { existsSync, mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { makeRecord, openRecord } from "../../provider/base/ownership";
+import { makeRecord, openRecord } from "../../base/ownership";
 import { claimsDigest, sharedName } from "../../provider/resources/hypervisor/hostRecords";
 import type { Sandbox } from "./sandbox";
 

@@ -3,9 +3,9 @@
  * The tests create the critical moment deterministically.
  */
 import * as fs from "node:fs";
-import { script } from "../../provider/clients/ssh/script";
-import { parseFacts } from "../../provider/clients/host/facts/hostFacts";
-import type { HostFacts } from "../../provider/clients/host/facts/hostFacts";
+import { script } from "../../clients/ssh/script";
+import { parseFacts } from "../../clients/host/facts/hostFacts";
+import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { host, storePath, vm, volume } from "./operations";
 import { appears, operate, replace as replaceIn, runText, wrap } from "./background";
 import type { Ended } from "./background";

@@ -1,10 +1,10 @@
 /** Renames VMs and hypervisors with whole passes of a stack on a host in a sandbox. */
 import * as fs from "node:fs";
-import { Secret } from "../../provider/base/wire";
-import type { ValueMap } from "../../provider/base/wire";
+import { Secret } from "../../base/wire";
+import type { ValueMap } from "../../base/wire";
 import { MACHINE_ID, keyPair } from "../grpc/scriptedHost";
 import { closure, ours, rename, storePath } from "./operations";
-import { makeRecord } from "../../provider/base/ownership";
+import { makeRecord } from "../../base/ownership";
 import { Sandbox } from "./sandbox";
 import { startSandboxHost } from "./sandboxHost";
 import type { SandboxHost } from "./sandboxHost";

@@ -1,7 +1,7 @@
 /** A scripted SSH server that runs what it receives in a sandbox. */
 import { spawn } from "node:child_process";
 import * as fs from "node:fs";
-import { COMMAND } from "../../provider/clients/ssh/script";
+import { COMMAND } from "../../clients/ssh/script";
 import { startScriptedHost } from "../grpc/scriptedHost";
 import type { Exec, ScriptedHost } from "../grpc/scriptedHost";
 import type { Sandbox } from "./sandbox";

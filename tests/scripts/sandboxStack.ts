@@ -1,7 +1,7 @@
 /** A stack whose host hv1 is a sandbox behind a real SSH connection. */
 import * as fs from "node:fs";
-import { makeRecord } from "../../provider/base/ownership";
-import { Secret } from "../../provider/base/wire";
+import { makeRecord } from "../../base/ownership";
+import { Secret } from "../../base/wire";
 import { keyPair } from "../grpc/scriptedHost";
 import type { Sandbox } from "./sandbox";
 import { startSandboxHost } from "./sandboxHost";

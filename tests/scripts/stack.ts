@@ -3,11 +3,11 @@
  */
 import { HostPool } from "../../provider/lifecycle/pool";
 import { parseConfig } from "../../provider/protocol/configuration";
-import { InitFailed, messageOf } from "../../provider/base/errors";
-import { silentLog } from "../../provider/base/log";
+import { InitFailed, messageOf } from "../../base/errors";
+import { silentLog } from "../../base/log";
 import type { BoundResource, Context } from "../../provider/lifecycle/resource";
 import { RESOURCES } from "../../provider/resources";
-import type { ValueMap } from "../../provider/base/wire";
+import type { ValueMap } from "../../base/wire";
 
 /** `TYPE NAME` -> inputs, in dependency order. */
 export type Program = Record<string, ValueMap>;

@@ -1,6 +1,6 @@
 /** A volume under a new name keeps its image. Runs whole passes of a stack in a sandbox. */
 import * as fs from "node:fs";
-import type { ValueMap } from "../../provider/base/wire";
+import type { ValueMap } from "../../base/wire";
 import { MACHINE_ID } from "../grpc/scriptedHost";
 import { Sandbox } from "./sandbox";
 import type { SandboxHost } from "./sandboxHost";

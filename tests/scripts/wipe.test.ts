@@ -3,7 +3,7 @@
  * whole passes of a stack in a sandbox.
  */
 import * as fs from "node:fs";
-import type { ValueMap } from "../../provider/base/wire";
+import type { ValueMap } from "../../base/wire";
 import { MACHINE_ID } from "../grpc/scriptedHost";
 import { Sandbox } from "./sandbox";
 import { startSandboxStack } from "./sandboxStack";

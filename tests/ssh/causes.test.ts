@@ -1,8 +1,8 @@
 /** An error of a connection names its cause, against real sockets and a real sshd. */
 import { createServer } from "node:net";
 import type { Socket } from "node:net";
-import { Wait } from "../../provider/base/wait";
-import { forward } from "../../provider/clients/ssh/connection";
+import { Wait } from "../../base/wait";
+import { forward } from "../../clients/ssh/connection";
 import { HostPool } from "../../provider/lifecycle/pool";
 import { call, file, newKey, open, site, sshd, useOperator } from "./operator";
 

@@ -1,13 +1,13 @@
 /** The user's OpenSSH configuration, with the real `ssh -G` and a real sshd. */
 import { existsSync, writeFileSync } from "node:fs";
 import { userInfo } from "node:os";
-import { outputOf } from "../../contract/process";
-import { Wait } from "../../provider/base/wait";
-import { copy } from "../../provider/clients/host/nix";
-import { forward, login } from "../../provider/clients/ssh/connection";
-import { HOST_ADVICE } from "../../provider/clients/ssh/loginErrors";
-import type { SshTarget } from "../../provider/clients/ssh/sshConfig";
-import { namesUser, readSettings } from "../../provider/clients/ssh/userConfig";
+import { outputOf } from "../../base/process";
+import { Wait } from "../../base/wait";
+import { copy } from "../../clients/host/nix";
+import { forward, login } from "../../clients/ssh/connection";
+import { HOST_ADVICE } from "../../clients/ssh/loginErrors";
+import type { SshTarget } from "../../clients/ssh/sshConfig";
+import { namesUser, readSettings } from "../../clients/ssh/userConfig";
 import { HostPool } from "../../provider/lifecycle/pool";
 import { addToAgent, call, configure, file, newKey, open, read } from "./operator";
 import { site, sshd, useOperator, whoami } from "./operator";

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseFacts } from "../../cli/init/facts";
 import { reach, survey } from "../../cli/init/ssh";
-import { CONFIG_VARIABLE } from "../../provider/clients/ssh/userConfig";
+import { CONFIG_VARIABLE } from "../../clients/ssh/userConfig";
 import { keygen, startSshd, type Sshd } from "./sshd";
 
 const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-init 100%-"));

@@ -1,7 +1,7 @@
 /** The remedies of a failed login, each followed to an empty preview, against a real sshd. */
 import { writeFileSync } from "node:fs";
 import { CHECK_NAMES } from "../../contract/names";
-import { messageOf } from "../../provider/base/errors";
+import { messageOf } from "../../base/errors";
 import { followRemedy } from "../remedies/follow";
 import type { Operator } from "../remedies/follow";
 import { Stack } from "../scripts/stack";

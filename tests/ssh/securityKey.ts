@@ -2,7 +2,7 @@
 import { createHash, generateKeyPairSync, sign } from "node:crypto";
 import { createServer } from "node:net";
 import type { Server } from "node:net";
-import { Reader, strings, uint32 } from "../../provider/clients/ssh/keyFormat";
+import { Reader, strings, uint32 } from "../../clients/ssh/keyFormat";
 
 const TYPE = "sk-ssh-ed25519@openssh.com";
 const TOUCHED = Buffer.from([1]);

@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
-import { startProgram } from "../../contract/process";
+import { startProgram } from "../../base/process";
 import { debianRoot } from "../../lab/debian";
 
 export interface Sshd {

@@ -4,7 +4,17 @@ import { dirname, join } from "node:path";
 import { preProcessFile } from "typescript";
 
 const ROOT = join(__dirname, "..", "..");
-const FOLDERS = ["cli", "components", "contract", "provider", "site"];
+const FOLDERS = [
+  "base",
+  "cli",
+  "clients",
+  "components",
+  "contract",
+  "evaluation",
+  "gitops",
+  "provider",
+  "site",
+];
 
 function importsOf(file: string): string[] {
   return preProcessFile(readFileSync(join(ROOT, file), "utf8"), true, true)
@@ -35,7 +45,7 @@ test("the product has no import circles", () => {
 });
 
 test("the check finds a circle that an import of a type closes", () => {
-  const [wait, limit] = ["provider/base/wait.ts", "provider/base/limit.ts"];
+  const [wait, limit] = ["base/wait.ts", "base/limit.ts"];
   const imports = (file: string): string[] => (file === wait ? [limit] : importsOf(file));
   expect(circlesOf([wait], imports)).toEqual([`${wait} -> ${limit} -> ${wait}`]);
 });

@@ -2,8 +2,8 @@
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { missingFlake } from "../../components/evaluation/evaluate";
-import { withHint } from "../../components/evaluation/hint";
+import { missingFlake } from "../../evaluation/evaluate";
+import { withHint } from "../../evaluation/hint";
 import { siteArgs } from "../../components/program";
 import { documented, mistakes } from "../troubleshooting";
 import { SITE, faultsOf } from "./site/cases";

@@ -1,9 +1,9 @@
 /** Finds out whether Flux is wanted, and refuses what is missing for it. Writes nothing. */
 import { existsSync, readFileSync, realpathSync } from "node:fs";
 import { dirname, join, sep } from "node:path";
-import { findProgram } from "../../../components/evaluation/nix";
-import { hasNoObjects } from "../../../components/gitops/tree/noObjects";
-import { outputOf, runProgram } from "../../../contract/process";
+import { findProgram } from "../../../evaluation/nix";
+import { hasNoObjects } from "../../../gitops/tree/noObjects";
+import { outputOf, runProgram } from "../../../base/process";
 import { fromNixpkgs } from "../../doctor/programs";
 import { CliError, EXIT, messageOf } from "../../errors";
 import { agrees } from "../../question";

@@ -3,7 +3,7 @@
  * is open to everyone, and the host's rule may not be. Pure.
  */
 import { addressOf, networkOf } from "../../../contract/ip";
-import { printable } from "../../../provider/base/printable";
+import { printable } from "../../../base/printable";
 import type { SiteModel, VmModel } from "../../../site/model";
 import type { ListedVm } from "../inventory/machines";
 import { indented } from "../report";

@@ -2,7 +2,7 @@
 import { closeSync, openSync, readSync, readdirSync, statSync } from "node:fs";
 import { dirname, extname, join, resolve } from "node:path";
 import { z } from "zod";
-import { runProgram } from "../../../contract/process";
+import { runProgram } from "../../../base/process";
 import { decode } from "../../../site/parse/encoding";
 import { CliError, messageOf } from "../../errors";
 import { parseJson } from "../../json";

@@ -1,8 +1,8 @@
 /** A user of Gitea: calls the API, and runs Git in a working copy. */
 import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { parseHeads } from "../../../provider/clients/git/gitServer";
-import type { Account } from "../../../provider/clients/git/gitServer";
+import { parseHeads } from "../../../clients/git/gitServer";
+import type { Account } from "../../../clients/git/gitServer";
 import { attempt, run } from "../../command";
 import type { CommandResult } from "../../command";
 import { same } from "../report";

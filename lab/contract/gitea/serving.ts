@@ -5,7 +5,7 @@
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { z } from "zod";
-import { STALE_PUSH } from "../../../provider/clients/git/commits";
+import { STALE_PUSH } from "../../../clients/git/commits";
 import { holds, matches, same } from "../report";
 import type { Report } from "../report";
 import { WorkingCopy, listPath, succeeded } from "./client";

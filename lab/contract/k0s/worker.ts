@@ -3,7 +3,7 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { z } from "zod";
-import { dummyToken } from "../../../provider/clients/k0s/joinToken";
+import { dummyToken } from "../../../clients/k0s/joinToken";
 import { waitFor } from "../../progress";
 import { imageOf } from "../../realK0s/images";
 import { holds, matches, same, type Report } from "../report";

@@ -1,5 +1,5 @@
 /** The objects that the suite makes, as inputs of resources. */
-import type { Value, ValueMap } from "../../../provider/base/wire";
+import type { Value, ValueMap } from "../../../base/wire";
 
 const MANAGER = { "pulumi.com/patchFieldManager": "pulumi-microvm" };
 

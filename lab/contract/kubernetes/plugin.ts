@@ -9,8 +9,8 @@ import { EngineService } from "@pulumi/pulumi/proto/engine_grpc_pb";
 import { ResourceProviderClient } from "@pulumi/pulumi/proto/provider_grpc_pb";
 import * as pb from "@pulumi/pulumi/proto/provider_pb";
 import { decodeStruct, encodeStruct } from "../../../provider/protocol/struct";
-import { Secret } from "../../../provider/base/wire";
-import type { ValueMap } from "../../../provider/base/wire";
+import { Secret } from "../../../base/wire";
+import type { ValueMap } from "../../../base/wire";
 import type { ApiServer } from "../../kubernetes/apiServer";
 
 const STACK = "urn:pulumi:contract::contract";

@@ -3,8 +3,8 @@
  * protocol and an API server of the lab. `--plugin PATH` checks another plugin.
  */
 import { join } from "node:path";
-import { Secret, UNKNOWN, isMap } from "../../../provider/base/wire";
-import type { Value, ValueMap } from "../../../provider/base/wire";
+import { Secret, UNKNOWN, isMap } from "../../../base/wire";
+import type { Value, ValueMap } from "../../../base/wire";
 import { builtProgram } from "../../goModule";
 import { ensureKubernetes } from "../../kubernetes/ensure";
 import { checkout } from "../../paths";

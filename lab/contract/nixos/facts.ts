@@ -1,5 +1,5 @@
 /** What the checks know about a site. real.ts and lab.ts are the two sources. */
-import { parseOutput, type FlakeOutput, type Machine } from "../../../components/evaluation/output";
+import { parseOutput, type FlakeOutput, type Machine } from "../../../evaluation/output";
 import type { Site, SiteMachine } from "./sites";
 
 export interface Unit {

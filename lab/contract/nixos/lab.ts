@@ -1,7 +1,7 @@
 /** Facts from the lab: its flake, the files of its hosts, and their Debian root. No lab runs. */
 import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { basename, join } from "node:path";
-import { derivationsOf } from "../../../components/evaluation/output";
+import { derivationsOf } from "../../../evaluation/output";
 import { run } from "../../command";
 import { debianRoot } from "../../debian";
 import { labSource } from "../../paths";

@@ -1,8 +1,8 @@
 /** Each PATH has the programs of the scripts that run with it. */
 import { readFileSync, readdirSync } from "node:fs";
 import { basename, join } from "node:path";
-import { script } from "../../../provider/clients/ssh/script";
-import { SCRIPTS } from "../../../provider/scriptDirectory";
+import { script } from "../../../clients/ssh/script";
+import { SCRIPTS } from "../../../clients/scriptDirectory";
 import { holds, same, type Report } from "../report";
 import { programsCalled } from "./commands";
 import type { Guest, System } from "./facts";

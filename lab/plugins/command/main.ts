@@ -12,7 +12,7 @@ import { isDeepStrictEqual } from "node:util";
 import * as provider from "@pulumi/pulumi/provider";
 import { z } from "zod";
 import { watchEngine } from "../../../provider/protocol/engineWatch";
-import { SECRET_SIGNATURE, SIGNATURE_KEY } from "../../../provider/base/wire";
+import { SECRET_SIGNATURE, SIGNATURE_KEY } from "../../../base/wire";
 
 const properties = z.record(z.string(), z.unknown());
 type Properties = z.infer<typeof properties>;

@@ -1,8 +1,8 @@
 /** The configuration of the plugin's provider resource: read, and compared. Pure. */
 import * as pb from "@pulumi/pulumi/proto/provider_pb";
-import { asError } from "../../../provider/base/errors";
-import { containsUnknown, equal, reveal } from "../../../provider/base/wire";
-import type { ValueMap } from "../../../provider/base/wire";
+import { asError } from "../../../base/errors";
+import { containsUnknown, equal, reveal } from "../../../base/wire";
+import type { ValueMap } from "../../../base/wire";
 import { targetOf } from "./kube";
 import { textIn } from "./values";
 import type { Target } from "./kube";

@@ -3,7 +3,7 @@
  * the old inputs. Pure.
  */
 import * as pb from "@pulumi/pulumi/proto/provider_pb";
-import type { Plain, PlainMap } from "../../../provider/base/wire";
+import type { Plain, PlainMap } from "../../../base/wire";
 import type { Configuration } from "./config";
 import { changesOf, identityOf, isPlainMap } from "./values";
 import type { Kind } from "./values";

@@ -3,8 +3,8 @@ import { existsSync, readFileSync } from "node:fs";
 import { request as httpsRequest } from "node:https";
 import { parse } from "yaml";
 import { z } from "zod";
-import { failureOf } from "../../../provider/clients/kube/failure";
-import type { PlainMap } from "../../../provider/base/wire";
+import { failureOf } from "../../../clients/kube/failure";
+import type { PlainMap } from "../../../base/wire";
 import type { Identity } from "./values";
 
 const contextPart = z.looseObject({ cluster: z.string(), user: z.string() });

@@ -13,7 +13,7 @@
  */
 import * as grpc from "@grpc/grpc-js";
 import { watchEngine } from "../../../provider/protocol/engineWatch";
-import { engineLog, silentLog } from "../../../provider/base/log";
+import { engineLog, silentLog } from "../../../base/log";
 import { SERVICE } from "../../../provider/protocol/messages";
 import { KubernetesProvider } from "./provider";
 

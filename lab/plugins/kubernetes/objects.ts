@@ -1,7 +1,7 @@
 /** What the plugin asks of the API: server-side apply, dry runs, reads and deletions. */
 import { messageOf } from "../../../contract/errors";
-import { isConflict, isNotFound, ApiFailure } from "../../../provider/clients/kube/failure";
-import type { PlainMap } from "../../../provider/base/wire";
+import { isConflict, isNotFound, ApiFailure } from "../../../clients/kube/failure";
+import type { PlainMap } from "../../../base/wire";
 import type { Configuration } from "./config";
 import type { Kube, KindPath } from "./kube";
 import { identityOf, isForced, propagationOf, without } from "./values";

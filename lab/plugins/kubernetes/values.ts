@@ -2,8 +2,8 @@
 import { randomBytes } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
-import { Secret, Unknown, isMap, markLike, reveal, toMap } from "../../../provider/base/wire";
-import type { Plain, PlainMap, Value, ValueMap } from "../../../provider/base/wire";
+import { Secret, Unknown, isMap, markLike, reveal, toMap } from "../../../base/wire";
+import type { Plain, PlainMap, Value, ValueMap } from "../../../base/wire";
 
 const INPUTS = "__inputs";
 const FIELD_MANAGER = "__fieldManager";

@@ -5,10 +5,10 @@
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
 import type { Inputs, State } from "../../../contract/resources/fluxHandOver";
-import { PULUMI, fluxWriterIn } from "../../clients/flux/writers";
-import { Applier, inOrder, kubeObject } from "../../clients/kube/apply";
-import type { Applied } from "../../clients/kube/apply";
-import type { KubeObject } from "../../clients/kube/objectClient";
+import { PULUMI, fluxWriterIn } from "../../../clients/flux/writers";
+import { Applier, inOrder, kubeObject } from "../../../clients/kube/apply";
+import type { Applied } from "../../../clients/kube/apply";
+import type { KubeObject } from "../../../clients/kube/objectClient";
 import type { Context } from "../../lifecycle/resource";
 import { MANAGER } from "./controllers";
 

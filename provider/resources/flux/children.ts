@@ -3,13 +3,13 @@
  * as they exist, but they contain the add-ons and workloads. They belong to Flux, which retries
  * failures, so `up` only warns if they have not applied the tree.
  */
-import type { ObjectApi } from "../../clients/kube/objectClient";
-import { hasReason } from "../../base/errors";
-import { KUSTOMIZATIONS, fluxObject } from "../../clients/flux/fluxObjects";
-import type { FluxObject } from "../../clients/flux/fluxObjects";
-import { awaitGates } from "../../clients/readiness/gate";
-import type { Gate } from "../../clients/readiness/gate";
-import { printable } from "../../base/printable";
+import type { ObjectApi } from "../../../clients/kube/objectClient";
+import { hasReason } from "../../../base/errors";
+import { KUSTOMIZATIONS, fluxObject } from "../../../clients/flux/fluxObjects";
+import type { FluxObject } from "../../../clients/flux/fluxObjects";
+import { awaitGates } from "../../../clients/readiness/gate";
+import type { Gate } from "../../../clients/readiness/gate";
+import { printable } from "../../../base/printable";
 import type { Context } from "../../lifecycle/resource";
 
 const GROUP = "kustomize.toolkit.fluxcd.io";

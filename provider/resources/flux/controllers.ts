@@ -5,25 +5,25 @@
  */
 import { createHash } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
-import { isNotInstalled, outputOf } from "../../../contract/process";
+import { isNotInstalled, outputOf } from "../../../base/process";
 import type { Inputs, State } from "../../../contract/resources/fluxControllers";
 import { declaration } from "../../../contract/resources/fluxControllers";
-import { requireCa } from "../../clients/k0s/identity";
-import type { KubeObject } from "../../clients/kube/objectClient";
-import { ProviderError, isSilence, messageOf } from "../../base/errors";
-import { Applier, inOrder, kubeObject } from "../../clients/kube/apply";
-import type { Applied } from "../../clients/kube/apply";
-import { hasInstance, instanceOf, instanceReady } from "../../clients/flux/fluxInstance";
-import { awaitGates } from "../../clients/readiness/gate";
-import { unmetBy, workloadReady } from "../../clients/readiness/workloads";
-import { isOurs, ownerLabels } from "../../clients/helm/ownership";
-import { PULUMI, controllerOf, fluxWriterIn, writersOf } from "../../clients/flux/writers";
-import { yamlDocuments } from "../../clients/kube/yamlDocuments";
-import { within } from "../../base/wait";
-import type { Limits } from "../../base/wait";
-import { AFTER_STACK_RENAME } from "../../base/ownership";
+import { requireCa } from "../../../clients/k0s/identity";
+import type { KubeObject } from "../../../clients/kube/objectClient";
+import { ProviderError, isSilence, messageOf } from "../../../base/errors";
+import { Applier, inOrder, kubeObject } from "../../../clients/kube/apply";
+import type { Applied } from "../../../clients/kube/apply";
+import { hasInstance, instanceOf, instanceReady } from "../../../clients/flux/fluxInstance";
+import { awaitGates } from "../../../clients/readiness/gate";
+import { unmetBy, workloadReady } from "../../../clients/readiness/workloads";
+import { isOurs, ownerLabels } from "../../../clients/helm/ownership";
+import { PULUMI, controllerOf, fluxWriterIn, writersOf } from "../../../clients/flux/writers";
+import { yamlDocuments } from "../../../clients/kube/yamlDocuments";
+import { within } from "../../../base/wait";
+import type { Limits } from "../../../base/wait";
+import { AFTER_STACK_RENAME } from "../../../base/ownership";
 import type { Context, Resource } from "../../lifecycle/resource";
-import { UNKNOWN } from "../../base/wire";
+import { UNKNOWN } from "../../../base/wire";
 import { refuseDeletedRoot } from "./loss";
 import { translatingForFlux } from "./sync";
 
@@ -154,7 +154,7 @@ async function objectsIn({ manifests, digest }: Inputs): Promise<readonly Applie
   return objects;
 }
 
-/** As the program builds a directory: components/gitops/tree/commands.ts. */
+/** As the program builds a directory: gitops/tree/commands.ts. */
 async function kustomized(directory: string): Promise<string> {
   const args = [directory, "--load-restrictor", "LoadRestrictionsNone"];
   const options = { env: process.env, timeoutMs: BUILD_SECONDS * 1000 };

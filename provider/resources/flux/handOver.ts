@@ -6,17 +6,17 @@
  */
 import type { Inputs, State } from "../../../contract/resources/fluxHandOver";
 import { declaration } from "../../../contract/resources/fluxHandOver";
-import { isLinkLost } from "../../base/errors";
-import { REQUESTED_AT, commitIn, isRequested, unready } from "../../clients/flux/fluxObjects";
-import type { FluxObject } from "../../clients/flux/fluxObjects";
-import { awaitGates } from "../../clients/readiness/gate";
-import type { Gate } from "../../clients/readiness/gate";
-import type { Subject } from "../../clients/readiness/reasons";
-import { PULUMI, fluxWriterIn } from "../../clients/flux/writers";
-import { within } from "../../base/wait";
-import { printable } from "../../base/printable";
+import { isLinkLost } from "../../../base/errors";
+import { REQUESTED_AT, commitIn, isRequested, unready } from "../../../clients/flux/fluxObjects";
+import type { FluxObject } from "../../../clients/flux/fluxObjects";
+import { awaitGates } from "../../../clients/readiness/gate";
+import type { Gate } from "../../../clients/readiness/gate";
+import type { Subject } from "../../../clients/readiness/reasons";
+import { PULUMI, fluxWriterIn } from "../../../clients/flux/writers";
+import { within } from "../../../base/wait";
+import { printable } from "../../../base/printable";
 import type { Context, Resource } from "../../lifecycle/resource";
-import { UNKNOWN } from "../../base/wire";
+import { UNKNOWN } from "../../../base/wire";
 import { applyBootstrap, lookAtBootstrap } from "./bootstrap";
 import { awaitChildren } from "./children";
 import { pathsOf, readSync, suspensionOf, translatingForFlux } from "./sync";

@@ -4,13 +4,13 @@
  * the new commit does not contain.
  */
 import { FLUX_NAMESPACE, FLUX_SYNC } from "../../../contract/gitops";
-import type { KubeObject, ObjectApi } from "../../clients/kube/objectClient";
-import { ProviderError } from "../../base/errors";
-import { commitIn, kustomizationPath } from "../../clients/flux/fluxObjects";
-import type { FluxObject } from "../../clients/flux/fluxObjects";
-import type { Commits } from "../../clients/git/commits";
-import { printable } from "../../base/printable";
-import { within } from "../../base/wait";
+import type { KubeObject, ObjectApi } from "../../../clients/kube/objectClient";
+import { ProviderError } from "../../../base/errors";
+import { commitIn, kustomizationPath } from "../../../clients/flux/fluxObjects";
+import type { FluxObject } from "../../../clients/flux/fluxObjects";
+import type { Commits } from "../../../clients/git/commits";
+import { printable } from "../../../base/printable";
+import { within } from "../../../base/wait";
 import type { Context } from "../../lifecycle/resource";
 import type { SyncObjects } from "./sync";
 import type { Inputs } from "../../../contract/resources/gitSeed";

@@ -1,9 +1,13 @@
 /** The GitRepository and the root Kustomization, by which Flux follows the Git server. */
-import type { ObjectApi } from "../../clients/kube/objectClient";
-import { ProviderError } from "../../base/errors";
-import { fluxObject, gitRepositoryPath, kustomizationPath } from "../../clients/flux/fluxObjects";
-import type { FluxObject } from "../../clients/flux/fluxObjects";
-import { translating } from "../../clients/kube/failure";
+import type { ObjectApi } from "../../../clients/kube/objectClient";
+import { ProviderError } from "../../../base/errors";
+import {
+  fluxObject,
+  gitRepositoryPath,
+  kustomizationPath,
+} from "../../../clients/flux/fluxObjects";
+import type { FluxObject } from "../../../clients/flux/fluxObjects";
+import { translating } from "../../../clients/kube/failure";
 import type { Context } from "../../lifecycle/resource";
 
 export interface SyncNames {

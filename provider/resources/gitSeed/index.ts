@@ -5,13 +5,13 @@
  */
 import { declaration } from "../../../contract/resources/gitSeed";
 import { FLUX_NAMESPACE, FLUX_SYNC } from "../../../contract/gitops";
-import { ProviderError, isSilence } from "../../base/errors";
-import { Commits } from "../../clients/git/commits";
-import type { Destination, Relation } from "../../clients/git/commits";
-import { repositoryOf } from "../../clients/git/gitServer";
-import { within } from "../../base/wait";
+import { ProviderError, isSilence } from "../../../base/errors";
+import { Commits } from "../../../clients/git/commits";
+import type { Destination, Relation } from "../../../clients/git/commits";
+import { repositoryOf } from "../../../clients/git/gitServer";
+import { within } from "../../../base/wait";
 import type { Context, Resource } from "../../lifecycle/resource";
-import { UNKNOWN } from "../../base/wire";
+import { UNKNOWN } from "../../../base/wire";
 import { lossOf } from "../flux/loss";
 import { readSync, suspensionOf, translatingForFlux } from "../flux/sync";
 import {

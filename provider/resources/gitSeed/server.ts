@@ -1,15 +1,15 @@
 /** The Git server in the cluster: the connection to it, and its node. */
-import { translating } from "../../clients/kube/failure";
-import { untilReachable } from "../../clients/k0s/waiting";
-import { hasReason, isSilence } from "../../base/errors";
-import type { Destination } from "../../clients/git/commits";
-import { GitServer, repositoryOf } from "../../clients/git/gitServer";
-import { ServiceStreams } from "../../clients/git/streams";
-import { within } from "../../base/wait";
+import { translating } from "../../../clients/kube/failure";
+import { untilReachable } from "../../../clients/k0s/waiting";
+import { hasReason, isSilence } from "../../../base/errors";
+import type { Destination } from "../../../clients/git/commits";
+import { GitServer, repositoryOf } from "../../../clients/git/gitServer";
+import { ServiceStreams } from "../../../clients/git/streams";
+import { within } from "../../../base/wait";
 import type { Context } from "../../lifecycle/resource";
 import type { Inputs } from "../../../contract/resources/gitSeed";
-import { memberNames } from "../../base/clusterConfig";
-import { DRAINED } from "../../clients/k0s/observed";
+import { memberNames } from "../../../base/clusterConfig";
+import { DRAINED } from "../../../clients/k0s/observed";
 import { stoppedNodes } from "../member/view";
 
 /** The limit for reading the server and the cluster. */

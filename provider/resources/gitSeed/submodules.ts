@@ -4,10 +4,10 @@
  */
 import { join } from "node:path";
 import type { Inputs, Submodule } from "../../../contract/resources/gitSeed";
-import { Commits, checkoutOf } from "../../clients/git/commits";
-import type { Destination } from "../../clients/git/commits";
-import { repositoryOf } from "../../clients/git/gitServer";
-import type { GitServer } from "../../clients/git/gitServer";
+import { Commits, checkoutOf } from "../../../clients/git/commits";
+import type { Destination } from "../../../clients/git/commits";
+import { repositoryOf } from "../../../clients/git/gitServer";
+import type { GitServer } from "../../../clients/git/gitServer";
 import type { Context } from "../../lifecycle/resource";
 import { headOf } from "./server";
 

@@ -1,6 +1,6 @@
 /** Compares the memory and disk space that all stacks require on a host with what it has. Pure. */
-import type { FileSystemFact, HostFacts } from "../../clients/host/facts/hostFacts";
-import { isStopped } from "../../clients/host/facts/vmFacts";
+import type { FileSystemFact, HostFacts } from "../../../clients/host/facts/hostFacts";
+import { isStopped } from "../../../clients/host/facts/vmFacts";
 import { fileSystemOf } from "../shared/fileSystems";
 import { describeStack } from "./reservations";
 import type { StackReservations } from "./reservations";

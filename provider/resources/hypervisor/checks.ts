@@ -1,7 +1,7 @@
 /** Compares the facts of a host with the requirements of its site. Pure. */
 import type { CheckName } from "../../../contract/names";
 import type { HostLinks } from "../../../contract/resources/hypervisor";
-import type { HostFacts } from "../../clients/host/facts/hostFacts";
+import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { diskShortages, memoryShortage } from "./capacity";
 import type { Demand } from "./capacity";
 import type { Finding } from "./finding";

@@ -5,8 +5,8 @@
  */
 import type { State } from "../../../contract/resources/hypervisor";
 import { UNCLAIMED } from "../../../contract/resources/hypervisor";
-import { ProviderError, hasReason } from "../../base/errors";
-import type { HostFacts } from "../../clients/host/facts/hostFacts";
+import { ProviderError, hasReason } from "../../../base/errors";
+import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import {
   AFTER_STACK_RENAME,
   makeRecord,
@@ -15,8 +15,8 @@ import {
   ownership,
   refuseOthers,
   stackOwnership,
-} from "../../base/ownership";
-import type { Owner, Ownership } from "../../base/ownership";
+} from "../../../base/ownership";
+import type { Owner, Ownership } from "../../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
 import {
   EXCLUSIVE,
@@ -33,7 +33,7 @@ import { renameHint } from "../shared/renamed";
 import { conflicts, describeStack } from "./reservations";
 import type { StackReservations } from "./reservations";
 import type { VmWants } from "../../../contract/resources/vm";
-import { NotYet, poll } from "../../base/wait";
+import { NotYet, poll } from "../../../base/wait";
 
 /** How often this stack decides again because another stack changed its claim. */
 const CLAIM_ATTEMPTS = 5;

@@ -1,6 +1,6 @@
 /** The PCI devices that the site newly gives to VMs, together with those of all other VMs. */
 import type { Inputs } from "../../../contract/resources/hypervisor";
-import type { HostFacts } from "../../clients/host/facts/hostFacts";
+import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import type { Context } from "../../lifecycle/resource";
 import { refuseDevices } from "../shared/pciDevices";
 import { cardsOf } from "./checks";

@@ -4,15 +4,15 @@
  * update can be delayed by `updatePolicy` or by the turn in a cluster. Both VMs would then have the
  * same address.
  */
-import type { Addresses } from "../../base/addresses";
-import { addressesOf, commonAddresses, wantedAddresses } from "../../base/addresses";
-import { stackPrefix } from "../../base/urn";
+import type { Addresses } from "../../../base/addresses";
+import { addressesOf, commonAddresses, wantedAddresses } from "../../../base/addresses";
+import { stackPrefix } from "../../../base/urn";
 import { remedyOf } from "../../../contract/changes/kinds";
-import { ProviderError } from "../../base/errors";
-import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import { parseRecord } from "../../base/record";
-import { isStopped } from "../../clients/host/facts/vmFacts";
-import { within } from "../../base/wait";
+import { ProviderError } from "../../../base/errors";
+import type { HostFacts } from "../../../clients/host/facts/hostFacts";
+import { parseRecord } from "../../../base/record";
+import { isStopped } from "../../../clients/host/facts/vmFacts";
+import { within } from "../../../base/wait";
 import type { Context } from "../../lifecycle/resource";
 import { renameHint } from "../shared/renamed";
 import type { VmWants } from "../../../contract/resources/vm";

@@ -4,11 +4,11 @@
  */
 import { createHash } from "node:crypto";
 import { z } from "zod";
-import { stackPrefix } from "../../base/urn";
-import { ProviderError } from "../../base/errors";
-import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import { parseRecord } from "../../base/record";
-import { makeRecord } from "../../base/ownership";
+import { stackPrefix } from "../../../base/urn";
+import { ProviderError } from "../../../base/errors";
+import type { HostFacts } from "../../../clients/host/facts/hostFacts";
+import { parseRecord } from "../../../base/record";
+import { makeRecord } from "../../../base/ownership";
 import { sorted } from "./reservations";
 import { vmWants } from "../../../contract/resources/vm";
 import type { StackReservations } from "./reservations";

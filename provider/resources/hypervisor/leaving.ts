@@ -3,12 +3,12 @@
  * to preview a deletion, but each deletion changes the inputs of the hypervisor. Pure.
  */
 import type { Inputs } from "../../../contract/resources/hypervisor";
-import { ProviderError } from "../../base/errors";
-import { otherOwnerOf, stackOwnership } from "../../base/ownership";
-import type { Owner } from "../../base/ownership";
-import { parseRecord } from "../../base/record";
-import type { OwnershipRecord } from "../../base/record";
-import type { HostFacts } from "../../clients/host/facts/hostFacts";
+import { ProviderError } from "../../../base/errors";
+import { otherOwnerOf, stackOwnership } from "../../../base/ownership";
+import type { Owner } from "../../../base/ownership";
+import { parseRecord } from "../../../base/record";
+import type { OwnershipRecord } from "../../../base/record";
+import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { pathUnder } from "../shared/renamed";
 
 interface RecordedVolume {

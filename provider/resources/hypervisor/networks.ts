@@ -5,8 +5,8 @@
 import { familyOf, isLinkLocal, networkOf, overlap } from "../../../contract/ip";
 import { portOf } from "../../../contract/networks";
 import type { Card, HostNetwork } from "../../../contract/resources/network";
-import { printable } from "../../base/printable";
-import type { HostFacts } from "../../clients/host/facts/hostFacts";
+import { printable } from "../../../base/printable";
+import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import type { Finding } from "./finding";
 
 const declaredAs = ({ networks }: HostFacts, name: string): HostNetwork | undefined =>

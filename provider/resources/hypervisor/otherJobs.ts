@@ -2,11 +2,11 @@
 import { familyOf, isLinkLocal } from "../../../contract/ip";
 import type { HostLinks } from "../../../contract/resources/hypervisor";
 import type { HostNetwork } from "../../../contract/resources/network";
-import { printable } from "../../base/printable";
-import { drops } from "../../clients/host/facts/firewall/chains";
-import type { Chain, Packet } from "../../clients/host/facts/firewall/chains";
-import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import type { NetworkFacts } from "../../clients/host/facts/networkFacts";
+import { printable } from "../../../base/printable";
+import { drops } from "../../../clients/host/facts/firewall/chains";
+import type { Chain, Packet } from "../../../clients/host/facts/firewall/chains";
+import type { HostFacts } from "../../../clients/host/facts/hostFacts";
+import type { NetworkFacts } from "../../../clients/host/facts/networkFacts";
 import type { Finding } from "./finding";
 
 /** How the VMs on one interface get out. One packet that passes is enough. */

@@ -1,8 +1,8 @@
 /** The wants of stacks on a host, and the conflicts between them. Pure. */
-import { commonAddresses, wantedAddresses } from "../../base/addresses";
-import { parseUrn } from "../../base/urn";
+import { commonAddresses, wantedAddresses } from "../../../base/addresses";
+import { parseUrn } from "../../../base/urn";
 import type { VmWants } from "../../../contract/resources/vm";
-import type { HostFacts } from "../../clients/host/facts/hostFacts";
+import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { pathUnder } from "../shared/renamed";
 
 /** The wants of one stack on a host. */

@@ -1,8 +1,8 @@
 /** Restores the named networks of a host: scripts/hosts/networks-restore.sh. */
 import type { Inputs } from "../../../contract/resources/hypervisor";
-import { ProviderError } from "../../base/errors";
-import { NotYet, poll, within } from "../../base/wait";
-import type { HostFacts } from "../../clients/host/facts/hostFacts";
+import { ProviderError } from "../../../base/errors";
+import { NotYet, poll, within } from "../../../base/wait";
+import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import type { Context } from "../../lifecycle/resource";
 import { faultsOf } from "./networks";
 

@@ -5,8 +5,8 @@
  */
 import { isController } from "../../../contract/names";
 import { isForgotten, namingForget, refuseIfClosed } from "../../lifecycle/closedHosts";
-import { translating } from "../../clients/kube/failure";
-import { hostNameAt, isHealthy } from "../../clients/k0s/observed";
+import { translating } from "../../../clients/kube/failure";
+import { hostNameAt, isHealthy } from "../../../clients/k0s/observed";
 import type { Context } from "../../lifecycle/resource";
 import { untilInTime } from "../shared/slots";
 import { endJoin, leaveCluster, reach } from "../k0sNode/leave";

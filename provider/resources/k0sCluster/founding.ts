@@ -1,9 +1,9 @@
 /** Creates a cluster, or resumes it with the data that its controllers have. */
-import { registrationOf } from "../../clients/k0s/registration";
-import type { K0sFacts } from "../../clients/k0s/k0sGuest";
-import { quorumSize } from "../../clients/k0s/members";
-import { ProviderError, hasReason } from "../../base/errors";
-import { makeRecord, stackOwnership } from "../../base/ownership";
+import { registrationOf } from "../../../clients/k0s/registration";
+import type { K0sFacts } from "../../../clients/k0s/k0sGuest";
+import { quorumSize } from "../../../clients/k0s/members";
+import { ProviderError, hasReason } from "../../../base/errors";
+import { makeRecord, stackOwnership } from "../../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
 import { getsOurUnit, isChangedLater, isImported, planOfCluster } from "./plan";
 import { apiReady, guestOf, lookForFounder, peersOf, withData } from "../member/view";

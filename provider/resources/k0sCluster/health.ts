@@ -1,12 +1,12 @@
 /** Warnings about problems that will break a cluster, with their remedies. Pure. */
 import { isController } from "../../../contract/names";
-import { expiresSoon } from "../../clients/k0s/k0sGuest";
-import { ProviderError } from "../../base/errors";
+import { expiresSoon } from "../../../clients/k0s/k0sGuest";
+import { ProviderError } from "../../../base/errors";
 import { describeAlarm } from "../member/alarms";
 import { apiReady, peersOf } from "../member/view";
 import type { ClusterView } from "../member/view";
-import { minorOf, namesOf, quorumSize } from "../../clients/k0s/members";
-import { DAY_MS } from "../../base/wait";
+import { minorOf, namesOf, quorumSize } from "../../../clients/k0s/members";
+import { DAY_MS } from "../../../base/wait";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
 
 /**

@@ -1,5 +1,5 @@
 /** A controller that refuses the login is not down, so no plan may count it as down. */
-import { ProviderError, isTurnedAway } from "../../base/errors";
+import { ProviderError, isTurnedAway } from "../../../base/errors";
 import { apiReady } from "../member/view";
 import type { ClusterView } from "../member/view";
 

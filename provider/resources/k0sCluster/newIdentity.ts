@@ -4,8 +4,8 @@
  */
 import { isController } from "../../../contract/names";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
-import { hostNameOf } from "../../base/clusterConfig";
-import { ProviderError } from "../../base/errors";
+import { hostNameOf } from "../../../base/clusterConfig";
+import { ProviderError } from "../../../base/errors";
 import type { Context } from "../../lifecycle/resource";
 import { REPLACE_ONLY } from "../../rollout/planText";
 import { readController, recordedMembers } from "../member/view";

@@ -1,18 +1,18 @@
 /** Derives the outputs of `K0sCluster` from what the controllers report. */
-import { OTHER_CLUSTER, hasIdentity, isOfCluster } from "../../clients/k0s/identity";
-import { translating } from "../../clients/kube/failure";
-import { kubeconfigStatus, serverOf } from "../../clients/k0s/kubeconfig";
-import { isSilence } from "../../base/errors";
-import { stackOwnership } from "../../base/ownership";
+import { OTHER_CLUSTER, hasIdentity, isOfCluster } from "../../../clients/k0s/identity";
+import { translating } from "../../../clients/kube/failure";
+import { kubeconfigStatus, serverOf } from "../../../clients/k0s/kubeconfig";
+import { isSilence } from "../../../base/errors";
+import { stackOwnership } from "../../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
 import { isApiStopped } from "../../lifecycle/stoppedApi";
 import { stopsApi } from "../../../contract/smallCluster";
-import { within } from "../../base/wait";
-import { systemOf } from "../../clients/host/facts/vmFacts";
-import { ANSWER_SECONDS } from "../../clients/host/guest";
+import { within } from "../../../base/wait";
+import { systemOf } from "../../../clients/host/facts/vmFacts";
+import { ANSWER_SECONDS } from "../../../clients/host/guest";
 import { isController } from "../../../contract/names";
-import { membersOf } from "../../clients/k0s/observed";
-import type { Observed } from "../../clients/k0s/observed";
+import { membersOf } from "../../../clients/k0s/observed";
+import type { Observed } from "../../../clients/k0s/observed";
 import { lossWarnings, warningsOf } from "./health";
 import { observedMembers, upgradesOf } from "./plan";
 import {

@@ -1,6 +1,6 @@
 /** Plans the steps from the observed cluster to the site's cluster, and reports them. Pure. */
-import { findMember, minorOf, workersOf, hasQuorum, quorumOf } from "../../clients/k0s/members";
-import type { ObservedMember, Runs, WantedMember } from "../../clients/k0s/members";
+import { findMember, minorOf, workersOf, hasQuorum, quorumOf } from "../../../clients/k0s/members";
+import type { ObservedMember, Runs, WantedMember } from "../../../clients/k0s/members";
 import { planOf } from "../../rollout/plan";
 import type { Plan } from "../../rollout/plan";
 import { apiReady, peersOf, recordedMembers, unavailability, withData } from "../member/view";

@@ -4,13 +4,13 @@ import { canonical } from "../../../contract/ip";
 import { isIP } from "node:net";
 import type { X509Certificate } from "node:crypto";
 import { isForgotten, refuseIfClosed } from "../../lifecycle/closedHosts";
-import { controllersOf, minorOf, namesOf, workersOf } from "../../clients/k0s/members";
+import { controllersOf, minorOf, namesOf, workersOf } from "../../../clients/k0s/members";
 import { GO_BACK, asSentence, list, wordsOf } from "../../rollout/planText";
-import { ProviderError, asError } from "../../base/errors";
-import { parseRecord } from "../../base/record";
-import type { ClusterSettings } from "../../base/record";
-import { refuseOthers, stackOwnership } from "../../base/ownership";
-import type { Owner } from "../../base/ownership";
+import { ProviderError, asError } from "../../../base/errors";
+import { parseRecord } from "../../../base/record";
+import type { ClusterSettings } from "../../../base/record";
+import { refuseOthers, stackOwnership } from "../../../base/ownership";
+import type { Owner } from "../../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
 import { isImported, planOfCluster } from "./plan";
 import {
@@ -25,7 +25,7 @@ import {
 import type { ClusterView, ControllerState } from "../member/view";
 import { refuseExpired, unknownEtcdMembers } from "./health";
 import { refuseImportedLeave, refuseUntimedUpgrade } from "../k0sNode/refusals";
-import type { RecordedCluster } from "../../clients/k0s/k0sGuest";
+import type { RecordedCluster } from "../../../clients/k0s/k0sGuest";
 import { foreignData } from "../member/data";
 import type { Inputs, State } from "../../../contract/resources/k0sCluster";
 

@@ -2,10 +2,10 @@
  * Removes a cluster by stopping k0s on all members. Does not change disks, and does not use the
  * API.
  */
-import { ProviderError, asError, isSilence, messageOf } from "../../base/errors";
-import { isStopped } from "../../clients/host/facts/vmFacts";
-import { stackOwnership } from "../../base/ownership";
-import { NotYet, poll } from "../../base/wait";
+import { ProviderError, asError, isSilence, messageOf } from "../../../base/errors";
+import { isStopped } from "../../../clients/host/facts/vmFacts";
+import { stackOwnership } from "../../../base/ownership";
+import { NotYet, poll } from "../../../base/wait";
 import type { Context } from "../../lifecycle/resource";
 import { untilInTime } from "../shared/slots";
 import { isImported } from "./plan";

@@ -6,10 +6,10 @@
 import type { Readable } from "node:stream";
 import { isController, isWorker } from "../../../contract/names";
 import { isForgotten, refuseIfClosed } from "../../lifecycle/closedHosts";
-import type { ClusterConfig } from "../../base/clusterConfig";
+import type { ClusterConfig } from "../../../base/clusterConfig";
 import type { ClusterMember } from "../../../contract/resources/config";
-import { serverOf } from "../../clients/k0s/kubeconfig";
-import { ProviderError, asError, messageOf } from "../../base/errors";
+import { serverOf } from "../../../clients/k0s/kubeconfig";
+import { ProviderError, asError, messageOf } from "../../../base/errors";
 import type { Context } from "../../lifecycle/resource";
 import { untilInTime } from "../shared/slots";
 import { contact, guestOf } from "../member/view";

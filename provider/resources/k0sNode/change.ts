@@ -2,15 +2,21 @@
  * Changes the VM of a member (system, hardware, restart, stop) in its slot, when the cluster allows
  * it. See docs/design.md#who-restarts-a-member.
  */
-import { checkK0sLog } from "../../base/remedies";
+import { checkK0sLog } from "../../../base/remedies";
 import { isController } from "../../../contract/names";
-import type { ClusterAccess } from "../../clients/k0s/access";
-import { API_PORT, ETCD_PORT } from "../../base/clusterConfig";
+import type { ClusterAccess } from "../../../clients/k0s/access";
+import { API_PORT, ETCD_PORT } from "../../../base/clusterConfig";
 import { disrupt } from "../../rollout/disruption";
-import { awaitCluster } from "../../clients/k0s/waiting";
-import { ProviderError, isLinkLost, isRefused, isTurnedAway, messageOf } from "../../base/errors";
-import { ANSWER_SECONDS, isListening } from "../../clients/host/guest";
-import { Wait, within } from "../../base/wait";
+import { awaitCluster } from "../../../clients/k0s/waiting";
+import {
+  ProviderError,
+  isLinkLost,
+  isRefused,
+  isTurnedAway,
+  messageOf,
+} from "../../../base/errors";
+import { ANSWER_SECONDS, isListening } from "../../../clients/host/guest";
+import { Wait, within } from "../../../base/wait";
 import type { Context } from "../../lifecycle/resource";
 import { SLOT_SECONDS, untilInTime } from "../shared/slots";
 import { asFound } from "../vm/memberVm";

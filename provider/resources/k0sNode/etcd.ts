@@ -2,12 +2,12 @@
  * Finds members of etcd. Members without a vote have no EtcdMember object, so this asks a
  * controller.
  */
-import { checkK0sLog } from "../../base/remedies";
+import { checkK0sLog } from "../../../base/remedies";
 import { isController } from "../../../contract/names";
 import type { NodeCluster } from "../../rollout/gate";
-import type { Observed } from "../../clients/k0s/observed";
-import { ProviderError } from "../../base/errors";
-import type { Call } from "../../clients/host/operation";
+import type { Observed } from "../../../clients/k0s/observed";
+import { ProviderError } from "../../../base/errors";
+import type { Call } from "../../../clients/host/operation";
 import { listedOf } from "./state";
 import type { Inputs } from "./state";
 

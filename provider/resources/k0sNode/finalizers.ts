@@ -2,11 +2,11 @@
  * Objects of a member that a finalizer keeps after their deletion. A member that joined on such an
  * object would vanish with it.
  */
-import { ProviderError, hasReason } from "../../base/errors";
-import type { Call } from "../../clients/host/operation";
-import type { Observed } from "../../clients/k0s/observed";
-import { awaitCluster } from "../../clients/k0s/waiting";
-import type { Deletable } from "../../clients/kube/objects";
+import { ProviderError, hasReason } from "../../../base/errors";
+import type { Call } from "../../../clients/host/operation";
+import type { Observed } from "../../../clients/k0s/observed";
+import { awaitCluster } from "../../../clients/k0s/waiting";
+import type { Deletable } from "../../../clients/kube/objects";
 import type { Context } from "../../lifecycle/resource";
 import type { NodeCluster } from "../../rollout/gate";
 import { ifClusterAnswers } from "../member/drainCheck";

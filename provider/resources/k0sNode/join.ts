@@ -1,16 +1,16 @@
 /** Brings a member into the cluster, from whatever state its guest is in. */
-import { checkK0sLog } from "../../base/remedies";
+import { checkK0sLog } from "../../../base/remedies";
 import { X509Certificate } from "node:crypto";
 import { isController, isWorker } from "../../../contract/names";
-import type { K0sFacts, ClusterGuest } from "../../clients/k0s/k0sGuest";
-import type { Observed } from "../../clients/k0s/observed";
-import { registrationOf } from "../../clients/k0s/registration";
+import type { K0sFacts, ClusterGuest } from "../../../clients/k0s/k0sGuest";
+import type { Observed } from "../../../clients/k0s/observed";
+import { registrationOf } from "../../../clients/k0s/registration";
 import { gate } from "../../rollout/gate";
 import type { NodeCluster } from "../../rollout/gate";
-import { awaitCluster, untilReachable } from "../../clients/k0s/waiting";
-import { ProviderError, hasReason, isLinkLost, messageOf } from "../../base/errors";
-import { warn } from "../../clients/host/operation";
-import type { Call } from "../../clients/host/operation";
+import { awaitCluster, untilReachable } from "../../../clients/k0s/waiting";
+import { ProviderError, hasReason, isLinkLost, messageOf } from "../../../base/errors";
+import { warn } from "../../../clients/host/operation";
+import type { Call } from "../../../clients/host/operation";
 import { untilInTime } from "../shared/slots";
 import { RESTART_OTHERS, isInEtcd } from "./etcd";
 import { awaitDeletions, refuseBeingDeleted } from "./finalizers";
@@ -20,7 +20,7 @@ import type { Inputs } from "./state";
 import { nextStep, refuseClocks, refuseForeignData, runs } from "./steps";
 import type { Found, Step } from "./steps";
 import type { Rollout } from "../../rollout/rollout";
-import { NotYet, poll, withGrace, within } from "../../base/wait";
+import { NotYet, poll, withGrace, within } from "../../../base/wait";
 import { refuseAlarm } from "../member/alarms";
 import { REGISTERS_AGAIN } from "../member/data";
 

@@ -5,9 +5,9 @@
  * have set do not change. Pure.
  */
 import { taintText } from "../../../contract/names";
-import type { NodePatch } from "../../clients/kube/client";
-import { parseTaint } from "../../clients/kube/objects";
-import type { KubeNode, Taint } from "../../clients/kube/objects";
+import type { NodePatch } from "../../../clients/kube/client";
+import { parseTaint } from "../../../clients/kube/objects";
+import type { KubeNode, Taint } from "../../../clients/kube/objects";
 
 export interface LabelsAndTaints {
   labels: Readonly<Record<string, string>>;

@@ -1,18 +1,18 @@
 /** Sets the labels and taints of a member's node, and ends the cordon of a drain. */
 import { isDeepStrictEqual } from "node:util";
-import type { ClusterAccess } from "../../clients/k0s/access";
+import type { ClusterAccess } from "../../../clients/k0s/access";
 import { CORDONED, uncordon } from "../../rollout/drain";
-import { DUTIES } from "../../clients/kube/duties";
-import { isConflict } from "../../clients/kube/failure";
-import type { KubeNode } from "../../clients/kube/objects";
+import { DUTIES } from "../../../clients/kube/duties";
+import { isConflict } from "../../../clients/kube/failure";
+import type { KubeNode } from "../../../clients/kube/objects";
 import { labelsAndTaintsPatch, replacedLabels } from "./labelsAndTaints";
-import type { Observed } from "../../clients/k0s/observed";
-import { registrationOf } from "../../clients/k0s/registration";
+import type { Observed } from "../../../clients/k0s/observed";
+import { registrationOf } from "../../../clients/k0s/registration";
 import type { Context } from "../../lifecycle/resource";
 import { contact, guestOf } from "../member/view";
 import { listedOf } from "./state";
 import type { Inputs, State } from "./state";
-import { retry } from "../../base/wait";
+import { retry } from "../../../base/wait";
 
 const CONFLICTS = 5;
 

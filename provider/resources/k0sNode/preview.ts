@@ -1,7 +1,7 @@
 /** What a change of a member would do, and why it is refused. */
 import { isController } from "../../../contract/names";
-import { isListed } from "../../clients/k0s/observed";
-import type { Observed } from "../../clients/k0s/observed";
+import { isListed } from "../../../clients/k0s/observed";
+import type { Observed } from "../../../clients/k0s/observed";
 import type { Context } from "../../lifecycle/resource";
 import { explain, plan } from "../vm/decision";
 import { warnOfKeptVolumes } from "../vm/keptVolumes";

@@ -3,11 +3,11 @@
  */
 import { isIPv4 } from "node:net";
 import { isWorker } from "../../../contract/names";
-import { minorOf } from "../../clients/k0s/members";
-import type { K0sFacts } from "../../clients/k0s/k0sGuest";
-import type { Observed } from "../../clients/k0s/observed";
+import { minorOf } from "../../../clients/k0s/members";
+import type { K0sFacts } from "../../../clients/k0s/k0sGuest";
+import type { Observed } from "../../../clients/k0s/observed";
 import { asSentence, wordsOf } from "../../rollout/planText";
-import { ProviderError } from "../../base/errors";
+import { ProviderError } from "../../../base/errors";
 import { listedOf } from "./state";
 import type { Inputs } from "./state";
 

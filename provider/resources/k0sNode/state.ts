@@ -1,10 +1,10 @@
 /** The state of a member according to the cluster's API. */
 import type { Inputs, State } from "../../../contract/resources/k0sNode";
-import type { EtcdMember, KubeNode } from "../../clients/kube/objects";
+import type { EtcdMember, KubeNode } from "../../../clients/kube/objects";
 import { CORDONED } from "../../rollout/drain";
 import { labelsAndTaintsOn } from "./labelsAndTaints";
-import { DRAINED, DRAINING, isHealthy, isListed } from "../../clients/k0s/observed";
-import type { Observed } from "../../clients/k0s/observed";
+import { DRAINED, DRAINING, isHealthy, isListed } from "../../../clients/k0s/observed";
+import type { Observed } from "../../../clients/k0s/observed";
 import { pendingOf } from "./vm";
 import type { FoundVm } from "./vm";
 

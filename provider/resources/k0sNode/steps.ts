@@ -1,8 +1,8 @@
 /** Decides the next step of a join. Pure. */
 import { isController, isWorker } from "../../../contract/names";
 import type { K0sRole } from "../../../contract/names";
-import type { K0sFacts } from "../../clients/k0s/k0sGuest";
-import { ProviderError } from "../../base/errors";
+import type { K0sFacts } from "../../../clients/k0s/k0sGuest";
+import { ProviderError } from "../../../base/errors";
 import { foreignData, isResumed } from "../member/data";
 
 /**

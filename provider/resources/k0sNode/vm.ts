@@ -1,10 +1,10 @@
 /** The VM of a member: which change it still needs, and what that does to the cluster. */
 import { isWorker } from "../../../contract/names";
 import type { DisruptionEffect } from "../../rollout/disruption";
-import { PartialFailure } from "../../base/errors";
-import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import { parseRecord } from "../../base/record";
-import { refuseOthers, stackOwnership } from "../../base/ownership";
+import { PartialFailure } from "../../../base/errors";
+import type { HostFacts } from "../../../clients/host/facts/hostFacts";
+import { parseRecord } from "../../../base/record";
+import { refuseOthers, stackOwnership } from "../../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
 import { requireMachine } from "../shared/fields";
 import { activate } from "../vm/activation";

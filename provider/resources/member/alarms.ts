@@ -1,9 +1,9 @@
 /** The alarms of etcd. While it has one, the cluster accepts no changes. */
-import { ProviderError, isSilence } from "../../base/errors";
-import { within } from "../../base/wait";
-import type { Call } from "../../clients/host/operation";
-import type { ClusterAccess } from "../../clients/k0s/access";
-import { GUEST_SECONDS } from "../../clients/k0s/identity";
+import { ProviderError, isSilence } from "../../../base/errors";
+import { within } from "../../../base/wait";
+import type { Call } from "../../../clients/host/operation";
+import type { ClusterAccess } from "../../../clients/k0s/access";
+import { GUEST_SECONDS } from "../../../clients/k0s/identity";
 
 interface Alarm {
   meaning: string;

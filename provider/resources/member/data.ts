@@ -1,6 +1,6 @@
 /** The data of k0s in a member: why k0s was stopped on it, and data of another cluster. Pure. */
-import { ProviderError } from "../../base/errors";
-import type { K0sFacts } from "../../clients/k0s/k0sGuest";
+import { ProviderError } from "../../../base/errors";
+import type { K0sFacts } from "../../../clients/k0s/k0sGuest";
 
 /** Why `remove` stopped k0s. */
 export const DESTROYED = "the cluster was destroyed";

@@ -1,10 +1,10 @@
 /** Reports before any change what would stop or delay a drain. Only reads. */
-import { ProviderError, isSilence } from "../../base/errors";
-import { within } from "../../base/wait";
-import { ANSWER_SECONDS } from "../../clients/host/guest";
-import type { Call } from "../../clients/host/operation";
-import { openWorkers } from "../../clients/k0s/members";
-import { translating } from "../../clients/kube/failure";
+import { ProviderError, isSilence } from "../../../base/errors";
+import { within } from "../../../base/wait";
+import { ANSWER_SECONDS } from "../../../clients/host/guest";
+import type { Call } from "../../../clients/host/operation";
+import { openWorkers } from "../../../clients/k0s/members";
+import { translating } from "../../../clients/kube/failure";
 import type { Context } from "../../lifecycle/resource";
 import { forecastOf } from "../../rollout/drainForecast";
 import type { Forecast } from "../../rollout/drainForecast";

@@ -1,17 +1,17 @@
 /** Reads the state of the cluster from the guests of the controllers, in parallel. */
 import { isController, isWorker } from "../../../contract/names";
-import { K0sGuest } from "../../clients/k0s/k0sGuest";
-import type { K0sFacts } from "../../clients/k0s/k0sGuest";
-import type { ObservedMember } from "../../clients/k0s/members";
-import { membersOf } from "../../clients/k0s/observed";
-import { ProviderError, hasReason, messageOf } from "../../base/errors";
-import { ANSWER_SECONDS } from "../../clients/host/guest";
-import { parseRecord } from "../../base/record";
-import { isStopped } from "../../clients/host/facts/vmFacts";
-import { stackOwnership } from "../../base/ownership";
-import { within } from "../../base/wait";
+import { K0sGuest } from "../../../clients/k0s/k0sGuest";
+import type { K0sFacts } from "../../../clients/k0s/k0sGuest";
+import type { ObservedMember } from "../../../clients/k0s/members";
+import { membersOf } from "../../../clients/k0s/observed";
+import { ProviderError, hasReason, messageOf } from "../../../base/errors";
+import { ANSWER_SECONDS } from "../../../clients/host/guest";
+import { parseRecord } from "../../../base/record";
+import { isStopped } from "../../../clients/host/facts/vmFacts";
+import { stackOwnership } from "../../../base/ownership";
+import { within } from "../../../base/wait";
 import type { Context } from "../../lifecycle/resource";
-import { hostNameOf } from "../../base/clusterConfig";
+import { hostNameOf } from "../../../base/clusterConfig";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
 import { describeIdle, isIdle } from "./data";
 

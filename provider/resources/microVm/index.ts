@@ -2,11 +2,11 @@
 import { VM_INCIDENTAL } from "../../../contract/resources/vm";
 import { declaration, inputs, outputs } from "../../../contract/resources/microVm";
 import { remedyOf } from "../../../contract/changes/kinds";
-import { parseRecord } from "../../base/record";
-import type { HostFacts, VmFact } from "../../clients/host/facts/hostFacts";
+import { parseRecord } from "../../../base/record";
+import type { HostFacts, VmFact } from "../../../clients/host/facts/hostFacts";
 import type { Context, Resource } from "../../lifecycle/resource";
-import { UNKNOWN } from "../../base/wire";
-import type { Value, ValueMap } from "../../base/wire";
+import { UNKNOWN } from "../../../base/wire";
+import type { Value, ValueMap } from "../../../base/wire";
 import { importable, requireMachine, splitId } from "../shared/fields";
 import { isLeaving, refuseAbandonedVote } from "./leavingMember";
 import { isChangedLater, isMember, ownPart, settledFor } from "./member";

@@ -3,15 +3,15 @@
  * `K0sNode` has removed it from the cluster, at the end of the run. See
  * docs/design.md#who-restarts-a-member.
  */
-import type { ClusterAccess } from "../../clients/k0s/access";
-import { memberNames } from "../../base/clusterConfig";
-import { translating } from "../../clients/kube/failure";
-import { hostNameAt } from "../../clients/k0s/observed";
-import type { Observed } from "../../clients/k0s/observed";
-import { ProviderError, isSilence } from "../../base/errors";
-import { ANSWER_SECONDS } from "../../clients/host/guest";
-import { within } from "../../base/wait";
-import type { Limits } from "../../base/wait";
+import type { ClusterAccess } from "../../../clients/k0s/access";
+import { memberNames } from "../../../base/clusterConfig";
+import { translating } from "../../../clients/kube/failure";
+import { hostNameAt } from "../../../clients/k0s/observed";
+import type { Observed } from "../../../clients/k0s/observed";
+import { ProviderError, isSilence } from "../../../base/errors";
+import { ANSWER_SECONDS } from "../../../clients/host/guest";
+import { within } from "../../../base/wait";
+import type { Limits } from "../../../base/wait";
 import type { Context } from "../../lifecycle/resource";
 import type { Inputs, State } from "../vm/state";
 

@@ -1,10 +1,10 @@
 /** The blockers of a `MicroVm` and of its import. */
 import type { Effect } from "../../../contract/changes/effects";
 import { VMS_DIRECTORY } from "../../../contract/names";
-import { ProviderError, messageOf } from "../../base/errors";
-import type { HostFacts, VmFact } from "../../clients/host/facts/hostFacts";
-import { ANSWER_SECONDS, requireForwarding } from "../../clients/host/guest";
-import { ownNameOf, refuseOthers, stackOwnership } from "../../base/ownership";
+import { ProviderError, messageOf } from "../../../base/errors";
+import type { HostFacts, VmFact } from "../../../clients/host/facts/hostFacts";
+import { ANSWER_SECONDS, requireForwarding } from "../../../clients/host/guest";
+import { ownNameOf, refuseOthers, stackOwnership } from "../../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
 import { renameHint } from "../shared/renamed";
 import { refuseTarget } from "../vm/memory";
@@ -15,8 +15,8 @@ import { decide, keepsVmm, vmStateOf } from "../vm/decision";
 import { isLeaving, refuseAbandonedVote } from "./leavingMember";
 import { ownPart } from "./member";
 import { refuseElsewhere, refuseHalfMoved, refuseRename, refuseUnrecorded } from "../vm/rename";
-import { isStopped } from "../../clients/host/facts/vmFacts";
-import { within } from "../../base/wait";
+import { isStopped } from "../../../clients/host/facts/vmFacts";
+import { within } from "../../../base/wait";
 import { refuseDeclared, refuseLossOfImage, refuseWithoutShares } from "../vm/refusals";
 import { refuseTaken } from "../vm/beforeStart";
 

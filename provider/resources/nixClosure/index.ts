@@ -2,10 +2,10 @@
 import { UNRECORDED, declaration } from "../../../contract/resources/nixClosure";
 import type { Inputs, State } from "../../../contract/resources/nixClosure";
 import { remedyOf } from "../../../contract/changes/kinds";
-import { ProviderError } from "../../base/errors";
-import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import { makeRecord, ownership, refuseOthers } from "../../base/ownership";
-import type { Owner } from "../../base/ownership";
+import { ProviderError } from "../../../base/errors";
+import type { HostFacts } from "../../../clients/host/facts/hostFacts";
+import { makeRecord, ownership, refuseOthers } from "../../../base/ownership";
+import type { Owner } from "../../../base/ownership";
 import { knownChanges, knownPackageChanges } from "../shared/packages";
 import type { Resource } from "../../lifecycle/resource";
 import { bring } from "../shared/closures";

@@ -1,9 +1,9 @@
 /** Refuses a switch after which the provider could not log in: docs/nixos.md#no-lock-out. */
 import type { SystemAccess } from "../../../contract/resources/systemAccess";
-import { ProviderError } from "../../base/errors";
-import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import { parseLogin } from "../../clients/host/facts/loginFacts";
-import { ownKeys } from "../../clients/ssh/ownKeys";
+import { ProviderError } from "../../../base/errors";
+import type { HostFacts } from "../../../clients/host/facts/hostFacts";
+import { parseLogin } from "../../../clients/host/facts/loginFacts";
+import { ownKeys } from "../../../clients/ssh/ownKeys";
 import type { Context } from "../../lifecycle/resource";
 import { lockOuts } from "./lockOut";
 import type { Inputs } from "./state";

@@ -1,8 +1,8 @@
 /** Boots a system on trial: reboots the host and checks which system it comes back on. */
-import { stackPrefix } from "../../base/urn";
-import { ProviderError, messageOf } from "../../base/errors";
-import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import { NotYet, poll } from "../../base/wait";
+import { stackPrefix } from "../../../base/urn";
+import { ProviderError, messageOf } from "../../../base/errors";
+import type { HostFacts } from "../../../clients/host/facts/hostFacts";
+import { NotYet, poll } from "../../../base/wait";
 import { LOOK_AGAIN_MS, hasRebooted, look, mayStillRun, run } from "./switch";
 import type { SystemTask } from "./switch";
 import type { Inputs } from "./state";

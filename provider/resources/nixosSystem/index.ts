@@ -2,11 +2,11 @@
  * `NixosSystem`: the host's own system. A new login must confirm a switch, or it is rolled back.
  */
 import { declaration } from "../../../contract/resources/nixosSystem";
-import { ProviderError } from "../../base/errors";
-import { AFTER_STACK_RENAME, ownNameOf, refuseOthers } from "../../base/ownership";
+import { ProviderError } from "../../../base/errors";
+import { AFTER_STACK_RENAME, ownNameOf, refuseOthers } from "../../../base/ownership";
 import type { Context, Resource } from "../../lifecycle/resource";
-import { UNKNOWN } from "../../base/wire";
-import type { ValueMap } from "../../base/wire";
+import { UNKNOWN } from "../../../base/wire";
+import type { ValueMap } from "../../../base/wire";
 import { bring, buildHere } from "../shared/closures";
 import { requireMachine } from "../shared/fields";
 import { refuseObstacles } from "../shared/obstacles";

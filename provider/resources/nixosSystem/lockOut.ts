@@ -9,7 +9,7 @@ import type {
   SystemLogin,
   SystemNetwork,
 } from "../../../contract/resources/systemAccess";
-import type { LoginFacts } from "../../clients/host/facts/loginFacts";
+import type { LoginFacts } from "../../../clients/host/facts/loginFacts";
 import type { Finding } from "../hypervisor/checks";
 
 export interface Session extends LoginFacts {

@@ -1,9 +1,9 @@
 /** When a host is not rebooted, and when it cannot switch without a reboot. Pure. */
-import { stackPrefix } from "../../base/urn";
-import { ProviderError } from "../../base/errors";
-import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import { parseRecord } from "../../base/record";
-import { isStopped } from "../../clients/host/facts/vmFacts";
+import { stackPrefix } from "../../../base/urn";
+import { ProviderError } from "../../../base/errors";
+import type { HostFacts } from "../../../clients/host/facts/hostFacts";
+import { parseRecord } from "../../../base/record";
+import { isStopped } from "../../../clients/host/facts/vmFacts";
 import type { Context } from "../../lifecycle/resource";
 import { describeStack } from "../hypervisor/reservations";
 import { refuseReplaced } from "../shared/replacedImages";

@@ -1,9 +1,9 @@
 /** The observed state of `NixosSystem`, and its next step. Pure. */
 import type { Inputs, State } from "../../../contract/resources/nixosSystem";
-import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import type { Trial } from "../../clients/host/facts/systemFacts";
-import { ownership } from "../../base/ownership";
-import type { Owner } from "../../base/ownership";
+import type { HostFacts } from "../../../clients/host/facts/hostFacts";
+import type { Trial } from "../../../clients/host/facts/systemFacts";
+import { ownership } from "../../../base/ownership";
+import type { Owner } from "../../../base/ownership";
 
 export type { Inputs, State };
 

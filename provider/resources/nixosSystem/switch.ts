@@ -3,12 +3,12 @@
  * the default of the next boot. The host rolls back on its own; this code only observes and reports
  * that.
  */
-import { stackPrefix } from "../../base/urn";
-import { ProviderError, hasReason, messageOf } from "../../base/errors";
-import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import type { Hypervisor } from "../../clients/host/host";
-import { NotYet, Wait, poll, retry, within } from "../../base/wait";
-import { makeRecord } from "../../base/ownership";
+import { stackPrefix } from "../../../base/urn";
+import { ProviderError, hasReason, messageOf } from "../../../base/errors";
+import type { HostFacts } from "../../../clients/host/facts/hostFacts";
+import type { Hypervisor } from "../../../clients/host/host";
+import { NotYet, Wait, poll, retry, within } from "../../../base/wait";
+import { makeRecord } from "../../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
 import { requireMachine } from "../shared/fields";
 import { SLOT_SECONDS, untilInTime } from "../shared/slots";

@@ -1,28 +1,28 @@
 /** Installs, upgrades and unlocks the release of a seed, and waits for its gate. */
-import { isConflict, translating } from "../../clients/kube/failure";
-import { ProviderError, messageOf } from "../../base/errors";
-import { Applier } from "../../clients/kube/apply";
-import { awaitGates } from "../../clients/readiness/gate";
-import type { Gate } from "../../clients/readiness/gate";
+import { isConflict, translating } from "../../../clients/kube/failure";
+import { ProviderError, messageOf } from "../../../base/errors";
+import { Applier } from "../../../clients/kube/apply";
+import { awaitGates } from "../../../clients/readiness/gate";
+import type { Gate } from "../../../clients/readiness/gate";
 import {
   blockedWrites,
   cephReady,
   crdEstablished,
   defaultStorageClass,
   nodesReady,
-} from "../../clients/readiness/platform";
-import { workloadReady } from "../../clients/readiness/workloads";
-import { chartText, installArgs, upgradeArgs } from "../../clients/helm/commands";
-import type { Applying, CommandTarget } from "../../clients/helm/commands";
-import { leavesOf } from "../../clients/helm/failures";
-import type { HelmCommand } from "../../clients/helm/helm";
-import { leavingOut, leftOutOf } from "../../clients/helm/leftOut";
-import { parseManifests } from "../../clients/helm/manifests";
-import type { Manifest, Workload } from "../../clients/helm/manifests";
-import { recordPath, unlockPatch } from "../../clients/helm/release";
-import type { Release } from "../../clients/helm/release";
-import { ownerLabels } from "../../clients/helm/ownership";
-import { within } from "../../base/wait";
+} from "../../../clients/readiness/platform";
+import { workloadReady } from "../../../clients/readiness/workloads";
+import { chartText, installArgs, upgradeArgs } from "../../../clients/helm/commands";
+import type { Applying, CommandTarget } from "../../../clients/helm/commands";
+import { leavesOf } from "../../../clients/helm/failures";
+import type { HelmCommand } from "../../../clients/helm/helm";
+import { leavingOut, leftOutOf } from "../../../clients/helm/leftOut";
+import { parseManifests } from "../../../clients/helm/manifests";
+import type { Manifest, Workload } from "../../../clients/helm/manifests";
+import { recordPath, unlockPatch } from "../../../clients/helm/release";
+import type { Release } from "../../../clients/helm/release";
+import { ownerLabels } from "../../../clients/helm/ownership";
+import { within } from "../../../base/wait";
 import type { Context } from "../../lifecycle/resource";
 import { leftOutText, refuseLeavingOut } from "./kinds";
 import { lookAt, stateOf, versionsOf, workloadsOf } from "./look";

@@ -4,10 +4,10 @@
  * reports it. Removing the resource does not remove the release.
  */
 import { declaration } from "../../../contract/resources/seed";
-import { isSilence, ProviderError } from "../../base/errors";
-import { isPending } from "../../clients/helm/release";
+import { isSilence, ProviderError } from "../../../base/errors";
+import { isPending } from "../../../clients/helm/release";
 import type { Context, Resource } from "../../lifecycle/resource";
-import { UNKNOWN } from "../../base/wire";
+import { UNKNOWN } from "../../../base/wire";
 import { applySeed } from "./apply";
 import { lookAt, lookIfPossible, stateOf } from "./look";
 import { explainSeed, handedOverText } from "./report";

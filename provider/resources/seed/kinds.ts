@@ -1,9 +1,9 @@
 /** Which kinds the cluster has for a seed, now or after the earlier releases of this run. */
 import { z } from "zod";
-import { ProviderError } from "../../base/errors";
-import { apiVersionOf, kindOf } from "../../clients/helm/leftOut";
-import type { Manifest } from "../../clients/helm/manifests";
-import { servedKinds } from "../../clients/kube/apply";
+import { ProviderError } from "../../../base/errors";
+import { apiVersionOf, kindOf } from "../../../clients/helm/leftOut";
+import type { Manifest } from "../../../clients/helm/manifests";
+import { servedKinds } from "../../../clients/kube/apply";
 import type { Context } from "../../lifecycle/resource";
 import type { Inputs } from "./state";
 

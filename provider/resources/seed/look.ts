@@ -1,19 +1,19 @@
 /** Reads the state of a seed: its release, its HelmRelease, and whether Flux has adopted it. */
-import { isSilence } from "../../base/errors";
-import { translating } from "../../clients/kube/failure";
+import { isSilence } from "../../../base/errors";
+import { translating } from "../../../clients/kube/failure";
 import {
   parseManifests,
   restartedBetween,
   objectName,
   workloadNamed,
   workloadsIn,
-} from "../../clients/helm/manifests";
-import type { Workload } from "../../clients/helm/manifests";
-import type { HelmRelease } from "../../clients/helm/helmReleases";
-import { leftOutOf } from "../../clients/helm/leftOut";
-import type { Release } from "../../clients/helm/release";
-import { KUSTOMIZATIONS, ROOT_KUSTOMIZATION } from "../../clients/flux/fluxObjects";
-import { releaseWriters } from "../../clients/flux/writers";
+} from "../../../clients/helm/manifests";
+import type { Workload } from "../../../clients/helm/manifests";
+import type { HelmRelease } from "../../../clients/helm/helmReleases";
+import { leftOutOf } from "../../../clients/helm/leftOut";
+import type { Release } from "../../../clients/helm/release";
+import { KUSTOMIZATIONS, ROOT_KUSTOMIZATION } from "../../../clients/flux/fluxObjects";
+import { releaseWriters } from "../../../clients/flux/writers";
 import type { Context } from "../../lifecycle/resource";
 import { scopesOf } from "./kinds";
 import { helmReleaseFor, isHandedOver, releaseKey, statusOf } from "./state";

@@ -1,11 +1,11 @@
 /** Renders the release of a seed for a preview, with or without a cluster. Changes nothing. */
-import { hasReason } from "../../base/errors";
-import { within } from "../../base/wait";
-import { renderArgs, showArgs } from "../../clients/helm/commands";
-import type { Rendering } from "../../clients/helm/commands";
-import { apiVersionOf, kindOf, leavingOut } from "../../clients/helm/leftOut";
-import { parseManifests, restartedBetween } from "../../clients/helm/manifests";
-import type { Manifest } from "../../clients/helm/manifests";
+import { hasReason } from "../../../base/errors";
+import { within } from "../../../base/wait";
+import { renderArgs, showArgs } from "../../../clients/helm/commands";
+import type { Rendering } from "../../../clients/helm/commands";
+import { apiVersionOf, kindOf, leavingOut } from "../../../clients/helm/leftOut";
+import { parseManifests, restartedBetween } from "../../../clients/helm/manifests";
+import type { Manifest } from "../../../clients/helm/manifests";
 import type { Context } from "../../lifecycle/resource";
 import { commandOf, targetOf } from "./apply";
 import { foreseeKinds, isBuiltIn } from "./kinds";

@@ -1,11 +1,11 @@
 /** Explains in a preview what creating or updating a seed does to the cluster. Changes nothing. */
-import { changesOf, linesOf } from "../../clients/helm/changes";
-import { chartText } from "../../clients/helm/commands";
-import { kindOf } from "../../clients/helm/leftOut";
-import { labelledWith, parseManifests } from "../../clients/helm/manifests";
-import type { Manifest } from "../../clients/helm/manifests";
-import { isRange, plainVersion } from "../../clients/helm/release";
-import { translating } from "../../clients/kube/failure";
+import { changesOf, linesOf } from "../../../clients/helm/changes";
+import { chartText } from "../../../clients/helm/commands";
+import { kindOf } from "../../../clients/helm/leftOut";
+import { labelledWith, parseManifests } from "../../../clients/helm/manifests";
+import type { Manifest } from "../../../clients/helm/manifests";
+import { isRange, plainVersion } from "../../../clients/helm/release";
+import { translating } from "../../../clients/kube/failure";
 import type { Context } from "../../lifecycle/resource";
 import { leftOutText, refuseLeavingOut, scopesOf } from "./kinds";
 import { lookIfPossible } from "./look";

@@ -4,10 +4,10 @@
  */
 import { z } from "zod";
 import { merged } from "../../../contract/json";
-import { ProviderError } from "../../base/errors";
-import { parseValues } from "../../clients/helm/release";
-import { translating } from "../../clients/kube/failure";
-import { findDefaultClass } from "../../clients/readiness/platform";
+import { ProviderError } from "../../../base/errors";
+import { parseValues } from "../../../clients/helm/release";
+import { translating } from "../../../clients/kube/failure";
+import { findDefaultClass } from "../../../clients/readiness/platform";
 import type { Context } from "../../lifecycle/resource";
 import { withFirstValues } from "./state";
 import type { Inputs, Observed } from "./state";

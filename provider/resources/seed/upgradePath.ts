@@ -1,5 +1,5 @@
 /** Upgrades that a chart does not support in one step. Pure. */
-import { plainVersion } from "../../clients/helm/release";
+import { plainVersion } from "../../../clients/helm/release";
 
 const CHARTS = ["rook-ceph", "rook-ceph-cluster"];
 /** Minor version of Rook -> its first patch that can be upgraded (Upgrade/rook-upgrade.md). */

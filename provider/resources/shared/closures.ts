@@ -1,10 +1,10 @@
 /**
  * Brings closures to a host: built here and copied, or copied as derivations that the host builds.
  */
-import { build, copy } from "../../clients/host/nix";
-import { ProviderError, hasReason } from "../../base/errors";
-import { withPrivateDirectory } from "../../base/privateDirectory";
-import { retry, within } from "../../base/wait";
+import { build, copy } from "../../../clients/host/nix";
+import { ProviderError, hasReason } from "../../../base/errors";
+import { withPrivateDirectory } from "../../../base/privateDirectory";
+import { retry, within } from "../../../base/wait";
 import type { Context } from "../../lifecycle/resource";
 import { withLimit } from "./slots";
 

@@ -1,5 +1,5 @@
 /** Closures that a host lacks at the same time share one build on this machine and one copy. */
-import { Wait, pause, within } from "../../base/wait";
+import { Wait, pause, within } from "../../../base/wait";
 import type { HostLimits } from "../../lifecycle/pool";
 import type { Context } from "../../lifecycle/resource";
 import { copyThere } from "./closures";

@@ -1,9 +1,9 @@
 /** Identifies what is on a host: the ids of imports, and the machine itself. */
 import type { z } from "zod";
 import { name } from "../../../contract/resources/fields";
-import { ProviderError } from "../../base/errors";
-import { IF_REINSTALLED } from "../../base/remedies";
-import type { HostFacts } from "../../clients/host/facts/hostFacts";
+import { ProviderError } from "../../../base/errors";
+import { IF_REINSTALLED } from "../../../base/remedies";
+import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 
 /** Splits the id of an import, `HOST/NAME`. */
 export function splitId(id: string, shape: string): { host: string; rest: string } {

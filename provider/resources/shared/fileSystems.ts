@@ -1,4 +1,4 @@
-import type { FileSystemFact } from "../../clients/host/facts/hostFacts";
+import type { FileSystemFact } from "../../../clients/host/facts/hostFacts";
 
 /** The file system of a path: the one with the longest mount point above it. */
 export function fileSystemOf(

@@ -1,12 +1,12 @@
 /** Asks the LAN, from a hypervisor, whether another device has an address or a MAC. */
 import type { CheckMode } from "../../../contract/names";
-import { ProviderError } from "../../base/errors";
-import { printable } from "../../base/printable";
-import { parseRecord } from "../../base/record";
-import { stackPrefix } from "../../base/urn";
-import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import { isStopped } from "../../clients/host/facts/vmFacts";
-import { askTogether } from "../../clients/host/rounds";
+import { ProviderError } from "../../../base/errors";
+import { printable } from "../../../base/printable";
+import { parseRecord } from "../../../base/record";
+import { stackPrefix } from "../../../base/urn";
+import type { HostFacts } from "../../../clients/host/facts/hostFacts";
+import { isStopped } from "../../../clients/host/facts/vmFacts";
+import { askTogether } from "../../../clients/host/rounds";
 import type { Context } from "../../lifecycle/resource";
 
 export interface LanQuestion {

@@ -1,10 +1,10 @@
 /**
  * Detects hosts that answer but have lost all records of a stack. Their disk may not be mounted.
  */
-import { ProviderError } from "../../base/errors";
-import { IF_REINSTALLED } from "../../base/remedies";
-import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import { stackOwnership } from "../../base/ownership";
+import { ProviderError } from "../../../base/errors";
+import { IF_REINSTALLED } from "../../../base/remedies";
+import type { HostFacts } from "../../../clients/host/facts/hostFacts";
+import { stackOwnership } from "../../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
 
 /**

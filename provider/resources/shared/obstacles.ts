@@ -1,6 +1,6 @@
 /** What an operation would refuse, and the probe does not show: scripts/machines/obstacles.sh. */
-import { ProviderError, causeOf } from "../../base/errors";
-import { printable } from "../../base/printable";
+import { ProviderError, causeOf } from "../../../base/errors";
+import { printable } from "../../../base/printable";
 import type { Context } from "../../lifecycle/resource";
 
 type OfImage = "new-image" | "image" | "file-system" | "unused";

@@ -1,6 +1,6 @@
 /** Describes a change of a closure by its packages, in one line of a preview. Pure. */
 import type { PackageChange } from "../../../contract/notices";
-import { printable } from "../../base/printable";
+import { printable } from "../../../base/printable";
 
 /** Name -> version. Several versions of a package are one string: `1.0, 1.1`. */
 export type Packages = Record<string, string>;

@@ -2,11 +2,11 @@
  * Checks the PCI devices of VMs. microvm.nix takes a device from the host's driver without a check,
  * so a wrong address would cut the host off its network or its disks.
  */
-import { ProviderError } from "../../base/errors";
-import { stackOwnership } from "../../base/ownership";
-import { parsePciDevices } from "../../clients/host/facts/pciFacts";
-import type { PciDevice } from "../../clients/host/facts/pciFacts";
-import { askTogether } from "../../clients/host/rounds";
+import { ProviderError } from "../../../base/errors";
+import { stackOwnership } from "../../../base/ownership";
+import { parsePciDevices } from "../../../clients/host/facts/pciFacts";
+import type { PciDevice } from "../../../clients/host/facts/pciFacts";
+import { askTogether } from "../../../clients/host/rounds";
 import type { Context } from "../../lifecycle/resource";
 import { awaitsSystem } from "./obstacles";
 

@@ -1,10 +1,10 @@
 /** Renamed resources: which inputs may change, and under which name a host still has them. Pure. */
-import { withoutParents } from "../../base/urn";
+import { withoutParents } from "../../../base/urn";
 import { VMS_DIRECTORY } from "../../../contract/names";
-import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import { parseRecord } from "../../base/record";
-import type { Owner } from "../../base/ownership";
-import type { PlainMap } from "../../base/wire";
+import type { HostFacts } from "../../../clients/host/facts/hostFacts";
+import { parseRecord } from "../../../base/record";
+import type { Owner } from "../../../base/ownership";
+import type { PlainMap } from "../../../base/wire";
 
 /**
  * Whether only the name of the hypervisor changes. An object may keep its data if the machine is

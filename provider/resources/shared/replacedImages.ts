@@ -3,11 +3,11 @@
  * open. Nothing stops such a VM until the operator has chosen one of the two files. Pure.
  */
 import { posix } from "node:path";
-import { ProviderError } from "../../base/errors";
-import { parseRecord } from "../../base/record";
-import { stackPrefix } from "../../base/urn";
-import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import type { ReplacedImage } from "../../clients/host/facts/openImages";
+import { ProviderError } from "../../../base/errors";
+import { parseRecord } from "../../../base/record";
+import { stackPrefix } from "../../../base/urn";
+import type { HostFacts } from "../../../clients/host/facts/hostFacts";
+import type { ReplacedImage } from "../../../clients/host/facts/openImages";
 
 type Facts = Pick<HostFacts, "replacedImages" | "images" | "records">;
 

@@ -1,7 +1,7 @@
 /** Waits for a slot of a limiter, and repeats operations that had to wait on the host. */
-import { isLate } from "../../base/errors";
-import type { Limiter } from "../../base/limit";
-import { Wait, retry, within } from "../../base/wait";
+import { isLate } from "../../../base/errors";
+import type { Limiter } from "../../../base/limit";
+import { Wait, retry, within } from "../../../base/wait";
 import type { Context } from "../../lifecycle/resource";
 
 /** How long a change waits for its slot. Each host or member before it may take hours. */

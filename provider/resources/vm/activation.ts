@@ -3,11 +3,11 @@
  * restarts or live-switches it. `MicroVm` uses this module, and so does `K0sNode` for cluster
  * members.
  */
-import { addressesOf } from "../../base/addresses";
+import { addressesOf } from "../../../base/addresses";
 import type { Effect } from "../../../contract/changes/effects";
-import { ProviderError } from "../../base/errors";
-import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import { openRecord } from "../../base/ownership";
+import { ProviderError } from "../../../base/errors";
+import type { HostFacts } from "../../../clients/host/facts/hostFacts";
+import { openRecord } from "../../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
 import { untilInTime, withLimit } from "../shared/slots";
 import { connectsTap, decide } from "./decision";

@@ -1,11 +1,11 @@
 /** What a VM takes when it starts must be free: its address, MAC, images and devices. */
 import { addressOf } from "../../../contract/ip";
-import { ProviderError } from "../../base/errors";
-import { printable } from "../../base/printable";
-import { parseRecord } from "../../base/record";
-import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import { isStopped } from "../../clients/host/facts/vmFacts";
-import { askTogether } from "../../clients/host/rounds";
+import { ProviderError } from "../../../base/errors";
+import { printable } from "../../../base/printable";
+import { parseRecord } from "../../../base/record";
+import type { HostFacts } from "../../../clients/host/facts/hostFacts";
+import { isStopped } from "../../../clients/host/facts/vmFacts";
+import { askTogether } from "../../../clients/host/rounds";
 import type { Context } from "../../lifecycle/resource";
 import { refuseUsedAddress } from "../shared/lan";
 import { refuseDevices } from "../shared/pciDevices";

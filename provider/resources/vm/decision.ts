@@ -8,7 +8,7 @@ import { LIVE_NEEDS, NOT_LIVE, strongest } from "../../../contract/changes/effec
 import { effectOn, kindOf, underPolicy } from "../../../contract/changes/kinds";
 import type { Effect, LiveNeed, VmState } from "../../../contract/changes/effects";
 import type { KindName } from "../../../contract/changes/kinds";
-import { printable } from "../../base/printable";
+import { printable } from "../../../base/printable";
 import { RENAMING } from "./state";
 import type { Inputs, State } from "./state";
 import { tapChange } from "./tap";

@@ -2,9 +2,9 @@
  * Volumes that leave the site while their VM runs with them: whatever their onDelete, their images
  * are kept, and only `pulumi-microvm purge` removes them (docs/design.md#volumes).
  */
-import { stackPrefix } from "../../base/urn";
-import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import { parseRecord } from "../../base/record";
+import { stackPrefix } from "../../../base/urn";
+import type { HostFacts } from "../../../clients/host/facts/hostFacts";
+import { parseRecord } from "../../../base/record";
 import type { Context } from "../../lifecycle/resource";
 import { decide } from "./decision";
 import type { Inputs, State } from "./state";

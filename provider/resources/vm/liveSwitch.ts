@@ -6,14 +6,14 @@ import {
   hasReason,
   isLate,
   messageOf,
-} from "../../base/errors";
-import { ANSWER_SECONDS } from "../../clients/host/guest";
-import type { GuestFacts } from "../../clients/host/facts/guestFacts";
-import type { GuestAddress } from "../../clients/host/guest";
-import { readGuest } from "../../clients/host/guestLogin";
-import type { Host } from "../../clients/host/host";
-import type { Stage } from "../../clients/ssh/exec";
-import { withGrace } from "../../base/wait";
+} from "../../../base/errors";
+import { ANSWER_SECONDS } from "../../../clients/host/guest";
+import type { GuestFacts } from "../../../clients/host/facts/guestFacts";
+import type { GuestAddress } from "../../../clients/host/guest";
+import { readGuest } from "../../../clients/host/guestLogin";
+import type { Host } from "../../../clients/host/host";
+import type { Stage } from "../../../clients/ssh/exec";
+import { withGrace } from "../../../base/wait";
 import type { Context } from "../../lifecycle/resource";
 import { settled, wentBack, withJournal } from "./start";
 import type { Inputs, State } from "./state";

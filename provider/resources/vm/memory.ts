@@ -1,8 +1,8 @@
 /** The memory target in `MicroVm`. Pure. scripts/machines/memory.sh applies it. */
 import type { State } from "../../../contract/resources/microVm";
 import { kindOf, remedyOf } from "../../../contract/changes/kinds";
-import { ProviderError } from "../../base/errors";
-import type { VmFact } from "../../clients/host/facts/hostFacts";
+import { ProviderError } from "../../../base/errors";
+import type { VmFact } from "../../../clients/host/facts/hostFacts";
 
 interface Target {
   host: string;

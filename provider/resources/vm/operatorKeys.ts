@@ -1,9 +1,9 @@
 /** A change of `ssh.operatorKeys` must leave a key with which this run can log in to the guest. */
-import { ProviderError, hasReason } from "../../base/errors";
-import { within } from "../../base/wait";
-import { ANSWER_SECONDS } from "../../clients/host/guest";
-import { hasOwnKey } from "../../clients/host/guestKeys";
-import { ownKeys } from "../../clients/ssh/ownKeys";
+import { ProviderError, hasReason } from "../../../base/errors";
+import { within } from "../../../base/wait";
+import { ANSWER_SECONDS } from "../../../clients/host/guest";
+import { hasOwnKey } from "../../../clients/host/guestKeys";
+import { ownKeys } from "../../../clients/ssh/ownKeys";
 import type { HostPool } from "../../lifecycle/pool";
 import type { Context } from "../../lifecycle/resource";
 import { decide } from "./decision";

@@ -1,9 +1,9 @@
 /** Checks that `MicroVm` and `K0sNode` share before they change a VM. */
-import { ProviderError } from "../../base/errors";
-import type { HostFacts } from "../../clients/host/facts/hostFacts";
+import { ProviderError } from "../../../base/errors";
+import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import type { Inputs, State } from "./state";
 import { nameOnHost } from "./state";
-import type { Owner } from "../../base/ownership";
+import type { Owner } from "../../../base/ownership";
 import type { Effect } from "../../../contract/changes/effects";
 import type { Context } from "../../lifecycle/resource";
 import { awaitsSystem } from "../shared/obstacles";

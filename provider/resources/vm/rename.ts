@@ -3,13 +3,13 @@
  * resources converges. scripts/machines/microvm-rename.sh does this. docs/design.md#vms explains
  * the reasons.
  */
-import { parseUrn, stackPrefix } from "../../base/urn";
+import { parseUrn, stackPrefix } from "../../../base/urn";
 import { VMS_DIRECTORY } from "../../../contract/names";
-import { ProviderError } from "../../base/errors";
-import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import { refuseOthers, stackOwnership } from "../../base/ownership";
-import { parseRecord } from "../../base/record";
-import { isStopped } from "../../clients/host/facts/vmFacts";
+import { ProviderError } from "../../../base/errors";
+import type { HostFacts } from "../../../clients/host/facts/hostFacts";
+import { refuseOthers, stackOwnership } from "../../../base/ownership";
+import { parseRecord } from "../../../base/record";
+import { isStopped } from "../../../clients/host/facts/vmFacts";
 import type { Context } from "../../lifecycle/resource";
 import { untilInTime, withLimit } from "../shared/slots";
 import { STOP_SECONDS, slotParameters } from "./start";

@@ -1,10 +1,10 @@
 /** The end of a start: the guest responds, or the VM is rolled back to its previous runner. */
-import { PartialFailure, ProviderError, asError, hasReason, messageOf } from "../../base/errors";
-import { awaitGuest } from "../../clients/host/guest";
-import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import { journalTail } from "../../clients/host/reads";
-import { NotYet, poll, within } from "../../base/wait";
-import { printable } from "../../base/printable";
+import { PartialFailure, ProviderError, asError, hasReason, messageOf } from "../../../base/errors";
+import { awaitGuest } from "../../../clients/host/guest";
+import type { HostFacts } from "../../../clients/host/facts/hostFacts";
+import { journalTail } from "../../../clients/host/reads";
+import { NotYet, poll, within } from "../../../base/wait";
+import { printable } from "../../../base/printable";
 import type { Context } from "../../lifecycle/resource";
 import { stateOf } from "./state";
 import type { Inputs, State } from "./state";

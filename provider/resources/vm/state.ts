@@ -1,10 +1,10 @@
 /** The inputs and the observed state of a VM. */
 import type { Inputs as Declared, State } from "../../../contract/resources/microVm";
-import type { HostFacts, VmFact } from "../../clients/host/facts/hostFacts";
-import { systemOf } from "../../clients/host/facts/vmFacts";
-import { parseRecord } from "../../base/record";
-import { ownership } from "../../base/ownership";
-import type { Owner } from "../../base/ownership";
+import type { HostFacts, VmFact } from "../../../clients/host/facts/hostFacts";
+import { systemOf } from "../../../clients/host/facts/vmFacts";
+import { parseRecord } from "../../../base/record";
+import { ownership } from "../../../base/ownership";
+import type { Owner } from "../../../base/ownership";
 import { keyOnHost } from "../shared/renamed";
 import { memoryState } from "./memory";
 import { tapsOf } from "./tap";

@@ -3,9 +3,9 @@ import { createHash } from "node:crypto";
 import { ROUTED_GATEWAYS } from "../../../contract/networks";
 import type { Card } from "../../../contract/resources/network";
 import { addressOf, familyOf, ofFamily } from "../../../contract/ip";
-import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import type { TapJoin } from "../../clients/host/facts/networkFacts";
-import type { TapFact } from "../../clients/host/facts/vmFacts";
+import type { HostFacts } from "../../../clients/host/facts/hostFacts";
+import type { TapJoin } from "../../../clients/host/facts/networkFacts";
+import type { TapFact } from "../../../clients/host/facts/vmFacts";
 
 const MISSING = "missing";
 const JOINED = "in ";

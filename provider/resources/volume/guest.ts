@@ -1,7 +1,7 @@
 /** Grows the mounted file system of a volume in its guest. */
-import { ProviderError, messageOf } from "../../base/errors";
-import { ANSWER_SECONDS } from "../../clients/host/guest";
-import { readGuest } from "../../clients/host/guestLogin";
+import { ProviderError, messageOf } from "../../../base/errors";
+import { ANSWER_SECONDS } from "../../../clients/host/guest";
+import { readGuest } from "../../../clients/host/guestLogin";
 import type { Context } from "../../lifecycle/resource";
 import { BYTES_PER_MIB } from "./state";
 

@@ -1,7 +1,7 @@
 /** The refusals of volume-apply.sh that a preview finds with a read of its own. */
-import { ProviderError } from "../../base/errors";
-import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import { isStopped } from "../../clients/host/facts/vmFacts";
+import { ProviderError } from "../../../base/errors";
+import type { HostFacts } from "../../../clients/host/facts/hostFacts";
+import { isStopped } from "../../../clients/host/facts/vmFacts";
 import type { Change, Context } from "../../lifecycle/resource";
 import { fileSystemOf } from "../shared/fileSystems";
 import { refuseObstacles } from "../shared/obstacles";

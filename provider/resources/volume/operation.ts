@@ -1,12 +1,12 @@
 /** The operations on an image, and their parameters. */
-import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import { openRecord } from "../../base/ownership";
+import type { HostFacts } from "../../../clients/host/facts/hostFacts";
+import { openRecord } from "../../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
 import { untilInTime, withLimit } from "../shared/slots";
 import { BYTES_PER_MIB, formerVolume, keyOf, lastWipe, placeOf } from "./state";
 import type { FormerVolume, Inputs, State } from "./state";
 import { stackField } from "../vm/rename";
-import { parseRecord } from "../../base/record";
+import { parseRecord } from "../../../base/record";
 import { howToPurge } from "../vm/keptVolumes";
 
 export function parametersOf(

@@ -1,13 +1,13 @@
 /** The blockers of a `Volume`. The script on the host refuses the same. */
 import { effectOn, kindOf, remedyOf } from "../../../contract/changes/kinds";
-import { ProviderError } from "../../base/errors";
-import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import { parseRecord } from "../../base/record";
-import { isStopped } from "../../clients/host/facts/vmFacts";
-import { image as imageOn } from "../../clients/host/reads";
-import type { ImageContent } from "../../clients/host/reads";
-import { ownNameOf, refuseOthers, stackOwnership } from "../../base/ownership";
-import type { Owner } from "../../base/ownership";
+import { ProviderError } from "../../../base/errors";
+import type { HostFacts } from "../../../clients/host/facts/hostFacts";
+import { parseRecord } from "../../../base/record";
+import { isStopped } from "../../../clients/host/facts/vmFacts";
+import { image as imageOn } from "../../../clients/host/reads";
+import type { ImageContent } from "../../../clients/host/reads";
+import { ownNameOf, refuseOthers, stackOwnership } from "../../../base/ownership";
+import type { Owner } from "../../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
 import { renameHint } from "../shared/renamed";
 import { formerVolume, hasNewWipe, keyOf, parseContent, placeOf } from "./state";

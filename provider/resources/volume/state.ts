@@ -1,14 +1,14 @@
 /** The observed state of `Volume`. */
 import { AS_STATED } from "../../../contract/resources/volume";
 import type { Inputs, State } from "../../../contract/resources/volume";
-import { stackPrefix } from "../../base/urn";
-import { parseRecord } from "../../base/record";
-import type { OwnershipRecord } from "../../base/record";
-import type { HostFacts, ImageFact } from "../../clients/host/facts/hostFacts";
-import { isStopped } from "../../clients/host/facts/vmFacts";
-import { printable } from "../../base/printable";
-import { ownership } from "../../base/ownership";
-import type { Owner } from "../../base/ownership";
+import { stackPrefix } from "../../../base/urn";
+import { parseRecord } from "../../../base/record";
+import type { OwnershipRecord } from "../../../base/record";
+import type { HostFacts, ImageFact } from "../../../clients/host/facts/hostFacts";
+import { isStopped } from "../../../clients/host/facts/vmFacts";
+import { printable } from "../../../base/printable";
+import { ownership } from "../../../base/ownership";
+import type { Owner } from "../../../base/ownership";
 import { keyOnHost, pathUnder } from "../shared/renamed";
 
 export type { Inputs, State };

@@ -78,7 +78,7 @@ correct_public_key() {
   make_host_key
 }
 
-# The link `booted` can be stale: correctBooted in provider/clients/host/facts/vmFacts.ts. The
+# The link `booted` can be stale: correctBooted in clients/host/facts/vmFacts.ts. The
 # evidence for that is lost when `current` changes, so the link is corrected first.
 correct_booted() {
   [ -n "${p_booted:-}" ] && [ -L "$directory/booted" ] || return 0

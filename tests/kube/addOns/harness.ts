@@ -12,7 +12,7 @@ import { z } from "zod";
 import { run } from "../../../lab/command";
 import { freePorts } from "../../../lab/freePorts";
 import { addOnDirectory } from "../../../lab/kubernetes/ensure";
-import { messageOf } from "../../../provider/base/errors";
+import { messageOf } from "../../../base/errors";
 import { HostPool } from "../../../provider/lifecycle/pool";
 import type { Context } from "../../../provider/lifecycle/resource";
 import type { Operator } from "../../remedies/follow";

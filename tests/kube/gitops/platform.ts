@@ -13,7 +13,7 @@ import { run } from "../../../lab/command";
 import { freePorts } from "../../../lab/freePorts";
 import { writeGitOpsTree } from "../../../lab/gitops";
 import { addOnDirectory, k0sDirectory } from "../../../lab/kubernetes/ensure";
-import { messageOf } from "../../../provider/base/errors";
+import { messageOf } from "../../../base/errors";
 import { HostPool } from "../../../provider/lifecycle/pool";
 import { RESOURCES } from "../../../provider/resources";
 import { read } from "../../documents";

@@ -11,7 +11,7 @@ import { z } from "zod";
 import { freePorts } from "../../../lab/freePorts";
 import { GiteaProgram } from "../../../lab/gitea/program";
 import { addOnDirectory } from "../../../lab/kubernetes/ensure";
-import type { KubeObject } from "../../../provider/clients/kube/objectClient";
+import type { KubeObject } from "../../../clients/kube/objectClient";
 import type { Cluster } from "../cluster";
 
 const texts = z.record(z.string(), z.string());

@@ -7,13 +7,13 @@ import { stringify } from "yaml";
 import { z } from "zod";
 import { GitOps } from "../../../components/gitops/gitOps";
 import { readSiteGitOps } from "../../../components/gitops/siteGitOps";
-import { isMap, merged } from "../../../components/gitops/tree/json";
-import { toMap } from "../../../provider/base/wire";
-import { Applier, kubeObject } from "../../../provider/clients/kube/apply";
+import { isMap, merged } from "../../../gitops/tree/json";
+import { toMap } from "../../../base/wire";
+import { Applier, kubeObject } from "../../../clients/kube/apply";
 import { bind } from "../../../provider/lifecycle/lifecycle";
 import type { Program } from "../../scripts/stack";
 import { parseSite } from "../../siteFiles";
-import { identity } from "../../unit/provider/clients/kube/apiServer";
+import { identity } from "../../unit/clients/kube/apiServer";
 
 const PROJECT = "site";
 const hostKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIK1BP2FxcZgl/MDbgbNVrmHOgZKU28m9OepzjxrxIP6q";

@@ -1,4 +1,4 @@
-import { script } from "../../../provider/clients/ssh/script";
+import { script } from "../../../clients/ssh/script";
 import { evaluate } from "../nix";
 
 /** The text without comments and blank lines. */

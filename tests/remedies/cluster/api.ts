@@ -1,9 +1,9 @@
 /** The API and the etcd of the cluster that machines.ts models. */
 import { z } from "zod";
 import { isController, isWorker } from "../../../contract/names";
-import { ProviderError } from "../../../provider/base/errors";
-import { quorumSize } from "../../../provider/clients/k0s/members";
-import type { ApiRequest } from "../../../provider/clients/kube/connection";
+import { ProviderError } from "../../../base/errors";
+import { quorumSize } from "../../../clients/k0s/members";
+import type { ApiRequest } from "../../../clients/kube/connection";
 import type { System } from "./machines";
 
 interface Guests {

@@ -6,13 +6,13 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { isController } from "../../../contract/names";
 import type { K0sRole } from "../../../contract/names";
-import { ProviderError } from "../../../provider/base/errors";
-import { dummyToken } from "../../../provider/clients/k0s/joinToken";
+import { ProviderError } from "../../../base/errors";
+import { dummyToken } from "../../../clients/k0s/joinToken";
 import { checkout } from "../../../lab/paths";
 import { base64 } from "../../grpc/scriptedCluster";
 import { healthyFacts } from "../../grpc/scriptedHost";
 import { CLAIM, guestFacts } from "../../grpc/vmFacts";
-import { identity } from "../../unit/provider/clients/kube/apiServer";
+import { identity } from "../../unit/clients/kube/apiServer";
 import { Api } from "./api";
 
 /** What the flake has built into the system of a VM. */

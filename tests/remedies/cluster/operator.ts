@@ -4,12 +4,12 @@
  */
 import { PassThrough } from "node:stream";
 import { z } from "zod";
-import { NotRead, ProviderError, messageOf } from "../../../provider/base/errors";
-import { pick } from "../../../provider/base/wire";
-import type { ValueMap } from "../../../provider/base/wire";
-import { KubeClient } from "../../../provider/clients/kube/client";
-import { ApiConnection } from "../../../provider/clients/kube/connection";
-import { Transport } from "../../../provider/clients/ssh/transport";
+import { NotRead, ProviderError, messageOf } from "../../../base/errors";
+import { pick } from "../../../base/wire";
+import type { ValueMap } from "../../../base/wire";
+import { KubeClient } from "../../../clients/kube/client";
+import { ApiConnection } from "../../../clients/kube/connection";
+import { Transport } from "../../../clients/ssh/transport";
 import type { HostPool } from "../../../provider/lifecycle/pool";
 import type { Context } from "../../../provider/lifecycle/resource";
 import { isApiStopped } from "../../../provider/lifecycle/stoppedApi";

@@ -1,8 +1,8 @@
 /** The host of site.ts with systems. It has booted `first`, and has `next` and `kernel` too. */
 import * as fs from "node:fs";
 import { delimiter } from "node:path";
-import { outputOf } from "../../../contract/process";
-import type { ValueMap } from "../../../provider/base/wire";
+import { outputOf } from "../../../base/process";
+import type { ValueMap } from "../../../base/wire";
 import { storePath } from "../operations";
 import type { Sandbox } from "../sandbox";
 import { box, useStack } from "./site";

@@ -4,9 +4,9 @@
  */
 import * as fs from "node:fs";
 import { CHECK_NAMES } from "../../../contract/names";
-import { messageOf } from "../../../provider/base/errors";
-import { Secret } from "../../../provider/base/wire";
-import type { ValueMap } from "../../../provider/base/wire";
+import { messageOf } from "../../../base/errors";
+import { Secret } from "../../../base/wire";
+import type { ValueMap } from "../../../base/wire";
 import { MACHINE_ID, keyPair } from "../../grpc/scriptedHost";
 import type { Operator } from "../../remedies/follow";
 import { storePath } from "../operations";

@@ -8,7 +8,7 @@ import { buffer } from "node:stream/consumers";
 import { parse } from "yaml";
 import { openBackup, verifyBackup } from "../../../cli/backup/archive";
 import { timeOf, verifyCommand } from "../../../cli/commands/backup";
-import { identity } from "../provider/clients/kube/apiServer";
+import { identity } from "../clients/kube/apiServer";
 import { parseCommandLine } from "./commandLine";
 
 const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-backup-"));

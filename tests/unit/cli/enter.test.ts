@@ -8,7 +8,7 @@ import { makeProgram } from "../../../cli/program";
 import { findMachine, machineOf } from "../../../cli/state/machines";
 import type { Inventory } from "../../../cli/state/machines";
 import { processTerminal } from "../../../cli/terminal";
-import { hostConfig } from "../../../provider/base/configSchema";
+import { hostConfig } from "../../../base/configSchema";
 import { parseConfig } from "../../../provider/protocol/configuration";
 import { plainLabSite } from "../../siteFiles";
 import { parseCommandLine } from "./commandLine";

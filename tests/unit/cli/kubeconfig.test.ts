@@ -9,8 +9,8 @@ import {
   statSync,
   writeFileSync,
 } from "node:fs";
-import { outputOf } from "../../../contract/process";
-import { makeKubeconfig } from "../../../provider/clients/k0s/kubeconfig";
+import { outputOf } from "../../../base/process";
+import { makeKubeconfig } from "../../../clients/k0s/kubeconfig";
 import { plain, urnOf } from "./eventLog";
 import { calls, place, run, useStandIns } from "./standIns";
 

@@ -5,7 +5,7 @@ import { draw } from "../../../cli/progress/display";
 import { progressOn } from "../../../cli/progress/follow";
 import { Tracker } from "../../../cli/progress/tracker";
 import { processTerminal } from "../../../cli/terminal";
-import type { Finished } from "../../../contract/process";
+import type { Finished } from "../../../base/process";
 import { END, componentStep, logOf, plain, planOf, refresh, said, step, urnOf } from "./eventLog";
 import { place, useStandIns } from "./standIns";
 

@@ -1,8 +1,8 @@
 /** `purge` and the members of the cluster. */
 import { isReplaced, refuseMember } from "../../../cli/commands/purge";
 import type { Orphan } from "../../../cli/state/hosts";
-import { ProviderError } from "../../../provider/base/errors";
-import { makeRecord } from "../../../provider/base/ownership";
+import { ProviderError } from "../../../base/errors";
+import { makeRecord } from "../../../base/ownership";
 import type { Context } from "../../../provider/lifecycle/resource";
 import { contextOf } from "../provider/context";
 import {

@@ -10,7 +10,7 @@ import { parseState } from "../../../cli/state/state";
 import type { StackState } from "../../../cli/state/state";
 import { processTerminal } from "../../../cli/terminal";
 import { parseConfig } from "../../../provider/protocol/configuration";
-import { makeRecord } from "../../../provider/base/ownership";
+import { makeRecord } from "../../../base/ownership";
 import { plain, urnOf } from "./eventLog";
 
 const PREFIX = "urn:pulumi:prod::site::";

@@ -5,7 +5,7 @@ import { homedir, tmpdir } from "node:os";
 import { join } from "node:path";
 import { parse } from "yaml";
 import { z } from "zod";
-import { cacheDirectory } from "../../../components/evaluation/cache";
+import { cacheDirectory } from "../../../evaluation/cache";
 import { checkout } from "../../../lab/paths";
 import { soakTest } from "../../selection";
 import { parseCommandLine } from "./commandLine";

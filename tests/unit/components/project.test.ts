@@ -4,12 +4,12 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import * as settings from "@pulumi/pulumi/runtime/settings";
-import { evaluateSite } from "../../../components/evaluation/evaluate";
+import { evaluateSite } from "../../../evaluation/evaluate";
 import { siteArgs } from "../../../components/program";
 import { loadSite, projectDirectory } from "../../../components/project/project";
 import { documented } from "../../troubleshooting";
 
-jest.mock("../../../components/evaluation/evaluate");
+jest.mock("../../../evaluation/evaluate");
 
 const SITE = "flake: ..\nhypervisors: {}\nvms: {}\n";
 const directory = process.cwd();

@@ -4,7 +4,7 @@ import type { RegisterResourceRequest } from "@pulumi/pulumi/proto/resource_pb";
 import { getMonitor } from "@pulumi/pulumi/runtime/settings";
 import { z } from "zod";
 import { Site } from "../../../components/site";
-import type { FlakeOutput } from "../../../components/evaluation/evaluate";
+import type { FlakeOutput } from "../../../evaluation/evaluate";
 import type { SiteGitOps } from "../../../components/gitops/gitOps";
 import type { SiteModel } from "../../../site/model";
 

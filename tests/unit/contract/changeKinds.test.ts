@@ -8,7 +8,7 @@ import { KINDS, kindOf, remedyOf } from "../../../contract/changes/kinds";
 import type { Effect } from "../../../contract/changes/effects";
 import type { KindName } from "../../../contract/changes/kinds";
 import { SITE_KEYS } from "../../../contract/changes/siteKeys";
-import { changesPage } from "../../../lab/schema/changesPage";
+import { changesPage } from "../../../tools/schema/changesPage";
 import { hypervisor } from "../../../provider/resources/hypervisor";
 import { hypervisorReboot } from "../../../provider/resources/hypervisorReboot";
 import { nixosSystem } from "../../../provider/resources/nixosSystem";

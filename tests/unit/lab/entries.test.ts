@@ -1,4 +1,4 @@
-/** The shell scripts around the tests: .ci/run, and lab/compile. */
+/** The shell scripts around the tests: .ci/run, and tools/compile. */
 import { spawnSync } from "node:child_process";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
@@ -33,12 +33,13 @@ test.each([
   expect([stdout.trimEnd().split("\n").at(-1), status]).toEqual([sum, code]);
 });
 
-describe("lab/compile", () => {
+describe("tools/compile", () => {
   const outputs = ["site/a.js", "site/a.d.ts", "cli/a.js", "cli/a.d.ts"].map((one) => `bin/${one}`);
 
   beforeEach(() => {
     const files = ["index.ts", "tsconfig.json", "package-lock.json", "provider/scripts/a.sh"];
-    const folders = ["contract", "site", "components", "cli", "lab", "bench"];
+    const folders =
+      "contract base site clients evaluation gitops components cli tools lab bench".split(" ");
     for (const file of [...files, ...folders.map((folder) => `${folder}/a.ts`)]) write(file);
     for (const file of [...outputs, "templates/site/.gitignore"]) write(file);
     stub("tsc", 'echo "$*" >>compilations; mkdir -p bin/provider bin/cli');
@@ -47,7 +48,7 @@ describe("lab/compile", () => {
 
   /** Returns for each compilation so far whether it checked the types. */
   function compile(...options: string[]): boolean[] {
-    expect(run(join(checkout, "lab", "compile"), ...options).status).toBe(0);
+    expect(run(join(checkout, "tools", "compile"), ...options).status).toBe(0);
     const lines = fs.readFileSync(join(root, "compilations"), "utf8").trimEnd().split("\n");
     return lines.map((line) => !line.includes("tsconfig.package.json"));
   }

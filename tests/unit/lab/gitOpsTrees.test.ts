@@ -6,13 +6,13 @@ import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import { parseAllDocuments } from "yaml";
 import { z } from "zod";
-import { readGitOps } from "../../../components/gitops/readGitOps";
-import type { GitOpsSecrets } from "../../../components/gitops/readGitOps";
-import { disksOf } from "../../../components/gitops/releases/cephDisks";
+import { readGitOps } from "../../../gitops/readGitOps";
+import type { GitOpsSecrets } from "../../../gitops/readGitOps";
+import { disksOf } from "../../../gitops/releases/cephDisks";
 import { checkout } from "../../../lab/paths";
 import { loadSite } from "../../siteFiles";
-import { STORAGE_WORKER } from "../components/gitops/releaseTree";
-import { simplePrograms } from "../components/gitops/simpleTree";
+import { STORAGE_WORKER } from "../gitops/releaseTree";
+import { simplePrograms } from "../gitops/simpleTree";
 
 const LAB = join(checkout, "lab", "gitops");
 const TEMPLATE = join(checkout, "templates", "site", "gitops");

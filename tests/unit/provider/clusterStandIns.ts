@@ -1,18 +1,18 @@
 /** Stand-ins for a guest with k0s, and what tests of the cluster's members share. */
 import { clusterSchema } from "../../../contract/resources/config";
-import type { Registration } from "../../../provider/clients/k0s/registration";
-import type { ClusterConfig } from "../../../provider/base/clusterConfig";
-import type { ClusterGuest, K0sFacts } from "../../../provider/clients/k0s/k0sGuest";
-import type { Annotations, KubeApi } from "../../../provider/clients/kube/client";
-import type { EtcdMember, KubeNode, Labels, Pod } from "../../../provider/clients/kube/objects";
-import type { ObservedMember } from "../../../provider/clients/k0s/members";
-import type { Observed } from "../../../provider/clients/k0s/observed";
-import { ProviderError } from "../../../provider/base/errors";
-import type { Limits } from "../../../provider/base/wait";
+import type { Registration } from "../../../clients/k0s/registration";
+import type { ClusterConfig } from "../../../base/clusterConfig";
+import type { ClusterGuest, K0sFacts } from "../../../clients/k0s/k0sGuest";
+import type { Annotations, KubeApi } from "../../../clients/kube/client";
+import type { EtcdMember, KubeNode, Labels, Pod } from "../../../clients/kube/objects";
+import type { ObservedMember } from "../../../clients/k0s/members";
+import type { Observed } from "../../../clients/k0s/observed";
+import { ProviderError } from "../../../base/errors";
+import type { Limits } from "../../../base/wait";
 import type { NodeCluster } from "../../../provider/rollout/gate";
 import { inputs } from "../../../contract/resources/k0sNode";
 import type { Inputs } from "../../../provider/resources/k0sNode/state";
-import { identity } from "./clients/kube/apiServer";
+import { identity } from "../clients/kube/apiServer";
 import { Rollout } from "../../../provider/rollout/rollout";
 
 export const EMPTY: K0sFacts = {

@@ -1,8 +1,8 @@
 /** The context that lifecycle.ts passes to a resource, and its pool of hosts. */
-import { configSchema } from "../../../provider/base/configSchema";
+import { configSchema } from "../../../base/configSchema";
 import { HostPool } from "../../../provider/lifecycle/pool";
-import { silentLog } from "../../../provider/base/log";
-import type { Log } from "../../../provider/base/log";
+import { silentLog } from "../../../base/log";
+import type { Log } from "../../../base/log";
 import type { Context } from "../../../provider/lifecycle/resource";
 import type { ScriptedHost } from "../../grpc/scriptedHost";
 

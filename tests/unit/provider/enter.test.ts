@@ -2,7 +2,7 @@
 import { mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { outputOf } from "../../../contract/process";
+import { outputOf } from "../../../base/process";
 import { read } from "../../documents";
 
 const cwd = realpathSync(mkdtempSync(join(tmpdir(), "pulumi-microvm-enter-")));

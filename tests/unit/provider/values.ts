@@ -1,7 +1,7 @@
 /** Generated property maps, with secrets and unknown values at any depth. */
 import * as fc from "fast-check";
-import { Secret, UNKNOWN } from "../../../provider/base/wire";
-import type { Value, ValueMap } from "../../../provider/base/wire";
+import { Secret, UNKNOWN } from "../../../base/wire";
+import type { Value, ValueMap } from "../../../base/wire";
 
 const key = fc.string({ maxLength: 12 });
 const { value } = fc.letrec<{ value: Value; map: ValueMap }>((tie) => ({

@@ -2,7 +2,7 @@
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { faultsOf, parseOutput } from "../../../components/evaluation/output";
+import { faultsOf, parseOutput } from "../../../evaluation/output";
 import { loadSiteWithWarnings } from "../../../site/load";
 import { siteJson } from "../../../site/siteJson";
 import { releasesWith } from "../../releases";

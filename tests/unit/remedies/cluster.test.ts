@@ -1,6 +1,6 @@
 /** The remedies for a whole cluster, each followed to an empty preview. */
 import { backUp } from "../../../provider/backup/backups";
-import { messageOf } from "../../../provider/base/errors";
+import { messageOf } from "../../../base/errors";
 import { fingerprint } from "../../grpc/scriptedCluster";
 import { ONE, RECIPIENT, THREE, each, operatorOf } from "../../remedies/cluster/common";
 import { BALANCER } from "../../remedies/cluster/machines";

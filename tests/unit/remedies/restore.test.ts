@@ -1,6 +1,6 @@
 /** The remedies of `restore` that require an `up` while the cluster has no data or no quorum. */
 import { Readable } from "node:stream";
-import { messageOf } from "../../../provider/base/errors";
+import { messageOf } from "../../../base/errors";
 import { planRestore, restoreCluster } from "../../../provider/resources/k0sCluster/restore";
 import { fingerprint } from "../../grpc/scriptedCluster";
 import { ONE, THREE, foreign, importing, operatorOf } from "../../remedies/cluster/common";

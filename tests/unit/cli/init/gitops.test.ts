@@ -26,7 +26,7 @@ import {
   network,
   type Changes,
 } from "../../../../lab/contract/nixos/surveys";
-import { makeRecord } from "../../../../provider/base/ownership";
+import { makeRecord } from "../../../../base/ownership";
 import { conflicts } from "../../../../provider/resources/hypervisor/reservations";
 import { loadSiteWithWarnings } from "../../../../site/load";
 import { LOCK } from "../../../setUpPrograms";

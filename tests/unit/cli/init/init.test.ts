@@ -21,7 +21,7 @@ import {
   memory,
   type Changes,
 } from "../../../../lab/contract/nixos/surveys";
-import { fingerprint, keyBlob } from "../../../../provider/clients/ssh/hostKey";
+import { fingerprint, keyBlob } from "../../../../clients/ssh/hostKey";
 import { loadSiteWithWarnings } from "../../../../site/load";
 import { LOCK } from "../../../setUpPrograms";
 import { run } from "../standIns";

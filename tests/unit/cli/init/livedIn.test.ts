@@ -8,7 +8,7 @@ import { requireManageable, warningsOf } from "../../../../cli/init/hosts";
 import { systemModule } from "../../../../cli/init/nixText";
 import { roomOf } from "../../../../cli/init/proposal";
 import { hostOf, memory, network } from "../../../../lab/contract/nixos/surveys";
-import { COMMAND, encodeStdin, script } from "../../../../provider/clients/ssh/script";
+import { COMMAND, encodeStdin, script } from "../../../../clients/ssh/script";
 import { NONCE, Sandbox } from "../../../scripts/sandbox";
 
 test.each([

@@ -1,7 +1,7 @@
 /** Root in a guest cannot lead the provider's SSH connection to another machine. */
 import { spawnSync } from "node:child_process";
-import { COMMAND, encodeStdin, script } from "../../../../provider/clients/ssh/script";
-import type { Parameters } from "../../../../provider/clients/ssh/script";
+import { COMMAND, encodeStdin, script } from "../../../../clients/ssh/script";
+import type { Parameters } from "../../../../clients/ssh/script";
 import type { HostPool } from "../../../../provider/lifecycle/pool";
 import { keyPair, startScriptedHost } from "../../../grpc/scriptedHost";
 import type { ScriptedHost } from "../../../grpc/scriptedHost";

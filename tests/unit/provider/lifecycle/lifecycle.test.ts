@@ -1,10 +1,10 @@
 /** How lifecycle.ts treats a resource, shown with one that exists only in memory. */
 import { z } from "zod";
 import { HostPool } from "../../../../provider/lifecycle/pool";
-import { ProviderError } from "../../../../provider/base/errors";
+import { ProviderError } from "../../../../base/errors";
 import { bind } from "../../../../provider/lifecycle/lifecycle";
-import { configSchema } from "../../../../provider/base/configSchema";
-import { silentLog } from "../../../../provider/base/log";
+import { configSchema } from "../../../../base/configSchema";
+import { silentLog } from "../../../../base/log";
 import type { BoundResource, Context, Resource } from "../../../../provider/lifecycle/resource";
 import { contextOf } from "../context";
 

@@ -6,8 +6,8 @@ import { bind } from "../../../../provider/lifecycle/lifecycle";
 import { RecordedInputs } from "../../../../provider/lifecycle/recordedInputs";
 import { RESOURCES } from "../../../../provider/resources";
 import type { Resource } from "../../../../provider/lifecycle/resource";
-import { Secret, toMap } from "../../../../provider/base/wire";
-import type { ValueMap } from "../../../../provider/base/wire";
+import { Secret, toMap } from "../../../../base/wire";
+import type { ValueMap } from "../../../../base/wire";
 import { contextOf } from "../context";
 
 const inputs = z.object({

@@ -1,9 +1,9 @@
 /** Messages that a pass reports once: failures of a whole host, and log lines. */
-import { ProviderError } from "../../../../provider/base/errors";
-import { parseFacts } from "../../../../provider/clients/host/facts/hostFacts";
-import { HostFailures } from "../../../../provider/clients/host/failures";
-import { onceEach, silentLog } from "../../../../provider/base/log";
-import { makeRecord, openRecord } from "../../../../provider/base/ownership";
+import { ProviderError } from "../../../../base/errors";
+import { parseFacts } from "../../../../clients/host/facts/hostFacts";
+import { HostFailures } from "../../../../clients/host/failures";
+import { onceEach, silentLog } from "../../../../base/log";
+import { makeRecord, openRecord } from "../../../../base/ownership";
 import { nixClosure } from "../../../../provider/resources/nixClosure";
 import { volume } from "../../../../provider/resources/volume";
 import { bind } from "../../../../provider/lifecycle/lifecycle";

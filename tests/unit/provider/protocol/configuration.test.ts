@@ -1,7 +1,7 @@
 /** The check of the provider's configuration, for a site with roles and without `cluster`. */
 import { providerArgs } from "../../../../components/site";
 import { checkConfig, diffConfig, parseConfig } from "../../../../provider/protocol/configuration";
-import type { ValueMap } from "../../../../provider/base/wire";
+import type { ValueMap } from "../../../../base/wire";
 import { parseSite } from "../../../siteFiles";
 import { SITE } from "../../site/cluster/cases";
 

@@ -1,7 +1,7 @@
 import { readdirSync, renameSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { sweepPrivateDirectories } from "../../../../provider/base/privateDirectory";
+import { sweepPrivateDirectories } from "../../../../base/privateDirectory";
 import { RegisteredResources } from "../../../../provider/protocol/registeredResources";
 
 const ENGINE = "127.0.0.1:1";

@@ -1,12 +1,12 @@
 /** What a resource declares secret is secret on every path, and the schema says so. */
 import { z } from "zod";
-import { InitFailed, PartialFailure } from "../../../../provider/base/errors";
+import { InitFailed, PartialFailure } from "../../../../base/errors";
 import { bind } from "../../../../provider/lifecycle/lifecycle";
 import { RESOURCES } from "../../../../provider/resources";
 import type { Resource } from "../../../../provider/lifecycle/resource";
 import { packageSchema, resourceSchema } from "../../../../provider/protocol/schema";
-import { Secret, UNKNOWN } from "../../../../provider/base/wire";
-import type { Value, ValueMap } from "../../../../provider/base/wire";
+import { Secret, UNKNOWN } from "../../../../base/wire";
+import type { Value, ValueMap } from "../../../../base/wire";
 import { contextOf } from "../context";
 
 const inputs = z.object({ host: z.string(), size: z.number() });

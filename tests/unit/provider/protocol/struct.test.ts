@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { Struct } from "google-protobuf/google/protobuf/struct_pb";
 import { decodeStruct, encodeStruct } from "../../../../provider/protocol/struct";
-import { Secret, UNKNOWN } from "../../../../provider/base/wire";
+import { Secret, UNKNOWN } from "../../../../base/wire";
 import { valueMap } from "../values";
 
 describe("the bytes of a Struct", () => {

@@ -1,8 +1,8 @@
 /** Members that go down for a change: gate, drain, change, Ready, schedulable. */
 import { disrupt } from "../../../../provider/rollout/disruption";
 import type { Disruption } from "../../../../provider/rollout/disruption";
-import type { ObservedMember } from "../../../../provider/clients/k0s/members";
-import { pause } from "../../../../provider/base/wait";
+import type { ObservedMember } from "../../../../clients/k0s/members";
+import { pause } from "../../../../base/wait";
 import { contextOf } from "../context";
 import {
   ClusterStandIn,

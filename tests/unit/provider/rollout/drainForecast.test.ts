@@ -1,6 +1,6 @@
 /** What a preview can tell about a drain: what lasts, and what a drain waits for. */
-import { budgetOf, parseTaint, podOf } from "../../../../provider/clients/kube/objects";
-import type { Budget } from "../../../../provider/clients/kube/objects";
+import { budgetOf, parseTaint, podOf } from "../../../../clients/kube/objects";
+import type { Budget } from "../../../../clients/kube/objects";
 import { forecastOf } from "../../../../provider/rollout/drainForecast";
 import type { PlannedDrain } from "../../../../provider/rollout/drainForecast";
 import { pod } from "../clusterStandIns";

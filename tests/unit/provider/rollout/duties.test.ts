@@ -1,10 +1,10 @@
 /** A restarted worker is back when its pod network and its daemons of Ceph work in this boot. */
 import { z } from "zod";
-import { membersOf } from "../../../../provider/clients/k0s/observed";
-import { KubeClient } from "../../../../provider/clients/kube/client";
-import { Controllers } from "../../../../provider/clients/kube/controllers";
-import { DUTIES } from "../../../../provider/clients/kube/duties";
-import { failureOf } from "../../../../provider/clients/kube/failure";
+import { membersOf } from "../../../../clients/k0s/observed";
+import { KubeClient } from "../../../../clients/kube/client";
+import { Controllers } from "../../../../clients/kube/controllers";
+import { DUTIES } from "../../../../clients/kube/duties";
+import { failureOf } from "../../../../clients/kube/failure";
 import { disrupt } from "../../../../provider/rollout/disruption";
 import type { DisruptionEffect } from "../../../../provider/rollout/disruption";
 import { ClusterStandIn, EMPTY, GuestStandIn, etcdMember, observedOf } from "../clusterStandIns";

@@ -1,13 +1,13 @@
 /** What a reboot of a hypervisor does to the cluster: in words, and when it is refused. */
 import type { K0sRole } from "../../../../contract/names";
 import { clusterSchema } from "../../../../contract/resources/config";
-import type { ClusterConfig } from "../../../../provider/base/clusterConfig";
+import type { ClusterConfig } from "../../../../base/clusterConfig";
 import {
   describeReboot,
   membersOn,
   refusalsOfLayout,
 } from "../../../../provider/rollout/hostReboot";
-import type { ObservedMember } from "../../../../provider/clients/k0s/members";
+import type { ObservedMember } from "../../../../clients/k0s/members";
 import { blockersOf } from "../../../../provider/rollout/planBlockers";
 import { sentence } from "../../../../provider/rollout/planText";
 import { member } from "../clusterStandIns";

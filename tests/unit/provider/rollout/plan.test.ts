@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { K0sRole } from "../../../../contract/names";
-import type { ObservedMember, Runs, WantedMember } from "../../../../provider/clients/k0s/members";
+import type { ObservedMember, Runs, WantedMember } from "../../../../clients/k0s/members";
 import { planOf } from "../../../../provider/rollout/plan";
 import type { DesiredCluster } from "../../../../provider/rollout/planBlockers";
 import { describePlan } from "../../../../provider/rollout/planText";

@@ -2,7 +2,7 @@
 import * as fc from "fast-check";
 import { isController } from "../../../../contract/names";
 import type { K0sRole } from "../../../../contract/names";
-import type { ObservedMember, Runs, WantedMember } from "../../../../provider/clients/k0s/members";
+import type { ObservedMember, Runs, WantedMember } from "../../../../clients/k0s/members";
 import { planOf } from "../../../../provider/rollout/plan";
 import type { Plan, Step } from "../../../../provider/rollout/plan";
 import { describePlan } from "../../../../provider/rollout/planText";

@@ -1,7 +1,7 @@
 /** Hosts switch their systems one at a time, and no further host after a failure. */
 import { RolloutQueue } from "../../../../provider/rollout/rollout";
-import { Limiter } from "../../../../provider/base/limit";
-import { Wait } from "../../../../provider/base/wait";
+import { Limiter } from "../../../../base/limit";
+import { Wait } from "../../../../base/wait";
 
 const wait = (): Wait =>
   new Wait("hv", { deadline: Date.now() + 5_000, signal: new AbortController().signal });

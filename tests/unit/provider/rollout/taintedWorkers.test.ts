@@ -3,10 +3,10 @@ import type { V1Toleration } from "@kubernetes/client-node";
 import { disrupt } from "../../../../provider/rollout/disruption";
 import { drainHost } from "../../../../provider/rollout/hostDrain";
 import { describeReboot } from "../../../../provider/rollout/hostReboot";
-import { ApiFailure } from "../../../../provider/clients/kube/failure";
-import { parseTaint, podOf } from "../../../../provider/clients/kube/objects";
-import type { Budget, Pod } from "../../../../provider/clients/kube/objects";
-import { membersOf } from "../../../../provider/clients/k0s/observed";
+import { ApiFailure } from "../../../../clients/kube/failure";
+import { parseTaint, podOf } from "../../../../clients/kube/objects";
+import type { Budget, Pod } from "../../../../clients/kube/objects";
+import { membersOf } from "../../../../clients/k0s/observed";
 import { leaveCluster } from "../../../../provider/resources/k0sNode/leave";
 import { contextOf } from "../context";
 import {

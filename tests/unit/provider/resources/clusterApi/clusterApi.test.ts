@@ -1,13 +1,13 @@
 /** ClusterApi against a real HTTPS server at the endpoint. */
 import { X509Certificate } from "node:crypto";
 import type * as Net from "node:net";
-import { ProviderError } from "../../../../../provider/base/errors";
-import { Secret } from "../../../../../provider/base/wire";
+import { ProviderError } from "../../../../../base/errors";
+import { Secret } from "../../../../../base/wire";
 import { bind } from "../../../../../provider/lifecycle/lifecycle";
 import { clusterApi } from "../../../../../provider/resources/clusterApi/clusterApi";
-import { identity, startApiServer } from "../../clients/kube/apiServer";
-import type { ApiServer } from "../../clients/kube/apiServer";
-import { contextWith } from "../../clients/git/gitServers";
+import { identity, startApiServer } from "../../../clients/kube/apiServer";
+import type { ApiServer } from "../../../clients/kube/apiServer";
+import { contextWith } from "../../../clients/git/gitServers";
 
 /** In the server's certificate. Nothing is sent there: a route leads to the stand-in. */
 const ENDPOINT = "198.18.0.21";

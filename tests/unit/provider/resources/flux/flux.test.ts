@@ -4,19 +4,17 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fluxControllers } from "../../../../../provider/resources/flux/controllers";
-import { ownerLabels } from "../../../../../provider/clients/helm/ownership";
-import { yamlDocuments } from "../../../../../provider/clients/kube/yamlDocuments";
-import type * as Yaml from "../../../../../provider/clients/kube/yamlDocuments";
+import { ownerLabels } from "../../../../../clients/helm/ownership";
+import { yamlDocuments } from "../../../../../clients/kube/yamlDocuments";
+import type * as Yaml from "../../../../../clients/kube/yamlDocuments";
 import { bind } from "../../../../../provider/lifecycle/lifecycle";
 import { fluxHandOver } from "../../../../../provider/resources/flux/handOver";
-import { identity } from "../../clients/kube/apiServer";
-import { FakeApi } from "../../clients/kube/fakeApi";
-import { URN, contextWith } from "../../clients/git/gitServers";
+import { identity } from "../../../clients/kube/apiServer";
+import { FakeApi } from "../../../clients/kube/fakeApi";
+import { URN, contextWith } from "../../../clients/git/gitServers";
 
-jest.mock("../../../../../provider/clients/kube/yamlDocuments", () => {
-  const actual = jest.requireActual<typeof Yaml>(
-    "../../../../../provider/clients/kube/yamlDocuments",
-  );
+jest.mock("../../../../../clients/kube/yamlDocuments", () => {
+  const actual = jest.requireActual<typeof Yaml>("../../../../../clients/kube/yamlDocuments");
   return { yamlDocuments: jest.fn(actual.yamlDocuments) };
 });
 

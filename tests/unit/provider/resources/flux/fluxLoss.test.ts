@@ -5,8 +5,8 @@
 import { gitSeed } from "../../../../../provider/resources/gitSeed";
 import type { Inputs, State } from "../../../../../contract/resources/gitSeed";
 import { documented } from "../../../../troubleshooting";
-import { contextWith, startBench } from "../../clients/git/gitServers";
-import type { Bench } from "../../clients/git/gitServers";
+import { contextWith, startBench } from "../../../clients/git/gitServers";
+import type { Bench } from "../../../clients/git/gitServers";
 
 let bench: Bench;
 let said: string[];

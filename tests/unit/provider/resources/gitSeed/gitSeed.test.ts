@@ -5,12 +5,12 @@ import { join } from "node:path";
 import { bind } from "../../../../../provider/lifecycle/lifecycle";
 import { gitSeed } from "../../../../../provider/resources/gitSeed";
 import type { Inputs, State } from "../../../../../contract/resources/gitSeed";
-import { Secret, UNKNOWN } from "../../../../../provider/base/wire";
-import type { ValueMap } from "../../../../../provider/base/wire";
+import { Secret, UNKNOWN } from "../../../../../base/wire";
+import type { ValueMap } from "../../../../../base/wire";
 import { branch } from "../../../../../site/gitops/schema";
 import { documented } from "../../../../troubleshooting";
-import { PASSWORD, contextWith, startBench } from "../../clients/git/gitServers";
-import type { Bench } from "../../clients/git/gitServers";
+import { PASSWORD, contextWith, startBench } from "../../../clients/git/gitServers";
+import type { Bench } from "../../../clients/git/gitServers";
 
 let bench: Bench;
 let said: string[];

@@ -2,8 +2,8 @@
 import { bind } from "../../../../../provider/lifecycle/lifecycle";
 import type { Context } from "../../../../../provider/lifecycle/resource";
 import { gitSeed } from "../../../../../provider/resources/gitSeed";
-import { contextWith, startBench } from "../../clients/git/gitServers";
-import type { Bench } from "../../clients/git/gitServers";
+import { contextWith, startBench } from "../../../clients/git/gitServers";
+import type { Bench } from "../../../clients/git/gitServers";
 
 let bench: Bench;
 let said: string[];

@@ -1,7 +1,7 @@
 /** What the hypervisor says about VMs and volumes that its site does not have. */
 import { inputs } from "../../../../../contract/resources/hypervisor";
-import { makeRecord } from "../../../../../provider/base/ownership";
-import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts";
+import { makeRecord } from "../../../../../base/ownership";
+import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
 import { hypervisor } from "../../../../../provider/resources/hypervisor";
 import { storePath } from "../../../../grpc/inputs";
 import { urn } from "../../../../grpc/providerProcess";

@@ -1,8 +1,8 @@
 /** The checks, the drift and the conflicts of named networks, from the lines of a probe. */
 import { hostNetwork } from "../../../../../contract/resources/network";
 import type { Card, HostNetwork } from "../../../../../contract/resources/network";
-import { commonAddresses } from "../../../../../provider/base/addresses";
-import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts";
+import { commonAddresses } from "../../../../../base/addresses";
+import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
 import { beforeSwitch } from "../../../../../provider/resources/hypervisor/checks";
 import {
   faultsOf,

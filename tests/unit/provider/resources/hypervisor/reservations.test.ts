@@ -1,6 +1,6 @@
 /** The wants of several stacks on a host: capacity, conflicts, and the record. */
-import type { HostFacts, ImageFact } from "../../../../../provider/clients/host/facts/hostFacts";
-import { makeRecord } from "../../../../../provider/base/ownership";
+import type { HostFacts, ImageFact } from "../../../../../clients/host/facts/hostFacts";
+import { makeRecord } from "../../../../../base/ownership";
 import {
   diskShortages,
   memoryPeak,
@@ -23,7 +23,7 @@ import {
 import { vmWants } from "../../../../../contract/resources/vm";
 import type { StackReservations } from "../../../../../provider/resources/hypervisor/reservations";
 import type { VmWants } from "../../../../../contract/resources/vm";
-import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts";
+import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
 
 const LAB = "urn:pulumi:lab::site::microvm:index:Hypervisor::hv1";
 const PROD = "urn:pulumi:prod::site::microvm:index:Hypervisor::hv1";

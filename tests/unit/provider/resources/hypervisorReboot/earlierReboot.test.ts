@@ -2,8 +2,8 @@
  * The operation of a cancelled run reboots the host during the next run. That run must end the
  * trial. Otherwise the host reboots again by itself.
  */
-import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts";
-import type { HostFacts } from "../../../../../provider/clients/host/facts/hostFacts";
+import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
+import type { HostFacts } from "../../../../../clients/host/facts/hostFacts";
 import { hypervisorReboot } from "../../../../../provider/resources/hypervisorReboot";
 import { inputs } from "../../../../../contract/resources/hypervisorReboot";
 import { rebootSystem } from "../../../../../provider/resources/nixosSystem/boot";

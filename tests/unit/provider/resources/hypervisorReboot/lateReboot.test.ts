@@ -1,6 +1,6 @@
 /** A reboot that had to wait on its hypervisor changes nothing: the cluster must allow it again. */
-import { ProviderError } from "../../../../../provider/base/errors";
-import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts";
+import { ProviderError } from "../../../../../base/errors";
+import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
 import { hypervisorReboot } from "../../../../../provider/resources/hypervisorReboot";
 import { inputs } from "../../../../../contract/resources/hypervisorReboot";
 import { rebootSystem } from "../../../../../provider/resources/nixosSystem/boot";

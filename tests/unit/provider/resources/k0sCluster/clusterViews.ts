@@ -1,7 +1,7 @@
 /** Controllers as K0sCluster reads them, without guests. */
 import { X509Certificate } from "node:crypto";
-import type { K0sFacts } from "../../../../../provider/clients/host/facts/k0sFacts";
-import { makeRecord } from "../../../../../provider/base/ownership";
+import type { K0sFacts } from "../../../../../clients/host/facts/k0sFacts";
+import { makeRecord } from "../../../../../base/ownership";
 import type { ClusterView, ControllerState } from "../../../../../provider/resources/member/view";
 import { CA_FINGERPRINT } from "../../../../scripts/fakeK0s";
 import { EMPTY as WORKER } from "../../clusterStandIns";

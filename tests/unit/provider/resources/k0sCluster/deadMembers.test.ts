@@ -1,6 +1,6 @@
 /** Members that have left the site: only the dead ones leave the cluster before others change. */
-import { ProviderError } from "../../../../../provider/base/errors";
-import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts";
+import { ProviderError } from "../../../../../base/errors";
+import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
 import type { Context } from "../../../../../provider/lifecycle/resource";
 import { removeDead } from "../../../../../provider/resources/k0sCluster/deadMembers";
 import { healthyFacts } from "../../../../grpc/scriptedHost";

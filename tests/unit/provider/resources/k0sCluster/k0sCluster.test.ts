@@ -1,6 +1,6 @@
 /** What K0sCluster makes of its controllers: the state, the plan and the refusals. */
-import { makeKubeconfig, withServer } from "../../../../../provider/clients/k0s/kubeconfig";
-import { makeRecord } from "../../../../../provider/base/ownership";
+import { makeKubeconfig, withServer } from "../../../../../clients/k0s/kubeconfig";
+import { makeRecord } from "../../../../../base/ownership";
 import { planOfCluster } from "../../../../../provider/resources/k0sCluster/plan";
 import type { ClusterView, ControllerState } from "../../../../../provider/resources/member/view";
 import {
@@ -13,7 +13,7 @@ import { k0sCluster } from "../../../../../provider/resources/k0sCluster";
 import { resumeCluster } from "../../../../../provider/resources/k0sCluster/founding";
 import { refuseCluster, refuseUnseen } from "../../../../../provider/resources/k0sCluster/refusals";
 import { describePlan } from "../../../../../provider/rollout/planText";
-import { UNKNOWN } from "../../../../../provider/base/wire";
+import { UNKNOWN } from "../../../../../base/wire";
 import { CA, CA_FINGERPRINT } from "../../../../scripts/fakeK0s";
 import { contextOf } from "../../context";
 import { API_CERTIFICATE, EMPTY, RUNNING, address, view, wanted } from "./clusterViews";

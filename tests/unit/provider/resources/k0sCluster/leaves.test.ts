@@ -1,11 +1,11 @@
 /** What the preview says about members that leave: their drains, and what else refers to them. */
 import { inputs } from "../../../../../contract/resources/k0sCluster";
 import type { Inputs } from "../../../../../contract/resources/k0sCluster";
-import { parseTaint } from "../../../../../provider/clients/kube/objects";
-import type { KubeNode } from "../../../../../provider/clients/kube/objects";
+import { parseTaint } from "../../../../../clients/kube/objects";
+import type { KubeNode } from "../../../../../clients/kube/objects";
 import { checkLeaves } from "../../../../../provider/resources/k0sCluster/leaves";
 import { CORDONED } from "../../../../../provider/rollout/drain";
-import { FakeApi } from "../../clients/kube/fakeApi";
+import { FakeApi } from "../../../clients/kube/fakeApi";
 import {
   ClusterStandIn,
   EMPTY,

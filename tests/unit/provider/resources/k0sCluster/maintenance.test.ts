@@ -5,7 +5,7 @@ import { bind } from "../../../../../provider/lifecycle/lifecycle";
 import { planOfCluster } from "../../../../../provider/resources/k0sCluster/plan";
 import type { ClusterView } from "../../../../../provider/resources/member/view";
 import { k0sNode } from "../../../../../provider/resources/k0sNode";
-import { toMap } from "../../../../../provider/base/wire";
+import { toMap } from "../../../../../base/wire";
 import { contextOf } from "../../context";
 import { RUNNING, view, wanted } from "./clusterViews";
 import {

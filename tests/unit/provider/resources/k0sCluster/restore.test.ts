@@ -2,11 +2,11 @@
 import { Readable } from "node:stream";
 import { refuseWorking } from "../../../../../cli/commands/restore";
 import { clusterSchema } from "../../../../../contract/resources/config";
-import { K0sGuest } from "../../../../../provider/clients/k0s/k0sGuest";
-import { ProviderError } from "../../../../../provider/base/errors";
-import type { K0sFacts } from "../../../../../provider/clients/host/facts/k0sFacts";
+import { K0sGuest } from "../../../../../clients/k0s/k0sGuest";
+import { ProviderError } from "../../../../../base/errors";
+import type { K0sFacts } from "../../../../../clients/host/facts/k0sFacts";
 import { HostPool } from "../../../../../provider/lifecycle/pool";
-import { configSchema } from "../../../../../provider/base/configSchema";
+import { configSchema } from "../../../../../base/configSchema";
 import {
   finishRestore,
   planOf,

@@ -10,7 +10,7 @@ import { stateOf } from "../../../../../provider/resources/k0sCluster/observed";
 import { idleControllers, planOfCluster } from "../../../../../provider/resources/k0sCluster/plan";
 import { k0sNode } from "../../../../../provider/resources/k0sNode";
 import { JOINING } from "../../../../../provider/resources/k0sNode/state";
-import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts";
+import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
 import { vmFacts } from "../../../../grpc/vmFacts";
 import { wantedOf } from "../../clusterStandIns";
 import { contextOf } from "../../context";

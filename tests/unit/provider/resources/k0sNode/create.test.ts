@@ -1,14 +1,14 @@
 /** A member whose join or change was interrupted: the state has it, and the next run ends it. */
 import { ok } from "node:assert";
-import { InitFailed, ProviderError } from "../../../../../provider/base/errors";
+import { InitFailed, ProviderError } from "../../../../../base/errors";
 import { Rollout } from "../../../../../provider/rollout/rollout";
 import { bind } from "../../../../../provider/lifecycle/lifecycle";
 import type { Context } from "../../../../../provider/lifecycle/resource";
 import { k0sNode } from "../../../../../provider/resources/k0sNode";
 import { hasJoined, joinCluster } from "../../../../../provider/resources/k0sNode/join";
 import type { Joining } from "../../../../../provider/resources/k0sNode/join";
-import type { EtcdMember } from "../../../../../provider/clients/kube/objects";
-import { toMap } from "../../../../../provider/base/wire";
+import type { EtcdMember } from "../../../../../clients/kube/objects";
+import { toMap } from "../../../../../base/wire";
 import { contextOf } from "../../context";
 import {
   ClusterStandIn,

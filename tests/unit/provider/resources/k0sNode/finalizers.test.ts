@@ -1,5 +1,5 @@
 /** No member joins on an object that only a finalizer keeps. */
-import { etcdMembersOf, nodeOf } from "../../../../../provider/clients/kube/objects";
+import { etcdMembersOf, nodeOf } from "../../../../../clients/kube/objects";
 import {
   refuseBeingDeleted,
   warnOfRemains,

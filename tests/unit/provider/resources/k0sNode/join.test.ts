@@ -1,11 +1,11 @@
 /** Joins against stand-ins: the order of what is done, what is refused, and interrupted joins. */
 import { X509Certificate } from "node:crypto";
-import type { EtcdMember } from "../../../../../provider/clients/kube/objects";
-import type { K0sFacts } from "../../../../../provider/clients/k0s/k0sGuest";
-import { ProviderError } from "../../../../../provider/base/errors";
+import type { EtcdMember } from "../../../../../clients/kube/objects";
+import type { K0sFacts } from "../../../../../clients/k0s/k0sGuest";
+import { ProviderError } from "../../../../../base/errors";
 import { hasJoined, joinCluster } from "../../../../../provider/resources/k0sNode/join";
 import { contextOf } from "../../context";
-import { identity } from "../../clients/kube/apiServer";
+import { identity } from "../../../clients/kube/apiServer";
 import {
   ClusterStandIn,
   EMPTY,

@@ -1,6 +1,6 @@
 /** Labels and taints that the site sets, that leave the site, and that others set. */
-import type { NodePatch } from "../../../../../provider/clients/kube/client";
-import type { KubeNode } from "../../../../../provider/clients/kube/objects";
+import type { NodePatch } from "../../../../../clients/kube/client";
+import type { KubeNode } from "../../../../../clients/kube/objects";
 import {
   MANAGED,
   labelsAndTaintsOn,

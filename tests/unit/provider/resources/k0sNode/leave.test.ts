@@ -2,7 +2,7 @@
 import type { K0sRole } from "../../../../../contract/names";
 import { leaveCluster } from "../../../../../provider/resources/k0sNode/leave";
 import type { Reach } from "../../../../../provider/resources/k0sNode/leave";
-import type { EtcdMember } from "../../../../../provider/clients/kube/objects";
+import type { EtcdMember } from "../../../../../clients/kube/objects";
 import { contextOf } from "../../context";
 import {
   ClusterStandIn,

@@ -1,8 +1,8 @@
 /** Members whose VMs change: their turns end when they are back, and workers are upgraded last. */
-import type { K0sFacts } from "../../../../../provider/clients/k0s/k0sGuest";
-import { ProviderError } from "../../../../../provider/base/errors";
-import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts";
-import type { Closed } from "../../../../../provider/base/configSchema";
+import type { K0sFacts } from "../../../../../clients/k0s/k0sGuest";
+import { ProviderError } from "../../../../../base/errors";
+import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
+import type { Closed } from "../../../../../base/configSchema";
 import type { Context } from "../../../../../provider/lifecycle/resource";
 import { k0sNode } from "../../../../../provider/resources/k0sNode";
 import { changeMember } from "../../../../../provider/resources/k0sNode/change";

@@ -1,6 +1,6 @@
 /** Who changes the VM of a member: `MicroVm` until it has joined, then its `K0sNode`. */
 import type { Notice } from "../../../../../contract/notices";
-import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts";
+import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
 import { bind } from "../../../../../provider/lifecycle/lifecycle";
 import { ownPart, settledFor } from "../../../../../provider/resources/microVm/member";
 import { k0sNode } from "../../../../../provider/resources/k0sNode";
@@ -12,8 +12,8 @@ import { memberVm } from "../../../../../contract/resources/vm";
 import type { MemberVm } from "../../../../../contract/resources/vm";
 import { stateOf } from "../../../../../provider/resources/vm/state";
 import type { Inputs, State } from "../../../../../provider/resources/vm/state";
-import { toMap } from "../../../../../provider/base/wire";
-import type { ValueMap } from "../../../../../provider/base/wire";
+import { toMap } from "../../../../../base/wire";
+import type { ValueMap } from "../../../../../base/wire";
 import { urn } from "../../../../grpc/providerProcess";
 import { vmFacts } from "../../../../grpc/vmFacts";
 import { path, runningVm, siteVm } from "../vm/changedVm";

@@ -1,10 +1,10 @@
 /** What a node reports of an API that answers with a failure: of the cluster, not of its host. */
 import type { Notice } from "../../../../../contract/notices";
-import { ClusterAccess } from "../../../../../provider/clients/k0s/access";
+import { ClusterAccess } from "../../../../../clients/k0s/access";
 import { clusterSchema } from "../../../../../contract/resources/config";
-import { ApiFailure } from "../../../../../provider/clients/kube/failure";
-import { InitFailed } from "../../../../../provider/base/errors";
-import { configSchema } from "../../../../../provider/base/configSchema";
+import { ApiFailure } from "../../../../../clients/kube/failure";
+import { InitFailed } from "../../../../../base/errors";
+import { configSchema } from "../../../../../base/configSchema";
 import { HostPool } from "../../../../../provider/lifecycle/pool";
 import { bind } from "../../../../../provider/lifecycle/lifecycle";
 import { k0sNode } from "../../../../../provider/resources/k0sNode";

@@ -1,8 +1,8 @@
 /** What the hypervisor and the guest of a member that leaves tell about it. */
-import type { Cause } from "../../../../../provider/base/errors";
-import { ProviderError } from "../../../../../provider/base/errors";
-import { parseGuestFacts } from "../../../../../provider/clients/host/facts/guestFacts";
-import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts";
+import type { Cause } from "../../../../../base/errors";
+import { ProviderError } from "../../../../../base/errors";
+import { parseGuestFacts } from "../../../../../clients/host/facts/guestFacts";
+import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
 import type { Context } from "../../../../../provider/lifecycle/resource";
 import { refuseToLeave } from "../../../../../provider/resources/k0sCluster/refusals";
 import { k0sNode } from "../../../../../provider/resources/k0sNode";

@@ -1,6 +1,6 @@
 /** The next step of a member, from what its guest and the cluster say. */
 import type { K0sRole } from "../../../../../contract/names";
-import type { K0sFacts } from "../../../../../provider/clients/k0s/k0sGuest";
+import type { K0sFacts } from "../../../../../clients/k0s/k0sGuest";
 import {
   nextStep,
   refuseClocks,

@@ -1,12 +1,12 @@
 /** A member whose VM the site stops: its labels follow the site all the same. */
 import { CORDONED } from "../../../../../provider/rollout/drain";
-import type { KubeNode } from "../../../../../provider/clients/kube/objects";
-import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts";
+import type { KubeNode } from "../../../../../clients/kube/objects";
+import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
 import { bind } from "../../../../../provider/lifecycle/lifecycle";
 import type { Context } from "../../../../../provider/lifecycle/resource";
 import { k0sNode } from "../../../../../provider/resources/k0sNode";
 import { memberVm } from "../../../../../contract/resources/vm";
-import { toMap } from "../../../../../provider/base/wire";
+import { toMap } from "../../../../../base/wire";
 import { storePath } from "../../../../grpc/inputs";
 import { urn } from "../../../../grpc/providerProcess";
 import { MACHINE_ID } from "../../../../grpc/scriptedHost";

@@ -1,5 +1,5 @@
 /** The check of the drain before a restart or a reboot. */
-import { ProviderError } from "../../../../../provider/base/errors";
+import { ProviderError } from "../../../../../base/errors";
 import { checkDrainBeforeRestart } from "../../../../../provider/resources/member/drainCheck";
 import {
   ClusterStandIn,

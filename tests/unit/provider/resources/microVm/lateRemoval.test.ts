@@ -1,13 +1,13 @@
 /** What had to wait on the host changes nothing there, and the provider repeats it. */
-import { ProviderError } from "../../../../../provider/base/errors";
-import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts";
+import { ProviderError } from "../../../../../base/errors";
+import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
 import { bind } from "../../../../../provider/lifecycle/lifecycle";
-import { makeRecord } from "../../../../../provider/base/ownership";
+import { makeRecord } from "../../../../../base/ownership";
 import type { BoundResource } from "../../../../../provider/lifecycle/resource";
 import { microVm } from "../../../../../provider/resources/microVm";
 import { volume } from "../../../../../provider/resources/volume";
 import { inputs as vmInputs } from "../../../../../contract/resources/microVm";
-import type { ValueMap } from "../../../../../provider/base/wire";
+import type { ValueMap } from "../../../../../base/wire";
 import { vm as siteVm, volume as siteVolume } from "../../../../grpc/inputs";
 import { urn } from "../../../../grpc/providerProcess";
 import { healthyFacts } from "../../../../grpc/scriptedHost";

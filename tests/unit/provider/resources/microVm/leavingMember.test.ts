@@ -1,8 +1,8 @@
 /** A VM that loses its role leaves the cluster with the system of a member, and then changes. */
 import { PassThrough } from "node:stream";
-import { ProviderError } from "../../../../../provider/base/errors";
-import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts";
-import type { Operation } from "../../../../../provider/clients/host/operation";
+import { ProviderError } from "../../../../../base/errors";
+import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
+import type { Operation } from "../../../../../clients/host/operation";
 import type { Context } from "../../../../../provider/lifecycle/resource";
 import { k0sNode } from "../../../../../provider/resources/k0sNode";
 import {

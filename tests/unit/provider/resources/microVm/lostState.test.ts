@@ -1,5 +1,5 @@
 /** After the loss of the state, a preview shows what happens to VMs that run already. */
-import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts";
+import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
 import type { Context } from "../../../../../provider/lifecycle/resource";
 import { k0sNode } from "../../../../../provider/resources/k0sNode";
 import { microVm } from "../../../../../provider/resources/microVm";

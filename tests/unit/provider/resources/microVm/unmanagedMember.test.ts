@@ -1,6 +1,6 @@
 /** A VM that another tool has started: it may be a member that nobody has taken over yet. */
-import { ProviderError } from "../../../../../provider/base/errors";
-import { parseGuestFacts } from "../../../../../provider/clients/host/facts/guestFacts";
+import { ProviderError } from "../../../../../base/errors";
+import { parseGuestFacts } from "../../../../../clients/host/facts/guestFacts";
 import type { Inputs, State } from "../../../../../provider/resources/vm/state";
 import { runningVm, siteVm } from "../vm/changedVm";
 import { contextOf } from "../../context";

@@ -1,10 +1,10 @@
 /** What was copied to a host gets a GC root before anything waits: the host may delete it. */
-import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts";
+import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
 import { existsSync } from "node:fs";
-import { ProviderError } from "../../../../../provider/base/errors";
-import { build, copy } from "../../../../../provider/clients/host/nix";
-import { Wait } from "../../../../../provider/base/wait";
-import { makeRecord } from "../../../../../provider/base/ownership";
+import { ProviderError } from "../../../../../base/errors";
+import { build, copy } from "../../../../../clients/host/nix";
+import { Wait } from "../../../../../base/wait";
+import { makeRecord } from "../../../../../base/ownership";
 import { nixosSystem } from "../../../../../provider/resources/nixosSystem";
 import { inputs } from "../../../../../contract/resources/nixosSystem";
 import { nixClosure } from "../../../../../provider/resources/nixClosure";
@@ -13,7 +13,7 @@ import { urn } from "../../../../grpc/providerProcess";
 import { healthyFacts } from "../../../../grpc/scriptedHost";
 import { contextOf } from "../../context";
 
-jest.mock("../../../../../provider/clients/host/nix");
+jest.mock("../../../../../clients/host/nix");
 
 const factsWith = (...lines: string[]) =>
   parseFacts("h", [...healthyFacts().slice(0, -1), ...lines, "probed"], 1);

@@ -1,6 +1,6 @@
 /** Which systems would lock the provider out, and that each remedy helps. */
 import { systemAccess } from "../../../../../contract/resources/systemAccess";
-import { parseLogin } from "../../../../../provider/clients/host/facts/loginFacts";
+import { parseLogin } from "../../../../../clients/host/facts/loginFacts";
 import { lockOuts } from "../../../../../provider/resources/nixosSystem/lockOut";
 
 const OWN = "AAAAown";

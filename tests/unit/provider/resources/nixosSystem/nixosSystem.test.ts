@@ -1,13 +1,13 @@
 /** A host's own system: the facts of the probe, and the next step. */
 import * as fc from "fast-check";
-import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts";
-import type { HostFacts } from "../../../../../provider/clients/host/facts/hostFacts";
+import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
+import type { HostFacts } from "../../../../../clients/host/facts/hostFacts";
 import { nixosSystem } from "../../../../../provider/resources/nixosSystem";
 import { explainSystem } from "../../../../../provider/resources/nixosSystem/explain";
 import { inputs } from "../../../../../contract/resources/nixosSystem";
 import { nextStep, stateOf } from "../../../../../provider/resources/nixosSystem/state";
 import { RESOURCES } from "../../../../../provider/resources";
-import { toMap } from "../../../../../provider/base/wire";
+import { toMap } from "../../../../../base/wire";
 import { contextOf } from "../../context";
 
 const path = (name: string): string => `/nix/store/${"0".repeat(32)}-${name}`;

@@ -1,6 +1,6 @@
 /** A running member of a cluster goes down only in its turn: not for a rename, nor for a reboot. */
-import type { HostFacts } from "../../../../../provider/clients/host/facts/hostFacts";
-import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts";
+import type { HostFacts } from "../../../../../clients/host/facts/hostFacts";
+import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
 import { refuseRename } from "../../../../../provider/resources/vm/rename";
 import { leavingMembers } from "../../../../../provider/resources/nixosSystem/refusals";
 import { vmFacts } from "../../../../grpc/vmFacts";

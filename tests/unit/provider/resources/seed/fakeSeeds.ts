@@ -1,16 +1,16 @@
 /** A `Seed` as the engine drives it, against an API in memory. The test does the work of Helm. */
 import { clusterSchema } from "../../../../../contract/resources/config";
-import { ProviderError } from "../../../../../provider/base/errors";
-import { encodeRelease, recordPath } from "../../../../../provider/clients/helm/release";
-import { HELM_RELEASES } from "../../../../../provider/clients/helm/helmReleases";
-import { ownerLabels } from "../../../../../provider/clients/helm/ownership";
-import { ClusterReleases } from "../../../../../provider/clients/helm/releases";
+import { ProviderError } from "../../../../../base/errors";
+import { encodeRelease, recordPath } from "../../../../../clients/helm/release";
+import { HELM_RELEASES } from "../../../../../clients/helm/helmReleases";
+import { ownerLabels } from "../../../../../clients/helm/ownership";
+import { ClusterReleases } from "../../../../../clients/helm/releases";
 import { bind } from "../../../../../provider/lifecycle/lifecycle";
 import type { Context } from "../../../../../provider/lifecycle/resource";
 import { seed } from "../../../../../provider/resources/seed";
-import type { ValueMap } from "../../../../../provider/base/wire";
-import { FakeApi } from "../../clients/kube/fakeApi";
-import { URN, contextWith } from "../../clients/git/gitServers";
+import type { ValueMap } from "../../../../../base/wire";
+import { FakeApi } from "../../../clients/kube/fakeApi";
+import { URN, contextWith } from "../../../clients/git/gitServers";
 
 export const bound = bind(seed);
 

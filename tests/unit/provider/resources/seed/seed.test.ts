@@ -1,9 +1,9 @@
 /** What a seed decides: its steps, its faults, and which changes are none. */
 import { clusterSchema } from "../../../../../contract/resources/config";
-import { parseKubeObject } from "../../../../../provider/clients/kube/objectClient";
-import { Helm } from "../../../../../provider/clients/helm/helm";
-import { encodeRelease, releaseOf } from "../../../../../provider/clients/helm/release";
-import { ProviderError } from "../../../../../provider/base/errors";
+import { parseKubeObject } from "../../../../../clients/kube/objectClient";
+import { Helm } from "../../../../../clients/helm/helm";
+import { encodeRelease, releaseOf } from "../../../../../clients/helm/release";
+import { ProviderError } from "../../../../../base/errors";
 import { explainSeed } from "../../../../../provider/resources/seed/report";
 import { versionsBetween } from "../../../../../provider/resources/seed/upgradePath";
 import { gatesOf } from "../../../../../provider/resources/seed/apply";
@@ -17,7 +17,7 @@ import {
 import { inputs } from "../../../../../contract/resources/seed";
 import type { Inputs } from "../../../../../provider/resources/seed/state";
 import { seed } from "../../../../../provider/resources/seed";
-import { toMap } from "../../../../../provider/base/wire";
+import { toMap } from "../../../../../base/wire";
 import { bind } from "../../../../../provider/lifecycle/lifecycle";
 import { contextOf } from "../../context";
 import { stoppedNodes } from "../../../../../provider/resources/member/view";

@@ -1,6 +1,6 @@
 /** How long hosts and VMs wait for those before them. */
-import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts";
-import { Limiter } from "../../../../../provider/base/limit";
+import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
+import { Limiter } from "../../../../../base/limit";
 import { inHostSlot } from "../../../../../provider/resources/nixosSystem/switch";
 import { withLimit } from "../../../../../provider/resources/shared/slots";
 import { healthyFacts } from "../../../../grpc/scriptedHost";

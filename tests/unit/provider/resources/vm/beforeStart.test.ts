@@ -1,7 +1,7 @@
 /** When a VM asks the LAN and looks for writers of its images, and which answers count. */
 import { inputs, outputs } from "../../../../../contract/resources/microVm";
-import { makeRecord, openRecord } from "../../../../../provider/base/ownership";
-import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts";
+import { makeRecord, openRecord } from "../../../../../base/ownership";
+import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
 import { refuseTaken } from "../../../../../provider/resources/vm/beforeStart";
 import { vm } from "../../../../grpc/inputs";
 import { healthyFacts } from "../../../../grpc/scriptedHost";

@@ -1,8 +1,8 @@
 /** The run is cancelled while a guest switches to a new system. */
-import { ProviderError } from "../../../../../provider/base/errors";
-import { parseGuestFacts } from "../../../../../provider/clients/host/facts/guestFacts";
-import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts";
-import type { Stage } from "../../../../../provider/clients/ssh/exec";
+import { ProviderError } from "../../../../../base/errors";
+import { parseGuestFacts } from "../../../../../clients/host/facts/guestFacts";
+import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
+import type { Stage } from "../../../../../clients/ssh/exec";
 import { switchLive } from "../../../../../provider/resources/vm/liveSwitch";
 import type { State } from "../../../../../provider/resources/vm/state";
 import { urn } from "../../../../grpc/providerProcess";

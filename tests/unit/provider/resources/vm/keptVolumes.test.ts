@@ -1,5 +1,5 @@
 /** Which volumes a preview reports as kept, because their VM runs with them. */
-import { makeRecord } from "../../../../../provider/base/ownership";
+import { makeRecord } from "../../../../../base/ownership";
 import { warnOfKeptVolumes } from "../../../../../provider/resources/vm/keptVolumes";
 import type { Inputs } from "../../../../../provider/resources/vm/state";
 import { runningVm, siteVm } from "./changedVm";

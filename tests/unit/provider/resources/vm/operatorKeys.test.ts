@@ -3,7 +3,7 @@ import { inputs } from "../../../../../contract/resources/microVm";
 import { refuseKeyChange } from "../../../../../provider/resources/vm/operatorKeys";
 import { contextOf } from "../../context";
 
-jest.mock("../../../../../provider/clients/ssh/ownKeys", () => ({
+jest.mock("../../../../../clients/ssh/ownKeys", () => ({
   ownKeys: () => Promise.resolve(["OWN"]),
 }));
 

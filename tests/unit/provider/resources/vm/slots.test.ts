@@ -1,7 +1,7 @@
 /** A VM that waits for its slot on the host: the cluster may change meanwhile. */
-import { ProviderError } from "../../../../../provider/base/errors";
-import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts";
-import { Wait } from "../../../../../provider/base/wait";
+import { ProviderError } from "../../../../../base/errors";
+import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
+import { Wait } from "../../../../../base/wait";
 import { activate } from "../../../../../provider/resources/vm/activation";
 import { inputs } from "../../../../../contract/resources/microVm";
 import { stateOf } from "../../../../../provider/resources/vm/state";

@@ -1,7 +1,7 @@
 /** A guest that nobody could look at in time is not rolled back for that. */
-import { ProviderError } from "../../../../../provider/base/errors";
-import { parseFacts } from "../../../../../provider/clients/host/facts/hostFacts";
-import { awaitGuest } from "../../../../../provider/clients/host/guest";
+import { ProviderError } from "../../../../../base/errors";
+import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
+import { awaitGuest } from "../../../../../clients/host/guest";
 import type { Context } from "../../../../../provider/lifecycle/resource";
 import { settle } from "../../../../../provider/resources/vm/start";
 import type { State } from "../../../../../provider/resources/vm/state";
@@ -10,7 +10,7 @@ import { vmFacts } from "../../../../grpc/vmFacts";
 import { runningVm, siteVm } from "./changedVm";
 import { contextOf } from "../../context";
 
-jest.mock("../../../../../provider/clients/host/guest");
+jest.mock("../../../../../clients/host/guest");
 
 const HOUR_MS = 3_600_000;
 const hostKey = "ssh-ed25519 AAAA";

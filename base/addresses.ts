@@ -1,0 +1,53 @@
+/** The addresses of a VM, which no other machine may have at the same time. Pure. */
+import { z } from "zod";
+import { addressOf } from "../contract/ip";
+import { card } from "../contract/resources/network";
+import type { Card } from "../contract/resources/network";
+import type { VmWants } from "../contract/resources/vm";
+
+/** As the record of a VM has them. One that is not known is absent, as in older records. */
+export const recordedAddresses = z.object({
+  address: z.string().optional(),
+  mac: z.string().optional(),
+  vsockCid: z.string().optional(),
+  card: card.optional(),
+});
+export type Addresses = z.infer<typeof recordedAddresses>;
+
+const KEYS = ["address", "mac", "vsockCid"] as const;
+type Kind = (typeof KEYS)[number];
+
+/** The name in messages, and where the address is unique. A nat network ends at its host. */
+const KINDS: Record<Kind, { name: string; scope: "network" | "host" }> = {
+  address: { name: "address", scope: "network" },
+  mac: { name: "MAC", scope: "network" },
+  vsockCid: { name: "vsock CID", scope: "host" },
+};
+
+/** The known addresses among the inputs of a VM. */
+export function addressesOf(
+  vm: Partial<Record<Kind, string | number | undefined>> & { card?: Card | undefined },
+): Partial<Record<Kind, string>> & { card?: Card } {
+  const texts = KEYS.map((key) => [key, String(vm[key] ?? "")] as const);
+  const known = Object.fromEntries(texts.filter(([, text]) => text !== ""));
+  return { ...known, ...(vm.card && { card: vm.card }) };
+}
+
+export const wantedAddresses = (vm: VmWants): Addresses => addressesOf({ ...vm, address: vm.ip });
+
+/** The addresses of `own` that another VM has too: `MAC 02:00:00:00:00:31`. */
+export function commonAddresses(own: Addresses, theirs: Addresses, isSameHost: boolean): string[] {
+  const isPrivate = [own, theirs].some(({ card }) => card?.network?.kind === "nat");
+  return KEYS.flatMap((key) => {
+    const { name, scope } = KINDS[key];
+    if ((scope === "host" || isPrivate) && !isSameHost) return [];
+    const used = valuesOf(theirs, key).map((text) => text.toLowerCase());
+    const common = valuesOf(own, key).filter((text) => used.includes(text.toLowerCase()));
+    return common.map((text) => `${name} ${text}`);
+  });
+}
+
+function valuesOf(addresses: Addresses, key: Kind): string[] {
+  const further = key === "address" ? (addresses.card?.addresses ?? []).map(addressOf) : [];
+  return [...new Set([addresses[key] ?? [], further].flat())];
+}

@@ -1,0 +1,88 @@
+/**
+ * Finds out who changes an object in the cluster, from the labels that controllers set. Used for
+ * the stack output `ownership` and for `pulumi-microvm status`. Pure.
+ */
+import type { Writers } from "../../contract/resources/fields";
+import type { Labels } from "../helm/ownership";
+
+export const PULUMI = "pulumi";
+
+/**
+ * Prefix of the labels `name` and `namespace`, the controller that sets them, and the kind that
+ * they name.
+ */
+const CONTROLLERS = [
+  ["kustomize.toolkit.fluxcd.io", "kustomize-controller", "Kustomization"],
+  ["helm.toolkit.fluxcd.io", "helm-controller", "HelmRelease"],
+  ["resourceset.fluxcd.controlplane.io", "flux-operator", "ResourceSet"],
+  ["fluxcd.controlplane.io", "flux-operator", "FluxInstance"],
+] as const;
+
+/**
+ * Example: `kustomize-controller: Kustomization flux-system/apps`. Undefined if no controller of
+ * Flux applies the object.
+ */
+export function fluxWriterIn(labels: Labels): string | undefined {
+  for (const [group, controller, kind] of CONTROLLERS) {
+    const name = labels[`${group}/name`];
+    const namespace = labels[`${group}/namespace`];
+    if (name === undefined) continue;
+    return `${controller}: ${kind} ${namespace === undefined ? name : `${namespace}/${name}`}`;
+  }
+  return undefined;
+}
+
+/** The controller that a writer names. Undefined if it is none of Flux. */
+export function controllerOf(writer: string): (typeof CONTROLLERS)[number][1] | undefined {
+  const [name] = writer.split(":");
+  return CONTROLLERS.find(([, controller]) => controller === name)?.[1];
+}
+
+const nameOf = (kind: string, { namespace, name }: { namespace: string; name: string }): string =>
+  `${kind} ${namespace}/${name}`;
+
+/** `otherwise`: who changes the objects that no controller of Flux applies. */
+export function writersOf(
+  kind: string,
+  objects: readonly { metadata: { namespace: string; name: string; labels: Labels } }[],
+  otherwise = PULUMI,
+): Writers {
+  return Object.fromEntries(
+    objects.map(({ metadata }) => {
+      return [nameOf(kind, metadata), fluxWriterIn(metadata.labels) ?? otherwise];
+    }),
+  );
+}
+
+interface Manager {
+  namespace: string;
+  name: string;
+  writer: string;
+  isSuspended: boolean;
+}
+
+interface ReleaseNames {
+  releaseName: string;
+  storageNamespace: string;
+  /** The HelmRelease in the tree that will take the release over. */
+  adopter?: { namespace: string; name: string } | undefined;
+}
+
+/** `status`: the status in Helm's record. */
+export function releaseWriters(
+  { releaseName, storageNamespace, adopter }: ReleaseNames,
+  isHandedOver: boolean,
+  helmRelease: Manager | undefined,
+  status = "deployed",
+): Writers {
+  const release = nameOf("Helm release", { namespace: storageNamespace, name: releaseName });
+  if (helmRelease !== undefined) {
+    const name = nameOf("HelmRelease", helmRelease);
+    const paused = helmRelease.isSuspended ? " (suspended)" : "";
+    const fault = status === "deployed" ? "" : `; the release is ${status}`;
+    return { [release]: `helm-controller: ${name}${paused}${fault}`, [name]: helmRelease.writer };
+  }
+  const now = isHandedOver ? "nobody" : PULUMI;
+  if (adopter === undefined) return { [release]: now };
+  return { [release]: `${now}, until ${nameOf("HelmRelease", adopter)} exists` };
+}

@@ -1,0 +1,99 @@
+/** Runs `git` without the user's configuration, hooks and credential helpers. */
+import { chmodSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { isAborted, runProgram } from "../../base/process";
+import type { Finished } from "../../base/process";
+import { ProviderError, messageOf } from "../../base/errors";
+import type { Call } from "../host/operation";
+import { printable } from "../../base/printable";
+import { Wait } from "../../base/wait";
+import type { Account } from "./gitServer";
+
+const LAST_LINES = 20;
+
+/** Settings that every command gets on its command line. */
+const SETTINGS = {
+  "core.hooksPath": "/dev/null",
+  "credential.helper": "",
+  "gc.auto": "0",
+  "maintenance.auto": "false",
+  "http.proxy": "",
+  "http.followRedirects": "false",
+  "advice.detachedHead": "false",
+} as const;
+
+/** `directory`: a private directory that is also Git's home. `account`: the login to the server. */
+export class Git {
+  constructor(
+    private readonly directory: string,
+    account: Account,
+  ) {
+    writeFileSync(join(directory, "user"), account.user, { mode: 0o600 });
+    writeFileSync(join(directory, "password"), account.password, { mode: 0o600 });
+    const file = join(directory, "askpass");
+    writeFileSync(file, ASKPASS, { mode: 0o700 });
+    chmodSync(file, 0o700);
+  }
+
+  /**
+   * Rejects if git cannot run or was stopped. A failure of git itself is a result. Its `stderr` has
+   * only the last lines, safe for a terminal.
+   */
+  async run(call: Call, doing: string, args: readonly string[]): Promise<Finished> {
+    const settings = Object.entries(SETTINGS).flatMap(([key, value]) => ["-c", `${key}=${value}`]);
+    const wait = new Wait(doing, call);
+    const options = { cwd: this.directory, env: this.environment(), signal: wait.signal };
+    try {
+      const finished = await runProgram("git", [...settings, ...args], options);
+      return { ...finished, stderr: lastLines(finished.stderr) };
+    } catch (error) {
+      throw isAborted(error) ? wait.over() : cannotRun(doing, error);
+    }
+  }
+
+  /** Like `run`, but also rejects if git fails. */
+  async require(call: Call, doing: string, args: readonly string[]): Promise<string> {
+    const { code, stdout, stderr } = await this.run(call, doing, args);
+    if (code === 0) return stdout;
+    throw new ProviderError("operation", `${doing}: git ended with code ${code}:\n${stderr}`);
+  }
+
+  private environment(): Record<string, string> {
+    return {
+      PATH: process.env["PATH"] ?? "",
+      HOME: this.directory,
+      LC_ALL: "C",
+      GIT_CONFIG_NOSYSTEM: "1",
+      GIT_CONFIG_GLOBAL: "/dev/null",
+      GIT_TERMINAL_PROMPT: "0",
+      GIT_NO_REPLACE_OBJECTS: "1",
+      GIT_ASKPASS: join(this.directory, "askpass"),
+      NO_PROXY: "*",
+    };
+  }
+}
+
+/** Git calls this program with a question such as `Password for ...: `. */
+const ASKPASS = `#!/bin/sh
+case "$1" in
+Username*) exec cat "\${0%/*}/user" ;;
+*) exec cat "\${0%/*}/password" ;;
+esac
+`;
+
+function cannotRun(doing: string, error: unknown): ProviderError {
+  return new ProviderError(
+    "operation",
+    `${doing}: cannot run git: ${messageOf(error)}`,
+    "Install Git on this machine.",
+  );
+}
+
+function lastLines(text: string): string {
+  return text
+    .trimEnd()
+    .split(/[\n\r]+/)
+    .slice(-LAST_LINES)
+    .map(printable)
+    .join("\n");
+}

@@ -1,0 +1,88 @@
+/** What changes between two renderings of a release, for a preview. Pure. */
+import { isDeepStrictEqual } from "node:util";
+import { z } from "zod";
+import { plural } from "../../contract/plural";
+import { isWorkload, objectName } from "./manifests";
+import type { Manifest } from "./manifests";
+
+const PATHS_PER_OBJECT = 5;
+/** Of changes that neither remove nor restart anything. The others are never cut. */
+const MOST_LINES = 40;
+
+/** One line for each object. */
+export interface Changes {
+  restarted: string[];
+  removed: string[];
+  changed: string[];
+  added: string[];
+}
+
+const kept = z.object({
+  metadata: z.object({ annotations: z.object({ "helm.sh/resource-policy": z.literal("keep") }) }),
+});
+
+/** Lines have the paths of fields and never their values: any of them may come from a secret. */
+export function changesOf(before: readonly Manifest[], after: readonly Manifest[]): Changes {
+  const old = new Map(before.map((one) => [objectName(one), one]));
+  const fresh = new Map(after.map((one) => [objectName(one), one]));
+  const changes: Changes = { restarted: [], removed: [], changed: [], added: [] };
+  for (const [label, { content }] of old) {
+    if (fresh.has(label)) continue;
+    if (!kept.safeParse(content).success) changes.removed.push(`- ${label}`);
+    else changes.changed.push(`~ ${label}: leaves the release, and stays in the cluster`);
+  }
+  for (const [label, manifest] of fresh) {
+    const was = old.get(label);
+    const paths = was && pathsOf(was.content, manifest.content, "");
+    if (paths === undefined) changes.added.push(`+ ${label}`);
+    else if (paths.some((path) => restartsPods(manifest, path))) {
+      changes.restarted.push(`${changeLine(label, paths)} (its pods restart)`);
+    } else if (paths.length > 0) changes.changed.push(changeLine(label, paths));
+  }
+  return changes;
+}
+
+/** Restarts and removals come first. A long list begins with their numbers. */
+export function linesOf({ restarted, removed, changed, added }: Changes): string[] {
+  const first = [...restarted, ...removed];
+  const others = [...changed, ...added];
+  if (first.length + others.length === 0) return ["no object changes"];
+  const counts =
+    `${plural(restarted.length, "restart")}, ${plural(removed.length, "removal")}, ` +
+    `${plural(changed.length, "other change")}, ${plural(added.length, "new object")}`;
+  const more = others.length - MOST_LINES;
+  return [
+    ...(first.length + others.length > MOST_LINES ? [counts] : []),
+    ...first,
+    ...others.slice(0, MOST_LINES),
+    ...(more > 0 ? [`and ${plural(more, "more object")}`] : []),
+  ];
+}
+
+/** Rook restarts the daemons of Ceph for another image. */
+function restartsPods(manifest: Manifest, path: string): boolean {
+  if (manifest.kind === "CephCluster") return path === "spec.cephVersion.image";
+  return isWorkload(manifest) && path.startsWith("spec.template");
+}
+
+function changeLine(label: string, paths: readonly string[]): string {
+  const more = paths.length - PATHS_PER_OBJECT;
+  const shown = paths.slice(0, PATHS_PER_OBJECT).join(", ") + (more > 0 ? ` and ${more} more` : "");
+  return `~ ${label}: ${shown}`;
+}
+
+function pathsOf(before: unknown, after: unknown, path: string): string[] {
+  if (isDeepStrictEqual(before, after)) return [];
+  if (isParent(before) && isParent(after)) {
+    const keys = new Set([...Object.keys(before), ...Object.keys(after)]);
+    const under = (key: string): string =>
+      Array.isArray(after) ? `${path}[${key}]` : joined(path, key);
+    return [...keys].flatMap((key) => pathsOf(before[key], after[key], under(key)));
+  }
+  return [path];
+}
+
+const joined = (path: string, key: string): string => (path === "" ? key : `${path}.${key}`);
+
+const isParent = (value: unknown): value is Record<string, unknown> =>
+  typeof value === "object" && value !== null;

@@ -1,0 +1,264 @@
+/**
+ * The provider's access to the cluster. Each provider process has one instance. It reads the client
+ * certificate once, sends requests to any controller that answers, and shares the observed state
+ * between all resources.
+ */
+import type { Duplex } from "node:stream";
+import { isController } from "../../contract/names";
+import { callFor } from "../host/operation";
+import type { Call } from "../host/operation";
+import type { Closed } from "../../base/configSchema";
+import { Shared } from "../../base/shared";
+import { Wait, within } from "../../base/wait";
+import type { Limits } from "../../base/wait";
+import { hostNameOf } from "../../base/clusterConfig";
+import type { ClusterConfig } from "../../base/clusterConfig";
+import type { ClusterMember } from "../../contract/resources/config";
+import { findIdentity, survivorOf } from "./identity";
+import type { FoundIdentity, KnownCluster } from "./identity";
+import type { ClusterGuest } from "./k0sGuest";
+import { ApiConnection } from "../kube/connection";
+import type { ApiAnswer, ApiRequest, Endpoint, Identity } from "../kube/connection";
+import { KubeClient } from "../kube/client";
+import type { KubeApi } from "../kube/client";
+import { Controllers } from "../kube/controllers";
+import { listEtcdMembers, listNodes } from "../kube/lists";
+import { ObjectClient } from "../kube/objectClient";
+import type { ObjectApi } from "../kube/objectClient";
+import type { PodPort } from "../kube/portForward";
+import type { EtcdMember } from "../kube/objects";
+import { membersOf } from "./observed";
+import type { Observed } from "./observed";
+import type { ObservedMember } from "./members";
+
+const LOOK_MS = 120_000;
+/** Callers that wait for a change accept observations of at most this age. */
+const FRESH_MS = 500;
+
+export type Place = Pick<ClusterMember, "host" | "address">;
+
+/** Reaches the members. The pool of hosts implements it. */
+export interface MemberHosts {
+  guest(name: string, place: Place): ClusterGuest;
+  /** Opens a stream from the member's hypervisor to the member's address. */
+  stream(limits: Limits, place: Place, port: number): Promise<Duplex>;
+  /** Why the provider must not contact the host. Undefined if it may. */
+  closed(host: string): Closed | undefined;
+}
+
+interface Opened extends FoundIdentity {
+  controllers: Controllers;
+  connections: ApiConnection[];
+}
+
+export class ClusterAccess {
+  private readonly opened: Shared<Opened>;
+  private readonly seen: Shared<Observed>;
+  /** When the latest observation began, in milliseconds since the epoch. */
+  private lookedAt = 0;
+  private caFingerprint: string | undefined;
+
+  constructor(
+    private readonly hosts: MemberHosts,
+    readonly config: ClusterConfig,
+  ) {
+    const { name } = config;
+    this.opened = new Shared(name, LOOK_MS, (wait) => this.open(callFor(wait)));
+    this.seen = new Shared(name, LOOK_MS, (wait) => this.look(callFor(wait)));
+  }
+
+  /**
+   * Sets the recorded fingerprint of the CA. From then on, controllers with the data of another
+   * cluster are ignored. Only `K0sCluster` has the fingerprint in its state, and the engine reads
+   * it before the members.
+   */
+  bind(caFingerprint: string): void {
+    this.caFingerprint = caFingerprint;
+  }
+
+  /** The provider's client certificate. Read from a controller once, and kept only in memory. */
+  async identity(call: Call): Promise<Identity> {
+    return (await this.session(call)).identity;
+  }
+
+  /** The name of the controller that the client certificate was read from. */
+  async controllerName(call: Call): Promise<string> {
+    return (await this.session(call)).controllerName;
+  }
+
+  /** A client with the limits of this call. */
+  async api(call: Limits): Promise<KubeApi> {
+    const { controllers } = await this.session(call);
+    return new KubeClient(controllers, call, () => this.forget());
+  }
+
+  /**
+   * Sends a request for objects that KubeApi does not support. Throws the same errors as KubeApi.
+   */
+  async request(call: Limits, request: ApiRequest): Promise<ApiAnswer> {
+    const { controllers } = await this.session(call);
+    return controllers.request(call, request);
+  }
+
+  /** The metrics of each API server that answers. */
+  async metrics(call: Limits): Promise<string[]> {
+    const { connections } = await this.session(call);
+    const request = { method: "GET", path: "/metrics", headers: {} };
+    const answers = await Promise.allSettled(connections.map((one) => one.request(call, request)));
+    return answers.flatMap((one) => (one.status === "fulfilled" ? [one.value.body] : []));
+  }
+
+  /** A stream to a port of a pod, through the API. */
+  async forward(call: Limits, target: PodPort): Promise<Duplex> {
+    const { controllers } = await this.session(call);
+    return controllers.forward(call, target);
+  }
+
+  /** Objects of any kind, with the limits of this call. */
+  objects(call: Limits): ObjectApi {
+    return new ObjectClient(this, call);
+  }
+
+  /** A TCP stream to the API of a controller that answers. */
+  async stream(call: Limits): Promise<Duplex> {
+    const { controllers } = await this.session(call);
+    return controllers.open(call);
+  }
+
+  /** The nodes and the etcd members. All resources share one result until `forget` is called. */
+  observe(call: Limits): Promise<Observed> {
+    return this.seen.join(new Wait(this.config.name, call));
+  }
+
+  /** Reads the cluster again. Callers that wait at the same time share one read. */
+  observeAgain(call: Limits): Promise<Observed> {
+    if (Date.now() - this.lookedAt > FRESH_MS) this.forget();
+    return this.observe(call);
+  }
+
+  /** All members, from the same observation. */
+  async members(call: Limits): Promise<ObservedMember[]> {
+    const observed = await this.observe(call);
+    return membersOf(this.config, observed, (host) => this.hosts.closed(host));
+  }
+
+  /** Drops the observation. Must be called after a change that did not go through `api`. */
+  forget(): void {
+    this.seen.forget();
+  }
+
+  guest(name: string, place: Place): ClusterGuest {
+    return this.hosts.guest(name, place);
+  }
+
+  /** Returns a controller whose API answers, to run k0s commands there. Never returns `except`. */
+  survivor(call: Call, except: string): Promise<ClusterGuest> {
+    const others = this.controllers().filter(([name]) => name !== except);
+    const guests = others.map(([name, member]) => this.guest(name, member));
+    return survivorOf(call, this.known(), guests);
+  }
+
+  close(): void {
+    void this.opened.peek()?.then(
+      ({ controllers }) => controllers.close(),
+      () => undefined,
+    );
+  }
+
+  private session(call: Limits): Promise<Opened> {
+    return this.opened.join(new Wait(this.config.name, call));
+  }
+
+  private known(): KnownCluster {
+    return { name: this.config.name, caFingerprint: this.caFingerprint };
+  }
+
+  private controllers(): [string, ClusterMember][] {
+    return Object.entries(this.config.members).filter(
+      ([, { role, host }]) => isController(role) && this.hosts.closed(host) === undefined,
+    );
+  }
+
+  private async open(call: Call): Promise<Opened> {
+    const guests = this.controllers().map(([name, member]) => this.guest(name, member));
+    const { identity, controllerName } = await findIdentity(call, this.known(), guests);
+    const connections = this.controllers().map(
+      ([name, member]) => new ApiConnection(this.endpointOf(name, member), identity),
+    );
+    return {
+      identity,
+      controllerName,
+      connections,
+      controllers: new Controllers(this.config.name, connections),
+    };
+  }
+
+  private endpointOf(name: string, place: Place): Endpoint {
+    const open: Endpoint["open"] = (limits, port) => this.hosts.stream(limits, place, port);
+    return { name, address: place.address, open };
+  }
+
+  /** Lists the nodes and etcd members, and asks each controller whether its API is ready. */
+  private async look(call: Call): Promise<Observed> {
+    this.lookedAt = Date.now();
+    const { identity, controllers, connections } = await this.session(call);
+    const [nodes, etcd, answering] = await Promise.all([
+      listNodes(controllers, call),
+      listEtcdMembers(controllers, call),
+      answeringOf(connections, call),
+    ]);
+    const left = this.connectionsToRemovedMembers(etcd, identity);
+    const others = await answeringOf(left, call);
+    for (const connection of left) connection.close();
+    const ours = answering.map((vm) => hostNameOf(this.config, vm));
+    return {
+      nodes: new Map(nodes.map((node) => [node.name, node])),
+      etcd: new Map(etcd.map((member) => [member.name, member])),
+      answering: new Set([...ours, ...others]),
+      certificates: new Map(
+        connections.flatMap(({ endpoint: { name }, expires }): [string, Date][] =>
+          expires === undefined ? [] : [[name, expires]],
+        ),
+      ),
+    };
+  }
+
+  /**
+   * Connections to etcd members that are not in the site. Their hypervisors are unknown, so the
+   * streams go through the hypervisor of another controller.
+   */
+  private connectionsToRemovedMembers(
+    etcd: readonly EtcdMember[],
+    identity: Identity,
+  ): ApiConnection[] {
+    const host = this.controllers()[0]?.[1].host;
+    const controllers = Object.entries(this.config.members).filter(([, one]) =>
+      isController(one.role),
+    );
+    const known = new Set(controllers.map(([vm]) => hostNameOf(this.config, vm)));
+    if (host === undefined) return [];
+    return etcd
+      .filter(({ name, isJoined }) => isJoined && !known.has(name))
+      .map(({ name, peerAddress: address }) => {
+        return new ApiConnection(this.endpointOf(name, { host, address }), identity);
+      });
+  }
+}
+
+const READY_SECONDS = 10;
+
+/** Which controllers have an API that answers. */
+async function answeringOf(connections: readonly ApiConnection[], call: Limits): Promise<string[]> {
+  const names = await Promise.all(connections.map((one) => answers(one, call)));
+  return names.flat();
+}
+
+async function answers(connection: ApiConnection, call: Limits): Promise<string[]> {
+  try {
+    const request = { method: "GET", path: "/readyz", headers: {} };
+    const { status } = await connection.request(within(call, READY_SECONDS), request);
+    return status === 200 ? [connection.endpoint.name] : [];
+  } catch {
+    return [];
+  }
+}

@@ -1,0 +1,142 @@
+/** The members of a k0s cluster, as the site wants them and as they are. Pure. */
+import type { UpdatePolicy } from "../../contract/changes/effects";
+import { isController, isWorker } from "../../contract/names";
+import type { K0sRole } from "../../contract/names";
+import type { Taint } from "../kube/objects";
+
+/** What a member runs. For the wanted state, the evaluation provides these values. */
+export interface Runs {
+  /** Hash of the machine's closure. */
+  closure: string;
+  /** Hash of the k0s unit with its configuration. k0s restarts if it changes. */
+  k0s: string;
+  /** The version of k0s: `1.36.3+k0s.2`. */
+  version: string;
+  /** Hash of the VMM's configuration. Absent: not known. */
+  hardware?: string | undefined;
+  /** The text of `restart` in the site. Absent: not known. */
+  restart?: string | undefined;
+  /** False: the site stops the VM. */
+  running?: boolean | undefined;
+  /** How the member gets a new system. Absent: live. */
+  updatePolicy?: UpdatePolicy | undefined;
+}
+
+export interface WantedMember {
+  name: string;
+  role: K0sRole;
+  /** The hypervisor. */
+  host: string;
+  runs: Runs;
+}
+
+export interface ObservedMember {
+  name: string;
+  role: K0sRole;
+  /** Only controllers that etcd lists. A learner has no vote yet. */
+  etcd?: "voter" | "learner";
+  /** A controller's API answers, a worker's node is Ready. */
+  isHealthy: boolean;
+  /** Its node is Ready, but these have not worked since its last change. Absent: all work. */
+  missingDuties?: readonly string[] | undefined;
+  /** An operator has drained its hypervisor, so it may go down at any time. */
+  isDrained?: boolean;
+  /** Its hypervisor is in maintenance. The provider does not contact controllers there. */
+  isInMaintenance?: boolean;
+  /** Its node takes no more pods. */
+  isCordoned?: boolean;
+  /** Its node takes only pods that tolerate these taints. Absent: it has none. */
+  barriers?: readonly Taint[];
+  /**
+   * A controller has lost its disk, and with it the data of its membership. Always false for
+   * workers.
+   */
+  hasLostData: boolean;
+  /** The site says that its hypervisor is gone for good. */
+  isForgotten?: boolean;
+  /** It is down because the site stops it. */
+  isStopped?: boolean;
+  /** The version of its kubelet: `v1.36.3+k0s`. Absent: it has no node. */
+  kubelet?: string;
+  /** Undefined if it is unknown. */
+  runs: Runs | undefined;
+}
+
+/** The voting members of etcd. */
+export interface Quorum {
+  voters: number;
+  healthy: number;
+}
+
+/** How many healthy voters etcd needs. */
+export function quorumSize(voters: number): number {
+  return Math.floor(voters / 2) + 1;
+}
+
+export function hasQuorum({ voters, healthy }: Quorum): boolean {
+  return voters > 0 && healthy >= quorumSize(voters);
+}
+
+export function votersOf(members: readonly ObservedMember[]): ObservedMember[] {
+  return members.filter(({ etcd }) => etcd === "voter");
+}
+
+export function quorumOf(members: readonly ObservedMember[]): Quorum {
+  const voters = votersOf(members);
+  return { voters: voters.length, healthy: voters.filter(({ isHealthy }) => isHealthy).length };
+}
+
+export function controllersOf<T extends { role: K0sRole }>(members: readonly T[]): T[] {
+  return members.filter(({ role }) => isController(role));
+}
+
+/** Members that run only workloads. */
+export function workersOf<T extends { role: K0sRole }>(members: readonly T[]): T[] {
+  return members.filter(({ role }) => !isController(role));
+}
+
+/** Whether it is healthy, and has the pod network and the storage that it had before a change. */
+export const isAvailable = ({ isHealthy, missingDuties }: ObservedMember): boolean =>
+  isHealthy && missingDuties === undefined;
+
+/** The other members whose nodes take pods now. Each pod must also tolerate their `barriers`. */
+export function openWorkers(
+  own: readonly Pick<ObservedMember, "name">[],
+  members: readonly ObservedMember[],
+): ObservedMember[] {
+  return members.filter(
+    ({ name, role, isHealthy, isCordoned }) =>
+      findMember(own, name) === undefined && isWorker(role) && isHealthy && isCordoned !== true,
+  );
+}
+
+export function namesOf(members: readonly { name: string }[]): string[] {
+  return members.map(({ name }) => name);
+}
+
+export function findMember<T extends { name: string }>(
+  members: readonly T[],
+  name: string,
+): T | undefined {
+  return members.find((member) => member.name === name);
+}
+
+/**
+ * Counts members on drained hypervisors as down, except those in `names`. Somebody works on these
+ * hypervisors, so their members may go down at any time.
+ */
+export function drainedAsDown(
+  members: readonly ObservedMember[],
+  names: readonly string[],
+): ObservedMember[] {
+  return members.map((member) =>
+    member.isDrained === true && !names.includes(member.name)
+      ? { ...member, isHealthy: false }
+      : member,
+  );
+}
+
+/** The minor version of `1.36.3+k0s.2`: 36. */
+export function minorOf(version: string): number {
+  return Number(/^v?1\.([0-9]+)(?:\.|$)/.exec(version)?.[1] ?? Number.NaN);
+}

@@ -1,0 +1,300 @@
+/** The fields of Kubernetes' objects that the provider reads. Pure. */
+import type { V1Pod, V1PodDisruptionBudget, V1LabelSelector } from "@kubernetes/client-node";
+import { z } from "zod";
+import type { Toleration } from "../../contract/names";
+import { printable } from "../../base/printable";
+
+export type Labels = Readonly<Record<string, string>>;
+
+export interface Taint {
+  key: string;
+  value: string;
+  effect: string;
+  /** Only taints that Kubernetes itself sets have this field. A patch must keep it. */
+  timeAdded?: string;
+}
+
+/** The API keeps a deleted object until its finalizers are removed. */
+export interface Deletable {
+  /** Absent: it has none. */
+  finalizers?: string[];
+  isBeingDeleted?: true;
+}
+
+const deletable = {
+  finalizers: z.array(z.string()).optional(),
+  deletionTimestamp: z.unknown().optional(),
+};
+
+function deletableOf({
+  finalizers = [],
+  deletionTimestamp,
+}: z.infer<z.ZodObject<typeof deletable>> = {}): Deletable {
+  return {
+    ...(finalizers.length > 0 && { finalizers }),
+    ...(deletionTimestamp !== undefined && { isBeingDeleted: true }),
+  };
+}
+
+export interface KubeNode extends Deletable {
+  name: string;
+  isReady: boolean;
+  /** Why the node is not Ready, as its kubelet or Kubernetes reports it. */
+  notReady?: string;
+  isUnschedulable: boolean;
+  labels: Labels;
+  annotations: Labels;
+  taints: Taint[];
+  /** IP addresses and the host name. */
+  addresses: string[];
+  /** A patch with this version fails if somebody else has changed the node. */
+  resourceVersion: string;
+  /** `v1.36.3+k0s`. */
+  version: string;
+  bootId?: string;
+  /** What worked before its last change, and does not work yet: duties.ts. Absent: nothing. */
+  missingDuties?: string[];
+}
+
+const texts = z.record(z.string(), z.string()).optional();
+const taint = z.object({
+  key: z.string(),
+  value: z.string().optional(),
+  effect: z.string(),
+  timeAdded: z.coerce.date().optional(),
+});
+export const node = z.object({
+  metadata: z
+    .object({
+      name: z.string().optional(),
+      labels: texts,
+      annotations: texts,
+      resourceVersion: z.string().optional(),
+      ...deletable,
+    })
+    .optional(),
+  spec: z
+    .object({ unschedulable: z.boolean().optional(), taints: z.array(taint).optional() })
+    .optional(),
+  status: z
+    .object({
+      conditions: z
+        .array(z.object({ type: z.string(), status: z.string(), message: z.string().optional() }))
+        .optional(),
+      addresses: z.array(z.object({ address: z.string() })).optional(),
+      nodeInfo: z.object({ kubeletVersion: z.string(), bootID: z.string().optional() }).optional(),
+    })
+    .optional(),
+});
+
+export function nodeOf({ metadata, spec, status }: z.infer<typeof node>): KubeNode {
+  const ready = status?.conditions?.find(({ type }) => type === "Ready");
+  const isReady = ready?.status === "True";
+  return {
+    name: metadata?.name ?? "",
+    isReady,
+    ...(!isReady && ready?.message !== undefined && { notReady: printable(ready.message) }),
+    isUnschedulable: spec?.unschedulable === true,
+    labels: metadata?.labels ?? {},
+    annotations: metadata?.annotations ?? {},
+    taints: (spec?.taints ?? []).map(taintOf),
+    addresses: (status?.addresses ?? []).map(({ address }) => address),
+    resourceVersion: metadata?.resourceVersion ?? "",
+    version: status?.nodeInfo?.kubeletVersion ?? "",
+    ...(status?.nodeInfo?.bootID !== undefined && { bootId: status.nodeInfo.bootID }),
+    ...deletableOf(metadata),
+  };
+}
+
+const taintOf = ({ key, value, effect, timeAdded }: z.infer<typeof taint>): Taint => ({
+  key,
+  value: value ?? "",
+  effect,
+  ...(timeAdded !== undefined && { timeAdded: timeAdded.toISOString() }),
+});
+
+/** `key=value:Effect`, or `key:Effect`. */
+export function parseTaint(text: string): Taint {
+  const [, key = "", value = "", effect = ""] = /^([^=:]+)(?:=([^:]*))?:(\w+)$/.exec(text) ?? [];
+  return { key, value, effect };
+}
+
+/**
+ * k0s's record of a controller in etcd. It exists as soon as the member votes for the first time.
+ */
+export interface EtcdMember extends Deletable {
+  name: string;
+  annotations: Labels;
+  peerAddress: string;
+  /** Hexadecimal. A member that joins again gets a new id. */
+  memberId: string;
+  isJoined: boolean;
+  /** k0s was asked to remove the member. */
+  isLeaving: boolean;
+  /** The latest message of k0s about a leave. It may be from an earlier membership. */
+  message: string;
+}
+
+/** k0s pkg/apis/etcd/v1beta1/types.go */
+const etcdMember = z.object({
+  metadata: z.object({ name: z.string(), annotations: texts, ...deletable }),
+  spec: z.object({ leave: z.boolean().default(false) }).prefault({}),
+  status: z
+    .object({
+      peerAddress: z.string().default(""),
+      memberID: z.string().default(""),
+      message: z.string().default(""),
+      conditions: z.array(z.object({ type: z.string(), status: z.string() })).default([]),
+    })
+    .prefault({}),
+});
+
+const etcdMembers = z.object({ items: z.array(etcdMember) });
+
+export function etcdMembersOf(list: unknown): EtcdMember[] {
+  return etcdMembers.parse(list).items.map(({ metadata, spec, status }) => ({
+    name: metadata.name,
+    annotations: metadata.annotations ?? {},
+    peerAddress: status.peerAddress,
+    memberId: status.memberID,
+    isJoined: status.conditions.some((one) => one.type === "Joined" && one.status === "True"),
+    isLeaving: spec.leave,
+    message: status.message,
+    ...deletableOf(metadata),
+  }));
+}
+
+/** The lowest priority of the classes system-cluster-critical and system-node-critical. */
+const SYSTEM_CRITICAL = 2_000_000_000;
+
+/** Kubernetes and Cilium set these by the state of a node, and remove them some time later. */
+const PASSING = /^node\.(kubernetes|cilium)\.io\//;
+
+/** The taints that keep pods off a node until somebody removes them. */
+export function barriersOf({ taints }: Pick<KubeNode, "taints">): Taint[] {
+  return taints.filter(({ key, effect }) => effect !== "PreferNoSchedule" && !PASSING.test(key));
+}
+
+export interface Pod {
+  namespace: string;
+  name: string;
+  uid: string;
+  labels: Labels;
+  /** Succeeded or Failed. */
+  isFinished: boolean;
+  isReady: boolean;
+  isTerminating: boolean;
+  /** The API's copy of a static pod. Only the node itself can stop that pod. */
+  isMirror: boolean;
+  isSystemCritical: boolean;
+  /** The kind of the object that creates the pod again. Undefined if there is none. */
+  controller: string | undefined;
+  /** Names of its emptyDir volumes. */
+  emptyDirs: string[];
+  tolerations: Toleration[];
+  /** It has not started. Budgets do not protect such a pod. */
+  isPending?: true;
+  /** The only node that its `nodeSelector` allows. */
+  pinnedTo?: string;
+  /** Absent: it has none. */
+  finalizers?: string[];
+}
+
+export function podOf({ metadata, spec, status }: V1Pod): Pod {
+  const pinnedTo = spec?.nodeSelector?.["kubernetes.io/hostname"];
+  const { finalizers } = deletableOf(metadata);
+  return {
+    namespace: metadata?.namespace ?? "",
+    name: metadata?.name ?? "",
+    uid: metadata?.uid ?? "",
+    labels: metadata?.labels ?? {},
+    isFinished: ["Succeeded", "Failed"].includes(status?.phase ?? ""),
+    isReady: status?.conditions?.find(({ type }) => type === "Ready")?.status === "True",
+    isTerminating: metadata?.deletionTimestamp !== undefined,
+    isMirror: metadata?.annotations?.["kubernetes.io/config.mirror"] !== undefined,
+    isSystemCritical: (spec?.priority ?? 0) >= SYSTEM_CRITICAL,
+    controller: metadata?.ownerReferences?.find((owner) => owner.controller === true)?.kind,
+    emptyDirs: (spec?.volumes ?? []).flatMap(({ name, emptyDir }) =>
+      emptyDir === undefined ? [] : [name],
+    ),
+    tolerations: (spec?.tolerations ?? []).map(({ key, operator, value, effect }) => ({
+      key: key ?? "",
+      value: operator === "Exists" ? undefined : (value ?? ""),
+      effect: effect ?? "",
+    })),
+    ...(status?.phase === "Pending" && { isPending: true }),
+    ...(pinnedTo !== undefined && { pinnedTo }),
+    ...(finalizers !== undefined && { finalizers }),
+  };
+}
+
+export interface Selector {
+  matchLabels: Labels;
+  matchExpressions: { key: string; operator: string; values: string[] }[];
+}
+
+/** A PodDisruptionBudget. */
+export interface Budget {
+  namespace: string;
+  name: string;
+  /** Undefined: the budget selects no pod. */
+  selector: Selector | undefined;
+  allowed: number;
+  healthy: number;
+  needed: number;
+  /** How many pods there should be. Absent: Kubernetes has not counted them for this budget yet. */
+  expected?: number;
+  /** An operator owns it, and may change it when a node is cordoned. Rook does. */
+  isOperated?: true;
+  /** It does not protect pods that are not ready. */
+  evictsUnready?: true;
+}
+
+export function budgetOf({ metadata, spec, status }: V1PodDisruptionBudget): Budget {
+  const isCounted = status?.observedGeneration === metadata?.generation;
+  return {
+    namespace: metadata?.namespace ?? "",
+    name: metadata?.name ?? "",
+    selector: spec?.selector && selectorOf(spec.selector),
+    allowed: status?.disruptionsAllowed ?? 0,
+    healthy: status?.currentHealthy ?? 0,
+    needed: status?.desiredHealthy ?? 0,
+    ...(isCounted && status?.expectedPods !== undefined && { expected: status.expectedPods }),
+    ...((metadata?.ownerReferences ?? []).length > 0 && { isOperated: true }),
+    ...(spec?.unhealthyPodEvictionPolicy === "AlwaysAllow" && { evictsUnready: true }),
+  };
+}
+
+function selectorOf({ matchLabels, matchExpressions }: V1LabelSelector): Selector {
+  return {
+    matchLabels: matchLabels ?? {},
+    matchExpressions: (matchExpressions ?? []).map(({ key, operator, values }) => ({
+      key,
+      operator,
+      values: values ?? [],
+    })),
+  };
+}
+
+/**
+ * Follows the rules of Kubernetes: all requirements must match, and an empty selector matches
+ * everything.
+ */
+export function selects({ matchLabels, matchExpressions }: Selector, labels: Labels): boolean {
+  return (
+    Object.entries(matchLabels).every(([key, value]) => labels[key] === value) &&
+    matchExpressions.every(({ key, operator, values }) => {
+      const value = labels[key];
+      switch (operator) {
+        case "In":
+          return value !== undefined && values.includes(value);
+        case "NotIn":
+          return value === undefined || !values.includes(value);
+        case "Exists":
+          return value !== undefined;
+        default:
+          return value === undefined;
+      }
+    })
+  );
+}

@@ -1,0 +1,151 @@
+/** Gates of the cluster itself: nodes, kinds, storage. */
+import { z } from "zod";
+import { plural } from "../../contract/plural";
+import type { KubeObject, ObjectApi } from "../kube/objectClient";
+import type { Gate, Unmet } from "./gate";
+import { isTrue } from "./reasons";
+
+const NODES = "/api/v1/nodes";
+const DEFAULT_CLASS = "storageclass.kubernetes.io/is-default-class";
+
+/** `stopped`: nodes that may be down. */
+export const nodesReady = (stopped: ReadonlySet<string>): Gate => ({
+  what: "all nodes are Ready",
+  async look(objects) {
+    const nodes = await objects.list(NODES);
+    if (nodes.length === 0) return { why: "the cluster has no nodes", about: [] };
+    const running = nodes.filter(({ metadata }) => !stopped.has(metadata.name));
+    const waiting = running.filter((node) => !isTrue(node, "Ready"));
+    if (waiting.length === 0) return undefined;
+    const about = waiting.map((object) => {
+      return { kind: "object", object: { ...object, kind: "Node" } } as const;
+    });
+    return { why: `not Ready: ${waiting.map(({ metadata }) => metadata.name).join(", ")}`, about };
+  },
+});
+
+/** How many of these nodes are not Ready. */
+export async function countDown(objects: ObjectApi, names: ReadonlySet<string>): Promise<number> {
+  const nodes = await objects.list(NODES);
+  return nodes.filter((node) => names.has(node.metadata.name) && !isTrue(node, "Ready")).length;
+}
+
+/** `name`: `helmreleases.helm.toolkit.fluxcd.io` */
+export const crdEstablished = (name: string): Gate => ({
+  what: `CRD ${name} is established`,
+  async look(objects) {
+    const path = `/apis/apiextensions.k8s.io/v1/customresourcedefinitions/${name}`;
+    const object = await objects.get(path);
+    if (object === undefined) return { why: "it does not exist", about: [] };
+    if (isTrue(object, "Established")) return undefined;
+    return { why: "the API does not serve it yet", about: [{ kind: "object", object }] };
+  },
+});
+
+const CLASSES = "/apis/storage.k8s.io/v1/storageclasses";
+const isDefault = ({ metadata }: KubeObject): boolean =>
+  metadata.annotations[DEFAULT_CLASS] === "true";
+
+/** Of several default classes, Kubernetes uses the newest. */
+export async function findDefaultClass(objects: ObjectApi): Promise<KubeObject | undefined> {
+  const created = ({ metadata }: KubeObject): number =>
+    Date.parse(String(metadata["creationTimestamp"]));
+  const classes = (await objects.list(CLASSES)).filter(isDefault);
+  return classes.sort((a, b) => created(b) - created(a))[0];
+}
+
+export const defaultStorageClass: Gate = {
+  what: "there is a default StorageClass",
+  async look(objects) {
+    const classes = await objects.list(CLASSES);
+    if (classes.some(isDefault)) return undefined;
+    const names = classes.map(({ metadata }) => metadata.name).join(", ");
+    return { why: `the cluster has ${names === "" ? "none" : `only ${names}`}`, about: [] };
+  },
+};
+
+const ROOK = "/apis/ceph.rook.io/v1/namespaces";
+
+const ceph = z.object({
+  phase: z.string().default("unknown"),
+  message: z.string().default(""),
+  observedGeneration: z.number().optional(),
+  ceph: z
+    .object({ details: z.record(z.string(), z.object({ message: z.string() })).optional() })
+    .optional(),
+});
+
+/** A CephCluster is Ready even without any OSD, and with pools that take no write. */
+export const cephReady = (
+  namespace: string,
+  name: string,
+  osds: number,
+  needsWrites = true,
+): Gate => ({
+  what: `CephCluster ${namespace}/${name} is Ready with ${plural(osds, "OSD")}`,
+  async look(objects) {
+    const object = await objects.get(`${ROOK}/${namespace}/cephclusters/${name}`);
+    if (object === undefined) return { why: "it does not exist", about: [] };
+    const about = [
+      { kind: "object", object },
+      { kind: "pods", namespace, selector: { app: "rook-ceph-osd-prepare" } },
+      { kind: "pods", namespace, selector: { app: "rook-ceph-osd" } },
+    ] as const;
+    const status = ceph.parse(object.status ?? {});
+    const phase = `it is ${status.phase}${status.message === "" ? "" : `: ${status.message}`}`;
+    if (status.phase !== "Ready") return { why: phase, about };
+    const found = await upOsds(objects.list.bind(objects), namespace);
+    if (found < osds) return { why: `${phase}, with ${plural(found, "OSD")} up`, about };
+    if (!needsWrites) return undefined;
+    if (isStale(object)) return { why: "Rook has not applied its last change yet", about };
+    return blockedWrites(objects, namespace, name);
+  },
+});
+
+/** Health checks of Ceph that mean blocked writes. Rook reports `error` if Ceph does not answer. */
+const BLOCKING = ["PG_AVAILABILITY", "OSD_FULL", "POOL_FULL", "error"];
+
+/**
+ * Why a pool takes no write. Rook makes a block pool Ready after `rbd pool init`, which writes to
+ * it (pkg/operator/ceph/pool/controller.go). Other pools show only in the health of the cluster.
+ */
+export async function blockedWrites(
+  objects: ObjectApi,
+  namespace: string,
+  name: string,
+): Promise<Unmet | undefined> {
+  const cluster = await objects.get(`${ROOK}/${namespace}/cephclusters/${name}`);
+  const checks = Object.entries(ceph.parse(cluster?.status ?? {}).ceph?.details ?? {})
+    .filter(([code]) => BLOCKING.includes(code))
+    .map(([code, { message }]) => `${code}: ${message}`);
+  const pools = (await objects.list(`${ROOK}/${namespace}/cephblockpools`)).filter(isPoolPending);
+  const reasons = [
+    ...pools.map(({ metadata }) => `CephBlockPool ${metadata.name} is not Ready`),
+    ...checks,
+  ];
+  if (reasons.length === 0) return undefined;
+  return {
+    why: `not all pools take writes (${reasons.join("; ")})`,
+    about: pools.map((object) => ({ kind: "object", object })),
+  };
+}
+
+/** After a change, the phase stays Ready until Rook begins with it. */
+function isStale({ metadata: { generation }, status }: KubeObject): boolean {
+  return (ceph.parse(status ?? {}).observedGeneration ?? generation) < generation;
+}
+
+/** Rook keeps a deleted pool as long as it has images. */
+function isPoolPending(pool: KubeObject): boolean {
+  const isReady = ceph.parse(pool.status ?? {}).phase === "Ready" && !isStale(pool);
+  return !isReady && pool.metadata["deletionTimestamp"] === undefined;
+}
+
+type List = (path: string, query: Record<string, string>) => Promise<KubeObject[]>;
+
+/** Rook runs each OSD as a Deployment of one pod. */
+async function upOsds(list: List, namespace: string): Promise<number> {
+  const labelSelector = "app=rook-ceph-osd";
+  const path = `/apis/apps/v1/namespaces/${namespace}/deployments`;
+  return (await list(path, { labelSelector })).filter((one) => isTrue(one, "Available")).length;
+}

@@ -1,0 +1,237 @@
+/** One verified SSH connection to a host, through its jump hosts. */
+import type { Duplex } from "node:stream";
+import { isDeepStrictEqual } from "node:util";
+import type { Client } from "ssh2";
+import { ProviderError, hasReason, isSilence } from "../../base/errors";
+import { Keyring } from "./authentication";
+import type { Identity } from "./authentication";
+import type { ProviderConfig } from "../../base/configSchema";
+import type { SshHop } from "../../contract/resources/config";
+import { LOGIN_TIMEOUT_MS, handshake } from "./handshake";
+import { ALLOW_FORWARDING, HOST_ADVICE, remedyFor, routesError } from "./loginErrors";
+import type { Advice } from "./loginErrors";
+import { proxyStream } from "./proxy";
+import { isSamePath, logins, refusals, routesTo } from "./routes";
+import type { Route } from "./routes";
+import { NO_KEYS, readSettings } from "./userConfig";
+import type { KeySettings } from "./userConfig";
+import { NotYet, Wait, poll } from "../../base/wait";
+import type { Attempt } from "../../base/wait";
+
+/** Until the host has proved its key. */
+const CONNECT_TIMEOUT_MS = 10_000;
+const CONNECT_ATTEMPTS = 3;
+/**
+ * For an sshd that closes connections before its greeting, because it has too many (MaxStartups)
+ * or has refused logins from this address (PerSourcePenalties).
+ */
+const BUSY_ATTEMPTS = 10;
+const LONGEST_PAUSE_MS = 2_000;
+/** RFC 4254, section 5.1. A closed port has another reason. */
+const ADMINISTRATIVELY_PROHIBITED = 1;
+
+/** Connects to `hop`. Retries transient errors, never a rejected key or a wrong host key. */
+export async function connect(
+  name: string,
+  hop: SshHop,
+  config: ProviderConfig,
+  wait: Wait,
+): Promise<Client> {
+  return poll({ signal: wait.signal, pauseMs: jitter, endsInPause: true }, ({ count }) =>
+    connectOnce({ name, hop, runsScripts: true }, config, wait).catch((error: unknown) => {
+      if (!(error instanceof ProviderError) || count >= attemptsFor(error)) throw error;
+      wait.failed("waiting to connect again", error);
+      return new NotYet(error);
+    }),
+  );
+}
+
+function attemptsFor(error: ProviderError): number {
+  if (error.reason === "busy") return BUSY_ATTEMPTS;
+  return error.reason === "unreachable" ? CONNECT_ATTEMPTS : 1;
+}
+
+/** 0.5 s to 1 s, doubled each time up to a limit. Random, so that hosts do not retry together. */
+function jitter({ count }: Attempt): number {
+  return Math.min(LONGEST_PAUSE_MS, (250 + Math.random() * 250) * 2 ** count);
+}
+
+interface Machine {
+  name: string;
+  hop: SshHop;
+  /** False for a jump host, where no command runs. */
+  runsScripts: boolean;
+}
+
+async function connectOnce(to: Machine, config: ProviderConfig, wait: Wait): Promise<Client> {
+  const { name, hop } = to;
+  if (hop.jump === undefined) return byAnyRoute(to, config, wait, undefined);
+  const via = `${name} (jump host)`;
+  const jump = await connectOnce({ name: via, hop: hop.jump, runsScripts: false }, config, wait);
+  try {
+    const through = (route: Route): Promise<Duplex> => tunnel(name, route, via, jump, wait);
+    const client = await byAnyRoute(to, config, wait, through);
+    client.on("close", () => jump.end());
+    return client;
+  } catch (error) {
+    jump.end();
+    throw error;
+  }
+}
+
+/** Each route must lead to the pinned key. The first that works is kept for this process. */
+async function byAnyRoute(
+  { name, hop, runsScripts }: Machine,
+  config: ProviderConfig,
+  wait: Wait,
+  through: ((route: Route) => Promise<Duplex>) | undefined,
+): Promise<Client> {
+  const last = logins.get(hop);
+  wait.doing = () => `reading your SSH configuration with ssh -G ${hop.address}`;
+  const routes = last === undefined ? await wait.until(routesTo(hop, config)) : [last.route];
+  const failures: { route: Route; error: ProviderError }[] = [];
+  for (const route of routes) {
+    // Another user helps only where the login was refused.
+    const closed = failures.filter(({ error }) => error.reason !== "authentication");
+    if (closed.some((failure) => isSamePath(failure.route, route))) continue;
+    const { proxy } = route;
+    const open = proxy
+      ? () => Promise.resolve(proxyStream(proxy))
+      : through && (() => through(route));
+    // A proxy has a login of its own.
+    const timeoutMs = proxy ? LOGIN_TIMEOUT_MS : CONNECT_TIMEOUT_MS;
+    const peer = { name, hostKey: hop.hostKey, route, advice: HOST_ADVICE, timeoutMs, open };
+    try {
+      const keys = new Keyring(config, route.keys, last?.identity);
+      const client = await handshake(peer, keys, wait);
+      const rootFollows = route.user !== hop.user && route !== routes.at(-1);
+      if (runsScripts && rootFollows) await requireSudo(name, route, client, wait);
+      if (keys.current !== undefined) logins.set(hop, { route, identity: keys.current });
+      return client;
+    } catch (error) {
+      if (!(error instanceof ProviderError) || wait.signal.aborted) throw error;
+      failures.push({ route, error });
+    }
+  }
+  const refused = failures.find(({ error }) => error.reason === "authentication");
+  if (refused !== undefined) refusals.set(hop, refused.route);
+  const errors = failures.map(({ error }) => error);
+  throw routesError(errors, routes[0]?.notes ?? []);
+}
+
+/** The user of `Host *` can be an ordinary account. Ends the connection if it has no sudo. */
+async function requireSudo(name: string, route: Route, client: Client, wait: Wait): Promise<void> {
+  wait.doing = () => `trying sudo as ${route.user}`;
+  const exited = new Promise<unknown>((resolve) => {
+    client.exec("sudo -n true", (error, channel) => {
+      if (error) resolve(undefined);
+      else channel.on("close", resolve).resume().stderr.resume();
+    });
+  });
+  try {
+    if ((await wait.until(exited)) === 0) return;
+    throw new ProviderError(
+      "authentication",
+      `${name}: User ${route.user} of your SSH configuration has no sudo without a password`,
+      "Allow that on the host, or set ssh.user in the site to another user.",
+    );
+  } catch (error) {
+    client.end();
+    throw error;
+  }
+}
+
+/** A guest, and the hypervisor through which it is reached. */
+export interface GuestPeer {
+  name: string;
+  hop: SshHop;
+  via: SshHop | undefined;
+  advice: Advice;
+  open: () => Promise<Duplex>;
+}
+
+/** The key that a guest of the site has accepted last. All guests have the same operator keys. */
+const guestKeys = new WeakMap<ProviderConfig, Identity>();
+
+/**
+ * Logs in to a guest with the keys for its hypervisor. Only if it refuses them, the user's
+ * configuration is read for its own address: a site can have hundreds of guests.
+ */
+export async function login(guest: GuestPeer, config: ProviderConfig, wait: Wait): Promise<Client> {
+  const { hop, via } = guest;
+  const withKeys = async (settings: KeySettings): Promise<Client> => {
+    const { address, port, user, hostKey } = hop;
+    const route = { address, port, user, keys: settings, notes: [] };
+    const keys = new Keyring(config, settings, guestKeys.get(config));
+    const peer = { ...guest, hostKey, route, timeoutMs: LOGIN_TIMEOUT_MS };
+    const client = await handshake(peer, keys, wait);
+    if (keys.current === undefined) return client;
+    guestKeys.set(config, keys.current);
+    logins.set(hop, { route, identity: keys.current });
+    return client;
+  };
+  const inherited = { ...((via && logins.get(via))?.route.keys ?? NO_KEYS), isExclusive: false };
+  try {
+    return await withKeys(inherited);
+  } catch (error) {
+    if (!hasReason(error, "authentication")) throw error;
+    const read = readSettings({ host: hop.address, user: hop.user }).catch(() => undefined);
+    const own = (await wait.until(read))?.keys;
+    if (own === undefined || isDeepStrictEqual(own, inherited)) throw error;
+    return withKeys(own);
+  }
+}
+
+/** A host that is down drops packets, so the jump host would wait for minutes. */
+async function tunnel(
+  name: string,
+  { address, port }: Route,
+  via: string,
+  jump: Client,
+  wait: Wait,
+): Promise<Duplex> {
+  const deadline = Date.now() + Math.min(CONNECT_TIMEOUT_MS, wait.millisecondsLeft());
+  const limited = new Wait(via, { deadline, signal: wait.signal });
+  wait.doing = () => limited.now();
+  try {
+    return await forward(via, jump, address, port, limited);
+  } catch (error) {
+    if (wait.signal.aborted) throw wait.over();
+    if (!isSilence(error)) throw error;
+    throw new ProviderError(
+      "unreachable",
+      `${name} (${address}:${port}): cannot be reached: ${error.what}`,
+      remedyFor(error.what, HOST_ADVICE),
+    );
+  }
+}
+
+/** A stream to `address:port`, opened by the remote end of `client`, the machine `via`. */
+export function forward(
+  via: string,
+  client: Client,
+  address: string,
+  port: number,
+  wait: Wait,
+): Promise<Duplex> {
+  wait.doing = () => `opening a tunnel to ${address}:${port}`;
+  const opened = new Promise<Duplex>((resolve, reject) => {
+    client.forwardOut("127.0.0.1", 0, address, port, (error, stream) => {
+      if (error) reject(notForwarded(via, `${address}:${port}`, error));
+      else if (wait.signal.aborted) stream.destroy();
+      else resolve(stream);
+    });
+  });
+  return wait.until(opened);
+}
+
+function notForwarded(via: string, to: string, error: Error): ProviderError {
+  if (!("reason" in error) || error.reason !== ADMINISTRATIVELY_PROHIBITED) {
+    return new ProviderError("unreachable", `${to}: ${error.message}`);
+  }
+  return new ProviderError(
+    "checks",
+    `${via}: its SSH server forbids TCP forwarding, which is required to reach ${to}`,
+    ALLOW_FORWARDING,
+  );
+}

@@ -1,0 +1,117 @@
+/** ProxyJump and ProxyCommand of the user's configuration. Both become a command of the shell. */
+import { Duplex } from "node:stream";
+import { startProgram } from "../../base/process";
+import type { SshHop } from "../../contract/resources/config";
+import { messageOf } from "../../base/errors";
+import { printable } from "../../base/printable";
+import { argumentsOf, configOptions, readSettings } from "./userConfig";
+import type { Destination, Settings } from "./userConfig";
+
+export interface Proxy {
+  /** As the user wrote it, for errors. */
+  setting: string;
+  command: string;
+}
+
+const MOST_JUMPS = 8;
+const ERROR_LENGTH = 2_000;
+const LAST_LINES = 4;
+/** Nobody can answer a question, and an unknown key is never accepted. */
+const STRICT = ["BatchMode=yes", "StrictHostKeyChecking=yes", "ControlMaster=no", "LogLevel=ERROR"];
+
+/** `pins`: the hosts of the site. Rejects if the settings cannot be followed. */
+export async function proxyOf(settings: Settings, pins: SshHop[]): Promise<Proxy | undefined> {
+  const { proxyJump, proxyCommand } = settings;
+  if (proxyJump !== undefined) {
+    const command = await jumpCommand(proxyJump.split(","), settings, pins, MOST_JUMPS);
+    return { setting: `ProxyJump ${proxyJump}`, command };
+  }
+  if (proxyCommand === undefined) return undefined;
+  if (settings.passesDescriptor) throw new Error("ProxyUseFdpass is not supported: remove it");
+  return { setting: "ProxyCommand", command: proxyCommand };
+}
+
+/** `ssh -J` would not pass our options on to the earlier jump hosts, so each gets a command. */
+async function jumpCommand(
+  jumps: string[],
+  to: Settings,
+  pins: SshHop[],
+  left: number,
+): Promise<string> {
+  const jump = parseJump(jumps.at(-1) ?? "");
+  if (left === 0) throw new Error(`ProxyJump leads in a circle through ${jump.host}`);
+  const settings = await readSettings(jump);
+  if (settings === undefined) throw new Error("ProxyJump requires the program ssh");
+  const before = jumps.length > 1 ? jumps.slice(0, -1) : settings.proxyJump?.split(",");
+  const options = [...STRICT, ...pinOptions(jump, settings, pins)];
+  if (before !== undefined) {
+    const command = await jumpCommand(before, settings, pins, left - 1);
+    options.push(`ProxyCommand=${command.replaceAll("%", "%%")}`);
+  }
+  const words = [
+    ...configOptions(),
+    ...options.flatMap((option) => ["-o", option]),
+    ...["-W", `[${to.hostName}]:${to.port}`],
+    ...argumentsOf(jump),
+  ];
+  return ["ssh", ...words.map((word) => `'${word.replaceAll("'", "'\\''")}'`)].join(" ");
+}
+
+/** A jump host that is also a host of the site must show the pinned key. */
+function pinOptions({ host }: Destination, { hostName, port }: Settings, pins: SshHop[]): string[] {
+  const pin = pins.find(
+    (one) =>
+      ([host, hostName].includes(one.address) && one.port === port) ||
+      (one.address === host && host !== hostName && one.port === 22),
+  );
+  if (pin === undefined) return [];
+  return [
+    "HostKeyAlias=pinned",
+    `KnownHostsCommand=/usr/bin/env echo pinned ${pin.hostKey}`,
+    "UserKnownHostsFile=/dev/null",
+    "GlobalKnownHostsFile=/dev/null",
+    "UpdateHostKeys=no",
+    "ControlPath=none",
+  ];
+}
+
+/** `[ssh://][USER@]HOST[:PORT]` */
+function parseJump(text: string): Destination {
+  const [, user, bracketed, plain, port] =
+    /^(?:ssh:\/\/)?(?:(.+)@)?(?:\[(.+)\]|([^:]+))(?::(\d+))?$/.exec(text) ?? [];
+  const host = bracketed ?? plain;
+  if (host === undefined) throw new Error(`ProxyJump ${text} is not [USER@]HOST[:PORT]`);
+  return { host, user, port: port === undefined ? undefined : Number(port) };
+}
+
+/** The end of a proxy's command, with what it printed. */
+export class ProxyEnded extends Error {}
+
+/** Starts the command as OpenSSH does. It ends with the stream. */
+export function proxyStream({ setting, command }: Proxy): Duplex {
+  const shell = process.env["SHELL"] ?? "";
+  const options = { output: "duplex", errorLength: ERROR_LENGTH } as const;
+  const { child, finished } = startProgram(shell || "/bin/sh", ["-c", `exec ${command}`], options);
+  const stream = new Duplex({
+    read: () => child.stdout?.resume(),
+    write: (chunk: Buffer, _, done) => child.stdin?.write(chunk, () => done()),
+    final: () => child.stdin?.end(() => stream.destroy()),
+    destroy: (error, done) => {
+      child.kill();
+      for (const pipe of child.stdio) pipe?.destroy();
+      done(error);
+    },
+  });
+  child.stdout?.on("data", (chunk: Buffer) => stream.push(chunk) || child.stdout?.pause());
+  const fail = (cause: string): Duplex =>
+    stream.destroy(new ProxyEnded(`${setting} failed: ${cause}`));
+  finished.then(
+    ({ code, stderr }) => {
+      const lines = stderr.trim().split(/\s*\n/).slice(-LAST_LINES);
+      if (code === 0) stream.on("end", () => stream.destroy()).push(null);
+      else fail(printable(lines.join("; ")) || `exit code ${code}`);
+    },
+    (error: unknown) => fail(messageOf(error)),
+  );
+  return stream;
+}

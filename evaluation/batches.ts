@@ -1,0 +1,186 @@
+/**
+ * Evaluates a list of systems with several Nix processes, within a limit of memory. The systems of
+ * one process share the work for nixpkgs, so a process continues until the memory is used up. A
+ * new process then takes the rest of its list.
+ */
+import { existsSync } from "node:fs";
+import { availableParallelism } from "node:os";
+import { dirname } from "node:path";
+import { plural } from "../contract/plural";
+import { Batch } from "./batch";
+import type { EvaluatedSystem, Outline, SystemName } from "./batch";
+import type { References, Run } from "./nix";
+import { derivationsIn } from "./output";
+
+export type { EvaluatedSystem, Outline, SystemName } from "./batch";
+
+export const MEMORY_VARIABLE = "PULUMI_MICROVM_EVALUATION_MIB";
+const DEFAULT_MIB = 3072;
+/**
+ * With half of this, a process collects garbage for each system and restarts after three. Two such
+ * processes are no faster than one: docs/performance.md#what-limits-a-cold-evaluation.
+ */
+const PROCESS_MIB = 3072;
+/** What a process can add between two measurements. */
+const MARGIN_MIB = 96;
+const MEASURE_MS = 100;
+/** Each process evaluates nixpkgs again, which is not worth it for fewer systems. */
+const SYSTEMS_PER_PROCESS = 3;
+
+export interface Limits {
+  /** For all Nix processes together. Only a single system that needs more exceeds it. */
+  memoryMiB: number;
+  cores: number;
+}
+
+/** Throws if the variable is not a size. */
+export function limitsOf(environment: NodeJS.ProcessEnv = process.env): Limits {
+  const text = environment[MEMORY_VARIABLE] ?? "";
+  if (!/^([1-9]\d*)?$/.test(text)) {
+    throw new Error(
+      `${MEMORY_VARIABLE} is ${JSON.stringify(text)}; set it to a number of MiB, such as 8192`,
+    );
+  }
+  return { memoryMiB: text === "" ? DEFAULT_MIB : Number(text), cores: availableParallelism() };
+}
+
+/** One list for each process. Neighbors stay together, because similar systems share the most. */
+export function split<T>(systems: readonly T[], { memoryMiB, cores }: Limits): T[][] {
+  const worthwhile = Math.ceil(systems.length / SYSTEMS_PER_PROCESS);
+  const count = Math.max(1, Math.min(cores, Math.floor(memoryMiB / PROCESS_MIB), worthwhile));
+  const border = (index: number): number => Math.ceil((index * systems.length) / count);
+  return Array.from({ length: count }, (_, i) => systems.slice(border(i), border(i + 1)));
+}
+
+/**
+ * Calls `onDone` once for each of the systems that the flake offers, as soon as it is evaluated.
+ * Rejects with Nix's messages, each after the name of its system. Other systems are still evaluated
+ * then, until a second one fails for the same cause.
+ */
+export async function evaluateSystems(
+  run: Run,
+  references: References,
+  systems: readonly SystemName[],
+  onDone: (system: EvaluatedSystem) => void,
+  limits: Limits = limitsOf(),
+): Promise<Outline> {
+  const queue = split(systems, limits);
+  const running = new Set<Batch>();
+  const faults = new Faults();
+  let processes = queue.length;
+  let outline: Outline | undefined;
+
+  const work = async (): Promise<void> => {
+    while (running.size < processes && !faults.isGeneral) {
+      const next = queue.shift();
+      if (next === undefined) return;
+      const late: EvaluatedSystem[] = [];
+      const batch = new Batch(next, (one) => (isWritten(one) ? onDone(one) : late.push(one)));
+      running.add(batch);
+      const message = await batch.evaluate(run, references, heapOf(limits.memoryMiB / processes));
+      running.delete(batch);
+      outline ??= batch.outline;
+      const wasCut = batch.isStopped || (message !== undefined && batch.pending.length > 0);
+      for (const system of late) {
+        if (wasCut && !isWritten(system)) queue.push([system]);
+        else onDone(system);
+      }
+      if (message !== undefined) faults.add(message, batch.outline && batch.pending.shift());
+      // Its first system did not fit beside the other processes.
+      if (batch.isStopped && batch.done === 0) processes = Math.max(1, processes - 1);
+      if (batch.pending.length > 0) queue.push(batch.pending);
+    }
+    if (faults.isGeneral) for (const batch of running) batch.stop();
+  };
+
+  await watched(Promise.all(queue.map(() => Promise.resolve().then(work))), running, limits);
+  if (outline === undefined || faults.any()) throw faults.error(queue.flat().length);
+  return outline;
+}
+
+/**
+ * Determinate Nix writes derivations in the background, so a process that is killed can lose some.
+ * A store that is not visible here cannot be checked.
+ */
+function isWritten(system: EvaluatedSystem): boolean {
+  return (derivationsIn(system) ?? []).every((one) => existsSync(one) || !existsSync(dirname(one)));
+}
+
+/** The heap that Nix fills before its first garbage collection. It needs other memory too. */
+function heapOf(shareMiB: number): number {
+  return Math.floor(Math.min(shareMiB, 2 * PROCESS_MIB) * 0.8);
+}
+
+/** Until the work ends: reports finished systems, and keeps the processes within the limit. */
+async function watched(work: Promise<unknown>, running: Set<Batch>, limits: Limits): Promise<void> {
+  const ended = work.then(() => true);
+  let timer: NodeJS.Timeout | undefined;
+  const pause = () => new Promise<false>((wake) => (timer = setTimeout(wake, MEASURE_MS, false)));
+  try {
+    while (!(await Promise.race([ended, pause()]))) {
+      const batches = [...running].filter(({ isStopped }) => !isStopped);
+      for (const batch of batches) batch.readLog();
+      const uses = batches.map(async (batch) => ({ batch, memoryMiB: await batch.memoryMiB() }));
+      toStop(await Promise.all(uses), limits.memoryMiB)?.stop();
+    }
+  } finally {
+    clearTimeout(timer);
+    for (const batch of running) batch.stop();
+  }
+}
+
+/**
+ * The batch to stop if the memory is nearly used up: the largest one that has finished a system.
+ * Otherwise the smallest one, which loses the least work, but never the only one.
+ */
+export function toStop<T extends { done: number }>(
+  uses: readonly { batch: T; memoryMiB: number }[],
+  limitMiB: number,
+): T | undefined {
+  const usedMiB = uses.reduce((sum, { memoryMiB }) => sum + memoryMiB + MARGIN_MIB, 0);
+  if (usedMiB <= limitMiB) return undefined;
+  const bySize = [...uses].sort((a, b) => b.memoryMiB - a.memoryMiB).map(({ batch }) => batch);
+  return bySize.find(({ done }) => done > 0) ?? (bySize.length > 1 ? bySize.at(-1) : undefined);
+}
+
+export class EvaluationError extends Error {
+  constructor(
+    message: string,
+    /** Nix's message for each process that has failed. */
+    readonly failures: readonly { system: SystemName | undefined; message: string }[],
+  ) {
+    super(message);
+  }
+}
+
+/** Nix's messages, one for each cause. */
+class Faults {
+  /** Whether the other systems would probably fail in the same way. */
+  isGeneral = false;
+  private readonly failures: EvaluationError["failures"][number][] = [];
+  private readonly byCause = new Map<string, { names: string[]; message: string }>();
+
+  /** Without a system, the flake itself has failed. */
+  add(message: string, system: SystemName | undefined): void {
+    this.failures.push({ system, message });
+    const cause = message.slice(Math.max(0, message.lastIndexOf("error:")));
+    const fault = this.byCause.get(cause) ?? { names: [], message };
+    this.isGeneral ||= system === undefined || this.byCause.has(cause);
+    if (system !== undefined) fault.names.push(`${system.kind}.${system.name}`);
+    this.byCause.set(cause, fault);
+  }
+
+  any(): boolean {
+    return this.byCause.size > 0;
+  }
+
+  error(skipped: number): EvaluationError {
+    const faults = [...this.byCause.values()];
+    const texts = faults.map(({ names, message }) =>
+      names.length === 0 ? message : `${names.sort().join(", ")}: ${message}`,
+    );
+    const hasNames = faults.some(({ names }) => names.length > 0);
+    const rest = hasNames && skipped > 0 ? [`Not evaluated: ${plural(skipped, "system")}.`] : [];
+    return new EvaluationError([...texts.sort(), ...rest].join("\n"), this.failures);
+  }
+}

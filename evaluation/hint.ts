@@ -1,0 +1,57 @@
+/** The remedy for an evaluation that failed, if Nix's message shows a known cause. */
+import { existsSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { decodePath } from "../site/flakePath";
+import { upward } from "../base/project";
+
+/** The words of curl and of ssh. */
+const NO_NETWORK = [
+  /unable to download '.*(resolve|connect|timeout|timed out|proxy|SSL)/i,
+  /Could not resolve host|Failed to connect to|Network is unreachable/i,
+];
+
+/** How versions of Nix name a file that the copy of a repository lacks. */
+const NO_FILE = [
+  /error: .*'(?:\/nix\/store\/[^/']+-source|«[^»]*»)?(\/[^']+)'(?:: No such file| does not exist)/,
+  /error: Path '([^']+)' in the repository .* is not tracked by Git/,
+];
+
+/** Nix's message, followed by the remedy. */
+export function withHint(flake: string, message: string): string {
+  // Warnings before the error are about other things, such as substituters and channels.
+  const error = message.slice(Math.max(0, message.search(/^\s*error:/m)));
+  const hint = NO_NETWORK.some((pattern) => pattern.test(error))
+    ? "Nix cannot download an input of the flake. Check the network and the proxy of this " +
+      "machine. `pulumi-microvm validate --no-flake` checks the site file without them."
+    : (outdatedHint(error) ?? revisionHint(error) ?? untrackedHint(flake, error));
+  return hint === undefined ? message : `${message}\n  ${hint}`;
+}
+
+const outdatedHint = (error: string): string | undefined =>
+  /site\.json has version \d+; mkSite supports/.test(error)
+    ? "The site has keys that the flake's input pulumi-microvm does not know. Update that input " +
+      "to the version of this program: docs/operations.md#upgrade-pulumi-microvm."
+    : undefined;
+
+const revisionHint = (error: string): string | undefined =>
+  /error: attribute '(rev|shortRev|revCount|dirtyRev|dirtyShortRev)' missing/.test(error)
+    ? "If this is the revision of `self`: Nix gives a commit none while the input `site` is " +
+      "overridden. Remove it, or add a default, as in `self.rev or self.dirtyRev or null`."
+    : undefined;
+
+/** Only for a file that is on the disk: `git add` does not help with a mistyped name. */
+function untrackedHint(flake: string, error: string): string | undefined {
+  const [, prefix, stated] = /^(git\+file:(?:\/\/)?)?(\/[^?#]*)/.exec(flake) ?? [];
+  const [missing] = NO_FILE.flatMap((pattern) => pattern.exec(error)?.[1] ?? []);
+  if (stated === undefined || missing === undefined) return undefined;
+  const path = resolve(prefix === undefined ? stated : decodePath(stated));
+  const root = upward(path).find((one) => existsSync(join(one, ".git")));
+  if (root === undefined) return undefined;
+  const file = missing.startsWith(`${root}/`) ? missing : join(root, missing);
+  if (!existsSync(file)) return undefined;
+  const directory = /^[\w./-]+$/.test(root) ? root : `'${root.replaceAll("'", "'\\''")}'`;
+  return (
+    `${file} exists, but Nix sees only files of the repository. If .gitignore does not list it, ` +
+    `run: git -C ${directory} add -A`
+  );
+}

@@ -1,0 +1,169 @@
+/** The Nix commands that the program runs, and how it finds programs. */
+import { accessSync, constants, realpathSync, statSync } from "node:fs";
+import { delimiter, join } from "node:path";
+import { z } from "zod";
+import { outputOf } from "../base/process";
+import { messageOf } from "../contract/errors";
+import { plural } from "../contract/plural";
+import { OUTPUT } from "./output";
+
+/** What a command has printed. */
+export interface Printed {
+  stdout: string;
+  stderr: string;
+}
+
+/** Runs a shell command on this machine. Rejects if it fails. */
+export type Run = (command: string, environment: Record<string, string>) => Promise<Printed>;
+
+/** By the plugin `command`, whose errors contain all output. Loaded only when it is needed. */
+export const runLocally: Run = async (command, environment) => {
+  const { local } = await import("@pulumi/command");
+  const { stdout, stderr } = await local.run({ command, environment, logging: "none" });
+  return { stdout, stderr };
+};
+
+/** Without a plugin, so that a pass with a cached evaluation does not start one. */
+export const runDirectly: Run = async (command, environment) => {
+  const env = { ...withoutConfiguration(process.env), ...environment };
+  return { stdout: await outputOf("/bin/sh", ["-c", command], { env }), stderr: "" };
+};
+
+/** The engine passes the stack's configuration in the environment, with secrets decrypted. */
+export function withoutConfiguration(environment: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+  const kept = Object.entries(environment).filter(([name]) => !name.startsWith("PULUMI_CONFIG"));
+  return Object.fromEntries(kept);
+}
+
+/** An executable. Its version would take a process in each pass, so size and time identify it. */
+export interface Program {
+  /** With symbolic links resolved: on NixOS a store path. */
+  file: string;
+  size: number;
+  modifiedMs: number;
+}
+
+/** The program that a shell would find by this name. */
+export function findProgram(name: string, path = process.env["PATH"] ?? ""): Program | undefined {
+  for (const directory of path.split(delimiter)) {
+    try {
+      const found = join(directory, name);
+      accessSync(found, constants.X_OK);
+      const file = realpathSync(found);
+      const status = statSync(file);
+      if (status.isFile()) return { file, size: status.size, modifiedMs: status.mtimeMs };
+    } catch {
+      continue;
+    }
+  }
+  return undefined;
+}
+
+/** Passed to the commands in the environment, so that no text of the site is in a command. */
+export interface References {
+  flake: string;
+  site: string;
+  /** A file that Nix reads instead of flake.lock. */
+  lock?: string;
+}
+
+const NIX = 'nix --extra-experimental-features "nix-command flakes"';
+const WITH_SITE =
+  '--no-write-lock-file --override-input site "$MICROVM_SITE" ' +
+  '${MICROVM_LOCK:+--reference-lock-file "$MICROVM_LOCK"}';
+
+/** The JSON of `nix flake metadata`. */
+export async function metadata(run: Run, references: References): Promise<string> {
+  const { stdout } = await run(
+    `exec ${NIX} flake metadata --json ${WITH_SITE} "$MICROVM_FLAKE"`,
+    environmentOf(references),
+  );
+  return stdout;
+}
+
+const prefetched = z.object({
+  storePath: z.string(),
+  hash: z.string(),
+});
+
+/** Copies the tree of a flake to the store. `cache` replaces Nix's own cache directory. */
+export async function prefetch(
+  run: Run,
+  flake: string,
+  cache?: string,
+): Promise<z.infer<typeof prefetched>> {
+  // Nix would download the global registry, also for a reference that needs none.
+  const words = 'flake prefetch --json --option flake-registry ""';
+  const { stdout } = await run(`exec ${NIX} ${words} "$MICROVM_FLAKE"`, {
+    MICROVM_FLAKE: flake,
+    ...(cache !== undefined && { XDG_CACHE_HOME: cache, NIX_CACHE_HOME: cache }),
+  });
+  return prefetched.parse(JSON.parse(stdout));
+}
+
+/** The store path of an input, by its entry `locked` in flake.lock. */
+export async function fetchInput(run: Run, locked: object): Promise<string> {
+  const tree = `builtins.fetchTree (${nixValue({ ...locked, dir: undefined })})`;
+  const { stdout } = await run(`exec ${NIX} eval --raw --expr "$MICROVM_INPUT"`, {
+    MICROVM_INPUT: `builtins.path { name = "source"; path = ${tree}; }`,
+  });
+  return stdout;
+}
+
+/** A Nix expression with this value. */
+export const nixValue = (value: unknown): string =>
+  `builtins.fromJSON "${JSON.stringify(value).replace(/["\\$]/g, "\\$&")}"`;
+
+export interface BatchOptions {
+  /** A Nix function of the output, without comments. It is passed as one line. */
+  apply: string;
+  /** Files that receive the messages and the process ID of Nix. */
+  log: string;
+  pid: string;
+  /** Garbage is first collected at this size, unless the user has set one. */
+  heapMiB: number;
+}
+
+/** The JSON of `apply`. The whole trace is required, because it leads to the user's module. */
+export function evaluateBatch(
+  run: Run,
+  references: References,
+  { apply, log, pid, heapMiB }: BatchOptions,
+): Promise<Printed> {
+  return run(
+    `echo $$ >"$MICROVM_PID" && exec ${NIX} eval --json --show-trace ${WITH_SITE} ` +
+      `"$MICROVM_FLAKE#${OUTPUT}" --apply "$MICROVM_APPLY" 2>"$MICROVM_LOG"`,
+    {
+      ...environmentOf(references),
+      MICROVM_APPLY: apply.replace(/\n */g, " "),
+      MICROVM_LOG: log,
+      MICROVM_PID: pid,
+      GC_INITIAL_HEAP_SIZE: process.env["GC_INITIAL_HEAP_SIZE"] ?? String(heapMiB * 1024 ** 2),
+    },
+  );
+}
+
+function environmentOf({ flake, site, lock = "" }: References): Record<string, string> {
+  return { MICROVM_FLAKE: flake, MICROVM_SITE: site, MICROVM_LOCK: lock };
+}
+
+/** The first line of the innermost error. */
+export const causeIn = (message: string): string =>
+  message.split("error:").at(-1)?.trim().split("\n")[0] ?? "";
+
+const FIRST_LINES = 60;
+const LAST_LINES = 140;
+
+/**
+ * Nix's own message without the command before it. A long trace is cut in the middle, since the
+ * error is at one end and the machine's name at the other; which one depends on Nix's version.
+ */
+export function nixMessage(error: unknown): string {
+  const message = messageOf(error);
+  const words = message.replace(/^.*?running "(?:[^"\\]|\\.)*":\n/s, "").trim();
+  const lines = words.split("\n");
+  const left = lines.length - FIRST_LINES - LAST_LINES;
+  if (left <= 0) return words;
+  const gap = `... ${plural(left, "line")} of the trace left out ...`;
+  return [...lines.slice(0, FIRST_LINES), gap, ...lines.slice(-LAST_LINES)].join("\n");
+}

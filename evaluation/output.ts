@@ -1,0 +1,157 @@
+/** The flake's output `pulumiMicrovm`, version 1: docs/nixos.md#the-flake-output. Pure. */
+import { z } from "zod";
+import { systemAccess } from "../contract/resources/systemAccess";
+import type { SiteModel } from "../site/model";
+
+export const OUTPUT = "pulumiMicrovm";
+
+/** As in `nix build --json`, since JSON cannot have a set with `outPath`. */
+const derivation = z
+  .object({ drvPath: z.string(), outputs: z.object({ out: z.string() }) })
+  .transform(({ drvPath, outputs }) => ({ drvPath, outPath: outputs.out }));
+/** Package -> version. Several versions of one package are in one text. */
+const packages = z.record(z.string(), z.string()).default({});
+/** NixOS's `warnings` of a machine. */
+const warnings = z.array(z.string()).default([]);
+/** The platform, such as `x86_64-linux`. */
+const system = z.string().optional();
+/** The k0s of a cluster member. `unit` changes exactly when an activation restarts k0s. */
+const k0s = z.object({ version: z.string(), unit: z.string(), configuration: z.string() });
+const machine = z
+  .object({
+    drvPath: z.string(),
+    outputs: z.object({ out: z.string() }),
+    toplevel: derivation,
+    closureInfo: derivation,
+    hardware: z.string(),
+    liveSwitch: z.boolean().default(false),
+    system,
+    k0s: k0s.optional(),
+    packages,
+    warnings,
+  })
+  .transform(({ drvPath, outputs, ...rest }) => ({
+    runner: { drvPath, outPath: outputs.out },
+    ...rest,
+  }));
+const hypervisor = z
+  .object({
+    drvPath: z.string(),
+    outputs: z.object({ out: z.string() }),
+    system,
+    packages,
+    bootHash: z.string().default(""),
+    bus: z.string().optional(),
+    access: systemAccess.optional(),
+    warnings,
+  })
+  .transform(({ drvPath, outputs, ...rest }) => ({
+    toplevel: { drvPath, outPath: outputs.out },
+    ...rest,
+  }));
+const output = z.object({
+  version: z.literal(1),
+  machines: z.record(z.string(), machine),
+  hypervisors: z.record(z.string(), hypervisor).default({}),
+  /** Added by the program: what Nix printed. */
+  warnings,
+});
+
+/** The derivations of one machine, each with its output. */
+export type Machine = z.infer<typeof machine>;
+/** The system of a hypervisor that this flake builds. */
+export type HypervisorSystem = z.infer<typeof hypervisor>;
+export type FlakeOutput = z.infer<typeof output>;
+
+/** The output from its JSON, or what is wrong with it. */
+export function parseOutput(text: string): FlakeOutput | { fault: string } {
+  let json: unknown;
+  try {
+    json = JSON.parse(text);
+  } catch {
+    return { fault: "nix eval did not print JSON" };
+  }
+  return outputFrom(json);
+}
+
+export function outputFrom(json: unknown): FlakeOutput | { fault: string } {
+  const parsed = output.safeParse(json);
+  if (parsed.success) return parsed.data;
+  const faults = parsed.error.issues.map((issue) => `${issue.path.join(".")}: ${issue.message}`);
+  return {
+    fault:
+      `its output ${OUTPUT} is not as documented in docs/nixos.md#the-flake-output:\n  ` +
+      faults.join("\n  "),
+  };
+}
+
+/** Every derivation that the output names. */
+export function derivationsOf({ machines, hypervisors }: FlakeOutput): string[] {
+  return [
+    ...Object.values(machines).flatMap((one) => [one.runner, one.toplevel, one.closureInfo]),
+    ...Object.values(hypervisors).map((one) => one.toplevel),
+  ].map(({ drvPath }) => drvPath);
+}
+
+/** Those of one entry. Undefined if it is not as documented. */
+export function derivationsIn(entry: { kind: string; value: unknown }): string[] | undefined {
+  const output = outputFrom({ version: 1, machines: {}, [entry.kind]: { one: entry.value } });
+  return "fault" in output ? undefined : derivationsOf(output);
+}
+
+/** Everything that the output lacks, each with its remedy. */
+export function faultsOf(output: FlakeOutput, model: SiteModel): string[] {
+  const { machines, hypervisors } = output;
+  const systems = model.hypervisors.filter(({ system }) => system !== undefined);
+  return [
+    ...missing("machines", machines, model.vms, "build each machine of site.json, as mkSite does"),
+    ...missing(
+      "hypervisors",
+      hypervisors,
+      systems,
+      "give mkSite modules.hypervisors for it, or remove `system` from the hypervisor in the site",
+    ),
+    ...faultsOfPlatforms(output, model),
+    ...faultsOfK0s(machines, model),
+  ];
+}
+
+function missing(
+  kind: string,
+  all: Record<string, unknown>,
+  wanted: { name: string }[],
+  remedy: string,
+): string[] {
+  const absent = wanted.map(({ name }) => name).filter((name) => !Object.hasOwn(all, name));
+  if (absent.length === 0) return [];
+  const has = Object.keys(all).join(", ") || "none";
+  return [`${OUTPUT}.${kind} has no ${absent.join(", ")}; it has ${has}; ${remedy}`];
+}
+
+/** A hypervisor runs only VMs of its own platform. Known only if the flake builds both. */
+function faultsOfPlatforms({ machines, hypervisors }: FlakeOutput, { vms }: SiteModel): string[] {
+  return vms.flatMap(({ name, hypervisor }): string[] => {
+    const guest = machines[name]?.system;
+    const host = hypervisors[hypervisor]?.system;
+    if (guest === undefined || host === undefined || guest === host) return [];
+    const what = `${name} is built for ${guest}, but its hypervisor ${hypervisor} is ${host}`;
+    return [`${what}; set nixpkgs.hostPlatform = "${host}" in a module of ${name}`];
+  });
+}
+
+/** The steps of a cluster depend on what k0s each member runs. */
+function faultsOfK0s(machines: FlakeOutput["machines"], { cluster, vms }: SiteModel): string[] {
+  if (cluster === undefined) return [];
+  return vms.flatMap(({ name, role }): string[] => {
+    const machine = machines[name];
+    if (role === undefined || machine === undefined) return [];
+    const version = machine.k0s?.version;
+    if (version === undefined) {
+      const what = `${name} has a role, but ${OUTPUT} has no k0s for it`;
+      return [`${what}; add ${name}.k0s, as mkSite does`];
+    }
+    if (version.startsWith(`${cluster.k0sVersion}.`)) return [];
+    const what = `${name} has k0s ${version}, but cluster.k0sVersion is ${cluster.k0sVersion}`;
+    return [`${what}; change the k0s of the flake or cluster.k0sVersion`];
+  });
+}

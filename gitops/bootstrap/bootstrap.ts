@@ -1,0 +1,232 @@
+/**
+ * What the objects of `gitops.flux.bootstrap` say about the hand-over: the root Kustomization, its
+ * GitRepository, the age key, and Gitea's administrator. Checks that they fit the site.
+ */
+import { join } from "node:path";
+import { FLUX_NAMESPACE } from "../../contract/gitops";
+import type { GitOpsModel } from "../../site/gitops/model";
+import * as pulumi from "../../components/sdk/pulumi";
+import { formatFault, locator } from "../releases/fault";
+import type { Fault } from "../releases/fault";
+import { pathOf } from "../tree/build";
+import type { Programs } from "../tree/commands";
+import { substitute } from "../tree/envsubst/evaluate";
+import { at, isTrueAt, listAt, merged, textAt } from "../tree/json";
+import { FLUX_GROUPS, dataOf, groupOf, isSame, keyOf, shown } from "../tree/objects";
+import { AGE_SECRET, FLUX_SYNC, SECRETS, SETTINGS } from "../tree/pulumiObjects";
+import { PLACEHOLDER } from "../tree/sops";
+import { statedObjects } from "./files";
+import type { StatedObject } from "./files";
+import { administratorIn, giteaOf, sourceFaults } from "./gitServer";
+import type { Administrator } from "./gitServer";
+
+export interface Bootstrap {
+  objects: StatedObject[];
+  /** Absent: Pulumi makes both. */
+  sync?: StatedSync | undefined;
+  /** The keys of the Secret with which the root Kustomization decrypts. */
+  ageKey?: string | undefined;
+  /** The name of that Secret. */
+  ageSecret?: string | undefined;
+  administrator?: Administrator | undefined;
+}
+
+/** Both are in `objects`. */
+export interface StatedSync {
+  root: StatedObject;
+  source: StatedObject;
+}
+
+interface StackSecrets {
+  ageKey?: string;
+  clusterSecrets?: object;
+  /** The stack may have either of them. */
+  areUnknown?: boolean;
+  /** As in `TreeSettings`. */
+  guessed?: Set<string> | undefined;
+}
+
+/** Settings that the site has without `gitops.settings`. */
+const DEFAULT_SETTINGS = ["CLUSTER_NAME", "API_HOST", "API_PORT"];
+
+/**
+ * Undefined if the site has no bootstrap. `directory`: the root of the repository. `path`: of the
+ * root Kustomization in it. Throws a RunError with all faults.
+ */
+export async function readBootstrap(
+  gitOps: GitOpsModel,
+  { directory, path }: { directory: string; path: string },
+  secrets: StackSecrets,
+  programs: Programs,
+): Promise<Bootstrap | undefined> {
+  const { tree, flux } = gitOps;
+  if (tree === undefined || flux?.bootstrap === undefined) return undefined;
+  const paths = flux.bootstrap.map((one) => join(tree.directory, one));
+  const { ageKey, guessed } = secrets;
+  const stated = await statedObjects({ root: directory, programs, ageKey, guessed }, paths);
+  const objects = stated.map((one) => withPlainPlace(one, stated, gitOps, path));
+  const { sync, faults } = syncIn(objects, path);
+  const all = [
+    ...objects.flatMap((one) => objectFaults(one, objects, gitOps)),
+    ...faults,
+    ...(sync
+      ? [...sourceFaults(sync.source, gitOps), ...lackFaults(sync.root, objects, secrets)]
+      : []),
+  ];
+  refuseBootstrap(directory, all);
+  const administrator = administratorIn(objects, giteaOf(gitOps).namespace);
+  return { objects, sync, ...ageKeyIn(objects, sync), administrator };
+}
+
+export function refuseBootstrap(directory: string, faults: readonly Fault[]): void {
+  if (faults.length === 0) return;
+  const lines = faults.map((fault) => formatFault(locator(directory), fault));
+  throw new pulumi.RunError(`gitops.flux.bootstrap does not fit the site:\n${lines.join("\n")}`);
+}
+
+export const isKustomization = (one: { kind: string; apiVersion: string }): boolean =>
+  one.kind === "Kustomization" && groupOf(one) === FLUX_GROUPS.kustomize;
+
+/**
+ * Flux cannot start with a variable in the path of a Kustomization or in the URL of its source.
+ * `${name}` is filled as Flux does it later. `{{ name }}` of kluctl is filled from the site.
+ */
+function withPlainPlace(
+  stated: StatedObject,
+  all: readonly StatedObject[],
+  { repository }: GitOpsModel,
+  rootPath: string,
+): StatedObject {
+  const key = isKustomization(stated) ? "path" : "url";
+  const text = textAt(stated.object, "spec", key);
+  if (key === "url" && stated.kind !== "GitRepository") return stated;
+  if (!/\$\{\w+\}|\{\{/.test(text)) return stated;
+  const maps = all.filter(({ kind, isSecret }) => kind === "ConfigMap" && !isSecret);
+  const variables = new Map(maps.flatMap(({ object }) => Object.entries(dataOf(object))));
+  const known = substitute(text, (name) => variables.get(name) ?? `\${${name}}`);
+  const [, before = "", template = "", after = ""] = PLACES[key].exec(known) ?? [];
+  const wanted = key === "path" ? rootPath : `${repository?.owner ?? ""}/${repository?.name ?? ""}`;
+  const plain = fits(template, wanted) ? `${before}${wanted}${after}` : known;
+  const object = merged(stated.object, { spec: { [key]: plain } });
+  const read = () => Promise.resolve({ object, redacted: stated.isSecret ? {} : object });
+  return { ...stated, object, read };
+}
+
+/** The second group is what the site states too. */
+const PLACES = { path: /^(\.?\/|)(.*?)(\/*)$/, url: /^(\w+:\/\/[^/]*\/)(.*?)(\.git|)$/ };
+
+function fits(template: string, text: string): boolean {
+  const parts = template.split(/\{\{.*?\}\}/).map((part) => part.replace(/\W/g, "\\$&"));
+  return new RegExp(`^${parts.join(".+")}$`).test(text);
+}
+
+/** The root Kustomization is the one that applies `path` of a GitRepository. */
+function syncIn(
+  objects: readonly StatedObject[],
+  path: string,
+): { sync?: StatedSync; faults: Fault[] } {
+  const ofGit = objects
+    .filter(isKustomization)
+    .filter(({ object }) => textAt(object, "spec", "sourceRef", "kind") === "GitRepository");
+  const root = ofGit.find(({ object }) => pathOf(object) === path);
+  if (root === undefined) {
+    const remedy = "set gitops.path to the directory that the root Kustomization applies";
+    const faults = ofGit.map((object) => {
+      const what = `it applies ${pathOf(object.object)}, but gitops.path is ${path}`;
+      return { object, path: ["spec", "path"], what, remedy };
+    });
+    return { faults: faults.length > 0 ? faults : objects.flatMap(secondOwnerFaults) };
+  }
+  const reference = at(root.object, "spec", "sourceRef");
+  const namespace = textAt(reference, "namespace") || root.namespace;
+  const key = { kind: "GitRepository", namespace, name: textAt(reference, "name") };
+  const source = objects.find((one) => isSame(one, key));
+  if (source === undefined) {
+    const what = `the bootstrap does not have its GitRepository ${namespace}/${key.name}`;
+    const remedy = "add that file to gitops.flux.bootstrap";
+    return { faults: [{ object: root, path: ["spec", "sourceRef"], what, remedy }] };
+  }
+  const faults = [root, source].flatMap((object): Fault[] => {
+    if (isTrueAt(object.object, "spec", "suspend")) {
+      const what = "it is suspended, so Flux applies nothing";
+      return [{ object, path: ["spec", "suspend"], what, remedy: "remove spec.suspend" }];
+    }
+    if (object.namespace === FLUX_NAMESPACE) return [];
+    const what = "it is not in the namespace of Flux";
+    const remedy = `write namespace: ${FLUX_NAMESPACE}`;
+    return [{ object, path: ["metadata", "namespace"], what, remedy }];
+  });
+  return { sync: { root, source }, faults };
+}
+
+/** Without a root Kustomization in the bootstrap, Pulumi makes one, and its GitRepository. */
+function secondOwnerFaults(object: StatedObject): Fault[] {
+  if (object.namespace !== FLUX_NAMESPACE || object.name !== FLUX_SYNC) return [];
+  if (isKustomization(object)) {
+    const what = "Flux would not read the Gitea of the site";
+    return [{ object, path: ["spec", "sourceRef"], what, remedy: "write kind: GitRepository" }];
+  }
+  if (object.kind !== "GitRepository") return [];
+  const what = "the bootstrap does not have the root Kustomization that reads it";
+  return [{ object, path: [], what, remedy: "add that file to gitops.flux.bootstrap" }];
+}
+
+/** What the root Kustomization waits for, but only it could apply. */
+function lackFaults(
+  root: StatedObject,
+  objects: readonly StatedObject[],
+  { ageKey, clusterSecrets, areUnknown = false }: StackSecrets,
+): Fault[] {
+  const { namespace } = root;
+  const name = textAt(root.object, "spec", "decryption", "secretRef", "name");
+  const decrypting = { kind: "Secret", namespace, name };
+  const made = [
+    keyOf(SETTINGS),
+    ...(areUnknown || clusterSecrets !== undefined ? [keyOf(SECRETS)] : []),
+    ...(areUnknown || ageKey !== undefined ? [decrypting] : []),
+  ];
+  const variables = listAt(root.object, "spec", "postBuild", "substituteFrom")
+    .filter((one) => !isTrueAt(one, "optional"))
+    .map((one) => ({ kind: textAt(one, "kind"), namespace, name: textAt(one, "name") }));
+  return [...variables, ...(name === "" ? [] : [decrypting])]
+    .filter((key) => ![...objects, ...made].some((one) => isSame(one, key)))
+    .map((key) => ({
+      object: root,
+      path: ["spec", key === decrypting ? "decryption" : "postBuild"],
+      what: `it cannot start without the ${shown(key)}`,
+      remedy: "add that file to gitops.flux.bootstrap",
+    }));
+}
+
+function objectFaults(
+  object: StatedObject,
+  all: readonly StatedObject[],
+  { settings }: GitOpsModel,
+): Fault[] {
+  const first = all.find((one) => isSame(one, object));
+  if (first !== undefined && first !== object) {
+    const what = `${first.origin.file} has it too`;
+    return [{ object, path: [], what, remedy: "keep one of the two in gitops.flux.bootstrap" }];
+  }
+  const own = Object.keys(settings).filter((name) => !DEFAULT_SETTINGS.includes(name));
+  if (own.length === 0 || !isSame(object, keyOf(SETTINGS))) return [];
+  const what = "it takes the place of gitops.settings";
+  return [{ object, path: ["data"], what, remedy: `move ${own.join(", ")} from the site to here` }];
+}
+
+/** kustomize-controller imports every entry whose name ends with .agekey (ImportKeys). */
+function ageKeyIn(objects: readonly StatedObject[], sync?: StatedSync) {
+  const name = textAt(sync?.root.object, "spec", "decryption", "secretRef", "name");
+  const secrets = objects.filter(
+    (one) =>
+      one.kind === "Secret" && one.namespace === FLUX_NAMESPACE && [one.name, ""].includes(name),
+  );
+  const keysOf = ({ object }: StatedObject): string[] =>
+    Object.entries(dataOf(object))
+      .filter(([entry, key]) => entry.endsWith(".agekey") && key !== PLACEHOLDER)
+      .map(([, key]) => key);
+  const names = secrets.filter((one) => keysOf(one).length > 0).map((one) => one.name);
+  if (names.length === 0) return {};
+  const ageSecret = names.includes(AGE_SECRET) ? AGE_SECRET : names[0];
+  return { ageKey: secrets.flatMap(keysOf).join("\n"), ageSecret };
+}

@@ -1,0 +1,143 @@
+/** Gitea as the bootstrap expects it: its address, its administrator, and its webhook. */
+import { createHash } from "node:crypto";
+import { FLUX_NAMESPACE } from "../../contract/gitops";
+import type { Webhook } from "../../contract/resources/gitSeed";
+import type { GitOpsModel } from "../../site/gitops/model";
+import type { Fault } from "../releases/fault";
+import { at, isMap, listAt, mapAt, merged, textAt } from "../tree/json";
+import type { JsonMap } from "../tree/json";
+import { dataOf, groupOf, isSame } from "../tree/objects";
+import type { TreeObject } from "../tree/objects";
+import type { StatedObject } from "./files";
+
+/** The default of the chart, and the port of the pod. */
+const PORT = 3000;
+/** The Service of notification-controller for Receivers. */
+const RECEIVER_HOST = `webhook-receiver.${FLUX_NAMESPACE}.svc.cluster.local`;
+/** The types of Receivers that accept Gitea's requests. */
+const RECEIVER_TYPES = ["github", "generic"];
+
+const SERVICE_URL = /^http:\/\/([a-z0-9-]+)\.([a-z0-9-]+)(\.svc(\.cluster\.local\.?)?)?(:\d+)?\//;
+
+export interface Administrator {
+  user: string;
+  password: string;
+  /** The file that has the Secret. */
+  file: string;
+}
+
+export function giteaOf({ seeds }: GitOpsModel) {
+  const [release] = seeds.find(({ name }) => name === "gitea")?.releases ?? [];
+  const { namespace = "", releaseName = "", values } = release ?? {};
+  const port = isMap(values) ? at(values, "service", "http", "port") : undefined;
+  return { namespace, releaseName, port: typeof port === "number" ? port : undefined };
+}
+
+/** The Secret in Gitea's namespace with the entries that `existingSecret` of the chart requires. */
+export function administratorIn(
+  objects: readonly StatedObject[],
+  namespace: string,
+): Administrator | undefined {
+  const secrets = objects.filter((one) => one.kind === "Secret" && one.namespace === namespace);
+  for (const { object, origin } of secrets) {
+    const { username: user, password } = dataOf(object);
+    if (user !== undefined && password !== undefined) return { user, password, file: origin.file };
+  }
+  return undefined;
+}
+
+/** Undefined if the URL does not name the Service of a Gitea chart. */
+function addressOf(source: StatedObject) {
+  const url = textAt(source.object, "spec", "url");
+  const [start, service = "", namespace = "", , , port = ":80"] = SERVICE_URL.exec(url) ?? [];
+  if (start === undefined || !service.endsWith("-http")) return undefined;
+  const repository = url.slice(start.length).replace(/(\.git)?\/?$/, "");
+  const releaseName = service.slice(0, -"-http".length);
+  return { namespace, releaseName, port: Number(port.slice(1)), repository };
+}
+
+/** Flux must read the branch that `up` pushes. */
+export function sourceFaults(object: StatedObject, gitOps: GitOpsModel): Fault[] {
+  const { namespace, releaseName, port } = giteaOf(gitOps);
+  const repository = `${gitOps.repository?.owner ?? ""}/${gitOps.repository?.name ?? ""}`;
+  const stated = addressOf(object);
+  const path = ["spec", "url"];
+  if (stated === undefined) {
+    const host = `${releaseName}-http.${namespace}.svc.cluster.local:${port ?? PORT}`;
+    const what = "Flux would not read the Gitea of the site";
+    return [{ object, path, what, remedy: `write url: http://${host}/${repository}.git` }];
+  }
+  const ref = mapAt(object.object, "spec", "ref");
+  const pinned = ["commit", "name", "semver", "tag"].find((key) => textAt(ref, key) !== "");
+  const named = /^refs\/heads\/(.+)/.exec(textAt(ref, "name"))?.[1];
+  if (pinned !== undefined && (pinned !== "name" || named === undefined)) {
+    const remedy = `write ref: { branch: ${gitOps.branch} }`;
+    return [{ object, path: ["spec", "ref"], what: "Flux would not follow a branch", remedy }];
+  }
+  const pairs = [
+    ["gitops.seeds.gitea.namespace", namespace, stated.namespace],
+    ["gitops.seeds.gitea.releaseName", releaseName, stated.releaseName],
+    ["gitops.seeds.gitea.values.service.http.port", port ?? stated.port, stated.port],
+    ["gitops.repository", repository, stated.repository],
+    // The default of source-controller.
+    ["gitops.branch", gitOps.branch, named ?? (textAt(ref, "branch") || "master")],
+  ] as const;
+  return pairs.flatMap(([key, ofSite, ofTree]) => {
+    const what = `Flux would read from ${ofTree}, but the site has ${ofSite}`;
+    return ofSite === ofTree ? [] : [{ object, path, what, remedy: `set ${key} to ${ofTree}` }];
+  });
+}
+
+/** The site with the values of Gitea that the bootstrap needs. The site's own values win. */
+export function withGiteaValues(gitOps: GitOpsModel, source?: StatedObject): GitOpsModel {
+  const port = (source && addressOf(source)?.port) ?? PORT;
+  const needed = merged(
+    // By default, Gitea calls no address of a private network.
+    { gitea: { config: { webhook: { ALLOWED_HOST_LIST: `external,${RECEIVER_HOST}` } } } },
+    port === PORT ? {} : forwarding(port),
+  );
+  const seeds = gitOps.seeds.map((seed) => {
+    if (seed.name !== "gitea") return seed;
+    const releases = seed.releases.map(({ values, ...release }) => {
+      return { ...release, values: merged(needed, isMap(values) ? values : {}) };
+    });
+    return { ...seed, releases };
+  });
+  return { ...gitOps, seeds };
+}
+
+/** The chart's Service is headless by default, and then cannot forward another port. */
+const forwarding = (port: number): JsonMap => ({
+  service: { http: { port, clusterIP: "" } },
+  gitea: { config: { server: { HTTP_PORT: PORT } } },
+});
+
+/**
+ * The webhook for the first Receiver that reconciles the GitRepository `source`. Its path is as in
+ * notification-controller (GetWebhookPath). Undefined if the tree does not have its token.
+ */
+export async function webhookIn(
+  objects: readonly TreeObject[],
+  source: string,
+): Promise<Webhook | undefined> {
+  const receivers = objects.filter(
+    (one) => one.kind === "Receiver" && groupOf(one) === "notification.toolkit.fluxcd.io",
+  );
+  for (const { namespace, name, read } of receivers) {
+    const spec = mapAt((await read()).object, "spec");
+    const isForSource = listAt(spec, "resources").some(
+      (one) =>
+        textAt(one, "kind") === "GitRepository" &&
+        [source, "*"].includes(textAt(one, "name")) &&
+        (textAt(one, "namespace") || namespace) === FLUX_NAMESPACE,
+    );
+    if (!isForSource || !RECEIVER_TYPES.includes(textAt(spec, "type"))) continue;
+    const key = { kind: "Secret", namespace, name: textAt(spec, "secretRef", "name") };
+    const secret = await objects.find((one) => isSame(one, key))?.read();
+    const token = secret && dataOf(secret.object)["token"];
+    if (token === undefined) continue;
+    const digest = createHash("sha256").update(`${token}${name}${namespace}`).digest("hex");
+    return { url: `http://${RECEIVER_HOST}/hook/${digest}`, token };
+  }
+  return undefined;
+}

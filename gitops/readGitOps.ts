@@ -1,0 +1,317 @@
+/** Reads the GitOps tree of a site once per pass, before any resource is registered. */
+import { join, relative } from "node:path";
+import * as pulumi from "../components/sdk/pulumi";
+import type { GitOpsModel, TreeModel } from "../site/gitops/model";
+import type { Webhook } from "../contract/resources/gitSeed";
+import { readBootstrap } from "./bootstrap/bootstrap";
+import type { Bootstrap } from "./bootstrap/bootstrap";
+import { webhookIn, withGiteaValues } from "./bootstrap/gitServer";
+import type { Disks } from "./releases/cephDisks";
+import { formatFault, locator } from "./releases/fault";
+import { isInstalled } from "../components/gitops/installed";
+import { readSeeds } from "./releases/seeds";
+import type { ReadSeed, SeedsReading, TreeContext } from "./releases/seeds";
+import { conflictFaults } from "./releases/conflicts";
+import { repositoryRoot } from "./tree/artifact";
+import { CommandError, PROGRAMS } from "./tree/commands";
+import type { Programs } from "./tree/commands";
+import { isUnavailable } from "./tree/inputs";
+import { withinLimits } from "./tree/kustomize";
+import { LimitError } from "./tree/limits";
+import { sourceKeyOf } from "./tree/sources";
+import { withTree } from "./tree/tree";
+import { assumptions, unreadSuffix, unreadWarnings } from "./tree/unread";
+import type { Tree, Unread } from "./tree/walk";
+import { pathOf } from "./tree/build";
+import { textAt, textsAt } from "./tree/json";
+import { FLUX_GROUPS, groupOf, isSame } from "./tree/objects";
+import { AGE_SECRET, FLUX_NAMESPACE, FLUX_SYNC } from "./tree/pulumiObjects";
+import type { ObjectKey } from "./tree/objects";
+
+/** `siteFile` gives positions to faults. A model that a program has made has none. */
+export type StatedGitOps = GitOpsModel & { siteFile?: string | undefined };
+
+/** From the stack's secrets. */
+export interface GitOpsSecrets {
+  ageKey?: string;
+  /** Data of the Secret flux-system/cluster-secrets. */
+  clusterSecrets?: Readonly<Record<string, string>>;
+  /** The stack is not available, so it may have either of them. */
+  areUnknown?: boolean;
+}
+
+/** Who reads the tree: the program, or `validate`. */
+export interface Reader {
+  warn: (text: string) => void;
+  /** Remote bases are not fetched, and a program or a key that the machine lacks is no fault. */
+  isOffline: boolean;
+  /** Whether the stack has this Helm release. Undefined: unknown. */
+  isInstalled?: (release: string) => Promise<boolean | undefined>;
+}
+
+const PROGRAM: Reader = {
+  warn: (text) => void pulumi.log.warn(text),
+  isOffline: false,
+  isInstalled,
+};
+
+/** The repository that the tree is in. */
+export interface TreeRepository {
+  /** The repository's root, or the tree's root if the tree is in no Git repository. */
+  directory: string;
+  /** `path` of the root Kustomization, relative to the root. */
+  path: string;
+}
+
+export interface GitOpsReading {
+  seeds: ReadSeed[];
+  /** Absent: the site has no tree. */
+  repository?: TreeRepository;
+  /** Paths of the repository that were read. */
+  paths?: string[];
+  /** As in `GitSeedArgs`. */
+  notApplied?: string[] | undefined;
+  bootstrap?: (Bootstrap & { isRootInTree: boolean }) | undefined;
+  webhook?: Webhook | undefined;
+}
+
+/**
+ * Logs what Flux could not apply. Throws a RunError with everything that is refused, except what
+ * matters only until Flux has a release: the provider refuses that.
+ */
+export async function readGitOps(
+  gitOps: StatedGitOps,
+  disks: Disks,
+  secrets: GitOpsSecrets = {},
+  programs: Programs = PROGRAMS,
+  reader: Reader = PROGRAM,
+): Promise<GitOpsReading> {
+  const { warn, isOffline } = reader;
+  const { tree, settings, siteFile } = gitOps;
+  if (tree === undefined) {
+    const read = await readSeeds(gitOps.seeds, undefined, disks, siteFile);
+    return { seeds: await required(read, reader) };
+  }
+  const repository = repositoryOf(tree);
+  const { directory, path } = repository;
+  const kustomize = withinLimits(programs.kustomize, isOffline);
+  const guessed = isOffline ? new Set<string>() : undefined;
+  const keys = { ...secrets, guessed };
+  const bootstrap = await readBootstrap(gitOps, repository, keys, { ...programs, kustomize });
+  const sync = bootstrap?.sync;
+  const ageKey = bootstrap?.ageKey ?? secrets.ageKey;
+  const isKeyGuessed = guessed !== undefined && guessed.size > 0;
+  const wanted = bootstrap ? withGiteaValues(gitOps, sync?.source) : gitOps;
+  const beside = {
+    settings,
+    isOffline,
+    guessed,
+    areSecretsUnknown: secrets.areUnknown,
+    repository: gitOps.repository && `${gitOps.repository.owner}/${gitOps.repository.name}`,
+    branch: gitOps.branch,
+    ...(secrets.clusterSecrets !== undefined && { secrets: secrets.clusterSecrets }),
+    ...(ageKey !== undefined && { ageKey }),
+    ...(bootstrap && { stated: bootstrap.objects }),
+    ...(sync && { root: sync.root.object }),
+  };
+  const use = async (read: Tree) => {
+    const { objects } = read;
+    const source = sync?.source.name ?? FLUX_SYNC;
+    const others = read.repositories;
+    const context = {
+      tree: read,
+      objects,
+      source,
+      others,
+      root: directory,
+      locate: locator(directory),
+    };
+    const seeds = await seedsIn(context, { ...wanted, siteFile }, disks);
+    const conflicts = await conflictFaults(context, gitOps, secrets, seeds.seeds, bootstrap);
+    // Several Kustomizations can apply the same file.
+    const faults = [...new Set([...seeds.faults, ...conflicts])];
+    // The remedy of a conflict may also be that of a missing source.
+    for (const text of assumptions(read, gitOps.flux !== undefined && conflicts.length === 0)) {
+      warn(text);
+    }
+    const mayHaveKey = ageKey !== undefined || secrets.areUnknown === true || isKeyGuessed;
+    if (gitOps.flux !== undefined && !mayHaveKey) {
+      for (const text of await keysMissing(context)) warn(text);
+    }
+    const paths = await pathsRead(context, path, seeds.seeds);
+    const notApplied = fluxObjectsNotApplied(read, sync?.root.name);
+    const webhook = bootstrap && (await webhookIn(objects, source));
+    const isRootInTree = objects.some((one) => sync && one !== sync.root && isSame(one, sync.root));
+    return { ...seeds, faults, paths, notApplied, webhook, isRootInTree };
+  };
+  const read = await withTree(directory, path, beside, use, programs).catch((error: unknown) => {
+    if (isOffline && isUnavailable(error)) throw error;
+    if (!(error instanceof CommandError || error instanceof LimitError)) throw error;
+    throw new pulumi.RunError(`the GitOps tree ${directory} cannot be read: ${error.message}`);
+  });
+  const { paths, notApplied, webhook, isRootInTree } = read;
+  const stated = bootstrap && { bootstrap: { ...bootstrap, isRootInTree }, webhook };
+  return { seeds: await required(read, reader), repository, paths, notApplied, ...stated };
+}
+
+/** Also reports what was not read: in the error, which it may explain, or else as warnings. */
+async function seedsIn(
+  context: TreeContext,
+  { seeds, siteFile }: StatedGitOps,
+  disks: Disks,
+): Promise<SeedsReading> {
+  const { tree } = context;
+  const guesses = tree.guessed?.size ?? 0;
+  const found = await readSeeds(seeds, context, disks, siteFile);
+  // A placeholder in a variable can make a Kustomization fail.
+  const isDoubtful = (one: Unread): boolean => one.isUnavailable ?? (one.isFault && guesses > 0);
+  const isPartial = (tree.guessed?.size ?? 0) > guesses || tree.unread.some(isDoubtful);
+  const read = isPartial ? asWarnings(found) : found;
+  const last = read.faults.slice(-1).map((fault) => `${fault}${unreadSuffix(tree)}`);
+  const unread = last.length === 0 ? unreadWarnings(tree) : [];
+  const warnings = [...unread, ...read.warnings];
+  return { ...read, faults: [...read.faults.slice(0, -1), ...last], warnings };
+}
+
+/** For `validate`, if it lacks a part of the tree or a secret that a preview has. */
+function asWarnings(read: SeedsReading): SeedsReading {
+  const { seeds, faults, untilAdopted, warnings } = read;
+  const all = [...faults, ...untilAdopted, ...read.unlessInstalled.map(({ fault }) => fault)];
+  const doubts = all.map((fault) => `a preview may refuse this: ${fault}`);
+  for (const { release } of seeds.flatMap(({ releases }) => releases)) {
+    delete release.adopter?.faults;
+  }
+  return {
+    seeds,
+    faults: [],
+    untilAdopted: [],
+    unlessInstalled: [],
+    warnings: [...warnings, ...doubts],
+  };
+}
+
+export function repositoryOf({ directory, path }: TreeModel): TreeRepository {
+  const root = repositoryRoot(directory) ?? directory;
+  return { directory: root, path: relative(root, join(directory, path)) };
+}
+
+async function required(read: SeedsReading, reader: Reader): Promise<ReadSeed[]> {
+  const { seeds, untilAdopted } = read;
+  const faults = [...read.faults];
+  for (const warning of read.warnings) reader.warn(warning);
+  // A Ceph that runs may work nevertheless: an OSD keeps its zone, and outlasts a new taint.
+  for (const { release, fault } of read.unlessInstalled) {
+    if ((await reader.isInstalled?.(release)) === false) faults.push(fault);
+    else reader.warn(fault);
+  }
+  if (faults.length === 0) return seeds;
+  const more = ["Also, unless Flux has the release already:", ...untilAdopted];
+  const all = untilAdopted.length === 0 ? faults : [...faults, ...more];
+  throw new pulumi.RunError(`the GitOps tree cannot be seeded:\n${all.join("\n")}`);
+}
+
+// Which paths of the repository are read for a site. An `up` installs what is there, but pushes the
+// commit, so they must be committed.
+
+/** Relative to the root. `path`: the root Kustomization's path. */
+async function pathsRead(
+  { tree: { objects, unread, copied = [] } }: TreeContext,
+  path: string,
+  seeds: readonly ReadSeed[],
+): Promise<string[]> {
+  const skipped = unread.filter(({ isFault }) => !isFault).map((one) => one.kustomization);
+  const followed = objects.filter(
+    (one) =>
+      one.kind === "Kustomization" &&
+      groupOf(one) === FLUX_GROUPS.kustomize &&
+      !skipped.includes(`${one.namespace}/${one.name}`),
+  );
+  const built = followed.map(async ({ read }) => {
+    const { object } = await read();
+    if (sourceKeyOf(object).kind !== "GitRepository") return [];
+    const directory = pathOf(object);
+    return [directory, ...textsAt(object, "spec", "components").map((one) => join(directory, one))];
+  });
+  const ofCharts = seeds.flatMap(({ releases }) => releases.flatMap(({ paths }) => paths ?? []));
+  return [...new Set([path, ...(await Promise.all(built)).flat(), ...copied, ...ofCharts])];
+}
+
+// Finds out which of Flux's own objects the root Kustomization applies. If one of them leaves the
+// root Kustomization, Flux deletes it, and with it itself or everything that it manages. Pure.
+
+interface FluxObject extends ObjectKey {
+  /** In the API. */
+  path: string;
+}
+
+const definition = (name: string): FluxObject => ({
+  kind: "CustomResourceDefinition",
+  namespace: "",
+  name,
+  path: `/apis/apiextensions.k8s.io/v1/customresourcedefinitions/${name}`,
+});
+
+/** Flux's own objects, from `flux install` or from the flux-operator. */
+const FLUX_OBJECTS: readonly FluxObject[] = [
+  {
+    kind: "Namespace",
+    namespace: "",
+    name: FLUX_NAMESPACE,
+    path: `/api/v1/namespaces/${FLUX_NAMESPACE}`,
+  },
+  definition("kustomizations.kustomize.toolkit.fluxcd.io"),
+  definition("helmreleases.helm.toolkit.fluxcd.io"),
+  {
+    kind: "Deployment",
+    namespace: FLUX_NAMESPACE,
+    name: "kustomize-controller",
+    path: `/apis/apps/v1/namespaces/${FLUX_NAMESPACE}/deployments/kustomize-controller`,
+  },
+  definition("fluxinstances.fluxcd.controlplane.io"),
+  {
+    kind: "FluxInstance",
+    namespace: FLUX_NAMESPACE,
+    name: "flux",
+    path: `/apis/fluxcd.controlplane.io/v1/namespaces/${FLUX_NAMESPACE}/fluxinstances/flux`,
+  },
+];
+
+/**
+ * API paths of the objects that the root Kustomization does not contain. Undefined if it cannot be
+ * read. An object that has moved to another Kustomization is among them, because the root one can
+ * delete it before the other one applies it.
+ */
+export function fluxObjectsNotApplied(
+  { objects, excluded, unread }: Tree,
+  rootName = FLUX_SYNC,
+): string[] | undefined {
+  const root = `${FLUX_NAMESPACE}/${rootName}`;
+  if (unread.some(({ kustomization }) => kustomization === root)) return undefined;
+  const applied = objects.filter(({ origin }) => origin.kustomization === root);
+  const kept = [...applied, ...excluded];
+  const missing = FLUX_OBJECTS.filter((own) => !kept.some((one) => isSame(own, one)));
+  return missing.map(({ path }) => path);
+}
+
+// Kustomizations that decrypt with the Secret sops-age, which Pulumi makes from `ageKey`.
+// kustomize-controller fails without it, also if nothing is encrypted (decryptor.go, ImportKeys).
+
+const PATH = ["spec", "decryption", "secretRef", "name"];
+
+/** For a stack without `ageKey`. Others may have made the Secret, so this is not a fault. */
+async function keysMissing({ tree, locate }: TreeContext): Promise<string[]> {
+  const all = tree.objects.filter(
+    (one) => groupOf(one) === FLUX_GROUPS.kustomize && one.namespace === FLUX_NAMESPACE,
+  );
+  const faults = await Promise.all(
+    all.map(async (object): Promise<string[]> => {
+      if (textAt((await object.read()).object, ...PATH) !== AGE_SECRET) return [];
+      const what =
+        `Flux can apply it only if somebody makes the Secret ${AGE_SECRET}: ` +
+        "the stack has no ageKey";
+      const remedy = "run pulumi config set --secret ageKey, or remove spec.decryption";
+      return [formatFault(locate, { object, path: PATH, what, remedy })];
+    }),
+  );
+  return faults.flat();
+}

@@ -1,0 +1,58 @@
+/** Whether the Ceph of a release can work on the VMs of the site. Pure. */
+import { chartName } from "../../../contract/gitops";
+import type { SeedChart } from "../../../contract/gitops";
+import { isTrueAt, listAt, merged } from "../../tree/json";
+import type { JsonMap } from "../../tree/json";
+import { SPEC } from "../cephDisks";
+import type { Disks } from "../cephDisks";
+import type { Misfit } from "../fault";
+import { daemonMisfits, storageOf, workersOf } from "./nodes";
+import { poolMisfits } from "./pools";
+import { labelMisfits } from "./topology";
+
+const ROOKS_CHART = /^(https:\/\/charts\.rook\.io|oci:\/\/ghcr\.io\/rook)\//;
+const THREE = { replicated: { size: 3 } };
+
+/** rook deploy/charts/rook-ceph-cluster/values.yaml. A copy of the chart may have others. */
+const DEFAULTS: JsonMap = {
+  [SPEC]: {
+    mon: { count: 3, allowMultiplePerNode: false },
+    logCollector: { enabled: true },
+    resources: {
+      mon: { requests: { cpu: "1000m", memory: "1Gi" } },
+      mgr: { requests: { cpu: "500m", memory: "512Mi" } },
+      osd: { requests: { cpu: "1000m", memory: "4Gi" } },
+      logcollector: { requests: { cpu: "100m", memory: "100Mi" } },
+    },
+  },
+  cephBlockPools: [{ name: "ceph-blockpool", spec: THREE }],
+  cephFileSystems: [{ name: "ceph-filesystem", spec: { metadataPool: THREE } }],
+  cephObjectStores: [{ name: "ceph-objectstore", spec: { metadataPool: THREE } }],
+};
+
+/** `needsAllOsds`: `up` waits for an OSD on each disk that the values name. */
+export function cephMisfits(
+  chart: SeedChart,
+  stated: JsonMap,
+  disks: Disks,
+  needsAllOsds: boolean,
+): Misfit[] {
+  const hasOtherDisks =
+    isTrueAt(stated, SPEC, "external", "enable") ||
+    listAt(stated, SPEC, "storage", "storageClassDeviceSets").length > 0;
+  if (chartName(chart) !== "rook-ceph-cluster" || hasOtherDisks) return [];
+  const isRooks = chart.kind !== "path" && ROOKS_CHART.test(chart.url);
+  const values = isRooks ? merged(DEFAULTS, stated) : stated;
+  const { usable, misfits } = storageOf(values, disks, needsAllOsds);
+  // The remedies of the nodes come first.
+  const ofPools = misfits.some(({ isFatal }) => isFatal) ? [] : poolMisfits(values, stated, usable);
+  const all = [
+    ...misfits,
+    ...daemonMisfits(values, disks),
+    ...labelMisfits(workersOf(disks)),
+    ...ofPools,
+  ];
+  // An imported cluster may have labels, nodes and OSDs that the site does not state.
+  const isImported = [...disks.values()].some(({ vm }) => vm.import && vm.role !== undefined);
+  return isImported ? all.map((one) => ({ ...one, isFatal: false })) : all;
+}

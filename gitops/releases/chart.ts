@@ -1,0 +1,279 @@
+/** The chart of a HelmRelease, from its source in the tree. */
+import { existsSync } from "node:fs";
+import { join, normalize, relative } from "node:path";
+import { messageOf } from "../../contract/errors";
+import { isOneVersion } from "../../contract/gitops";
+import type { ChartLogin } from "../../contract/resources/seed";
+import type { SeedChart } from "../../contract/gitops";
+import { FLUX_NAMESPACE, FLUX_SYNC } from "../tree/pulumiObjects";
+import { readYamlFile } from "../tree/artifact";
+import { at, isMap, isTrueAt, listAt, mapAt, merged, textAt, textsAt } from "../tree/json";
+import type { JsonMap } from "../tree/json";
+import { FLUX_GROUPS, groupOf, isSecretAt, shown } from "../tree/objects";
+import type { TreeObject } from "../tree/objects";
+import type { Fault } from "./fault";
+import { caOf, loginOf } from "./login";
+
+/** What a chart is looked up in. */
+export interface Sources {
+  objects: readonly TreeObject[];
+  /** Directory of the repository that the tree is in. */
+  root: string;
+  /** The name of its GitRepository. Default: flux-system. */
+  source?: string;
+  /** NAMESPACE/NAME of more GitRepositories that are this repository. */
+  others?: readonly string[] | undefined;
+}
+
+export type ChartResult = FoundChart | { faults: Fault[] };
+
+export interface FoundChart {
+  chart: SeedChart;
+  /** Absent: its source is public. */
+  login?: ChartLogin;
+  /** Flux appends something to its version. */
+  extendsVersion?: boolean;
+  /** What Flux adds to the default values of the chart. */
+  defaults?: JsonMap;
+  /** The paths that were read of a chart in the repository, relative to its root. */
+  paths?: string[];
+}
+
+type Refuse = (path: string[], what: string, remedy: string) => ChartResult;
+
+export async function chartOf(
+  sources: Sources,
+  release: TreeObject,
+  object: JsonMap,
+): Promise<ChartResult> {
+  const refuse: Refuse = (path, what, remedy) => ({
+    faults: [{ object: release, path: ["spec", ...path], what, remedy }],
+  });
+  const template = at(object, "spec", "chart", "spec");
+  const reference = at(object, "spec", "chartRef");
+  if ((template === undefined) === (reference === undefined)) {
+    return refuse([], "it needs either chart or chartRef", "set one of the two");
+  }
+  if (reference === undefined) {
+    return fromTemplate(sources, release.namespace, mapAt(template), ["chart", "spec"], refuse);
+  }
+  const kind = textAt(reference, "kind");
+  const found = await sourceOf(sources, release.namespace, mapAt(reference), ["chartRef"], refuse);
+  if ("faults" in found) return found;
+  if (kind === "OCIRepository") return fromOciRepository(sources, found, refuse);
+  if (kind !== "HelmChart") {
+    return refuse(["chartRef", "kind"], `charts of kind ${kind} cannot be seeded`, OTHER_SOURCE);
+  }
+  const spec = mapAt(found.object, "spec");
+  return fromTemplate(sources, found.source.namespace, spec, ["chartRef"], refuse);
+}
+
+const OTHER_SOURCE = "use a HelmRepository, an OCIRepository, or a path of this repository";
+
+/** A chart template has the same fields as the spec of a HelmChart. */
+async function fromTemplate(
+  sources: Sources,
+  namespace: string,
+  spec: JsonMap,
+  path: string[],
+  refuse: Refuse,
+): Promise<ChartResult> {
+  const reference = mapAt(spec, "sourceRef");
+  const at = [...path, "sourceRef"];
+  const name = textAt(spec, "chart");
+  const kind = textAt(reference, "kind");
+  if (kind === "GitRepository") return fromPath(sources, namespace, spec, path, refuse);
+  if (kind !== "HelmRepository") {
+    return refuse([...at, "kind"], `charts of kind ${kind} cannot be seeded`, OTHER_SOURCE);
+  }
+  if (listAt(spec, "valuesFiles").length > 0) {
+    const remedy = "move them to a ConfigMap of the tree, and name that in valuesFrom";
+    return refuse([...path, "valuesFiles"], "valuesFiles inside of the chart are not read", remedy);
+  }
+  const found = await sourceOf(sources, namespace, reference, at, refuse);
+  if ("faults" in found) return found;
+  const access = await accessTo(found, sources);
+  if ("faults" in access) return access;
+  const { ca, ...login } = access;
+  const version = textAt(spec, "version");
+  if (version === "") {
+    const remedy = `set a version of ${name}, as in 1.2.3, or a range, as in 1.x`;
+    return refuse([...path, "version"], "the chart has no version", remedy);
+  }
+  const url = textAt(found.object, "spec", "url");
+  const isOci = textAt(found.object, "spec", "type") === "oci" || url.startsWith("oci://");
+  if (!isOci) return { ...login, chart: { kind: "repository", url, name, version, ca } };
+  const whole = `${url.replace(/\/+$/, "")}/${name}`;
+  return { ...login, chart: { kind: "oci", url: whole, version, ca, ...plainHttpOf(found) } };
+}
+
+/** For an OCIRepository, Flux tries HTTPS first. Helm cannot do that. */
+const plainHttpOf = ({ object }: FoundSource): { plainHttp?: true } =>
+  isTrueAt(object, "spec", "insecure") ? { plainHttp: true } : {};
+
+/**
+ * The tag is the version: Helm writes a `+` of the version as `_`. helm-controller appends the
+ * digest to it.
+ */
+async function fromOciRepository(
+  sources: Sources,
+  found: FoundSource,
+  refuse: Refuse,
+): Promise<ChartResult> {
+  const access = await accessTo(found, sources);
+  if ("faults" in access) return access;
+  const { ca, ...login } = access;
+  const reference = mapAt(found.object, "spec", "ref");
+  const tag = textAt(reference, "tag");
+  const range = textAt(reference, "semver");
+  // Helm has neither of them.
+  const other = textAt(reference, "digest") || textAt(reference, "semverFilter");
+  const version = range || tag.replaceAll("_", "+");
+  if (other === "" && (range !== "" || isOneVersion(version))) {
+    const url = textAt(found.object, "spec", "url");
+    const chart = { kind: "oci", url, version, ca, ...plainHttpOf(found) } as const;
+    return { ...login, chart, extendsVersion: true };
+  }
+  const stated = other || tag || "no tag";
+  const what = `${shown(found.source)} has ${stated}, which is not a chart version`;
+  return refuse(["chartRef"], what, "pin spec.ref.tag there, as in 1.2.3");
+}
+
+function fromPath(
+  { root, source: own = FLUX_SYNC, others = [] }: Sources,
+  namespace: string,
+  spec: JsonMap,
+  path: string[],
+  refuse: Refuse,
+): ChartResult {
+  const reference = mapAt(spec, "sourceRef");
+  const source = `${textAt(reference, "namespace") || namespace}/${textAt(reference, "name")}`;
+  if (source !== `${FLUX_NAMESPACE}/${own}` && !others.includes(source)) {
+    const what = `its chart is in another Git repository: ${source}`;
+    return refuse([...path, "sourceRef"], what, OTHER_SOURCE);
+  }
+  const directory = join(root, normalize(`/${textAt(spec, "chart")}`));
+  const file = join(directory, "Chart.yaml");
+  if (!existsSync(file)) {
+    const remedy = "correct the path; it starts at the root of the repository";
+    return refuse([...path, "chart"], `${directory} has no Chart.yaml`, remedy);
+  }
+  const chart = readYamlFile(file);
+  if (listAt(chart, "dependencies").length > 0 && !existsSync(join(directory, "charts"))) {
+    const remedy = `commit what \`helm dependency build ${directory}\` writes`;
+    return refuse([...path, "chart"], "the chart's dependencies are not beside it", remedy);
+  }
+  const version = textAt(chart, "version");
+  const found = { kind: "path", path: directory, name: textAt(chart, "name"), version } as const;
+  // source-controller appends the commit, and a number for valuesFiles (helmchart_controller.go,
+  // buildFromTarballArtifact).
+  const extendsVersion =
+    textAt(spec, "reconcileStrategy") === "Revision" || listAt(spec, "valuesFiles").length > 0;
+  const paths = [directory, ...valuesFiles(root, spec)].map((one) => relative(root, one));
+  try {
+    return { chart: found, extendsVersion, defaults: valuesInFiles(root, directory, spec), paths };
+  } catch (error) {
+    const what = messageOf(error);
+    return refuse([...path, "valuesFiles"], what, "correct valuesFiles");
+  }
+}
+
+interface FoundSource {
+  source: TreeObject;
+  object: JsonMap;
+}
+
+async function sourceOf(
+  { objects }: Sources,
+  namespace: string,
+  reference: JsonMap,
+  path: string[],
+  refuse: Refuse,
+): Promise<FoundSource | { faults: Fault[] }> {
+  const key = {
+    kind: textAt(reference, "kind"),
+    namespace: textAt(reference, "namespace") || namespace,
+    name: textAt(reference, "name"),
+  };
+  const source = objects.find(
+    (one) =>
+      groupOf(one) === FLUX_GROUPS.source &&
+      one.kind === key.kind &&
+      one.namespace === key.namespace &&
+      one.name === key.name,
+  );
+  if (source !== undefined) {
+    const content = await source.read();
+    if (isSecretAt(content)) return { faults: [hasSecret(source)] };
+    return { source, object: content.object };
+  }
+  const result = refuse(path, `${shown(key)} is not in the tree`, "add it, or correct the name");
+  return "faults" in result ? result : { faults: [] };
+}
+
+/** The URL of a chart is plain in the state and in the arguments of Helm. */
+function hasSecret(object: TreeObject): Fault {
+  return {
+    object,
+    path: ["spec", "url"],
+    what: "a part of it comes from a Secret, and the URL of a chart is not kept secret",
+    remedy: "use a public source, and gitops.settings of the site for its variables",
+  };
+}
+
+/** Helm needs the same login and the same CA, before Flux has them. */
+async function accessTo(
+  { source, object }: FoundSource,
+  { objects }: Sources,
+): Promise<(Pick<FoundChart, "login"> & { ca: string | undefined }) | { faults: Fault[] }> {
+  const refused = (key: string, what: string, remedy: string): { faults: Fault[] } => ({
+    faults: [{ object: source, path: ["spec", key], what, remedy }],
+  });
+  if (!["", "generic"].includes(textAt(object, "spec", "provider"))) {
+    const remedy = "use secretRef or a path of this repository, or skip the seed";
+    return refused("provider", "charts behind a cloud's login cannot be seeded", remedy);
+  }
+  let ca: string | undefined;
+  try {
+    ca = await caOf(source, object, objects);
+  } catch (error) {
+    return refused("certSecretRef", messageOf(error), "correct certSecretRef, or skip the seed");
+  }
+  try {
+    const login = await loginOf(source, object, objects);
+    return { ca, ...(login && { login }) };
+  } catch (error) {
+    return refused("secretRef", messageOf(error), "add it, or correct secretRef");
+  }
+}
+
+// `valuesFiles` of a chart in a path of the repository: mergeFileValues of source-controller
+// (internal/helm/chart/builder_local.go).
+
+const valuesFiles = (root: string, spec: JsonMap): string[] =>
+  textsAt(spec, "valuesFiles").map((file) => join(root, normalize(`/${file}`)));
+
+/**
+ * What the files add to the chart's own values.yaml. They start at the root of the repository, and
+ * the last one wins. Flux puts all of them in the place of values.yaml, which Helm always reads:
+ * so they must begin with it. Throws an error that says what is wrong.
+ */
+function valuesInFiles(root: string, chart: string, spec: JsonMap): JsonMap {
+  const own = join(chart, "values.yaml");
+  const files = valuesFiles(root, spec);
+  if (files.length > 0 && files[0] !== own && existsSync(own)) {
+    throw new Error(`valuesFiles does not begin with ${relative(root, own)}`);
+  }
+  const canMiss = isTrueAt(spec, "ignoreMissingValuesFiles");
+  return files
+    .filter((file) => file !== own && !(canMiss && !existsSync(file)))
+    .map(read)
+    .reduce(merged, {});
+}
+
+function read(file: string): JsonMap {
+  const values = readYamlFile(file);
+  if (values === null) return {};
+  if (!isMap(values)) throw new Error(`${file} is not a map of values`);
+  return values;
+}

@@ -1,0 +1,142 @@
+/**
+ * Finds objects that both the GitOps tree and Pulumi create. An object may have only one writer. If
+ * it is in the tree, Flux changes what Pulumi has created, and deletes the object when it leaves
+ * the tree.
+ */
+import type { SeedName } from "../../contract/gitops";
+import type { SeedRelease } from "../../contract/resources/seed";
+import type { GitOpsModel } from "../../site/gitops/model";
+import type { Bootstrap } from "../bootstrap/bootstrap";
+import {
+  AGE_SECRET,
+  FLUX_NAMESPACE,
+  FLUX_SYNC,
+  GITEA_ADMIN,
+  SECRETS,
+  SETTINGS,
+  rootKustomization,
+} from "../tree/pulumiObjects";
+import { at, textAt } from "../tree/json";
+import { isSame, keyOf } from "../tree/objects";
+import type { ObjectKey, TreeObject } from "../tree/objects";
+import { formatFault } from "./fault";
+import type { Fault } from "./fault";
+import { syncFaults } from "./fluxInstance";
+import { isHelmRelease, namesOf } from "./release";
+import type { ReadSeed, TreeContext } from "./seeds";
+
+/** The Secrets that the program creates. */
+export interface MadeSecrets {
+  ageKey?: unknown;
+  clusterSecrets?: unknown;
+}
+
+export async function conflictFaults(
+  { tree, locate }: TreeContext,
+  gitOps: GitOpsModel,
+  secrets: MadeSecrets,
+  seeds: readonly ReadSeed[],
+  bootstrap?: Bootstrap,
+): Promise<string[]> {
+  const usual = objectsOfPulumi(gitOps.flux !== undefined, secrets, seeds);
+  const made = bootstrap ? besideBootstrap(usual, bootstrap) : usual;
+  // Objects without a Kustomization belong to Pulumi.
+  const applied = tree.objects.filter(({ origin }) => origin.kustomization !== "");
+  const objects = applied.filter((one) => made.some((own) => isSame(own, one))).map(objectFault);
+  const stated = statedBy(seeds);
+  // If there are no such releases, nothing needs to be decrypted.
+  const toCompare = stated.length === 0 ? [] : applied.filter(isHelmRelease);
+  const read = await Promise.all([
+    syncFaults(gitOps.flux === undefined ? [] : applied, tree.objects),
+    ...toCompare.map((one) => releaseFaults(one, stated)),
+  ]);
+  return [...objects, ...read.flat()].map((fault) => formatFault(locate, fault));
+}
+
+type Seeds = readonly { name: SeedName; releases: { release: SeedRelease }[] }[];
+
+/** The objects that the program creates in the cluster. */
+export function objectsOfPulumi(hasFlux: boolean, secrets: MadeSecrets, seeds: Seeds): ObjectKey[] {
+  return [...(hasFlux ? forFlux(secrets) : []), ...forGitea(seeds)];
+}
+
+/**
+ * Flux may take over the objects of the bootstrap. It may also apply Gitea's namespace, which an
+ * annotation protects.
+ */
+function besideBootstrap(usual: readonly ObjectKey[], { objects, sync }: Bootstrap): ObjectKey[] {
+  const login = textAt(sync?.source.object, "spec", "secretRef", "name");
+  const others = usual.filter(({ name }) => name !== FLUX_SYNC);
+  const all = sync
+    ? [...others, { kind: "Secret", namespace: FLUX_NAMESPACE, name: login }]
+    : usual;
+  const isStated = (own: ObjectKey): boolean => objects.some((one) => isSame(one, own));
+  return all.filter(
+    (own) => own.name === GITEA_ADMIN || !(own.kind === "Namespace" || isStated(own)),
+  );
+}
+
+function forFlux({ ageKey, clusterSecrets }: MadeSecrets): ObjectKey[] {
+  const fluxKey = (kind: string, name: string): ObjectKey => {
+    return { kind, namespace: FLUX_NAMESPACE, name };
+  };
+  return [
+    fluxKey("GitRepository", FLUX_SYNC),
+    keyOf(rootKustomization("", false)),
+    fluxKey("Secret", FLUX_SYNC),
+    keyOf(SETTINGS),
+    ...(clusterSecrets === undefined ? [] : [keyOf(SECRETS)]),
+    ...(ageKey === undefined ? [] : [fluxKey("Secret", AGE_SECRET)]),
+  ];
+}
+
+function forGitea(seeds: Seeds): ObjectKey[] {
+  const gitea = seeds.find(({ name }) => name === "gitea");
+  return (gitea?.releases ?? []).flatMap(({ release: { namespace } }) => [
+    { kind: "Namespace", namespace: "", name: namespace },
+    { kind: "Secret", namespace, name: GITEA_ADMIN },
+  ]);
+}
+
+function objectFault(object: TreeObject): Fault {
+  const remedy =
+    "remove it from the tree. If Flux has applied it already, first push it with the annotation " +
+    "kustomize.toolkit.fluxcd.io/prune: disabled, or Flux deletes it";
+  return { object, path: [], what: "Pulumi makes this object, and Flux would change it", remedy };
+}
+
+interface Stated {
+  seed: SeedName;
+  release: SeedRelease;
+}
+
+/** The releases that the site defines itself, instead of the tree. */
+function statedBy(seeds: readonly ReadSeed[]): Stated[] {
+  const all = seeds.flatMap(({ name, releases }) =>
+    releases.map(({ release }) => ({ seed: name, release })),
+  );
+  return all.filter(({ release }) => release.adopter === undefined);
+}
+
+/**
+ * Refuses a HelmRelease for such a release. Flux would adopt the release with another chart or
+ * other values.
+ */
+async function releaseFaults(object: TreeObject, stated: readonly Stated[]): Promise<Fault[]> {
+  const content = (await object.read()).object;
+  // It is for another cluster.
+  if (at(content, "spec", "kubeConfig") !== undefined) return [];
+  const { releaseName, namespace } = namesOf(object, content);
+  const same = stated.find(
+    ({ release }) => release.releaseName === releaseName && release.namespace === namespace,
+  );
+  if (same === undefined) return [];
+  if (same.seed === "gitea") {
+    const what = "Gitea stays with Pulumi: Flux cannot run the Git server that it reads from";
+    return [{ object, path: [], what, remedy: "remove this HelmRelease from the tree" }];
+  }
+  const key = `gitops.seeds.${same.seed}`;
+  const what = `${key} states the chart and the values of this release too`;
+  const remedy = `name the HelmRelease there instead: ${object.namespace}/${object.name}`;
+  return [{ object, path: [], what, remedy }];
+}

@@ -1,0 +1,119 @@
+/** Says why a release cannot be seeded, and where: FILE:LINE. */
+import type { TreeObject } from "../tree/objects";
+import { shown } from "../tree/objects";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { LineCounter, isMap, isScalar, isSeq, parseAllDocuments } from "yaml";
+import { locateIn } from "../../site/load";
+import { formatIssue } from "../../site/parse/issues";
+import type { Issue, Path } from "../../site/parse/issues";
+import { shownPath } from "../../base/project";
+
+export interface Fault {
+  object: TreeObject;
+  /** The path of the faulty key in the object. */
+  path: string[];
+  what: string;
+  /** An instruction. */
+  remedy: string;
+}
+
+/** What is wrong with a value of a chart. */
+export interface ValueFault {
+  /** The path of the value, in the values of the chart. */
+  path: string[];
+  what: string;
+  /** An instruction. */
+  remedy: string;
+}
+
+export type Problem = Omit<ValueFault, "path">;
+
+/** A value that does not fit the VMs of the site. */
+export interface Misfit extends ValueFault {
+  /** A new installation certainly cannot work. */
+  isFatal: boolean;
+}
+
+/** `gitops/apps/x.yaml:12 HelmRelease a/b: what; remedy` */
+export function formatFault(locate: Locate, { object, path, what, remedy }: Fault): string {
+  return `${locate(object, ...path)} ${shown(object)}: ${what}; ${remedy}`;
+}
+
+/** Adds the place to a fault of a value. */
+export type Say = (fault: ValueFault) => string;
+
+/** For the values that the site states at `place`. */
+export const inSite =
+  (file: string | undefined, place: Path): Say =>
+  ({ path, what, remedy }) => {
+    const keys = path.map((key) => (/^\d+$/.test(key) ? Number(key) : key));
+    const issue: Issue = { path: [...place, ...keys], code: "inconsistent", what, remedy };
+    const [located] = file === undefined ? [] : locateIn(file, [issue]);
+    return formatIssue(located ?? { ...issue, file: "site" });
+  };
+
+/** Finds FILE:LINE of a path in an object. `root` is the directory of the repository. */
+export type Locate = (object: TreeObject, ...path: string[]) => string;
+
+export function locator(root: string): Locate {
+  return (object, ...path) => {
+    const { file, kustomization } = object.origin;
+    if (file === "") return `Kustomization ${kustomization}`;
+    const absolute = join(root, file);
+    const line = lineOf(readIfPossible(absolute), object, path);
+    return `${shownPath(absolute)}:${line}`;
+  };
+}
+
+/** Returns an empty text if the file cannot be read. A base may be outside of the repository. */
+function readIfPossible(file: string): string {
+  try {
+    return readFileSync(file, "utf8");
+  } catch {
+    return "";
+  }
+}
+
+/**
+ * The line of the key at the path, or of the deepest existing key above it. A value from a patch is
+ * not in the object's file. In that case, this returns the line of the object. Pure.
+ */
+function lineOf(
+  text: string,
+  { kind, name }: Pick<TreeObject, "kind" | "name">,
+  path: readonly string[],
+): number {
+  const lines = new LineCounter();
+  const documents = parseAllDocuments(text, { lineCounter: lines, logLevel: "silent" });
+  const all = (Array.isArray(documents) ? documents : []).filter(
+    (document) => isMap(document.contents) && document.get("kind") === kind,
+  );
+  const ownName = (document: (typeof all)[number]): string =>
+    String(document.getIn(["metadata", "name"]));
+  const document =
+    all.find((one) => ownName(one) === name) ??
+    // The name may have a namePrefix or nameSuffix of kustomize.
+    all.find((one) => name.includes(ownName(one))) ??
+    all[0];
+  let node: unknown = document?.contents;
+  let offset = document?.contents?.range[0] ?? 0;
+  for (const part of path) {
+    if (isSeq(node)) {
+      node = node.items[Number(part)];
+      offset = startOf(node) ?? offset;
+      continue;
+    }
+    if (!isMap(node)) break;
+    const pair = node.items.find(({ key }) => isScalar(key) && String(key.value) === part);
+    if (pair === undefined) break;
+    offset = startOf(pair.key) ?? offset;
+    node = pair.value;
+  }
+  return Math.max(1, lines.linePos(offset).line);
+}
+
+function startOf(node: unknown): number | undefined {
+  const range: unknown = isScalar(node) || isMap(node) || isSeq(node) ? node.range : undefined;
+  return Array.isArray(range) && typeof range[0] === "number" ? range[0] : undefined;
+}

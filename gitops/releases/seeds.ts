@@ -1,0 +1,305 @@
+/** Reads the releases of all seeds, from the tree or from the site. */
+import { chartName } from "../../contract/gitops";
+import type { SeedChart, SeedName } from "../../contract/gitops";
+import type { SeedRelease } from "../../contract/resources/seed";
+import type { NamespacedName, ReleaseModel, SeedModel } from "../../site/gitops/model";
+import type { Path } from "../../site/parse/issues";
+import { at, isMap, merged, sortedJson } from "../tree/json";
+import type { Json, JsonMap } from "../tree/json";
+import type { TreeObject } from "../tree/objects";
+import type { Tree } from "../tree/walk";
+import { cephMisfits } from "./ceph/fit";
+import { diskFaults, osdsOf } from "./cephDisks";
+import type { Disks } from "./cephDisks";
+import type { Sources } from "./chart";
+import { formatFault, inSite } from "./fault";
+import type { Locate, Say, ValueFault } from "./fault";
+import { foreignFaults } from "./foreignValues";
+import type { Network } from "./foreignValues";
+import { k0sFaults, needsDriversChart, stalePods } from "./k0sValues";
+import { isHelmRelease, readRelease } from "./release";
+import type { ReadRelease } from "./release";
+
+/** A seed whose releases are known, in the order in which they are installed. */
+export interface ReadSeed {
+  name: SeedName;
+  releases: ReadRelease[];
+  timeoutSeconds: number;
+  osds?: number;
+  node?: string;
+}
+
+/** What the seeds are read from. */
+export interface TreeContext extends Sources {
+  tree: Tree;
+  locate: Locate;
+}
+
+export interface SeedsReading {
+  seeds: ReadSeed[];
+  /** Each of these faults prevents all seeds. */
+  faults: string[];
+  /** Faults of releases. The provider refuses these releases until Flux manages them. */
+  untilAdopted: string[];
+  /** Releases that would be installed, but would not work. */
+  warnings: string[];
+  /** Why a release cannot work if it is new. `release`: as in the stack output `ownership`. */
+  unlessInstalled: { release: string; fault: string }[];
+}
+
+/** Absent: the site has no tree. */
+export async function readSeeds(
+  seeds: readonly SeedModel[],
+  context: TreeContext | undefined,
+  disks: Disks,
+  siteFile?: string,
+): Promise<SeedsReading> {
+  const faults: string[] = [];
+  const warnings: string[] = [];
+  const read: ReadSeed[] = [];
+  const unlessInstalled: SeedsReading["unlessInstalled"] = [];
+  for (const { helmReleases, releases, firstValues = {}, network, ...seed } of seeds) {
+    const key = `gitops.seeds.${seed.name}`;
+    const below = (...path: Path): Say => inSite(siteFile, ["gitops", "seeds", seed.name, ...path]);
+    const stated = releases.map((one) => {
+      const place = one.index === undefined ? [] : ["releases", one.index];
+      return fromSite(below(...place, "values"), one, disks, network);
+    });
+    const found = await Promise.all(
+      helmReleases.map(async (wanted) => {
+        const result = await fromTree(context, key, wanted, disks, network);
+        const name = `${wanted.namespace}/${wanted.name}`;
+        const first = jsonOf(firstValues[name]);
+        const said = below("firstValues", ...(helmReleases.length > 1 ? [name] : []));
+        return isMap(first) ? withOverrides(result, said, first, disks, network) : result;
+      }),
+    );
+    const all = [...stated, ...found];
+    faults.push(...all.flatMap((one) => one.faults));
+    warnings.push(...all.flatMap((one) => one.warnings));
+    const misfits = all.flatMap((one) => misfitsOf(one, disks, seed.osds === undefined));
+    unlessInstalled.push(...misfits.filter(({ isFatal }) => isFatal));
+    warnings.push(...misfits.filter(({ isFatal }) => !isFatal).map(({ fault }) => fault));
+    const known = inOrder(all.flatMap(({ release }) => release ?? []));
+    warnings.push(...missingDrivers(key, known, context?.tree.objects));
+    const osds = seed.osds ?? (seed.name === "rookCeph" ? osdsOfRook(known, disks) : undefined);
+    read.push({ ...seed, ...(osds !== undefined && { osds }), releases: known });
+  }
+  return { seeds: read, faults, untilAdopted: sharedFaults(read), warnings, unlessInstalled };
+}
+
+/** Gives all faults to each adopter that has some, so that the first refusal shows all of them. */
+function sharedFaults(seeds: readonly ReadSeed[]): string[] {
+  const releases = seeds.flatMap((seed) => seed.releases);
+  const adopters = releases.flatMap(({ release }) => release.adopter ?? []);
+  const all = adopters.flatMap(({ faults }) => faults ?? []);
+  for (const adopter of adopters) if (adopter.faults !== undefined) adopter.faults = all;
+  return all;
+}
+
+/** `release` is absent if it is unknown which one it is. */
+interface Result {
+  release?: ReadRelease;
+  faults: string[];
+  warnings: string[];
+  /** Adds the place to a fault of its values. Absent if they may be incomplete. */
+  said?: Say;
+}
+
+function misfitsOf({ release: read, said }: Result, disks: Disks, needsAllOsds: boolean) {
+  if (read === undefined || said === undefined) return [];
+  const { chart, namespace, releaseName } = read.release;
+  const values = valuesOf(read);
+  // Wrong disks have their own faults.
+  if (diskFaults(values, disks).length > 0) return [];
+  return cephMisfits(chart, values, disks, needsAllOsds).map((one) => ({
+    release: `Helm release ${namespace}/${releaseName}`,
+    fault: said(one),
+    isFatal: one.isFatal,
+  }));
+}
+
+/**
+ * The number of OSDs for Rook. The last release of the seed is the one with the CephCluster, if
+ * there is one.
+ */
+function osdsOfRook(releases: readonly ReadRelease[], disks: Disks): number | undefined {
+  const last = releases.at(-1);
+  return last && osdsOf(chartName(last.release.chart), valuesOf(last), disks);
+}
+
+/**
+ * Warns if Rook has no CSI drivers. An upgrade to 1.20 removes the ServiceAccounts of the old ones.
+ * The tree may install the drivers without a seed. Any object with their name counts, so that no
+ * object must be decrypted.
+ */
+function missingDrivers(
+  key: string,
+  releases: readonly ReadRelease[],
+  objects: readonly TreeObject[] = [],
+): string[] {
+  const rook = releases.find((one) => needsDriversChart(one.release.chart, valuesOf(one)));
+  const isSeeded = releases.some(({ release }) => chartName(release.chart) === "ceph-csi-drivers");
+  if (rook === undefined || isSeeded || objects.some(({ name }) => name.includes("ceph-csi"))) {
+    return [];
+  }
+  return [
+    `${key}: rook-ceph ${rook.release.chart.version} has no CSI drivers, so pods get no volumes ` +
+      "of Ceph; add the chart ceph-csi-drivers: docs/gitops.md#installation-order",
+  ];
+}
+
+/** As Helm gets them. */
+function valuesOf({ release: { values, overrides = "{}" } }: ReadRelease): JsonMap {
+  const parts = [values, overrides].map((text): unknown => JSON.parse(text));
+  return parts.filter(isMap).reduce(merged, {});
+}
+
+/** The add-on sets what k0s requires as defaults, so only the stated values are checked. */
+function fromSite(
+  said: Say,
+  stated: ReleaseModel,
+  disks: Disks,
+  network: Network | undefined,
+): Result {
+  const release = statedRelease(stated);
+  const values = valuesOf(release);
+  return {
+    release,
+    ...checkStated(said, release.release.chart, values, disks, network),
+  };
+}
+
+/** `first`: values of the site, for the time before Flux has the release. */
+function withOverrides(
+  result: Result,
+  said: Say,
+  first: JsonMap,
+  disks: Disks,
+  network: Network | undefined,
+): Result {
+  const { release: read, said: inTree } = result;
+  if (read === undefined) return result;
+  const more = checkStated(said, read.release.chart, first, disks, network);
+  return {
+    ...result,
+    ...(inTree && { said: (fault) => (decides(first, fault.path) ? said : inTree)(fault) }),
+    release: { ...read, release: { ...read.release, overrides: sortedJson(first) } },
+    faults: [...result.faults, ...more.faults],
+    warnings: [...result.warnings, ...more.warnings],
+  };
+}
+
+/** Helm merges maps. Any other value replaces all that is below its path. */
+function decides(value: Json | undefined, [key, ...rest]: readonly string[]): boolean {
+  return key !== undefined && isMap(value) ? decides(at(value, key), rest) : value !== undefined;
+}
+
+function checkStated(
+  said: Say,
+  chart: SeedChart,
+  values: JsonMap,
+  disks: Disks,
+  network: Network | undefined,
+): Result {
+  return {
+    said,
+    faults: diskFaults(values, disks).map(said),
+    warnings: foreignFaults(chart, values, network).map(said),
+  };
+}
+
+/** A release that Pulumi always manages, because there is no HelmRelease for it. */
+function statedRelease(stated: ReleaseModel): ReadRelease {
+  const { namespace, releaseName, values } = stated;
+  const release: SeedRelease = {
+    releaseName,
+    namespace,
+    storageNamespace: namespace,
+    chart: statedChart(stated),
+    values: sortedJson(jsonOf(values)),
+  };
+  return { release, isSecret: false, dependsOn: [] };
+}
+
+function statedChart({ chart: { repository, name, version } }: ReleaseModel): SeedChart {
+  return repository.startsWith("oci://")
+    ? { kind: "oci", url: `${repository.replace(/\/+$/, "")}/${name}`, version }
+    : { kind: "repository", url: repository, name, version };
+}
+
+/** What YAML has read, as JSON has it. */
+function jsonOf(value: unknown): Json {
+  if (Array.isArray(value)) return value.map(jsonOf);
+  if (typeof value === "object" && value !== null) {
+    return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, jsonOf(item)]));
+  }
+  return typeof value === "string" || typeof value === "boolean" || typeof value === "number"
+    ? value
+    : null;
+}
+
+async function fromTree(
+  context: TreeContext | undefined,
+  key: string,
+  { namespace, name }: NamespacedName,
+  disks: Disks,
+  network: Network | undefined,
+): Promise<Result> {
+  if (context === undefined) throw new Error(`${key} has a HelmRelease, and the site no tree`);
+  const { tree, locate } = context;
+  const all = tree.objects.filter(isHelmRelease);
+  const found = all.find((one) => one.namespace === namespace && one.name === name);
+  if (found === undefined) {
+    const has = all.map((one) => `${one.namespace}/${one.name}`).join(", ") || "none";
+    const what = `the tree has no HelmRelease ${namespace}/${name}; it has ${has}`;
+    return { faults: [`${key}: ${what}`], warnings: [] };
+  }
+  const { read, ...more } = await readRelease(context, locate, found);
+  const faults = more.faults.map((fault) => formatFault(locate, fault));
+  if (read === undefined) return { faults, warnings: [] };
+  // Its values may be incomplete.
+  if (faults.length > 0) return { release: refusedFor(read, faults), faults: [], warnings: [] };
+  const said = ({ path, ...fault }: ValueFault): string =>
+    formatFault(locate, { object: found, path: ["spec", "values", ...path], ...fault });
+  const values = valuesOf(read);
+  return {
+    said,
+    release: refusedFor(read, diskFaults(values, disks).map(said)),
+    faults: [],
+    warnings: [
+      ...k0sFaults(read.release.chart, values, network),
+      ...stalePods(read.release.chart, values),
+    ].map(said),
+  };
+}
+
+/**
+ * Passes the faults to the provider. Only the provider knows whether Flux already manages the
+ * release. If so, the faults no longer matter to Pulumi.
+ */
+function refusedFor(read: ReadRelease, faults: string[]): ReadRelease {
+  const { adopter } = read.release;
+  if (adopter === undefined || faults.length === 0) return read;
+  return { ...read, release: { ...read.release, adopter: { ...adopter, faults } } };
+}
+
+/**
+ * Puts each release after its dependencies in the same seed. Otherwise keeps the order of the site.
+ */
+function inOrder(releases: readonly ReadRelease[]): ReadRelease[] {
+  const ordered: ReadRelease[] = [];
+  const place = (one: ReadRelease, above: readonly ReadRelease[]): void => {
+    if (ordered.includes(one) || above.includes(one)) return;
+    for (const other of releases) {
+      if (one.dependsOn.includes(labelOf(other))) place(other, [...above, one]);
+    }
+    ordered.push(one);
+  };
+  for (const one of releases) place(one, []);
+  return ordered;
+}
+
+function labelOf({ release: { adopter } }: ReadRelease): string {
+  return adopter === undefined ? "" : `${adopter.namespace}/${adopter.name}`;
+}

@@ -1,0 +1,186 @@
+/** Checks the Git repository with the GitOps tree before it is pushed to the cluster. */
+import { existsSync } from "node:fs";
+import { dirname, join, relative } from "node:path";
+import * as pulumi from "../components/sdk/pulumi";
+import { upward } from "../base/project";
+import { KUSTOMIZATION_FILES, repositoryRoot } from "./tree/artifact";
+import { runCommand } from "./tree/commands";
+
+export interface SiteRepository {
+  commit: string;
+  /** The hash of the commit's tree. Commits with the same content have the same hash. */
+  content: string;
+  /** Why it cannot be pushed as it is, each with its remedy. */
+  faults: string[];
+  /** A submodule that contains something that was read. */
+  readSubmodule?: string;
+}
+
+const DETACHED = "its HEAD is detached: check out a branch";
+
+/**
+ * Reads the checkout that the GitOps tree in `directory` is in. `paths` of the checkout were read
+ * for the site, in the tree and outside of it. Its faults are warnings in a preview, and an error
+ * in an `up`.
+ */
+export async function readRepository(
+  directory: string,
+  paths?: readonly string[],
+  followed?: string,
+): Promise<SiteRepository> {
+  const repository = await inspectRepository(directory, paths, followed);
+  refusePush(
+    directory,
+    repository.faults.filter((fault) => fault !== DETACHED || !isReview()),
+  );
+  return repository;
+}
+
+export function refusePush(directory: string, faults: readonly string[]): void {
+  if (faults.length === 0) return;
+  const text = `${directory} cannot be pushed to the cluster: ${faults.join("; ")}`;
+  if (!pulumi.isDryRun()) throw new pulumi.RunError(text);
+  void pulumi.log.warn(`${text}. An up is refused`);
+}
+
+/**
+ * Whether this is the preview of a pull request. Its workflow checks out a merge without a branch,
+ * and the `up` runs in another checkout. GitHub, Gitea and Forgejo set the same variable.
+ */
+function isReview(): boolean {
+  return pulumi.isDryRun() && (process.env["GITHUB_REF"] ?? "").startsWith("refs/pull/");
+}
+
+/** `followed`: the branch in the cluster to which the checkout is pushed. */
+export async function inspectRepository(
+  directory: string,
+  paths: readonly string[] = [],
+  followed?: string,
+): Promise<SiteRepository> {
+  const git = runner(directory);
+  const [named, links] = await Promise.all([
+    withNamed(git, paths),
+    // The next commands report a repository without a commit.
+    linksOf(directory, "HEAD").catch(() => []),
+  ]);
+  const submodules = links
+    .map(({ path }) => path)
+    .filter(
+      (path) =>
+        named.some((one) => !isAbove(relative(path, one))) ||
+        isScannedButEmpty(repositoryRoot(directory) ?? directory, path, paths),
+    );
+  // Git reports a change in a submodule only for the submodule's own path.
+  const read = [...named, ...submodules].map((path) => `:(top,literal)${path}`);
+  const [readSubmodule] = submodules;
+  // `ignore` in .gitmodules would hide changes that the preview has read.
+  const status = ["status", "--porcelain", "--untracked-files=normal"];
+  if (readSubmodule !== undefined) status.push("--ignore-submodules=none");
+  const [commit, content, shallow, branch, changed, partial] = await Promise.all([
+    git("rev-parse", "--verify", "HEAD^{commit}"),
+    git("rev-parse", "--verify", "HEAD^{tree}"),
+    git("rev-parse", "--is-shallow-repository"),
+    git("branch", "--show-current"),
+    git(...status, "--", ".", ...read),
+    git("config", "--get-regexp", String.raw`^remote\..*\.promisor$`).catch(() => ""),
+  ]).catch((error: unknown) => {
+    throw new pulumi.RunError(noRepository(directory, error));
+  });
+  const first = changed.split("\n")[0] ?? "";
+  return {
+    commit,
+    content,
+    ...(readSubmodule !== undefined && { readSubmodule }),
+    faults: [
+      ...(changed === "" ? [] : [`it has uncommitted changes (${first.trim()}): commit them`]),
+      ...(branch === "" ? [DETACHED] : []),
+      ...otherBranch(branch, followed),
+      ...(shallow === "true"
+        ? ["it is a shallow clone: git fetch --unshallow, or fetch-depth: 0 of actions/checkout"]
+        : []),
+      ...(partial === "" ? [] : ["it is a partial clone: make a full one"]),
+    ],
+  };
+}
+
+/**
+ * Without a kustomization file, Flux applies all files below a path. If such a submodule is not
+ * checked out, nothing reads it. Flux would then stop cloning it, and delete its objects.
+ */
+function isScannedButEmpty(root: string, submodule: string, paths: readonly string[]): boolean {
+  const has = (...parts: string[]): boolean => existsSync(join(root, ...parts));
+  if (has(submodule, ".git")) return false;
+  for (const directory of upward(dirname(submodule))) {
+    if (KUSTOMIZATION_FILES.some((name) => has(directory, name))) return false;
+    if (paths.some((one) => relative(one, directory) === "")) return true;
+  }
+  return false;
+}
+
+/**
+ * Refuses another branch. Otherwise, an `up` during work on a branch would apply that branch to the
+ * whole cluster.
+ */
+function otherBranch(branch: string, followed = branch): string[] {
+  if (branch === "" || branch === followed) return [];
+  const remedy = `check out ${followed}, or change gitops.branch`;
+  return [`its branch ${branch} is checked out, but Flux follows ${followed}: ${remedy}`];
+}
+
+type Git = (...args: string[]) => Promise<string>;
+
+/**
+ * Adds files that kustomization files refer to outside of these paths: bases, components, patches.
+ */
+async function withNamed(git: Git, paths: readonly string[]): Promise<string[]> {
+  const plain = ["--no-color", "--no-column", "--no-line-number", "--full-name", "--null"];
+  const files = KUSTOMIZATION_FILES.map((name) => `:(top,glob)**/${name}`);
+  const above = String.raw`\.\./[^][:space:]"',}]*`;
+  // Git fails if nothing matches.
+  const found = await git(
+    ...["grep", "--untracked", ...plain, "--only-matching", "-E", "-e", above, "--", ...files],
+  ).catch(() => "");
+  const names = [...found.matchAll(/^(.*)\0(.*)$/gm)].map(([, file = "", path = ""]) => {
+    return { file, target: join(dirname(file), path) };
+  });
+  const all = new Set(paths);
+  // The loop also visits paths that it adds.
+  for (const path of all) {
+    for (const { file, target } of names) {
+      if (!isAbove(relative(path, file)) && !isAbove(target)) all.add(target);
+    }
+  }
+  return [...all];
+}
+
+const isAbove = (path: string): boolean => path.split("/")[0] === "..";
+
+export function runner(directory: string): Git {
+  return async (...args) => {
+    const all = ["--no-optional-locks", "-C", directory, ...args];
+    return (await runCommand("git", all, { environment: { LC_ALL: "C" } })).trimEnd();
+  };
+}
+
+function noRepository(directory: string, error: unknown): string {
+  const said = error instanceof Error ? ` (${error.message})` : "";
+  return (
+    `${directory} is in no Git repository with a commit, so it cannot be pushed to the cluster` +
+    `${said}. Install Git, and commit the GitOps tree`
+  );
+}
+
+interface Link {
+  /** Relative to its parent. */
+  path: string;
+  commit: string;
+}
+
+/** The submodules of a commit, without theirs. `checkout`: a directory of its repository. */
+export async function linksOf(checkout: string, commit: string): Promise<Link[]> {
+  const listed = await runner(checkout)("ls-tree", "-r", "-z", "--full-tree", commit);
+  return listed.split("\0").flatMap((entry) => {
+    const [, id, path] = /^160000 commit (\S+)\t(.+)$/s.exec(entry) ?? [];
+    return id === undefined || path === undefined ? [] : [{ path, commit: id }];
+  });
+}

@@ -1,0 +1,119 @@
+/**
+ * The submodules of the commit that is pushed, at any depth. With `recurseSubmodules`, Flux clones
+ * all of them from their URLs in .gitmodules, with the login of the GitRepository. It resolves a
+ * relative URL against the URL of the parent (go-git, Submodule.Repository).
+ */
+import { existsSync } from "node:fs";
+import { join, posix } from "node:path";
+import { REPOSITORY } from "../contract/gitops";
+import type { Submodule } from "../contract/resources/gitSeed";
+import { shownPath } from "../base/project";
+import { linksOf, runner } from "./repository";
+
+/** How Flux reads the repository. */
+export interface Reading {
+  /** OWNER/NAME in Gitea. */
+  repository: string;
+  /** SERVICE.NAMESPACE of Gitea. */
+  service: string;
+  hasLogin: boolean;
+}
+
+export interface Submodules {
+  submodules: Submodule[];
+  /** Why Flux could not read them, each with its remedy. */
+  faults: string[];
+  warnings: string[];
+}
+
+/** Path -> URL. */
+async function urlsOf(checkout: string, commit: string): Promise<Map<string, string>> {
+  const blob = ["--blob", `${commit}:.gitmodules`];
+  // Git fails without the file.
+  const listed = await runner(checkout)("config", ...blob, "--null", "--list").catch(() => "");
+  const entries = listed.split("\0").map((entry) => entry.split(/\n(.*)/s));
+  const values = new Map(entries.map(([key = "", value = ""]) => [key, value]));
+  const paths = [...values].filter(([key]) => key.endsWith(".path"));
+  return new Map(paths.map(([key, path]) => [path, values.get(key.replace(/path$/, "url")) ?? ""]));
+}
+
+export async function readSubmodules(
+  root: string,
+  commit: string,
+  reading: Reading,
+): Promise<Submodules> {
+  const all: Submodules = { submodules: [], faults: [], warnings: [] };
+  const visit = async (parent: Submodule): Promise<void> => {
+    const checkout = join(root, parent.path);
+    const urls = await urlsOf(checkout, parent.commit);
+    for (const link of await linksOf(checkout, parent.commit)) {
+      const url = urls.get(link.path);
+      // Flux skips a link that .gitmodules does not name.
+      if (url === undefined) continue;
+      const path = join(parent.path, link.path);
+      const { repository, fault, warning } = placeOf(url, parent.repository, reading);
+      const file = shownPath(join(checkout, ".gitmodules"));
+      const edit = `set its url in ${file} to ../${nameIn(url)}.git`;
+      if (fault !== undefined) all.faults.push(`the submodule ${path} ${fault}: ${edit}`);
+      if (warning !== undefined) all.warnings.push(`the submodule ${path} ${warning}, ${edit}`);
+      const submodule = { path, commit: link.commit, repository };
+      const lack = await lackOf(join(root, path), link.commit);
+      if (lack !== undefined) all.faults.push(`the submodule ${path} ${lack}`);
+      else {
+        all.submodules.push(submodule);
+        await visit(submodule);
+      }
+    }
+  };
+  await visit({ path: "", commit, repository: reading.repository });
+  return all;
+}
+
+/** Why the commit cannot be pushed from this checkout. */
+async function lackOf(checkout: string, commit: string): Promise<string | undefined> {
+  const git = runner(checkout);
+  const has = (): Promise<boolean> =>
+    git("cat-file", "-e", `${commit}^{commit}`).then(
+      () => true,
+      () => false,
+    );
+  if (!existsSync(join(checkout, ".git")) || !(await has())) {
+    return "is not checked out: git submodule update --init --recursive";
+  }
+  const isShallow = (await git("rev-parse", "--is-shallow-repository")) === "true";
+  return isShallow ? "is a shallow clone: git fetch --unshallow in it" : undefined;
+}
+
+/** The last part of a URL, as a name for Gitea. */
+function nameIn(url: string): string {
+  const last = /([^/:]+?)(\.git)?\/*$/.exec(url)?.[1] ?? "";
+  return last.replace(/[^\w.-]/g, "-").replace(/^[._-]+/, "") || "submodule";
+}
+
+interface Place {
+  /** OWNER/NAME in Gitea. */
+  repository: string;
+  fault?: string;
+  warning?: string;
+}
+
+/** Where a submodule is pushed, and whether Flux finds it there. Pure. */
+export function placeOf(url: string, parent: string, { service, hasLogin }: Reading): Place {
+  const beside = `${posix.dirname(parent)}/${nameIn(url)}`;
+  const inGitea = (path: string): Place => {
+    const repository = path.replace(/^\/|(\.git)?\/*$/g, "");
+    if (REPOSITORY.test(repository)) return { repository };
+    return { repository: beside, fault: "has a URL that is no OWNER/NAME in Gitea" };
+  };
+  if (/^\.\.?\//.test(url)) return inGitea(posix.join(`/${parent}.git`, url));
+  if (!/^https?:\/\//.test(url) || !URL.canParse(url)) {
+    return { repository: beside, fault: "has a URL that Flux cannot fetch over HTTP" };
+  }
+  const { hostname, pathname } = new URL(url);
+  if (hostname.replace(/\.svc(\.cluster\.local\.?)?$/, "") === service) return inGitea(pathname);
+  if (hasLogin) {
+    return { repository: beside, fault: `would make Flux send Gitea's password to ${hostname}` };
+  }
+  const warning = `is fetched by Flux from ${hostname}. To use its copy in Gitea`;
+  return { repository: beside, warning };
+}

@@ -1,0 +1,154 @@
+/** The files that a source of Flux gives to its Kustomizations. Nothing is copied for that. */
+import { existsSync, readFileSync, readdirSync, statSync } from "node:fs";
+import { basename, dirname, join, relative } from "node:path";
+import { shownPath } from "../../base/project";
+import { parseGoYaml } from "./goYaml";
+import type { Json } from "./json";
+import { inPlace, requireWithin } from "./limits";
+
+export interface ArtifactFile {
+  /** Where it is in the repository, relative to the root. */
+  origin: string;
+  /** The innermost submodule that it is in. */
+  submodule?: string;
+  /** For messages. */
+  shown: string;
+  /** Always the same content. Throws a LimitError. */
+  read: () => Buffer;
+}
+
+interface Entry {
+  name: string;
+  isDirectory: boolean;
+}
+
+/** The entries of a directory, in any order. */
+type Listing = (directory: string) => Entry[];
+
+/** The answer of `whyAbsent` that needs no explanation. */
+export const DOES_NOT_EXIST = "does not exist; add it, or correct the path";
+
+/** Paths are relative and normalized. The root is `.`. */
+export class Artifact {
+  private readonly directories = new Map<string, Entry[]>([[".", []]]);
+
+  /** `whyAbsent` completes a sentence about a path, and gives the remedy. */
+  constructor(
+    readonly files: ReadonlyMap<string, ArtifactFile>,
+    readonly whyAbsent: (path: string) => string,
+  ) {
+    for (const path of files.keys()) this.enter(path, false);
+  }
+
+  readonly list: Listing = (directory) => this.directories.get(directory) ?? [];
+
+  isDirectory(path: string): boolean {
+    return this.directories.has(path);
+  }
+
+  has(path: string): boolean {
+    return this.files.has(path) || this.isDirectory(path);
+  }
+
+  /** The files below a directory, by their paths in it. */
+  below(directory: string): [string, ArtifactFile][] {
+    return this.list(directory).flatMap(({ name }): [string, ArtifactFile][] => {
+      const file = this.files.get(join(directory, name));
+      if (file !== undefined) return [[name, file]];
+      return this.below(join(directory, name)).map(([path, one]) => [join(name, path), one]);
+    });
+  }
+
+  private enter(path: string, isDirectory: boolean): void {
+    const parent = dirname(path);
+    if (!this.directories.has(parent)) {
+      this.directories.set(parent, []);
+      this.enter(parent, true);
+    }
+    this.directories.get(parent)?.push({ name: basename(path), isDirectory });
+  }
+}
+
+/** A path of an object as a path of an artifact. It cannot leave the root (securejoin). */
+export const inside = (path: string): string => relative("/", join("/", path)) || ".";
+
+export function fileOnDisk(root: string, origin: string): ArtifactFile {
+  let content: Buffer | undefined;
+  return {
+    origin,
+    get shown() {
+      return shownPath(join(root, origin));
+    },
+    read: () => (content ??= readLimited(join(root, origin))),
+  };
+}
+
+export function readLimited(file: string): Buffer {
+  requireWithin("fileBytes", statSync(file).size, shownPath(file));
+  return readFileSync(file);
+}
+
+/** The only document of a file on the disk. A LimitError names the file. */
+export function readYamlFile(file: string): Json {
+  return inPlace(shownPath(file), () => parseGoYaml(textOf(readLimited(file))));
+}
+
+/** Go's parser also reads UTF-16 with a byte order mark. */
+export function textOf(content: Buffer): string {
+  const mark = content.subarray(0, 2).toString("hex");
+  const encoding = { fffe: "utf-16le", feff: "utf-16be" }[mark];
+  return new TextDecoder(encoding).decode(content);
+}
+
+/** The root of the Git repository that a directory is in. Undefined if it is in none. */
+export function repositoryRoot(directory: string): string | undefined {
+  if (existsSync(join(directory, ".git"))) return directory;
+  const parent = dirname(directory);
+  return parent === directory ? undefined : repositoryRoot(parent);
+}
+
+const onDisk: Listing = (directory) =>
+  readdirSync(directory, { withFileTypes: true }).map((entry) => {
+    return { name: entry.name, isDirectory: entry.isDirectory() };
+  });
+
+/** What a build needs of an artifact. */
+export type Files = Pick<Artifact, "list" | "isDirectory" | "has" | "whyAbsent"> & {
+  files: Pick<Artifact["files"], "get" | "has">;
+};
+
+const statusOf = (path: string) => statSync(join("/", path), { throwIfNoEntry: false });
+const isFile = (path: string): boolean => statusOf(path)?.isFile() === true;
+
+/** All files of this machine, relative to `/`. For directories that Flux does not build. */
+export const DISK: Files = {
+  files: { has: isFile, get: (path) => (isFile(path) ? fileOnDisk("/", path) : undefined) },
+  list: (directory) => onDisk(join("/", directory)),
+  isDirectory: (path) => statusOf(path)?.isDirectory() === true,
+  has: (path) => statusOf(path) !== undefined,
+  whyAbsent: () => DOES_NOT_EXIST,
+};
+
+export const KUSTOMIZATION_FILES = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
+
+/** The kustomization file of a directory, if it has one. */
+export function kustomizationFile(directory: string, list = onDisk): string | undefined {
+  const files = list(directory).filter(({ isDirectory }) => !isDirectory);
+  const found = KUSTOMIZATION_FILES.find((one) => files.some(({ name }) => name === one));
+  return found === undefined ? undefined : join(directory, found);
+}
+
+/**
+ * What a generated kustomization.yaml lists: YAML files, and directories with a kustomization file
+ * of their own (fluxcd/pkg kustomize_generator.go, scanManifests).
+ */
+export function manifestsIn(directory: string, list = onDisk, below = "."): string[] {
+  return list(join(directory, below))
+    .toSorted((a, b) => (a.name < b.name ? -1 : 1))
+    .flatMap(({ name, isDirectory }) => {
+      const path = `${below}/${name}`;
+      if (!isDirectory) return /\.ya?ml$/.test(name) ? [path] : [];
+      const own = kustomizationFile(join(directory, path), list);
+      return own === undefined ? manifestsIn(directory, list, path) : [path];
+    });
+}

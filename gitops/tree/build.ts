@@ -1,0 +1,174 @@
+/**
+ * What one Flux Kustomization applies, from the output of kustomize: the substitutions and the
+ * decryption of kustomize-controller (reconcile and build).
+ */
+import { join, normalize, relative } from "node:path";
+import { messageOf } from "../../contract/errors";
+import type { Artifact } from "./artifact";
+import { CommandError } from "./commands";
+import { substitute } from "./envsubst/evaluate";
+import { parseGoYaml, printGoYaml } from "./goYaml";
+import { at, mapAt, textAt } from "./json";
+import type { JsonMap } from "./json";
+import { objectOf } from "./kustomize";
+import type { Output, Printed } from "./kustomize";
+import {
+  isExcluded,
+  isMarked,
+  isSecretAt,
+  keyOf,
+  shown,
+  withCommonMetadata,
+  withoutAnnotation,
+} from "./objects";
+import type { Content, ObjectKey, TreeObject } from "./objects";
+import { PLACEHOLDER, decrypt, isEncrypted, mayWorkElsewhere, withPlaceholders } from "./sops";
+import type { Sops } from "./sops";
+import type { Variable, Variables } from "./variables";
+
+export interface Secrets {
+  sops: Sops;
+  /** Present if placeholders may stand for secrets. Collects those secrets. */
+  guessed?: Set<string> | undefined;
+  /** The stack may have `clusterSecrets`. */
+  areUnknown: boolean;
+}
+
+interface Given extends Secrets {
+  artifact: Artifact;
+  variables: Variables;
+  /** A Secret with more variables, which the stack may have. */
+  lacking: string | undefined;
+}
+
+export interface Built {
+  objects: TreeObject[];
+  /**
+   * Flux does not apply them, but does not delete them either. Also CustomResourceDefinitions,
+   * which nothing reads.
+   */
+  excluded: ObjectKey[];
+}
+
+const ORIGIN_KEY = "config.kubernetes.io/origin";
+
+/** Throws if a substitution is malformed. */
+export function objectsOf(content: Content, output: Output, given: Given): Built {
+  const { object: kustomization } = content;
+  const { namespace, name } = keyOf(kustomization);
+  const hasSecretPatches = isSecretAt(content, "spec", "patches");
+  const context = { ...given, kustomization, keepsOrigin: output.keepsOrigin, hasSecretPatches };
+  const excluded: ObjectKey[] = [];
+  const objects = output.documents.flatMap((document) => {
+    if (textAt(document.object, "kind") === "CustomResourceDefinition") {
+      excluded.push(keyOf(document.object));
+      return [];
+    }
+    const { object, redacted } = finished(context, document);
+    if (isExcluded(object)) {
+      excluded.push(keyOf(object));
+      return [];
+    }
+    const isClosed = isEncrypted(object);
+    // An object is decrypted only once, and only when it is read.
+    let plain: Promise<Content> | undefined;
+    const read = (): Promise<Content> =>
+      (plain ??= isClosed ? opened(context, document) : Promise.resolve({ object, redacted }));
+    return {
+      ...keyOf(object),
+      origin: { file: fileOf(context, document), kustomization: `${namespace}/${name}` },
+      isEncrypted: isClosed,
+      read,
+    };
+  });
+  return { objects, excluded };
+}
+
+/** Relative to the root; a path cannot leave it (securejoin). */
+export function pathOf(kustomization: JsonMap): string {
+  const path = normalize(`/${textAt(kustomization, "spec", "path")}`);
+  return relative("/", path);
+}
+
+interface Context extends Given {
+  kustomization: JsonMap;
+  keepsOrigin: boolean;
+  /** The Kustomization's patches contain a secret, and could put it into any object. */
+  hasSecretPatches: boolean;
+}
+
+/** The file of the repository that a document comes from. Empty if there is none. */
+function fileOf({ artifact, kustomization }: Context, { object }: Printed): string {
+  const annotation = textAt(object, "metadata", "annotations", ORIGIN_KEY);
+  // Most of them need no parser.
+  const path =
+    /^path: ([\w./-]+)\n$/.exec(annotation)?.[1] ?? textAt(parseGoYaml(annotation), "path");
+  return artifact.files.get(join(pathOf(kustomization), path))?.origin ?? "";
+}
+
+/** A document of kustomize after the substitutions and with the common metadata. */
+function finished(context: Context, document: Printed): Content {
+  const { kustomization, keepsOrigin, hasSecretPatches } = context;
+  const { text, redacted } = substituted(context, document);
+  const complete = (one: JsonMap): JsonMap => {
+    const bare = keepsOrigin ? one : withoutAnnotation(one, ORIGIN_KEY);
+    return withCommonMetadata(bare, mapAt(kustomization, "spec"));
+  };
+  const object = complete(text === document.text ? document.object : objectOf(text));
+  if (hasSecretPatches || textAt(object, "kind") === "Secret") return { object, redacted: {} };
+  return { object, redacted: redacted === text ? object : complete(objectOf(redacted)) };
+}
+
+async function opened(context: Context, { object }: Printed): Promise<Content> {
+  const { kustomization, sops, guessed } = context;
+  if (at(kustomization, "spec", "decryption") === undefined) {
+    const { namespace, name } = keyOf(kustomization);
+    throw new CommandError(
+      `it is encrypted, and the Kustomization ${namespace}/${name} has no spec.decryption`,
+    );
+  }
+  const plain = await decrypt(sops, object).catch((error: unknown) => {
+    if (guessed === undefined || !mayWorkElsewhere(error, sops.ageKey)) throw error;
+    guessed.add(shown(keyOf(object)));
+    return withPlaceholders(object);
+  });
+  const text = printGoYaml(plain);
+  return { object: finished(context, { text, object: objectOf(text) }).object, redacted: {} };
+}
+
+const GUESSED: Variable = { value: PLACEHOLDER, redacted: "\uFFFD" };
+
+/** SubstituteVariables of fluxcd/pkg kustomize_varsub.go. */
+function substituted(
+  { kustomization, variables, guessed, areUnknown, lacking }: Context,
+  { object, text }: Printed,
+): { text: string; redacted: string } {
+  const postBuild = at(kustomization, "spec", "postBuild");
+  const always = textAt(postBuild, "substituteStrategy") === "Always";
+  const isOff = isMarked(object, "kustomize.toolkit.fluxcd.io/substitute", "disabled");
+  const mayGuess = areUnknown && lacking !== undefined;
+  const hasVariables = variables.size > 0 || always || mayGuess;
+  if (postBuild === undefined || isOff || !hasVariables || !text.includes("$")) {
+    return { text, redacted: text };
+  }
+  const both = (otherwise?: Variable): { text: string; redacted: string } => {
+    const variable = (name: string): Variable | undefined => variables.get(name) ?? otherwise;
+    const after = substitute(text, (name) => variable(name)?.value);
+    if (after === text) return { text, redacted: text };
+    return { text: after, redacted: substitute(text, (name) => variable(name)?.redacted) };
+  };
+  const withGuesses = (): { text: string; redacted: string } => {
+    try {
+      return both();
+    } catch {
+      guessed?.add(lacking ?? "");
+      return both(GUESSED);
+    }
+  };
+  try {
+    return mayGuess ? withGuesses() : both();
+  } catch (error) {
+    const why = messageOf(error);
+    throw new CommandError(`a substitution in ${shown(keyOf(object))} is malformed: ${why}`);
+  }
+}

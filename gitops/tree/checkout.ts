@@ -1,0 +1,128 @@
+/**
+ * The checkout that the tree is in, as source-controller would archive it: only regular files, and
+ * none that Git ignores, because those are in no commit.
+ */
+import { existsSync, lstatSync, readdirSync } from "node:fs";
+import { basename, join } from "node:path";
+import { upward } from "../../base/project";
+import { Artifact, DOES_NOT_EXIST, fileOnDisk, repositoryRoot } from "./artifact";
+import type { ArtifactFile } from "./artifact";
+import type { Command } from "./commands";
+import { IGNORE_FILE, excluder, patternsIn } from "./ignore";
+import { requireWithin } from "./limits";
+
+/** The fields of a GitRepository that select files. */
+export interface Selection {
+  ignore?: string;
+  /** Default: true. */
+  recurseSubmodules?: boolean;
+  /** Directories. Default: all. */
+  sparseCheckout?: readonly string[];
+}
+
+export class Checkout {
+  private readonly files = new Map<string, ArtifactFile>();
+  private readonly submodules: string[] = [];
+
+  private constructor(
+    private readonly run: Command,
+    readonly root: string,
+  ) {}
+
+  static async of(run: Command, root: string): Promise<Checkout> {
+    const checkout = new Checkout(run, root);
+    if (repositoryRoot(root) === undefined) checkout.addDirectory("");
+    else await checkout.addRepository("");
+    return checkout;
+  }
+
+  artifact({ ignore = "", recurseSubmodules = true, sparseCheckout = [] }: Selection): Artifact {
+    const isFetched = (path: string): boolean =>
+      (recurseSubmodules || this.submoduleOf(path) === undefined) &&
+      (sparseCheckout.length === 0 || sparseCheckout.some((one) => path.startsWith(one)));
+    const fetched = [...this.files].filter(([path]) => isFetched(path));
+    const patterns = fetched
+      .filter(([path]) => basename(path) === IGNORE_FILE)
+      // Those of a directory come after those of its parents.
+      .sort(([a], [b]) => a.length - b.length)
+      .flatMap(([path, { read, shown }]) =>
+        patternsIn(read().toString(), shown, path.slice(0, -IGNORE_FILE.length)),
+      );
+    const excluding = excluder([...patterns, ...patternsIn(ignore, "spec.ignore")]);
+    const whyAbsent = (path: string): string => {
+      const file = [...this.files.keys()].find((one) => `${one}/`.startsWith(`${path}/`));
+      if (file === undefined) return this.whyNotListed(path);
+      const source = excluding(file)?.source;
+      if (source !== undefined) {
+        return `is excluded by ${source}; include it again with the pattern !/${path}`;
+      }
+      return recurseSubmodules || this.submoduleOf(file) === undefined
+        ? "is not in sparseCheckout of the GitRepository; add it there"
+        : "is in a submodule; set recurseSubmodules: true in the GitRepository";
+    };
+    return new Artifact(new Map(fetched.filter(([path]) => !excluding(path))), whyAbsent);
+  }
+
+  /** The URLs of all remotes, and the branch that is checked out. */
+  async identity(): Promise<{ urls: string[]; branch: string }> {
+    // Git fails without a remote, and outside of a repository.
+    const git = (...args: string[]) => this.run("git", ["-C", this.root, ...args]).catch(() => "");
+    const [remotes, branch] = await Promise.all([
+      git("config", "--get-regexp", String.raw`^remote\..*\.(push)?url$`),
+      git("branch", "--show-current"),
+    ]);
+    return { urls: remotes.match(/(?<= ).+$/gm) ?? [], branch: branch.trim() };
+  }
+
+  private whyNotListed(path: string): string {
+    const submodule = this.submoduleOf(path);
+    if (submodule !== undefined && !existsSync(join(this.root, submodule, ".git"))) {
+      const remedy = "run git submodule update --init --recursive";
+      return `is in the submodule ${submodule}, which is not checked out; ${remedy}`;
+    }
+    if (!existsSync(join(this.root, path))) return DOES_NOT_EXIST;
+    const parts = upward(path).filter((one) => one !== ".");
+    const link = parts.find((one) => lstatSync(join(this.root, one)).isSymbolicLink());
+    if (link !== undefined) {
+      return `is behind the symbolic link ${link}, which Flux leaves out; name its target`;
+    }
+    return "is empty or ignored by Git, so it is in no commit; commit it";
+  }
+
+  /** The innermost one. */
+  private submoduleOf(path: string): string | undefined {
+    return this.submodules.findLast((one) => `${path}/`.startsWith(`${one}/`));
+  }
+
+  private async addRepository(below: string): Promise<void> {
+    const args = ["ls-files", "-z", "--cached", "--others", "--exclude-standard"];
+    const listed = await this.run("git", ["-C", join(this.root, below), ...args]);
+    // A name with a slash at its end is a repository that is no submodule.
+    for (const name of new Set(listed.split("\0").filter((one) => /[^/]$/.test(one)))) {
+      const path = join(below, name);
+      const status = lstatSync(join(this.root, path), { throwIfNoEntry: false });
+      if (status?.isFile() === true) this.add(path, below);
+      if (status?.isDirectory() !== true) continue;
+      const isCheckedOut = existsSync(join(this.root, path, ".git"));
+      if (isCheckedOut || readdirSync(join(this.root, path)).length === 0) {
+        this.submodules.push(path);
+      }
+      if (isCheckedOut) await this.addRepository(path);
+    }
+  }
+
+  private addDirectory(below: string): void {
+    for (const entry of readdirSync(join(this.root, below), { withFileTypes: true })) {
+      const path = join(below, entry.name);
+      if (entry.isFile()) this.add(path);
+      else if (entry.isDirectory() && entry.name !== ".git") this.addDirectory(path);
+    }
+  }
+
+  private add(path: string, submodule = ""): void {
+    const file = fileOnDisk(this.root, path);
+    if (submodule !== "") file.submodule = submodule;
+    this.files.set(path, file);
+    requireWithin("files", this.files.size, this.root);
+  }
+}

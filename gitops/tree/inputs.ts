@@ -1,0 +1,214 @@
+/**
+ * The files that kustomize reads for one build. The build gets a copy of only these files. So their
+ * content is a complete key for its result: a file that is missed here fails the build.
+ */
+import { isAbsolute, join } from "node:path";
+import { messageOf } from "../../contract/errors";
+import { KUSTOMIZATION_FILES, kustomizationFile, textOf } from "./artifact";
+import type { ArtifactFile, Files } from "./artifact";
+import { CommandError, NotInstalled } from "./commands";
+import { YamlError, checkLimits, parseGoYamlDocuments } from "./goYaml";
+import type { Repeated } from "./goYaml";
+import { isMap } from "./json";
+import type { Json } from "./json";
+import { inPlace, requireWithin } from "./limits";
+
+/** Keys with files or directories of objects, and with those that configure plugins. */
+const OBJECTS = ["resources", "bases", "components"];
+const PLUGINS = ["generators", "transformers", "validators"];
+/** Keys with files of YAML. Those at the end are keys of built-in plugins. */
+const YAML_FILES = [
+  ...["crds", "configurations", "patchesStrategicMerge", "openapi.path", "patches.path"],
+  ...["patchesJson6902.path", "replacements.path", "path", "paths", "targetFilePath"],
+];
+/** Keys with files that are not parsed as YAML. */
+const DATA_FILES = ["configMapGenerator.", "secretGenerator.", ""].flatMap((generator) =>
+  ["files", "envs", "env"].map((key) => `${generator}${key}`),
+);
+/** Keys with YAML in a text. */
+const INLINE = ["patches.patch", "patchesJson6902.patch", "patch", "patches", "jsonOp"];
+
+/** What kustomize fetches with HTTP or Git (internal/git/repospec.go). */
+const REMOTE = /^(git::|(https?|ssh|file):\/\/|[a-z][a-z0-9-]*@|github\.com[/:])/i;
+
+/** A kustomization file, or the configuration of a plugin. */
+export interface Naming {
+  content: Json;
+  /** What its paths are relative to. */
+  directory: string;
+  /** For messages: its file, or the object that it is generated for. */
+  shown: string;
+  text: string;
+}
+
+/** A remote base or a key is needed, and nothing may be contacted. */
+export class NotFetched extends Error {}
+
+/** Whether `validate` lacks something that a preview may have, so that the tree may be right. */
+export const isUnavailable = (error: unknown): boolean =>
+  error instanceof NotFetched || error instanceof NotInstalled;
+
+const parsed = new WeakMap<ArtifactFile, Json[]>();
+const checked = new WeakMap<ArtifactFile, Repeated>();
+
+export function documentsIn(file: ArtifactFile): Json[] {
+  try {
+    const parse = (): Json[] => parseGoYamlDocuments(textOf(file.read()));
+    const documents = parsed.get(file) ?? inPlace(file.shown, parse);
+    parsed.set(file, documents);
+    return documents;
+  } catch (error) {
+    if (!(error instanceof YamlError)) throw error;
+    throw new CommandError(`${file.shown}: ${messageOf(error)}`);
+  }
+}
+
+export class Inputs {
+  readonly files = new Map<string, ArtifactFile>();
+  /** FILE:LINE of what kustomize would fetch. */
+  readonly remotes: string[] = [];
+  private readonly yaml = new Set<ArtifactFile>();
+  private readonly inline: { text: string; shown: string }[] = [];
+  private count = 0;
+  private bytes = 0;
+
+  /** Throws a LimitError, or a CommandError if a file is not in the artifact. */
+  constructor(
+    private readonly artifact: Files,
+    private readonly top: Naming,
+  ) {
+    this.addKustomization(top, [top.directory]);
+  }
+
+  /** Throws a LimitError or NotFetched. Parses all files, so call it only before kustomize runs. */
+  check(isOffline: boolean): void {
+    const ofFiles = [...this.yaml].map((file) => {
+      const check = (): Repeated => checkLimits(textOf(file.read()));
+      const repeated = checked.get(file) ?? inPlace(file.shown, check);
+      checked.set(file, repeated);
+      return repeated;
+    });
+    const ofTexts = this.inline.map(({ text, shown }) =>
+      inPlace(`${shown}, a patch`, () => checkLimits(text), false),
+    );
+    for (const limit of ["aliasNodes", "aliasCharacters"] as const) {
+      const sum = [...ofFiles, ...ofTexts].reduce((all, one) => all + one[limit], 0);
+      requireWithin(limit, sum, `the build of ${this.top.shown}`);
+    }
+    const [remote] = this.remotes;
+    if (remote === undefined || !isOffline) return;
+    throw new NotFetched(`${remote} names a remote file, which only a preview fetches`);
+  }
+
+  /** `above`: the directories that include it, and its own. Returns the files of its objects. */
+  private addKustomization(naming: Naming, above: readonly string[]): ArtifactFile[] {
+    requireWithin("levels", above.length, naming.shown);
+    // kustomize refuses a directory with several of them.
+    for (const path of KUSTOMIZATION_FILES.map((name) => join(naming.directory, name))) {
+      const file = this.artifact.files.get(path);
+      if (file !== undefined) this.add(path, file);
+    }
+    this.addFiles(naming);
+    for (const entry of textsIn(naming.content, PLUGINS)) this.addPlugins(naming, entry, above);
+    return textsIn(naming.content, OBJECTS).flatMap((one) => this.addObjects(naming, one, above));
+  }
+
+  private addObjects(naming: Naming, entry: string, above: readonly string[]): ArtifactFile[] {
+    const directory = this.pathOf(naming, entry);
+    if (directory === undefined) return [];
+    if (!this.artifact.isDirectory(directory)) return this.addYaml(naming, entry);
+    if (above.includes(directory)) throw fault(naming, entry, "includes itself; remove the entry");
+    const file = this.artifact.files.get(kustomizationFile(directory, this.artifact.list) ?? "");
+    if (file === undefined) {
+      throw fault(naming, entry, "has no kustomization.yaml; add one, or name its files");
+    }
+    const [content = null] = documentsIn(file);
+    const inner = { content, directory, shown: file.shown, text: file.read().toString() };
+    return this.addKustomization(inner, [...above, directory]);
+  }
+
+  private addPlugins(naming: Naming, entry: string, above: readonly string[]): void {
+    const configurations = isInline(entry)
+      ? inPlace(naming.shown, () => parseGoYamlDocuments(entry), false)
+      : this.addObjects(naming, entry, above).flatMap(documentsIn);
+    for (const content of configurations) this.addFiles({ ...naming, content });
+  }
+
+  private addFiles(naming: Naming): void {
+    const { content, shown } = naming;
+    for (const text of textsIn(content, INLINE)) this.inline.push({ text, shown });
+    for (const entry of textsIn(content, YAML_FILES)) {
+      if (isInline(entry)) this.inline.push({ text: entry, shown });
+      else this.addYaml(naming, entry);
+    }
+    // KEY=FILE
+    for (const entry of textsIn(content, DATA_FILES)) {
+      this.addFile(naming, this.has(naming, entry) ? entry : entry.replace(/^[^=/]*=/, ""));
+    }
+  }
+
+  private addYaml(naming: Naming, entry: string): ArtifactFile[] {
+    const file = this.addFile(naming, entry);
+    if (file !== undefined) this.yaml.add(file);
+    return file === undefined ? [] : [file];
+  }
+
+  private addFile(naming: Naming, entry: string): ArtifactFile | undefined {
+    const path = this.pathOf(naming, entry);
+    if (path === undefined) return undefined;
+    const file = this.artifact.files.get(path);
+    if (file === undefined) throw fault(naming, entry, "is a directory; name a file");
+    this.add(path, file);
+    return file;
+  }
+
+  private add(path: string, file: ArtifactFile): void {
+    this.files.set(path, file);
+    requireWithin("buildFiles", ++this.count, this.top.shown);
+    requireWithin("buildBytes", (this.bytes += file.read().length), this.top.shown);
+  }
+
+  private has({ directory }: Naming, entry: string): boolean {
+    return this.artifact.has(join(directory, entry, "."));
+  }
+
+  /** The path in the artifact. Undefined: it is remote. */
+  private pathOf(naming: Naming, entry: string): string | undefined {
+    const path = join(naming.directory, entry).replace(/\/$/, "");
+    // A directory with the name of a repository does not keep kustomize from fetching it.
+    if (REMOTE.test(entry) && !(this.artifact.files.has(path) && !entry.includes("://"))) {
+      this.remotes.push(placeOf(naming, entry));
+      return undefined;
+    }
+    if (isAbsolute(entry) || path.split("/")[0] === "..") {
+      throw fault(naming, entry, "is outside of the source, where Flux cannot read; move it in");
+    }
+    if (!this.artifact.has(path)) throw fault(naming, entry, this.artifact.whyAbsent(path));
+    return path;
+  }
+}
+
+const isInline = (entry: string): boolean => /\n|: |^\s*[{[]/.test(entry);
+
+/** The texts at paths of keys, through lists. Go's decoder ignores the case of keys. */
+function textsIn(content: Json, paths: readonly string[]): string[] {
+  const below = (value: Json, [key, ...rest]: readonly string[]): string[] => {
+    if (Array.isArray(value))
+      return value.flatMap((item) => below(item, key ? [key, ...rest] : []));
+    if (key === undefined) return typeof value === "string" && value !== "" ? [value] : [];
+    const entries = isMap(value) ? Object.entries(value) : [];
+    return entries.flatMap(([name, inner]) =>
+      name.toLowerCase() === key ? below(inner, rest) : [],
+    );
+  };
+  return paths.flatMap((path) => below(content, path.toLowerCase().split(".")));
+}
+
+function placeOf({ shown, text }: Naming, entry: string): string {
+  const index = text.split("\n").findIndex((line) => line.replace(/(^|\s)#.*/, "").includes(entry));
+  return index === -1 ? shown : `${shown}:${index + 1}`;
+}
+
+function fault(naming: Naming, entry: string, what: string): CommandError {
+  return new CommandError(`${placeOf(naming, entry)}: ${entry} ${what}`);
+}

@@ -1,0 +1,52 @@
+/** Values of YAML and JSON, and how to reach into them. Pure. */
+import { isMap, sorted } from "../../contract/json";
+import type { Json, JsonMap } from "../../contract/json";
+
+export { isMap, merged } from "../../contract/json";
+export type { Json, JsonMap } from "../../contract/json";
+
+/** The value at the keys. Undefined if there is none. */
+export function at(value: Json | undefined, ...keys: string[]): Json | undefined {
+  return keys.reduce<Json | undefined>((inner, key) => {
+    return isMap(inner) && Object.hasOwn(inner, key) ? inner[key] : undefined;
+  }, value);
+}
+
+/** The map at the keys, or an empty one. */
+export function mapAt(value: Json | undefined, ...keys: string[]): JsonMap {
+  const found = at(value, ...keys);
+  return isMap(found) ? found : {};
+}
+
+/** The list at the keys, or an empty one. */
+export function listAt(value: Json | undefined, ...keys: string[]): Json[] {
+  const found = at(value, ...keys);
+  return Array.isArray(found) ? found : [];
+}
+
+/** The text at the keys. Empty if there is none. */
+export function textAt(value: Json | undefined, ...keys: string[]): string {
+  const found = at(value, ...keys);
+  return typeof found === "string" ? found : "";
+}
+
+export function textsAt(value: Json | undefined, ...keys: string[]): string[] {
+  return listAt(value, ...keys).filter((item) => typeof item === "string");
+}
+
+/** The entries of a map of texts; other values are left out. */
+export function textMapAt(value: Json | undefined, ...keys: string[]): Record<string, string> {
+  const all = Object.entries(mapAt(value, ...keys));
+  return Object.fromEntries(
+    all.filter((entry): entry is [string, string] => typeof entry[1] === "string"),
+  );
+}
+
+export function isTrueAt(value: Json | undefined, ...keys: string[]): boolean {
+  return at(value, ...keys) === true;
+}
+
+/** JSON with sorted keys, so that equal values have equal texts. */
+export function sortedJson(value: Json): string {
+  return JSON.stringify(sorted(value));
+}

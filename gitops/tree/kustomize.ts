@@ -1,0 +1,228 @@
+/**
+ * Runs kustomize for the Kustomizations of Flux: side by side, each in its own copy of its inputs,
+ * and only if the cache lacks the result. The cache has what kustomize prints, so nothing that is
+ * substituted or decrypted afterwards.
+ */
+import { createHash } from "node:crypto";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { availableParallelism } from "node:os";
+import { dirname, join } from "node:path";
+import { z } from "zod";
+import { messageOf } from "../../contract/errors";
+import { cacheDirectory, readEntry, removeOldest, writeCache } from "../../evaluation/cache";
+import { DISK, DOES_NOT_EXIST, inside, kustomizationFile, manifestsIn } from "./artifact";
+import type { Artifact } from "./artifact";
+import { CommandError, NotInstalled } from "./commands";
+import type { Kustomize } from "./commands";
+import { generate } from "./generate";
+import { parseGoYaml } from "./goYaml";
+import { Inputs, documentsIn } from "./inputs";
+import { isMap, mapAt, textAt } from "./json";
+import type { JsonMap } from "./json";
+import { LimitError, TREE_LIMITS, inPlace } from "./limits";
+import { isSecretAt, keyOf, shown } from "./objects";
+import type { Content } from "./objects";
+import { hasPlainSecret } from "./sops";
+
+/** Raise it if the same output of kustomize gives other `Printed` documents. */
+const CACHE_FORMAT = 1;
+const MAX_PARALLEL = 8;
+
+/** The fields of a Kustomization that kustomize sees. */
+const BUILD_FIELDS = [
+  ...["path", "targetNamespace", "namePrefix", "nameSuffix"],
+  ...["patches", "components", "images", "buildMetadata"],
+];
+
+const printedDocuments = z.array(z.object({ text: z.string(), object: z.custom<JsonMap>(isMap) }));
+
+/** A document of kustomize. Of a CustomResourceDefinition, only the kind and the name are kept. */
+export type Printed = z.infer<typeof printedDocuments>[number];
+
+export interface Output {
+  documents: Printed[];
+  /** Flux too would annotate objects with their origin. */
+  keepsOrigin: boolean;
+  /** Where its inputs come from, beside its path: what a generator has copied, and submodules. */
+  copied: string[];
+}
+
+/** For a directory on the disk that has a kustomization file, and is built as it is. */
+export function withinLimits(kustomize: Kustomize, isOffline = false): Kustomize {
+  return async (absolute) => {
+    const directory = inside(absolute);
+    const file = DISK.files.get(kustomizationFile(directory, DISK.list) ?? "");
+    if (file === undefined) return kustomize(absolute);
+    const [content = null] = documentsIn(file);
+    const top = { content, directory, shown: file.shown, text: file.read().toString() };
+    const inputs = new Inputs(DISK, top);
+    inputs.check(isOffline);
+    return kustomize(absolute, inputs.remotes[0]);
+  };
+}
+
+interface Job {
+  inputs: Inputs;
+  directory: string;
+  /** The kustomization file that replaces the directory's own. */
+  path: string;
+  text: string;
+  title: string;
+}
+
+export class Builder {
+  private readonly cache = join(dirname(cacheDirectory()), "trees");
+  private readonly started = new Map<string, Promise<Printed[]>>();
+  private readonly queue: (() => void)[] = [];
+  private free = Math.min(availableParallelism(), MAX_PARALLEL);
+  private version: Promise<string | undefined> | undefined;
+  private hasWritten = false;
+  /** Ends the builds that have not begun. */
+  private stop: Error | undefined;
+
+  /** `scratch`: a private directory. */
+  constructor(
+    private readonly kustomize: Kustomize,
+    private readonly scratch: string,
+    private readonly isOffline = false,
+  ) {}
+
+  /** Rejects with a LimitError, a CommandError or NotFetched. */
+  async build(artifact: Artifact, kustomization: Content): Promise<Output> {
+    try {
+      if (this.stop !== undefined) throw this.stop;
+      const { job, keepsOrigin } = jobOf(artifact, kustomization.object);
+      const isSecret = BUILD_FIELDS.some((field) => isSecretAt(kustomization, "spec", field));
+      const key = `${keyOfJob(job)}${isSecret ? " secret" : ""}`;
+      const documents = this.started.get(key) ?? this.documentsOf(job, isSecret ? undefined : key);
+      this.started.set(key, documents);
+      const moved = [...job.inputs.files].filter(([path, { origin }]) => path !== origin);
+      const submodules = [...job.inputs.files.values()].flatMap((one) => one.submodule ?? []);
+      const copied = [...moved.map(([, { origin }]) => dirname(origin)), ...submodules];
+      return { documents: await documents, keepsOrigin, copied };
+    } catch (error) {
+      if (error instanceof LimitError) this.stop ??= error;
+      throw error;
+    }
+  }
+
+  /** Waits for the builds that are running, so that the scratch directory can be removed. */
+  async close(): Promise<void> {
+    this.stop ??= new Error("the tree is closed");
+    await Promise.allSettled(this.started.values());
+    if (this.hasWritten) ifPossible(() => removeOldest(this.cache));
+  }
+
+  /** Without `key`, the cache is not used. */
+  private async documentsOf(job: Job, key: string | undefined): Promise<Printed[]> {
+    const [remote] = job.inputs.remotes;
+    this.version ??= this.kustomize.version?.().catch(() => undefined);
+    const version = await this.version;
+    const isCached = key !== undefined && version !== undefined && remote === undefined;
+    const name = hashOf([JSON.stringify([CACHE_FORMAT, TREE_LIMITS, version, key])]);
+    const known = isCached ? readEntry(this.cache, name, printedDocuments) : undefined;
+    if (known !== undefined) return known;
+    job.inputs.check(this.isOffline);
+    const text = await this.inTurn(() => this.run(job));
+    const documents = inPlace(`the build of ${job.title}`, () => documentsOf(text), false);
+    if (isCached && !documents.some(({ object }) => hasPlainSecret(object))) {
+      ifPossible(() => writeCache(this.cache, name, documents));
+      this.hasWritten = true;
+    }
+    return documents;
+  }
+
+  private async inTurn<T>(work: () => Promise<T>): Promise<T> {
+    if (this.free > 0) this.free--;
+    else await new Promise<void>((resolve) => this.queue.push(resolve));
+    try {
+      if (this.stop !== undefined) throw this.stop;
+      return await work();
+    } finally {
+      const next = this.queue.shift();
+      if (next === undefined) this.free++;
+      else next();
+    }
+  }
+
+  private async run({ inputs, directory, path, text }: Job): Promise<string> {
+    const copy = mkdtempSync(join(this.scratch, "build-"));
+    const write = (file: string, content: Buffer | string): void => {
+      mkdirSync(dirname(join(copy, file)), { recursive: true });
+      writeFileSync(join(copy, file), content);
+    };
+    try {
+      for (const [file, { read }] of inputs.files) write(file, read());
+      write(path, text);
+      return await this.kustomize(join(copy, directory), inputs.remotes[0]);
+    } catch (error) {
+      if (error instanceof LimitError || error instanceof NotInstalled) throw error;
+      throw new CommandError(messageOf(error).replaceAll(`${copy}/`, ""));
+    } finally {
+      rmSync(copy, { recursive: true, force: true });
+    }
+  }
+}
+
+/** A cache that cannot be written only costs time. */
+function ifPossible(work: () => void): void {
+  try {
+    work();
+  } catch {
+    return;
+  }
+}
+
+function jobOf(artifact: Artifact, kustomization: JsonMap): { job: Job; keepsOrigin: boolean } {
+  const directory = inside(textAt(kustomization, "spec", "path"));
+  if (!artifact.isDirectory(directory)) {
+    const why = artifact.has(directory) ? "is a file" : artifact.whyAbsent(directory);
+    const what = `spec.path ${directory} is not a directory of the tree that Git would commit`;
+    throw new CommandError(why === DOES_NOT_EXIST ? what : `${what}: it ${why}`);
+  }
+  const path = kustomizationFile(directory, artifact.list) ?? join(directory, "kustomization.yaml");
+  const file = artifact.files.get(path);
+  const { kustomization: content, keepsOrigin } = generate(
+    file && mapAt(documentsIn(file)[0]),
+    file === undefined ? manifestsIn(directory, artifact.list) : [],
+    mapAt(kustomization, "spec"),
+    (component) => artifact.has(inside(join(directory, component))),
+  );
+  const title = file?.shown ?? shown(keyOf(kustomization));
+  const own = file?.read().toString() ?? "";
+  const inputs = new Inputs(artifact, { content, directory, shown: title, text: own });
+  return { job: { inputs, directory, path, text: JSON.stringify(content), title }, keepsOrigin };
+}
+
+function keyOfJob({ inputs, path, text }: Job): string {
+  return hashOf([path, text, ...[...inputs.files].flatMap(([name, { read }]) => [name, read()])]);
+}
+
+function hashOf(parts: readonly (string | Buffer)[]): string {
+  const hash = createHash("sha256");
+  for (const part of parts) hash.update(`${Buffer.byteLength(part)}:`).update(part);
+  return hash.digest("hex");
+}
+
+/**
+ * Splits the output of kustomize. The content of documents is indented, so only separators start
+ * with three dashes.
+ */
+function documentsOf(output: string): Printed[] {
+  const texts = output.split(/^---\n/m).filter((text) => text.trim() !== "");
+  return texts.map((text) => {
+    // CustomResourceDefinitions are long, and nothing reads them.
+    const kind = /^kind: (CustomResourceDefinition)$/m.exec(text)?.[1];
+    if (kind === undefined) return { text, object: objectOf(text) };
+    const name = /^ {2}name: (.*)$/m.exec(text)?.[1] ?? "";
+    return { text: "", object: { kind, metadata: { name } } };
+  });
+}
+
+export function objectOf(document: string): JsonMap {
+  const object = parseGoYaml(document);
+  if (!isMap(object)) {
+    throw new CommandError("kustomize has printed a document that is not an object");
+  }
+  return object;
+}

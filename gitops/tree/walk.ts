@@ -1,0 +1,270 @@
+/**
+ * Finds all objects that Flux applies from one Git repository: the objects of the root
+ * Kustomization, and of the Kustomizations that it applies. kustomize starts for each of them as
+ * soon as its source is known. The results are taken in a fixed order, once variables are known.
+ */
+import { messageOf } from "../../contract/errors";
+import type { Artifact } from "./artifact";
+import { objectsOf } from "./build";
+import type { Secrets } from "./build";
+import { at, isTrueAt } from "./json";
+import type { JsonMap } from "./json";
+import { isUnavailable } from "./inputs";
+import type { Builder, Output } from "./kustomize";
+import { LimitError, requireWithin } from "./limits";
+import { FLUX_GROUPS, groupOf, keyOf, shown } from "./objects";
+import type { Content, ObjectKey, TreeObject } from "./objects";
+import { SECRETS } from "./pulumiObjects";
+import { isResourceSet, objectsOfSet } from "./resourceSet";
+import type { Source, Sources } from "./sources";
+import { lookUpVariables } from "./variables";
+import type { Lookup } from "./variables";
+
+export interface Tree {
+  objects: TreeObject[];
+  /** More objects of the root Kustomization, which Flux does not delete: see build.ts. */
+  excluded: ObjectKey[];
+  /** Kustomizations that could not be read, so their objects are unknown. */
+  unread: Unread[];
+  /** As in `Output`. */
+  copied?: string[];
+  /** A source that the tree names but does not define, and that is taken for this repository. */
+  assumed?: ObjectKey;
+  /** NAMESPACE/NAME of the GitRepositories that are this repository. */
+  repositories?: string[];
+  /** The secrets for which placeholders were used so far. */
+  guessed?: ReadonlySet<string> | undefined;
+}
+
+export interface Unread {
+  /** NAMESPACE/NAME, or a ResourceSet with its kind. */
+  kustomization: string;
+  why: string;
+  /** Whether Flux would fail too. Also true if this machine lacks something that is needed. */
+  isFault: boolean;
+  /** It applies nothing to this cluster. */
+  isIdle?: boolean;
+  /** A preview may read it. */
+  isUnavailable?: boolean;
+}
+
+/** What a walk needs beside the root Kustomization. */
+export interface Workspace {
+  sources: Sources;
+  builder: Builder;
+  secrets: Secrets;
+  /** For `validate`: a missing program is no fault of the tree. */
+  isOffline: boolean;
+}
+
+/** A Kustomization that was found, and whose objects are not in the tree yet. */
+interface Waiting {
+  kustomization: Content;
+  /** How many Kustomizations are above it. */
+  level: number;
+  /** Absent until its source is known. */
+  build?: { artifact: Artifact; output: Promise<Output> };
+  /** What it waits for. */
+  source?: Source;
+  lookup?: Lookup;
+}
+
+interface Walk {
+  workspace: Workspace;
+  root: JsonMap;
+  tree: Tree;
+  waiting: Waiting[];
+  /** NAMESPACE/NAME of all that were found. */
+  known: Set<string>;
+  /** Objects from the first definition of the root Kustomization. */
+  superseded: TreeObject[];
+  /** A Kustomization below the root reads this repository. */
+  hasSource: boolean;
+}
+
+/** `given` are objects that are in the cluster, but not in the tree. Rejects with a LimitError. */
+export async function walk(
+  workspace: Workspace,
+  root: JsonMap,
+  given: readonly TreeObject[],
+): Promise<Tree> {
+  const { guessed } = workspace.secrets;
+  const tree: Tree = { objects: [...given], excluded: [], unread: [], copied: [], guessed };
+  const known = new Set([labelOf(root)]);
+  const waiting = [{ kustomization: { object: root, redacted: root }, level: 0 }];
+  const all: Walk = { workspace, root, tree, waiting, known, superseded: [], hasSource: false };
+  for (const found of await kustomizationsIn(given)) follow(all, found, 1);
+  for (;;) {
+    for (const one of [...all.waiting]) await attempt(all, one, () => start(all, one));
+    const next = await nextOf(all);
+    if (next !== undefined) await attempt(all, next, () => take(all, next));
+    else if (!assumeSource(all)) break;
+  }
+  tree.unread.push(...all.waiting.map(neverReady));
+  return { ...tree, repositories: await workspace.sources.repositories(tree.objects) };
+}
+
+function labelOf(object: JsonMap): string {
+  const { namespace, name } = keyOf(object);
+  return `${namespace}/${name}`;
+}
+
+function remove(all: Walk, one: Waiting, unread?: Omit<Unread, "kustomization">): void {
+  all.waiting = all.waiting.filter((other) => other !== one);
+  const kustomization = labelOf(one.kustomization.object);
+  if (unread !== undefined) all.tree.unread.push({ kustomization, ...unread });
+}
+
+const UNAVAILABLE = { isFault: false, isUnavailable: true };
+
+/** If the step fails, the Kustomization is marked as unread. */
+async function attempt(all: Walk, one: Waiting, step: () => Promise<void>): Promise<void> {
+  try {
+    await step();
+  } catch (error) {
+    if (error instanceof LimitError) {
+      const place = shown(keyOf(one.kustomization.object));
+      throw error.place === undefined ? new LimitError(error.limit, place) : error;
+    }
+    const kind = all.workspace.isOffline && isUnavailable(error) && UNAVAILABLE;
+    remove(all, one, { why: messageOf(error), isFault: true, ...kind });
+  }
+}
+
+/** Starts kustomize, which needs no variables. */
+async function start(all: Walk, one: Waiting): Promise<void> {
+  if (one.build !== undefined) return;
+  const { sources, builder } = all.workspace;
+  const source = await sources.of(one.kustomization.object, all.tree.objects);
+  one.source = source;
+  if ("artifact" in source) {
+    const output = builder.build(source.artifact, one.kustomization);
+    // `take` reports the failure.
+    output.catch(() => undefined);
+    one.build = { artifact: source.artifact, output };
+    all.hasSource ||= labelOf(one.kustomization.object) !== labelOf(all.root);
+  } else if (source.missing === undefined) remove(all, one, { why: source.why, isFault: false });
+}
+
+/**
+ * The next Kustomization whose variables are known. An optional source of variables counts as
+ * absent only when no other Kustomization can still create it.
+ */
+async function nextOf(all: Walk): Promise<Waiting | undefined> {
+  for (const one of all.waiting.filter(({ build }) => build !== undefined)) {
+    delete one.lookup;
+    await attempt(all, one, async () => {
+      one.lookup = await lookUpVariables(one.kustomization, all.tree.objects);
+    });
+    if (lacks(one) === 0) return one;
+  }
+  const mayGuess = all.workspace.secrets.areUnknown;
+  return all.waiting.find(({ lookup }) =>
+    lookup?.missing.every(({ what, isOptional }) => isOptional || (mayGuess && what === OF_STACK)),
+  );
+}
+
+const lacks = ({ lookup }: Waiting): number | undefined => lookup?.missing.length;
+
+const OF_STACK = shown(keyOf(SECRETS));
+
+/** Adds the objects of a Kustomization to the tree, and follows the Kustomizations among them. */
+async function take(all: Walk, one: Waiting): Promise<void> {
+  const { kustomization, build, lookup, level } = one;
+  const { tree, workspace } = all;
+  remove(all, one);
+  if (build === undefined || lookup === undefined) return;
+  const output = await build.output;
+  const lacking = lookup.missing.find(({ what }) => what === OF_STACK)?.what;
+  const context = { ...lookup, ...workspace.secrets, lacking, artifact: build.artifact };
+  const { objects, excluded } = objectsOf(kustomization, output, context);
+  for (const set of objects.filter(isResourceSet)) {
+    const made = await objectsOfSet(set);
+    objects.push(...made.objects);
+    const why = "the templates of a ResourceSet are evaluated only in the cluster";
+    if (!made.isComplete) tree.unread.push({ kustomization: shown(set), why, isFault: false });
+  }
+  if (labelOf(kustomization.object) === labelOf(all.root)) tree.excluded = excluded;
+  tree.objects = tree.objects.concat(objects);
+  tree.copied?.push(...new Set(output.copied));
+  if (await isRedefined(all, kustomization.object, objects)) return;
+  for (const found of await kustomizationsIn(objects)) follow(all, found, level + 1);
+}
+
+/**
+ * If nothing reads the source of the root Kustomization, the tree was bootstrapped with another
+ * one. That is the source which its Kustomizations name, but which it does not define.
+ */
+function assumeSource({ workspace, tree, waiting, hasSource }: Walk): boolean {
+  if (hasSource || tree.assumed !== undefined) return false;
+  for (const { source } of waiting) {
+    const missing = source !== undefined && "missing" in source ? source.missing : undefined;
+    if (missing === undefined || !workspace.sources.assume(missing.key, missing.wanted)) continue;
+    tree.assumed = missing.key;
+    return true;
+  }
+  return false;
+}
+
+function neverReady({ kustomization: { object }, source, lookup }: Waiting): Unread {
+  const kustomization = labelOf(object);
+  if (source !== undefined && "why" in source) {
+    return { kustomization, why: source.why, isFault: false };
+  }
+  const required = lookup?.missing.filter(({ isOptional }) => !isOptional) ?? [];
+  const names = required.map(({ what }) => what);
+  const why = `its substituteFrom names ${names.join(", ")}, which the tree does not have`;
+  const remedy = "; run pulumi config set --secret --path clusterSecrets.NAME";
+  return { kustomization, why: names.includes(OF_STACK) ? `${why}${remedy}` : why, isFault: true };
+}
+
+/**
+ * Whether the tree contains its own root Kustomization, as `flux bootstrap` commits it. Flux then
+ * follows that one. The objects of the first build are only kept for its variables.
+ */
+async function isRedefined(
+  all: Walk,
+  kustomization: JsonMap,
+  objects: readonly TreeObject[],
+): Promise<boolean> {
+  const { tree, root } = all;
+  if (kustomization !== root) {
+    if (labelOf(kustomization) === labelOf(root)) {
+      tree.objects = tree.objects.filter((one) => !all.superseded.includes(one));
+    }
+    return false;
+  }
+  const found = await kustomizationsIn(objects);
+  const own = found.find(({ object }) => labelOf(object) === labelOf(root));
+  if (own === undefined || JSON.stringify(own.object["spec"]) === JSON.stringify(root["spec"])) {
+    return false;
+  }
+  all.superseded.push(...objects);
+  all.waiting.unshift({ kustomization: own, level: 1 });
+  return true;
+}
+
+async function kustomizationsIn(objects: readonly TreeObject[]): Promise<Content[]> {
+  const found = objects.filter(
+    (one) => one.kind === "Kustomization" && groupOf(one) === FLUX_GROUPS.kustomize,
+  );
+  return Promise.all(found.map(({ read }) => read()));
+}
+
+function follow(all: Walk, kustomization: Content, level: number): void {
+  const { object } = kustomization;
+  const label = labelOf(object);
+  if (all.known.has(label)) return;
+  all.known.add(label);
+  requireWithin("kustomizations", all.known.size, shown(keyOf(object)));
+  requireWithin("levels", level, shown(keyOf(object)));
+  const why = whyIdle(object);
+  if (why === undefined) all.waiting.push({ kustomization, level });
+  else all.tree.unread.push({ kustomization: label, why, isFault: false, isIdle: true });
+}
+
+function whyIdle(kustomization: JsonMap): string | undefined {
+  if (isTrueAt(kustomization, "spec", "suspend")) return "it is suspended";
+  const isForeign = at(kustomization, "spec", "kubeConfig") !== undefined;
+  return isForeign ? "it is for another cluster" : undefined;
+}

@@ -1,0 +1,25 @@
+/** The provider can tell a stated root or port 22 from silence, and no preview shows that. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { parseDocument } from "yaml";
+import { hostsJson } from "../../../../components/site";
+import { checkout } from "../../../../lab/paths";
+import { diffConfig, parseConfig } from "../../../../provider/protocol/configuration";
+import { parseSite } from "../../../siteFiles";
+
+function configWith(ssh: object): { hosts: string } {
+  const file = join(checkout, "stacks", "lab.yaml");
+  const document = parseDocument(readFileSync(file, "utf8"));
+  document.delete("gitops");
+  for (const [key, value] of Object.entries(ssh)) document.setIn(["ssh", key], value);
+  return { hosts: hostsJson(parseSite(document.toString(), file).hypervisors) };
+}
+
+test("a stated default reaches the provider, and is no change", () => {
+  const [silent, stated] = [configWith({}), configWith({ user: "root", port: 22 })];
+  expect(silent.hosts).not.toContain("Stated");
+  const marks = { isUserStated: true, isPortStated: true };
+  expect(parseConfig(stated).hosts["hv1"]).toMatchObject(marks);
+  expect([...diffConfig(silent, stated).keys()]).toEqual([]);
+  expect([...diffConfig(silent, configWith({ user: "ops" })).keys()]).toEqual(["hosts"]);
+});

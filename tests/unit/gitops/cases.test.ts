@@ -1,0 +1,15 @@
+/** tests/kube/trees.test.ts has the same cases with `validate` and the real kustomize. */
+import { loadSiteWithWarnings } from "../../../site/load";
+import { CASES, copyCase } from "../../fixtures/gitops-cases/cases";
+import { saidAbout } from "./layouts";
+import { removeTrees, treeOf } from "./simpleTree";
+
+afterAll(removeTrees);
+
+test.each(CASES)("$name, after `$prepare`", async (one) => {
+  const { gitOps } = loadSiteWithWarnings(copyCase(one, treeOf({}))).model;
+  expect(gitOps?.tree).toBeDefined();
+  const { error, warnings } = await saidAbout("", gitOps);
+  expect(error).toMatch(one.refusal ?? /^$/);
+  expect(warnings).toEqual([]);
+});

@@ -1,0 +1,43 @@
+/** How often the reader of a tree looks up variables. */
+import { SETTINGS, rootKustomization } from "../../../gitops/tree/pulumiObjects";
+import { Checkout } from "../../../gitops/tree/checkout";
+import { Builder } from "../../../gitops/tree/kustomize";
+import { Sources } from "../../../gitops/tree/sources";
+import { keyOf } from "../../../gitops/tree/objects";
+import { walk } from "../../../gitops/tree/walk";
+import { removeTrees, simplePrograms, treeOf } from "./simpleTree";
+
+afterAll(removeTrees);
+
+const kustomization = (name: string): string => `apiVersion: kustomize.toolkit.fluxcd.io/v1
+kind: Kustomization
+metadata: { name: ${name}, namespace: flux-system }
+spec:
+  path: ./apps
+  sourceRef: { kind: GitRepository, name: flux-system }
+  postBuild: { substituteFrom: [{ kind: ConfigMap, name: cluster-settings }] }
+`;
+
+test("known variables are looked up once for each Kustomization", async () => {
+  const names = Array.from({ length: 20 }, (_, index) => `app${index}`);
+  const copy = treeOf({
+    "cluster/apps.yaml": names.map(kustomization).join("---\n"),
+    "apps/app.yaml": "apiVersion: v1\nkind: ConfigMap\nmetadata: { name: app }\n",
+  });
+  const object = { ...SETTINGS, data: { REGION: "eu" } };
+  const read = jest.fn(() => Promise.resolve({ object, redacted: object }));
+  const settings = { ...keyOf(SETTINGS), origin: { file: "", kustomization: "" }, read };
+  const programs = simplePrograms();
+  const root = rootKustomization("cluster", false);
+  const scratch = treeOf({});
+  const workspace = {
+    sources: new Sources(await Checkout.of(programs.command, copy), root),
+    builder: new Builder(programs.kustomize, scratch),
+    secrets: { sops: { run: programs.command, scratch }, areUnknown: false },
+    isOffline: false,
+  };
+  const { objects, unread } = await walk(workspace, root, [settings]);
+  expect(unread).toEqual([]);
+  expect(objects.filter(({ name }) => name === "app")).toHaveLength(names.length);
+  expect(read).toHaveBeenCalledTimes(names.length);
+});

@@ -1,0 +1,11 @@
+/** Writes what is made from the schema and the tables of contract/: `npm run schema`. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { checkout } from "../../lab/paths";
+import { changesPage } from "./changesPage";
+import { jsonSchema } from "./jsonSchema";
+import { siteFilePage } from "./siteFilePage";
+
+writeFileSync(join(checkout, "site.schema.json"), jsonSchema());
+writeFileSync(join(checkout, "docs", "changes.md"), changesPage());
+writeFileSync(join(checkout, "docs", "site-file.md"), siteFilePage());
