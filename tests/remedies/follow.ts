@@ -1,4 +1,4 @@
-/** The one shape of a test of a remedy or a procedure. list.ts lists these tests. */
+/** The one shape of a test of a remedy or a procedure. */
 
 /** A stack whose site has the type `Site`: in the lab, or on a host in a sandbox. */
 export interface Operator<Site> {
