@@ -4,7 +4,7 @@ import { literalsIn } from "./reach";
 import type { Reach } from "./reach";
 import type { Obstacle } from "./report";
 import { MARK, OF_THE_TREE, withUserNames } from "./seal";
-import { sightIn } from "./sight";
+import { sightFrom, signsIn } from "./sight";
 import type { Token } from "./tokens";
 
 type Cause = Omit<Obstacle, "place">;
@@ -119,7 +119,7 @@ function suspectIn(reach: Reach, files: string[]): string {
     ...values.filter((place) => texts.includes(place)),
     ...placesOf(reach, files, isUseOf("self")),
     ...files.flatMap(
-      (one) => sightIn(one, reach.code.get(one)?.tokens ?? [])?.obstacle.place ?? [],
+      (one) => sightFrom(signsIn(one, reach.code.get(one)?.tokens ?? []))?.obstacle.place ?? [],
     ),
     ...values,
   ];

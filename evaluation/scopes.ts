@@ -23,14 +23,14 @@ import type { Reach } from "./reach";
 import type { Obstacle } from "./report";
 import { SEAL, sealedTree } from "./seal";
 import type { SealedScope } from "./seal";
-import { namesIn, ownSight, sightOf } from "./sight";
+import { namesIn, ownListing, sightOf } from "./sight";
 import type { Names, Sight } from "./sight";
 import { pathReference } from "./source";
 import { digestOf, withScratch, writeTree } from "./tree";
 import type { Tree } from "./tree";
 
 /** Version of the cached files. A new version does not find the files of an older one. */
-const FORMAT = 5;
+const FORMAT = 6;
 
 /** Without a system, each function is about the outline. */
 export interface Keys {
@@ -76,9 +76,8 @@ export function scopesOf(identity: Identity, site: Tree, nix: Program, inspect: 
   const reach = identity.obstacle ?? tryToReach(identity);
   if ("reason" in reach) return { sealed: [], tree, obstacle: reach };
   const needsCheck = isInDoubt(reach, inputs);
-  const own = needsCheck ? ownSight(reach) : undefined;
-  if (own?.range === "all")
-    return { sealed: [], tree, obstacle: { ...own.obstacle, scope: "tree" } };
+  const listing = needsCheck ? ownListing(reach) : undefined;
+  if (listing !== undefined) return { sealed: [], tree, obstacle: listing };
 
   const reached = new Map([...reach.entries, ...reach.vendored]);
   const digests = digestsOf(reached);

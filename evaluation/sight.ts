@@ -26,15 +26,27 @@ export interface Sight {
 
 /** They load code that flake.lock does not list. */
 export const FETCHERS = ["getFlake", "fetchTarball", "fetchGit", "fetchTree", "scopedImport"];
-const UPWARD = /^(__)?(dirOf|curPos|splitRoot|locateDominatingFile)$/;
+const UP = /^(__)?(dirOf|curPos|splitRoot|locateDominatingFile|unsafeGetAttrPos)$/;
 const PARENT = /(^|\/)\.\.(\/|$)|\/\.$/;
-const CUTTER = /^(substring|match|split|splitString|removeSuffix|replaceStrings)$/;
-const PROBE = /^(__)?(pathExists|pathIs[A-Z]\w+|maybeMissing)$/;
-const LISTER = new RegExp(
-  "^(__)?(readDir|listFilesRecursive|packagesFromDirectoryRecursive|filterSource|" +
-    "cleanSourceWith|sourceByRegex|sourceFilesBySuffices|fileFilter)$",
+const TEXT = /^(__)?(toString|toPath|toXML|toPretty)$/;
+const CUT = /^(__)?(substring|match|split\w*|removeSuffix|replace\w+|string(To|As)Char\w+)$/;
+/** All functions of Nix that tell of a missing file without failing, and their callers in `lib`. */
+const TEST = /^(__)?(pathExists|pathIs[A-Z]\w+|maybeMissing)$/;
+const LIST = new RegExp(
+  "^(__path|(__)?readDir|(__)?filterSource|listFilesRecursive|packagesFromDirectoryRecursive|" +
+    "haskellPathsInDir|cleanSourceWith|sourceBy\\w+|sourceFilesBySuffices|fileFilter)$",
 );
 const REMEDY = "write each path out, as in ./directory/file";
+
+/**
+ * What a line does with a path that is not written out. `up` leads out of it, and so can `text`
+ * with `cut`. `test` and `list` look for files. `check` asks whether the path in a name exists.
+ */
+export interface Sign {
+  kind: "up" | "text" | "cut" | "check" | "test" | "list";
+  place: string;
+  remedy: string;
+}
 
 export function namesIn(reach: Reach): (files: string[]) => Names {
   const { root } = reach;
@@ -46,64 +58,84 @@ export function namesIn(reach: Reach): (files: string[]) => Names {
   });
 }
 
-/** Undefined if the file neither leads out of a path, nor asks for one that it computes. */
-export function sightIn(file: string, tokens: Token[], remedy = REMEDY): Sight | undefined {
-  const has = (word: RegExp): boolean => tokens.some(({ text }) => word.test(text));
-  const computed = tokens.filter((_, index) => tokens[index + 1]?.kind !== "path");
-  const listing = computed.find(({ text }) => LISTER.test(text));
-  // The rest of a path after an interpolation looks like an absolute path.
-  const upward = tokens.find(
-    ({ kind, text }) =>
-      UPWARD.test(text) || ((kind === "text" || /^\/(?!\.$)/.test(text)) && PARENT.test(text)),
-  );
-  const probe = tokens.find(
-    ({ text }, index) => PROBE.test(text) && !/^(path|name)$/.test(tokens[index + 1]?.kind ?? ""),
-  );
-  const cutter = has(/^toString$/) ? tokens.find(({ text }) => CUTTER.test(text)) : undefined;
-  const found = upward ?? probe ?? listing ?? cutter;
-  return found && sightAt(`${file}:${found.line}`, upward && listing ? "all" : "near", remedy);
+export function signsIn(file: string, tokens: Token[], remedy = REMEDY): Sign[] {
+  const hasFilter = tokens.some(({ text }) => text === "filter");
+  const kindOf = ({ kind, text }: Token, index: number): Sign["kind"] | undefined => {
+    const [next, second] = [tokens[index + 1], tokens[index + 2]];
+    // The rest of a path after an interpolation looks like an absolute path.
+    const isText = kind === "text" || /^\/(?!\.$)/.test(text);
+    if (UP.test(text) || (isText && PARENT.test(text))) return "up";
+    if (TEXT.test(text)) return "text";
+    if (CUT.test(text)) return "cut";
+    if (next?.kind === "path") return undefined;
+    if (TEST.test(text)) return next?.kind === "name" ? "check" : "test";
+    const isFilter = text === "path" && hasFilter && /^([{(]|rec)$/.test(next?.text ?? "");
+    const isComputed = text === "builtins" && second?.text === "${";
+    return LIST.test(text) || isFilter || isComputed ? "list" : undefined;
+  };
+  return tokens.flatMap((token, index) => {
+    const kind = kindOf(token, index);
+    return kind === undefined ? [] : { kind, place: `${file}:${token.line}`, remedy };
+  });
 }
 
-function sightAt(place: string, range: Sight["range"], remedy: string): Sight {
+/**
+ * Takes the signs of all files together, because a function in one file can get its path from
+ * another. Undefined only if nothing leads out of a path, and nothing does more than a `check`.
+ */
+export function sightFrom(signs: Sign[]): Sight | undefined {
+  const first = (kind: Sign["kind"]): Sign | undefined => signs.find((one) => one.kind === kind);
+  const wayOut = first("up") ?? (first("text") && first("cut"));
+  const found = wayOut ?? first("test") ?? first("list") ?? (first("cut") && first("check"));
+  if (found === undefined) return undefined;
   const reason = "can look for files outside the paths that it gets";
-  return { range, obstacle: { place, reason, remedy, scope: "names" } };
+  const obstacle: Obstacle = { place: found.place, reason, remedy: found.remedy, scope: "names" };
+  return { range: wayOut && first("list") ? "all" : "near", obstacle };
 }
 
-const widest = (all: Sight[]): Sight | undefined =>
-  all.find(({ range }) => range === "all") ?? all[0];
+/** Code that cannot be read may do anything. */
+const unknown = (place: string, remedy: string): Sign[] => [
+  { kind: "text", place, remedy },
+  { kind: "cut", place, remedy },
+  { kind: "list", place, remedy },
+];
 
-/** Of the repository's own code. */
-export function ownSight({ entries, code }: Reach): Sight | undefined {
-  const sights = [...entries].flatMap(([file, { content }]) => {
+function ownSigns({ entries, code }: Reach): Sign[] {
+  return [...entries].flatMap(([file, { content }]) => {
     const tokens = code.get(file)?.tokens;
     if (tokens === undefined) {
       // A file of any name can be imported by a computed path.
-      const mayBeCode = ["pathExists", "readDir", "dirOf"].some((word) => content.includes(word));
-      return mayBeCode ? sightAt(`${file}:1`, "near", REMEDY) : [];
+      const words = ["builtins", "pathExists", "readDir", "dirOf"];
+      return words.some((word) => content.includes(word)) ? unknown(`${file}:1`, REMEDY) : [];
     }
     const fetcher = tokens.find(({ text }) => FETCHERS.includes(text));
-    const fetched = fetcher && sightAt(`${file}:${fetcher.line}`, "near", "use an input instead");
-    return sightIn(file, tokens) ?? fetched ?? [];
+    const fetched = fetcher ? unknown(`${file}:${fetcher.line}`, "use an input instead") : [];
+    return [...fetched, ...signsIn(file, tokens)];
   });
-  return widest(sights);
 }
 
-/** Of that code and the further inputs, which Nix may have to download. */
+/** If the repository's own code goes up and lists a directory, no copy can stand for the tree. */
+export function ownListing(reach: Reach): Obstacle | undefined {
+  const sight = sightFrom(ownSigns(reach).filter(({ kind }) => kind !== "cut"));
+  return sight?.range === "all" ? { ...sight.obstacle, scope: "tree" } : undefined;
+}
+
+/** Of the repository's code and the further inputs, which Nix may have to download. */
 export async function sightOf(reach: Reach, inputs: Inputs, run: Run): Promise<Sight | undefined> {
-  const sights = [ownSight(reach) ?? []].flat();
+  const signs = [ownSigns(reach)];
   const remedy = "add files together with another change, or remove that input";
   for (const { name, locked } of inputs.further) {
     const root = await fetchInput(run, locked).catch(() => undefined);
     if (root === undefined || kindAt(root, ".") === undefined) {
-      return sightAt(`the input ${name}, which Nix cannot fetch,`, "all", "check the network");
+      return sightFrom(unknown(`the input ${name}, which Nix cannot fetch,`, "check the network"));
     }
     // Another nixpkgs: the words above stand for its functions.
     if (kindAt(root, "lib/fixed-points.nix") !== undefined) continue;
     for (const file of pathsBelow(root)) {
       if (!file.endsWith(".nix") || kindAt(root, file) !== "file") continue;
       const tokens = tokensOf(readFileSync(join(root, file), "latin1"));
-      sights.push(...[sightIn(`the input ${name} in ${file}`, tokens, remedy) ?? []].flat());
+      signs.push(signsIn(`the input ${name} in ${file}`, tokens, remedy));
     }
   }
-  return widest(sights);
+  return sightFrom(signs.flat());
 }

@@ -36,7 +36,7 @@ export async function measureEvaluation({ sizes: [systems], inputs }: Options): 
 async function measureIn(scratch: string, systems: number, inputs: Inputs): Promise<Flakes> {
   const { nixpkgs, microvm, k0s } = directoriesOf(inputs);
   const changes = completionOf(nixpkgs);
-  const hasStubs = STUBS_FILE in changes;
+  const hasStubs = STUBS_FILE in changes || existsSync(join(nixpkgs, STUBS_FILE));
   const at = (name: string): string => join(scratch, "inputs", name);
   const urls = await step("committing the inputs", async () => ({
     nixpkgs: await asInput(nixpkgs, at("nixpkgs"), changes),

@@ -117,6 +117,21 @@ describe("a path that another input gets", () => {
   ])("leads to %s", leaves);
 });
 
+test("a search that is spread over several files finds a new file", async () => {
+  repository.write("gitops/old.yaml", "");
+  repository.write("text.nix", "toString ./text.nix");
+  repository.write("root.nix", 'builtins.replaceStrings [ "/text.nix" ] [ "" ]');
+  repository.write(
+    "find.nix",
+    'root: (builtins.readDir root).gitops == "directory" && ' +
+      'builtins.readDir "${root}/gitops" ? new',
+  );
+  workersRead("import ../find.nix (import ../root.nix (import ../text.nix))");
+  const first = await repository.checkedPass();
+  repository.write("gitops/new", "");
+  expect((await repository.checkedPass()).output).not.toEqual(first.output);
+});
+
 soakTest.each([
   ["hashes a path", 'map (file: builtins.hashString "md5" (toString file)) [ ../data/a ]'],
   ["skips hidden files", 'map (file: builtins.match ".*/[.].*" (toString file)) [ ../data/a ]'],

@@ -4,7 +4,7 @@ import { groupsOf } from "../../../evaluation/groups";
 import { LeakSearch } from "../../../evaluation/leaks";
 import { reachOf } from "../../../evaluation/reach";
 import type { Reach } from "../../../evaluation/reach";
-import { sightIn } from "../../../evaluation/sight";
+import { sightFrom, signsIn } from "../../../evaluation/sight";
 import { tokensOf } from "../../../evaluation/tokens";
 import { fileWith, withScratch, writeTree } from "../../../evaluation/tree";
 
@@ -66,12 +66,16 @@ test.each([
   ['builtins."dirOf" x', "near"],
   ["pathExists (x + y)", "near"],
   ['removeSuffix "a" (toString x)', "near"],
+  ["let p = substring 0 50 x; in pathExists p", "near"],
+  ["builtins.${name} x", "near"],
   ["readDir (dirOf x)", "all"],
+  ["builtins.path { path = dirOf x; filter = f; }", "all"],
+  ['readDir (removeSuffix "a" (toString x))', "all"],
   ["lib.sourceByRegex (dirOf x) y", "all"],
   ["lib.sourceFilesBySuffices (dirOf x) y", "all"],
   ["lib.packagesFromDirectoryRecursive { directory = dirOf x; }", "all"],
 ])("the names that %j can see outside its paths: %j", (text, range) => {
-  expect(sightIn("a.nix", tokensOf(text))?.range).toBe(range);
+  expect(sightFrom(signsIn("a.nix", tokensOf(text)))?.range).toBe(range);
 });
 
 test("a derivation that is missing may contain the path of the copy", () => {
