@@ -11,7 +11,7 @@
  */
 import { join } from "node:path";
 import * as pulumi from "./sdk/pulumi";
-import { evaluateSite } from "../evaluation/evaluate";
+import { evaluateSite, throwForEngine } from "./inputs";
 import { guestKeysOf, warnOfStrayKeys } from "./guestKeys";
 import { withStackMacs } from "./macs";
 import { treesBehindLinks } from "./project/links";
@@ -56,7 +56,7 @@ async function readGitOpsOf(model: SiteModel): Promise<SiteGitOps | undefined> {
   const { gitOps } = model;
   if (gitOps === undefined) return undefined;
   const { readSiteGitOps } = await import("./gitops/siteGitOps.js");
-  return readSiteGitOps(gitOps, model, fileOfSite(model));
+  return readSiteGitOps(gitOps, model, fileOfSite(model)).catch(throwForEngine);
 }
 
 /**

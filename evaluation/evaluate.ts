@@ -7,19 +7,17 @@
  */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { messageOf } from "../contract/errors";
-import * as pulumi from "../components/sdk/pulumi";
+import { InputError, messageOf } from "../contract/errors";
 import { decodePath } from "../site/flakePath";
 import type { SiteModel } from "../site/model";
 import { siteFiles } from "../site/siteJson";
 import type { SystemName } from "./batches";
 import { withHint } from "./hint";
-import { findProgram, runDirectly, runLocally } from "./nix";
+import { findProgram } from "./nix";
 import type { Program, Run } from "./nix";
 import { faultsOf, outputFrom, parseOutput } from "./output";
 import type { FlakeOutput } from "./output";
 import { Pass } from "./pass";
-import { engineReport } from "./report";
 import type { Report } from "./report";
 import { scopesOf } from "./scopes";
 import { secretLines, warningsOf, withoutSecrets } from "./warnings";
@@ -34,23 +32,23 @@ export type { FlakeOutput, HypervisorSystem, Machine } from "./output";
 const PLAIN_VARIABLE = "PULUMI_MICROVM_EVALUATION";
 
 /**
- * What the flake builds for the site, from the cache or else from Nix. Logs each warning of the
- * evaluation once, also if it comes from the cache. Rejects with a RunError that
+ * What the flake builds for the site, from the cache or else from Nix. Reports each warning of the
+ * evaluation once, also if it comes from the cache. Rejects with an InputError that
  * has Nix's own message, or that names what the output lacks. `run` evaluates; `inspect` reads the
  * metadata of what would be evaluated; `report` receives the progress.
  */
 export async function evaluateSite(
   model: SiteModel,
   directory: string,
-  run: Run = runLocally,
-  inspect: Run = runDirectly,
-  report: Report = engineReport,
+  run: Run,
+  inspect: Run,
+  report: Report,
 ): Promise<FlakeOutput> {
   const { flake } = model;
   const site = writeSite(directory, siteFiles(model));
   const nix = requireNix();
   const fault = missingFlake(flake);
-  if (fault !== undefined) throw new pulumi.RunError(fault);
+  if (fault !== undefined) throw new InputError(fault);
   const isPlain = wantsPlain();
 
   const json = await withScratch(async (scratch) => {
@@ -62,7 +60,7 @@ export async function evaluateSite(
     const pass = new Pass(systemsOf(model), scopes, source, run, report);
     const complete = await pass.complete(directory).catch((error: unknown) => {
       const message = withHint(flake, messageOf(error));
-      throw new pulumi.RunError(`${flake} could not be evaluated:\n${message}`);
+      throw new InputError(`${flake} could not be evaluated:\n${message}`);
     });
     const why = isPlain ? `${PLAIN_VARIABLE} is plain` : source.fault;
     if (why !== undefined) report.note(`the cache of evaluations is off: ${why}`);
@@ -72,11 +70,11 @@ export async function evaluateSite(
   const output = required(outputFrom(json), flake);
   requireAll(output, model);
   const secrets = secretLines(process.env);
-  for (const text of warningsOf(output)) void pulumi.log.warn(withoutSecrets(text, secrets));
+  for (const text of warningsOf(output)) report.warn?.(withoutSecrets(text, secrets));
   return output;
 }
 
-/** An evaluation's JSON. Throws a RunError that names the flake. */
+/** An evaluation's JSON. Throws an InputError that names the flake. */
 export function parseEvaluation(text: string, flake: string): FlakeOutput {
   return required(parseOutput(text), flake);
 }
@@ -84,7 +82,7 @@ export function parseEvaluation(text: string, flake: string): FlakeOutput {
 function requireNix(): Program {
   const nix = findProgram("nix");
   if (nix !== undefined) return nix;
-  throw new pulumi.RunError(
+  throw new InputError(
     "nix is not on the PATH of this machine; install Nix, which evaluates the site's flake and " +
       "builds what the hosts run",
   );
@@ -100,14 +98,14 @@ function systemsOf({ vms, hypervisors }: SiteModel): SystemName[] {
 function wantsPlain(): boolean {
   const value = process.env[PLAIN_VARIABLE] ?? "";
   if (value === "" || value === "plain") return value === "plain";
-  throw new pulumi.RunError(
+  throw new InputError(
     `${PLAIN_VARIABLE} is ${JSON.stringify(value)}; set it to plain, or unset it`,
   );
 }
 
 function required(output: FlakeOutput | { fault: string }, flake: string): FlakeOutput {
   if (!("fault" in output)) return output;
-  throw new pulumi.RunError(`${flake}: ${output.fault}`);
+  throw new InputError(`${flake}: ${output.fault}`);
 }
 
 /** For names that `evaluateSite` has checked. */
@@ -119,7 +117,7 @@ export function requireEntry<T>(all: Record<string, T>, name: string): T {
 
 function requireAll(output: FlakeOutput, model: SiteModel): void {
   const faults = faultsOf(output, model);
-  if (faults.length > 0) throw new pulumi.RunError(`${model.flake}: ${faults.join("\n  ")}`);
+  if (faults.length > 0) throw new InputError(`${model.flake}: ${faults.join("\n  ")}`);
 }
 
 /** Undefined if the flake is elsewhere, or if its flake.nix exists. */

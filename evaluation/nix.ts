@@ -16,13 +16,6 @@ export interface Printed {
 /** Runs a shell command on this machine. Rejects if it fails. */
 export type Run = (command: string, environment: Record<string, string>) => Promise<Printed>;
 
-/** By the plugin `command`, whose errors contain all output. Loaded only when it is needed. */
-export const runLocally: Run = async (command, environment) => {
-  const { local } = await import("@pulumi/command");
-  const { stdout, stderr } = await local.run({ command, environment, logging: "none" });
-  return { stdout, stderr };
-};
-
 /** Without a plugin, so that a pass with a cached evaluation does not start one. */
 export const runDirectly: Run = async (command, environment) => {
   const env = { ...withoutConfiguration(process.env), ...environment };

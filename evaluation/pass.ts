@@ -2,7 +2,6 @@
 import { existsSync } from "node:fs";
 import { isDeepStrictEqual } from "node:util";
 import { messageOf } from "../contract/errors";
-import * as pulumi from "../components/sdk/pulumi";
 import { EvaluationError, evaluateSystems } from "./batches";
 import type { EvaluatedSystem, Outline, SystemName } from "./batches";
 import { blameDifference, blameFailure, blameUnknown } from "./blame";
@@ -108,7 +107,8 @@ export class Pass {
       const entry = await this.read(keys, name);
       if (entry === undefined || !("system" in entry)) continue;
       const system = { ...name, ...entry.system };
-      const isUsable = (path: string): boolean => pulumi.isDryRun() || existsSync(path);
+      const isUsable = (path: string): boolean =>
+        this.report.isPreview === true || existsSync(path);
       if (derivationsIn(system)?.every(isUsable) !== true) continue;
       this.done.set(name, system);
       this.cached.push(name);

@@ -1,6 +1,5 @@
-/** What the user sees of an evaluation, besides its warnings and errors. */
+/** What the user sees of an evaluation, besides its errors. */
 import { plural } from "../contract/plural";
-import * as pulumi from "../components/sdk/pulumi";
 import type { SystemName } from "./batches";
 
 export interface Report {
@@ -8,12 +7,11 @@ export interface Report {
   progress: (text: string) => void;
   /** A line that stays. */
   note: (text: string) => void;
+  /** A warning of Nix or NixOS. Default: they are only in the result. */
+  warn?: (text: string) => void;
+  /** The result is only shown, so its derivations need not exist. */
+  isPreview?: boolean;
 }
-
-export const engineReport: Report = {
-  progress: (text) => void pulumi.log.info(text, pulumi.getStackResource(), undefined, true),
-  note: (text) => void pulumi.log.info(text),
-};
 
 const MOST_NAMES = 6;
 

@@ -3,10 +3,9 @@ import { existsSync, lstatSync, mkdtempSync, readFileSync } from "node:fs";
 import { realpathSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { messageOf } from "../contract/errors";
+import { InputError, messageOf } from "../contract/errors";
 import { decodePath, encodePath } from "../site/flakePath";
 import { upward } from "../base/project";
-import * as pulumi from "../components/sdk/pulumi";
 import { identityOf, lacksSite, parseMetadata, withoutRelativeInputs } from "./identity";
 import type { Identity, Metadata } from "./identity";
 import { causeIn, metadata, prefetch } from "./nix";
@@ -41,7 +40,7 @@ export async function sourceOf(inspect: Run, stated: References, scratch: string
       return identify(inspect, { ...stated, lock }, scratch);
     });
   } catch (error) {
-    if (pulumi.RunError.isInstance(error)) throw error;
+    if (error instanceof InputError) throw error;
     const cause = causeIn(messageOf(error));
     const remedy = "run `nix flake lock`, and check that `nix flake prefetch` works";
     return { references: stated, fault: `Nix cannot identify the flake (${cause}); ${remedy}` };
@@ -50,7 +49,7 @@ export async function sourceOf(inspect: Run, stated: References, scratch: string
 
 async function identify(inspect: Run, stated: References, scratch: string): Promise<Source> {
   const found = parseMetadata(await metadata(inspect, stated));
-  if (lacksSite(found)) throw new pulumi.RunError(withoutInput(stated.flake));
+  if (lacksSite(found)) throw new InputError(withoutInput(stated.flake));
   const workTree = workTreeOf(found);
   const url = workTree === undefined ? found.url : withoutRevision(found.url);
   // Nix remembers a work tree by its commit. A submodule or a filter of Git can change it since.

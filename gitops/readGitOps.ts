@@ -1,6 +1,6 @@
 /** Reads the GitOps tree of a site once per pass, before any resource is registered. */
 import { join, relative } from "node:path";
-import * as pulumi from "../components/sdk/pulumi";
+import { InputError } from "../contract/errors";
 import type { GitOpsModel, TreeModel } from "../site/gitops/model";
 import type { Webhook } from "../contract/resources/gitSeed";
 import { readBootstrap } from "./bootstrap/bootstrap";
@@ -8,12 +8,11 @@ import type { Bootstrap } from "./bootstrap/bootstrap";
 import { webhookIn, withGiteaValues } from "./bootstrap/gitServer";
 import type { Disks } from "./releases/cephDisks";
 import { formatFault, locator } from "./releases/fault";
-import { isInstalled } from "../components/gitops/installed";
 import { readSeeds } from "./releases/seeds";
 import type { ReadSeed, SeedsReading, TreeContext } from "./releases/seeds";
 import { conflictFaults } from "./releases/conflicts";
 import { repositoryRoot } from "./tree/artifact";
-import { CommandError, PROGRAMS } from "./tree/commands";
+import { CommandError } from "./tree/commands";
 import type { Programs } from "./tree/commands";
 import { isUnavailable } from "./tree/inputs";
 import { withinLimits } from "./tree/kustomize";
@@ -49,12 +48,6 @@ export interface Reader {
   isInstalled?: (release: string) => Promise<boolean | undefined>;
 }
 
-const PROGRAM: Reader = {
-  warn: (text) => void pulumi.log.warn(text),
-  isOffline: false,
-  isInstalled,
-};
-
 /** The repository that the tree is in. */
 export interface TreeRepository {
   /** The repository's root, or the tree's root if the tree is in no Git repository. */
@@ -76,15 +69,15 @@ export interface GitOpsReading {
 }
 
 /**
- * Logs what Flux could not apply. Throws a RunError with everything that is refused, except what
+ * Warns of what Flux could not apply. Throws an InputError with everything that is refused, except what
  * matters only until Flux has a release: the provider refuses that.
  */
 export async function readGitOps(
   gitOps: StatedGitOps,
   disks: Disks,
-  secrets: GitOpsSecrets = {},
-  programs: Programs = PROGRAMS,
-  reader: Reader = PROGRAM,
+  secrets: GitOpsSecrets,
+  programs: Programs,
+  reader: Reader,
 ): Promise<GitOpsReading> {
   const { warn, isOffline } = reader;
   const { tree, settings, siteFile } = gitOps;
@@ -147,7 +140,7 @@ export async function readGitOps(
   const read = await withTree(directory, path, beside, use, programs).catch((error: unknown) => {
     if (isOffline && isUnavailable(error)) throw error;
     if (!(error instanceof CommandError || error instanceof LimitError)) throw error;
-    throw new pulumi.RunError(`the GitOps tree ${directory} cannot be read: ${error.message}`);
+    throw new InputError(`the GitOps tree ${directory} cannot be read: ${error.message}`);
   });
   const { paths, notApplied, webhook, isRootInTree } = read;
   const stated = bootstrap && { bootstrap: { ...bootstrap, isRootInTree }, webhook };
@@ -207,7 +200,7 @@ async function required(read: SeedsReading, reader: Reader): Promise<ReadSeed[]>
   if (faults.length === 0) return seeds;
   const more = ["Also, unless Flux has the release already:", ...untilAdopted];
   const all = untilAdopted.length === 0 ? faults : [...faults, ...more];
-  throw new pulumi.RunError(`the GitOps tree cannot be seeded:\n${all.join("\n")}`);
+  throw new InputError(`the GitOps tree cannot be seeded:\n${all.join("\n")}`);
 }
 
 // Which paths of the repository are read for a site. An `up` installs what is there, but pushes the

@@ -1,7 +1,7 @@
 /** Checks the Git repository with the GitOps tree before it is pushed to the cluster. */
 import { existsSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
-import * as pulumi from "../components/sdk/pulumi";
+import { InputError } from "../contract/errors";
 import { upward } from "../base/project";
 import { KUSTOMIZATION_FILES, repositoryRoot } from "./tree/artifact";
 import { runCommand } from "./tree/commands";
@@ -16,40 +16,7 @@ export interface SiteRepository {
   readSubmodule?: string;
 }
 
-const DETACHED = "its HEAD is detached: check out a branch";
-
-/**
- * Reads the checkout that the GitOps tree in `directory` is in. `paths` of the checkout were read
- * for the site, in the tree and outside of it. Its faults are warnings in a preview, and an error
- * in an `up`.
- */
-export async function readRepository(
-  directory: string,
-  paths?: readonly string[],
-  followed?: string,
-): Promise<SiteRepository> {
-  const repository = await inspectRepository(directory, paths, followed);
-  refusePush(
-    directory,
-    repository.faults.filter((fault) => fault !== DETACHED || !isReview()),
-  );
-  return repository;
-}
-
-export function refusePush(directory: string, faults: readonly string[]): void {
-  if (faults.length === 0) return;
-  const text = `${directory} cannot be pushed to the cluster: ${faults.join("; ")}`;
-  if (!pulumi.isDryRun()) throw new pulumi.RunError(text);
-  void pulumi.log.warn(`${text}. An up is refused`);
-}
-
-/**
- * Whether this is the preview of a pull request. Its workflow checks out a merge without a branch,
- * and the `up` runs in another checkout. GitHub, Gitea and Forgejo set the same variable.
- */
-function isReview(): boolean {
-  return pulumi.isDryRun() && (process.env["GITHUB_REF"] ?? "").startsWith("refs/pull/");
-}
+export const DETACHED = "its HEAD is detached: check out a branch";
 
 /** `followed`: the branch in the cluster to which the checkout is pushed. */
 export async function inspectRepository(
@@ -84,7 +51,7 @@ export async function inspectRepository(
     git(...status, "--", ".", ...read),
     git("config", "--get-regexp", String.raw`^remote\..*\.promisor$`).catch(() => ""),
   ]).catch((error: unknown) => {
-    throw new pulumi.RunError(noRepository(directory, error));
+    throw new InputError(noRepository(directory, error));
   });
   const first = changed.split("\n")[0] ?? "";
   return {

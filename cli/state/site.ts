@@ -66,8 +66,9 @@ export function evaluateFlake(
 ): Promise<FlakeOutput> {
   const place = join(directory, ".site", ".validate");
   const note = (text: string): void => terminal.note(text);
+  const warn = (text: string): void => note(`warning: ${text}`);
   return terminal.during(`evaluating ${model.flake}`, () =>
-    evaluateSite(model, place, runDirectly, runDirectly, { progress: note, note }),
+    evaluateSite(model, place, runDirectly, runDirectly, { progress: note, note, warn }),
   );
 }
 

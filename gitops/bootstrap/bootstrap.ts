@@ -5,7 +5,7 @@
 import { join } from "node:path";
 import { FLUX_NAMESPACE } from "../../contract/gitops";
 import type { GitOpsModel } from "../../site/gitops/model";
-import * as pulumi from "../../components/sdk/pulumi";
+import { InputError } from "../../contract/errors";
 import { formatFault, locator } from "../releases/fault";
 import type { Fault } from "../releases/fault";
 import { pathOf } from "../tree/build";
@@ -51,7 +51,7 @@ const DEFAULT_SETTINGS = ["CLUSTER_NAME", "API_HOST", "API_PORT"];
 
 /**
  * Undefined if the site has no bootstrap. `directory`: the root of the repository. `path`: of the
- * root Kustomization in it. Throws a RunError with all faults.
+ * root Kustomization in it. Throws an InputError with all faults.
  */
 export async function readBootstrap(
   gitOps: GitOpsModel,
@@ -81,7 +81,7 @@ export async function readBootstrap(
 export function refuseBootstrap(directory: string, faults: readonly Fault[]): void {
   if (faults.length === 0) return;
   const lines = faults.map((fault) => formatFault(locator(directory), fault));
-  throw new pulumi.RunError(`gitops.flux.bootstrap does not fit the site:\n${lines.join("\n")}`);
+  throw new InputError(`gitops.flux.bootstrap does not fit the site:\n${lines.join("\n")}`);
 }
 
 export const isKustomization = (one: { kind: string; apiVersion: string }): boolean =>

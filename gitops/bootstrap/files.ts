@@ -2,9 +2,8 @@
 import { mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
-import { messageOf } from "../../contract/errors";
+import { InputError, messageOf } from "../../contract/errors";
 import { shownPath } from "../../base/project";
-import * as pulumi from "../../components/sdk/pulumi";
 import { kustomizationFile, manifestsIn, readLimited, textOf } from "../tree/artifact";
 import type { Programs } from "../tree/commands";
 import { parseGoYamlDocuments } from "../tree/goYaml";
@@ -42,7 +41,7 @@ export async function statedObjects(
       objectsIn(reader, path).catch((error: unknown) => {
         if (reader.guessed !== undefined && isUnavailable(error)) throw error;
         const what = `gitops.flux.bootstrap: ${shownPath(path)} cannot be read`;
-        throw new pulumi.RunError(`${what}: ${messageOf(error)}`);
+        throw new InputError(`${what}: ${messageOf(error)}`);
       }),
     ),
   );

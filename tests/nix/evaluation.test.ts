@@ -5,7 +5,7 @@ import { statSync, truncateSync, utimesSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import settings = require("@pulumi/pulumi/runtime/settings");
-import { evaluateSite } from "../../evaluation/evaluate";
+import { evaluateSite } from "../../components/inputs";
 import type { Run } from "../../evaluation/nix";
 import { plainLabModel } from "../siteFiles";
 import type { SiteModel, SystemModel } from "../../site/model";

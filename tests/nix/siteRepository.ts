@@ -2,7 +2,8 @@
 import { execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { evaluateSite, parseEvaluation } from "../../evaluation/evaluate";
+import { evaluateSite } from "../../components/inputs";
+import { parseEvaluation } from "../../evaluation/evaluate";
 import type { FlakeOutput } from "../../evaluation/evaluate";
 import type { Run } from "../../evaluation/nix";
 import { checkout } from "../../lab/paths";

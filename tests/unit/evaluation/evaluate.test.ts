@@ -3,7 +3,7 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { bothOf } from "../../../components/program";
-import { evaluateSite } from "../../../evaluation/evaluate";
+import { evaluateSite } from "../../../components/inputs";
 import type { Run } from "../../../evaluation/nix";
 import * as pulumi from "../../../components/sdk/pulumi";
 import { plainLabModel } from "../../siteFiles";

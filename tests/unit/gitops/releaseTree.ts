@@ -1,5 +1,5 @@
 /** A tree with one HelmRelease, edits of it, and what is read from it. */
-import { readGitOps } from "../../../gitops/readGitOps";
+import { readGitOps } from "../../../components/gitops/reader";
 import type { GitOpsReading } from "../../../gitops/readGitOps";
 import type { DiskOwner, Disks } from "../../../gitops/releases/cephDisks";
 import type { ReadRelease } from "../../../gitops/releases/release";

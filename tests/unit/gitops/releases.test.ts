@@ -1,6 +1,7 @@
 /** HelmReleases of a tree as the releases that Helm installs before Flux. */
 import { join } from "node:path";
-import { readGitOps, repositoryOf } from "../../../gitops/readGitOps";
+import { readGitOps } from "../../../components/gitops/reader";
+import { repositoryOf } from "../../../gitops/readGitOps";
 import { checkout } from "../../../lab/paths";
 import type { GitOpsModel } from "../../../site/gitops/model";
 import {

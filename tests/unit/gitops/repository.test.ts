@@ -6,7 +6,8 @@ import { join } from "node:path";
 import { RunError } from "@pulumi/pulumi/errors";
 import * as log from "@pulumi/pulumi/log";
 import * as settings from "@pulumi/pulumi/runtime/settings";
-import { inspectRepository, readRepository } from "../../../gitops/repository";
+import { readRepository } from "../../../components/gitops/reader";
+import { inspectRepository } from "../../../gitops/repository";
 
 const before = process.env;
 let directory: string;

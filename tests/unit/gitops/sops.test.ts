@@ -1,5 +1,5 @@
 /** Encrypted objects are decrypted by sops, and only if they are read. */
-import { readGitOps } from "../../../gitops/readGitOps";
+import { readGitOps } from "../../../components/gitops/reader";
 import type { Command } from "../../../gitops/tree/commands";
 import { PROGRAMS } from "../../../gitops/tree/commands";
 import { parseGoYaml } from "../../../gitops/tree/goYaml";

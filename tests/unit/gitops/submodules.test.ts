@@ -2,7 +2,7 @@
 import { execFileSync } from "node:child_process";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { readGitOps } from "../../../gitops/readGitOps";
+import { readGitOps } from "../../../components/gitops/reader";
 import { inspectRepository } from "../../../gitops/repository";
 import { configMap, mapsIn } from "./layouts";
 import { removeTrees, simplePrograms, treeOf } from "./simpleTree";

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import { parseAllDocuments } from "yaml";
 import { z } from "zod";
-import { readGitOps } from "../../../gitops/readGitOps";
+import { readGitOps } from "../../../components/gitops/reader";
 import type { GitOpsSecrets } from "../../../gitops/readGitOps";
 import { disksOf } from "../../../gitops/releases/cephDisks";
 import { checkout } from "../../../lab/paths";

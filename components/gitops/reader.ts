@@ -1,0 +1,52 @@
+/** Connects the reader of the GitOps tree and of its repository to Pulumi's engine. */
+import * as tree from "../../gitops/readGitOps";
+import type { Disks } from "../../gitops/releases/cephDisks";
+import { DETACHED, inspectRepository } from "../../gitops/repository";
+import type { SiteRepository } from "../../gitops/repository";
+import { PROGRAMS } from "../../gitops/tree/commands";
+import type { Programs } from "../../gitops/tree/commands";
+import * as pulumi from "../sdk/pulumi";
+import { isInstalled } from "./installed";
+
+export function readGitOps(
+  gitOps: tree.StatedGitOps,
+  disks: Disks,
+  secrets: tree.GitOpsSecrets = {},
+  programs: Programs = PROGRAMS,
+): Promise<tree.GitOpsReading> {
+  const warn = (text: string): void => void pulumi.log.warn(text);
+  return tree.readGitOps(gitOps, disks, secrets, programs, { warn, isOffline: false, isInstalled });
+}
+
+/**
+ * Reads the checkout that the GitOps tree in `directory` is in. `paths` of the checkout were read
+ * for the site, in the tree and outside of it. Its faults are warnings in a preview, and an error
+ * in an `up`.
+ */
+export async function readRepository(
+  directory: string,
+  paths?: readonly string[],
+  followed?: string,
+): Promise<SiteRepository> {
+  const repository = await inspectRepository(directory, paths, followed);
+  refusePush(
+    directory,
+    repository.faults.filter((fault) => fault !== DETACHED || !isReview()),
+  );
+  return repository;
+}
+
+export function refusePush(directory: string, faults: readonly string[]): void {
+  if (faults.length === 0) return;
+  const text = `${directory} cannot be pushed to the cluster: ${faults.join("; ")}`;
+  if (!pulumi.isDryRun()) throw new pulumi.RunError(text);
+  void pulumi.log.warn(`${text}. An up is refused`);
+}
+
+/**
+ * Whether this is the preview of a pull request. Its workflow checks out a merge without a branch,
+ * and the `up` runs in another checkout. GitHub, Gitea and Forgejo set the same variable.
+ */
+function isReview(): boolean {
+  return pulumi.isDryRun() && (process.env["GITHUB_REF"] ?? "").startsWith("refs/pull/");
+}

@@ -1,0 +1,39 @@
+/** Connects the evaluation of the flake to Pulumi's engine. */
+import { InputError } from "../contract/errors";
+import * as evaluation from "../evaluation/evaluate";
+import { runDirectly } from "../evaluation/nix";
+import type { Run } from "../evaluation/nix";
+import type { Report } from "../evaluation/report";
+import type { SiteModel } from "../site/model";
+import * as pulumi from "./sdk/pulumi";
+
+/** Pulumi prints a RunError without its stack. */
+export function throwForEngine(error: unknown): never {
+  throw error instanceof InputError ? new pulumi.RunError(error.message) : error;
+}
+
+/** By the plugin `command`, whose errors contain all output. Loaded only when it is needed. */
+const runLocally: Run = async (command, environment) => {
+  const { local } = await import("@pulumi/command");
+  const { stdout, stderr } = await local.run({ command, environment, logging: "none" });
+  return { stdout, stderr };
+};
+
+/** What the flake builds for the site. Writes site.json to `directory`. Rejects with a RunError. */
+export function evaluateSite(
+  model: SiteModel,
+  directory: string,
+  run: Run = runLocally,
+  inspect: Run = runDirectly,
+  report?: Pick<Report, "progress" | "note">,
+): Promise<evaluation.FlakeOutput> {
+  const stack = pulumi.getStackResource();
+  const all: Report = {
+    progress: (text) =>
+      report ? report.progress(text) : void pulumi.log.info(text, stack, undefined, true),
+    note: (text) => (report ? report.note(text) : void pulumi.log.info(text)),
+    warn: (text) => void pulumi.log.warn(text),
+    isPreview: pulumi.isDryRun(),
+  };
+  return evaluation.evaluateSite(model, directory, run, inspect, all).catch(throwForEngine);
+}
