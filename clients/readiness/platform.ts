@@ -75,32 +75,35 @@ const ceph = z.object({
     .optional(),
 });
 
+/** Rook 1.16 may never record the generation of a changed CephCluster. */
+const STALE_MS = 120_000;
+
 /** A CephCluster is Ready even without any OSD, and with pools that take no write. */
-export const cephReady = (
-  namespace: string,
-  name: string,
-  osds: number,
-  needsWrites = true,
-): Gate => ({
-  what: `CephCluster ${namespace}/${name} is Ready with ${plural(osds, "OSD")}`,
-  async look(objects) {
-    const object = await objects.get(`${ROOK}/${namespace}/cephclusters/${name}`);
-    if (object === undefined) return { why: "it does not exist", about: [] };
-    const about = [
-      { kind: "object", object },
-      { kind: "pods", namespace, selector: { app: "rook-ceph-osd-prepare" } },
-      { kind: "pods", namespace, selector: { app: "rook-ceph-osd" } },
-    ] as const;
-    const status = ceph.parse(object.status ?? {});
-    const phase = `it is ${status.phase}${status.message === "" ? "" : `: ${status.message}`}`;
-    if (status.phase !== "Ready") return { why: phase, about };
-    const found = await upOsds(objects.list.bind(objects), namespace);
-    if (found < osds) return { why: `${phase}, with ${plural(found, "OSD")} up`, about };
-    if (!needsWrites) return undefined;
-    if (isStale(object)) return { why: "Rook has not applied its last change yet", about };
-    return blockedWrites(objects, namespace, name);
-  },
-});
+export function cephReady(namespace: string, name: string, osds: number, needsWrites = true): Gate {
+  let staleSince: number | undefined;
+  return {
+    what: `CephCluster ${namespace}/${name} is Ready with ${plural(osds, "OSD")}`,
+    async look(objects) {
+      const object = await objects.get(`${ROOK}/${namespace}/cephclusters/${name}`);
+      if (object === undefined) return { why: "it does not exist", about: [] };
+      const about = [
+        { kind: "object", object },
+        { kind: "pods", namespace, selector: { app: "rook-ceph-osd-prepare" } },
+        { kind: "pods", namespace, selector: { app: "rook-ceph-osd" } },
+      ] as const;
+      const status = ceph.parse(object.status ?? {});
+      const phase = `it is ${status.phase}${status.message === "" ? "" : `: ${status.message}`}`;
+      if (status.phase !== "Ready") return { why: phase, about };
+      const found = await upOsds(objects.list.bind(objects), namespace);
+      if (found < osds) return { why: `${phase}, with ${plural(found, "OSD")} up`, about };
+      if (!needsWrites) return undefined;
+      if (isStale(object) && Date.now() - (staleSince ??= Date.now()) < STALE_MS) {
+        return { why: "Rook has not applied its last change yet", about };
+      }
+      return blockedWrites(objects, namespace, name);
+    },
+  };
+}
 
 /** Health checks of Ceph that mean blocked writes. Rook reports `error` if Ceph does not answer. */
 const BLOCKING = ["PG_AVAILABILITY", "OSD_FULL", "POOL_FULL", "error"];

@@ -111,6 +111,14 @@ describe("a pod with a volume of Ceph", () => {
     expect(fs.readFileSync("/proc/self/mountinfo", "utf8")).not.toContain(box.path(CLAIM));
     expect(isRunning(osd)).toBe(osdStays);
   });
+
+  test("ends before the OSD after a restore", async () => {
+    const osd = await pod();
+    await writerIn("kubepods/pod4a-7f/1", osd);
+    expect(box.run("k0s-restore-end", { pod_seconds: "5" })).toMatchObject({ code: 0 });
+    expect(fs.existsSync(box.path("last"))).toBe(true);
+    expect(isRunning(osd)).toBe(false);
+  });
 });
 
 describe("after a restore", () => {

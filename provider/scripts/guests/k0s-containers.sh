@@ -68,12 +68,14 @@ end_processes() {
 
 # restart_containers: ends the containers, and the kubelet starts them again. After a restore, their
 # programs would wait for changes that are newer than the restored API. Does not wait for a program
-# that does not end. It may be writing to Ceph, whose daemons end here too. p_pod_seconds
+# that does not end. Ceph's clients end before its daemons. p_pod_seconds
 restart_containers() {
   processes=$(pod_processes)
   [ -n "$processes" ] || return 0
   journal "restarting the containers"
   status "restarting the containers"
+  # shellcheck disable=SC2046
+  end_processes "$p_pod_seconds" $(ceph_client_processes)
   # shellcheck disable=SC2086
   end_processes "$p_pod_seconds" $processes
 }

@@ -116,6 +116,10 @@ test("a CephCluster that is Ready needs its OSDs too", async () => {
     status: { phase: "Ready", observedGeneration: 2 },
   };
   expect(await why(gate, { [path]: changed, [osds]: up })).toMatch("not applied its last change");
+  const later = Date.now() + 120_000;
+  const clock = jest.spyOn(Date, "now").mockReturnValue(later);
+  expect(await why(gate, { [path]: changed, [osds]: up })).toBeUndefined();
+  clock.mockRestore();
 });
 
 test("the pools of a CephCluster must take a write", async () => {
