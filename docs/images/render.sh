@@ -1,8 +1,7 @@
 #!/bin/sh
-# Renders the comments of tests/fixtures/previews as pictures, in a light and a dark theme.
+# Renders the recorded comment tests/fixtures/previews/memory, in a light and a dark theme.
 # Requires Node, npm, and Debian's packages chromium-headless-shell (or chromium), fonts-noto-core
 # and fonts-dejavu-core. Installs a Markdown renderer into a temporary directory.
-# docs/images/render.sh [NAME...]
 set -eu
 cd "$(dirname "$0")/../.."
 
@@ -18,6 +17,7 @@ trap 'rm -rf "$work"' EXIT
 npm install --silent --no-save --prefix "$work" marked@16.4.2 github-markdown-css@5.8.1
 
 WIDTH=900
+NAME=memory
 
 # browse OPTION...: one page without a sandbox, which root cannot have.
 browse() {
@@ -37,14 +37,10 @@ page() {
   echo '+ Math.ceil(document.querySelector("article").getBoundingClientRect().height)</script>'
 }
 
-[ $# -gt 0 ] || set -- memory packages removed cluster drift dead blocked
-for name do
-  for theme in light dark; do
-    [ "$theme" = light ] || [ "$name" = memory ] || continue
-    page "$theme" "tests/fixtures/previews/$name/comment.md" >"$work/page.html"
-    height=$(browse --window-size="$WIDTH,600" --dump-dom |
-      sed -n 's/.*<title>height \([0-9]*\)<.*/\1/p')
-    browse --window-size="$WIDTH,$height" --screenshot="$PWD/docs/images/$name-$theme.png"
-    echo "docs/images/$name-$theme.png: $WIDTH x $height"
-  done
+for theme in light dark; do
+  page "$theme" "tests/fixtures/previews/$NAME/comment.md" >"$work/page.html"
+  height=$(browse --window-size="$WIDTH,600" --dump-dom |
+    sed -n 's/.*<title>height \([0-9]*\)<.*/\1/p')
+  browse --window-size="$WIDTH,$height" --screenshot="$PWD/docs/images/$NAME-$theme.png"
+  echo "docs/images/$NAME-$theme.png: $WIDTH x $height"
 done
