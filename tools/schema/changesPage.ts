@@ -65,15 +65,10 @@ function keyTable(isOurs: (key: string) => boolean): string {
 }
 
 function kindRow(name: KindName): string[] {
-  const { what, host = "–", remedy = "–", note, byPolicy } = kindOf(name);
+  const { what, host = "–", note } = kindOf(name);
   const isDrift = !Object.values(SITE_KEYS).includes(name);
-  const sentences = [
-    `${capital(what)}.`,
-    isDrift && "This is drift. There is no such key in the site file.",
-    note,
-    byPolicy && "`updatePolicy` changes the effect.",
-  ];
-  return [name, sentences.filter(Boolean).join(" "), host, remedy];
+  const sentences = [`${capital(what)}.`, isDrift && "This is drift.", note];
+  return [name, sentences.filter(Boolean).join(" "), host];
 }
 
 function capital(text: string): string {
@@ -100,19 +95,19 @@ const INTRO = `<!-- \`npm run schema\` generates this page from contract/. -->
 
 # What a change does
 
-This page lists the effect of a change of each key in the site file, depending on the state of the
-VM. The preview shows the same effect and its reason. If several keys change, the strongest effect
-applies. A key without a row has the effect of the key that contains it. The first table lists the
-effects from the weakest to the strongest.`;
+To see whether an edit restarts a VM, find the row of the key and the column of the VM's state. For
+example, a new \`memory\` restarts a running VM. A key without a row has the effect of the key that
+contains it. If several keys change, the strongest effect applies. From weakest to strongest:`;
 
 /** Text of docs/changes.md. */
 export function changesPage(): string {
   const effects = keysOf(EFFECTS).map((effect) => [WORDS[effect], EFFECTS[effect]]);
   const meanings = states().map((state) => [HEADS[state], `A VM that ${VM_STATES[state]}.`]);
   const refusals = keysOf(KINDS).flatMap((name) => {
-    const { what, vms, remedy = "" } = kindOf(name);
-    return vms.stopped === "refused" ? [[what, remedy]] : [];
+    const { remedy } = kindOf(name);
+    return remedy === undefined ? [] : [[name, remedy]];
   });
+  const byPolicy = keysOf(KINDS).filter((name) => kindOf(name).byPolicy);
   const needs = [...Object.values(LIVE_NEEDS), ...Object.values(NOT_LIVE)];
   const policies = keysOf(POLICIES).map((policy) => {
     const changes: Partial<Record<Effect, Effect>> = POLICIES[policy];
@@ -128,30 +123,25 @@ export function changesPage(): string {
     table(["effect", "meaning"], effects),
     table(["state", "meaning"], meanings),
     "## VMs\n\nKeys of `profiles` have the same effect on the VMs that use the profile. " +
-      "Members of the k0s cluster are updated gradually, and drained before they restart: " +
-      "[cluster.md](cluster.md#how-members-change). The preview refuses a new `ip`, `hostName` " +
-      "or `role` of a member. A role can be removed, and can change between `controller` and " +
-      "`controller+worker`. The only controller can stop and restart with an outage of the API, " +
-      "and needs a second one for the other changes: [cluster.md](cluster.md#small-clusters).",
+      "Members of the k0s cluster change [in turn](cluster.md#how-members-change), and have " +
+      "[limits](cluster.md#what-is-refused) on a new `ip`, `hostName` or `role`. See also " +
+      "[small clusters](cluster.md#small-clusters).",
     keyTable(isOfVm),
     "## Hypervisors\n\nThe columns show the effect on the VMs of the hypervisor.",
     keyTable(isOfHost),
     "## The site",
     keyTable(isOfSite),
-    "## What cannot change",
-    table(["what", "remedy"], refusals),
-    `A volume never shrinks. A VM has one network card with one IPv4 address.`,
+    "## If a change is refused",
+    table(["kind", "remedy"], refusals),
+    "A volume never shrinks. A VM has one network card, with IPv4, IPv6 or both.",
     "## When a live switch becomes a restart\n\nA VM restarts instead in these cases:",
     needs.map((need) => `- ${capital(need)}.`).join("\n"),
     "If the login before a live switch fails, `up` fails. The VM does not restart, and the " +
       "previous runner stays installed.",
-    "`updatePolicy` of the VM:",
+    `\`updatePolicy\` of the VM changes the effect of the kinds ${byPolicy.join(", ")}:`,
     table(["policy", "effect"], policies),
     "## The kinds of changes",
-    table(
-      ["kind", "what changes", "on the hypervisor", "if it is refused"],
-      keysOf(KINDS).map(kindRow),
-    ),
+    table(["kind", "what changes", "on the hypervisor"], keysOf(KINDS).map(kindRow)),
     "## Drift\n\nEach preview compares these facts with the site, and shows a difference under " +
       "the name of the property.",
     driftTable(),
