@@ -198,5 +198,5 @@ export const CLUSTER = {
 };
 
 export const clusterSchema = section(CLUSTER).describe(
-  "The k0s cluster of the VMs that have a role. Required if a VM has one.",
+  "The k0s cluster of the VMs that have a role. Default: Pulumi does not manage k0s.",
 );
