@@ -80,6 +80,15 @@ export function blameFailure(printed: string, reach: Reach, files: string[]): Ob
 export function blameDifference(reach: Reach, files: string[]): Obstacle {
   const [self] = placesOf(reach, files, ({ text }) => /^dirty(Short)?Rev$/.test(text));
   if (self !== undefined) return { place: self, ...usesTree("self") };
+  // The copy may rewrite the path that leads out, which changes the hash of the directory.
+  for (const file of files) {
+    const literals = literalsIn(reach, file);
+    const own = literals.find(({ named }) => named.includes(file));
+    if (own === undefined || !literals.some(({ token }) => token.text.startsWith("../"))) continue;
+    const reason = "copies its own directory, and also names a file outside of it";
+    const remedy = "move the sources to a directory such as ./src";
+    return { place: `${file}:${own.token.line}`, reason, remedy, scope: "tree" };
+  }
   return {
     place: suspectIn(reach, files),
     reason: "probably depends on where a file is in the repository, or on the files around it",

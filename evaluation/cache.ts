@@ -29,7 +29,7 @@ const obstacle = z.object({
   place: z.string(),
   reason: z.string(),
   remedy: z.string(),
-  scope: z.enum(["names", "site", "tree"]),
+  scope: z.enum(["names", "files", "site", "tree"]),
 });
 const names = z.object({ near: z.string(), all: z.string() }).optional();
 const entry = z.union([
@@ -45,7 +45,9 @@ const entry = z.union([
   }),
   /** The system needs a wider key than this one. */
   z.object({ obstacle }),
-  z.object({ lastPass: z.object({ files: hashes, flakeLines: texts, systems: hashes }) }),
+  z.object({
+    lastPass: z.object({ files: hashes, flakeLines: texts, lockLines: texts, systems: hashes }),
+  }),
 ]);
 export type CacheEntry = z.infer<typeof entry>;
 

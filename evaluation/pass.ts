@@ -88,7 +88,9 @@ export class Pass {
   private compareWithLast(key: string): void {
     const sealed = this.scopes?.sealed.find(({ scope }) => scope === "system");
     if (sealed === undefined) return;
-    const lastPass = recordOf(sealed, [...this.done.values()]);
+    // After the remedy for a wide scope, systems are evaluated once more. That needs no note.
+    const isWide = [...this.causes.values()].some(({ scope }) => ["site", "tree"].includes(scope));
+    const lastPass = recordOf(sealed, isWide ? [] : [...this.done.values()]);
     const entry = readCache(this.directory, key);
     if (!isDeepStrictEqual(entry, { lastPass })) this.store(key, { lastPass });
     if (entry === undefined || !("lastPass" in entry) || this.causes.size > 0) return;
@@ -144,7 +146,7 @@ export class Pass {
       const system = { ...printed, value, warnings: printed.warnings.map(withUserNames) };
       const needsCheck =
         sealed.needsCheck ||
-        withoutWarnings(value).includes(copyHash) ||
+        comparable(value).includes(copyHash) ||
         leaks.mayFind(copyHash, derivationsIn(system) ?? []);
       if (needsCheck) this.unchecked.set(this.nameOf(system), { value, keys: sealed });
       else this.finish(system, sealed);
@@ -184,7 +186,7 @@ export class Pass {
   private confirm(system: EvaluatedSystem): Keys | undefined {
     const copy = this.unchecked.get(this.nameOf(system));
     if (copy === undefined) return undefined;
-    if (withoutWarnings(copy.value) === withoutWarnings(system.value)) return copy.keys;
+    if (comparable(copy.value) === comparable(system.value)) return copy.keys;
     this.widen(system, blameDifference(copy.keys.reach, copy.keys.filesOf(system)));
     return undefined;
   }
@@ -314,8 +316,11 @@ export class Pass {
 }
 
 /** As JSON. A warning may name a file of the copy, which changes no system. */
-function withoutWarnings(value: unknown): string {
-  return JSON.stringify(value, (key, part: unknown) => (key === "warnings" ? [] : part));
+function comparable(value: unknown): string {
+  const withoutFiles = (part: unknown): string => String(part).replace(/\S*[/«]\S*/g, "");
+  return JSON.stringify(value, (key, part: unknown) =>
+    key === "warnings" ? withoutFiles(part) : part,
+  );
 }
 
 function redacted(warnings: string[]): string[] {

@@ -43,6 +43,7 @@ export interface Obstacle {
 
 const CHANGES = {
   names: "a new or removed file",
+  files: "a new or removed file, or an edit near a Nix file,",
   site: "any change of the site",
   tree: "any change of the repository or the site",
 };

@@ -4,7 +4,7 @@
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { hashOf } from "./cache";
+import { hashOf, sha256 } from "./cache";
 import type { Inputs } from "./identity";
 import { fetchInput } from "./nix";
 import type { Run } from "./nix";
@@ -15,7 +15,10 @@ import { tokensOf } from "./tokens";
 import type { Token } from "./tokens";
 import { kindAt, pathsBelow, pathsIn } from "./tree";
 
-/** Hashes of the names in the directories above a system's files, and of all names of the tree. */
+/**
+ * `near`: a hash of the names in the directories above a system's files. `all`: of all names of the
+ * tree, and of the contents of the files in those directories and of unreached Nix files.
+ */
 export type Names = Record<"near" | "all", string>;
 
 export interface Sight {
@@ -51,11 +54,20 @@ export interface Sign {
 export function namesIn(reach: Reach): (files: string[]) => Names {
   const { root } = reach;
   const hashed = (paths: string[]): string => hashOf(paths.map((one) => [one, kindAt(root, one)]));
-  const all = hashed(pathsBelow(root));
-  return (files) => ({
-    near: hashed(directoriesAbove(files, reach).flatMap((one) => pathsIn(root, one))),
-    all,
-  });
+  const digests = new Map<string, string>();
+  const contents = (paths: string[]): (string | undefined)[] =>
+    paths.map((path) => {
+      const isNew = !digests.has(path) && kindAt(root, path) === "file";
+      if (isNew) digests.set(path, sha256(readFileSync(join(root, path))));
+      return digests.get(path);
+    });
+  const below = pathsBelow(root);
+  const unreached = below.filter((path) => path.endsWith(".nix") && !reach.entries.has(path));
+  const common = hashOf([hashed(below), contents(unreached)]);
+  return (files) => {
+    const near = directoriesAbove(files, reach).flatMap((one) => pathsIn(root, one));
+    return { near: hashed(near), all: hashOf([common, contents(near)]) };
+  };
 }
 
 export function signsIn(file: string, tokens: Token[], remedy = REMEDY): Sign[] {
@@ -64,6 +76,7 @@ export function signsIn(file: string, tokens: Token[], remedy = REMEDY): Sign[] 
     const [next, second] = [tokens[index + 1], tokens[index + 2]];
     // The rest of a path after an interpolation looks like an absolute path.
     const isText = kind === "text" || /^\/(?!\.$)/.test(text);
+    if (text === "dirOf" && second?.kind === "text" && /^\/\w/.test(second.text)) return undefined;
     if (UP.test(text) || (isText && PARENT.test(text))) return "up";
     if (TEXT.test(text)) return "text";
     if (CUT.test(text)) return "cut";
@@ -88,9 +101,13 @@ export function sightFrom(signs: Sign[]): Sight | undefined {
   const wayOut = first("up") ?? (first("text") && first("cut"));
   const found = wayOut ?? first("test") ?? first("list") ?? (first("cut") && first("check"));
   if (found === undefined) return undefined;
-  const reason = "can look for files outside the paths that it gets";
-  const obstacle: Obstacle = { place: found.place, reason, remedy: found.remedy, scope: "names" };
-  return { range: wayOut && first("list") ? "all" : "near", obstacle };
+  const { place, remedy } = found;
+  const listing = wayOut && first("list");
+  const other = listing && listing.place !== place ? ` (with ${listing.place})` : "";
+  const reason = `can look for files outside the paths that it gets${other}`;
+  if (listing) return { range: "all", obstacle: { place, reason, remedy, scope: "files" } };
+  const elsewhere = `${remedy}, or add files to a directory that Nix does not use`;
+  return { range: "near", obstacle: { place, reason, remedy: elsewhere, scope: "names" } };
 }
 
 /** Code that cannot be read may do anything. */
@@ -101,16 +118,21 @@ const unknown = (place: string, remedy: string): Sign[] => [
 ];
 
 function ownSigns({ entries, code }: Reach): Sign[] {
-  return [...entries].flatMap(([file, { content }]) => {
+  return [...entries].flatMap(([file, { content }]): Sign[] => {
     const tokens = code.get(file)?.tokens;
     if (tokens === undefined) {
       // A file of any name can be imported by a computed path.
-      const words = ["builtins", "pathExists", "readDir", "dirOf"];
-      return words.some((word) => content.includes(word)) ? unknown(`${file}:1`, REMEDY) : [];
+      const words = ["pathExists", "readDir", "dirOf", "filterSource", "builtins.path"];
+      const place = `${file}:1`;
+      if (words.some((word) => content.includes(word))) return unknown(place, REMEDY);
+      // Data can become a part of a path.
+      return content.includes("../") ? [{ kind: "cut", place, remedy: REMEDY }] : [];
     }
     const fetcher = tokens.find(({ text }) => FETCHERS.includes(text));
     const fetched = fetcher ? unknown(`${file}:${fetcher.line}`, "use an input instead") : [];
-    return [...fetched, ...signsIn(file, tokens)];
+    // Only an input may ask for the path in a name, as sops-nix does.
+    const strict = (one: Sign): Sign => (one.kind === "check" ? { ...one, kind: "test" } : one);
+    return [...fetched, ...signsIn(file, tokens).map(strict)];
   });
 }
 
@@ -123,7 +145,7 @@ export function ownListing(reach: Reach): Obstacle | undefined {
 /** Of the repository's code and the further inputs, which Nix may have to download. */
 export async function sightOf(reach: Reach, inputs: Inputs, run: Run): Promise<Sight | undefined> {
   const signs = [ownSigns(reach)];
-  const remedy = "add files together with another change, or remove that input";
+  const remedy = "remove that input if no system needs it";
   for (const { name, locked } of inputs.further) {
     const root = await fetchInput(run, locked).catch(() => undefined);
     if (root === undefined || kindAt(root, ".") === undefined) {

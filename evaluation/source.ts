@@ -141,8 +141,8 @@ async function lockFileOf(inspect: Run, flake: string): Promise<string> {
 }
 
 const staleText = (workTree: string): string =>
-  `Nix has cached other files for this commit than ${workTree} has now, as after ` +
-  "`git submodule update`. The plan follows your files; for your own Nix commands, run " +
+  `Nix has other files for this commit than ${workTree} has now. The plan follows your files; ` +
+  "for your own Nix commands, commit the changes of submodules, and run " +
   "`rm ~/.cache/nix/fetcher-cache-*`";
 
 const withoutInput = (flake: string): string =>

@@ -117,6 +117,46 @@ describe("a path that another input gets", () => {
   ])("leads to %s", leaves);
 });
 
+/** The edit changes a system, although no path names its file. */
+async function expectNoticed(file: string, text: string): Promise<void> {
+  const first = await repository.pass();
+  repository.write(file, text);
+  expect((await repository.checkedPass()).output).not.toEqual(first.output);
+}
+
+test("an input that lists the files beside a path sees an edit of an empty one", async () => {
+  const read = '(readDir (dirOf p)).b == "regular" && readFile (dirOf p + "/b") != ""';
+  repository.addInput("lister", `{ outputs = _: with builtins; { read = p: ${read}; }; }`);
+  for (const file of ["app/a", "app/b"]) repository.write(file, "");
+  workersRead("inputs.lister.read ../app/a");
+  await expectNoticed("app/b", "filled");
+});
+
+test("a path from data finds a new file", async () => {
+  repository.write("app/ca", "/../ca.pem");
+  workersRead("let file = ../app + builtins.readFile ../app/ca; in builtins.pathExists file");
+  await expectNoticed("ca.pem", "");
+});
+
+test("a warning follows the state of the tree", async () => {
+  const warnings = 'if inputs.self ? dirtyRev then [ "dirty" ] else [ ]';
+  repository.write("modules/worker.nix", `{ inputs, ... }: { warnings = ${warnings}; }`);
+  repository.commit();
+  await expectNoticed("README.md", "edited");
+});
+
+test("a note names an updated input and a removed file that change no system", async () => {
+  repository.addInput("unused", "{ outputs = _: { }; }");
+  for (const file of ["motd/old", "motd/kept"]) repository.write(file, "");
+  workersRead('builtins.pathExists ../motd/${"new"}');
+  await repository.pass();
+  repository.write("motd/old", undefined);
+  expect((await repository.pass()).notes.join()).toMatch(/^motd.old was removed.*\(kw1, kw2\)/);
+  writeFileSync(join(repository.at.directory, "unused", "new"), "");
+  repository.lock();
+  expect((await repository.pass()).notes.join()).toMatch(/^flake.lock:\d+ has changed/);
+});
+
 test("a search that is spread over several files finds a new file", async () => {
   repository.write("gitops/old.yaml", "");
   repository.write("text.nix", "toString ./text.nix");
@@ -127,9 +167,7 @@ test("a search that is spread over several files finds a new file", async () => 
       'builtins.readDir "${root}/gitops" ? new',
   );
   workersRead("import ../find.nix (import ../root.nix (import ../text.nix))");
-  const first = await repository.checkedPass();
-  repository.write("gitops/new", "");
-  expect((await repository.checkedPass()).output).not.toEqual(first.output);
+  await expectNoticed("gitops/new", "");
 });
 
 soakTest.each([

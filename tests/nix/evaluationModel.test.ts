@@ -146,9 +146,8 @@ test("the cache gives what a plain evaluation gives, and spares what it can", as
         apply(repository, one);
       };
       try {
-        if (JSON.stringify([guests, workers, edits]).includes("helpers")) {
-          repository.addInput("helpers", HELPERS);
-        }
+        const hasHelpers = JSON.stringify([guests, workers, edits]).includes("helpers");
+        if (hasHelpers) repository.addInput("helpers", HELPERS);
         repository.addSubmodule();
         repository.write("gitops/kustomization.yaml", "");
         repository.passInputs();
@@ -165,6 +164,9 @@ test("the cache gives what a plain evaluation gives, and spares what it can", as
           expect((await repository.pass()).processes).toBe(0);
           const affected = affectedBy(one);
           if (affected === undefined || [...reads.values()].some((r) => WIDE.includes(r))) continue;
+          // The helpers go up, and a filter lists.
+          if ("file" in one && hasHelpers && [...reads.values()].join().includes("filter"))
+            continue;
           expect(affected).toEqual(expect.arrayContaining(evaluated));
           narrowEdits += 1;
         }

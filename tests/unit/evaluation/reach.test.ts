@@ -62,6 +62,7 @@ test.each([
 
 test.each([
   ["pathExists secret.file && f (/. + x) ../a (readDir ./d)", undefined],
+  ['dirOf "/var/lib/app"', undefined],
   ["./${x}/../../y", "near"],
   ['builtins."dirOf" x', "near"],
   ["pathExists (x + y)", "near"],
