@@ -6,7 +6,7 @@ import { basename, join, relative } from "node:path";
 import { Artifact, inside } from "./artifact";
 import type { ArtifactFile } from "./artifact";
 import { CommandError } from "./commands";
-import { matches } from "./envsubst/glob";
+import { glob } from "./glob";
 import { printGoYaml } from "./goYaml";
 import { excluder } from "./ignore";
 import { documentsIn } from "./inputs";
@@ -120,7 +120,7 @@ function globbed(source: Artifact, pattern: string): string[] {
     (parents, part) =>
       parents.flatMap((parent) => {
         const names = source.list(parent).map(({ name }) => name);
-        const found = names.filter((name) => matches(part, name) === true).sort();
+        const found = names.filter(glob(part)).sort();
         return found.map((name) => join(parent, name));
       }),
     ["."],
@@ -160,7 +160,7 @@ function matchesNames(parts: readonly string[], names: readonly string[]): boole
         ? Array.from({ length: names.length + 1 }, (_, count) => count).slice(least)
         : counts
             .filter((count) => count < names.length)
-            .filter((count) => matches(part.replaceAll("[!", "[^"), names[count] ?? "") === true)
+            .filter((count) => glob(part.replaceAll("[!", "[^"))(names[count] ?? ""))
             .map((count) => count + 1);
   }
   return counts.includes(names.length);

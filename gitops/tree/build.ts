@@ -6,7 +6,6 @@ import { join, normalize, relative } from "node:path";
 import { messageOf } from "../../contract/errors";
 import type { Artifact } from "./artifact";
 import { CommandError } from "./commands";
-import { substitute } from "./envsubst/evaluate";
 import { parseGoYaml, printGoYaml } from "./goYaml";
 import { at, mapAt, textAt } from "./json";
 import type { JsonMap } from "./json";
@@ -24,6 +23,7 @@ import {
 import type { Content, ObjectKey, TreeObject } from "./objects";
 import { PLACEHOLDER, decrypt, isEncrypted, mayWorkElsewhere, withPlaceholders } from "./sops";
 import type { Sops } from "./sops";
+import { substitute } from "./substitute";
 import type { Variable, Variables } from "./variables";
 
 export interface Secrets {

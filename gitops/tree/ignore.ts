@@ -3,13 +3,11 @@
  * Git's, but each file is matched by itself. So `!` includes a file again below an excluded
  * directory, and a pattern that matches a directory matches all files below it. Pure.
  */
-import { compiled } from "./envsubst/glob";
+import { glob } from "./glob";
 
 export const IGNORE_FILE = ".sourceignore";
 
-/** ExcludeVCS */
 const ALWAYS = [".git/", ".gitignore", ".gitmodules", ".gitattributes"];
-/** ExcludeExt, ExcludeCI, ExcludeExtra */
 const DEFAULTS = [
   ...["*.jpg", "*.jpeg", "*.gif", "*.png", "*.wmv", "*.flv", "*.tar.gz", "*.zip"],
   ...[".github/", ".circleci/", ".travis.yml", ".gitlab-ci.yml", "appveyor.yml", ".drone.yml"],
@@ -26,7 +24,7 @@ export interface Pattern {
   matches: (names: readonly string[]) => boolean;
 }
 
-/** ReadPatterns. `source`: the name of the text. */
+/** `source`: the name of the text. */
 export function patternsIn(text: string, source: string, below = ""): Pattern[] {
   return text.split(/\r?\n|\r$/).flatMap((line, index) => {
     const isPattern = !line.startsWith("#") && line.trim() !== "";
@@ -51,41 +49,35 @@ export function excluder(own: readonly Pattern[]): (file: string) => Pattern | u
 }
 
 function patternOf(line: string, source: string, below: string): Pattern {
-  const includes = line.startsWith("!");
-  const stated = includes ? line.slice(1) : line;
-  const trimmed = stated.endsWith("\\ ") ? stated : stated.replace(/ +$/, "");
-  const isDirectory = trimmed.endsWith("/");
-  const parts = (isDirectory ? trimmed.slice(0, -1) : trimmed).split("/").map(partOf);
-  const [only] = parts;
-  const matches = (names: readonly string[]): boolean =>
-    parts.length === 1
-      ? (isDirectory ? names.slice(0, -1) : names).some((name) => only?.test(name))
-      : matchesPath(parts, names, isDirectory);
-  return { source, below, includes, matches };
+  const text = line.replace(/^!|(?<! ) +$(?<!\\ )/g, "");
+  const steps = stepsOf(text.replace(/\/$/, ""));
+  const matches = (names: readonly string[]): boolean => {
+    // A slash at the end selects directories, and the last name is that of the file.
+    const open = text.endsWith("/") ? names.slice(0, -1) : [...names];
+    const passes = ({ fits, isAtAnyDepth }: Step): boolean => {
+      const passed = open.splice(0, open.findIndex(fits) + 1);
+      return isAtAnyDepth ? passed.length > 0 : passed.length === 1;
+    };
+    return steps.length > 0 && steps.every(passes);
+  };
+  return { source, below, includes: line.startsWith("!"), matches };
 }
 
-interface Part {
-  text: string;
-  test: (name: string) => boolean;
+/** Takes the first name of a path that fits. Unlike in Git, a later one is never tried. */
+interface Step {
+  fits: (name: string) => boolean;
+  isAtAnyDepth: boolean;
 }
 
-function partOf(text: string): Part {
-  const expression = compiled(text);
-  return { text, test: (name) => expression?.test(name) === true };
-}
-
-/** globMatch. After `**`, it takes the first name that matches, and never tries a later one. */
-function matchesPath(parts: readonly Part[], names: readonly string[], isDirectory: boolean) {
-  let [next, isMatched, canSkip] = [0, false, false];
-  for (const { text, test } of parts) {
-    if (text === "" || text === "**") {
-      canSkip = text === "**";
-      continue;
-    }
-    if (text.includes("**")) return false;
-    const found = names.findIndex((name, index) => index >= next && test(name));
-    if (found === -1 || (found > next && !canSkip)) return false;
-    [next, isMatched, canSkip] = [found + 1, true, false];
-  }
-  return isMatched && !(isDirectory && next === names.length);
+/** None if the pattern matches nothing: in a path, `**` must be a whole name. */
+function stepsOf(pattern: string): Step[] {
+  if (!pattern.includes("/")) return [{ fits: glob(pattern), isAtAnyDepth: true }];
+  if (/[^/]\*\*|\*\*[^/]/.test(pattern)) return [];
+  return Array.from(
+    pattern.matchAll(/(?<=^|\/)(\*\*\/)?(?!\*\*)([^/]+)/g),
+    ([, stars, name = ""]) => ({
+      fits: glob(name),
+      isAtAnyDepth: stars !== undefined,
+    }),
+  );
 }

@@ -1,8 +1,8 @@
-/** The reader of trees with the real kustomize, and compared with the real source-controller. */
+/** The reader of trees with the real kustomize, and compared with the real controllers of Flux. */
 import { execFileSync, spawn } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { readFileSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { readFileSync, readdirSync, symlinkSync } from "node:fs";
 import { createServer } from "node:http";
 import { delimiter, join, resolve } from "node:path";
 import { Checkout } from "../../gitops/tree/checkout";
@@ -14,6 +14,7 @@ import { GiteaStandIn } from "../../lab/gitea/server";
 import { addOnDirectory, ensureAddOn } from "../../lab/kubernetes/ensure";
 import { run } from "../../lab/command";
 import { CASES, copyCase } from "../fixtures/gitops-cases/cases";
+import { REFUSED, RESULTS, VARIABLES } from "../fixtures/substitutions";
 import { soakTest } from "../selection";
 import { removeTrees, treeOf } from "../unit/gitops/simpleTree";
 import { startCluster } from "./cluster";
@@ -110,7 +111,7 @@ soakTest(
   180_000,
 );
 
-describe("the files of an artifact are those in the archive of source-controller", () => {
+describe("the reader agrees with Flux", () => {
   const FILES = [
     ...["README.md", "a.png", "x.tar.gz", ".sops.yaml", ".gitattributes", ".github/ci.yaml"],
     ...["apps/a.yaml", "apps/A.yaml", "apps/.flux.yaml", "apps/text", "apps/web/b.yaml", "#c"],
@@ -132,7 +133,7 @@ describe("the files of an artifact are those in the archive of source-controller
     [{ "text/.sourceignore": "*" }],
   ];
   const kubectl = (...args: string[]) => run(["kubectl", "--namespace=default", ...args], { env });
-  let controller: ChildProcess;
+  const controllers: ChildProcess[] = [];
   let server: GiteaStandIn;
   let url: string;
   let storage: string;
@@ -141,38 +142,50 @@ describe("the files of an artifact are those in the archive of source-controller
     server = new GiteaStandIn({ directory: treeOf({}), users: { a: "b" } });
     url = `http://127.0.0.1:${await server.listen()}`;
     const flux = addOnDirectory("flux");
-    await kubectl("create", "--filename", join(flux, "crds", "source-controller"));
+    for (const name of ["source-controller", "kustomize-controller"]) {
+      await kubectl("create", "--filename", join(flux, "crds", name));
+    }
     await kubectl("wait", "--for=condition=Established", "crd", "--all");
     const login = ["--from-literal=username=a", "--from-literal=password=b"];
     await kubectl("create", "secret", "generic", "login", ...login);
     storage = treeOf({});
     const address = `127.0.0.1:${(await freePorts(1)).join()}`;
-    const args = [
-      ...["--metrics-addr=0", "--health-addr=0", `--storage-path=${storage}`],
-      ...[`--storage-addr=${address}`, `--storage-adv-addr=${address}`],
-    ];
-    controller = spawn(join(flux, "source-controller"), args, { env, stdio: "ignore" });
+    const start = (name: string, ...own: string[]): void => {
+      const args = ["--metrics-addr=0", "--health-addr=0", ...own];
+      controllers.push(spawn(join(flux, name), args, { env, stdio: "ignore" }));
+    };
+    const addresses = [`--storage-addr=${address}`, `--storage-adv-addr=${address}`];
+    start("source-controller", `--storage-path=${storage}`, ...addresses);
+    start("kustomize-controller");
   });
   afterAll(async () => {
-    controller.kill("SIGKILL");
+    for (const controller of controllers) controller.kill("SIGKILL");
     await server.close();
   });
 
+  async function create(items: object[]): Promise<void> {
+    const list = JSON.stringify({ apiVersion: "v1", kind: "List", items });
+    await kubectl("create", "--filename", treeOf({ "list.json": list }));
+  }
+
+  /** Makes the directory a GitRepository, and waits for its artifact. */
+  async function publish(name: string, root: string, ignore?: string): Promise<void> {
+    const script = `git init -qb main && git add --all
+      git -c user.name=A -c user.email=a@example.org commit -qm one && git push -q "$0" main`;
+    await run(["sh", "-ec", script, server.create(`a/${name}`)], { cwd: root, env });
+    const access = { url: `${url}/a/${name}.git`, secretRef: { name: "login" } };
+    const spec = { ...access, interval: "1h", ref: { branch: "main" }, ignore };
+    const kind = { apiVersion: "source.toolkit.fluxcd.io/v1", kind: "GitRepository" };
+    await create([{ ...kind, metadata: { name }, spec }]);
+    await kubectl("wait", "--for=condition=Ready", "--timeout=2m", `gitrepository/${name}`);
+  }
+
   test.each(ROWS.map(([own, ignore], index) => ({ own, ignore, name: `row${index}` })))(
-    "$own with spec.ignore $ignore",
+    "on the files of an artifact: $own with spec.ignore $ignore",
     async ({ own, ignore, name }) => {
       const root = treeOf({ ...Object.fromEntries(FILES.map((file) => [file, ""])), ...own });
       symlinkSync("apps/a.yaml", join(root, "link.yaml"));
-      const script = `git init -qb main && git add --all
-        git -c user.name=A -c user.email=a@example.org commit -qm one && git push -q "$0" main`;
-      await run(["sh", "-ec", script, server.create(`a/${name}`)], { cwd: root, env });
-      const file = join(treeOf({}), "source.json");
-      const access = { url: `${url}/a/${name}.git`, secretRef: { name: "login" } };
-      const spec = { ...access, interval: "1h", ref: { branch: "main" }, ignore };
-      const kind = { apiVersion: "source.toolkit.fluxcd.io/v1", kind: "GitRepository" };
-      writeFileSync(file, JSON.stringify({ ...kind, metadata: { name }, spec }));
-      await kubectl("create", "--filename", file);
-      await kubectl("wait", "--for=condition=Ready", "--timeout=2m", `gitrepository/${name}`);
+      await publish(name, root, ignore);
       const stored = join(storage, "gitrepository", "default", name);
       const archive = readdirSync(stored).find((one) => /^\w{40}\.tar\.gz$/.test(one)) ?? "";
       const input = readFileSync(join(stored, archive));
@@ -182,4 +195,31 @@ describe("the files of an artifact are those in the archive of source-controller
       expect([...ours.files.keys()].sort()).toEqual(theirs.sort());
     },
   );
+
+  test("on the expressions of postBuild", async () => {
+    const texts = [RESULTS.map(([text]) => text).join("\n"), ...REFUSED.map(([text]) => text)];
+    const maps = texts.map((text, index) => ({
+      ...{ apiVersion: "v1", kind: "ConfigMap" },
+      metadata: { name: `text${index}`, namespace: "default" },
+      data: { text: `${text}\n` },
+    }));
+    const files = maps.map((map): [string, string] => [
+      `${map.metadata.name}/map.yaml`,
+      JSON.stringify(map),
+    ]);
+    await publish("texts", treeOf(Object.fromEntries(files)));
+    const kind = { apiVersion: "kustomize.toolkit.fluxcd.io/v1", kind: "Kustomization" };
+    const sourceRef = { kind: "GitRepository", name: "texts" };
+    const spec = { interval: "1h", prune: false, sourceRef, postBuild: { substitute: VARIABLES } };
+    await create(
+      maps.map(({ metadata }) => ({ ...kind, metadata, spec: { ...spec, path: metadata.name } })),
+    );
+    const [accepted = "", ...refused] = maps.map(({ metadata }) => `ks/${metadata.name}`);
+    await kubectl("wait", "--for=condition=Ready", "--timeout=2m", accepted);
+    const applied = await kubectl("get", "configmap/text0", "--output=jsonpath={.data.text}");
+    expect(applied.trim().split("\n")).toEqual(RESULTS.map(([, result]) => result));
+    await kubectl("wait", "--for=condition=Ready=False", "--timeout=2m", ...refused);
+    const table = await kubectl("get", ...refused);
+    expect(table.match(/variable substitution failed/g)).toHaveLength(REFUSED.length);
+  });
 });
