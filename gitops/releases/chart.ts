@@ -1,4 +1,4 @@
-/** The chart of a HelmRelease, from its source in the tree. */
+/** The chart of a HelmRelease, from its source in the tree, with the login and the CA for it. */
 import { existsSync } from "node:fs";
 import { join, normalize, relative } from "node:path";
 import { messageOf } from "../../contract/errors";
@@ -8,11 +8,10 @@ import type { SeedChart } from "../../contract/gitops";
 import { FLUX_NAMESPACE, FLUX_SYNC } from "../tree/pulumiObjects";
 import { readYamlFile } from "../tree/artifact";
 import { at, isMap, isTrueAt, listAt, mapAt, merged, textAt, textsAt } from "../tree/json";
-import type { JsonMap } from "../tree/json";
-import { FLUX_GROUPS, groupOf, isSecretAt, shown } from "../tree/objects";
+import type { Json, JsonMap } from "../tree/json";
+import { FLUX_GROUPS, dataOf, groupOf, isSame, isSecretAt, shown } from "../tree/objects";
 import type { TreeObject } from "../tree/objects";
 import type { Fault } from "./fault";
-import { caOf, loginOf } from "./login";
 
 /** What a chart is looked up in. */
 export interface Sources {
@@ -276,4 +275,92 @@ function read(file: string): JsonMap {
   if (values === null) return {};
   if (!isMap(values)) throw new Error(`${file} is not a map of values`);
   return values;
+}
+
+const DOCKER_CONFIG = ".dockerconfigjson";
+const DOCKER_HUB = ["docker.io", "index.docker.io", "registry-1.docker.io"];
+
+/** Undefined: the source needs none. Rejects with what is missing. */
+async function loginOf(
+  object: TreeObject,
+  source: JsonMap,
+  objects: readonly TreeObject[],
+): Promise<ChartLogin | undefined> {
+  const secret = await secretOf("secretRef", object, source, objects);
+  if (secret === undefined) return undefined;
+  const { name, data } = secret;
+  const url = textAt(source, "spec", "url");
+  const login = loginIn(data) ?? loginIn(entryFor(url, data[DOCKER_CONFIG] ?? ""));
+  const passCredentials = isTrueAt(source, "spec", "passCredentials");
+  if (login !== undefined) return { ...login, ...(passCredentials && { passCredentials }) };
+  throw new Error(`${name} has no username and password for ${url}`);
+}
+
+/** In PEM. Undefined: the source has a public certificate. Rejects a client certificate. */
+async function caOf(
+  object: TreeObject,
+  source: JsonMap,
+  objects: readonly TreeObject[],
+): Promise<string | undefined> {
+  const secret = await secretOf("certSecretRef", object, source, objects);
+  if (secret === undefined) return undefined;
+  const { name, data } = secret;
+  if ("tls.crt" in data || "tls.key" in data) {
+    throw new Error(`${name} has a client certificate, which seeds do not support`);
+  }
+  const ca = data["ca.crt"] ?? "";
+  if (ca === "") throw new Error(`${name} has no ca.crt`);
+  return ca;
+}
+
+/** The Secret that a field of the source names. Undefined: the source does not have the field. */
+async function secretOf(
+  field: "secretRef" | "certSecretRef",
+  { namespace }: TreeObject,
+  source: JsonMap,
+  objects: readonly TreeObject[],
+): Promise<{ name: string; data: Record<string, string> } | undefined> {
+  if (at(source, "spec", field) === undefined) return undefined;
+  const key = { kind: "Secret", namespace, name: textAt(source, "spec", field, "name") };
+  const secret = objects.find((one) => isSame(one, key));
+  if (secret === undefined) throw new Error(`${shown(key)} is not in the tree`);
+  return { name: shown(key), data: dataOf((await secret.read()).object) };
+}
+
+function loginIn(data: Json): ChartLogin | undefined {
+  const username = textAt(data, "username");
+  const password = textAt(data, "password");
+  return username === "" || password === "" ? undefined : { username, password };
+}
+
+/**
+ * The entry of the registry, whose key is a host name or a URL. Its `auth` is USER:PASSWORD in
+ * base64, and replaces the two fields.
+ */
+function entryFor(url: string, config: string): JsonMap {
+  const auths = Object.entries(mapAt(parsed(config), "auths"));
+  const { host } = new URL(url);
+  const found =
+    auths.find(([key]) => key === host) ??
+    auths.find(([key]) => registryOf(key) === registryOf(host));
+  const entry = mapAt(found?.[1]);
+  const [, username, password] = /^([^:]*):(.*)$/s.exec(decoded(textAt(entry, "auth"))) ?? [];
+  return username === undefined || password === undefined ? entry : { username, password };
+}
+
+function registryOf(address: string): string {
+  const host = address.replace(/^https?:\/\//, "").replace(/\/.*$/, "");
+  return DOCKER_HUB.includes(host) ? "docker.io" : host;
+}
+
+const decoded = (text: string): string => Buffer.from(text, "base64").toString();
+
+/** The error of JSON.parse would quote the secret. */
+function parsed(text: string): JsonMap {
+  try {
+    const value: unknown = JSON.parse(text);
+    return isMap(value) ? value : {};
+  } catch {
+    return {};
+  }
 }

@@ -7,8 +7,7 @@ import { SPEC } from "../cephDisks";
 import type { Disks } from "../cephDisks";
 import type { Misfit } from "../fault";
 import { daemonMisfits, storageOf, workersOf } from "./nodes";
-import { poolMisfits } from "./pools";
-import { labelMisfits } from "./topology";
+import { labelMisfits, poolMisfits } from "./pools";
 
 const ROOKS_CHART = /^(https:\/\/charts\.rook\.io|oci:\/\/ghcr\.io\/rook)\//;
 const THREE = { replicated: { size: 3 } };

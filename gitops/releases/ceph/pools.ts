@@ -1,12 +1,14 @@
 /** Whether the pools of Ceph find a failure domain for each copy. Pure. */
 import { plural } from "../../../contract/plural";
+import { nodeLabels } from "../../../site/vm/nodeLabels";
 import { at, listAt, textAt } from "../../tree/json";
 import type { Json, JsonMap } from "../../tree/json";
+import { SPEC } from "../cephDisks";
+import type { DiskOwner } from "../cephDisks";
 import type { Misfit } from "../fault";
 import { mostDisks } from "./nodes";
 import type { OsdNode } from "./nodes";
 import { amountOf } from "./requests";
-import { LEVELS, labelOf, placeOf } from "./topology";
 
 interface Pool {
   name: string;
@@ -107,4 +109,40 @@ function missingDomains(pool: Pool, stated: JsonMap, nodes: readonly OsdNode[]):
       : `give it replicated: { size: ${found}${unsafe} }`;
   const remedy = found === 0 ? more : `${more}, or ${fewer}`;
   return [{ path: [...pool.path, ...key], what, remedy, isFatal }];
+}
+
+/** The failure domains that Rook reads from the labels of a node, the largest first. */
+const LEVELS = ["region", "zone", "datacenter", "room", "pod", "pdu", "row", "rack", "chassis"];
+
+const labelOf = (level: string): string =>
+  `topology.${["zone", "region"].includes(level) ? "kubernetes" : "rook"}.io/${level}`;
+
+/** Empty: the node is in none. An imported node may have a label that the site does not state. */
+function placeOf(vm: DiskOwner, domain: string): string {
+  if (!LEVELS.includes(domain)) return vm.hostName;
+  const place = nodeLabels(vm)[labelOf(domain)];
+  if (place === undefined) return vm.import ? vm.hostName : "";
+  // Rook drops a label that repeats the host name.
+  return place === vm.hostName ? "" : place;
+}
+
+/** Only warnings, because a setting of the operator skips this check. */
+export function labelMisfits(workers: readonly DiskOwner[]): Misfit[] {
+  const places = workers.flatMap((vm) =>
+    LEVELS.flatMap((level) => {
+      const name = nodeLabels(vm)[labelOf(level)];
+      return name === undefined ? [] : [{ level, name }];
+    }).map((place, index, own) => ({ ...place, parent: own[index - 1]?.name })),
+  );
+  return [...new Set(places.map(({ name }) => name))].flatMap((name) => {
+    const same = places.filter((one) => one.name === name);
+    const levels = [...new Set(same.map(({ level }) => level))];
+    const parents = [...new Set(same.flatMap(({ parent }) => parent ?? []))];
+    if (levels.length < 2 && parents.length < 2) return [];
+    const conflict =
+      levels.length > 1 ? `a ${levels.join(" and a ")}` : `in ${parents.join(" and in ")}`;
+    const what = `by the labels of the VMs, ${name} is ${conflict}, so a new Ceph gets no OSD`;
+    const remedy = "give each of these places its own name";
+    return [{ path: [SPEC, "storage"], what, remedy, isFatal: false }];
+  });
 }
