@@ -12,20 +12,6 @@ const transform = {
     { jsc: { target: "es2022", parser: { syntax: "typescript" } }, module: { type: "commonjs" } },
   ],
 };
-/** @kubernetes/client-node and what it imports. Jest must compile ES modules. */
-const ES_MODULES = [
-  "@kubernetes/client-node",
-  "agent-base",
-  "jose",
-  "js-yaml",
-  "oauth4webapi",
-  "openid-client",
-  "socks-proxy-agent",
-];
-const modules = {
-  transform: { ...transform, "\\.js$": ["@swc/jest", { module: { type: "commonjs" } }] },
-  transformIgnorePatterns: [`/node_modules/(?!(${ES_MODULES.join("|")})/)`],
-};
 const project = (name, more = {}) => ({
   displayName: name,
   testMatch: [`<rootDir>/tests/${name}/**/*.test.ts`],
@@ -57,13 +43,13 @@ module.exports = {
   // The default of 5 s is too short on a busy machine.
   testTimeout: 180_000,
   projects: [
-    project("unit", modules),
+    project("unit"),
     project("scripts"),
     project("grpc"),
     project("sdk", newestSdk),
     project("kube"),
     project("nix"),
-    project("ssh", modules),
+    project("ssh"),
     project("lab", { setupFilesAfterEnv: ["<rootDir>/tests/lab/setup.ts"] }),
     project("vms", { setupFilesAfterEnv: ["<rootDir>/tests/lab/setup.ts"] }),
   ],

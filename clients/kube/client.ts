@@ -1,22 +1,16 @@
-/**
- * The API calls that change a cluster. Listing and evicting pods uses @kubernetes/client-node over
- * our own connections. That package is large, so it is loaded only when it is needed.
- */
-import type * as kubernetes from "@kubernetes/client-node";
+/** The API calls that change a cluster, and those of a drain. */
 import { z } from "zod";
 import type { Limits } from "../../base/wait";
 import type { Controllers } from "./controllers";
 import { workingDuties } from "./duties";
 import type { Duty } from "./duties";
-import { isConflict, isNamespaceEnding, isNotFound } from "./failure";
+import { ifNotFound, isConflict, isNamespaceEnding } from "./failure";
 import { ETCD_MEMBERS, PAGE, listNodes } from "./lists";
 import { resetNetworkProbe } from "./networkProbe";
 import { ObjectClient } from "./objectClient";
-import type { KubeObject } from "./objectClient";
+import type { KubeObject, Query } from "./objectClient";
 import { budgetOf, node, nodeOf, podOf } from "./objects";
 import type { Budget, KubeNode, Pod, Taint } from "./objects";
-
-type Package = typeof kubernetes;
 
 const lease = z.object({ renewTime: z.string().optional() });
 
@@ -124,15 +118,12 @@ export class KubeClient implements KubeApi {
   }
 
   async listPods(node: string): Promise<Pod[]> {
-    const { core } = await this.load();
-    const fieldSelector = `spec.nodeName=${node}`;
-    const pods = await pages((more) => core.listPodForAllNamespaces({ ...more, fieldSelector }));
+    const pods = await this.list("/api/v1/pods", { fieldSelector: `spec.nodeName=${node}` });
     return pods.map(podOf);
   }
 
   async listBudgets(): Promise<Budget[]> {
-    const { policy } = await this.load();
-    const budgets = await pages((more) => policy.listPodDisruptionBudgetForAllNamespaces(more));
+    const budgets = await this.list("/apis/policy/v1/poddisruptionbudgets");
     return budgets.map(budgetOf);
   }
 
@@ -141,10 +132,19 @@ export class KubeClient implements KubeApi {
    * once.
    */
   async evict({ namespace, name, uid }: Pod): Promise<void> {
-    const { core } = await this.load();
-    const body = { metadata: { namespace, name }, deleteOptions: { preconditions: { uid } } };
+    const request = {
+      method: "POST",
+      path: `/api/v1/namespaces/${namespace}/pods/${name}/eviction`,
+      headers: { accept: "application/json", "content-type": "application/json" },
+      body: JSON.stringify({
+        apiVersion: "policy/v1",
+        kind: "Eviction",
+        metadata: { namespace, name },
+        deleteOptions: { preconditions: { uid } },
+      }),
+    };
     try {
-      await unlessGone(core.createNamespacedPodEviction({ namespace, name, body }));
+      await this.controllers.request(this.limits, request).catch(ifNotFound(undefined));
     } catch (error) {
       if (!isConflict(error) && !isNamespaceEnding(error)) throw error;
     }
@@ -155,69 +155,16 @@ export class KubeClient implements KubeApi {
     return objects.patch(`${path}?fieldManager=${MANAGER}`, body).finally(this.onChange);
   }
 
-  private delete(path: string): Promise<void> {
+  private async delete(path: string): Promise<void> {
     const request = { method: "DELETE", path, headers: { accept: "application/json" } };
-    return unlessGone(this.controllers.request(this.limits, request)).finally(this.onChange);
+    await this.controllers
+      .request(this.limits, request)
+      .catch(ifNotFound(undefined))
+      .finally(this.onChange);
   }
 
-  private async load(): Promise<{ core: kubernetes.CoreV1Api; policy: kubernetes.PolicyV1Api }> {
-    const loaded = await import("@kubernetes/client-node");
-    const configuration = loaded.createConfiguration({
-      // The address is not used, because `controllers` chooses the server.
-      baseServer: new loaded.ServerConfiguration("https://cluster", {}),
-      httpApi: loaded.wrapHttpLibrary({ send: sender(loaded, this.controllers, this.limits) }),
-    });
-    return {
-      core: new loaded.CoreV1Api(configuration),
-      policy: new loaded.PolicyV1Api(configuration),
-    };
-  }
-}
-
-type Send = (request: kubernetes.RequestContext) => Promise<kubernetes.ResponseContext>;
-
-/** Sends the requests of the package over our connections, with the limits of a call. */
-function sender(loaded: Package, controllers: Controllers, limits: Limits): Send {
-  return async (request) => {
-    const { pathname, search } = new URL(request.getUrl());
-    const body = request.getBody();
-    const {
-      status,
-      headers,
-      body: text,
-    } = await controllers.request(limits, {
-      method: request.getHttpMethod(),
-      path: `${pathname}${search}`,
-      headers: request.getHeaders(),
-      body: typeof body === "string" ? body : undefined,
-    });
-    const content = new loaded.SelfDecodingBody(Promise.resolve(Buffer.from(text)));
-    return new loaded.ResponseContext(status, headers, content);
-  };
-}
-
-interface Page<T> {
-  items: T[];
-  metadata?: { _continue?: string };
-}
-
-async function pages<T>(
-  list: (more: { limit: number; _continue?: string }) => Promise<Page<T>>,
-): Promise<T[]> {
-  const all: T[] = [];
-  let from: string | undefined;
-  do {
-    const page = await list({ limit: PAGE, ...(from !== undefined && { _continue: from }) });
-    all.push(...page.items);
-    from = page.metadata?._continue;
-  } while (from !== undefined && from !== "");
-  return all;
-}
-
-async function unlessGone(work: Promise<unknown>): Promise<void> {
-  try {
-    await work;
-  } catch (error) {
-    if (!isNotFound(error)) throw error;
+  private list(path: string, query?: Query): Promise<KubeObject[]> {
+    const objects = new ObjectClient(this.controllers, this.limits);
+    return objects.listRequired(path, { limit: String(PAGE), ...query });
   }
 }

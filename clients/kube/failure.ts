@@ -104,6 +104,13 @@ const hasCode =
     error instanceof ApiFailure && error.code === code;
 
 export const isNotFound = hasCode(404);
+/** For `catch`: the result if the object does not exist. */
+export const ifNotFound =
+  <T>(result: T) =>
+  (error: unknown): T => {
+    if (isNotFound(error)) return result;
+    throw error;
+  };
 /** Somebody else has changed the object since it was read. */
 export const isConflict = hasCode(409);
 /** A test of a JSON patch has failed. */

@@ -1,7 +1,4 @@
-/**
- * The lists that each pass reads. They are plain requests, because loading @kubernetes/client-node
- * takes longer than all other work of a pass on a cluster.
- */
+/** The lists that each pass reads. */
 import type { Limits } from "../../base/wait";
 import type { Controllers } from "./controllers";
 import { withMissingDuties } from "./duties";

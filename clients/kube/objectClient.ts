@@ -1,11 +1,8 @@
-/**
- * Reads and patches objects of any kind by their API paths, for example Helm and Flux objects.
- * Does not load @kubernetes/client-node.
- */
+/** Reads and patches objects of any kind by their API paths, for example Helm and Flux objects. */
 import { z } from "zod";
 import type { Limits } from "../../base/wait";
 import type { ApiAnswer, ApiRequest } from "./connection";
-import { isNotFound } from "./failure";
+import { ifNotFound } from "./failure";
 
 /** How many objects of a list the API sends at once. A record of Helm can have a MiB. */
 const PAGE = 100;
@@ -71,15 +68,20 @@ export class ObjectClient implements ObjectApi {
   ) {}
 
   list(path: string, query: Query = {}): Promise<KubeObject[]> {
+    return this.listRequired(path, query).catch(ifNotFound([]));
+  }
+
+  /** Fails if the API does not have this kind. A drain must not take that for an empty node. */
+  listRequired(path: string, query: Query): Promise<KubeObject[]> {
     return this.pages(path, query, "application/json");
   }
 
   listMetadata(path: string, query: Query = {}): Promise<KubeObject[]> {
-    return this.pages(path, query, METADATA_ONLY);
+    return this.pages(path, query, METADATA_ONLY).catch(ifNotFound([]));
   }
 
   async get(path: string): Promise<KubeObject | undefined> {
-    const answer = await this.unlessNone(path, "application/json");
+    const answer = await this.read(path, "application/json").catch(ifNotFound(undefined));
     return answer && kubeObject.parse(JSON.parse(answer.body));
   }
 
@@ -99,8 +101,7 @@ export class ObjectClient implements ObjectApi {
     do {
       const more = { limit: String(PAGE), ...query, ...(from !== "" && { continue: from }) };
       const asked = new URLSearchParams(more).toString();
-      const answer = await this.unlessNone(`${path}?${asked}`, accept);
-      if (answer === undefined) return all;
+      const answer = await this.read(`${path}?${asked}`, accept);
       const { items, metadata: next } = page.parse(JSON.parse(answer.body));
       all.push(...(items ?? []));
       from = next.continue;
@@ -108,13 +109,7 @@ export class ObjectClient implements ObjectApi {
     return all;
   }
 
-  private async unlessNone(path: string, accept: string): Promise<ApiAnswer | undefined> {
-    try {
-      const request = { method: "GET", path, headers: { accept } };
-      return await this.api.request(this.limits, request);
-    } catch (error) {
-      if (isNotFound(error)) return undefined;
-      throw error;
-    }
+  private async read(path: string, accept: string): Promise<ApiAnswer> {
+    return this.api.request(this.limits, { method: "GET", path, headers: { accept } });
   }
 }

@@ -1,5 +1,4 @@
 /** The fields of Kubernetes' objects that the provider reads. Pure. */
-import type { V1Pod, V1PodDisruptionBudget, V1LabelSelector } from "@kubernetes/client-node";
 import { z } from "zod";
 import type { Toleration } from "../../contract/names";
 import { printable } from "../../base/printable";
@@ -200,7 +199,38 @@ export interface Pod {
   finalizers?: string[];
 }
 
-export function podOf({ metadata, spec, status }: V1Pod): Pod {
+/** The API omits empty fields. */
+const some = <Shape extends z.ZodRawShape>(shape: Shape) => z.object(shape).partial();
+
+const objectMeta = some({
+  namespace: z.string(),
+  name: z.string(),
+  uid: z.string(),
+  generation: z.number(),
+  labels: texts,
+  annotations: texts,
+  ownerReferences: z.array(some({ kind: z.string(), controller: z.boolean() })),
+  ...deletable,
+});
+
+const pod = some({
+  metadata: objectMeta,
+  spec: some({
+    nodeSelector: texts,
+    priority: z.number(),
+    volumes: z.array(z.object({ name: z.string(), emptyDir: z.unknown().optional() })),
+    tolerations: z.array(
+      some({ key: z.string(), operator: z.string(), value: z.string(), effect: z.string() }),
+    ),
+  }),
+  status: some({
+    phase: z.string(),
+    conditions: z.array(some({ type: z.string(), status: z.string() })),
+  }),
+});
+
+export function podOf(object: unknown): Pod {
+  const { metadata, spec, status } = pod.parse(object);
   const pinnedTo = spec?.nodeSelector?.["kubernetes.io/hostname"];
   const { finalizers } = deletableOf(metadata);
   return {
@@ -250,29 +280,42 @@ export interface Budget {
   evictsUnready?: true;
 }
 
-export function budgetOf({ metadata, spec, status }: V1PodDisruptionBudget): Budget {
+const requirement = z.object({
+  key: z.string(),
+  operator: z.string(),
+  values: z.array(z.string()).default([]),
+});
+const budget = some({
+  metadata: objectMeta,
+  spec: some({
+    selector: z.object({
+      matchLabels: texts.default({}),
+      matchExpressions: z.array(requirement).default([]),
+    }),
+    unhealthyPodEvictionPolicy: z.string(),
+  }),
+  status: some({
+    observedGeneration: z.number(),
+    disruptionsAllowed: z.number(),
+    currentHealthy: z.number(),
+    desiredHealthy: z.number(),
+    expectedPods: z.number(),
+  }),
+});
+
+export function budgetOf(object: unknown): Budget {
+  const { metadata, spec, status } = budget.parse(object);
   const isCounted = status?.observedGeneration === metadata?.generation;
   return {
     namespace: metadata?.namespace ?? "",
     name: metadata?.name ?? "",
-    selector: spec?.selector && selectorOf(spec.selector),
+    selector: spec?.selector,
     allowed: status?.disruptionsAllowed ?? 0,
     healthy: status?.currentHealthy ?? 0,
     needed: status?.desiredHealthy ?? 0,
     ...(isCounted && status?.expectedPods !== undefined && { expected: status.expectedPods }),
     ...((metadata?.ownerReferences ?? []).length > 0 && { isOperated: true }),
     ...(spec?.unhealthyPodEvictionPolicy === "AlwaysAllow" && { evictsUnready: true }),
-  };
-}
-
-function selectorOf({ matchLabels, matchExpressions }: V1LabelSelector): Selector {
-  return {
-    matchLabels: matchLabels ?? {},
-    matchExpressions: (matchExpressions ?? []).map(({ key, operator, values }) => ({
-      key,
-      operator,
-      values: values ?? [],
-    })),
   };
 }
 

@@ -1,8 +1,7 @@
 /**
  * Opens a stream to a port of a pod through the API, like `kubectl port-forward`. The stream is a
  * WebSocket to the API server, and the kubelet on the pod's node connects it to the port (kubelet
- * pkg/cri/streaming/portforward). Does not load @kubernetes/client-node, which would take a large
- * part of a pass.
+ * pkg/cri/streaming/portforward).
  */
 import { Duplex } from "node:stream";
 import type WebSocket from "ws";

@@ -41,7 +41,7 @@ test("the bundles of the program and the plugin contain our libraries", () => {
   const program = packagesIn("components", "index.js");
   expect(program.filter((name) => !name.startsWith("@pulumi/"))).toEqual([]);
   // Only those that a plugin rarely needs, and optional native code of ssh2.
-  const plugin = ["@kubernetes/client-node", "cpu-features", "ws", "yaml"];
+  const plugin = ["cpu-features", "ws", "yaml"];
   expect(packagesIn("provider", "plugin.js").sort()).toEqual(plugin);
 });
 
@@ -64,5 +64,5 @@ function packagesIn(...path: string[]): string[] {
 test("the provider loads what only a cluster needs with the first use", () => {
   const loaded = packagesLoadedBy(compiled("provider", "protocol", "server.js"));
   expect(loaded).toEqual(expect.arrayContaining(["@grpc/grpc-js", "ssh2"]));
-  for (const name of ["@kubernetes/client-node", "ws", "yaml"]) expect(loaded).not.toContain(name);
+  for (const name of ["ws", "yaml"]) expect(loaded).not.toContain(name);
 });

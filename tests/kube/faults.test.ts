@@ -8,8 +8,9 @@ import { createServer } from "node:http";
 import type { Server } from "node:net";
 import { basename, join } from "node:path";
 import { InitFailed } from "../../base/errors";
+import { isTooManyRequests } from "../../clients/kube/failure";
 import type { ValueMap } from "../../base/wire";
-import { settle } from "./cluster";
+import { limits, settle } from "./cluster";
 import { makeKind } from "./kinds";
 import { policy, refusingWebhook, webhook } from "./refusals";
 import type { Refusal } from "./refusals";
@@ -44,6 +45,38 @@ const request = (method: string, path: string, body?: object) =>
   seeds.cluster.request(method, path, body);
 const makeNamespace = (name: string) =>
   request("POST", "/api/v1/namespaces", { metadata: { name } });
+
+test("a pod is evicted only when its budget is gone", async () => {
+  await makeNamespace("drained");
+  const core = "/api/v1/namespaces/drained";
+  const budgets = "/apis/policy/v1/namespaces/drained/poddisruptionbudgets";
+  const metadata = { name: "web", labels: { app: "web" } };
+  const selector = { matchExpressions: [{ key: "app", operator: "Exists" }] };
+  const [containers, volumes] = [[{ name: "web", image: "web" }], [{ name: "tmp", emptyDir: {} }]];
+  await request("POST", `${core}/serviceaccounts`, { metadata: { name: "default" } });
+  await request("POST", `${core}/pods`, {
+    metadata,
+    spec: { nodeName: "kw9", containers, volumes },
+  });
+  const status = { phase: "Running", conditions: [{ type: "Ready", status: "True" }] };
+  await request("PATCH", `${core}/pods/web/status`, { status });
+  await request("POST", budgets, { metadata, spec: { minAvailable: 1, selector } });
+  const counts = { observedGeneration: 1, currentHealthy: 1, desiredHealthy: 1, expectedPods: 1 };
+  await request("PATCH", `${budgets}/web/status`, { status: counts });
+
+  const api = await seeds.cluster.access.api(limits());
+  expect(await api.listPods("kw8")).toEqual([]);
+  const pods = await api.listPods("kw9");
+  expect(pods).toMatchObject([{ ...metadata, isReady: true, emptyDirs: ["tmp"] }]);
+  expect(await api.listBudgets()).toMatchObject([{ selector, allowed: 0, needed: 1, expected: 1 }]);
+  const evict = (change = {}) => Promise.all(pods.map((pod) => api.evict({ ...pod, ...change })));
+  expect(isTooManyRequests(await failed(evict()))).toBe(true);
+  await request("DELETE", `${budgets}/web`);
+  await evict({ uid: "of-an-earlier-pod" });
+  expect(await api.listPods("kw9")).toMatchObject([{ isTerminating: false }]);
+  await evict();
+  expect(await api.listPods("kw9")).toMatchObject([{ isTerminating: true }]);
+});
 
 describe("Helm's part", () => {
   interface Broken {

@@ -11,9 +11,6 @@ import { identity, startApiServer } from "./apiServer";
 import type { ApiServer } from "./apiServer";
 import { pod } from "../../provider/clusterStandIns";
 
-// With an empty cache, Jest compiles this package for longer than the deadline of a call.
-beforeAll(() => import("@kubernetes/client-node"), 600_000);
-
 const servers: ApiServer[] = [];
 const opened: Controllers[] = [];
 afterEach(async () => {
@@ -177,6 +174,21 @@ test("a refusal has Kubernetes' reason, and a deletion of what is gone succeeds"
   await client.deleteNode("kw1");
   await client.deleteEtcdMember("kc2");
   await client.deleteControlNode("kc2");
+});
+
+test("a drain reads all pages of pods, and takes no missing list for an empty one", async () => {
+  const api = await server("kc1", "198.18.0.21");
+  const client = clientOf([api.endpoint]);
+  const pages = [
+    { items: [{ metadata: { name: "web" } }], metadata: { continue: "next" } },
+    { items: [{ metadata: { name: "db" } }] },
+  ];
+  api.answer = () => [200, pages.shift() ?? {}];
+  expect(await client.listPods("kw1")).toMatchObject([{ name: "web" }, { name: "db" }]);
+  expect(api.requests.at(-1)?.path).toMatch(/fieldSelector=spec.nodeName%3Dkw1&continue=next$/);
+  api.answer = () => [404, { reason: "NotFound" }];
+  await expect(client.listPods("kw1")).rejects.toMatchObject({ code: 404 });
+  await expect(client.listBudgets()).rejects.toMatchObject({ code: 404 });
 });
 
 test("Kubernetes sends the refusal of a pod with two budgets as a success", async () => {
