@@ -10,7 +10,7 @@ import { formatFault, locator } from "../releases/fault";
 import type { Fault } from "../releases/fault";
 import { pathOf } from "../tree/build";
 import type { Programs } from "../tree/commands";
-import { substitute } from "../tree/envsubst/evaluate";
+import { substitute } from "../tree/substitute";
 import { at, isTrueAt, listAt, merged, textAt } from "../tree/json";
 import { FLUX_GROUPS, dataOf, groupOf, isSame, keyOf, shown } from "../tree/objects";
 import { AGE_SECRET, FLUX_SYNC, SECRETS, SETTINGS } from "../tree/pulumiObjects";

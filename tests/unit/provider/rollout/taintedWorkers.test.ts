@@ -1,5 +1,4 @@
 /** Drains beside workers with taints: k0s runs two pods of CoreDNS, and its budget needs one. */
-import type { V1Toleration } from "@kubernetes/client-node";
 import { disrupt } from "../../../../provider/rollout/disruption";
 import { drainHost } from "../../../../provider/rollout/hostDrain";
 import { describeReboot } from "../../../../provider/rollout/hostReboot";
@@ -72,7 +71,7 @@ const disrupted = (action: "change" | "reboot") => (cluster: ClusterStandIn) =>
     () => Promise.resolve(),
   );
 
-function tolerating(name: string, toleration: V1Toleration): Pod {
+function tolerating(name: string, toleration: object): Pod {
   const { tolerations } = podOf({ spec: { containers: [], tolerations: [toleration] } });
   return pod(name, { tolerations });
 }
@@ -101,7 +100,7 @@ test.each<[string, (cluster: ClusterStandIn) => Promise<unknown>]>([
   expect(evicted(cluster)).toEqual(["cuda"]);
 });
 
-test.each<[V1Toleration, boolean]>([
+test.each<[object, boolean]>([
   [{ operator: "Exists" }, true],
   [{ key: "dedicated", operator: "Exists" }, true],
   [{ key: "dedicated", operator: "Equal", value: "gpu", effect: "NoSchedule" }, true],
