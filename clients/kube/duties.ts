@@ -46,11 +46,15 @@ const pod = z.object({
 });
 const running = z.object({ running: z.object({ startedAt: z.string() }) });
 
-/** Empty unless the pod is ready, and belongs to a DaemonSet or a Deployment. */
-function dutyOf(object: KubeObject, { bootId = "" }: KubeNode): Duty[] {
+/**
+ * Empty unless the pod is ready, and belongs to a DaemonSet or a Deployment. On a node that is down,
+ * no pod is ready, so each one counts.
+ */
+function dutyOf(object: KubeObject, node: KubeNode): Duty[] {
+  const { bootId = "" } = node;
   const { metadata, status } = pod.parse(object);
   const isReady = status.conditions.some((one) => one.type === "Ready" && one.status === "True");
-  if (!isReady || metadata.deletionTimestamp !== undefined) return [];
+  if ((node.isReady && !isReady) || metadata.deletionTimestamp !== undefined) return [];
   const started = status.containerStatuses
     .map(({ state }) => running.safeParse(state).data?.running.startedAt)
     .join();

@@ -83,6 +83,10 @@ export async function disrupt<T>(
     Promise.all(nodes.splice(0).map((node) => uncordonAfterwards(call, { api, node })));
   let staysCordoned = false;
   try {
+    if (disruption.isLeaving !== true) {
+      const record = async (node: KubeNode) => recordDuties(await api(call), node, effect);
+      await Promise.all((await nodesOf(disruption)).map(record));
+    }
     if (effect === "restart" || effect === "stop") await drainAll(disruption, nodes);
     // A drain takes minutes, in which other members can fail.
     if (nodes.length > 0) await gateAll({ ...gated, attempts: DRAINED_ATTEMPTS }, action);
@@ -122,25 +126,32 @@ async function requireOpen(gated: GatedMembers, action: Action): Promise<void> {
 /** Adds the nodes to `nodes` before it cordons them, so that the caller can uncordon them. */
 async function drainAll(disruption: Disruption, nodes: KubeNode[]): Promise<void> {
   const { call, cluster } = disruption;
-  nodes.push(...(await readyNodes(disruption)));
+  // Pods on a node that is not Ready cannot be evicted gracefully.
+  nodes.push(...(await nodesOf(disruption)).filter(({ isReady }) => isReady));
   const api = await cluster.api(call);
-  if (disruption.isLeaving !== true) {
-    await Promise.all(nodes.map((node) => recordDuties(api, node, disruption)));
-  }
   // Cordons all nodes first. Otherwise, pods could move to a node that is drained next.
   const cordoned = await Promise.all(nodes.map((node) => cordon(api, node)));
   await drainCordoned(disruption, cordoned);
 }
 
 /** Duties that an earlier change has broken stay recorded, because this one should repair them. */
-async function recordDuties(api: KubeApi, node: KubeNode, { effect }: Disruption): Promise<void> {
+export async function recordDuties(
+  api: KubeApi,
+  node: KubeNode,
+  effect: DisruptionEffect,
+): Promise<void> {
+  const isDown = effect === "start" || !node.isReady;
+  if (isDown && node.annotations[DUTIES] !== undefined) return;
   const missing = recordedDuties(node).filter((one) =>
     node.missingDuties?.includes(nameOfDuty(one)),
   );
   // Evicted pods do not return to a node that stays cordoned. Stopped members start one at a time,
   // and the OSD of the first may need the monitors of the others.
   const podsReturn =
-    effect !== "stop" && !isCordonedByOthers(node) && node.annotations[DRAINED] === undefined;
+    !isDown &&
+    effect !== "stop" &&
+    !isCordonedByOthers(node) &&
+    node.annotations[DRAINED] === undefined;
   const duties = [...(await api.workingDuties(node)), ...missing].filter(
     (one) => podsReturn || isPodNetwork(one),
   );
@@ -179,11 +190,9 @@ export async function drainCordoned(
   }
 }
 
-/** The nodes to drain. Pods on a node that is not Ready cannot be evicted gracefully. */
-async function readyNodes({ call, cluster, members }: Disruption): Promise<KubeNode[]> {
+async function nodesOf({ call, cluster, members }: Disruption): Promise<KubeNode[]> {
   const observed = await cluster.observe(call);
-  const nodes = members.flatMap(({ hostName }) => observed.nodes.get(hostName) ?? []);
-  return nodes.filter(({ isReady }) => isReady);
+  return members.flatMap(({ hostName }) => observed.nodes.get(hostName) ?? []);
 }
 
 /**
@@ -223,7 +232,12 @@ export async function awaitReady(disruption: Disruption): Promise<void> {
 }
 
 /** Waits until the recorded duties of the members work in this boot, and removes the records. */
-export async function awaitDuties({ call, cluster, members, pollMs }: Disruption): Promise<void> {
+export async function awaitDuties({
+  call,
+  cluster,
+  members,
+  pollMs,
+}: Omit<Disruption, "action" | "rollout">): Promise<void> {
   const working = members.filter(({ role, isStopped }) => isWorker(role) && isStopped !== true);
   for (const { name, hostName } of working) {
     const before = (await cluster.observe(call)).nodes.get(hostName);
