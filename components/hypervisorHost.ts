@@ -9,7 +9,7 @@ import * as pulumi from "./sdk/pulumi";
 import type { HypervisorModel, SshEndpoint, SystemModel, VmModel } from "../site/model";
 import type { HypervisorSystem } from "../evaluation/evaluate";
 import { aliasesOf } from "./sdk/options";
-import { dependencyOn, ifRegistered } from "./sdk/registration";
+import { dependencyOn, ifRegistered, refuseInlineProgram } from "./sdk/registration";
 import { Hypervisor, HypervisorReboot, NixosSystem } from "./resources";
 import { forEachCheck } from "../contract/names";
 
@@ -54,6 +54,7 @@ export class HypervisorHost extends pulumi.ComponentResource {
   readonly output: pulumi.Output<HypervisorOutput>;
 
   constructor(name: string, args: HypervisorHostArgs, opts?: pulumi.ComponentResourceOptions) {
+    refuseInlineProgram();
     const { hypervisor } = args;
     const aliases = aliasesOf(hypervisor.renamedFrom);
     const type = "pulumi-microvm:components:HypervisorHost";

@@ -1,11 +1,10 @@
 /** The MACs of VMs that state none, from the stack's last state: docs/design.md#derived-macs. */
 import { z } from "zod";
-import { messageOf } from "../contract/errors";
 import type { SiteModel } from "../site/model";
 import type { Issue } from "../site/parse/issues";
 import { deriveMacs } from "../site/vm/macs";
 import { siteError } from "./project/project";
-import { askEngine, fullStackName } from "./sdk/lastState";
+import { lastState } from "./sdk/lastState";
 import * as pulumi from "./sdk/pulumi";
 
 /**
@@ -16,13 +15,13 @@ import * as pulumi from "./sdk/pulumi";
 export async function withStackMacs(model: SiteModel): Promise<SiteModel> {
   if (!model.vms.some(({ isMacDerived }) => isMacDerived)) return model;
   const stack = `${pulumi.getProject()}/${pulumi.getStack()}`;
-  const resources = await lastResources(fullStackName());
+  const { resources, outputs } = await lastState();
   const macs = deriveMacs(
     model.vms.map(({ name, renamedFrom, mac, isMacDerived }) => {
       return { name, renamedFrom, stated: isMacDerived ? undefined : mac };
     }),
     stack,
-    recordedMacs(resources),
+    Object.keys(outputs).length > 0 ? exportedMacs(model, outputs) : recordedMacs(resources),
   );
   refuseTaken(model, macs);
   return { ...model, vms: model.vms.map((vm) => ({ ...vm, mac: macs.get(vm.name) ?? vm.mac })) };
@@ -59,17 +58,20 @@ function recordedMacs(resources: readonly unknown[]): Map<string, string> {
   return new Map(all.flatMap(({ name, mac }) => (mac === "" ? [] : [[name, mac.toLowerCase()]])));
 }
 
-const answer = z.object({ outputs: z.record(z.string(), z.unknown()).default({}) });
+const ofStack = z.object({ vms: z.record(z.string(), z.object({ mac: z.string().optional() })) });
 
-/** The type and the outputs of each resource in the state. */
-async function lastResources(stackName: string): Promise<unknown[]> {
-  try {
-    const found = await askEngine("pulumi:pulumi:readStackResourceOutputs", { stackName });
-    return Object.values(answer.parse(found?.toJavaScript() ?? {}).outputs);
-  } catch (error) {
-    throw new pulumi.RunError(
-      `the state of ${stackName}, which has the MACs of its VMs, cannot be read: ` +
-        `${messageOf(error)}; try again, or set mac of each VM to the one that it has`,
-    );
-  }
+/** VM -> MAC. The stack outputs lack a MAC that was stated, and a program may leave out `vms`. */
+function exportedMacs(model: SiteModel, outputs: object): Map<string, string> {
+  const vms = ofStack.safeParse(outputs).data?.vms;
+  const last = new Map(Object.entries(vms ?? {}));
+  const issues = model.vms.flatMap(({ name, renamedFrom = name, isMacDerived }): Issue[] => {
+    const found = last.get(name) ?? last.get(renamedFrom);
+    const isNew = vms !== undefined && found === undefined;
+    if (!isMacDerived || isNew || found?.mac !== undefined) return [];
+    const what = "the state cannot be read, and the stack output vms lacks the MAC of this VM";
+    const remedy = "set mac to the one that it has";
+    return [{ path: ["vms", name], code: "missing", what, remedy }];
+  });
+  if (issues.length > 0) throw siteError(model, issues);
+  return new Map([...last].flatMap(([name, { mac }]) => (mac === undefined ? [] : [[name, mac]])));
 }

@@ -17,7 +17,7 @@ import { withStackMacs } from "./macs";
 import { treesBehindLinks } from "./project/links";
 import { requireNode } from "./project/nodeVersion";
 import { fileOfSite, loadSite, projectDirectory } from "./project/project";
-import { keepLastOutputs } from "./sdk/lastOutputs";
+import { keepLastOutputs } from "./sdk/lastState";
 import { Site, outputsOf } from "./site";
 import type { SiteArgs, SiteOutputs } from "./site";
 import type { SiteGitOps } from "./gitops/gitOps";

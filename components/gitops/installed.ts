@@ -1,19 +1,30 @@
-/** Which Helm releases the last run of the stack has recorded. */
+/** What the last run of the stack has found in the cluster. */
 import { z } from "zod";
-import { askEngine, fullStackName } from "../sdk/lastState";
+import type { SiteModel } from "../../site/model";
+import { lastState } from "../sdk/lastState";
+import * as pulumi from "../sdk/pulumi";
 
-const state = z.object({ outputs: z.record(z.string(), z.unknown()).default({}) });
-const seed = z.object({
-  type: z.literal("microvm:index:Seed"),
-  outputs: z.object({ writers: z.looseObject({}) }),
-});
+export type Machines = Pick<SiteModel, "vms" | "hypervisors" | "cluster">;
 
-/** `name`: as in the stack output `ownership`. */
-export async function isInstalled(name: string): Promise<boolean> {
-  const stackName = fullStackName();
-  const found = await askEngine("pulumi:pulumi:readStackResourceOutputs", { stackName });
-  const { outputs } = state.parse(found?.toJavaScript() ?? {});
-  return Object.values(outputs).some(
-    (one) => name in (seed.safeParse(one).data?.outputs.writers ?? {}),
-  );
+const writing = z.object({ outputs: z.object({ writers: z.looseObject({}) }) });
+
+/** The names of the objects, as in the stack output `ownership`. */
+async function lastObjects(): Promise<string[]> {
+  const { resources, outputs } = await lastState();
+  const writers = resources.map((one) => writing.safeParse(one).data?.outputs.writers);
+  return [...writers, outputs["ownership"]].flatMap((owners) => Object.keys(owners ?? {}));
+}
+
+export const isInstalled = async (release: string): Promise<boolean> =>
+  (await lastObjects()).includes(release);
+
+/** Only the cluster itself knows whether an imported one has Flux. */
+export const isImported = ({ vms, cluster }: Machines): boolean =>
+  cluster?.caFingerprint !== undefined || vms.some((vm) => vm.import && vm.role !== undefined);
+
+/** For Flux's manifests without an object. They do no harm once Flux runs. */
+export async function refuseUnlessFluxRuns(site: Machines, fault: string): Promise<void> {
+  const isFlux = (name: string): boolean => /^(Deployment|FluxInstance) flux-system\//.test(name);
+  if (!isImported(site) && !(await lastObjects()).some(isFlux)) throw new pulumi.RunError(fault);
+  void pulumi.log.warn(fault);
 }

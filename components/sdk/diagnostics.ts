@@ -41,7 +41,7 @@ function showNoSecretAnswers(): void {
   const { debug } = log;
   const withoutSecrets: typeof debug = (message, ...more) =>
     debug(message.includes(SECRET) ? message.replace(ANSWER, "resp: [secret]") : message, ...more);
-  Object.assign(log, { debug: withoutSecrets });
+  Reflect.set(log, "debug", withoutSecrets);
 }
 
 correctPathsOfSdk();

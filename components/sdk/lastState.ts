@@ -1,12 +1,76 @@
-/** Reads the stack's last state through the engine. */
+/** What the last run of the stack has left. The engine's functions for it are not documented. */
 import { createRequire } from "node:module";
-import { ResourceInvokeRequest } from "@pulumi/pulumi/proto/resource_pb";
 import type { InvokeResponse } from "@pulumi/pulumi/proto/provider_pb";
+import type * as messages from "@pulumi/pulumi/proto/resource_pb";
 import type * as structs from "google-protobuf/google/protobuf/struct_pb";
+import { z } from "zod";
+import { messageOf } from "../../contract/errors";
+import { handled } from "./managed";
 import * as pulumi from "./pulumi";
+import { knownValue } from "./registration";
+
+const MESSAGES = "@pulumi/pulumi/proto/resource_pb";
+const answer = z.object({ outputs: z.record(z.string(), z.unknown()) });
+let references = 0;
+
+/**
+ * The type and the outputs of each resource, or else the stack outputs, if the engine does not list
+ * the resources. Rejects with a RunError if neither can be read.
+ */
+export async function lastState(): Promise<{
+  resources: unknown[];
+  outputs: Record<string, unknown>;
+}> {
+  const name = fullStackName();
+  try {
+    const found = await askEngine("readStackResourceOutputs", { stackName: name });
+    const listed = answer.safeParse(found?.toJavaScript()).data;
+    if (listed === undefined) throw new Error("the engine's answer has an unknown format");
+    return { resources: Object.values(listed.outputs), outputs: {} };
+  } catch (error) {
+    const fault = `the state of ${name} cannot be read: ${messageOf(error)}`;
+    // The public way is the second choice: it adds a resource to the stack, and knows less.
+    const stack = handled(new pulumi.StackReference(`last-run-${++references}`, { name }));
+    if (!(await knownValue(stack.name))) throw new pulumi.RunError(`${fault}; try again`);
+    void pulumi.log.warn(`${fault}; its stack outputs are used instead`);
+    return { resources: [], outputs: (await knownValue(stack.outputs)) ?? {} };
+  }
+}
+
+/**
+ * Registers the outputs of the last run, until the program has its own. If a step fails, the engine
+ * ends before it gets those. It then keeps the old outputs in the state, but prints them all as
+ * removed. The engine uses the last registration of a run.
+ *
+ * An empty map would not do: after Ctrl-C the engine stores what was registered, and the kubeconfig
+ * would be lost. Never rejects, because only the display depends on it.
+ */
+export async function keepLastOutputs(): Promise<void> {
+  // A program that does not wait for `run` has registered its outputs already.
+  const program = { hasOutputs: false };
+  try {
+    const stack = pulumi.getStackResource();
+    if (stack === undefined) return;
+    pulumi.recover(stack.outputs, () => ({})).apply(() => (program.hasOutputs = true));
+    const name = fullStackName();
+    const found = await askEngine("readStackOutputs", { name }, { keepsReferences: true });
+    // Secrets keep their marks, because the values are not decoded.
+    const outputs = found?.getFieldsMap().get("outputs")?.getStructValue();
+    const urn = await knownValue(stack.urn);
+    const monitor = pulumi.getMonitor();
+    if (!outputs || !urn || !monitor || program.hasOutputs) return;
+    const { RegisterResourceOutputsRequest } = pulumi.load<typeof messages>(MESSAGES);
+    const request = new RegisterResourceOutputsRequest().setUrn(urn).setOutputs(outputs);
+    await new Promise<void>((resolve, reject) => {
+      monitor.registerResourceOutputs(request, (error) => (error ? reject(error) : resolve()));
+    });
+  } catch (error) {
+    void pulumi.log.debug(`the last stack outputs were not registered: ${messageOf(error)}`);
+  }
+}
 
 /** The SDK's mocks have no organization by default. */
-export function fullStackName(): string {
+function fullStackName(): string {
   try {
     return `${pulumi.getOrganization()}/${pulumi.getProject()}/${pulumi.getStack()}`;
   } catch {
@@ -18,18 +82,17 @@ export function fullStackName(): string {
  * Calls a function of the engine, and returns its answer as it was sent. The SDK's `invoke` would
  * construct each resource that an output refers to, which fails before this run has registered it.
  */
-export async function askEngine(
-  token: string,
+async function askEngine(
+  name: string,
   args: Record<string, string>,
   { keepsReferences = false } = {},
 ): Promise<structs.Struct | undefined> {
   // The SDK's copy, which is loaded already. An import would add a second one to the bundle.
   const load: (id: string) => typeof structs = createRequire(require.resolve("@pulumi/pulumi"));
   const { Struct } = load("google-protobuf/google/protobuf/struct_pb");
-  const request = new ResourceInvokeRequest();
-  request.setTok(token);
-  request.setArgs(Struct.fromJavaScript(args));
-  request.setAcceptresources(keepsReferences);
+  const { ResourceInvokeRequest } = pulumi.load<typeof messages>(MESSAGES);
+  const request = new ResourceInvokeRequest().setTok(`pulumi:pulumi:${name}`);
+  request.setArgs(Struct.fromJavaScript(args)).setAcceptresources(keepsReferences);
   const response = await new Promise<InvokeResponse>((resolve, reject) => {
     const monitor = pulumi.getMonitor();
     if (monitor === undefined) throw new Error("Pulumi does not run this program");

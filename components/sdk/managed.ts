@@ -23,23 +23,19 @@ type WithInputs<T> = T extends (infer Element)[]
 /** Every key must be stated, also an optional one. Its value may still be undefined. */
 export type Complete<T> = { [K in keyof Required<T>]: T[K] };
 
-function isOutput(value: unknown): value is pulumi.Output<unknown> {
-  return pulumi.Output.isInstance(value);
+/**
+ * Handles rejected outputs. The engine already reports the failure of a resource. Otherwise, the
+ * SDK would report it again as an unhandled exception for each output that nothing reads.
+ */
+export function handled<R extends pulumi.Resource>(resource: R): R {
+  for (const value of Object.values(resource)) {
+    if (pulumi.Output.isInstance(value)) pulumi.recover(value, () => undefined);
+  }
+  return resource;
 }
 
-/**
- * Base class that handles rejected outputs. The engine already reports the failure of a resource.
- * Otherwise, the SDK would report it again as an unhandled exception for each output that the
- * program does not read.
- */
-export class Managed extends pulumi.CustomResource {
-  constructor(type: string, name: string, args: object, opts?: pulumi.CustomResourceOptions) {
-    super(type, name, args, opts);
-    for (const output of Object.values(this).filter(isOutput)) {
-      pulumi.recover(output, () => undefined);
-    }
-  }
-}
+/** The SDK's class is abstract. */
+export class Managed extends pulumi.CustomResource {}
 
 /** A subclass states its arguments: `extends resourceClass("Volume")<VolumeArgs>`. */
 export type ResourceClass<State> = typeof Managed &
@@ -72,6 +68,7 @@ export function resourceClass(type: ResourceType, ...outputs: string[]): object 
       const properties = Object.fromEntries([...unset, ...Object.entries(args).map(marked)]);
       const options = secret ? pulumi.mergeOptions(opts, secret) : opts;
       super(`microvm:index:${type}`, name, properties, options);
+      handled(this);
     }
   };
 }

@@ -3,9 +3,14 @@
  * sources. It prints these traces only with PULUMI_DEBUG_PROMISE_LEAKS. Without that variable they
  * are left empty, which halves the processor time of the program. Imported for its effect.
  */
-// Not `import *`: a bundle would copy the module, and it is changed.
-import debuggable = require("@pulumi/pulumi/runtime/debuggable");
+import { load } from "./pulumi";
 
+let debuggable = {};
+try {
+  debuggable = load("@pulumi/pulumi/runtime/debuggable");
+} catch {
+  // The file is internal. Without it, the program is only slower.
+}
 const track: unknown = Reflect.get(debuggable, "debuggablePromise");
 
 if (typeof track === "function" && Reflect.get(debuggable, "debugPromiseLeaks") === false) {

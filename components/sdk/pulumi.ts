@@ -3,6 +3,8 @@
  * loads TypeScript, and in older versions npm's arborist: a sixth of a small pass.
  * tests/grpc/loading.test.ts checks that nothing imports the index.
  */
+import { createRequire } from "node:module";
+
 export { Config } from "@pulumi/pulumi/config";
 export { RunError } from "@pulumi/pulumi/errors";
 export * as log from "@pulumi/pulumi/log";
@@ -10,7 +12,16 @@ export { getOrganization, getProject, getRootDirectory, getStack } from "@pulumi
 export { allConfig } from "@pulumi/pulumi/runtime/config";
 export { getMonitor, isDryRun } from "@pulumi/pulumi/runtime/settings";
 export { getStackResource } from "@pulumi/pulumi/runtime/stack";
-export { all, jsonStringify, Output, output, recover, secret } from "@pulumi/pulumi/output";
+export { StackReference } from "@pulumi/pulumi/stackReference";
+export {
+  all,
+  isSecret,
+  jsonStringify,
+  Output,
+  output,
+  recover,
+  secret,
+} from "@pulumi/pulumi/output";
 export type { Input } from "@pulumi/pulumi/output";
 export {
   ComponentResource,
@@ -24,3 +35,6 @@ export type {
   Resource,
   ResourceOptions,
 } from "@pulumi/pulumi/resource";
+
+/** Loads a module at its first use: one that is large, or that a newer SDK may lack. */
+export const load: <Module>(id: string) => Module = createRequire(__filename);

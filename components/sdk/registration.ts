@@ -44,11 +44,22 @@ export function dependencyOn<R extends pulumi.Resource>(resource: R, what: strin
 /**
  * Throws in an inline program of the Automation API. Its host tells the engine that the program has
  * succeeded before it looks for errors, so the engine would delete what `dependencyOn` has skipped.
+ * Also throws if the SDK does not show which kind of program this is.
  */
 export function refuseInlineProgram(): void {
   // The SDK keeps the state of a program here if the program shares its process.
   const states: unknown = Reflect.get(globalThis, "asyncLocalStorage");
-  if (!(states instanceof AsyncLocalStorage) || states.getStore() === undefined) return;
+  const stackResource = {};
+  if (
+    !(states instanceof AsyncLocalStorage) ||
+    states.run({ stackResource }, pulumi.getStackResource) !== stackResource
+  ) {
+    throw new pulumi.RunError(
+      "with this version of @pulumi/pulumi, pulumi-microvm cannot ensure that a failed run " +
+        "deletes no VM. Update pulumi-microvm, or run: npm install -E @pulumi/pulumi@3.279.0",
+    );
+  }
+  if (states.getStore() === undefined) return;
   throw new pulumi.RunError(
     "pulumi-microvm requires a process of its own, so it does not run in an inline program of " +
       "the Automation API. Use a local program: pass `workDir` instead of `program`",
@@ -60,25 +71,29 @@ export function ifRegistered<T>(output: pulumi.Output<T>): pulumi.Output<T | und
   const recovered = pulumi.recover<T | undefined>(output, () => undefined);
   if (pulumi.isDryRun()) return recovered;
   const none: pulumi.Output<T | undefined> = pulumi.output(undefined);
-  return pulumi.output(isKnown(recovered)).apply((known) => (known ? recovered : none));
+  const isKnown = knownValue(output).then((value) => value !== undefined);
+  return pulumi.output(isKnown).apply((known) => (known ? recovered : none));
 }
 
-/** Undefined if the registration has succeeded. */
+/** Undefined if the registration has succeeded. Only the value of an output proves that. */
 async function failureOf(resource: pulumi.Resource): Promise<unknown> {
   const rejection = await rejectionOf(resource);
   if (rejection !== undefined || pulumi.isDryRun()) return rejection;
   // If `--target` skips a creation, some outputs are unknown too, but not the plain inputs.
-  const outputs = Object.entries(resource).flatMap(([name, value]: [string, unknown]) =>
-    !["urn", "id"].includes(name) && pulumi.Output.isInstance(value) ? [value] : [],
-  );
-  const known = await Promise.all(outputs.map(isKnown));
-  return known.includes(true) ? undefined : new Error("all outputs are unknown");
+  for (const [name, value] of Object.entries(resource)) {
+    if (["urn", "id"].includes(name) || !pulumi.Output.isInstance(value)) continue;
+    if ((await knownValue(value)) !== undefined) return undefined;
+  }
+  return new Error("all outputs are unknown");
 }
 
-/** The SDK has no public way to ask this: `apply` is not called for an unknown value. */
-async function isKnown(output: pulumi.Output<unknown>): Promise<boolean> {
-  const known: unknown = await Reflect.get(output, "isKnown");
-  return known !== false;
+/** Undefined if the output is unknown or rejected. */
+export async function knownValue<T>(output: pulumi.Output<T>): Promise<T | undefined> {
+  let known: T | undefined;
+  const recovered = pulumi.recover<T | undefined>(output, () => undefined);
+  // `apply` skips an unknown value. `isSecret` settles in both cases, and only after the callback.
+  await pulumi.isSecret(recovered.apply((value) => void (known = value)));
+  return known;
 }
 
 /** A plain promise, because an output would make the resource a dependency. */

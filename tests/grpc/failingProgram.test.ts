@@ -108,18 +108,23 @@ const FAILED = 32;
 const LIMIT_MS = 150_000;
 jest.setTimeout(3 * LIMIT_MS);
 
-/** Returns the seconds until the program has ended with this exit code. */
-async function run(program: string, expected: number): Promise<number> {
+/** Returns the seconds until the program has ended with this code. `first` runs before the SDK. */
+async function run(program: string, expected: number, first = ""): Promise<number> {
   const file = join(directory, "index.js");
   writeFileSync(file, program);
+  const preload = join(directory, "first.js");
+  writeFileSync(preload, first);
   const runner = join(installed, "node_modules", "@pulumi", "pulumi", "cmd", "run");
   const options = ["--project=p", "--stack=s", `--pwd=${installed}`];
   const words = [runner, `--monitor=${address}`, `--engine=${address}`, ...options, file];
   const env = { ...process.env, PULUMI_CONFIG: "{}", PULUMI_NODEJS_TYPESCRIPT: "false" };
   const start = Date.now();
   const code = await new Promise((done) =>
-    execFile(process.execPath, words, { env, cwd: installed, timeout: LIMIT_MS }, (error) =>
-      done(error === null ? 0 : (error.code ?? error.signal)),
+    execFile(
+      process.execPath,
+      ["-r", preload, ...words],
+      { env, cwd: installed, timeout: LIMIT_MS },
+      (error) => done(error === null ? 0 : (error.code ?? error.signal)),
     ),
   );
   expect(code).toBe(expected);
@@ -239,4 +244,56 @@ test("a creation that --target skips is no failure", async () => {
 test("an inline program is refused, because the engine would delete what it skips", async () => {
   expect(await runInline(ofSite())).toMatch(/^pulumi-microvm requires a process of its own/);
   expect(registered.filter((one) => one.includes("microvm:index:"))).toEqual([]);
+});
+
+describe("with an SDK whose internals have changed", () => {
+  /** Code that replaces a name in each file of the SDK that Node loads. */
+  const renaming = (name: string): string => `
+    const { prototype } = require("node:module");
+    const compile = prototype._compile;
+    prototype._compile = function (text, file, ...more) {
+      if (file.includes("/@pulumi/pulumi/")) text = text.replace(/\\b${name}\\b/g, "renamed");
+      return compile.call(this, text, file, ...more);
+    };
+  `;
+  const UNSUPPORTED = /^with this version of @pulumi\/pulumi, .* deletes no VM/;
+
+  test("a failure is found without the field isKnown", async () => {
+    failing = "microvm:index:Hypervisor hv1";
+    await run(ofSite(), FAILED, renaming("isKnown"));
+    expect(messages).toEqual([expect.stringMatching(/^Hypervisor hv1 failed/)]);
+    expect(registered).not.toContain("microvm:index:Volume kw1-var");
+    expect(registered).toContain("microvm:index:MicroVm kw2");
+  });
+
+  test("a program is refused without asyncLocalStorage", async () => {
+    await run(ofSite(), FAILED, renaming("asyncLocalStorage"));
+    expect(messages).toEqual([expect.stringMatching(UNSUPPORTED)]);
+    expect(registered.filter((one) => one.includes("microvm:index:"))).toEqual([]);
+  });
+
+  test("an inline program is refused if the SDK does not use that variable", async () => {
+    const unused = `global.asyncLocalStorage = new (require("async_hooks").AsyncLocalStorage)();`;
+    expect(await runInline(renaming("asyncLocalStorage") + unused + ofSite())).toMatch(UNSUPPORTED);
+    expect(registered.filter((one) => one.includes("microvm:index:"))).toEqual([]);
+  });
+
+  test("a site is deployed without the internal files, and without the patches", async () => {
+    const bin = join(installed, "bin");
+    const changed = `
+      const { prototype, createRequire } = require("node:module");
+      const ours = createRequire(${JSON.stringify(`${bin}/`)});
+      Object.freeze(ours("@pulumi/pulumi/log"));
+      const load = prototype.require;
+      prototype.require = function (id) {
+        if (/^@pulumi.*(debuggable|_pb)$/.test(id)) throw new Error("no such file");
+        return load.call(this, id);
+      };
+      ours("./library");
+      ours("./components/sdk/lastState").keepLastOutputs();
+    `;
+    await run(`{${changed}}${ofSite()}`, 0);
+    expect(messages).toEqual([]);
+    expect(outputs).toMatchObject({ vms: { kw1: { running: true }, kw2: { running: true } } });
+  });
 });

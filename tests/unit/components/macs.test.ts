@@ -22,17 +22,22 @@ const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-macs-"));
 const file = join(directory, "site.yaml");
 afterAll(() => rmSync(directory, { recursive: true }));
 
-/** `vms`: name -> further keys. */
+/** `vms`: name -> further keys. `outputs`: of the stack, if they can be read. */
 async function macsOf(
   vms: Record<string, object>,
-  state: object[] | Error = [],
+  state: object[] | Error | "reshaped" = [],
   [project, stack] = ["site", "prod"],
+  outputs?: object,
 ): Promise<Record<string, string>> {
   const call = (): object => {
     if (state instanceof Error) throw state;
+    if (state === "reshaped") return { resources: [] };
     return { outputs: Object.fromEntries(state.entries()) };
   };
-  const newResource = () => ({ id: "", state: {} });
+  const newResource = () => {
+    if (outputs === undefined) throw new Error("no access");
+    return { id: "", state: { outputs } };
+  };
   await pulumi.runtime.setMocks({ newResource, call }, project, stack);
   const hv1 = { address: "hv1", ssh: { hostKey: KEY }, nic: "eno1", hostIp: "192.0.2.11/24" };
   const entries = Object.entries(vms).map(([name, more], index): [string, object] => [
@@ -90,4 +95,24 @@ test("an unreadable state is an error, and is not read if all MACs are stated", 
   const fault = new Error("no access");
   await expect(macsOf({ a: {} }, fault)).rejects.toThrow(/prod.*cannot be read: no access/);
   expect(await macsOf({ a: { mac: A } }, fault)).toEqual({ a: A });
+});
+
+describe.each([new Error("no such function"), "reshaped" as const])("the engine: %s", (state) => {
+  const warn = jest.spyOn(pulumi.log, "warn").mockResolvedValue();
+  const withOutputs = (vms: Record<string, object>, outputs: object) =>
+    macsOf(vms, state, undefined, outputs);
+
+  test("the stack outputs have the MACs", async () => {
+    const vms = { a: {}, b: { renamedFrom: "old" }, c: {} };
+    const outputs = { vms: { a: { mac: A }, old: { mac: B } }, kubeconfig: pulumi.secret("x") };
+    const first = await macsOf(vms);
+    expect(await withOutputs(vms, outputs)).toEqual({ ...first, a: A, b: B });
+    expect(warn).toHaveBeenCalledWith(expect.stringContaining("stack outputs are used"));
+    expect(await withOutputs(vms, {})).toEqual(first);
+  });
+
+  test.each([{ vms: { a: {} } }, { url: "x" }])("%j requires a stated MAC", async (outputs) => {
+    await expect(withOutputs({ a: {} }, outputs)).rejects.toThrow(/vms\.a: .* lacks the MAC/);
+    expect(await withOutputs({ a: { mac: A } }, outputs)).toEqual({ a: A });
+  });
 });

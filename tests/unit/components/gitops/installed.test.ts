@@ -1,0 +1,25 @@
+/** What the last run has found in the cluster, from both of its sources. */
+import * as pulumi from "@pulumi/pulumi";
+import { isInstalled, refuseUnlessFluxRuns } from "../../../../components/gitops/installed";
+import { releasesWith, stateOf } from "../../../releases";
+
+jest.spyOn(pulumi.log, "warn").mockResolvedValue();
+
+describe.each(releasesWith("state.json"))("the state of %s", (_, recording) => {
+  test.each(["resources", "stack outputs"])("has Cilium and Flux in its %s", async (source) => {
+    let all = stateOf(recording);
+    await pulumi.runtime.setMocks({
+      call: () => (source === "resources" ? { outputs: Object.fromEntries(all.entries()) } : {}),
+      newResource: () => {
+        const stack = all.find(({ type }) => type === "pulumi:pulumi:Stack");
+        return { id: "", state: { outputs: stack?.outputs } };
+      },
+    });
+    const refuse = () => refuseUnlessFluxRuns({ vms: [], hypervisors: [] }, "no Flux");
+    expect(await isInstalled("Helm release kube-system/cilium")).toBe(true);
+    expect(await isInstalled("Helm release kube-system/other")).toBe(false);
+    await expect(refuse()).resolves.toBeUndefined();
+    all = all.filter(({ type }) => type === "microvm:index:Seed");
+    await expect(refuse()).rejects.toThrow("no Flux");
+  });
+});
