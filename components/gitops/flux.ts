@@ -11,7 +11,7 @@ import type { Bootstrap } from "../../gitops/bootstrap/bootstrap";
 import type { StatedObject } from "../../gitops/bootstrap/files";
 import { FluxControllers, FluxHandOver } from "./resources";
 import type { GitSeed, Writing } from "./resources";
-import { KubernetesObject, secretData } from "./kubernetes";
+import { kubernetesObject, secretData } from "./kubernetes";
 import type { ObjectArgs } from "./kubernetes";
 import { merged, sortedJson, textAt } from "../../gitops/tree/json";
 import type { JsonMap } from "../../gitops/tree/json";
@@ -85,7 +85,7 @@ export class Flux extends pulumi.ComponentResource {
     // delete objects after a push.
     const seed = push(controllers);
     const object = (name: string, what: ObjectArgs, dependsOn: pulumi.Resource[]) =>
-      new KubernetesObject(
+      kubernetesObject(
         name,
         // `flux bootstrap`, people or a tree may have created this object earlier. No tree contains
         // it now.

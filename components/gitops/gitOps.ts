@@ -16,7 +16,7 @@ import { Cilium, OpenEbs, RookCeph } from "./addOns";
 import { GITEA_USER, Gitea } from "./gitea";
 import type { Bootstrap } from "../../gitops/bootstrap/bootstrap";
 import { Flux } from "./flux";
-import { KubernetesProvider } from "./kubernetes";
+import { kubernetesProvider } from "./kubernetes";
 import type { SiteRepository } from "../../gitops/repository";
 import { at, sortedJson } from "../../gitops/tree/json";
 
@@ -85,7 +85,7 @@ export type SiteGitOps = Pick<
 /** The API of the cluster, as this machine reaches it without the hypervisors. */
 interface DirectAccess {
   api: ClusterApi;
-  kubernetes: KubernetesProvider;
+  kubernetes: pulumi.ProviderResource;
 }
 
 export class GitOps extends pulumi.ComponentResource {
@@ -165,7 +165,7 @@ export class GitOps extends pulumi.ComponentResource {
       dependsOn: ready.then(() => []),
       aliases: [{ parent: this }],
     };
-    return { api, kubernetes: new KubernetesProvider(NAME, resource, options) };
+    return { api, kubernetes: kubernetesProvider(NAME, resource, options) };
   }
 
   private handOver(

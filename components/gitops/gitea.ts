@@ -4,7 +4,7 @@
  */
 import type { SeedRelease } from "../../contract/resources/seed";
 import * as pulumi from "../sdk/pulumi";
-import { KubernetesObject, secretData } from "./kubernetes";
+import { kubernetesObject, secretData } from "./kubernetes";
 import type { Writing } from "./resources";
 import { GITEA_ADMIN as ADMIN } from "../../gitops/tree/pulumiObjects";
 import { at, isMap } from "../../gitops/tree/json";
@@ -41,13 +41,13 @@ export class Gitea extends pulumi.ComponentResource {
     const { namespace, releaseName } = release;
     const className = textIn(release, "global", "storageClass") || (storageClass ?? "");
     const options = { parent: this, provider: kubernetes };
-    const space = new KubernetesObject(
+    const space = kubernetesObject(
       namespace,
       { apiVersion: "v1", kind: "Namespace", name: namespace },
       { ...options, dependsOn: [api] },
     );
     const content = secretData({ username: args.user, password });
-    const admin = new KubernetesObject(
+    const admin = kubernetesObject(
       ADMIN,
       { apiVersion: "v1", kind: "Secret", name: ADMIN, namespace, content },
       { ...options, dependsOn: [space] },

@@ -1,12 +1,12 @@
 /**
- * Kubernetes objects that Pulumi always owns, with the tokens of the plugin `kubernetes`. The
- * classes of @pulumi/kubernetes are not used, because they load the whole index of Pulumi's SDK
- * (components/sdk/pulumi.ts). tests/unit/components/gitops compares the tokens with them.
+ * Kubernetes objects that Pulumi always owns. Each class of @pulumi/kubernetes is loaded at its
+ * first use, because it loads the whole index of Pulumi's SDK (components/sdk/pulumi.ts).
  */
+import type * as custom from "@pulumi/kubernetes/apiextensions";
+import type * as core from "@pulumi/kubernetes/core/v1";
+import type * as provider from "@pulumi/kubernetes/provider";
 import * as pulumi from "../sdk/pulumi";
-import { Managed } from "../sdk/managed";
-import type { Writers } from "../../contract/resources/fields";
-import { PLUGIN_VERSION } from "./pluginVersion";
+import { handled } from "../sdk/managed";
 import type { Writing } from "./resources";
 
 /**
@@ -28,28 +28,26 @@ export interface KubernetesProviderArgs {
  * If the API is unreachable, the plugin skips all changes without an error, even in an `up`. Every
  * object therefore depends on `ClusterApi`, which fails in this case.
  */
-export class KubernetesProvider extends pulumi.ProviderResource {
-  constructor(
-    name: string,
-    { caFingerprint, kubeconfig }: KubernetesProviderArgs,
-    opts?: pulumi.ResourceOptions,
-  ) {
-    const on = pulumi.output("true");
-    const inputs = {
-      clusterIdentifier: caFingerprint,
-      kubeconfig: pulumi.secret(kubeconfig),
-      enableServerSideApply: on,
-      skipUpdateUnreachable: on,
-      deleteUnreachable: pulumi.output("false"),
-      // Without this option, changed data would replace the object.
-      enableSecretMutable: on,
-      enableConfigMapMutable: on,
-      // Repeats an interrupted creation. A field of another manager is still a conflict.
-      upsertExistingObjects: on,
-      kubeClientSettings: JSON.stringify({ timeout: TIMEOUT_SECONDS }),
-    };
-    super("kubernetes", name, inputs, { ...opts, version: PLUGIN_VERSION });
-  }
+export function kubernetesProvider(
+  name: string,
+  { caFingerprint, kubeconfig }: KubernetesProviderArgs,
+  opts?: pulumi.ResourceOptions,
+): pulumi.ProviderResource {
+  const { Provider } = pulumi.load<typeof provider>("@pulumi/kubernetes/provider");
+  const args: provider.ProviderArgs = {
+    clusterIdentifier: caFingerprint,
+    kubeconfig: pulumi.secret(kubeconfig),
+    enableServerSideApply: true,
+    skipUpdateUnreachable: true,
+    deleteUnreachable: false,
+    // Without this option, changed data would replace the object.
+    enableSecretMutable: true,
+    enableConfigMapMutable: true,
+    // Repeats an interrupted creation. A field of another manager is still a conflict.
+    upsertExistingObjects: true,
+    kubeClientSettings: { timeout: TIMEOUT_SECONDS },
+  };
+  return new Provider(name, args, opts);
 }
 
 export interface ObjectArgs {
@@ -81,31 +79,30 @@ const FORCED = { "pulumi.com/patchForce": "true" };
  * Removing this resource does not delete the object. Deleting a namespace or a Kustomization would
  * delete everything in it.
  */
-export class KubernetesObject extends Managed implements Writing {
-  readonly writers: pulumi.Output<Writers>;
-
-  constructor(resourceName: string, args: ObjectArgs, opts: pulumi.CustomResourceOptions) {
-    const { apiVersion, kind, name, namespace, labels, isForced, content } = args;
-    const metadata = {
-      name,
-      ...(namespace !== undefined && { namespace }),
-      ...(labels && { labels }),
-      annotations: { ...ANNOTATIONS, ...(isForced === true && FORCED) },
-    };
-    super(
-      tokenOf(apiVersion, kind),
-      resourceName,
-      { apiVersion, kind, metadata, ...content },
-      pulumi.mergeOptions(opts, { retainOnDelete: true }),
-    );
-    const path = namespace === undefined ? name : `${namespace}/${name}`;
-    this.writers = this.urn.apply(() => ({ [`${kind} ${path}`]: "pulumi" }));
+export function kubernetesObject(
+  resourceName: string,
+  { apiVersion, kind, name, namespace, labels, isForced, content }: ObjectArgs,
+  opts: pulumi.CustomResourceOptions,
+): Writing {
+  const metadata = {
+    name,
+    ...(namespace !== undefined && { namespace }),
+    ...(labels && { labels }),
+    annotations: { ...ANNOTATIONS, ...(isForced === true && FORCED) },
+  };
+  const args = { metadata, ...content };
+  const options = pulumi.mergeOptions(opts, { retainOnDelete: true });
+  let object: pulumi.Resource;
+  if (kind === "Namespace" || kind === "ConfigMap" || kind === "Secret") {
+    const Class = pulumi.load<typeof core>("@pulumi/kubernetes/core/v1")[kind];
+    object = new Class(resourceName, args, options);
+  } else {
+    const { CustomResource } = pulumi.load<typeof custom>("@pulumi/kubernetes/apiextensions");
+    object = new CustomResource(resourceName, { apiVersion, kind, ...args }, options);
   }
-}
-
-/** `v1`, `Secret` -> `kubernetes:core/v1:Secret` */
-export function tokenOf(apiVersion: string, kind: string): string {
-  return `kubernetes:${apiVersion.includes("/") ? apiVersion : `core/${apiVersion}`}:${kind}`;
+  const path = namespace === undefined ? name : `${namespace}/${name}`;
+  const writers = object.urn.apply(() => ({ [`${kind} ${path}`]: "pulumi" }));
+  return Object.assign(handled(object), { writers });
 }
 
 /** The values of a Secret, which are secret also in the state. */

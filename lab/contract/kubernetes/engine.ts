@@ -2,7 +2,7 @@
 import { chmodSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
-import { PLUGIN_VERSION } from "../../../components/gitops/pluginVersion";
+import { pluginOf } from "../../../cli/doctor/plugins";
 import { attempt } from "../../command";
 import { ensureEngine, pathWithEngine } from "../../engine";
 import { checkout } from "../../paths";
@@ -83,7 +83,11 @@ class Stack {
 
   constructor(directory: string, command: readonly string[]) {
     this.home = join(directory, "engine");
-    const plugin = join(this.home, "plugins", `resource-kubernetes-v${PLUGIN_VERSION}`);
+    const plugin = join(
+      this.home,
+      "plugins",
+      `resource-kubernetes-v${pluginOf("kubernetes").version}`,
+    );
     mkdirSync(plugin, { recursive: true });
     mkdirSync(join(this.home, "state"));
     const executable = join(plugin, "pulumi-resource-kubernetes");

@@ -3,8 +3,8 @@
  * environment variable means an unknown value, as before the cluster exists.
  */
 import {
-  KubernetesObject,
-  KubernetesProvider,
+  kubernetesObject,
+  kubernetesProvider,
   secretData,
 } from "../../../components/gitops/kubernetes";
 import * as pulumi from "../../../components/sdk/pulumi";
@@ -20,23 +20,23 @@ function given(name: string): pulumi.Output<string> {
   throw new Error("the SDK has changed");
 }
 
-const provider = new KubernetesProvider("cluster", {
+const provider = kubernetesProvider("cluster", {
   caFingerprint: given("FINGERPRINT"),
   kubeconfig: given("KUBECONFIG_OF"),
 });
-const namespace = new KubernetesObject(
+const namespace = kubernetesObject(
   "namespace",
   { apiVersion: "v1", kind: "Namespace", name: "engine" },
   { provider },
 );
 const inside = { apiVersion: "v1", namespace: "engine" };
 const data = { SIZE: process.env["SIZE"] ?? "1" };
-new KubernetesObject(
+kubernetesObject(
   "settings",
   { ...inside, kind: "ConfigMap", name: "settings", content: { data } },
   { provider, dependsOn: [namespace] },
 );
-new KubernetesObject(
+kubernetesObject(
   "key",
   { ...inside, kind: "Secret", name: "key", content: secretData({ key: "hunter2-canary" }) },
   { provider, dependsOn: [namespace] },

@@ -1,21 +1,17 @@
 /** What a site with add-ons registers in its cluster: inputs, options and order. */
 import { createHash } from "node:crypto";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Secret } from "@pulumi/kubernetes/core/v1/secret";
-import { Namespace } from "@pulumi/kubernetes/core/v1/namespace";
-import { ConfigMap } from "@pulumi/kubernetes/core/v1/configMap";
 import * as pulumi from "@pulumi/pulumi";
 import type { RegisterResourceRequest } from "@pulumi/pulumi/proto/resource_pb";
 import { CHECKOUT_INPUTS } from "../../../../contract/checkouts";
 import { objectsOfPulumi } from "../../../../gitops/releases/conflicts";
 import { keyOf, shown } from "../../../../gitops/tree/objects";
-import { tokenOf } from "../../../../components/gitops/kubernetes";
-import { PLUGIN_VERSION } from "../../../../components/gitops/pluginVersion";
 import { rookValues } from "../../../../gitops/releases/k0sValues";
 import { at, isMap, merged } from "../../../../gitops/tree/json";
 import type { SiteGitOps } from "../../../../components/gitops/gitOps";
+import { releasesWith, stateOf } from "../../../releases";
 import { parseSite } from "../../../siteFiles";
 import { propertiesOf, registerSite, until } from "../registrations";
 import type { Answer } from "../registrations";
@@ -151,7 +147,6 @@ test("the API has a secret digest of each value that only the plugin applies", a
 test("the plugin's provider cannot be replaced by a renewed kubeconfig", async () => {
   const { find } = await complete();
   const provider = find("kubernetes gitops");
-  expect(provider?.getVersion()).toBe(PLUGIN_VERSION);
   expect(inputsOf(provider)).toMatchObject({
     clusterIdentifier: "AB:CD",
     enableServerSideApply: "true",
@@ -511,13 +506,21 @@ test("a site with `gitops` is refused without its add-ons", async () => {
   await expect(registerSite(site)).rejects.toThrow("the arguments of Site have no `gitOps`");
 });
 
-test("the tokens and the version are those of @pulumi/kubernetes", () => {
-  const token = (type: object): unknown => Reflect.get(type, "__pulumiType");
-  expect(tokenOf("v1", "Secret")).toBe(token(Secret));
-  expect(tokenOf("v1", "Namespace")).toBe(token(Namespace));
-  expect(tokenOf("v1", "ConfigMap")).toBe(token(ConfigMap));
-  const file = require.resolve("@pulumi/kubernetes/package.json");
-  expect(readFileSync(file, "utf8")).toContain(`"version": "${PLUGIN_VERSION}"`);
+test.each(releasesWith("state.json"))("the plugin gets what %s gave it", async (_, recording) => {
+  const { requests, find } = await complete();
+  const [provider, ...objects] = stateOf(recording).filter(({ type }) => /kubernetes/.test(type));
+  const now = find("kubernetes gitops");
+  const ignored = { kubeconfig: "", clusterIdentifier: "", __internal: "" };
+  expect({ ...inputsOf(now), version: now?.getVersion(), ...ignored }).toEqual({
+    ...provider?.inputs,
+    ...ignored,
+  });
+  expect(objects.length).toBeGreaterThan(5);
+  for (const { urn, inputs } of objects) {
+    const same = requests.find((one) => urn.endsWith(`$${one.getType()}::${one.getName()}`));
+    expect(Object.keys(inputsOf(same)).sort()).toEqual(Object.keys(inputs).sort());
+    expect(inputsOf(same)["metadata"]).toEqual(inputs["metadata"]);
+  }
 });
 
 test("stated values override defaults key by key, and lists as a whole", () => {
