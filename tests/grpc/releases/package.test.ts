@@ -17,10 +17,31 @@ test.each(releasesWith(COMMANDS))("the commands, flags and exit codes of %s", (_
   expect(commandOffers(checkout)).toMatchObject(recording.readJson(COMMANDS, offers));
 });
 
-test.each(releasesWith(TYPES))("the types of %s", (_, recording) => {
-  const released = recording.readJson(TYPES, offers);
-  const now = declarations(checkout);
-  expect(typeBreaks(released, now)).toEqual([]);
+/**
+ * Types that the next release has widened. No type can accept the wider values and be read as the
+ * narrower ones, so the changelog has an upgrade step. The next recording checks them in full.
+ */
+const WIDENED: Record<string, string[]> = {
+  b19cacdc: [
+    // Outputs inside lists and maps, and keys that became optional.
+    ...["HypervisorArgs", "HypervisorRebootArgs", "K0sClusterArgs", "K0sNodeArgs", "SeedArgs"],
+    ...["MicroVmResourceArgs", "NixClosureArgs", "NixosSystemArgs", "VolumeArgs"],
+    // Optional keys that accept undefined.
+    ...["SeedGate", "SiteArgs", "siteArgs", "VmWants"],
+  ],
+};
+
+/** Adds the result of that step, `pulumi.output(args)`, which must be readable. */
+function withUpgradeStep(all: Declarations): Declarations {
+  const type = `import("@pulumi/pulumi/output").Unwrap<import("./components").K0sClusterArgs>`;
+  return { ...all, "library.d.ts": `${all["library.d.ts"]}export type Resolved = ${type};` };
+}
+
+test.each(releasesWith(TYPES))("the types of %s", (commit, recording) => {
+  const released = withUpgradeStep(recording.readJson(TYPES, offers));
+  const breaks = typeBreaks(released, withUpgradeStep(declarations(checkout)));
+  const known = (WIDENED[commit] ?? []).map((name) => `${name}: cannot be read`);
+  expect(breaks.filter((one) => !known.includes(one))).toEqual([]);
 });
 
 test("the comparison of types finds each kind of break", () => {
@@ -29,13 +50,15 @@ test("the comparison of types finds each kind of break", () => {
     export interface Gone { a: string }
     export interface NarrowedArgs { a: string }
     export interface WidenedArgs { a: "x" }
+    export interface ExtendedArgs { a: string }
     export interface WidenedOutput { a: "x" }
     export type Mapped = { [K in "a" | "b"]?: string };
     export interface NestedArgs { list: { a?: string; b?: string }[] }
     export declare function f(a: string): void;`;
   const now = `
     export interface NarrowedArgs { a: "x" }
-    export interface WidenedArgs { a: string; b?: string }
+    export interface WidenedArgs { a: string }
+    export interface ExtendedArgs { a: string; b?: string }
     export interface WidenedOutput { a: string }
     export type Mapped = { [K in "a"]?: string };
     export interface NestedArgs { list: { a?: string }[] }
@@ -46,6 +69,7 @@ test("the comparison of types finds each kind of break", () => {
     "Mapped.b",
     "NarrowedArgs",
     "NestedArgs.list.b",
+    "WidenedArgs",
     "WidenedOutput",
     "f",
   ]);
@@ -53,7 +77,7 @@ test("the comparison of types finds each kind of break", () => {
 
 type Declarations = Record<string, string>;
 
-/** Users write values of these types, and read values of all others. */
+/** Users read values of all types, and also write values of these. */
 const WRITTEN = /Args$|^(VmWants|K0sMember|SeedGate)$/;
 
 /** Exports that a user's program can no longer use as it did with the release. */
@@ -63,9 +87,12 @@ function typeBreaks(released: Declarations, now: Declarations): string[] {
   return [...exportsOf("released")].flatMap(([name, was]) => {
     const is = today.get(name);
     if (is === undefined) return [`${name}: is gone`];
-    const [from, to] = WRITTEN.test(name) ? [was, is] : [is, was];
-    const incompatible = checker.isTypeAssignableTo(from, to) ? [] : [`${name}: is incompatible`];
-    return [...incompatible, ...lostProperties(checker, name, [was], [is], new Set())];
+    const isPassable = !WRITTEN.test(name) || checker.isTypeAssignableTo(was, is);
+    return [
+      ...(checker.isTypeAssignableTo(is, was) ? [] : [`${name}: cannot be read`]),
+      ...(isPassable ? [] : [`${name}: cannot be passed`]),
+      ...lostProperties(checker, name, [was], [is], new Set()),
+    ];
   });
 }
 
