@@ -4,7 +4,6 @@ import { dirname, join } from "node:path";
 import { parse } from "yaml";
 import { z } from "zod";
 import { findProgram } from "../../evaluation/nix";
-import { PLUGIN_VERSION } from "../../components/gitops/pluginVersion";
 import { projectFile } from "../../base/project";
 import type { SiteModel } from "../../site/model";
 import { tryPulumi } from "../state/pulumi";
@@ -44,13 +43,16 @@ export async function pluginFindings(
     .map(notInstalled);
 }
 
+/** The engine starts a plugin in the version of its npm package. */
+export function pluginOf(name: string): Plugin {
+  const manifest = readFileSync(require.resolve(`@pulumi/${name}/package.json`), "utf8");
+  return { name, ...z.object({ version: z.string() }).parse(JSON.parse(manifest)) };
+}
+
 function needed(gitOps: SiteModel["gitOps"]): Plugin[] {
-  const manifest = readFileSync(require.resolve("@pulumi/command/package.json"), "utf8");
-  const { version } = z.object({ version: z.string() }).parse(JSON.parse(manifest));
   // Only Gitea and Flux have objects that Pulumi owns.
   const hasObjects = gitOps?.seeds.some(({ name }) => name === "gitea") === true;
-  const kubernetes = hasObjects ? [{ name: "kubernetes", version: PLUGIN_VERSION }] : [];
-  return [{ name: "command", version }, ...kubernetes];
+  return ["command", ...(hasObjects ? ["kubernetes"] : [])].map(pluginOf);
 }
 
 function notInstalled({ name, version }: Plugin): Finding {

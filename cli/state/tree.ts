@@ -1,6 +1,6 @@
 /** Reads the GitOps tree as a preview does, but contacts no host, cluster or server of charts. */
 import { z } from "zod";
-import { isImported } from "../../components/gitops/emptyManifests";
+import { isImported } from "../../components/gitops/installed";
 import { exampleKeyWarnings } from "../../components/gitops/exampleKey";
 import { readGitOps } from "../../gitops/readGitOps";
 import type { GitOpsReading, GitOpsSecrets, StatedGitOps } from "../../gitops/readGitOps";

@@ -42,6 +42,8 @@ test("the tests have the oldest supported SDK, and a newer one", () => {
   expect(ours.peerDependencies["@pulumi/pulumi"]).toBe(`^${oldest}`);
   const minor = (version: string): number => Number(/3\.(\d+)\.\d+$/.exec(version)?.[1]);
   expect(minor(newest)).toBeGreaterThan(minor(oldest));
+  // The remedy for an unsupported SDK.
+  expect(read("components", "sdk", "registration.ts")).toContain(newest.replace("npm:", "-E "));
 });
 
 test("the program requires the Node that the package asks for", () => {
@@ -67,7 +69,8 @@ test.each([
   ["lab/plugins.ts", "@pulumi/kubernetes", '"VERSION"'],
   ["lab/plugins/kubernetes/provider.ts", "@pulumi/kubernetes", '"VERSION"'],
 ])("%s has the version of %s", (file, name, text) => {
-  expect(read(file)).toContain(text.replace("VERSION", ours.devDependencies[name] ?? "none"));
+  const version = ours.dependencies[name] ?? ours.devDependencies[name] ?? "none";
+  expect(read(file)).toContain(text.replace("VERSION", version));
 });
 
 test("the manual names each class and function that the package exports", () => {

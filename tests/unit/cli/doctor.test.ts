@@ -8,7 +8,6 @@ import { languageHostFindings, pluginFindings } from "../../../cli/doctor/plugin
 import { optionalPrograms } from "../../../cli/doctor/programs";
 import { processTerminal } from "../../../cli/terminal";
 import { findProgram } from "../../../evaluation/nix";
-import { PLUGIN_VERSION } from "../../../components/gitops/pluginVersion";
 import { labSiteFile } from "../../../lab/site";
 import { parseFacts } from "../../../clients/host/facts/hostFacts";
 import { Host } from "../../../clients/host/host";
@@ -82,7 +81,7 @@ describe("plugins", () => {
     const directory = pulumiPrints("empty", []);
     program("empty/pulumi-resource-command", "");
     expect((await pluginFindings(directory, lab())).map(({ what }) => what)).toEqual([
-      expect.stringContaining(`plugin kubernetes ${PLUGIN_VERSION} is not installed`),
+      expect.stringMatching(/plugin kubernetes 4\.\d+\.\d+ is not installed/),
     ]);
     writeFileSync(place("empty/Pulumi.yaml"), "plugins: { providers: [{ name: kubernetes }] }");
     expect(await pluginFindings(directory, lab())).toEqual([]);
