@@ -21,13 +21,13 @@ import type { Context } from "../../lifecycle/resource";
 import { SLOT_SECONDS, untilInTime } from "../shared/slots";
 import { asFound } from "../vm/memberVm";
 import { contact, guestOf } from "../member/view";
-import { losesNode } from "./formerNode";
 import { joinCluster } from "./join";
+import type { Joining } from "./join";
 import { k0sVersionOf } from "./preview";
 import { isUpgrade } from "./refusals";
 import { isReady, listedOf } from "./state";
 import type { Inputs } from "./state";
-import { changeVm, effectOf, findVm, hasChange, pendingOf, secondsOf } from "./vm";
+import { changeVm, effectOf, findVm, hasChange, losesNode, pendingOf, secondsOf } from "./vm";
 import { backUpDaily } from "../member/upgradeBackup";
 import { requireRunner } from "../vm/refusals";
 
@@ -130,10 +130,15 @@ async function changeNow(
     { call, cluster, rollout, members: [node], action: "change", effect, isLeaving },
     async (allowed) => {
       await change(allowed);
-      if (effect !== "stop") await joinIfK0sStaysOff(context, cluster, node);
+      if (effect !== "stop") await joinIfK0sStaysOff(context, node);
     },
   );
   return true;
+}
+
+export function joiningOf(call: Context, wanted: Inputs): Joining {
+  const guest = guestOf(call, wanted);
+  return { call, cluster: call.pool.cluster(), rollout: call.pool.rollout(), guest, wanted };
 }
 
 /**
@@ -141,23 +146,12 @@ async function changeNow(
  * its data aside, or after an interrupted leave (k0s-condition.sh). Otherwise, the change would
  * time out.
  */
-async function joinIfK0sStaysOff(
-  context: Context,
-  cluster: ClusterAccess,
-  node: Inputs,
-): Promise<void> {
-  const guest = guestOf(context, node);
-  const k0s = await guest.readAgain(within(context, ANSWER_SECONDS)).catch(() => undefined);
+async function joinIfK0sStaysOff(context: Context, node: Inputs): Promise<void> {
+  const joining = joiningOf(context, node);
+  const k0s = await joining.guest.readAgain(within(context, ANSWER_SECONDS)).catch(() => undefined);
   if (k0s === undefined || (k0s.hasData && k0s.stopped === undefined)) return;
   try {
-    const rollout = context.pool.rollout();
-    const { endToken } = await joinCluster({
-      call: context,
-      cluster,
-      rollout,
-      guest,
-      wanted: node,
-    });
+    const { endToken } = await joinCluster(joining);
     await endToken();
   } catch (error) {
     // The VM has changed already, so a refused join is a failure, and no other member may change.

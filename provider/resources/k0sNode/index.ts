@@ -9,120 +9,23 @@ import { isController } from "../../../contract/names";
 import { remedyOf } from "../../../contract/changes/kinds";
 import { translating } from "../../../clients/kube/failure";
 import type { Observed } from "../../../clients/k0s/observed";
-import { PartialFailure, ProviderError, asError, isLinkLost } from "../../../base/errors";
+import { isLinkLost } from "../../../base/errors";
 import type { Context, Resource } from "../../lifecycle/resource";
 import { UNKNOWN } from "../../../base/wire";
 import type { ValueMap } from "../../../base/wire";
-import { guestOf } from "../member/view";
 import { refuseBeingDeleted, warnOfRemains } from "./finalizers";
 import { isApiStopped } from "../../lifecycle/stoppedApi";
-import { removeFormerNode } from "./formerNode";
-import { explainIdle } from "./idle";
-import { hasJoined, joinCluster } from "./join";
-import type { Joined } from "./join";
-import { RANKS, changeInSlot, changeMember, recordMember, slotWaitOf } from "./change";
+import { slotWaitOf } from "./change";
 import { leaveCluster, reach } from "./leave";
-import { updateNode, recordRegistration, warnOfReplacedLabels } from "./nodeObject";
-import { explainChange, refuseChange, refuseJoin } from "./preview";
+import { warnOfReplacedLabels } from "./nodeObject";
+import { explainChange, explainIdle, refuseChange, refuseJoin } from "./preview";
 import { refuseImported, refuseTakenAddress, refuseTakenName } from "./refusals";
-import {
-  JOINING,
-  isReady,
-  isWhole,
-  stateAfter,
-  stateOf,
-  stateWithoutApi,
-  statusAfter,
-  vmStateOf,
-} from "./state";
+import { stateAfter, stateWithoutApi, statusAfter, vmStateOf } from "./state";
 import type { Inputs, State } from "./state";
-import { changeUnreachable, findVm, hasChange } from "./vm";
+import { findVm, hasChange } from "./vm";
 import { isFormerName, isSameMachine } from "../shared/renamed";
 import { untilInTime } from "../shared/slots";
-
-/**
- * Creates a member. If the join fails after it has begun, the guest continues it and can get a
- * vote. So the member is recorded anyway, and leaves etcd if the site removes it.
- */
-async function create(context: Context, wanted: Inputs): Promise<State> {
-  const progress = { hasBegun: false };
-  const onBegin = (): void => {
-    progress.hasBegun = true;
-  };
-  try {
-    return await translated(wanted, () => converge(context, wanted, undefined, undefined, onBegin));
-  } catch (error) {
-    throw progress.hasBegun ? new PartialFailure(JOINING, asError(error)) : error;
-  }
-}
-
-async function converge(
-  context: Context,
-  wanted: Inputs,
-  recorded: State | undefined,
-  before: Inputs | undefined,
-  onBegin?: () => void,
-): Promise<State> {
-  const cluster = context.pool.cluster();
-  const change = async (): Promise<void> => {
-    await recordRegistration(context, wanted, before);
-    await changeMember(context, wanted, before);
-  };
-  if (recorded !== undefined) await change();
-  if (recorded !== undefined && isApiStopped(context)) {
-    return stateWithoutApi(wanted, await findVm(context, wanted), recorded);
-  }
-  await removeFormerNode(context, wanted, before);
-  let observed = await cluster.observeAgain(context);
-  refuseTakenAddress(wanted, observed);
-  if (recorded === undefined) refuseTakenName(wanted, observed);
-  if (wanted.vm?.running !== false) {
-    if (recorded === undefined) await changeUnreachable(context, wanted);
-    // Also finishes an interrupted join, which may have left its token.
-    const joins = !isWhole(recorded) || !isReady(wanted, observed);
-    if (joins) observed = await join(context, wanted, observed, onBegin);
-    const isNew = await recordMember(context, wanted);
-    // The cluster had lost this member, and its VM may need a change too.
-    if (recorded === undefined && !isNew) await change();
-  }
-  observed = await updateNode(context, cluster, wanted, observed, recorded);
-  const state = stateOf(wanted, observed, await findVm(context, wanted));
-  if (state !== undefined) return state;
-  throw new ProviderError("operation", `${wanted.name}: the cluster does not list it`);
-}
-
-/** Joins the cluster. Controllers join one at a time, and no more join after a failure. */
-async function join(
-  context: Context,
-  wanted: Inputs,
-  seen: Observed,
-  onBegin?: () => void,
-): Promise<Observed> {
-  const cluster = context.pool.cluster();
-  const guest = guestOf(context, wanted);
-  const joining = {
-    call: context,
-    cluster,
-    rollout: context.pool.rollout(),
-    guest,
-    wanted,
-    onBegin,
-  };
-  // The member is complete, so it does not have to wait for a slot.
-  if (onBegin !== undefined && (await hasJoined(joining, seen))) {
-    onBegin();
-    return seen;
-  }
-  const work = (): Promise<Joined> => joinCluster(joining);
-  // Without `onBegin`, the node is a member already, or its join began in an earlier run.
-  const rank = onBegin === undefined ? RANKS.down : RANKS.joins;
-  const joined = isController(wanted.role) ? changeInSlot(context, wanted, rank, work) : work();
-  const { observed, endToken } = await joined;
-  // Must happen before the member is recorded. For a recorded member, the next run does not end the
-  // token.
-  await endToken();
-  return observed;
-}
+import { converge } from "./converge";
 
 async function remove(context: Context, wanted: Inputs): Promise<void> {
   const cluster = context.pool.cluster();
@@ -257,9 +160,7 @@ export const k0sNode: Resource<Inputs, State> = {
   },
 
   converge: (context, wanted, _observed, recorded, before) =>
-    recorded === undefined
-      ? create(context, wanted)
-      : translated(wanted, () => converge(context, wanted, recorded, before)),
+    converge({ context, wanted, recorded, before: recorded && before }),
 
   remove: (context, wanted) => translated(wanted, () => remove(context, wanted)),
 

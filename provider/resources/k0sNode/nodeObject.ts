@@ -1,4 +1,4 @@
-/** Sets the labels and taints of a member's node, and ends the cordon of a drain. */
+/** The node of a member: sets its labels and taints, ends a cordon, and removes a former node. */
 import { isDeepStrictEqual } from "node:util";
 import type { ClusterAccess } from "../../../clients/k0s/access";
 import { CORDONED, uncordon } from "../../rollout/drain";
@@ -13,6 +13,7 @@ import { contact, guestOf } from "../member/view";
 import { listedOf } from "./state";
 import type { Inputs, State } from "./state";
 import { retry } from "../../../base/wait";
+import { losesNode } from "./vm";
 
 const CONFLICTS = 5;
 
@@ -89,4 +90,16 @@ export function warnOfReplacedLabels(
   const what = `${wanted.name}: up replaces labels that somebody else has set on its node`;
   const remedy = "To keep them, set them in the site.";
   context.log.warning(context.urn, `${what}: ${replaced.join(", ")}\n  ${remedy}`);
+}
+
+/** The controller keeps its vote. Must be called after k0s has restarted without its kubelet. */
+export async function removeFormerNode(
+  context: Context,
+  node: Inputs,
+  before: Inputs | undefined,
+): Promise<void> {
+  if (!losesNode(node, before)) return;
+  // Must happen first, because the cluster starts the pods of a deleted node on other nodes.
+  if (node.vm?.running !== false) await guestOf(context, node).endContainers(context);
+  await (await context.pool.cluster().api(context)).deleteNode(node.hostName);
 }

@@ -16,11 +16,11 @@ import {
   refuseUntimedWorker,
   refuseUpgradeBefore,
 } from "./refusals";
-import type { Inputs } from "./state";
-import { losesNode } from "./formerNode";
-import { effectOnMember, findVm, hasChange, isDrainedFirst, pendingOf } from "./vm";
+import type { Inputs, State } from "./state";
+import { effectOnMember, findVm, hasChange, isDrainedFirst, losesNode, pendingOf } from "./vm";
 import { refuseDeclared, refuseLossOfImage, refuseWithoutShares } from "../vm/refusals";
 import { refuseTaken } from "../vm/beforeStart";
+import { describeIdle, isIdle } from "../member/data";
 
 /** Throws if the change would fail, so that a preview reports it. */
 export async function refuseChange(
@@ -120,4 +120,15 @@ export async function explainChange(
   context.log.notice({ kind: "plan", urn: context.urn, ...ofVm, effect, reason });
   const line = explain(wanted, state, earlier);
   return text === "" ? line : `${line ?? node.name}; ${text}`;
+}
+
+/** The line for a k0s that somebody has stopped. Reads the guest only if the member is not ready. */
+export async function explainIdle(
+  context: Context,
+  node: Inputs,
+  observed: State | undefined,
+): Promise<string | undefined> {
+  if (observed?.status !== "not ready") return undefined;
+  const { k0s } = await contact(context, node);
+  return k0s !== undefined && isIdle(k0s) ? describeIdle(node.name, k0s) : undefined;
 }

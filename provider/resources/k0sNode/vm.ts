@@ -13,7 +13,6 @@ import { asFound, vmOf } from "../vm/memberVm";
 import { stateOf } from "../vm/state";
 import type { Inputs as VmInputs, State as VmState } from "../vm/state";
 import type { Inputs } from "../../../contract/resources/k0sNode";
-import { losesNode } from "./formerNode";
 import { requireRunner } from "../vm/refusals";
 
 export interface FoundVm {
@@ -175,4 +174,12 @@ export async function changeUnreachable(context: Context, node: Inputs): Promise
   if (!hasChange(now)) return;
   requireRunner(now.facts, now.wanted, { urn: now.owner });
   await changeVm(context, node, now);
+}
+
+/**
+ * Whether a controller stops being a worker. `before`: the inputs of the last update that
+ * succeeded, so an interrupted one is repeated.
+ */
+export function losesNode({ role }: Pick<Inputs, "role">, before: Inputs | undefined): boolean {
+  return before !== undefined && isWorker(before.role) && !isWorker(role);
 }

@@ -7,8 +7,12 @@ import {
   refuseForeignData,
 } from "../../../../../provider/resources/k0sNode/steps";
 import type { Found, Step } from "../../../../../provider/resources/k0sNode/steps";
-import { EMPTY } from "../../clusterStandIns";
+import { EMPTY, wantedOf } from "../../clusterStandIns";
 import { DESTROYED, REGISTERS_AGAIN } from "../../../../../provider/resources/member/data";
+import { stepsOf } from "../../../../../provider/resources/k0sNode/converge";
+import { JOINING } from "../../../../../provider/resources/k0sNode/state";
+import { inputs } from "../../../../../contract/resources/k0sNode";
+import { storePath } from "../../../../grpc/inputs";
 
 const CA = "AA:BB";
 const RUNS: Partial<K0sFacts> = { hasData: true, unit: "active", caFingerprint: CA };
@@ -84,4 +88,15 @@ test("clocks that differ by more than half a minute are refused, in both directi
       "kw1: its clock is 60 s from kc1's clock; nothing was changed",
     );
   }
+});
+
+test("a member that the site stops does not join, and without an API only its VM changes", () => {
+  const stopped = inputs.parse({
+    ...wantedOf("kc1"),
+    vm: { runner: storePath("runner"), running: false },
+  });
+  const first = ["removeFormerNode", "refuseTakenAddress"];
+  expect(stepsOf(stopped, undefined, true)).toEqual([...first, "refuseTakenName", "updateNode"]);
+  expect(stepsOf(stopped, JOINING, true)).toEqual(["change", ...first, "updateNode"]);
+  expect(stepsOf(stopped, JOINING, false)).toEqual(["change"]);
 });

@@ -1,0 +1,121 @@
+/** Creates or updates a member: a list of steps, and the loop that runs it. */
+import { isController } from "../../../contract/names";
+import { translating } from "../../../clients/kube/failure";
+import type { Observed } from "../../../clients/k0s/observed";
+import { PartialFailure, ProviderError, asError } from "../../../base/errors";
+import type { Context } from "../../lifecycle/resource";
+import { isApiStopped } from "../../lifecycle/stoppedApi";
+import { hasJoined, joinCluster } from "./join";
+import type { Joined } from "./join";
+import { RANKS, changeInSlot, changeMember, joiningOf, recordMember } from "./change";
+import { recordRegistration, removeFormerNode, updateNode } from "./nodeObject";
+import { refuseTakenAddress, refuseTakenName } from "./refusals";
+import { JOINING, isReady, isWhole, stateOf, stateWithoutApi } from "./state";
+import type { Inputs, State } from "./state";
+import { changeUnreachable, findVm } from "./vm";
+
+type Step = keyof typeof ACTIONS;
+
+/** The steps of a create or an update, in order. Each step can be repeated. Pure. */
+export function stepsOf(wanted: Inputs, recorded: State | undefined, hasApi: boolean): Step[] {
+  const isNew = recorded === undefined;
+  const runs = wanted.vm?.running !== false;
+  const steps: [Step, boolean][] = [
+    ["change", !isNew],
+    ["removeFormerNode", hasApi],
+    ["refuseTakenAddress", hasApi],
+    ["refuseTakenName", isNew],
+    ["changeUnreachable", isNew && runs],
+    ["join", isNew && runs],
+    ["recordOrChange", isNew && runs],
+    ["rejoin", !isNew && runs && hasApi],
+    ["record", !isNew && runs && hasApi],
+    ["updateNode", hasApi],
+  ];
+  return steps.filter(([, isNeeded]) => isNeeded).map(([step]) => step);
+}
+
+/** What the steps share. */
+interface Run {
+  context: Context;
+  wanted: Inputs;
+  recorded: State | undefined;
+  /** The inputs of the last change that succeeded. */
+  before: Inputs | undefined;
+  /** The cluster as the last step has seen it. */
+  observed?: Observed;
+  /** A new member has begun to join. */
+  hasBegun?: boolean;
+}
+
+export async function converge(run: Run): Promise<State> {
+  const { context, wanted, recorded } = run;
+  const hasApi = recorded === undefined || !isApiStopped(context);
+  try {
+    return await translating(wanted.name, wanted.cluster, async () => {
+      for (const step of stepsOf(wanted, recorded, hasApi)) await ACTIONS[step](run);
+      const found = await findVm(context, wanted);
+      if (!hasApi) return stateWithoutApi(wanted, found, recorded);
+      const state = stateOf(wanted, await observe(run), found);
+      if (state !== undefined) return state;
+      throw new ProviderError("operation", `${wanted.name}: the cluster does not list it`);
+    });
+  } catch (error) {
+    // The guest continues a join that has begun, and can get a vote. So the member is recorded
+    // anyway, and leaves etcd if the site removes it.
+    throw run.hasBegun === true ? new PartialFailure(JOINING, asError(error)) : error;
+  }
+}
+
+const ACTIONS = {
+  change,
+  removeFormerNode: ({ context, wanted, before }) => removeFormerNode(context, wanted, before),
+  refuseTakenAddress: async (run) => refuseTakenAddress(run.wanted, await observe(run)),
+  refuseTakenName: async (run) => refuseTakenName(run.wanted, await observe(run)),
+  changeUnreachable: ({ context, wanted }) => changeUnreachable(context, wanted),
+
+  async join(run) {
+    // A complete member, such as the founder, does not wait for a slot.
+    run.hasBegun = await hasJoined(joiningOf(run.context, run.wanted), await observe(run));
+    if (!run.hasBegun) await joinInSlot(run, RANKS.joins, () => (run.hasBegun = true));
+  },
+
+  /** If the host has the record, the cluster had lost this member. Its VM may need a change. */
+  async recordOrChange(run) {
+    if (!(await recordMember(run.context, run.wanted))) await change(run);
+  },
+
+  /** Also finishes an interrupted join, which may have left its token. */
+  async rejoin(run) {
+    const isDone = isWhole(run.recorded) && isReady(run.wanted, await observe(run));
+    if (!isDone) await joinInSlot(run, RANKS.down);
+  },
+
+  record: ({ context, wanted }) => recordMember(context, wanted),
+
+  async updateNode(run) {
+    const { context, wanted, recorded } = run;
+    const cluster = context.pool.cluster();
+    run.observed = await updateNode(context, cluster, wanted, await observe(run), recorded);
+  },
+} satisfies Record<string, (run: Run) => Promise<unknown>>;
+
+async function observe(run: Run): Promise<Observed> {
+  return (run.observed ??= await run.context.pool.cluster().observeAgain(run.context));
+}
+
+async function change({ context, wanted, before }: Run): Promise<void> {
+  await recordRegistration(context, wanted, before);
+  await changeMember(context, wanted, before);
+}
+
+/** Controllers join one at a time, and no more join after a failure. Workers need no slot. */
+async function joinInSlot(run: Run, rank: number, onBegin?: () => void): Promise<void> {
+  const { context, wanted } = run;
+  const work = (): Promise<Joined> => joinCluster({ ...joiningOf(context, wanted), onBegin });
+  const joined = isController(wanted.role) ? changeInSlot(context, wanted, rank, work) : work();
+  const { observed, endToken } = await joined;
+  run.observed = observed;
+  // Must happen before the member is recorded. After that, the next run does not end the token.
+  await endToken();
+}
