@@ -6,7 +6,7 @@ import { GET_PULUMI } from "./doctor/programs";
 import { CliError, EXIT, messageOf } from "./errors";
 import { endWithout } from "./interrupt";
 import { printableLines } from "../base/printable";
-import { version } from "../provider/version";
+import { version } from "../provider/operations";
 import { makeProgram } from "./program";
 import { useSavedPassphrase } from "./state/passphrase";
 import { processTerminal } from "./terminal";

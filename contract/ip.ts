@@ -64,6 +64,10 @@ export function contains(cidr: string, address: string): boolean {
   );
 }
 
+/** For entries of NO_PROXY: only an IPv4 address, and only a network with its prefix length. */
+export const isInNetwork = (host: string, network: string): boolean =>
+  isIPv4(host) && /^[^/]+\/\d+$/.test(network) && contains(network, host);
+
 export const overlap = (a: string, b: string): boolean =>
   contains(a, addressOf(b)) || contains(b, addressOf(a));
 

@@ -9,7 +9,7 @@ import type { Header } from "tar-stream";
 import { parse, parseDocument } from "yaml";
 import { z } from "zod";
 import { startProgram } from "../../base/process";
-import type { Origin } from "../../provider/resources/k0sCluster/restore";
+import type { Origin } from "../../provider/operations";
 import { install } from "../doctor/programs";
 import { CliError, EXIT, messageOf } from "../errors";
 

@@ -10,7 +10,8 @@ import { isStopped } from "../../clients/host/facts/vmFacts";
 import { KEY_HOURS, authorizeInGuest, hasOwnKey } from "../../clients/host/guestKeys";
 import { GuestLogin } from "../../clients/host/guestLogin";
 import { ownKeys } from "../../clients/ssh/ownKeys";
-import { HostPool } from "../../provider/lifecycle/pool";
+import type { HostPool } from "../../provider/operations";
+import { withPool } from "../../provider/operations";
 import { CliError, EXIT, messageOf } from "../errors";
 import type { ExitCode } from "../errors";
 import { interruptible } from "../interrupt";
@@ -38,11 +39,11 @@ export async function authorizeKeys(terminal: Terminal, flags: StackFlags): Prom
   const model = readSite(terminal, await siteFile(directory, stack, undefined));
   const vms = vmsOf(await readState(terminal, directory, stack));
   // The state has the settings of the lost key.
-  const pool = new HostPool(await hostConfig(directory, stack, model));
+  const config = await hostConfig(directory, stack, model);
   const results = new Set<string>();
   const failures = new Set<string>();
-  try {
-    await interruptible(async (signal) => {
+  await withPool(config, (pool) =>
+    interruptible(async (signal) => {
       for (const vm of vms) {
         try {
           const work = (): Promise<string> => authorize(pool, vm, model.operatorKeys, signal);
@@ -54,10 +55,8 @@ export async function authorizeKeys(terminal: Terminal, flags: StackFlags): Prom
           failures.add(messageOf(error));
         }
       }
-    });
-  } finally {
-    pool.close();
-  }
+    }),
+  );
   if (results.has(AUTHORIZED)) {
     terminal.print(
       `Run pulumi up within ${KEY_HOURS} hours. The keys expire unless the systems of the VMs ` +

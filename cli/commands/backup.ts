@@ -2,8 +2,8 @@
 import { createWriteStream, openSync, renameSync, rmSync } from "node:fs";
 import { resolve } from "node:path";
 import { plural } from "../../contract/plural";
-import { backUp, fetchBackup, listBackups } from "../../provider/backup/backups";
-import type { Backup, Backups } from "../../provider/backup/backups";
+import { backUp, fetchBackup, listBackups } from "../../provider/operations";
+import type { Backup, Backups } from "../../provider/operations";
 import { verifyBackup } from "../backup/archive";
 import type { Sealed, Verified } from "../backup/archive";
 import { CliError, EXIT, messageOf } from "../errors";

@@ -4,9 +4,9 @@
  */
 import { randomBytes } from "node:crypto";
 import { GuestKey, KEY_FORMAT, SEED_BYTES, secretNameOf } from "../../contract/guestKey";
-import { HostPool } from "../../provider/lifecycle/pool";
 import type { VmModel } from "../../site/model";
 import { suggestion } from "../../site/parse/issues";
+import { withPool } from "../../provider/operations";
 import { CliError, EXIT, messageOf } from "../errors";
 import type { ExitCode } from "../errors";
 import { interruptible } from "../interrupt";
@@ -36,21 +36,23 @@ export async function guestKey(
   const vms = [...new Set(names)].map((name) => vmNamed(model.vms, name));
   const secrets = await readSecrets(directory, stack);
   const state = await readState(terminal, directory, stack);
-  const pool = new HostPool(await hostConfig(directory, stack, model));
+  const config = await hostConfig(directory, stack, model);
   const choices: Choice[] = [];
   const failures: string[] = [];
-  await interruptible(async (signal) => {
-    for (const vm of vms) {
-      try {
-        const find = (): Promise<FoundKey> => findGuestKey(pool, state, vm, signal);
-        const found = await terminal.during(`reading ${vm.hypervisor}`, find);
-        choices.push(choose(vm, secrets, found, flags.fromHost));
-      } catch (error) {
-        if (signal.aborted) throw error;
-        failures.push(messageOf(error));
+  await withPool(config, (pool) =>
+    interruptible(async (signal) => {
+      for (const vm of vms) {
+        try {
+          const find = (): Promise<FoundKey> => findGuestKey(pool, state, vm, signal);
+          const found = await terminal.during(`reading ${vm.hypervisor}`, find);
+          choices.push(choose(vm, secrets, found, flags.fromHost));
+        } catch (error) {
+          if (signal.aborted) throw error;
+          failures.push(messageOf(error));
+        }
       }
-    }
-  }).finally(() => pool.close());
+    }),
+  );
   if (failures.length > 0) throw new CliError([...new Set(failures)].join("\n"), EXIT.failed);
 
   for (const { vm, key, isNew, outdated, notes } of choices) {

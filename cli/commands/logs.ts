@@ -6,7 +6,7 @@ import { PassThrough, Writable } from "node:stream";
 import { StringDecoder } from "node:string_decoder";
 import { hasReason } from "../../base/errors";
 import { printable } from "../../base/printable";
-import { HostPool } from "../../provider/lifecycle/pool";
+import { withPool } from "../../provider/operations";
 import { CliError, EXIT } from "../errors";
 import type { ExitCode } from "../errors";
 import { interruptible } from "../interrupt";
@@ -29,18 +29,15 @@ export async function logs(terminal: Terminal, name: string, flags: LogsFlags): 
     throw new CliError(`${name} is a hypervisor, not a VM`, EXIT.usage, remedy);
   }
   return interruptible(async (signal) => {
-    const pool = new HostPool(config);
     const call = { urn: name, deadline: Date.now() + LONGEST_MS, signal, status: () => undefined };
     const parameters = { name, lines: String(flags.lines), follow: flags.follow ? "yes" : "no" };
     // The input stays open. Its end tells the script that nobody reads any more.
     const data = { input: new PassThrough(), output: new ConsoleLines(terminal) };
     try {
-      await pool.get(host).transfer(call, "console", parameters, data);
+      await withPool(config, (pool) => pool.get(host).transfer(call, "console", parameters, data));
       if (data.output.isEmpty) terminal.note(`the journal of ${host} has no lines of ${name}`);
     } catch (error) {
       if (!hasReason(error, "cancelled")) throw error;
-    } finally {
-      pool.close();
     }
     return EXIT.done;
   });

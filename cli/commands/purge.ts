@@ -4,15 +4,12 @@ import type { ExitCode } from "../errors";
 import { parseRecord } from "../../base/record";
 import { END_CLUSTER } from "../../base/remedies";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import type { Context } from "../../provider/lifecycle/resource";
-import { RESOURCES } from "../../provider/resources";
-import { mayBeMember } from "../../provider/resources/microVm/leavingMember";
+import type { Context, Orphan, StateResource } from "../../provider/operations";
+import { mayBeMember } from "../../provider/operations";
 import { ask } from "../question";
-import { withHosts } from "../state/hosts";
-import type { Orphan, StackHosts } from "../state/hosts";
-import type { StackFlags, StateResource } from "../state/state";
+import type { StackFlags } from "../state/state";
+import { withHosts } from "../state/state";
 import type { Terminal } from "../terminal";
-import type { ValueMap } from "../../base/wire";
 
 export interface PurgeFlags extends StackFlags {
   /** The hypervisor, if several have an object of that name. */
@@ -21,7 +18,6 @@ export interface PurgeFlags extends StackFlags {
   confirm?: string;
 }
 
-const PURGE_SECONDS = 3600;
 /** The states of members that have joined and work. */
 const JOINED = ["ready", "cordoned", "draining", "drained"];
 
@@ -43,7 +39,7 @@ export function purge(terminal: Terminal, name: string, flags: PurgeFlags): Prom
       await refuseMember(stackHosts.context(orphan.urn), orphan, facts);
     }
     await confirm(terminal, orphan, flags.confirm, stackHosts.signal);
-    await terminal.during(`removing ${orphan.name}`, () => remove(stackHosts, orphan, facts));
+    await terminal.during(`removing ${orphan.name}`, () => stackHosts.purge(orphan, facts));
     terminal.print(`${orphan.host}: ${orphan.kind} ${orphan.name} was removed`);
     return EXIT.done;
   });
@@ -141,38 +137,4 @@ async function confirm(
   if (answer === name) return;
   terminal.note("Nothing was removed.");
   throw new CliError(`the answer was not ${name}`, EXIT.usage);
-}
-
-async function remove(stackHosts: StackHosts, orphan: Orphan, facts: HostFacts): Promise<void> {
-  const type = orphan.kind === "VM" ? "MicroVm" : "Volume";
-  const resource = RESOURCES.get(`microvm:index:${type}`);
-  if (resource === undefined) throw new Error(`no resource ${type}`);
-  const context = {
-    ...stackHosts.context(orphan.urn),
-    deadline: Date.now() + PURGE_SECONDS * 1000,
-    workSeconds: PURGE_SECONDS,
-  };
-  const inputs = orphan.kind === "VM" ? vmInputs(orphan, facts) : volumeInputs(orphan, facts);
-  await resource.remove(context, inputs, {});
-}
-
-const NO_PATH = `/nix/store/${"0".repeat(32)}-none`;
-
-/** The inputs for a removal. It uses only some of them, but all must match the schema. */
-function vmInputs({ host, name }: Orphan, facts: HostFacts): ValueMap {
-  const vm = facts.vms.get(name);
-  const [runner, toplevel] = [vm?.current ?? NO_PATH, vm?.toplevel ?? NO_PATH];
-  return { host, machineId: facts.machineId, name, runner, toplevel };
-}
-
-function volumeInputs({ host, name }: Orphan, facts: HostFacts): ValueMap {
-  const record = parseRecord(facts.records.get(`volumes/${name}`));
-  const image = record?.image;
-  const [vm = "", volume = ""] = name.split(".");
-  if (image === undefined) {
-    throw new CliError(`${host}: the record of ${name} names no image`, EXIT.failed);
-  }
-  const { machineId } = facts;
-  const rest = { sizeMiB: 1, label: "", onDelete: "delete" };
-  return { host, machineId, vm, name: volume, image, ...rest };
 }

@@ -1,8 +1,7 @@
 /** `pulumi-microvm restore FILE`: restores a cluster that has lost its quorum or all its data. */
-import { list } from "../../provider/rollout/planText";
-import { planRestore, restoreCluster } from "../../provider/resources/k0sCluster/restore";
-import type { RestorePlan } from "../../provider/resources/k0sCluster/restore";
-import { untilInTime } from "../../provider/resources/shared/slots";
+import { planRestore, restoreCluster, untilInTime } from "../../provider/operations";
+import type { RestorePlan } from "../../provider/operations";
+import { list } from "../../contract/plural";
 import { openBackup, verifyBackup } from "../backup/archive";
 import type { Sealed, Verified } from "../backup/archive";
 import { CliError, EXIT } from "../errors";

@@ -15,7 +15,7 @@ import type { Call } from "../../clients/host/operation";
 import { connect } from "../../clients/ssh/connection";
 import { alias, sshFiles } from "../../clients/ssh/sshConfig";
 import type { SshTarget } from "../../clients/ssh/sshConfig";
-import { HostPool } from "../../provider/lifecycle/pool";
+import { withPool } from "../../provider/operations";
 import { install } from "../doctor/programs";
 import { CliError, EXIT } from "../errors";
 import { interruptible } from "../interrupt";
@@ -67,10 +67,9 @@ async function hostHop({ config, host }: Machine, call: Call): Promise<SshHop> {
 }
 
 /** The hypervisor has the key of a VM before its first start, and knows its present address. */
-async function guestHop({ config, host }: Machine, vm: KnownVm, call: Call): Promise<SshHop> {
+function guestHop({ config, host }: Machine, vm: KnownVm, call: Call): Promise<SshHop> {
   const { name } = vm;
-  const pool = new HostPool(config);
-  try {
+  return withPool(config, async (pool) => {
     const via = pool.get(host);
     const facts = (await via.read(call)).vms.get(name);
     if (isStopped(facts)) {
@@ -83,9 +82,7 @@ async function guestHop({ config, host }: Machine, vm: KnownVm, call: Call): Pro
     client.end();
     // Not a copy: `sshFiles` finds the login by this object.
     return Object.assign(hop, { jump: pool.configOf(host) });
-  } finally {
-    pool.close();
-  }
+  });
 }
 
 /**

@@ -4,6 +4,7 @@
  */
 import { parseUrn } from "../../base/urn";
 import { pause } from "../../base/wait";
+import { StackHosts } from "../../provider/operations";
 import { EXIT } from "../errors";
 import type { ExitCode } from "../errors";
 import { interruptible } from "../interrupt";
@@ -11,7 +12,6 @@ import { layoutOf } from "../loss/layout";
 import { lossesOf } from "../loss/losses";
 import { statusOf, statusText } from "../report/status";
 import type { Status } from "../report/status";
-import { StackHosts } from "../state/hosts";
 import { readState } from "../state/state";
 import type { StackFlags, StackState } from "../state/state";
 import type { Terminal } from "../terminal";

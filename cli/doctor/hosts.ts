@@ -3,8 +3,8 @@ import { CHECK_NAMES } from "../../contract/names";
 import { linksOf, wantsOf } from "../../components/vmInputs";
 import { ProviderError } from "../../base/errors";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import { HostPool } from "../../provider/lifecycle/pool";
-import { CHECK, beforeSwitch } from "../../provider/resources/hypervisor/checks";
+import type { HostPool } from "../../provider/operations";
+import { checkHost, withPool } from "../../provider/operations";
 import type { HypervisorModel, SiteModel } from "../../site/model";
 import { messageOf } from "../errors";
 import { hostConfig } from "../state/site";
@@ -13,26 +13,16 @@ import type { Finding } from "./finding";
 
 const READ_SECONDS = 60;
 
-/** The checks whose result does not depend on the site's system. */
-const EARLY: Partial<typeof CHECK> = {
-  bridge: beforeSwitch,
-  memory: CHECK.memory,
-  disk: CHECK.disk,
-};
-
 export async function hostFindings(
   terminal: Terminal,
   directory: string,
   stack: string | undefined,
   model: SiteModel,
 ): Promise<Finding[]> {
-  const pool = new HostPool(await hostConfig(directory, stack, model));
-  try {
+  return withPool(await hostConfig(directory, stack, model), async (pool) => {
     const all = model.hypervisors.map((one) => findingsOf(terminal, pool, one, model));
     return (await Promise.all(all)).flat();
-  } finally {
-    pool.close();
-  }
+  });
 }
 
 async function findingsOf(
@@ -52,13 +42,13 @@ async function findingsOf(
       status: () => undefined,
     });
     const own = model.vms.filter((vm) => vm.hypervisor === name).map(wantsOf);
+    const required = { ...linksOf(hypervisor), shared, own, others: [] };
     const isEarly = awaitsSystem(hypervisor, facts);
     if (isEarly) {
       terminal.note(`${name}: the next up installs the site's system, then checks again`);
     }
     return CHECK_NAMES.filter((check) => checks[check] !== "off").flatMap((check) => {
-      const find = isEarly ? EARLY[check] : CHECK[check];
-      const found = find?.(facts, { ...linksOf(hypervisor), shared, own, others: [] }) ?? [];
+      const found = checkHost(check, facts, required, isEarly);
       return found.map(({ what, remedy }) => ({ where: name, what: `${check}: ${what}`, remedy }));
     });
   } catch (error) {

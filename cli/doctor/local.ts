@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { outputOf } from "../../base/process";
 import { treesBehindLinks } from "../../components/project/links";
 import { OLDEST_NODE } from "../../components/project/nodeVersion";
-import { isInNetwork } from "../../provider/resources/clusterApi/proxy";
+import { isInNetwork } from "../../contract/ip";
 import { run as runPulumi, stackOption } from "../state/pulumi";
 import { here } from "./finding";
 import type { Finding } from "./finding";

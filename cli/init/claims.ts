@@ -4,7 +4,7 @@ import { wantsOf } from "../../components/vmInputs";
 import { vmWants } from "../../contract/resources/vm";
 import { prefixOf, stackPrefix } from "../../base/urn";
 import { parseRecord, refuseNewer } from "../../base/record";
-import { describeStack } from "../../provider/resources/hypervisor/reservations";
+import { describeStack } from "../../provider/operations";
 import { routerIdOf } from "../../site/cluster/virtualIp";
 import { CliError, EXIT } from "../errors";
 import type { Claims, Facts } from "./facts";

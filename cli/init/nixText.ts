@@ -1,6 +1,6 @@
 /** The NixOS modules of a host, in both ways of keeping it. Pure. */
 import { z } from "zod";
-import { nixOf } from "../../provider/resources/hypervisor/networks";
+import { nixOf } from "../../contract/resources/network";
 import type { BootLoader } from "./facts";
 import { PLATFORMS } from "./hosts";
 import type { Host } from "./hosts";

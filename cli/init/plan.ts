@@ -2,10 +2,10 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { findProgram } from "../../evaluation/nix";
-import { nixOf } from "../../provider/resources/hypervisor/networks";
 import { parseSiteWithWarnings } from "../../site/load";
 import type { SiteModel } from "../../site/model";
 import { SiteError } from "../../site/parse/issues";
+import { nixOf } from "../../contract/resources/network";
 import { CliError, EXIT } from "../errors";
 import { agrees } from "../question";
 import { isShared, notShared } from "./claims";

@@ -2,7 +2,7 @@
 import { z } from "zod";
 import type { State as VmState } from "../../contract/resources/microVm";
 import { parseUrn } from "../../base/urn";
-import { RESOURCES } from "../../provider/resources";
+import { schemasOf } from "../../provider/operations";
 import type { EventLog, ResourceState, Step } from "./events";
 import type { Drift } from "./model";
 import { differingPaths, isChange, textOf, valueChanges } from "./plan";
@@ -128,7 +128,7 @@ function isAddedOutput(refresh: Step, before: ResourceState, path: string): bool
  * refresh copies it to the outputs.
  */
 function isEcho(refresh: Step, after: ResourceState, path: string): boolean {
-  const resource = RESOURCES.get(parseUrn(refresh.urn).type);
+  const resource = schemasOf(parseUrn(refresh.urn).type);
   if (resource === undefined || valuesOf(refresh, after) !== after.outputs) return false;
   const [key = ""] = keysOf(path);
   return key in resource.inputs.shape && !(key in resource.outputs.shape);
@@ -136,7 +136,7 @@ function isEcho(refresh: Step, after: ResourceState, path: string): boolean {
 
 /** Whether the keys of this output name real objects. Those of `verdicts` name our own checks. */
 function isMapOfObjects({ urn }: Step, output: string): boolean {
-  const schema: unknown = RESOURCES.get(parseUrn(urn).type)?.outputs.shape[output];
+  const schema: unknown = schemasOf(parseUrn(urn).type)?.outputs.shape[output];
   const plain = schema instanceof z.ZodDefault ? schema.unwrap() : schema;
   return plain instanceof z.ZodRecord && output !== "verdicts";
 }

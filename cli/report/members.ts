@@ -1,7 +1,7 @@
 /** The members of the k0s cluster in a status. Pure. */
 import { siteKeyOf } from "../../contract/changes/siteWords";
 import { z } from "zod";
-import type { ResourceStatus } from "../state/hosts";
+import type { ResourceStatus } from "../../provider/operations";
 import { oneLine } from "./escape";
 
 export interface MemberStatus {

@@ -1,6 +1,6 @@
 /** Who changes what in the cluster, in a status. Pure. */
 import { z } from "zod";
-import type { ResourceStatus } from "../state/hosts";
+import type { ResourceStatus } from "../../provider/operations";
 
 /** Object -> pulumi, or a controller and its object. */
 export type Ownership = Record<string, string>;

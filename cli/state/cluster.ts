@@ -1,10 +1,9 @@
 /** The cluster of a stack, for commands that do something to it. */
-import type { Context } from "../../provider/lifecycle/resource";
+import type { Context, StackHosts } from "../../provider/operations";
 import { CliError, EXIT } from "../errors";
 import type { Terminal } from "../terminal";
-import { withHosts } from "./hosts";
-import type { StackHosts } from "./hosts";
 import type { StackFlags, StackState } from "./state";
+import { withHosts } from "./state";
 
 export const CLUSTER = "microvm:index:K0sCluster";
 const WORK_SECONDS = 3600;

@@ -6,7 +6,7 @@ import { otherOwnerOf, refuseOthers, stackOwnership } from "../../base/ownership
 import { reveal } from "../../base/wire";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { isStopped } from "../../clients/host/facts/vmFacts";
-import type { HostPool } from "../../provider/lifecycle/pool";
+import type { HostPool } from "../../provider/operations";
 import type { VmModel } from "../../site/model";
 import type { StackState } from "./state";
 

@@ -5,7 +5,7 @@ import type { FlakeOutput } from "../../evaluation/evaluate";
 import { runDirectly } from "../../evaluation/nix";
 import { hostsJson } from "../../components/site";
 import { NoSiteFile, nearestProject, shownPath, siteFileOf } from "../../base/project";
-import { parseConfig } from "../../provider/protocol/configuration";
+import { parseConfig } from "../../provider/operations";
 import type { ProviderConfig } from "../../base/configSchema";
 import { loadSiteWithWarnings } from "../../site/load";
 import { SiteError, formatIssue } from "../../site/parse/issues";

@@ -2,12 +2,14 @@
 import { z } from "zod";
 import { clusterJson } from "../../components/cluster";
 import { prefixOf, stackPrefix } from "../../base/urn";
-import { parseConfig } from "../../provider/protocol/configuration";
+import { StackHosts, parseConfig } from "../../provider/operations";
 import type { ProviderConfig } from "../../base/configSchema";
 import { SIGNATURE_KEY, Secret, toMap, toValue } from "../../base/wire";
 import type { Value, ValueMap } from "../../base/wire";
+import type { Stack } from "../../provider/operations";
 import type { Declared } from "../loss/layout";
 import type { Terminal } from "../terminal";
+import { interruptible } from "../interrupt";
 import { projectName, pulumiText, selectedStack, stackOption } from "./pulumi";
 import { hostConfig, readSite, siteFile } from "./site";
 
@@ -32,23 +34,9 @@ const schema = z.object({
   }),
 });
 
-export interface StateResource {
-  urn: string;
-  /** `microvm:index:MicroVm`. */
-  type: string;
-  id: string;
-  inputs: ValueMap;
-  outputs: ValueMap;
-}
-
-export interface StackState {
-  config: ProviderConfig;
-  /** The resources of package `microvm`. */
-  resources: StateResource[];
+export interface StackState extends Stack {
   /** The inputs of all resources, as the state has them. */
   declared?: Declared[];
-  /** How every URN of the stack begins. */
-  prefix: string;
 }
 
 export interface StackFlags {
@@ -149,4 +137,23 @@ function valueOf(data: unknown): Value {
     return mapOf(Object.fromEntries(Object.entries(data)));
   }
   return new Secret(toValue(JSON.parse(plaintext)));
+}
+
+/** Runs work that may change the hosts of the stack. Ctrl-C cancels it. */
+export async function withHosts<T>(
+  terminal: Terminal,
+  { directory, stack }: StackFlags,
+  work: (stackHosts: StackHosts, state: StackState) => Promise<T>,
+  fromSite?: FromSite,
+): Promise<T> {
+  const state = await readState(terminal, directory, stack, fromSite);
+  return interruptible(async (signal) => {
+    const stackHosts = new StackHosts(state, signal);
+    stackHosts.pool.isChanging = true;
+    try {
+      return await work(stackHosts, state);
+    } finally {
+      stackHosts.close();
+    }
+  });
 }

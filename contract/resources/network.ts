@@ -57,3 +57,16 @@ export const hostNetwork = z
   })
   .meta({ id: "HostNetwork" });
 export type HostNetwork = z.infer<typeof hostNetwork>;
+
+/** As a NixOS option. The values are names, addresses and numbers, whose JSON is Nix too. */
+export function nixOf({ name, ...network }: HostNetwork): string {
+  const textOf = (value: unknown): string => {
+    if (Array.isArray(value)) return `[ ${value.map(textOf).join(" ")} ]`;
+    if (typeof value !== "object" || value === null) return JSON.stringify(value);
+    const stated = Object.entries(value).filter(
+      ([, one]) => one !== undefined && one !== false && JSON.stringify(one) !== "[]",
+    );
+    return `{ ${stated.map(([key, one]) => `${key} = ${textOf(one)};`).join(" ")} }`;
+  };
+  return `microvm-networks.networks."${name}" = ${textOf(network)};`;
+}

@@ -9,9 +9,10 @@ import { memberNames } from "../../base/clusterConfig";
 import type { ClusterConfig } from "../../base/clusterConfig";
 import { drainedAsDown, namesOf } from "../../clients/k0s/members";
 import type { ObservedMember } from "../../clients/k0s/members";
+import { list } from "../../contract/plural";
 import { blockersOf, votesWithout } from "./planBlockers";
 import type { Action, Reason, Target } from "./planBlockers";
-import { list, sentence } from "./planText";
+import { sentence } from "./planText";
 import type { Rollout } from "./rollout";
 
 /** The check is repeated, because a member that has just restarted is unhealthy for a moment. */

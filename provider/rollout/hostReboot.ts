@@ -10,9 +10,10 @@ import {
   quorumOf,
 } from "../../clients/k0s/members";
 import type { ObservedMember } from "../../clients/k0s/members";
+import { list } from "../../contract/plural";
 import { blockersOf, quorumOnHost } from "./planBlockers";
 import type { Reason } from "./planBlockers";
-import { list, sentence } from "./planText";
+import { sentence } from "./planText";
 
 type Members = Pick<ClusterConfig, "members">;
 

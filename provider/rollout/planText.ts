@@ -3,6 +3,7 @@ import { END_CLUSTER } from "../../base/remedies";
 import type { ClusterAction, ClusterStep } from "../../contract/notices";
 import { hasQuorum, quorumSize } from "../../clients/k0s/members";
 import type { Quorum } from "../../clients/k0s/members";
+import { list } from "../../contract/plural";
 import type { Plan, Step } from "./plan";
 import type { Down, Reason } from "./planBlockers";
 
@@ -237,6 +238,3 @@ export function wordsOf(reason: Reason): { what: string; remedy: string } {
       };
   }
 }
-
-export const list = (names: readonly string[]): string =>
-  names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} and ${names.at(-1) ?? ""}`;

@@ -3,7 +3,7 @@
  * environment. Follows golang.org/x/net/http/httpproxy, for HTTPS to a name or an IPv4 address.
  * Pure.
  */
-import { BlockList, isIPv4 } from "node:net";
+import { isInNetwork } from "../../../contract/ip";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -31,12 +31,4 @@ function isExcepted(exception: string, host: string, port: number): boolean {
   // `.example.org` and `*.example.org` match only subdomains.
   const domain = name.replace(/^\*\./, ".");
   return domain.startsWith(".") ? host.endsWith(domain) : `.${host}`.endsWith(`.${domain}`);
-}
-
-export function isInNetwork(host: string, network: string): boolean {
-  const [, address = "", prefix = ""] = /^(.+)\/(\d+)$/.exec(network) ?? [];
-  if (!isIPv4(host) || !isIPv4(address) || Number(prefix) > 32) return false;
-  const list = new BlockList();
-  list.addSubnet(address, Number(prefix), "ipv4");
-  return list.check(host, "ipv4");
 }

@@ -5,6 +5,7 @@
 import { familyOf, isLinkLocal, networkOf, overlap } from "../../../contract/ip";
 import { portOf } from "../../../contract/networks";
 import type { Card, HostNetwork } from "../../../contract/resources/network";
+import { nixOf } from "../../../contract/resources/network";
 import { printable } from "../../../base/printable";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import type { Finding } from "./finding";
@@ -66,19 +67,6 @@ function differences(declared: HostNetwork, wanted: HostNetwork, isShared: boole
     ...(wanted.advertise && !declared.advertise ? ["advertise"] : []),
     ...(wanted.proxyArp !== undefined && declared.proxyArp === undefined ? ["proxyArp"] : []),
   ];
-}
-
-/** The values are names, addresses and numbers, whose JSON is Nix too. */
-export function nixOf({ name, ...network }: HostNetwork): string {
-  const textOf = (value: unknown): string => {
-    if (Array.isArray(value)) return `[ ${value.map(textOf).join(" ")} ]`;
-    if (typeof value !== "object" || value === null) return JSON.stringify(value);
-    const stated = Object.entries(value).filter(
-      ([, one]) => one !== undefined && one !== false && JSON.stringify(one) !== "[]",
-    );
-    return `{ ${stated.map(([key, one]) => `${key} = ${textOf(one)};`).join(" ")} }`;
-  };
-  return `microvm-networks.networks."${name}" = ${textOf(network)};`;
 }
 
 /**

@@ -5,8 +5,8 @@ import { isController } from "../../../contract/names";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
 import { ProviderError } from "../../../base/errors";
 import { namesOf } from "../../../clients/k0s/members";
+import { list } from "../../../contract/plural";
 import type { Context } from "../../lifecycle/resource";
-import { list } from "../../rollout/planText";
 import { recordedMembers } from "../member/view";
 import type { Member } from "../member/view";
 

@@ -5,7 +5,7 @@ import { isIP } from "node:net";
 import type { X509Certificate } from "node:crypto";
 import { isForgotten, refuseIfClosed } from "../../lifecycle/closedHosts";
 import { controllersOf, minorOf, namesOf, workersOf } from "../../../clients/k0s/members";
-import { GO_BACK, asSentence, list, wordsOf } from "../../rollout/planText";
+import { GO_BACK, asSentence, wordsOf } from "../../rollout/planText";
 import { ProviderError, asError } from "../../../base/errors";
 import { parseRecord } from "../../../base/record";
 import type { ClusterSettings } from "../../../base/record";
@@ -28,6 +28,7 @@ import { refuseImportedLeave, refuseUntimedUpgrade } from "../k0sNode/refusals";
 import type { RecordedCluster } from "../../../clients/k0s/k0sGuest";
 import { foreignData } from "../member/data";
 import type { Inputs, State } from "../../../contract/resources/k0sCluster";
+import { list } from "../../../contract/plural";
 
 const LAGGING: ReadonlySet<string> = new Set(["skew", "controllers-older"]);
 

@@ -5,10 +5,10 @@ import { ANSWER_SECONDS } from "../../../clients/host/guest";
 import type { Call } from "../../../clients/host/operation";
 import { openWorkers } from "../../../clients/k0s/members";
 import { translating } from "../../../clients/kube/failure";
+import { list } from "../../../contract/plural";
 import type { Context } from "../../lifecycle/resource";
 import { forecastOf } from "../../rollout/drainForecast";
 import type { Forecast } from "../../rollout/drainForecast";
-import { list } from "../../rollout/planText";
 import type { Obstacle } from "../../rollout/podRules";
 import { refuseAlarm } from "./alarms";
 

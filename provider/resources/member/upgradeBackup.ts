@@ -5,12 +5,12 @@
 import { listOn } from "../../backup/hosts";
 import { backUp } from "../../backup/backups";
 import { minorOf } from "../../../clients/k0s/members";
-import { list } from "../../rollout/planText";
 import { ProviderError } from "../../../base/errors";
 import type { Context } from "../../lifecycle/resource";
 import { apiReady, openHosts, withData } from "./view";
 import type { ClusterView } from "./view";
 import { DAY_MS } from "../../../base/wait";
+import { list } from "../../../contract/plural";
 
 /**
  * Makes a backup before an upgrade, if the site has `backup`. A run that continues an upgrade makes

@@ -1,9 +1,9 @@
 /** `purge` and the members of the cluster. */
 import { isReplaced, refuseMember } from "../../../cli/commands/purge";
-import type { Orphan } from "../../../cli/state/hosts";
 import { ProviderError } from "../../../base/errors";
 import { makeRecord } from "../../../base/ownership";
 import type { Context } from "../../../provider/lifecycle/resource";
+import type { Orphan } from "../../../provider/operations";
 import { contextOf } from "../provider/context";
 import {
   ClusterStandIn,

@@ -2,15 +2,14 @@
 import { choose, refuseRunning } from "../../../cli/commands/purge";
 import { tooOld } from "../../../cli/doctor/local";
 import { statusOf, statusText } from "../../../cli/report/status";
-import type { ResourceStatus } from "../../../cli/state/hosts";
 import { clusterOf } from "../../../cli/state/cluster";
-import { StackHosts, orphansOf } from "../../../cli/state/hosts";
-import type { Orphan } from "../../../cli/state/hosts";
 import { parseState } from "../../../cli/state/state";
 import type { StackState } from "../../../cli/state/state";
 import { processTerminal } from "../../../cli/terminal";
 import { parseConfig } from "../../../provider/protocol/configuration";
 import { makeRecord } from "../../../base/ownership";
+import type { Orphan, ResourceStatus } from "../../../provider/operations";
+import { StackHosts, orphansOf } from "../../../provider/operations";
 import { plain, urnOf } from "./eventLog";
 
 const PREFIX = "urn:pulumi:prod::site::";

@@ -1,24 +1,57 @@
-/** Reads the hosts of a stack as a refresh does: one connection and one probe for each. */
-import { withoutParents } from "../../base/urn";
-import type { FailureNotice } from "../../contract/notices";
-import { InitFailed, ProviderError } from "../../base/errors";
-import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import { parseRecord } from "../../base/record";
-import { HostPool } from "../../provider/lifecycle/pool";
-import { nameOf } from "../../base/configSchema";
-import type { Closed } from "../../base/configSchema";
-import { silentLog } from "../../base/log";
-import type { Context } from "../../provider/lifecycle/resource";
-import { RESOURCES } from "../../provider/resources";
-import { BYTES_PER_MIB } from "../../provider/resources/volume/state";
-import type { ValueMap } from "../../base/wire";
-import { messageOf } from "../errors";
-import { interruptible } from "../interrupt";
-import type { Terminal } from "../terminal";
-import { readState } from "./state";
-import type { FromSite, StackFlags, StackState, StateResource } from "./state";
+/** What the provider does without the engine. The CLI imports no other file of the provider. */
+import { withoutParents } from "../base/urn";
+import type { FailureNotice } from "../contract/notices";
+import { InitFailed, ProviderError, messageOf } from "../base/errors";
+import type { HostFacts } from "../clients/host/facts/hostFacts";
+import { parseRecord } from "../base/record";
+import { nameOf } from "../base/configSchema";
+import type { Closed, ProviderConfig } from "../base/configSchema";
+import { silentLog } from "../base/log";
+import type { ValueMap } from "../base/wire";
+import type { CheckName } from "../contract/names";
+import { HostPool } from "./lifecycle/pool";
+import type { BoundResource, Context } from "./lifecycle/resource";
+import { RESOURCES } from "./resources";
+import { BYTES_PER_MIB } from "./resources/volume/state";
+import { mayBeMember } from "./resources/microVm/leavingMember";
+import { CHECK, beforeSwitch } from "./resources/hypervisor/checks";
+import type { Finding, Requirements } from "./resources/hypervisor/checks";
+import { drainHost, undrainHost } from "./rollout/hostDrain";
+import { describeQuorum, membersOn, refusalsOfLayout } from "./rollout/hostReboot";
+import { wordsOf } from "./rollout/planText";
+
+export { backUp, fetchBackup, listBackups } from "./backup/backups";
+export type { Backup, Backups } from "./backup/backups";
+export { parseConfig } from "./protocol/configuration";
+export { describeStack } from "./resources/hypervisor/reservations";
+export { planRestore, restoreCluster } from "./resources/k0sCluster/restore";
+export type { Origin, RestorePlan } from "./resources/k0sCluster/restore";
+export { mayBeMember } from "./resources/microVm/leavingMember";
+export { untilInTime } from "./resources/shared/slots";
+export { version } from "./version";
+export type { Context, HostPool };
 
 const READ_SECONDS = 120;
+const PURGE_SECONDS = 3600;
+/** Added to the limits of the drains: time for the cluster to become healthy, and for requests. */
+const MARGIN_SECONDS = 120;
+
+export interface StateResource {
+  urn: string;
+  /** `microvm:index:MicroVm`. */
+  type: string;
+  id: string;
+  inputs: ValueMap;
+  outputs: ValueMap;
+}
+
+export interface Stack {
+  config: ProviderConfig;
+  /** The resources of package `microvm`. */
+  resources: StateResource[];
+  /** How every URN of the stack begins. */
+  prefix: string;
+}
 
 /** What was found of one resource. */
 export interface ResourceStatus {
@@ -60,23 +93,38 @@ export interface Observations {
   resources: ResourceStatus[];
 }
 
-/** Runs work that may change the hosts of the stack. Ctrl-C cancels it. */
-export async function withHosts<T>(
-  terminal: Terminal,
-  { directory, stack }: StackFlags,
-  work: (stackHosts: StackHosts, state: StackState) => Promise<T>,
-  fromSite?: FromSite,
+/** The schemas of a resource by its token. Undefined for another package. */
+export const schemasOf = (type: string): Pick<BoundResource, "inputs" | "outputs"> | undefined =>
+  RESOURCES.get(type);
+
+/** Runs the work with connections to the hosts, and closes them. */
+export async function withPool<T>(
+  config: ProviderConfig,
+  work: (pool: HostPool) => Promise<T>,
 ): Promise<T> {
-  const state = await readState(terminal, directory, stack, fromSite);
-  return interruptible(async (signal) => {
-    const stackHosts = new StackHosts(state, signal);
-    stackHosts.pool.isChanging = true;
-    try {
-      return await work(stackHosts, state);
-    } finally {
-      stackHosts.close();
-    }
-  });
+  const pool = new HostPool(config);
+  try {
+    return await work(pool);
+  } finally {
+    pool.close();
+  }
+}
+
+/** The checks whose result does not depend on the site's system. */
+const EARLY: Partial<typeof CHECK> = {
+  bridge: beforeSwitch,
+  memory: CHECK.memory,
+  disk: CHECK.disk,
+};
+
+/** One check of a hypervisor. `isEarly`: the host does not have the site's system yet. */
+export function checkHost(
+  check: CheckName,
+  facts: HostFacts,
+  required: Requirements,
+  isEarly: boolean,
+): Finding[] {
+  return (isEarly ? EARLY : CHECK)[check]?.(facts, required) ?? [];
 }
 
 /** The hosts of a stack. Close it afterwards. */
@@ -86,7 +134,7 @@ export class StackHosts {
   private readonly warnings = new Map<string, string[]>();
 
   constructor(
-    private readonly state: StackState,
+    private readonly state: Stack,
     readonly signal: AbortSignal,
   ) {
     this.pool = new HostPool(state.config);
@@ -119,12 +167,45 @@ export class StackHosts {
     };
   }
 
+  /** Reads the hosts as a refresh does: one connection and one probe for each. */
   async observe(): Promise<Observations> {
     const hosts = await Promise.all(this.hostNames().map((host) => this.observeHost(host)));
     const resources = await Promise.all(
       this.state.resources.map((one) => this.observeResource(one)),
     );
     return { hosts, resources };
+  }
+
+  /** Removes the object and its data. */
+  async purge(orphan: Orphan, facts: HostFacts): Promise<void> {
+    const type = orphan.kind === "VM" ? "MicroVm" : "Volume";
+    const resource = RESOURCES.get(`microvm:index:${type}`);
+    if (resource === undefined) throw new Error(`no resource ${type}`);
+    const context = {
+      ...this.context(orphan.urn),
+      deadline: Date.now() + PURGE_SECONDS * 1000,
+      workSeconds: PURGE_SECONDS,
+    };
+    const inputs = orphan.kind === "VM" ? vmInputs(orphan, facts) : volumeInputs(orphan, facts);
+    await resource.remove(context, inputs, {});
+  }
+
+  /** The drain of a hypervisor. Undefined if no member of a cluster runs there. */
+  drainOf(host: string, onStatus: (text: string) => void) {
+    const { pool } = this;
+    const config = this.state.config.cluster;
+    const members = config === undefined ? [] : membersOn(config, host);
+    if (config === undefined || members.length === 0) return undefined;
+    const seconds = MARGIN_SECONDS + members.length * config.drain.timeoutSeconds;
+    const call = { ...this.context(host, onStatus), deadline: Date.now() + seconds * 1000 };
+    const wanted = { call, cluster: pool.cluster(), rollout: pool.rollout(), host, members };
+    return {
+      /** Why the cluster cannot work without this host. */
+      refusals: () => refusalsOfLayout(wanted.cluster.config, host).map((one) => wordsOf(one).what),
+      describeQuorum: () => describeQuorum(wanted.cluster.config, host),
+      drain: () => drainHost(wanted),
+      undrain: () => undrainHost(wanted),
+    };
   }
 
   /** The site's hypervisors, and retired hypervisors that still have resources in the state. */
@@ -181,7 +262,7 @@ export class StackHosts {
 export function orphansOf(
   host: string,
   { machineId, records, vms, images }: Pick<HostFacts, "machineId" | "records" | "vms" | "images">,
-  { config, resources, prefix }: Pick<StackState, "config" | "resources" | "prefix">,
+  { config, resources, prefix }: Stack,
 ): Orphan[] {
   // A VM that was created again on another host has the URN of the old one. After a failed rename
   // of a host, the configuration has the same machine under both names.
@@ -213,4 +294,25 @@ export function orphansOf(
       return [{ host, kind: "volume", name, urn, text: `${what}, ${size}: ${image}` }];
     })
     .sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+const NO_PATH = `/nix/store/${"0".repeat(32)}-none`;
+
+/** The inputs for a removal. It uses only some of them, but all must match the schema. */
+function vmInputs({ host, name }: Orphan, facts: HostFacts): ValueMap {
+  const vm = facts.vms.get(name);
+  const [runner, toplevel] = [vm?.current ?? NO_PATH, vm?.toplevel ?? NO_PATH];
+  return { host, machineId: facts.machineId, name, runner, toplevel };
+}
+
+function volumeInputs({ host, name }: Orphan, facts: HostFacts): ValueMap {
+  const record = parseRecord(facts.records.get(`volumes/${name}`));
+  const image = record?.image;
+  const [vm = "", volume = ""] = name.split(".");
+  if (image === undefined) {
+    throw new ProviderError("operation", `${host}: the record of ${name} names no image`);
+  }
+  const { machineId } = facts;
+  const rest = { sizeMiB: 1, label: "", onDelete: "delete" };
+  return { host, machineId, vm, name: volume, image, ...rest };
 }
