@@ -3,8 +3,8 @@ import { existsSync, readFileSync } from "node:fs";
 import { z } from "zod";
 import { isNotInstalled, outputOf } from "../../base/process";
 import type { SiteModel } from "../../site/model";
+import { parseJson } from "../../contract/json";
 import { messageOf } from "../errors";
-import { parseJson } from "../json";
 import { here } from "./finding";
 import type { Finding } from "./finding";
 

@@ -4,7 +4,7 @@
  */
 import { createHmac, timingSafeEqual } from "node:crypto";
 import { z } from "zod";
-import { parseJson } from "../json";
+import { parseJson } from "../../contract/json";
 
 const START = "<!-- pulumi-microvm ";
 const END = " -->";

@@ -1,7 +1,7 @@
 /** One request to the forge. Its result is an answer of the expected shape, or a ForgeError. */
 import { z } from "zod";
+import { parseJson } from "../../contract/json";
 import { CliError, EXIT, messageOf } from "../errors";
-import { parseJson } from "../json";
 import { rateLimitSeconds } from "./rateLimit";
 
 export type Failure =

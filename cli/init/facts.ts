@@ -3,6 +3,7 @@ import { z } from "zod";
 import { isIPv4 } from "../../contract/ip";
 import { hostNetwork } from "../../contract/resources/network";
 import type { HostNetwork } from "../../contract/resources/network";
+import { parseJson } from "../../contract/json";
 
 /** The lines of each fact. */
 export type Answer = ReadonlyMap<string, readonly string[]>;
@@ -173,13 +174,8 @@ function pairs(lines: readonly string[], pattern: RegExp): [string, string][] {
 const sizesOf = (lines: readonly string[]): ReadonlyMap<string, number> =>
   new Map(pairs(lines, /^(\d+)\s(.+)/).map(([kib, name]) => [name, Number(kib) / 1024]));
 
-function json<T>(schema: z.ZodType<T>, lines: readonly string[]): T | undefined {
-  try {
-    return schema.parse(JSON.parse(lines.join("\n")));
-  } catch {
-    return undefined;
-  }
-}
+const json = <T>(schema: z.ZodType<T>, lines: readonly string[]): T | undefined =>
+  schema.safeParse(parseJson(lines.join("\n"))).data;
 
 /** Only the host itself reaches a loopback address, or the resolver of Tailscale. */
 const servesVms = (ip: string): boolean =>

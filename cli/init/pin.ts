@@ -6,7 +6,7 @@ import { gzipSync } from "node:zlib";
 import { pack } from "tar-stream";
 import { z } from "zod";
 import { outputOf } from "../../base/process";
-import { parseJson } from "../json";
+import { parseJson } from "../../contract/json";
 
 export interface GitPin {
   /** Without `git+`, and without a password. */

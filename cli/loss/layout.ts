@@ -6,7 +6,7 @@ import { z } from "zod";
 import { ZONE_LABEL, isWorker } from "../../contract/names";
 import { role } from "../../contract/resources/fields";
 import { parseUrn } from "../../base/urn";
-import { parseJson } from "../json";
+import { parseJson } from "../../contract/json";
 
 export interface Declared {
   urn: string;

@@ -3,7 +3,7 @@
  * that this file does not know are ignored. Pure.
  */
 import { z } from "zod";
-import { parseJson } from "../json";
+import { parseJson } from "../../contract/json";
 import { byUrn, isEvaluator } from "./urn";
 import { ValueReader } from "./values";
 import type { ValueMap } from "./values";

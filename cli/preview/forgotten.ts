@@ -2,7 +2,7 @@
 import { z } from "zod";
 import { parseUrn } from "../../base/urn";
 import { nameOf } from "../../base/configSchema";
-import { parseJson } from "../json";
+import { parseJson } from "../../contract/json";
 import type { EventLog, Step } from "./events";
 import { textOf } from "./plan";
 

@@ -1,9 +1,14 @@
 /** The provider's notices: contract/notices.ts. Lines of a newer provider are ignored. Pure. */
 import { z } from "zod";
 import { CLUSTER_ACTIONS, PLAN_EFFECTS } from "../../contract/notices";
-import type { ClusterNotice, ClusterPlan } from "../../contract/notices";
-import type { FailureNotice, Notice, PlanNotice } from "../../contract/notices";
-import { parseJson } from "../json";
+import type {
+  ClusterNotice,
+  ClusterPlan,
+  FailureNotice,
+  Notice,
+  PlanNotice,
+} from "../../contract/notices";
+import { parseJson } from "../../contract/json";
 import { byUrn } from "./urn";
 import type { ValueReader } from "./values";
 

@@ -3,7 +3,7 @@
  * each secret as `[secret]`; the plan has the new values. Nothing else of it is used. Pure.
  */
 import { z } from "zod";
-import { parseJson } from "../json";
+import { parseJson } from "../../contract/json";
 import type { EventLog } from "./events";
 import { Hidden, isMap } from "./values";
 import type { Value, ValueMap, ValueReader } from "./values";

@@ -136,14 +136,23 @@ function checkFront({
   return [wrong(nodeLocalLoadBalancing.path, what, "remove this key, or forward these ports too")];
 }
 
+/** Whether only the hypervisor reaches this address of a nat network. */
+export function isHiddenByNat(
+  address: string,
+  { cidrs, gateways, allowFrom }: Record<"cidrs" | "gateways" | "allowFrom", readonly string[]>,
+): boolean {
+  const isOpen = allowFrom.some(isCidr) || gateways.includes(address);
+  return !isOpen && cidrs.some((cidr) => contains(cidr, address));
+}
+
 /** A warning: only the hypervisor reaches an address in its nat network. */
 export function endpointBehindNat({ endpoint, origin: { controllers } }: ClusterDraft): Issue[] {
   const { path, value = "" } = endpoint;
   const first = controllers.find(isBehindNat);
   const named = first?.origin.card.named;
   if (first === undefined || named === undefined) return [];
-  const isOpen = (named.allowFrom.value ?? []).some(isCidr) || named.gateways.includes(value);
-  if (isOpen || !first.origin.card.cidrs.some((cidr) => contains(cidr, value))) return [];
+  const [{ cidrs }, allowFrom] = [first.origin.card, named.allowFrom.value ?? []];
+  if (!isHiddenByNat(value, { cidrs, gateways: named.gateways, allowFrom })) return [];
   const what = `only ${first.hypervisor.value} reaches the API at ${value}, behind NAT`;
   const remedy =
     `add { port: ${API_PORT}, to: ${first.name} } to networks.${named.name}.forward` +

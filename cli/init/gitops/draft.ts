@@ -4,9 +4,10 @@ import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { isMap, isNode, isScalar, parse, parseDocument } from "yaml";
 import { z } from "zod";
-import { contains, isCidr } from "../../../contract/ip";
+import { addressOf } from "../../../contract/ip";
 import type { SiteModel } from "../../../site/model";
 import { formatSize } from "../../../site/parse/units";
+import { isHiddenByNat } from "../../../site/cluster/reach";
 import type { Host } from "../hosts";
 import type { Files } from "../pin";
 import { modelOf } from "../plan";
@@ -104,9 +105,9 @@ function requireReachableApi({ cluster, hypervisors }: SiteModel): void {
   const endpoint = cluster?.endpoint ?? "";
   const closed = hypervisors
     .flatMap(({ networks = [] }) => networks)
-    .filter(({ kind, allowFrom }) => kind === "nat" && !allowFrom.some(isCidr))
-    .find(({ addresses }) =>
-      addresses.some((cidr) => contains(cidr, endpoint) && !cidr.startsWith(`${endpoint}/`)),
+    .filter(({ kind }) => kind === "nat")
+    .find(({ addresses: cidrs, allowFrom }) =>
+      isHiddenByNat(endpoint, { cidrs, gateways: cidrs.map(addressOf), allowFrom }),
     );
   if (closed === undefined) return;
   refuse(

@@ -4,7 +4,7 @@ import { z } from "zod";
 import { VMS_DIRECTORY } from "../../../contract/names";
 import type { K0sRole } from "../../../contract/names";
 import { canonical } from "../../../contract/ip";
-import { parseJson } from "../../json";
+import { parseJson } from "../../../contract/json";
 import { matches } from "../facts";
 import type { Answer } from "../facts";
 import type { Host } from "../hosts";

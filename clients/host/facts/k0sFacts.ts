@@ -1,6 +1,7 @@
 /** Parses the facts of k0s in a guest, which scripts/guests/k0s-probe.sh prints. Pure. */
 import { X509Certificate } from "node:crypto";
 import { z } from "zod";
+import { parseJson } from "../../../contract/json";
 
 export interface K0sFacts {
   /** The role of the unit. A controller+worker is a controller. */
@@ -132,10 +133,5 @@ export function expiryOf(base64: string | undefined): Date | undefined {
 }
 
 function parsed<T>(schema: z.ZodType<T>, json: string | undefined): T | undefined {
-  if (json === undefined) return undefined;
-  try {
-    return schema.safeParse(JSON.parse(json)).data;
-  } catch {
-    return undefined;
-  }
+  return json === undefined ? undefined : schema.safeParse(parseJson(json)).data;
 }

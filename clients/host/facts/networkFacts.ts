@@ -2,6 +2,7 @@
 import { z } from "zod";
 import { hostNetwork } from "../../../contract/resources/network";
 import type { HostNetwork } from "../../../contract/resources/network";
+import { parseJson } from "../../../contract/json";
 import { FIREWALL_SHAPES, parseFirewall } from "./firewall";
 import type { FirewallFacts } from "./firewall";
 import type { Rows } from "./vmFacts";
@@ -62,10 +63,6 @@ export function parseNetworks(of: Rows): NetworkFacts | undefined {
 
 /** A network that this release cannot read counts as not declared. */
 function declaredIn(text: string): HostNetwork[] {
-  try {
-    const all = z.array(z.unknown()).parse(JSON.parse(text));
-    return all.flatMap((one) => hostNetwork.safeParse(one).data ?? []);
-  } catch {
-    return [];
-  }
+  const all = z.array(z.unknown()).safeParse(parseJson(text)).data ?? [];
+  return all.flatMap((one) => hostNetwork.safeParse(one).data ?? []);
 }

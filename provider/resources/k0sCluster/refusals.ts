@@ -29,6 +29,7 @@ import type { RecordedCluster } from "../../../clients/k0s/k0sGuest";
 import { foreignData } from "../member/data";
 import type { Inputs, State } from "../../../contract/resources/k0sCluster";
 import { list } from "../../../contract/plural";
+import { parseJson } from "../../../contract/json";
 
 const LAGGING: ReadonlySet<string> = new Set(["skew", "controllers-older"]);
 
@@ -372,11 +373,7 @@ const SETTINGS = [
 
 /** The parsers' errors can quote the status, which is secret. So they are dropped. */
 function networkOf(status: string) {
-  try {
-    return statusSchema.parse(JSON.parse(status)).ClusterConfig.spec.network;
-  } catch {
-    return undefined;
-  }
+  return statusSchema.safeParse(parseJson(status)).data?.ClusterConfig.spec.network;
 }
 
 /** `status`: the JSON of `k0s status` on a controller. */

@@ -2,7 +2,7 @@
 import type { Inputs, State } from "../../../contract/resources/seed";
 import { chartName } from "../../../contract/gitops";
 import type { SeedChart } from "../../../contract/gitops";
-import { isMap, merged } from "../../../contract/json";
+import { isMap, merged, parseJson } from "../../../contract/json";
 import type { HelmRelease } from "../../../clients/helm/helmReleases";
 import type { Release } from "../../../clients/helm/release";
 import { isAsWanted, isPending, parseValues, sameKeys } from "../../../clients/helm/release";
@@ -35,8 +35,9 @@ export function faultsOf({ chart: given, values, ...wanted }: Inputs): InputFaul
   const isOption = [name, path, given.version].some((text) => text.startsWith("-"));
   if (url !== "" && !isUrl) faults.push({ property: "chart.url", reason: "must be a URL" });
   if (isOption) faults.push({ property: "chart", reason: "must not begin with '-'" });
-  if (!isObject(values)) faults.push({ property: "values", reason: "must be a JSON object" });
-  if (!isObject(wanted.overrides ?? "{}")) {
+  if (!isMap(parseJson(values)))
+    faults.push({ property: "values", reason: "must be a JSON object" });
+  if (!isMap(parseJson(wanted.overrides ?? "{}"))) {
     faults.push({ property: "overrides", reason: "must be a JSON object" });
   }
   if (wanted.storageNamespace !== wanted.namespace) {
@@ -44,15 +45,6 @@ export function faultsOf({ chart: given, values, ...wanted }: Inputs): InputFaul
     faults.push({ property: "storageNamespace", reason });
   }
   return faults;
-}
-
-function isObject(text: string): boolean {
-  try {
-    const value: unknown = JSON.parse(text);
-    return typeof value === "object" && value !== null && !Array.isArray(value);
-  } catch {
-    return false;
-  }
 }
 
 export interface Observed {

@@ -1,6 +1,6 @@
 /** Reads the output of `nft --json list ruleset`: libnftables-json(5). Pure. */
 import { z } from "zod";
-import { isMap } from "../../../../contract/json";
+import { isMap, parseJson } from "../../../../contract/json";
 import { UNKNOWN, hasAddressIn, hasReversePath, isNamed, not, some } from "./chains";
 import type { Action, Answer, Chain, Condition, Packet, Rule } from "./chains";
 
@@ -23,13 +23,7 @@ const at = (value: unknown, ...path: string[]): unknown =>
   path.reduce((outer, key) => (isMap(outer) ? outer[key] : undefined), value);
 const listOf = (value: unknown): unknown[] => (Array.isArray(value) ? value : [value]);
 
-function objectsOf(json: string): z.infer<typeof ruleset>["nftables"] {
-  try {
-    return ruleset.parse(JSON.parse(json)).nftables;
-  } catch {
-    return [];
-  }
-}
+const objectsOf = (json: string) => ruleset.safeParse(parseJson(json)).data?.nftables ?? [];
 
 /** The chains that see IPv4. Output that was cut off has none. */
 export function parseNftables(json: string): Chain[] {
