@@ -1,8 +1,8 @@
 /** What the URNs of a preview stand for. Pure. */
 import { parseUrn } from "../../base/urn";
+import { COMPONENTS } from "../../contract/components";
 
 const OWN = "microvm:index:";
-const COMPONENTS = "pulumi-microvm:components:";
 
 const NATURAL = new Intl.Collator("en", { numeric: true });
 

@@ -5,29 +5,8 @@
 import { wholeSiteKeyOf } from "../../contract/changes/siteWords";
 import { parseUrn } from "../../base/urn";
 import { containsSecret, reveal } from "../../base/wire";
+import { siteOf } from "../../contract/components";
 import type { Checked, InputFault } from "../lifecycle/resource";
-
-const SITE = "pulumi-microvm:components:Site$";
-
-/** How the URNs of the resource's Site begin. Undefined outside a Site. */
-function siteOf(urn: string): string | undefined {
-  const at = urn.indexOf(SITE);
-  return at === -1 ? undefined : urn.slice(0, at + SITE.length);
-}
-
-/** The URN of a Hypervisor in the Site of this resource. */
-export function hypervisorBeside(urn: string, host: string): string | undefined {
-  const site = siteOf(urn);
-  return (
-    site && `${site}pulumi-microvm:components:HypervisorHost$microvm:index:Hypervisor::${host}`
-  );
-}
-
-/** The URN of the K0sCluster in the Site of this resource. */
-export function clusterBeside(urn: string): string | undefined {
-  const site = siteOf(urn);
-  return site && `${site}pulumi-microvm:components:Cluster$microvm:index:K0sCluster::cluster`;
-}
 
 /** The faults with their site keys, and without a property, which the engine would print. */
 export function inSiteWords(urn: string, { inputs, faults }: Checked): InputFault[] {

@@ -11,11 +11,11 @@ import { UNREAD_CAUSES } from "../../contract/notices";
 import { NotRead, ProviderError } from "../../base/errors";
 import type { ValueMap } from "../../base/wire";
 import { machineOf } from "../../clients/host/failures";
+import { clusterBeside, hypervisorBeside } from "../../contract/components";
 import type { HostPool } from "../lifecycle/pool";
 import type { BoundResource, Context, Found } from "../lifecycle/resource";
 import { isApiStopped } from "../lifecycle/stoppedApi";
 import type { RegisteredResources } from "./registeredResources";
-import { clusterBeside, hypervisorBeside } from "./siteResources";
 
 export class UnreadResources {
   private objects = new Set<string>();
