@@ -1,8 +1,7 @@
 /** The command line: its commands, options and help. */
 import { statSync } from "node:fs";
 import { resolve } from "node:path";
-import { InvalidArgumentError } from "commander";
-import type { Command } from "commander";
+import { Command, InvalidArgumentError, ParseOptionsResult } from "commander";
 import { nearestProject } from "../base/project";
 import { apply } from "./commands/apply";
 import type { ApplyFlags } from "./commands/apply";
@@ -28,7 +27,6 @@ import { validate } from "./commands/validate";
 import { CliError, EXIT } from "./errors";
 import { addHelp } from "./help";
 import type { InitFlags } from "./init/request";
-import { Program } from "./remoteCommand";
 import type { StackFlags } from "./state/state";
 import type { Terminal } from "./terminal";
 
@@ -316,4 +314,28 @@ function wholeNumber(text: string): number {
     throw new InvalidArgumentError("It must be a whole number of at least 1.");
   }
   return Number(text);
+}
+
+/**
+ * In `ssh kw1 ls -s`, the option belongs to `ls`. Commander's `passThroughOptions` cannot do this:
+ * it would reject the options of the program after a command, as in `status --stack prod`.
+ */
+class Program extends Command {
+  override parseOptions(words: string[]): ParseOptionsResult {
+    const start = this.startOfRemoteCommand(words);
+    if (start === undefined) return super.parseOptions(words);
+    return super.parseOptions([...words.slice(0, start), "--", ...words.slice(start)]);
+  }
+
+  /** The index of the third word that is no option, if the first is `ssh`. */
+  private startOfRemoteCommand(words: readonly string[]): number | undefined {
+    const withValue = this.options.filter((one) => one.required).flatMap((o) => [o.short, o.long]);
+    const operands: number[] = [];
+    for (let index = 0; index < words.length && words[index] !== "--"; index++) {
+      if (withValue.includes(words[index])) index++;
+      else if (words[index]?.startsWith("-") === false) operands.push(index);
+    }
+    const [command = 0, , start] = operands;
+    return words[command] === "ssh" ? start : undefined;
+  }
 }

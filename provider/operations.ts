@@ -13,7 +13,6 @@ import { HostPool } from "./lifecycle/pool";
 import type { BoundResource, Context } from "./lifecycle/resource";
 import { RESOURCES } from "./resources";
 import { BYTES_PER_MIB } from "./resources/volume/state";
-import { mayBeMember } from "./resources/microVm/leavingMember";
 import { CHECK, beforeSwitch } from "./resources/hypervisor/checks";
 import type { Finding, Requirements } from "./resources/hypervisor/checks";
 import { drainHost, undrainHost } from "./rollout/hostDrain";

@@ -9,9 +9,8 @@ import type { Claim, Issue, Path } from "./parse/issues";
 import { checkRequired } from "./parse/value";
 import type { Value } from "./parse/value";
 import type { SiteDraft } from "./resolve";
-import { checkMachines } from "./vm/machineRules";
 import type { VmDraft } from "./vm/resolve";
-import { checkGuest, checkVm } from "./vm/rules";
+import { checkGuest, checkMachines, checkVm } from "./vm/rules";
 
 /** Every issue that the schema cannot see, each once: a profile's issue is found in each VM. */
 export function checkRules(site: SiteDraft): Issue[] {

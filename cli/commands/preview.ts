@@ -1,6 +1,7 @@
 /** `pulumi-microvm preview`: runs a preview, and writes the report for a pull request. */
 import { appendFileSync, mkdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { outputOf } from "../../base/process";
 import { CliError, EXIT, messageOf } from "../errors";
 import type { ExitCode } from "../errors";
 import { writeComment } from "../forge/comments";
@@ -10,13 +11,13 @@ import { buildPreview } from "../preview/build";
 import type { Preview } from "../preview/build";
 import { planKey } from "../preview/planKey";
 import { runPreview } from "../preview/run";
-import { fullStackName } from "../preview/stackName";
 import { comment, wholeReport } from "../report/comment";
 import type { RunInfo } from "../report/comment";
 import { LONGEST_COMMENT } from "../report/cut";
 import { textSummary } from "../report/text";
 import type { StackFlags } from "../state/state";
 import type { Terminal } from "../terminal";
+import { projectName } from "../state/pulumi";
 
 export interface PreviewFlags extends StackFlags {
   /** Where comment.md, report.md and preview.json are written. */
@@ -139,5 +140,31 @@ async function publish(
   } catch (error) {
     if (error instanceof CliError) throw error;
     throw new CliError(`cannot comment on ${number}: ${messageOf(error)}`, EXIT.failed);
+  }
+}
+
+const TIMEOUT_MS = 30_000;
+
+/** `PROJECT/STACK`, for a preview that failed early. Empty without a project or a stack. */
+async function fullStackName(directory: string, stack: string | undefined): Promise<string> {
+  const project = knownProject(directory);
+  const name = stack?.split("/").pop() ?? (await selectedStack(directory));
+  return project === "" || name === "" ? "" : `${project}/${name}`;
+}
+
+function knownProject(directory: string): string {
+  try {
+    return projectName(directory);
+  } catch {
+    return "";
+  }
+}
+
+async function selectedStack(cwd: string): Promise<string> {
+  try {
+    const command = ["stack", "--show-name", "--non-interactive"];
+    return (await outputOf("pulumi", command, { cwd, timeoutMs: TIMEOUT_MS })).trim();
+  } catch {
+    return "";
   }
 }

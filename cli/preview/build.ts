@@ -1,20 +1,30 @@
 /** The model of a preview, from what the engine and the provider wrote. Pure. */
+import { z } from "zod";
 import { parseUrn } from "../../base/urn";
+import { nameOf } from "../../base/configSchema";
+import { parseJson } from "../../contract/json";
 import { plannedLosses } from "../loss/planned";
-import { newAddOns } from "./addOns";
 import { driftOf } from "./drift";
 import { parseEventLog } from "./events";
-import type { EventLog } from "./events";
-import { withForgottenHosts } from "./forgotten";
+import type { EventLog, Step } from "./events";
 import { planHash } from "./hash";
 import type { PlanHash } from "./hash";
 import { machinesOf } from "./machines";
-import type { PreviewModel, Problem } from "./model";
+import type { AddOn, PreviewModel, Problem } from "./model";
 import { parseNotices } from "./notices";
 import { parsePlanFile, withPlannedSecrets } from "./planFile";
-import { changesOf, countsOf, deletionsOf, isChange, keptVolumes, volumeChanges } from "./plan";
+import {
+  changesOf,
+  countsOf,
+  deletionsOf,
+  isChange,
+  isCreation,
+  keptVolumes,
+  textOf,
+  volumeChanges,
+} from "./plan";
 import { problemsOf, unreadOf, warningsOf } from "./problems";
-import { ValueReader } from "./values";
+import { ValueReader, at } from "./values";
 
 /** What a preview left behind. */
 export interface Recording {
@@ -92,4 +102,50 @@ function redacted(value: unknown, reader: ValueReader): unknown {
     ([name, item]) => [name, redacted<unknown>(item, reader)] as const,
   );
   return Object.fromEntries(entries);
+}
+
+/** The add-ons that a plan brings into the cluster. */
+function newAddOns(steps: readonly Step[]): AddOn[] {
+  return steps
+    .filter(isCreation)
+    .flatMap(addOnOf)
+    .sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+function addOnOf({ urn, after }: Step): AddOn[] {
+  const input = (path: string): string => textOf(at(after?.inputs, path));
+  const place = `in namespace ${input("namespace")}`;
+  switch (parseUrn(urn).type) {
+    case "microvm:index:Seed": {
+      const chart = input("chart.name") || input("chart.url") || input("chart.path");
+      const text = `chart ${chart} ${input("chart.version")} ${place}`;
+      return [{ name: input("releaseName"), text }];
+    }
+    case "microvm:index:FluxControllers":
+      return [{ name: "flux", text: `its controllers ${place}` }];
+    default:
+      return [];
+  }
+}
+
+/** The input `hosts` of the provider: `hostsJson` in components/site.ts. */
+const hostsSchema = z.record(
+  z.string(),
+  z.object({ forget: z.boolean().default(false), renamedFrom: z.string().optional() }),
+);
+type Hosts = z.infer<typeof hostsSchema>;
+
+/** Marks the steps on hosts with `forget: true`. A deletion there changes only the state. */
+function withForgottenHosts(log: EventLog): EventLog {
+  const hosts = Object.fromEntries(log.steps.flatMap((step) => Object.entries(hostsIn(step))));
+  const steps = log.steps.map((step) => {
+    const host = textOf((step.after ?? step.before)?.inputs["host"]);
+    return hosts[nameOf({ hosts }, host)]?.forget === true ? { ...step, isForgotten: true } : step;
+  });
+  return { ...log, steps };
+}
+
+function hostsIn({ urn, after }: Step): Hosts {
+  if (parseUrn(urn).type !== "pulumi:providers:microvm") return {};
+  return hostsSchema.safeParse(parseJson(textOf(after?.inputs["hosts"]))).data ?? {};
 }

@@ -8,10 +8,6 @@ import type { Loss } from "../loss/losses";
 import { shownColumns } from "../loss/table";
 import type { Terminal } from "../terminal";
 import { oneLine } from "./escape";
-import { MEMBER_COLUMNS, memberRows, membersOf } from "./members";
-import type { MemberStatus } from "./members";
-import { OWNERSHIP_COLUMNS, ownershipIn } from "./ownership";
-import type { Ownership } from "./ownership";
 
 export interface Status {
   version: 1;
@@ -237,4 +233,68 @@ function table(head: string[], rows: string[][]): string {
         .trimEnd(),
     )
     .join("\n");
+}
+
+/** Object -> pulumi, or a controller and its object. */
+type Ownership = Record<string, string>;
+
+/** Absent for a resource that sees no objects, or that could not be read. */
+const writers = z.record(z.string(), z.string()).catch({});
+
+/** Who changes what in the cluster, in a status. */
+function ownershipIn(resources: readonly ResourceStatus[]): Ownership {
+  const found = resources.flatMap(({ observed }) =>
+    Object.entries(writers.parse(observed?.["writers"])),
+  );
+  return Object.fromEntries(found.sort(([a], [b]) => (a < b ? -1 : 1)));
+}
+
+const OWNERSHIP_COLUMNS = ["OBJECT IN THE CLUSTER", "CHANGED BY"];
+
+interface MemberStatus {
+  name: string;
+  role: string;
+  /** ready, not ready, incomplete or cordoned; unknown if nobody could read it. */
+  state: string;
+  condition: ResourceStatus["condition"];
+  drifted: string[];
+  /** Why it could not be read, or why the API of a controller does not answer. */
+  reason: string;
+}
+
+const unavailableSchema = z.record(z.string(), z.string()).catch({});
+
+/** `clusters`: what was found of K0sCluster, which knows why a controller does not answer. */
+function membersOf(
+  nodes: readonly ResourceStatus[],
+  clusters: readonly ResourceStatus[],
+): MemberStatus[] {
+  const unavailable = unavailableSchema.parse(clusters[0]?.observed?.["unavailable"]);
+  return nodes
+    .map(({ resource: { inputs }, observed, condition, paths, reason }) => {
+      const name = text(inputs["name"]);
+      const why = reason === "" ? (unavailable[name] ?? "") : reason;
+      const state = text(observed?.["status"]) || "unknown";
+      return { name, role: text(inputs["role"]), state, condition, drifted: paths, reason: why };
+    })
+    .sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+const MEMBER_COLUMNS = ["MEMBER", "ROLE", "STATE", ""];
+
+/** Several members that cannot be read have one reason, which is shown once. */
+function memberRows(members: readonly MemberStatus[]): string[][] {
+  const shown = new Set<string>();
+  return members.map(({ name, role, state, condition, drifted, reason }) => {
+    const isNew = reason !== "" && !shown.has(reason);
+    shown.add(reason);
+    const notes = [
+      ...(condition === "ok" || condition === "drifted" ? [] : [condition]),
+      ...drifted
+        .filter((path) => path !== "status")
+        .map((path) => `drifted: ${siteKeyOf("K0sNode", path)}`),
+      ...(isNew ? [oneLine(reason)] : []),
+    ];
+    return [name, role, state, notes.join("; ")];
+  });
 }

@@ -16,10 +16,9 @@ import { importable, notAnId, requireMachine } from "../shared/fields";
 import { otherStacks, vmsOf } from "./hostRecords";
 import { isFormerName } from "../shared/renamed";
 import { memoryPeak } from "./capacity";
-import { refuseNewDevices } from "./devices";
 import { refuseHeldAddresses } from "./heldAddresses";
 import { explainForeignRemovals, explainStrayVolumes, refuseRemovals } from "./leaving";
-import { CHECK, beforeSwitch } from "./checks";
+import { CHECK, beforeSwitch, cardsOf } from "./checks";
 import {
   claim,
   claimDrift,
@@ -35,6 +34,7 @@ import { takenPorts } from "./otherJobs";
 import { checkedNetworks, restoreNetworks } from "./restoreNetworks";
 import { describeStack, withPresentImages } from "./reservations";
 import { refuseReplacedOfRemoved } from "../shared/replacedImages";
+import { refuseDevices } from "../shared/pciDevices";
 
 /** The input of the checks. `urn` distinguishes the claims of other stacks on a shared host. */
 interface CheckInputs extends Inputs {
@@ -278,3 +278,28 @@ export const hypervisor: Resource<Inputs, State> = {
     return { inputs: wanted, state: stateOf(facts, wanted, context, undefined) };
   },
 };
+
+/**
+ * Checks the PCI devices that the site newly gives to VMs against those of all other VMs. A device
+ * that a VM has already is checked before its start, and blocks no other VM.
+ */
+async function refuseNewDevices(
+  context: Context,
+  wanted: Inputs,
+  facts: HostFacts,
+  before: Inputs | undefined,
+): Promise<void> {
+  const { host, shared, wants, renamedVms } = wanted;
+  const had = new Map(before?.wants.map(({ name, pciDevices }) => [name, String(pciDevices)]));
+  const changed = wants
+    .filter(({ name, pciDevices }) => pciDevices && had.get(name) !== String(pciDevices))
+    .map((vm) => ({ ...vm, renamedFrom: renamedVms[vm.name] }));
+  if (changed.length === 0) return;
+  const theirs = (shared ? otherStacks(host, facts, context.urn) : []).flatMap(({ urn, vms }) =>
+    vms.map((vm) => ({ ...vm, name: `${vm.name} of ${describeStack(urn)}` })),
+  );
+  await refuseDevices(context, host, changed, {
+    nics: cardsOf(wanted),
+    users: [...wants, ...theirs],
+  });
+}

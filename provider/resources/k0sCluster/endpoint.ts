@@ -9,6 +9,7 @@ import { list } from "../../../contract/plural";
 import type { Context } from "../../lifecycle/resource";
 import { recordedMembers } from "../member/view";
 import type { Member } from "../member/view";
+import { refuseUsedAddress } from "../shared/lan";
 
 /** The IPv4 addresses of a DNS name. Empty if this machine cannot resolve it. */
 export type Resolve = (name: string) => Promise<string[]>;
@@ -107,4 +108,24 @@ function lossesOf({ pool }: Context, wanted: Inputs, before: Inputs): Loss[] {
 function describe(endpoint: string, lost: readonly Loss[]): string {
   const verb = isIP(endpoint) === 0 ? "resolves to" : "is";
   return `${verb} ${list(lost.map(({ name, fate }) => `the address of ${name}, which ${fate}`))}`;
+}
+
+/**
+ * A virtual IP that is new must be free in the LAN. `exists`: the cluster has been created. Without
+ * `before`, it may have the address already.
+ */
+export async function refuseUsedVirtualIp(
+  context: Context,
+  { virtualIp, addressCheck, members, caFingerprint }: Inputs,
+  before: Inputs | undefined,
+  exists: boolean,
+): Promise<void> {
+  if (virtualIp === undefined || [before?.virtualIp, before?.endpoint].includes(virtualIp)) return;
+  if (before === undefined && (exists || caFingerprint !== undefined)) return;
+  const host = Object.values(members).find(
+    (member) => isController(member.role) && context.pool.closed(member.host) === undefined,
+  )?.host;
+  if (host === undefined) return;
+  const question = { subject: "the cluster", key: "api.virtualIp", address: virtualIp, mac: "" };
+  await refuseUsedAddress(context, { host, ...question, mode: addressCheck });
 }

@@ -30,19 +30,19 @@ import {
 } from "../member/view";
 import type { ClusterView } from "../member/view";
 import { removeDead } from "./deadMembers";
-import { checkEndpoint } from "./endpoint";
+import { checkEndpoint, refuseUsedVirtualIp } from "./endpoint";
 import { checkLeaves } from "./leaves";
 import { foundCluster, resumeCluster, warnOfLostQuorum } from "./founding";
 import {
   refuseCluster,
-  refuseToLeave,
+  refuseLockedOut,
   refuseOldMembers,
   refuseOtherCas,
   refuseOwner,
+  refuseToLeave,
   refuseUnknownMembers,
 } from "./refusals";
 import { refuseNewIdentity } from "./newIdentity";
-import { refuseLockedOut } from "./lockedOut";
 import { removeCluster } from "./removal";
 import {
   backUpBeforeUpgrade,
@@ -50,7 +50,6 @@ import {
   warnWithoutBackup,
 } from "../member/upgradeBackup";
 import { describeRemoved, removedApis } from "./health";
-import { refuseUsedVirtualIp } from "./virtualIp";
 import { STARTS_AGAIN, isResumed } from "../member/data";
 
 /** Makes a new kubeconfig only if the recorded one is no longer usable. */

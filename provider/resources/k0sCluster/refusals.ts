@@ -6,7 +6,7 @@ import type { X509Certificate } from "node:crypto";
 import { isForgotten, refuseIfClosed } from "../../lifecycle/closedHosts";
 import { controllersOf, minorOf, namesOf, workersOf } from "../../../clients/k0s/members";
 import { GO_BACK, asSentence, wordsOf } from "../../rollout/planText";
-import { ProviderError, asError } from "../../../base/errors";
+import { ProviderError, asError, isTurnedAway } from "../../../base/errors";
 import { parseRecord } from "../../../base/record";
 import type { ClusterSettings } from "../../../base/record";
 import { refuseOthers, stackOwnership } from "../../../base/ownership";
@@ -413,4 +413,17 @@ function refuseOtherSettings(wanted: RecordedCluster, found: ClusterSettings): v
     "Set in the site: " +
       others.map(([key, setting]) => `cluster.${key}: ${String(found[setting])}`).join(", "),
   );
+}
+
+/**
+ * A controller that refuses the login is not down, so no plan may count it as down. Throws the
+ * error of the login if it hides whether etcd has its quorum.
+ */
+export function refuseLockedOut(view: ClusterView): void {
+  const errors = view.controllers.map(({ error }) => error).filter(isTurnedAway);
+  const [first] = errors;
+  if (first === undefined || apiReady(view) !== undefined) return;
+  if (errors.length * 2 < view.controllers.length) return;
+  const causes = new Set(errors.map(({ what }) => what));
+  throw new ProviderError(first.reason, [...causes].join("; "), first.remedy);
 }

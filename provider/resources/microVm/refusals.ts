@@ -5,7 +5,7 @@ import { ProviderError, messageOf } from "../../../base/errors";
 import type { HostFacts, VmFact } from "../../../clients/host/facts/hostFacts";
 import { ANSWER_SECONDS, requireForwarding } from "../../../clients/host/guest";
 import { ownNameOf, refuseOthers, stackOwnership } from "../../../base/ownership";
-import type { Context } from "../../lifecycle/resource";
+import type { Change, Context } from "../../lifecycle/resource";
 import { renameHint } from "../shared/renamed";
 import { refuseTarget } from "../vm/memory";
 import { refuseKeyChange } from "../vm/operatorKeys";
@@ -19,6 +19,9 @@ import { isStopped } from "../../../clients/host/facts/vmFacts";
 import { within } from "../../../base/wait";
 import { refuseDeclared, refuseLossOfImage, refuseWithoutShares } from "../vm/refusals";
 import { refuseTaken } from "../vm/beforeStart";
+import { refuseObstacles } from "../shared/obstacles";
+import type { Question } from "../shared/obstacles";
+import { requiredKey } from "../vm/guestKey";
 
 /** They end when the guest has answered. */
 const AWAITS_GUEST: readonly Effect[] = ["start", "restart", "live"];
@@ -157,4 +160,21 @@ async function runsK0s(context: Context, { host, name, address }: Inputs): Promi
       `Repair the access to the guest, or stop microvm@${name} on ${host}.`,
     );
   }
+}
+
+/** The refusals of microvm-apply.sh that a preview finds with a read of its own. */
+export async function foreseeVm(
+  context: Context,
+  { isNew, inputs: wanted, observed }: Change<Inputs, State>,
+): Promise<void> {
+  const { host, name } = wanted;
+  const facts = await context.pool.get(host).read(context);
+  const { effect } = decide(wanted, observed);
+  const kind = isNew && observed === undefined ? "new-vm" : "vm";
+  const present = nameOnHost(facts, wanted, context);
+  const questions: Question[] = [`${kind}:${present}`];
+  const key = requiredKey(wanted);
+  if (key !== undefined) questions.push(`host-key:${present}:${key}`);
+  if (effect === "start" || effect === "restart") questions.push(`start:${name}`);
+  await refuseObstacles(context, host, `VM ${name}`, questions);
 }

@@ -14,7 +14,6 @@ import type { Rendered } from "./render";
 import { chartOf, isHandedOver, stepFor, withFirstValues } from "./state";
 import type { Inputs, Observed, State, Step } from "./state";
 import { withStorageClass } from "./storageClass";
-import { versionsBetween } from "./upgradePath";
 import { LOST_VOLUME, nodeOfVolume, pinnedNode } from "./giteaVolume";
 
 export async function explainSeed(
@@ -166,4 +165,21 @@ function titleOf(step: Step, chart: string, { release }: Observed): string {
         ? `revision ${release.revision} failed; upgrade to ${chart}`
         : `upgrade of revision ${release?.revision} to ${chart}`;
   }
+}
+
+const CHARTS = ["rook-ceph", "rook-ceph-cluster"];
+/** Minor version of Rook -> its first patch that can be upgraded (Upgrade/rook-upgrade.md). */
+const LEAST_PATCH: Readonly<Record<number, number>> = { 19: 5 };
+
+/** The versions to install before `to`, in order, if the chart cannot upgrade in one step. */
+export function versionsBetween(from: { name: string; version: string }, to: string): string[] {
+  const [old, wanted] = [from.version, to].map((one) => /^1\.(\d+)\.(\d+)/.exec(plainVersion(one)));
+  if (!CHARTS.includes(from.name) || !old || !wanted) return [];
+  const [first, patch] = [Number(old[1]), Number(old[2])];
+  const versions: string[] = [];
+  for (let minor = first; minor < Number(wanted[1]); minor++) {
+    const least = LEAST_PATCH[minor] ?? 0;
+    if (minor > first || patch < least) versions.push(`v1.${minor}.${least}`);
+  }
+  return versions;
 }

@@ -13,11 +13,10 @@ import { importable, notAnId, requireMachine, splitId } from "../shared/fields";
 import { requireRecords } from "../shared/lostRecords";
 import { isFormerName, isSameMachine, pathUnder } from "../shared/renamed";
 import { growInGuest } from "./guest";
-import { foreseeVolume } from "./obstacles";
 import { onImages, parametersOf, removeVolume } from "./operation";
 import { BYTES_PER_MIB, formerVolume, keyOf, lastWipe, stateOf, volumesOf } from "./state";
 import type { Inputs, State } from "./state";
-import { isErased, refuse, vmOf } from "./refusals";
+import { foreseeVolume, isErased, refuse, vmOf } from "./refusals";
 import { renameFirst } from "../vm/rename";
 
 const NEVER = remedyOf("volumeFixed");

@@ -3,11 +3,11 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
 import { bind } from "../../../../provider/lifecycle/lifecycle";
-import { RecordedInputs } from "../../../../provider/lifecycle/recordedInputs";
 import { RESOURCES } from "../../../../provider/resources";
 import type { Resource } from "../../../../provider/lifecycle/resource";
 import { Secret, toMap } from "../../../../base/wire";
 import type { ValueMap } from "../../../../base/wire";
+import { RecordedInputs } from "../../../../provider/lifecycle/resourceValues";
 import { contextOf } from "../context";
 
 const inputs = z.object({

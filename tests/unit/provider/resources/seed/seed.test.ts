@@ -4,8 +4,7 @@ import { parseKubeObject } from "../../../../../clients/kube/objectClient";
 import { Helm } from "../../../../../clients/helm/helm";
 import { encodeRelease, releaseOf } from "../../../../../clients/helm/release";
 import { ProviderError } from "../../../../../base/errors";
-import { explainSeed } from "../../../../../provider/resources/seed/report";
-import { versionsBetween } from "../../../../../provider/resources/seed/upgradePath";
+import { explainSeed, versionsBetween } from "../../../../../provider/resources/seed/report";
 import { gatesOf } from "../../../../../provider/resources/seed/apply";
 import { workloadsOf } from "../../../../../provider/resources/seed/look";
 import {
