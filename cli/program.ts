@@ -1,7 +1,8 @@
 /** The command line: its commands, options and help. */
 import { statSync } from "node:fs";
 import { resolve } from "node:path";
-import { Command, InvalidArgumentError, ParseOptionsResult } from "commander";
+import { Command, InvalidArgumentError } from "commander";
+import type { ParseOptionsResult } from "commander";
 import { nearestProject } from "../base/project";
 import { apply } from "./commands/apply";
 import type { ApplyFlags } from "./commands/apply";

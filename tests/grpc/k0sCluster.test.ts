@@ -5,15 +5,10 @@
 import { makeRecord } from "../../base/ownership";
 import type { ValueMap } from "../../base/wire";
 import { identity } from "../unit/clients/kube/apiServer";
+import { base64 } from "../k0s/machines";
 import { configOf, storePath } from "./inputs";
 import { ProviderProcess, failure, urn } from "./providerProcess";
-import {
-  ADDRESSES,
-  base64,
-  cluster as ofAll,
-  memberOf,
-  recorded as running,
-} from "./scriptedCluster";
+import { ADDRESSES, cluster as ofAll, memberOf, recorded as running } from "./scriptedCluster";
 import { answerWell, healthyFacts, keyPair, startScriptedHost } from "./scriptedHost";
 import type { ScriptedHost } from "./scriptedHost";
 import { guestFacts, vmFacts } from "./vmFacts";

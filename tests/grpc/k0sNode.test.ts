@@ -103,7 +103,7 @@ test.each<[string, ValueMap]>([
 });
 
 test("the update of the cluster removes a dead member that has left the site", async () => {
-  scripted.ready = "False";
+  scripted.machines.vm("kw1").isBroken = true;
   const left = CONTROLLERS.map((name) => [name, memberOf(name)] as const);
   const news = { ...cluster, members: Object.fromEntries(left) };
   const update = () =>
@@ -166,7 +166,7 @@ describe("the preview of an upgrade", () => {
   });
 
   test("refuses it while the node of a worker lags behind its recorded version", async () => {
-    scripted.versions.k0s = "v1.37.3+k0s.2";
+    scripted.k0sVersion = "1.37.3+k0s.2";
     const failed = await failure(previewTo("1.38.3+k0s.2", "1.37.3+k0s.2"));
     expect(failed.message).toMatch(/kw1 would skip a minor version, from k0s 1\.36\.3\S* to 1\.38/);
   });
@@ -199,10 +199,16 @@ test.each([
   ["k0s had started", "k0s" as const],
   ["the kubelets had restarted", "kubelets" as const],
 ])("a restore that was interrupted before %s is drift, and is ended", async (_, left) => {
-  scripted.unrestored = left;
+  const stopped = left === "k0s" ? "a backup is restored on kc1" : undefined;
+  Object.assign(scripted.machines.disk("kc1"), { isRestored: true, stopped });
   if (left === "k0s") host.tunnels.delete(`${ADDRESSES.kc1}:6443`);
   const { properties } = await provider.read("K0sCluster", "production", cluster, recorded);
-  expect(properties["unavailable"]).toEqual({ kc1: "its restore was interrupted" });
+  const unavailable = {
+    kc1: "its restore was interrupted",
+    // One of two controllers has no quorum.
+    ...(left === "k0s" && { kc2: "k0s is active on kc2, and its API does not answer" }),
+  };
+  expect(properties["unavailable"]).toEqual(unavailable);
   const diff = await provider.diff("K0sCluster", properties, cluster, cluster);
   expect(Object.keys(diff.changes)).toEqual(["unavailable.kc1"]);
   await expect(
@@ -213,7 +219,7 @@ test.each([
 });
 
 test("a node that is not Ready is drift", async () => {
-  scripted.ready = "False";
+  scripted.machines.vm("kw1").isBroken = true;
   const { properties } = await readNode("kw1");
   expect(properties["status"]).toBe("not ready");
   const diff = await provider.diff("K0sNode", properties, inputsOf("kw1"), inputsOf("kw1"));
@@ -221,7 +227,7 @@ test("a node that is not Ready is drift", async () => {
 });
 
 test("without an identity a read and a preview make none, and the state stays", async () => {
-  scripted.hasIdentity = false;
+  for (const name of CONTROLLERS) scripted.machines.disk(name).lacksIdentity = true;
   const failed = await failure(readNode("kw1"));
   expect(failed.message).toContain("kc1: it has no identity of the provider");
   expect(failed.message).toContain("Run up: the update of K0sCluster makes an identity.");
@@ -245,7 +251,9 @@ test("an API that does not answer leaves the recorded state", async () => {
 test("a refresh does not log in to VMs that do not run, and an up tries it", async () => {
   const stopped = (line: string): string =>
     line.replace(/^(active\tmicrovm@.+\t)active$/, "$1inactive");
-  host.facts = host.facts.map(stopped);
+  const { onExec } = host;
+  host.onExec = (exec) =>
+    onExec({ ...exec, answer: (lines, code) => exec.answer(lines.map(stopped), code) });
   const failed = await failure(readNode("kw1"));
   expect(failed.message).toContain("kc1 (198.18.0.21): its VM does not run on hv1");
   expect(logins()).toEqual([0, 0, 0]);
@@ -302,12 +310,13 @@ describe("the VM of a member", () => {
   });
 
   test("of a controller changes while no API answers: that may bring it back", async () => {
-    scripted.isApiUp = false;
+    scripted.machines.vm("kc1").isBroken = true;
     const away = servers.map(({ address, port }) => [`${address}:6443`, port] as const);
     for (const [address] of away) host.tunnels.delete(address);
     const { onExec } = host;
     host.onExec = (exec) => {
       if (exec.operation !== undefined) {
+        scripted.machines.vm("kc1").isBroken = false;
         for (const [address, port] of away) host.tunnels.set(address, port);
       }
       onExec(exec);

@@ -17,8 +17,8 @@ import { checkConfig } from "../../../provider/protocol/configuration";
 import { Stack, checked, resource } from "../../scripts/stack";
 import type { Program } from "../../scripts/stack";
 import type { Operator } from "../follow";
-import { Machines } from "./machines";
-import { register } from "./site";
+import { Machines, parametersIn } from "../../k0s/machines";
+import { STORE, register } from "./site";
 import type { Registered, Site } from "./site";
 
 const ofGuest = z.object({ parameters: z.object({ guest_address: z.string().optional() }) });
@@ -29,10 +29,7 @@ function connect(machines: Machines): void {
   jest.spyOn(Transport.prototype, "run").mockImplementation(function (this: Transport, run, doing) {
     const [, verb, script = ""] =
       /^(reading|running|transferring data) \(?([\w-]+)/.exec(doing) ?? [];
-    const payload = run.payload?.slice(run.payload.lastIndexOf("\n}\n")) ?? "";
-    const sent = [...payload.matchAll(/^(\w+)=(.*)$/gm)].map(([, key = "", text]) => [key, text]);
-    const parameters = { ...run.parameters };
-    for (const [key = "", text = ""] of sent) parameters[key] = text;
+    const parameters = { ...run.parameters, ...parametersIn(run.payload ?? "") };
     return later(() => {
       machines.requireReachable(this.name, ofGuest.parse(this).parameters.guest_address);
       return machines.answer(this.name, script, parameters, verb === "reading");
@@ -185,7 +182,7 @@ class ClusterStack extends Stack {
 }
 
 export class ClusterOperator implements Operator<Site> {
-  readonly machines = new Machines();
+  readonly machines = new Machines((runner) => STORE.get(runner));
   /** The configuration of the provider: in this pass, and in the state. */
   private config: { now: ValueMap; recorded?: ValueMap | undefined } = { now: {} };
   readonly stack = new ClusterStack("test", () => this.config.now);

@@ -14,7 +14,11 @@ import { MACHINE_ID } from "../../grpc/scriptedHost";
 import type { Program } from "../../scripts/stack";
 import { parseSite } from "../../siteFiles";
 import { registerSite } from "../../unit/components/registrations";
-import { HOST_KEY, STORE } from "./machines";
+import { HOST_KEY } from "../../k0s/machines";
+import type { System } from "../../k0s/machines";
+
+/** Runner -> its system. */
+export const STORE = new Map<string, System>();
 
 /**
  * Path of a key -> its value. Undefined removes the key. Two paths are no keys. `flakeK0s`: the

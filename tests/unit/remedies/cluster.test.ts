@@ -3,7 +3,7 @@ import { backUp } from "../../../provider/backup/backups";
 import { messageOf } from "../../../base/errors";
 import { fingerprint } from "../../grpc/scriptedCluster";
 import { ONE, RECIPIENT, THREE, each, operatorOf } from "../../remedies/cluster/common";
-import { BALANCER } from "../../remedies/cluster/machines";
+import { BALANCER } from "../../k0s/machines";
 import { ClusterOperator } from "../../remedies/cluster/operator";
 import { ipOf, members } from "../../remedies/cluster/site";
 import type { Site } from "../../remedies/cluster/site";

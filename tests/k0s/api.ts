@@ -1,15 +1,17 @@
 /** The API and the etcd of the cluster that machines.ts models. */
 import { z } from "zod";
-import { isController, isWorker } from "../../../contract/names";
-import { ProviderError } from "../../../base/errors";
-import { quorumSize } from "../../../clients/k0s/members";
-import type { ApiRequest } from "../../../clients/kube/connection";
+import { isController, isWorker } from "../../contract/names";
+import { ProviderError } from "../../base/errors";
+import { quorumSize } from "../../clients/k0s/members";
+import type { ApiRequest } from "../../clients/kube/connection";
 import type { System } from "./machines";
 
 interface Guests {
   system(name: string): System | undefined;
   running(): Required<System>[];
 }
+
+type Request = Pick<ApiRequest, "path" | "body"> & { method: string };
 
 const object = z.record(z.string(), z.unknown());
 
@@ -73,7 +75,7 @@ export class Api {
   }
 
   /** The body of the answer. */
-  answer(address: string, { method, path, body }: ApiRequest): unknown {
+  answer(address: string, { method, path, body }: Request): unknown {
     if (!this.answersAt(address)) throw new ProviderError("unreachable", "connection refused");
     const [, kind, name = ""] = /\/(nodes|etcdmembers|leases)(?:\/([^/?]+))?/.exec(path) ?? [];
     if (kind === "leases") return { metadata: { name }, spec: { renewTime: `${this.count++}` } };

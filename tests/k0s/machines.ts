@@ -1,18 +1,18 @@
 /**
  * Hypervisors, guests with k0s, and their API, as a model in memory. It answers the probes and
- * operations of the real clients. Each effect is immediate, and no script runs.
+ * operations of the real clients. Each effect is immediate, and no script runs. The tests of
+ * remedies call it in process, and grpc/scriptedCluster.ts serves it over SSH and HTTPS.
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { isController } from "../../../contract/names";
-import type { K0sRole } from "../../../contract/names";
-import { ProviderError } from "../../../base/errors";
-import { dummyToken } from "../../../clients/k0s/joinToken";
-import { checkout } from "../../../lab/paths";
-import { base64 } from "../../grpc/scriptedCluster";
-import { healthyFacts } from "../../grpc/scriptedHost";
-import { CLAIM, guestFacts } from "../../grpc/vmFacts";
-import { identity } from "../../unit/clients/kube/apiServer";
+import { isController } from "../../contract/names";
+import type { K0sRole } from "../../contract/names";
+import { ProviderError } from "../../base/errors";
+import { dummyToken } from "../../clients/k0s/joinToken";
+import { checkout } from "../../lab/paths";
+import { healthyFacts } from "../grpc/scriptedHost";
+import { CLAIM, guestFacts } from "../grpc/vmFacts";
+import { identity } from "../unit/clients/kube/apiServer";
 import { Api } from "./api";
 
 /** What the flake has built into the system of a VM. */
@@ -33,6 +33,10 @@ interface Disk {
   record?: string | undefined;
   taints?: string;
   labels?: string;
+  /** The certificate of the provider is gone. */
+  lacksIdentity?: boolean;
+  /** A restore has not ended. */
+  isRestored?: boolean;
 }
 
 export interface Vm {
@@ -42,6 +46,9 @@ export interface Vm {
   booted?: string | undefined;
   record?: string | undefined;
   autostart: boolean;
+  phase?: "switching" | "ready";
+  /** Of a guest with a real SSH server. Only its start waits for a confirmation. */
+  hostKey?: string;
   /** It runs the system that somebody else has installed. */
   isForeign?: boolean;
   /** k0s does not come up. */
@@ -50,6 +57,14 @@ export interface Vm {
 
 type Parameters = Record<string, string | undefined>;
 
+/** The parameters that follow the last script of a text. */
+export function parametersIn(sent: string): Parameters {
+  const lines = sent.slice(sent.lastIndexOf("\n}\n")).matchAll(/^(\w+)=(.*)$/gm);
+  return Object.fromEntries([...lines].map(([, key = "", text]) => [key, text]));
+}
+
+export const base64 = (text: string): string => Buffer.from(text).toString("base64");
+
 export const HOST_KEY =
   "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIK1BP2FxcZgl/MDbgbNVrmHOgZKU28m9OepzjxrxIP6q";
 /** The only name outside the controllers for which the fixtures have a certificate. */
@@ -57,9 +72,6 @@ export const BALANCER = "198.18.0.99";
 const certificate = (name: string): string =>
   base64(readFileSync(join(checkout, "tests/fixtures/api", `${name}.crt`), "utf8"));
 const [OWN, WITH_BALANCER] = [certificate("server"), certificate("elsewhere")];
-
-/** Runner -> its system. */
-export const STORE = new Map<string, System>();
 
 export class Machines {
   readonly vms = new Map<string, Vm>();
@@ -74,6 +86,8 @@ export class Machines {
   readonly alarms = new Set<string>();
   private readonly disks = new Map<string, Disk>();
   private readonly founders = new Map<string, string>();
+
+  constructor(private readonly systemOf: (runner: string, vm: string) => System | undefined) {}
 
   vm(name: string): Vm {
     const vm = this.vms.get(name);
@@ -102,7 +116,8 @@ export class Machines {
   /** Undefined if the VM does not run. */
   system(name: string): System | undefined {
     const vm = this.vms.get(name);
-    return vm === undefined || this.silent.has(vm.host) ? undefined : STORE.get(vm.booted ?? "");
+    if (vm?.booted === undefined || this.silent.has(vm.host)) return undefined;
+    return this.systemOf(vm.booted, name);
   }
 
   /** The systems in which k0s runs. */
@@ -140,6 +155,7 @@ export class Machines {
     switch (script) {
       case "k0s-identity-read":
         if (!this.disk(name).hasData) return [];
+        if (this.disk(name).lacksIdentity === true) return ["data\tyes"];
         return ["data\tyes", ...pems.map(([field, text]) => `${field}\t${base64(text)}`)];
       case "k0s-status":
         return [`status\t${base64(JSON.stringify({ ClusterConfig: { spec: { network } } }))}`];
@@ -161,10 +177,12 @@ export class Machines {
     if (script === "cluster-claim") this.founders.set(host, record);
     if (script === "cluster-release") this.founders.delete(host);
     if (script === "microvm-remove") this.vms.delete(name);
+    if (script === "microvm-settle") this.vm(name).phase = "ready";
     if (script !== "microvm-apply") return;
     const vm = { ...this.vms.get(name), host, runner, record, autostart: running === "yes" };
     const starts = vm.autostart && (vm.booted === undefined || update === "restart");
     if (!vm.autostart) vm.booted = undefined;
+    if (starts && vm.hostKey !== undefined) vm.phase = "switching";
     if (starts) Object.assign(vm, { booted: runner, isForeign: false });
     this.vms.set(name, vm);
     if (starts) this.api.register(name);
@@ -192,8 +210,9 @@ export class Machines {
     if (script === "k0s-restore") {
       this.api.etcd.clear();
       this.api.admit(name);
-      disk.hasData = true;
+      Object.assign(disk, { hasData: true, isRestored: true });
     }
+    if (script === "k0s-restore-end") disk.isRestored = false;
     if (script === "k0s-join-end") disk.token = "dummy";
     if (script === "k0s-taints") Object.assign(disk, { taints, labels });
     if (script === "k0s-leave") this.api.removePeer(address);
@@ -207,7 +226,7 @@ export class Machines {
       ...healthyFacts().slice(0, -1),
       CLAIM,
       ...(founder === undefined ? [] : [`record\tclusters\tproduction\t${founder}`]),
-      ...own.flatMap(([name, vm]) => linesOf(name, vm)),
+      ...own.flatMap(([name, vm]) => this.linesOf(name, vm)),
       "probed",
     ];
   }
@@ -216,6 +235,7 @@ export class Machines {
     const { toplevel: system = "", k0s, address } = this.system(name) ?? {};
     if (k0s === undefined) return guestFacts({ name, system });
     const { hasData, token, stopped, stoppedVersion, record, taints, labels } = this.disk(name);
+    const { lacksIdentity = false, isRestored = false } = this.disk(name);
     const isActive = hasData && stopped === undefined;
     const answers = this.api.answersAt(address);
     const facts = {
@@ -227,7 +247,10 @@ export class Machines {
       ...(stopped !== undefined && { "stopped-version": stoppedVersion }),
       ...(hasData && { ca: base64(identity.ca) }),
       ...(isActive && { version: `v${k0s.version}` }),
-      ...(hasData && isController(k0s.role) && { identity: base64(identity.cert) }),
+      ...(hasData &&
+        isController(k0s.role) &&
+        !lacksIdentity && { identity: base64(identity.cert) }),
+      ...(isRestored && { restored: "yes" }),
       ...(answers && {
         api: "yes",
         alarms: JSON.stringify({ alarms: [...this.alarms].map((alarm) => ({ alarm })) }),
@@ -240,25 +263,26 @@ export class Machines {
     );
     return guestFacts({ name, system, k0s: Object.fromEntries(known) });
   }
-}
 
-function linesOf(name: string, { runner, booted, record, autostart, isForeign }: Vm): string[] {
-  const unit = `microvm@${name}.service`;
-  const system = STORE.get(booted ?? "");
-  const ofRunning = ({ toplevel, hardware, address, hostName }: System): string[] => [
-    `link\t${name}/booted\t${booted ?? ""}`,
-    `guest-system\t${name}\t2\t${toplevel}`,
-    `guest\t${name}\t${toplevel}\t${address}\t${hostName}`,
-    ...(isForeign === true ? [] : [`hardware\t${name}\t${booted ?? ""}\t${hardware}`]),
-  ];
-  return [
-    `link\t${name}/current\t${runner}`,
-    `link\t${name}/toplevel\t${STORE.get(runner)?.toplevel ?? ""}`,
-    `active\t${unit}\t${system === undefined ? "inactive" : "active"}`,
-    `started\t${unit}\t1`,
-    `hostkey\t${name}\t${HOST_KEY}`,
-    ...(system === undefined ? [] : ofRunning(system)),
-    ...(autostart ? [`autostart\t${name}`] : []),
-    ...(record === undefined ? [] : [`record\tvms\t${name}\t${record}ready"}`]),
-  ];
+  private linesOf(name: string, vm: Vm): string[] {
+    const { runner, booted, record, autostart, isForeign, phase = "ready" } = vm;
+    const unit = `microvm@${name}.service`;
+    const system = this.system(name);
+    const ofRunning = ({ toplevel, hardware, address, hostName }: System): string[] => [
+      `link\t${name}/booted\t${booted ?? ""}`,
+      `guest-system\t${name}\t2\t${toplevel}`,
+      `guest\t${name}\t${toplevel}\t${address}\t${hostName}`,
+      ...(isForeign || !hardware ? [] : [`hardware\t${name}\t${booted ?? ""}\t${hardware}`]),
+    ];
+    return [
+      `link\t${name}/current\t${runner}`,
+      `link\t${name}/toplevel\t${this.systemOf(runner, name)?.toplevel ?? ""}`,
+      `active\t${unit}\t${system === undefined ? "inactive" : "active"}`,
+      `started\t${unit}\t1`,
+      `hostkey\t${name}\t${vm.hostKey ?? HOST_KEY}`,
+      ...(system === undefined ? [] : ofRunning(system)),
+      ...(autostart ? [`autostart\t${name}`] : []),
+      ...(record === undefined ? [] : [`record\tvms\t${name}\t${record}${phase}"}`]),
+    ];
+  }
 }
