@@ -5,8 +5,8 @@ import { isIP } from "node:net";
 import type { X509Certificate } from "node:crypto";
 import { isForgotten, refuseIfClosed } from "../../lifecycle/closedHosts";
 import { controllersOf, minorOf, namesOf, workersOf } from "../../../clients/k0s/members";
-import { GO_BACK, asSentence, list, wordsOf } from "../../rollout/planText";
-import { ProviderError, asError } from "../../../base/errors";
+import { GO_BACK, asSentence, wordsOf } from "../../rollout/planText";
+import { ProviderError, asError, isTurnedAway } from "../../../base/errors";
 import { parseRecord } from "../../../base/record";
 import type { ClusterSettings } from "../../../base/record";
 import { refuseOthers, stackOwnership } from "../../../base/ownership";
@@ -28,6 +28,8 @@ import { refuseImportedLeave, refuseUntimedUpgrade } from "../k0sNode/refusals";
 import type { RecordedCluster } from "../../../clients/k0s/k0sGuest";
 import { foreignData } from "../member/data";
 import type { Inputs, State } from "../../../contract/resources/k0sCluster";
+import { list } from "../../../contract/plural";
+import { parseJson } from "../../../contract/json";
 
 const LAGGING: ReadonlySet<string> = new Set(["skew", "controllers-older"]);
 
@@ -371,11 +373,7 @@ const SETTINGS = [
 
 /** The parsers' errors can quote the status, which is secret. So they are dropped. */
 function networkOf(status: string) {
-  try {
-    return statusSchema.parse(JSON.parse(status)).ClusterConfig.spec.network;
-  } catch {
-    return undefined;
-  }
+  return statusSchema.safeParse(parseJson(status)).data?.ClusterConfig.spec.network;
 }
 
 /** `status`: the JSON of `k0s status` on a controller. */
@@ -415,4 +413,17 @@ function refuseOtherSettings(wanted: RecordedCluster, found: ClusterSettings): v
     "Set in the site: " +
       others.map(([key, setting]) => `cluster.${key}: ${String(found[setting])}`).join(", "),
   );
+}
+
+/**
+ * A controller that refuses the login is not down, so no plan may count it as down. Throws the
+ * error of the login if it hides whether etcd has its quorum.
+ */
+export function refuseLockedOut(view: ClusterView): void {
+  const errors = view.controllers.map(({ error }) => error).filter(isTurnedAway);
+  const [first] = errors;
+  if (first === undefined || apiReady(view) !== undefined) return;
+  if (errors.length * 2 < view.controllers.length) return;
+  const causes = new Set(errors.map(({ what }) => what));
+  throw new ProviderError(first.reason, [...causes].join("; "), first.remedy);
 }
