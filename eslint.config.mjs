@@ -18,11 +18,13 @@ const boundary = (files, forbidden, ignores = []) => ({
 });
 /** The program imports Pulumi's SDK through components/sdk/pulumi.ts, which loads only a part. */
 const WHOLE_SDK = "^@pulumi/pulumi$";
+/** The CLI reaches the provider through provider/operations.ts. */
+const INTERNALS = "^(\\.\\./)+provider/(?!operations$)";
 const up = (...names) => `^(\\.\\.?/)+(${names.join("|")})(/|$)`;
 
 /** The provider's folders. Each line imports only from itself and from the lines below it. */
 const LAYERS = [
-  ["main", "plugin"],
+  ["main", "plugin", "operations"],
   ["protocol"],
   ["resources"],
   ["lifecycle"],
@@ -97,7 +99,7 @@ export default tseslint.config(
   ...RESOURCES.map(resource),
   ...CLIENTS.flat().map(client),
   boundary(["base/**/*.ts"], up(...OUTSIDE, "provider", "clients")),
-  boundary(["cli/**/*.ts"], `${up("lab", "bench", "tests", "index")}|${WHOLE_SDK}`),
+  boundary(["cli/**/*.ts"], `${up("lab", "bench", "tests", "index")}|${WHOLE_SDK}|${INTERNALS}`),
   boundary(
     ["contract/**/*.ts"],
     `^(?!\\.|zod$)|${up("site", "components", "provider", "cli", "lab")}`,

@@ -17,6 +17,7 @@ import type { HypervisorHost } from "./hypervisorHost";
 import { aliasesOf } from "./sdk/options";
 import { vmInputs } from "./vmInputs";
 import { requireEntry } from "../evaluation/evaluate";
+import { COMPONENTS } from "../contract/components";
 
 /**
  * The stack output `cluster`. If the cluster has failed in this run, it contains only the values of
@@ -44,7 +45,7 @@ export class Cluster extends pulumi.ComponentResource {
   readonly nodes: ReadonlyMap<string, K0sNode>;
 
   constructor(args: ClusterArgs, opts?: pulumi.ComponentResourceOptions) {
-    super("pulumi-microvm:components:Cluster", CLUSTER, {}, opts);
+    super(`${COMPONENTS}Cluster`, CLUSTER, {}, opts);
     const { name, endpoint } = args.cluster;
     const cluster = this.cluster(args);
     this.resource = cluster;

@@ -12,6 +12,7 @@ import { aliasesOf } from "./sdk/options";
 import { dependencyOn, ifRegistered, refuseInlineProgram } from "./sdk/registration";
 import { Hypervisor, HypervisorReboot, NixosSystem } from "./resources";
 import { forEachCheck } from "../contract/names";
+import { COMPONENTS } from "../contract/components";
 
 export interface HypervisorHostArgs {
   hypervisor: HypervisorModel;
@@ -57,7 +58,7 @@ export class HypervisorHost extends pulumi.ComponentResource {
     refuseInlineProgram();
     const { hypervisor } = args;
     const aliases = aliasesOf(hypervisor.renamedFrom);
-    const type = "pulumi-microvm:components:HypervisorHost";
+    const type = `${COMPONENTS}HypervisorHost`;
     super(type, name, {}, pulumi.mergeOptions(opts, aliases));
     const system =
       args.system && hypervisor.system && this.system(args, args.system, hypervisor.system);

@@ -5,6 +5,7 @@
 import { volumeId } from "../contract/names";
 import * as pulumi from "./sdk/pulumi";
 import type { VolumeModel } from "../site/model";
+import { COMPONENTS } from "../contract/components";
 import type { HypervisorHost } from "./hypervisorHost";
 import { aliasesOf, importOptions, protection, timeouts } from "./sdk/options";
 import { dependencyOn, ifRegistered } from "./sdk/registration";
@@ -56,7 +57,7 @@ export class MicroVm extends pulumi.ComponentResource {
     opts?: pulumi.ComponentResourceOptions,
   ) {
     const aliases = aliasesOf(args.vm.renamedFrom);
-    const type = "pulumi-microvm:components:MicroVm";
+    const type = `${COMPONENTS}MicroVm`;
     super(type, name, {}, pulumi.mergeOptions(opts, aliases));
     this.closure = this.makeClosure();
     if (args.vm.renamedFrom === undefined)

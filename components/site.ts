@@ -6,6 +6,7 @@ import * as pulumi from "./sdk/pulumi";
 import type { HypervisorModel, SiteModel, VmModel } from "../site/model";
 import { requireEntry } from "../evaluation/evaluate";
 import type { FlakeOutput } from "../evaluation/evaluate";
+import { COMPONENTS } from "../contract/components";
 import { Cluster, clusterJson } from "./cluster";
 import type { ClusterOutput } from "./cluster";
 import type { K0sNode, ProviderArgs } from "./resources";
@@ -51,7 +52,7 @@ export class Site extends pulumi.ComponentResource {
 
   constructor(name: string, args: SiteArgs, opts?: pulumi.ComponentResourceOptions) {
     requireGitOps(args);
-    super("pulumi-microvm:components:Site", name, {}, opts);
+    super(`${COMPONENTS}Site`, name, {}, opts);
     // The option `providers`, or a parent, may provide one.
     const given = this.getProvider("microvm:index:Hypervisor");
     const microvm = given ?? new Provider(name, providerArgs(args), { parent: this });

@@ -111,3 +111,7 @@ export const PCI_ADDRESS = /^[0-9a-f]{4,8}:[0-9a-f]{2}:[01][0-9a-f]\.[0-7]$/;
 
 /** The port of the API, on each controller and at the endpoint. */
 export const API_PORT = 6443;
+
+/** A VM that the site takes over as a member of a running cluster. */
+export const isImportedMember = (vm: { import: boolean; role?: K0sRole | undefined }): boolean =>
+  vm.import && vm.role !== undefined;

@@ -17,6 +17,7 @@ import {
 } from "../../gitops/tree/json";
 import type { JsonMap } from "../../gitops/tree/json";
 import { rookValues } from "../../gitops/releases/k0sValues";
+import { COMPONENTS } from "../../contract/components";
 
 /** A seed of the site, with the releases that the program has read. */
 export interface SeedSpec {
@@ -55,7 +56,7 @@ export class AddOn extends pulumi.ComponentResource {
   constructor(type: string, args: AddOnArgs, opts?: pulumi.ComponentResourceOptions) {
     const { cluster, seed, gate, defaults = () => ({}), first, owner = "flux", after } = args;
     const { withoutHooks, defaultIsCeph } = args;
-    super(`pulumi-microvm:components:${type}`, seed.name, {}, opts);
+    super(`${COMPONENTS}${type}`, seed.name, {}, opts);
     seed.releases.forEach(({ release, isSecret }, index) => {
       const isLast = index === seed.releases.length - 1;
       const values = installedValues(release, defaults(release));

@@ -25,6 +25,7 @@ import {
   SETTINGS,
   rootKustomization,
 } from "../../gitops/tree/pulumiObjects";
+import { COMPONENTS } from "../../contract/components";
 
 const NAME = "flux";
 
@@ -66,7 +67,7 @@ export class Flux extends pulumi.ComponentResource {
   readonly writing: readonly Writing[];
 
   constructor(args: FluxArgs, opts?: pulumi.ComponentResourceOptions) {
-    super("pulumi-microvm:components:Flux", NAME, {}, opts);
+    super(`${COMPONENTS}Flux`, NAME, {}, opts);
     const { manifests, settings, secrets, ageKey, source, path, push, kubernetes, after } = args;
     const { caFingerprint, digest = digestOf(manifests), bootstrap } = args;
     const sync = bootstrap?.sync;

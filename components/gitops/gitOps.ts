@@ -19,6 +19,7 @@ import { Flux } from "./flux";
 import { kubernetesProvider } from "./kubernetes";
 import type { SiteRepository } from "../../gitops/repository";
 import { at, sortedJson } from "../../gitops/tree/json";
+import { COMPONENTS } from "../../contract/components";
 
 const NAME = "gitops";
 
@@ -97,7 +98,7 @@ export class GitOps extends pulumi.ComponentResource {
     private readonly args: GitOpsArgs,
     opts?: pulumi.ComponentResourceOptions,
   ) {
-    super("pulumi-microvm:components:GitOps", NAME, {}, opts);
+    super(`${COMPONENTS}GitOps`, NAME, {}, opts);
     const { cluster, resource, after } = args;
     this.seeds = new Map(args.seeds.map((seed) => [seed.name, seed]));
     const parent = { parent: this };

@@ -8,6 +8,7 @@ import { kubernetesObject, secretData } from "./kubernetes";
 import type { Writing } from "./resources";
 import { GITEA_ADMIN as ADMIN } from "../../gitops/tree/pulumiObjects";
 import { at, isMap } from "../../gitops/tree/json";
+import { COMPONENTS } from "../../contract/components";
 import { AddOn, textIn } from "./addOns";
 import type { AddOnArgs, Values } from "./addOns";
 
@@ -35,7 +36,7 @@ export class Gitea extends pulumi.ComponentResource {
   readonly service: { namespace: string; name: string; port: number; node: string };
 
   constructor(args: GiteaArgs, opts?: pulumi.ComponentResourceOptions) {
-    super("pulumi-microvm:components:Gitea", "gitea-server", {}, opts);
+    super(`${COMPONENTS}Gitea`, "gitea-server", {}, opts);
     const { cluster, seed, after, node, storageClass, password, api, kubernetes } = args;
     const release = releaseOf(args);
     const { namespace, releaseName } = release;

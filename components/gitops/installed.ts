@@ -1,6 +1,7 @@
 /** What the last run of the stack has found in the cluster. */
 import { z } from "zod";
 import type { SiteModel } from "../../site/model";
+import { isImportedMember } from "../../contract/names";
 import { lastState } from "../sdk/lastState";
 import * as pulumi from "../sdk/pulumi";
 
@@ -20,7 +21,7 @@ export const isInstalled = async (release: string): Promise<boolean> =>
 
 /** Only the cluster itself knows whether an imported one has Flux. */
 export const isImported = ({ vms, cluster }: Machines): boolean =>
-  cluster?.caFingerprint !== undefined || vms.some((vm) => vm.import && vm.role !== undefined);
+  cluster?.caFingerprint !== undefined || vms.some(isImportedMember);
 
 /** For Flux's manifests without an object. They do no harm once Flux runs. */
 export async function refuseUnlessFluxRuns(site: Machines, fault: string): Promise<void> {

@@ -1,6 +1,7 @@
 /** Whether the Ceph of a release can work on the VMs of the site. Pure. */
 import { chartName } from "../../../contract/gitops";
 import type { SeedChart } from "../../../contract/gitops";
+import { isImportedMember } from "../../../contract/names";
 import { isTrueAt, listAt, merged } from "../../tree/json";
 import type { JsonMap } from "../../tree/json";
 import { SPEC } from "../cephDisks";
@@ -52,6 +53,6 @@ export function cephMisfits(
     ...ofPools,
   ];
   // An imported cluster may have labels, nodes and OSDs that the site does not state.
-  const isImported = [...disks.values()].some(({ vm }) => vm.import && vm.role !== undefined);
+  const isImported = [...disks.values()].some(({ vm }) => isImportedMember(vm));
   return isImported ? all.map((one) => ({ ...one, isFatal: false })) : all;
 }
