@@ -1,8 +1,7 @@
-/** The Nix commands that the program runs, and how it finds programs. */
-import { accessSync, constants, realpathSync, statSync } from "node:fs";
-import { delimiter, join } from "node:path";
+/** The Nix commands that the program runs. */
 import { z } from "zod";
 import { outputOf } from "../base/process";
+import { withoutConfiguration } from "../base/programs";
 import { messageOf } from "../contract/errors";
 import { plural } from "../contract/plural";
 import { OUTPUT } from "./output";
@@ -21,36 +20,6 @@ export const runDirectly: Run = async (command, environment) => {
   const env = { ...withoutConfiguration(process.env), ...environment };
   return { stdout: await outputOf("/bin/sh", ["-c", command], { env }), stderr: "" };
 };
-
-/** The engine passes the stack's configuration in the environment, with secrets decrypted. */
-export function withoutConfiguration(environment: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
-  const kept = Object.entries(environment).filter(([name]) => !name.startsWith("PULUMI_CONFIG"));
-  return Object.fromEntries(kept);
-}
-
-/** An executable. Its version would take a process in each pass, so size and time identify it. */
-export interface Program {
-  /** With symbolic links resolved: on NixOS a store path. */
-  file: string;
-  size: number;
-  modifiedMs: number;
-}
-
-/** The program that a shell would find by this name. */
-export function findProgram(name: string, path = process.env["PATH"] ?? ""): Program | undefined {
-  for (const directory of path.split(delimiter)) {
-    try {
-      const found = join(directory, name);
-      accessSync(found, constants.X_OK);
-      const file = realpathSync(found);
-      const status = statSync(file);
-      if (status.isFile()) return { file, size: status.size, modifiedMs: status.mtimeMs };
-    } catch {
-      continue;
-    }
-  }
-  return undefined;
-}
 
 /** Passed to the commands in the environment, so that no text of the site is in a command. */
 export interface References {

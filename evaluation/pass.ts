@@ -5,7 +5,8 @@ import { messageOf } from "../contract/errors";
 import { EvaluationError, evaluateSystems } from "./batches";
 import type { EvaluatedSystem, Outline, SystemName } from "./batches";
 import { blameDifference, blameFailure, blameUnknown } from "./blame";
-import { cacheDirectory, hashOf, readCache, removeOldest, writeCache } from "./cache";
+import { cacheDirectory, removeOldest, writeCache } from "../base/cache";
+import { hashOf, readCache } from "./cache";
 import type { CacheEntry } from "./cache";
 import { needlessText, recordOf } from "./lastPass";
 import { LeakSearch } from "./leaks";
@@ -36,7 +37,7 @@ export class Pass {
   private readonly causes = new Map<SystemName | undefined, Obstacle>();
   private isLong = false;
   private cacheState: "read" | "written" | "unwritable" = "read";
-  private readonly directory = cacheDirectory();
+  private readonly directory = cacheDirectory("evaluations");
 
   /** Without scopes, nothing is cached. */
   constructor(

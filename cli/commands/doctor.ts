@@ -2,7 +2,7 @@
  * `pulumi-microvm doctor`: lists missing requirements of this machine and of each host. Changes
  * nothing.
  */
-import { findProgram } from "../../evaluation/nix";
+import { findProgram } from "../../base/programs";
 import { CliError, EXIT, messageOf } from "../errors";
 import type { ExitCode } from "../errors";
 import { addOnFindings } from "../doctor/addOns";

@@ -2,7 +2,7 @@
 import { writeFileSync } from "node:fs";
 import { constants } from "node:os";
 import { join } from "node:path";
-import { findProgram } from "../../evaluation/nix";
+import { findProgram } from "../../base/programs";
 import { startProgram } from "../../base/process";
 import type { SshHop } from "../../contract/resources/config";
 import { hostConfig } from "../../base/configSchema";

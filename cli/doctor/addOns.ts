@@ -1,6 +1,6 @@
 /** The programs that the add-ons of a site need on this machine. */
 import { outputOf } from "../../base/process";
-import { findProgram } from "../../evaluation/nix";
+import { findProgram } from "../../base/programs";
 import type { GitOpsModel, TreeModel } from "../../site/gitops/model";
 import { stackOption, tryPulumi } from "../state/pulumi";
 import { here } from "./finding";

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { parse } from "yaml";
 import { z } from "zod";
-import { findProgram } from "../../evaluation/nix";
+import { findProgram } from "../../base/programs";
 import { projectFile } from "../../base/project";
 import type { SiteModel } from "../../site/model";
 import { tryPulumi } from "../state/pulumi";

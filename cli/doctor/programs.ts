@@ -1,5 +1,5 @@
 /** The programs that a site needs on this machine, and the commands that install them. */
-import { findProgram } from "../../evaluation/nix";
+import { findProgram } from "../../base/programs";
 import type { SiteModel } from "../../site/model";
 import { here } from "./finding";
 import type { Finding } from "./finding";

@@ -1,7 +1,7 @@
 /** From hosts to all files that init writes. Nothing is written here. */
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { findProgram } from "../../evaluation/nix";
+import { findProgram } from "../../base/programs";
 import { parseSiteWithWarnings } from "../../site/load";
 import type { SiteModel } from "../../site/model";
 import { SiteError } from "../../site/parse/issues";

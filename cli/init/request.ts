@@ -1,7 +1,7 @@
 /** Checks the arguments of init and the directory, before a host is contacted. */
 import { existsSync, readFileSync, readdirSync, statSync } from "node:fs";
 import { basename, join } from "node:path";
-import { findProgram } from "../../evaluation/nix";
+import { findProgram } from "../../base/programs";
 import { loadSiteWithWarnings } from "../../site/load";
 import { decode } from "../../site/parse/encoding";
 import { CliError, EXIT } from "../errors";

@@ -1,7 +1,7 @@
 /** The programs that read a tree: kustomize, git and sops. No shell parses their arguments. */
 import { messageOf } from "../../contract/errors";
 import { isNotInstalled, outputOf } from "../../base/process";
-import { findProgram, withoutConfiguration } from "../../evaluation/nix";
+import { findProgram, withoutConfiguration } from "../../base/programs";
 import { LimitError, TREE_LIMITS } from "./limits";
 
 /** What the command has printed to stdout. Rejects with what it printed to stderr. */

@@ -9,7 +9,7 @@ import { availableParallelism } from "node:os";
 import { dirname, join } from "node:path";
 import { z } from "zod";
 import { messageOf } from "../../contract/errors";
-import { cacheDirectory, readEntry, removeOldest, writeCache } from "../../evaluation/cache";
+import { cacheDirectory, readEntry, removeOldest, writeCache } from "../../base/cache";
 import { DISK, DOES_NOT_EXIST, inside, kustomizationFile, manifestsIn } from "./artifact";
 import type { Artifact } from "./artifact";
 import { CommandError, NotInstalled } from "./commands";
@@ -71,7 +71,7 @@ interface Job {
 }
 
 export class Builder {
-  private readonly cache = join(dirname(cacheDirectory()), "trees");
+  private readonly cache = cacheDirectory("trees");
   private readonly started = new Map<string, Promise<Printed[]>>();
   private readonly queue: (() => void)[] = [];
   private free = Math.min(availableParallelism(), MAX_PARALLEL);

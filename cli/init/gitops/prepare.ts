@@ -1,7 +1,7 @@
 /** Finds out whether Flux is wanted, and refuses what is missing for it. Writes nothing. */
 import { existsSync, readFileSync, realpathSync } from "node:fs";
 import { dirname, join, sep } from "node:path";
-import { findProgram } from "../../../evaluation/nix";
+import { findProgram } from "../../../base/programs";
 import { hasNoObjects } from "../../../gitops/tree/noObjects";
 import { outputOf, runProgram } from "../../../base/process";
 import { fromNixpkgs } from "../../doctor/programs";

@@ -7,7 +7,7 @@ import { proxyFindings } from "../../../cli/doctor/local";
 import { languageHostFindings, pluginFindings } from "../../../cli/doctor/plugins";
 import { optionalPrograms } from "../../../cli/doctor/programs";
 import { processTerminal } from "../../../cli/terminal";
-import { findProgram } from "../../../evaluation/nix";
+import { findProgram } from "../../../base/programs";
 import { labSiteFile } from "../../../lab/site";
 import { parseFacts } from "../../../clients/host/facts/hostFacts";
 import { Host } from "../../../clients/host/host";

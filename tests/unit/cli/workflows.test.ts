@@ -5,7 +5,7 @@ import { homedir, tmpdir } from "node:os";
 import { join } from "node:path";
 import { parse } from "yaml";
 import { z } from "zod";
-import { cacheDirectory } from "../../../evaluation/cache";
+import { cacheDirectory } from "../../../base/cache";
 import { checkout } from "../../../lab/paths";
 import { soakTest } from "../../selection";
 import { parseCommandLine } from "./commandLine";
@@ -114,7 +114,7 @@ describe.each(KINDS.flatMap((kind) => NAMES.map((name) => [kind, name] as const)
 
     test("keeps evaluations between runs only if it changes nothing", () => {
       const caches = steps.filter(({ uses = "" }) => uses.includes("actions/cache"));
-      const kept = CHANGING.includes(name) ? [] : [cacheDirectory({}).replace(homedir(), "~")];
+      const kept = CHANGING.includes(name) ? [] : [cacheDirectory("evaluations", {}).replace(homedir(), "~")];
       expect(caches.map((step) => step.with?.["path"])).toEqual(kept);
     });
 
