@@ -188,10 +188,16 @@ function outputOf(
   }));
 }
 
-/** Workers stop first and controllers last, since workers need controllers. */
-export function stopOrder(vms: readonly Pick<VmModel, "name" | "role">[]): string[] {
-  const rank = ({ role }: Pick<VmModel, "role">): number =>
-    role === "controller" ? 2 : role === "controller+worker" ? 1 : 0;
+type Stopping = Pick<VmModel, "name" | "role"> & { volumes?: readonly { fsType: string }[] };
+
+/**
+ * Workers stop first and controllers last, since workers need controllers. Within a role, VMs with
+ * a raw volume stop last, because pods on the others may still write to their OSDs.
+ */
+export function stopOrder(vms: readonly Stopping[]): string[] {
+  const rank = ({ role, volumes = [] }: Stopping): number =>
+    (role === "controller" ? 4 : role === "controller+worker" ? 2 : 0) +
+    (volumes.some(({ fsType }) => fsType === "none") ? 1 : 0);
   return [...vms].sort((a, b) => rank(a) - rank(b)).map((vm) => vm.name);
 }
 

@@ -141,7 +141,7 @@ function ciliumValues(cluster: CiliumArgs["cluster"]): Values {
     // Each replica needs its own running node without taints. If it tolerated all taints, it would
     // return to a node that is being drained (cilium#28549).
     operator: { replicas: 1, rollOutPods: true },
-    // The pods read their ConfigMap only when they start. Bad values stop at the first agent.
+    // The pods read their ConfigMap only when they start. An agent that is not ready stops this.
     rollOutCiliumPods: true,
     envoy: { rollOutPods: true },
     updateStrategy: { rollingUpdate: { maxUnavailable: 1 } },

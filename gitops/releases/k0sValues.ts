@@ -99,7 +99,8 @@ export function stalePods(chart: SeedChart, values: JsonMap): ValueFault[] {
   if (chartName(chart) !== "cilium" || path === undefined) return [];
   const what = "changed values would have no effect until the pods of Cilium restart";
   const keys = missing.map((one) => `${one.join(".")}: true`).join(", ");
-  return [{ path, what, remedy: `set ${keys}, which also restarts them once` }];
+  const slowly = "updateStrategy.rollingUpdate.maxUnavailable: 1 restarts one agent at a time";
+  return [{ path, what, remedy: `set ${keys}, which also restarts them once; ${slowly}` }];
 }
 
 function withoutKubeProxy(values: JsonMap): ValueFault[] {

@@ -296,6 +296,20 @@ soakTest("a roll stops at a worker without its pod network, also in the next run
   await expectNoChanges();
 });
 
+soakTest("up fails until the last changed worker is back", async () => {
+  await on("w1", "echo cilium/cilium >/etc/k0s/lab-broken-images");
+  const restarts = { "vms.w1.restart": "last", "vms.w2.restart": "repaired" };
+  await setSite("elsewhere", { ...restarts, "vms.w1.startTimeout": "60s" });
+  expect(await failingUp()).toContain("not ready: DaemonSet kube-system/cilium");
+  expect(await failingUp()).toContain("not ready: DaemonSet kube-system/cilium");
+
+  await on("w1", "rm /etc/k0s/lab-broken-images");
+  await kubectl("c1", "delete pods -n kube-system -l k8s-app=cilium");
+  await up();
+  expect(await kubectl("c1", "get nodes -o json")).not.toContain("pulumi-microvm/duties");
+  await expectNoChanges();
+});
+
 test("the secrets are in no plain state, log or file, nor in the values of Gitea", async () => {
   const values = await execute("helm", "get", "values", "gitea", "--namespace", "gitea", "--all");
   expect(values).toContain("existingSecret: gitea-admin");

@@ -5,8 +5,10 @@
 import { checkK0sLog } from "../../../base/remedies";
 import { isController } from "../../../contract/names";
 import type { ClusterAccess } from "../../../clients/k0s/access";
+import type { Observed } from "../../../clients/k0s/observed";
 import { API_PORT, ETCD_PORT } from "../../../base/clusterConfig";
-import { disrupt } from "../../rollout/disruption";
+import { DUTIES } from "../../../clients/kube/duties";
+import { awaitDuties, disrupt } from "../../rollout/disruption";
 import { awaitCluster } from "../../../clients/k0s/waiting";
 import {
   ProviderError,
@@ -75,6 +77,15 @@ export async function changeMember(
   // This waits after the slot is free, because the quorum may need the change of the next
   // controller too.
   if (!isSeen && node.vm?.running === true) await awaitApi(context, cluster, node);
+}
+
+/** Waits for a node that an earlier run has changed, if that run ended before it was back. */
+export async function finishReturn(context: Context, node: Inputs, observed: Observed): Promise<Observed> {
+  if (listedOf(node, observed).node?.annotations[DUTIES] === undefined) return observed;
+  const cluster = context.pool.cluster();
+  const call = { ...context, workSeconds: secondsOf(context, node) };
+  await changeInSlot(context, node, RANKS.down, () => awaitDuties({ call, cluster, members: [node] }));
+  return cluster.observeAgain(context);
 }
 
 async function isHealthyNow(

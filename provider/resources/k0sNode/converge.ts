@@ -7,7 +7,7 @@ import type { Context } from "../../lifecycle/resource";
 import { isApiStopped } from "../../lifecycle/stoppedApi";
 import { hasJoined, joinCluster } from "./join";
 import type { Joined } from "./join";
-import { RANKS, changeInSlot, changeMember, joiningOf, recordMember } from "./change";
+import { RANKS, changeInSlot, changeMember, finishReturn, joiningOf, recordMember } from "./change";
 import { recordRegistration, removeFormerNode, updateNode } from "./nodeObject";
 import { refuseTakenAddress, refuseTakenName } from "./refusals";
 import { JOINING, isReady, isWhole, stateOf, stateWithoutApi } from "./state";
@@ -31,6 +31,8 @@ export function stepsOf(wanted: Inputs, recorded: State | undefined, hasApi: boo
     ["rejoin", !isNew && runs && hasApi],
     ["record", !isNew && runs && hasApi],
     ["updateNode", hasApi],
+    // Last, because an OSD may need the new taints or labels.
+    ["finishReturn", !isNew && runs && hasApi],
   ];
   return steps.filter(([, isNeeded]) => isNeeded).map(([step]) => step);
 }
@@ -97,6 +99,10 @@ const ACTIONS = {
     const { context, wanted, recorded } = run;
     const cluster = context.pool.cluster();
     run.observed = await updateNode(context, cluster, wanted, await observe(run), recorded);
+  },
+
+  async finishReturn(run) {
+    run.observed = await finishReturn(run.context, run.wanted, await observe(run));
   },
 } satisfies Record<string, (run: Run) => Promise<unknown>>;
 

@@ -2,7 +2,6 @@
 import { isDeepStrictEqual } from "node:util";
 import type { ClusterAccess } from "../../../clients/k0s/access";
 import { CORDONED, uncordon } from "../../rollout/drain";
-import { DUTIES } from "../../../clients/kube/duties";
 import { isConflict } from "../../../clients/kube/failure";
 import type { KubeNode } from "../../../clients/kube/objects";
 import { labelsAndTaintsPatch, replacedLabels } from "./labelsAndTaints";
@@ -44,12 +43,6 @@ async function patchNode(
   // If the site stops the member, the node stays cordoned until its next start.
   if (wanted.vm?.running !== false && node.annotations[CORDONED] !== undefined) {
     node = await uncordon(api, node.name);
-    isChanged = true;
-  }
-  // A run has ended before the duties worked again.
-  const isBack = found.isReady && found.missingDuties === undefined;
-  if (wanted.vm?.running !== false && isBack && found.annotations[DUTIES] !== undefined) {
-    node = await api.patchNode(node.name, { annotations: { [DUTIES]: null } });
     isChanged = true;
   }
   const patchOnce = async (): Promise<boolean> => {

@@ -130,7 +130,7 @@ function statusOf(wanted: Inputs, observed: Observed): string {
   const { node, etcd } = listedOf(wanted, observed);
   if (!isListed(wanted.hostName, wanted.role, observed)) return "incomplete";
   if ([node, etcd].some((one) => one?.isBeingDeleted === true)) return "being deleted";
-  if (!isReady(wanted, observed)) return "not ready";
+  if (!isReady(wanted, observed) || node?.missingDuties) return "not ready";
   const has = (key: string): boolean =>
     [node, etcd].some((one) => one?.annotations[key] !== undefined);
   if (has(DRAINED)) return has(DRAINING) ? "draining" : "drained";

@@ -11,3 +11,8 @@ test("workers stop before controllers, VMs without a role with the workers", () 
     ]),
   ).toEqual(["kw1", "other", "kcw1", "kc1"]);
 });
+
+test("a worker with an OSD stops after the workers that may write to it", () => {
+  const storage = { name: "kw1", role: "worker", volumes: [{ fsType: "none" }] } as const;
+  expect(stopOrder([storage, { name: "kw2", role: "worker" }])).toEqual(["kw2", "kw1"]);
+});

@@ -159,6 +159,21 @@ test("an agent that is ready must also give a pod its address", async () => {
   expect(network.isProbed).toBe(false);
 });
 
+test.each(["live", "start"] as const)("a %s change also tests the network", async (effect) => {
+  const { network, change } = world();
+  network.works = false;
+  expect(await change("w1", nothing, effect)).toContain("not ready: the network of pod");
+  expect(await change("w2", nothing, "live")).toContain("on w1 first");
+});
+
+test("a worker that had crashed is back with its agent", async () => {
+  const { w1, pods, reboot, change } = world(["cilium"]);
+  const report = (status: string) => (w1.status.conditions = [{ type: "Ready", status }]);
+  report("Unknown");
+  pods.set("cilium", { ready: "False", startedAt: "boot" });
+  expect(await change("w1", () => (reboot(), report("True")))).toContain("not ready: DaemonSet");
+});
+
 test("if a policy refuses that pod, the agent decides", async () => {
   const { network, reboot, change } = world(["cilium"]);
   network.refusesPods = true;
