@@ -22,9 +22,8 @@ import { generateSdks } from "./sdk";
 import { ensureAgent, sshCommand, sshTarget, writeSshConfig } from "./ssh";
 import { stopProcess } from "./state";
 import { statusText } from "./status";
-import { testDefault, testLab, testSoak } from "./suite";
+import { testDefault, testLab, testSoak, verify } from "./suite";
 import { bringUp, execute, gitOpsTree } from "./up";
-import { verify } from "../tools/verify";
 import { testVms } from "./vms/suite";
 
 const USAGE = `usage: npm run lab                              starts it, and brings it up to Flux

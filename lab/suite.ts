@@ -1,4 +1,4 @@
-/** `lab/run test | test-lab | soak`: runs checks and tests, and prints their sum in one line. */
+/** `lab/run verify | test | test-lab | soak`: runs checks or tests, and prints their sum. */
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -49,14 +49,17 @@ const GUARDS: Tests = {
   options: ["--testNamePattern=guards data", ...SELECTED],
 };
 
-/**
- * `npm test`: lint, unit tests, gRPC, scripts in a sandbox. lab/run has checked the types while it
- * compiled.
- */
+/** `npm run verify`: the linters. lab/run has checked the types while it compiled. */
+export async function verify(): Promise<number> {
+  await ensureTools();
+  return summed(verifySource());
+}
+
+/** `npm test`: unit tests, gRPC, scripts in a sandbox. */
 export async function testDefault(): Promise<number> {
   await ensureTools();
   const launcher = await namespace();
-  return summed(verifySource(), runTests([{ ...QUICK, launcher }], { env: {} }));
+  return summed(runTests([{ ...QUICK, launcher }], { env: {} }));
 }
 
 /** Script tests mount file systems. An ordinary user can do that in a user namespace. */
@@ -71,13 +74,15 @@ export async function testLab(): Promise<number> {
   await requireMachine();
   await ensureSystemPackages();
   await ensureTools();
-  const checks = Promise.all([verifyNixAndGo(), contracts()]).then(total);
+  // The suite of k0s builds Kubernetes and runs several API servers: too much beside the scenarios.
+  const checks = Promise.all([verifyNixAndGo(), contract("k0s")]).then(total);
+  const beside = after(checks).then((ended) => (ended.code === 0 ? lightContracts() : ended));
   // Jest reports the tests with other titles as skipped.
   const guards = runTests([GUARDS], { env: { TEST_GUARDS: "1" } }).then((result) => ({
     ...result,
     skipped: 0,
   }));
-  return summed(checks, guards, inLabs({ env: {} }, checks));
+  return summed(checks, beside, guards, inLabs({ env: {} }, checks, beside));
 }
 
 /**
@@ -118,13 +123,21 @@ export async function testSoak(words: readonly string[]): Promise<number> {
   return code;
 }
 
-const contracts = async (): Promise<Result> =>
-  total([
-    await contract("k0s"),
-    await contract("kubernetes"),
-    await contract("gitea"),
-    await contract("nixos"),
-  ]);
+/** The suites that start no cluster of several controllers. */
+async function lightContracts(): Promise<Result> {
+  const results: Result[] = [];
+  for (const suite of ["kubernetes", "gitea", "nixos"] as const) {
+    if (results.some(({ code }) => CANCELLED.includes(code))) break;
+    results.push(await contract(suite));
+  }
+  return total(results);
+}
+
+/** Waits for checks. The result keeps later tests from starting only if the user has cancelled. */
+const after = (checks: Promise<Result>): Promise<Result> =>
+  checks.then(({ code }) =>
+    total(CANCELLED.includes(code) ? [{ passed: 0, failed: 1, code }] : []),
+  );
 
 const randomSeed = (): string => String(Math.floor(Math.random() * 1_000_000));
 
@@ -189,9 +202,10 @@ const inTests = join(stateDirectory, "in-tests");
 /**
  * Runs the tests. Each worker has a separate lab. If the user has started a lab, it is used, and
  * gets its own site back afterwards. The other labs are created and removed. The tests start after
- * the checks, because they would slow them down. A soak run also has the tests without a lab.
+ * `checks`, which they would slow down. PROGRAMS also waits for `beside`, so that only one of the
+ * two competes with the scenarios. A soak run also has the tests without a lab.
  */
-async function inLabs(choice: Choice, checks: Promise<Result>): Promise<Result> {
+async function inLabs(choice: Choice, checks: Promise<Result>, beside = checks): Promise<Result> {
   const isSoak = choice.env["TEST_SOAK"] === "1";
   const isKept = HOSTS.every((host) => isUp(host)) && !existsSync(inTests);
   const labs = labDirectories(LABS.workers).map((directory, index) => ({
@@ -203,18 +217,15 @@ async function inLabs(choice: Choice, checks: Promise<Result>): Promise<Result> 
     const left = ours.filter((one) => existsSync(one.PULUMI_MICROVM_LAB_DIR));
     if (left.length > 0) say("tests: removing labs that an earlier run has left");
     await labCommand(["down"], left);
-    const checked = checks.then(({ code }) =>
-      total(CANCELLED.includes(code) ? [{ passed: 0, failed: 1, code }] : []),
-    );
     const hostsUp = async (): Promise<Result> => {
       const started = await startForTests(labs);
-      return started.code === 0 ? total([started, await checked]) : started;
+      return started.code === 0 ? total([started, await after(checks)]) : started;
     };
     const directories = labs.map((lab) => lab.PULUMI_MICROVM_LAB_DIR).join(":");
     const env = { ...choice.env, PULUMI_MICROVM_LAB_DIRS: directories };
     const tests = [
       { ...LABS, prepare: hostsUp },
-      { ...PROGRAMS, prepare: () => checked },
+      { ...PROGRAMS, prepare: () => after(beside) },
       ...(isSoak ? [OTHERS] : []),
     ];
     return await runTests(tests, { ...choice, env }, async () => {

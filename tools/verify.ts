@@ -1,6 +1,6 @@
 /**
- * `lab/run verify`: the checks that do not run the product. lab/run has checked the types of the
- * source while it compiled.
+ * The checks that do not run the product. lab/run has checked the types of the source while it
+ * compiled.
  */
 import { closeSync, openSync, readFileSync, readSync, readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -11,7 +11,6 @@ import type { Result } from "../lab/jestRun";
 import { longLines } from "./longLines";
 import { checkout } from "../lab/paths";
 import { say } from "../lab/progress";
-import { ensureTools } from "../lab/tools";
 
 const SKIPPED = new Set(["node_modules", "bin", ".git", ".site", "coverage"]);
 
@@ -22,15 +21,7 @@ const TIMEOUT_SECONDS = 3600;
 
 type Check = [program: string, ...words: string[]];
 
-/** All checks, also after one failed. Returns an exit code. */
-export async function verify(): Promise<number> {
-  await ensureTools();
-  const { code } = total([await verifySource(), await verifyNixAndGo()]);
-  say(code === 0 ? "verify: passed" : "verify: failed");
-  return code;
-}
-
-/** The checks of `npm test`, for the tree at `root`. Only one that does not pass is counted. */
+/** The checks of `npm run verify`, for the tree at `root`. */
 export async function verifySource(root = checkout): Promise<Result> {
   const files = filesBelow(root, "");
   const shell = files.filter((file) => isShellScript(join(root, file)));
@@ -65,7 +56,6 @@ export function verifyNixAndGo(isThorough = false): Promise<Result> {
   return runChecks(checks, checkout);
 }
 
-/** In parallel: beside the workers of Jest, one check after another would end last. */
 async function runChecks(checks: readonly Check[], root: string): Promise<Result> {
   return total(await Promise.all(checks.map((check) => runCheck(check, root))));
 }
@@ -91,7 +81,7 @@ async function runCheck(check: Check, root: string): Promise<Result> {
 function verdict(name: string, hasPassed: boolean, output: string): Result {
   if (!hasPassed) say(`verify: ${name} failed:\n${output}`);
   const causes = hasPassed ? [] : [name];
-  return { passed: 0, failed: causes.length, causes, code: causes.length };
+  return { passed: Number(hasPassed), failed: causes.length, causes, code: causes.length };
 }
 
 /** Recognises a shell script by its extension or its first line. */

@@ -20,5 +20,6 @@ jobs:
         with:
           node-version: 22
           cache: npm
+      - run: npm run verify
       # As root, because Ubuntu restricts user namespaces: the tests that mount would be skipped.
       - run: sudo env "PATH=$PATH" npm test

@@ -22,15 +22,21 @@ function run(program: string, ...words: string[]): { status: number | null; stdo
 }
 
 test.each([
-  ["both pass", "echo 3 passed, 0 failed", "7 passed, 0 failed", 0],
+  ["all pass", "echo 3 passed, 0 failed", "7 passed, 0 failed", 0],
   ["a test fails", "echo 3 passed, 2 failed; exit 1", "7 passed, 2 failed", 1],
   ["a command fails", "echo 3 passed, 0 failed; exit 1", "7 passed, 1 failed", 1],
   ["a sum is missing", "echo compiling", "4 passed, 1 failed", 1],
   ["a test is skipped", "echo 3 passed, 0 failed, 2 skipped", "7 passed, 1 failed, 2 skipped", 1],
-])(".ci/run ends with the sum of npm test and test:lab if %s", (_, first, sum, code) => {
-  stub("npm", `case $* in test) ${first} ;; 'run test:lab') echo 4 passed, 0 failed ;; esac`);
-  const { status, stdout } = run(join(checkout, ".ci", "run"));
-  expect([stdout.trimEnd().split("\n").at(-1), status]).toEqual([sum, code]);
+])(".ci/run ends with the sum of verify, test and test:lab if %s", (_, first, sum, code) => {
+  for (const [one, other] of [
+    ["test", "run verify"],
+    ["run verify", "test"],
+  ] as const) {
+    const others = `'${other}' | 'run test:lab') echo 2 passed, 0 failed`;
+    stub("npm", `case $* in '${one}') ${first} ;; ${others} ;; esac`);
+    const { status, stdout } = run(join(checkout, ".ci", "run"));
+    expect([stdout.trimEnd().split("\n").at(-1), status]).toEqual([sum, code]);
+  }
 });
 
 describe("tools/compile", () => {
