@@ -8,7 +8,6 @@ import { ClusterOperator } from "../../remedies/cluster/operator";
 import { ipOf, members } from "../../remedies/cluster/site";
 import type { Site } from "../../remedies/cluster/site";
 import { followProcedure, followRemedy } from "../../remedies/follow";
-import { soakTest } from "../../selection";
 
 afterEach(() => jest.restoreAllMocks());
 
@@ -16,7 +15,7 @@ const NO_ROLES = { ...ONE, ...each(["kc1", "kw1"], "role", undefined), cluster: 
 const UPGRADE = { "cluster.k0sVersion": "1.37" };
 
 describe("a new cluster", () => {
-  soakTest("is created without caFingerprint", async () => {
+  test("is created without caFingerprint", async () => {
     await followRemedy(new ClusterOperator(), {
       refused: { ...ONE, "cluster.caFingerprint": fingerprint },
       says: ["To create a new cluster, remove cluster.caFingerprint"],
@@ -24,7 +23,7 @@ describe("a new cluster", () => {
     });
   });
 
-  soakTest.each([
+  test.each([
     ["runs", {}],
     ["has no role", { "vms.kc3.running": false, "vms.kc3.role": undefined }],
   ])("waits until a stopped controller %s", async (_, remedy) => {
@@ -35,7 +34,7 @@ describe("a new cluster", () => {
     });
   });
 
-  soakTest.each([
+  test.each([
     ["is back", {}],
     ["is forgotten", { "hypervisors.hv2.forget": true }],
   ])("waits until a hypervisor in maintenance %s", async (_, remedy) => {
@@ -46,7 +45,7 @@ describe("a new cluster", () => {
     });
   });
 
-  soakTest.each([
+  test.each([
     ["the flake", { flakeK0s: "1.36" }],
     ["the site", UPGRADE],
   ])("gets one version of k0s by a change of %s", async (_, remedy) => {
@@ -59,7 +58,7 @@ describe("a new cluster", () => {
 });
 
 describe("a cluster", () => {
-  soakTest.each([
+  test.each([
     ["stays", ONE],
     ["ends", NO_ROLES],
   ])("whose section is missing %s", async (_, site) => {
@@ -70,7 +69,7 @@ describe("a cluster", () => {
     });
   });
 
-  soakTest.each([
+  test.each([
     ["stays", ONE],
     ["ends", NO_ROLES],
   ])("without a controller in the site %s", async (what, site) => {
@@ -83,7 +82,7 @@ describe("a cluster", () => {
     expect(operator.machines.running()).toHaveLength(what === "ends" ? 0 : 2);
   });
 
-  soakTest("that is missing in the state is recorded again before it ends", async () => {
+  test("that is missing in the state is recorded again before it ends", async () => {
     const operator = await operatorOf(ONE);
     operator.stack.state.delete("K0sCluster cluster");
     await followRemedy(operator, {
@@ -105,7 +104,7 @@ describe("a cluster", () => {
     });
   });
 
-  soakTest("without a key for backups gets one", async () => {
+  test("without a key for backups gets one", async () => {
     const operator = await operatorOf(ONE);
     const backup = (): Promise<unknown> => operator.stack.command(backUp);
     expect(await backup().catch(messageOf)).toContain("cluster.backup.recipients: [age1...]");
@@ -114,7 +113,7 @@ describe("a cluster", () => {
     expect(operator.machines.backups).toEqual(["hv1"]);
   });
 
-  soakTest.each([
+  test.each([
     ["is back", {}],
     ["is forgotten", { "hypervisors.hv2.forget": true }],
   ])("is upgraded when the hypervisor of a controller %s", async (what, remedy) => {
@@ -130,7 +129,7 @@ describe("a cluster", () => {
 });
 
 describe("an older version", () => {
-  soakTest("returns for the systems, and for k0s if no member has run the new one", async () => {
+  test("returns for the systems, and for k0s if no member has run the new one", async () => {
     const operator = await operatorOf(ONE);
     const systems = () => operator.machines.running().map(({ toplevel }) => toplevel);
     const before = systems();
@@ -157,7 +156,7 @@ describe("an older version", () => {
 describe("without node-local load balancing", () => {
   const DIRECT = { ...ONE, "cluster.nodeLocalLoadBalancing": false };
 
-  soakTest("a new endpoint gets into the certificates first", async () => {
+  test("a new endpoint gets into the certificates first", async () => {
     const wanted = { ...DIRECT, "cluster.api.endpoint": BALANCER };
     const sans = { "cluster.api.sans": [BALANCER] };
     await followRemedy(await operatorOf(DIRECT), {
@@ -170,7 +169,7 @@ describe("without node-local load balancing", () => {
     });
   });
 
-  soakTest.each([
+  test.each([
     ["a restart", {}, {}],
     ["onNextBoot", { "vms.kc1.updatePolicy": "onNextBoot" }, { "vms.kc1.restart": "sans" }],
   ])("the three steps lead to a new endpoint, with %s", async (_, policy, restart) => {
@@ -190,7 +189,7 @@ describe("without node-local load balancing", () => {
     expect(operator.stack.state.get("K0sCluster cluster")?.inputs["endpoint"]).toBe(BALANCER);
   });
 
-  soakTest("the old endpoint stays in the certificates", async () => {
+  test("the old endpoint stays in the certificates", async () => {
     const wanted = { ...DIRECT, "cluster.api.endpoint": ipOf("kc1") };
     await followRemedy(await operatorOf({ ...DIRECT, "cluster.api.endpoint": BALANCER }), {
       refused: wanted,
@@ -207,7 +206,7 @@ describe("the retained data of a destroyed cluster", () => {
     return operator;
   }
 
-  soakTest("resumes with its networks", async () => {
+  test("resumes with its networks", async () => {
     await followRemedy(await ended(ONE), {
       refused: { ...ONE, "cluster.network.pods": "10.32.0.0/16" },
       says: ["Set in the site: cluster.network.pods: 10.244.0.0/16"],
@@ -215,7 +214,7 @@ describe("the retained data of a destroyed cluster", () => {
     });
   });
 
-  soakTest("resumes with its minor version", async () => {
+  test("resumes with its minor version", async () => {
     await followRemedy(await ended(ONE), {
       refused: { ...ONE, ...UPGRADE },
       says: ['Set cluster.k0sVersion: "1.36" in the site, and run up. Then upgrade.'],
@@ -223,7 +222,7 @@ describe("the retained data of a destroyed cluster", () => {
     });
   });
 
-  soakTest("resumes with all its controllers", async () => {
+  test("resumes with all its controllers", async () => {
     const fewer = members("kc1", "kc2", "kw1");
     await followRemedy(await ended(THREE), {
       refused: fewer,

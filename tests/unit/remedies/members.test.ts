@@ -3,7 +3,6 @@ import { KubeClient } from "../../../clients/kube/client";
 import { ONE, THREE, each, operatorOf } from "../../remedies/cluster/common";
 import { ipOf, members } from "../../remedies/cluster/site";
 import { followRemedy } from "../../remedies/follow";
-import { soakTest } from "../../selection";
 import { pod } from "../provider/clusterStandIns";
 
 afterEach(() => jest.restoreAllMocks());
@@ -12,7 +11,7 @@ const TWO_WORKERS = members("kc1", "kw1", "kw2");
 const NEW_IP = "198.18.0.77";
 
 describe("a member", () => {
-  soakTest.each([
+  test.each([
     ["kw1", "controller"],
     ["kc3", "worker"],
   ])("leaves and joins for another role: %s as %s", async (name, role) => {
@@ -33,7 +32,7 @@ describe("a member", () => {
     expect(operator.machines.api.nodes.has(name)).toBe(role === "worker");
   });
 
-  soakTest.each([
+  test.each([
     ["kw1", "ip", NEW_IP],
     ["kw1", "hostName", "other"],
     ["kc3", "ip", NEW_IP],
@@ -47,7 +46,7 @@ describe("a member", () => {
     });
   });
 
-  soakTest("that is the endpoint hands it over before it gets another ip", async () => {
+  test("that is the endpoint hands it over before it gets another ip", async () => {
     const moved = { ...THREE, "cluster.api.endpoint": ipOf("kc2") };
     await followRemedy(await operatorOf(THREE), {
       refused: { ...THREE, "vms.kc1.ip": NEW_IP, "cluster.api.endpoint": NEW_IP },
@@ -56,7 +55,7 @@ describe("a member", () => {
     });
   });
 
-  soakTest("that is the only controller becomes a worker after another has joined", async () => {
+  test("that is the only controller becomes a worker after another has joined", async () => {
     const two = { ...ONE, ...members("kc2"), "cluster.api.endpoint": ipOf("kc2") };
     const wanted = { ...two, "vms.kc1.role": "worker" };
     await followRemedy(await operatorOf(ONE), {
@@ -66,7 +65,7 @@ describe("a member", () => {
     });
   });
 
-  soakTest("with the host name of a stranger gets another", async () => {
+  test("with the host name of a stranger gets another", async () => {
     const operator = await operatorOf(ONE);
     operator.machines.api.nodes.set("kw2", { address: NEW_IP, version: "v1.36.3+k0s" });
     await followRemedy(operator, {
@@ -96,7 +95,7 @@ describe("a member", () => {
   ];
   const [LIVE, RESTART] = [{ "vms.kc1.updatePolicy": "live" }, { "vms.kc1.restart": "1" }];
 
-  soakTest.each([
+  test.each([
     [UPGRADE, LIVE],
     [UPGRADE, RESTART],
     [NODE, LIVE],
@@ -110,7 +109,7 @@ describe("a member", () => {
     });
   });
 
-  soakTest("whose pods end slowly is drained with a longer limit", async () => {
+  test("whose pods end slowly is drained with a longer limit", async () => {
     const operator = await operatorOf(TWO_WORKERS);
     // Its pod ends 50 minutes after the eviction: later than the time limit of a `K0sNode`.
     let endsAt = Infinity;
@@ -131,7 +130,7 @@ describe("a member", () => {
 });
 
 describe("running: false", () => {
-  soakTest("is removed from one of two controllers of three", async () => {
+  test("is removed from one of two controllers of three", async () => {
     await followRemedy(await operatorOf(THREE), {
       refused: { ...THREE, ...each(["kc2", "kc3"], "running", false) },
       says: ["kc2 and kc3 would be stopped", "emove `running: false` of a controller"],
@@ -139,7 +138,7 @@ describe("running: false", () => {
     });
   });
 
-  soakTest.each([
+  test.each([
     ["a restart", { "vms.kw1.restart": "1" }],
     ["a join", members("kw2")],
     ["a leave", { "vms.kw1": undefined }],
@@ -170,7 +169,7 @@ describe("running: false", () => {
 });
 
 describe("a member that is down", () => {
-  soakTest.each([
+  test.each([
     ["a restart", { "vms.kc2.restart": "1" }, "repair them first, or remove them from the site"],
     ["a join", members("kc4"), "start kc3, or remove it from the site"],
   ])("is removed from the site for %s", async (_, change, remedy) => {
@@ -185,7 +184,7 @@ describe("a member that is down", () => {
     expect(operator.machines.api.etcd.has("kc3")).toBe(false);
   });
 
-  soakTest("and has no vote yet is removed from the site for a join", async () => {
+  test("and has no vote yet is removed from the site for a join", async () => {
     const operator = await operatorOf(ONE);
     const { machines } = operator;
     const two = { ...ONE, ...members("kc2") };
@@ -201,7 +200,7 @@ describe("a member that is down", () => {
     });
   });
 
-  soakTest("lets another change with a higher maxUnavailable", async () => {
+  test("lets another change with a higher maxUnavailable", async () => {
     const first = { ...TWO_WORKERS, "vms.kw2.hypervisor": "hv2" };
     const operator = await operatorOf(first);
     operator.machines.vm("kw2").isBroken = true;

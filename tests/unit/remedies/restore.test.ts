@@ -9,7 +9,6 @@ import { ipOf, members } from "../../remedies/cluster/site";
 import type { Site } from "../../remedies/cluster/site";
 import { followProcedure } from "../../remedies/follow";
 import type { Step } from "../../remedies/follow";
-import { soakTest } from "../../selection";
 
 afterEach(() => jest.restoreAllMocks());
 
@@ -38,7 +37,7 @@ const steps = (
 ];
 
 describe("after the loss of all data", () => {
-  soakTest("the controller that made the backup is added", async () => {
+  test("the controller that made the backup is added", async () => {
     const operator = await operatorOf(ONE);
     operator.machines.loseData("kc1");
     await followProcedure(
@@ -48,14 +47,14 @@ describe("after the loss of all data", () => {
     expect([...operator.machines.api.etcd.keys()]).toEqual(["kc2", "kc1"]);
   });
 
-  soakTest("the VM of the controller is started", async () => {
+  test("the VM of the controller is started", async () => {
     const operator = await operatorOf(ONE);
     operator.machines.loseData("kc1");
     operator.machines.vm("kc1").booted = undefined;
     await followProcedure(operator, steps(operator, "Run pulumi up to start the VM", ONE));
   });
 
-  soakTest.each([
+  test.each([
     ["alone", {}],
     ["with another change", members("kw2")],
   ])("a maintenance ends %s", async (_, change) => {
@@ -80,7 +79,7 @@ describe("after the loss of all data", () => {
   });
 });
 
-soakTest("after the loss of the quorum, imported controllers get our system", async () => {
+test("after the loss of the quorum, imported controllers get our system", async () => {
   const controllers = ["kc1", "kc2", "kc3"];
   const operator = await foreign(THREE, ...controllers, "kw1");
   await operator.up(importing(THREE, ...controllers, "kw1"));

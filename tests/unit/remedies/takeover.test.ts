@@ -9,14 +9,13 @@ import {
 } from "../../remedies/cluster/common";
 import { ipOf, members } from "../../remedies/cluster/site";
 import { followRemedy } from "../../remedies/follow";
-import { soakTest } from "../../selection";
 
 afterEach(() => jest.restoreAllMocks());
 
 const BOTH = ["kc1", "kw1"];
 const IMPORTED = importing(ONE, ...BOTH);
 
-soakTest("a controller that is missing in the site is imported before it leaves", async () => {
+test("a controller that is missing in the site is imported before it leaves", async () => {
   const names = [...BOTH, "kc2", "kc3"];
   const all = importing(THREE, ...names);
   await followRemedy(await foreign(THREE, ...names), {
@@ -26,7 +25,7 @@ soakTest("a controller that is missing in the site is imported before it leaves"
   });
 });
 
-soakTest("the site gets the networks of the cluster", async () => {
+test("the site gets the networks of the cluster", async () => {
   const pods = { "cluster.network.pods": "10.32.0.0/16" };
   await followRemedy(await foreign({ ...ONE, ...pods }, ...BOTH), {
     refused: IMPORTED,
@@ -35,7 +34,7 @@ soakTest("the site gets the networks of the cluster", async () => {
   });
 });
 
-soakTest("a member gets the host name that it has", async () => {
+test("a member gets the host name that it has", async () => {
   const named = { "vms.kw1.hostName": "old" };
   await followRemedy(await foreign({ ...ONE, ...named }, ...BOTH), {
     refused: IMPORTED,
@@ -44,7 +43,7 @@ soakTest("a member gets the host name that it has", async () => {
   });
 });
 
-soakTest("a VM that is no member is imported before it joins", async () => {
+test("a VM that is no member is imported before it joins", async () => {
   await followRemedy(await foreign({ ...ONE, "vms.kw1.role": undefined }, ...BOTH), {
     refused: IMPORTED,
     says: ["kw1 has import: true, but is not a running member", "To let it join, remove its role"],
@@ -52,7 +51,7 @@ soakTest("a VM that is no member is imported before it joins", async () => {
   });
 });
 
-soakTest("an imported member gets our system before it leaves", async () => {
+test("an imported member gets our system before it leaves", async () => {
   const operator = await foreign(ONE, ...BOTH);
   await operator.up(IMPORTED);
   const own = importing(ONE, "kc1");
@@ -64,7 +63,7 @@ soakTest("an imported member gets our system before it leaves", async () => {
   expect(operator.machines.api.nodes.size).toBe(0);
 });
 
-soakTest("a controller gets our system before the first upgrade", async () => {
+test("a controller gets our system before the first upgrade", async () => {
   const operator = await foreign(ONE, ...BOTH);
   const backup = { "cluster.backup.recipients": [RECIPIENT] };
   await operator.up({ ...IMPORTED, ...backup });
@@ -77,7 +76,7 @@ soakTest("a controller gets our system before the first upgrade", async () => {
   expect(operator.machines.backups).toEqual(["hv1"]);
 });
 
-soakTest(
+test(
   "a controller whose join is not recorded gets its role back before it leaves",
   async () => {
     const two = { ...ONE, ...members("kc2") };
