@@ -19,6 +19,10 @@ let boxes: Sandbox[];
 let hosts: SandboxHost[];
 let provider: ProviderProcess;
 
+beforeAll(async () => {
+  provider = await ProviderProcess.start();
+});
+afterAll(() => provider.stop());
 beforeEach(async () => {
   boxes = [new Sandbox(), new Sandbox()];
   hosts = await Promise.all(boxes.map((box) => startSandboxHost(box, operator.publicKey)));
@@ -28,7 +32,6 @@ beforeEach(async () => {
   await makeVm();
 });
 afterEach(async () => {
-  await provider.stop();
   for (const host of hosts) await host.ssh.stop();
   for (const box of boxes) box.remove();
 });
@@ -45,16 +48,13 @@ function configWith(...names: string[]): ValueMap & { hosts: string } {
   };
 }
 
-/** A provider that has not read the hosts yet. */
+/** A new run, which has not read the hosts yet. */
 async function connect(): Promise<void> {
-  provider = await ProviderProcess.start();
   await provider.configure(configWith("hv1", "hv2"));
 }
 
 /** The next run, in which the site has these hosts. */
 async function nextRun(news: ValueMap, olds: ValueMap): Promise<ValueMap> {
-  await provider.stop();
-  provider = await ProviderProcess.start();
   const config = await provider.checkConfig(news, olds);
   await provider.configure(config);
   return config;
@@ -73,7 +73,6 @@ const recordPath = (): string => boxes[0]?.path("state/vms/kc1.json") ?? "";
 
 async function editRecord(edit: (text: string) => string): Promise<void> {
   writeFileSync(recordPath(), edit(readFileSync(recordPath(), "utf8")));
-  await provider.stop();
   await connect();
 }
 

@@ -47,16 +47,17 @@ let servers: readonly ApiServer[];
 let events: readonly string[];
 let provider: ProviderProcess;
 
+beforeAll(async () => {
+  provider = await ProviderProcess.start();
+});
+afterAll(() => provider.stop());
 beforeEach(async () => {
   scripted = await ScriptedCluster.start(operator.publicKey);
   ({ host, guests, servers, events } = scripted);
-  provider = await ProviderProcess.start();
+  provider.engine.logs.length = 0;
   await provider.configure({ ...configOf(host, operator), cluster: JSON.stringify(configured) });
 });
-afterEach(async () => {
-  await provider.stop();
-  await scripted.stop();
-});
+afterEach(() => scripted.stop());
 
 const readNode = (name: Name) =>
   provider.read("K0sNode", `production/${name}`, inputsOf(name), stateOf(name));

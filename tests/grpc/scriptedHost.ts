@@ -109,7 +109,7 @@ export async function startScriptedHost(accepted: string): Promise<ScriptedHost>
   const key = keyPair();
   const sockets = new Set<Socket>();
   const ssh = new Server({ hostKeys: [key.privateKey] }, (connection) => serve(host, connection));
-  const tcp = createServer((socket) => {
+  const tcp = createServer({ noDelay: true }, (socket) => {
     sockets.add(socket);
     socket.on("close", () => sockets.delete(socket));
     socket.on("error", () => undefined);
@@ -181,7 +181,7 @@ function serve(host: ScriptedHost, connection: Connection): void {
       reject();
       return;
     }
-    const socket = connect({ host: "127.0.0.1", port });
+    const socket = connect({ host: "127.0.0.1", port, noDelay: true });
     const channel = accept();
     for (const stream of [socket, channel]) stream.on("error", () => undefined);
     socket.on("close", () => channel.end());

@@ -83,6 +83,11 @@ export class Sandbox {
     fs.writeFileSync(this.path("bin", name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
   }
 
+  /** Removes the pause between the attempts of `ask` and `order` in lib.sh. Their number stays. */
+  skipPauses(): void {
+    this.stub("sleep", '[ "$1" = 0.25 ] || PATH=$REAL_PATH exec sleep "$@"');
+  }
+
   path(...names: string[]): string {
     return join(this.root, ...names);
   }

@@ -8,7 +8,10 @@ import { system, vm } from "./operations";
 import { Sandbox } from "./sandbox";
 
 let box: Sandbox;
-beforeEach(() => (box = new Sandbox()));
+beforeEach(() => {
+  box = new Sandbox();
+  box.skipPauses();
+});
 afterEach(() => box.remove());
 
 /** This number of systemctl calls fails without a response. */

@@ -7,12 +7,13 @@ import { delimiter, join } from "node:path";
 
 /**
  * Counts the commands that may change something. Before each of them, runs `$BOX/attack`. Kills the
- * script's process group at the command that the test has chosen.
+ * script's process group at the command that the test has chosen. The count is overwritten in
+ * place, because ext4 writes a truncated file to the disk at once.
  */
 export const COUNTED = `
 read -r count <"$BOX/count"
 count=$((count + 1))
-echo "$count" >"$BOX/count"
+echo "$count" 1<>"$BOX/count"
 [ "$count" != "$KILL_AT" ] || kill -KILL 0
 [ ! -e "$BOX/attack" ] || . "$BOX/attack"
 `;

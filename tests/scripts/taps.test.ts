@@ -98,6 +98,7 @@ describe("a probe", () => {
   });
 
   test("knows nothing of taps if it could not read the interfaces", () => {
+    box.skipPauses();
     replace("ip", "exit 1");
     expect(probe()).toContain("silent\tbridges");
     expect(taps()).toEqual([]);

@@ -3,6 +3,7 @@ import * as pulumi from "@pulumi/pulumi";
 import type { RegisterResourceRequest } from "@pulumi/pulumi/proto/resource_pb";
 import { getMonitor } from "@pulumi/pulumi/runtime/settings";
 import { z } from "zod";
+import "../../../components/sdk/promiseTraces";
 import { Site } from "../../../components/site";
 import type { FlakeOutput } from "../../../evaluation/evaluate";
 import type { SiteGitOps } from "../../../components/gitops/gitOps";
