@@ -1,6 +1,10 @@
-/** `up` makes a hypervisor of a host that runs a plain NixOS, and does not lock itself out. */
+/**
+ * `up` makes a hypervisor of a host that runs a plain NixOS, and does not lock itself out. Then its
+ * guest is switched live, and a bad system of the host is rolled back.
+ */
+import { journalEnd, mutations } from "./journal";
 import { expectNoChanges, failingPreview, on, preview, program, releaseHosts } from "./lab";
-import { removeVolumes, until, up } from "./lab";
+import { bootId, failingUp, previewText, removeVolumes, state, until, up } from "./lab";
 import { soakTest } from "../selection";
 import { GOOD, SYSTEM } from "./ownSystem";
 import { FlakeCopy, SiteCopy } from "./site";
@@ -47,6 +51,8 @@ const MAKE_HYPERVISOR = `if [ -e ${ARCHIVE} ]; then
   until ip link show br0; do sleep 0.1; done
 fi
 ${GOOD}`;
+/** The host must not run this system already, from an earlier run. */
+const START = `# ${Date.now()}\n${MAKE_HYPERVISOR}`;
 
 const current = (): Promise<string> => on("hv2", "readlink -f /run/current-system");
 
@@ -71,8 +77,7 @@ beforeAll(async () => {
   await releaseHosts();
   await removeVolumes();
   await site.use();
-  // The host must not run this system already, from an earlier run.
-  flake.write("hypervisor/start.sh", `# ${Date.now()}\n${MAKE_HYPERVISOR}`);
+  flake.write("hypervisor/start.sh", START);
   await on("hv2", MAKE_PLAIN);
   await until("the address on the card", 60, () => hasAddress("eno1"));
 });
@@ -114,6 +119,49 @@ test("doctor, preview and up accept a plain NixOS, and the switch is on trial", 
   expect(journal).toContain(`keeping ${await current()}: a fresh login reached it`);
   expect(await on("kw2", "cat /etc/hostname")).toBe("kw2");
   await expectNoChanges();
+});
+
+test("a changed package switches the guest live, as the preview announced", async () => {
+  const systemOfGuest = (): Promise<string> => on("kw2", "readlink -f /run/current-system");
+  const [boot, end] = [await bootId("kw2"), await journalEnd("hv2")];
+  flake.setPackages({ "lab-app": "1.1", "lab-tool": "3" });
+  const text = await previewText();
+  expect(text).toContain("kw2: live switch, it keeps running: the system changes");
+  expect(text).toMatch(/kw2: packages: .*lab-app 1\.0 -> 1\.1, \+ lab-tool 3/);
+  expect(await mutations("hv2", end)).toEqual([]);
+
+  await up();
+  expect(await bootId("kw2")).toBe(boot);
+  expect(await on("kw2", "systemctl show --property=Description lab-app")).toContain("lab-app 1.1");
+  const system = await systemOfGuest();
+  const outputs = (await state()).get("MicroVm kw2")?.outputs;
+  expect(outputs).toMatchObject({ stale: false, status: "ready", system });
+  await expectNoChanges();
+
+  // The VM also starts with the system to which it was switched.
+  await on("hv2", "systemctl restart microvm@kw2");
+  expect(await until("kw2 answers", 120, systemOfGuest)).toBe(system);
+  expect(await bootId("kw2")).not.toBe(boot);
+});
+
+test("a system that takes the bridge down is rolled back, and the VM keeps running", async () => {
+  const [before, boot] = [await current(), await bootId("kw2")];
+  flake.write("hypervisor/start.sh", "ip link set br0 down\n");
+  await want({ "hypervisors.hv2.system": { ...SYSTEM, confirmTimeout: "15s" } });
+  expect(await failingUp()).toMatch(/was not confirmed: .*The host rolled back to/s);
+  expect(await current()).toBe(before);
+  expect(await on("hv2", "readlink -f /nix/var/nix/profiles/system")).toBe(before);
+  expect(await on("hv2", "ls /var/lib/pulumi-microvm/systems")).not.toContain("trial");
+  const outputs = (await state()).get("NixosSystem hv2")?.outputs;
+  expect(outputs).toMatchObject({ toplevel: before, profile: before, status: "ready" });
+  expect(outputs?.["rolledBack"]).toMatch(/-lab-hypervisor-hv2$/);
+  expect(outputs?.["rolledBack"]).not.toBe(before);
+
+  flake.write("hypervisor/start.sh", START);
+  await want();
+  await up();
+  await expectNoChanges();
+  expect([await current(), await bootId("kw2")]).toEqual([before, boot]);
 });
 
 soakTest("a system without the provider's key is refused, until it has the key", async () => {

@@ -13,19 +13,18 @@ import { soakDescribe } from "../selection";
 import {
   CONTROLLER_ADDRESS,
   NO_CLUSTER,
+  NO_DATA,
   awaitNodes,
   caFingerprint,
   clusterSite,
   etcdMemberObjects,
   expectMembers,
   kubectl,
-  loseDisk,
   useCluster,
   wipeData,
 } from "./cluster";
 import {
   STACK,
-  answers,
   cancel,
   destroy,
   execute,
@@ -96,8 +95,6 @@ const restorer: Operator<Changes> = { ...operator, refusal: () => failing(restor
 const upThatFails = (changes: Changes, reason: RegExp) => async (): Promise<void> =>
   expect(await failing(upWith(changes))).toMatch(reason);
 
-const NO_DATA = /no controller (of lab )?has data|no controller of the cluster answers/;
-
 async function fetchBackup(): Promise<void> {
   rmSync(backup(), { force: true });
   await ok(program("backup", "fetch", "-o", backup()));
@@ -160,19 +157,6 @@ soakDescribe("recovery", () => {
   afterAll(() => rmSync(directory, { recursive: true }));
 
   describe("with one controller", () => {
-    test("the state and the disk of the controller are lost", async () => {
-      await backUp("c2", "before-loss");
-      await loseDisk("hv2", "c2");
-      await answers("c2");
-      await followProcedure(operator, [
-        () => ok(pulumi("stack", "rm", "--yes", "--force", "--preserve-config", STACK)),
-        () => ok(pulumi("stack", "init", STACK)),
-        fetchBackup,
-        ...restoringWith(await fingerprintOfBackup(), { ...cluster(2), ...FIRST_BOOT }),
-      ]);
-      await expectRestored(["c2"], "before-loss");
-    });
-
     test("after a whole upgrade, its backup brings the previous version back", async () => {
       const current = { ...cluster(2), ...FIRST_BOOT };
       const ca = await caFingerprint("c2");

@@ -57,6 +57,9 @@ export function clusterSite(
 /** Changes that remove the cluster of such a site. */
 export const NO_CLUSTER = { cluster: undefined, gitops: undefined };
 
+/** The error of an `up` after all controllers have lost their data. */
+export const NO_DATA = /no controller (of lab )?has data|no controller of the cluster answers/;
+
 const numbered = <T>(count: number, of: (number: number) => T): T[] =>
   Array.from({ length: count }, (_, index) => of(index + 1));
 

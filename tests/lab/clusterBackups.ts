@@ -6,13 +6,17 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { commands, read } from "../documents";
+import { followProcedure } from "../remedies/follow";
 import { sampled, soakTest } from "../selection";
 import {
+  NO_DATA,
   awaitNodes,
   caFingerprint,
   clusterSite,
   expectMembers,
+  hypervisorOf,
   kubectl,
+  loseDisk,
   wipeData,
 } from "./cluster";
 import type { Shape } from "./cluster";
@@ -31,12 +35,15 @@ import {
   ok,
   on,
   program,
+  pulumi,
   reboot,
   start,
   until,
   up,
 } from "./lab";
 import type { Ended, Started } from "./lab";
+import { operatorOf } from "./operator";
+import type { Changes } from "./operator";
 import type { SiteCopy } from "./site";
 import { leaks, searchGuest, searchHost, searchOperator } from "./secretSearch";
 
@@ -116,6 +123,7 @@ export function clusterBackups(site: SiteCopy, shape: Shape): void {
   const controllers = namesOf("c", shape.controllers);
   const workers = namesOf("w", shape.workers);
   let ca: string;
+  let withBackups: Changes;
   beforeAll(async () => {
     directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-canary-"));
     // Backups of an earlier cluster with the same name.
@@ -127,7 +135,8 @@ export function clusterBackups(site: SiteCopy, shape: Shape): void {
     const [, keygen = []] = section("Create a key");
     const recipient = /age1\w+/.exec(await ok(run(keygen)))?.[0] ?? "";
     const backup = { recipients: [recipient], keep: 2, schedule: "daily" };
-    await site.set({ ...clusterSite(shape), "cluster.backup": backup });
+    withBackups = { ...clusterSite(shape), "cluster.backup": backup };
+    await site.set(withBackups);
     await up();
     ca = await caFingerprint("c1");
     await kubectl("c1", "create configmap before --from-literal=a=b");
@@ -204,6 +213,29 @@ export function clusterBackups(site: SiteCopy, shape: Shape): void {
     const kept = await kubectl("c1", "get configmap before after --ignore-not-found -o name");
     expect(kept).toBe("configmap/before");
     await expectNoChanges();
+  });
+
+  test("the state and the disks of the controllers are lost, and the guide recovers", async () => {
+    for (const name of controllers) await loseDisk(hypervisorOf(name), name);
+    await Promise.all(controllers.map(answers));
+    rmSync(at(FILE));
+    await ok(pulumi("stack", "rm", "--yes", "--force", "--preserve-config", STACK));
+    const stated = { ...withBackups, "cluster.caFingerprint": ca };
+    await followProcedure(operatorOf(site), [
+      () => ok(pulumi("stack", "init", STACK)),
+      () => ok(program("backup", "fetch", "-o", at(FILE))),
+      async () => {
+        await site.set(stated);
+        // With its preview, as a user runs it: a preview that fails records nothing in the state.
+        expect(await failing(pulumi("up", "--yes", STACK))).toMatch(NO_DATA);
+      },
+      () => ok(program(...restoring())),
+      stated,
+      withBackups,
+    ]);
+    await awaitNodes("c1", workers);
+    await expectMembers("c1", { controllers, workers, ca });
+    expect(await kubectl("c1", "get configmap before -o name")).toBe("configmap/before");
   });
 
   soakTest.each(Object.entries(CUTS))(
