@@ -1,6 +1,6 @@
 /**
  * Which tests run. `npm test` and `npm run test:lab` choose rows by name or at fixed distances.
- * Only the kill points of the lab are sampled. `npm run test:soak` runs everything.
+ * Only the kill points of the lab are sampled. `npm run test:soak` runs the other rows too.
  */
 import { SEED, sample, stepsUpTo } from "./sample";
 

@@ -24,10 +24,9 @@ const CLUSTERS = [
 
 /** With every row, other files are the longest. */
 const LONGEST_IN_SOAK = [
-  ...["19-changes", "13-nixos-system", "34-controller-crashes", "14-live-switch"],
-  ...["33-cluster-crashes", "32-cluster-nodes", "26-gone-and-moved", "35-cluster-faults"],
-  ...["10-crashes", "42-gitops-crashes", "04-failures", "44-cluster-model", "06-qemu"],
-  ...["31-cluster-founding", "03-volumes", "15-operators", "16-model"],
+  ...["32-cluster-nodes", "19-changes", "35-cluster-faults", "34-controller-crashes"],
+  ...["33-cluster-crashes", "42-gitops-crashes", "10-crashes", "44-cluster-model", "36-troubles"],
+  ...["46-networks", "38-recovery", "13-nixos-system", "14-live-switch", "03-volumes"],
 ].map((name) => `lab/${name}`);
 
 const indexIn = (names, { path }) =>

@@ -1,4 +1,4 @@
-# Everything that `npm test` and `npm run test:lab` leave out: every scenario, every kill point, and
+# Everything that `npm test` and `npm run test:lab` leave out: more scenarios and kill points, and
 # long sequences of the models. Each job first builds the lab's programs that have no release.
 name: soak
 

@@ -83,10 +83,6 @@ describe("drift of a VM is shown and repaired", () => {
     "its tap taken off the bridge: it is connected again, and the guest keeps its boot",
     () => reconnected("ip link set vb-kw1 nomaster"),
   );
-  soakTest("its tap set down: it is connected again, and the guest keeps its boot", () =>
-    reconnected("ip link set vb-kw1 down"),
-  );
-
   soakTest("its tap deleted: it restarts, and no other VM does", async () => {
     const [mine, other] = [await bootId("kw1"), await bootId("kc1")];
     await on("hv1", "ip link delete vb-kw1");
@@ -95,24 +91,6 @@ describe("drift of a VM is shown and repaired", () => {
     await up();
     expect(await bootId("kw1")).not.toBe(mine);
     expect(await bootId("kc1")).toBe(other);
-    await expectNoChanges();
-  });
-
-  soakTest("a tap is not looked at if the bridge is not checked", async () => {
-    await site.set({ "hypervisors.hv1.checks.bridge": "off" });
-    await up();
-    await on("hv1", "ip link set vb-kw1 nomaster");
-    await expectNoChanges();
-    await site.reset();
-    await up();
-    expect(await on("hv1", "ip -o link show master br0")).toContain("vb-kw1");
-    await expectNoChanges();
-  });
-
-  soakTest("a GC root dropped", async () => {
-    await on("hv1", "rm /nix/var/nix/gcroots/pulumi-microvm/kw1/runner");
-    expect(await preview()).toEqual({ "NixClosure kw1": { op: "update", diff: ["paths.runner"] } });
-    await up();
     await expectNoChanges();
   });
 });

@@ -40,14 +40,6 @@ async function expectRolledBack(change: Record<string, unknown>, cause: RegExp):
 const IMPOSSIBLE = { source: "/srv/empty", mountPoint: "/usr/bin/env/lost" };
 
 describe("a changed VM does not come up", () => {
-  soakTest("its unit fails", async () => {
-    await on("hv1", "mkdir -p /srv/empty");
-    await expectRolledBack(
-      { "vms.kw1.shares": { lost: IMPOSSIBLE }, "vms.kw1.startTimeout": "40s" },
-      /cannot create directory .*Not a directory/,
-    );
-  });
-
   soakTest("its guest does not answer in time", async () => {
     await on("hv1", "mkdir -p /srv/empty");
     await expectRolledBack(

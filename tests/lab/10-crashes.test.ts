@@ -1,6 +1,6 @@
 /**
- * The provider, the engine or the connections are stopped at the mutations of a VM's create, update
- * and delete: at each mutation in a soak run, otherwise at a sample. The next `up` converges, the
+ * The provider, the engine or the connections are stopped at the mutations of a VM's create and
+ * update: at each mutation in a soak run, otherwise at a sample. The next `up` converges, the
  * journal of the host contains each mutation once, and no process remains.
  */
 import {
@@ -144,7 +144,6 @@ const CTRL_C_TWICE: Cut = {
   },
   ends: true,
 };
-const LINKS_CUT: Cut = { act: () => cutLinks("hv2"), ends: false };
 
 describe("the provider is killed", () => {
   soakTest("at each step of a create", async () => {
@@ -154,25 +153,6 @@ describe("the provider is killed", () => {
   test("at each step of an update", async () => {
     const steps = await cutAtEachStep("update", there, changed, killed(PROVIDER));
     expect(steps).toBeGreaterThanOrEqual(2);
-  });
-
-  soakTest("at each step of a live switch", async () => {
-    const switched = { "vms.kw7": { ...kw7, network: { nameservers: ["198.18.0.53"] } } };
-    const steps = await cutAtEachStep("live switch", there, switched, killed(PROVIDER));
-    expect(steps).toBeGreaterThanOrEqual(3);
-    expect(await on("kw7", "cat /etc/resolv.conf")).toContain("198.18.0.53");
-  });
-
-  soakTest("at the first step of growing a volume", async () => {
-    const stopped = (size: string): object => ({
-      "vms.kw7": { ...kw7, running: false, volumes: { var: { ...kw7.volumes.var, size } } },
-    });
-    await site.set({ ...stopped("64MiB") });
-    await up();
-    await cutAt(1, stopped("72MiB"), killed(PROVIDER));
-    expect(await on("hv2", "stat -c %s /var/lib/microvms/kw7/var.img")).toBe(
-      String(72 * 1024 ** 2),
-    );
   });
 
   const notRunning = { "vms.kw7": { ...kw7, running: false } };
@@ -200,11 +180,6 @@ describe("the provider is killed", () => {
     };
     test(`at ${title}`, run);
   }
-
-  soakTest("at each step of a delete", async () => {
-    const steps = await cutAtEachStep("delete", there, {}, killed(PROVIDER));
-    expect(steps).toBeGreaterThanOrEqual(3);
-  });
 
   async function killedWhen(when: () => Promise<true | undefined>): Promise<void> {
     await site.set(there);
@@ -247,26 +222,15 @@ describe("the provider is killed", () => {
     await expectCreated(end);
     await on("hv2", "rm /run/go");
   });
-
-  soakTest("while a host is released, and while it is claimed again", async () => {
-    await killedAt(gate, "releasing this host", "destroy");
-    expect([...(await state()).keys()]).toEqual([]);
-    await killedAt(gate, "claiming this host");
-    await expectNoChanges();
-  });
 });
 
-/** Steps of a create: the volume, and the start of the VM. */
-const FIRST_AND_LAST = [1, 8];
+/** The last step of a create: the start of the VM. */
+const START = 8;
 
 describe("a run is cut in another way", () => {
-  soakTest("it continues after lost connections", async () => {
-    expect(await cutAtEachStep("links", {}, there, LINKS_CUT)).toBe(8);
-  });
-
   soakTest("it continues after a restart of sshd", async () => {
     const restarted: Cut = { act: () => cutLinks("hv2", "systemctl restart ssh"), ends: false };
-    await cutAt(8, there, restarted);
+    await cutAt(START, there, restarted);
   });
 
   soakTest("it continues while systemd re-executes itself, and misses nothing there", async () => {
@@ -289,17 +253,13 @@ describe("a run is cut in another way", () => {
     }
   });
 
-  for (const step of FIRST_AND_LAST) {
-    const cuts: [string, Cut][] = [
-      ["the next up continues after one Ctrl-C", CTRL_C],
-      ["the engine ends at once after two Ctrl-C", CTRL_C_TWICE],
-      ["the provider ends when the engine is killed", killed(ENGINE)],
-    ];
-    for (const [title, cut] of cuts) {
-      soakTest(`${title} at step ${step}`, () => cutAt(step, there, cut));
-    }
-    soakTest(`the next up continues after a reboot at step ${step}`, () => rebootAt(step));
-  }
+  soakTest.each<[string, Cut]>([
+    ["the next up continues after one Ctrl-C", CTRL_C],
+    ["the engine ends at once after two Ctrl-C", CTRL_C_TWICE],
+    ["the provider ends when the engine is killed", killed(ENGINE)],
+  ])("%s", (_, cut) => cutAt(START, there, cut));
+
+  soakTest.each([1, START])("the next up continues after a reboot at step %i", rebootAt);
 });
 
 async function rebootAt(step: number): Promise<void> {

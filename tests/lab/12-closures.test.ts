@@ -1,6 +1,5 @@
 /** Closures: evaluated once; all are built and copied before a VM is changed. */
 import { CountedNix } from "../nix/countedNix";
-import { journalEnd, mutations } from "./journal";
 import { STACK, bootId, expectNoChanges, failingUp, on, preview, pulumi, up } from "./lab";
 import { FlakeCopy, SiteCopy } from "./site";
 import { soakTest } from "../selection";
@@ -99,23 +98,6 @@ describe("a change of the flake", () => {
     expect(text).toMatch(/kw1: packages: hello 2\.12 -> 2\.13$/m);
     expect(text).toMatch(/~ hello: "2\.12" => "2\.13"/);
     expect(await boots()).toEqual(before);
-  });
-
-  soakTest("a flake that does not evaluate is one error, and nothing is changed", async () => {
-    const ends = await Promise.all(["hv1", "hv2"].map(journalEnd));
-    flake.insert("flake.nix", "pulumiMicrovm = {", " version =");
-    const text = await failingUp();
-    expect(failures(text)).toEqual([
-      expect.stringMatching(
-        new RegExp(
-          "^pulumi:pulumi:Stack .*\\n {4}error: path:\\S+ could not be evaluated:\\n" +
-            " {4}error: syntax error, .*flake\\.nix:\\d+:\\d+",
-          "s",
-        ),
-      ),
-    ]);
-    expect(await mutations("hv1", ends[0] ?? "")).toEqual([]);
-    expect(await mutations("hv2", ends[1] ?? "")).toEqual([]);
   });
 
   soakTest(

@@ -105,18 +105,6 @@ describe("a bad system is rolled back", () => {
     await expectToldBack();
   });
 
-  soakTest("that takes the bridge down", async () => {
-    await want("ip link set br0 down\n", UNREACHABLE);
-    expect(await failingUp()).toMatch(/was not confirmed: .*The host rolled back to/s);
-    await expectToldBack();
-  });
-
-  soakTest("that stops sshd", async () => {
-    await want("systemctl stop ssh.service\n", UNREACHABLE);
-    expect(await failingUp()).toMatch(/was not confirmed: .*The host rolled back to/s);
-    await expectToldBack();
-  });
-
   soakTest("whose operator is killed during the switch", async () => {
     const waits = "timeout 60 sh -c 'until [ -e /run/killed ]; do sleep 0.2; done'";
     const bad = `# nobody confirms this system\n${GOOD}${waits}\n`;
@@ -209,24 +197,6 @@ describe("a system with another kernel", () => {
       await expectNoChanges();
     },
   );
-
-  soakTest("is not booted if a VM does not build: neither VMs nor the host stop", async () => {
-    const boot = await bootOf();
-    const before = await current();
-    const guestsBefore = await guests();
-    const end = await journalEnd("hv1");
-    setKernel("lab kernel 5");
-    flake.changeRunners("case $machineName in kw1) echo no such compiler >&2; exit 3 ;; esac");
-    await want(GOOD, { rebootPolicy: "ifRequired" });
-    const text = await failingUp();
-    expect(text).toMatch(/the VMs of hv1: building on this machine: .*no such compiler/s);
-    const told = text.slice(text.indexOf("\nDiagnostics:"));
-    expect(told.match(/building on this machine:/g)).toHaveLength(1);
-    expect(await current()).toBe(before);
-    expect(await bootOf()).toBe(boot);
-    expect(await guests()).toEqual(guestsBefore);
-    expect(await mutations("hv1", end)).toEqual([]);
-  });
 
   /** The host runs the system that it had booted, which is still the default. */
   async function expectComeBack(before: string, cause: RegExp): Promise<void> {

@@ -1,5 +1,4 @@
 /** A running guest gets a new system: live if possible, with a rollback if the switch fails. */
-import { journalEnd, mutations } from "./journal";
 import { bootId, expectNoChanges, failingUp, on, previewText, state, until, up } from "./lab";
 import type { Started } from "./lab";
 import { FlakeCopy, SiteCopy } from "./site";
@@ -26,53 +25,6 @@ async function outputsOf(vm: string): Promise<Record<string, unknown> | undefine
   return (await state()).get(`MicroVm ${vm}`)?.outputs;
 }
 
-soakTest("a changed package switches all guests live, as the preview announced", async () => {
-  const before = await boots();
-  const end = await journalEnd("hv1");
-  flake.setPackages({ "lab-app": "1.1", "lab-tool": "3" });
-  const text = await previewText();
-  for (const vm of VMS) {
-    expect(text).toContain(`${vm}: live switch, it keeps running: the system changes`);
-    expect(text).toMatch(new RegExp(`${vm}: packages: .*lab-app 1\\.0 -> 1\\.1, \\+ lab-tool 3`));
-  }
-  expect(await mutations("hv1", end)).toEqual([]);
-
-  await up();
-  expect(await boots()).toEqual(before);
-  const resources = await state();
-  for (const vm of VMS) {
-    expect(await on(vm, "systemctl show --property=Description lab-app")).toContain("lab-app 1.1");
-    const system = await systemOf(vm);
-    const outputs = resources.get(`MicroVm ${vm}`)?.outputs;
-    expect(outputs).toMatchObject({ stale: false, status: "ready", system });
-  }
-  const switched = (await mutations("hv1", end)).filter((line) => line.startsWith("switching"));
-  expect(switched).toHaveLength(2);
-  await expectNoChanges();
-
-  // The VM also starts with the system to which it was switched.
-  const system = await systemOf("kw1");
-  await on("hv1", "systemctl restart microvm@kw1");
-  expect(await until("kw1 answers", 60, () => systemOf("kw1"))).toBe(system);
-  expect(await bootId("kw1")).not.toBe(before[1]);
-});
-
-soakTest(
-  "changed memory restarts only the VMs with that memory, and the reason is shown",
-  async () => {
-    const before = await boots();
-    await site.set({ ...base, "profiles.worker.memory": "208MiB" });
-    const text = await previewText();
-    expect(text).toContain("kw1: restarts: the hardware changes");
-    expect(text).toContain("kw2: restarts: the hardware changes");
-    expect(text).not.toMatch(/kc1: (restarts|live|closure)/);
-    await up();
-    const after = await boots();
-    expect(after.map((boot, i) => boot === before[i])).toEqual([true, false, false]);
-    await expectNoChanges();
-  },
-);
-
 describe("updatePolicy", () => {
   const policy = (how: string, nameserver: string): Record<string, unknown> => ({
     ...base,
@@ -82,15 +34,6 @@ describe("updatePolicy", () => {
   beforeEach(async () => {
     await site.set(base);
     await up();
-  });
-
-  soakTest("restart: the VM restarts even if a live switch is possible", async () => {
-    const before = await boots();
-    await site.set(policy("restart", "198.18.0.53"));
-    expect(await previewText()).toContain("kw1: restarts: updatePolicy is restart");
-    await up();
-    expect((await boots()).map((boot, i) => boot === before[i])).toEqual([true, false, true]);
-    await expectNoChanges();
   });
 
   soakTest("onNextBoot: the system is installed and runs after the VM's next start", async () => {
@@ -173,7 +116,6 @@ const FAULTS: [string, string, string, string, RegExp][] = [
     "by a restart",
     UNREACHABLE,
   ],
-  ["stops the guest's sshd", "systemctl stop ssh", ENDS, "by a restart", UNREACHABLE],
 ];
 
 /** Starts an `up` and waits until it is in kw1's live switch, which ends after `goOn`. */

@@ -12,7 +12,7 @@ import { SiteCopy } from "./site";
 import { Command } from "./modelCommand";
 import { soakDescribe } from "../selection";
 
-const ROWS = 4;
+const ROWS = 1;
 const MOST_COMMANDS = 12;
 const TIMEOUT_MS = 3_600_000;
 

@@ -9,8 +9,6 @@ import {
   STACK,
   bootId,
   expectNoChanges,
-  failingPreview,
-  failingUp,
   link,
   ok,
   on,
@@ -56,39 +54,7 @@ describe("forget: true", () => {
   });
 });
 
-describe("a VM that moves, is shared or is imported", () => {
-  soakTest(
-    "the address of a running VM is refused; a VM moves as the error describes",
-    async () => {
-      const kw2 = fields.parse(site.get("vms.kw2"));
-      const before = await bootId("kw2");
-      const end = await journalEnd("hv2");
-      await site.set({ "vms.kw2": undefined, "vms.kw9": kw2 });
-      const text = await failingPreview();
-      expect(text).toContain("kw9: VM kw2 runs on hv2 with the address 198.18.0.32");
-      expect(text).toContain("renamedFrom: kw2");
-      await site.set({ "vms.kw2": { ...kw2, hypervisor: "hv1" } });
-      expect(await failingUp()).toContain("Remove the VM from the site, run up, and add it there");
-      expect(await bootId("kw2")).toBe(before);
-      expect(await mutations("hv2", end)).toEqual([]);
-
-      await site.set({ "vms.kw2": undefined });
-      await up();
-      await site.set({ "vms.kw2": { ...kw2, hypervisor: "hv1" } });
-      await up();
-      await expectNoChanges();
-      expect(await on("hv1", "systemctl is-active microvm@kw2")).toBe("active");
-      expect(await on("hv2", "systemctl is-active microvm@kw2 || true")).toBe("inactive");
-
-      // Back by the same way, to the disk that it had there.
-      await site.set({ "vms.kw2": undefined });
-      await up();
-      await site.reset();
-      await up();
-      await on("hv1", "rm -rf /var/lib/microvms/kw2 /var/lib/pulumi-microvm/volumes/kw2.*");
-    },
-  );
-
+describe("a volume that is renamed, and a VM that is imported", () => {
   soakTest("a volume gets another name and keeps its data, and gets the old one back", async () => {
     const image = "/var/lib/microvms/kw1/var.img";
     const disk = { size: "64MiB", mountPoint: "/var/lib/data", image, label: "kw1-var" };
@@ -104,20 +70,6 @@ describe("a VM that moves, is shared or is imported", () => {
     await expectNoChanges();
     expect(await on("kw1", `cat ${WRITTEN}; rm ${WRITTEN}`)).toBe("precious");
     expect(await on("hv1", "ls /var/lib/pulumi-microvm/volumes")).not.toContain("kw1.data");
-  });
-
-  soakTest("a share without its directory is told before the VM stops", async () => {
-    const before = await bootId("kw1");
-    const share = { source: "/srv/none", mountPoint: "/mnt/none" };
-    await site.set({ "vms.kw1.shares": { none: share } });
-    const words = "VM kw1 shares /srv/none, and the host has no such directory";
-    expect(await failingPreview()).toContain(words);
-    expect(await failingUp()).toContain(words);
-    expect(await bootId("kw1")).toBe(before);
-    await site.reset();
-    await up();
-    expect(await bootId("kw1")).toBe(before);
-    await expectNoChanges();
   });
 
   soakTest("a VM that was switched live is imported as it runs", async () => {

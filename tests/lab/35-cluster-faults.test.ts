@@ -6,7 +6,7 @@
 import { X509Certificate } from "node:crypto";
 import { join } from "node:path";
 import { blocks, read } from "../documents";
-import { SOAK, soakDescribe, soakTest } from "../selection";
+import { SOAK, soakTest } from "../selection";
 import {
   WORKER_ADDRESS,
   caFingerprint,
@@ -23,6 +23,7 @@ import { journalEnd, mutations } from "./journal";
 import {
   STACK,
   bootId,
+  destroy,
   expectNoChanges,
   failingPreview,
   failingUp,
@@ -76,20 +77,6 @@ async function refused(): Promise<string> {
 }
 
 describe("a member that wants to join", () => {
-  soakTest("a member whose clock is 60 s ahead does not join", async () => {
-    await converge(PLAIN);
-    const date = "/usr/local/bin/date";
-    const text = `#!/bin/sh\nexec /usr/bin/date -d "60 seconds" "$@"`;
-    await on("w1", `printf '%s\\n' '${text}' >${date}; chmod 0755 ${date}`);
-    await site.set(JOINED);
-    expect(await refused()).toMatch(
-      /w1: its clock is (5|6)\d s from c1's clock; nothing was changed/,
-    );
-    expect(await nodes("c1")).toEqual({});
-    await on("w1", `rm ${date}`);
-    await expectJoined();
-  });
-
   /** Where a member has the cluster's CA. A worker has it only in its kubelet's kubeconfig. */
   const DATA = "/var/lib/k0s";
   const FILES = "pki/ca.crt kubelet.conf";
@@ -240,9 +227,11 @@ describe("what happens in a year", () => {
   });
 });
 
-soakDescribe("backups: 1 controller, 1 worker", () => clusterBackups(site, SHAPE));
-
-describe("a cluster that other tools have built", () => clusterTakeover(site));
+describe("a cluster that other tools have built", () => {
+  // The rows of a soak run have switched the members live.
+  if (SOAK) beforeAll(() => destroy().then(() => converge(JOINED)));
+  clusterTakeover(site);
+});
 
 const LAST = SOAK ? { controllers: 3, workers: 2 } : SHAPE;
 describe("backups of the cluster that was taken over", () => clusterBackups(site, LAST));

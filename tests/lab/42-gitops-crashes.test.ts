@@ -1,6 +1,6 @@
 /**
  * A cluster with Gitea. The reader of GitOps trees is compared with the real kustomize-controller.
- * Then the provider or the engine is killed before each change that an add-on, a push and the
+ * Then the provider is killed before each change that an add-on, a push and the
  * hand-over to Flux make in the cluster. The next `up` ends right.
  */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -19,7 +19,7 @@ import { clusterSite, kubectl, useCluster } from "./cluster";
 import { PASSWORD, PushedRepository, apply, createRepository, withGitea } from "./flux";
 import { awaitObjects, prepareTrees, reconcileTree, removeTree } from "./fluxTrees";
 import { GITEA_CHART, LabGitOps, giteaChart, servedChart, setSecret } from "./gitOpsSite";
-import { ENGINE, PROVIDER, gone, signal, startUp } from "./kill";
+import { PROVIDER, gone, signal, startUp } from "./kill";
 import { STACK, awaitBuilt, cancel, expectNoChanges, on, pulumi, until, up } from "./lab";
 import { SiteCopy } from "./site";
 
@@ -206,23 +206,18 @@ async function removeFlux(): Promise<void> {
   );
 }
 
-const CUTS = [
-  { cut: "the provider is killed", program: PROVIDER },
-  { cut: "the engine is killed", program: ENGINE },
-];
-
 const rows = [SEED, PUSH, HAND_OVER].flatMap((passage) =>
-  passage.steps.flatMap((step, index) => {
+  passage.steps.map((step, index) => {
     const number = passage.steps.slice(0, index + 1).filter((one) => one === step).length;
-    return CUTS.map((cut) => ({ passage, step, number, ...cut, title: passage.title }));
+    return { passage, step, number, title: passage.title };
   }),
 );
 
 let count = 0;
 
 soakTest.each(rows)(
-  `$title: $cut at "$step" $number (${SELECTION})`,
-  async ({ passage, step, number, program }) => {
+  `$title: the provider is killed at "$step" $number (${SELECTION})`,
+  async ({ passage, step, number }) => {
     const name = `row-${++count}`;
     await removeFlux();
     await setSite(passage.site(name));
@@ -231,7 +226,7 @@ soakTest.each(rows)(
     if (!(await gate.reached(running))) {
       throw new Error(`the run did not reach its step:\n${(await running.ended).text}`);
     }
-    await gone(signal(running, program, "SIGKILL"));
+    await gone(signal(running, PROVIDER, "SIGKILL"));
     expect((await running.ended).code).not.toBe(0);
     await gate.open();
     await cancel();

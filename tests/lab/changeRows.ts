@@ -41,12 +41,9 @@ const KEY =
 export const OPERATOR_KEYS = [labSite().getIn(["ssh", "operatorKeys", 0]), KEY];
 const nameserver = vms({ network: { nameservers: ["198.18.0.53"] } });
 
+/** `nameservers` has each state of a VM. microVmUpdate.test.ts has them for the other changes. */
 export const ROWS: readonly Row[] = [
   { key: "vms.*.ip", change: vms({ ip: "198.18.0.33" }) },
-  { key: "vms.*.ip", vm: "switchedLive", change: vms({ ip: "198.18.0.33" }) },
-  { key: "vms.*.ip", vm: "imported", change: vms({ ip: "198.18.0.33" }) },
-  { key: "vms.*.ip", vm: "startFailed", change: vms({ ip: "198.18.0.33" }) },
-  { key: "vms.*.ip", vm: "stopped", change: vms({ ip: "198.18.0.33" }) },
   { key: "vms.*.network.nameservers", change: nameserver },
   { key: "vms.*.network.nameservers", vm: "switchedLive", change: nameserver },
   { key: "vms.*.network.nameservers", vm: "imported", change: nameserver },
@@ -55,26 +52,15 @@ export const ROWS: readonly Row[] = [
   { key: "vms.*.network.gateway", change: vms({ network: { gateway: "198.18.0.12" } }) },
   { key: "vms.*.network.cidr", change: vms({ network: { cidr: "198.18.0.0/16" } }) },
   { key: "vms.*.hostName", change: vms({ hostName: "other" }) },
-  { key: "vms.*.hostName", vm: "switchedLive", change: vms({ hostName: "other" }) },
-  { key: "vms.*.hostName", vm: "stopped", change: vms({ hostName: "other" }) },
   { key: "vms.*.memory", change: vms({ memory: "208MiB" }) },
-  { key: "vms.*.memory", vm: "switchedLive", change: vms({ memory: "208MiB" }) },
-  { key: "vms.*.memory", vm: "imported", change: vms({ memory: "208MiB" }) },
-  { key: "vms.*.memory", vm: "startFailed", change: vms({ memory: "208MiB" }) },
-  { key: "vms.*.memory", vm: "stopped", change: vms({ memory: "208MiB" }) },
   { key: "vms.*.vcpu", change: vms({ vcpu: 2 }) },
   { key: "vms.*.mac", change: vms({ mac: "02:00:00:00:00:3f" }) },
   { key: "vms.*.vsockCid", change: vms({ vsockCid: 31 }) },
   { key: "vms.*.writableStore", change: vms({ writableStore: true }) },
   { key: "vms.*.role", change: vms({ role: undefined }) },
   { key: "vms.*.running", change: vms({ running: false }) },
-  { key: "vms.*.running", vm: "switchedLive", change: vms({ running: false }) },
-  { key: "vms.*.running", vm: "imported", change: vms({ running: false }) },
-  { key: "vms.*.running", vm: "startFailed", change: vms({ running: false }) },
   { key: "vms.*.running", vm: "stopped", change: vms({ running: true, ip: "198.18.0.33" }) },
   { key: "vms.*.restart", change: vms({ restart: "again" }) },
-  { key: "vms.*.restart", vm: "switchedLive", change: vms({ restart: "again" }) },
-  { key: "vms.*.restart", vm: "stopped", change: vms({ restart: "again" }) },
   // A guest of this kind has no balloon; tests/lab/06-qemu.test.ts has one that has.
   { key: "vms.*.memoryTarget", change: vms({ memoryTarget: "128MiB" }), expected: "refused" },
   { key: "vms.*.memoryTarget", vm: "stopped", change: vms({ memoryTarget: "128MiB" }) },

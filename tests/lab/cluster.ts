@@ -10,7 +10,7 @@ export interface Shape {
 }
 
 /** The others are on hv1. */
-const ON_HV2 = ["c2", "w2", "w3", "w4"];
+const ON_HV2 = ["c2", "w2", "w3"];
 
 /** Of a member, such as `c1`. A hypervisor is its own. */
 export const hypervisorOf = (machine: string): string =>

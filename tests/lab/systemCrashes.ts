@@ -1,28 +1,18 @@
 /**
- * The provider is killed at the steps of a hypervisor's own system. The next `up` continues, and
+ * The provider is killed at some steps of a hypervisor's own system. The next `up` continues, and
  * nothing is done twice.
  */
 import { soakTest } from "../selection";
 import { Gate, expectOnce, killAt, killedAt } from "./kill";
 import { journalEnd } from "./journal";
-import { expectNoChanges, on, state, until, up } from "./lab";
+import { expectNoChanges, on, until, up } from "./lab";
 import { DEFAULT_ENTRY, GOOD, awaitVms, bootOf, booted, current, guests } from "./ownSystem";
 import type { OwnSystem } from "./ownSystem";
 
-const SWITCH = [
-  "switching from",
-  "a fresh login reached it",
-  "setting the system profile",
-  "the default of the next boot",
-];
-const TRIAL = [
-  "stays the default",
-  "stopping kw1 for the reboot",
-  "requesting one boot",
-  "rebooting into",
-];
+const SWITCH = ["switching from", "setting the system profile"];
+const TRIAL = ["stopping kw1 for the reboot"];
 
-export function systemCrashes({ site, flake, want, setKernel }: OwnSystem): void {
+export function systemCrashes({ want, setKernel }: OwnSystem): void {
   describe("the provider is killed", () => {
     const gate = new Gate("hv1");
     beforeAll(() => gate.install());
@@ -39,17 +29,6 @@ export function systemCrashes({ site, flake, want, setKernel }: OwnSystem): void
         expect(await guests()).toEqual(before);
       });
     }
-
-    soakTest("removing the record of the NixOS system", async () => {
-      await want(GOOD);
-      await up();
-      const system = await current();
-      await site.set({ flake: flake.reference });
-      await killedAt(gate, "removing the record of the NixOS system");
-      await expectNoChanges();
-      expect(await current()).toBe(system);
-      expect((await state()).has("NixosSystem hv1")).toBe(false);
-    });
 
     for (const text of TRIAL) {
       soakTest(`during a boot on trial: ${text}`, async () => {

@@ -3,7 +3,8 @@
  * hypervisor reboots, before each change that a member makes on its host, in its guest or through
  * the API. The next `up` converges.
  */
-import { SELECTION, sampled, soakTest } from "../../selection";
+import { sample } from "../../sample";
+import { SELECTION, SOAK, soakTest } from "../../selection";
 import { ApiGate } from "../apiGate";
 import {
   caFingerprint,
@@ -201,9 +202,21 @@ async function expectEveryStep(passage: Passage): Promise<void> {
   await expectRight(passage, before);
 }
 
-/** The tests of these passages. `test:lab` runs one row. `table`: selects that row. */
+/** One row for each step. A step that several passages share counts once. */
+function eachStepOnce(passages: Passage[]): ReturnType<typeof rowsOf> {
+  const rows = rowsOf(passages);
+  return [...new Set(rows.map(({ step }) => step))].flatMap((step) => {
+    const ofStep = rows.filter((row) => row.step === step);
+    return sample(`${step.at} ${step.text}`, ofStep, 1);
+  });
+}
+
+/**
+ * The tests of these passages. `test:lab` runs one row, and a soak run one for each step. `table`
+ * and TEST_SEED select them.
+ */
 export function crashRows(table: string, passages: Passage[]): void {
-  test.each(sampled(table, rowsOf(passages), 1))(
+  test.each(SOAK ? eachStepOnce(passages) : sample(table, rowsOf(passages), 1))(
     `$title (${SELECTION})`,
     ({ passage, step, cut }) => cutAt(passage, step, cut),
   );

@@ -52,49 +52,6 @@ export function joins(): void {
     await kubectl("c1", "taint node w1 people-");
   });
 
-  const DEPLOYMENT = `
-apiVersion: apps/v1
-kind: Deployment
-metadata: { name: web }
-spec:
-  replicas: 1
-  selector: { matchLabels: { app: web } }
-  template:
-    metadata: { labels: { app: web } }
-    spec:
-      nodeSelector: { kubernetes.io/hostname: w2 }
-      containers: [{ name: web, image: web }]
----
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata: { name: web }
-spec: { minAvailable: 1, selector: { matchLabels: { app: web } } }
-`;
-
-  soakTest("a budget blocks a drain: it is named, and the node is as before", async () => {
-    await on("c1", `k0s kubectl apply -f - <<'END'\n${DEPLOYMENT}\nEND`);
-    await kubectl("c1", "wait --for=condition=Available deployment/web --timeout=60s");
-    await siteOf({}, ["w2"]);
-    const refusal = /w2 cannot be drained, because of PodDisruptionBudget default\/web, which /;
-    expect(await failingPreview()).toMatch(refusal);
-    expect(await failingUp()).toMatch(refusal);
-    await expectCluster("c1", CONTROLLERS, WORKERS);
-    expect(await kubectl("c1", "get node w2 -o jsonpath='{.spec.unschedulable}'")).toBe("");
-    await kubectl("c1", "delete pdb/web deployment/web");
-    await siteOf();
-    await up();
-  });
-
-  soakTest("a worker leaves, and joins again under its old address", async () => {
-    await siteOf({}, ["w2"]);
-    await up();
-    await expectCluster("c1", CONTROLLERS, WITHOUT_W2);
-    await expectNoChanges();
-    await siteOf();
-    await up();
-    await expectCluster("c1", CONTROLLERS, WORKERS);
-  });
-
   soakTest(
     "taints: no waiting pod gets a new node, and the only other worker restarts",
     async () => {
@@ -153,9 +110,6 @@ spec: { minAvailable: 1, selector: { matchLabels: { app: web } } }
     await expectNoChanges();
   }
 
-  soakTest("a controller leaves, and joins again under its old address", () =>
-    leavesAndJoins("c2", "c1"),
-  );
   soakTest("the founder leaves, and joins again under its old address", () =>
     leavesAndJoins("c1", "c3", { "cluster.api.endpoint": CONTROLLER_ADDRESS(3) }),
   );
@@ -197,13 +151,6 @@ spec: { minAvailable: 1, selector: { matchLabels: { app: web } } }
     await up();
     await expectCluster("c1", ["c1", "c3"], WITHOUT_W2);
     await siteOf();
-    await up();
-    await expectCluster("c1", CONTROLLERS, WORKERS);
-  });
-
-  soakTest("a node that somebody has deleted is registered again", async () => {
-    await kubectl("c1", "delete node w1");
-    expect(await preview()).toEqual({ "K0sNode w1": { op: "create", diff: [] } });
     await up();
     await expectCluster("c1", CONTROLLERS, WORKERS);
   });

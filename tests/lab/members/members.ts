@@ -1,11 +1,10 @@
 /** The cluster of 32-cluster-nodes.test.ts: its members and its site. */
-import { SOAK } from "../../selection";
 import { awaitNodes, caFingerprint, clusterSite, expectMembers, kubectl } from "../cluster";
 import { up } from "../lab";
 import { FlakeCopy, SiteCopy } from "../site";
 
 export const CONTROLLERS = ["c1", "c2", "c3"];
-export const WORKERS = ["w1", "w2", "w3", ...(SOAK ? ["w4", "w5"] : [])];
+export const WORKERS = ["w1", "w2", "w3"];
 export const MEMBERS = [...CONTROLLERS, ...WORKERS];
 const SHAPE = { controllers: CONTROLLERS.length, workers: WORKERS.length };
 

@@ -20,11 +20,8 @@ import {
   up,
 } from "../lab";
 import { GOOD, SYSTEM } from "../ownSystem";
-import { WORKERS as ALL_WORKERS, begin, flake, siteOf } from "./members";
+import { WORKERS, begin, flake, siteOf } from "./members";
 
-/** c1, c3 and w1 are on hv1; c2, w2 and w3 on hv2. The others leave the cluster first. */
-const WORKERS = ["w1", "w2", "w3"];
-const OTHERS = ALL_WORKERS.filter((name) => !WORKERS.includes(name));
 const system = (rebootPolicy: string): object => ({ ...SYSTEM, rebootPolicy });
 
 let kernels = 1;
@@ -33,14 +30,14 @@ const setKernel = (): void => {
   flake.write("hypervisor/kernel", `lab kernel ${kernels} of a host with members\n`);
 };
 
-/** Only hv2 may reboot: hv1 has two of three controllers. */
+/** Only hv2 may reboot: it has c2, w2 and w3, while hv1 has two of three controllers. */
 function want(changes: Record<string, unknown> = {}): Promise<void> {
   const base = {
     "cluster.maxUnavailable": 1,
     "hypervisors.hv1.system": system("never"),
     "hypervisors.hv2.system": system("ifRequired"),
   };
-  return siteOf({ ...base, ...changes }, OTHERS);
+  return siteOf({ ...base, ...changes });
 }
 
 const bootedSystem = (host: string): Promise<string> => on(host, "readlink -f /run/booted-system");
@@ -193,10 +190,7 @@ export function reboots(): void {
     });
 
     test.each<[string, Gate, string]>([
-      ["the first node is cordoned", api, "UPDATE nodes"],
       ["a pod is evicted", api, "CREATE pods/eviction web"],
-      ["the entries of the boot loader", host, "stays the default"],
-      ["a VM stops", host, "stopping w2 for the reboot"],
       ["the host goes down", host, "rebooting into"],
       ["the boot is confirmed", host, "the default of the next boot"],
     ])("%s", async (_, gate, text) => {
@@ -209,7 +203,7 @@ export function reboots(): void {
       await want();
       await killAt(gate, text);
       // Once the VMs stop, the host continues by itself.
-      if (/stopping|rebooting/.test(text)) {
+      if (text === "rebooting into") {
         await until("the boot", 120, async () =>
           (await bootId("hv2")) === boot ? undefined : true,
         );

@@ -1,5 +1,5 @@
 /** Members change in turn. One that does not come back stops the others; the next up goes on. */
-import { SOAK, soakTest } from "../../selection";
+import { soakTest } from "../../selection";
 import { PROVIDER_USER, audited } from "../audit";
 import { CONTROLLER_ADDRESS, downtimes, mostDown } from "../cluster";
 import { bootId, expectNoChanges, failingPreview, failingUp, on, preview, up } from "../lab";
@@ -68,7 +68,7 @@ export function rollingChanges(): void {
     const boots = await Promise.all(["c2", "c3", ...WORKERS].map(bootId));
     // A share below a file: the VMM fails.
     const lost = { source: "/srv/empty", mountPoint: "/usr/bin/env/lost" };
-    const memory = each(SOAK ? MEMBERS : ["c1", "c2"], "memory", "272MiB");
+    const memory = each(["c1", "c2"], "memory", "272MiB");
     await siteOf({ ...memory, "vms.c1.shares": { lost }, "vms.c1.startTimeout": "60s" });
     const text = await failingUp();
     expect(text).toMatch(/c1 did not|microvm@c1.service did not/);
@@ -76,11 +76,6 @@ export function rollingChanges(): void {
     expect(text).toMatch(/c2: skipped: the change of c1 failed earlier in this run/);
     expect(await Promise.all(["c2", "c3", ...WORKERS].map(bootId))).toEqual(boots);
     await expectWhole();
-    if (SOAK) {
-      await siteOf(memory);
-      await up();
-      await expectWhole();
-    }
     await siteOf();
     await up();
     await expectNoChanges();

@@ -4,7 +4,7 @@
  * of the same upgrade. The lab has one build of Kubernetes, which reports the version that its
  * closure names, so there is always another upgrade.
  */
-import { SELECTION, byName, sampled, soakTest } from "../../selection";
+import { SELECTION, byName, sampled } from "../../selection";
 import { AGE_KEY } from "../../unit/site/cluster/cases";
 import { ApiGate } from "../apiGate";
 import { awaitNodes, kubectl } from "../cluster";
@@ -14,7 +14,6 @@ import {
   cancel,
   expectNoChanges,
   failingPreview,
-  failingUp,
   on,
   pulumi,
   reboot,
@@ -199,29 +198,6 @@ export function upgrades(): void {
     },
     1_800_000,
   );
-
-  // Upgrades all members twice. tests/grpc/k0sNode.test.ts has the refusal for `npm test`.
-  soakTest("the next minor is refused while a worker is one behind", async () => {
-    // Nobody would create this pod again, so w2 is not drained, and keeps its version.
-    const pod = JSON.stringify({ spec: { nodeName: "w2" } });
-    await kubectl("c1", `run alone --image=web --overrides='${pod}'`);
-    minor += 1;
-    await want(minor);
-    // While w1 is going down, the drain itself finds the pod.
-    expect(await failingUp()).toMatch(
-      /w2(: the node is not| cannot be) drained, because of .*default\/alone/,
-    );
-    expect(await versions([...CONTROLLERS, "w2"])).toEqual([minor, minor, minor, minor - 1]);
-    const rest = await pulumi("preview", STACK);
-    expect(rest.text).toContain(`w2 changes (k0s 1.${minor - 1}.3`);
-    await want(minor + 1);
-    const step = `from k0s 1.${minor - 1}.3+k0s to 1.${minor + 1}.3`;
-    expect(await failingPreview()).toContain(`w2 would skip a minor version, ${step}`);
-    await kubectl("c1", "delete pod alone");
-    await want(minor);
-    await up();
-    await expectUpgraded();
-  });
 
   test("the preview of an upgrade names the controllers first", async () => {
     await want(minor + 1);

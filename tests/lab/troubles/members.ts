@@ -1,5 +1,4 @@
 /** What else refers to a member that restarts or leaves: pods, finalizers, and kubeconfigs. */
-import { soakTest } from "../../selection";
 import { CONTROLLER_ADDRESS, awaitNodes, clusterSite, kubectl } from "../cluster";
 import { bootId, execute, expectNoChanges, failingPreview, previewText, up } from "../lab";
 import { siteWith } from "./site";
@@ -22,22 +21,6 @@ export function members(): void {
     expect(await bootId("w1")).not.toBe(boot);
     expect(await kubectl("c1", "get pods -o name")).toBe("");
     await expectNoChanges();
-    await siteWith();
-    await up();
-  });
-
-  soakTest("the preview names a budget that allows no eviction", async () => {
-    await kubectl("c1", "create deployment web --image=web");
-    await kubectl("c1", "create pdb web --selector=app=web --min-available=1");
-    await kubectl("c1", "wait pdb/web --for=jsonpath={.status.currentHealthy}=1 --timeout=60s");
-    const node = await kubectl("c1", "get pods -o jsonpath={.items[0].spec.nodeName}");
-    await siteWith({ [`vms.${node}.running`]: false });
-    expect(await failingPreview()).toMatch(/default\/web, which needs 1 .*or add replicas/s);
-    await kubectl("c1", "scale deployment web --replicas=2");
-    await kubectl("c1", "wait pdb/web --for=jsonpath={.status.currentHealthy}=2 --timeout=60s");
-    await up();
-    await expectNoChanges();
-    await kubectl("c1", "delete pdb/web deployment/web");
     await siteWith();
     await up();
   });

@@ -76,21 +76,18 @@ test("a controller gets our system before the first upgrade", async () => {
   expect(operator.machines.backups).toEqual(["hv1"]);
 });
 
-test(
-  "a controller whose join is not recorded gets its role back before it leaves",
-  async () => {
-    const two = { ...ONE, ...members("kc2") };
-    const operator = await operatorOf(two);
-    // The run was killed after the join.
-    operator.stack.state.delete("K0sNode kc2");
-    const vm = operator.machines.vm("kc2");
-    vm.record = vm.record?.replace('"member":"production",', "");
-    const without = { ...two, "vms.kc2.role": undefined };
-    await followRemedy(operator, {
-      refused: without,
-      says: ["the stack has not recorded that it joined", "Give kc2 its role back, and run up"],
-      steps: [two, without],
-    });
-    expect([...operator.machines.api.etcd.keys()]).toEqual(["kc1"]);
-  },
-);
+test("a controller whose join is not recorded gets its role back before it leaves", async () => {
+  const two = { ...ONE, ...members("kc2") };
+  const operator = await operatorOf(two);
+  // The run was killed after the join.
+  operator.stack.state.delete("K0sNode kc2");
+  const vm = operator.machines.vm("kc2");
+  vm.record = vm.record?.replace('"member":"production",', "");
+  const without = { ...two, "vms.kc2.role": undefined };
+  await followRemedy(operator, {
+    refused: without,
+    says: ["the stack has not recorded that it joined", "Give kc2 its role back, and run up"],
+    steps: [two, without],
+  });
+  expect([...operator.machines.api.etcd.keys()]).toEqual(["kc1"]);
+});
