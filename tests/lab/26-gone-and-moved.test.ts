@@ -1,7 +1,4 @@
-/**
- * A hypervisor that is gone, a VM that moves, a share without its directory, and new names of
- * hypervisors, VMs and volumes.
- */
+/** A hypervisor that is gone, an import, and new names of hypervisors, VMs and volumes. */
 import { z } from "zod";
 import { soakTest } from "../selection";
 import { journalEnd, mutations } from "./journal";
