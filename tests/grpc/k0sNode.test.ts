@@ -54,7 +54,11 @@ afterAll(() => provider.stop());
 beforeEach(async () => {
   scripted = await ScriptedCluster.start(operator.publicKey);
   ({ host, guests, servers, events } = scripted);
-  provider.engine.logs.length = 0;
+  // A process logs each warning only once.
+  if (provider.logs.length > 0) {
+    await provider.stop();
+    provider = await ProviderProcess.start();
+  }
   await provider.configure({ ...configOf(host, operator), cluster: JSON.stringify(configured) });
 });
 afterEach(() => scripted.stop());
