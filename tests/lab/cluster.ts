@@ -10,7 +10,7 @@ export interface Shape {
 }
 
 /** The others are on hv1. */
-const ON_HV2 = ["c2", "w2", "w3", "w4"];
+const ON_HV2 = ["c2", "w2", "w3"];
 
 /** Of a member, such as `c1`. A hypervisor is its own. */
 export const hypervisorOf = (machine: string): string =>
@@ -56,6 +56,9 @@ export function clusterSite(
 
 /** Changes that remove the cluster of such a site. */
 export const NO_CLUSTER = { cluster: undefined, gitops: undefined };
+
+/** The error of an `up` after all controllers have lost their data. */
+export const NO_DATA = /no controller (of lab )?has data|no controller of the cluster answers/;
 
 const numbered = <T>(count: number, of: (number: number) => T): T[] =>
   Array.from({ length: count }, (_, index) => of(index + 1));
