@@ -98,8 +98,12 @@ export default tseslint.config(
     .map((folder) => layer(folder, folder)),
   ...RESOURCES.map(resource),
   ...CLIENTS.flat().map(client),
-  ...[["evaluation", "gitops"], ["gitops", "evaluation"]].map(([one, other]) =>
-    boundary([`${one}/**/*.ts`], `${up(...TOP, "components", "provider", other)}|^@pulumi/`)),
+  ...[
+    ["evaluation", "gitops"],
+    ["gitops", "evaluation"],
+  ].map(([one, other]) =>
+    boundary([`${one}/**/*.ts`], `${up(...TOP, "components", "provider", other)}|^@pulumi/`),
+  ),
   boundary(["base/**/*.ts"], up(...OUTSIDE, "provider", "clients")),
   boundary(["cli/**/*.ts"], `${up("lab", "bench", "tests", "index")}|${WHOLE_SDK}|${INTERNALS}`),
   boundary(

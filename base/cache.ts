@@ -9,7 +9,10 @@ import type { z } from "zod";
 const MAX_BYTES = 64 * 1024 * 1024;
 
 /** `$XDG_CACHE_HOME/pulumi-microvm/NAME`; by default below ~/.cache. */
-export function cacheDirectory(name: "evaluations" | "trees", environment: NodeJS.ProcessEnv = process.env): string {
+export function cacheDirectory(
+  name: "evaluations" | "trees",
+  environment: NodeJS.ProcessEnv = process.env,
+): string {
   const base = environment["XDG_CACHE_HOME"] ?? "";
   const cache = isAbsolute(base) ? base : join(homedir(), ".cache");
   return join(cache, "pulumi-microvm", name);

@@ -80,11 +80,17 @@ export async function changeMember(
 }
 
 /** Waits for a node that an earlier run has changed, if that run ended before it was back. */
-export async function finishReturn(context: Context, node: Inputs, observed: Observed): Promise<Observed> {
+export async function finishReturn(
+  context: Context,
+  node: Inputs,
+  observed: Observed,
+): Promise<Observed> {
   if (listedOf(node, observed).node?.annotations[DUTIES] === undefined) return observed;
   const cluster = context.pool.cluster();
   const call = { ...context, workSeconds: secondsOf(context, node) };
-  await changeInSlot(context, node, RANKS.down, () => awaitDuties({ call, cluster, members: [node] }));
+  await changeInSlot(context, node, RANKS.down, () =>
+    awaitDuties({ call, cluster, members: [node] }),
+  );
   return cluster.observeAgain(context);
 }
 

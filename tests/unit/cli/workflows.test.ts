@@ -114,7 +114,9 @@ describe.each(KINDS.flatMap((kind) => NAMES.map((name) => [kind, name] as const)
 
     test("keeps evaluations between runs only if it changes nothing", () => {
       const caches = steps.filter(({ uses = "" }) => uses.includes("actions/cache"));
-      const kept = CHANGING.includes(name) ? [] : [cacheDirectory("evaluations", {}).replace(homedir(), "~")];
+      const kept = CHANGING.includes(name)
+        ? []
+        : [cacheDirectory("evaluations", {}).replace(homedir(), "~")];
       expect(caches.map((step) => step.with?.["path"])).toEqual(kept);
     });
 
