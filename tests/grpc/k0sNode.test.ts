@@ -199,16 +199,14 @@ test.each([
   ["k0s had started", "k0s" as const],
   ["the kubelets had restarted", "kubelets" as const],
 ])("a restore that was interrupted before %s is drift, and is ended", async (_, left) => {
+  // A restore leaves one controller with data.
+  scripted.machines.loseData("kc2");
+  scripted.machines.api.removePeer(ADDRESSES.kc2);
   const stopped = left === "k0s" ? "a backup is restored on kc1" : undefined;
   Object.assign(scripted.machines.disk("kc1"), { isRestored: true, stopped });
   if (left === "k0s") host.tunnels.delete(`${ADDRESSES.kc1}:6443`);
   const { properties } = await provider.read("K0sCluster", "production", cluster, recorded);
-  const unavailable = {
-    kc1: "its restore was interrupted",
-    // One of two controllers has no quorum.
-    ...(left === "k0s" && { kc2: "k0s is active on kc2, and its API does not answer" }),
-  };
-  expect(properties["unavailable"]).toEqual(unavailable);
+  expect(properties["unavailable"]).toEqual({ kc1: "its restore was interrupted" });
   const diff = await provider.diff("K0sCluster", properties, cluster, cluster);
   expect(Object.keys(diff.changes)).toEqual(["unavailable.kc1"]);
   await expect(

@@ -90,7 +90,8 @@ test("a path that cannot be written is an error, and leaves no part", async () =
 
 test("the CA tells two clusters with one endpoint apart; a renewal is silent", async () => {
   const write = async (ca: string, cert: string): Promise<string> => {
-    outputs({ kubeconfig: makeKubeconfig("k", "https://192.0.2.1:6443", { ca, cert, key: "k" }) });
+    const identity = { ca, cert, key: "k", expires: new Date(0) };
+    outputs({ kubeconfig: makeKubeconfig("k", "https://192.0.2.1:6443", identity) });
     return (await run("kubeconfig", file())).out;
   };
   await write("prod", "old");

@@ -123,6 +123,7 @@ export class GuestStandIn implements ClusterGuest {
   setControlPlaneAside = (): Promise<K0sFacts> => this.step("set the control plane aside");
   stopAndForbidStart = (_call: object, reason: string): Promise<K0sFacts> =>
     this.step(`stop: ${reason}`);
+  stopWithCluster = (): Promise<K0sFacts> => this.step("stop with the cluster");
   endContainers = (): Promise<void> => this.step("end the containers").then(() => undefined);
   endMembership = (): Promise<K0sFacts> => this.step("end k0s and its containers");
 

@@ -90,7 +90,7 @@ describe("the check", () => {
   test("finds a missing card, and addresses in use, before a switch", () => {
     const facts = factsOf([], "address\tdocker0\t10.0.0.1/16");
     const links = { nic: "bond0", bonds: { bond0: ["eno1", "eno9"] }, networks: [NAT] };
-    expect(whats(beforeSwitch(facts, links))).toEqual([
+    expect(whats(beforeSwitch(facts, { ...links, bridge: "br0" }))).toEqual([
       "the host has no interface eno9",
       "the network own overlaps 10.0.0.0/16 on docker0",
     ]);
