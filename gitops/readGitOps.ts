@@ -69,8 +69,8 @@ export interface GitOpsReading {
 }
 
 /**
- * Warns of what Flux could not apply. Throws an InputError with everything that is refused, except what
- * matters only until Flux has a release: the provider refuses that.
+ * Warns of what Flux could not apply. Throws an InputError with everything that is refused, except
+ * what matters only until Flux has a release: the provider refuses that.
  */
 export async function readGitOps(
   gitOps: StatedGitOps,

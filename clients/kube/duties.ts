@@ -47,8 +47,8 @@ const pod = z.object({
 const running = z.object({ running: z.object({ startedAt: z.string() }) });
 
 /**
- * Empty unless the pod is ready, and belongs to a DaemonSet or a Deployment. On a node that is down,
- * no pod is ready, so each one counts.
+ * Empty unless the pod is ready, and belongs to a DaemonSet or a Deployment. On a node that is
+ * down, no pod is ready, so each one counts.
  */
 function dutyOf(object: KubeObject, node: KubeNode): Duty[] {
   const { bootId = "" } = node;

@@ -122,7 +122,7 @@ export async function explainChange(
   return text === "" ? line : `${line ?? node.name}; ${text}`;
 }
 
-/** The line for a stopped k0s. Reads the guest only if the member is not ready. */
+/** The line for a stopped k0s. Reads the guest only if it is not ready. */
 export async function explainIdle(
   context: Context,
   node: Inputs,
