@@ -31,6 +31,9 @@ export const nameOfDuty = ({ kind, namespace, name }: Duty): string =>
 
 export const isPodNetwork = ({ kind }: Duty): boolean => kind === "DaemonSet";
 
+export const lacksPodNetwork = ({ missingDuties = [] }: KubeNode): boolean =>
+  missingDuties.some((name) => !name.startsWith("Deployment "));
+
 const pod = z.object({
   metadata: z.object({
     namespace: z.string(),

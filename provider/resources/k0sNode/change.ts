@@ -7,7 +7,7 @@ import { isController } from "../../../contract/names";
 import type { ClusterAccess } from "../../../clients/k0s/access";
 import type { Observed } from "../../../clients/k0s/observed";
 import { API_PORT, ETCD_PORT } from "../../../base/clusterConfig";
-import { DUTIES } from "../../../clients/kube/duties";
+import { DUTIES, lacksPodNetwork } from "../../../clients/kube/duties";
 import { awaitDuties, disrupt } from "../../rollout/disruption";
 import { awaitCluster } from "../../../clients/k0s/waiting";
 import {
@@ -79,18 +79,27 @@ export async function changeMember(
   if (!isSeen && node.vm?.running === true) await awaitApi(context, cluster, node);
 }
 
-/** Waits for a node that an earlier run has changed, if that run ended before it was back. */
+/**
+ * Waits for a node that an earlier run has changed, if that run ended before it was back. A missing
+ * daemon of Ceph is only a warning, because a later resource of this run may repair it.
+ */
 export async function finishReturn(
   context: Context,
   node: Inputs,
   observed: Observed,
 ): Promise<Observed> {
-  if (listedOf(node, observed).node?.annotations[DUTIES] === undefined) return observed;
+  const found = listedOf(node, observed).node;
+  if (found?.annotations[DUTIES] === undefined) return observed;
+  if (found.missingDuties !== undefined && !lacksPodNetwork(found)) {
+    context.log.warning(context.urn, `${node.name}: not ready: ${found.missingDuties.join(", ")}`);
+    return observed;
+  }
   const cluster = context.pool.cluster();
   const call = { ...context, workSeconds: secondsOf(context, node) };
-  await changeInSlot(context, node, RANKS.down, () =>
-    awaitDuties({ call, cluster, members: [node] }),
-  );
+  const work = (): Promise<void> => awaitDuties({ call, cluster, members: [node] });
+  // The next member waits for the result. After a failure, the gate decides whether it may change.
+  const { limiter } = context.pool.rollout().queueOf(node.role);
+  await limiter.run(slotWaitOf(context, node), work, { name: node.name, rank: RANKS.down });
   return cluster.observeAgain(context);
 }
 

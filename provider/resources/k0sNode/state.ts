@@ -1,4 +1,5 @@
 /** The state of a member according to the cluster's API. */
+import { lacksPodNetwork } from "../../../clients/kube/duties";
 import type { Inputs, State } from "../../../contract/resources/k0sNode";
 import type { EtcdMember, KubeNode } from "../../../clients/kube/objects";
 import { CORDONED } from "../../rollout/drain";
@@ -130,7 +131,7 @@ function statusOf(wanted: Inputs, observed: Observed): string {
   const { node, etcd } = listedOf(wanted, observed);
   if (!isListed(wanted.hostName, wanted.role, observed)) return "incomplete";
   if ([node, etcd].some((one) => one?.isBeingDeleted === true)) return "being deleted";
-  if (!isReady(wanted, observed) || node?.missingDuties) return "not ready";
+  if (!isReady(wanted, observed) || (node && lacksPodNetwork(node))) return "not ready";
   const has = (key: string): boolean =>
     [node, etcd].some((one) => one?.annotations[key] !== undefined);
   if (has(DRAINED)) return has(DRAINING) ? "draining" : "drained";

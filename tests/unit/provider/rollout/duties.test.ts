@@ -5,9 +5,19 @@ import { KubeClient } from "../../../../clients/kube/client";
 import { Controllers } from "../../../../clients/kube/controllers";
 import { DUTIES } from "../../../../clients/kube/duties";
 import { failureOf } from "../../../../clients/kube/failure";
+import { inputs } from "../../../../contract/resources/k0sNode";
+import { finishReturn } from "../../../../provider/resources/k0sNode/change";
+import { stateOf } from "../../../../provider/resources/k0sNode/state";
 import { disrupt } from "../../../../provider/rollout/disruption";
 import type { DisruptionEffect } from "../../../../provider/rollout/disruption";
-import { ClusterStandIn, EMPTY, GuestStandIn, etcdMember, observedOf } from "../clusterStandIns";
+import {
+  ClusterStandIn,
+  EMPTY,
+  GuestStandIn,
+  etcdMember,
+  observedOf,
+  wantedOf,
+} from "../clusterStandIns";
 import { contextOf } from "../context";
 
 const LABELS: Record<string, object> = {
@@ -210,6 +220,42 @@ test("removing the annotation lets the others change", async () => {
   expect(await change("w1", reboot)).toContain("timed out");
   w1.metadata.annotations[DUTIES] = undefined;
   expect(await change("w2", nothing)).toBe("back");
+});
+
+describe("the next up", () => {
+  async function next(cluster: ClusterStandIn): Promise<string> {
+    const wanted = inputs.parse({ ...wantedOf("w1"), role: "worker" });
+    const observed = await cluster.observe();
+    const said = [stateOf(wanted, observed)?.status];
+    const context = contextOf("K0sNode", { warning: (_, text) => void said.push(text) });
+    Object.assign(context.pool, { cluster: () => cluster, rollout: () => cluster.rollout });
+    const ended = finishReturn(context, wanted, observed).then(() => "ends", String);
+    await jest.advanceTimersByTimeAsync(100_000);
+    return [...said, await ended].join("; ");
+  }
+
+  test("fails until the pod network works, and then removes the record", async () => {
+    const { cluster, w1, network, reboot, change } = world();
+    network.works = false;
+    await change("w1", () => reboot(...ALL));
+    expect(await next(cluster)).toMatch(/^not ready; .*not ready: the network of pod/s);
+    network.works = true;
+    expect(await next(cluster)).toBe("ready; ends");
+    expect(w1.metadata.annotations[DUTIES]).toBeUndefined();
+  });
+
+  test("tests the network if a run has ended before that", async () => {
+    const { cluster, network, change } = world();
+    network.works = false;
+    await change("w1", () => Promise.reject(new Error("cancelled")));
+    expect(await next(cluster)).toContain("not ready: the network of pod");
+  });
+
+  test("only warns of a missing OSD, so that it can repair Rook", async () => {
+    const { cluster, reboot, change } = world();
+    await change("w1", () => reboot(...allBut("rook-ceph-osd-0")));
+    expect(await next(cluster)).toBe("ready; w1: not ready: Deployment ns/rook-ceph-osd-0; ends");
+  });
 });
 
 describe("nothing waits for", () => {
