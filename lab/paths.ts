@@ -6,6 +6,7 @@ import { hashOf } from "./cache";
 /** The checkout. This file is compiled to bin/lab/, and Jest runs it in lab/. */
 export const checkout = resolve(__dirname, basename(dirname(__dirname)) === "bin" ? "../.." : "..");
 export const labSource = join(checkout, "lab");
+export const releaseSource = join(checkout, "tools", "release");
 
 function base(variable: string, fallback: string): string {
   const value = process.env[variable];

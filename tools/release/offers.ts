@@ -10,7 +10,7 @@ import { GetSchemaRequest } from "@pulumi/pulumi/proto/provider_pb";
 import type { Command } from "commander";
 import { z } from "zod";
 import { run } from "../../lab/command";
-import { labSource } from "../../lab/paths";
+import { releaseSource } from "../../lab/paths";
 
 /** The name of an offer -> what users rely on. */
 export const offers = z.record(z.string(), z.string());
@@ -117,7 +117,7 @@ export function undescribed(json: string): unknown {
 
 /** See offers.nix. */
 export async function nixOffers(checkout: string): Promise<Offers> {
-  const expression = `{ checkout }: import ${join(labSource, "release", "offers.nix")} checkout`;
+  const expression = `{ checkout }: import ${join(releaseSource, "offers.nix")} checkout`;
   const evaluate = ["nix-instantiate", "--store", "dummy://", "--eval", "--strict", "--json"];
   const json = await run([...evaluate, "--expr", expression, "--argstr", "checkout", checkout]);
   return offers.parse(JSON.parse(json));

@@ -5,7 +5,7 @@ import { parseDocument } from "yaml";
 import { z } from "zod";
 import { run } from "../../lab/command";
 import { ensureChartRepository } from "../../lab/gitops";
-import { labSource } from "../../lab/paths";
+import { releaseSource } from "../../lab/paths";
 import { step } from "../../lab/progress";
 import { sshCommand, sshTarget } from "../../lab/ssh";
 import { listingScript, parseListing } from "./machineFiles";
@@ -23,7 +23,7 @@ export async function bringUp(project: Project): Promise<void> {
   await ensureChartRepository();
   await project.run(["age-keygen", "-o", KEY]);
   const recipient = (await project.run(["age-keygen", "-y", KEY])).trim();
-  const text = readFileSync(join(labSource, "release", "site.yaml"), "utf8");
+  const text = readFileSync(join(releaseSource, "site.yaml"), "utf8");
   const site = parseDocument(text.replace("RECIPIENT", recipient));
   project.write("site.yaml", site.toString());
   await project.pulumi("stack", "init");
