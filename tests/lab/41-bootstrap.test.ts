@@ -303,8 +303,7 @@ soakTest("up fails until the last changed worker is back", async () => {
   expect(await failingUp()).toContain("not ready: DaemonSet kube-system/cilium");
   expect(await failingUp()).toContain("not ready: DaemonSet kube-system/cilium");
 
-  await on("w1", "rm /etc/k0s/lab-broken-images");
-  await kubectl("c1", "delete pods -n kube-system -l k8s-app=cilium");
+  await on("w1", "rm /etc/k0s/lab-broken-images && systemctl restart k0s");
   await up();
   expect(await kubectl("c1", "get nodes -o json")).not.toContain("pulumi-microvm/duties");
   await expectNoChanges();
