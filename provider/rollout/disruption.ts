@@ -135,11 +135,7 @@ async function drainAll(disruption: Disruption, nodes: KubeNode[]): Promise<void
 }
 
 /** Duties that an earlier change has broken stay recorded, because this one should repair them. */
-export async function recordDuties(
-  api: KubeApi,
-  node: KubeNode,
-  effect: DisruptionEffect,
-): Promise<void> {
+async function recordDuties(api: KubeApi, node: KubeNode, effect: DisruptionEffect): Promise<void> {
   const isDown = effect === "start" || !node.isReady;
   if (isDown && node.annotations[DUTIES] !== undefined) return;
   const missing = recordedDuties(node).filter((one) =>
