@@ -9,7 +9,7 @@ import { effectOn, kindOf } from "../../contract/changes/kinds";
 import type { Effect, VmState } from "../../contract/changes/effects";
 import { SITE_KEYS } from "../../contract/changes/siteKeys";
 import { checkout } from "../../lab/paths";
-import { soakDescribe, soakTest } from "../selection";
+import { SELECTION, soakDescribe, soakTest } from "../selection";
 import { journalEnd, mutations } from "./journal";
 import {
   STACK,
@@ -41,6 +41,12 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   "vms.*": "lab/01-converge.test.ts",
   "vms.*.renamedFrom": "lab/26-gone-and-moved.test.ts",
   "vms.*.volumes.*.wipe": "lab/03-volumes.test.ts",
+  "vms.*.volumes.*.size": "lab/03-volumes.test.ts",
+  "vms.*.volumes.*.image": "scripts/remedies/volumes.test.ts",
+  ...inFile("grpc/siteResources.test.ts", ["vms.*.volumes.*.fsType", "vms.*.hypervisor"]),
+  "vms.*.memoryTarget": "lab/06-qemu.test.ts",
+  "ssh.operatorKeys": "lab/29-ssh-keys.test.ts",
+  "hypervisors.*.maintenance": "lab/04-failures.test.ts",
   "vms.*.tap.vhost": "lab/18-machines.test.ts",
   "vms.*.pciDevices": "lab/18-machines.test.ts",
   ...inFile("lab/46-networks.test.ts", [
@@ -154,12 +160,6 @@ async function expectHappened(
   expect(outputs).toMatchObject({ address, stale: false });
 }
 
-const EDITS: Partial<Record<VmState, string>> = {
-  imported: "rm -f /var/lib/pulumi-microvm/hardware/kw1",
-  startFailed:
-    'sed -i \'s/"phase":"ready"/"phase":"starting"/\' /var/lib/pulumi-microvm/vms/kw1.json',
-};
-
 let converged: Changes | undefined;
 
 /** `up`, unless nothing was done since the last one. */
@@ -177,8 +177,6 @@ async function enter(vm: VmState, given: Changes): Promise<Changes> {
   }
   await converge(base);
   if (vm === "running") await freshlyStarted(base);
-  const edit = EDITS[vm];
-  if (edit !== undefined) await on(HOST, edit);
   return base;
 }
 
@@ -197,7 +195,7 @@ function after(vm: VmState, effect: Effect): VmState {
   if (effect === "restart" || effect === "start") return "running";
   if (effect === "live") return "switchedLive";
   if (effect === "stop") return "stopped";
-  return vm === "startFailed" ? "running" : vm;
+  return vm;
 }
 
 /** By the table, of the change back. */
@@ -240,7 +238,7 @@ const ofCluster = ({ key }: Row): boolean =>
 
 function testRows(rows: Row[]): void {
   const titled = rows.map((row, index): [string, Row] => [title(row, index), row]);
-  soakTest.each(titled)("%s", async (_, row) => {
+  soakTest.each(titled)(`%s (${SELECTION})`, async (_, row) => {
     await changeAndBack(row);
   });
 }

@@ -13,13 +13,13 @@ export interface Row {
   key: string;
   also?: string[];
   /** The state of kw1 at the change. Default: running. */
-  vm?: VmState;
+  vm?: Exclude<VmState, "imported" | "startFailed">;
   /** What the site says before and after, besides the change. */
   given?: Changes;
   change: Changes;
   /** Where the table says `varies`, or kw1 lacks what the effect takes. */
   expected?: Effect;
-  /** A volume does not shrink, and k0s does not go back to an older version. */
+  /** k0s does not go back to an older version. */
   isFinal?: true;
 }
 
@@ -39,78 +39,64 @@ const KEY =
   "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIKf0p0sF5yYv8u6e1l6hUe1m7m1v8m0mY4s8f3c1o2aB somebody";
 /** The operator key of the lab's site, and another key. */
 export const OPERATOR_KEYS = [labSite().getIn(["ssh", "operatorKeys", 0]), KEY];
-const nameserver = vms({ network: { nameservers: ["198.18.0.53"] } });
+const NAMESERVER = { nameservers: ["198.18.0.53"] };
 
-/** `nameservers` has each state of a VM. microVmUpdate.test.ts has them for the other changes. */
+/**
+ * One row for each kind of change and each way in which it takes effect. Keys of one kind share a
+ * row. microVmUpdate.test.ts has each kind in each state of a VM.
+ */
 export const ROWS: readonly Row[] = [
   { key: "vms.*.ip", change: vms({ ip: "198.18.0.33" }) },
-  { key: "vms.*.network.nameservers", change: nameserver },
-  { key: "vms.*.network.nameservers", vm: "switchedLive", change: nameserver },
-  { key: "vms.*.network.nameservers", vm: "imported", change: nameserver },
-  { key: "vms.*.network.nameservers", vm: "startFailed", change: nameserver },
-  { key: "vms.*.network.nameservers", vm: "stopped", change: nameserver },
-  { key: "vms.*.network.gateway", change: vms({ network: { gateway: "198.18.0.12" } }) },
-  { key: "vms.*.network.cidr", change: vms({ network: { cidr: "198.18.0.0/16" } }) },
+  {
+    key: "vms.*.network.nameservers",
+    also: ["vms.*.network.gateway", "vms.*.network.cidr"],
+    vm: "switchedLive",
+    change: vms({ network: { ...NAMESERVER, gateway: "198.18.0.12", cidr: "198.18.0.0/16" } }),
+  },
   { key: "vms.*.hostName", change: vms({ hostName: "other" }) },
-  { key: "vms.*.memory", change: vms({ memory: "208MiB" }) },
-  { key: "vms.*.vcpu", change: vms({ vcpu: 2 }) },
+  settings(["hardware"], vms({ memory: "208MiB", vcpu: 2, vsockCid: 31, writableStore: true })),
   { key: "vms.*.mac", change: vms({ mac: "02:00:00:00:00:3f" }) },
-  { key: "vms.*.vsockCid", change: vms({ vsockCid: 31 }) },
-  { key: "vms.*.writableStore", change: vms({ writableStore: true }) },
   { key: "vms.*.role", change: vms({ role: undefined }) },
-  { key: "vms.*.running", change: vms({ running: false }) },
   { key: "vms.*.running", vm: "stopped", change: vms({ running: true, ip: "198.18.0.33" }) },
   { key: "vms.*.restart", change: vms({ restart: "again" }) },
-  // A guest of this kind has no balloon; tests/lab/06-qemu.test.ts has one that has.
-  { key: "vms.*.memoryTarget", change: vms({ memoryTarget: "128MiB" }), expected: "refused" },
-  { key: "vms.*.memoryTarget", vm: "stopped", change: vms({ memoryTarget: "128MiB" }) },
-  {
-    key: "vms.*.volumes.*.size",
-    given: spare(),
-    change: spare({ size: "24MiB" }),
-    expected: "refused",
-  },
-  {
-    key: "vms.*.volumes.*.size",
-    vm: "stopped",
-    given: spare(),
-    change: spare({ size: "24MiB" }),
-    isFinal: true,
-  },
   { key: "vms.*.volumes.*", change: spare() },
-  { key: "vms.*.volumes.*", vm: "stopped", change: spare() },
   {
     key: "vms.*.volumes.*.mountPoint",
-    given: spare(),
-    change: spare({ mountPoint: "/srv/elsewhere" }),
+    also: ["vms.*.shares.*.mountPoint"],
+    given: { ...spare(), ...share() },
+    change: { ...spare({ mountPoint: "/srv/elsewhere" }), ...share({ mountPoint: "/srv/b" }) },
   },
-  { key: "vms.*.volumes.*.onDelete", change: { [VOLUME]: { var: { ...VAR, onDelete: "trash" } } } },
-  { key: "vms.*.volumes.*.protect", change: { [VOLUME]: { var: { ...VAR, protect: true } } } },
   {
-    key: "vms.*.volumes.*.fsType",
-    change: { [VOLUME]: { var: { size: "64MiB", fsType: "none" } } },
+    key: "vms.*.shares.*.source",
+    also: ["vms.*.shares.*", "vms.*.shares.*.readOnly"],
+    given: { ...spare(), ...share() },
+    change: share({ source: "/srv/shared/b", readOnly: true }),
+  },
+  {
+    key: "vms.*.volumes.*.onDelete",
+    also: ["vms.*.volumes.*.protect", "vms.*.import", "profiles.*"],
+    change: {
+      [VOLUME]: { var: { ...VAR, onDelete: "trash", protect: true } },
+      "vms.kw1.import": true,
+      "profiles.other": WORKER,
+    },
   },
   { key: "vms.*.volumes.*.label", change: { [VOLUME]: { var: { ...VAR, label: "other" } } } },
   {
-    key: "vms.*.volumes.*.image",
-    change: { [VOLUME]: { var: { ...VAR, image: "/var/lib/microvms/kw1/x.img" } } },
-  },
-  { key: "vms.*.shares.*", change: share() },
-  { key: "vms.*.shares.*.source", given: share(), change: share({ source: "/srv/shared/b" }) },
-  { key: "vms.*.shares.*.mountPoint", given: share(), change: share({ mountPoint: "/srv/b" }) },
-  { key: "vms.*.shares.*.readOnly", given: share(), change: share({ readOnly: true }) },
-  { key: "vms.*.hypervisor", change: vms({ hypervisor: "hv2" }) },
-  {
     key: "vms.*.profile",
-    given: { "profiles.other": { ...WORKER, network: { nameservers: ["198.18.0.53"] } } },
+    given: { "profiles.other": { ...WORKER, network: NAMESERVER } },
     change: vms({ profile: "other" }),
     expected: "live",
   },
-  { key: "profiles.*", change: { "profiles.other": WORKER }, expected: "nothing" },
-  { key: "vms.*.import", change: vms({ import: true }), expected: "nothing" },
-  { key: "network.nameservers", change: { "network.nameservers": ["198.18.0.53"] } },
-  { key: "network.gateway", change: { "network.gateway": "198.18.0.9" } },
-  { key: "network.cidr", change: { "network.cidr": "198.18.0.0/16" } },
+  {
+    key: "network.nameservers",
+    also: ["network.gateway", "network.cidr"],
+    change: {
+      "network.nameservers": NAMESERVER.nameservers,
+      "network.gateway": "198.18.0.9",
+      "network.cidr": "198.18.0.0/16",
+    },
+  },
   { key: "hypervisors.*.hostIp", change: { "hypervisors.hv1.hostIp": "198.18.0.11/16" } },
   {
     key: "hypervisors.*.bridge",
@@ -165,11 +151,9 @@ export const ROWS: readonly Row[] = [
   },
   // The last row with a cluster: k0s never goes back.
   { key: "cluster.k0sVersion", change: { "cluster.k0sVersion": "1.37" }, isFinal: true },
-  { key: "ssh.operatorKeys", change: { "ssh.operatorKeys": OPERATOR_KEYS } },
-  { key: "hypervisors.*.shared", change: { "hypervisors.hv1.shared": true } },
-  { key: "hypervisors.*.maintenance", change: { "hypervisors.hv1.maintenance": true } },
-  { key: "hypervisors.*.build", change: { "hypervisors.hv1.build": "host" } },
-  settings(["nextRun", "access", "updatePolicy"], {
+  settings(["nextRun", "access", "updatePolicy", "claim"], {
+    "hypervisors.hv1.shared": true,
+    "hypervisors.hv1.build": "host",
     "ssh.user": "root",
     "ssh.port": 22,
     "ssh.agent": true,
@@ -186,8 +170,6 @@ export const ROWS: readonly Row[] = [
     "vms.kw1.startTimeout": "5m",
     "vms.kw1.switchTimeout": "5m",
     "vms.kw1.volumeTimeout": "5h",
-  }),
-  settings(["nextRun"], {
     "hypervisors.hv1.checks.kvm": "off",
     "hypervisors.hv1.checks.libvirtd": "off",
     "hypervisors.hv1.checks.bridge": "off",
@@ -200,7 +182,7 @@ export const ROWS: readonly Row[] = [
   }),
 ];
 
-/** Keys that do nothing by themselves, all changed at once. */
+/** Keys with the same effect, all changed at once. */
 function settings(kinds: readonly KindName[], change: Changes): Row {
   const [key = "", ...also] = Object.keys(change).map((path) =>
     path.replace(/\.(kw1|hv1)\./, ".*."),
