@@ -20,6 +20,8 @@ export interface ProgramOptions {
   signal?: AbortSignal;
   /** Sends SIGTERM after this time. Default: no limit. */
   timeoutMs?: number;
+  /** It leads a process group without a terminal, so Ctrl-C does not reach it. */
+  isDetached?: boolean;
 }
 
 export interface Finished {
@@ -42,7 +44,7 @@ export function startProgram(
   options: ProgramOptions = {},
 ): Started {
   const { cwd, env = process.env, input, output = "text", errorLength = 1024 * 1024 } = options;
-  const { signal, timeoutMs } = options;
+  const { signal, timeoutMs, isDetached: detached } = options;
   const stdin = input === undefined ? "ignore" : "pipe";
   const stdio: Record<typeof output, StdioOptions> = {
     text: [stdin, "pipe", "pipe"],
@@ -51,7 +53,7 @@ export function startProgram(
     inherit: "inherit",
     duplex: "pipe",
   };
-  const child = spawn(program, args, { cwd, env, stdio: stdio[output], signal });
+  const child = spawn(program, args, { cwd, env, stdio: stdio[output], signal, detached });
   // The timer of `spawn` would keep this process alive if the program cannot start.
   if (timeoutMs !== undefined) setTimeout(() => child.kill(), timeoutMs).unref();
   let [stdout, stderr] = ["", ""];

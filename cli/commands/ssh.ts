@@ -1,5 +1,4 @@
 /** `pulumi-microvm ssh`: runs OpenSSH for a VM or a hypervisor, with the pinned host keys. */
-import { writeFileSync } from "node:fs";
 import { constants } from "node:os";
 import { join } from "node:path";
 import { findProgram } from "../../base/programs";
@@ -13,7 +12,7 @@ import { isStopped } from "../../clients/host/facts/vmFacts";
 import { GuestLogin } from "../../clients/host/guestLogin";
 import type { Call } from "../../clients/host/operation";
 import { connect } from "../../clients/ssh/connection";
-import { alias, sshFiles } from "../../clients/ssh/sshConfig";
+import { alias, sshFiles, writeFiles } from "../../clients/ssh/sshConfig";
 import type { SshTarget } from "../../clients/ssh/sshConfig";
 import { withPool } from "../../provider/operations";
 import { install } from "../doctor/programs";
@@ -89,7 +88,10 @@ function guestHop({ config, host }: Machine, vm: KnownVm, call: Call): Promise<S
  * OpenSSH runs this after the login. A session can last for days, and then be killed: the file
  * with the secret key must not wait for its end.
  */
-const REMOVE_KEY = ["PermitLocalCommand=yes", 'LocalCommand=rm -f "$PULUMI_MICROVM_IDENTITY"'];
+const REMOVE_KEY = [
+  "PermitLocalCommand=yes",
+  `LocalCommand=sh -c 'rm -f "$PULUMI_MICROVM_IDENTITY"*'`,
+];
 
 export function runOpenSsh(
   target: SshTarget,
@@ -98,9 +100,7 @@ export function runOpenSsh(
 ): Promise<number> {
   sweepPrivateDirectories();
   return withPrivateDirectory(async (directory) => {
-    for (const [name, text] of sshFiles(directory, target)) {
-      writeFileSync(join(directory, name), text, { mode: 0o600 });
-    }
+    writeFiles(directory, sshFiles(directory, target));
     const options = ["-F", join(directory, "config"), ...REMOVE_KEY.flatMap((one) => ["-o", one])];
     const env = { ...process.env, PULUMI_MICROVM_IDENTITY: join(directory, "identity") };
     const openSsh = startProgram("ssh", [...options, ...words], { env, output: "inherit" });

@@ -31,7 +31,7 @@ export async function localFindings(
     ...tooOld("Pulumi", pulumi, OLDEST_PULUMI, `Run: ${GET_PULUMI}`),
     ...tooOld("Nix", nix, OLDEST_NIX, GET_NIX),
     ...missing("git", "git", "Nix reads the flake with it"),
-    ...missing("ssh", "openssh", "Nix copies systems to the hosts with it"),
+    ...missing("ssh", "openssh", "Pulumi and Nix reach the hosts with it"),
     ...(pulumi === undefined ? [] : await languageHostFindings(directory)),
     ...proxyFindings(process.env),
     ...(pulumi === undefined ? [] : await stackFindings(directory, stack)),

@@ -1,9 +1,11 @@
 /** Checks through the hypervisor whether a guest responds and has the pinned key. */
-import { Client } from "ssh2";
+import type { Duplex } from "node:stream";
 import { ProviderError, hasReason, isSilence, messageOf } from "../../base/errors";
 import type { Cause } from "../../base/errors";
-import { pinned } from "../ssh/handshake";
+import { attempt } from "../ssh/handshake";
 import { fingerprint, keyBlob } from "../ssh/hostKey";
+import { causeIn, wrongKeyIn } from "../ssh/loginErrors";
+import { NO_KEYS } from "../ssh/userConfig";
 import type { Hypervisor } from "./host";
 import type { Call } from "./operation";
 import { printable } from "../../base/printable";
@@ -93,38 +95,24 @@ export async function awaitGuest(host: Hypervisor, call: Call, guest: Guest): Pr
 async function shakeHands(host: Hypervisor, call: Call, guest: Guest): Promise<void> {
   const deadline = Math.min(call.deadline, Date.now() + HANDSHAKE_TIMEOUT_MS);
   const wait = new Wait(guest.name, { deadline, signal: call.signal });
-  const sock = await host.stream({ ...call, deadline }, guest.address, 22);
-  wait.doing = () => "waiting for the guest's SSH server";
-  const client = new Client();
-  const shaken = new Promise<void>((resolve, reject) => {
-    let shown: Buffer | undefined;
-    client.on("handshake", () => resolve());
-    client.on("close", () => reject(new Error("the connection was closed")));
-    client.on("error", (error) => reject(shown === undefined ? error : wrongKey(guest, shown)));
-    client.connect({
-      sock,
-      username: "root",
-      readyTimeout: 0, // `wait` has the time limit.
-      ...pinned(guest, (blob, right) => {
-        if (!right) shown = blob;
-      }),
-    });
-  });
-  try {
-    await wait.until(shaken);
-  } finally {
-    client.removeAllListeners();
-    client.on("error", () => undefined);
-    client.destroy();
-    sock.destroy();
-  }
+  const { address, hostKey } = guest;
+  const open = (): Promise<Duplex> => host.stream({ ...call, deadline }, address, 22);
+  const route = { address, port: 22, user: "root", keys: NO_KEYS, notes: [] };
+  const server = { hostKey, route, open, timeoutMs: HANDSHAKE_TIMEOUT_MS };
+  const { client, progress } = await attempt(server, [], wait);
+  client?.end();
+  const shown = wrongKeyIn(progress, hostKey);
+  if (shown !== undefined) throw wrongKey(guest, shown);
+  // Only a server that has proved its key gets as far as to refuse a login.
+  const isProved = progress.stage === "authenticating" || progress.methods !== undefined;
+  if (client === undefined && !isProved) throw new Error(causeIn(progress));
 }
 
-function wrongKey(guest: Guest, shown: Buffer): ProviderError {
+function wrongKey(guest: Guest, shown: string): ProviderError {
   return new ProviderError(
     "host-key",
     `${guest.name} (${guest.address}): the host at this address has the key ` +
-      `${fingerprint(shown)}, not the guest's key ${fingerprint(keyBlob(guest.hostKey))}`,
+      `${shown}, not the guest's key ${fingerprint(keyBlob(guest.hostKey))}`,
     "Look for another machine that uses this address.",
   );
 }

@@ -1,6 +1,5 @@
 /** Logs in to a guest through its hypervisor, with the key that the hypervisor's probe reports. */
 import type { Duplex } from "node:stream";
-import type { Client } from "ssh2";
 import type { SshHop } from "../../contract/resources/config";
 import { ProviderError, hasReason, isSilence } from "../../base/errors";
 import type { Cause } from "../../base/errors";
@@ -12,6 +11,7 @@ import type { Host, Hypervisor } from "./host";
 import { callFor } from "./operation";
 import type { Call } from "./operation";
 import type { ProviderConfig } from "../../base/configSchema";
+import type { Client } from "../ssh/client";
 import { login } from "../ssh/connection";
 import { remedyFor } from "../ssh/loginErrors";
 import type { Advice } from "../ssh/loginErrors";

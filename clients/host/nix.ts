@@ -9,7 +9,7 @@ import type { Call } from "./operation";
 import { printable } from "../../base/printable";
 import { withPrivateDirectory } from "../../base/privateDirectory";
 import { logins } from "../ssh/routes";
-import { alias, sshFiles } from "../ssh/sshConfig";
+import { alias, sshFiles, writeFiles } from "../ssh/sshConfig";
 import type { SshTarget } from "../ssh/sshConfig";
 import { Wait } from "../../base/wait";
 
@@ -57,9 +57,7 @@ export async function copy(
   const kind = what === "derivations" ? ["--derivation"] : [];
   const { user } = logins.get(host.hop)?.route ?? host.hop;
   const failure = await withPrivateDirectory(async (directory) => {
-    for (const [name, text] of sshFiles(directory, host)) {
-      writeFileSync(join(directory, name), text, { mode: 0o600 });
-    }
+    writeFiles(directory, sshFiles(directory, host));
     const copyTo = (store: string, cwd?: string): Promise<string | undefined> =>
       run(
         call,

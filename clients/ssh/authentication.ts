@@ -1,27 +1,33 @@
 /** The operator's keys and certificates, in the order in which a login offers them. */
 import { ProviderError, messageOf } from "../../base/errors";
 import type { ProviderConfig } from "../../base/configSchema";
-import { agentKeys, agentSignature } from "./agent";
-import type { SignRequest } from "./agent";
-import { MISSING, parseKeyFile, readKeyFile, readPublicKey, signature } from "./keyFiles";
+import { runProgram } from "../../base/process";
+import { withoutConfiguration } from "../../base/programs";
+import { fingerprint } from "./hostKey";
+import { MISSING, parseKeyFile, readKeyFile, readPublicKey } from "./keyFiles";
 import type { KeyFile } from "./keyFiles";
-import { isSecurityKey, lineOf } from "./keyFormat";
+import { isSecurityKey, lineOf, publicKeyIn } from "./keyFormat";
 import type { PublicKey } from "./keyFormat";
+import type { Progress } from "./loginLog";
 import type { KeySettings } from "./userConfig";
 
 /** The name of the stack's secret key. */
-export const SECRET = "privateKey";
+const SECRET = "privateKey";
+const AGENT_TIMEOUT_MS = 30_000;
+/** OpenSSH reads at most 100 files of keys, and sshd allows far fewer attempts. */
+const LARGEST_OFFER = 20;
 
+/** A key, and who can sign with it: an agent, or else `text`, or else `file`. */
 export interface Identity {
-  /** The key or the certificate that the host is offered. */
   key: PublicKey;
-  /** Who has the private key: a file, SECRET, or the agent at a socket. */
-  holder: { file: string } | { agent: string };
-  sign: (request: SignRequest) => Promise<Buffer>;
+  certificates: PublicKey[];
+  agent?: { socket: string; position: number };
+  text?: string | undefined;
+  file?: string;
 }
 
 /** The sockets of the agents. A site that works with SSH_AUTH_SOCK must not lose it. */
-export function agentsOf(config: ProviderConfig, { agent, isExclusive }: KeySettings): string[] {
+function agentsOf(config: ProviderConfig, { agent, isExclusive }: KeySettings): string[] {
   if (!config.agent) return [];
   const usual = process.env["SSH_AUTH_SOCK"] ?? "";
   const sockets = isExclusive ? [agent ?? usual] : [agent ?? usual, usual];
@@ -35,14 +41,14 @@ export function agentsOf(config: ProviderConfig, { agent, isExclusive }: KeySett
  * 3. the agent's keys of those files that cannot sign, and then its other keys;
  * 4. OpenSSH's default files;
  * 5. FIDO keys, because each login needs a touch.
- * A certificate follows its key. The agent is asked only if no file was accepted.
+ * A certificate goes with its key. The agent is asked only if no file was accepted.
  */
 export class Keyring {
   /** How many keys were offered. */
   count = 0;
-  /** The key that was offered last. */
-  current: Identity | undefined;
-  /** Whether the login waits for the agent, or has offered one of its keys last. */
+  /** After a login: the keys with which it can be repeated. */
+  accepted: Identity[] = [];
+  /** Whether the last offer had a key of an agent. */
   usesAgent = false;
   /** Why an agent did not list its keys. */
   agentError: string | undefined;
@@ -59,7 +65,7 @@ export class Keyring {
   constructor(
     config: ProviderConfig,
     private readonly settings: KeySettings,
-    accepted?: Identity,
+    accepted: Identity[] = [],
   ) {
     const site = siteKeys(config);
     const isSilent = site.every(({ problem }) => problem === MISSING);
@@ -68,8 +74,9 @@ export class Keyring {
     this.defaults = settings.areDefaults ? own.filter(({ problem }) => problem !== MISSING) : [];
     this.agents = agentsOf(config, settings);
     this.readCertificates();
-    this.queue = [...(accepted === undefined ? [] : [accepted]), ...this.signersOf(this.named)];
-    if (this.queue.length + this.agents.length + this.signersOf(this.defaults).length > 0) return;
+    const signers = this.signersOf(this.named);
+    this.queue = [...accepted, ...signers.filter(({ key }) => !isSecurityKey(key.type))];
+    if ([accepted, signers, this.agents, this.signersOf(this.defaults)].flat().length > 0) return;
     throw new ProviderError(
       "authentication",
       ["there is no key to log in with", ...this.skipped].join("; "),
@@ -89,43 +96,80 @@ export class Keyring {
     return [...files, ...this.notes];
   }
 
-  note(text: string): void {
+  /** The keys that are left, also those of the agents. */
+  async all(signal: AbortSignal): Promise<Identity[]> {
+    if (!this.hasAskedAgents) this.queue.push(...(await this.others(signal)));
+    this.hasAskedAgents = true;
+    return this.left();
+  }
+
+  /**
+   * The next keys, as far as one run of OpenSSH keeps their order. It takes the keys of one agent
+   * as the agent lists them, and then files.
+   */
+  async next(signal: AbortSignal): Promise<Identity[]> {
+    const left = this.left().length > 0 ? this.left() : await this.all(signal);
+    const end = left.findIndex(({ agent }, index) => {
+      if (index === 0 || agent === undefined) return false;
+      const before = left[index - 1]?.agent;
+      return before?.socket !== agent.socket || before.position > agent.position;
+    });
+    return left.slice(0, Math.min(end < 0 ? Infinity : end, LARGEST_OFFER));
+  }
+
+  /** Notes what has become of an offer. Its first key always counts as tried. */
+  record(offer: Identity[], { offered, known, methods, messages }: Progress): void {
+    // A host that ends the connection may not have looked at the last key.
+    const answered = offered.slice(0, -1).filter((one) => one !== offered.at(-1));
+    for (const [index, identity] of offer.entries()) {
+      const isTried = methods !== undefined || answered.includes(fingerprint(identity.key.blob));
+      if (index > 0 && !isTried) continue;
+      for (const line of linesOf(identity)) this.offered.add(line);
+      this.count += 1;
+    }
+    this.usesAgent = offer[0]?.agent !== undefined;
+    const chosen = offer.find(({ key }) => fingerprint(key.blob) === known);
+    this.accepted = chosen === undefined ? offer : [chosen];
+    const cause = messages.findLast((line) => /signing failed|^Load key/.test(line));
+    if (cause === undefined) return;
+    const signer = `the host accepts ${known ?? ""}, but ${chosen?.file ?? "the SSH agent"}`;
+    this.note(
+      chosen === undefined ? cause : `${signer} did not sign: ${cause.replace(/.*: /, "")}`,
+    );
+  }
+
+  private left(): Identity[] {
+    const seen = new Set(this.offered);
+    return this.queue.filter((identity) => {
+      const { size } = seen;
+      for (const line of linesOf(identity)) seen.add(line);
+      return seen.size > size;
+    });
+  }
+
+  private note(text: string): void {
     this.notes.add(text);
   }
 
-  async hasNext(signal: AbortSignal): Promise<boolean> {
-    const isNew = ({ key }: Identity): boolean => !this.offered.has(lineOf(key));
-    if (!this.queue.some(isNew) && !this.hasAskedAgents) {
-      this.usesAgent = this.agents.length > 0;
-      this.queue.push(...(await this.others(signal)));
-      this.hasAskedAgents = true;
-    }
-    while (this.queue[0] !== undefined && !isNew(this.queue[0])) this.queue.shift();
-    return this.queue.length > 0;
-  }
-
-  async next(signal: AbortSignal): Promise<Identity | undefined> {
-    const identity = (await this.hasNext(signal)) ? this.queue.shift() : undefined;
-    if (identity === undefined) return undefined;
-    this.offered.add(lineOf(identity.key));
-    this.count += 1;
-    this.usesAgent = "agent" in identity.holder;
-    return (this.current = identity);
+  private async heldBy(socket: string, signal: AbortSignal): Promise<Identity[]> {
+    const env = { ...withoutConfiguration(process.env), SSH_AUTH_SOCK: socket };
+    const { stdout, stderr, code } = await runProgram("ssh-add", ["-L"], {
+      ...{ env, signal, timeoutMs: AGENT_TIMEOUT_MS },
+    }).catch((error: unknown) => ({ stdout: "", stderr: messageOf(error), code: -1 }));
+    // An agent without keys is reported on the standard output.
+    if (code !== 0 && stdout === "") this.agentError = `${socket}: ${stderr.trim() || "no answer"}`;
+    const keys = stdout.split("\n").flatMap((line) => publicKeyIn(line) ?? []);
+    const held = keys.filter(({ certifies }) => certifies !== undefined);
+    for (const one of held) this.noteExpiry("a certificate in the agent", one);
+    return keys.map((key, position) => ({
+      key: key.certifies?.key ?? key,
+      certificates: certificatesOf(key, [...held, ...this.certificates]),
+      agent: { socket, position },
+    }));
   }
 
   private async others(signal: AbortSignal): Promise<Identity[]> {
-    const held: Identity[] = [];
-    for (const agent of this.agents) {
-      const keys = await agentKeys(agent, signal).catch((error: unknown) => {
-        this.agentError = messageOf(error);
-        return [];
-      });
-      for (const key of keys) {
-        this.noteExpiry("a certificate in the agent", key);
-        const sign = (request: SignRequest): Promise<Buffer> => agentSignature(agent, key, request);
-        held.push(...this.withCertificates({ key, holder: { agent }, sign }));
-      }
-    }
+    const held = (await Promise.all(this.agents.map((one) => this.heldBy(one, signal)))).flat();
     const of = (files: KeyFile[]): Identity[] =>
       files.flatMap(({ publicKey }) => held.filter(({ key }) => isSameKey(key, publicKey)));
     const isLimited = this.settings.identitiesOnly && this.settings.isExclusive;
@@ -133,23 +177,16 @@ export class Keyring {
       this.note("IdentitiesOnly in your SSH configuration excludes other keys of the agent");
     }
     const rest = isLimited ? of(this.defaults) : held;
-    const all = [...of(this.named), ...rest, ...this.signersOf(this.defaults)];
+    const all = [...of(this.named), ...rest, ...this.signersOf([...this.named, ...this.defaults])];
     const rank = ({ key }: Identity): number => Number(isSecurityKey(key.type));
     return all.sort((a, b) => rank(a) - rank(b));
   }
 
   private signersOf(files: KeyFile[]): Identity[] {
-    return files.flatMap(({ name, publicKey: key, privateKey }) => {
-      if (key === undefined || privateKey === undefined) return [];
-      const sign = (request: SignRequest): Promise<Buffer> =>
-        Promise.resolve(signature(privateKey, request));
-      return this.withCertificates({ key, holder: { file: name }, sign });
+    return files.flatMap(({ name: file, publicKey: key, text, problem }) => {
+      if (key === undefined || problem !== undefined) return [];
+      return [{ key, certificates: certificatesOf(key, this.certificates), file, text }];
     });
-  }
-
-  private withCertificates(identity: Identity): Identity[] {
-    const own = this.certificates.filter((one) => isSameKey(one, identity.key));
-    return [identity, ...own.map((key) => ({ ...identity, key }))];
   }
 
   private readCertificates(): void {
@@ -177,11 +214,11 @@ export class Keyring {
 /** A missing file is no error: it may exist for another operator. */
 function siteKeys({ privateKey, identityFiles }: ProviderConfig): KeyFile[] {
   const secret = privateKey === undefined ? [] : [parseKeyFile(SECRET, privateKey)];
-  if (secret.some((key) => key.privateKey === undefined)) {
+  if (secret.some((key) => key.problem !== undefined)) {
     throw new ProviderError(
       "authentication",
       `${SECRET} is not a usable private key`,
-      "Set sshPrivateKey to a private key without a passphrase. It cannot be a FIDO key.",
+      "Set sshPrivateKey to a private key without a passphrase.",
     );
   }
   const files = identityFiles.map(readKeyFile);
@@ -192,6 +229,13 @@ function siteKeys({ privateKey, identityFiles }: ProviderConfig): KeyFile[] {
     `identity file ${broken.name} ${broken.problem ?? ""}`,
     "Correct the file, or remove it from ssh.identityFiles in the site.",
   );
+}
+
+const linesOf = ({ key, certificates }: Identity): string[] => [key, ...certificates].map(lineOf);
+
+function certificatesOf(key: PublicKey, all: PublicKey[]): PublicKey[] {
+  const own = all.filter((one) => isSameKey(one, key));
+  return [...new Map(own.map((one) => [lineOf(one), one])).values()];
 }
 
 /** A certificate counts as its key. */

@@ -1,16 +1,18 @@
 /** One verified SSH connection to a host, through its jump hosts. */
+import { once } from "node:events";
 import type { Duplex } from "node:stream";
 import { isDeepStrictEqual } from "node:util";
-import type { Client } from "ssh2";
-import { ProviderError, hasReason, isSilence } from "../../base/errors";
+import { ProviderError, hasReason, isSilence, messageOf } from "../../base/errors";
+import { printable } from "../../base/printable";
 import { Keyring } from "./authentication";
 import type { Identity } from "./authentication";
 import type { ProviderConfig } from "../../base/configSchema";
 import type { SshHop } from "../../contract/resources/config";
+import { NotOpened } from "./client";
+import type { Client } from "./client";
 import { LOGIN_TIMEOUT_MS, handshake } from "./handshake";
 import { ALLOW_FORWARDING, HOST_ADVICE, remedyFor, routesError } from "./loginErrors";
 import type { Advice } from "./loginErrors";
-import { proxyStream } from "./proxy";
 import { isSamePath, logins, refusals, routesTo } from "./routes";
 import type { Route } from "./routes";
 import { NO_KEYS, readSettings } from "./userConfig";
@@ -18,7 +20,7 @@ import type { KeySettings } from "./userConfig";
 import { NotYet, Wait, poll } from "../../base/wait";
 import type { Attempt } from "../../base/wait";
 
-/** Until the host has proved its key. */
+/** Until the host has greeted. */
 const CONNECT_TIMEOUT_MS = 10_000;
 const CONNECT_ATTEMPTS = 3;
 /**
@@ -27,6 +29,8 @@ const CONNECT_ATTEMPTS = 3;
  */
 const BUSY_ATTEMPTS = 10;
 const LONGEST_PAUSE_MS = 2_000;
+/** A site that works without the user's configuration gets another attempt without its options. */
+const BY_OPTIONS = /no matching|connect: failure|Address family|Invalid argument|Cannot assign/;
 /** RFC 4254, section 5.1. A closed port has another reason. */
 const ADMINISTRATIVELY_PROHIBITED = 1;
 
@@ -71,7 +75,7 @@ async function connectOnce(to: Machine, config: ProviderConfig, wait: Wait): Pro
   try {
     const through = (route: Route): Promise<Duplex> => tunnel(name, route, via, jump, wait);
     const client = await byAnyRoute(to, config, wait, through);
-    client.on("close", () => jump.end());
+    void client.closed.then(() => jump.end());
     return client;
   } catch (error) {
     jump.end();
@@ -94,23 +98,22 @@ async function byAnyRoute(
     // Another user helps only where the login was refused.
     const closed = failures.filter(({ error }) => error.reason !== "authentication");
     if (closed.some((failure) => isSamePath(failure.route, route))) continue;
-    const { proxy } = route;
-    const open = proxy
-      ? () => Promise.resolve(proxyStream(proxy))
-      : through && (() => through(route));
+    const open = through && (() => through(route));
     // A proxy has a login of its own.
-    const timeoutMs = proxy ? LOGIN_TIMEOUT_MS : CONNECT_TIMEOUT_MS;
+    const timeoutMs = route.proxy ? LOGIN_TIMEOUT_MS : CONNECT_TIMEOUT_MS;
     const peer = { name, hostKey: hop.hostKey, route, advice: HOST_ADVICE, timeoutMs, open };
     try {
-      const keys = new Keyring(config, route.keys, last?.identity);
+      const keys = new Keyring(config, route.keys, last?.identities);
       const client = await handshake(peer, keys, wait);
       const rootFollows = route.user !== hop.user && route !== routes.at(-1);
       if (runsScripts && rootFollows) await requireSudo(name, route, client, wait);
-      if (keys.current !== undefined) logins.set(hop, { route, identity: keys.current });
+      logins.set(hop, { route, identities: keys.accepted });
       return client;
     } catch (error) {
       if (!(error instanceof ProviderError) || wait.signal.aborted) throw error;
-      failures.push({ route, error });
+      const { options, ...plain } = route;
+      if (options !== undefined && BY_OPTIONS.test(error.what)) routes.push(plain);
+      else failures.push({ route, error });
     }
   }
   const refused = failures.find(({ error }) => error.reason === "authentication");
@@ -122,12 +125,10 @@ async function byAnyRoute(
 /** The user of `Host *` can be an ordinary account. Ends the connection if it has no sudo. */
 async function requireSudo(name: string, route: Route, client: Client, wait: Wait): Promise<void> {
   wait.doing = () => `trying sudo as ${route.user}`;
-  const exited = new Promise<unknown>((resolve) => {
-    client.exec("sudo -n true", (error, channel) => {
-      if (error) resolve(undefined);
-      else channel.on("close", resolve).resume().stderr.resume();
-    });
-  });
+  const exited = client.exec("sudo -n true").then(
+    (channel) => once(channel.resume(), "close").then(() => channel.exitCode),
+    () => null,
+  );
   try {
     if ((await wait.until(exited)) === 0) return;
     throw new ProviderError(
@@ -151,7 +152,7 @@ export interface GuestPeer {
 }
 
 /** The key that a guest of the site has accepted last. All guests have the same operator keys. */
-const guestKeys = new WeakMap<ProviderConfig, Identity>();
+const guestKeys = new WeakMap<ProviderConfig, Identity[]>();
 
 /**
  * Logs in to a guest with the keys for its hypervisor. Only if it refuses them, the user's
@@ -165,9 +166,8 @@ export async function login(guest: GuestPeer, config: ProviderConfig, wait: Wait
     const keys = new Keyring(config, settings, guestKeys.get(config));
     const peer = { ...guest, hostKey, route, timeoutMs: LOGIN_TIMEOUT_MS };
     const client = await handshake(peer, keys, wait);
-    if (keys.current === undefined) return client;
-    guestKeys.set(config, keys.current);
-    logins.set(hop, { route, identity: keys.current });
+    guestKeys.set(config, keys.accepted);
+    logins.set(hop, { route, identities: keys.accepted });
     return client;
   };
   const inherited = { ...((via && logins.get(via))?.route.keys ?? NO_KEYS), isExclusive: false };
@@ -215,19 +215,16 @@ export function forward(
   wait: Wait,
 ): Promise<Duplex> {
   wait.doing = () => `opening a tunnel to ${address}:${port}`;
-  const opened = new Promise<Duplex>((resolve, reject) => {
-    client.forwardOut("127.0.0.1", 0, address, port, (error, stream) => {
-      if (error) reject(notForwarded(via, `${address}:${port}`, error));
-      else if (wait.signal.aborted) stream.destroy();
-      else resolve(stream);
-    });
-  });
+  const opened = client.tunnel(address, port).then(
+    (stream) => (wait.signal.aborted ? stream.destroy() : stream),
+    (error: unknown) => Promise.reject(notForwarded(via, `${address}:${port}`, error)),
+  );
   return wait.until(opened);
 }
 
-function notForwarded(via: string, to: string, error: Error): ProviderError {
-  if (!("reason" in error) || error.reason !== ADMINISTRATIVELY_PROHIBITED) {
-    return new ProviderError("unreachable", `${to}: ${error.message}`);
+function notForwarded(via: string, to: string, error: unknown): ProviderError {
+  if (!(error instanceof NotOpened) || error.reason !== ADMINISTRATIVELY_PROHIBITED) {
+    return new ProviderError("unreachable", `${to}: ${printable(messageOf(error))}`);
   }
   return new ProviderError(
     "checks",

@@ -3,9 +3,11 @@ import { isUtf8 } from "node:buffer";
 import { randomBytes } from "node:crypto";
 import { finished } from "node:stream";
 import type { Readable, Writable } from "node:stream";
-import type { Client, ClientChannel } from "ssh2";
-import { ProviderError, causeOf } from "../../base/errors";
+import { ProviderError, causeOf, messageOf } from "../../base/errors";
 import { printable } from "../../base/printable";
+import type { Channel } from "./channel";
+import { NotOpened } from "./client";
+import type { Client } from "./client";
 import { afterGreeting, marked, pipeAfterGreeting } from "./greeting";
 import { COMMAND, encodeStdin } from "./script";
 import type { Parameters } from "./script";
@@ -66,32 +68,16 @@ export class NothingSent extends ProviderError {
 }
 
 /** Opens a channel and starts COMMAND in it, which waits for its script. */
-export function openChannel(
-  name: string,
-  client: Client,
-  sudo: boolean,
-  wait: Wait,
-): Promise<ClientChannel> {
-  const command = sudo ? `exec sudo -n ${COMMAND.slice(5)}` : COMMAND;
+export function openChannel(name: string, client: Client, wait: Wait): Promise<Channel> {
+  const command = client.user === "root" ? COMMAND : `exec sudo -n ${COMMAND.slice(5)}`;
   wait.doing = () => "opening a channel";
-  const opened = new Promise<ClientChannel>((resolve, reject) => {
-    const fail = (error: Error & { reason?: unknown }): void => {
-      reject(new NothingSent(name, error.message, error.reason !== undefined));
-    };
-    const closed = (): void => fail(new Error("the connection was lost"));
-    client.once("close", closed);
-    try {
-      client.exec(command, (error, channel) => {
-        client.removeListener("close", closed);
-        if (error) fail(error);
-        else if (wait.signal.aborted) discard(channel);
-        else resolve(channel);
-      });
-    } catch (error) {
-      client.removeListener("close", closed);
-      fail(error instanceof Error ? error : new Error("not connected"));
-    }
-  });
+  const opened = client.exec(command).then(
+    (channel) => (wait.signal.aborted ? channel.destroy() : channel),
+    (error: unknown) => {
+      const isRefused = error instanceof NotOpened && error.reason !== undefined;
+      throw new NothingSent(name, messageOf(error), isRefused);
+    },
+  );
   return wait.until(opened);
 }
 
@@ -99,7 +85,7 @@ export function openChannel(
  * Returns the lines that the script printed, without markers. Every marker line begins with a nonce
  * that only this run knows, so no other program on the host can forge a result.
  */
-export async function exec(name: string, channel: ClientChannel, run: Run): Promise<string[]> {
+export async function exec(name: string, channel: Channel, run: Run): Promise<string[]> {
   const nonce = randomBytes(12).toString("hex");
   const stdin = encodeStdin(marked(run.script, nonce), { ...run.parameters, nonce }, run.payload);
   const collected = await collect(name, channel, run, nonce, stdin);
@@ -114,7 +100,7 @@ interface Collected {
 
 function collect(
   name: string,
-  channel: ClientChannel,
+  channel: Channel,
   run: Run,
   nonce: string,
   stdin: string,
@@ -122,12 +108,11 @@ function collect(
   return new Promise((resolve, reject) => {
     const output = new Output(MAX_OUTPUT_BYTES);
     const errors = new Output(MAX_STDERR_BYTES);
-    let code: number | null = null;
     const { wait } = run;
     const markers = new Markers(nonce, run);
     const stop = (error: ProviderError): void => {
       wait.signal.removeEventListener("abort", abort);
-      discard(channel);
+      channel.destroy();
       reject(error);
     };
     const abort = (): void => stop(wait.over());
@@ -147,13 +132,11 @@ function collect(
     });
     if (target === undefined) channel.stderr.on("data", (chunk: Buffer) => errors.append(chunk));
     else pipeAfterGreeting(channel, target.on("error", broken), nonce);
-    channel.on("exit", (status: number | null) => (code = status));
-    channel.on("error", () => undefined);
     channel.on("close", () => {
       wait.signal.removeEventListener("abort", abort);
       const stderr = errors.content().toString("utf8");
       const done = (): void =>
-        resolve({ output: afterGreeting(output.content(), nonce), stderr, code });
+        resolve({ output: afterGreeting(output.content(), nonce), stderr, code: channel.exitCode });
       if (target === undefined) {
         done();
         return;
@@ -169,7 +152,7 @@ function collect(
 }
 
 function send(
-  channel: ClientChannel,
+  channel: Channel,
   stdin: string,
   input: Readable | undefined,
   onBroken: (error: Error) => void,
@@ -183,16 +166,6 @@ function send(
     if (error) onBroken(error);
   });
   input.pipe(channel);
-}
-
-/** Closes a channel. Reads and drops what the host still sends. */
-function discard(channel: ClientChannel): void {
-  channel.removeAllListeners("data");
-  channel.stderr.removeAllListeners("data");
-  channel.on("error", () => undefined);
-  channel.resume();
-  channel.stderr.resume();
-  channel.destroy();
 }
 
 function tooMuch(name: string, limit: string): ProviderError {

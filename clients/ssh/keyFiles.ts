@@ -1,19 +1,17 @@
-/** Reads the files of keys and certificates, and signs with a private key. */
-import { createPrivateKey, sign } from "node:crypto";
-import { readFileSync } from "node:fs";
+/** Reads the files of keys and certificates. */
+import { createPrivateKey } from "node:crypto";
+import { readFileSync, statSync } from "node:fs";
 import { isNativeError } from "node:util/types";
-import { utils } from "ssh2";
-import type { ParsedKey } from "ssh2";
 import { messageOf } from "../../base/errors";
-import type { SignRequest } from "./agent";
-import { isSecurityKey, parseBlob, publicKeyIn, strings } from "./keyFormat";
+import { blobOf, openSshKeyIn, parseBlob, publicKeyIn } from "./keyFormat";
 import type { PublicKey } from "./keyFormat";
 
 export interface KeyFile {
   /** The path, or `privateKey` for the secret key of the stack. */
   name: string;
   publicKey?: PublicKey | undefined;
-  privateKey?: ParsedKey;
+  /** The private key, if OpenSSH needs a copy: it has no file, or OpenSSH would ignore its file. */
+  text?: string | undefined;
   /** Why it cannot sign. The agent may have its key. */
   problem?: string;
   /** No agent would help: it is not a key, or it cannot be read. */
@@ -22,10 +20,15 @@ export interface KeyFile {
 
 export const MISSING = "does not exist";
 
+/** OpenSSH rejects carriage returns, and a key without a last line break. */
+export const keyText = (text: string): string => `${text.trim().replaceAll("\r", "")}\n`;
+
 export function readKeyFile(name: string): KeyFile {
   let file: KeyFile;
   try {
-    file = parseKeyFile(name, readFileSync(name, "utf8"));
+    const text = readFileSync(name, "utf8");
+    file = parseKeyFile(name, text);
+    if ((statSync(name).mode & 0o077) === 0 && text === file.text) file.text = undefined;
   } catch (error) {
     const isMissing = isNativeError(error) && "code" in error && error.code === "ENOENT";
     if (!isMissing) return { name, problem: `cannot be read: ${messageOf(error)}`, isBroken: true };
@@ -35,35 +38,26 @@ export function readKeyFile(name: string): KeyFile {
 }
 
 export function parseKeyFile(name: string, text: string): KeyFile {
-  const parsed = utils.parseKey(withoutPkcs8(text));
-  // For a file without keys, ssh2 returns nothing.
-  const key = parsed instanceof Error ? undefined : [parsed].find(Boolean);
-  const publicKey = key === undefined ? publicKeyIn(text) : parseBlob(key.getPublicSSH());
-  if (key?.isPrivateKey() === true) return { name, publicKey, privateKey: key };
-  const forAgent = (problem: string): KeyFile => ({ name, publicKey, problem });
-  if (publicKey !== undefined && !text.includes("PRIVATE KEY-----")) {
-    return forAgent("is a public key: add its private key to the agent with ssh-add");
+  const shared = publicKeyIn(text);
+  if (shared !== undefined) {
+    const problem = "is a public key: add its private key to the agent with ssh-add";
+    return { name, publicKey: shared, problem };
   }
-  if (publicKey !== undefined && isSecurityKey(publicKey.type)) {
-    return forAgent("is a FIDO key, which works only through the agent: add it with ssh-add");
-  }
-  const isEncrypted = parsed instanceof Error && /^Encrypted .*no passphrase/.test(parsed.message);
-  if (isEncrypted || text.includes("BEGIN ENCRYPTED PRIVATE KEY")) {
-    return forAgent("has a passphrase: add it to the agent with ssh-add");
-  }
-  // The parser's message may quote the key.
+  const { publicKey, isEncrypted } = openSshKeyIn(text) ?? pemKeyIn(text);
+  const problem = "has a passphrase: add it to the agent with ssh-add";
+  if (isEncrypted) return { name, publicKey, problem };
+  if (publicKey !== undefined) return { name, publicKey, text: keyText(text) };
   return { name, problem: "is not a usable private key", isBroken: true };
 }
 
-/** OpenSSH reads PKCS #8. ssh2 reads only the older PEM formats. */
-function withoutPkcs8(text: string): string {
-  if (!text.includes("BEGIN PRIVATE KEY")) return text;
+function pemKeyIn(text: string): { publicKey?: PublicKey | undefined; isEncrypted: boolean } {
+  if (/BEGIN ENCRYPTED|^Proc-Type: 4,ENCRYPTED/m.test(text)) return { isEncrypted: true };
   try {
-    const key = createPrivateKey(text);
-    const type = key.asymmetricKeyType === "rsa" ? "pkcs1" : "sec1";
-    return key.export({ type, format: "pem" }).toString();
+    const numbers = createPrivateKey(keyText(text)).export({ format: "jwk" });
+    return { publicKey: parseBlob(blobOf(numbers)), isEncrypted: false };
   } catch {
-    return text;
+    // The parser's message may quote the key.
+    return { isEncrypted: false };
   }
 }
 
@@ -74,29 +68,4 @@ export function readPublicKey(file: string): PublicKey | undefined {
   } catch {
     return undefined;
   }
-}
-
-const HASHES: Readonly<Record<string, string>> = {
-  "ssh-rsa": "sha1",
-  "ssh-dss": "sha1",
-  "rsa-sha2-256": "sha256",
-  "rsa-sha2-512": "sha512",
-  "ecdsa-sha2-nistp256": "sha256",
-  "ecdsa-sha2-nistp384": "sha384",
-  "ecdsa-sha2-nistp521": "sha512",
-};
-
-/** The signature, with the name of its algorithm. */
-export function signature(key: ParsedKey, { data, algorithm }: SignRequest): Buffer {
-  const options = { key: key.getPrivatePEM(), dsaEncoding: "ieee-p1363" } as const;
-  const bytes = sign(HASHES[algorithm], data, options);
-  if (!algorithm.startsWith("ecdsa-")) return strings(algorithm, bytes);
-  const half = bytes.length / 2;
-  return strings(algorithm, strings(mpint(bytes.subarray(0, half)), mpint(bytes.subarray(half))));
-}
-
-/** A positive number has no leading zeros, except one before a set high bit (RFC 4251). */
-function mpint(bytes: Buffer): Buffer {
-  const digits = bytes.subarray(bytes.findIndex((byte) => byte !== 0));
-  return (digits[0] ?? 0) < 0x80 ? digits : Buffer.concat([Buffer.alloc(1), digits]);
 }

@@ -1,4 +1,5 @@
 /** The binary form of keys and certificates (RFC 4251, OpenSSH's PROTOCOL.certkeys). Pure. */
+import type { JsonWebKey } from "node:crypto";
 
 export function uint32(value: number): Buffer {
   const bytes = Buffer.alloc(4);
@@ -41,9 +42,8 @@ export interface PublicKey {
   certifies?: { key: PublicKey; until: number };
 }
 
-/** The supported types, and how many fields their public keys have. */
+/** How many fields the public key of a type has. Other types have one. */
 const FIELDS = new Map([
-  ["ssh-ed25519", 1],
   ["ssh-rsa", 2],
   ["ssh-dss", 4],
   ["ecdsa-sha2-nistp256", 2],
@@ -53,21 +53,20 @@ const FIELDS = new Map([
   ["sk-ecdsa-sha2-nistp256@openssh.com", 3],
 ]);
 
-/** The type or the algorithm of a certificate's key. Others stay as they are. */
-export function withoutCertificate(name: string): string {
+/** The type of a certificate's key. Others stay as they are. */
+function withoutCertificate(name: string): string {
   return name.replace("-cert-v01@openssh.com", isSecurityKey(name) ? "@openssh.com" : "");
 }
 
 export const isSecurityKey = (type: string): boolean => type.startsWith("sk-");
 
-/** Undefined if it is damaged, or of an unknown type. */
+/** Undefined if it is damaged. */
 export function parseBlob(blob: Buffer): PublicKey | undefined {
   return unlessCut(() => {
     const reader = new Reader(blob);
     const type = reader.string().toString();
     const plain = withoutCertificate(type);
-    const length = FIELDS.get(plain);
-    if (length === undefined) return undefined;
+    const length = FIELDS.get(plain) ?? 1;
     if (plain !== type) reader.string(); // The nonce.
     const fields = Array.from({ length }, () => reader.string());
     if (plain === type) return { type, blob };
@@ -83,19 +82,34 @@ export function parseBlob(blob: Buffer): PublicKey | undefined {
 const PRIVATE_KEY = /-----BEGIN OPENSSH PRIVATE KEY-----([^-]+)-----END/;
 const MAGIC = "openssh-key-v1\0";
 
-/** From `TYPE BASE64`, or from a private key in OpenSSH's format, also an encrypted one. */
+/** From `TYPE BASE64`. */
 export function publicKeyIn(text: string): PublicKey | undefined {
-  const body = PRIVATE_KEY.exec(text)?.[1];
-  if (body === undefined) {
-    return parseBlob(Buffer.from(text.trim().split(/\s+/)[1] ?? "", "base64"));
-  }
+  return parseBlob(Buffer.from(text.trim().split(/\s+/)[1] ?? "", "base64"));
+}
+
+/** What a private key in OpenSSH's format shows without its passphrase. */
+export function openSshKeyIn(
+  text: string,
+): { publicKey: PublicKey | undefined; isEncrypted: boolean } | undefined {
   return unlessCut(() => {
-    const reader = new Reader(Buffer.from(body, "base64"));
+    const reader = new Reader(Buffer.from(PRIVATE_KEY.exec(text)?.[1] ?? "", "base64"));
     reader.take(MAGIC.length);
-    for (let field = 0; field < 3; field++) reader.string(); // How it is encrypted.
-    reader.uint32(); // The number of keys.
-    return parseBlob(reader.string());
+    const [cipher] = [reader.string(), reader.string(), reader.string(), reader.uint32()];
+    const [blob] = [reader.string(), reader.string()];
+    return { publicKey: parseBlob(blob), isEncrypted: cipher.toString() !== "none" };
   });
+}
+
+/** The public key for the numbers of a key in a PEM file. */
+export function blobOf({ kty, crv = "", e, n, x, y }: JsonWebKey): Buffer {
+  const bytes = (text = ""): Buffer => Buffer.from(text, "base64url");
+  const positive = (digits: Buffer): Buffer =>
+    Buffer.concat([Buffer.alloc((digits[0] ?? 0) >> 7), digits]);
+  if (kty === "RSA") return strings("ssh-rsa", positive(bytes(e)), positive(bytes(n)));
+  if (kty === "OKP") return strings("ssh-ed25519", bytes(x));
+  const curve = crv.replace("P-", "nistp");
+  const point = Buffer.concat([Buffer.from([4]), bytes(x), bytes(y)]);
+  return strings(`ecdsa-sha2-${curve}`, curve, point);
 }
 
 /** As in a file KEY.pub. */

@@ -1,30 +1,19 @@
 /** The errors of a connection and its login, each with its remedy. Pure. */
 import { ProviderError, isTurnedAway } from "../../base/errors";
 import type { Keyring } from "./authentication";
-import type { SshHop } from "../../contract/resources/config";
 import { fingerprint, keyBlob } from "./hostKey";
-import { networkFault, textOf, withMeaning } from "./networkErrors";
+import type { Progress } from "./loginLog";
+import { networkFault, withMeaning } from "./networkErrors";
 import type { NetworkFault } from "./networkErrors";
-import { ProxyEnded } from "./proxy";
+import type { Route } from "./routes";
 import { printable } from "../../base/printable";
 
-/** How far a connection has come. It determines what an error means. */
-export type Stage = "connecting" | "connected" | "authenticating";
-
-export interface Progress {
-  stage: Stage;
-  /** The fingerprint of the key that the host presented, if it is not the pinned key. */
-  shown: string | undefined;
-  /** The first bytes that the server has sent. */
-  greeting?: string;
-  /** The host has rejected at least one of the operator's keys. */
-  refused: boolean;
-  /** The host has ended the connection because of MaxAuthTries. */
-  hasTooManyKeys?: boolean;
-  /** The methods that the host asks for, if a key is not among them. */
-  demanded?: string[];
-  keys: Pick<Keyring, "skipped" | "count" | "usesAgent" | "agentError">;
+export interface Failure extends Progress {
+  /** What the login waited for, if its time has run out. */
+  timedOutWhile: string | undefined;
 }
+
+type Keys = Pick<Keyring, "skipped" | "count" | "usesAgent" | "agentError">;
 
 /** The remedies of login errors, and the origin of the pinned key. */
 export interface Advice {
@@ -77,46 +66,33 @@ export function remedyFor(text: string, advice: Advice): string {
   return advice.network[networkFault(text) ?? "route"];
 }
 
-/** The error that the caller sees. `progress` tells what an error of ssh2 means. */
+/** The fingerprint of the key that the host has shown, if that is not the pinned key. */
+export function wrongKeyIn({ shown }: Progress, hostKey: string): string | undefined {
+  return shown === fingerprint(keyBlob(hostKey)) ? undefined : shown;
+}
+
+/** The error that the caller sees. */
 export function loginError(
   where: string,
-  hop: Pick<SshHop, "user" | "hostKey">,
-  error: Error & { level?: string; code?: unknown },
-  progress: Progress,
+  { user, hostKey, proxy }: Pick<Route, "user" | "proxy"> & { hostKey: string },
+  failure: Failure,
+  keys: Keys,
   advice: Advice,
 ): ProviderError {
-  if (progress.shown !== undefined) {
-    const expected = fingerprint(keyBlob(hop.hostKey));
-    return new ProviderError(
-      "host-key",
-      `${where}: the host showed the key ${progress.shown}, ` +
-        `but ${advice.pinnedBy} pins ${expected}`,
-      advice.wrongKey,
-    );
+  const { stage, messages, methods, farewell, offered, timedOutWhile } = failure;
+  const shown = wrongKeyIn(failure, hostKey);
+  if (shown !== undefined) {
+    const pin = `${advice.pinnedBy} pins ${fingerprint(keyBlob(hostKey))}`;
+    const what = `${where}: the host showed the key ${shown}, but ${pin}`;
+    return new ProviderError("host-key", what, advice.wrongKey);
   }
-  if (error instanceof ProxyEnded && !progress.refused) return proxyError(where, error.message);
-  const { skipped, count, usesAgent, agentError } = progress.keys;
-  if (progress.demanded !== undefined) {
-    return new ProviderError(
-      "authentication",
-      `${where}: the host requires ${printable(progress.demanded.join(" or "))} for user ` +
-        `${hop.user}, but only keys and certificates are supported`,
-      "Let a key suffice for this user: PubkeyAuthentication and AuthenticationMethods of sshd.",
-    );
+  if (proxy !== undefined && stage === "connecting" && failure.banner === undefined) {
+    const printed = messages.filter((line) => !line.startsWith("kex_exchange")).join("; ");
+    return proxyError(where, `${proxy.setting} failed: ${printed || "it printed nothing"}`);
   }
-  if (error.level === "client-authentication" && agentError !== undefined) {
-    const what = `${where}: the SSH agent cannot be used: ${printable(agentError)}`;
-    const refused = count === 0 ? [] : [`the host refused every key for user ${hop.user}`];
-    return new ProviderError(
-      "authentication",
-      [what, ...refused, ...skipped].join("; "),
-      "Start the agent at SSH_AUTH_SOCK or IdentityAgent, or add a key file to " +
-        "ssh.identityFiles in the site.",
-    );
-  }
-  if (error.level === "client-timeout" && progress.stage === "authenticating") {
+  if (stage === "authenticating" && timedOutWhile !== undefined) {
     const what = `${where}: the login timed out`;
-    if (!usesAgent) return new ProviderError("unreachable", what, advice.broken);
+    if (!keys.usesAgent) return new ProviderError("unreachable", what, advice.broken);
     return new ProviderError(
       "unreachable",
       `${what}; the SSH agent may be waiting for a PIN or a touch`,
@@ -124,50 +100,78 @@ export function loginError(
         `Otherwise: ${advice.broken}`,
     );
   }
-  if (error.level === "client-authentication" && count === 0) {
-    const what = `${where}: the SSH agent has no usable key`;
-    return new ProviderError(
-      "authentication",
-      [what, ...skipped].join("; "),
+  // A host also refuses by closing the connection, with a message or after a rejected key.
+  const isCut = stage === "authenticating" && (farewell !== undefined || offered.length > 1);
+  if (methods !== undefined || isCut) return refusal(where, user, failure, keys, advice);
+  return connectionError(where, hostKey, failure, advice);
+}
+
+/** Such a login is not retried. */
+function refusal(
+  where: string,
+  user: string,
+  { methods, farewell }: Failure,
+  { skipped, count, agentError }: Keys,
+  advice: Advice,
+): ProviderError {
+  const error = (causes: string[], remedy: string): ProviderError =>
+    new ProviderError("authentication", `${where}: ${causes.join("; ")}`, remedy);
+  if (methods?.includes("publickey") === false) {
+    return error(
+      [`the host requires ${methods.join(" or ")} for user ${user}, but Pulumi never prompts`],
+      "Let a key suffice for this user: PubkeyAuthentication and AuthenticationMethods of sshd.",
+    );
+  }
+  const refused = count === 0 ? [] : [`the host refused every key for user ${user}`];
+  if (agentError !== undefined) {
+    return error(
+      [`the SSH agent cannot be used: ${printable(agentError)}`, ...refused, ...skipped],
+      "Start the agent at SSH_AUTH_SOCK or IdentityAgent, or add a key file to " +
+        "ssh.identityFiles in the site.",
+    );
+  }
+  if (count === 0) {
+    return error(
+      ["the SSH agent has no usable key", ...skipped],
       "Add a key to the agent with ssh-add, or a key file to ssh.identityFiles in the site.",
     );
   }
-  if (error.level === "client-authentication" || isRejected(error, progress)) {
-    // For example: Too many authentication failures.
-    const reason = typeof error.code === "number" ? [printable(error.message)] : [];
-    const what = `${where}: the host refused every key for user ${hop.user}`;
-    const hasExpired = skipped.some((note) => note.includes(" expired at "));
-    return new ProviderError(
-      "authentication",
-      [what, ...reason, ...skipped].join("; "),
-      hasExpired ? `Renew the certificate. Otherwise: ${advice.refused}` : advice.refused,
-    );
-  }
-  return connectionError(where, hop.hostKey, error, progress, advice);
+  const hasExpired = skipped.some((note) => note.includes(" expired at "));
+  return error(
+    [...refused, ...(farewell === undefined ? [] : [farewell]), ...skipped],
+    hasExpired ? `Renew the certificate. Otherwise: ${advice.refused}` : advice.refused,
+  );
 }
 
 /** What sshd prints in place of its greeting when it drops a connection. */
 const DROPPED = /^(Exceeded MaxStartups|Not allowed at this time)/;
 
+/** Why OpenSSH has ended. The address is left out: that of a tunnel is on this machine. */
+export function causeIn({ messages, timedOutWhile }: Failure): string {
+  if (timedOutWhile !== undefined) return `timed out while ${timedOutWhile}`;
+  const last = messages.at(-1) ?? "the connection was closed";
+  return last.replace(/^ssh: /, "").replace(/ (to host|to|by|with|from) \S+ port \d+/, "");
+}
+
 /** An error before the login. */
 function connectionError(
   where: string,
   hostKey: string,
-  error: Error & { level?: string },
-  progress: Progress,
+  failure: Failure,
   advice: Advice,
 ): ProviderError {
   const unreachable = (cause: string, remedy: string): ProviderError =>
     new ProviderError("unreachable", `${where}: cannot be reached: ${cause}`, remedy);
-  const text = printable(textOf(error));
-  const { stage, greeting = "" } = progress;
-  if (stage === "connecting") return unreachable(withMeaning(text), remedyFor(text, advice));
-  const isSsh = stage === "authenticating" || /^SSH-/m.test(greeting);
-  if (!isSsh && greeting !== "" && !DROPPED.test(greeting)) {
-    const line = printable(greeting.trim().split(/\r?\n/)[0]?.slice(0, 60) ?? "");
-    return unreachable(`this is not an SSH server: it answered "${line}"`, advice.notSsh);
+  const text = causeIn(failure);
+  const { stage, banner, timedOutWhile } = failure;
+  const isSsh = stage === "authenticating" || stage === "greeted";
+  if (!isSsh && banner !== undefined && !DROPPED.test(banner)) {
+    return unreachable(`this is not an SSH server: it answered "${banner}"`, advice.notSsh);
   }
-  if (closedBeforeGreeting(error, progress)) {
+  if (stage === "connecting" && banner === undefined) {
+    return unreachable(withMeaning(text), remedyFor(text, advice));
+  }
+  if (!isSsh && timedOutWhile === undefined) {
     return new ProviderError(
       "busy",
       `${where}: cannot be reached: it closed the connection before the SSH greeting`,
@@ -177,15 +181,15 @@ function connectionError(
         "log has nothing, another program has this port.",
     );
   }
-  if (/no matching.*host key/i.test(text)) {
+  if (/no matching host key/i.test(text)) {
     const type = hostKey.split(" ")[0] ?? "";
     return unreachable(`the host has no key of the pinned type (${type})`, advice.wrongKey);
   }
   if (/no matching/i.test(text)) {
     return unreachable(
       text,
-      "Allow common algorithms in its sshd: curve25519-sha256 in KexAlgorithms, and " +
-        "aes256-gcm@openssh.com in Ciphers.",
+      "Update OpenSSH on this machine, or allow one of these algorithms in your SSH " +
+        "configuration: KexAlgorithms, Ciphers or MACs.",
     );
   }
   return unreachable(text, isSsh ? advice.broken : advice.notSsh);
@@ -224,22 +228,4 @@ export function routesError(errors: ProviderError[], notes: string[]): ProviderE
   if (main === undefined) throw new Error("no route was tried");
   const all = new Set([main.what, ...errors.map(({ what }) => what), ...notes]);
   return new ProviderError(main.reason, [...all].join("; "), main.remedy);
-}
-
-/**
- * The host has rejected the login if it closed the connection after a rejected key or with a
- * message. Such a login is not retried.
- */
-function isRejected(error: Error & { code?: unknown }, progress: Progress): boolean {
-  return (
-    progress.stage === "authenticating" && (progress.refused || typeof error.code === "number")
-  );
-}
-
-function closedBeforeGreeting(error: Error & { level?: string }, progress: Progress): boolean {
-  return (
-    progress.stage === "connected" &&
-    error.level !== "client-timeout" &&
-    error.level !== "handshake"
-  );
 }

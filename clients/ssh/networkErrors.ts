@@ -1,12 +1,12 @@
-/** Why a TCP connection failed, by the words of Node, of an SSH server or of OpenSSH. Pure. */
+/** Why a TCP connection failed, by the words of OpenSSH or of an SSH server. Pure. */
 
 export type NetworkFault = "name" | "refused" | "route" | "timeout";
 
 const FAULTS: readonly [NetworkFault, RegExp][] = [
-  ["name", /ENOTFOUND|EAI_AGAIN|not known|name resolution|not resolve|No address associated/i],
-  ["refused", /ECONNREFUSED|Connection refused/i],
-  ["route", /E(HOST|NET)(UNREACH|DOWN)|No route to host|Network is unreachable/i],
-  ["timeout", /ETIMEDOUT|timed out/i],
+  ["name", /not known|name resolution|not resolve|No address associated/i],
+  ["refused", /Connection refused/i],
+  ["route", /No route to host|(Host|Network) is (unreachable|down)/i],
+  ["timeout", /timed out/i],
 ];
 
 export function networkFault(text: string): NetworkFault | undefined {
@@ -19,14 +19,9 @@ const MEANINGS: Partial<Record<NetworkFault, string>> = {
   route: "there is no route to this address",
 };
 
-/** The text after its meaning: `the name does not resolve (getaddrinfo ENOTFOUND hv1)`. */
+/** The text after its meaning: `nothing listens on this port (Connection refused)`. */
 export function withMeaning(text: string): string {
   const fault = networkFault(text);
   const meaning = fault && MEANINGS[fault];
   return meaning === undefined ? text : `${meaning} (${text})`;
-}
-
-/** With `autoSelectFamily`, a name with several addresses fails without a message. */
-export function textOf(error: Error & { code?: unknown }): string {
-  return error.message === "" && typeof error.code === "string" ? error.code : error.message;
 }

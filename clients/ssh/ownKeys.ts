@@ -12,10 +12,7 @@ export async function ownKeys(
   signal: AbortSignal,
 ): Promise<string[]> {
   const last = logins.get(hop);
-  const keyring = new Keyring(config, last?.route.keys ?? NO_KEYS, last?.identity);
-  const keys: string[] = [];
-  for (let one = await keyring.next(signal); one; one = await keyring.next(signal)) {
-    keys.push(one.key.blob.toString("base64"));
-  }
-  return keys;
+  const all = await new Keyring(config, last?.route.keys ?? NO_KEYS, last?.identities).all(signal);
+  const keys = all.flatMap(({ key, certificates }) => [key, ...certificates]);
+  return [...new Set(keys.map(({ blob }) => blob.toString("base64")))];
 }

@@ -1,9 +1,5 @@
 /** ProxyJump and ProxyCommand of the user's configuration. Both become a command of the shell. */
-import { Duplex } from "node:stream";
-import { startProgram } from "../../base/process";
 import type { SshHop } from "../../contract/resources/config";
-import { messageOf } from "../../base/errors";
-import { printable } from "../../base/printable";
 import { argumentsOf, configOptions, readSettings } from "./userConfig";
 import type { Destination, Settings } from "./userConfig";
 
@@ -11,24 +7,23 @@ export interface Proxy {
   /** As the user wrote it, for errors. */
   setting: string;
   command: string;
+  /** ProxyUseFdpass. */
+  passesDescriptor?: boolean;
 }
 
 const MOST_JUMPS = 8;
-const ERROR_LENGTH = 2_000;
-const LAST_LINES = 4;
 /** Nobody can answer a question, and an unknown key is never accepted. */
 const STRICT = ["BatchMode=yes", "StrictHostKeyChecking=yes", "ControlMaster=no", "LogLevel=ERROR"];
 
 /** `pins`: the hosts of the site. Rejects if the settings cannot be followed. */
 export async function proxyOf(settings: Settings, pins: SshHop[]): Promise<Proxy | undefined> {
-  const { proxyJump, proxyCommand } = settings;
+  const { proxyJump, proxyCommand, passesDescriptor } = settings;
   if (proxyJump !== undefined) {
     const command = await jumpCommand(proxyJump.split(","), settings, pins, MOST_JUMPS);
     return { setting: `ProxyJump ${proxyJump}`, command };
   }
   if (proxyCommand === undefined) return undefined;
-  if (settings.passesDescriptor) throw new Error("ProxyUseFdpass is not supported: remove it");
-  return { setting: "ProxyCommand", command: proxyCommand };
+  return { setting: "ProxyCommand", command: proxyCommand, passesDescriptor };
 }
 
 /** `ssh -J` would not pass our options on to the earlier jump hosts, so each gets a command. */
@@ -82,36 +77,4 @@ function parseJump(text: string): Destination {
   const host = bracketed ?? plain;
   if (host === undefined) throw new Error(`ProxyJump ${text} is not [USER@]HOST[:PORT]`);
   return { host, user, port: port === undefined ? undefined : Number(port) };
-}
-
-/** The end of a proxy's command, with what it printed. */
-export class ProxyEnded extends Error {}
-
-/** Starts the command as OpenSSH does. It ends with the stream. */
-export function proxyStream({ setting, command }: Proxy): Duplex {
-  const shell = process.env["SHELL"] ?? "";
-  const options = { output: "duplex", errorLength: ERROR_LENGTH } as const;
-  const { child, finished } = startProgram(shell || "/bin/sh", ["-c", `exec ${command}`], options);
-  const stream = new Duplex({
-    read: () => child.stdout?.resume(),
-    write: (chunk: Buffer, _, done) => child.stdin?.write(chunk, () => done()),
-    final: () => child.stdin?.end(() => stream.destroy()),
-    destroy: (error, done) => {
-      child.kill();
-      for (const pipe of child.stdio) pipe?.destroy();
-      done(error);
-    },
-  });
-  child.stdout?.on("data", (chunk: Buffer) => stream.push(chunk) || child.stdout?.pause());
-  const fail = (cause: string): Duplex =>
-    stream.destroy(new ProxyEnded(`${setting} failed: ${cause}`));
-  finished.then(
-    ({ code, stderr }) => {
-      const lines = stderr.trim().split(/\s*\n/).slice(-LAST_LINES);
-      if (code === 0) stream.on("end", () => stream.destroy()).push(null);
-      else fail(printable(lines.join("; ")) || `exit code ${code}`);
-    },
-    (error: unknown) => fail(messageOf(error)),
-  );
-  return stream;
 }

@@ -17,6 +17,8 @@ export interface Route {
   port: number;
   user: string;
   proxy?: Proxy | undefined;
+  /** Lines of the user's configuration that OpenSSH gets unchanged. */
+  options?: string[];
   keys: KeySettings;
   /** What could not be used of the user's configuration. */
   notes: string[];
@@ -25,10 +27,10 @@ export interface Route {
 /** A login that has succeeded. */
 export interface Login {
   route: Route;
-  identity: Identity;
+  identities: Identity[];
 }
 
-/** The last login to each hop. Later connections, also those of OpenSSH, repeat it. */
+/** The last login to each hop. Later connections, also those of `nix copy`, repeat it. */
 export const logins = new WeakMap<SshHop, Login>();
 
 /** The first route on which a hop has refused our keys. OpenSSH can use more kinds of keys. */
@@ -64,6 +66,7 @@ async function withUserConfig(hop: SshHop, stated: Route, site: ProviderConfig):
     port: one.port,
     user: one.user,
     proxy: hop.jump === undefined ? await proxyOf(one, hopsOf(site)) : undefined,
+    options: [...one.options, ...(hop.jump === undefined ? one.socketOptions : [])],
     keys: one.keys,
     notes: one.unsupported,
   });

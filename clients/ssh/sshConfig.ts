@@ -1,11 +1,13 @@
-/** Configuration files for OpenSSH with the same pinned keys as our connections. */
+/** Configuration files that make OpenSSH accept only the pinned keys. */
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ProviderConfig } from "../../base/configSchema";
 import type { SshHop } from "../../contract/resources/config";
-import { SECRET } from "./authentication";
 import type { Identity } from "./authentication";
+import { keyText } from "./keyFiles";
 import { lineOf } from "./keyFormat";
 import { chainOf, logins, refusals } from "./routes";
+import type { Route } from "./routes";
 import { NO_KEYS } from "./userConfig";
 
 /** How to reach a host, and with which keys. */
@@ -14,79 +16,44 @@ export interface SshTarget {
   config: ProviderConfig;
 }
 
-/**
- * Files by name, for a directory that only this user can enter. `config` requires the pinned keys
- * of the host and its jump hosts. `known_hosts` has the pins. `identity` exists if the
- * configuration has a private key. A hop to which this process has logged in gets the route and
- * the one key of that login, so connect first: the user's configuration applies only then. Other
- * hops get the site's settings and keys.
- */
-export function sshFiles(directory: string, { hop, config }: SshTarget): Map<string, string> {
-  const hops = chainOf(hop);
-  const pins = hops.map(({ hostKey }, index) => `${alias(index)} ${hostKey}\n`);
-  const files = new Map([["known_hosts", pins.join("")]]);
-  const identities = [...config.identityFiles];
-  if (config.privateKey !== undefined) {
-    files.set("identity", `${config.privateKey.trim()}\n`);
-    identities.unshift(join(directory, "identity"));
-  }
-  const common = [
-    "BatchMode yes",
-    "StrictHostKeyChecking yes",
-    `UserKnownHostsFile "${literal(join(directory, "known_hosts"))}"`,
-    "GlobalKnownHostsFile /dev/null",
-    "UpdateHostKeys no",
-    "ControlPath none",
-    "ServerAliveInterval 5",
-  ];
-  const anyKey = (keys = NO_KEYS): string[] => [
-    ...[...identities, ...(keys.areDefaults ? [] : keys.identityFiles)].map(
-      (file) => `IdentityFile "${literal(file)}"`,
-    ),
-    ...(config.agent ? [] : ["IdentityAgent none", "IdentitiesOnly yes"]),
-  ];
-  const routes = hops.map((one) => logins.get(one)?.route ?? refusals.get(one));
-  const stanzas = hops.map((one, index) => {
-    const login = logins.get(one);
-    const route = routes[index];
-    const { address, port, user } = route ?? one;
-    const proxy = route?.proxy;
-    const add = (suffix: string, text: string): string => {
-      files.set(`${alias(index)}${suffix}`, text);
-      return join(directory, `${alias(index)}${suffix}`);
-    };
-    return [
-      `Host ${alias(index)}`,
-      `HostName ${literal(address)}`,
-      `HostKeyAlias ${alias(index)}`,
-      `Port ${port}`,
-      `User ${user}`,
-      ...common,
-      // A proxy has a login of its own.
-      `ConnectTimeout ${routes.at(-1)?.proxy === undefined ? 10 : 30}`,
-      ...(login === undefined ? anyKey(route?.keys) : onlyKey(login.identity, directory, add)),
-      ...(proxy === undefined ? [] : [`ProxyCommand ${literal(proxy.command)}`]),
-      ...(one.jump === undefined ? [] : [`ProxyJump ${alias(index + 1)}`]),
-    ].join("\n  ");
-  });
-  return files.set("config", `${stanzas.join("\n\n")}\n`);
+interface Way {
+  hostKey: string;
+  route: Omit<Route, "keys" | "notes">;
+  timeoutMs: number;
 }
 
-/** sshd accepts only a few attempts. `add` adds a file, and returns its path. */
-function onlyKey(
-  { key, holder }: Identity,
-  directory: string,
-  add: (suffix: string, text: string) => string,
-): string[] {
-  const plain = key.certifies?.key ?? key;
-  const own = (file: string): string => (file === SECRET ? join(directory, "identity") : file);
-  const file = "file" in holder ? own(holder.file) : add(".pub", lineOf(plain));
-  return [
-    `IdentityFile "${literal(file)}"`,
-    ...(plain === key ? [] : [`CertificateFile "${literal(add(".cert", lineOf(key)))}"`]),
-    `IdentityAgent ${"agent" in holder ? `"${literal(holder.agent)}"` : "none"}`,
-    "IdentitiesOnly yes",
-  ];
+/**
+ * Files by name, for a directory that only this user can enter. `config` requires the pinned keys
+ * of the host and its jump hosts. `known_hosts` has the pins. The names of private keys begin with
+ * `identity`. A hop to which this process has logged in gets the route and the key of that login,
+ * so connect first: the user's configuration applies only then. Other hops get the site's settings
+ * and keys.
+ */
+export function sshFiles(directory: string, { hop, config }: SshTarget): Map<string, string> {
+  const files = new Files(directory);
+  const hops = chainOf(hop);
+  const routes = hops.map((one) => logins.get(one)?.route ?? refusals.get(one));
+  // A proxy has a login of its own.
+  const timeoutMs = routes.at(-1)?.proxy === undefined ? 10_000 : 30_000;
+  for (const [index, one] of hops.entries()) {
+    const [login, route] = [logins.get(one), routes[index]];
+    files.addHost(index, { hostKey: one.hostKey, route: route ?? one, timeoutMs }, [
+      ...(login === undefined ? files.anyKey(config, route?.keys) : files.only(login.identities)),
+      ...(one.jump === undefined ? [] : [`ProxyJump ${alias(index + 1)}`]),
+    ]);
+  }
+  return files.texts;
+}
+
+/** The same files for one hop, which is offered exactly these keys. */
+export function masterFiles(directory: string, way: Way, offer: Identity[]): Map<string, string> {
+  const files = new Files(directory);
+  files.addHost(0, way, files.only(offer));
+  return files.texts;
+}
+
+export function writeFiles(directory: string, files: Map<string, string>): void {
+  for (const [name, text] of files) writeFileSync(join(directory, name), text, { mode: 0o600 });
 }
 
 /** The name of a hop in the OpenSSH configuration. 0 is the host itself. */
@@ -94,7 +61,72 @@ export function alias(index: number): string {
   return index === 0 ? "pulumi-microvm-host" : `pulumi-microvm-jump${index}`;
 }
 
-/** Escapes `%`, which starts a token in OpenSSH's configuration. */
-function literal(file: string): string {
-  return file.replaceAll("%", "%%");
+class Files {
+  readonly texts = new Map<string, string>();
+
+  constructor(private readonly directory: string) {}
+
+  addHost(index: number, { hostKey, route, timeoutMs }: Way, more: string[]): void {
+    const [type = ""] = hostKey.split(" ");
+    const pins = `${this.texts.get("known_hosts") ?? ""}${alias(index)} ${hostKey}\n`;
+    const lines = [
+      `Host ${alias(index)}`,
+      `HostName ${literal(route.address)}`,
+      `HostKeyAlias ${alias(index)}`,
+      `HostKeyAlgorithms ${type === "ssh-rsa" ? "rsa-sha2-512,rsa-sha2-256" : type}`,
+      `Port ${route.port}`,
+      `User ${route.user}`,
+      "BatchMode yes",
+      "StrictHostKeyChecking yes",
+      `UserKnownHostsFile ${this.add("known_hosts", pins)}`,
+      "GlobalKnownHostsFile /dev/null",
+      "UpdateHostKeys no",
+      "ControlPath none",
+      "ServerAliveInterval 5",
+      `ConnectTimeout ${timeoutMs / 1000}`,
+      ...(route.options ?? []),
+      ...(route.proxy === undefined ? [] : [`ProxyCommand ${literal(route.proxy.command)}`]),
+      ...(route.proxy?.passesDescriptor === true ? ["ProxyUseFdpass yes"] : []),
+      ...more,
+    ];
+    const before = this.texts.get("config");
+    this.add("config", `${before === undefined ? "" : `${before}\n`}${lines.join("\n  ")}\n`);
+  }
+
+  anyKey({ privateKey, identityFiles, agent }: ProviderConfig, keys = NO_KEYS): string[] {
+    const secret = privateKey === undefined ? [] : [this.add("identity", keyText(privateKey))];
+    const named = [...identityFiles, ...(keys.areDefaults ? [] : keys.identityFiles)];
+    return [
+      ...[...secret, ...named.map(quoted)].map((file) => `IdentityFile ${file}`),
+      ...(agent ? [] : ["IdentityAgent none", "IdentitiesOnly yes"]),
+    ];
+  }
+
+  /** sshd accepts only a few attempts. */
+  only(identities: Identity[]): string[] {
+    const added = (name: string, text: string): string =>
+      this.add(this.texts.has(name) ? `${name}${this.texts.size}` : name, text);
+    const lines = identities.flatMap(({ key, certificates, file, text }) => [
+      text === undefined
+        ? `IdentityFile ${file === undefined ? added("key", lineOf(key)) : quoted(file)}`
+        : `IdentityFile ${added("identity", text)}`,
+      ...certificates.map((one) => `CertificateFile ${added("certificate", lineOf(one))}`),
+    ]);
+    const socket = identities[0]?.agent?.socket;
+    return [
+      ...(lines.length === 0 ? ["PubkeyAuthentication no"] : lines),
+      `IdentityAgent ${socket === undefined ? "none" : quoted(socket)}`,
+      "IdentitiesOnly yes",
+    ];
+  }
+
+  /** Returns the path, as a value for `config`. */
+  private add(name: string, text: string): string {
+    this.texts.set(name, text);
+    return quoted(join(this.directory, name));
+  }
 }
+
+/** Escapes `%`, which starts a token in OpenSSH's configuration. */
+const literal = (text: string): string => text.replaceAll("%", "%%");
+const quoted = (path: string): string => `"${literal(path)}"`;

@@ -1,14 +1,13 @@
 /** One SSH connection to a machine, opened on first use, and the scripts that run over it. */
 import type { Duplex } from "node:stream";
-import type { Client } from "ssh2";
 import { Limiter } from "../../base/limit";
 import { Shared } from "../../base/shared";
 import { retry } from "../../base/wait";
 import type { Wait } from "../../base/wait";
+import type { Client } from "./client";
 import { forward } from "./connection";
 import { NothingSent, exec, openChannel } from "./exec";
 import type { Run } from "./exec";
-import { userOf } from "./handshake";
 import type { Parameters } from "./script";
 
 /** sshd's default for MaxSessions is 10. Two stay free for people and for `nix copy`. */
@@ -27,13 +26,9 @@ export class Transport {
   /** The current connection. The end of an older connection is ignored. */
   private client: Client | undefined;
 
-  /**
-   * `user`: a user other than root runs scripts with sudo. `parameters`: parameters of every
-   * script, in addition to its own.
-   */
+  /** `parameters`: parameters of every script, in addition to its own. */
   constructor(
     readonly name: string,
-    private readonly user: string,
     private readonly open: Connect,
     private readonly parameters: Parameters = {},
   ) {
@@ -69,8 +64,7 @@ export class Transport {
     run.onStage?.("connecting");
     const client = await this.connection.join(run.wait);
     try {
-      const needsSudo = (userOf(client) ?? this.user) !== "root";
-      const channel = await openChannel(this.name, client, needsSudo, run.wait);
+      const channel = await openChannel(this.name, client, run.wait);
       run.wait.doing = () => doing;
       run.onSent?.();
       const parameters = { ...run.parameters, ...this.parameters };
@@ -92,7 +86,7 @@ export class Transport {
   private async connect(wait: Wait): Promise<Client> {
     const client = await this.open(wait);
     this.client = client;
-    client.once("close", () => {
+    void client.closed.then(() => {
       if (this.client === client) this.connection.forget();
     });
     if (this.closed || wait.signal.aborted) client.end();

@@ -14,6 +14,12 @@ export const CONFIG_VARIABLE = "PULUMI_MICROVM_SSH_CONFIG";
 const TIMEOUT_MS = 30_000;
 const DEFAULT_FILE = /^~\/\.ssh\/id_(rsa|dsa|xmss|(ecdsa|ed25519)(_sk)?|mldsa\w*)$/;
 const FEWEST_DEFAULT_FILES = 5;
+/** These settings can be required to reach a host, and cannot weaken the check of its key. */
+const PASSED_ON = [
+  ...["ciphers", "compression", "gssapiauthentication", "kexalgorithms", "macs"],
+  ...["pubkeyacceptedalgorithms", "rekeylimit", "securitykeyprovider"],
+];
+const OF_SOCKET = ["addressfamily", "bindaddress", "bindinterface", "ipqos"];
 const NO_USER = "pulumi-microvm-no-user";
 
 /** The arguments of `ssh`. The configuration supplies what is undefined. */
@@ -51,6 +57,9 @@ export interface Settings {
   proxyJump: string | undefined;
   proxyCommand: string | undefined;
   passesDescriptor: boolean;
+  /** Lines for OpenSSH's configuration: for any connection, and for one from this machine. */
+  options: string[];
+  socketOptions: string[];
   keys: KeySettings;
   /** Settings that we cannot follow. The error of a refused login names them. */
   unsupported: string[];
@@ -120,6 +129,8 @@ function parseSettings(destination: string, text: string): Settings {
   const expand = (value: string): string => withTokens(value, tokens);
   const paths = (key: string): string[] =>
     all(key).flatMap((file) => (file === "none" ? [] : [pathOf(expand(file))]));
+  const linesOf = (keys: string[]): string[] =>
+    lines.filter((line) => keys.some((key) => line.startsWith(`${key} `)));
   const files = all("identityfile");
   const proxyCommand = one("proxycommand");
   const provider = one("pkcs11provider");
@@ -130,6 +141,8 @@ function parseSettings(destination: string, text: string): Settings {
     proxyJump: proxyJump && expand(proxyJump),
     proxyCommand: proxyCommand && expand(proxyCommand),
     passesDescriptor: one("proxyusefdpass") === "yes",
+    options: linesOf(PASSED_ON),
+    socketOptions: linesOf(OF_SOCKET),
     keys: {
       identityFiles: paths("identityfile"),
       areDefaults:

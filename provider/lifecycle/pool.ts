@@ -112,9 +112,7 @@ export class HostPool {
     const known = this.hypervisors.get(name);
     if (known !== undefined) return known;
     const config = this.configOf(name);
-    const transport = new Transport(name, config.user, (wait) =>
-      connect(name, config, this.config, wait),
-    );
+    const transport = new Transport(name, (wait) => connect(name, config, this.config, wait));
     const waitSeconds = config.waitTimeoutSeconds;
     const onFacts = (facts: HostFacts): void => this.renewGuests(name, facts);
     const host = new Host<HostFacts>(transport, {
@@ -145,7 +143,7 @@ export class HostPool {
     const isChanging = (): boolean => this.isChanging;
     const login = new GuestLogin(this.get(hypervisor), guest, this.config, isChanging);
     const parameters = { guest_address: guest.address };
-    const transport = new Transport(guest.name, "root", (wait) => login.open(wait), parameters);
+    const transport = new Transport(guest.name, (wait) => login.open(wait), parameters);
     const { waitTimeoutSeconds: waitSeconds } = this.configOf(hypervisor);
     const host = new Host<GuestFacts>(transport, { probe: GUEST_PROBE, waitSeconds });
     guests.set(key, { host, login });

@@ -40,8 +40,8 @@ test("the index of the SDK loads more packages", () => {
 test("the bundles of the program and the plugin contain our libraries", () => {
   const program = packagesIn("components", "index.js");
   expect(program.filter((name) => !name.startsWith("@pulumi/"))).toEqual([]);
-  // Only those that a plugin rarely needs, and optional native code of ssh2.
-  const plugin = ["cpu-features", "ws", "yaml"];
+  // Only those that a plugin rarely needs.
+  const plugin = ["ws", "yaml"];
   expect(packagesIn("provider", "plugin.js").sort()).toEqual(plugin);
 });
 
@@ -63,6 +63,6 @@ function packagesIn(...path: string[]): string[] {
 
 test("the provider loads what only a cluster needs with the first use", () => {
   const loaded = packagesLoadedBy(compiled("provider", "protocol", "server.js"));
-  expect(loaded).toEqual(expect.arrayContaining(["@grpc/grpc-js", "ssh2"]));
+  expect(loaded).toContain("@grpc/grpc-js");
   for (const name of ["ws", "yaml"]) expect(loaded).not.toContain(name);
 });

@@ -38,7 +38,7 @@ describe("SSH", () => {
   test("the host is unreachable", async () => {
     const message = await said(configOf(host, operator, { port: 1 }));
     expect(message).toMatch(documented("host unreachable"));
-    expect(message).toMatch(/^hv1 \(127\.0\.0\.1:1\): .*ECONNREFUSED.*\n {2}Start sshd/);
+    expect(message).toMatch(/^hv1 \(127\.0\.0\.1:1\): .*Connection refused.*\n {2}Start sshd/);
   });
 
   test("another host key is pinned", async () => {

@@ -26,7 +26,7 @@ function install(directory: string, dependencies: string): void {
     cpSync(join(checkout, "bin", part), join(directory, "bin", part), { recursive: true });
   }
   mkdirSync(dependencies, { recursive: true });
-  for (const name of ["@grpc", "@pulumi", "google-protobuf", "ssh2", "zod"]) {
+  for (const name of ["@grpc", "@pulumi", "google-protobuf", "zod"]) {
     symlinkSync(join(checkout, MODULES, name), join(dependencies, name));
   }
 }

@@ -1,6 +1,7 @@
 /** The user's OpenSSH configuration, with the real `ssh -G` and a real sshd. */
 import { existsSync, writeFileSync } from "node:fs";
 import { userInfo } from "node:os";
+import { text } from "node:stream/consumers";
 import { outputOf } from "../../base/process";
 import { Wait } from "../../base/wait";
 import { copy } from "../../clients/host/nix";
@@ -98,10 +99,8 @@ describe("an alias", () => {
       const path = (await outputOf("nix-store", ["--add", file("id.pub")])).trim();
       await copy(call(), "vm1", { ...target, name: "hv1" }, [path], "outputs");
       const client = await open(target);
-      const copied = await new Promise<Buffer>((resolve) =>
-        client.exec(`cat ${path}`, (_, channel) => channel.once("data", resolve)),
-      ).finally(() => client.end());
-      expect(copied.toString()).toBe(read("id.pub"));
+      const copied = await text(await client.exec(`cat ${path}`)).finally(() => client.end());
+      expect(copied).toBe(read("id.pub"));
     } finally {
       delete process.env["NIX_REMOTE"];
     }
@@ -116,6 +115,9 @@ describe("a site that works without the configuration", () => {
     ["IdentityAgent none"],
     ["ProxyCommand false"],
     ["NoSuchOption yes"],
+    ["Ciphers 3des-cbc"],
+    ["AddressFamily inet6"],
+    ["BindInterface missing0"],
   ])("works with Host * and %s", async (line) => {
     addToAgent("id");
     configure("Host *", line);
@@ -180,7 +182,6 @@ describe("ProxyCommand", () => {
 
 test.each([
   [["NoSuchOption yes"], /ssh -G 127\.0\.0\.1 failed: .*line 1: Bad configuration option/],
-  [["ProxyCommand false", "ProxyUseFdpass yes"], /ProxyUseFdpass is not supported/],
   [["PKCS11Provider /token.so"], /PKCS11Provider .* ssh-add -s \/token\.so/],
   [["Host one", "ProxyJump two", "Host *", "ProxyJump one"], /ProxyJump leads in a circle/],
 ])("a refused login names what was not used of %j", async (lines, message) => {

@@ -76,11 +76,11 @@ describe("a file whose key is in the agent", () => {
 describe("a FIDO key", () => {
   beforeEach(() => writeFileSync(file("fido"), fido.keyFile(), { mode: 0o600 }));
 
-  test("before a usable key is skipped, and alone is named", async () => {
+  test("before a usable key is skipped, and without its device is named", async () => {
     expect(execFileSync("ssh-keygen", ["-yf", file("fido")]).toString()).toContain(fido.publicKey);
     sshd.authorize({ root: [fido.publicKey, newKey("id")] });
     expect(await whoami(site(files("fido", "id")))).toBe("root");
-    await expect(open(site(files("fido")))).rejects.toThrow(/fido is a FIDO key.*ssh-add/);
+    await expect(open(site(files("fido")))).rejects.toThrow(/accepts .*fido did not sign/);
   });
 
   test("works through the agent", async () => {

@@ -5,14 +5,15 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { isIP } from "node:net";
 import os from "node:os";
 import { join } from "node:path";
-import type { Client } from "ssh2";
+import { text } from "node:stream/consumers";
 import { outputOf, startProgram } from "../../base/process";
 import type { Started } from "../../base/process";
 import type { SshHop } from "../../contract/resources/config";
 import { configSchema, hostConfig } from "../../base/configSchema";
 import { NotYet, Wait, poll } from "../../base/wait";
+import type { Client } from "../../clients/ssh/client";
 import { connect } from "../../clients/ssh/connection";
-import { alias, sshFiles } from "../../clients/ssh/sshConfig";
+import { alias, sshFiles, writeFiles } from "../../clients/ssh/sshConfig";
 import type { SshTarget } from "../../clients/ssh/sshConfig";
 import { keygen, startSshd } from "./sshd";
 import type { Sshd } from "./sshd";
@@ -43,10 +44,11 @@ export function configure(...lines: string[]): void {
   writeFileSync(file("config"), `${[...lines, "Host *", ...own].join("\n")}\n`);
 }
 
-export function useOperator(): void {
+/** `settings`: more lines for sshd_config. */
+export function useOperator(...settings: string[]): void {
   beforeAll(async () => {
     directory = mkdtempSync(join(os.tmpdir(), "pulumi-microvm-ssh-"));
-    sshd = await startSshd(join(directory, "sshd"));
+    sshd = await startSshd(join(directory, "sshd"), settings);
     const socket = (process.env["SSH_AUTH_SOCK"] = join(directory, "agent"));
     agent = startProgram("ssh-agent", ["-D", "-a", socket]);
     await poll({ pauseMs: 20, attempts: 1_000 }, () =>
@@ -99,16 +101,9 @@ export const open = ({ hop, config }: SshTarget): Promise<Client> =>
 /** Who is logged in. OpenSSH with our files must arrive as the same user. */
 export async function whoami(target: SshTarget, opened = open(target)): Promise<string> {
   const client = await opened;
-  const ours = await new Promise<string>((resolve, reject) =>
-    client.exec("id -un", (error, channel) => {
-      if (error) reject(error);
-      else channel.once("data", (text: Buffer) => resolve(text.toString()));
-    }),
-  ).finally(() => client.end());
+  const ours = await text(await client.exec("id -un")).finally(() => client.end());
   const files = mkdtempSync(file("files-"));
-  for (const [name, text] of sshFiles(files, target)) {
-    writeFileSync(join(files, name), text, { mode: 0o600 });
-  }
+  writeFiles(files, sshFiles(files, target));
   expect(await outputOf("ssh", ["-F", join(files, "config"), alias(0), "id -un"])).toBe(ours);
   return ours.trim();
 }

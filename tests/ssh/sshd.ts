@@ -34,11 +34,12 @@ const START = `
   echo 0123456789abcdef0123456789abcdef >root/etc/machine-id
   exec chroot root /usr/sbin/sshd -D -e -f /test/sshd_config`;
 
-export async function startSshd(directory: string): Promise<Sshd> {
+export async function startSshd(directory: string, more: string[] = []): Promise<Sshd> {
   mkdirSync(join(directory, "layers"), { recursive: true });
   const hostKey = keygen(join(directory, "host"));
   const [port, passwordPort] = await Promise.all([freePort(), freePort()]);
   const lines = [
+    ...more,
     ...[port, passwordPort].map((one) => `ListenAddress 127.0.0.1:${one}`),
     ...["HostKey /test/host", "AuthorizedKeysFile /test/%u.keys", "StrictModes no"],
     ...["PidFile none", "PerSourcePenalties no", "PasswordAuthentication no"],

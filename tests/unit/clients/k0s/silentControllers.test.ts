@@ -1,6 +1,7 @@
 /** How often a preview tries to log in to controllers that do not run or do not answer. */
 import { PassThrough } from "node:stream";
-import { Client } from "ssh2";
+import { PassThrough } from "node:stream";
+import { Client } from "../../../../clients/ssh/client";
 import { ProviderError } from "../../../../base/errors";
 import { parseFacts } from "../../../../clients/host/facts/hostFacts";
 import type { HostFacts } from "../../../../clients/host/facts/hostFacts";
@@ -36,7 +37,9 @@ beforeEach(() => {
   context = { ...contextOf("urn"), pool, deadline: Date.now() + 5_000 };
   hypervisor = pool.get("h");
   logins = [];
-  jest.mocked(login).mockImplementation(({ open }) => open().then(() => new Client()));
+  jest
+    .mocked(login)
+    .mockImplementation(({ open }) => open().then(() => new Client(new PassThrough(), "root")));
   jest.spyOn(hypervisor, "stream").mockImplementation((call, address) => {
     logins.push(address);
     return new Wait("h", call).until(new Promise<never>(() => undefined));
@@ -89,7 +92,9 @@ test("resources share the silence of a guest until the process changes something
   /** The number of logins that were tried for a read. */
   const loginsOfRead = async (): Promise<number> => {
     logins = [];
-    jest.mocked(login).mockImplementation(({ open }) => open().then(() => new Client()));
+    jest
+      .mocked(login)
+      .mockImplementation(({ open }) => open().then(() => new Client(new PassThrough(), "root")));
     const reading = guest.read(within(context, 20));
     await Promise.all([
       expect(reading).rejects.toBeInstanceOf(ProviderError),
@@ -108,7 +113,7 @@ test("a guest whose login is slow is not silent", async () => {
   jest.useFakeTimers();
   jest.spyOn(hypervisor, "read").mockResolvedValue(factsOf("active"));
   jest.spyOn(hypervisor, "stream").mockImplementation(() => Promise.resolve(new PassThrough()));
-  const client = new Client();
+  const client = new Client(new PassThrough(), "root");
   const slowLogin = (): Promise<Client> =>
     new Promise((resolve) => setTimeout(() => resolve(client), 25_000));
   jest.mocked(login).mockImplementation((_guest, _config, wait) => wait.until(slowLogin()));

@@ -4,7 +4,7 @@ import { createServer } from "node:net";
 import type { Server, Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Client } from "ssh2";
+import type { Client } from "../../../../clients/ssh/client";
 import { parseConfig } from "../../../../provider/protocol/configuration";
 import type { SshHop } from "../../../../contract/resources/config";
 import { connect } from "../../../../clients/ssh/connection";
@@ -39,8 +39,8 @@ const number = (value: number): Buffer => {
 const text = (value: string | Buffer): Buffer =>
   Buffer.concat([number(Buffer.byteLength(value)), Buffer.from(value)]);
 
-/** SSH_AGENTC_REQUEST_IDENTITIES, after the length of the request. */
-const LIST = 11;
+/** The types of messages, after their length. */
+const [FAILURE, LIST, SIGN] = [5, 11, 13];
 
 /** Called for each request for a signature. */
 let onSign: (socket: Socket) => void = () => undefined;
@@ -49,12 +49,18 @@ let onSign: (socket: Socket) => void = () => undefined;
 async function agentHas(...keys: Buffer[]): Promise<void> {
   const listed = keys.flatMap((key) => [text(key), text("alice")]);
   const answer = text(Buffer.concat([Buffer.from([12]), number(keys.length), ...listed]));
-  agent = createServer((socket) =>
-    socket.on("data", (request) => {
+  agent = createServer((socket) => {
+    let request = Buffer.alloc(0);
+    socket.on("error", () => undefined);
+    socket.on("data", (chunk: Buffer) => {
+      request = Buffer.concat([request, chunk]);
+      if (request.length < 4 || request.length < 4 + request.readUInt32BE()) return;
       if (request[4] === LIST) socket.write(answer);
-      else onSign(socket);
-    }),
-  );
+      else if (request[4] === SIGN) onSign(socket);
+      else socket.write(text(Buffer.from([FAILURE])));
+      request = Buffer.alloc(0);
+    });
+  });
   const path = join(directory, "agent");
   await new Promise<void>((resolve) => agent.listen(path, resolve));
   process.env = { ...before, SSH_AUTH_SOCK: path };
@@ -133,8 +139,9 @@ test("an agent has 30 s to sign, because it may wait for a PIN or a touch", asyn
     const failed = expect(connect("hv1", hop(), config, wait)).rejects.toThrow("PIN or a touch");
     const socket = await asked;
     await jest.advanceTimersByTimeAsync(29_000);
-    expect(wait.cause).toBe("");
+    expect([wait.cause, socket.closed]).toEqual(["", false]);
     await jest.advanceTimersByTimeAsync(1_000);
+    while (wait.cause === "") await new Promise(setImmediate);
     expect(wait.cause).toContain("the login timed out; the SSH agent may be waiting for a PIN");
     run.abort();
     await failed;

@@ -1,58 +1,61 @@
 /** What an error of a login means. */
 import { HOST_ADVICE, loginError } from "../../../../clients/ssh/loginErrors";
-import type { Progress } from "../../../../clients/ssh/loginErrors";
+import { progressIn } from "../../../../clients/ssh/loginLog";
 import { shellError } from "../../../../clients/ssh/shellErrors";
 
-const hop = { address: "192.0.2.11", port: 22, user: "root", hostKey: "ssh-ed25519 AAAA" };
-const progress: Progress = {
-  stage: "authenticating",
-  shown: undefined,
-  refused: true,
-  keys: { skipped: ["/id has a passphrase"], count: 7, usesAgent: false, agentError: undefined },
-};
+const hop = { user: "root", hostKey: "ssh-ed25519 AAAA" };
+const KEYS = { skipped: ["/id has a passphrase"], count: 7, usesAgent: false };
+const CONNECTED = "debug1: Connection established.";
+const GREETED = "debug1: Remote protocol version 2.0, remote software version OpenSSH_10.0";
+const PROVED = "debug1: SSH2_MSG_NEWKEYS received";
+const AT = "192.0.2.11 port 22";
+
+/** The error for what `ssh -v` has printed. */
+function errorOf(lines: string[], timedOutWhile?: string, keys = {}) {
+  const failure = { ...progressIn(`${lines.join("\r\n")}\r\n`), timedOutWhile };
+  return loginError("hv1", hop, failure, { ...KEYS, agentError: undefined, ...keys }, HOST_ADVICE);
+}
 
 test("the reason that the host gives is in the error", () => {
-  const error = Object.assign(new Error("Too many authentication failures"), { code: 2 });
-  expect(loginError("hv1", hop, error, progress, HOST_ADVICE).what).toBe(
+  const farewell = `Received disconnect from ${AT}:2: Too many authentication failures`;
+  expect(errorOf([PROVED, farewell]).what).toBe(
     "hv1: the host refused every key for user root; Too many authentication failures; " +
       "/id has a passphrase",
   );
 });
 
 test("a login that times out was not refused", () => {
-  const error = Object.assign(new Error("timed out"), { level: "client-timeout" });
-  const { reason, what } = loginError("hv1", hop, error, progress, HOST_ADVICE);
+  const { reason, what } = errorOf([PROVED], "logging in");
   expect([reason, what]).toEqual(["unreachable", "hv1: the login timed out"]);
 });
 
 test("a login that times out with an agent may have another cause than its PIN", () => {
-  const error = Object.assign(new Error("timed out"), { level: "client-timeout" });
-  const withAgent = { ...progress, keys: { ...progress.keys, usesAgent: true } };
-  const { remedy } = loginError("hv1", hop, error, withAgent, HOST_ADVICE);
+  const { remedy } = errorOf([PROVED], "logging in", { usesAgent: true });
   expect(remedy).toMatch(/^Run up again, and enter the PIN .* Otherwise: .*sshd's log/);
 });
 
+test("a timeout before the login has the remedy of its stage", () => {
+  expect(errorOf([], "connecting").message).toMatch(/timed out.*\n.* the network/);
+  expect(errorOf([CONNECTED], "waiting").message).toMatch(/timed out.*\n.*of its SSH server/);
+});
+
+const NO_MATCH = `Unable to negotiate with ${AT}: no matching`;
+const BANNER = "debug1: kex_exchange_identification: banner line 0:";
+
 test.each([
-  ["connecting", "", "getaddrinfo ENOTFOUND hv1", /does not resolve.*\n {2}Correct the address/],
-  ["connecting", "", "connect EHOSTUNREACH 192.0.2.11:22", /no route.*\n.* the network/],
-  ["connecting", "", "timed out while connecting", /timed out.*\n.* the network/],
-  ["connected", "", "timed out while waiting", /timed out.*\n.*those of its SSH server/],
-  ["connected", "", "read ECONNRESET", /before the SSH greeting\n.*another program/],
-  ["connected", "Not allowed at this time\r\n", "closed", /PerSourcePenalties/],
-  ["connected", "SSH-2.0-x\r\n", "no matching host key format", /pinned type.*\n.*set hostKey/],
-  ["connected", "SSH-2.0-x\r\n", "no matching C->S cipher", /cipher\n.*Ciphers/],
-] as const)("while %s, after %j: %s", (stage, greeting, text, message) => {
-  const levels = { timed: "client-timeout", no: "handshake" };
-  const level = Object.entries(levels).find(([start]) => text.startsWith(start))?.[1] ?? "";
-  const error = Object.assign(new Error(text), { level });
-  const early = { ...progress, stage, greeting, refused: false };
-  expect(loginError("hv1", hop, error, early, HOST_ADVICE).message).toMatch(message);
+  [["ssh: Could not resolve hostname hv1"], /does not resolve.*\n {2}Correct the address/],
+  [[`ssh: connect to host ${AT}: No route to host`], /no route.*\n.* the network/],
+  [[CONNECTED, `Connection reset by ${AT}`], /before the SSH greeting\n.*another program/],
+  [[CONNECTED, `${BANNER} Not allowed at this time`], /PerSourcePenalties/],
+  [[GREETED, `${NO_MATCH} host key type found.`], /pinned type.*\n.*set hostKey/],
+  [[GREETED, `${NO_MATCH} cipher found.`], /cipher found.\n.*Ciphers/],
+])("after %j", (lines, message) => {
+  expect(errorOf(lines).message).toMatch(message);
 });
 
 test("an expired certificate is renewed", () => {
-  const error = Object.assign(new Error("no key is left"), { level: "client-authentication" });
-  const keys = { ...progress.keys, skipped: ["the certificate c expired at 2020: renew it"] };
-  const { remedy } = loginError("hv1", hop, error, { ...progress, keys }, HOST_ADVICE);
+  const skipped = ["the certificate c expired at 2020: renew it"];
+  const { remedy } = errorOf(["root@hv1: Permission denied (publickey)."], undefined, { skipped });
   expect(remedy).toMatch(/^Renew the certificate/);
 });
 

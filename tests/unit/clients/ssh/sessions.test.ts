@@ -3,7 +3,7 @@ import { Transport } from "../../../../clients/ssh/transport";
 import { Wait } from "../../../../base/wait";
 
 test("a read finds a session while operations use all others, maybe for hours", async () => {
-  const transport = new Transport("hv1", "root", () => new Promise(() => undefined));
+  const transport = new Transport("hv1", () => new Promise(() => undefined));
   const end = new AbortController();
   const withSession: string[] = [];
   const begin = (name: string, isBrief: boolean): Promise<unknown> => {

@@ -1,0 +1,51 @@
+/**
+ * What `ssh -v` tells about a login. Pure. It words errors, and saves attempts. Whether a login has
+ * succeeded never depends on it.
+ */
+import { printable } from "../../base/printable";
+
+/** `greeted`: an SSH server has answered. `authenticating`: it has proved the pinned key. */
+export type Stage = "connecting" | "connected" | "greeted" | "authenticating";
+
+export interface Progress {
+  stage: Stage;
+  /** The last lines that `ssh` and its proxy print without -v. */
+  messages: string[];
+  /** The first line that the server has sent in place of a greeting. */
+  banner: string | undefined;
+  /** The fingerprint of the host's key. */
+  shown: string | undefined;
+  /** The fingerprints of the keys that were offered, and of the last one that the host knew. */
+  offered: string[];
+  known: string | undefined;
+  /** If the host has refused the login: the methods that it allows. */
+  methods: string[] | undefined;
+  /** Why the host has ended the connection, in its own words. */
+  farewell: string | undefined;
+}
+
+const STAGES: readonly [Stage, RegExp][] = [
+  ["authenticating", /^debug1: SSH2_MSG_NEWKEYS received/m],
+  ["greeted", /^debug1: Remote protocol version/m],
+  ["connected", /^debug1: Connection established/m],
+];
+const NO_MESSAGE = /^(debug\d|OpenSSH_|\*\* |$)|UNKNOWN port/;
+const LAST_LINES = 5;
+
+export function progressIn(log: string): Progress {
+  const all = (words: RegExp): string[] =>
+    [...log.matchAll(words)].map(([, text = ""]) => printable(text));
+  const messages = log.split(/\s*\n/).filter((line) => !NO_MESSAGE.test(line));
+  return {
+    stage: STAGES.find(([, words]) => words.test(log))?.[0] ?? "connecting",
+    messages: messages.slice(-LAST_LINES).map(printable),
+    banner: all(/^debug1: .*?banner line 0: (.{0,60})/gm)[0],
+    shown: all(/^debug1: Server host key: \S+ (\S+)/gm)[0],
+    offered: all(/^debug1: Offering public key: .*(SHA256:\S+)/gm),
+    known: all(/^debug1: Server accepts key: .*(SHA256:\S+)/gm).at(-1),
+    methods: all(/^\S+@\S+: Permission denied \((.*)\)/gm)
+      .at(-1)
+      ?.split(","),
+    farewell: all(/^Received disconnect from .*? port \d+:\d+: (.*)/gm).at(-1),
+  };
+}
