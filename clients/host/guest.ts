@@ -10,6 +10,7 @@ import type { Hypervisor } from "./host";
 import type { Call } from "./operation";
 import { printable } from "../../base/printable";
 import { NotYet, Wait, poll, within } from "../../base/wait";
+import type { Attempt } from "../../base/wait";
 
 /** The address of a guest, as seen from its hypervisor. */
 export interface GuestAddress {
@@ -26,7 +27,8 @@ export interface Guest extends GuestAddress {
 export const ANSWER_SECONDS = 60;
 /** The key exchange can be slow on an emulated or busy processor. */
 const HANDSHAKE_TIMEOUT_MS = 20_000;
-const RETRY_MS = 300;
+/** It grows, because a control master keeps some memory for each tunnel that has failed. */
+const pauseMs = ({ waitedMs }: Attempt): number => 300 + waitedMs() / 50;
 /** A guest that is down drops packets. */
 const PORT_SECONDS = 15;
 /** sshd refuses a stream before it tries to connect. The guest may be down. */
@@ -72,7 +74,7 @@ export async function isListening(
 /** Waits until the guest's sshd proves that it holds the pinned key. Does not log in. */
 export async function awaitGuest(host: Hypervisor, call: Call, guest: Guest): Promise<void> {
   let cause = "";
-  await poll({ name: guest.name, signal: call.signal, pauseMs: RETRY_MS }, ({ waitedMs }) =>
+  await poll({ name: guest.name, signal: call.signal, pauseMs }, ({ waitedMs }) =>
     shakeHands(host, call, guest).catch((error: unknown) => {
       if (hasReason(error, ...ENDS_WAIT)) throw error;
       const isLast = Date.now() >= call.deadline;
@@ -99,12 +101,10 @@ async function shakeHands(host: Hypervisor, call: Call, guest: Guest): Promise<v
   const open = (): Promise<Duplex> => host.stream({ ...call, deadline }, address, 22);
   const route = { address, port: 22, user: "root", keys: NO_KEYS, notes: [] };
   const server = { hostKey, route, open, timeoutMs: HANDSHAKE_TIMEOUT_MS };
-  const { client, progress } = await attempt(server, [], wait);
+  const { client, progress, isProved } = await attempt(server, [], wait);
   client?.end();
   const shown = wrongKeyIn(progress, hostKey);
   if (shown !== undefined) throw wrongKey(guest, shown);
-  // Only a server that has proved its key gets as far as to refuse a login.
-  const isProved = progress.stage === "authenticating" || progress.methods !== undefined;
   if (client === undefined && !isProved) throw new Error(causeIn(progress));
 }
 

@@ -17,7 +17,7 @@ const AGENT_TIMEOUT_MS = 30_000;
 /** OpenSSH reads at most 100 files of keys, and sshd allows far fewer attempts. */
 const LARGEST_OFFER = 20;
 
-/** A key, and who can sign with it: an agent, or else `text`, or else `file`. */
+/** A key, or a certificate in an agent. The agent signs, or else `text`, or else `file`. */
 export interface Identity {
   key: PublicKey;
   certificates: PublicKey[];
@@ -105,14 +105,15 @@ export class Keyring {
 
   /**
    * The next keys, as far as one run of OpenSSH keeps their order. It takes the keys of one agent
-   * as the agent lists them, and then files.
+   * as the agent lists them, and then files, also those of certificates.
    */
   async next(signal: AbortSignal): Promise<Identity[]> {
     const left = this.left().length > 0 ? this.left() : await this.all(signal);
     const end = left.findIndex(({ agent }, index) => {
       if (index === 0 || agent === undefined) return false;
-      const before = left[index - 1]?.agent;
-      return before?.socket !== agent.socket || before.position > agent.position;
+      const before = left[index - 1];
+      if (before?.agent?.socket !== agent.socket) return true;
+      return before.agent.position > agent.position || before.certificates.length > 0;
     });
     return left.slice(0, Math.min(end < 0 ? Infinity : end, LARGEST_OFFER));
   }
@@ -120,20 +121,21 @@ export class Keyring {
   /** Notes what has become of an offer. Its first key always counts as tried. */
   record(offer: Identity[], { offered, known, methods, messages }: Progress): void {
     // A host that ends the connection may not have looked at the last key.
-    const answered = offered.slice(0, -1).filter((one) => one !== offered.at(-1));
+    const answered = offered.slice(0, -1);
     for (const [index, identity] of offer.entries()) {
-      const isTried = methods !== undefined || answered.includes(fingerprint(identity.key.blob));
-      if (index > 0 && !isTried) continue;
-      for (const line of linesOf(identity)) this.offered.add(line);
+      const isAnswered = keysOf(identity).every((key) => answered.includes(labelOf(key)));
+      if (index > 0 && methods === undefined && !isAnswered) continue;
+      for (const key of keysOf(identity)) this.offered.add(lineOf(key));
       this.count += 1;
     }
     this.usesAgent = offer[0]?.agent !== undefined;
-    const chosen = offer.find(({ key }) => fingerprint(key.blob) === known);
-    this.accepted = chosen === undefined ? offer : [chosen];
+    const matching = offer.filter((one) => keysOf(one).some((key) => labelOf(key) === known));
+    const [chosen] = matching;
+    this.accepted = chosen === undefined ? offer : matching;
     const cause = messages.findLast((line) => /signing failed|^Load key/.test(line));
     if (cause === undefined) return;
     const signer = `the host accepts ${known ?? ""}, but ${chosen?.file ?? "the SSH agent"}`;
-    this.note(
+    this.notes.add(
       chosen === undefined ? cause : `${signer} did not sign: ${cause.replace(/.*: /, "")}`,
     );
   }
@@ -142,28 +144,24 @@ export class Keyring {
     const seen = new Set(this.offered);
     return this.queue.filter((identity) => {
       const { size } = seen;
-      for (const line of linesOf(identity)) seen.add(line);
+      for (const key of keysOf(identity)) seen.add(lineOf(key));
       return seen.size > size;
     });
   }
 
-  private note(text: string): void {
-    this.notes.add(text);
-  }
-
   private async heldBy(socket: string, signal: AbortSignal): Promise<Identity[]> {
     const env = { ...withoutConfiguration(process.env), SSH_AUTH_SOCK: socket };
-    const { stdout, stderr, code } = await runProgram("ssh-add", ["-L"], {
-      ...{ env, signal, timeoutMs: AGENT_TIMEOUT_MS },
-    }).catch((error: unknown) => ({ stdout: "", stderr: messageOf(error), code: -1 }));
+    const listed = runProgram("ssh-add", ["-L"], { env, signal, timeoutMs: AGENT_TIMEOUT_MS });
+    const failed = (error: unknown) => ({ stdout: "", stderr: messageOf(error), code: -1 });
+    const { stdout, stderr, code } = await listed.catch(failed);
     // An agent without keys is reported on the standard output.
     if (code !== 0 && stdout === "") this.agentError = `${socket}: ${stderr.trim() || "no answer"}`;
     const keys = stdout.split("\n").flatMap((line) => publicKeyIn(line) ?? []);
-    const held = keys.filter(({ certifies }) => certifies !== undefined);
-    for (const one of held) this.noteExpiry("a certificate in the agent", one);
+    for (const key of keys) this.noteExpiry("a certificate in the agent", key);
+    const inFiles = this.certificates.filter(({ blob }) => !keys.some((k) => k.blob.equals(blob)));
     return keys.map((key, position) => ({
-      key: key.certifies?.key ?? key,
-      certificates: certificatesOf(key, [...held, ...this.certificates]),
+      key,
+      certificates: key.certifies ? [] : inFiles.filter((one) => isSameKey(one, key)),
       agent: { socket, position },
     }));
   }
@@ -174,7 +172,7 @@ export class Keyring {
       files.flatMap(({ publicKey }) => held.filter(({ key }) => isSameKey(key, publicKey)));
     const isLimited = this.settings.identitiesOnly && this.settings.isExclusive;
     if (isLimited && of([...this.named, ...this.defaults]).length < held.length) {
-      this.note("IdentitiesOnly in your SSH configuration excludes other keys of the agent");
+      this.notes.add("IdentitiesOnly in your SSH configuration excludes other keys of the agent");
     }
     const rest = isLimited ? of(this.defaults) : held;
     const all = [...of(this.named), ...rest, ...this.signersOf([...this.named, ...this.defaults])];
@@ -185,7 +183,8 @@ export class Keyring {
   private signersOf(files: KeyFile[]): Identity[] {
     return files.flatMap(({ name: file, publicKey: key, text, problem }) => {
       if (key === undefined || problem !== undefined) return [];
-      return [{ key, certificates: certificatesOf(key, this.certificates), file, text }];
+      const certificates = this.certificates.filter((one) => isSameKey(one, key));
+      return [{ key, certificates, file, text }];
     });
   }
 
@@ -200,14 +199,14 @@ export class Keyring {
         this.certificates.push(key);
         this.noteExpiry(`the certificate ${file}`, key);
       } else if (certificateFiles.includes(file)) {
-        this.note(`CertificateFile ${file} is missing, or is not a certificate`);
+        this.notes.add(`CertificateFile ${file} is missing, or is not a certificate`);
       }
     }
   }
 
   private noteExpiry(name: string, { certifies }: PublicKey): void {
     if (certifies === undefined || certifies.until > Date.now()) return;
-    this.note(`${name} expired at ${new Date(certifies.until).toISOString()}: renew it`);
+    this.notes.add(`${name} expired at ${new Date(certifies.until).toISOString()}: renew it`);
   }
 }
 
@@ -231,12 +230,11 @@ function siteKeys({ privateKey, identityFiles }: ProviderConfig): KeyFile[] {
   );
 }
 
-const linesOf = ({ key, certificates }: Identity): string[] => [key, ...certificates].map(lineOf);
+export const keysOf = ({ key, certificates }: Identity): PublicKey[] => [key, ...certificates];
 
-function certificatesOf(key: PublicKey, all: PublicKey[]): PublicKey[] {
-  const own = all.filter((one) => isSameKey(one, key));
-  return [...new Map(own.map((one) => [lineOf(one), one])).values()];
-}
+/** As in `Progress`. A certificate has the fingerprint of its key. */
+const labelOf = ({ blob, certifies }: PublicKey): string =>
+  certifies ? `CERT ${fingerprint(certifies.key.blob)}` : fingerprint(blob);
 
 /** A certificate counts as its key. */
 function isSameKey(a: PublicKey, b: PublicKey | undefined): boolean {

@@ -14,7 +14,7 @@ import { LOGIN_TIMEOUT_MS, handshake } from "./handshake";
 import { ALLOW_FORWARDING, HOST_ADVICE, remedyFor, routesError } from "./loginErrors";
 import type { Advice } from "./loginErrors";
 import { isSamePath, logins, refusals, routesTo } from "./routes";
-import type { Route } from "./routes";
+import type { Login, Route } from "./routes";
 import { NO_KEYS, readSettings } from "./userConfig";
 import type { KeySettings } from "./userConfig";
 import { NotYet, Wait, poll } from "../../base/wait";
@@ -71,7 +71,7 @@ async function connectOnce(to: Machine, config: ProviderConfig, wait: Wait): Pro
   const { name, hop } = to;
   if (hop.jump === undefined) return byAnyRoute(to, config, wait, undefined);
   const via = `${name} (jump host)`;
-  const jump = await connectOnce({ name: via, hop: hop.jump, runsScripts: false }, config, wait);
+  const jump = await toJumpHost({ name: via, hop: hop.jump, runsScripts: false }, config, wait);
   try {
     const through = (route: Route): Promise<Duplex> => tunnel(name, route, via, jump, wait);
     const client = await byAnyRoute(to, config, wait, through);
@@ -81,6 +81,25 @@ async function connectOnce(to: Machine, config: ProviderConfig, wait: Wait): Pro
     jump.end();
     throw error;
   }
+}
+
+/** The first login to each jump host of a site, by its settings. */
+const firstLogins = new WeakMap<ProviderConfig, Record<string, Promise<Login | undefined>>>();
+
+/** One login finds the user and the key for all hosts behind it: sshd punishes many refusals. */
+async function toJumpHost(to: Machine, config: ProviderConfig, wait: Wait): Promise<Client> {
+  const id = JSON.stringify(to.hop);
+  const first = firstLogins.get(config)?.[id];
+  if (first !== undefined) {
+    wait.doing = () => `logging in to the jump host ${to.hop.address}`;
+    const found = await wait.until(first);
+    if (found !== undefined) logins.set(to.hop, found);
+    return connectOnce(to, config, wait);
+  }
+  const opened = connectOnce(to, config, wait);
+  const found = Promise.allSettled([opened]).then(() => logins.get(to.hop));
+  firstLogins.set(config, { ...firstLogins.get(config), [id]: found });
+  return opened;
 }
 
 /** Each route must lead to the pinned key. The first that works is kept for this process. */
@@ -160,9 +179,11 @@ const guestKeys = new WeakMap<ProviderConfig, Identity[]>();
  */
 export async function login(guest: GuestPeer, config: ProviderConfig, wait: Wait): Promise<Client> {
   const { hop, via } = guest;
+  const outer = (via && logins.get(via))?.route;
+  const options = outer?.options?.filter((line) => line.startsWith("securitykeyprovider ")) ?? [];
   const withKeys = async (settings: KeySettings): Promise<Client> => {
     const { address, port, user, hostKey } = hop;
-    const route = { address, port, user, keys: settings, notes: [] };
+    const route = { address, port, user, options, keys: settings, notes: [] };
     const keys = new Keyring(config, settings, guestKeys.get(config));
     const peer = { ...guest, hostKey, route, timeoutMs: LOGIN_TIMEOUT_MS };
     const client = await handshake(peer, keys, wait);
@@ -170,7 +191,7 @@ export async function login(guest: GuestPeer, config: ProviderConfig, wait: Wait
     logins.set(hop, { route, identities: keys.accepted });
     return client;
   };
-  const inherited = { ...((via && logins.get(via))?.route.keys ?? NO_KEYS), isExclusive: false };
+  const inherited = { ...(outer?.keys ?? NO_KEYS), isExclusive: false };
   try {
     return await withKeys(inherited);
   } catch (error) {

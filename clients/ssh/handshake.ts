@@ -8,7 +8,7 @@ import type { Identity, Keyring } from "./authentication";
 import { Client } from "./client";
 import { loginError } from "./loginErrors";
 import type { Advice, Failure } from "./loginErrors";
-import { progressIn } from "./loginLog";
+import { hasSoughtKey, progressIn } from "./loginLog";
 import type { Stage } from "./loginLog";
 import { portFor, startMaster } from "./master";
 import type { Route } from "./routes";
@@ -55,12 +55,12 @@ export async function handshake(peer: Peer, keys: Keyring, wait: Wait): Promise<
   }
 }
 
-/** One run of OpenSSH. Without a client, the login has failed. */
+/** One run of OpenSSH. Without a client, it has failed. `isProved`: only for an empty offer. */
 export async function attempt(
   server: Server,
   offer: Identity[],
   wait: Wait,
-): Promise<{ client: Client | undefined; progress: Failure }> {
+): Promise<{ client: Client | undefined; progress: Failure; isProved: boolean }> {
   if (findProgram("ssh") === undefined) {
     throw new ProviderError("checks", "ssh is not on PATH", "Install OpenSSH on this machine.");
   }
@@ -69,9 +69,9 @@ export async function attempt(
   const late = new AbortController();
   const timer = setTimeout(() => late.abort(), Math.max(LOGIN_TIMEOUT_MS, 2 * server.timeoutMs));
   let loginTimer: NodeJS.Timeout | undefined;
-  let progress = progressIn("");
-  const onLog = (log: string): void => {
-    progress = progressIn(log);
+  let [progress, isProved] = [progressIn(""), false];
+  const see = (log: string, directory: string): void => {
+    [progress, isProved] = [progressIn(log), hasSoughtKey(log, directory)];
     if (progress.stage !== "authenticating") return;
     clearTimeout(timer);
     loginTimer ??= setTimeout(() => late.abort(), LOGIN_TIMEOUT_MS);
@@ -83,16 +83,16 @@ export async function attempt(
     socket = await withPrivateDirectory((directory) => {
       writeFiles(directory, masterFiles(directory, { ...server, route: near ?? route }, offer));
       const signal = AbortSignal.any([wait.signal, late.signal]);
+      const onLog = (log: string): void => see(log, directory);
       return startMaster({ directory, needsUserShell: route.proxy !== undefined, onLog, signal });
     });
-    if (wait.signal.aborted) socket?.destroy();
     if (wait.signal.aborted) throw wait.over();
     const isLate = late.signal.aborted || /timed out/.test(progress.messages.at(-1) ?? "");
     const failure = { ...progress, timedOutWhile: isLate ? wait.doing() : undefined };
-    return { client: socket && new Client(socket, route.user), progress: failure };
+    return { client: socket && new Client(socket, route.user), progress: failure, isProved };
   } finally {
     clearTimeout(timer);
     clearTimeout(loginTimer);
-    if (socket === undefined) tunnel?.destroy();
+    if (socket === undefined || wait.signal.aborted) (socket ?? tunnel)?.destroy();
   }
 }

@@ -1,7 +1,8 @@
 /**
- * What `ssh -v` tells about a login. Pure. It words errors, and saves attempts. Whether a login has
- * succeeded never depends on it.
+ * What `ssh -v` tells about a login. Pure. A host can forge lines of this log, so `Progress` only
+ * words errors and saves attempts.
  */
+import { basename } from "node:path";
 import { printable } from "../../base/printable";
 
 /** `greeted`: an SSH server has answered. `authenticating`: it has proved the pinned key. */
@@ -32,6 +33,10 @@ const STAGES: readonly [Stage, RegExp][] = [
 const NO_MESSAGE = /^(debug\d|OpenSSH_|\*\* |$)|UNKNOWN port/;
 const LAST_LINES = 5;
 
+/** OpenSSH looks for a key only after the host has proved its own. No host knows this directory. */
+export const hasSoughtKey = (log: string, directory: string): boolean =>
+  new RegExp(`(no such identity|Will attempt key): .*${basename(directory)}`).test(log);
+
 export function progressIn(log: string): Progress {
   const all = (words: RegExp): string[] =>
     [...log.matchAll(words)].map(([, text = ""]) => printable(text));
@@ -41,8 +46,8 @@ export function progressIn(log: string): Progress {
     messages: messages.slice(-LAST_LINES).map(printable),
     banner: all(/^debug1: .*?banner line 0: (.{0,60})/gm)[0],
     shown: all(/^debug1: Server host key: \S+ (\S+)/gm)[0],
-    offered: all(/^debug1: Offering public key: .*(SHA256:\S+)/gm),
-    known: all(/^debug1: Server accepts key: .*(SHA256:\S+)/gm).at(-1),
+    offered: all(/^debug1: Offering public key: .*?((?:CERT )?SHA256:\S+)/gm),
+    known: all(/^debug1: Server accepts key: .*?((?:CERT )?SHA256:\S+)/gm).at(-1),
     methods: all(/^\S+@\S+: Permission denied \((.*)\)/gm)
       .at(-1)
       ?.split(","),

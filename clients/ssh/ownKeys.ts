@@ -1,7 +1,7 @@
 /** The public keys that a new login to a host would offer. */
 import type { SshHop } from "../../contract/resources/config";
 import type { ProviderConfig } from "../../base/configSchema";
-import { Keyring } from "./authentication";
+import { Keyring, keysOf } from "./authentication";
 import { logins } from "./routes";
 import { NO_KEYS } from "./userConfig";
 
@@ -13,6 +13,5 @@ export async function ownKeys(
 ): Promise<string[]> {
   const last = logins.get(hop);
   const all = await new Keyring(config, last?.route.keys ?? NO_KEYS, last?.identities).all(signal);
-  const keys = all.flatMap(({ key, certificates }) => [key, ...certificates]);
-  return [...new Set(keys.map(({ blob }) => blob.toString("base64")))];
+  return [...new Set(all.flatMap(keysOf).map(({ blob }) => blob.toString("base64")))];
 }

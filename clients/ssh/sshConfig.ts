@@ -106,15 +106,16 @@ class Files {
   only(identities: Identity[]): string[] {
     const added = (name: string, text: string): string =>
       this.add(this.texts.has(name) ? `${name}${this.texts.size}` : name, text);
-    const lines = identities.flatMap(({ key, certificates, file, text }) => [
-      text === undefined
-        ? `IdentityFile ${file === undefined ? added("key", lineOf(key)) : quoted(file)}`
-        : `IdentityFile ${added("identity", text)}`,
-      ...certificates.map((one) => `CertificateFile ${added("certificate", lineOf(one))}`),
+    const paths = identities.flatMap(({ key, certificates, file, text }) => [
+      (text && added("identity", text)) ?? (file && quoted(file)) ?? added("key", lineOf(key)),
+      ...certificates.map((one) => added("certificate", lineOf(one))),
     ]);
     const socket = identities[0]?.agent?.socket;
+    // It turns the default files off. OpenSSH would offer a real CertificateFile before all keys.
+    const absent = quoted(join(this.directory, "absent"));
     return [
-      ...(lines.length === 0 ? ["PubkeyAuthentication no"] : lines),
+      ...(paths.length === 0 ? [absent] : paths).map((path) => `IdentityFile ${path}`),
+      `CertificateFile ${absent}`,
       `IdentityAgent ${socket === undefined ? "none" : quoted(socket)}`,
       "IdentitiesOnly yes",
     ];

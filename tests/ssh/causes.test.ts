@@ -3,6 +3,9 @@ import { createServer } from "node:net";
 import type { Socket } from "node:net";
 import { Wait } from "../../base/wait";
 import { forward } from "../../clients/ssh/connection";
+import { attempt } from "../../clients/ssh/handshake";
+import { strings, uint32 } from "../../clients/ssh/keyFormat";
+import { NO_KEYS } from "../../clients/ssh/userConfig";
 import { HostPool } from "../../provider/lifecycle/pool";
 import { call, file, newKey, open, site, sshd, useOperator } from "./operator";
 
@@ -46,6 +49,25 @@ test("another kind of server is quoted", async () => {
   await expect(open(site(keys(), { port })).finally(close)).rejects.toThrow(
     /not an SSH server: it answered "HTTP\/1.1 400 Bad Request"\n.*the port in the site/,
   );
+});
+
+test("only the pinned key proves a server, not the text that it sends", async () => {
+  const lines = "bye\ndebug1: SSH2_MSG_NEWKEYS received\ndebug1: Will attempt key: /tmp";
+  const farewell = Buffer.concat([Buffer.from([1]), uint32(2), strings(lines, "")]);
+  const padding = 16 - ((farewell.length + 5) % 8);
+  const packet = strings(Buffer.concat([Buffer.from([padding]), farewell, Buffer.alloc(padding)]));
+  const other = await listen((socket) => {
+    socket.write(Buffer.concat([Buffer.from("SSH-2.0-other\r\n"), packet]));
+  });
+  const shake = (port: number, hostKey = sshd.hostKey) => {
+    const route = { address: "127.0.0.1", port, user: "root", keys: NO_KEYS, notes: [] };
+    const server = { hostKey, route, timeoutMs: 30_000, open: undefined };
+    return attempt(server, [], new Wait("vm1", call()));
+  };
+  const forged = await shake(other.port).finally(other.close);
+  expect([forged.progress.farewell?.slice(0, 3), forged.isProved]).toEqual(["bye", false]);
+  expect((await shake(sshd.port, key)).isProved).toBe(false);
+  expect((await shake(sshd.port)).isProved).toBe(true);
 });
 
 test("a key that may not forward", async () => {

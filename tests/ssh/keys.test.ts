@@ -47,6 +47,24 @@ describe("a certificate", () => {
     expect(await whoami(site())).toBe("root");
   });
 
+  test("in an agent that does not list its key", async () => {
+    certify();
+    addToAgent("id");
+    execFileSync("ssh-add", ["-qdk", file("id")], { env: process.env });
+    expect(await whoami(site())).toBe("root");
+  });
+
+  test("of another authority hides no key, also beyond MaxAuthTries", async () => {
+    const names = ["k1", "k2", "k3", "k4", "k5", "k6", "k7"];
+    const keys = names.map((name) => newKey(name));
+    newKey("ca");
+    execFileSync("ssh-keygen", ["-q", "-s", file("ca"), "-I", "test", ...names.map(file)]);
+    for (const index of [0, 3, 6]) {
+      sshd.authorize({ root: keys.slice(index, index + 1) });
+      expect(await whoami(site(files(...names)))).toBe("root");
+    }
+  });
+
   test("that has expired is named", async () => {
     certify("ed25519", "20200101:20200110");
     await expect(open(site(files("id")))).rejects.toThrow(/id-cert\.pub expired at 2020-01/);

@@ -126,6 +126,27 @@ test("a host that accepts the secret key needs no key of the agent, also for cop
   expect(sshFiles("/run", target).get("config")).toContain("IdentityAgent none");
 });
 
+test("a jump host refuses a key once, however many hosts are behind it", async () => {
+  await agentHas();
+  const [wrong, right] = [keyPair(), keyPair()];
+  host.accepted = right.publicKey;
+  const file = join(directory, "id");
+  writeFileSync(file, right.privateKey);
+  const inner = await startScriptedHost(wrong.publicKey);
+  host.tunnels.set("192.0.2.11:22", inner.port);
+  const config = parseConfig({
+    ...{ hosts: "{}", identityFiles: JSON.stringify([file]) },
+    privateKey: new Secret(wrong.privateKey),
+  });
+  const limits = { deadline: Date.now() + 60_000, signal: new AbortController().signal };
+  const behind = { address: "192.0.2.11", port: 22, user: "root", hostKey: inner.hostKey };
+  const logins = ["hv1", "hv2", "hv3"].map(async (name) =>
+    (await connect(name, { ...behind, jump: hop() }, config, new Wait(name, limits))).end(),
+  );
+  await Promise.all(logins).finally(inner.stop);
+  expect(host.offered.filter((key) => wrong.publicKey.endsWith(key))).toHaveLength(1);
+});
+
 test("an agent has 30 s to sign, because it may wait for a PIN or a touch", async () => {
   const { publicKey } = keyPair();
   host.accepted = publicKey;
