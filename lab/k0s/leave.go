@@ -1,151 +1,199 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
 
-// reconcile compares one EtcdMember with etcd, and takes the next step of its leave. It repeats the
-// order and the messages of reconcileMember in k0s's etcd_member_reconciler.go.
+// memberFacts is what the leader knows about one EtcdMember.
+type memberFacts struct {
+	member *memberObject
+	// The id in the form of etcd's gateway.
+	id       string
+	idError  error
+	isInEtcd bool
+	isLeader bool
+	// No other controller could lead.
+	isLeaderAlone bool
+	// Nil unless the member is to leave, and can be asked to stop.
+	life *signOfLife
+}
+
+// signOfLife is what the lease of a controller says about it.
+type signOfLife struct {
+	readError error
+	holder    string
+	isValid   bool
+	isRecent  bool
+}
+
+type memberAction int
+
+const (
+	leaveAlone memberAction = iota
+	reportWaiting
+	reportFailure
+	reportLeft
+	handOver
+	askToStop
+	removeMember
+)
+
+// memberStep is an action, and the message that the EtcdMember has after it.
+type memberStep struct {
+	action  memberAction
+	message string
+}
+
+// reconcile takes at most one step for a member. Later rounds take the others.
 func (m *memberReconciler) reconcile(
-	ctx context.Context, members []etcdMember, member *memberObject,
+	ctx context.Context, peers []etcdMember, member *memberObject,
 ) error {
+	facts := m.observe(ctx, peers, member)
+	return m.take(ctx, nextStep(facts), facts)
+}
+
+func (m *memberReconciler) observe(
+	ctx context.Context, peers []etcdMember, member *memberObject,
+) memberFacts {
 	id, err := decimal(member.Status.MemberID)
-	if err != nil {
-		return m.report(ctx, member, reconcileFailed, "Failed to parse memberID: "+err.Error())
+	facts := memberFacts{
+		member: member, id: id, idError: err,
+		isInEtcd:      slices.ContainsFunc(peers, func(p etcdMember) bool { return p.ID == id }),
+		isLeader:      member.Metadata.Name == m.config.memberName(),
+		isLeaderAlone: m.controllers() <= 1,
 	}
-	listed := false
-	for _, other := range members {
-		listed = listed || other.ID == id
+	if facts.isInEtcd && member.Spec.Leave && member.Metadata.Labels[shutdownOnLeave] != "" {
+		facts.life = m.observeLife(ctx, member.Metadata)
 	}
-	if !listed {
-		if member.Status.joined() == "False" {
-			return nil
-		}
-		const message = "No such member ID"
-		member.Status.setJoined("False", message)
-		return m.report(ctx, member, reconcileSuccess, message)
-	}
-	if !member.Spec.Leave {
-		return nil
-	}
-	if member.Status.PeerAddress == m.config.Spec.Storage.Etcd.PeerAddress {
-		return m.leaveLeadership(ctx, member)
-	}
-	if gone, err := m.isGone(ctx, member); err != nil || !gone {
-		return err
-	}
-	if err := m.removeFromEtcd(ctx, id); err != nil {
-		message := "Failed to delete member from cluster: " + err.Error()
-		return errors.Join(err, m.report(ctx, member, reconcileFailed, message))
-	}
-	const message = "Member removed from cluster"
-	member.Status.setJoined("False", message)
-	return m.report(ctx, member, reconcileSuccess, message)
+	return facts
 }
 
-// leaveLeadership hands the leave of the leader itself to the next leader.
-func (m *memberReconciler) leaveLeadership(ctx context.Context, member *memberObject) error {
-	if m.controllers() < 2 {
-		return m.reportOnce(ctx, member, "The only active controller cannot leave the etcd cluster; "+
-			"either bring another controller online or clear spec.leave")
+func (m *memberReconciler) observeLife(ctx context.Context, meta memberMeta) *signOfLife {
+	var found lease
+	name := cmp.Or(meta.Labels[leaseLabel], "k0s-ctrl-"+meta.Name)
+	if err := m.client.get(ctx, leasesPath+"/"+name, &found); err != nil {
+		return &signOfLife{readError: err}
 	}
-	err := m.reportOnce(ctx, member, "Waiting for another controller to take over")
-	m.leader.yield()
-	return err
+	renewed := found.Spec.RenewTime
+	return &signOfLife{
+		holder: found.Spec.HolderIdentity, isValid: found.valid(),
+		isRecent: renewed != nil && time.Since(renewed.Time) < m.deadMember,
+	}
 }
 
-// isGone uses the lease of a member's controller to find out whether it has stopped. A running
-// controller is asked to stop, and removes itself from etcd. If its lease has ended, it still gets
-// some time for that.
-func (m *memberReconciler) isGone(ctx context.Context, member *memberObject) (bool, error) {
+// nextStep is pure. The first case that applies decides.
+func nextStep(facts memberFacts) memberStep {
+	member, life := facts.member, facts.life
 	invocation := member.Metadata.Labels[shutdownOnLeave]
-	if invocation == "" {
-		return true, nil
+	removal := memberStep{removeMember, "Member removed from cluster"}
+	switch {
+	case facts.idError != nil:
+		return memberStep{reportFailure, "Unreadable member ID: " + facts.idError.Error()}
+	case !facts.isInEtcd && member.Status.joined() != "False":
+		return memberStep{reportLeft, "No such member ID"}
+	case !facts.isInEtcd || !member.Spec.Leave:
+		return memberStep{action: leaveAlone}
+
+	case facts.isLeader && facts.isLeaderAlone:
+		return memberStep{reportWaiting, "The only active controller cannot leave the etcd " +
+			"cluster; either bring another controller online or clear spec.leave"}
+	case facts.isLeader:
+		return memberStep{handOver, "Waiting for another controller to take over"}
+
+	case life == nil:
+		return removal
+	case isNotFound(life.readError):
+		return memberStep{reportWaiting, "No k0s controller lease found"}
+	case life.readError != nil:
+		return memberStep{reportWaiting, "Unreadable controller lease: " + life.readError.Error()}
+	case life.isValid && life.holder != invocation:
+		return memberStep{reportWaiting, "Unexpected lease holder"}
+	case life.isValid && member.Metadata.Labels[shutdownLabel] != invocation:
+		return memberStep{action: askToStop}
+	case life.isValid:
+		return memberStep{reportWaiting, "Member is still active; waiting for it to shutdown"}
+	case life.isRecent:
+		return memberStep{reportWaiting, "Member is offline; waiting for it to leave"}
 	}
-	name := member.Metadata.Labels[leaseLabel]
-	if name == "" {
-		name = "k0s-ctrl-" + member.Metadata.Name
-	}
-	var held lease
-	if err := m.client.get(ctx, leasesPath+"/"+name, &held); err != nil {
-		message := "Failed to get k0s controller lease: " + err.Error()
-		if isNotFound(err) {
-			message = "No k0s controller lease found"
-		}
-		return false, m.reportOnce(ctx, member, message)
-	}
-	if held.valid() {
-		if held.Spec.HolderIdentity != invocation {
-			return false, m.reportOnce(ctx, member, "Unexpected lease holder")
-		}
-		if member.Metadata.Labels[shutdownLabel] != invocation {
-			logInfo("etcd-members", "%s: requesting shutdown", member.Metadata.Name)
-			return false, m.patchMember(ctx, member, object{
-				"metadata": object{"labels": object{shutdownLabel: invocation}},
-			})
-		}
-		return false, m.reportOnce(ctx, member,
-			"Member is still active; waiting for it to shutdown")
-	}
-	if held.Spec.RenewTime != nil && time.Since(held.Spec.RenewTime.Time) < m.deadMember {
-		return false, m.reportOnce(ctx, member, "Member is offline; waiting for it to leave")
-	}
-	return true, nil
+	return removal
 }
 
-// reportOnce does not write the same message again. Otherwise, its own change would wake the
-// reconciler again and again.
-func (m *memberReconciler) reportOnce(
-	ctx context.Context, member *memberObject, message string,
-) error {
-	if member.Status.Message == message && member.Status.ReconcileStatus == "" {
-		return nil
-	}
-	return m.report(ctx, member, "", message)
-}
-
-func (m *memberReconciler) removeFromEtcd(ctx context.Context, id string) error {
-	for attempt := 1; ; attempt++ {
-		err := m.etcd.remove(ctx, id)
-		if err == nil || attempt == removalAttempts {
-			return err
-		}
-		text := err.Error()
-		if !strings.Contains(text, "unhealthy cluster") &&
-			!strings.Contains(text, "leader changed") {
-			return err
-		}
-		if !pause(ctx, 5*time.Second) {
-			return err
-		}
-	}
-}
-
-// leaveEtcd removes this controller's own member (pkg/component/controller/etcd.go leave).
-func leaveEtcd(etcd *etcdClient) error {
-	for attempt := 1; ; attempt++ {
-		err := func() error {
-			ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
-			defer cancel()
-			id, err := etcd.ownID(ctx)
-			if err != nil {
-				return err
-			}
-			return etcd.remove(ctx, id)
-		}()
-		// A member that removes itself may stop before it has answered.
-		if err == nil || strings.Contains(err.Error(), "server stopped") {
-			logInfo("etcd", "Left the cluster")
+func (m *memberReconciler) take(ctx context.Context, step memberStep, facts memberFacts) error {
+	member := facts.member
+	show := func(status, message string) error {
+		// Each write starts another round.
+		if member.Status.ReconcileStatus == status && member.Status.Message == message {
 			return nil
 		}
-		if attempt == 10 {
-			return fmt.Errorf("failed to leave the cluster: %w", err)
-		}
-		logError("etcd", "failed to remove member: %v", err)
-		time.Sleep(3 * time.Second)
+		return m.report(ctx, member, status, message)
 	}
+	switch step.action {
+	case reportWaiting:
+		return show("", step.message)
+	case reportFailure:
+		return show(reconcileFailed, step.message)
+	case handOver:
+		// After the write, because the end of the leadership cancels ctx.
+		defer m.leader.yield()
+		return show("", step.message)
+	case askToStop:
+		logInfo("etcd-members", "%s: requesting shutdown", member.Metadata.Name)
+		labels := object{shutdownLabel: member.Metadata.Labels[shutdownOnLeave]}
+		return m.patchMember(ctx, member, object{"metadata": object{"labels": labels}})
+	case removeMember:
+		if err := removePeer(ctx, m.etcd, facts.id); err != nil {
+			message := "Failed to delete member from cluster: " + err.Error()
+			return errors.Join(err, show(reconcileFailed, message))
+		}
+		fallthrough
+	case reportLeft:
+		// Always written: a member that joined again still has the message of its last leave.
+		member.Status.setJoined("False", step.message)
+		return m.report(ctx, member, reconcileSuccess, step.message)
+	}
+	return nil
+}
+
+// removePeer removes the member of another controller, and outwaits the passing states of etcd.
+func removePeer(ctx context.Context, etcd *etcdClient, id string) error {
+	for left := removalAttempts - 1; ; left-- {
+		err := etcd.remove(ctx, id)
+		isPassing := etcdSays(err, "unhealthy cluster") || etcdSays(err, "leader changed")
+		if !isPassing || left == 0 || !pause(ctx, 5*time.Second) {
+			return err
+		}
+	}
+}
+
+// leaveEtcd removes the member of this controller, whose own context has ended by then.
+func leaveEtcd(etcd *etcdClient) error {
+	const attempts, interval, timeout = 10, 3 * time.Second, 10 * time.Second
+	err := retry(context.Background(), attempts, interval, interval, func() error {
+		ctx, cancel := context.WithTimeout(context.Background(), timeout)
+		defer cancel()
+		id, err := etcd.ownID(ctx)
+		if err == nil {
+			err = etcd.remove(ctx, id)
+		}
+		// A removed etcd stops, sometimes before it has answered.
+		if etcdSays(err, "server stopped") {
+			return nil
+		}
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("failed to leave the etcd cluster: %w", err)
+	}
+	logInfo("etcd", "Left the cluster")
+	return nil
+}
+
+func etcdSays(err error, text string) bool {
+	return err != nil && strings.Contains(err.Error(), text)
 }
