@@ -65,7 +65,7 @@ func (m *memberReconciler) observe(
 	facts := memberFacts{
 		member: member, id: id, idError: err,
 		isInEtcd:      slices.ContainsFunc(peers, func(p etcdMember) bool { return p.ID == id }),
-		isLeader:      member.Metadata.Name == m.config.memberName(),
+		isLeader:      member.Status.PeerAddress == m.config.Spec.Storage.Etcd.PeerAddress,
 		isLeaderAlone: m.controllers() <= 1,
 	}
 	if facts.isInEtcd && member.Spec.Leave && member.Metadata.Labels[shutdownOnLeave] != "" {
@@ -94,7 +94,7 @@ func nextStep(facts memberFacts) memberStep {
 	removal := memberStep{removeMember, "Member removed from cluster"}
 	switch {
 	case facts.idError != nil:
-		return memberStep{reportFailure, "Unreadable member ID: " + facts.idError.Error()}
+		return memberStep{reportFailure, "Failed to parse memberID: " + facts.idError.Error()}
 	case !facts.isInEtcd && member.Status.joined() != "False":
 		return memberStep{reportLeft, "No such member ID"}
 	case !facts.isInEtcd || !member.Spec.Leave:
@@ -111,7 +111,8 @@ func nextStep(facts memberFacts) memberStep {
 	case isNotFound(life.readError):
 		return memberStep{reportWaiting, "No k0s controller lease found"}
 	case life.readError != nil:
-		return memberStep{reportWaiting, "Unreadable controller lease: " + life.readError.Error()}
+		return memberStep{reportWaiting,
+			"Failed to get k0s controller lease: " + life.readError.Error()}
 	case life.isValid && life.holder != invocation:
 		return memberStep{reportWaiting, "Unexpected lease holder"}
 	case life.isValid && member.Metadata.Labels[shutdownLabel] != invocation:
