@@ -1,11 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
-	"net/url"
 	"os"
 	"strconv"
 	"strings"
@@ -175,17 +175,14 @@ func (c *clusterConfig) validate() error {
 	return nil
 }
 
-// externalURL is the address that tokens and kubeconfigs get (pkg/apis/k0s/v1beta1/api.go).
+// externalURL is the address that tokens and kubeconfigs get. A port in externalAddress wins.
 func (c *clusterConfig) externalURL(port int) string {
-	host := c.Spec.API.Address
-	if external := c.Spec.API.ExternalAddress; external != "" {
-		if _, _, err := net.SplitHostPort(external); err == nil {
-			return (&url.URL{Scheme: "https", Host: external}).String()
-		}
-		host = external
+	api := c.Spec.API
+	host, service, err := net.SplitHostPort(api.ExternalAddress)
+	if err != nil {
+		host, service = cmp.Or(api.ExternalAddress, api.Address), strconv.Itoa(port)
 	}
-	address := net.JoinHostPort(host, strconv.Itoa(port))
-	return (&url.URL{Scheme: "https", Host: address}).String()
+	return "https://" + net.JoinHostPort(host, service)
 }
 
 func (c *clusterConfig) apiURL() string  { return c.externalURL(c.Spec.API.Port) }

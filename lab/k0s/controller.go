@@ -74,11 +74,8 @@ func runController(ctx context.Context, args []string) error {
 			return fmt.Errorf("unknown component %s", name)
 		}
 	}
-	token := tokenSource{file: c.flags.worker.tokenFile}
-	if len(words) == 1 {
-		token.argument = words[0]
-	}
-	if err := token.check(); err != nil {
+	token, err := chooseToken(words, c.flags.worker.tokenFile)
+	if err != nil {
 		return err
 	}
 	if c.vars, err = newVars(c.flags.common); err != nil {
@@ -128,7 +125,7 @@ func runController(ctx context.Context, args []string) error {
 func (c *controller) start(ctx context.Context, token tokenSource) error {
 	var join *joinClient
 	if !exists(filepath.Join(c.vars.EtcdDataDir, "member", "snap", "db")) {
-		text, err := token.read()
+		text, err := token()
 		if err != nil {
 			return err
 		}

@@ -77,9 +77,13 @@ func (p *process) begin() error {
 	if err := p.stopLeftover(); err != nil {
 		return err
 	}
-	started := make(chan error, 1)
-	go p.keepRunning(started)
-	return <-started
+	first, err := p.spawn()
+	if err != nil {
+		close(p.done)
+		return err
+	}
+	go p.keepRunning(first)
+	return nil
 }
 
 func (p *process) pidFile() string { return filepath.Join(p.vars.RunDir, p.name+".pid") }
@@ -122,76 +126,86 @@ func hasEnded(pid int) bool {
 	return len(fields) > 0 && fields[0] == "Z"
 }
 
-func (p *process) keepRunning(started chan<- error) {
+// child is one run of a program.
+type child struct {
+	*exec.Cmd
+	ended chan struct{}
+}
+
+// spawn starts the program once. Its PID file exists until it ends.
+func (p *process) spawn() (*child, error) {
+	c := &child{exec.Command(p.path, p.args...), make(chan struct{})}
+	c.Dir, c.Env = p.directory, append([]string{managed}, p.environment...)
+	c.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	stdout, _ := c.StdoutPipe()
+	stderr, _ := c.StderrPipe()
+	if err := c.Start(); err != nil {
+		return nil, err
+	}
+	go logLines(p.name, "stdout", stdout)
+	go logLines(p.name, "stderr", stderr)
+	_ = os.WriteFile(p.pidFile(), fmt.Appendln(nil, c.Process.Pid), 0o644)
+	logInfo(p.name, "started, process %d", c.Process.Pid)
+	go func() {
+		_ = c.Wait()
+		_ = os.Remove(p.pidFile())
+		close(c.ended)
+	}()
+	return c, nil
+}
+
+func (p *process) keepRunning(current *child) {
 	defer close(p.done)
-	for first := true; ; first = false {
-		command := exec.Command(p.path, p.args...)
-		command.Dir = p.directory
-		command.Env = append([]string{managed}, p.environment...)
-		command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-		stdout, _ := command.StdoutPipe()
-		stderr, _ := command.StderrPipe()
-		err := command.Start()
-		if err == nil {
-			go logLines(p.name, "stdout", stdout)
-			go logLines(p.name, "stderr", stderr)
-			pid := command.Process.Pid
-			_ = os.WriteFile(p.pidFile(), []byte(strconv.Itoa(pid)+"\n"), 0o644)
-			logInfo(p.name, "started, process %d", pid)
-		}
-		if first {
-			started <- err
-		}
-		if err != nil {
-			if first {
-				return
-			}
-			logError(p.name, "failed to start: %v", err)
-		} else if p.awaitEnd(command) {
-			return
-		}
-		logInfo(p.name, "respawning in %s", respawnPause)
+	for ; current != nil; current = p.successor() {
 		select {
+		case <-current.ended:
+			logError(p.name, "process terminated unexpectedly: %s", current.ProcessState)
 		case <-p.stopping:
+			p.terminate(current)
 			return
-		case <-time.After(respawnPause):
 		}
 	}
 }
 
-// awaitEnd returns true where a stop was asked for.
-func (p *process) awaitEnd(command *exec.Cmd) bool {
-	ended := make(chan struct{})
-	go func() {
-		_ = command.Wait()
-		_ = os.Remove(p.pidFile())
-		close(ended)
-	}()
-	select {
-	case <-ended:
-		logError(p.name, "process terminated unexpectedly: %s", command.ProcessState)
-		return false
-	case <-p.stopping:
+// successor tries until the program runs again. It returns nil if a stop comes first.
+func (p *process) successor() *child {
+	for {
+		logInfo(p.name, "respawning in %s", respawnPause)
+		if closesWithin(p.stopping, respawnPause) {
+			return nil
+		}
+		next, err := p.spawn()
+		if err == nil {
+			return next
+		}
+		logError(p.name, "failed to start: %v", err)
 	}
+}
+
+func (p *process) terminate(c *child) {
 	select {
 	case <-p.endsItself:
-		select {
-		case <-ended:
-			return true
-		case <-time.After(ownEndTimeout):
+		if closesWithin(c.ended, ownEndTimeout) {
+			return
 		}
 	default:
 	}
-	_ = command.Process.Signal(syscall.SIGTERM)
-	select {
-	case <-ended:
-	case <-time.After(p.grace):
+	_ = c.Process.Signal(syscall.SIGTERM)
+	if !closesWithin(c.ended, p.grace) {
 		logError(p.name, "timed out after %s while waiting for process to terminate", p.grace)
-		_ = command.Process.Kill()
-		<-ended
+		_ = c.Process.Kill()
+		<-c.ended
 	}
-	logInfo(p.name, "stopped: %s", command.ProcessState)
-	return true
+	logInfo(p.name, "stopped: %s", c.ProcessState)
+}
+
+func closesWithin(channel <-chan struct{}, limit time.Duration) bool {
+	select {
+	case <-channel:
+		return true
+	case <-time.After(limit):
+		return false
+	}
 }
 
 func (p *process) stop() {

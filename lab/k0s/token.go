@@ -176,25 +176,6 @@ func unpackToken(token, role string) (*kubeconfig, error) {
 	return file, nil
 }
 
-// readToken reads a token's file (cmd/internal/tokendata.go).
-func readToken(path string) (string, error) {
-	content, err := os.ReadFile(path)
-	problem := ""
-	switch {
-	case os.IsNotExist(err):
-		problem = "not found"
-	case err != nil:
-		return "", fmt.Errorf("failed to read token file: %w", err)
-	case len(content) == 0:
-		problem = "is empty"
-	default:
-		return string(content), nil
-	}
-	return "", fmt.Errorf("token file %q %s: obtain a new token via \"k0s token create ...\" and "+
-		"store it in the file or reinstall this node via \"k0s install --force ...\" or "+
-		"\"k0sctl apply --force ...\"", path, problem)
-}
-
 func runTokenList(ctx context.Context, args []string) error {
 	var common commonFlags
 	var role string

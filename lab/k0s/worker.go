@@ -37,39 +37,6 @@ func (f *workerFlags) add(flags *flag.FlagSet) {
 	}
 }
 
-// tokenSource is where a join token comes from (cmd/internal/tokendata.go).
-type tokenSource struct{ argument, file string }
-
-const tokenVariable = "K0S_TOKEN"
-
-func (t tokenSource) check() error {
-	sources := 0
-	for _, source := range []string{t.argument, t.file, os.Getenv(tokenVariable)} {
-		if source != "" {
-			sources++
-		}
-	}
-	if sources > 1 {
-		return fmt.Errorf("you can only pass one token source: either as a CLI argument, "+
-			"via '--token-file [path]', or via the %s environment variable", tokenVariable)
-	}
-	return nil
-}
-
-// read returns an empty text where no token was given.
-func (t tokenSource) read() (string, error) {
-	switch {
-	case t.argument != "":
-		return t.argument, nil
-	case os.Getenv(tokenVariable) != "":
-		return os.Getenv(tokenVariable), nil
-	case t.file != "":
-		return readToken(t.file)
-	default:
-		return "", nil
-	}
-}
-
 // worker is what a controller with --enable-worker and `k0s worker` have in common.
 type worker struct {
 	vars   *k0sVars
@@ -97,11 +64,8 @@ func runWorker(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	token := tokenSource{file: flags.tokenFile}
-	if len(words) == 1 {
-		token.argument = words[0]
-	}
-	if err := token.check(); err != nil {
+	token, err := chooseToken(words, flags.tokenFile)
+	if err != nil {
 		return err
 	}
 	vars, err := newVars(common)
@@ -123,7 +87,7 @@ func runWorker(ctx context.Context, args []string) error {
 		vars: vars, labels: flags.labels, taints: flags.taints, profile: flags.profile,
 		kubeletArguments: flags.kubeletArguments,
 		bootstrap: func() (*kubeconfig, error) {
-			text, err := token.read()
+			text, err := token()
 			if err != nil {
 				return nil, err
 			}
