@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/url"
 	"os"
 	"strconv"
 	"strings"
@@ -182,7 +183,7 @@ func (c *clusterConfig) externalURL(port int) string {
 	if err != nil {
 		host, service = cmp.Or(api.ExternalAddress, api.Address), strconv.Itoa(port)
 	}
-	return "https://" + net.JoinHostPort(host, service)
+	return (&url.URL{Scheme: "https", Host: net.JoinHostPort(host, service)}).String()
 }
 
 func (c *clusterConfig) apiURL() string  { return c.externalURL(c.Spec.API.Port) }

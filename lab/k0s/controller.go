@@ -178,11 +178,9 @@ func (c *controller) startControlPlane(ctx context.Context, join *joinClient) er
 	c.leader = newElector(c.client, "k0s-endpoint-reconciler", c.vars.InvocationID)
 	c.startElector(c.leader)
 	c.inBackground(c.countControllers)
-	joins, err := startJoinServer(c.vars, c.config, c.client, c.etcd)
-	if err != nil {
+	if err := c.startJoinAPI(); err != nil {
 		return err
 	}
-	c.onStop(joins.stop)
 	status := k0sStatus{Role: "controller", Workloads: c.flags.enableWorker,
 		ClusterConfig: c.config.effective}
 	answers, err := startStatus(c.vars, status, filepath.Join(c.vars.RunDir, directKubeletConfig))
@@ -240,13 +238,13 @@ func (c *controller) startCluster(ctx context.Context) error {
 		deadMember: secondsFromEnvironment("LAB_K0S_DEAD_MEMBER_SECONDS", 300),
 	}
 	err := retry(ctx, 5, 3*time.Second, 3*time.Second, func() error {
-		return members.announce(ctx)
+		return members.register(ctx)
 	})
 	if err != nil {
 		return fmt.Errorf("failed to create EtcdMember object for this controller: %w", err)
 	}
 	logInfo("etcd-members", "%s is a voting member", c.config.memberName())
-	c.inBackground(members.run)
+	c.inBackground(members.serve)
 	if !slices.Contains(c.flags.disabled, "coredns") {
 		c.inBackground(c.runCoreDNS)
 	}

@@ -13,6 +13,8 @@ import (
 // memberFacts is what the leader knows about one EtcdMember.
 type memberFacts struct {
 	member *memberObject
+	// Set if etcd did not list its members. Then isInEtcd says nothing.
+	peersError error
 	// The id in the form of etcd's gateway.
 	id       string
 	idError  error
@@ -50,20 +52,12 @@ type memberStep struct {
 	message string
 }
 
-// reconcile takes at most one step for a member. Later rounds take the others.
-func (m *memberReconciler) reconcile(
-	ctx context.Context, peers []etcdMember, member *memberObject,
-) error {
-	facts := m.observe(ctx, peers, member)
-	return m.take(ctx, nextStep(facts), facts)
-}
-
 func (m *memberReconciler) observe(
-	ctx context.Context, peers []etcdMember, member *memberObject,
+	ctx context.Context, peers []etcdMember, peersError error, member *memberObject,
 ) memberFacts {
 	id, err := decimal(member.Status.MemberID)
 	facts := memberFacts{
-		member: member, id: id, idError: err,
+		member: member, id: id, idError: err, peersError: peersError,
 		isInEtcd:      slices.ContainsFunc(peers, func(p etcdMember) bool { return p.ID == id }),
 		isLeader:      member.Status.PeerAddress == m.config.Spec.Storage.Etcd.PeerAddress,
 		isLeaderAlone: m.controllers() <= 1,
@@ -93,6 +87,9 @@ func nextStep(facts memberFacts) memberStep {
 	invocation := member.Metadata.Labels[shutdownOnLeave]
 	removal := memberStep{removeMember, "Member removed from cluster"}
 	switch {
+	case facts.peersError != nil:
+		return memberStep{reportFailure,
+			"Failed to list etcd cluster members: " + facts.peersError.Error()}
 	case facts.idError != nil:
 		return memberStep{reportFailure, "Failed to parse memberID: " + facts.idError.Error()}
 	case !facts.isInEtcd && member.Status.joined() != "False":
@@ -183,13 +180,14 @@ func leaveEtcd(etcd *etcdClient) error {
 			err = etcd.remove(ctx, id)
 		}
 		// A removed etcd stops, sometimes before it has answered.
-		if etcdSays(err, "server stopped") {
+		if err == nil || etcdSays(err, "server stopped") {
 			return nil
 		}
+		logError("etcd", "failed to remove member: %v", err)
 		return err
 	})
 	if err != nil {
-		return fmt.Errorf("failed to leave the etcd cluster: %w", err)
+		return fmt.Errorf("failed to leave the cluster: %w", err)
 	}
 	logInfo("etcd", "Left the cluster")
 	return nil
