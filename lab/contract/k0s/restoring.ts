@@ -73,7 +73,8 @@ export async function restoring(
     same(caOf(a), ca, "CA");
     const names = await kubectl(a, "get", "configmap", "kept", "later", "--ignore-not-found");
     holds(names.includes("kept") && !names.includes("later"), `only what was archived: ${names}`);
-    same(joined(await memberOf(a, b.name)), "True", "the object of a member that is gone");
+    // It says Joined only until the backup's lease of the leader ends, which can be before now.
+    holds((await memberOf(a, b.name)) !== undefined, "the object of a member that is gone");
   });
   await report.check("another controller, emptied, joins it", async () => {
     const before = await memberOf(a, b.name);
