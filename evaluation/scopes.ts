@@ -12,19 +12,18 @@ import { messageOf } from "../contract/errors";
 import type { SystemName } from "./batches";
 import { ownOutput } from "./blame";
 import { hashOf } from "./cache";
-import { isInDoubt } from "./doubt";
 import { groupsOf, mentionsOfMkSite, selects } from "./groups";
 import type { Group } from "./groups";
-import type { Identity } from "./identity";
+import type { Identity, Inputs } from "./identity";
 import { isolated } from "./isolate";
 import type { Program } from "../base/programs";
 import type { Run } from "./nix";
-import { reachOf } from "./reach";
-import type { Reach } from "./reach";
+import { literalsIn, reachOf } from "./reach";
+import type { Literal, Reach } from "./reach";
 import type { Obstacle } from "./report";
-import { SEAL, sealedTree } from "./seal";
+import { OF_SOME_TREES, SEAL, sealedTree } from "./seal";
 import type { SealedScope } from "./seal";
-import { namesIn, ownListing, sightOf } from "./sight";
+import { FETCHERS, namesIn, ownListing, sightOf } from "./sight";
 import type { Names, Sight } from "./sight";
 import { pathReference } from "./source";
 import { digestOf, withScratch, writeTree } from "./tree";
@@ -147,3 +146,31 @@ function partsOf(site: Tree) {
 
 const digestsOf = (tree: Tree): Map<string, string> =>
   new Map([...tree].map(([path, entry]) => [path, digestOf(entry)]));
+
+/** Besides a path, these tell of the tree: the flake, positions, and the records of modules. */
+const SOURCES = new Set([
+  ...["self", ...OF_SOME_TREES],
+  ...["__curPos", "unsafeGetAttrPos", "__unsafeGetAttrPos"],
+  ...["options", "evalModules", "extendModules"],
+  ...FETCHERS,
+]);
+
+/**
+ * Whether the result of the sealed copy must be compared with that of the flake itself. It must,
+ * unless the flake is so simple that its code never learns where a file is. Pure.
+ */
+export function isInDoubt(reach: Reach, inputs: Inputs): boolean {
+  // After `import`, the `imports` of a file are values like any other.
+  const hasModules = (file: string): boolean =>
+    literalsIn(reach, file).some(({ use }) => use === "module");
+  const isSimple = ({ use, named }: Literal): boolean =>
+    use === "module" || use === "read" || (use === "import" && !named.some(hasModules));
+  return (
+    inputs.further.length > 0 ||
+    [...reach.code.values()].some(
+      ({ tokens, literals }) =>
+        !literals.every(isSimple) ||
+        tokens.some(({ text }, i) => SOURCES.has(text) && tokens[i + 1]?.text !== "="),
+    )
+  );
+}

@@ -3,8 +3,6 @@ import { ProviderError, isTurnedAway } from "../../base/errors";
 import type { Keyring } from "./authentication";
 import { fingerprint, keyBlob } from "./hostKey";
 import type { Progress } from "./loginLog";
-import { networkFault, withMeaning } from "./networkErrors";
-import type { NetworkFault } from "./networkErrors";
 import type { Route } from "./routes";
 import { printable } from "../../base/printable";
 
@@ -228,4 +226,31 @@ export function routesError(errors: ProviderError[], notes: string[]): ProviderE
   if (main === undefined) throw new Error("no route was tried");
   const all = new Set([main.what, ...errors.map(({ what }) => what), ...notes]);
   return new ProviderError(main.reason, [...all].join("; "), main.remedy);
+}
+
+/** Why a TCP connection failed, by the words of OpenSSH or of an SSH server. */
+type NetworkFault = "name" | "refused" | "route" | "timeout";
+
+const FAULTS: readonly [NetworkFault, RegExp][] = [
+  ["name", /not known|name resolution|not resolve|No address associated/i],
+  ["refused", /Connection refused/i],
+  ["route", /No route to host|(Host|Network) is (unreachable|down)/i],
+  ["timeout", /timed out/i],
+];
+
+function networkFault(text: string): NetworkFault | undefined {
+  return FAULTS.find(([, words]) => words.test(text))?.[0];
+}
+
+const MEANINGS: Partial<Record<NetworkFault, string>> = {
+  name: "the name does not resolve",
+  refused: "nothing listens on this port",
+  route: "there is no route to this address",
+};
+
+/** The text after its meaning: `nothing listens on this port (Connection refused)`. */
+function withMeaning(text: string): string {
+  const fault = networkFault(text);
+  const meaning = fault && MEANINGS[fault];
+  return meaning === undefined ? text : `${meaning} (${text})`;
 }

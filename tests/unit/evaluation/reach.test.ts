@@ -1,9 +1,9 @@
 /** Which files a flake reaches, and which systems reach them. */
-import { isInDoubt } from "../../../evaluation/doubt";
 import { groupsOf } from "../../../evaluation/groups";
 import { LeakSearch } from "../../../evaluation/leaks";
 import { reachOf } from "../../../evaluation/reach";
 import type { Reach } from "../../../evaluation/reach";
+import { isInDoubt } from "../../../evaluation/scopes";
 import { sightFrom, signsIn } from "../../../evaluation/sight";
 import { tokensOf } from "../../../evaluation/tokens";
 import { fileWith, withScratch, writeTree } from "../../../evaluation/tree";
