@@ -16,7 +16,7 @@ import { withHint } from "./hint";
 import { findProgram } from "../base/programs";
 import type { Program } from "../base/programs";
 import type { Run } from "./nix";
-import { faultsOf, outputFrom, parseOutput } from "./output";
+import { faultsOf, outputFrom } from "./output";
 import type { FlakeOutput } from "./output";
 import { Pass } from "./pass";
 import type { Report } from "./report";
@@ -68,16 +68,11 @@ export async function evaluateSite(
     return complete;
   });
 
-  const output = required(outputFrom(json), flake);
+  const output = parseEvaluation(json, flake);
   requireAll(output, model);
   const secrets = secretLines(process.env);
   for (const text of warningsOf(output)) report.warn?.(withoutSecrets(text, secrets));
   return output;
-}
-
-/** An evaluation's JSON. Throws an InputError that names the flake. */
-export function parseEvaluation(text: string, flake: string): FlakeOutput {
-  return required(parseOutput(text), flake);
 }
 
 function requireNix(): Program {
@@ -104,7 +99,9 @@ function wantsPlain(): boolean {
   );
 }
 
-function required(output: FlakeOutput | { fault: string }, flake: string): FlakeOutput {
+/** An evaluation's JSON. Throws an InputError that names the flake. */
+export function parseEvaluation(json: unknown, flake: string): FlakeOutput {
+  const output = outputFrom(json);
   if (!("fault" in output)) return output;
   throw new InputError(`${flake}: ${output.fault}`);
 }

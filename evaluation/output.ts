@@ -63,17 +63,6 @@ export type Machine = z.infer<typeof machine>;
 export type HypervisorSystem = z.infer<typeof hypervisor>;
 export type FlakeOutput = z.infer<typeof output>;
 
-/** The output from its JSON, or what is wrong with it. */
-export function parseOutput(text: string): FlakeOutput | { fault: string } {
-  let json: unknown;
-  try {
-    json = JSON.parse(text);
-  } catch {
-    return { fault: "nix eval did not print JSON" };
-  }
-  return outputFrom(json);
-}
-
 export function outputFrom(json: unknown): FlakeOutput | { fault: string } {
   const parsed = output.safeParse(json);
   if (parsed.success) return parsed.data;

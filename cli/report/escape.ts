@@ -4,6 +4,7 @@
  */
 
 const LONGEST_VALUE = 300;
+const LONGEST_BLOCK = 2_000;
 
 /** C0 and C1 controls, and those that change the direction or the width of text. */
 const INVISIBLE = /[\p{Cc}\p{Cf}\u2028\u2029]+/gu;
@@ -31,17 +32,17 @@ export function cell(text: string, longest = LONGEST_VALUE): string {
 }
 
 /** A block of code of several lines. */
-export function codeBlock(text: string, longest = 2_000): string {
+export function codeBlock(text: string): string {
   const lines = text.split("\n").map((line) => line.replace(INVISIBLE, " ").trimEnd());
   const whole = lines.join("\n");
-  const short = whole.length <= longest ? whole : `${whole.slice(0, longest)}\n…`;
+  const short = whole.length <= LONGEST_BLOCK ? whole : `${whole.slice(0, LONGEST_BLOCK)}\n…`;
   const fence = "`".repeat(Math.max(3, longestRun(short) + 1));
   return `${fence}text\n${short}\n${fence}`;
 }
 
 /** Text in HTML, such as in a `<summary>`. */
-export function html(text: string, longest = LONGEST_VALUE): string {
-  const escaped = oneLine(text, longest).replace(/[&<>"'`|@#*_~[\]\\]/g, entity);
+export function html(text: string): string {
+  const escaped = oneLine(text).replace(/[&<>"'`|@#*_~[\]\\]/g, entity);
   return `<code>${escaped}</code>`;
 }
 

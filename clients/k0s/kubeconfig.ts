@@ -60,7 +60,6 @@ export type KubeconfigStatus = "valid" | "expires soon" | "outdated";
 export function kubeconfigStatus(
   text: string,
   { server, caFingerprint }: { server: string; caFingerprint: string },
-  now = Date.now(),
 ): KubeconfigStatus {
   const field = (key: string): string | undefined =>
     new RegExp(`^ *${key}: (.+)$`, "m").exec(text)?.[1];
@@ -69,5 +68,5 @@ export function kubeconfigStatus(
   if (ca !== caFingerprint || field("server") !== server || expires === undefined) {
     return "outdated";
   }
-  return expiresSoon({ expires }, now) ? "expires soon" : "valid";
+  return expiresSoon({ expires }, Date.now()) ? "expires soon" : "valid";
 }

@@ -141,7 +141,7 @@ describe("the template", () => {
       "kubernetes-helm",
     ]);
     const { pulumiMicrovm } = z.object({ pulumiMicrovm: z.unknown() }).parse(found);
-    const { machines } = parseEvaluation(JSON.stringify(pulumiMicrovm), "template");
+    const { machines } = parseEvaluation(pulumiMicrovm, "template");
     expect(Object.keys(machines)).toEqual(["kc1", "kw1"]);
     expect(pulumiMicrovm).toHaveProperty("hypervisors.hv1.outputs.out");
   });

@@ -24,8 +24,7 @@ describe("pulumiMicrovm", () => {
     })`;
   }
   const machinesOf = (site: string, modules?: string) =>
-    parseEvaluation(JSON.stringify(evaluate(`${output(site, modules)}.pulumiMicrovm`)), "flake")
-      .machines;
+    parseEvaluation(evaluate(`${output(site, modules)}.pulumiMicrovm`), "flake").machines;
 
   const site = stackJson("example-production");
 
@@ -89,8 +88,7 @@ describe("pulumiMicrovm", () => {
       users.users.root.openssh.authorizedKeys.keys = [ "ssh-ed25519 AAAA alice" ];
     };`;
     const found = evaluate(`${output(site, module)}.pulumiMicrovm // { machines = { }; }`);
-    const { access } =
-      parseEvaluation(JSON.stringify(found), "flake").hypervisors["rack1-hv2"] ?? {};
+    const { access } = parseEvaluation(found, "flake").hypervisors["rack1-hv2"] ?? {};
     const addresses = ["10.20.0.12/24", "192.0.2.12/24", "192.0.2.99/24"];
     expect(access?.network?.addresses.sort()).toEqual(addresses);
     expect(access).toMatchObject({

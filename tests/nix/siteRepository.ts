@@ -162,7 +162,7 @@ export class SiteRepository {
   plain(): Pick<FlakeOutput, "machines" | "hypervisors"> {
     const site = ["--no-write-lock-file", "--override-input", "site", `path:${this.at.site}`];
     const json = this.nix("eval", "--json", ...site, `${this.model.flake}#pulumiMicrovm`);
-    const { machines, hypervisors } = parseEvaluation(json, this.model.flake);
+    const { machines, hypervisors } = parseEvaluation(JSON.parse(json), this.model.flake);
     return { machines, hypervisors };
   }
 

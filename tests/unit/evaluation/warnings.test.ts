@@ -1,5 +1,5 @@
 /** Which lines of an evaluation are warnings, and to which machine they belong. */
-import { parseOutput } from "../../../evaluation/output";
+import { outputFrom } from "../../../evaluation/output";
 import type { FlakeOutput } from "../../../evaluation/output";
 import {
   parseWarnings,
@@ -41,7 +41,7 @@ const paths = { drvPath: "/nix/store/x.drv", outputs: { out: "/nix/store/x" } };
 const machine = { ...paths, toplevel: paths, closureInfo: paths, hardware: "" };
 
 function output(extra: object): FlakeOutput {
-  const parsed = parseOutput(JSON.stringify({ version: 1, machines: {}, ...extra }));
+  const parsed = outputFrom({ version: 1, machines: {}, ...extra });
   if ("fault" in parsed) throw new Error(parsed.fault);
   return parsed;
 }
