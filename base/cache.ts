@@ -4,6 +4,7 @@ import { statSync, utimesSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { isAbsolute, join } from "node:path";
 import type { z } from "zod";
+import { ifPossible } from "../contract/errors";
 
 /** The least recently used files beyond this size are removed. */
 const MAX_BYTES = 64 * 1024 * 1024;
@@ -60,9 +61,6 @@ export function removeOldest(directory: string): void {
 
 function touch(file: string): void {
   const now = new Date();
-  try {
-    utimesSync(file, now, now);
-  } catch {
-    // The time only determines the order of removal, so a failure does not matter.
-  }
+  // The time only determines the order of removal, so a failure does not matter.
+  ifPossible(() => utimesSync(file, now, now));
 }

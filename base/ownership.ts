@@ -1,5 +1,5 @@
 /** Ownership records: which stack created an object on a host. Pure. Scripts write the files. */
-import { createHash } from "node:crypto";
+import { sha256 } from "./hash";
 import { parseUrn, stackPrefix, urnUnder, withoutParents } from "./urn";
 import { ProviderError } from "./errors";
 import { RECORD_VERSION, parseRecord } from "./record";
@@ -97,5 +97,5 @@ function bodyOf(text: string): object {
 }
 
 function digestOf(body: object): string {
-  return createHash("sha256").update(JSON.stringify(body)).digest("hex").slice(0, 32);
+  return sha256(JSON.stringify(body)).slice(0, 32);
 }

@@ -6,6 +6,8 @@
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { codeOf, ifPossible } from "../contract/errors";
+import { readIfPossible } from "./files";
 
 const PREFIX = "pulumi-microvm-copy";
 const NAME = new RegExp(`^${PREFIX}-(\\d+)-(\\d+)-(\\d+)-[A-Za-z0-9]+$`);
@@ -49,11 +51,7 @@ function remove(path: string): void {
 /** Removes directories of ended processes of this user. Skips those it cannot remove. */
 export function sweepPrivateDirectories(): void {
   for (const { path } of privateDirectories().filter(({ isLive }) => !isLive)) {
-    try {
-      remove(path);
-    } catch {
-      continue;
-    }
+    ifPossible(() => remove(path));
   }
 }
 
@@ -61,7 +59,7 @@ export function sweepPrivateDirectories(): void {
 export function privateDirectories(): { path: string; isLive: boolean }[] {
   const here = pidNamespace();
   return [...new Set([base(), tmpdir()])].flatMap((parent) =>
-    namesIn(parent).flatMap((name) => {
+    (ifPossible(() => fs.readdirSync(parent)) ?? []).flatMap((name) => {
       const [, pid = "", start = "", namespace] = NAME.exec(name) ?? [];
       const path = join(parent, name);
       // The processes of another container are not visible here.
@@ -82,14 +80,6 @@ function base(): string {
   return runtime !== "" && fs.existsSync(runtime) ? runtime : tmpdir();
 }
 
-function namesIn(directory: string): string[] {
-  try {
-    return fs.readdirSync(directory);
-  } catch {
-    return [];
-  }
-}
-
 /** PIDs are reused, so the start time is compared too. */
 function isAlive(pid: number, start: string): boolean {
   if (fs.existsSync("/proc/self/stat")) return startOf(pid) === start;
@@ -97,7 +87,7 @@ function isAlive(pid: number, start: string): boolean {
     process.kill(pid, 0);
     return true;
   } catch (error) {
-    return !(error instanceof Error && "code" in error && error.code === "ESRCH");
+    return codeOf(error) !== "ESRCH";
   }
 }
 
@@ -106,18 +96,10 @@ function isAlive(pid: number, start: string): boolean {
  * `)`, because the process name can contain any character.
  */
 function startOf(pid: number): string | undefined {
-  try {
-    const text = fs.readFileSync(`/proc/${pid}/stat`, "utf8");
-    return text.slice(text.lastIndexOf(")") + 2).split(" ")[19];
-  } catch {
-    return undefined;
-  }
+  const text = readIfPossible(`/proc/${pid}/stat`);
+  return text?.slice(text.lastIndexOf(")") + 2).split(" ")[19];
 }
 
 function pidNamespace(): string {
-  try {
-    return /\d+/.exec(fs.readlinkSync("/proc/self/ns/pid"))?.[0] ?? "0";
-  } catch {
-    return "0";
-  }
+  return ifPossible(() => /\d+/.exec(fs.readlinkSync("/proc/self/ns/pid"))?.[0]) ?? "0";
 }

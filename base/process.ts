@@ -1,6 +1,7 @@
 /** The one way in which the product starts a program on this machine. No shell is involved. */
 import { spawn } from "node:child_process";
 import type { ChildProcess, StdioOptions } from "node:child_process";
+import { codeOf } from "../contract/errors";
 
 export interface ProgramOptions {
   cwd?: string | undefined;
@@ -87,6 +88,3 @@ export async function outputOf(...command: Parameters<typeof startProgram>): Pro
 export const isAborted = (error: unknown): boolean => codeOf(error) === "ABORT_ERR";
 
 export const isNotInstalled = (error: unknown): boolean => codeOf(error) === "ENOENT";
-
-const codeOf = (error: unknown): unknown =>
-  typeof error === "object" && error !== null && "code" in error ? error.code : undefined;

@@ -1,5 +1,6 @@
 /** Parses ownership records of a host. Pure. */
 import { z } from "zod";
+import { parseAs } from "../contract/json";
 import { recordedAddresses } from "./addresses";
 import { ProviderError } from "./errors";
 
@@ -38,7 +39,7 @@ export type OwnershipRecord = z.infer<typeof recordSchema>;
 
 /** Undefined if there is no record, or if it cannot be read. */
 export function parseRecord(text: string | undefined): OwnershipRecord | undefined {
-  return parsed(recordSchema, text);
+  return parseAs(recordSchema, text);
 }
 
 const newerRecord = z.object({ version: z.int().gt(RECORD_VERSION) });
@@ -48,20 +49,11 @@ const newerRecord = z.object({ version: z.int().gt(RECORD_VERSION) });
  * or an address in a way that this release does not know. `what`: the machine and the record.
  */
 export function refuseNewer(what: string, text: string | undefined): void {
-  const record = parsed(newerRecord, text);
+  const record = parseAs(newerRecord, text);
   if (record === undefined) return;
   throw new ProviderError(
     "newer-release",
     `${what} has version ${record.version}, but this release reads only version ${RECORD_VERSION}`,
     "A newer release has written it: upgrade pulumi-microvm in this project.",
   );
-}
-
-function parsed<T>(schema: z.ZodType<T>, text: string | undefined): T | undefined {
-  if (text === undefined) return undefined;
-  try {
-    return schema.safeParse(JSON.parse(text)).data;
-  } catch {
-    return undefined;
-  }
 }

@@ -76,7 +76,7 @@ export function secretMarks({ value }: Secret): ValueMap {
 
 /** Opens every secret, at any depth. The result must not leave the provider unmarked. */
 export function reveal(value: ValueMap): PlainMap {
-  return fromEntries(Object.entries(value).map(([key, item]) => [key, revealValue(item)]));
+  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, revealValue(item)]));
 }
 
 function revealValue(value: Value): Plain {
@@ -93,7 +93,7 @@ export function markLike(value: Value, template: Value | undefined): Value {
     return value.map((item, index) => markLike(item, template[index]));
   }
   if (!isMap(value) || !isMap(template)) return value;
-  return fromEntries(
+  return Object.fromEntries(
     Object.entries(value).map(([key, item]) => [key, markLike(item, template[key])]),
   );
 }
@@ -109,7 +109,7 @@ export function toValue(data: unknown): Value {
 }
 
 export function toMap(data: object): ValueMap {
-  return fromEntries(
+  return Object.fromEntries(
     Object.entries(data)
       .filter(([, item]) => item !== undefined)
       .map(([key, item]) => [key, toValue(item)]),
@@ -141,11 +141,6 @@ export function equal(a: Value | undefined, b: Value | undefined): boolean {
   if (!isMap(a) || !isMap(b)) return a === b;
   const keys = new Set([...Object.keys(a), ...Object.keys(b)]);
   return [...keys].every((key) => equal(a[key], b[key]));
-}
-
-/** Object.fromEntries that keeps a key named `__proto__` an ordinary key. */
-function fromEntries<T>(entries: [string, T][]): Record<string, T> {
-  return Object.fromEntries(entries);
 }
 
 /** The entries with these keys. */

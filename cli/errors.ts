@@ -28,3 +28,8 @@ export class CliError extends Error {
     super(what);
   }
 }
+
+/** Ends the command because of its arguments or settings. */
+export function refuse(what: string, remedy: string): never {
+  throw new CliError(what, EXIT.usage, remedy);
+}

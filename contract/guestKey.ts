@@ -11,7 +11,7 @@ export const secretNameOf = (vm: string): string => `guestKey-${vm}`;
 export const KEY_FORMAT = "an Ed25519 private key of OpenSSH without a passphrase";
 
 const TYPE = "ssh-ed25519";
-const MAGIC = "openssh-key-v1\0";
+export const MAGIC = "openssh-key-v1\0";
 const [BEGIN, END] = ["-----BEGIN OPENSSH PRIVATE KEY-----", "-----END OPENSSH PRIVATE KEY-----"];
 /** PKCS #8 up to the 32 bytes of a private key (RFC 8410). */
 const PKCS8 = {
@@ -45,7 +45,7 @@ export class GuestKey {
 
   /** `ssh-ed25519 AAAA...` */
   get publicKey(): string {
-    return `${TYPE} ${fields(TYPE, this.#point).toString("base64")}`;
+    return `${TYPE} ${strings(TYPE, this.#point).toString("base64")}`;
   }
 
   /** As ssh-to-age and sops-nix derive it: Ed25519 and X25519 share the hash of the seed. */
@@ -59,16 +59,16 @@ export class GuestKey {
     // Two equal numbers show that a passphrase was right. Without one, any number does.
     const check = Buffer.alloc(8);
     const pair = Buffer.concat([this.#seed, this.#point]);
-    const part = Buffer.concat([check, fields(TYPE, this.#point, pair, `root@${vm}`)]);
+    const part = Buffer.concat([check, strings(TYPE, this.#point, pair, `root@${vm}`)]);
     const padding = Buffer.from([1, 2, 3, 4, 5, 6, 7].slice(0, -part.length & 7));
-    const bytes = Buffer.concat([this.head(), fields(Buffer.concat([part, padding]))]);
+    const bytes = Buffer.concat([this.head(), strings(Buffer.concat([part, padding]))]);
     return [BEGIN, ...(bytes.toString("base64").match(/.{1,70}/g) ?? []), END, ""].join("\n");
   }
 
   /** No cipher, no key derivation, one key, and its public part. */
   private head(): Buffer {
-    const publicPart = fields(fields(TYPE, this.#point));
-    return Buffer.concat([Buffer.from(MAGIC), fields("none", "none", ""), uint32(1), publicPart]);
+    const publicPart = strings(strings(TYPE, this.#point));
+    return Buffer.concat([Buffer.from(MAGIC), strings("none", "none", ""), uint32(1), publicPart]);
   }
 }
 
@@ -78,13 +78,14 @@ function publicOf(curve: keyof typeof PKCS8, secret: Buffer): Buffer {
   return createPublicKey(pair).export({ format: "der", type: "spki" }).subarray(-SEED_BYTES);
 }
 
-/** Each part after its length. */
-function fields(...parts: (string | Buffer)[]): Buffer {
-  const all = parts.map((part) => (typeof part === "string" ? Buffer.from(part) : part));
-  return Buffer.concat(all.flatMap((part) => [uint32(part.length), part]));
+/** Each value after its length. */
+export function strings(...values: (string | Buffer)[]): Buffer {
+  return Buffer.concat(
+    values.flatMap((value) => [uint32(Buffer.byteLength(value)), Buffer.from(value)]),
+  );
 }
 
-function uint32(value: number): Buffer {
+export function uint32(value: number): Buffer {
   const bytes = Buffer.alloc(4);
   bytes.writeUInt32BE(value);
   return bytes;

@@ -1,4 +1,6 @@
-/** JSON, and how Helm merges it. Imports nothing. Pure. */
+/** JSON, and how Helm merges it. Imports only types. Pure. */
+import type { z } from "zod";
+
 export type Json = null | boolean | number | string | Json[] | JsonMap;
 export interface JsonMap {
   [key: string]: Json;
@@ -33,4 +35,15 @@ export function parseJson(text: string): unknown {
   } catch {
     return undefined;
   }
+}
+
+/** Undefined if there is no text, or it is not JSON of this schema. */
+export function parseAs<T>(schema: z.ZodType<T>, json: string | undefined): T | undefined {
+  return json === undefined ? undefined : schema.safeParse(parseJson(json)).data;
+}
+
+/** Empty if the JSON is not a map. Throws if the text is not JSON. */
+export function parseValues(json: string): JsonMap {
+  const values: unknown = JSON.parse(json);
+  return isMap(values) ? values : {};
 }

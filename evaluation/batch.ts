@@ -3,10 +3,11 @@
  * plugin `command` returns output only at the end, so the traces go to a file that is read here.
  */
 import { randomUUID } from "node:crypto";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { z } from "zod";
+import { readIfPossible } from "../base/files";
 import { messageOf } from "../contract/errors";
 import { outputOf } from "../base/process";
 import { evaluateBatch, nixMessage, nixValue } from "./nix";
@@ -83,7 +84,7 @@ export class Batch {
 
   /** Reports the systems that are done since the last call. Returns the log after the last one. */
   readLog(): string {
-    const log = textOf(this.files.log);
+    const log = readIfPossible(this.files.log) ?? "";
     const start = `trace: ${this.marker} `;
     for (;;) {
       const from = log.indexOf(start, this.offset);
@@ -103,7 +104,7 @@ export class Batch {
     if (pid === undefined) return 0;
     const kiB =
       process.platform === "linux"
-        ? /^VmRSS:\s*(\d+)/m.exec(textOf(`/proc/${pid}/status`))?.[1]
+        ? /^VmRSS:\s*(\d+)/m.exec(readIfPossible(`/proc/${pid}/status`) ?? "")?.[1]
         : await outputOf("ps", ["-o", "rss=", "-p", String(pid)]).catch(() => undefined);
     return Number(kiB ?? 0) / 1024;
   }
@@ -123,7 +124,7 @@ export class Batch {
   }
 
   private pid(): number | undefined {
-    const text = textOf(this.files.pid);
+    const text = readIfPossible(this.files.pid) ?? "";
     return /^[1-9]\d*\n$/.test(text) ? Number(text) : undefined;
   }
 
@@ -171,12 +172,4 @@ function selection(systems: readonly SystemName[], marker: string): string {
 in report (mapAttrs (_: attrNames) all // { inherit version; })
   (foldl' add { inherit version; machines = { }; hypervisors = { }; }
     (filter ({ kind, name }: all.\${kind} ? \${name}) wanted))`;
-}
-
-function textOf(file: string): string {
-  try {
-    return readFileSync(file, "utf8");
-  } catch {
-    return "";
-  }
 }

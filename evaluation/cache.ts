@@ -2,13 +2,10 @@
  * The cache of evaluations on the operator's machine. Each file is about one system or the outline
  * of a flake's output, and is named by its key.
  */
-import { createHash } from "node:crypto";
-import { readFileSync } from "node:fs";
 import { z } from "zod";
 import { readEntry } from "../base/cache";
+import { sha256 } from "../base/hash";
 
-export const sha256 = (data: string | Buffer): string =>
-  createHash("sha256").update(data).digest("hex");
 export const hashOf = (value: unknown): string => sha256(JSON.stringify(value));
 
 const texts = z.array(z.string());
@@ -41,13 +38,4 @@ export type CacheEntry = z.infer<typeof entry>;
 
 export function readCache(directory: string, key: string): CacheEntry | undefined {
   return readEntry(directory, key, entry);
-}
-
-/** Undefined if the file cannot be read. */
-export function readIfExists(file: string): string | undefined {
-  try {
-    return readFileSync(file, "utf8");
-  } catch {
-    return undefined;
-  }
 }

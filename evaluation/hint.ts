@@ -1,6 +1,7 @@
 /** The remedy for an evaluation that failed, if Nix's message shows a known cause. */
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
+import { shellQuoted } from "../base/shell";
 import { decodePath } from "../site/flakePath";
 import { upward } from "../base/project";
 
@@ -49,7 +50,7 @@ function untrackedHint(flake: string, error: string): string | undefined {
   if (root === undefined) return undefined;
   const file = missing.startsWith(`${root}/`) ? missing : join(root, missing);
   if (!existsSync(file)) return undefined;
-  const directory = /^[\w./-]+$/.test(root) ? root : `'${root.replaceAll("'", "'\\''")}'`;
+  const directory = /^[\w./-]+$/.test(root) ? root : shellQuoted(root);
   return (
     `${file} exists, but Nix sees only files of the repository. If .gitignore does not list it, ` +
     `run: git -C ${directory} add -A`

@@ -2,11 +2,11 @@
  * What `nix flake metadata` says about a flake: its tree and its inputs.
  * Pure, except that it reads files of the flake in the store.
  */
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
-import { readIfExists } from "./cache";
+import { readIfPossible, readJson } from "../base/files";
 import type { Obstacle } from "./report";
 import { tokensOf } from "./tokens";
 
@@ -157,7 +157,7 @@ function obstacleAmong(
 ): Obstacle | undefined {
   const ours = vendored && nodes[root]?.inputs?.[vendored.name];
   const at = (word: string, reason: string, remedy: string): Obstacle => {
-    const tokens = tokensOf(readIfExists(join(source, flakeFile)) ?? "");
+    const tokens = tokensOf(readIfPossible(join(source, flakeFile)) ?? "");
     const line = tokens.find(({ text }) => text === word)?.line ?? 1;
     return { place: `${flakeFile}:${line}`, reason, remedy, scope: "tree" };
   };
@@ -175,12 +175,6 @@ function obstacleAmong(
 }
 
 function isInLockFile(inputs: Inputs["further"], file: string): boolean {
-  try {
-    const written = Object.values(lockFile.parse(JSON.parse(readFileSync(file, "utf8"))).nodes);
-    return inputs.every(({ locked }) =>
-      written.some((one) => isDeepStrictEqual(one.locked, locked)),
-    );
-  } catch {
-    return inputs.length === 0;
-  }
+  const written = Object.values(lockFile.safeParse(readJson(file)).data?.nodes ?? {});
+  return inputs.every(({ locked }) => written.some((one) => isDeepStrictEqual(one.locked, locked)));
 }

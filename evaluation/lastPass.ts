@@ -1,7 +1,9 @@
 /** Why an edit has evaluated systems that it did not change, by a record of the last pass. */
 import { join } from "node:path";
+import { readIfPossible } from "../base/files";
+import { sha256 } from "../base/hash";
 import type { EvaluatedSystem, SystemName } from "./batches";
-import { hashOf, readIfExists, sha256 } from "./cache";
+import { hashOf } from "./cache";
 import { reachedBy } from "./reach";
 import { namesOf } from "./report";
 import type { Sealed } from "./scopes";
@@ -18,7 +20,9 @@ const lockOf = (flakeFile: string): string => flakeFile.replace(/nix$/, "lock");
 
 export function recordOf({ reach, digests }: Sealed, systems: EvaluatedSystem[]): LastPass {
   const linesOf = (file: string): string[] =>
-    (readIfExists(join(reach.root, file)) ?? "").split("\n").map((one) => sha256(one).slice(0, 8));
+    (readIfPossible(join(reach.root, file)) ?? "")
+      .split("\n")
+      .map((one) => sha256(one).slice(0, 8));
   return {
     files: Object.fromEntries(digests),
     flakeLines: linesOf(reach.flakeFile),

@@ -4,7 +4,8 @@
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { hashOf, sha256 } from "./cache";
+import { sha256 } from "../base/hash";
+import { hashOf } from "./cache";
 import type { Inputs } from "./identity";
 import { fetchInput } from "./nix";
 import type { Run } from "./nix";

@@ -1,8 +1,8 @@
 /** The directory that overrides the flake's input `site`. */
 import { lstatSync, lutimesSync, mkdirSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { readIfPossible } from "../base/files";
 import { encodePath } from "../site/flakePath";
-import { readIfExists } from "./cache";
 import { entryAt, fileWith, pathsBelow, writeTree } from "./tree";
 import type { Tree } from "./tree";
 
@@ -13,7 +13,7 @@ const MODIFIED_SECONDS = 1;
 export function writeSite(directory: string, files: Record<string, string>): Tree {
   mkdirSync(directory, { recursive: true });
   for (const [name, text] of Object.entries(files)) {
-    if (readIfExists(join(directory, name)) === text) continue;
+    if (readIfPossible(join(directory, name)) === text) continue;
     // Beside the directory, since Nix hashes everything in it.
     const unfinished = `${directory}.${process.pid}`;
     writeFileSync(unfinished, text);

@@ -3,7 +3,7 @@ import { lstatSync, mkdirSync, mkdtempSync, readFileSync, readdirSync } from "no
 import { realpathSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, dirname, join, posix } from "node:path";
-import { sha256 } from "./cache";
+import { sha256 } from "../base/hash";
 
 export interface Entry {
   /** A trap is a symbolic link to itself: code sees its name, and fails if it reads it. */

@@ -1,5 +1,6 @@
 /** Local paths of the site file, above all those in flake references. Pure. */
 import { resolve } from "node:path";
+import { ifPossible } from "../contract/errors";
 
 export type FileKind = "directory" | "file" | "none";
 
@@ -41,9 +42,5 @@ function encodeStated(path: string): string {
 }
 
 export function decodePath(path: string): string {
-  try {
-    return decodeURIComponent(path);
-  } catch {
-    return path;
-  }
+  return ifPossible(() => decodeURIComponent(path)) ?? path;
 }

@@ -8,6 +8,7 @@ import { extract, pack } from "tar-stream";
 import type { Header } from "tar-stream";
 import { parse, parseDocument } from "yaml";
 import { z } from "zod";
+import { asError } from "../../base/errors";
 import { startProgram } from "../../base/process";
 import type { Origin } from "../../provider/operations";
 import { install } from "../doctor/programs";
@@ -60,7 +61,7 @@ export function openBackup(sealed: Sealed, address: string): Readable {
   // The archive gets its end only when all of the backup has been read.
   eachEntry(sealed, copy).then(
     () => archive.finalize(),
-    (error: unknown) => packed.destroy(error instanceof Error ? error : new Error(String(error))),
+    (error: unknown) => packed.destroy(asError(error)),
   );
   pipeline(archive, packed).catch(() => undefined);
   return packed;

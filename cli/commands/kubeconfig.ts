@@ -4,6 +4,7 @@ import { mkdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } 
 import { dirname, resolve } from "node:path";
 import { parseUrn } from "../../base/urn";
 import { reveal } from "../../base/wire";
+import { ifPossible } from "../../contract/errors";
 import { CliError, EXIT, messageOf } from "../errors";
 import type { ExitCode } from "../errors";
 import { keepOutOfGit } from "../gitIgnore";
@@ -55,11 +56,7 @@ const valuesOf = (key: string, text: string): string[] =>
 
 /** Empty if the file cannot be read. */
 function textIn(path: string): string {
-  try {
-    return statSync(path).isFile() ? readFileSync(path, "utf8") : "";
-  } catch {
-    return "";
-  }
+  return ifPossible(() => (statSync(path).isFile() ? readFileSync(path, "utf8") : "")) ?? "";
 }
 
 /** The one of the cluster in the state. After a failed first `up`, the stack has no outputs. */

@@ -2,6 +2,7 @@
 import { appendFileSync, mkdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { outputOf } from "../../base/process";
+import { ifPossible } from "../../contract/errors";
 import { CliError, EXIT, messageOf } from "../errors";
 import type { ExitCode } from "../errors";
 import { writeComment } from "../forge/comments";
@@ -153,11 +154,7 @@ async function fullStackName(directory: string, stack: string | undefined): Prom
 }
 
 function knownProject(directory: string): string {
-  try {
-    return projectName(directory);
-  } catch {
-    return "";
-  }
+  return ifPossible(() => projectName(directory)) ?? "";
 }
 
 async function selectedStack(cwd: string): Promise<string> {

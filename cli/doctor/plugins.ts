@@ -5,6 +5,7 @@ import { parse } from "yaml";
 import { z } from "zod";
 import { findProgram } from "../../base/programs";
 import { projectFile } from "../../base/project";
+import { ifPossible } from "../../contract/errors";
 import type { SiteModel } from "../../site/model";
 import { tryPulumi } from "../state/pulumi";
 import { here } from "./finding";
@@ -84,9 +85,5 @@ export async function languageHostFindings(directory: string): Promise<Finding[]
 
 /** JSON or YAML. Undefined if it is neither: other checks report a broken project. */
 function dataOf(text: string | undefined): unknown {
-  try {
-    return parse(text ?? "");
-  } catch {
-    return undefined;
-  }
+  return ifPossible(() => parse(text ?? ""));
 }

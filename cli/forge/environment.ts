@@ -1,7 +1,7 @@
 /** The variables of a workflow. GitHub, Gitea and Forgejo Actions set the same names. */
-import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { z } from "zod";
+import { readJson } from "../../base/files";
 import { CliError, EXIT } from "../errors";
 import type { Terminal } from "../terminal";
 import { Forge } from "./api";
@@ -48,11 +48,7 @@ export function repeatedPush(
 
 function pullRequestOf(file: string | undefined): z.infer<typeof eventSchema>["pull_request"] {
   if (file === undefined || file === "") return undefined;
-  try {
-    return eventSchema.parse(JSON.parse(readFileSync(file, "utf8"))).pull_request;
-  } catch {
-    return undefined;
-  }
+  return eventSchema.safeParse(readJson(file)).data?.pull_request;
 }
 
 function jobUrl(env: NodeJS.ProcessEnv): string {

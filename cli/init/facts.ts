@@ -3,7 +3,7 @@ import { z } from "zod";
 import { isIPv4 } from "../../contract/ip";
 import { hostNetwork } from "../../contract/resources/network";
 import type { HostNetwork } from "../../contract/resources/network";
-import { parseJson } from "../../contract/json";
+import { parseAs } from "../../contract/json";
 
 /** The lines of each fact. */
 export type Answer = ReadonlyMap<string, readonly string[]>;
@@ -175,7 +175,7 @@ const sizesOf = (lines: readonly string[]): ReadonlyMap<string, number> =>
   new Map(pairs(lines, /^(\d+)\s(.+)/).map(([kib, name]) => [name, Number(kib) / 1024]));
 
 const json = <T>(schema: z.ZodType<T>, lines: readonly string[]): T | undefined =>
-  schema.safeParse(parseJson(lines.join("\n"))).data;
+  parseAs(schema, lines.join("\n"));
 
 /** Only the host itself reaches a loopback address, or the resolver of Tailscale. */
 const servesVms = (ip: string): boolean =>

@@ -5,8 +5,8 @@ import { buffer } from "node:stream/consumers";
 import { gzipSync } from "node:zlib";
 import { pack } from "tar-stream";
 import { z } from "zod";
+import { readJson } from "../../base/files";
 import { outputOf } from "../../base/process";
-import { parseJson } from "../../contract/json";
 
 export interface GitPin {
   /** Without `git+`, and without a password. */
@@ -66,15 +66,6 @@ export function parseGitPin(resolved: string, asked: string): GitPin | undefined
 export function dependencyOf(project: string): string | undefined {
   const manifest = z.object({ dependencies: z.record(z.string(), z.string()) });
   return manifest.safeParse(readJson(join(project, "package.json"))).data?.dependencies[NAME];
-}
-
-/** Undefined if the file cannot be read. */
-function readJson(file: string): unknown {
-  try {
-    return parseJson(readFileSync(file, "utf8"));
-  } catch {
-    return undefined;
-  }
 }
 
 /** The files of a directory, by their paths below it. */

@@ -1,7 +1,8 @@
 /** Text of users and hosts as literals of other languages. Pure. */
+import { shellQuoted } from "../../base/shell";
 
 export const shellWord = (text: string): string =>
-  /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+  /^[\w@%+=:,./-]+$/.test(text) ? text : shellQuoted(text);
 
 export const nixString = (text: string): string =>
   `"${text

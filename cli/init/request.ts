@@ -4,7 +4,7 @@ import { basename, join } from "node:path";
 import { findProgram } from "../../base/programs";
 import { loadSiteWithWarnings } from "../../site/load";
 import { decode } from "../../site/parse/encoding";
-import { CliError, EXIT } from "../errors";
+import { refuse } from "../errors";
 import { projectName } from "../state/pulumi";
 import { parseRange } from "./lan";
 import { otherSites } from "./otherSites";
@@ -36,10 +36,6 @@ const NESTED = "pulumi";
 
 const NAME = /^[A-Za-z0-9][\w.-]{0,99}$/;
 const NAME_REMEDY = "Use up to 100 letters, digits, '-', '_' and '.', and begin with a letter.";
-
-function refuse(what: string, remedy: string): never {
-  throw new CliError(what, EXIT.usage, remedy);
-}
 
 export function requestOf(destinations: readonly string[], flags: InitFlags) {
   checkArguments(destinations, flags);

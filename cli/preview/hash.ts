@@ -4,7 +4,7 @@
  * hash. It does not cover drift, times, messages, or differences between checkouts with the same
  * content. docs/design.md#reviewed-plans explains why. Pure.
  */
-import { createHash } from "node:crypto";
+import { sha256 } from "../../base/hash";
 import { parseUrn } from "../../base/urn";
 import { CHECKOUT_INPUTS } from "../../contract/checkouts";
 import { isIgnored, joinPath } from "../../base/diff";
@@ -112,5 +112,4 @@ export function planDifference(
   };
 }
 
-const sha256 = (text: string): string => createHash("sha256").update(text).digest("hex");
 const short = (text: string): string => sha256(text).slice(0, 10);

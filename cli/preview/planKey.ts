@@ -1,6 +1,7 @@
 /** The key for hashes of secrets, and for the signature of a comment. */
-import { createHash, scryptSync } from "node:crypto";
-import { readFileSync } from "node:fs";
+import { scryptSync } from "node:crypto";
+import { readIfPossible } from "../../base/files";
+import { sha256 } from "../../base/hash";
 import { CliError, EXIT } from "../errors";
 
 const SALT = "pulumi-microvm plan key 1";
@@ -24,8 +25,7 @@ export function planKey(env: NodeJS.ProcessEnv): string | undefined {
 
 /** Random, so it needs no slow derivation. */
 function ofKey(key: string): string {
-  if (key.length >= SHORTEST_KEY)
-    return createHash("sha256").update(`${SALT}\n${key}`).digest("hex");
+  if (key.length >= SHORTEST_KEY) return sha256(`${SALT}\n${key}`);
   throw new CliError(
     `PULUMI_MICROVM_PLAN_KEY has fewer than ${SHORTEST_KEY} characters`,
     EXIT.usage,
@@ -34,10 +34,6 @@ function ofKey(key: string): string {
 }
 
 function passphraseOfFile({ PULUMI_CONFIG_PASSPHRASE_FILE: file = "" }: NodeJS.ProcessEnv): string {
-  try {
-    return file === "" ? "" : readFileSync(file, "utf8").trim();
-  } catch {
-    // Pulumi reports it.
-    return "";
-  }
+  // Pulumi reports a file that cannot be read.
+  return readIfPossible(file)?.trim() ?? "";
 }

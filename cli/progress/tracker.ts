@@ -1,5 +1,5 @@
 /** The progress of a `pulumi up`, from its event log. Pure. */
-import { plural } from "../../contract/plural";
+import { atMost, plural } from "../../contract/plural";
 import { parseUrn } from "../../base/urn";
 import { diagnosticsOf, parseEvents, plain } from "../preview/events";
 import type { Diagnostic, EngineEvent } from "../preview/events";
@@ -57,9 +57,7 @@ export class Tracker {
   activities(): string[] {
     const all = [...this.running].map(([urn, doing]) => `${shortName(urn)}: ${doing}`);
     if (this.programStatus !== "") all.unshift(this.programStatus);
-    const rest = all.length - MOST_RESOURCES;
-    const lines = [...all.slice(0, MOST_RESOURCES), ...(rest > 0 ? [`and ${rest} more`] : [])];
-    return lines.map((line) => `  ${line}`);
+    return atMost(MOST_RESOURCES, all).map((line) => `  ${line}`);
   }
 
   private track(event: EngineEvent): void {

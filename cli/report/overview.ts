@@ -2,7 +2,7 @@
  * The overview at the top of a comment: one line for each thing that a reviewer must not miss, so
  * that deletions, restarts and blockers are always among the first lines. Pure.
  */
-import { plural } from "../../contract/plural";
+import { atMost, plural } from "../../contract/plural";
 import type {
   Deletion,
   Machine,
@@ -138,9 +138,8 @@ function lines(what: string, items: readonly string[]): string {
 }
 
 function shortened(items: readonly string[], most = MOST_NAMES): string[] {
-  const shown = items.slice(0, most).map((item) => code(item, 160));
-  const rest = items.length - shown.length;
-  return [...shown, ...(rest > 0 ? [`and ${rest} more`] : [])];
+  const all = items.map((item) => code(item, 160));
+  return atMost(most, all);
 }
 
 function unreadHosts({ unread, problems }: PreviewModel): string[] {

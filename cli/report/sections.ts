@@ -1,4 +1,5 @@
 /** The sections of a comment below its overview. Pure. */
+import { atMost } from "../../contract/plural";
 import type { ChangedLoss } from "../loss/losses";
 import { shownColumns } from "../loss/table";
 import type { PackageChange } from "../../contract/notices";
@@ -111,13 +112,12 @@ const tableHead = (columns: readonly string[]): string =>
 const MOST_PACKAGES = 8;
 
 function packageText(packages: readonly PackageChange[]): string {
-  const shown = packages.slice(0, MOST_PACKAGES).map(({ name, from, to }) => {
+  const all = packages.map(({ name, from, to }) => {
     if (from === undefined) return cell(`+ ${name} ${to ?? ""}`);
     if (to === undefined) return cell(`- ${name} ${from}`);
     return cell(`${name} ${from} -> ${to}`);
   });
-  const rest = packages.length - shown.length;
-  return [...shown, ...(rest > 0 ? [`and ${rest} more`] : [])].join(", ");
+  return atMost(MOST_PACKAGES, all).join(", ");
 }
 
 export function driftTable(drift: readonly Drift[], title: string): Section {

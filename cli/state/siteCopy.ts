@@ -1,7 +1,7 @@
 /** The copy of site.json that repositories of earlier templates have beside their flake. */
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
+import { readJson } from "../../base/files";
 import { shownPath } from "../../base/project";
 import { decodePath } from "../../site/flakePath";
 import type { SiteModel } from "../../site/model";
@@ -41,9 +41,5 @@ function directoryOf(flake: string): string | undefined {
 
 /** Nix builds nothing from a copy that is missing or broken. */
 function readCopy(file: string): z.infer<typeof copy>["hypervisors"] {
-  try {
-    return copy.parse(JSON.parse(readFileSync(file, "utf8"))).hypervisors;
-  } catch {
-    return {};
-  }
+  return copy.safeParse(readJson(file)).data?.hypervisors ?? {};
 }

@@ -1,7 +1,7 @@
 /** What changes between two renderings of a release, for a preview. Pure. */
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
-import { plural } from "../../contract/plural";
+import { plural, shortList } from "../../contract/plural";
 import { isWorkload, objectName } from "./manifests";
 import type { Manifest } from "./manifests";
 
@@ -66,9 +66,7 @@ function restartsPods(manifest: Manifest, path: string): boolean {
 }
 
 function changeLine(label: string, paths: readonly string[]): string {
-  const more = paths.length - PATHS_PER_OBJECT;
-  const shown = paths.slice(0, PATHS_PER_OBJECT).join(", ") + (more > 0 ? ` and ${more} more` : "");
-  return `~ ${label}: ${shown}`;
+  return `~ ${label}: ${shortList(PATHS_PER_OBJECT, paths)}`;
 }
 
 function pathsOf(before: unknown, after: unknown, path: string): string[] {

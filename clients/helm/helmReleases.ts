@@ -1,6 +1,6 @@
 /** Reads HelmReleases of Flux. Pure. */
-import { createHash } from "node:crypto";
 import { z } from "zod";
+import { sha256 } from "../../base/hash";
 import type { KubeObject } from "../kube/objectClient";
 import { fluxWriterIn } from "../flux/writers";
 
@@ -71,6 +71,6 @@ const HASH = 12;
 /** Shortens a name in the same way as helm-controller (internal/release/name.go). */
 function shortened(name: string): string {
   if (name.length <= LONGEST) return name;
-  const hash = createHash("sha256").update(name).digest("hex").slice(0, HASH);
+  const hash = sha256(name).slice(0, HASH);
   return `${name.slice(0, LONGEST - HASH - 1)}-${hash}`;
 }

@@ -2,7 +2,7 @@
  * Labels of Helm's records that name the stack that created a release. Helm and helm-controller
  * copy the labels to each new record, so they remain when Flux adopts the release. Pure.
  */
-import { createHash } from "node:crypto";
+import { sha256 } from "../../base/hash";
 import { parseUrn } from "../../base/urn";
 
 export const STACK_LABEL = "pulumi-microvm/stack";
@@ -34,7 +34,7 @@ export function stackIn(labels: Labels): string | undefined {
 /** If the name is not a valid label, a hash replaces its end. */
 function labelValue(name: string): string {
   if (name.length <= LONGEST && VALID.test(name)) return name;
-  const hash = createHash("sha256").update(name).digest("hex").slice(0, HASH);
+  const hash = sha256(name).slice(0, HASH);
   const start = name.replace(/[^A-Za-z0-9._-]/g, "-").slice(0, LONGEST - HASH - 1);
   return `${start.replace(/^[^A-Za-z0-9]+/, "")}-${hash}`.replace(/^-/, "");
 }

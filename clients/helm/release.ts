@@ -145,11 +145,6 @@ export function plainVersion(version: string): string {
   return version.replace(/^v/, "").replace(/\+.*$/, "");
 }
 
-export function parseValues(json: string): JsonMap {
-  const values: unknown = JSON.parse(json);
-  return isMap(values) ? values : {};
-}
-
 /** The part of `from` that has the same keys as `shape`. */
 export function sameKeys(from: JsonMap, shape: JsonMap): JsonMap {
   const entries = Object.entries(from).filter(([key]) => Object.hasOwn(shape, key));

@@ -5,6 +5,7 @@
  * then contains a dummy that parses as a token. k0s-condition.sh does not start k0s with it.
  */
 import { gunzipSync, gzipSync } from "node:zlib";
+import { ifPossible } from "../../contract/errors";
 
 export type TokenRole = "controller" | "worker";
 
@@ -67,10 +68,6 @@ export function parseJoinToken(text: string): JoinToken | undefined {
 
 function decode(text: string): string | undefined {
   if (!/^[A-Za-z0-9+/]+={0,2}$/.test(text)) return undefined;
-  try {
-    const bytes = gunzipSync(Buffer.from(text, "base64"), { maxOutputLength: MAX_BYTES });
-    return bytes.toString("utf8");
-  } catch {
-    return undefined;
-  }
+  const packed = Buffer.from(text, "base64");
+  return ifPossible(() => gunzipSync(packed, { maxOutputLength: MAX_BYTES }).toString("utf8"));
 }

@@ -12,6 +12,7 @@ import { asError } from "../../base/errors";
 import { Wait, within } from "../../base/wait";
 import type { Limits } from "../../base/wait";
 import { API_PORT } from "../../base/clusterConfig";
+import { codeOf } from "../../contract/errors";
 
 /**
  * The time limit for one controller. A controller that is down drops packets, and must leave time
@@ -131,7 +132,7 @@ export class ApiConnection {
 
 /** Whether the connection was closed by the other end, or on the way. */
 function isBroken(error: unknown): boolean {
-  const code = typeof error === "object" && error !== null && "code" in error && error.code;
+  const code = codeOf(error);
   return code === "ECONNRESET" || code === "EPIPE";
 }
 

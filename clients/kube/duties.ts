@@ -3,6 +3,7 @@
  * after a reboot, because the CNI's file survives in /etc. Its duties work minutes later, or never.
  */
 import { z } from "zod";
+import { parseAs } from "../../contract/json";
 import { waitingProbe } from "./networkProbe";
 import type { KubeObject, ObjectApi } from "./objectClient";
 import type { KubeNode } from "./objects";
@@ -83,11 +84,7 @@ export async function workingDuties(objects: ObjectApi, node: KubeNode): Promise
 
 /** A damaged annotation counts as removed. */
 export function recordedDuties({ annotations }: KubeNode): Duty[] {
-  try {
-    return z.array(duty).parse(JSON.parse(annotations[DUTIES] ?? "[]"));
-  } catch {
-    return [];
-  }
+  return parseAs(z.array(duty), annotations[DUTIES]) ?? [];
 }
 
 /** Adds the recorded duties that do not work. Without a record, this sends no request. */

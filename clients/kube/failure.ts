@@ -1,6 +1,7 @@
 /** Errors of the Kubernetes API. */
 import { z } from "zod";
 import { ProviderError } from "../../base/errors";
+import { parseAs } from "../../contract/json";
 import { connectionRemedy } from "./noAnswer";
 
 const cause = z.object({ reason: z.string().default("") });
@@ -41,11 +42,7 @@ export function failureOf(code: number, body: string): ApiFailure {
 
 /** Whether the body is a Status object that reports a failure. Ignores the HTTP status code. */
 export function tellsFailure(body: string): boolean {
-  try {
-    return failedStatus.safeParse(JSON.parse(body)).success;
-  } catch {
-    return false;
-  }
+  return parseAs(failedStatus, body) !== undefined;
 }
 
 /**
@@ -89,13 +86,7 @@ export function noAnswer(
 }
 
 function parsed(text: string): z.infer<typeof status> {
-  try {
-    const found = status.safeParse(JSON.parse(text));
-    if (found.success) return found.data;
-  } catch {
-    // Not JSON: below.
-  }
-  return { message: text.trim().slice(0, 200), reason: "" };
+  return parseAs(status, text) ?? { message: text.trim().slice(0, 200), reason: "" };
 }
 
 const hasCode =

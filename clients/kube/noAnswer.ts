@@ -1,5 +1,6 @@
 /** The remedy when no controller answers. It depends on why they do not. Pure. */
 import { ProviderError, isTurnedAway, messageOf } from "../../base/errors";
+import { codeOf } from "../../contract/errors";
 
 /** The cause of one controller, without its remedy. */
 export function causeText(error: unknown): string {
@@ -32,8 +33,8 @@ const TLS_REMEDIES: readonly [code: RegExp, remedy: string][] = [
 
 function remedyOf(error: unknown): string | undefined {
   if (error instanceof ProviderError) return error.remedy;
-  const code = typeof error === "object" && error !== null && "code" in error ? error.code : "";
-  return TLS_REMEDIES.find(([codes]) => codes.test(String(code)))?.[1];
+  const code = String(codeOf(error));
+  return TLS_REMEDIES.find(([codes]) => codes.test(code))?.[1];
 }
 
 /**

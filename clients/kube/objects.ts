@@ -280,7 +280,7 @@ export interface Budget {
   evictsUnready?: true;
 }
 
-const requirement = z.object({
+export const requirement = z.object({
   key: z.string(),
   operator: z.string(),
   values: z.array(z.string()).default([]),

@@ -1,8 +1,8 @@
 /** Reads the files of keys and certificates. */
 import { createPrivateKey } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
-import { isNativeError } from "node:util/types";
 import { messageOf } from "../../base/errors";
+import { codeOf, ifPossible } from "../../contract/errors";
 import { blobOf, openSshKeyIn, parseBlob, publicKeyIn } from "./keyFormat";
 import type { PublicKey } from "./keyFormat";
 
@@ -30,7 +30,7 @@ export function readKeyFile(name: string): KeyFile {
     file = parseKeyFile(name, text);
     if ((statSync(name).mode & 0o077) === 0 && text === file.text) file.text = undefined;
   } catch (error) {
-    const isMissing = isNativeError(error) && "code" in error && error.code === "ENOENT";
+    const isMissing = codeOf(error) === "ENOENT";
     if (!isMissing) return { name, problem: `cannot be read: ${messageOf(error)}`, isBroken: true };
     file = { name, problem: MISSING };
   }
@@ -63,9 +63,5 @@ function pemKeyIn(text: string): { publicKey?: PublicKey | undefined; isEncrypte
 
 /** Undefined if the file has no key or certificate. */
 export function readPublicKey(file: string): PublicKey | undefined {
-  try {
-    return publicKeyIn(readFileSync(file, "utf8"));
-  } catch {
-    return undefined;
-  }
+  return ifPossible(() => publicKeyIn(readFileSync(file, "utf8")));
 }

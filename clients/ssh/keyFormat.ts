@@ -1,18 +1,8 @@
 /** The binary form of keys and certificates (RFC 4251, OpenSSH's PROTOCOL.certkeys). Pure. */
 import type { JsonWebKey } from "node:crypto";
+import { MAGIC, strings, uint32 } from "../../contract/guestKey";
 
-export function uint32(value: number): Buffer {
-  const bytes = Buffer.alloc(4);
-  bytes.writeUInt32BE(value);
-  return bytes;
-}
-
-/** Each value after its length. */
-export function strings(...values: (string | Buffer)[]): Buffer {
-  return Buffer.concat(
-    values.flatMap((value) => [uint32(Buffer.byteLength(value)), Buffer.from(value)]),
-  );
-}
+export { strings, uint32 };
 
 /** Its methods throw a RangeError at the end of the bytes. */
 export class Reader {
@@ -80,7 +70,6 @@ export function parseBlob(blob: Buffer): PublicKey | undefined {
 }
 
 const PRIVATE_KEY = /-----BEGIN OPENSSH PRIVATE KEY-----([^-]+)-----END/;
-const MAGIC = "openssh-key-v1\0";
 
 /** From `TYPE BASE64`. */
 export function publicKeyIn(text: string): PublicKey | undefined {

@@ -1,4 +1,5 @@
 /** ProxyJump and ProxyCommand of the user's configuration. Both become a command of the shell. */
+import { shellQuoted } from "../../base/shell";
 import type { SshHop } from "../../contract/resources/config";
 import { argumentsOf, configOptions, readSettings } from "./userConfig";
 import type { Destination, Settings } from "./userConfig";
@@ -49,7 +50,7 @@ async function jumpCommand(
     ...["-W", `[${to.hostName}]:${to.port}`],
     ...argumentsOf(jump),
   ];
-  return ["ssh", ...words.map((word) => `'${word.replaceAll("'", "'\\''")}'`)].join(" ");
+  return ["ssh", ...words.map(shellQuoted)].join(" ");
 }
 
 /** A jump host that is also a host of the site must show the pinned key. */

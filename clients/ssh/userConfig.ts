@@ -7,6 +7,7 @@ import { isNotInstalled, outputOf } from "../../base/process";
 import { messageOf } from "../../base/errors";
 import { printable } from "../../base/printable";
 import { withPrivateDirectory } from "../../base/privateDirectory";
+import { ifPossible } from "../../contract/errors";
 
 /** Names a file to read instead of ~/.ssh/config and /etc/ssh/ssh_config, or is `none`. */
 export const CONFIG_VARIABLE = "PULUMI_MICROVM_SSH_CONFIG";
@@ -185,9 +186,5 @@ function socketOf(value: string | undefined): string | undefined {
 
 /** OpenSSH takes the home directory from passwd, not from HOME. A container may have no entry. */
 function account(): { homedir: string; username: string; uid: number } {
-  try {
-    return userInfo();
-  } catch {
-    return { homedir: homedir(), username: "", uid: -1 };
-  }
+  return ifPossible(() => userInfo()) ?? { homedir: homedir(), username: "", uid: -1 };
 }

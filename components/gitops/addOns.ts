@@ -1,6 +1,7 @@
 /** The add-ons: Helm releases that are installed in order. gitea.ts builds on them. */
 import { chartName } from "../../contract/gitops";
 import type { HelmAction, SeedName } from "../../contract/gitops";
+import { parseValues } from "../../contract/json";
 import { API_PORT } from "../../contract/names";
 import type { SeedGate, SeedRelease } from "../../contract/resources/seed";
 import * as pulumi from "../sdk/pulumi";
@@ -94,7 +95,10 @@ export function textIn(release: SeedRelease, ...keys: string[]): string {
 
 /** The values that Helm gets, without the chart's own. */
 function effectiveValues(release: SeedRelease, defaults: Values): Values {
-  return merged(parsed(installedValues(release, defaults)), parsed(release.overrides ?? "{}"));
+  return merged(
+    parseValues(installedValues(release, defaults)),
+    parseValues(release.overrides ?? "{}"),
+  );
 }
 
 /**
@@ -103,8 +107,7 @@ function effectiveValues(release: SeedRelease, defaults: Values): Values {
  */
 function installedValues({ adopter, values }: SeedRelease, defaults: JsonMap): string {
   if (adopter !== undefined) return values;
-  const stated: unknown = JSON.parse(values);
-  return sortedJson(isMap(stated) ? merged(defaults, stated) : defaults);
+  return sortedJson(merged(defaults, parseValues(values)));
 }
 
 export interface CiliumArgs extends Pick<AddOnArgs, "seed" | "after"> {
@@ -199,11 +202,6 @@ function hostpathClassOf(release: SeedRelease): Values | undefined {
     ["openebs", "localpv-provisioner"].includes(chart) || isTrueAt(found, "isDefaultClass");
   const switches = [found, mapAt(values, "localpv"), mapAt(all, "engines", "local", "hostpath")];
   return hasClass && switches.every((one) => at(one, "enabled") !== false) ? found : undefined;
-}
-
-function parsed(values: string): Values {
-  const all: unknown = JSON.parse(values);
-  return isMap(all) ? all : {};
 }
 
 export interface RookCephArgs extends Pick<AddOnArgs, "cluster" | "seed" | "after"> {

@@ -3,8 +3,8 @@
  * Secrets, the settings, the GitRepository and the root Kustomization. Everything else belongs to
  * Flux. If the bootstrap of the tree has one of these objects, the hand-over applies that instead.
  */
-import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
+import { sha256 } from "../../base/hash";
 import { messageOf } from "../../contract/errors";
 import * as pulumi from "../sdk/pulumi";
 import type { Bootstrap } from "../../gitops/bootstrap/bootstrap";
@@ -189,7 +189,7 @@ function gitRepository({ url, branch, hasSubmodules }: FluxArgs["source"]): Obje
 
 function digestOf(file: string): string {
   try {
-    return createHash("sha256").update(readFileSync(file)).digest("hex");
+    return sha256(readFileSync(file));
   } catch (error) {
     const cause = messageOf(error);
     throw new pulumi.RunError(

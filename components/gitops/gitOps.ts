@@ -2,8 +2,8 @@
  * Installs everything in the cluster, in order: Cilium, storage and Gitea. Then it pushes the tree,
  * and Flux takes over. Rook is installed in parallel. docs/gitops.md explains who owns what.
  */
-import { createHash } from "node:crypto";
 import { join } from "node:path";
+import { sha256 } from "../../base/hash";
 import type { SeedName } from "../../contract/gitops";
 import * as pulumi from "../sdk/pulumi";
 import { ClusterApi, GitSeed } from "./resources";
@@ -250,7 +250,7 @@ function digestsOf(args: GitOpsArgs): pulumi.Output<Record<string, string>> {
     manifests === undefined ? { giteaPassword: secrets.giteaPassword } : ofFlux;
   const digests = Object.entries(all).map(([name, value]) => {
     const text = pulumi.output(value).apply((known) => sortedJson({ known: known ?? null }));
-    return [name, text.apply((one) => createHash("sha256").update(one).digest("hex"))] as const;
+    return [name, text.apply(sha256)] as const;
   });
   return pulumi.secret(Object.fromEntries(digests));
 }

@@ -2,12 +2,13 @@
  * Gitea: the Git server from which Flux reads. Pulumi always manages it. Its volume is on one node.
  * If the volume is lost, `GitSeed` pushes again.
  */
+import { parseValues } from "../../contract/json";
 import type { SeedRelease } from "../../contract/resources/seed";
 import * as pulumi from "../sdk/pulumi";
 import { kubernetesObject, secretData } from "./kubernetes";
 import type { Writing } from "./resources";
 import { GITEA_ADMIN as ADMIN } from "../../gitops/tree/pulumiObjects";
-import { at, isMap } from "../../gitops/tree/json";
+import { at } from "../../gitops/tree/json";
 import { COMPONENTS } from "../../contract/components";
 import { AddOn, textIn } from "./addOns";
 import type { AddOnArgs, Values } from "./addOns";
@@ -85,8 +86,7 @@ function releaseOf({ seed }: GiteaArgs): SeedRelease {
 
 /** The HTTP port of Gitea's Service. */
 function portOf({ values }: SeedRelease): number {
-  const stated: unknown = JSON.parse(values);
-  const port = isMap(stated) ? at(stated, "service", "http", "port") : undefined;
+  const port = at(parseValues(values), "service", "http", "port");
   return typeof port === "number" ? port : PORT;
 }
 

@@ -8,10 +8,10 @@
  *
  * The files of `gitops.flux.bootstrap` can take the place of each.
  */
-import { createHash } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
+import { sha256 } from "../../base/hash";
 import { messageOf } from "../../contract/errors";
 import { FLUX_NAMESPACE } from "../../contract/gitops";
 import * as pulumi from "../sdk/pulumi";
@@ -230,5 +230,5 @@ export async function digestOfBuild(
         "directory that has only Flux",
     );
   }
-  return createHash("sha256").update(text).digest("hex");
+  return sha256(text);
 }

@@ -6,6 +6,7 @@
 import { readdirSync, realpathSync } from "node:fs";
 import type { Dirent } from "node:fs";
 import { join, relative } from "node:path";
+import { ifPossible } from "../../contract/errors";
 
 export interface LinkedTree {
   /** Relative to the project. */
@@ -75,18 +76,10 @@ function entriesIn(directory: string, limit: number): number {
 
 /** Empty if it is not a readable directory. The language host skips it too. */
 function list(directory: string): Dirent[] {
-  try {
-    return readdirSync(directory, { withFileTypes: true });
-  } catch {
-    return [];
-  }
+  return ifPossible(() => readdirSync(directory, { withFileTypes: true })) ?? [];
 }
 
 function targetOf(link: string): string {
-  try {
-    return realpathSync(link);
-  } catch {
-    // It leads nowhere: as a directory it has no entries.
-    return link;
-  }
+  // If it leads nowhere, it has no entries as a directory.
+  return ifPossible(() => realpathSync(link)) ?? link;
 }

@@ -12,7 +12,7 @@ import { pathOf } from "../tree/build";
 import type { Programs } from "../tree/commands";
 import { substitute } from "../tree/substitute";
 import { at, isTrueAt, listAt, merged, textAt } from "../tree/json";
-import { FLUX_GROUPS, dataOf, groupOf, isSame, keyOf, shown } from "../tree/objects";
+import { dataOf, isKustomization, isSame, keyOf, shown } from "../tree/objects";
 import { AGE_SECRET, FLUX_SYNC, SECRETS, SETTINGS } from "../tree/pulumiObjects";
 import { PLACEHOLDER } from "../tree/sops";
 import { statedObjects } from "./files";
@@ -83,9 +83,6 @@ export function refuseBootstrap(directory: string, faults: readonly Fault[]): vo
   const lines = faults.map((fault) => formatFault(locator(directory), fault));
   throw new InputError(`gitops.flux.bootstrap does not fit the site:\n${lines.join("\n")}`);
 }
-
-export const isKustomization = (one: { kind: string; apiVersion: string }): boolean =>
-  one.kind === "Kustomization" && groupOf(one) === FLUX_GROUPS.kustomize;
 
 /**
  * Flux cannot start with a variable in the path of a Kustomization or in the URL of its source.

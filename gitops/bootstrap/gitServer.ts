@@ -1,5 +1,5 @@
 /** Gitea as the bootstrap expects it: its address, its administrator, and its webhook. */
-import { createHash } from "node:crypto";
+import { sha256 } from "../../base/hash";
 import { FLUX_NAMESPACE } from "../../contract/gitops";
 import type { Webhook } from "../../contract/resources/gitSeed";
 import type { GitOpsModel } from "../../site/gitops/model";
@@ -136,7 +136,7 @@ export async function webhookIn(
     const secret = await objects.find((one) => isSame(one, key))?.read();
     const token = secret && dataOf(secret.object)["token"];
     if (token === undefined) continue;
-    const digest = createHash("sha256").update(`${token}${name}${namespace}`).digest("hex");
+    const digest = sha256(`${token}${name}${namespace}`);
     return { url: `http://${RECEIVER_HOST}/hook/${digest}`, token };
   }
   return undefined;

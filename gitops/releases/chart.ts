@@ -1,8 +1,9 @@
 /** The chart of a HelmRelease, from its source in the tree, with the login and the CA for it. */
 import { existsSync } from "node:fs";
 import { join, normalize, relative } from "node:path";
-import { messageOf } from "../../contract/errors";
+import { ifPossible, messageOf } from "../../contract/errors";
 import { isOneVersion } from "../../contract/gitops";
+import { parseValues } from "../../contract/json";
 import type { ChartLogin } from "../../contract/resources/seed";
 import type { SeedChart } from "../../contract/gitops";
 import { FLUX_NAMESPACE, FLUX_SYNC } from "../tree/pulumiObjects";
@@ -338,7 +339,8 @@ function loginIn(data: Json): ChartLogin | undefined {
  * base64, and replaces the two fields.
  */
 function entryFor(url: string, config: string): JsonMap {
-  const auths = Object.entries(mapAt(parsed(config), "auths"));
+  // The error of JSON.parse would quote the secret.
+  const auths = Object.entries(mapAt(ifPossible(() => parseValues(config)) ?? {}, "auths"));
   const { host } = new URL(url);
   const found =
     auths.find(([key]) => key === host) ??
@@ -354,13 +356,3 @@ function registryOf(address: string): string {
 }
 
 const decoded = (text: string): string => Buffer.from(text, "base64").toString();
-
-/** The error of JSON.parse would quote the secret. */
-function parsed(text: string): JsonMap {
-  try {
-    const value: unknown = JSON.parse(text);
-    return isMap(value) ? value : {};
-  } catch {
-    return {};
-  }
-}

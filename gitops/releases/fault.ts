@@ -1,7 +1,7 @@
 /** Says why a release cannot be seeded, and where: FILE:LINE. */
+import { readIfPossible } from "../../base/files";
 import type { TreeObject } from "../tree/objects";
 import { shown } from "../tree/objects";
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { LineCounter, isMap, isScalar, isSeq, parseAllDocuments } from "yaml";
 import { locateIn } from "../../site/load";
@@ -61,18 +61,10 @@ export function locator(root: string): Locate {
     const { file, kustomization } = object.origin;
     if (file === "") return `Kustomization ${kustomization}`;
     const absolute = join(root, file);
-    const line = lineOf(readIfPossible(absolute), object, path);
+    // A base may be outside of the repository.
+    const line = lineOf(readIfPossible(absolute) ?? "", object, path);
     return `${shownPath(absolute)}:${line}`;
   };
-}
-
-/** Returns an empty text if the file cannot be read. A base may be outside of the repository. */
-function readIfPossible(file: string): string {
-  try {
-    return readFileSync(file, "utf8");
-  } catch {
-    return "";
-  }
 }
 
 /**

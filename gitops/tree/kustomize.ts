@@ -8,7 +8,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { dirname, join } from "node:path";
 import { z } from "zod";
-import { messageOf } from "../../contract/errors";
+import { ifPossible, messageOf } from "../../contract/errors";
 import { cacheDirectory, readEntry, removeOldest, writeCache } from "../../base/cache";
 import { DISK, DOES_NOT_EXIST, inside, kustomizationFile, manifestsIn } from "./artifact";
 import type { Artifact } from "./artifact";
@@ -126,6 +126,7 @@ export class Builder {
     const text = await this.inTurn(() => this.run(job));
     const documents = inPlace(`the build of ${job.title}`, () => documentsOf(text), false);
     if (isCached && !documents.some(({ object }) => hasPlainSecret(object))) {
+      // A cache that cannot be written only costs time.
       ifPossible(() => writeCache(this.cache, name, documents));
       this.hasWritten = true;
     }
@@ -161,15 +162,6 @@ export class Builder {
     } finally {
       rmSync(copy, { recursive: true, force: true });
     }
-  }
-}
-
-/** A cache that cannot be written only costs time. */
-function ifPossible(work: () => void): void {
-  try {
-    work();
-  } catch {
-    return;
   }
 }
 

@@ -107,3 +107,6 @@ export function dataOf(object: JsonMap): Record<string, string> {
   ]);
   return { ...Object.fromEntries(decoded), ...textMapAt(object, "stringData") };
 }
+
+export const isKustomization = (one: { kind: string; apiVersion: string }): boolean =>
+  one.kind === "Kustomization" && groupOf(one) === FLUX_GROUPS.kustomize;

@@ -1,4 +1,5 @@
 /** Tells the user what was not read of a tree. Each reason is named once. Pure. */
+import { shortList } from "../../contract/plural";
 import { shown } from "./objects";
 import type { Tree, Unread } from "./walk";
 
@@ -7,8 +8,7 @@ const MAX_NAMES = 5;
 function grouped(unread: readonly Unread[]): { names: string; why: string }[] {
   return [...new Set(unread.map(({ why }) => why))].map((why) => {
     const all = unread.filter((one) => one.why === why).map((one) => one.kustomization);
-    const more = all.length > MAX_NAMES ? ` and ${all.length - MAX_NAMES} more` : "";
-    return { names: `${all.slice(0, MAX_NAMES).join(", ")}${more}`, why };
+    return { names: shortList(MAX_NAMES, all), why };
   });
 }
 

@@ -12,7 +12,7 @@ import type { JsonMap } from "./json";
 import { isUnavailable } from "./inputs";
 import type { Builder, Output } from "./kustomize";
 import { LimitError, requireWithin } from "./limits";
-import { FLUX_GROUPS, groupOf, keyOf, shown } from "./objects";
+import { isKustomization, keyOf, shown } from "./objects";
 import type { Content, ObjectKey, TreeObject } from "./objects";
 import { SECRETS } from "./pulumiObjects";
 import { isResourceSet, objectsOfSet } from "./resourceSet";
@@ -245,10 +245,7 @@ async function isRedefined(
 }
 
 async function kustomizationsIn(objects: readonly TreeObject[]): Promise<Content[]> {
-  const found = objects.filter(
-    (one) => one.kind === "Kustomization" && groupOf(one) === FLUX_GROUPS.kustomize,
-  );
-  return Promise.all(found.map(({ read }) => read()));
+  return Promise.all(objects.filter(isKustomization).map(({ read }) => read()));
 }
 
 function follow(all: Walk, kustomization: Content, level: number): void {

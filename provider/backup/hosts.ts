@@ -1,5 +1,6 @@
 /** Lists the encrypted backups on the hypervisors, and copies them between hypervisors. */
 import { PassThrough } from "node:stream";
+import { controllersOf } from "../../clients/k0s/members";
 import { isController } from "../../contract/names";
 import { messageOf } from "../../base/errors";
 import type { Hypervisor } from "../../clients/host/host";
@@ -103,9 +104,7 @@ export const controllersOn = ({ members }: ClusterConfig, host: string): string[
 
 /** All other hypervisors that may be contacted. Those with controllers come first. */
 export function otherHosts(pool: BackupHosts, host: string): string[] {
-  const controllers = Object.values(pool.cluster().config.members).filter(({ role }) =>
-    isController(role),
-  );
+  const controllers = controllersOf(Object.values(pool.cluster().config.members));
   const hosts = new Set([...controllers.map((one) => one.host), ...pool.names()]);
   return [...hosts].filter((one) => one !== host && pool.closed(one) === undefined);
 }

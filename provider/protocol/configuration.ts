@@ -1,5 +1,6 @@
 /** Checks, compares and parses the configuration of the provider. Pure. */
 import { z } from "zod";
+import { parseJson } from "../../contract/json";
 import { ROLES_WITHOUT_CLUSTER } from "../../contract/names";
 import { SECRET_CONFIG } from "../../contract/resources/secrets";
 import { changesBetween } from "../../base/diff";
@@ -15,11 +16,7 @@ import type { Value, ValueMap } from "../../base/wire";
 function opened(value: Value): unknown {
   if (value instanceof Secret) return opened(value.value);
   if (typeof value !== "string" || !/^[[{]|^(true|false)$/.test(value)) return value;
-  try {
-    return JSON.parse(value);
-  } catch {
-    return value;
-  }
+  return parseJson(value) ?? value;
 }
 
 function openedMap(inputs: ValueMap): Record<string, unknown> {

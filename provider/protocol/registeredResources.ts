@@ -4,11 +4,11 @@
  * one the new. The engine may then delete a resource through the old process after the program has
  * registered it through the new one.
  */
-import { createHash } from "node:crypto";
 import { appendFileSync, existsSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ProviderError, messageOf } from "../../base/errors";
+import { sha256 } from "../../base/hash";
 import {
   makePrivateDirectory,
   privateDirectories,
@@ -66,7 +66,7 @@ export class RegisteredResources {
   }
 
   private fileOf(text: string): string {
-    return createHash("sha256").update(`${this.engine} ${text}`).digest("hex");
+    return sha256(`${this.engine} ${text}`);
   }
 
   private append(file: string, text: string): void {

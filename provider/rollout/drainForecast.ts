@@ -1,5 +1,5 @@
 /** Predicts what stops or delays a drain, from the pods and budgets as they are now. Pure. */
-import { plural } from "../../contract/plural";
+import { plural, shortList } from "../../contract/plural";
 import type { Budget, Pod } from "../../clients/kube/objects";
 import { budgetsOf, canMove, isLeft, podName, refusalOf, verdictOf } from "./podRules";
 import type { DrainRules, Obstacle, Target } from "./podRules";
@@ -122,6 +122,5 @@ function withFinalizers(pods: readonly Pod[]): Finding[] {
 const NAMED = 3;
 
 function namesOf(pods: readonly Pod[]): string {
-  const more = pods.length > NAMED ? ` and ${pods.length - NAMED} more` : "";
-  return `${pods.slice(0, NAMED).map(podName).join(", ")}${more}`;
+  return shortList(NAMED, pods.map(podName));
 }

@@ -1,5 +1,5 @@
 /** The virtual IP of the API: its derived VRRP settings, and its rules. Pure. */
-import { createHash } from "node:crypto";
+import { sha256 } from "../../base/hash";
 import { isHostOf, isIPv4Network, ofFamily, prefixOf } from "../../contract/ip";
 import type { Issue } from "../parse/issues";
 import type { SiteDraft } from "../resolve";
@@ -12,7 +12,7 @@ export function routerIdOf(address: string): number {
 
 /** VRRP sends its 8 characters in plain text. They only keep two clusters apart. */
 export function vrrpPassword(cluster: string): string {
-  return createHash("sha256").update(`vrrp ${cluster}`).digest("hex").slice(0, 8);
+  return sha256(`vrrp ${cluster}`).slice(0, 8);
 }
 
 export function checkVirtualIp(site: SiteDraft, cluster: ClusterDraft): Issue[] {

@@ -1,5 +1,5 @@
 /** The named networks of the site file. Pure. */
-import { createHash } from "node:crypto";
+import { sha256 } from "../../base/hash";
 import { familyOf, firstHostOf, ofFamily } from "../../contract/ip";
 import { ROUTED_GATEWAYS } from "../../contract/networks";
 import { read } from "../parse/keys";
@@ -29,5 +29,5 @@ export function bridgeOf({ name, kind }: NamedDraft, host: Place): string | unde
   if (typeof value === "string") return value;
   const plain = `br-${name}`;
   if (plain.length <= MAX_INTERFACE_NAME) return plain;
-  return `${plain.slice(0, 10)}-${createHash("sha256").update(name).digest("hex").slice(0, 4)}`;
+  return `${plain.slice(0, 10)}-${sha256(name).slice(0, 4)}`;
 }

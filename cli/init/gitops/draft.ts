@@ -1,13 +1,14 @@
 /** Adds the key `gitops`, the raw volumes and the tree to a draft. Nothing is written here. */
-import { createHash } from "node:crypto";
 import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { isMap, isNode, isScalar, parse, parseDocument } from "yaml";
 import { z } from "zod";
+import { sha256 } from "../../../base/hash";
 import { addressOf } from "../../../contract/ip";
 import type { SiteModel } from "../../../site/model";
 import { formatSize } from "../../../site/parse/units";
 import { isHiddenByNat } from "../../../site/cluster/reach";
+import { refuse } from "../../errors";
 import type { Host } from "../hosts";
 import type { Files } from "../pin";
 import { modelOf } from "../plan";
@@ -17,7 +18,7 @@ import type { Request } from "../request";
 import { COMMENTS, editedSite, insert, render } from "../siteText";
 import { VOLUME, chooseCeph, describeCeph, hasVolume, isTainted, rookText } from "./ceph";
 import type { Ceph } from "./ceph";
-import { TREE, clusterPath, manifestsPath, refuse, textIn } from "./prepare";
+import { TREE, clusterPath, manifestsPath, textIn } from "./prepare";
 import type { GitOps } from "./prepare";
 
 const BY_HAND = `omit --gitops, and follow "Without init" in ${TREE}/README.md`;
@@ -204,8 +205,7 @@ const RELEASED = new Set([
   "fdca9ca63ab20ac2bf70975db5fb40b54251a14d33b0bc7dcb904eb70c8562b0", // rook-ceph.yaml
 ]);
 
-const isReleased = (text: string): boolean =>
-  RELEASED.has(createHash("sha256").update(text).digest("hex"));
+const isReleased = (text: string): boolean => RELEASED.has(sha256(text));
 
 /** The files that are missing or must change. Refuses to change one that the user has edited. */
 function treeFiles(request: Request, ceph: Ceph): Files {

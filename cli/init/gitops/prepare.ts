@@ -5,7 +5,7 @@ import { findProgram } from "../../../base/programs";
 import { hasNoObjects } from "../../../gitops/tree/noObjects";
 import { outputOf, runProgram } from "../../../base/process";
 import { fromNixpkgs } from "../../doctor/programs";
-import { CliError, EXIT, messageOf } from "../../errors";
+import { messageOf, refuse } from "../../errors";
 import { agrees } from "../../question";
 import { configHome } from "../../state/passphrase";
 import type { Vm } from "../proposal";
@@ -25,10 +25,6 @@ export const clusterPath = (stack: string): string => `clusters/${stack}`;
 /** In the tree. */
 export const manifestsPath = (stack: string): string =>
   `${clusterPath(stack)}/flux-system/gotk-components.yaml`;
-
-export function refuse(what: string, remedy: string): never {
-  throw new CliError(what, EXIT.usage, remedy);
-}
 
 export const textIn = (file: string): string | undefined =>
   existsSync(file) ? readFileSync(file, "utf8") : undefined;

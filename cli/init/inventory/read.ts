@@ -3,6 +3,7 @@ import { closeSync, openSync, readSync, readdirSync, statSync } from "node:fs";
 import { dirname, extname, join, resolve } from "node:path";
 import { z } from "zod";
 import { runProgram } from "../../../base/process";
+import { ifPossible } from "../../../contract/errors";
 import { decode } from "../../../site/parse/encoding";
 import { parseJson } from "../../../contract/json";
 import { CliError, messageOf } from "../../errors";
@@ -20,13 +21,7 @@ const YAML_EXTENSIONS = ["", ".yml", ".yaml", ".json"];
 const IGNORED = /^\.|^(host_vars|group_vars|vars_plugins)$|~$/;
 const IGNORED_EXTENSIONS = /\.(pyc|pyo|swp|bak|rpm|md|txt|rst|orig|cfg|retry)$/;
 
-const statusOf = (path: string) => {
-  try {
-    return statSync(path, { throwIfNoEntry: false });
-  } catch {
-    return undefined;
-  }
-};
+const statusOf = (path: string) => ifPossible(() => statSync(path, { throwIfNoEntry: false }));
 const isDirectory = (path: string): boolean => statusOf(path)?.isDirectory() === true;
 const baseOf = (path: string): string => (isDirectory(path) ? path : dirname(path));
 const isEncrypted = (text: string): boolean => text.startsWith("$ANSIBLE_VAULT;");

@@ -10,7 +10,16 @@ import { OPEN_IMAGE_SHAPES, parseReplacedImages } from "./openImages";
 import type { ReplacedImage } from "./openImages";
 import { SYSTEM_SHAPES, parseSystem } from "./systemFacts";
 import type { SystemFact } from "./systemFacts";
-import { VM_SHAPES, malformedOfGuest, parseVms } from "./vmFacts";
+import {
+  ANY,
+  IN_DIRECTORY,
+  NUMBER,
+  PATH,
+  PLAIN,
+  VM_SHAPES,
+  malformedOfGuest,
+  parseVms,
+} from "./vmFacts";
 import type { Rows, VmFact } from "./vmFacts";
 
 export type { VmFact } from "./vmFacts";
@@ -80,12 +89,6 @@ export interface HostFacts extends Taken {
   /** Name of a closure -> key -> store path. Has only valid paths. */
   closures: ReadonlyMap<string, Readonly<Record<string, string>>> | undefined;
 }
-
-const NUMBER = /^\d{1,15}$/;
-const PLAIN = /^[A-Za-z0-9@][A-Za-z0-9._@-]*$/;
-const PATH = /^\/[^\n]+$/;
-const IN_DIRECTORY = /^[^/]+\/[^/]+$/;
-const ANY = /^/;
 
 /** Kind -> the patterns of its fields. Lines of other kinds are ignored: a shell may print them. */
 const SHAPES: ReadonlyMap<string, readonly RegExp[]> = new Map([

@@ -1,7 +1,8 @@
 /** Parses the facts of k0s in a guest, which scripts/guests/k0s-probe.sh prints. Pure. */
 import { X509Certificate } from "node:crypto";
 import { z } from "zod";
-import { parseJson } from "../../../contract/json";
+import { ifPossible } from "../../../contract/errors";
+import { parseAs } from "../../../contract/json";
 
 export interface K0sFacts {
   /** The role of the unit. A controller+worker is a controller. */
@@ -96,14 +97,14 @@ export function parseK0sFacts(lines: readonly (readonly string[])[]): K0sFacts |
     certificatesExpire: firstOf([field("api-certificate"), field("etcd-certificate")]),
     version: field("version"),
     isApiReady: field("api") === "yes",
-    etcdMembers: parsed(memberList, field("members"))?.members,
-    etcdAlarms: (parsed(alarmList, field("alarms"))?.alarms ?? []).map(({ alarm }) => alarm),
+    etcdMembers: parseAs(memberList, field("members"))?.members,
+    etcdAlarms: (parseAs(alarmList, field("alarms"))?.alarms ?? []).map(({ alarm }) => alarm),
   };
 }
 
 /** Parses the members in the answer of etcd's peer port. It does not contain their names. */
 export function parsePeers(json: string | undefined): K0sFacts["etcdMembers"] {
-  const peers = parsed(peerList, json);
+  const peers = parseAs(peerList, json);
   return peers && Object.fromEntries(peers.flatMap((one) => one.peerURLs).map((url) => [url, url]));
 }
 
@@ -119,19 +120,11 @@ function tokenKind(text: string | undefined): K0sFacts["token"] {
 /** Parses a PEM certificate in base64. Undefined if it is invalid. */
 export function certificateOf(base64: string | undefined): X509Certificate | undefined {
   if (base64 === undefined) return undefined;
-  try {
-    return new X509Certificate(Buffer.from(base64, "base64"));
-  } catch {
-    return undefined;
-  }
+  return ifPossible(() => new X509Certificate(Buffer.from(base64, "base64")));
 }
 
 /** When the certificate expires. Parses the text, because only Node 22.10 and newer have a date. */
 export function expiryOf(base64: string | undefined): Date | undefined {
   const certificate = certificateOf(base64);
   return certificate && new Date(certificate.validTo);
-}
-
-function parsed<T>(schema: z.ZodType<T>, json: string | undefined): T | undefined {
-  return json === undefined ? undefined : schema.safeParse(parseJson(json)).data;
 }

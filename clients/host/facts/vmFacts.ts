@@ -58,12 +58,12 @@ export function isStopped(vm: { active: string } | undefined): boolean {
 /** The fields of each line of a kind. */
 export type Rows = (kind: string) => string[][];
 
-const NUMBER = /^\d{1,15}$/;
-const PLAIN = /^[A-Za-z0-9@][A-Za-z0-9._@-]*$/;
-const PATH = /^\/[^\n]+$/;
-const IN_DIRECTORY = /^[^/]+\/[^/]+$/;
+export const NUMBER = /^\d{1,15}$/;
+export const PLAIN = /^[A-Za-z0-9@][A-Za-z0-9._@-]*$/;
+export const PATH = /^\/[^\n]+$/;
+export const IN_DIRECTORY = /^[^/]+\/[^/]+$/;
 const SYSTEM = /^\/nix\/store\/[^/\s]+$/;
-const ANY = /^/;
+export const ANY = /^/;
 /** The placeholder of an empty word. */
 const NONE = "-";
 

@@ -10,6 +10,7 @@ import type { FluxObject } from "../../../clients/flux/fluxObjects";
 import { awaitGates } from "../../../clients/readiness/gate";
 import type { Gate } from "../../../clients/readiness/gate";
 import { printable } from "../../../base/printable";
+import { atMost } from "../../../contract/plural";
 import type { Context } from "../../lifecycle/resource";
 
 const GROUP = "kustomize.toolkit.fluxcd.io";
@@ -55,9 +56,8 @@ export async function awaitChildren(context: Context, root: Root): Promise<void>
 /** The first reasons: failures first, then Kustomizations that wait. */
 function firstReasons(left: readonly Unapplied[]): string[] {
   const failedFirst = left.toSorted((a, b) => Number(b.hasFailed) - Number(a.hasFailed));
-  const shown = failedFirst.slice(0, NAMED).map(({ why }) => why);
-  const more = left.length - NAMED;
-  return more > 0 ? [...shown, `and ${more} more`] : shown;
+  const reasons = failedFirst.map(({ why }) => why);
+  return atMost(NAMED, reasons);
 }
 
 async function unappliedIn(api: ObjectApi, { namespace, name }: Root): Promise<Unapplied[]> {

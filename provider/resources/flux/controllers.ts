@@ -3,8 +3,8 @@
  * GitOps tree. Pulumi applies them until Flux applies them itself. After that, this resource only
  * reports them.
  */
-import { createHash } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
+import { sha256 } from "../../../base/hash";
 import { isNotInstalled, outputOf } from "../../../base/process";
 import type { Inputs, State } from "../../../contract/resources/fluxControllers";
 import { declaration } from "../../../contract/resources/fluxControllers";
@@ -136,7 +136,7 @@ let parsed: { digest: string; objects: readonly Applied[] } | undefined;
 /** Reads the manifests. Throws if the file has changed since the program read it. */
 async function objectsIn({ manifests, digest }: Inputs): Promise<readonly Applied[]> {
   const text = await textOf(manifests);
-  if (createHash("sha256").update(text).digest("hex") !== digest) {
+  if (sha256(text) !== digest) {
     throw new ProviderError("stale", `${manifests} has changed during this run`, "Run up again.");
   }
   if (parsed?.digest === digest) return parsed.objects;

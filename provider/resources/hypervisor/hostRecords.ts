@@ -2,8 +2,8 @@
  * The ownership records of a host itself. An exclusive claim is hosts/host.json. A shared claim is
  * one record per stack, hosts/shared-HASH.json, with what that stack wants on the host. Pure.
  */
-import { createHash } from "node:crypto";
 import { z } from "zod";
+import { sha256 } from "../../../base/hash";
 import { stackPrefix } from "../../../base/urn";
 import { ProviderError } from "../../../base/errors";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
@@ -20,8 +20,7 @@ const SHARED = "shared-";
 
 /** The name of a stack's shared record. It is a hash: some stack names are not valid file names. */
 export function sharedName(urn: string): string {
-  const hash = createHash("sha256").update(stackPrefix(urn)).digest("hex");
-  return `${SHARED}${hash.slice(0, 16)}`;
+  return `${SHARED}${sha256(stackPrefix(urn)).slice(0, 16)}`;
 }
 
 export function hostRecord(facts: HostFacts, name: string): string | undefined {
@@ -141,5 +140,5 @@ export function claimsDigest(facts: Pick<HostFacts, "records">): string {
     .map(([key, text]): [string, string] => [`${key.slice("hosts/".length)}.json`, text])
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(([file, text]) => `${file}\t${text}\n`);
-  return createHash("sha256").update(lines.join("")).digest("hex");
+  return sha256(lines.join(""));
 }

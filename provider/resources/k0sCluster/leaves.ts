@@ -10,7 +10,7 @@ import { isStopped } from "../../../clients/host/facts/vmFacts";
 import type { Call } from "../../../clients/host/operation";
 import { DRAINED, hostNameAt } from "../../../clients/k0s/observed";
 import type { Observed } from "../../../clients/k0s/observed";
-import { barriersOf, parseTaint, selects } from "../../../clients/kube/objects";
+import { barriersOf, parseTaint, requirement, selects } from "../../../clients/kube/objects";
 import type { KubeNode, Pod, Taint } from "../../../clients/kube/objects";
 import { list } from "../../../contract/plural";
 import type { Context } from "../../lifecycle/resource";
@@ -91,9 +91,7 @@ function warnOfMember({ log, urn, pool }: Context, leaver: Leaver, observed: Obs
   );
 }
 
-const expressions = z.array(
-  z.object({ key: z.string(), operator: z.string(), values: z.array(z.string()).default([]) }),
-);
+const expressions = z.array(requirement);
 /** A PersistentVolume that has a claim, and that only some nodes can use. */
 const localVolume = z.object({
   spec: z.object({

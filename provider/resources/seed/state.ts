@@ -2,10 +2,10 @@
 import type { Inputs, State } from "../../../contract/resources/seed";
 import { chartName } from "../../../contract/gitops";
 import type { SeedChart } from "../../../contract/gitops";
-import { isMap, merged, parseJson } from "../../../contract/json";
+import { isMap, merged, parseJson, parseValues } from "../../../contract/json";
 import type { HelmRelease } from "../../../clients/helm/helmReleases";
 import type { Release } from "../../../clients/helm/release";
-import { isAsWanted, isPending, parseValues, sameKeys } from "../../../clients/helm/release";
+import { isAsWanted, isPending, sameKeys } from "../../../clients/helm/release";
 import { isOurs, ownerLabels, stackIn } from "../../../clients/helm/ownership";
 import type { Releases } from "../../../clients/helm/releases";
 import { ProviderError } from "../../../base/errors";

@@ -3,9 +3,8 @@
  * manages Ceph and reads from Gitea. The class of a claim cannot change.
  */
 import { z } from "zod";
-import { merged } from "../../../contract/json";
+import { merged, parseValues } from "../../../contract/json";
 import { ProviderError } from "../../../base/errors";
-import { parseValues } from "../../../clients/helm/release";
 import { translating } from "../../../clients/kube/failure";
 import { findDefaultClass } from "../../../clients/readiness/platform";
 import type { Context } from "../../lifecycle/resource";

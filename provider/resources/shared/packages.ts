@@ -1,6 +1,7 @@
 /** Describes a change of a closure by its packages, in one line of a preview. Pure. */
 import type { PackageChange } from "../../../contract/notices";
 import { printable } from "../../../base/printable";
+import { atMost } from "../../../contract/plural";
 
 /** Name -> version. Several versions of a package are one string: `1.0, 1.1`. */
 export type Packages = Record<string, string>;
@@ -33,9 +34,7 @@ export function knownChanges(before: Packages | undefined, after: Packages): str
   const all = knownPackageChanges(before, after);
   if (all.length === 0) return undefined;
   const changes = all.map((change) => printable(changeOf(change)));
-  const rest = changes.length - MOST_CHANGES;
-  const more = rest > 0 ? [`and ${rest} more`] : [];
-  return `packages: ${[...changes.slice(0, MOST_CHANGES), ...more].join(", ")}`;
+  return `packages: ${atMost(MOST_CHANGES, changes).join(", ")}`;
 }
 
 function isEmpty(packages: Packages): boolean {

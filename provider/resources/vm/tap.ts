@@ -1,5 +1,5 @@
 /** The taps of a `MicroVm`. Pure. scripts/machines/tap.sh connects them. */
-import { createHash } from "node:crypto";
+import { sha256 } from "../../../base/hash";
 import { ROUTED_GATEWAYS } from "../../../contract/networks";
 import type { Card } from "../../../contract/resources/network";
 import { addressOf, familyOf, ofFamily } from "../../../contract/ip";
@@ -16,7 +16,7 @@ const MAX_INTERFACE_NAME = 15;
 function ownTap(vm: string): string {
   const plain = `vm-${vm}`;
   if (plain.length <= MAX_INTERFACE_NAME) return plain;
-  return `vm-${createHash("sha256").update(vm).digest("hex").slice(0, 12)}`;
+  return `vm-${sha256(vm).slice(0, 12)}`;
 }
 
 /**
