@@ -147,7 +147,8 @@ const DROPPED = /^(Exceeded MaxStartups|Not allowed at this time)/;
 /** Why OpenSSH has ended. The address is left out: that of a tunnel is on this machine. */
 export function causeIn({ messages, timedOutWhile }: Failure): string {
   if (timedOutWhile !== undefined) return `timed out while ${timedOutWhile}`;
-  const last = messages.at(-1) ?? "the connection was closed";
+  const last = messages.at(-1) ?? "";
+  if (/^(Disconnected from|Connection closed by|$)/.test(last)) return "it closed the connection";
   return last.replace(/^ssh: /, "").replace(/ (to host|to|by|with|from) \S+ port \d+/, "");
 }
 

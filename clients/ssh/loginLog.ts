@@ -51,6 +51,6 @@ export function progressIn(log: string): Progress {
     methods: all(/^\S+@\S+: Permission denied \((.*)\)/gm)
       .at(-1)
       ?.split(","),
-    farewell: all(/^Received disconnect from .*? port \d+:\d+: (.*)/gm).at(-1),
+    farewell: all(/^Received disconnect from .*? port \d+:\d+: (.+)/gm).at(-1),
   };
 }
