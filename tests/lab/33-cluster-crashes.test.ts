@@ -28,6 +28,8 @@ const PASSAGES: Passage[] = [
     controllers: ["c1"],
     workers: ["w1"],
     steps: joining("w1"),
+    // By 34-controller-crashes.test.ts.
+    covered: ["recording the cluster", "replacing the join token"],
     rejoins: "w1",
   },
   {
@@ -65,6 +67,8 @@ const PASSAGES: Passage[] = [
       { at: "c1", text: "recording the cluster" },
       { at: "c1", text: "making the identity" },
     ],
+    // By tests/scripts/k0sGuest.test.ts.
+    covered: ["recording the cluster", "making the identity"],
     founds: true,
   },
 ];

@@ -14,6 +14,7 @@ const LEAVING_C2 = [
   { at: API, text: "DELETE etcdmembers" },
 ];
 
+/** 33-cluster-crashes.test.ts interrupts the `covered` steps on a worker. */
 const PASSAGES: Passage[] = [
   {
     title: "a controller joins",
@@ -23,6 +24,7 @@ const PASSAGES: Passage[] = [
     controllers: CONTROLLERS,
     workers: ["w1"],
     steps: [...joining("c2"), { at: "c2", text: "making the identity" }],
+    covered: ["switching from", "setting the state of k0s aside", "invalidating the join token"],
     rejoins: "c2",
   },
   {
@@ -33,6 +35,7 @@ const PASSAGES: Passage[] = [
     controllers: ["c1", "c3"],
     workers: ["w1"],
     steps: LEAVING_C2,
+    covered: ["ending the containers"],
   },
   {
     title: "a controller loses its role",
@@ -42,6 +45,7 @@ const PASSAGES: Passage[] = [
     controllers: ["c1", "c3"],
     workers: ["w1"],
     steps: [...LEAVING_C2, switched("c2")],
+    covered: ["ending the containers", "switching from"],
   },
 ];
 

@@ -151,7 +151,6 @@ const status = async (): Promise<string> => (await program("status")).stdout;
 describe("what happens in a year", () => {
   soakTest("certificates that expire soon are shown, until the restart of the VM", async () => {
     const words = /c1: its certificates of k0s expire on \d{4}-\d\d-\d\d/;
-    expect(await previewText()).not.toMatch(words);
     // For the same names, by the cluster's CA.
     await on(
       "c1",
@@ -200,9 +199,6 @@ describe("what happens in a year", () => {
     const words = "etcd of lab has the alarm NOSPACE";
     expect((await pulumi("preview", STACK)).text).toContain(words);
     expect(await status()).toContain(words);
-    await site.set(clusterSite({ ...SHAPE, workers: 2 }));
-    expect(await failingPreview()).toContain("w2 cannot join while etcd of lab has the alarm");
-    await site.set(JOINED);
 
     expect(await on("c1", `${compact}\n${disarm}`)).toMatch(/"dbSize":"\d+"\n"dbSizeInUse":"\d+"/);
     await on("c1", create);

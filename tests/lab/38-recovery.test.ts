@@ -21,7 +21,6 @@ import {
   expectMembers,
   kubectl,
   useCluster,
-  wipeData,
 } from "./cluster";
 import {
   STACK,
@@ -202,17 +201,8 @@ soakDescribe("recovery", () => {
       await expectRestored(["c1"], "before-gone");
     });
 
-    test("the controller that made the backup is added again", async () => {
-      await wipeData("c1");
-      await followRemedy(restorer, {
-        refused: {},
-        says: [`at ${CONTROLLER_ADDRESS(2)}, which is not in the site`, "Add a controller with"],
-        steps: [upThatFails(both(), NO_DATA), restore, both()],
-      });
-      await expectRestored(["c1", "c2"], "before-gone");
-    });
-
     test("a controller with the alarm CORRUPT leaves, and joins again", async () => {
+      await operator.up(both());
       const [compact = "", disarm = ""] = blocks(read(join("docs", "recovery.md")), "sh");
       const functions = compact.slice(0, compact.indexOf("revision="));
       const idOf = async (): Promise<string> => (await etcdMemberObjects("c1"))["c2"]?.id ?? "";

@@ -1,6 +1,6 @@
 /**
  * A cluster with Gitea. The reader of GitOps trees is compared with the real kustomize-controller.
- * Then the provider is killed before each change that an add-on, a push and the
+ * Then the provider is killed before changes that an add-on, a push and the
  * hand-over to Flux make in the cluster. The next `up` ends right.
  */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -131,8 +131,6 @@ const SEED: Passage = {
   steps: [
     "CREATE namespaces",
     `CREATE ${RECORD}`,
-    "CREATE configmaps",
-    "CREATE deployments",
     `UPDATE ${RECORD}`,
     // Flux gets the fields.
     "UPDATE configmaps",

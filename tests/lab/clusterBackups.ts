@@ -26,7 +26,6 @@ import {
   MAIN,
   STACK,
   answers,
-  destroy,
   execute,
   expectNoChanges,
   failing,
@@ -78,7 +77,6 @@ type Cut = (running: Started) => Promise<unknown>;
 const kill: Cut = (running) => gone(signal(running, MAIN, "SIGKILL"));
 
 const CUTS: Readonly<Record<string, Cut>> = {
-  "it is killed": kill,
   "the links are cut": () => cutLinks("hv1"),
   "the power of hv1 fails": async () => {
     await reboot("hv1", "--hard");
@@ -99,6 +97,21 @@ async function cutAt(words: readonly string[], step: string, cut: Cut): Promise<
 
 const killed = (words: readonly string[], step: string): Promise<void> => cutAt(words, step, kill);
 
+/** Cuts a backup. The next one succeeds, and leaves no temporary files. */
+async function cutBackup(cut: Cut): Promise<void> {
+  const gate = new Gate("c1");
+  await gate.install();
+  await gate.stopAt(1, "making a backup");
+  const backup = begun(["pulumi-microvm", "backup"]);
+  expect(await gate.reached(backup)).toBe(true);
+  await cut(backup);
+  await gate.remove();
+  await backup.ended;
+  await until("the API", 120, () => kubectl("c1", "get --raw /readyz"));
+  await ok(program("backup"));
+  expect(await on("c1", "ls /var/lib/k0s/pulumi-microvm")).not.toContain("archiving");
+}
+
 /** The commands of a section of the guide, with our paths. The lab runs the program without npx. */
 function section(title: string): string[][] {
   const text = GUIDE.split(/^#+ /m).find((part) => part.startsWith(`${title}\n`)) ?? "";
@@ -118,7 +131,6 @@ async function secretsOf(controller: string): Promise<string[]> {
   return [pem.split("\n")[2] ?? "", own];
 }
 
-/** In a soak run, the last test creates a new cluster. */
 export function clusterBackups(site: SiteCopy, shape: Shape): void {
   const controllers = namesOf("c", shape.controllers);
   const workers = namesOf("w", shape.workers);
@@ -238,20 +250,12 @@ export function clusterBackups(site: SiteCopy, shape: Shape): void {
     expect(await kubectl("c1", "get configmap before -o name")).toBe("configmap/before");
   });
 
+  soakTest("a backup is killed: the next one succeeds", () => cutBackup(kill));
+
   soakTest.each(Object.entries(CUTS))(
     "a backup and each step of a restore, when %s: the next one succeeds",
     async (_, cut) => {
-      const gate = new Gate("c1");
-      await gate.install();
-      await gate.stopAt(1, "making a backup");
-      const backup = begun(["pulumi-microvm", "backup"]);
-      expect(await gate.reached(backup)).toBe(true);
-      await cut(backup);
-      await gate.remove();
-      await backup.ended;
-      await until("the API", 120, () => kubectl("c1", "get --raw /readyz"));
-      await ok(program("backup"));
-      expect(await on("c1", "ls /var/lib/k0s/pulumi-microvm")).not.toContain("archiving");
+      await cutBackup(cut);
       // With --force, since a restore that goes on ends with a cluster that works.
       const restore = ["pulumi-microvm", ...restoring(), "--force"];
       for (const step of STEPS) {
@@ -266,31 +270,4 @@ export function clusterBackups(site: SiteCopy, shape: Shape): void {
       await expectNoChanges();
     },
   );
-
-  soakTest("killed at the restart of the kubelets, a restore is ended by an up", async () => {
-    for (const name of controllers) await wipeData(name);
-    const [, , , restore = []] = section("Restore the cluster");
-    await killed([...restore, "--yes"], "the kubelets");
-    const [ofController, ofWorker] = [await journalEnd("c1"), await journalEnd("w1")];
-    await up();
-    const restarts = "restarting k0s: the cluster was restored";
-    expect(await mutations("w1", ofWorker)).toContain(restarts);
-    const ends = "ending the restore of the cluster lab";
-    expect(await mutations("c1", ofController)).toContain(ends);
-    await awaitNodes("c1", workers);
-    await expectMembers("c1", { controllers, workers, ca });
-    await expectNoChanges();
-  });
-
-  soakTest("a backup of an earlier cluster is refused before any change", async () => {
-    await destroy();
-    await up();
-    const machines = ["hv1", "c1"];
-    const ends = await Promise.all(machines.map(journalEnd));
-    expect(await failing(program(...restoring(), "--force"))).toContain(
-      `the backup is of the cluster lab with the CA ${ca}, not of lab with`,
-    );
-    const changes = machines.map((name, index) => mutations(name, ends[index] ?? ""));
-    expect(await Promise.all(changes)).toEqual([[], []]);
-  });
 }

@@ -66,6 +66,8 @@ export interface Passage {
   workers: string[];
   /** In their order. */
   steps: Step[];
+  /** Texts of the steps that a soak run does not interrupt, because another test does. */
+  covered?: string[];
   /** It begins without a cluster, and with nothing that is left of an earlier one. */
   founds?: true;
   /** The member that joins. It has the data of an earlier membership. */
@@ -202,9 +204,11 @@ async function expectEveryStep(passage: Passage): Promise<void> {
   await expectRight(passage, before);
 }
 
-/** One row for each step. A step that several passages share counts once. */
+/** One row for each step that is not `covered`. A step that passages share counts once. */
 function eachStepOnce(passages: Passage[]): ReturnType<typeof rowsOf> {
-  const rows = rowsOf(passages);
+  const rows = rowsOf(passages).filter(
+    ({ passage, step }) => !passage.covered?.includes(step.text),
+  );
   return [...new Set(rows.map(({ step }) => step))].flatMap((step) => {
     const ofStep = rows.filter((row) => row.step === step);
     return sample(`${step.at} ${step.text}`, ofStep, 1);
@@ -212,8 +216,8 @@ function eachStepOnce(passages: Passage[]): ReturnType<typeof rowsOf> {
 }
 
 /**
- * The tests of these passages. `test:lab` runs one row, and a soak run one for each step. `table`
- * and TEST_SEED select them.
+ * The tests of these passages. `test:lab` runs one row, and a soak run those of `eachStepOnce`.
+ * `table` and TEST_SEED select them.
  */
 export function crashRows(table: string, passages: Passage[]): void {
   test.each(SOAK ? eachStepOnce(passages) : sample(table, rowsOf(passages), 1))(
