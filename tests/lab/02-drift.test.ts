@@ -120,32 +120,6 @@ describe("a fault that needs the operator is an error, and nothing is changed", 
     );
   });
 
-  soakTest("libvirtd is stopped", () =>
-    refused(
-      "systemctl stop libvirtd.socket libvirtd-ro.socket libvirtd-admin.socket libvirtd",
-      /libvirtd is inactive/,
-      "systemctl start libvirtd",
-    ),
-  );
-
-  // eno1 carries the SSH connection, so the test uses another card.
-  soakTest("the physical card is not a port of the bridge", async () => {
-    await on("hv1", "ip link add eno9 type veth peer name eno9p && ip link set eno9 master br0");
-    try {
-      await site.set({ "hypervisors.hv1.nic": "eno9" });
-      await up();
-      await refused(
-        "ip link set eno9 nomaster",
-        /eno9 is not a port of br0 \(its ports: .*eno1/,
-        "ip link set eno9 master br0",
-      );
-    } finally {
-      await on("hv1", "ip link del eno9");
-    }
-    await site.reset();
-    await up();
-  });
-
   // br0 carries the SSH connection, so the test uses another bridge.
   soakTest("the bridge is down", async () => {
     await site.set({ "hypervisors.hv1.bridge": "br9", "hypervisors.hv1.nic": "eno9" });

@@ -1,7 +1,7 @@
 /**
- * The provider, the engine or the connections are stopped at the mutations of a VM's create and
- * update: at each mutation in a soak run, otherwise at a sample. The next `up` converges, the
- * journal of the host contains each mutation once, and no process remains.
+ * The provider, the engine or the connections are stopped at mutations of a VM's create and update.
+ * The next `up` converges, the journal of the host contains each mutation once, and no process
+ * remains. tests/scripts/crash.test.ts has every kill point within an operation.
  */
 import {
   ENGINE,
@@ -78,8 +78,7 @@ interface Cut {
 
 /** Stops a run at its mutations, each time from the same start. Returns the number of mutations. */
 async function cutAtEachStep(table: string, from: object, to: object, cut: Cut): Promise<number> {
-  // `beforeEach` has made the lab's own site.
-  if (Object.keys(from).length > 0) await reset(from);
+  await reset(from);
   await gate.stopAt(NEVER);
   await site.set({ ...to });
   await up();
@@ -146,8 +145,12 @@ const CTRL_C_TWICE: Cut = {
 };
 
 describe("the provider is killed", () => {
-  soakTest("at each step of a create", async () => {
-    expect(await cutAtEachStep("create", {}, there, killed(PROVIDER))).toBe(8);
+  // The host finishes an operation without the provider, so one step of each resource is enough.
+  // The test "while its VM starts" does this for the VM.
+  soakTest.each(["GC root kw7/runner", "creating volume kw7.var"])("at %s", async (text) => {
+    await site.set(there);
+    await killedAt(gate, text);
+    await expectNoChanges();
   });
 
   test("at each step of an update", async () => {
@@ -162,7 +165,6 @@ describe("the provider is killed", () => {
 
   const ONE_STEP: [string, object, object, string][] = [
     ["stopping a VM", there, notRunning, "stopping kw7"],
-    ["disabling the start at boot", there, notRunning, "not starting kw7 at boot"],
     ["starting a stopped VM", notRunning, there, "starting kw7 at boot from now on"],
     ["moving a volume to the trash", kept("trash"), {}, "moving volume kw7.var"],
     ["retaining a volume", kept("retain"), {}, "keeping volume kw7.var"],

@@ -26,7 +26,7 @@ import {
   up,
 } from "./lab";
 import { SiteCopy } from "./site";
-import { OPERATOR_KEYS, ROWS, flake } from "./changeRows";
+import { OPERATOR_KEYS, ROWS } from "./changeRows";
 import type { Changes, Row } from "./changeRows";
 
 let site = new SiteCopy();
@@ -39,9 +39,12 @@ const inFile = (file: string, keys: string[]): Record<string, string> =>
 /** Keys that are changed by other scenarios. */
 const ELSEWHERE: Readonly<Record<string, string>> = {
   "vms.*": "lab/01-converge.test.ts",
+  "vms.*.restart": "lab/01-converge.test.ts",
+  flake: "lab/17-first-switch.test.ts",
   "vms.*.renamedFrom": "lab/26-gone-and-moved.test.ts",
   "vms.*.volumes.*.wipe": "lab/03-volumes.test.ts",
   "vms.*.volumes.*.size": "lab/03-volumes.test.ts",
+  "vms.*.volumes.*.label": "lab/03-volumes.test.ts",
   "vms.*.volumes.*.image": "scripts/remedies/volumes.test.ts",
   ...inFile("grpc/siteResources.test.ts", ["vms.*.volumes.*.fsType", "vms.*.hypervisor"]),
   "vms.*.memoryTarget": "lab/06-qemu.test.ts",
@@ -90,15 +93,12 @@ async function begin(): Promise<void> {
   converged = {};
   await on(HOST, `mkdir -p /srv/shared/b; ${NO_SECOND_BRIDGE}; ${SECOND_BRIDGE}`);
   await on("kw1", `echo precious > ${WRITTEN}; sync`);
-  flake.setPackages({ "lab-app": "1.1" });
 }
 
 async function end(): Promise<void> {
   await site.release();
   await on(HOST, `rm -rf /srv/shared; ${NO_SECOND_BRIDGE}`);
 }
-
-afterAll(() => flake.remove());
 
 test("each key is changed here or in another scenario; keys of profiles are those of VMs", () => {
   const here = new Set(ROWS.flatMap(({ key, also = [] }) => [key, ...also]));

@@ -2,10 +2,7 @@
 import type { Effect, VmState } from "../../contract/changes/effects";
 import type { KindName } from "../../contract/changes/kinds";
 import { SITE_KEYS } from "../../contract/changes/siteKeys";
-import { FlakeCopy, labSite } from "./site";
-
-/** The test changes a package in it. */
-export const flake = new FlakeCopy();
+import { labSite } from "./site";
 
 export type Changes = Record<string, unknown>;
 
@@ -58,7 +55,6 @@ export const ROWS: readonly Row[] = [
   { key: "vms.*.mac", change: vms({ mac: "02:00:00:00:00:3f" }) },
   { key: "vms.*.role", change: vms({ role: undefined }) },
   { key: "vms.*.running", vm: "stopped", change: vms({ running: true, ip: "198.18.0.33" }) },
-  { key: "vms.*.restart", change: vms({ restart: "again" }) },
   { key: "vms.*.volumes.*", change: spare() },
   {
     key: "vms.*.volumes.*.mountPoint",
@@ -81,7 +77,6 @@ export const ROWS: readonly Row[] = [
       "profiles.other": WORKER,
     },
   },
-  { key: "vms.*.volumes.*.label", change: { [VOLUME]: { var: { ...VAR, label: "other" } } } },
   {
     key: "vms.*.profile",
     given: { "profiles.other": { ...WORKER, network: NAMESERVER } },
@@ -102,7 +97,6 @@ export const ROWS: readonly Row[] = [
     key: "hypervisors.*.bridge",
     change: { "hypervisors.hv1.bridge": "br9", "hypervisors.hv1.nic": "eno9" },
   },
-  { key: "flake", change: { flake: flake.reference }, expected: "live" },
   {
     key: "cluster",
     change: {
