@@ -92,7 +92,8 @@ async function authorize(
   const login = new GuestLogin(via, guest, pool.config, () => false);
   const isAccepted = (attempts: number): Promise<boolean> =>
     retry({ ...LOGINS, attempts, signal }, () => login.attempt(new Wait(name, call)), isRefusal)
-      .then(({ client }) => Boolean(client.end()))
+      .then(({ client }) => client.end())
+      .then(() => true)
       .catch((error: unknown) => {
         if (!isRefusal(error)) throw error;
         return false;

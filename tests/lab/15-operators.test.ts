@@ -8,6 +8,7 @@ import { soakTest } from "../selection";
 import { journalEnd, mutations } from "./journal";
 import {
   STACK_NAME,
+  answers,
   bootId,
   expectNoChanges,
   failing,
@@ -112,6 +113,8 @@ describe("two stacks that share hv1", () => {
   });
 
   test("the host is switched but not rebooted while a VM of the other stack runs", async () => {
+    // The operator may still have the MAC of an earlier VM at this address.
+    await answers("kx1");
     const boot = await bootOf();
     const before = [...(await guests()), await bootId("kx1")];
     flake.write("hypervisor/start.sh", GOOD);

@@ -1,4 +1,5 @@
 /** The remedies of a failed login, each followed to an empty preview, against a real sshd. */
+import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { CHECK_NAMES } from "../../contract/names";
 import { messageOf } from "../../base/errors";
@@ -49,13 +50,9 @@ async function installStubs(): Promise<void> {
   );
   const script = ["set -e; mkdir -p /box; cd /usr/local/sbin", ...commands, "chmod +x *"];
   const client = await open(site({ identityFiles: [file("id")] }));
-  const code = await new Promise((resolve, reject) =>
-    client.exec(script.join("\n"), (error, channel) => {
-      if (error) reject(error);
-      else channel.on("close", resolve).resume();
-    }),
-  ).finally(() => client.end());
-  expect(code).toBe(0);
+  const channel = await client.exec(script.join("\n"));
+  await once(channel.resume(), "close").finally(() => client.end());
+  expect(channel.exitCode).toBe(0);
 }
 
 beforeEach(async () => {
@@ -66,14 +63,8 @@ beforeEach(async () => {
 
 const nothing = (): void => undefined;
 
-/** No name server is asked. */
-function knowNoName(): void {
-  type Lookup = (name: string, options: object, done: (error: Error) => void) => void;
-  const error = Object.assign(new Error("getaddrinfo ENOTFOUND"), { code: "ENOTFOUND" });
-  jest
-    .spyOn(jest.requireActual<{ lookup: Lookup }>("node:dns"), "lookup")
-    .mockImplementation((_name, _options, done) => process.nextTick(done, error));
-}
+/** No name server is asked: DNS has no labels of this length. */
+const knowNoName = (): void => configure("Host hv1.invalid", `HostName ${"x".repeat(64)}.%h`);
 
 soakTest.each<[what: string, remedy: string, prepare: () => void, refused: Site, mended: Site]>([
   ["there is no key to log in with", "Add a private key file", nothing, { agent: false }, WITH_KEY],

@@ -194,7 +194,11 @@ async function expectEveryStep(passage: Passage): Promise<void> {
   }
   await site.set(passage.to);
   await up();
-  const seen = await Promise.all(gates.map(async ([at, gate]) => [at, await gate.passed()]));
+  // The scheduler decides whether CoreDNS runs on the node.
+  const isStep = (line: string): boolean => !line.includes("pods/eviction coredns-");
+  const seen = await Promise.all(
+    gates.map(async ([at, gate]) => [at, (await gate.passed()).filter(isStep)]),
+  );
   for (const [, gate] of gates) await gate.open();
   const linesAt = (machine: string): unknown[] =>
     passage.steps
