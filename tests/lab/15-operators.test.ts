@@ -113,7 +113,7 @@ describe("two stacks that share hv1", () => {
   });
 
   test("the host is switched but not rebooted while a VM of the other stack runs", async () => {
-    // The operator may still have the MAC of an earlier VM at this address.
+    // A VM of another file has had this address and this MAC, which the LAN may remember.
     await answers("kx1");
     const boot = await bootOf();
     const before = [...(await guests()), await bootId("kx1")];

@@ -135,7 +135,7 @@ soakDescribe("a VM with an address", () => {
   function lanHas(address: string, mac: string): void {
     const states = "nud reachable nud stale nud delay nud probe";
     answerIp({
-      [`-o -4 route get ${address}`]: `${address} dev br0 src 198.18.0.11`,
+      [`-o route get ${address}`]: `${address} dev br0 src 198.18.0.11`,
       [`neighbour show to ${address} dev br0 ${states}`]: `${address} lladdr ${mac} REACHABLE`,
       "-4 neighbour show": `${address} dev br0 lladdr ${mac} REACHABLE`,
     });
