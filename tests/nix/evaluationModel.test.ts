@@ -19,7 +19,6 @@ const NARROW = [
   "inputs.self.shared",
   "builtins.readFile ../shared/motd",
   "../shared",
-  'builtins.filterSource (path: _: builtins.match ".*/[.].*" path == null) ../data',
   'builtins.path { path = ../data; filter = path: _: baseNameOf path != "b"; }',
   "inputs.helpers.secret ../data/b",
 ];
@@ -37,6 +36,8 @@ const WIDE = [
   'inputs.nixpkgs.lib.readBeside ./all.nix "kw1.nix"',
   "inputs.nixpkgs.lib.nameOf ../data/a",
   'builtins.filterSource (path: _: builtins.match ".*-source/data/b" path != null) ../data',
+  // It sees absolute paths, and the copy can be below a hidden directory.
+  'builtins.filterSource (path: _: builtins.match ".*/[.].*" path == null) ../data',
   'inputs.helpers.above ../data "flag"',
   'inputs.helpers.above ../data "gitops/app.yaml"',
   "inputs.helpers.project ../data/a",
