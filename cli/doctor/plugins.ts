@@ -85,5 +85,5 @@ export async function languageHostFindings(directory: string): Promise<Finding[]
 
 /** JSON or YAML. Undefined if it is neither: other checks report a broken project. */
 function dataOf(text: string | undefined): unknown {
-  return ifPossible(() => parse(text ?? ""));
+  return ifPossible((): unknown => parse(text ?? ""));
 }
