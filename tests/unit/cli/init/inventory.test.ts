@@ -180,7 +180,8 @@ kw2 microvm_host=2001:db8::11\nkw3 microvm_host=2001:db8::3\nkw4 microvm_host=19
     "groups that an earlier file or a later line defines",
     {
       "i/1.yml": "a:\nb: { hosts: v }",
-      "i/2.ini": "[workers:vars]\nmicrovm_host=x\n[workers:children]\na\nb\nc\n[c]",
+      // Ansible 2.18 skips *.ini in a directory.
+      "i/2": "[workers:vars]\nmicrovm_host=x\n[workers:children]\na\nb\nc\n[c]",
     },
     ["v root@x root@:22 worker"],
   ],
