@@ -21,7 +21,8 @@ beforeEach(async () => {
   fs.mkdirSync(runtime, { mode: 0o700 });
   fs.mkdirSync(join(root, "bin"));
   // The program never ends by itself. `exec` makes it the process that receives the signal.
-  fs.writeFileSync(join(root, "bin", "nix"), "#!/bin/sh\nexec sleep 300\n", { mode: 0o755 });
+  const nix = '#!/bin/sh\n: >"$0.runs"\nexec sleep 300\n';
+  fs.writeFileSync(join(root, "bin", "nix"), nix, { mode: 0o755 });
   fs.writeFileSync(join(root, "bin", "nix-store"), "#!/bin/sh\n", { mode: 0o755 });
 });
 afterEach(async () => {
@@ -43,13 +44,14 @@ const files = (): string[] =>
     .readdirSync(runtime, { recursive: true, encoding: "utf8" })
     .filter((path) => path.endsWith("/config") || path.endsWith("/identity"));
 
-/** Starts a copy and waits until its files exist. */
+/** Starts a copy and waits until Nix runs. The login before it has such files too. */
 async function beginCopy(provider: ProviderProcess): Promise<{ copying: Promise<unknown> }> {
   const copying = failure(provider.create("NixClosure", closure)).catch(() => undefined);
-  for (const until = Date.now() + 10_000; files().length < 2 && Date.now() < until;) {
+  while (!fs.existsSync(join(root, "bin", "nix.runs"))) {
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
   expect(files()).toHaveLength(2);
+  fs.rmSync(join(root, "bin", "nix.runs"));
   for (const path of files()) expect(fs.statSync(join(runtime, path)).mode & 0o777).toBe(0o600);
   return { copying };
 }
