@@ -59,7 +59,7 @@ async function hostHop({ config, host }: Machine, call: Call): Promise<SshHop> {
   try {
     (await connect(host, hop, config, new Wait(host, call))).end();
   } catch (error) {
-    // OpenSSH supports more kinds of keys.
+    // OpenSSH reports the refusal itself, with its exit code 255.
     if (!hasReason(error, "authentication")) throw error;
   }
   return hop;

@@ -33,7 +33,7 @@ export interface Login {
 /** The last login to each hop. Later connections, also those of `nix copy`, repeat it. */
 export const logins = new WeakMap<SshHop, Login>();
 
-/** The first route on which a hop has refused our keys. OpenSSH can use more kinds of keys. */
+/** The first route on which a hop has refused our keys. `pulumi-microvm ssh` repeats it. */
 export const refusals = new WeakMap<SshHop, Route>();
 
 /** The values of a site that is silent. */
