@@ -83,6 +83,7 @@ export class Cluster extends pulumi.ComponentResource {
           }),
         ),
         taints: taintsOf(members),
+        dataVolumes: Object.fromEntries(members.flatMap(dataVolumeOf)),
       },
       {
         parent: this,
@@ -90,6 +91,19 @@ export class Cluster extends pulumi.ComponentResource {
       },
     );
   }
+}
+
+const K0S_DATA = "/var/lib/k0s";
+
+/** The volume that is mounted nearest to the data of k0s, as an entry of `dataVolumes`. */
+function dataVolumeOf({ name, volumes }: VmModel) {
+  const above = volumes.flatMap(({ image, mountPoint }) => {
+    const root = mountPoint?.replace(/\/$/, "");
+    if (root === undefined || !`${K0S_DATA}/`.startsWith(`${root}/`)) return [];
+    return { image, directory: K0S_DATA.slice(root.length) };
+  });
+  const [nearest] = above.sort((a, b) => a.directory.length - b.directory.length);
+  return nearest === undefined ? [] : [[name, nearest] as const];
 }
 
 /** Undefined if no member has any. */

@@ -9,7 +9,8 @@ import { callFor } from "../host/operation";
 import type { Call } from "../host/operation";
 import type { Closed } from "../../base/configSchema";
 import { Shared } from "../../base/shared";
-import { Wait, within } from "../../base/wait";
+import { Silences } from "../../base/silences";
+import { Wait } from "../../base/wait";
 import type { Limits } from "../../base/wait";
 import { hostNameOf } from "../../base/clusterConfig";
 import type { ClusterConfig } from "../../base/clusterConfig";
@@ -27,6 +28,7 @@ import { ObjectClient } from "../kube/objectClient";
 import type { ObjectApi } from "../kube/objectClient";
 import type { PodPort } from "../kube/portForward";
 import type { EtcdMember } from "../kube/objects";
+import { requireReady } from "../kube/readyz";
 import { membersOf } from "./observed";
 import type { Observed } from "./observed";
 import type { ObservedMember } from "./members";
@@ -61,9 +63,12 @@ export class ClusterAccess {
   constructor(
     private readonly hosts: MemberHosts,
     readonly config: ClusterConfig,
+    private readonly silences = new Silences(),
   ) {
     const { name } = config;
-    this.opened = new Shared(name, LOOK_MS, (wait) => this.open(callFor(wait)));
+    this.opened = new Shared(name, LOOK_MS, (wait) =>
+      silences.run("identity", () => this.open(callFor(wait))),
+    );
     this.seen = new Shared(name, LOOK_MS, (wait) => this.look(callFor(wait)));
   }
 
@@ -185,11 +190,14 @@ export class ClusterAccess {
     const connections = this.controllers().map(
       ([name, member]) => new ApiConnection(this.endpointOf(name, member), identity),
     );
+    // The controllers before it have not answered.
+    const first = connections.findIndex(({ endpoint }) => endpoint.name === controllerName);
+    const ordered = [...connections.slice(first), ...connections.slice(0, first)];
     return {
       identity,
       controllerName,
       connections,
-      controllers: new Controllers(this.config.name, connections),
+      controllers: new Controllers(this.config.name, ordered, this.silences),
     };
   }
 
@@ -245,8 +253,6 @@ export class ClusterAccess {
   }
 }
 
-const READY_SECONDS = 10;
-
 /** Which controllers have an API that answers. */
 async function answeringOf(connections: readonly ApiConnection[], call: Limits): Promise<string[]> {
   const names = await Promise.all(connections.map((one) => answers(one, call)));
@@ -255,9 +261,8 @@ async function answeringOf(connections: readonly ApiConnection[], call: Limits):
 
 async function answers(connection: ApiConnection, call: Limits): Promise<string[]> {
   try {
-    const request = { method: "GET", path: "/readyz", headers: {} };
-    const { status } = await connection.request(within(call, READY_SECONDS), request);
-    return status === 200 ? [connection.endpoint.name] : [];
+    await requireReady(connection, call);
+    return [connection.endpoint.name];
   } catch {
     return [];
   }

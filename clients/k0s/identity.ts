@@ -5,6 +5,7 @@
 import { X509Certificate } from "node:crypto";
 import { ProviderError } from "../../base/errors";
 import type { Call } from "../host/operation";
+import { isSlow } from "../../base/silences";
 import { within } from "../../base/wait";
 import { noAnswer } from "../kube/failure";
 import { causeText } from "../kube/noAnswer";
@@ -32,7 +33,10 @@ export interface KnownCluster {
   caFingerprint: string | undefined;
 }
 
-/** Asks one controller after the other, until one has a valid identity of this cluster. */
+/**
+ * Asks one controller after the other, until one has a valid identity of this cluster. If one is
+ * slow, all others are asked at once.
+ */
 export async function findIdentity(
   call: Call,
   { name: cluster, caFingerprint }: KnownCluster,
@@ -41,26 +45,37 @@ export async function findIdentity(
   const causes: string[] = [];
   const errors: unknown[] = [];
   let lacking = 0;
-  for (const guest of controllers) {
+  const read = async (guest: ClusterGuest, index: number): Promise<FoundIdentity | undefined> => {
     try {
       const stored = await guest.readIdentity(within(call, GUEST_SECONDS));
       const { hasData, identity } = stored;
-      if (identity !== undefined && !isOfCluster(caFingerprint, fingerprintOf(identity))) {
-        causes.push(`${guest.name}: ${OTHER_CLUSTER}`);
-        continue;
-      }
-      if (identity !== undefined && hasIdentity(stored)) {
+      const isOther = identity && !isOfCluster(caFingerprint, fingerprintOf(identity));
+      if (identity !== undefined && !isOther && hasIdentity(stored)) {
         return { identity, controllerName: guest.name };
       }
-      if (hasData) lacking += 1;
-      causes.push(`${guest.name}: ${whyNone(stored)}`);
+      if (hasData && !isOther) lacking += 1;
+      causes[index] = `${guest.name}: ${isOther ? OTHER_CLUSTER : whyNone(stored)}`;
     } catch (error) {
       if (call.signal.aborted) throw error;
-      causes.push(causeText(error));
+      causes[index] = causeText(error);
       errors.push(error);
     }
-  }
+    return undefined;
+  };
+  const found = await firstFound(controllers.map((guest, index) => () => read(guest, index)));
+  if (found !== undefined) return found;
   throw lacking === 0 ? noAnswer(cluster, causes, errors) : noIdentity(cluster, causes);
+}
+
+async function firstFound<T>([first, ...rest]: (() => Promise<T | undefined>)[]): Promise<
+  T | undefined
+> {
+  if (first === undefined) return undefined;
+  const asked = first();
+  if (!(await isSlow(asked))) return (await asked) ?? firstFound(rest);
+  const all = [asked, ...rest.map((next) => next())];
+  const last = Promise.all(all).then((results) => results.find((one) => one !== undefined));
+  return Promise.race([last, ...all.map(async (one) => (await one) ?? last)]);
 }
 
 type Having = Pick<K0sFacts, "hasData" | "identity">;

@@ -52,6 +52,8 @@ export interface ObservedMember {
    * workers.
    */
   hasLostData: boolean;
+  /** As in `KubeNode`. */
+  hasDiskPressure?: true;
   /** The site says that its hypervisor is gone for good. */
   isForgotten?: boolean;
   /** It is down because the site stops it. */

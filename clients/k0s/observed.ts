@@ -83,12 +83,16 @@ export function membersOf(
 
 function ofNode(
   node: KubeNode | undefined,
-): Pick<ObservedMember, "kubelet" | "isCordoned" | "barriers" | "missingDuties"> {
+): Pick<
+  ObservedMember,
+  "kubelet" | "isCordoned" | "barriers" | "missingDuties" | "hasDiskPressure"
+> {
   if (node === undefined) return {};
   const barriers = barriersOf(node);
   return {
     kubelet: node.version,
     ...(node.isUnschedulable && { isCordoned: true }),
+    ...(node.hasDiskPressure && { hasDiskPressure: true }),
     ...(barriers.length > 0 && { barriers }),
     ...(node.missingDuties && { missingDuties: node.missingDuties }),
   };

@@ -58,6 +58,8 @@ export class ApiConnection {
   private readonly agent: Agent;
   /** When the certificate of the API expires. Undefined before the first connection. */
   expires: Date | undefined;
+  /** How many requests the API has served. */
+  successes = 0;
 
   constructor(
     readonly endpoint: Endpoint,
@@ -81,7 +83,10 @@ export class ApiConnection {
     }
   }
 
-  private send(limits: Limits, { method, path, headers, body }: ApiRequest): Promise<ApiAnswer> {
+  private async send(
+    limits: Limits,
+    { method, path, headers, body }: ApiRequest,
+  ): Promise<ApiAnswer> {
     const { name, address: host } = this.endpoint;
     const deadline = Math.min(limits.deadline, Date.now() + REQUEST_SECONDS * 1000);
     const wait = new Wait(name, { deadline, signal: limits.signal });
@@ -89,7 +94,9 @@ export class ApiConnection {
     const { agent } = this;
     const { signal } = wait;
     const options = { agent, host, port: API_PORT, method, path, headers, signal };
-    return wait.until(sendRequest((onResponse) => httpsRequest(options, onResponse), body));
+    const answer = await wait.until(sendRequest((done) => httpsRequest(options, done), body));
+    if (answer.status < 500) this.successes += 1;
+    return answer;
   }
 
   /** The agent for WebSockets, which use the same connections. */

@@ -1,8 +1,10 @@
 /** Sends requests to any controller whose API answers. */
+import { setMaxListeners } from "node:events";
 import type { Duplex } from "node:stream";
 import { NotYet, poll, within } from "../../base/wait";
 import type { Limits } from "../../base/wait";
 import { printable } from "../../base/printable";
+import { SLOW_MS, Silences } from "../../base/silences";
 import { CONNECT_SECONDS } from "./connection";
 import type { ApiAnswer, ApiConnection, ApiRequest } from "./connection";
 import { API_PORT } from "../../base/clusterConfig";
@@ -10,10 +12,13 @@ import { failureOf, noAnswer, tellsFailure } from "./failure";
 import { causeText } from "./noAnswer";
 import { forwardedStream } from "./portForward";
 import type { PodPort } from "./portForward";
+import { untilBroken } from "./readyz";
 
 /** client-go uses the same number. */
 const BUSY_ATTEMPTS = 10;
 const BUSY_MS = 1_000;
+/** While a run changes controllers, etcd can pause for some seconds. */
+const PAUSE_OF_ETCD_MS = 30_000;
 
 export class Controllers {
   /** The controller that answered last comes first. */
@@ -23,6 +28,7 @@ export class Controllers {
     /** The name of the cluster, for messages. */
     private readonly cluster: string,
     connections: readonly ApiConnection[],
+    private readonly silences = new Silences(),
   ) {
     this.order = [...connections];
   }
@@ -32,12 +38,41 @@ export class Controllers {
    * the provider can be repeated: reads, merge patches, deletions and evictions.
    */
   async request(limits: Limits, request: ApiRequest): Promise<ApiAnswer> {
-    return granted(await this.first(limits, (one) => this.attempt(limits, one, request)));
+    if (request.method !== "GET") {
+      return granted(await this.first(limits, (one) => this.attempt(limits, one, request)));
+    }
+    return granted(await this.read(limits, request));
+  }
+
+  /** While a read is slow, this checks all controllers at once, and skips the broken ones. */
+  private async read(limits: Limits, request: ApiRequest): Promise<ApiAnswer> {
+    const ended = new AbortController();
+    const own = { ...limits, signal: AbortSignal.any([limits.signal, ended.signal]) };
+    setMaxListeners(0, own.signal, ended.signal);
+    const pauseMs = this.silences.onlyReads() ? SLOW_MS : PAUSE_OF_ETCD_MS;
+    const watch = (one: ApiConnection): Promise<never> =>
+      this.silences.run(`API ${one.endpoint.name}`, () =>
+        untilBroken(one, limits, pauseMs, ended.signal),
+      );
+    const broken = new Map(this.order.map((one) => [one, [watch(one)]]));
+    void Promise.allSettled([...broken.values()].flat());
+    try {
+      return await this.first(limits, (one) =>
+        Promise.race([this.attempt(own, one, request), ...(broken.get(one) ?? [])]),
+      );
+    } finally {
+      ended.abort();
+    }
   }
 
   /** A stream to a port of a pod. */
   forward(limits: Limits, target: PodPort): Promise<Duplex> {
-    return this.first(limits, (one) => forwardedStream(limits, one, target));
+    // The API waits for a node that hangs.
+    const { deadline } = this.silences.onlyReads() ? within(limits, CONNECT_SECONDS) : limits;
+    const own = { ...limits, deadline: Math.min(limits.deadline, deadline) };
+    return this.silences.run(`pod ${JSON.stringify(target)}`, () =>
+      this.first(own, (one) => forwardedStream(own, one, target)),
+    );
   }
 
   /** A TCP stream to the API. */

@@ -40,6 +40,8 @@ export interface KubeNode extends Deletable {
   isReady: boolean;
   /** Why the node is not Ready, as its kubelet or Kubernetes reports it. */
   notReady?: string;
+  /** Its kubelet is short of space or inodes. */
+  hasDiskPressure?: true;
   isUnschedulable: boolean;
   labels: Labels;
   annotations: Labels;
@@ -89,9 +91,11 @@ export const node = z.object({
 export function nodeOf({ metadata, spec, status }: z.infer<typeof node>): KubeNode {
   const ready = status?.conditions?.find(({ type }) => type === "Ready");
   const isReady = ready?.status === "True";
+  const pressure = status?.conditions?.find(({ type }) => type === "DiskPressure");
   return {
     name: metadata?.name ?? "",
     isReady,
+    ...(pressure?.status === "True" && { hasDiskPressure: true }),
     ...(!isReady && ready?.message !== undefined && { notReady: printable(ready.message) }),
     isUnschedulable: spec?.unschedulable === true,
     labels: metadata?.labels ?? {},

@@ -27,6 +27,10 @@ export const outputs = z.object({
       "ready; unreachable: the API does not answer to this machine at its endpoint; " +
         "stopped: as the site requires.",
     ),
+  connection: z
+    .string()
+    .optional()
+    .describe("Changes when an up finds the API back after an outage. Absent: there was none."),
 });
 export type State = z.infer<typeof outputs>;
 

@@ -1,6 +1,6 @@
 /** The inputs and outputs of `K0sCluster`. */
 import { z } from "zod";
-import { caFingerprint, name, role, storePath, taint } from "./fields";
+import { absolutePath, caFingerprint, name, role, storePath, taint } from "./fields";
 import { memberVm } from "./vm";
 import { SECRETS } from "./secrets";
 
@@ -32,6 +32,16 @@ const member = z
       .describe("How its running VM gets a new system. Default: live."),
   })
   .meta({ id: "K0sMember" });
+
+const dataVolume = z
+  .object({
+    image: absolutePath.describe("The image's path on the host."),
+    directory: z
+      .string()
+      .regex(/^(\/[a-z0-9]+)*$/, "must be empty, or a path such as /lib/k0s")
+      .describe("Where the image has /var/lib/k0s: `/lib/k0s`. Empty: at its root."),
+  })
+  .meta({ id: "K0sDataVolume" });
 
 export const inputs = z.object({
   name: z
@@ -68,6 +78,13 @@ export const inputs = z.object({
     .describe(
       "Member -> the taints of its node. The founder registers with them, and they show which " +
         "nodes take the pods of members that leave. Default: none.",
+    ),
+  dataVolumes: z
+    .record(z.string(), dataVolume)
+    .optional()
+    .describe(
+      "Member -> the volume with its data of k0s. The preview of a new cluster looks there for " +
+        "a previous one. Default: none.",
     ),
 });
 export type Inputs = z.infer<typeof inputs>;

@@ -238,7 +238,7 @@ class Lifecycle<I extends object, S extends object> implements BoundResource {
   ): ValueMap {
     const failure = reported(context, news, error);
     if (!(failure instanceof ReportedElsewhere)) {
-      const shown = "This preview shows the recorded state. An up fails until the cluster answers.";
+      const shown = "This preview shows the recorded state. An up fails unless the API comes back.";
       context.log.warning(context.urn, `${messageOf(failure)}\n  ${shown}`);
     }
     return this.values.predicted(news, this.values.parseState(state));

@@ -20,6 +20,7 @@ import type { Closed, HostConfig, ProviderConfig } from "../../base/configSchema
 import { connect } from "../../clients/ssh/connection";
 import { Transport } from "../../clients/ssh/transport";
 import { Limiter } from "../../base/limit";
+import { Silences } from "../../base/silences";
 
 const BUILDS_AT_ONCE = 2;
 /** Each copy asks the host which paths it lacks. Parallel copies would send shared paths twice. */
@@ -68,6 +69,10 @@ export class HostPool {
 
   /** Set before the first change of this process. Previews and refreshes only read. */
   isChanging = false;
+  /** Guests and APIs that have not answered. */
+  readonly silences = new Silences(() => !this.isChanging);
+  /** `status` logs in to each member of the cluster. A pass of the engine must be cheaper. */
+  readsAllMembers = false;
 
   private access: ClusterAccess | undefined;
   private memberChanges: Rollout | undefined;
@@ -79,7 +84,9 @@ export class HostPool {
   cluster(): ClusterAccess {
     if (this.access !== undefined) return this.access;
     const { cluster } = this.config;
-    if (cluster !== undefined) return (this.access = new ClusterAccess(this.members(), cluster));
+    if (cluster !== undefined) {
+      return (this.access = new ClusterAccess(this.members(), cluster, this.silences));
+    }
     throw new ProviderError(
       "input",
       "the provider's configuration has no cluster",

@@ -54,6 +54,10 @@ export const endsApi = ({ interruptsApi, after }: Step): boolean =>
 
 const VERBS: Readonly<Record<ClusterAction, { one: string; many: string }>> = {
   found: { one: "creates the cluster", many: "create the cluster" },
+  resume: {
+    one: "resumes the previous cluster with its data",
+    many: "resume the previous cluster with their data",
+  },
   join: { one: "joins", many: "join" },
   change: { one: "changes", many: "change" },
   leave: { one: "is drained and leaves", many: "are drained and leave" },

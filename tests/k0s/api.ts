@@ -32,6 +32,10 @@ export class Api {
   readonly etcd = new Map<string, { address: string; id: string; isLearner?: boolean }>();
   /** By host name. `patched`: what clients have written. */
   readonly nodes = new Map<string, { address: string; version: string; patched?: unknown }>();
+  /** Nodes with the condition DiskPressure. */
+  readonly pressed = new Set<string>();
+  /** No API answers until an operation has waited for it. */
+  isStarting = false;
   private count = 0;
 
   constructor(private readonly guests: Guests) {}
@@ -67,6 +71,7 @@ export class Api {
   }
 
   answersAt(address: string | undefined): boolean {
+    if (this.isStarting) return false;
     const voters = [...this.etcd.values()].filter(({ isLearner }) => isLearner !== true);
     const up = this.guests
       .running()
@@ -106,7 +111,10 @@ export class Api {
     const isReady = this.guests
       .running()
       .some((one) => one.hostName === name && one.address === address && isWorker(one.k0s.role));
-    const conditions = [{ type: "Ready", status: isReady ? "True" : "Unknown" }];
+    const conditions = [
+      { type: "Ready", status: isReady ? "True" : "Unknown" },
+      { type: "DiskPressure", status: this.pressed.has(name) ? "True" : "False" },
+    ];
     const status = { conditions, addresses: [{ address }], nodeInfo: { kubeletVersion } };
     return merged(patched, { metadata: { name, resourceVersion: "1" }, status });
   }

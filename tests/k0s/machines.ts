@@ -4,7 +4,7 @@
  * remedies call it in process, and grpc/scriptedCluster.ts serves it over SSH and HTTPS.
  */
 import { readFileSync } from "node:fs";
-import { join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { isController } from "../../contract/names";
 import type { K0sRole } from "../../contract/names";
 import { ProviderError } from "../../base/errors";
@@ -37,6 +37,8 @@ interface Disk {
   lacksIdentity?: boolean;
   /** A restore has not ended. */
   isRestored?: boolean;
+  /** Percent of its space and of its inodes. */
+  used?: readonly [number, number];
 }
 
 export interface Vm {
@@ -78,6 +80,8 @@ export class Machines {
   readonly api = new Api(this);
   /** Hypervisors that do not answer. */
   readonly silent = new Set<string>();
+  /** Guests, and addresses of APIs, that accept a request and never answer. */
+  readonly hanging = new Set<string>();
   /** Operations that fail before they change anything. */
   readonly failing = new Set<string>();
   /** The hypervisor of each backup. */
@@ -145,7 +149,7 @@ export class Machines {
     return isHost ? this.hostFacts(name) : this.guestFacts(name);
   }
 
-  private ask(name: string, script: string, { role }: Parameters): string[] {
+  private ask(name: string, script: string, { role, image = "" }: Parameters): string[] {
     const { podCIDR, serviceCIDR } = this.system(name)?.k0s ?? {};
     const ours = { kubeProxy: { disabled: true }, nodeLocalLoadBalancing: { enabled: true } };
     const network = { provider: "custom", podCIDR, serviceCIDR, ...ours };
@@ -157,6 +161,8 @@ export class Machines {
         if (!this.disk(name).hasData) return [];
         if (this.disk(name).lacksIdentity === true) return ["data\tyes"];
         return ["data\tyes", ...pems.map(([field, text]) => `${field}\t${base64(text)}`)];
+      case "image-k0s":
+        return this.factsInImage(basename(dirname(image)));
       case "k0s-status":
         return [`status\t${base64(JSON.stringify({ ClusterConfig: { spec: { network } } }))}`];
       case "k0s-token":
@@ -170,6 +176,32 @@ export class Machines {
       default:
         return [];
     }
+  }
+
+  private factsInImage(vm: string): string[] {
+    const { hasData, record, stopped, stoppedVersion } = this.disk(vm);
+    const facts = {
+      cluster: "",
+      data: hasData ? "yes" : "no",
+      record,
+      stopped,
+      "stopped-version": stoppedVersion,
+    };
+    return Object.entries(facts).flatMap(([key, text]) =>
+      text === undefined ? [] : `${key}\t${text}`,
+    );
+  }
+
+  /** Only a disk with `used` has the record of a volume. */
+  private linesOfImage(vm: string, { used }: Disk): string[] {
+    const image = `/var/lib/microvms/${vm}/var.img`;
+    const record = JSON.stringify({ version: 1, urn: "", digest: "", image });
+    return [
+      `image\t${image}\t${100 * 512}\t${used?.[0] ?? 0}`,
+      `content\t${image}\text4\tvar`,
+      "blkid\tlooked",
+      ...(used === undefined ? [] : [`record\tvolumes\t${vm}.var\t${record}`]),
+    ];
   }
 
   private operateHost(host: string, script: string, parameters: Parameters): void {
@@ -192,6 +224,7 @@ export class Machines {
     const disk = this.disk(name);
     const { record, reason, taints = "", labels = "", address } = parameters;
     if (script === "k0s-found" || script === "k0s-join") {
+      this.api.isStarting = false;
       if (!disk.hasData && script === "k0s-found") this.api.clear();
       if (!disk.hasData) this.api.admit(name);
       if (!disk.hasData && script === "k0s-join") disk.token = "real";
@@ -227,6 +260,7 @@ export class Machines {
       CLAIM,
       ...(founder === undefined ? [] : [`record\tclusters\tproduction\t${founder}`]),
       ...own.flatMap(([name, vm]) => this.linesOf(name, vm)),
+      ...[...this.disks].flatMap(([name, disk]) => this.linesOfImage(name, disk)),
       "probed",
     ];
   }
@@ -235,7 +269,7 @@ export class Machines {
     const { toplevel: system = "", k0s, address } = this.system(name) ?? {};
     if (k0s === undefined) return guestFacts({ name, system });
     const { hasData, token, stopped, stoppedVersion, record, taints, labels } = this.disk(name);
-    const { lacksIdentity = false, isRestored = false } = this.disk(name);
+    const { lacksIdentity = false, isRestored = false, used } = this.disk(name);
     const isActive = hasData && stopped === undefined;
     const answers = this.api.answersAt(address);
     const facts = {
@@ -250,6 +284,7 @@ export class Machines {
       ...(hasData &&
         isController(k0s.role) &&
         !lacksIdentity && { identity: base64(identity.cert) }),
+      disk: used && [...used.flatMap((share) => [share, 100 - share]), "/var"].join("\t"),
       ...(isRestored && { restored: "yes" }),
       ...(answers && {
         api: "yes",

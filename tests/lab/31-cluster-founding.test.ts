@@ -21,6 +21,7 @@ import {
   lab,
   ok,
   on,
+  previewText,
   pulumi,
   state,
   until,
@@ -96,6 +97,7 @@ describe("a founded cluster that ends", () => {
     await site.set({ ...ONE, "vms.c1.volumes.var.onDelete": "retain" });
     await up();
     await destroy();
+    expect(await previewText()).toContain("1. c1 resumes the previous cluster with its data");
     await up();
     expect(await caFingerprint("c1")).toBe(before);
     expect(await recordedCa()).toBe(before);

@@ -50,7 +50,19 @@ export interface K0sFacts {
    * is not a valid word.
    */
   etcdAlarms: readonly string[];
+  /** What the file systems of k0s run out of. Absent: nothing. */
+  shortages?: readonly Shortage[];
 }
+
+export interface Shortage {
+  mountPoint: string;
+  of: "space" | "inodes";
+  isFull: boolean;
+}
+
+/** Shares that are still available. Below the first one, a kubelet begins to evict pods. */
+const NEARLY_FULL = 0.15;
+const FULL = 0.01;
 
 /**
  * A peer URL has an IP address, because etcd binds to it. Messages put it into commands for the
@@ -77,6 +89,7 @@ export function parseK0sFacts(lines: readonly (readonly string[])[]): K0sFacts |
   const cluster = field("cluster");
   if (cluster === undefined) return undefined;
   const expires = expiryOf(field("identity"));
+  const shortages = shortagesOf(lines.filter(([key]) => key === "disk"));
   return {
     role: field("role") === "controller" ? "controller" : "worker",
     cluster,
@@ -99,7 +112,20 @@ export function parseK0sFacts(lines: readonly (readonly string[])[]): K0sFacts |
     isApiReady: field("api") === "yes",
     etcdMembers: parseAs(memberList, field("members"))?.members,
     etcdAlarms: (parseAs(alarmList, field("alarms"))?.alarms ?? []).map(({ alarm }) => alarm),
+    ...(shortages.length > 0 && { shortages }),
   };
+}
+
+/** The heading of df, and a file system without a limit of inodes, have no share. */
+function shortagesOf(lines: readonly (readonly string[])[]): Shortage[] {
+  const disks = new Map(lines.map((line) => [line[5] ?? "", line.slice(1).map(Number)]));
+  return [...disks].flatMap(([mountPoint, [used, left, inodesUsed, inodesLeft]]) => {
+    const check = (of: Shortage["of"], taken = NaN, free = NaN): Shortage[] => {
+      const share = free / (taken + free);
+      return share < NEARLY_FULL ? [{ mountPoint, of, isFull: share < FULL }] : [];
+    };
+    return [...check("space", used, left), ...check("inodes", inodesUsed, inodesLeft)];
+  });
 }
 
 /** Parses the members in the answer of etcd's peer port. It does not contain their names. */

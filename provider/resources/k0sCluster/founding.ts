@@ -1,7 +1,7 @@
 /** Creates a cluster, or resumes it with the data that its controllers have. */
 import { registrationOf } from "../../../clients/k0s/registration";
 import type { K0sFacts } from "../../../clients/k0s/k0sGuest";
-import { quorumSize } from "../../../clients/k0s/members";
+import { controllersOf, quorumSize } from "../../../clients/k0s/members";
 import { ProviderError, hasReason } from "../../../base/errors";
 import { makeRecord, stackOwnership } from "../../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
@@ -10,11 +10,14 @@ import { apiReady, guestOf, lookForFounder, peersOf, withData } from "../member/
 import type { ClusterView, ControllerState } from "../member/view";
 import { refuseFounding, refuseUnknownMembers, refuseUnseen } from "./refusals";
 import { isResumed } from "../member/data";
+import { describeDisks, diskRemedy, hasFullDisk } from "../member/disks";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
 
 const CLAIM_SECONDS = 60;
 /** How long to wait for k0s on a controller that its `K0sNode` changes later anyway. */
 const BEFORE_CHANGE_SECONDS = 90;
+/** etcd may still have room in its own files. */
+const FULL_DISK_SECONDS = 45;
 
 /**
  * Creates the cluster. First records the founder on its hypervisor, so that a retry uses the same
@@ -63,6 +66,7 @@ export async function resumeCluster(
   context: Context,
   wanted: Inputs,
   view: ClusterView,
+  before?: Inputs,
 ): Promise<void> {
   const lost = await lostQuorum(context, wanted, view);
   if (lost !== undefined) {
@@ -72,10 +76,10 @@ export async function resumeCluster(
   }
   const members = withData(view).filter((seen) => !startsLater(wanted, seen));
   const isOurs = withData(view).some(({ k0s }) => stackOwnership(k0s?.record, context) === "owned");
-  const answers = apiReady(view) !== undefined;
+  const isAwaited = apiReady(view) === undefined && mayGetQuorum(view, before);
   const sleeping = members.filter(({ k0s, ...seen }) => {
     if (k0s === undefined) return false;
-    return (sleeps(k0s) && !isImported(seen)) || (!answers && starts(k0s));
+    return (sleeps(k0s) && !isImported(seen)) || (isAwaited && starts(k0s));
   });
   // On a controller where k0s runs, `resume` only writes missing ownership records.
   const first = apiReady(view) ?? (isOurs ? undefined : members[0]);
@@ -89,6 +93,14 @@ export async function resumeCluster(
     if (isTimeout) await refuseMissing(context, wanted, view);
     throw error;
   }
+}
+
+/** Waiting does not help controllers that hang or have no data. Their `K0sNode` may. */
+function mayGetQuorum({ controllers }: ClusterView, before: Inputs | undefined): boolean {
+  if (before === undefined) return true;
+  const voters = controllersOf(Object.values(before.members)).length;
+  const lost = controllers.filter(({ name, k0s }) => name in before.members && !k0s?.hasData);
+  return voters - lost.length >= quorumSize(voters);
 }
 
 /** Only a warning: the `up` must still start the controller that gets the backup. */
@@ -156,16 +168,16 @@ async function withRecordedMembers(context: Context, view: ClusterView): Promise
  */
 async function resume(context: Context, wanted: Inputs, seen: ControllerState): Promise<void> {
   const guest = guestOf(context, seen);
-  if (!isChangedLater(wanted, seen)) {
-    await guest.resume(context, wanted);
-    return;
-  }
+  const isChanged = isChangedLater(wanted, seen);
+  const seconds = hasFullDisk(seen.k0s) ? FULL_DISK_SECONDS : undefined;
   try {
-    await guest.resume(context, wanted, BEFORE_CHANGE_SECONDS);
+    await guest.resume(context, wanted, isChanged ? BEFORE_CHANGE_SECONDS : seconds);
   } catch (error) {
-    const mayStartLater = hasReason(error, "operation", "deadline");
-    if (context.signal.aborted || !mayStartLater) throw error;
-    context.status(`${seen.name} does not answer: ${error.what}`);
+    if (context.signal.aborted || !hasReason(error, "operation", "deadline")) throw error;
+    if (isChanged) return context.status(`${seen.name} does not answer: ${error.what}`);
+    if (!hasFullDisk(seen.k0s)) throw error;
+    const what = `${seen.name}: k0s does not come up, because ${describeDisks(seen.k0s)}`;
+    throw new ProviderError("guest", what, diskRemedy(seen, seen.k0s));
   }
 }
 

@@ -12,16 +12,19 @@ import { makeKubeconfig, serverOf, withServer } from "../../../clients/k0s/kubec
 import { ProviderError, isLinkLost } from "../../../base/errors";
 import { ANSWER_SECONDS } from "../../../clients/host/guest";
 import { within } from "../../../base/wait";
-import type { Context, Resource } from "../../lifecycle/resource";
+import type { Change, Context, Resource } from "../../lifecycle/resource";
 import { isApiStopped } from "../../lifecycle/stoppedApi";
 import { UNKNOWN } from "../../../base/wire";
-import { getsOurUnit, idleControllers, reportOf, upgradesOf } from "./plan";
+import { awaitedControllers, getsOurUnit, reportOf, upgradesOf } from "./plan";
 import type { Upgrade } from "./plan";
 import { LOST, NO_DATA, observeCluster, stateOf, statusOf } from "./observed";
+import { reportOfBeginning } from "./keptData";
 import { finishRestore } from "./restore";
 import {
   INTERRUPTED,
   NOT_CONTACTED,
+  NOT_RUNNING,
+  NO_API,
   apiReady,
   guestOf,
   readCluster,
@@ -104,7 +107,7 @@ async function converge(
 ): Promise<State> {
   const found = await lookAgain(context, wanted, recorded);
   if (withData(found).length > 0 && !isApiStopped(context)) {
-    await resumeCluster(context, wanted, found);
+    await resumeCluster(context, wanted, found, before);
     await finishRestore(context, withData(found));
   } else if (recorded === undefined) await foundCluster(context, wanted, found);
   await makeIdentities(context, await lookAgain(context, wanted, recorded));
@@ -127,14 +130,20 @@ async function makeIdentities(context: Context, view: ClusterView): Promise<void
 /** Explains all steps in their order: as text for people, and as a notice for programs. */
 async function explain(
   context: Context,
-  wanted: Inputs,
-  before: Inputs | undefined,
+  { isNew, inputs: wanted, before }: Change<Inputs, State>,
 ): Promise<string | undefined> {
   const view = await readCluster(context, wanted, before);
   const [upgrade] = upgradesOf(wanted, view, before);
   const remark = upgrade === undefined ? "" : await remarkOn(context, upgrade);
-  const report = reportOf(wanted, view, before, remark);
-  if (report === undefined) return idleControllers(view).join("\n") || undefined;
+  const isRunning = apiReady(view) !== undefined;
+  if (isNew && isRunning) {
+    context.log.info(context.urn, `${wanted.name} runs already: it is recorded, and not created`);
+  }
+  const report =
+    isNew && !isRunning
+      ? await reportOfBeginning(context, wanted, view)
+      : reportOf(wanted, view, before, remark);
+  if (report === undefined) return awaitedControllers(view).join("\n") || undefined;
   context.log.notice({ kind: "cluster", urn: context.urn, ...report.plan });
   return report.text;
 }
@@ -183,7 +192,7 @@ export const k0sCluster: Resource<Inputs, State> = {
     serviceNetwork: FIXED,
     nodeLocalLoadBalancing: FIXED,
   },
-  incidental: ["virtualIp", "addressCheck", "taints"],
+  incidental: ["virtualIp", "addressCheck", "taints", "dataVolumes"],
   mirrored: [],
   keepsInputs: true,
 
@@ -197,7 +206,8 @@ export const k0sCluster: Resource<Inputs, State> = {
   },
 
   drift(wanted, state) {
-    // While an API answers, the `K0sNode` of a controller starts its k0s.
+    // While an API answers, the `K0sNode` of a controller starts its k0s. Otherwise, this
+    // resource waits for the API, because all others in the cluster depend on it.
     const isDown = Object.entries(wanted.members).every(
       ([name, { role }]) => !isController(role) || name in state.unavailable,
     );
@@ -205,7 +215,7 @@ export const k0sCluster: Resource<Inputs, State> = {
       ([, why]) =>
         isResumed(why) ||
         [INTERRUPTED, OTHER_CLUSTER, NO_DATA].includes(why) ||
-        (isDown && why.endsWith(STARTS_AGAIN)),
+        (isDown && [STARTS_AGAIN, NOT_RUNNING, NO_API].some((end) => why.endsWith(end))),
     );
     return [
       ...(isUsable(wanted, state) ? [] : ["kubeconfigStatus"]),
@@ -241,7 +251,7 @@ export const k0sCluster: Resource<Inputs, State> = {
     };
   },
 
-  explain: (context, { inputs, before }) => explain(context, inputs, before),
+  explain,
 
   observe: observeCluster,
 

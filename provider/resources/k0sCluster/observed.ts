@@ -13,6 +13,8 @@ import { ANSWER_SECONDS } from "../../../clients/host/guest";
 import { isController } from "../../../contract/names";
 import { membersOf } from "../../../clients/k0s/observed";
 import type { Observed } from "../../../clients/k0s/observed";
+import { isSlow } from "../../../base/silences";
+import { diskWarnings, readSuspects } from "./diskWarnings";
 import { lossWarnings, warningsOf } from "./health";
 import { observedMembers, upgradesOf } from "./plan";
 import {
@@ -41,18 +43,33 @@ export async function observeCluster(
   before?: Inputs,
 ): Promise<State | undefined> {
   if (recorded !== undefined) context.pool.cluster().bind(recorded.caFingerprint);
-  const isOff = isApiStopped(context);
-  const whole = recorded && !isOff ? await wholeView(context, wanted, recorded) : undefined;
-  const readAll = (): Promise<ClusterView> =>
-    recorded ? readCluster(context, wanted, wanted) : readControllers(context, wanted);
-  const view = whole ?? (await readAll());
+  const [view, suspects] = await Promise.all([
+    viewOf(context, wanted, recorded),
+    recorded && !context.pool.isChanging ? readSuspects(context, wanted) : [],
+  ]);
   const { own } = split(view, recorded);
   const losses = recorded === undefined ? [] : lossWarnings(before ?? wanted, own);
-  for (const text of [...losses, ...warningsOf(wanted, own, before)]) {
+  const disks = diskWarnings(wanted, own, suspects);
+  for (const text of [...losses, ...disks, ...warningsOf(wanted, own, before)]) {
     context.log.warning(context.urn, text);
   }
   const state = stateOf(context, wanted, view, recorded);
   return state && { ...state, outdated: outdatedOf(context, wanted, view) };
+}
+
+async function viewOf(
+  context: Context,
+  wanted: Inputs,
+  recorded: State | undefined,
+): Promise<ClusterView> {
+  if (recorded === undefined) return readControllers(context, wanted);
+  const readAll = (): Promise<ClusterView> => readCluster(context, wanted, wanted);
+  if (isApiStopped(context)) return readAll();
+  const whole = wholeView(context, wanted, recorded);
+  if (!(await isSlow(whole))) return (await whole) ?? readAll();
+  // The waits for a silent API and for silent guests must not add up.
+  const [one, all] = await Promise.all([whole, readAll()]);
+  return one ?? all;
 }
 
 /**

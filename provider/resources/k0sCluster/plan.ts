@@ -1,10 +1,25 @@
 /** Plans the steps from the observed cluster to the site's cluster, and reports them. Pure. */
-import { findMember, minorOf, workersOf, hasQuorum, quorumOf } from "../../../clients/k0s/members";
+import {
+  findMember,
+  minorOf,
+  namesOf,
+  workersOf,
+  hasQuorum,
+  quorumOf,
+} from "../../../clients/k0s/members";
 import type { ObservedMember, Runs, WantedMember } from "../../../clients/k0s/members";
 import { planOf } from "../../rollout/plan";
-import type { Plan } from "../../rollout/plan";
-import { apiReady, peersOf, recordedMembers, unavailability, withData } from "../member/view";
+import type { Plan, Step } from "../../rollout/plan";
+import {
+  NO_API,
+  apiReady,
+  peersOf,
+  recordedMembers,
+  unavailability,
+  withData,
+} from "../member/view";
 import type { ClusterView, ControllerState, Member } from "../member/view";
+import { isController } from "../../../contract/names";
 import { isIdle } from "../member/data";
 import type { ClusterPlan } from "../../../contract/notices";
 import { describePlan, endsApi, stepsOf } from "../../rollout/planText";
@@ -17,7 +32,9 @@ import type { Inputs } from "../../../contract/resources/k0sCluster";
 export function planOfCluster(wanted: Inputs, view: ClusterView, before: Inputs | undefined): Plan {
   const isKnown = before !== undefined || wanted.caFingerprint !== undefined;
   const exists = isKnown || withData(view).length > 0;
-  const observed = exists ? asResumed(observedMembers(wanted, view, before), view) : undefined;
+  const observed = exists
+    ? asResumed(observedMembers(wanted, view, before), view, wanted)
+    : undefined;
   const desired = {
     members: Object.entries(wanted.members).map(([name, member]) => {
       const stays = isImported(member) || view.closed?.includes(member.host) === true;
@@ -30,22 +47,38 @@ export function planOfCluster(wanted: Inputs, view: ClusterView, before: Inputs 
   return planOf(desired, observed);
 }
 
-/** If no API answers, `K0sCluster` starts k0s on the controllers before the first step. */
-function asResumed(members: ObservedMember[], view: ClusterView): ObservedMember[] {
-  const started = resumed(view);
+/**
+ * If no API answers, `MicroVm` starts the VMs of the site's controllers, and `K0sCluster` starts
+ * their k0s, before the first step.
+ */
+function asResumed(members: ObservedMember[], view: ClusterView, wanted: Inputs): ObservedMember[] {
+  if (apiReady(view) !== undefined) return members;
+  const started = view.controllers.filter(
+    (seen) => isIdle(seen.k0s) || (isStarted(seen) && seen.name in wanted.members),
+  );
   const after = members.map((one) =>
-    findMember(started, one.name) ? { ...one, isHealthy: true } : one,
+    // The end of `running: false` is a step of its own.
+    findMember(started, one.name) && one.runs?.running !== false
+      ? { ...one, isHealthy: true }
+      : one,
   );
   // Without a quorum, none of them becomes healthy.
   return hasQuorum(quorumOf(after)) ? after : members;
 }
 
-const resumed = (view: ClusterView): ControllerState[] =>
-  apiReady(view) === undefined ? view.controllers.filter(({ k0s }) => isIdle(k0s)) : [];
+const isStarted = (seen: ControllerState): boolean =>
+  seen.absence === "stopped" && seen.running !== false && !isImported(seen);
 
-/** One line for each controller whose k0s `K0sCluster` starts. */
-export const idleControllers = (view: ClusterView): string[] =>
-  resumed(view).flatMap((seen) => unavailability(seen) ?? []);
+/** One line for each controller that `K0sCluster` waits for. */
+export function awaitedControllers(view: ClusterView): string[] {
+  if (apiReady(view) !== undefined) return [];
+  return view.controllers.flatMap((seen) => {
+    const why = unavailability(seen) ?? "";
+    if (isStarted(seen)) return `${seen.name}: ${why}: up starts it, and waits for the API`;
+    if (seen.k0s?.unit === "active" && why.endsWith(NO_API)) return `${why}: up waits for it`;
+    return isIdle(seen.k0s) ? why : [];
+  });
+}
 
 /** The site states no system for an imported VM, so the VM keeps its own. */
 export const isImported = ({ closure }: Member): boolean => closure === undefined;
@@ -233,10 +266,32 @@ export function reportOf(
   before: Inputs | undefined,
   remark = "",
 ): Report | undefined {
-  const plan = planOfCluster(wanted, view, before);
+  const unread = before === undefined ? "" : unreadOf(view);
+  return described(wanted, planOfCluster(wanted, view, before), unread, remark);
+}
+
+/** These members start together with the data that they have. The others join. */
+export function reportOfResume(wanted: Inputs, kept: string[], remark: string): Report | undefined {
+  const members = Object.entries(wanted.members).map(wantedMember);
+  const resumed = members
+    .filter(({ name, runs }) => kept.includes(name) && runs.running !== false)
+    .map((one): ObservedMember => ({
+      ...asHealthy(one),
+      ...(isController(one.role) && { etcd: "voter" }),
+    }));
+  const plan = planOf({ members, maxUnavailable: wanted.maxUnavailable }, resumed);
+  const after = quorumOf(resumed);
+  const before = { ...after, healthy: 0 };
+  const names = namesOf(resumed).sort();
+  const quorum = { before, during: before, after, interruptsApi: false };
+  const first: Step[] =
+    names.length === 0 ? [] : [{ action: "resume", names, reasons: [], ...quorum }];
+  return described(wanted, { ...plan, steps: [...first, ...plan.steps] }, "", remark);
+}
+
+function described(wanted: Inputs, plan: Plan, unread: string, remark: string): Report | undefined {
   const steps = stepsOf(plan);
   if (steps.length === 0) return undefined;
-  const unread = before === undefined ? "" : unreadOf(view);
   const lines = [`cluster ${wanted.name}:`, unread, ...describePlan(plan), remark];
   return {
     text: lines.filter((line) => line !== "").join("\n"),

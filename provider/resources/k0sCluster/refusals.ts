@@ -120,9 +120,8 @@ function refuseForeign(owner: Owner, wanted: Inputs, view: ClusterView): void {
   // An earlier run was interrupted before it wrote the record beside the data.
   const isBegun = members.some(({ name }) => name === view.founder);
   const isOurs = members.some(({ k0s }) => stackOwnership(k0s?.record, owner) === "owned");
+  refuseKeptData(owner, wanted, members);
   for (const { name, k0s } of members) {
-    const found = stackOwnership(k0s?.record, owner);
-    refuseOthers(found, `the cluster on ${name}`, "Destroy it in that stack first.");
     if (isBegun || isOurs || wanted.caFingerprint !== undefined) continue;
     throw new ProviderError(
       "foreign",
@@ -130,12 +129,24 @@ function refuseForeign(owner: Owner, wanted: Inputs, view: ClusterView): void {
       `To take it over, set cluster.caFingerprint: ${k0s?.caFingerprint ?? ""}`,
     );
   }
+  refuseFounding(wanted, view);
+  refuseUnknownMembers(wanted, view);
+}
+
+/** Refuses the data of controllers if the records beside it do not fit the stack or the site. */
+export function refuseKeptData(
+  owner: Owner,
+  wanted: Inputs,
+  members: readonly ControllerState[],
+): void {
+  for (const { name, k0s } of members) {
+    const found = stackOwnership(k0s?.record, owner);
+    refuseOthers(found, `the cluster on ${name}`, "Destroy it in that stack first.");
+  }
   for (const settings of members.flatMap((seen) => settingsOf(seen) ?? [])) {
     refuseOtherSettings(wanted, settings);
   }
   for (const seen of members) refuseOtherVersion(wanted, seen);
-  refuseFounding(wanted, view);
-  refuseUnknownMembers(wanted, view);
 }
 
 /**

@@ -14,6 +14,10 @@ import type { Context } from "../../lifecycle/resource";
 import { hostNameOf } from "../../../base/clusterConfig";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
 import { describeIdle, isIdle } from "./data";
+import { describeDisks } from "./disks";
+
+/** A preview waits this long for a guest. Its probe takes up to 20 s if k0s hangs. */
+const PREVIEW_SECONDS = 25;
 
 /** The result of contacting a guest. */
 export interface Contact {
@@ -168,9 +172,11 @@ export async function contact(
   if (vm === undefined) return absent("no VM");
   if (isStopped(vm)) return absent("stopped");
   const guest = context.pool.guest(host, { name, address });
-  const call = within(context, ANSWER_SECONDS);
+  const call = within(context, context.pool.isChanging ? ANSWER_SECONDS : PREVIEW_SECONDS);
   try {
-    const { k0s, system } = await (isAnew ? guest.readAgain(call) : guest.read(call));
+    const { k0s, system } = await context.pool.silences.run(`guest ${name}@${address}`, () =>
+      isAnew ? guest.readAgain(call) : guest.read(call),
+    );
     if (k0s === undefined) return absent("no k0s");
     const { bootedHardware } = vm;
     return { k0s, system, bootedHardware, absence: undefined, error: undefined };
@@ -223,13 +229,17 @@ export const INTERRUPTED = "its restore was interrupted";
 
 export const NOT_CONTACTED = "its host is not contacted";
 
+export const NOT_RUNNING = "the VM does not run";
+
+export const NO_API = "its API does not answer";
+
 /** Why the API of a controller is unavailable. Undefined if it answers. */
 export function unavailability({ name, k0s, absence, error }: ControllerState): string | undefined {
   switch (absence) {
     case "no VM":
       return "the VM does not exist";
     case "stopped":
-      return "the VM does not run";
+      return NOT_RUNNING;
     case "no k0s":
       return "its system has no unit k0s";
     case "not contacted":
@@ -240,9 +250,13 @@ export function unavailability({ name, k0s, absence, error }: ControllerState): 
       if (k0s?.isRestored === true) return INTERRUPTED;
       if (k0s?.isApiReady === true) return undefined;
       if (k0s?.stopped !== undefined) return `k0s is stopped: ${k0s.stopped}`;
-      if (k0s !== undefined && isIdle(k0s)) return describeIdle(name, k0s);
-      return `k0s is ${k0s?.unit ?? "missing"} on ${name}, and its API does not answer`;
+      return [describeDisks(k0s), describeUnit(name, k0s)].filter(Boolean).join("; ");
   }
+}
+
+function describeUnit(name: string, k0s: K0sFacts | undefined): string {
+  if (k0s !== undefined && isIdle(k0s)) return describeIdle(name, k0s);
+  return `k0s is ${k0s?.unit ?? "missing"} on ${name}, and ${NO_API}`;
 }
 
 export const withData = ({ controllers }: ClusterView): ControllerState[] =>

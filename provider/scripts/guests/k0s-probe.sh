@@ -75,6 +75,15 @@ probe_k0s_process() {
   if alarms=$(etcd_alarms); then fact k0s alarms "$alarms"; fi
 }
 
+# The file systems that k0s writes to: used and available KiB, the same for inodes, the mount point.
+probe_k0s_disks() {
+  timeout -s KILL 3 df -k --output=used,avail,iused,iavail,target "$k0s_data" "$k0s_data/etcd" \
+    "$k0s_data/containerd" "$k0s_data/kubelet" 2>/dev/null |
+    while read -r kib_used kib_left inodes_used inodes_left mount_point; do
+      fact k0s disk "$kib_used" "$kib_left" "$inodes_used" "$inodes_left" "$mount_point"
+    done
+}
+
 probe_k0s() {
   find_k0s || return 0
   fact k0s role "$k0s_role"
@@ -82,5 +91,6 @@ probe_k0s() {
   ask systemctl is-active "$k0s_service" || answer=unknown
   fact k0s unit "$answer"
   probe_k0s_files
+  probe_k0s_disks
   if [ "$answer" = active ]; then probe_k0s_process; fi
 }

@@ -19,6 +19,17 @@ export function onlyController(): void {
     await expectNoChanges();
   });
 
+  test("its full disk and that of a worker are warnings, which end with the files", async () => {
+    const onBoth = (command: string) => Promise.all(["c1", "w1"].map((name) => on(name, command)));
+    // Leaves a tenth, so that k0s keeps working.
+    await onBoth(`set -- $(df -k --output=used,avail /var | tail -n 1)
+      head -c $(($2 - ($1 + $2) / 10))K /dev/zero >/var/filler; sync /var/filler`);
+    const text = await previewText().finally(() => onBoth("rm /var/filler"));
+    expect(text).toContain("c1: its disk /var is nearly full");
+    expect(text).toContain("w1: its disk /var is nearly full");
+    expect(await previewText()).not.toContain("its disk");
+  });
+
   test("it stops with an announced outage, its volume grows, and it starts again", async () => {
     const ca = await caFingerprint("c1");
     await siteWith({ "vms.c1.volumes.var.size": "544MiB" });

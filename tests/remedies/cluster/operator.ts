@@ -5,6 +5,7 @@
 import { PassThrough } from "node:stream";
 import { z } from "zod";
 import { NotRead, ProviderError, messageOf } from "../../../base/errors";
+import { Wait } from "../../../base/wait";
 import { pick } from "../../../base/wire";
 import type { ValueMap } from "../../../base/wire";
 import { KubeClient } from "../../../clients/kube/client";
@@ -25,11 +26,13 @@ const ofGuest = z.object({ parameters: z.object({ guest_address: z.string().opti
 
 /** Replaces the connections of the provider, until `jest.restoreAllMocks`. */
 function connect(machines: Machines): void {
+  const never = new Promise<never>(() => undefined);
   const later = <T>(work: () => T): Promise<T> => Promise.resolve().then(work);
   jest.spyOn(Transport.prototype, "run").mockImplementation(function (this: Transport, run, doing) {
     const [, verb, script = ""] =
       /^(reading|running|transferring data) \(?([\w-]+)/.exec(doing) ?? [];
     const parameters = { ...run.parameters, ...parametersIn(run.payload ?? "") };
+    if (machines.hanging.has(this.name)) return run.wait.until(never);
     return later(() => {
       machines.requireReachable(this.name, ofGuest.parse(this).parameters.guest_address);
       return machines.answer(this.name, script, parameters, verb === "reading");
@@ -43,9 +46,10 @@ function connect(machines: Machines): void {
   );
   jest.spyOn(ApiConnection.prototype, "request").mockImplementation(function (
     this: ApiConnection,
-    _,
+    limits,
     request,
   ) {
+    if (machines.hanging.has(this.endpoint.address)) return new Wait("API", limits).until(never);
     const body = (): string => JSON.stringify(machines.api.answer(this.endpoint.address, request));
     return later(() => ({ status: 200, headers: {}, body: body() }));
   });
@@ -84,6 +88,9 @@ const CLUSTER = "K0sCluster cluster";
 class ClusterStack extends Stack {
   /** What the last refresh could not read. */
   private readonly unread = new Set<string>();
+
+  /** What `K0sCluster` has said in previews. */
+  readonly explained: string[] = [];
 
   /** Returns what changes. */
   async run({ program, imports }: Registered, isPreview: boolean): Promise<string[]> {
@@ -169,7 +176,9 @@ class ClusterStack extends Stack {
   }
 
   protected override context(pool: HostPool, key: string): Context {
-    return { ...super.context(pool, key), deadline: Date.now() + 86_400_000 };
+    const context = super.context(pool, key);
+    if (key === CLUSTER) context.log.info = (_, text) => void this.explained.push(text);
+    return { ...context, deadline: Date.now() + 86_400_000 };
   }
 
   protected override async read(pool: HostPool, key: string): Promise<void> {
@@ -186,6 +195,8 @@ export class ClusterOperator implements Operator<Site> {
   /** The configuration of the provider: in this pass, and in the state. */
   private config: { now: ValueMap; recorded?: ValueMap | undefined } = { now: {} };
   readonly stack = new ClusterStack("test", () => this.config.now);
+  /** The longest wait of a provider in the last pass. The refresh has its own. */
+  waitedSeconds = 0;
 
   constructor() {
     connect(this.machines);
@@ -201,6 +212,13 @@ export class ClusterOperator implements Operator<Site> {
       this.stack.restore(before);
       this.config = { now: recorded ?? {}, recorded };
     }
+  }
+
+  /** What the preview says of the cluster. */
+  async explanation(site: Site): Promise<string> {
+    const known = this.stack.explained.length;
+    await this.preview(site);
+    return this.stack.explained.slice(known).join("\n");
   }
 
   /** Like `pulumi up`, this begins with a preview. */
@@ -223,9 +241,13 @@ export class ClusterOperator implements Operator<Site> {
     const { inputs, faults } = checkConfig(registered.config, this.config.recorded);
     if (faults.length > 0) throw new Error(JSON.stringify(faults));
     return withoutWaiting(async () => {
+      const started = Date.now();
       if (this.config.recorded !== undefined) await this.stack.refresh();
       this.config = { now: inputs, recorded: inputs };
-      return this.stack.run(registered, isPreview);
+      const refreshed = Date.now();
+      const changed = await this.stack.run(registered, isPreview);
+      this.waitedSeconds = Math.max(refreshed - started, Date.now() - refreshed) / 1000;
+      return changed;
     });
   }
 }

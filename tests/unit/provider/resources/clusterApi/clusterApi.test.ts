@@ -101,12 +101,22 @@ test("waits for an API that starts", async () => {
   expect(asked).toBe(2);
 });
 
-test("an up that began without the API fails, also when the API is back", async () => {
-  const away = { status: "unreachable" };
-  await expect(clusterApi.converge(context(), wanted, READY, away)).rejects.toThrow(
-    /production: the API answers now, but .* Pulumi would skip their changes\n.*up again/,
-  );
-  expect(await clusterApi.converge(context(), wanted, READY, READY)).toEqual(READY);
+test.each(["unreachable", "stopped"])(
+  "an API that was %s gets a new connection",
+  async (status) => {
+    const away = { status, connection: "old" };
+    expect(clusterApi.predict(wanted, away)).toEqual({ ...away, ...READY });
+    const back = await clusterApi.converge(context(), wanted, READY, away);
+    expect(back).toEqual({ ...READY, connection: expect.stringMatching(/^[\w-]{36}$/) });
+    expect(await clusterApi.observe(context(), wanted, back)).toEqual(back);
+    expect(await clusterApi.converge(context(), wanted, back, back)).toEqual(back);
+  },
+);
+
+test("an API without etcd explains the errors of the plugin", async () => {
+  api.answer = () => [500, "[+]ping ok\n[-]etcd failed: reason withheld"];
+  expect(await clusterApi.observe(context(), wanted, READY)).toEqual({ status: "unreachable" });
+  expect(said.join()).toMatch(/etcd is down or has no quorum\n.*pulumi up --exclude/);
 });
 
 test("after the site has started the API again, the next refresh asks it", async () => {

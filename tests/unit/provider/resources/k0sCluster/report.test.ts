@@ -67,7 +67,7 @@ test("of a cluster that is away: the recorded members, and why, once", () => {
   );
   expect(report?.text.split("The API does not answer")).toHaveLength(2);
   expect(report?.plan.steps).toMatchObject([
-    { action: "join", names: ["kw2"], blockers: [expect.stringMatching(/^etcd has no quorum/)] },
+    { action: "join", names: ["kw2"], blockers: [] },
   ]);
 });
 

@@ -7,7 +7,7 @@ import { k0sCluster } from "../../../../../provider/resources/k0sCluster";
 import { lossWarnings } from "../../../../../provider/resources/k0sCluster/health";
 import { refuseNewIdentity } from "../../../../../provider/resources/k0sCluster/newIdentity";
 import { stateOf } from "../../../../../provider/resources/k0sCluster/observed";
-import { idleControllers, planOfCluster } from "../../../../../provider/resources/k0sCluster/plan";
+import { awaitedControllers, planOfCluster } from "../../../../../provider/resources/k0sCluster/plan";
 import { k0sNode } from "../../../../../provider/resources/k0sNode";
 import { JOINING } from "../../../../../provider/resources/k0sNode/state";
 import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
@@ -38,13 +38,13 @@ describe("k0s that was stopped by hand", () => {
 
   test("is drift of the cluster while no API answers", () => {
     expect(started(IDLE)).toEqual(["unavailable.kc1"]);
-    expect(started(SILENT, { ...IDLE, unit: "failed" })).toEqual(["unavailable.kc2"]);
+    expect(started(SILENT, { ...IDLE, unit: "failed" })).toEqual(["unavailable.kc1", "unavailable.kc2"]);
     expect(started(RUNNING, RUNNING, IDLE)).toEqual([]);
   });
 
   test("is not started without data, in a foreign unit, or after a leave", () => {
     const left = { ...IDLE, stopped: "it left the cluster" };
-    expect(idleControllers(view([EMPTY, { ...IDLE, cluster: "" }, left]))).toEqual([]);
+    expect(awaitedControllers(view([EMPTY, { ...IDLE, cluster: "" }, left]))).toEqual([]);
   });
 
   test("does not block the steps that follow its start", () => {

@@ -1,0 +1,44 @@
+/** Asks an API server whether it works. Without etcd, it lets other requests wait for a minute. */
+import { ProviderError } from "../../base/errors";
+import { pause, within } from "../../base/wait";
+import type { Limits } from "../../base/wait";
+import type { ApiConnection } from "./connection";
+import { causeText } from "./noAnswer";
+
+export const READY_SECONDS = 10;
+
+/** The API server runs, but cannot serve objects. */
+export class NotReady extends Error {}
+
+/** Throws why the API is not ready. */
+export async function requireReady(connection: ApiConnection, limits: Limits): Promise<void> {
+  const request = { method: "GET", path: "/readyz", headers: {} };
+  const { status, body } = await connection.request(within(limits, READY_SECONDS), request);
+  if (status === 200) return;
+  if (status < 500) throw new Error(`HTTP status ${status}`);
+  const why = /^\[-\]etcd/m.test(body)
+    ? "etcd is down or has no quorum"
+    : `is not ready (HTTP status ${status})`;
+  throw new NotReady(`the API server runs, but ${why}`);
+}
+
+/**
+ * Checks the API after each pause, and rejects when it does not work. A server that answers other
+ * requests is only busy. Also rejects after `ended`, but a check that has begun gives its result.
+ */
+export async function untilBroken(
+  connection: ApiConnection,
+  limits: Limits,
+  pauseMs: number,
+  ended: AbortSignal,
+): Promise<never> {
+  for (;;) {
+    await pause(pauseMs, ended);
+    ended.throwIfAborted();
+    const { successes } = connection;
+    await requireReady(connection, limits).catch((error: unknown) => {
+      if (connection.successes !== successes) return;
+      throw new ProviderError("unreachable", causeText(error));
+    });
+  }
+}

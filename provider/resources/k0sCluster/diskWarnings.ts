@@ -1,0 +1,73 @@
+/**
+ * Warns of members whose disks fill up. Only a guest knows its free space, but a pass must not log
+ * in to all of them. Images are sparse, so the hypervisor shows which guests can be affected.
+ */
+import type { Inputs } from "../../../contract/resources/k0sCluster";
+import { isController } from "../../../contract/names";
+import { parseRecord } from "../../../base/record";
+import type { HostFacts } from "../../../clients/host/facts/hostFacts";
+import type { Context } from "../../lifecycle/resource";
+import { describeDisks, diskRemedy } from "../member/disks";
+import { readController } from "../member/view";
+import type { ClusterView, ControllerState } from "../member/view";
+
+/** A file system is nearly full at 85 %, and a part of its image is never written. */
+const SUSPECT_SHARE = 0.65;
+/** An image does not shrink, so all old workers may be suspects. Their kubelets warn too. */
+const MOST_WORKERS = 5;
+
+/** The written share of the VM's fullest image with a file system. */
+function writtenShare({ records, images }: HostFacts, vm: string): number {
+  const shares = [...records]
+    .filter(([key]) => key.startsWith(`volumes/${vm}.`))
+    .flatMap(([, text]) => images.get(parseRecord(text)?.image ?? "") ?? [])
+    .filter(({ content, sizeBytes }) => content?.fsType === "ext4" && sizeBytes > 0)
+    .map(({ allocatedBytes, sizeBytes }) => allocatedBytes / sizeBytes);
+  return Math.max(0, ...shares);
+}
+
+/** Reads the members whose disks may be nearly full. */
+export async function readSuspects(
+  context: Context,
+  { members }: Inputs,
+): Promise<ControllerState[]> {
+  const { pool } = context;
+  const open = Object.entries(members).filter(([, { host }]) => pool.closed(host) === undefined);
+  const shareOf = async (name: string, host: string): Promise<number> =>
+    writtenShare(await pool.get(host).read(context), name);
+  const all = await Promise.all(
+    // Other resources report a hypervisor that cannot be read.
+    open.map(async ([name, member]) => ({
+      name,
+      member,
+      share: await shareOf(name, member.host).catch(() => 0),
+    })),
+  );
+  const filled = all
+    .filter(({ share }) => share >= SUSPECT_SHARE)
+    .sort((a, b) => b.share - a.share);
+  const suspects = [
+    ...filled.filter(({ member }) => isController(member.role)),
+    ...filled.filter(({ member }) => !isController(member.role)).slice(0, MOST_WORKERS),
+  ];
+  const chosen = pool.readsAllMembers ? all : suspects;
+  return Promise.all(chosen.map(({ name, member }) => readController(context, name, member)));
+}
+
+/** One warning for each member. Pure. */
+export function diskWarnings(
+  { members }: Inputs,
+  { controllers, workers = [] }: ClusterView,
+  suspects: readonly ControllerState[],
+): string[] {
+  const read = new Map([...suspects, ...controllers].map(({ name, k0s }) => [name, k0s]));
+  const pressed = new Set(workers.filter((one) => one.hasDiskPressure).map(({ name }) => name));
+  return Object.entries(members).flatMap(([name, { host, role }]) => {
+    const k0s = read.get(name);
+    const ofKubelet = pressed.has(name) ? "its disk is nearly full: its node has DiskPressure" : "";
+    const what = describeDisks(k0s) || ofKubelet;
+    if (what === "") return [];
+    const effect = isController(role) ? "etcd and the API stop" : "the kubelet evicts pods";
+    return `${name}: ${what}. Without room, ${effect}.\n  ${diskRemedy({ name, host }, k0s)}`;
+  });
+}

@@ -1,0 +1,31 @@
+/** Describes the disks of a member that are full, or nearly full. Pure. */
+import type { K0sFacts, Shortage } from "../../../clients/host/facts/k0sFacts";
+
+export const DISK_GUIDE = "docs/recovery.md#a-full-disk";
+
+function inWords({ mountPoint, of, isFull }: Shortage): string {
+  if (isFull) return `its disk ${mountPoint} is full: no ${of} left`;
+  return `its disk ${mountPoint} is nearly full: it runs out of ${of}`;
+}
+
+/** Empty if its disks have room. */
+export const describeDisks = (k0s: K0sFacts | undefined): string =>
+  (k0s?.shortages ?? []).map(inWords).join("; ");
+
+export const hasFullDisk = (k0s: K0sFacts | undefined): boolean =>
+  k0s?.shortages?.some(({ isFull }) => isFull) === true;
+
+/** A stopped VM can get a larger volume with any VMM, and its start needs no API. */
+export function diskRemedy(
+  { name, host }: { name: string; host: string },
+  k0s: K0sFacts | undefined,
+): string {
+  const isDown = k0s?.role === "controller" && !k0s.isApiReady && hasFullDisk(k0s);
+  const stop = isDown
+    ? `stop the VM (pulumi-microvm ssh ${host} systemctl stop microvm@${name}), `
+    : "";
+  return (
+    `Delete files there (pulumi-microvm ssh ${name}), or ${stop}raise the size of its volume in ` +
+    `the site, and run up: ${DISK_GUIDE}`
+  );
+}
