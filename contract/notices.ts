@@ -50,7 +50,7 @@ export interface PlanNotice extends Plan {
 }
 
 /** What happens to members of the k0s cluster, in its order. */
-export const CLUSTER_ACTIONS = ["found", "join", "change", "leave", "remove"] as const;
+export const CLUSTER_ACTIONS = ["found", "resume", "join", "change", "leave", "remove"] as const;
 export type ClusterAction = (typeof CLUSTER_ACTIONS)[number];
 
 export interface ClusterStep {

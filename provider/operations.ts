@@ -168,6 +168,7 @@ export class StackHosts {
 
   /** Reads the hosts as a refresh does: one connection and one probe for each. */
   async observe(): Promise<Observations> {
+    this.pool.readsAllMembers = true;
     const hosts = await Promise.all(this.hostNames().map((host) => this.observeHost(host)));
     const resources = await Promise.all(
       this.state.resources.map((one) => this.observeResource(one)),

@@ -10,13 +10,13 @@ import { ClusterApi, GitSeed } from "./resources";
 import type { Submodule, Webhook } from "../../contract/resources/gitSeed";
 import type { Writers } from "../../contract/resources/fields";
 import type { Writing } from "./resources";
-import { dependencyOn, ifRegistered } from "../sdk/registration";
+import { dependencyOn, ifRegistered, knownValue } from "../sdk/registration";
 import type { SeedSpec } from "./addOns";
 import { Cilium, OpenEbs, RookCeph } from "./addOns";
 import { GITEA_USER, Gitea } from "./gitea";
 import type { Bootstrap } from "../../gitops/bootstrap/bootstrap";
 import { Flux } from "./flux";
-import { kubernetesProvider } from "./kubernetes";
+import { kubeconfigFor, kubernetesProvider } from "./kubernetes";
 import type { SiteRepository } from "../../gitops/repository";
 import { at, sortedJson } from "../../gitops/tree/json";
 import { COMPONENTS } from "../../contract/components";
@@ -166,7 +166,10 @@ export class GitOps extends pulumi.ComponentResource {
       dependsOn: ready.then(() => []),
       aliases: [{ parent: this }],
     };
-    return { api, kubernetes: kubernetesProvider(NAME, resource, options) };
+    const { caFingerprint } = resource;
+    const connection = knownValue(pulumi.output(api.connection));
+    const kubeconfig = kubeconfigFor(resource.kubeconfig, connection, this.args.isStopped);
+    return { api, kubernetes: kubernetesProvider(NAME, { caFingerprint, kubeconfig }, options) };
   }
 
   private handOver(

@@ -25,8 +25,25 @@ export interface KubernetesProviderArgs {
 }
 
 /**
+ * The plugin asks the API once, at the refresh. The engine replaces its process only if an input
+ * changes, so the `connection` of `ClusterApi` becomes a comment. While the site stops the API, the
+ * plugin gets no server: it would wait for it, or fail at a controller without a quorum.
+ */
+export function kubeconfigFor(
+  kubeconfig: pulumi.Output<string>,
+  connection: Promise<string | undefined>,
+  isStopped = false,
+): pulumi.Output<string> {
+  return kubeconfig.apply(async (text) => {
+    if (isStopped) return "{}";
+    const id = await connection;
+    return id === undefined ? text : `${text}# connection ${id}\n`;
+  });
+}
+
+/**
  * If the API is unreachable, the plugin skips all changes without an error, even in an `up`. Every
- * object therefore depends on `ClusterApi`, which fails in this case.
+ * object therefore depends on `ClusterApi`, which waits for the API.
  */
 export function kubernetesProvider(
   name: string,

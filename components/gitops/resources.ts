@@ -15,7 +15,7 @@ export interface Writing extends pulumi.Resource {
 export type ClusterApiArgs = ArgsOf<InputsOf<"ClusterApi">>;
 
 /** The API as this machine reaches it. Objects of @pulumi/kubernetes depend on it. */
-export class ClusterApi extends resourceClass("ClusterApi")<ClusterApiArgs> {}
+export class ClusterApi extends resourceClass("ClusterApi", "connection")<ClusterApiArgs> {}
 
 export type GitSeedArgs = ArgsOf<InputsOf<"GitSeed">>;
 

@@ -244,7 +244,8 @@ test("a second up has nothing to do, and records the adoption", async () => {
   );
 });
 
-test("a changed setting reaches the cluster without a commit", async () => {
+test("one up starts the controller, and applies a changed setting without a commit", async () => {
+  await on("hv1", "systemctl stop microvm@c1");
   await setSite("elsewhere");
   await up();
   const get = "-n hello get configmap hello -o jsonpath={.data.region}";
