@@ -5,7 +5,7 @@ import type { Limits } from "../../base/wait";
 import type { ApiConnection } from "./connection";
 import { causeText } from "./noAnswer";
 
-export const READY_SECONDS = 10;
+const READY_SECONDS = 10;
 
 /** The API server runs, but cannot serve objects. */
 export class NotReady extends Error {}

@@ -61,8 +61,19 @@ describe("the facts", () => {
     expect(facts()).toBeUndefined();
   });
 
+  test("a disk counts once, and one without a limit of inodes has enough", () => {
+    installK0s(box);
+    const lines = "'Used Avail IUsed IFree Mounted on' '90 10 5 0 /var' '90 10 5 0 /var'";
+    box.stub("df", `printf '%s\\n' ${lines} '1 9 0 0 /other'; exit 1`);
+    expect(facts()?.shortages).toEqual([
+      { mountPoint: "/var", of: "space", isFull: false },
+      { mountPoint: "/var", of: "inodes", isFull: true },
+    ]);
+  });
+
   test("a unit that never ran", () => {
     installK0s(box);
+    box.stub("df", "exit 1");
     expect(facts()).toEqual({
       role: "controller",
       cluster: "production",

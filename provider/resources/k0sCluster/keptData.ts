@@ -55,7 +55,7 @@ export async function reportOfBeginning(
     return reportOfResume(wanted, namesOf(resuming), remarkOnQuorum(all, resuming));
   }
   if (unread.length > 0) {
-    const remark = `The volume of ${list(unread)} was not read. If it has a cluster, that one resumes.`;
+    const remark = `The volume of ${list(unread)} was not read. A cluster on it resumes.`;
     return reportOf(wanted, view, undefined, remark);
   }
   if (kept.length > 0 && wanted.caFingerprint === undefined) {

@@ -1,7 +1,7 @@
 /** Describes the disks of a member that are full, or nearly full. Pure. */
 import type { K0sFacts, Shortage } from "../../../clients/host/facts/k0sFacts";
 
-export const DISK_GUIDE = "docs/recovery.md#a-full-disk";
+const DISK_GUIDE = "docs/recovery.md#a-full-disk";
 
 function inWords({ mountPoint, of, isFull }: Shortage): string {
   if (isFull) return `its disk ${mountPoint} is full: no ${of} left`;

@@ -1,4 +1,4 @@
-/** A cluster that is down, fills its disks, or was destroyed: what a preview says, and `up` does. */
+/** A cluster that is down, is full, or was destroyed: what a preview says, and `up` does. */
 import { ONE, THREE, each, operatorOf } from "../../remedies/cluster/common";
 import { ipOf } from "../../remedies/cluster/site";
 import { followProcedure, followRemedy } from "../../remedies/follow";

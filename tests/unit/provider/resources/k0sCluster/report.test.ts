@@ -66,9 +66,7 @@ test("of a cluster that is away: the recorded members, and why, once", () => {
       "it again with its data): the plan assumes the recorded workers.",
   );
   expect(report?.text.split("The API does not answer")).toHaveLength(2);
-  expect(report?.plan.steps).toMatchObject([
-    { action: "join", names: ["kw2"], blockers: [] },
-  ]);
+  expect(report?.plan.steps).toMatchObject([{ action: "join", names: ["kw2"], blockers: [] }]);
 });
 
 describe("members whose systems change", () => {

@@ -7,7 +7,10 @@ import { k0sCluster } from "../../../../../provider/resources/k0sCluster";
 import { lossWarnings } from "../../../../../provider/resources/k0sCluster/health";
 import { refuseNewIdentity } from "../../../../../provider/resources/k0sCluster/newIdentity";
 import { stateOf } from "../../../../../provider/resources/k0sCluster/observed";
-import { awaitedControllers, planOfCluster } from "../../../../../provider/resources/k0sCluster/plan";
+import {
+  awaitedControllers,
+  planOfCluster,
+} from "../../../../../provider/resources/k0sCluster/plan";
 import { k0sNode } from "../../../../../provider/resources/k0sNode";
 import { JOINING } from "../../../../../provider/resources/k0sNode/state";
 import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
@@ -38,7 +41,10 @@ describe("k0s that was stopped by hand", () => {
 
   test("is drift of the cluster while no API answers", () => {
     expect(started(IDLE)).toEqual(["unavailable.kc1"]);
-    expect(started(SILENT, { ...IDLE, unit: "failed" })).toEqual(["unavailable.kc1", "unavailable.kc2"]);
+    expect(started(SILENT, { ...IDLE, unit: "failed" })).toEqual([
+      "unavailable.kc1",
+      "unavailable.kc2",
+    ]);
     expect(started(RUNNING, RUNNING, IDLE)).toEqual([]);
   });
 
