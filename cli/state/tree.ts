@@ -40,9 +40,10 @@ export async function checkTree(
   const secrets = stated ?? { areUnknown: true };
   if (tree !== undefined) exampleKeyWarnings(tree.directory).forEach((text) => warn(text));
   const disks = disksOf(site.vms, site.hypervisors);
+  const faults: string[] = [];
   const skipping = (what: string) => (error: unknown) => {
-    if (!isUnavailable(error)) throw new CliError(messageOf(error), EXIT.findings);
-    warn(`${what} is not checked: ${messageOf(error)}`);
+    if (!isUnavailable(error)) faults.push(messageOf(error));
+    else warn(`${what} is not checked: ${messageOf(error)}`);
     return undefined;
   };
   const isInstalled = async (release: string): Promise<boolean | undefined> => {
@@ -50,16 +51,16 @@ export async function checkTree(
     return owners && release in owners;
   };
   const reader = { warn, isOffline: true, isInstalled };
-  const reading = readGitOps(gitOps, disks, secrets, PROGRAMS, reader);
+  const reading = readGitOps({ ...gitOps, site }, disks, secrets, PROGRAMS, reader);
   const read = await reading.catch(skipping("the GitOps tree"));
-  if (read === undefined) return;
-  await refuseUnlessAdopted(read, flags, warn);
+  if (read) await refuseUnlessAdopted(read, flags, warn).catch(skipping("the seeds"));
   const ifEmpty = async (fault: string): Promise<void> => {
     if (isImported(site) || (flags !== undefined && (await hasFlux(flags)) === true)) warn(fault);
     else throw new Error(`${fault}. If Flux already runs, validate needs access to the stack`);
   };
   await digestOfBuild(gitOps, ifEmpty, true).catch(skipping("gitops.flux.manifests"));
-  await checkPush(gitOps, read, warn).catch(skipping("the repository"));
+  if (read) await checkPush(gitOps, read, warn).catch(skipping("the repository"));
+  if (faults.length > 0) throw new CliError(faults.join("\n"), EXIT.findings);
 }
 
 /** Uncommitted changes and other branches are usual while a site is edited, and get no warning. */

@@ -58,7 +58,7 @@ export async function readSiteGitOps(
   const disks = disksOf(site.vms, site.hypervisors);
   const secrets = configured();
   if (needsPassword(gitOps)) await requirePassword(secrets);
-  const read = await readGitOps({ ...gitOps, siteFile }, disks, await plainOf(secrets));
+  const read = await readGitOps({ ...gitOps, siteFile, site }, disks, await plainOf(secrets));
   const { bootstrap } = read;
   for (const text of gitOps.tree ? exampleKeyWarnings(gitOps.tree.directory) : []) {
     void pulumi.log.warn(text);
