@@ -6,8 +6,11 @@ import type { Webhook } from "../contract/resources/gitSeed";
 import { readBootstrap } from "./bootstrap/bootstrap";
 import type { Bootstrap } from "./bootstrap/bootstrap";
 import { webhookIn, withGiteaValues } from "./bootstrap/gitServer";
+import { startWarnings } from "./bootstrap/needs";
+import type { Machines } from "./fit/facts";
 import type { Disks } from "./releases/cephDisks";
-import { formatFault, locator } from "./releases/fault";
+import { ofSetting } from "./releases/fault";
+import { valueLocator } from "./releases/valuePlace";
 import { readSeeds } from "./releases/seeds";
 import type { ReadSeed, SeedsReading, TreeContext } from "./releases/seeds";
 import { conflictFaults } from "./releases/conflicts";
@@ -22,13 +25,13 @@ import { withTree } from "./tree/tree";
 import { assumptions, unreadSuffix, unreadWarnings } from "./tree/unread";
 import type { Tree, Unread } from "./tree/walk";
 import { pathOf } from "./tree/build";
-import { textAt, textsAt } from "./tree/json";
-import { FLUX_GROUPS, groupOf, isSame } from "./tree/objects";
-import { AGE_SECRET, FLUX_NAMESPACE, FLUX_SYNC } from "./tree/pulumiObjects";
+import { textsAt } from "./tree/json";
+import { FLUX_GROUPS, groupOf, isSame, keyOf } from "./tree/objects";
+import { FLUX_NAMESPACE, FLUX_SYNC } from "./tree/pulumiObjects";
 import type { ObjectKey } from "./tree/objects";
 
 /** `siteFile` gives positions to faults. A model that a program has made has none. */
-export type StatedGitOps = GitOpsModel & { siteFile?: string | undefined };
+export type StatedGitOps = GitOpsModel & { siteFile?: string | undefined; site?: Machines };
 
 /** From the stack's secrets. */
 export interface GitOpsSecrets {
@@ -82,7 +85,7 @@ export async function readGitOps(
   const { warn, isOffline } = reader;
   const { tree, settings, siteFile } = gitOps;
   if (tree === undefined) {
-    const read = await readSeeds(gitOps.seeds, undefined, disks, siteFile);
+    const read = await readSeeds(gitOps.seeds, undefined, disks, siteFile, gitOps.site);
     return { seeds: await required(read, reader) };
   }
   const repository = repositoryOf(tree);
@@ -93,7 +96,6 @@ export async function readGitOps(
   const bootstrap = await readBootstrap(gitOps, repository, keys, { ...programs, kustomize });
   const sync = bootstrap?.sync;
   const ageKey = bootstrap?.ageKey ?? secrets.ageKey;
-  const isKeyGuessed = guessed !== undefined && guessed.size > 0;
   const wanted = bootstrap ? withGiteaValues(gitOps, sync?.source) : gitOps;
   const beside = {
     settings,
@@ -102,6 +104,7 @@ export async function readGitOps(
     areSecretsUnknown: secrets.areUnknown,
     repository: gitOps.repository && `${gitOps.repository.owner}/${gitOps.repository.name}`,
     branch: gitOps.branch,
+    isRootUnknown: gitOps.flux === undefined,
     ...(secrets.clusterSecrets !== undefined && { secrets: secrets.clusterSecrets }),
     ...(ageKey !== undefined && { ageKey }),
     ...(bootstrap && { stated: bootstrap.objects }),
@@ -117,9 +120,9 @@ export async function readGitOps(
       source,
       others,
       root: directory,
-      locate: locator(directory),
+      locate: valueLocator(directory, objects, ofSetting(siteFile)),
     };
-    const seeds = await seedsIn(context, { ...wanted, siteFile }, disks);
+    const seeds = await seedsIn(context, { ...gitOps, ...wanted }, disks);
     const conflicts = await conflictFaults(context, gitOps, secrets, seeds.seeds, bootstrap);
     // Several Kustomizations can apply the same file.
     const faults = [...new Set([...seeds.faults, ...conflicts])];
@@ -127,12 +130,12 @@ export async function readGitOps(
     for (const text of assumptions(read, gitOps.flux !== undefined && conflicts.length === 0)) {
       warn(text);
     }
-    const mayHaveKey = ageKey !== undefined || secrets.areUnknown === true || isKeyGuessed;
-    if (gitOps.flux !== undefined && !mayHaveKey) {
-      for (const text of await keysMissing(context)) warn(text);
+    const mayHaveKey = secrets.ageKey !== undefined || secrets.areUnknown === true;
+    for (const text of await startWarnings(context, gitOps, { path, bootstrap, mayHaveKey })) {
+      warn(text);
     }
     const paths = await pathsRead(context, path, seeds.seeds);
-    const notApplied = fluxObjectsNotApplied(read, sync?.root.name);
+    const notApplied = fluxObjectsNotApplied(read, read.root && keyOf(read.root).name);
     const webhook = bootstrap && (await webhookIn(objects, source));
     const isRootInTree = objects.some((one) => sync && one !== sync.root && isSame(one, sync.root));
     return { ...seeds, faults, paths, notApplied, webhook, isRootInTree };
@@ -150,12 +153,12 @@ export async function readGitOps(
 /** Also reports what was not read: in the error, which it may explain, or else as warnings. */
 async function seedsIn(
   context: TreeContext,
-  { seeds, siteFile }: StatedGitOps,
+  { seeds, siteFile, site }: StatedGitOps,
   disks: Disks,
 ): Promise<SeedsReading> {
   const { tree } = context;
   const guesses = tree.guessed?.size ?? 0;
-  const found = await readSeeds(seeds, context, disks, siteFile);
+  const found = await readSeeds(seeds, context, disks, siteFile, site);
   // A placeholder in a variable can make a Kustomization fail.
   const isDoubtful = (one: Unread): boolean => one.isUnavailable ?? (one.isFault && guesses > 0);
   const isPartial = (tree.guessed?.size ?? 0) > guesses || tree.unread.some(isDoubtful);
@@ -284,27 +287,4 @@ export function fluxObjectsNotApplied(
   const kept = [...applied, ...excluded];
   const missing = FLUX_OBJECTS.filter((own) => !kept.some((one) => isSame(own, one)));
   return missing.map(({ path }) => path);
-}
-
-// Kustomizations that decrypt with the Secret sops-age, which Pulumi makes from `ageKey`.
-// kustomize-controller fails without it, also if nothing is encrypted (decryptor.go, ImportKeys).
-
-const PATH = ["spec", "decryption", "secretRef", "name"];
-
-/** For a stack without `ageKey`. Others may have made the Secret, so this is not a fault. */
-async function keysMissing({ tree, locate }: TreeContext): Promise<string[]> {
-  const all = tree.objects.filter(
-    (one) => groupOf(one) === FLUX_GROUPS.kustomize && one.namespace === FLUX_NAMESPACE,
-  );
-  const faults = await Promise.all(
-    all.map(async (object): Promise<string[]> => {
-      if (textAt((await object.read()).object, ...PATH) !== AGE_SECRET) return [];
-      const what =
-        `Flux can apply it only if somebody makes the Secret ${AGE_SECRET}: ` +
-        "the stack has no ageKey";
-      const remedy = "run pulumi config set --secret ageKey, or remove spec.decryption";
-      return [formatFault(locate, { object, path: PATH, what, remedy })];
-    }),
-  );
-  return faults.flat();
 }

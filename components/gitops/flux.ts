@@ -7,17 +7,17 @@ import { readFileSync } from "node:fs";
 import { sha256 } from "../../base/hash";
 import { messageOf } from "../../contract/errors";
 import * as pulumi from "../sdk/pulumi";
+import { ageSecretOf, loginOf } from "../../gitops/bootstrap/bootstrap";
 import type { Bootstrap } from "../../gitops/bootstrap/bootstrap";
 import type { StatedObject } from "../../gitops/bootstrap/files";
 import { FluxControllers, FluxHandOver } from "./resources";
 import type { GitSeed, Writing } from "./resources";
 import { kubernetesObject, secretData } from "./kubernetes";
 import type { ObjectArgs } from "./kubernetes";
-import { merged, sortedJson, textAt } from "../../gitops/tree/json";
+import { merged, sortedJson } from "../../gitops/tree/json";
 import type { JsonMap } from "../../gitops/tree/json";
 import { dataOf, isSame, shown } from "../../gitops/tree/objects";
 import {
-  AGE_SECRET,
   FLUX_NAMESPACE,
   FLUX_SYNC,
   GITEA_ADMIN,
@@ -96,21 +96,19 @@ export class Flux extends pulumi.ComponentResource {
     const { user: username, password } = source;
     // The component Gitea makes its own Secret, with the same entries.
     const stated = (bootstrap?.objects ?? []).filter(
-      ({ kind, name }) => kind !== "Secret" || name !== GITEA_ADMIN,
+      ({ kind, name, namespace }) =>
+        kind !== "Secret" || name !== GITEA_ADMIN || namespace !== bootstrap?.giteaNamespace,
     );
     const isOurs = ({ kind, name, namespace = "" }: ObjectArgs): boolean =>
       name !== "" && !stated.some((one) => isSame(one, { kind, name, namespace }));
-    const ageSecret = textAt(sync?.root.object, "spec", "decryption", "secretRef", "name");
     const needed = [
       objectOf(SETTINGS, { data: settings }),
       ...(secrets === undefined ? [] : [objectOf(SECRETS, secretData(secrets))]),
-      ...(ageKey === undefined
-        ? []
-        : [secretOf(ageSecret || AGE_SECRET, { "age.agekey": ageKey })]),
+      ...(ageKey === undefined ? [] : [secretOf(ageSecretOf(sync), { "age.agekey": ageKey })]),
     ]
       .filter(isOurs)
       .map((what) => object(what.name, { ...what, ...WATCHED }, [controllers]));
-    const login = sync ? textAt(sync.source.object, "spec", "secretRef", "name") : FLUX_SYNC;
+    const login = loginOf(sync);
     const credentials = [secretOf(login, { username, password })]
       .filter(isOurs)
       .map((what) => object(login, what, [controllers]));

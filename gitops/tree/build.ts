@@ -78,6 +78,7 @@ export function objectsOf(content: Content, output: Output, given: Given): Built
       ...keyOf(object),
       origin: { file: fileOf(context, document), kustomization: `${namespace}/${name}` },
       isEncrypted: isClosed,
+      made: { files: output.files, printed: document.object, variables: given.variables },
       read,
     };
   });

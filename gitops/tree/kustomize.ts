@@ -45,6 +45,8 @@ export interface Output {
   keepsOrigin: boolean;
   /** Where its inputs come from, beside its path: what a generator has copied, and submodules. */
   copied: string[];
+  /** Its inputs, relative to the root of the repository. */
+  files: string[];
 }
 
 /** For a directory on the disk that has a kustomization file, and is built as it is. */
@@ -99,7 +101,8 @@ export class Builder {
       const moved = [...job.inputs.files].filter(([path, { origin }]) => path !== origin);
       const submodules = [...job.inputs.files.values()].flatMap((one) => one.submodule ?? []);
       const copied = [...moved.map(([, { origin }]) => dirname(origin)), ...submodules];
-      return { documents: await documents, keepsOrigin, copied };
+      const files = [...job.inputs.files.values()].map(({ origin }) => origin);
+      return { documents: await documents, keepsOrigin, copied, files };
     } catch (error) {
       if (error instanceof LimitError) this.stop ??= error;
       throw error;

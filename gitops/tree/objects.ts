@@ -20,6 +20,12 @@ export interface TreeObject extends ObjectKey {
   apiVersion: string;
   origin: Origin;
   isEncrypted?: boolean;
+  /** What it was made from: the files of its build, kustomize's output, and the variables. */
+  made?: {
+    files: readonly string[];
+    printed: JsonMap;
+    variables: ReadonlyMap<string, { value: string; from?: TreeObject | undefined }>;
+  };
   /** As it is applied. An encrypted object is decrypted when it is read. */
   read: () => Promise<Content>;
 }

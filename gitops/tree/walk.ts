@@ -21,6 +21,8 @@ import { lookUpVariables } from "./variables";
 import type { Lookup } from "./variables";
 
 export interface Tree {
+  /** The Kustomization at which the walk began. */
+  root?: JsonMap;
   objects: TreeObject[];
   /** More objects of the root Kustomization, which Flux does not delete: see build.ts. */
   excluded: ObjectKey[];
@@ -46,6 +48,8 @@ export interface Unread {
   isIdle?: boolean;
   /** A preview may read it. */
   isUnavailable?: boolean;
+  /** Its source, if no object that was read defines it. */
+  missing?: ObjectKey | undefined;
 }
 
 /** What a walk needs beside the root Kustomization. */
@@ -100,7 +104,9 @@ export async function walk(
     if (next !== undefined) await attempt(all, next, () => take(all, next));
     else if (!assumeSource(all)) break;
   }
-  tree.unread.push(...all.waiting.map(neverReady));
+  const lacked = new Set(all.waiting.flatMap(({ lookup }) => lookup?.missing[0]?.what ?? []));
+  const isPartial = tree.unread.length > 0 || lacked.size > 1;
+  tree.unread.push(...all.waiting.map((one) => neverReady(one, isPartial)));
   return { ...tree, repositories: await workspace.sources.repositories(tree.objects) };
 }
 
@@ -206,14 +212,18 @@ function assumeSource({ workspace, tree, waiting, hasSource }: Walk): boolean {
   return false;
 }
 
-function neverReady({ kustomization: { object }, source, lookup }: Waiting): Unread {
+function neverReady(
+  { kustomization: { object }, source, lookup }: Waiting,
+  isPartial: boolean,
+): Unread {
   const kustomization = labelOf(object);
   if (source !== undefined && "why" in source) {
-    return { kustomization, why: source.why, isFault: false };
+    return { kustomization, why: source.why, isFault: false, missing: source.missing?.key };
   }
   const required = lookup?.missing.filter(({ isOptional }) => !isOptional) ?? [];
   const names = required.map(({ what }) => what);
-  const why = `its substituteFrom names ${names.join(", ")}, which the tree does not have`;
+  const lack = isPartial ? "may be in a part that was not read" : "the tree does not have";
+  const why = `its substituteFrom names ${names.join(", ")}, which ${lack}`;
   const remedy = "; run pulumi config set --secret --path clusterSecrets.NAME";
   return { kustomization, why: names.includes(OF_STACK) ? `${why}${remedy}` : why, isFault: true };
 }
