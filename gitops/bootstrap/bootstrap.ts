@@ -11,13 +11,14 @@ import type { Fault } from "../releases/fault";
 import { pathOf } from "../tree/build";
 import type { Programs } from "../tree/commands";
 import { substitute } from "../tree/substitute";
-import { at, isTrueAt, listAt, merged, textAt } from "../tree/json";
+import { at, isTrueAt, merged, textAt } from "../tree/json";
 import { dataOf, isKustomization, isSame, keyOf, shown } from "../tree/objects";
 import { AGE_SECRET, FLUX_SYNC, SECRETS, SETTINGS } from "../tree/pulumiObjects";
 import { PLACEHOLDER } from "../tree/sops";
+import { variableSources } from "../tree/variables";
 import { statedObjects } from "./files";
 import type { StatedObject } from "./files";
-import { administratorIn, giteaOf, sourceFaults } from "./gitServer";
+import { administratorIn, giteaOf, loginFaults, sourceFaults } from "./gitServer";
 import type { Administrator } from "./gitServer";
 
 export interface Bootstrap {
@@ -29,6 +30,7 @@ export interface Bootstrap {
   /** The name of that Secret. */
   ageSecret?: string | undefined;
   administrator?: Administrator | undefined;
+  giteaNamespace?: string;
 }
 
 /** Both are in `objects`. */
@@ -47,7 +49,15 @@ interface StackSecrets {
 }
 
 /** Settings that the site has without `gitops.settings`. */
-const DEFAULT_SETTINGS = ["CLUSTER_NAME", "API_HOST", "API_PORT"];
+export const DEFAULT_SETTINGS = ["CLUSTER_NAME", "API_HOST", "API_PORT"];
+
+/** The name of the Secret with which Flux logs in to Gitea. Empty: the repository is public. */
+export const loginOf = (sync: StatedSync | undefined): string =>
+  sync ? textAt(sync.source.object, "spec", "secretRef", "name") : FLUX_SYNC;
+
+/** The name of the Secret that Pulumi makes from `ageKey`. */
+export const ageSecretOf = (sync: StatedSync | undefined): string =>
+  textAt(sync?.root.object, "spec", "decryption", "secretRef", "name") || AGE_SECRET;
 
 /**
  * Undefined if the site has no bootstrap. `directory`: the root of the repository. `path`: of the
@@ -69,13 +79,15 @@ export async function readBootstrap(
   const all = [
     ...objects.flatMap((one) => objectFaults(one, objects, gitOps)),
     ...faults,
+    ...loginFaults(objects, loginOf(sync)),
     ...(sync
       ? [...sourceFaults(sync.source, gitOps), ...lackFaults(sync.root, objects, secrets)]
       : []),
   ];
   refuseBootstrap(directory, all);
-  const administrator = administratorIn(objects, giteaOf(gitOps).namespace);
-  return { objects, sync, ...ageKeyIn(objects, sync), administrator };
+  const giteaNamespace = giteaOf(gitOps).namespace;
+  const administrator = administratorIn(objects, giteaNamespace);
+  return { objects, sync, ...ageKeyIn(objects, sync), administrator, giteaNamespace };
 }
 
 export function refuseBootstrap(directory: string, faults: readonly Fault[]): void {
@@ -182,9 +194,7 @@ function lackFaults(
     ...(areUnknown || clusterSecrets !== undefined ? [keyOf(SECRETS)] : []),
     ...(areUnknown || ageKey !== undefined ? [decrypting] : []),
   ];
-  const variables = listAt(root.object, "spec", "postBuild", "substituteFrom")
-    .filter((one) => !isTrueAt(one, "optional"))
-    .map((one) => ({ kind: textAt(one, "kind"), namespace, name: textAt(one, "name") }));
+  const variables = variableSources(root.object).filter(({ isOptional }) => !isOptional);
   return [...variables, ...(name === "" ? [] : [decrypting])]
     .filter((key) => ![...objects, ...made].some((one) => isSame(one, key)))
     .map((key) => ({

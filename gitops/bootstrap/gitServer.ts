@@ -56,6 +56,32 @@ function addressOf(source: StatedObject) {
   return { namespace, releaseName, port: Number(port.slice(1)), repository };
 }
 
+/** `source`: the GitRepository of the bootstrap, which may choose the port. */
+export function giteaUrl(gitOps: GitOpsModel, source?: StatedObject): string {
+  const { namespace, releaseName, port = source && addressOf(source)?.port } = giteaOf(gitOps);
+  const { owner = "", name = "" } = gitOps.repository ?? {};
+  const host = `${releaseName}-http.${namespace}.svc.cluster.local:${port ?? PORT}`;
+  return `http://${host}/${owner}/${name}.git`;
+}
+
+/** The prefixes of the tokens of GitHub and GitLab. */
+const FOREIGN_TOKEN = /^(gh[pous]_|github_pat_|glpat-|gldt-)/;
+
+/** `name`: of the Secret with which Flux logs in. */
+export function loginFaults(objects: readonly StatedObject[], name: string): Fault[] {
+  const key = { kind: "Secret", namespace: FLUX_NAMESPACE, name };
+  const object = objects.find((one) => isSame(one, key));
+  if (object === undefined) return [];
+  const { username, password, bearerToken, identity } = dataOf(object.object);
+  const token = (username && password ? password : bearerToken) ?? "";
+  if (token !== "" && !FOREIGN_TOKEN.test(token)) return [];
+  const without = identity === undefined ? "no username and password" : "only an SSH key";
+  const has = token === "" ? without : "a token of another Git server";
+  const what = `it has ${has}, so Flux cannot log in to the private repository in Gitea over HTTP`;
+  const remedy = "remove it from gitops.flux.bootstrap and from the tree, and up makes this Secret";
+  return [{ object, path: [], what, remedy }];
+}
+
 /** Flux must read the branch that `up` pushes. */
 export function sourceFaults(object: StatedObject, gitOps: GitOpsModel): Fault[] {
   const { namespace, releaseName, port } = giteaOf(gitOps);
@@ -63,9 +89,12 @@ export function sourceFaults(object: StatedObject, gitOps: GitOpsModel): Fault[]
   const stated = addressOf(object);
   const path = ["spec", "url"];
   if (stated === undefined) {
-    const host = `${releaseName}-http.${namespace}.svc.cluster.local:${port ?? PORT}`;
     const what = "Flux would not read the Gitea of the site";
-    return [{ object, path, what, remedy: `write url: http://${host}/${repository}.git` }];
+    return [{ object, path, what, remedy: `write url: ${giteaUrl(gitOps)}` }];
+  }
+  if (!["", "generic"].includes(textAt(object.object, "spec", "provider"))) {
+    const what = "Gitea does not accept the login of this provider";
+    return [{ object, path: ["spec", "provider"], what, remedy: "remove spec.provider" }];
   }
   const ref = mapAt(object.object, "spec", "ref");
   const pinned = ["commit", "name", "semver", "tag"].find((key) => textAt(ref, key) !== "");

@@ -61,11 +61,13 @@ export function diskFaults(values: JsonMap, disks: Disks): ValueFault[] {
     const own = disks.get(name);
     if (own === undefined) {
       const what = `the site has no VM with the host name ${name}`;
-      return [{ path: [...path, "name"], what, remedy: "name a worker of the site" }];
+      const unquoted = "the site has no VM with this host name";
+      return [{ path: [...path, "name"], what, unquoted, remedy: "name a worker of the site" }];
     }
     return devices.flatMap((device): ValueFault[] => {
       const fault = faultOf(name, own.fsTypes, device.name);
-      return fault === undefined ? [] : [{ path: device.path, ...fault }];
+      const unquoted = "this is not the lasting name of a raw volume of the VM";
+      return fault === undefined ? [] : [{ path: device.path, unquoted, ...fault }];
     });
   });
 }

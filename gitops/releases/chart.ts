@@ -12,6 +12,7 @@ import { at, isMap, isTrueAt, listAt, mapAt, merged, textAt, textsAt } from "../
 import type { Json, JsonMap } from "../tree/json";
 import { FLUX_GROUPS, dataOf, groupOf, isSame, isSecretAt, shown } from "../tree/objects";
 import type { TreeObject } from "../tree/objects";
+import { NOT_IN_TREE } from "./fault";
 import type { Fault } from "./fault";
 
 /** What a chart is looked up in. */
@@ -207,7 +208,7 @@ async function sourceOf(
     if (isSecretAt(content)) return { faults: [hasSecret(source)] };
     return { source, object: content.object };
   }
-  const result = refuse(path, `${shown(key)} is not in the tree`, "add it, or correct the name");
+  const result = refuse(path, `${shown(key)} ${NOT_IN_TREE}`, "add it, or correct the name");
   return "faults" in result ? result : { faults: [] };
 }
 
@@ -324,7 +325,7 @@ async function secretOf(
   if (at(source, "spec", field) === undefined) return undefined;
   const key = { kind: "Secret", namespace, name: textAt(source, "spec", field, "name") };
   const secret = objects.find((one) => isSame(one, key));
-  if (secret === undefined) throw new Error(`${shown(key)} is not in the tree`);
+  if (secret === undefined) throw new Error(`${shown(key)} ${NOT_IN_TREE}`);
   return { name: shown(key), data: dataOf((await secret.read()).object) };
 }
 

@@ -6,6 +6,7 @@
 import type { SeedName } from "../../contract/gitops";
 import type { SeedRelease } from "../../contract/resources/seed";
 import type { GitOpsModel } from "../../site/gitops/model";
+import { ageSecretOf, loginOf } from "../bootstrap/bootstrap";
 import type { Bootstrap } from "../bootstrap/bootstrap";
 import {
   AGE_SECRET,
@@ -16,7 +17,7 @@ import {
   SETTINGS,
   rootKustomization,
 } from "../tree/pulumiObjects";
-import { at, textAt } from "../tree/json";
+import { at } from "../tree/json";
 import { isSame, keyOf } from "../tree/objects";
 import type { ObjectKey, TreeObject } from "../tree/objects";
 import { formatFault } from "./fault";
@@ -65,10 +66,11 @@ export function objectsOfPulumi(hasFlux: boolean, secrets: MadeSecrets, seeds: S
  * annotation protects.
  */
 function besideBootstrap(usual: readonly ObjectKey[], { objects, sync }: Bootstrap): ObjectKey[] {
-  const login = textAt(sync?.source.object, "spec", "secretRef", "name");
-  const others = usual.filter(({ name }) => name !== FLUX_SYNC);
+  const others = usual
+    .filter(({ name }) => name !== FLUX_SYNC)
+    .map((own) => (own.name === AGE_SECRET ? { ...own, name: ageSecretOf(sync) } : own));
   const all = sync
-    ? [...others, { kind: "Secret", namespace: FLUX_NAMESPACE, name: login }]
+    ? [...others, { kind: "Secret", namespace: FLUX_NAMESPACE, name: loginOf(sync) }]
     : usual;
   const isStated = (own: ObjectKey): boolean => objects.some((one) => isSame(one, own));
   return all.filter(
@@ -99,7 +101,9 @@ function forGitea(seeds: Seeds): ObjectKey[] {
 }
 
 function objectFault(object: TreeObject): Fault {
+  const mayStay = [SETTINGS, SECRETS].some((one) => isSame(keyOf(one), object));
   const remedy =
+    (mayStay ? "list its file in gitops.flux.bootstrap, or " : "") +
     "remove it from the tree. If Flux has applied it already, first push it with the annotation " +
     "kustomize.toolkit.fluxcd.io/prune: disabled, or Flux deletes it";
   return { object, path: [], what: "Pulumi makes this object, and Flux would change it", remedy };

@@ -9,6 +9,9 @@ import { formatIssue } from "../../site/parse/issues";
 import type { Issue, Path } from "../../site/parse/issues";
 import { shownPath } from "../../base/project";
 
+/** The end of a fault that a part of the tree may explain, if it was not read. */
+export const NOT_IN_TREE = "is not in the tree";
+
 export interface Fault {
   object: TreeObject;
   /** The path of the faulty key in the object. */
@@ -23,6 +26,8 @@ export interface ValueFault {
   /** The path of the value, in the values of the chart. */
   path: string[];
   what: string;
+  /** For a value from a secret, if `what` quotes it. */
+  unquoted?: string;
   /** An instruction. */
   remedy: string;
 }
@@ -51,6 +56,15 @@ export const inSite =
     const issue: Issue = { path: [...place, ...keys], code: "inconsistent", what, remedy };
     const [located] = file === undefined ? [] : locateIn(file, [issue]);
     return formatIssue(located ?? { ...issue, file: "site" });
+  };
+
+export const ofSetting =
+  (file: string | undefined) =>
+  (name: string): string => {
+    const path = ["gitops", "settings", name];
+    const issue: Issue = { path, code: "inconsistent", what: "", remedy: "" };
+    const [found] = file === undefined ? [] : locateIn(file, [issue]);
+    return found?.position === undefined ? path.join(".") : `${found.file}:${found.position.line}`;
   };
 
 /** Finds FILE:LINE of a path in an object. `root` is the directory of the repository. */

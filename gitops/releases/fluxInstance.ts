@@ -88,13 +88,13 @@ async function ofRelease(release: TreeObject, objects: readonly TreeObject[]): P
 }
 
 /** Empty if its source is not known. */
-async function chartNameOf(
+export async function chartNameOf(
   { namespace }: TreeObject,
   release: JsonMap,
   objects: readonly TreeObject[],
 ): Promise<string> {
   const key = referenceOf(mapAt(release, "spec", "chartRef"), namespace);
-  const source = objects.filter(mayBeRead).find((one) => isSame(one, key));
+  const source = objects.find((one) => isSame(one, key) && mayBeRead(one));
   const spec = at((await source?.read())?.object, "spec") ?? at(release, "spec", "chart", "spec");
   return basename(textAt(spec, "chart") || textAt(spec, "url"));
 }

@@ -1,6 +1,4 @@
 /** Values that were written for Talos, k3s or another cluster, and cannot work here. Pure. */
-import { chartName } from "../../contract/gitops";
-import type { SeedChart } from "../../contract/gitops";
 import { isIPv4Network, overlap, prefixOf } from "../../contract/ip";
 import { API_PORT } from "../../contract/names";
 import type { SeedModel } from "../../site/gitops/model";
@@ -31,10 +29,10 @@ const NO_CNI = "the containerd of k0s would not find Cilium, and start no pod";
 const BALANCER_PORT = "7443";
 const OTHER_PORTS: Readonly<Record<string, string>> = { 7445: "Talos", 6444: "k3s" };
 
-export function foreignFaults(chart: SeedChart, values: JsonMap, network?: Network): ValueFault[] {
+export function foreignFaults(chart: string, values: JsonMap, network?: Network): ValueFault[] {
   const ofKubelet = (path: string[]): ValueFault[] =>
     otherDirectory(values, path, KUBELET_DIRECTORY, NO_KUBELET);
-  switch (chartName(chart)) {
+  switch (chart) {
     case "cilium":
       return [
         ...localApi(values, network),
@@ -78,7 +76,10 @@ function otherDirectory(
 }
 
 const STORAGE = ["cephClusterSpec", "storage"];
-const PHYSICAL = /\b(nvme|sd[a-z[.]|(ata|scsi|wwn)-)/;
+const PHYSICAL = /\b(nvme|mmcblk|(sd|xvd)[a-z[.]|(ata|scsi|wwn|usb)-)/;
+
+export const isPhysicalDisk = (text: string): boolean =>
+  PHYSICAL.test(text) && !/virtio|\bvd/.test(text);
 
 /** Only a warning, because a NixOS module can pass a physical disk to a VM. */
 function physicalDisks(values: JsonMap): ValueFault[] {
@@ -95,7 +96,7 @@ function physicalDisks(values: JsonMap): ValueFault[] {
     }));
     const what = "a VM has only virtio disks, so Rook would not find this one, and start no OSD";
     return [...filters, ...devices]
-      .filter(({ text }) => PHYSICAL.test(text) && !/virtio|\bvd/.test(text))
+      .filter(({ text }) => isPhysicalDisk(text))
       .map(({ path, remedy }) => ({ path, what, remedy }));
   };
   const nodes = listAt(values, ...STORAGE, "nodes").map((node) => mapAt(node));

@@ -61,7 +61,7 @@ export function k0sFaults(chart: SeedChart, values: JsonMap, network?: Network):
   const missing = missingValues(chart, values, network);
   const isNew = ({ path }: ValueFault): boolean =>
     missing.every((one) => one.path.join() !== path.join());
-  return [...missing, ...foreignFaults(chart, values, network).filter(isNew)];
+  return [...missing, ...foreignFaults(chartName(chart), values, network).filter(isNew)];
 }
 
 function missingValues(chart: SeedChart, values: JsonMap, network?: Network): ValueFault[] {

@@ -8,7 +8,8 @@ import { FLUX_GROUPS, groupOf, isSecretAt } from "../tree/objects";
 import type { TreeObject } from "../tree/objects";
 import { chartOf } from "./chart";
 import type { FoundChart, Sources } from "./chart";
-import type { Fault, Locate } from "./fault";
+import type { Fault, Locate, Say } from "./fault";
+import { inValues } from "./valueSource";
 import { valuesOf } from "./values";
 
 export interface ReadRelease {
@@ -25,6 +26,8 @@ export interface ReleaseReading {
   /** With faults, its chart and its values may be incomplete. Absent: its names are at fault. */
   read?: ReadRelease;
   faults: Fault[];
+  /** Adds the place to a fault of its values. */
+  said: Say;
 }
 
 /** In place of a chart that cannot be read. Its release has faults, so it is never installed. */
@@ -54,7 +57,8 @@ export async function readRelease(
     })),
   ];
   const names = namesOf(release, object);
-  if (!canBeAdopted(names)) return { faults };
+  const said = inValues(locate, release, content, { values, ...read });
+  if (!canBeAdopted(names)) return { faults, said };
   const { namespace, name } = release;
   const withoutHooks = HELM_ACTIONS.filter((one) => isTrueAt(object, "spec", one, "disableHooks"));
   const found: ReadRelease = {
@@ -76,7 +80,7 @@ export async function readRelease(
     dependsOn: dependenciesOf(release, object),
     ...(chart.paths && { paths: chart.paths }),
   };
-  return { read: found, faults };
+  return { read: found, faults, said };
 }
 
 function dependenciesOf({ namespace }: TreeObject, object: JsonMap): string[] {

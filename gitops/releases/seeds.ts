@@ -4,16 +4,22 @@ import type { SeedChart, SeedName } from "../../contract/gitops";
 import type { SeedRelease } from "../../contract/resources/seed";
 import type { NamespacedName, ReleaseModel, SeedModel } from "../../site/gitops/model";
 import type { Path } from "../../site/parse/issues";
+import type { Machines } from "../fit/facts";
+import { fitWarnings } from "../fit/warnings";
+import type { Placed } from "../fit/warnings";
 import { at, isMap, merged, sortedJson } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";
 import type { TreeObject } from "../tree/objects";
+import { plainObjects } from "../tree/settle";
+import { unlessUnread } from "../tree/unread";
 import type { Tree } from "../tree/walk";
 import { cephMisfits } from "./ceph/fit";
 import { diskFaults, osdsOf } from "./cephDisks";
 import type { Disks } from "./cephDisks";
 import type { Sources } from "./chart";
-import { formatFault, inSite } from "./fault";
-import type { Locate, Say, ValueFault } from "./fault";
+import { NOT_IN_TREE, formatFault, inSite, locator } from "./fault";
+import type { Locate, Say } from "./fault";
+import { chartNameOf } from "./fluxInstance";
 import { foreignFaults } from "./foreignValues";
 import type { Network } from "./foreignValues";
 import { k0sFaults, needsDriversChart, stalePods } from "./k0sValues";
@@ -53,10 +59,12 @@ export async function readSeeds(
   context: TreeContext | undefined,
   disks: Disks,
   siteFile?: string,
+  site?: Machines,
 ): Promise<SeedsReading> {
   const faults: string[] = [];
   const warnings: string[] = [];
   const read: ReadSeed[] = [];
+  const results: Result[] = [];
   const unlessInstalled: SeedsReading["unlessInstalled"] = [];
   for (const { helmReleases, releases, firstValues = {}, network, ...seed } of seeds) {
     const key = `gitops.seeds.${seed.name}`;
@@ -75,16 +83,19 @@ export async function readSeeds(
       }),
     );
     const all = [...stated, ...found];
+    results.push(...all);
     faults.push(...all.flatMap((one) => one.faults));
     warnings.push(...all.flatMap((one) => one.warnings));
     const misfits = all.flatMap((one) => misfitsOf(one, disks, seed.osds === undefined));
     unlessInstalled.push(...misfits.filter(({ isFatal }) => isFatal));
     warnings.push(...misfits.filter(({ isFatal }) => !isFatal).map(({ fault }) => fault));
     const known = inOrder(all.flatMap(({ release }) => release ?? []));
-    warnings.push(...missingDrivers(key, known, context?.tree.objects));
+    warnings.push(...(await missingDrivers(key, known, context?.tree.objects)));
     const osds = seed.osds ?? (seed.name === "rookCeph" ? osdsOfRook(known, disks) : undefined);
     read.push({ ...seed, ...(osds !== undefined && { osds }), releases: known });
   }
+  const seeded = results.flatMap(({ helmRelease }) => helmRelease ?? []);
+  if (site) warnings.push(...(await fitWarnings(site, results.flatMap(placed), seeded, context)));
   return { seeds: read, faults, untilAdopted: sharedFaults(read), warnings, unlessInstalled };
 }
 
@@ -104,6 +115,14 @@ interface Result {
   warnings: string[];
   /** Adds the place to a fault of its values. Absent if they may be incomplete. */
   said?: Say;
+  /** Only with `said`. */
+  helmRelease?: TreeObject;
+}
+
+function placed({ release: read, said }: Result): Placed[] {
+  return read && said
+    ? [{ type: chartName(read.release.chart), content: valuesOf(read), said }]
+    : [];
 }
 
 function misfitsOf({ release: read, said }: Result, disks: Disks, needsAllOsds: boolean) {
@@ -130,18 +149,21 @@ function osdsOfRook(releases: readonly ReadRelease[], disks: Disks): number | un
 
 /**
  * Warns if Rook has no CSI drivers. An upgrade to 1.20 removes the ServiceAccounts of the old ones.
- * The tree may install the drivers without a seed. Any object with their name counts, so that no
- * object must be decrypted.
+ * The tree may install the drivers without a seed. An object with their name counts too, so that
+ * none must be decrypted.
  */
-function missingDrivers(
+async function missingDrivers(
   key: string,
   releases: readonly ReadRelease[],
   objects: readonly TreeObject[] = [],
-): string[] {
+): Promise<string[]> {
   const rook = releases.find((one) => needsDriversChart(one.release.chart, valuesOf(one)));
   const isSeeded = releases.some(({ release }) => chartName(release.chart) === "ceph-csi-drivers");
   if (rook === undefined || isSeeded || objects.some(({ name }) => name.includes("ceph-csi"))) {
     return [];
+  }
+  for (const { one, object } of await plainObjects(objects.filter(isHelmRelease))) {
+    if ((await chartNameOf(one, object, objects)) === "ceph-csi-drivers") return [];
   }
   return [
     `${key}: rook-ceph ${rook.release.chart.version} has no CSI drivers, so pods get no volumes ` +
@@ -205,7 +227,7 @@ function checkStated(
   return {
     said,
     faults: diskFaults(values, disks).map(said),
-    warnings: foreignFaults(chart, values, network).map(said),
+    warnings: foreignFaults(chartName(chart), values, network).map(said),
   };
 }
 
@@ -255,16 +277,18 @@ async function fromTree(
     const what = `the tree has no HelmRelease ${namespace}/${name}; it has ${has}`;
     return { faults: [`${key}: ${what}`], warnings: [] };
   }
-  const { read, ...more } = await readRelease(context, locate, found);
-  const faults = more.faults.map((fault) => formatFault(locate, fault));
+  const { read, said, ...more } = await readRelease(context, locate, found);
+  const faults = more.faults.map(({ what, ...fault }) => {
+    const doubt = what.endsWith(NOT_IN_TREE) ? unlessUnread(tree.unread) : "";
+    return formatFault(locator(context.root), { ...fault, what: `${what}${doubt}` });
+  });
   if (read === undefined) return { faults, warnings: [] };
   // Its values may be incomplete.
   if (faults.length > 0) return { release: refusedFor(read, faults), faults: [], warnings: [] };
-  const said = ({ path, ...fault }: ValueFault): string =>
-    formatFault(locate, { object: found, path: ["spec", "values", ...path], ...fault });
   const values = valuesOf(read);
   return {
     said,
+    helmRelease: found,
     release: refusedFor(read, diskFaults(values, disks).map(said)),
     faults: [],
     warnings: [

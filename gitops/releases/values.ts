@@ -11,10 +11,26 @@ import { at, isMap, isTrueAt, listAt, merged, textAt } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";
 import { dataOf, isSame, isSecretAt, shown } from "../tree/objects";
 import type { TreeObject } from "../tree/objects";
+import { NOT_IN_TREE } from "./fault";
 
 export interface Values {
   values: JsonMap;
   isSecret: boolean;
+  /** The references that were found, in their order. */
+  layers: Layer[];
+}
+
+interface Entry {
+  object: TreeObject;
+  entry: string;
+  text: string;
+  isSecret: boolean;
+}
+
+interface Layer extends Entry {
+  values: JsonMap;
+  /** The reference has a targetPath. */
+  isOneValue: boolean;
 }
 
 /** A reference that cannot be resolved. */
@@ -33,18 +49,20 @@ export async function valuesOf(
   const last = isMap(own) ? structuredClone(own) : {};
   const faults: ValuesFault[] = [];
   let values: JsonMap = {};
-  let isSecret = false;
+  const layers: Layer[] = [];
   for (const [index, reference] of listAt(release, "spec", "valuesFrom").entries()) {
     try {
       const found = await textOf(reference, namespace, objects);
       if (found === undefined) continue;
       values = added(values, last, reference, found.text);
-      isSecret ||= found.isSecret;
+      const isOneValue = textAt(reference, "targetPath") !== "";
+      layers.push({ ...found, isOneValue, values: added({}, {}, reference, found.text) });
     } catch (error) {
       faults.push({ index, what: messageOf(error) });
     }
   }
-  return { values: merged(values, last), isSecret, faults };
+  const isSecret = layers.some((one) => one.isSecret);
+  return { values: merged(values, last), isSecret, layers, faults };
 }
 
 /** The text that a reference names. Undefined: it is optional, and there is none. */
@@ -52,19 +70,19 @@ async function textOf(
   reference: Json,
   namespace: string,
   objects: readonly TreeObject[],
-): Promise<{ text: string; isSecret: boolean } | undefined> {
+): Promise<Entry | undefined> {
   const key = { kind: textAt(reference, "kind"), namespace, name: textAt(reference, "name") };
   const entry = textAt(reference, "valuesKey") || "values.yaml";
   const isOptional = isTrueAt(reference, "optional");
   const found = objects.find((one) => isSame(one, key));
   if (found === undefined) {
     if (isOptional) return undefined;
-    throw new Error(`valuesFrom names ${shown(key)}, which is not in the tree`);
+    throw new Error(`valuesFrom names ${shown(key)}, which ${NOT_IN_TREE}`);
   }
   const content = await found.read();
   const data = dataOf(content.object);
   const text = Object.hasOwn(data, entry) ? data[entry] : undefined;
-  if (text !== undefined) return { text, isSecret: isSecretAt(content) };
+  if (text !== undefined) return { object: found, entry, text, isSecret: isSecretAt(content) };
   if (isOptional) return undefined;
   throw new Error(`valuesFrom names ${shown(key)}, which has no entry ${entry}`);
 }

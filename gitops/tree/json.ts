@@ -12,6 +12,18 @@ export function at(value: Json | undefined, ...keys: string[]): Json | undefined
   }, value);
 }
 
+/** Like `at`, but a key can also be the index of a list. */
+export function reach(value: Json | undefined, keys: readonly string[]): Json | undefined {
+  return keys.reduce<Json | undefined>(
+    (inner, key) => (Array.isArray(inner) ? inner[Number(key)] : at(inner, key)),
+    value,
+  );
+}
+
+/** Empty for null, a map and a list. */
+export const scalarText = (value: Json | undefined): string =>
+  value === undefined || typeof value === "object" ? "" : String(value);
+
 /** The map at the keys, or an empty one. */
 export function mapAt(value: Json | undefined, ...keys: string[]): JsonMap {
   const found = at(value, ...keys);

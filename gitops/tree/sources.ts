@@ -202,6 +202,8 @@ export class Sources {
 /** A name of a Service. That of Gitea's chart ends with `-http`. */
 const IN_CLUSTER = /\.svc(\.|$)|^[^.]+-(http|ssh)(\.[^.]+)?$/;
 
+export const isInCluster = (url: string): boolean => IN_CLUSTER.test(addressOf(url).host);
+
 /** The same for the URLs of one repository with HTTP and SSH, and for `git@host:path`. Pure. */
 function addressOf(url: string): { host: string; path: string } {
   const parts = /^(?:\w+:\/\/)?(?:[^/]*@)?([^/:]*)(?::\d+(?=\/))?[/:]*(.*?)(?:\.git)?\/*$/;

@@ -10,7 +10,9 @@ import { Builder } from "./kustomize";
 import type { Content, TreeObject } from "./objects";
 import { isSame, keyOf } from "./objects";
 import { SECRETS, SETTINGS, rootKustomization } from "./pulumiObjects";
-import { Sources } from "./sources";
+import { ownRoot, settled } from "./settle";
+import type { Start } from "./settle";
+import { Sources, sourceKeyOf } from "./sources";
 import type { RepositoryNames } from "./sources";
 import { walk } from "./walk";
 import type { Tree } from "./walk";
@@ -36,6 +38,8 @@ export interface TreeSettings extends RepositoryNames {
   stated?: readonly TreeObject[];
   /** The root Kustomization among them. */
   root?: JsonMap;
+  /** The user starts Flux, so the root Kustomization can have any name. */
+  isRootUnknown?: boolean;
 }
 
 /**
@@ -59,9 +63,16 @@ export async function withTree<T>(
     const sops = { run: programs.command, scratch, ageKey: settings.ageKey };
     const { guessed, areSecretsUnknown: areUnknown = false, isOffline = false } = settings;
     const root = settings.root ?? rootKustomization(path, areUnknown || sops.ageKey !== undefined);
-    const sources = new Sources(checkout, root, settings);
-    const workspace = { sources, builder, secrets: { sops, guessed, areUnknown }, isOffline };
-    return await use(await walk(workspace, root, given(settings)));
+    const once = (start: Start): Promise<Tree> => {
+      const sources = new Sources(checkout, start.root, settings);
+      if (start.root !== root) sources.assume(sourceKeyOf(root), path);
+      const workspace = { sources, builder, secrets: { sops, guessed, areUnknown }, isOffline };
+      return walk(workspace, start.root, start.given);
+    };
+    const hasRemote = async () => (await checkout.identity()).urls.length > 0;
+    const findRoot = async (tree: Tree) =>
+      settings.isRootUnknown === true ? ownRoot(tree, root, hasRemote) : undefined;
+    return await use(await settled({ root, given: given(settings) }, once, findRoot));
   } finally {
     await builder.close();
     rmSync(scratch, { recursive: true, force: true });
@@ -79,8 +90,8 @@ function sweep(): void {
 }
 
 /**
- * The objects that the program creates for `postBuild.substituteFrom`. Without `secrets`, it
- * creates no Secret, and the tree may contain one with that name.
+ * The objects for `postBuild.substituteFrom` that the program creates, or else the user. An object
+ * of the tree with the same name replaces them.
  */
 function given({ settings = {}, secrets, stated = [] }: TreeSettings): TreeObject[] {
   const map = { ...SETTINGS, data: { ...settings } };

@@ -1,9 +1,33 @@
 /** Tells the user what was not read of a tree. Each reason is named once. Pure. */
 import { shortList } from "../../contract/plural";
-import { shown } from "./objects";
+import { isSame, shown } from "./objects";
+import type { ObjectKey } from "./objects";
 import type { Tree, Unread } from "./walk";
 
 const MAX_NAMES = 5;
+
+/** The end of a sentence that says that the tree lacks an object. */
+export function unlessUnread(unread: readonly Unread[]): string {
+  return unread.length === 0 ? "" : `, unless it is in ${unreadPart(unread)}`;
+}
+
+function unreadPart(unread: readonly Unread[]): string {
+  const names = unread.map(({ kustomization }) => kustomization);
+  return `the unread part ${shortList(MAX_NAMES, names)}`;
+}
+
+/** Those that wait for a source cannot define it. */
+function absence(source: ObjectKey, unread: readonly Unread[]): string | undefined {
+  const others = unread.filter(({ missing }) => missing === undefined || !isSame(missing, source));
+  return others.length === 0 ? undefined : `${shown(source)} may be in ${unreadPart(others)}`;
+}
+
+const explained = ({ unread }: Tree): Unread[] =>
+  unread.map((one) => {
+    // A generator is found, but waits for a source of another repository.
+    if (one.missing === undefined || one.missing.kind === "ArtifactGenerator") return one;
+    return { ...one, why: absence(one.missing, unread) ?? one.why };
+  });
 
 function grouped(unread: readonly Unread[]): { names: string; why: string }[] {
   return [...new Set(unread.map(({ why }) => why))].map((why) => {
@@ -18,11 +42,13 @@ const listed = (unread: readonly Unread[]): string =>
     .join("; ");
 
 /** The end of an error that an unread Kustomization may have caused. */
-export function unreadSuffix({ unread }: Tree): string {
+export function unreadSuffix(tree: Tree): string {
+  const unread = explained(tree);
   return unread.length === 0 ? "" : `. These Kustomizations were not read: ${listed(unread)}`;
 }
 
-export function unreadWarnings({ unread }: Tree): string[] {
+export function unreadWarnings(tree: Tree): string[] {
+  const unread = explained(tree);
   const faults = grouped(unread.filter(({ isFault }) => isFault));
   const others = unread.filter(({ isFault, isIdle }) => !isFault && isIdle !== true);
   const unchecked = "These Kustomizations were not read, so their objects are not checked";
@@ -33,16 +59,21 @@ export function unreadWarnings({ unread }: Tree): string[] {
 }
 
 /** What the reader has taken for granted. `startsFlux`: Pulumi bootstraps Flux. */
-export function assumptions({ assumed, guessed = new Set() }: Tree, startsFlux: boolean): string[] {
+export function assumptions(tree: Tree, startsFlux: boolean): string[] {
+  const { assumed, unread, guessed = new Set<string>() } = tree;
   const remedy = startsFlux
     ? ". Flux waits until it exists: add it to the directory of gitops.path"
     : "";
-  const ofSource = (name: string): string =>
-    `the tree does not define ${name}, so it was read as this repository${remedy}`;
+  const ofSource = (key: ObjectKey): string => {
+    const doubt = absence(key, unread);
+    return doubt === undefined
+      ? `the tree does not define ${shown(key)}, so it was read as this repository${remedy}`
+      : `${doubt}, and was read as this repository${remedy}`;
+  };
   const secrets = [...guessed].sort().join(", ");
   const ofSecrets = `some secrets are not available, so placeholders stand for ${secrets}`;
   return [
-    ...(assumed === undefined ? [] : [ofSource(shown(assumed))]),
+    ...(assumed === undefined ? [] : [ofSource(assumed)]),
     ...(guessed.size === 0 ? [] : [ofSecrets]),
   ];
 }

@@ -1,13 +1,16 @@
 /** The variables of a Flux Kustomization: LoadVariables of fluxcd/pkg kustomize_varsub.go. */
 import { CommandError } from "./commands";
 import { isTrueAt, listAt, textAt, textMapAt } from "./json";
+import type { JsonMap } from "./json";
 import { dataOf, isSame, keyOf, shown } from "./objects";
-import type { Content, TreeObject } from "./objects";
+import type { Content, ObjectKey, TreeObject } from "./objects";
 
 export interface Variable {
   value: string;
   /** Other text, if the value comes from a secret. */
   redacted: string;
+  /** Absent: the Kustomization states it. */
+  from?: TreeObject | undefined;
 }
 export type Variables = ReadonlyMap<string, Variable>;
 
@@ -30,32 +33,39 @@ export async function lookUpVariables(
 ): Promise<Lookup> {
   const variables = new Map<string, Variable>();
   const missing: Lookup["missing"] = [];
-  const { namespace } = keyOf(kustomization);
-  for (const reference of listAt(kustomization, "spec", "postBuild", "substituteFrom")) {
-    const key = { kind: textAt(reference, "kind"), namespace, name: textAt(reference, "name") };
+  for (const key of variableSources(kustomization)) {
     const found = objects.find((one) => isSame(one, key));
     if (found === undefined) {
-      missing.push({ what: shown(key), isOptional: isTrueAt(reference, "optional") });
+      missing.push({ what: shown(key), isOptional: key.isOptional });
       continue;
     }
     const content = await found.read();
-    add(variables, dataOf(content.object), dataOf(content.redacted));
+    add(variables, dataOf(content.object), dataOf(content.redacted), found);
   }
   const own = ["spec", "postBuild", "substitute"];
   add(variables, textMapAt(kustomization, ...own), textMapAt(redacted, ...own));
   return { variables, missing };
 }
 
+export function variableSources(kustomization: JsonMap): (ObjectKey & { isOptional: boolean })[] {
+  return listAt(kustomization, "spec", "postBuild", "substituteFrom").map((reference) => ({
+    kind: textAt(reference, "kind"),
+    namespace: keyOf(kustomization).namespace,
+    name: textAt(reference, "name"),
+    isOptional: isTrueAt(reference, "optional"),
+  }));
+}
+
 type Texts = Readonly<Record<string, string>>;
 
 /** Line breaks are removed, as Flux does. */
-function add(into: Map<string, Variable>, data: Texts, redacted: Texts): void {
+function add(into: Map<string, Variable>, data: Texts, redacted: Texts, from?: TreeObject): void {
   for (const [name, text] of Object.entries(data)) {
     if (!NAME.test(name)) {
       throw new CommandError(`'${name}' is not a variable name for postBuild.substituteFrom`);
     }
     const value = text.replaceAll("\n", "");
     const isSecret = redacted[name] !== text;
-    into.set(name, { value, redacted: isSecret ? REDACTED.repeat(value.length) : value });
+    into.set(name, { value, redacted: isSecret ? REDACTED.repeat(value.length) : value, from });
   }
 }

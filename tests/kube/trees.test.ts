@@ -47,6 +47,7 @@ function validate(site: string, PATH = env["PATH"]) {
 test.each(CASES)("validate: $name, after `$prepare`", async (one) => {
   const { code, stdout, stderr } = await validate(copyCase(one, treeOf({})));
   expect(one.refusal ? stderr : stdout).toMatch(one.refusal ?? /no errors/);
+  if (one.warning) expect(stderr).toMatch(one.warning);
   expect(code).toBe(one.refusal ? 5 : 0);
 });
 
@@ -58,6 +59,23 @@ test.each([
   const result = await validate(copyCase(one, treeOf({})), treeOf({}));
   expect(result.stderr).toMatch(says);
   expect(result.code).toBe(code);
+});
+
+test("validate names the patch, the generator or the variable that has a value", async () => {
+  const { code, stderr } = await validate(copyCase({ name: "value-places" }, treeOf({})));
+  const places = [...stderr.matchAll(/([\w.]+:\d+) HelmRelease \S+ (\S+)/g)];
+  expect(places.map(([, place, key]) => `${key} ${place}`).sort()).toEqual([
+    "clusterIP network.yaml:18",
+    "devices patch.yaml:6",
+    "directRoutingDevice kustomization.yaml:9",
+    "egressMasqueradeInterfaces secret.yaml:2",
+    "ipv4NativeRoutingCIDR settings.env:2",
+    "k8sServiceHost kustomization.yaml:13",
+    "loadBalancerIP site.yaml:16",
+    "nodeSelector network.yaml:11",
+  ]);
+  expect(stderr).not.toContain("bond7");
+  expect(code).toBe(0);
 });
 
 test("validate says that it cannot check a repository without a commit", async () => {

@@ -32,6 +32,10 @@ const SETTINGS = {
 const USUAL_NAME = { metadata: { name: "flux-system" } };
 const source = (spec: JsonMap): JsonMap[] => [merged(SOURCE, { spec }), ROOT];
 const root = (spec: JsonMap): JsonMap[] => [SOURCE, merged(ROOT, { spec })];
+const login = (stringData: JsonMap): JsonMap => {
+  return { apiVersion: "v1", kind: "Secret", metadata, stringData };
+};
+const PRIVATE = source({ secretRef: { name: "ops" } });
 
 function siteOf(settings = {}): GitOpsModel {
   const chart = { repository: "https://charts.example.org", name: "gitea", version: "1.0.0" };
@@ -94,11 +98,21 @@ test.each<[string, object[], RegExp]>([
     root({ postBuild: { substituteFrom: [{ kind: "Secret", name: "vars" }] } }),
     /cannot start without the Secret flux-system\/vars/,
   ],
+  ["an SSH key", [...PRIVATE, login({ identity: "x" })], /ops: it has only an SSH key/],
+  ["an SSH key for Pulumi's source", [merged(login({ identity: "x" }), USUAL_NAME)], /SSH key/],
+  ["a GitHub App", [...PRIVATE, login({ githubAppID: "1" })], /no username and password/],
+  ["a token of GitHub", [...PRIVATE, login({ username: "git", password: "ghp_x" })], /a token of/],
+  ["a cloud's login", source({ provider: "azure" }), /remove spec.provider/],
   ["an object twice", [SOURCE, SOURCE, ROOT], /start.yaml has it too/],
   ["another document", [ROOT, { resources: [] }], /document 2 is not a Kubernetes object/],
 ])("a bootstrap with %s is refused", async (_, objects, says) => {
   await expect(read(objects)).rejects.toThrow(says);
 });
+
+test.each([[[]], [[login({ username: "gitops", password: "x", identity: "x" })]]])(
+  "a private repository is read with the login of Pulumi, or with a password: %#",
+  async (more) => expect((await read([...PRIVATE, ...more]))?.sync?.source.name).toBe("ops"),
+);
 
 test("an age key without a root Kustomization keeps the name of its Secret", async () => {
   const key = { apiVersion: "v1", kind: "Secret", metadata, stringData: { "a.agekey": "key" } };

@@ -6,10 +6,13 @@ import { removeTrees, treeOf } from "./simpleTree";
 
 afterAll(removeTrees);
 
-test.each(CASES)("$name, after `$prepare`", async (one) => {
-  const { gitOps } = loadSiteWithWarnings(copyCase(one, treeOf({}))).model;
-  expect(gitOps?.tree).toBeDefined();
-  const { error, warnings } = await saidAbout("", gitOps);
-  expect(error).toMatch(one.refusal ?? /^$/);
-  expect(warnings).toEqual([]);
-});
+test.each(CASES.filter(({ isRealOnly }) => isRealOnly !== true))(
+  "$name, after `$prepare`",
+  async (one) => {
+    const { gitOps, ...site } = loadSiteWithWarnings(copyCase(one, treeOf({}))).model;
+    expect(gitOps?.tree).toBeDefined();
+    const { error, warnings } = await saidAbout("", { ...gitOps, site });
+    expect(error).toMatch(one.refusal ?? /^$/);
+    expect(warnings.join("\n")).toMatch(one.warning ?? /^$/);
+  },
+);

@@ -1,11 +1,10 @@
 /** Pieces of trees, and what is read from them. */
 import { readGitOps } from "../../../gitops/readGitOps";
-import type { GitOpsSecrets } from "../../../gitops/readGitOps";
+import type { GitOpsSecrets, StatedGitOps } from "../../../gitops/readGitOps";
 import type { Programs } from "../../../gitops/tree/commands";
 import { withTree } from "../../../gitops/tree/tree";
 import type { TreeSettings } from "../../../gitops/tree/tree";
 import type { Tree } from "../../../gitops/tree/walk";
-import type { GitOpsModel } from "../../../site/gitops/model";
 import { simplePrograms } from "./simpleTree";
 
 const GROUPS: Readonly<Record<string, string>> = {
@@ -55,13 +54,21 @@ export function mapsIn(root: string, settings: TreeSettings = {}, programs = sim
 /** The warnings and the error of a site that starts Flux, as `validate` reads it. */
 export async function saidAbout(
   directory: string,
-  more: Partial<GitOpsModel> = {},
+  more: Partial<StatedGitOps> = {},
   secrets: GitOpsSecrets = {},
   programs: Programs = simplePrograms(),
 ): Promise<{ warnings: string[]; error: string }> {
   const warnings: string[] = [];
   const [tree, flux] = [{ directory, path: "cluster" }, { manifests: "flux.yaml" }];
-  const model = { tree, flux, branch: "main", settings: {}, seeds: [], ...more };
+  // A whole model has a branch, and says itself whether it starts Flux.
+  const model = {
+    tree,
+    ...(more.branch === undefined && { flux }),
+    branch: "main",
+    settings: {},
+    seeds: [],
+    ...more,
+  };
   const reader = { warn: (text: string) => void warnings.push(text), isOffline: true };
   const read = readGitOps(model, new Map(), secrets, programs, reader);
   return { error: await read.then(() => "", String), warnings };

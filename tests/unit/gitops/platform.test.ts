@@ -268,6 +268,7 @@ describe("Rook without the chart of its CSI drivers", () => {
       namespace: "rook-ceph",
       name,
       origin: { file: "", kustomization: "" },
+      isEncrypted: true,
       read: () => Promise.reject(new Error("encrypted")),
     }));
     const tree = { objects, excluded: [], unread: [] };

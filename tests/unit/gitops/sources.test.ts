@@ -138,9 +138,16 @@ describe("what cannot be read", () => {
     const { warnings } = await saidAbout(root);
     expect(warnings.join()).toMatch(/does not define GitRepository flux-system\/home.* add it/);
     const spec = { url: "http://gitea-http.gitea:3000/platform/cluster" };
-    const added = treeOf({ ...APPS, "cluster/all.yaml": `${all}---\n${yamlOf(repository(spec))}` });
+    const added = (more: object): string =>
+      treeOf({
+        ...APPS,
+        "cluster/all.yaml": all,
+        "cluster/b.yaml": yamlOf(repository({ ...spec, ...more })),
+      });
     const site = { repository: { owner: "platform", name: "cluster" } };
-    expect(await saidAbout(added, site)).toEqual({ warnings: [], error: "" });
+    expect((await saidAbout(added({}), site)).warnings.join()).toMatch("it has no login");
+    const secretRef = { name: "flux-system" };
+    expect(await saidAbout(added({ secretRef }), site)).toEqual({ warnings: [], error: "" });
   });
 
   test.each([

@@ -1,0 +1,160 @@
+/**
+ * Warns where a tree expects another start of Flux than the site gives it: another Git server,
+ * other keys, other settings. Someone may have provided for that by hand, so nothing is refused.
+ */
+import { atMost } from "../../contract/plural";
+import type { GitOpsModel } from "../../site/gitops/model";
+import { formatFault } from "../releases/fault";
+import type { Fault } from "../releases/fault";
+import { isHelmRelease } from "../releases/release";
+import type { TreeContext } from "../releases/seeds";
+import { valuesOf } from "../releases/values";
+import { pathOf } from "../tree/build";
+import { at, textAt } from "../tree/json";
+import { isKustomization, isSame, keyOf, shown } from "../tree/objects";
+import type { ObjectKey } from "../tree/objects";
+import { FLUX_NAMESPACE, FLUX_SYNC, SETTINGS } from "../tree/pulumiObjects";
+import { isApplied, labelOf, plainObjects } from "../tree/settle";
+import { isInCluster, referenceOf, sourceKeyOf } from "../tree/sources";
+import type { Tree } from "../tree/walk";
+import { DEFAULT_SETTINGS, ageSecretOf, loginOf } from "./bootstrap";
+import type { Bootstrap } from "./bootstrap";
+import { giteaUrl, sourceFaults } from "./gitServer";
+
+/** A patch can give the same Secret to all Kustomizations. */
+const MOST_KEYS = 5;
+
+interface Start {
+  /** Of the root Kustomization. */
+  path: string;
+  bootstrap: Bootstrap | undefined;
+  /** The stack has `ageKey`, or may have it. */
+  mayHaveKey: boolean;
+}
+
+export async function startWarnings(
+  { tree, locate }: TreeContext,
+  gitOps: GitOpsModel,
+  start: Start,
+): Promise<string[]> {
+  const said = (all: Fault[]) => [...new Set(all.map((fault) => formatFault(locate, fault)))];
+  if (gitOps.flux === undefined) return said(await otherSettings(tree, gitOps));
+  return [
+    ...said(await otherSyncs(tree, gitOps, start)),
+    ...atMost(MOST_KEYS, said(await missingKeys(tree, start))),
+  ];
+}
+
+/** Second roots, and GitRepositories through which Flux does not get what `up` pushes. */
+async function otherSyncs(tree: Tree, gitOps: GitOpsModel, start: Start): Promise<Fault[]> {
+  const sync = start.bootstrap?.sync;
+  const usual = { kind: "", namespace: FLUX_NAMESPACE, name: FLUX_SYNC };
+  const [root, source] = [labelOf(sync?.root ?? usual), labelOf(sync?.source ?? usual)];
+  const all = await plainObjects(tree.objects);
+  const isOwn = (key: ObjectKey): boolean =>
+    key.kind === "GitRepository" && tree.repositories?.includes(labelOf(key)) === true;
+  const readers = all.flatMap(({ one, object }) => {
+    const reference = at(object, "spec", "chart", "spec", "sourceRef");
+    if (isHelmRelease(one)) return [referenceOf(reference, one.namespace)];
+    return isKustomization(one) ? [sourceKeyOf(object)] : [];
+  });
+  const login = loginOf(sync);
+  const toGitea =
+    `write url: ${giteaUrl(gitOps, sync?.source)}` +
+    (login === "" ? "" : ` and secretRef: { name: ${login} }`);
+  return all.flatMap(({ one, object }): Fault[] => {
+    if (isKustomization(one) && labelOf(one) !== root && pathOf(object) === start.path) {
+      const key = sourceKeyOf(object);
+      // Many repositories have their manifests at the top.
+      const mayBeOwn = isOwn(key) || (key.kind === "GitRepository" && start.path !== "");
+      if (!mayBeOwn || at(object, "spec", "kubeConfig")) return [];
+      const what =
+        `it is a second root: it applies gitops.path from ${shown(key)}, so it and the ` +
+        `Kustomization ${root} overwrite each other`;
+      const remedy =
+        "list it and its source in gitops.flux.bootstrap as the only root, or remove it with " +
+        "the steps in docs/gitops.md#objects-that-pulumi-manages";
+      return [{ object: one, path: ["spec", "path"], what, remedy }];
+    }
+    if (one.kind !== "GitRepository") return [];
+    if (labelOf(one) === source) {
+      // Flux replaces the object of the bootstrap with that of the tree.
+      const isCopy = sync !== undefined && one.origin.file !== sync.source.origin.file;
+      const [fault] = isCopy ? sourceFaults({ ...one, object, isSecret: false }, gitOps) : [];
+      const what = "it replaces that of the bootstrap, so Flux would stop reading what up pushes";
+      return fault ? [{ ...fault, what, remedy: "give both the same url and ref" }] : [];
+    }
+    if (!isOwn(one) || !readers.some((key) => isSame(key, one))) return [];
+    const remedy =
+      one.namespace === FLUX_NAMESPACE ? toGitea : `refer to the GitRepository ${source} instead`;
+    if (!isInCluster(textAt(object, "spec", "url"))) {
+      const what = "Flux keeps reading this repository from another server, but up pushes to Gitea";
+      return [{ object: one, path: ["spec", "url"], what, remedy }];
+    }
+    if (login === "" || at(object, "spec", "secretRef") !== undefined) return [];
+    const what = "it has no login, but the repository in Gitea is private";
+    return [{ object: one, path: ["spec"], what, remedy }];
+  });
+}
+
+const KEY = ["spec", "decryption", "secretRef", "name"];
+
+/** kustomize-controller fails without the Secret, also if nothing is encrypted (ImportKeys). */
+async function missingKeys({ objects }: Tree, { bootstrap, mayHaveKey }: Start): Promise<Fault[]> {
+  const ours = { kind: "Secret", namespace: FLUX_NAMESPACE, name: ageSecretOf(bootstrap?.sync) };
+  // An ExternalSecret or a SealedSecret makes a Secret.
+  const secrets = objects.filter(({ kind }) => kind.endsWith("Secret"));
+  const targets = (await plainObjects(secrets)).map(({ one, object }) => {
+    return { ...one, name: textAt(object, "spec", "target", "name") };
+  });
+  const made = [
+    // The key cannot decrypt its own Secret.
+    ...secrets.filter((one) => one.isEncrypted !== true || !isSame(one, ours)),
+    ...targets,
+    ...(mayHaveKey ? [ours] : []),
+  ].map(labelOf);
+  return (await plainObjects(objects.filter(isKustomization))).flatMap(({ one, object }) => {
+    const key = { ...ours, namespace: one.namespace, name: textAt(object, ...KEY) };
+    if (key.name === "" || made.includes(labelOf(key))) return [];
+    const [why, remedy] = isSame(key, ours)
+      ? ["the stack has no ageKey", "run pulumi config set --secret ageKey"]
+      : [`ageKey becomes only ${labelOf(ours)}`, "add the Secret to gitops.flux.bootstrap"];
+    const what = `Flux can apply it only if somebody makes the Secret ${key.name}: ${why}`;
+    return [{ object: one, path: KEY, what, remedy: `${remedy}, or remove spec.decryption` }];
+  });
+}
+
+/** Without `gitops.flux`, `gitops.settings` only describes a ConfigMap that the user makes. */
+async function otherSettings({ objects }: Tree, gitOps: GitOpsModel): Promise<Fault[]> {
+  const settings = objects.find((one) => isSame(one, keyOf(SETTINGS)));
+  if (settings === undefined) return [];
+  const isOwn = (name: string): boolean => !DEFAULT_SETTINGS.includes(name);
+  if (isApplied(settings)) {
+    const [plain] = await plainObjects([settings]);
+    const lost = Object.keys(gitOps.settings).filter(
+      (name) => isOwn(name) && textAt(plain?.object, "data", name) !== gitOps.settings[name],
+    );
+    const what = "Flux reads this one, so gitops.settings has no effect";
+    const remedy = `move ${lost.join(", ")} from the site to here`;
+    return lost.length === 0 ? [] : [{ object: settings, path: ["data"], what, remedy }];
+  }
+  const seeded = gitOps.seeds.flatMap(({ helmReleases }) => helmReleases);
+  const releases = objects.filter((one) =>
+    seeded.some((key) => isSame(one, { ...key, kind: "HelmRelease" })),
+  );
+  const used = [...releases];
+  for (const { one, object } of await plainObjects(releases)) {
+    used.push(...(await valuesOf(object, one.namespace, objects)).layers.map((it) => it.object));
+  }
+  return used.flatMap((object) => {
+    const { made } = object;
+    if (!made || ![...made.variables.values()].some(({ from }) => from === settings)) return [];
+    const named = JSON.stringify(made.printed).match(/(?<=[^$]\$\{)\w+(?=:?[=-])/g) ?? [];
+    const names = [...new Set(named)].filter((one) => isOwn(one) && !made.variables.has(one));
+    const what =
+      `the seed gets the default of ${names.join(", ")}, but Flux asks the ${shown(settings)}, ` +
+      "which you make yourself";
+    const remedy = "state the same value there and in gitops.settings, or add it to the tree";
+    return names.length === 0 ? [] : [{ object, path: [], what, remedy }];
+  });
+}

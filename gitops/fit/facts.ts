@@ -1,0 +1,78 @@
+/** What the values of a tree are compared with. Pure. */
+import { networkOf } from "../../contract/ip";
+import { isImportedMember, isWorker } from "../../contract/names";
+import type { ClusterModel, SiteModel, VmModel } from "../../site/model";
+import type { Problem } from "../releases/fault";
+import { at, isTrueAt, scalarText, textAt } from "../tree/json";
+import type { Json, JsonMap } from "../tree/json";
+
+export type Machines = Pick<SiteModel, "vms" | "hypervisors" | "cluster">;
+
+/** An object, or the values of a release. */
+export interface Subject {
+  /** The kind, or the name of the chart. */
+  type: string;
+  content: JsonMap;
+}
+
+export interface Facts extends Machines {
+  cluster: ClusterModel;
+  workers: VmModel[];
+  /** The networks of the workers. */
+  links: string[];
+  pods: string[];
+  services: string[];
+  /** The cluster may have nodes and labels that the site does not state. */
+  isImported: boolean;
+  /** The tree announces addresses with BGP, so they can be in any network. */
+  hasBgp: boolean;
+  /** A peer of BGP may be behind a router. */
+  isMultihop: boolean;
+}
+
+/** `path`: of the faulty part in the value. It never quotes the value, which can be a secret. */
+export type Finding = Problem & { path?: string[] };
+
+/** `whole`: the content of the subject. */
+export type Check = (value: Json, facts: Facts, whole: JsonMap) => Finding[];
+
+/** Checks a scalar, each item of a list, and each word of `a, b`. */
+export const eachWord =
+  (check: (word: string, facts: Facts, whole: JsonMap) => Problem | undefined): Check =>
+  (value, facts, whole) =>
+    [value].flat().flatMap((item, index) => {
+      const path = Array.isArray(value) ? [String(index)] : [];
+      const [problem] = wordsOf(item).flatMap((word) => check(word, facts, whole) ?? []);
+      return problem === undefined ? [] : [{ ...problem, path }];
+    });
+
+export const wordsOf = (value: Json | undefined): string[] =>
+  [value].flat().flatMap((item) => scalarText(item).match(/[^\s,]+/g) ?? []);
+
+export const cidrsOf = ({ card, ip, prefixLength }: VmModel): string[] =>
+  card?.addresses ?? [`${ip}/${prefixLength}`];
+
+/** Undefined: the site has no worker, so nothing runs. */
+export function factsOf(site: Machines, subjects: readonly Subject[]): Facts | undefined {
+  const { vms, hypervisors, cluster } = site;
+  const workers = vms.filter(({ role }) => isWorker(role));
+  if (cluster === undefined || workers.length === 0) return undefined;
+  const families = [cluster, cluster.dualStack ?? []].flat();
+  const cilium = subjects.find(({ type }) => type === "cilium")?.content;
+  const pool = wordsOf(at(cilium, "ipam", "operator", "clusterPoolIPv4PodCIDRList"));
+  const ofBgp = subjects.filter(({ type }) => type.includes("BGP"));
+  return {
+    ...{ vms, hypervisors, cluster, workers },
+    links: [...new Set(workers.flatMap(cidrsOf).map(networkOf))],
+    pods: [
+      ...(textAt(cilium, "ipam", "mode") === "kubernetes" ? [] : pool),
+      ...families.map(({ podNetwork }) => podNetwork),
+    ],
+    services: families.map(({ serviceNetwork }) => serviceNetwork),
+    isImported: cluster.caFingerprint !== undefined || vms.some(isImportedMember),
+    hasBgp: ofBgp.length > 0 || isTrueAt(cilium, "bgpControlPlane", "enabled"),
+    isMultihop: ofBgp.some(({ content }) =>
+      /multihop\w*":(true|[2-9]|\d\d)/i.test(JSON.stringify(content)),
+    ),
+  };
+}

@@ -1,0 +1,139 @@
+/** Checks of cards, disks, directories and nodes. Pure. */
+import { ifPossible } from "../../contract/errors";
+import { isController } from "../../contract/names";
+import { shortList } from "../../contract/plural";
+import type { VmModel } from "../../site/model";
+import { nodeLabels } from "../../site/vm/nodeLabels";
+import { KUBELET_DIRECTORY, isPhysicalDisk } from "../releases/foreignValues";
+import { at, listAt, mapAt, scalarText, textAt, textMapAt, textsAt } from "../tree/json";
+import type { Json } from "../tree/json";
+import { eachWord, wordsOf } from "./facts";
+import type { Check, Facts, Finding } from "./facts";
+
+/** A pod or a NixOS module may add links with other names, such as wg0. */
+const OF_HARDWARE = /^\W*(bond|team|br|vmbr|vlan|lan|en|eth|em\d|p\d|ib|wl)/;
+/** PCI slots that a VM may fill before its card, beside those of its volumes and shares. */
+const OTHER_SLOTS = 10;
+
+/** The name of a VM's card depends on its hypervisor program and on its slot. */
+function cardNames({ workers }: Facts): string[] {
+  const slots = Math.max(...workers.map(({ volumes, shares }) => volumes.length + shares.length));
+  const bySlot = Array.from({ length: slots + OTHER_SLOTS }, (_, n) => [`ens${n}`, `enp0s${n}`]);
+  return ["eth0", ...bySlot.flat()];
+}
+
+/** One pattern of a list must match. */
+function cardCheck(
+  patternsOf: (value: Json) => string[],
+  matches: (pattern: string, name: string) => boolean,
+  remedy: string,
+): Check {
+  return (value, facts) => {
+    const hasPci = facts.workers.some(({ pciDevices }) => pciDevices !== undefined);
+    const mayMatch = (pattern: string): boolean =>
+      !OF_HARDWARE.test(pattern) ||
+      (hasPci && /^\W*(e|ib|wl)/.test(pattern)) ||
+      cardNames(facts).some((name) => matches(pattern, name));
+    const patterns = patternsOf(value).filter((one) => !one.startsWith("!"));
+    if (patterns.length === 0 || patterns.some(mayMatch)) return [];
+    const what = "matches no card of a VM, which has one: eth0, ensN or enp0sN";
+    return [{ path: Array.isArray(value) ? ["0"] : [], what, remedy }];
+  };
+}
+
+/** `+` at the end stands for any text. */
+export const ciliumCards = cardCheck(
+  wordsOf,
+  (pattern, name) =>
+    pattern.endsWith("+") ? name.startsWith(pattern.slice(0, -1)) : pattern === name,
+  "remove it, and Cilium detects the card",
+);
+
+export const cardExpressions = cardCheck(
+  (value) => textsAt(value),
+  (pattern, name) => ifPossible(() => new RegExp(pattern).test(name)) ?? true,
+  'write ["^(eth|en)"]',
+);
+
+export const cards = cardCheck(
+  wordsOf,
+  (pattern, name) => pattern === name,
+  "name the card that `ip link` shows on a worker",
+);
+
+/** The JSON of a CNI plugin. */
+export const cniCards: Check = (value, facts, whole) =>
+  cards(/"master"\s*:\s*"([^"]*)"/.exec(scalarText(value))?.[1] ?? "", facts, whole);
+
+export const disk = eachWord((path, { workers }) => {
+  if (!isPhysicalDisk(path) || workers.some((vm) => vm.pciDevices !== undefined)) return undefined;
+  const what = "names a physical disk, but a VM has only virtio disks";
+  return { what, remedy: "write /dev/disk/by-id/virtio-VOLUME" };
+});
+
+/** Paths of other distributions, and those of k0s. Device plugins are in the same place in all. */
+const PATHS: readonly [RegExp, string][] = [
+  [/^\/var\/(snap\/microk8s\/.*)?lib\/kubelet(?!\/device-plugins)(\/|$)/, KUBELET_DIRECTORY],
+  [/^(\/var)?\/run\/(k3s\/)?containerd\/containerd\.sock$/, "/run/k0s/containerd.sock"],
+  [/^\/var\/lib\/rancher\/.*\/net\.d\/?$/, "/etc/cni/net.d"],
+  [/^\/var\/lib\/rancher\/.*\/(cni|bin)\/?$/, "/opt/cni/bin"],
+  [/^\/var\/lib\/rancher\/.*\/kubelet(\/|$)/, KUBELET_DIRECTORY],
+];
+
+export const nodePath = eachWord((path, facts, whole) => {
+  if (path.startsWith("/dev/")) return disk(path, facts, whole)[0];
+  const right = PATHS.find(([other]) => other.test(path))?.[1];
+  if (right === undefined) return undefined;
+  return { what: "is a path of another distribution of Kubernetes", remedy: `use ${right}` };
+});
+
+const HOST_NAME = "kubernetes.io/hostname";
+/** Controllers in the cluster add labels too, but with their own prefixes. */
+const OF_MACHINES =
+  /^[^/]*$|^(topology|node-role)\.kubernetes\.io\/|\b(k3s\.io|talos\.dev|k0sproject\.io)\//;
+
+const labelsOf = (vm: VmModel): Record<string, string> => ({
+  ...(isController(vm.role) && {
+    "node-role.kubernetes.io/control-plane": "true",
+    "node.k0sproject.io/role": "control-plane",
+  }),
+  ...nodeLabels(vm),
+  [HOST_NAME]: vm.hostName,
+});
+
+/** Without `wanted`, any value will do. */
+function label(facts: Facts, path: string[], key: string, wanted?: string[]): Finding[] {
+  const values = [...new Set(facts.workers.flatMap((vm) => labelsOf(vm)[key] ?? []))];
+  const isKnown = !facts.isImported && (values.length > 0 || OF_MACHINES.test(key));
+  if (!isKnown || values.some((one) => wanted?.includes(one) ?? true)) return [];
+  const remedy =
+    values.length > 0
+      ? `write one of: ${shortList(5, values)}`
+      : "remove it, or add the label to labels of a VM";
+  return [{ path, what: "selects no worker of the site", remedy }];
+}
+
+export const nodeName = eachWord((name, facts) => label(facts, [], HOST_NAME, [name])[0]);
+
+/** A map of labels, or a LabelSelector. */
+export const nodeSelector: Check = (value, facts) => [
+  ...[[], ["matchLabels"]].flatMap((path) =>
+    Object.entries(textMapAt(value, ...path)).flatMap(([key, text]) =>
+      label(facts, [...path, key], key, [text]),
+    ),
+  ),
+  ...listAt(value, "matchExpressions").flatMap((one, index) => {
+    const [path, key] = [["matchExpressions", String(index)], textAt(one, "key")];
+    const operator = at(one, "operator");
+    if (operator === "Exists") return label(facts, [...path, "key"], key);
+    if (operator !== "In") return [];
+    return label(facts, [...path, "values", "0"], key, wordsOf(at(one, "values")));
+  }),
+];
+
+/** A list of selectors, of which one must match. */
+export const anySelector: Check = (value, facts, whole) => {
+  const all = listAt(value).map((one) => nodeSelector(mapAt(one), facts, whole));
+  if (all.some(({ length }) => length === 0)) return [];
+  return (all[0] ?? []).map(({ path = [], ...one }) => ({ ...one, path: ["0", ...path] }));
+};

@@ -1,0 +1,77 @@
+/** Warns of values that describe other machines or another network than those of the site. */
+import { SPEC, diskFaults, disksOf } from "../releases/cephDisks";
+import { formatFault } from "../releases/fault";
+import type { Locate, Say, ValueFault } from "../releases/fault";
+import { chartNameOf } from "../releases/fluxInstance";
+import { foreignFaults } from "../releases/foreignValues";
+import { isHelmRelease } from "../releases/release";
+import { inValues } from "../releases/valueSource";
+import { valuesOf } from "../releases/values";
+import { at, mapAt } from "../tree/json";
+import { isSecretAt } from "../tree/objects";
+import type { TreeObject } from "../tree/objects";
+import { plainObjects } from "../tree/settle";
+import { factsOf } from "./facts";
+import type { Machines, Subject } from "./facts";
+import { tableFaults } from "./table";
+
+export interface Placed extends Subject {
+  said: Say;
+}
+
+/**
+ * `seeds` have had the checks of their charts. `seeded`: their HelmReleases. Nothing is decrypted
+ * for a warning.
+ */
+export async function fitWarnings(
+  site: Machines,
+  seeds: readonly Placed[],
+  seeded: readonly TreeObject[],
+  tree?: { objects: readonly TreeObject[]; locate: Locate },
+): Promise<string[]> {
+  const objects = tree?.objects.filter((one) => !seeded.includes(one)) ?? [];
+  const all = [...seeds, ...(tree ? await subjectsOf(objects, tree.locate) : [])];
+  const facts = factsOf(site, all);
+  if (facts === undefined) return [];
+  const disks = disksOf(site.vms, site.hypervisors);
+  const warnings = all.flatMap((subject) => {
+    const { type, content, said } = subject;
+    const ofChart = [
+      ...foreignFaults(type, content, facts.cluster),
+      ...(facts.isImported ? [] : diskFaults(content, disks)),
+    ];
+    const isNew = ({ path }: ValueFault) => ofChart.every((one) => one.path.join() !== path.join());
+    const ofTable = tableFaults(subject, facts).filter(isNew);
+    return [...(seeds.includes(subject) ? [] : ofChart), ...ofTable].map(said);
+  });
+  return [...new Set(warnings)];
+}
+
+/** Their entries mean something only where they are used. */
+const DATA = ["ConfigMap", "Secret"];
+
+async function subjectsOf(objects: readonly TreeObject[], locate: Locate): Promise<Placed[]> {
+  const all = await plainObjects(objects);
+  const plain = all.map(({ one }) => one);
+  const checked = all.filter(
+    ({ one, object }) => !DATA.includes(one.kind) && at(object, "spec", "kubeConfig") === undefined,
+  );
+  return Promise.all(
+    checked.map(async ({ one, object }): Promise<Placed> => {
+      if (isHelmRelease(one)) {
+        const found = await valuesOf(object, one.namespace, plain);
+        const said = inValues(locate, one, await one.read(), found);
+        return { type: await chartNameOf(one, object, plain), content: found.values, said };
+      }
+      const said: Say = (fault) => formatFault(locate, { ...fault, object: one });
+      if (one.kind !== "CephCluster") return { type: one.kind, content: object, said };
+      const isSecret = isSecretAt(await one.read(), "spec", "storage");
+      return {
+        type: "rook-ceph-cluster",
+        content: { [SPEC]: mapAt(object, "spec") },
+        said: ({ path, what, unquoted = what, remedy }) =>
+          said({ path: ["spec", ...path.slice(1)], what: isSecret ? unquoted : what, remedy }),
+      };
+    }),
+  );
+}

@@ -1,0 +1,30 @@
+/** Finds the object that gives a value to a HelmRelease: itself, or one of `valuesFrom`. Pure. */
+import { reach } from "../tree/json";
+import type { Json } from "../tree/json";
+import { isSecretAt } from "../tree/objects";
+import type { Content, TreeObject } from "../tree/objects";
+import { formatFault } from "./fault";
+import type { Locate, Say } from "./fault";
+import type { Values } from "./values";
+
+export function inValues(
+  locate: Locate,
+  release: TreeObject,
+  content: Content,
+  { values, layers }: Values,
+): Say {
+  return ({ path, what, unquoted = what, remedy }) => {
+    const own = ["spec", "values", ...path];
+    const wanted = JSON.stringify(reach(values, path));
+    const isIt = (one: Json | undefined) => one !== undefined && JSON.stringify(one) === wanted;
+    const layer = isIt(reach(content.object, own))
+      ? undefined
+      : [...layers].reverse().find((one) => isIt(reach(one.values, path)));
+    const place = layer
+      ? locate(layer.object, "data", layer.entry, ...(layer.isOneValue ? [] : path))
+      : locate(release, ...own);
+    const isSecret = layer?.isSecret ?? isSecretAt(content, ...own.slice(0, 3));
+    const fault = { object: release, path, what: isSecret ? unquoted : what, remedy };
+    return formatFault(() => place, fault);
+  };
+}

@@ -1,0 +1,126 @@
+/**
+ * Flux reconciles until nothing changes, but a walk reads each Kustomization once. So the tree is
+ * walked again if a walk began with something that the tree itself replaces.
+ */
+import { pathOf } from "./build";
+import type { JsonMap } from "./json";
+import { isKustomization, isSame, keyOf, shown } from "./objects";
+import type { ObjectKey, TreeObject } from "./objects";
+import { sourceKeyOf } from "./sources";
+import { variableSources } from "./variables";
+import type { Tree } from "./walk";
+
+/** Variables can depend on each other in a circle, which never settles. */
+const MOST_WALKS = 4;
+
+export interface Start {
+  root: JsonMap;
+  /** Objects that are in the cluster before Flux applies the tree. */
+  given: readonly TreeObject[];
+}
+
+export const labelOf = ({ namespace, name }: ObjectKey): string => `${namespace}/${name}`;
+
+/** False for the objects of Pulumi and of the bootstrap. */
+export const isApplied = ({ origin }: TreeObject): boolean => origin.kustomization !== "";
+
+/** `findRoot` looks at the first walk, and returns a better root Kustomization. */
+export async function settled(
+  first: Start,
+  walk: (start: Start) => Promise<Tree>,
+  findRoot: (tree: Tree) => Promise<JsonMap | undefined>,
+): Promise<Tree> {
+  let tree = await walk(first);
+  const root = (await findRoot(tree)) ?? first.root;
+  let carried: TreeObject[] = [];
+  for (let count = 1; count < MOST_WALKS; count++) {
+    const isNewRoot = count === 1 && root !== first.root;
+    const late = await lateSources(tree, carried, isNewRoot ? root : undefined);
+    if (late.length === 0 && !isNewRoot) break;
+    carried = [...late, ...carried.filter((one) => !late.some((other) => isSame(one, other)))];
+    tree = await walk({ root, given: [...carried, ...first.given] });
+  }
+  // Lookups take the first object with a name, which must be that of the tree.
+  const found = tree.objects.filter((one) => !carried.includes(one));
+  const isReplaced = (one: TreeObject): boolean =>
+    ["ConfigMap", "Secret"].includes(one.kind) &&
+    !isApplied(one) &&
+    found.some((other) => isSame(one, other) && isApplied(other) && !isSameFile(one, other));
+  return { ...tree, root, objects: found.filter((one) => !isReplaced(one)) };
+}
+
+/** The bootstrap has decrypted it already. */
+const isSameFile = (given: TreeObject, { isEncrypted, origin }: TreeObject): boolean =>
+  isEncrypted === true && origin.file !== "" && origin.file === given.origin.file;
+
+/** The objects of the tree whose variables a Kustomization wants, but did not get. */
+async function lateSources(
+  { objects, unread }: Tree,
+  carried: readonly TreeObject[],
+  newRoot: JsonMap | undefined,
+): Promise<TreeObject[]> {
+  const applied = objects.filter((one) => isApplied(one) && !carried.includes(one));
+  const byName = (all: readonly TreeObject[]) =>
+    new Map([...all].reverse().map((one) => [shown(one), one]));
+  const [ofTree, seen] = [byName(applied), byName(objects)];
+  const late = new Set(
+    variableSources(newRoot ?? {}).flatMap((one) => ofTree.get(shown(one)) ?? []),
+  );
+  for (const { one, object } of await plainObjects(objects.filter(isKustomization))) {
+    const label = labelOf(one);
+    const hasFailed = unread.some((it) => it.isFault && it.kustomization === label);
+    for (const name of variableSources(object).map(shown)) {
+      const [own, used] = [ofTree.get(name), seen.get(name)];
+      if (own === undefined || used === undefined) continue;
+      const isLate =
+        own === used
+          ? hasFailed || isAfter(applied, own, label)
+          : (await versionOf(own)) !== (await versionOf(used));
+      if (isLate) late.add(own);
+    }
+  }
+  return [...late];
+}
+
+/** Whether the object came with or after those of a Kustomization. */
+function isAfter(objects: readonly TreeObject[], object: TreeObject, label: string): boolean {
+  const begin = objects.findIndex(({ origin }) => origin.kustomization === label);
+  return begin >= 0 && objects.indexOf(object) >= begin;
+}
+
+/** A Secret is not decrypted for a comparison. */
+async function versionOf({ kind, isEncrypted, origin, read }: TreeObject): Promise<string> {
+  if (kind === "Secret" || isEncrypted === true) return origin.file || origin.kustomization;
+  return JSON.stringify((await read()).object["data"] ?? {});
+}
+
+/** The content of those that need no key. */
+export function plainObjects(objects: readonly TreeObject[]) {
+  const plain = objects.filter(({ isEncrypted }) => isEncrypted !== true);
+  return Promise.all(plain.map(async (one) => ({ one, object: (await one.read()).object })));
+}
+
+/**
+ * The Kustomization in the directory of `assumed` that applies this directory, if it has another
+ * name. `isUrlKnown`: the checkout has a remote, so a walk can tell its GitRepository from others.
+ */
+export async function ownRoot(
+  { objects, unread }: Tree,
+  assumed: JsonMap,
+  isUrlKnown: () => Promise<boolean>,
+): Promise<JsonMap | undefined> {
+  const key = keyOf(assumed);
+  const top = objects.filter(({ origin }) => origin.kustomization === labelOf(key));
+  if (top.some((one) => isSame(one, key))) return undefined;
+  const all = await plainObjects(top.filter(isKustomization));
+  const isUnused = all.every(({ object }) => !isSame(sourceKeyOf(object), sourceKeyOf(assumed)));
+  for (const { one, object } of all) {
+    if (pathOf(object) !== pathOf(assumed) || sourceKeyOf(object).kind !== "GitRepository")
+      continue;
+    const skipped = unread.find(({ kustomization }) => kustomization === labelOf(one));
+    if (skipped === undefined || skipped.isFault) return object;
+    const mayBeOwn = skipped.isIdle !== true && isUnused && pathOf(object) !== "";
+    if (mayBeOwn && !(await isUrlKnown())) return object;
+  }
+  return undefined;
+}
