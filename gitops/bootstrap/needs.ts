@@ -14,7 +14,7 @@ import { at, textAt } from "../tree/json";
 import { isKustomization, isSame, keyOf, shown } from "../tree/objects";
 import type { ObjectKey } from "../tree/objects";
 import { FLUX_NAMESPACE, FLUX_SYNC, SETTINGS } from "../tree/pulumiObjects";
-import { isApplied, labelOf, plainObjects } from "../tree/settle";
+import { isApplied, namespaced, plainObjects } from "../tree/settle";
 import { isInCluster, referenceOf, sourceKeyOf } from "../tree/sources";
 import type { Tree } from "../tree/walk";
 import { DEFAULT_SETTINGS, ageSecretOf, loginOf } from "./bootstrap";
@@ -49,10 +49,10 @@ export async function startWarnings(
 async function otherSyncs(tree: Tree, gitOps: GitOpsModel, start: Start): Promise<Fault[]> {
   const sync = start.bootstrap?.sync;
   const usual = { kind: "", namespace: FLUX_NAMESPACE, name: FLUX_SYNC };
-  const [root, source] = [labelOf(sync?.root ?? usual), labelOf(sync?.source ?? usual)];
+  const [root, source] = [namespaced(sync?.root ?? usual), namespaced(sync?.source ?? usual)];
   const all = await plainObjects(tree.objects);
   const isOwn = (key: ObjectKey): boolean =>
-    key.kind === "GitRepository" && tree.repositories?.includes(labelOf(key)) === true;
+    key.kind === "GitRepository" && tree.repositories?.includes(namespaced(key)) === true;
   const readers = all.flatMap(({ one, object }) => {
     const reference = at(object, "spec", "chart", "spec", "sourceRef");
     if (isHelmRelease(one)) return [referenceOf(reference, one.namespace)];
@@ -63,7 +63,7 @@ async function otherSyncs(tree: Tree, gitOps: GitOpsModel, start: Start): Promis
     `write url: ${giteaUrl(gitOps, sync?.source)}` +
     (login === "" ? "" : ` and secretRef: { name: ${login} }`);
   return all.flatMap(({ one, object }): Fault[] => {
-    if (isKustomization(one) && labelOf(one) !== root && pathOf(object) === start.path) {
+    if (isKustomization(one) && namespaced(one) !== root && pathOf(object) === start.path) {
       const key = sourceKeyOf(object);
       // Many repositories have their manifests at the top.
       const mayBeOwn = isOwn(key) || (key.kind === "GitRepository" && start.path !== "");
@@ -77,7 +77,7 @@ async function otherSyncs(tree: Tree, gitOps: GitOpsModel, start: Start): Promis
       return [{ object: one, path: ["spec", "path"], what, remedy }];
     }
     if (one.kind !== "GitRepository") return [];
-    if (labelOf(one) === source) {
+    if (namespaced(one) === source) {
       // Flux replaces the object of the bootstrap with that of the tree.
       const isCopy = sync !== undefined && one.origin.file !== sync.source.origin.file;
       const [fault] = isCopy ? sourceFaults({ ...one, object, isSecret: false }, gitOps) : [];
@@ -112,13 +112,13 @@ async function missingKeys({ objects }: Tree, { bootstrap, mayHaveKey }: Start):
     ...secrets.filter((one) => one.isEncrypted !== true || !isSame(one, ours)),
     ...targets,
     ...(mayHaveKey ? [ours] : []),
-  ].map(labelOf);
+  ].map(namespaced);
   return (await plainObjects(objects.filter(isKustomization))).flatMap(({ one, object }) => {
     const key = { ...ours, namespace: one.namespace, name: textAt(object, ...KEY) };
-    if (key.name === "" || made.includes(labelOf(key))) return [];
+    if (key.name === "" || made.includes(namespaced(key))) return [];
     const [why, remedy] = isSame(key, ours)
       ? ["the stack has no ageKey", "run pulumi config set --secret ageKey"]
-      : [`ageKey becomes only ${labelOf(ours)}`, "add the Secret to gitops.flux.bootstrap"];
+      : [`ageKey becomes only ${namespaced(ours)}`, "add the Secret to gitops.flux.bootstrap"];
     const what = `Flux can apply it only if somebody makes the Secret ${key.name}: ${why}`;
     return [{ object: one, path: KEY, what, remedy: `${remedy}, or remove spec.decryption` }];
   });

@@ -13,7 +13,7 @@ import { reach, scalarText, textAt } from "../tree/json";
 import type { Json } from "../tree/json";
 import { dataOf, isKustomization } from "../tree/objects";
 import type { TreeObject } from "../tree/objects";
-import { labelOf } from "../tree/settle";
+import { namespaced } from "../tree/settle";
 import { locator } from "./fault";
 import type { Locate } from "./fault";
 
@@ -99,7 +99,7 @@ function ancestorsOf(object: TreeObject, objects: readonly TreeObject[]): TreeOb
   const all = objects.filter(isKustomization);
   const found = [object];
   for (const { origin } of found) {
-    const parent = all.find((one) => labelOf(one) === origin.kustomization);
+    const parent = all.find((one) => namespaced(one) === origin.kustomization);
     if (parent !== undefined && !found.includes(parent)) found.push(parent);
   }
   return found.slice(1);

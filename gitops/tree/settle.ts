@@ -19,7 +19,7 @@ export interface Start {
   given: readonly TreeObject[];
 }
 
-export const labelOf = ({ namespace, name }: ObjectKey): string => `${namespace}/${name}`;
+export const namespaced = ({ namespace, name }: ObjectKey): string => `${namespace}/${name}`;
 
 /** False for the objects of Pulumi and of the bootstrap. */
 export const isApplied = ({ origin }: TreeObject): boolean => origin.kustomization !== "";
@@ -67,7 +67,7 @@ async function lateSources(
     variableSources(newRoot ?? {}).flatMap((one) => ofTree.get(shown(one)) ?? []),
   );
   for (const { one, object } of await plainObjects(objects.filter(isKustomization))) {
-    const label = labelOf(one);
+    const label = namespaced(one);
     const hasFailed = unread.some((it) => it.isFault && it.kustomization === label);
     for (const name of variableSources(object).map(shown)) {
       const [own, used] = [ofTree.get(name), seen.get(name)];
@@ -110,14 +110,14 @@ export async function ownRoot(
   isUrlKnown: () => Promise<boolean>,
 ): Promise<JsonMap | undefined> {
   const key = keyOf(assumed);
-  const top = objects.filter(({ origin }) => origin.kustomization === labelOf(key));
+  const top = objects.filter(({ origin }) => origin.kustomization === namespaced(key));
   if (top.some((one) => isSame(one, key))) return undefined;
   const all = await plainObjects(top.filter(isKustomization));
   const isUnused = all.every(({ object }) => !isSame(sourceKeyOf(object), sourceKeyOf(assumed)));
   for (const { one, object } of all) {
     if (pathOf(object) !== pathOf(assumed) || sourceKeyOf(object).kind !== "GitRepository")
       continue;
-    const skipped = unread.find(({ kustomization }) => kustomization === labelOf(one));
+    const skipped = unread.find(({ kustomization }) => kustomization === namespaced(one));
     if (skipped === undefined || skipped.isFault) return object;
     const mayBeOwn = skipped.isIdle !== true && isUnused && pathOf(object) !== "";
     if (mayBeOwn && !(await isUrlKnown())) return object;
