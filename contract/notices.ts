@@ -1,8 +1,9 @@
 /**
  * Notices: what the provider tells the program `pulumi-microvm` beside what it tells the engine, so
  * that no message for people has to be parsed. The provider appends them to the file that the
- * environment names, one JSON object per line. Imports nothing. Pure.
+ * environment names, one JSON object per line. Pure.
  */
+import type { FluxNotice } from "./fluxPlan";
 
 /** The environment variable with the path of the file. Unset: no notices. */
 export const NOTICES_FILE = "PULUMI_MICROVM_NOTICES";
@@ -95,7 +96,7 @@ export interface FailureNotice {
   remedy?: string;
 }
 
-export type Notice = PlanNotice | ClusterNotice | FailureNotice;
+export type Notice = PlanNotice | ClusterNotice | FluxNotice | FailureNotice;
 
 /** Causes of a failure after which the state of the host is unknown. */
 export const UNREAD_CAUSES: readonly string[] = [

@@ -1,0 +1,52 @@
+/** The plan of contract/fluxPlan.ts as plain text, for Pulumi's log and the terminal. Pure. */
+import { FLUX_ACTIONS } from "./fluxPlan";
+import type { FluxAction, FluxChange, FluxPlan, KustomizationPlan } from "./fluxPlan";
+import { atMost } from "./plural";
+
+/** Of one Kustomization. Deletions do not count, and are all listed. */
+const MOST_CHANGES = 20;
+
+export const FLUX_VERBS: Readonly<Record<FluxAction, string>> = {
+  delete: "delete",
+  abandon: "keep unmanaged",
+  change: "change",
+  move: "move",
+  create: "create",
+};
+
+/** Losses, the changes of each Kustomization, and what was not read. Empty for an empty plan. */
+export function fluxPlanLines(plan: FluxPlan): string[] {
+  return [
+    ...plan.losses.map(({ object, why }) => `data lost: Flux deletes ${object} (${why})`),
+    ...(plan.kustomizations.length === 0 ? [] : [`${whenFluxActs(plan)}:`]),
+    ...plan.kustomizations.flatMap(kustomizationLines),
+    ...plan.unread.map((what) => `not in the plan of Flux: ${what}`),
+  ].map((line) => line.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]+/gu, " "));
+}
+
+export const whenFluxActs = ({ isPushed }: FluxPlan): string =>
+  `Flux makes these changes ${isPushed ? "after the push" : "when its Git server has the commit"}`;
+
+/** `1 to delete, 2 to create`. */
+export function fluxCounts(changes: readonly FluxChange[]): string {
+  return FLUX_ACTIONS.flatMap((action) => {
+    const count = changes.filter((change) => change.action === action).length;
+    return count === 0 ? [] : [`${count} to ${FLUX_VERBS[action]}`];
+  }).join(", ");
+}
+
+export const isFluxDeletion = ({ action }: FluxChange): boolean => action === "delete";
+
+function kustomizationLines({ name, held, changes }: KustomizationPlan): string[] {
+  const others = changes.filter((change) => !isFluxDeletion(change));
+  const shown = [...changes.filter(isFluxDeletion), ...others.slice(0, MOST_CHANGES)];
+  const rest = others.slice(MOST_CHANGES);
+  return [
+    `  Kustomization ${name}${held === "" ? "" : ` (on hold: ${held})`}`,
+    ...shown.flatMap(({ action, object, details }) => [
+      `    ${FLUX_VERBS[action]} ${object}`,
+      ...atMost(MOST_CHANGES, details).map((detail) => `      ${detail}`),
+    ]),
+    ...(rest.length === 0 ? [] : [`    and ${fluxCounts(rest)}`]),
+  ];
+}
