@@ -5,7 +5,6 @@ import type {
   ClusterNotice,
   ClusterPlan,
   FailureNotice,
-  Notice,
   PlanNotice,
 } from "../../contract/notices";
 import { parseJson } from "../../contract/json";
@@ -64,7 +63,7 @@ export function parseNotices(text: string, reader: ValueReader): Notices {
   for (const line of text.split("\n")) {
     const parsed = notice.safeParse(parseJson(reader.redact(line)));
     if (!parsed.success) continue;
-    const found: Notice = parsed.data;
+    const found = parsed.data;
     if (found.kind === "plan") plans.set(found.urn, found);
     else if (found.kind === "cluster") cluster = planIn(found);
     else failures.set(JSON.stringify([found.urn, found.cause, found.what]), found);
