@@ -12,6 +12,7 @@ import { measureCluster } from "./cluster/measure";
 import { evaluationFiguresOf, evaluationTable } from "./evaluation/figures";
 import { measureEvaluation } from "./evaluation/measure";
 import { figuresOf, startFiguresOf, startTable, table } from "./figures";
+import { forecastTable, measureForecast } from "./forecast";
 import { measureNoop } from "./noop";
 import { parseOptions, type Options } from "./options";
 import { Ours } from "./ours";
@@ -39,6 +40,8 @@ async function figures(options: Options): Promise<string> {
       return print(startFiguresOf(await measured(measureStarts)), startTable);
     case "evaluation":
       return print(evaluationFiguresOf(await measureEvaluation(options)), evaluationTable);
+    case "forecast":
+      return print(await measureForecast(options), forecastTable);
     case "cluster":
       return print(clusterFiguresOf(await measured(measureCluster, "k0s")), clusterTable);
     case "bootstrap": {

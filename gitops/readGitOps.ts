@@ -6,6 +6,7 @@ import type { Webhook } from "../contract/resources/gitSeed";
 import { readBootstrap } from "./bootstrap/bootstrap";
 import type { Bootstrap } from "./bootstrap/bootstrap";
 import { webhookIn, withGiteaValues } from "./bootstrap/gitServer";
+import type { Reading } from "./forecast/versions";
 import type { Disks } from "./releases/cephDisks";
 import { formatFault, locator } from "./releases/fault";
 import { readSeeds } from "./releases/seeds";
@@ -66,6 +67,8 @@ export interface GitOpsReading {
   notApplied?: string[] | undefined;
   bootstrap?: (Bootstrap & { isRootInTree: boolean }) | undefined;
   webhook?: Webhook | undefined;
+  /** For the forecast. */
+  reading?: Reading;
 }
 
 /**
@@ -102,6 +105,7 @@ export async function readGitOps(
     areSecretsUnknown: secrets.areUnknown,
     repository: gitOps.repository && `${gitOps.repository.owner}/${gitOps.repository.name}`,
     branch: gitOps.branch,
+    kept: { builds: new Map() },
     ...(secrets.clusterSecrets !== undefined && { secrets: secrets.clusterSecrets }),
     ...(ageKey !== undefined && { ageKey }),
     ...(bootstrap && { stated: bootstrap.objects }),
@@ -135,7 +139,7 @@ export async function readGitOps(
     const notApplied = fluxObjectsNotApplied(read, sync?.root.name);
     const webhook = bootstrap && (await webhookIn(objects, source));
     const isRootInTree = objects.some((one) => sync && one !== sync.root && isSame(one, sync.root));
-    return { ...seeds, faults, paths, notApplied, webhook, isRootInTree };
+    return { ...seeds, faults, paths, notApplied, webhook, isRootInTree, tree: read };
   };
   const read = await withTree(directory, path, beside, use, programs).catch((error: unknown) => {
     if (isOffline && isUnavailable(error)) throw error;
@@ -144,7 +148,8 @@ export async function readGitOps(
   });
   const { paths, notApplied, webhook, isRootInTree } = read;
   const stated = bootstrap && { bootstrap: { ...bootstrap, isRootInTree }, webhook };
-  return { seeds: await required(read, reader), repository, paths, notApplied, ...stated };
+  const reading = { ...repository, settings: beside, programs, tree: read.tree };
+  return { seeds: await required(read, reader), repository, paths, notApplied, reading, ...stated };
 }
 
 /** Also reports what was not read: in the error, which it may explain, or else as warnings. */

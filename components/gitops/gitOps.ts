@@ -16,6 +16,7 @@ import { Cilium, OpenEbs, RookCeph } from "./addOns";
 import { GITEA_USER, Gitea } from "./gitea";
 import type { Bootstrap } from "../../gitops/bootstrap/bootstrap";
 import { Flux } from "./flux";
+import type { Forecaster } from "./forecast";
 import { kubernetesProvider } from "./kubernetes";
 import type { SiteRepository } from "../../gitops/repository";
 import { at, sortedJson } from "../../gitops/tree/json";
@@ -75,12 +76,21 @@ export interface GitOpsArgs {
   /** `isRootInTree`: Flux applies the root Kustomization of the bootstrap itself. */
   bootstrap?: (Bootstrap & { isRootInTree: boolean }) | undefined;
   secrets: ClusterSecrets;
+  /** Absent: nothing says what Flux does with the tree. */
+  forecaster?: Forecaster | undefined;
 }
 
 /** The part of GitOpsArgs that the program reads from the site, the tree and the secrets. */
 export type SiteGitOps = Pick<
   GitOpsArgs,
-  "seeds" | "tree" | "settings" | "manifests" | "manifestsDigest" | "bootstrap" | "secrets"
+  | "seeds"
+  | "tree"
+  | "settings"
+  | "manifests"
+  | "manifestsDigest"
+  | "bootstrap"
+  | "secrets"
+  | "forecaster"
 >;
 
 /** The API of the cluster, as this machine reaches it without the hypervisors. */
@@ -129,8 +139,18 @@ export class GitOps extends pulumi.ComponentResource {
     });
     const seeds = [cilium, openEbs, rook].flatMap((addOn) => addOn?.seeds ?? []);
     const handedOver = [server?.gitea, server?.flux].flatMap((one) => one?.writing ?? []);
-    this.ownership = ownershipOf([...seeds, ...handedOver]);
+    const ownership = ownershipOf([...seeds, ...handedOver]);
+    // With another Git server, no resource waits for the forecast.
+    const accepted = args.tree ? Promise.resolve() : this.forecast([resource, ...after]);
+    this.ownership = pulumi.output(accepted.then(() => true)).apply(() => ownership);
     this.registerOutputs({ ownership: this.ownership });
+  }
+
+  /** Resolves when the forecast is reported, and rejects if it refuses the tree. */
+  private forecast(after: pulumi.Input<pulumi.Resource>[]): Promise<void> {
+    const { forecaster, isStopped = false, resource } = this.args;
+    if (forecaster === undefined || isStopped) return Promise.resolve();
+    return forecaster(this, resource.caFingerprint, after);
   }
 
   private add<T>(name: SeedName, make: (seed: ClusterSeed) => T): T | undefined {
@@ -181,7 +201,11 @@ export class GitOps extends pulumi.ComponentResource {
     const account = this.account();
     const where = { namespace, service, port, node, branch, repository };
     const managesFlux = manifests !== undefined;
-    const push = (...after: pulumi.Resource[]): GitSeed =>
+    // The settings and the root Kustomization also change what Flux applies, so they wait too.
+    const accepted = this.forecast([api]).then(() => api);
+    // The SDK reports it when it registers the dependent resource.
+    accepted.catch(() => undefined);
+    const push = (...after: pulumi.Input<pulumi.Resource>[]): GitSeed =>
       new GitSeed(
         NAME,
         {
@@ -197,7 +221,7 @@ export class GitOps extends pulumi.ComponentResource {
         { parent: this, dependsOn: [...gitea.ready, ...after] },
       );
     if (manifests === undefined) {
-      push();
+      push(accepted);
       return undefined;
     }
     const host = `${service}.${namespace}.svc.cluster.local`;
@@ -215,7 +239,7 @@ export class GitOps extends pulumi.ComponentResource {
         path,
         push,
         kubernetes,
-        after: [api, ...network],
+        after: [accepted, ...network],
       },
       { parent: this },
     );

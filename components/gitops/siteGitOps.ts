@@ -21,6 +21,7 @@ import type { StatedObject } from "../../gitops/bootstrap/files";
 import { giteaOf } from "../../gitops/bootstrap/gitServer";
 import type { Administrator } from "../../gitops/bootstrap/gitServer";
 import type { ClusterSecrets, PushedTree, SiteGitOps } from "./gitOps";
+import { forecasterOf } from "./forecast";
 import { refuseUnlessFluxRuns } from "./installed";
 import type { Machines } from "./installed";
 import { exampleKeyWarnings } from "./exampleKey";
@@ -63,9 +64,11 @@ export async function readSiteGitOps(
   for (const text of gitOps.tree ? exampleKeyWarnings(gitOps.tree.directory) : []) {
     void pulumi.log.warn(text);
   }
+  const tree = await pushedTree(gitOps, read);
   return {
     seeds: read.seeds,
-    tree: await pushedTree(gitOps, read),
+    tree,
+    forecaster: read.reading && forecasterOf(read.reading, tree, gitOps.flux !== undefined),
     settings: gitOps.settings,
     manifests: gitOps.flux?.manifests,
     manifestsDigest: await digestOfBuild(gitOps, (fault) => refuseUnlessFluxRuns(site, fault)),

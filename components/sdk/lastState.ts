@@ -23,10 +23,7 @@ export async function lastState(): Promise<{
 }> {
   const name = fullStackName();
   try {
-    const found = await askEngine("readStackResourceOutputs", { stackName: name });
-    const listed = answer.safeParse(found?.toJavaScript()).data;
-    if (listed === undefined) throw new Error("the engine's answer has an unknown format");
-    return { resources: Object.values(listed.outputs), outputs: {} };
+    return { resources: await lastResources(), outputs: {} };
   } catch (error) {
     const fault = `the state of ${name} cannot be read: ${messageOf(error)}`;
     // The public way is the second choice: it adds a resource to the stack, and knows less.
@@ -35,6 +32,15 @@ export async function lastState(): Promise<{
     void pulumi.log.warn(`${fault}; its stack outputs are used instead`);
     return { resources: [], outputs: (await knownValue(stack.outputs)) ?? {} };
   }
+}
+
+/** The type and the outputs of each resource. Rejects if the engine does not list them. */
+export async function lastResources(): Promise<unknown[]> {
+  const stackName = fullStackName();
+  const found = await askEngine("pulumi:pulumi:readStackResourceOutputs", { stackName });
+  const listed = answer.safeParse(found?.toJavaScript()).data;
+  if (listed === undefined) throw new Error("the engine's answer has an unknown format");
+  return Object.values(listed.outputs);
 }
 
 /**
@@ -53,7 +59,11 @@ export async function keepLastOutputs(): Promise<void> {
     if (stack === undefined) return;
     pulumi.recover(stack.outputs, () => ({})).apply(() => (program.hasOutputs = true));
     const name = fullStackName();
-    const found = await askEngine("readStackOutputs", { name }, { keepsReferences: true });
+    const found = await askEngine(
+      "pulumi:pulumi:readStackOutputs",
+      { name },
+      { keepsReferences: true },
+    );
     // Secrets keep their marks, because the values are not decoded.
     const outputs = found?.getFieldsMap().get("outputs")?.getStructValue();
     const urn = await knownValue(stack.urn);
@@ -81,17 +91,18 @@ function fullStackName(): string {
 /**
  * Calls a function of the engine, and returns its answer as it was sent. The SDK's `invoke` would
  * construct each resource that an output refers to, which fails before this run has registered it.
+ * `provider`: the reference of the provider that has the function.
  */
-async function askEngine(
-  name: string,
-  args: Record<string, string>,
-  { keepsReferences = false } = {},
+export async function askEngine(
+  token: string,
+  args: Record<string, structs.JavaScriptValue>,
+  { keepsReferences = false, provider = "" } = {},
 ): Promise<structs.Struct | undefined> {
   // The SDK's copy, which is loaded already. An import would add a second one to the bundle.
   const load: (id: string) => typeof structs = createRequire(require.resolve("@pulumi/pulumi"));
   const { Struct } = load("google-protobuf/google/protobuf/struct_pb");
   const { ResourceInvokeRequest } = pulumi.load<typeof messages>(MESSAGES);
-  const request = new ResourceInvokeRequest().setTok(`pulumi:pulumi:${name}`);
+  const request = new ResourceInvokeRequest().setTok(token).setProvider(provider);
   request.setArgs(Struct.fromJavaScript(args)).setAcceptresources(keepsReferences);
   const response = await new Promise<InvokeResponse>((resolve, reject) => {
     const monitor = pulumi.getMonitor();

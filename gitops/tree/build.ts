@@ -9,7 +9,7 @@ import { CommandError } from "./commands";
 import { parseGoYaml, printGoYaml } from "./goYaml";
 import { at, mapAt, textAt } from "./json";
 import type { JsonMap } from "./json";
-import { objectOf } from "./kustomize";
+import { BUILD_FIELDS, objectOf } from "./kustomize";
 import type { Output, Printed } from "./kustomize";
 import {
   isExcluded,
@@ -48,6 +48,17 @@ export interface Built {
    * which nothing reads.
    */
   excluded: ObjectKey[];
+  build: Build;
+}
+
+/** All that one Kustomization lists in its inventory. Nothing in it is decrypted. */
+export interface Build {
+  kustomization: Content;
+  objects: Content[];
+  /** The values of its secret variables. */
+  secrets: string[];
+  /** Names of objects that are made from them. */
+  secretNames: string[];
 }
 
 const ORIGIN_KEY = "config.kubernetes.io/origin";
@@ -59,17 +70,27 @@ export function objectsOf(content: Content, output: Output, given: Given): Built
   const hasSecretPatches = isSecretAt(content, "spec", "patches");
   const context = { ...given, kustomization, keepsOrigin: output.keepsOrigin, hasSecretPatches };
   const excluded: ObjectKey[] = [];
+  const secrets = [...given.variables.values()].flatMap(({ value, redacted }) =>
+    value === redacted ? [] : [value],
+  );
+  const build: Build = { kustomization: content, objects: [], secrets, secretNames: [] };
+  const isHidden = [...BUILD_FIELDS, "commonMetadata"].some((field) =>
+    isSecretAt(content, "spec", field),
+  );
   const objects = output.documents.flatMap((document) => {
     if (textAt(document.object, "kind") === "CustomResourceDefinition") {
       excluded.push(keyOf(document.object));
+      build.objects.push({ object: document.object, redacted: {} });
       return [];
     }
     const { object, redacted } = finished(context, document);
+    const isClosed = isEncrypted(object);
+    build.objects.push({ object, redacted: isClosed || isHidden ? {} : redacted });
+    build.secretNames.push(...secretNamesOf(context, document));
     if (isExcluded(object)) {
       excluded.push(keyOf(object));
       return [];
     }
-    const isClosed = isEncrypted(object);
     // An object is decrypted only once, and only when it is read.
     let plain: Promise<Content> | undefined;
     const read = (): Promise<Content> =>
@@ -81,7 +102,14 @@ export function objectsOf(content: Content, output: Output, given: Given): Built
       read,
     };
   });
-  return { objects, excluded };
+  return { objects, excluded, build };
+}
+
+function secretNamesOf(context: Context, { object }: Printed): string[] {
+  const { namespace, name } = keyOf(object);
+  return [namespace, name]
+    .map((text) => substituted(context, { object, text }))
+    .flatMap(({ text, redacted }) => (text === redacted ? [] : [text]));
 }
 
 /** Relative to the root; a path cannot leave it (securejoin). */

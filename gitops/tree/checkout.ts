@@ -20,7 +20,14 @@ export interface Selection {
   sparseCheckout?: readonly string[];
 }
 
+/** Modes of entries in Git. */
+const [FILE, SUBMODULE] = ["100", "160000"];
+/** An entry of `git diff --raw -z`: the old and the new mode, the old object, and the path. */
+const DIFFERENCE = /:(\d+) (\d+) (\w+) [^\0]*\0([^\0]*)\0/g;
+
 export class Checkout {
+  /** Of a result of `at`: the paths at which it differs from the files on the disk. */
+  readonly changed: string[] = [];
   private readonly files = new Map<string, ArtifactFile>();
   private readonly submodules: string[] = [];
 
@@ -34,6 +41,43 @@ export class Checkout {
     if (repositoryRoot(root) === undefined) checkout.addDirectory("");
     else await checkout.addRepository("");
     return checkout;
+  }
+
+  /** The files of a commit. Only those that differ are read. Rejects if the clone lacks it. */
+  async at(commit: string): Promise<Checkout> {
+    const earlier = new Checkout(this.run, this.root);
+    for (const [path, file] of this.files) earlier.files.set(path, file);
+    earlier.submodules.push(...this.submodules);
+    await earlier.revert("", commit);
+    return earlier;
+  }
+
+  private async revert(below: string, commit: string): Promise<void> {
+    const git = (...args: string[]) =>
+      this.run("git", ["--no-optional-locks", "-C", join(this.root, below), ...args]);
+    const raw = ["--raw", "-z", "--no-abbrev", "--no-renames", "--ignore-submodules=none"];
+    const [differences, untracked] = await Promise.all([
+      git("diff", ...raw, commit, "--"),
+      git("ls-files", "-z", "--others", "--exclude-standard"),
+    ]);
+    for (const path of untracked.split("\0").map((name) => join(below, name))) {
+      if (this.files.delete(path)) this.changed.push(path);
+    }
+    for (const [, mode = "", now, id = "", name = ""] of differences.matchAll(DIFFERENCE)) {
+      const path = join(below, name);
+      this.changed.push(path);
+      this.files.delete(path);
+      if (mode === SUBMODULE && existsSync(join(this.root, path, ".git"))) {
+        await this.revert(path, id);
+      } else if (now === SUBMODULE) {
+        for (const [inner, { submodule = "" }] of this.files) {
+          if (`${submodule}/`.startsWith(`${path}/`)) this.files.delete(inner);
+        }
+      }
+      if (!mode.startsWith(FILE)) continue;
+      const content = Buffer.from(await git("cat-file", "blob", id));
+      this.files.set(path, { origin: path, shown: path, read: () => content });
+    }
   }
 
   artifact({ ignore = "", recurseSubmodules = true, sparseCheckout = [] }: Selection): Artifact {

@@ -25,18 +25,18 @@ import type { Content } from "./objects";
 import { hasPlainSecret } from "./sops";
 
 /** Raise it if the same output of kustomize gives other `Printed` documents. */
-const CACHE_FORMAT = 1;
+const CACHE_FORMAT = 2;
 const MAX_PARALLEL = 8;
 
 /** The fields of a Kustomization that kustomize sees. */
-const BUILD_FIELDS = [
+export const BUILD_FIELDS = [
   ...["path", "targetNamespace", "namePrefix", "nameSuffix"],
   ...["patches", "components", "images", "buildMetadata"],
 ];
 
 const printedDocuments = z.array(z.object({ text: z.string(), object: z.custom<JsonMap>(isMap) }));
 
-/** A document of kustomize. Of a CustomResourceDefinition, only the kind and the name are kept. */
+/** A document of kustomize. Of a CustomResourceDefinition, only its names and a hash are kept. */
 export type Printed = z.infer<typeof printedDocuments>[number];
 
 export interface Output {
@@ -72,7 +72,6 @@ interface Job {
 
 export class Builder {
   private readonly cache = cacheDirectory("trees");
-  private readonly started = new Map<string, Promise<Printed[]>>();
   private readonly queue: (() => void)[] = [];
   private free = Math.min(availableParallelism(), MAX_PARALLEL);
   private version: Promise<string | undefined> | undefined;
@@ -80,11 +79,12 @@ export class Builder {
   /** Ends the builds that have not begun. */
   private stop: Error | undefined;
 
-  /** `scratch`: a private directory. */
+  /** `scratch`: a private directory. `started`: the builds of an earlier read. */
   constructor(
     private readonly kustomize: Kustomize,
     private readonly scratch: string,
     private readonly isOffline = false,
+    private readonly started = new Map<string, Promise<Printed[]>>(),
   ) {}
 
   /** Rejects with a LimitError, a CommandError or NotFetched. */
@@ -207,7 +207,9 @@ function documentsOf(output: string): Printed[] {
     const kind = /^kind: (CustomResourceDefinition)$/m.exec(text)?.[1];
     if (kind === undefined) return { text, object: objectOf(text) };
     const name = /^ {2}name: (.*)$/m.exec(text)?.[1] ?? "";
-    return { text: "", object: { kind, metadata: { name } } };
+    const spec = hashOf([text.slice(text.indexOf("\nspec:"))]);
+    const apiVersion = "apiextensions.k8s.io/v1";
+    return { text: "", object: { apiVersion, kind, metadata: { name }, spec } };
   });
 }
 

@@ -44,6 +44,12 @@ export function keyOf(object: JsonMap): ObjectKey & { apiVersion: string } {
   };
 }
 
+/** NAMESPACE/NAME. */
+export function labelOf(object: JsonMap): string {
+  const { namespace, name } = keyOf(object);
+  return `${namespace}/${name}`;
+}
+
 export const isSame = (a: ObjectKey, b: ObjectKey): boolean =>
   a.kind === b.kind && a.namespace === b.namespace && a.name === b.name;
 

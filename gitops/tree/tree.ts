@@ -7,6 +7,7 @@ import { PROGRAMS } from "./commands";
 import type { Programs } from "./commands";
 import type { JsonMap } from "./json";
 import { Builder } from "./kustomize";
+import type { Printed } from "./kustomize";
 import type { Content, TreeObject } from "./objects";
 import { isSame, keyOf } from "./objects";
 import { SECRETS, SETTINGS, rootKustomization } from "./pulumiObjects";
@@ -36,6 +37,8 @@ export interface TreeSettings extends RepositoryNames {
   stated?: readonly TreeObject[];
   /** The root Kustomization among them. */
   root?: JsonMap;
+  /** Reads that share this object list the files once, and build the same inputs once. */
+  kept?: { checkout?: Checkout; builds: Map<string, Promise<Printed[]>> };
 }
 
 /**
@@ -53,9 +56,15 @@ export async function withTree<T>(
   sweep();
   // mkdtemp makes it with mode 0700.
   const scratch = mkdtempSync(join(tmpdir(), PREFIX));
-  const builder = new Builder(programs.kustomize, scratch, settings.isOffline);
+  const builder = new Builder(
+    programs.kustomize,
+    scratch,
+    settings.isOffline,
+    settings.kept?.builds,
+  );
   try {
-    const checkout = await Checkout.of(programs.command, directory);
+    const checkout = settings.kept?.checkout ?? (await Checkout.of(programs.command, directory));
+    if (settings.kept) settings.kept.checkout = checkout;
     const sops = { run: programs.command, scratch, ageKey: settings.ageKey };
     const { guessed, areSecretsUnknown: areUnknown = false, isOffline = false } = settings;
     const root = settings.root ?? rootKustomization(path, areUnknown || sops.ageKey !== undefined);

@@ -6,13 +6,13 @@
 import { messageOf } from "../../contract/errors";
 import type { Artifact } from "./artifact";
 import { objectsOf } from "./build";
-import type { Secrets } from "./build";
+import type { Build, Secrets } from "./build";
 import { at, isTrueAt } from "./json";
 import type { JsonMap } from "./json";
 import { isUnavailable } from "./inputs";
 import type { Builder, Output } from "./kustomize";
 import { LimitError, requireWithin } from "./limits";
-import { isKustomization, keyOf, shown } from "./objects";
+import { isKustomization, keyOf, labelOf, shown } from "./objects";
 import type { Content, ObjectKey, TreeObject } from "./objects";
 import { SECRETS } from "./pulumiObjects";
 import { isResourceSet, objectsOfSet } from "./resourceSet";
@@ -26,6 +26,8 @@ export interface Tree {
   excluded: ObjectKey[];
   /** Kustomizations that could not be read, so their objects are unknown. */
   unread: Unread[];
+  /** By NAMESPACE/NAME of each Kustomization that was read, parents first. */
+  builds?: Map<string, Build>;
   /** As in `Output`. */
   copied?: string[];
   /** A source that the tree names but does not define, and that is taken for this repository. */
@@ -90,6 +92,7 @@ export async function walk(
 ): Promise<Tree> {
   const { guessed } = workspace.secrets;
   const tree: Tree = { objects: [...given], excluded: [], unread: [], copied: [], guessed };
+  tree.builds = new Map();
   const known = new Set([labelOf(root)]);
   const waiting = [{ kustomization: { object: root, redacted: root }, level: 0 }];
   const all: Walk = { workspace, root, tree, waiting, known, superseded: [], hasSource: false };
@@ -102,11 +105,6 @@ export async function walk(
   }
   tree.unread.push(...all.waiting.map(neverReady));
   return { ...tree, repositories: await workspace.sources.repositories(tree.objects) };
-}
-
-function labelOf(object: JsonMap): string {
-  const { namespace, name } = keyOf(object);
-  return `${namespace}/${name}`;
 }
 
 function remove(all: Walk, one: Waiting, unread?: Omit<Unread, "kustomization">): void {
@@ -177,7 +175,8 @@ async function take(all: Walk, one: Waiting): Promise<void> {
   const output = await build.output;
   const lacking = lookup.missing.find(({ what }) => what === OF_STACK)?.what;
   const context = { ...lookup, ...workspace.secrets, lacking, artifact: build.artifact };
-  const { objects, excluded } = objectsOf(kustomization, output, context);
+  const { objects, excluded, build: built } = objectsOf(kustomization, output, context);
+  tree.builds?.set(labelOf(kustomization.object), built);
   for (const set of objects.filter(isResourceSet)) {
     const made = await objectsOfSet(set);
     objects.push(...made.objects);
@@ -239,6 +238,7 @@ async function isRedefined(
   if (own === undefined || JSON.stringify(own.object["spec"]) === JSON.stringify(root["spec"])) {
     return false;
   }
+  tree.builds?.delete(labelOf(root));
   all.superseded.push(...objects);
   all.waiting.unshift({ kustomization: own, level: 1 });
   return true;

@@ -15,7 +15,7 @@ const STOP_SECONDS = 20;
 const LAST_LINES = 5;
 
 /** Certificates of tests. Their client has all rights. */
-const CERTIFICATES = join(checkout, "tests", "fixtures", "api");
+export const CERTIFICATES = join(checkout, "tests", "fixtures", "api");
 
 export interface Place {
   /** An empty directory. */
@@ -70,7 +70,8 @@ export class ApiServer {
     );
   }
 
-  private get file(): string {
+  /** The path of the kubeconfig. */
+  get file(): string {
     return join(this.place.directory, "kubeconfig");
   }
 

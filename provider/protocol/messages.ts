@@ -71,6 +71,8 @@ const createRequest = requestOf(pb.CreateRequest, { properties: 2 });
 const readRequest = requestOf(pb.ReadRequest, { properties: 3, inputs: 4 });
 const updateRequest = requestOf(pb.UpdateRequest, { olds: 3, news: 4, oldInputs: 8 });
 const deleteRequest = requestOf(pb.DeleteRequest, { properties: 3, oldInputs: 5 });
+const invokeRequest = requestOf(pb.InvokeRequest, { args: 2 });
+export type InvokeRequest = ReturnType<typeof invokeRequest>;
 export type CheckRequest = ReturnType<typeof checkRequest>;
 export type DiffRequest = ReturnType<typeof diffRequest>;
 export type ConfigureRequest = ReturnType<typeof configureRequest>;
@@ -91,6 +93,8 @@ export const readResponse = (
   responseOf(message, found === undefined ? {} : { 2: found.properties, 3: found.inputs });
 export const updateResponse = (properties: ValueMap): Buffer =>
   responseOf(new pb.UpdateResponse(), { 1: properties });
+export const invokeResponse = (result: ValueMap): Buffer =>
+  responseOf(new pb.InvokeResponse(), { 1: result });
 export const initFailed = (
   message: pb.ErrorResourceInitFailed,
   properties: ValueMap,
@@ -119,5 +123,6 @@ export const SERVICE = {
   create: answering(receiving(methods.create, createRequest)),
   read: answering(receiving(methods.read, readRequest)),
   update: answering(receiving(methods.update, updateRequest)),
+  invoke: answering(receiving(methods.invoke, invokeRequest)),
   delete: receiving(methods.delete, deleteRequest),
 };

@@ -7,7 +7,9 @@ import { ErrorResourceInitFailed } from "@pulumi/pulumi/proto/provider_pb";
 import * as pb from "@pulumi/pulumi/proto/provider_pb";
 import { PluginInfo } from "@pulumi/pulumi/proto/plugin_pb";
 import { Status } from "@pulumi/pulumi/proto/status_pb";
+import { ASK_CLUSTER } from "../../contract/askCluster";
 import { parseUrn } from "../../base/urn";
+import { askCluster } from "./askCluster";
 import { checkConfig, diffConfig, parseConfig } from "./configuration";
 import type { ChangeKind, Changes } from "../../base/diff";
 import { InitFailed, ProviderError, hasReason, messageOf } from "../../base/errors";
@@ -95,6 +97,7 @@ export class Provider {
       read: unary<messages.ReadRequest, Buffer>((request) => this.read(request)),
       update: unary<messages.UpdateRequest, Buffer>((request) => this.update(request)),
       delete: unary<messages.DeleteRequest, Empty>((request) => this.remove(request)),
+      invoke: unary<messages.InvokeRequest, Buffer>((request) => this.invoke(request)),
       cancel: unary<Empty, Empty>(() => {
         this.cancelled.abort();
         return new Empty();
@@ -180,6 +183,14 @@ export class Provider {
     const state = properties("properties") ?? {};
     await resource.remove(context, inputs, state);
     return new Empty();
+  }
+
+  private async invoke({ message, properties }: messages.InvokeRequest): Promise<Buffer> {
+    const token = message.getTok();
+    if (token !== ASK_CLUSTER) throw new ProviderError("input", `unknown function ${token}`);
+    if (this.pool === undefined) throw new Error("Configure was not called");
+    const args = properties("args") ?? {};
+    return messages.invokeResponse(await askCluster(this.pool, this.cancelled.signal, args));
   }
 
   private context(

@@ -1,0 +1,148 @@
+/**
+ * Reports what Flux does with the tree, and refuses an accident. This is no resource, so neither
+ * the state nor a saved plan has anything of it.
+ */
+import { appendFileSync } from "node:fs";
+import { isDeepStrictEqual } from "node:util";
+import { printableLines } from "../../base/printable";
+import { ApiFailure } from "../../clients/kube/failure";
+import type { KubeRequests } from "../../clients/kube/objectClient";
+import { ASK_CLUSTER, answer } from "../../contract/askCluster";
+import { messageOf } from "../../contract/errors";
+import type { FluxNotice, FluxPlan } from "../../contract/fluxPlan";
+import { fluxPlanLines } from "../../contract/fluxPlanText";
+import { NOTICES_FILE } from "../../contract/notices";
+import type { Forecast } from "../../gitops/forecast/forecast";
+import type { Reading } from "../../gitops/forecast/versions";
+import { DETACHED } from "../../gitops/repository";
+import { at, isMap, mapAt, textAt } from "../../gitops/tree/json";
+import type { JsonMap } from "../../gitops/tree/json";
+import { dataOf, isKustomization, isSame, keyOf } from "../../gitops/tree/objects";
+import { SECRETS, SETTINGS } from "../../gitops/tree/pulumiObjects";
+import { askEngine, lastResources } from "../sdk/lastState";
+import * as pulumi from "../sdk/pulumi";
+import { allRegistered, knownValue } from "../sdk/registration";
+
+/** Asks the cluster after these resources. Rejects with a RunError if the run must not go on. */
+export type Forecaster = (
+  parent: pulumi.Resource,
+  caFingerprint: pulumi.Output<string>,
+  after: pulumi.Input<pulumi.Resource>[],
+) => Promise<void>;
+
+interface Push {
+  content: string;
+  faults: readonly string[];
+}
+
+/** How the engine marks a secret. */
+const SIGNATURE = "4dabf18193072939515e22adb298388d";
+const secret = (value: string) => ({ [SIGNATURE]: "1b47061264138c4ac30d75fd1eb44270", value });
+
+function revealed(map: unknown): JsonMap {
+  const open = (_: string, one: unknown) => (isMap(one) && SIGNATURE in one ? one["value"] : one);
+  const plain: unknown = JSON.parse(JSON.stringify(map ?? {}), open);
+  return isMap(plain) ? plain : {};
+}
+
+/** Without `push`, Flux reads another Git server. `managesFlux`: Pulumi applies its root. */
+export function forecasterOf(
+  reading: Reading,
+  push: Push | undefined,
+  managesFlux: boolean,
+): Forecaster {
+  return async (parent, caFingerprint, after) => {
+    const provider = parent.getProvider(ASK_CLUSTER);
+    if (provider === undefined) return;
+    const isPushed = push !== undefined;
+    const last = isPushed ? await lastRun() : { seed: undefined, objects: [] };
+    const isKnown = (at(last.seed, "managesFlux") ?? managesFlux) === managesFlux;
+    if (isPushed && isKnown && isAsRecorded(reading, push, last)) return;
+    await allRegistered((await knownValue(pulumi.all(after))) ?? []);
+    const isAbsent = pulumi.isDryRun() && !(await knownValue(caFingerprint));
+    const isFirstPush = isPushed && (last.seed === undefined || !isKnown);
+    const { forecast } = await import("../../gitops/forecast/forecast.js");
+    const api = isAbsent ? undefined : apiOf(provider);
+    const found = await forecast(reading, api, { isPushed, isFirstPush, managesFlux }).catch(
+      (error: unknown) => unknownAfter(error, isPushed),
+    );
+    await report(parent, found.plan);
+    for (const text of found.warnings) await pulumi.log.warn(printableLines(text), parent);
+    if (found.refusal === undefined) return;
+    // The SDK prints the stack of a RunError that it gets after `main` has ended.
+    throw Object.assign(new pulumi.RunError(printableLines(found.refusal)), { stack: "" });
+  };
+}
+
+/** The recorded outputs of the GitSeed, and of the objects of the plugin `kubernetes`. */
+interface LastRun {
+  seed: JsonMap | undefined;
+  objects: JsonMap[];
+}
+
+async function lastRun(): Promise<LastRun> {
+  const all = (await lastResources().catch((): unknown[] => [])).filter(isMap);
+  const ofType = (prefix: string): JsonMap[] =>
+    all.flatMap((one) => (textAt(one, "type").startsWith(prefix) ? [revealed(one["outputs"])] : []));
+  const seeds = ofType("microvm:index:GitSeed");
+  // In a program with several sites, the records cannot be told apart.
+  return { seed: seeds.length === 1 ? seeds[0] : undefined, objects: ofType("kubernetes:") };
+}
+
+/** Whether the run gives Flux nothing new: no content, no variable and no path. */
+function isAsRecorded({ settings, path }: Reading, push: Push, last: LastRun): boolean {
+  const { seed, objects } = last;
+  const hasData = (header: JsonMap, data: object | undefined): boolean => {
+    const isIt = isSame.bind(undefined, keyOf(header));
+    if (at(seed, "managesFlux") === false || settings.stated?.some(isIt) === true) return true;
+    const found = objects.find((one) => isIt(keyOf(one)));
+    return isDeepStrictEqual(found && dataOf(found), data && { ...data });
+  };
+  const roots = objects.filter((one) => isKustomization(keyOf(one)));
+  return (
+    push.faults.every((fault) => fault === DETACHED) &&
+    textAt(seed, "content") === push.content &&
+    textAt(seed, "status") === "seeded" &&
+    hasData(SETTINGS, settings.settings) &&
+    hasData(SECRETS, settings.secrets) &&
+    roots.every((one) => mapAt(one, "spec")["path"] === `./${path}`)
+  );
+}
+
+function apiOf(resource: pulumi.ProviderResource): KubeRequests {
+  return {
+    async request(_limits, request) {
+      const provider = (await pulumi.ProviderResource.register(resource)) ?? "";
+      const args = { question: secret(JSON.stringify(request)) };
+      const result = revealed((await askEngine(ASK_CLUSTER, args, { provider }))?.toJavaScript());
+      const text = textAt(result, "answer");
+      if (text === "") throw new Error("the configuration of the provider is not known yet");
+      const said = answer.parse(JSON.parse(text));
+      if ("silence" in said) throw new Error(said.silence);
+      if ("code" in said) throw new ApiFailure(said.code, said.reason, said.message);
+      return { ...said, headers: {} };
+    },
+  };
+}
+
+/** A preview goes on, because its `up` may repair the cluster. That `up` asks again. */
+function unknownAfter(error: unknown, isPushed: boolean): Forecast {
+  const [cause = ""] = messageOf(error).split("\n");
+  const plan = { isPushed, losses: [], kustomizations: [], unread: [] };
+  if (pulumi.isDryRun() || !isPushed) {
+    return { plan: { ...plan, unread: [`all Kustomizations: ${cause}`] }, warnings: [] };
+  }
+  const refusal =
+    `Nothing is pushed, because it is unknown what Flux would delete: ${cause}\n` +
+    "Check the cluster with pulumi-microvm status, and run up when its API answers.";
+  return { plan, warnings: [], refusal };
+}
+
+async function report(parent: pulumi.Resource, plan: FluxPlan): Promise<void> {
+  const lines = fluxPlanLines(plan);
+  if (lines.length === 0) return;
+  await pulumi.log.info(lines.join("\n"), parent);
+  const file = process.env[NOTICES_FILE] ?? "";
+  const notice: FluxNotice = { kind: "flux", urn: (await knownValue(parent.urn)) ?? "", ...plan };
+  if (file !== "") appendFileSync(file, `${JSON.stringify(notice)}\n`);
+}

@@ -1,0 +1,214 @@
+/** What Flux creates and changes. The API server is asked about each object that differs. */
+import { isDeepStrictEqual } from "node:util";
+import { ApiFailure } from "../../clients/kube/failure";
+import { plural, shortList } from "../../contract/plural";
+import type { Build } from "../tree/build";
+import { isTrueAt, textAt } from "../tree/json";
+import type { JsonMap } from "../tree/json";
+import { groupOf, isExcluded, isMarked, isSecretAt, shown } from "../tree/objects";
+import type { Content } from "../tree/objects";
+import { isEncrypted } from "../tree/sops";
+import { cascade, hasData, uninstall } from "./deletions";
+import { differences, liveDifferences } from "./details";
+import type { Draft } from "./draft";
+import {
+  CRD,
+  HELM_RELEASE,
+  KUSTOMIZE,
+  idOf,
+  inventoryOf,
+  isKind,
+  isOnlyCreated,
+  ownerOf,
+  staysSuspended,
+  isSuspended,
+} from "./inventory";
+import type { Ref } from "./inventory";
+import { isOfRelease, releaseDifferences, whyReinstalled } from "./releases";
+
+/** Each costs two requests. Objects that `force` could delete are asked about in any case. */
+export const MOST_DRY_RUNS = 100;
+const LONGEST_MESSAGE = 300;
+
+/** An object that Flux may create or change. */
+export interface Candidate {
+  label: string;
+  kustomization: JsonMap;
+  ref: Ref;
+  content: Content;
+  /** As the tree had it. Undefined: it is new, or that is unknown. */
+  before: Content | undefined;
+  /** The Kustomization that has it now. Undefined: none. */
+  from: string | undefined;
+  /** The change of a HelmRelease's chart and values. */
+  ofRelease: string[];
+}
+
+export async function candidatesOf(
+  draft: Draft,
+  label: string,
+  build: Build,
+): Promise<Candidate[]> {
+  const { applied, wanted, ahead } = draft.versions;
+  const now = draft.running.get(label);
+  const inventory = new Set(inventoryOf(now).map(idOf));
+  const own = draft.appliedBy(label);
+  // After a failure, the cluster can have parts of two commits.
+  const isSettled =
+    textAt(now, "status", "lastAppliedRevision") === textAt(now, "status", "lastAttemptedRevision");
+  const all: Candidate[] = [];
+  for (const [id, content] of draft.objectsOf(build)) {
+    if (isExcluded(content.object)) continue;
+    const ref = draft.refOf(content.object);
+    const from = inventory.has(id) ? label : draft.listed.get(id);
+    const before =
+      own?.get(id) ?? (from === label ? undefined : draft.appliedBy(from ?? "")?.get(id));
+    const version = applied.get(from ?? "");
+    const ofRelease =
+      before && version && isKind(ref, HELM_RELEASE)
+        ? await releaseDifferences({ content: before, version }, { content, version: wanted })
+        : [];
+    const isSame =
+      ofRelease.length === 0 && isDeepStrictEqual(own?.get(id)?.object, content.object);
+    if (isSame && (ahead !== undefined || (from === label && isSettled))) continue;
+    const kustomization = build.kustomization.object;
+    all.push({ label, kustomization, ref, content, before, from, ofRelease });
+  }
+  return all;
+}
+
+/** `hasFlux`: without it, the cluster also lacks the namespaces and kinds that a dry run needs. */
+export async function apply(
+  draft: Draft,
+  all: readonly Candidate[],
+  hasFlux: boolean,
+): Promise<void> {
+  // A dry run would use the old schema.
+  const redefined = all.flatMap(({ ref }) =>
+    ref.kind === CRD ? ref.name.replace(/^[^.]*\./, "") : [],
+  );
+  const possible = all.filter(
+    ({ ref, content }) => hasFlux && ref.kind !== CRD && !isEncrypted(content.object),
+  );
+  const rank = ({ before, content, from }: Candidate): number =>
+    from === undefined ? 1 : before && !isDeepStrictEqual(before, content) ? 0 : 2;
+  const isRisky = (one: Candidate) => one.from !== undefined && (hasData(one.ref) || isForced(one));
+  const asked = new Set([
+    ...possible.toSorted((a, b) => rank(a) - rank(b)).slice(0, MOST_DRY_RUNS),
+    ...possible.filter(isRisky),
+  ]);
+  const answers = await Promise.all(
+    all.map(async (one) => {
+      if (!asked.has(one)) return { one };
+      const [found, result] = await Promise.all([
+        draft.live.get(one.ref),
+        draft.live.dryRun(one.content.object, one.kustomization),
+      ]);
+      const isMoot =
+        result instanceof ApiFailure &&
+        (result.code === 404 || redefined.includes(groupOf(one.ref)));
+      return { one, answer: { found, result: isMoot ? undefined : result } };
+    }),
+  );
+  for (const { one, answer } of answers) await describe(draft, one, answer);
+  const note = (some: readonly Candidate[], why: string): void => {
+    const names = shortList(3, [...new Set(some.map(({ label }) => label))]);
+    if (some.length > 0) draft.unread.push(`${plural(some.length, "object")} of ${names}: ${why}`);
+  };
+  note(
+    all.filter((one) => !asked.has(one) && one.from !== undefined && one.before === undefined),
+    "their changes are unknown, because the commit that Flux runs cannot be built from this clone",
+  );
+  note(
+    possible.filter((one) => !asked.has(one)),
+    `no dry run, because the API server is asked about ${MOST_DRY_RUNS} at most`,
+  );
+}
+
+interface Answer {
+  /** The object in the cluster. */
+  found: JsonMap | undefined;
+  /** Undefined: its namespace or its kind comes later. */
+  result: JsonMap | ApiFailure | undefined;
+}
+
+async function describe(draft: Draft, one: Candidate, answer: Answer | undefined): Promise<void> {
+  const { label, ref, content, from } = one;
+  const { found, result } = answer ?? {};
+  const exists = found !== undefined || (result === undefined && from !== undefined);
+  if (exists && (isOnlyCreated(content.object) || isExcluded(found ?? {}))) return;
+  const details = exists ? [...(await fateOfRelease(draft, one)), ...detailsOf(one, answer)] : [];
+  if (result instanceof ApiFailure) {
+    const said = refusalOf(one, result);
+    if (found !== undefined && isForced(one, found) && isImmutable(result)) {
+      draft.add(label, "delete", ref, [`force creates it again: ${said}`, ...details]);
+      return cascade(draft, ref, { by: label, within: [], how: "replaces" });
+    }
+    details.unshift("the API server refuses this");
+    draft.refused.set(label, shown(ref));
+    draft.warnings.push(
+      `Kustomization ${label} will fail, because the API server refuses ${shown(ref)}: ${said}. ` +
+        "Correct the object. If the field cannot change, give the object a new name",
+    );
+  }
+  const owner = from === label ? label : found === undefined ? from : ownerOf(found);
+  if (!exists) draft.add(label, "create", ref, details);
+  else if (owner === "") draft.add(label, "change", ref, ["Flux takes it over", ...details]);
+  else if (owner !== label) draft.add(label, "move", ref, [`from ${owner ?? ""}`, ...details]);
+  else if (details.length > 0) draft.add(label, "change", ref, details);
+}
+
+function detailsOf({ ref, content, before, ofRelease }: Candidate, answer?: Answer): string[] {
+  const { found, result } = answer ?? {};
+  const isTried = found !== undefined && result !== undefined && !(result instanceof ApiFailure);
+  const real = isTried ? liveDifferences(found, result, content) : undefined;
+  const stated = before === undefined ? [] : differences(before, content);
+  if (stated.length === 0) {
+    // Flux adds its labels to each object.
+    return [
+      ...ofRelease,
+      ...(real ?? []).filter(
+        (line) => line !== "metadata.labels changes" && line !== "metadata changes",
+      ),
+    ];
+  }
+  if (real?.length === 0) return ofRelease;
+  if (isEncrypted(content.object)) return ["its encrypted content changes"];
+  const isSaid = (line: string) =>
+    isKind(ref, HELM_RELEASE) && ofRelease.length > 0 && isOfRelease(line);
+  return [...ofRelease, ...stated.filter((line) => !isSaid(line))];
+}
+
+/** What helm-controller does, if that is not an upgrade. */
+async function fateOfRelease(draft: Draft, one: Candidate): Promise<string[]> {
+  const { label, ref, content, from = "" } = one;
+  const object = isKind(ref, HELM_RELEASE) ? await draft.live.find(ref, "whole") : undefined;
+  if (object === undefined) return [];
+  const { applied, wanted } = draft.versions;
+  const running = { content: { object, redacted: {} }, version: applied.get(from) ?? wanted };
+  const field = whyReinstalled(running, { content, version: wanted });
+  const isIdle = isSuspended(content.object) || staysSuspended(object, content.object);
+  const lines = isIdle && one.ofRelease.length > 0 ? ["Helm acts only when it is resumed"] : [];
+  if (field === undefined) return lines;
+  await uninstall(draft, object, { by: label, within: [ref], how: "reinstalls", kept: shown(ref) });
+  return [`the release is uninstalled and installed again, because its ${field} changes`, ...lines];
+}
+
+function isForced({ kustomization, content }: Candidate, found: JsonMap = {}): boolean {
+  const isMarkedSo = (object: JsonMap): boolean =>
+    isMarked(object, `${KUSTOMIZE}/force`, "enabled");
+  return isTrueAt(kustomization, "spec", "force") || [content.object, found].some(isMarkedSo);
+}
+
+/** Flux takes each invalid object for one with an immutable field (IsImmutableError). */
+const isImmutable = ({ code, message }: ApiFailure): boolean =>
+  [409, 422].includes(code) || /is immutable|immutable field/.test(message);
+
+/** The API server quotes old and new values. */
+function refusalOf({ content, before, from }: Candidate, failure: ApiFailure): string {
+  const mayBeSecret = isSecretAt(content) || (before ? isSecretAt(before) : from !== undefined);
+  const [line = ""] = failure.message.split("\n");
+  if (!mayBeSecret) return line.slice(0, LONGEST_MESSAGE);
+  const what = failure.message.includes("immutable") ? "a field is immutable" : "it is not valid";
+  return `${what} (the message may have a secret, and is not shown)`;
+}

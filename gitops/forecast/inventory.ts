@@ -1,0 +1,104 @@
+/**
+ * What a Kustomization in the cluster has applied, and when kustomize-controller deletes it
+ * (kustomization_controller.go: prune, finalize, checkDependencies). Pure.
+ */
+import { at, isTrueAt, listAt, textAt } from "../tree/json";
+import type { JsonMap } from "../tree/json";
+import {
+  FLUX_GROUPS,
+  groupOf,
+  isExcluded,
+  isMarked,
+  isSame,
+  keyOf,
+  labelOf,
+} from "../tree/objects";
+import type { ObjectKey } from "../tree/objects";
+import { sourceKeyOf } from "../tree/sources";
+
+/** Also the prefix of the controller's labels and annotations. */
+export const KUSTOMIZE = FLUX_GROUPS.kustomize;
+export const MANAGER = "kustomize-controller";
+export const CRD = "CustomResourceDefinition";
+
+export interface Kind {
+  apiVersion: string;
+  kind: string;
+}
+export type Ref = Kind & ObjectKey;
+
+export const KUSTOMIZATION: Kind = { apiVersion: `${KUSTOMIZE}/v1`, kind: "Kustomization" };
+export const HELM_RELEASE: Kind = { apiVersion: `${FLUX_GROUPS.helm}/v2`, kind: "HelmRelease" };
+export const NAMESPACE: Kind = { apiVersion: "v1", kind: "Namespace" };
+
+export const isKind = (a: Kind, b: Kind): boolean => a.kind === b.kind && groupOf(a) === groupOf(b);
+
+/** The same in all versions of the API. */
+export const idOf = (ref: Ref): string =>
+  [groupOf(ref), ref.kind, ref.namespace, ref.name].join("/");
+
+/** Entries are `NAMESPACE_NAME_GROUP_KIND`, with `__` for a colon in the name. */
+export function inventoryOf(kustomization: JsonMap | undefined): Ref[] {
+  return listAt(kustomization, "status", "inventory", "entries").map((entry) => {
+    const [, namespace = "", name = "", group = "", kind = ""] =
+      /^([^_]*)_(.*)_([^_]*)_([^_]*)$/.exec(textAt(entry, "id")) ?? [];
+    const apiVersion = [group, textAt(entry, "v")].filter(Boolean).join("/");
+    return { apiVersion, kind, namespace, name: name.replaceAll("__", ":") };
+  });
+}
+
+/** NAMESPACE/NAME of the Kustomization that has applied the object last. Empty: none. */
+export function ownerOf(object: JsonMap | undefined): string {
+  const label = (key: string): string =>
+    textAt(object, "metadata", "labels", `${KUSTOMIZE}/${key}`);
+  return label("name") && `${label("namespace")}/${label("name")}`;
+}
+
+export const isProtected = (live: JsonMap): boolean =>
+  isMarked(live, `${KUSTOMIZE}/prune`, "disabled") || isExcluded(live);
+
+/** Whether Flux leaves the object alone if it exists. */
+export const isOnlyCreated = (object: JsonMap): boolean =>
+  isExcluded(object) || isMarked(object, `${KUSTOMIZE}/ssa`, "IfNotPresent");
+
+export const isSuspended = (object?: JsonMap): boolean => isTrueAt(object, "spec", "suspend");
+export const prunes = (object?: JsonMap): boolean => isTrueAt(object, "spec", "prune");
+export const isRemote = (object: JsonMap): boolean =>
+  at(object, "spec", "kubeConfig") !== undefined;
+
+/** Its parent undoes a suspension by the tree or by kubectl, but not one by `flux suspend`. */
+export function staysSuspended(live: JsonMap | undefined, wanted: JsonMap): boolean {
+  if (!isSuspended(live)) return false;
+  if (ownerOf(live) === "" || ownerOf(live) === labelOf(wanted)) return true;
+  if (at(wanted, "spec", "suspend") !== undefined) return isSuspended(wanted);
+  return listAt(live, "metadata", "managedFields")
+    .filter((entry) => at(entry, "fieldsV1", "f:spec", "f:suspend") !== undefined)
+    .map((entry) => textAt(entry, "manager"))
+    .some((manager) => manager !== MANAGER && !manager.startsWith("kubectl"));
+}
+
+/** Why the objects stay when their Kustomization is deleted. Empty: they are deleted. */
+export function whyOrphaned(live: JsonMap): string {
+  if (isSuspended(live)) return "its Kustomization is suspended";
+  const policy = textAt(live, "spec", "deletionPolicy") || "MirrorPrune";
+  if (policy === "Orphan") return "deletionPolicy is Orphan";
+  return policy === "MirrorPrune" && !prunes(live) ? "prune is false" : "";
+}
+
+export const hasSameSource = (a: JsonMap, b: JsonMap): boolean =>
+  isSame(sourceKeyOf(a), sourceKeyOf(b));
+
+/** The Kustomizations that must have applied a commit before this one begins with it. */
+export function awaitedBy(label: string, find: (label: string) => JsonMap | undefined): string[] {
+  const all = new Set([label]);
+  // The loop also visits what it adds.
+  for (const name of all) {
+    const one = find(name) ?? {};
+    for (const entry of listAt(one, "spec", "dependsOn")) {
+      const other = `${textAt(entry, "namespace") || keyOf(one).namespace}/${textAt(entry, "name")}`;
+      const found = find(other);
+      if (found && hasSameSource(one, found) && !textAt(entry, "readyExpr")) all.add(other);
+    }
+  }
+  return [...all].slice(1);
+}

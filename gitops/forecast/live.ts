@@ -1,0 +1,111 @@
+/** The cluster, as a forecast reads it. It changes nothing, and sends each read once. */
+import { within } from "../../base/wait";
+import { parseManifests } from "../../clients/helm/manifests";
+import { recordPath, releaseOf } from "../../clients/helm/release";
+import { servedKinds } from "../../clients/kube/apply";
+import type { ApiAnswer } from "../../clients/kube/connection";
+import { ApiFailure } from "../../clients/kube/failure";
+import { ObjectClient } from "../../clients/kube/objectClient";
+import type { KubeRequests } from "../../clients/kube/objectClient";
+import { isMap, listAt, merged, textAt } from "../tree/json";
+import type { JsonMap } from "../tree/json";
+import { keyOf } from "../tree/objects";
+import { KUSTOMIZE, MANAGER } from "./inventory";
+import type { Kind, Ref } from "./inventory";
+
+const LONGEST_SECONDS = 600;
+const PAGE = { limit: "500" };
+
+const asMap = (value: unknown): JsonMap => (isMap(value) ? value : {});
+
+/** Rejects if the API does not answer. */
+export class Live {
+  private readonly limits = within(
+    { deadline: 0, signal: new AbortController().signal },
+    LONGEST_SECONDS,
+  );
+  private readonly answers = new Map<string, Promise<ApiAnswer>>();
+  private readonly lists = new Map<string, Promise<JsonMap[]>>();
+  private readonly once: KubeRequests = {
+    request: (limits, request) =>
+      remembered(this.answers, JSON.stringify(request), () => this.api.request(limits, request)),
+  };
+  private readonly objects = new ObjectClient(this.once, this.limits);
+
+  constructor(private readonly api: KubeRequests) {}
+
+  /** The objects of a kind in all namespaces. `applied`: the metadata of those that Flux applies. */
+  list({ apiVersion, kind }: Kind, part: "whole" | "metadata" | "applied"): Promise<JsonMap[]> {
+    return remembered(this.lists, `${apiVersion} ${kind} ${part}`, async () => {
+      const path = await this.pathOf({ apiVersion, kind, namespace: "", name: "" });
+      if (path === undefined) return [];
+      const query = { ...PAGE, ...(part === "applied" && { labelSelector: `${KUSTOMIZE}/name` }) };
+      const items = await this.objects[part === "whole" ? "list" : "listMetadata"](path, query);
+      return items.map((item) => ({ ...asMap(item), apiVersion, kind }));
+    });
+  }
+
+  /** One object of `list`, so that many objects of a kind cost one request. */
+  async find(ref: Ref, part: "whole" | "metadata" | "applied"): Promise<JsonMap | undefined> {
+    return (await this.list(ref, part)).find((one) => {
+      const { namespace, name } = keyOf(one);
+      return name === ref.name && ["", ref.namespace].includes(namespace);
+    });
+  }
+
+  async get(ref: Ref): Promise<JsonMap | undefined> {
+    const path = await this.pathOf(ref);
+    const found = path === undefined ? undefined : await this.objects.get(path);
+    return found && asMap(found);
+  }
+
+  /** The object after the Kustomization has applied it. Undefined: its kind is not served. */
+  async dryRun(object: JsonMap, kustomization: JsonMap): Promise<JsonMap | ApiFailure | undefined> {
+    const path = await this.pathOf(keyOf(object));
+    if (path === undefined) return undefined;
+    const { namespace, name } = keyOf(kustomization);
+    const labels = { [`${KUSTOMIZE}/name`]: name, [`${KUSTOMIZE}/namespace`]: namespace };
+    try {
+      const { body } = await this.api.request(this.limits, {
+        method: "PATCH",
+        path: `${path}?fieldManager=${MANAGER}&force=true&dryRun=All`,
+        headers: { "Content-Type": "application/apply-patch+yaml" },
+        body: JSON.stringify(merged(object, { metadata: { labels } })),
+      });
+      return asMap(JSON.parse(body));
+    } catch (error) {
+      if (error instanceof ApiFailure) return error;
+      throw error;
+    }
+  }
+
+  /** What a HelmRelease has installed. Undefined if Helm's record cannot be read. */
+  async manifestsOf(release: JsonMap): Promise<JsonMap[] | undefined> {
+    const [last] = listAt(release, "status", "history");
+    if (!isMap(last)) return [];
+    const storage = textAt(release, "status", "storageNamespace");
+    const path = recordPath(storage, textAt(last, "name"), Number(last["version"]));
+    const secret = await this.objects.get(path);
+    const record = secret && releaseOf(secret);
+    const all = record && (await parseManifests(record.manifest, textAt(last, "namespace")));
+    return all?.map(({ content, namespace }) =>
+      merged(asMap(content), { metadata: { namespace } }),
+    );
+  }
+
+  private async pathOf({ apiVersion, kind, namespace, name }: Ref): Promise<string | undefined> {
+    if (!/^([a-z0-9][a-z0-9.-]*\/)?\w+$/.test(apiVersion)) return undefined;
+    const kinds = await servedKinds(this.once, this.limits, apiVersion);
+    const served = kinds.find((one) => one.kind === kind);
+    if (served === undefined) return undefined;
+    const scope = served.namespaced && namespace !== "" ? ["namespaces", namespace] : [];
+    const parts = [...scope, served.name, name].filter(Boolean).map(encodeURIComponent);
+    return [apiVersion.includes("/") ? "/apis" : "/api", apiVersion, ...parts].join("/");
+  }
+}
+
+export function remembered<T>(known: Map<string, T>, key: string, make: () => T): T {
+  const value = known.get(key) ?? make();
+  known.set(key, value);
+  return value;
+}

@@ -1,0 +1,123 @@
+/** What changes for a HelmRelease, also through the objects that it refers to. Pure. */
+import { basename } from "node:path";
+import { isDeepStrictEqual } from "node:util";
+import { helmReleaseOf } from "../../clients/helm/helmReleases";
+import { parseKubeObject } from "../../clients/kube/objectClient";
+import { valuesOf } from "../releases/values";
+import { inside } from "../tree/artifact";
+import { at, listAt, mapAt, textAt } from "../tree/json";
+import type { Json, JsonMap } from "../tree/json";
+import { keyOf, shown } from "../tree/objects";
+import type { Content } from "../tree/objects";
+import { referenceOf } from "../tree/sources";
+import { differences } from "./details";
+import { asTreeObject, dataIn } from "./versions";
+import type { Version } from "./versions";
+
+/** A HelmRelease in a version of the tree. */
+export interface Release {
+  content: Content;
+  version: Version;
+}
+
+const indexes = new WeakMap<Version, Map<string, Content>>();
+
+function referred({ content, version }: Release, reference: Json | undefined): Content | undefined {
+  let index = indexes.get(version);
+  if (index === undefined) {
+    const all = [
+      ...[...version.builds.values()].flatMap(({ objects }) => objects),
+      ...version.given,
+    ];
+    index = new Map(all.map((one) => [shown(keyOf(one.object)), one]));
+    indexes.set(version, index);
+  }
+  return index.get(shown(referenceOf(reference, keyOf(content.object).namespace)));
+}
+
+const chartRefOf = (one: Release) => referred(one, at(one.content.object, "spec", "chartRef"));
+const sourcesOf = (one: Release): Content[] =>
+  listAt(one.content.object, "spec", "valuesFrom").flatMap((entry) => referred(one, entry) ?? []);
+
+/** The spec of its HelmChart or its OCIRepository. */
+function chartOf(one: Release, part: keyof Content = "object"): JsonMap {
+  return mapAt(chartRefOf(one)?.[part] ?? at(one.content[part], "spec", "chart"), "spec");
+}
+
+const isInPath = (chart: JsonMap): boolean =>
+  textAt(chart, "sourceRef", "kind") === "GitRepository";
+
+/** For a chart in a path, only the name of its directory. */
+export function chartNameOf(one: Release): string {
+  const chart = chartOf(one);
+  return basename(textAt(chart, "chart") || textAt(chart, "url"));
+}
+
+/** `chart: ...` and `values.KEY: ...`. Empty if Helm gets the same. */
+export async function releaseDifferences(before: Release, after: Release): Promise<string[]> {
+  const chart = chartOf(after);
+  const directory = `${inside(textAt(chart, "chart"))}/`;
+  const isEdited =
+    isInPath(chart) && before.version.changed.some((one) => one.startsWith(directory));
+  const lines = isEdited ? ["the files of its chart change"] : [];
+  const inputs = (one: Release) => [one.content.object, chartOf(one), dataIn(sourcesOf(one))];
+  if (isDeepStrictEqual(inputs(before), inputs(after))) return lines;
+  const hidden = (one: Release) => dataIn(sourcesOf(one).filter(isHidden));
+  if (!isDeepStrictEqual(hidden(before), hidden(after))) lines.push("secret values change");
+  const both = async (one: Release): Promise<Content> => ({
+    object: await viewOf(one, "object"),
+    redacted: await viewOf(one, "redacted"),
+  });
+  return [...differences(await both(before), await both(after)), ...lines];
+}
+
+const isHidden = ({ redacted }: Content): boolean => Object.keys(redacted).length === 0;
+
+async function viewOf(one: Release, part: keyof Content): Promise<JsonMap> {
+  const open = sourcesOf(one).filter((source) => !isHidden(source));
+  const objects = open.map((source) => asTreeObject({ object: source[part], redacted: {} }));
+  const { values } = await valuesOf(
+    one.content[part],
+    keyOf(one.content.object).namespace,
+    objects,
+  );
+  const chart = chartOf(one, part);
+  const pins = ["digest", "semver", "tag"].map((key) => textAt(chart, "ref", key));
+  const version = [...pins, textAt(chart, "version")].find(Boolean) ?? "*";
+  return { "chart name": textAt(chart, "chart") || textAt(chart, "url"), chart: version, values };
+}
+
+/** The lines of `differences` that `releaseDifferences` says in other words. */
+export const isOfRelease = (line: string): boolean =>
+  /^spec\.(values|chart\.spec\.(chart|version))\b/.test(line);
+
+/** Where Helm installs it. */
+export function targetOf(release: JsonMap) {
+  const { namespace, name } = keyOf(release);
+  const text = (key: string): string => textAt(release, "spec", key);
+  const spec = { releaseName: text("releaseName"), targetNamespace: text("targetNamespace") };
+  return {
+    releaseName: helmReleaseOf(parseKubeObject({ metadata: { name }, spec }))?.releaseName,
+    targetNamespace: spec.targetNamespace || namespace,
+    storageNamespace: text("storageNamespace") || namespace,
+  };
+}
+
+/**
+ * The field for which helm-controller uninstalls the release before it installs it again
+ * (ReleaseTargetChanged). `running`: the HelmRelease in the cluster.
+ */
+export function whyReinstalled(running: Release, wanted: Release): string | undefined {
+  const [last] = listAt(running.content.object, "status", "history");
+  if (last === undefined) return undefined;
+  const { object } = wanted.content;
+  const { releaseName, targetNamespace, storageNamespace } = targetOf(object);
+  if (targetNamespace !== textAt(last, "namespace")) return "targetNamespace";
+  if (releaseName !== textAt(last, "name")) return "releaseName";
+  const storage = textAt(running.content.object, "status", "storageNamespace");
+  if (storageNamespace !== storage) return "storageNamespace";
+  const isInPlace =
+    textAt(object, "spec", "upgrade", "chartNameChangeStrategy") === "InPlaceUpdate";
+  const same = ["", textAt(last, "chartName"), chartNameOf(running)];
+  return isInPlace || same.includes(chartNameOf(wanted)) ? undefined : "chart name";
+}

@@ -1,0 +1,211 @@
+/**
+ * The versions of the tree that a forecast compares. What Flux runs is built again from its commit,
+ * because only a build knows which of the old values are secret. Unchanged inputs are not rebuilt.
+ */
+import { isDeepStrictEqual } from "node:util";
+import { commitIn } from "../../clients/flux/fluxObjects";
+import { runner } from "../repository";
+import { pathOf } from "../tree/build";
+import type { Build } from "../tree/build";
+import type { Programs } from "../tree/commands";
+import { at, mapAt, textAt } from "../tree/json";
+import type { JsonMap } from "../tree/json";
+import { BUILD_FIELDS } from "../tree/kustomize";
+import { dataOf, isSecretAt, keyOf, labelOf } from "../tree/objects";
+import type { Content, TreeObject } from "../tree/objects";
+import { FLUX_NAMESPACE, FLUX_SYNC, rootKustomization } from "../tree/pulumiObjects";
+import { withTree } from "../tree/tree";
+import type { TreeSettings } from "../tree/tree";
+import type { Tree, Unread } from "../tree/walk";
+import { awaitedBy, hasSameSource, isSuspended, ownerOf } from "./inventory";
+import { remembered } from "./live";
+import type { Live } from "./live";
+
+/** The arguments of `withTree`, and its result. */
+export interface Reading {
+  directory: string;
+  path: string;
+  settings: TreeSettings;
+  programs: Programs;
+  tree: Tree;
+}
+
+export interface Delivery {
+  /** False: Flux reads another Git server. */
+  isPushed: boolean;
+  /** The commit may replace an unrelated history. */
+  isFirstPush: boolean;
+  /** Pulumi applies the root Kustomization and its variables. */
+  managesFlux: boolean;
+}
+
+export interface Version {
+  builds: ReadonlyMap<string, Build>;
+  unread: readonly Unread[];
+  /** The ConfigMaps and Secrets that Pulumi applies. */
+  given: readonly Content[];
+  /** The files that differ from the checkout. */
+  changed: readonly string[];
+}
+
+export interface Versions {
+  root: string;
+  wanted: Version;
+  /** By Kustomization in the cluster: the version that it has applied, if that can be built. */
+  applied: ReadonlyMap<string, Version>;
+  /**
+   * What Kustomizations build from the new commit with the spec that they have now. Each begins at
+   * once, and does not wait until its parent has changed or deleted it.
+   */
+  interim: Version | undefined;
+  /** A commit of Flux that the checkout lacks. Only the checkout's own changes count then. */
+  ahead: string | undefined;
+}
+
+/** Kustomizations that are suspended or fail stay at older commits. */
+const MOST_COMMITS = 4;
+
+/** Undefined if Flux gets nothing new. `running`: the Kustomizations in the cluster. */
+export async function versionsOf(
+  stated: Reading,
+  live: Live,
+  running: ReadonlyMap<string, JsonMap>,
+  delivery: Delivery,
+): Promise<Versions | undefined> {
+  const reading = delivery.managesFlux ? stated : await withRunningRoot(stated, running);
+  const root = labelOf(rootOf(reading));
+  const wanted = await versionOf(reading.tree);
+  const top = running.get(root);
+  const applied = new Map<string, Version>();
+  const versions = { root, wanted, applied, interim: undefined, ahead: undefined };
+  if (top === undefined) return delivery.managesFlux || running.size > 0 ? versions : undefined;
+
+  const given = delivery.managesFlux ? await inCluster(wanted.given, live) : wanted.given;
+  const hasSameData = isDeepStrictEqual(dataIn(given), dataIn(wanted.given));
+  const followers = [...running.values()].filter((one) => hasSameSource(one, top));
+  const outdated = followers.filter((one) => isOutdated(one, wanted, running));
+  const outside = outdated.filter(
+    (one) => ownerOf(one) === "" || isSuspended(running.get(ownerOf(one))),
+  );
+  const base = await baseOf(reading.directory, commitOf(top), delivery);
+  const read = async (commit: string): Promise<Version> => {
+    const checkout = await reading.settings.kept?.checkout?.at(commit);
+    if (checkout === undefined) throw new Error("the files of the tree were not kept");
+    if (checkout.changed.length === 0 && hasSameData && !outside.includes(top)) return wanted;
+    const kept = { builds: new Map(), ...reading.settings.kept, checkout };
+    const earlier = { ...reading, settings: { ...reading.settings, kept } };
+    const version = await versionOf(await readWith(earlier, outside, given));
+    return { ...version, given, changed: checkout.changed };
+  };
+  const known = new Map<string, Promise<Version | undefined>>();
+  for (const one of [top, ...running.values()]) {
+    const commit = base ?? ((hasSameSource(one, top) && commitOf(one)) || commitOf(top));
+    if (commit === "" || (known.size === MOST_COMMITS && !known.has(commit))) continue;
+    const version = await remembered(known, commit, () => read(commit).catch(() => undefined));
+    if (version !== undefined) applied.set(labelOf(one), version);
+  }
+  const ahead = base === undefined ? undefined : commitOf(top);
+  const isDone = (one: JsonMap): boolean => applied.get(labelOf(one)) === wanted;
+  if (followers.every(isDone) && ahead === undefined) return undefined;
+  if (outdated.length === 0) return { ...versions, ahead };
+  return { ...versions, ahead, interim: await versionOf(await readWith(reading, outdated)) };
+}
+
+export const dataIn = (all: readonly Content[]) => all.map(({ object }) => dataOf(object));
+
+const rootOf = ({ settings, path }: Reading): JsonMap =>
+  settings.root ?? rootKustomization(path, settings.ageKey !== undefined);
+
+/** Others have installed Flux, so the reader has only assumed the root Kustomization. */
+async function withRunningRoot(
+  reading: Reading,
+  running: ReadonlyMap<string, JsonMap>,
+): Promise<Reading> {
+  const assumed = rootOf(reading);
+  const found = [running.get(`${FLUX_NAMESPACE}/${FLUX_SYNC}`), ...running.values()].find(
+    (one) => one !== undefined && pathOf(one) === pathOf(assumed),
+  );
+  if (found === undefined || ownerOf(found) === labelOf(assumed)) return reading;
+  const real = { ...reading, settings: { ...reading.settings, root: found } };
+  return { ...real, tree: await readWith(real, []) };
+}
+
+/** Whether it can build the new commit in another way than the tree says. */
+function isOutdated(one: JsonMap, wanted: Version, running: ReadonlyMap<string, JsonMap>): boolean {
+  if (isSuspended(one)) return false;
+  const label = labelOf(one);
+  const next = wanted.builds.get(label)?.kustomization.object;
+  if (next === undefined) return true;
+  if (awaitedBy(label, (name) => running.get(name)).includes(ownerOf(one))) return false;
+  return BUILD_FIELDS.some(
+    (key) => !isDeepStrictEqual(at(one, "spec", key), at(next, "spec", key)),
+  );
+}
+
+/** Reads the tree again. These Kustomizations and variables replace those with their names. */
+function readWith(
+  reading: Reading,
+  kustomizations: readonly JsonMap[],
+  given: readonly Content[] = [],
+): Promise<Tree> {
+  const { directory, path, settings, programs } = reading;
+  const root = kustomizations.find((one) => labelOf(one) === labelOf(rootOf(reading)));
+  const contents = [...given, ...kustomizations.map(withUnknownSecrets)];
+  const stated = [...contents.map(asTreeObject), ...(settings.stated ?? [])];
+  const all = { ...settings, stated, ...(root && ownerOf(root) === "" && { root }) };
+  return withTree(directory, path, all, (tree) => Promise.resolve(tree), programs);
+}
+
+/** A parent may have substituted secrets in a Kustomization of the cluster. */
+function withUnknownSecrets(object: JsonMap): Content {
+  const hidden = ["patches", "images", "commonMetadata", "postBuild"];
+  const open = Object.entries(mapAt(object, "spec")).filter(([key]) => !hidden.includes(key));
+  return { object, redacted: ownerOf(object) === "" ? object : { spec: Object.fromEntries(open) } };
+}
+
+export const asTreeObject = (content: Content): TreeObject => ({
+  ...keyOf(content.object),
+  origin: { file: "", kustomization: "" },
+  read: () => Promise.resolve(content),
+});
+
+async function versionOf({ objects, builds = new Map(), unread }: Tree): Promise<Version> {
+  const given = objects.filter(
+    (one) => one.origin.kustomization === "" && ["ConfigMap", "Secret"].includes(one.kind),
+  );
+  return { builds, unread, given: await Promise.all(given.map(({ read }) => read())), changed: [] };
+}
+
+/** The same objects with the data that they have now. */
+function inCluster(given: readonly Content[], live: Live): Promise<Content[]> {
+  return Promise.all(
+    given.map(async (content) => {
+      const object = (await live.get(keyOf(content.object))) ?? content.object;
+      return { object, redacted: isSecretAt(content) ? {} : object };
+    }),
+  );
+}
+
+/** Empty if it has applied none. */
+function commitOf(kustomization: JsonMap): string {
+  const commits = ["lastAppliedOriginRevision", "lastAppliedRevision", "lastAttemptedRevision"].map(
+    (key) => commitIn(textAt(kustomization, "status", key)),
+  );
+  return commits.find((one) => /^[0-9a-f]{40,64}$/.test(one)) ?? "";
+}
+
+/** Where the checkout has left the history that Flux runs. Undefined: it replaces that commit. */
+async function baseOf(
+  directory: string,
+  commit: string,
+  { isPushed, isFirstPush }: Delivery,
+): Promise<string | undefined> {
+  const git = (...args: string[]): Promise<string> => runner(directory)(...args).catch(() => "");
+  if (commit === "") return undefined;
+  const common = await git("merge-base", "HEAD", commit);
+  if (common === commit) return undefined;
+  if (isFirstPush && common !== (await git("rev-parse", "HEAD"))) return undefined;
+  if (common !== "") return common;
+  if ((await git("rev-parse", "--is-shallow-repository")) !== "false") return undefined;
+  return (!isPushed && (await git("merge-base", "HEAD", "@{upstream}"))) || "HEAD";
+}

@@ -1,0 +1,281 @@
+/** The forecast of a commit, compared with what the real controllers of Flux then do. */
+import { isDeepStrictEqual } from "node:util";
+import { fluxPlanLines } from "../../contract/fluxPlanText";
+import { MOST_DRY_RUNS } from "../../gitops/forecast/applications";
+import { forecast } from "../../gitops/forecast/forecast";
+import type { Forecast } from "../../gitops/forecast/forecast";
+import { HELM_RELEASE, KUSTOMIZATION, NAMESPACE, ownerOf } from "../../gitops/forecast/inventory";
+import { Live } from "../../gitops/forecast/live";
+import { at, merged, textAt } from "../../gitops/tree/json";
+import type { JsonMap } from "../../gitops/tree/json";
+import { keyOf, shown } from "../../gitops/tree/objects";
+import { RealFlux } from "../../lab/realFlux/controllers";
+import { FluxTree } from "../../lab/realFlux/tree";
+import { stepsUpTo } from "../sample";
+import { SOAK, soakTest } from "../selection";
+import { RandomTree } from "./gitops/randomTree";
+
+/** The build of Flux has a low priority, and waits for the lab's other builds. */
+const BUILD_TIMEOUT_MS = 7_200_000;
+const MAP = { apiVersion: "v1", kind: "ConfigMap" };
+const CLAIM = { apiVersion: "v1", kind: "PersistentVolumeClaim" };
+const KEEP = { metadata: { annotations: { "kustomize.toolkit.fluxcd.io/prune": "disabled" } } };
+const VARIABLES = {
+  postBuild: { substituteFrom: ["ConfigMap", "Secret"].map((kind) => ({ kind, name: "variables" })) },
+};
+
+let flux: RealFlux;
+
+beforeAll(async () => {
+  flux = await RealFlux.start();
+  process.env["XDG_CACHE_HOME"] = flux.directory();
+}, BUILD_TIMEOUT_MS);
+afterAll(() => flux.stop());
+
+function claim(tree: FluxTree, name: string, more: JsonMap = {}): JsonMap {
+  const spec = { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Mi" } } };
+  return merged(tree.object(CLAIM, name, { spec }), more);
+}
+
+async function exists(object: JsonMap): Promise<boolean> {
+  const found = await new Live(flux.api).get(keyOf(object));
+  return found !== undefined && at(found, "metadata", "deletionTimestamp") === undefined;
+}
+
+const linesOf = ({ plan }: Forecast): string[] => fluxPlanLines(plan).map((line) => line.trim());
+const lossesOf = ({ plan }: Forecast): string[] => plan.losses.map(({ object }) => object);
+
+async function pushWithoutLoss(tree: FluxTree): Promise<void> {
+  expect(await tree.forecast()).toMatchObject({ refusal: undefined, plan: { losses: [] } });
+  await tree.push();
+  expect(linesOf(await tree.forecast())).toEqual([]);
+}
+
+test("a rename that deletes a claim is refused, its remedy works, a removal is listed", async () => {
+  const tree = new FluxTree(flux, "a");
+  const shop = { ...NAMESPACE, metadata: { name: "shop" } };
+  tree.edit({ root: [tree.kustomization("apps")], apps: [shop] });
+  const first = { isPushed: true, isFirstPush: true, managesFlux: true };
+  expect(linesOf(await forecast(await tree.read(), undefined, first))).toContain("create Namespace shop");
+  await tree.push();
+  await flux.apply(claim(tree, "data", { metadata: { namespace: "shop" } }));
+  const elsewhere = { isPushed: false, managesFlux: false };
+  expect((await tree.forecast(elsewhere)).requests).toHaveLength(2);
+
+  const mistyped = await tree.edit({ root: [tree.kustomization("workloads")] }).forecast();
+  expect(mistyped.refusal).toContain("a/workloads was not read");
+  const renamed = { root: [tree.kustomization("workloads", { path: "apps" })] };
+  const refused = await tree.edit(renamed).forecast();
+  expect(lossesOf(refused)).toEqual(["PersistentVolumeClaim shop/data"]);
+  expect(refused.refusal).toContain("prune: false and deletionPolicy: Orphan in Kustomization a/apps");
+  expect((await tree.forecast(elsewhere)).refusal).toContain("Do not push");
+
+  const orphaning = tree.kustomization("apps", { prune: false, deletionPolicy: "Orphan" });
+  await pushWithoutLoss(tree.edit({ root: [orphaning] }));
+  await pushWithoutLoss(tree.edit(renamed));
+  expect(await exists(shop)).toBe(true);
+
+  const broken = await tree.edit({ "apps/objects.yaml": null }).forecast();
+  expect(linesOf(broken)).toEqual([expect.stringMatching(/a\/workloads: .* does not exist/)]);
+  const removed = await tree.edit({ apps: [] }).forecast();
+  expect([lossesOf(removed), removed.refusal]).toEqual([lossesOf(refused), undefined]);
+  await tree.push();
+  expect(await exists(shop)).toBe(false);
+});
+
+test("a claim moves only in order, or with the annotation in the cluster", async () => {
+  const tree = new FluxTree(flux, "b");
+  const data = claim(tree, "data");
+  const one = tree.kustomization("one", { dependsOn: [{ name: "two" }] });
+  const root = [one, tree.kustomization("two")];
+  await tree.edit({ root, one: [data], two: [] }).push();
+  await pushWithoutLoss(tree.edit({ one: [], two: [data] }));
+
+  tree.edit({ root: [one, tree.kustomization("two", { path: "new" })], new: [data], two: [] });
+  expect((await tree.forecast()).refusal).toContain("b/two deletes it");
+  const back = { root, one: [merged(data, KEEP)], two: [] };
+  expect((await tree.edit(back).forecast()).refusal).toContain("prune: disabled to PersistentVolumeClaim b/data");
+  await pushWithoutLoss(tree.edit({ one: [], two: back.one }));
+  await pushWithoutLoss(tree.edit(back));
+  expect(await exists(data)).toBe(true);
+
+  tree.path = "two";
+  expect(linesOf(await tree.forecast())).toEqual(
+    expect.arrayContaining(["delete Kustomization b/one", "keep unmanaged PersistentVolumeClaim b/data"]),
+  );
+});
+
+test("a release shows its chart and values, and loses claims only on purpose", async () => {
+  const tree = new FluxTree(flux, "c");
+  const sourceRef = { kind: "GitRepository", name: "git" };
+  const spec = {
+    ...{ interval: "1h", releaseName: "db", chart: { spec: { chart: "db", version: "1.0.0", sourceRef } } },
+    ...Object.fromEntries(["install", "upgrade", "uninstall"].map((key) => [key, { disableWait: true }])),
+    valuesFrom: [{ kind: "ConfigMap", name: "values" }],
+  };
+  const withRelease = (name: string, more: JsonMap = {}, text = "size: 1") => {
+    const release = tree.object(HELM_RELEASE, name, { spec: merged(spec, more) });
+    return tree.edit({ root: [release, tree.map("values", { "values.yaml": text })] });
+  };
+  const data = claim(tree, "data");
+  const kept = claim(tree, "kept", { metadata: { annotations: { "helm.sh/resource-policy": "keep" } } });
+  tree.edit({
+    "db/Chart.yaml": "{ apiVersion: v2, name: db, version: 1.0.0 }",
+    "db/templates/data.yaml": JSON.stringify(data, null, 1),
+    "db/templates/kept.yaml": JSON.stringify(kept, null, 1),
+  });
+  await withRelease("db").push();
+
+  expect(linesOf(await withRelease("db", {}, "size: 2").forecast())).toContain("values.size: 1 -> 2");
+  const newer = { chart: { spec: { version: "1.1.0" } }, values: { a: { b: true } } };
+  expect(linesOf(await withRelease("db", newer).forecast()).slice(2)).toEqual([
+    "change HelmRelease c/db",
+    "chart: 1.0.0 -> 1.1.0",
+    "values.a.b: (none) -> true",
+  ]);
+  for (const field of ["releaseName", "targetNamespace", "storageNamespace"]) {
+    const { refusal } = await withRelease("db", { [field]: "other" }).forecast();
+    expect(refusal).toMatch(/c\/data: with HelmRelease c\/db, .* reinstalls/);
+  }
+  expect((await withRelease("new").forecast()).refusal).toContain("suspend: true in HelmRelease c/db");
+  await pushWithoutLoss(withRelease("db", { suspend: true }));
+  await pushWithoutLoss(withRelease("new"));
+  expect(await exists(data)).toBe(true);
+
+  const removed = await tree.edit({ root: [] }).forecast();
+  expect([lossesOf(removed), removed.refusal]).toEqual([["PersistentVolumeClaim c/data"], undefined]);
+  await tree.push();
+  expect([await exists(data), await exists(kept)]).toEqual([false, true]);
+});
+
+test("the API server is asked within a bound, and force must not replace a claim", async () => {
+  const tree = new FluxTree(flux, "d");
+  await tree.edit({ root: [tree.kustomization("apps")], apps: [claim(tree, "data")] }).push();
+  const changed = claim(tree, "data", { spec: { accessModes: ["ReadWriteMany"] } });
+  const failing = await tree.edit({ apps: [changed, { ...tree.map("typo"), dta: {} }] }).forecast();
+  expect(failing.warnings.toSorted()).toEqual([
+    expect.stringMatching(/ConfigMap d\/typo: .*dta: field not declared/),
+    expect.stringMatching(/PersistentVolumeClaim d\/data: .*immutable/),
+  ]);
+  expect(failing.refusal).toBeUndefined();
+  const many = stepsUpTo(MOST_DRY_RUNS + 20).map((index) => tree.map(`m${index}`));
+  tree.edit({ root: [tree.kustomization("apps", { force: true })], apps: [...many, changed] });
+  const { refusal, requests, plan } = await tree.forecast();
+  expect(refusal).toContain("d/data: Kustomization d/apps replaces it");
+  expect(requests.filter((one) => one.startsWith("PATCH"))).toHaveLength(MOST_DRY_RUNS);
+  expect(plan.unread).toEqual([expect.stringContaining("22 objects of d/apps: no dry run")]);
+  expect(await exists(tree.map("m1"))).toBe(false);
+});
+
+test("variables change objects without a commit, and no secret is shown", async () => {
+  const tree = new FluxTree(flux, "e");
+  const apps = (token: string, password: string): JsonMap[] => [
+    tree.map("app", { region: "${REGION}", token, "${TOKEN}": "x" }),
+    tree.map("${TOKEN/./-}-tls"),
+    tree.secret("app", { password }),
+    merged(tree.map("labelled"), { metadata: { labels: { a: "${LABEL}" } } }),
+  ];
+  Object.assign(tree, { settings: { REGION: "east" }, secrets: { TOKEN: "zq.old", LABEL: "zq" } });
+  await tree.edit({ root: [tree.kustomization("apps", VARIABLES)], apps: apps("${TOKEN}", "zq1") }).push();
+  Object.assign(tree, { settings: { REGION: "west" }, secrets: { TOKEN: "zq.new", LABEL: "zq!" } });
+  const ofVariables = await tree.forecast();
+  expect(linesOf(ofVariables)).toEqual(
+    expect.arrayContaining(["data.region: east -> west", "data.token changes", "delete ConfigMap e/[secret]"]),
+  );
+  expect(ofVariables.warnings).toEqual([expect.stringContaining("refuses ConfigMap e/labelled")]);
+  const ofCommit = await tree.edit({ apps: apps("plain", "zq2") }).forecast();
+  expect(linesOf(ofCommit)).toContain("change Secret e/app");
+  for (const { plan, warnings } of [ofVariables, ofCommit]) {
+    expect(JSON.stringify([plan, warnings])).not.toMatch(/zq|enE/);
+  }
+});
+
+test("a commit that the checkout lacks is not undone, and a suspension holds", async () => {
+  const tree = new FluxTree(flux, "f");
+  const map = (value: string): JsonMap => tree.map("app", { value });
+  await tree.edit({ root: [tree.kustomization("apps")], apps: [map("a")] }).push();
+  await tree.edit({ apps: [map("b"), claim(tree, "newer")] }).push();
+  await tree.git("checkout", "-q", "HEAD^");
+  expect(linesOf(await tree.forecast())).toEqual([expect.stringContaining("the checkout lacks it")]);
+  await tree.git("checkout", "-q", "main");
+
+  await flux.apply(tree.object(KUSTOMIZATION, "apps", { spec: { suspend: true } }), "flux");
+  tree.edit({ apps: [map("c"), claim(tree, "newer")] });
+  const held = ["Kustomization f/apps (on hold: it is suspended)", "change ConfigMap f/app"];
+  expect(linesOf(await tree.forecast()).slice(1)).toEqual([...held, "data.value: b -> c"]);
+  await tree.push();
+  expect((await tree.list(MAP))[0]).toMatchObject(map("b"));
+  // Without the history, the cluster is compared, and its values may be secret.
+  const withoutHistory = await tree.edit({ ".git": null }).forecast();
+  expect(linesOf(withoutHistory).slice(1)).toEqual([...held, "data.value changes"]);
+});
+
+test("a definition takes its objects along, and an object its claims", async () => {
+  const tree = new FluxTree(flux, "g");
+  const schema = { openAPIV3Schema: { type: "object" } };
+  const definition = {
+    ...{ apiVersion: "apiextensions.k8s.io/v1", kind: "CustomResourceDefinition" },
+    metadata: { name: "cephclusters.ceph.rook.io" },
+    spec: {
+      ...{ group: "ceph.rook.io", scope: "Namespaced" },
+      names: { kind: "CephCluster", plural: "cephclusters" },
+      versions: [{ name: "v1", served: true, storage: true, schema }],
+    },
+  };
+  const kind = { apiVersion: "ceph.rook.io/v1", kind: "CephCluster" };
+  const ceph = tree.object(kind, "ceph");
+  await tree.edit({ root: [definition, ceph] }).push();
+  const ownerReferences = [{ ...kind, name: "ceph", uid: "1" }];
+  await flux.apply(claim(tree, "monitor", { metadata: { ownerReferences } }));
+  const lost = ["CephCluster g/ceph", "PersistentVolumeClaim g/monitor"];
+  const removed = await tree.edit({ root: [definition] }).forecast();
+  expect([lossesOf(removed), removed.refusal]).toEqual([lost, undefined]);
+  const accident = await tree.edit({ root: [ceph] }).forecast();
+  expect(lossesOf(accident)).toEqual([shown(keyOf(definition)), ...lost]);
+  expect(accident.refusal).toContain("The new tree has CephCluster g/ceph");
+});
+
+/** What has happened to an object between two looks at the cluster. */
+function fateOf(before: JsonMap | undefined, after: JsonMap | undefined): string {
+  if (before === undefined) return after === undefined ? "nothing" : "create";
+  if (textAt(before, "metadata", "uid") !== textAt(after, "metadata", "uid")) return "delete";
+  if (ownerOf(before) !== ownerOf(after)) return "move";
+  const paths = [["data"], ["spec"], ["metadata", "labels"], ["metadata", "annotations"]];
+  return paths.every((path) => isDeepStrictEqual(at(before, ...path), at(after, ...path))) ? "nothing" : "change";
+}
+
+async function compareRandomEdits(run: number): Promise<void> {
+  const tree = new FluxTree(flux, `random${run}`);
+  const model = new RandomTree(tree, run);
+  const look = async () => new Map((await tree.list(MAP, KUSTOMIZATION)).map((one) => [shown(keyOf(one)), one]));
+  await tree.edit(model.files()).push();
+  let compared = 0;
+  for (const round of stepsUpTo(SOAK ? 8 : 4)) {
+    for (let edits = 0; edits < 3; edits++) model.edit();
+    const found = await tree.edit(model.files()).forecast();
+    const before = await look();
+    await tree.push();
+    const after = await look();
+    const changes = found.plan.kustomizations.flatMap((one) => (one.held ? [] : one.changes));
+    const names = new Set([...before.keys(), ...after.keys(), ...changes.map((one) => one.object)]);
+    const wrong = [...names].flatMap((name) => {
+      const fate = fateOf(before.get(name), after.get(name));
+      const said = changes.filter(({ object, action }) => object === name && action !== "abandon");
+      const deletion = said.find(({ action }) => action === "delete");
+      if (fate === ((deletion ?? said[0])?.action ?? "nothing")) {
+        compared += said.length;
+        return [];
+      }
+      // The forecast names a race, which the object has survived.
+      const isRace = said.some(({ details }) => /\b(if|unless)\b/.test(details.join()));
+      return isRace && fate !== "delete" ? [] : [`round ${round}, ${name}: ${fate}`];
+    });
+    if (wrong.length > 0) throw new Error([...wrong, ...fluxPlanLines(found.plan)].join("\n"));
+    // What a race has deleted comes back with the next reconciliation.
+    if (changes.some(({ action }) => action === "delete")) await tree.push();
+  }
+  expect(compared).toBeGreaterThan(0);
+}
+
+test("Flux does with random edits what the forecast says", () => compareRandomEdits(0), 300_000);
+soakTest.each(stepsUpTo(12))("Flux does so with more random edits: %i", compareRandomEdits, 600_000);
