@@ -8,6 +8,7 @@ import type { Bootstrap } from "./bootstrap/bootstrap";
 import { webhookIn, withGiteaValues } from "./bootstrap/gitServer";
 import { startWarnings } from "./bootstrap/needs";
 import type { Machines } from "./fit/facts";
+import type { Reading } from "./forecast/versions";
 import type { Disks } from "./releases/cephDisks";
 import { ofSetting } from "./releases/fault";
 import { valueLocator } from "./releases/valuePlace";
@@ -69,6 +70,8 @@ export interface GitOpsReading {
   notApplied?: string[] | undefined;
   bootstrap?: (Bootstrap & { isRootInTree: boolean }) | undefined;
   webhook?: Webhook | undefined;
+  /** For the forecast. */
+  reading?: Reading;
 }
 
 /**
@@ -105,6 +108,7 @@ export async function readGitOps(
     repository: gitOps.repository && `${gitOps.repository.owner}/${gitOps.repository.name}`,
     branch: gitOps.branch,
     isRootUnknown: gitOps.flux === undefined,
+    kept: { builds: new Map() },
     ...(secrets.clusterSecrets !== undefined && { secrets: secrets.clusterSecrets }),
     ...(ageKey !== undefined && { ageKey }),
     ...(bootstrap && { stated: bootstrap.objects }),
@@ -138,7 +142,7 @@ export async function readGitOps(
     const notApplied = fluxObjectsNotApplied(read, read.root && keyOf(read.root).name);
     const webhook = bootstrap && (await webhookIn(objects, source));
     const isRootInTree = objects.some((one) => sync && one !== sync.root && isSame(one, sync.root));
-    return { ...seeds, faults, paths, notApplied, webhook, isRootInTree };
+    return { ...seeds, faults, paths, notApplied, webhook, isRootInTree, tree: read };
   };
   const read = await withTree(directory, path, beside, use, programs).catch((error: unknown) => {
     if (isOffline && isUnavailable(error)) throw error;
@@ -147,7 +151,8 @@ export async function readGitOps(
   });
   const { paths, notApplied, webhook, isRootInTree } = read;
   const stated = bootstrap && { bootstrap: { ...bootstrap, isRootInTree }, webhook };
-  return { seeds: await required(read, reader), repository, paths, notApplied, ...stated };
+  const reading = { ...repository, settings: beside, programs, tree: read.tree };
+  return { seeds: await required(read, reader), repository, paths, notApplied, reading, ...stated };
 }
 
 /** Also reports what was not read: in the error, which it may explain, or else as warnings. */
