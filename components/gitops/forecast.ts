@@ -83,7 +83,9 @@ interface LastRun {
 async function lastRun(): Promise<LastRun> {
   const all = (await lastResources().catch((): unknown[] => [])).filter(isMap);
   const ofType = (prefix: string): JsonMap[] =>
-    all.flatMap((one) => (textAt(one, "type").startsWith(prefix) ? [revealed(one["outputs"])] : []));
+    all.flatMap((one) =>
+      textAt(one, "type").startsWith(prefix) ? [revealed(one["outputs"])] : [],
+    );
   const seeds = ofType("microvm:index:GitSeed");
   // In a program with several sites, the records cannot be told apart.
   return { seed: seeds.length === 1 ? seeds[0] : undefined, objects: ofType("kubernetes:") };
@@ -141,7 +143,7 @@ function unknownAfter(error: unknown, isPushed: boolean): Forecast {
 async function report(parent: pulumi.Resource, plan: FluxPlan): Promise<void> {
   const lines = fluxPlanLines(plan);
   if (lines.length === 0) return;
-  await pulumi.log.info(lines.join("\n"), parent);
+  await (plan.losses.length > 0 ? pulumi.log.warn : pulumi.log.info)(lines.join("\n"), parent);
   const file = process.env[NOTICES_FILE] ?? "";
   const notice: FluxNotice = { kind: "flux", urn: (await knownValue(parent.urn)) ?? "", ...plan };
   if (file !== "") appendFileSync(file, `${JSON.stringify(notice)}\n`);

@@ -8,7 +8,7 @@ import type { JsonMap } from "../tree/json";
 import { groupOf, isExcluded, isMarked, isSecretAt, shown } from "../tree/objects";
 import type { Content } from "../tree/objects";
 import { isEncrypted } from "../tree/sops";
-import { cascade, hasData, uninstall } from "./deletions";
+import { EARLY, cascade, hasData, uninstall } from "./deletions";
 import { differences, liveDifferences } from "./details";
 import type { Draft } from "./draft";
 import {
@@ -123,6 +123,17 @@ export async function apply(
     possible.filter((one) => !asked.has(one)),
     `no dry run, because the API server is asked about ${MOST_DRY_RUNS} at most`,
   );
+}
+
+/** For what only the old spec of a Kustomization builds: see `Versions.interim`. */
+export function applyEarly(draft: Draft, all: readonly Candidate[]): void {
+  for (const { label, ref, from, before } of all) {
+    if (draft.wanted.has(idOf(ref)) || (from !== undefined && before === undefined)) continue;
+    const known = draft.changes.get(label)?.get(idOf(ref));
+    const action = from === undefined ? "create" : from === label ? "change" : "move";
+    if (known === undefined) draft.add(label, action, ref, [EARLY]);
+    else if (known.action === "abandon") known.details.push(`it changes ${EARLY}`);
+  }
 }
 
 interface Answer {

@@ -36,7 +36,7 @@ const WITH_DATA: readonly Kind[] = [
 
 export const hasData = (ref: Kind): boolean => WITH_DATA.some((kind) => isKind(kind, ref));
 
-const EARLY = "if Flux applies the commit before this Kustomization has its new spec";
+export const EARLY = "if Flux applies the commit before it changes or deletes this Kustomization";
 
 /** Finds the fate of the objects that leave a Kustomization. */
 export async function prune(draft: Draft, label: string, build: Build): Promise<void> {

@@ -4,7 +4,7 @@ import type { KubeRequests } from "../../clients/kube/objectClient";
 import type { FluxPlan } from "../../contract/fluxPlan";
 import type { Build } from "../tree/build";
 import { keyOf, labelOf } from "../tree/objects";
-import { apply, candidatesOf } from "./applications";
+import { apply, applyEarly, candidatesOf } from "./applications";
 import type { Candidate } from "./applications";
 import { prune, pruneEarly } from "./deletions";
 import { Draft } from "./draft";
@@ -50,14 +50,19 @@ export async function forecast(
     candidates.push(...(await candidatesOf(draft, label, build)));
   };
   for (const [label, build] of versions.wanted.builds) await reconcile(label, build);
+  const early: Candidate[] = [];
   for (const [label, build] of versions.interim?.builds ?? []) {
     const id = idOf(keyOf(build.kustomization.object));
     const isOutside =
       !versions.wanted.builds.has(label) && !draft.wanted.has(id) && !draft.deleted.has(id);
     if (isOutside && running.has(label)) await reconcile(label, build);
-    else await pruneEarly(draft, label, build);
+    else if (running.has(label)) {
+      await pruneEarly(draft, label, build);
+      early.push(...(await candidatesOf(draft, label, build)));
+    }
   }
   await apply(draft, candidates, running.size > 0);
+  applyEarly(draft, early);
   const mask = maskOf(draft);
   const refusal = refusalOf(draft, delivery);
   return {

@@ -8,16 +8,17 @@ import { runner } from "../repository";
 import { pathOf } from "../tree/build";
 import type { Build } from "../tree/build";
 import type { Programs } from "../tree/commands";
-import { at, mapAt, textAt } from "../tree/json";
+import { at, listAt, mapAt, textAt } from "../tree/json";
 import type { JsonMap } from "../tree/json";
 import { BUILD_FIELDS } from "../tree/kustomize";
-import { dataOf, isSecretAt, keyOf, labelOf } from "../tree/objects";
+import { dataOf, isKustomization, isSecretAt, keyOf, labelOf, shown } from "../tree/objects";
 import type { Content, TreeObject } from "../tree/objects";
-import { FLUX_NAMESPACE, FLUX_SYNC, rootKustomization } from "../tree/pulumiObjects";
+import { isApplied, plainObjects } from "../tree/settle";
 import { withTree } from "../tree/tree";
 import type { TreeSettings } from "../tree/tree";
+import { variableSources } from "../tree/variables";
 import type { Tree, Unread } from "../tree/walk";
-import { awaitedBy, hasSameSource, isSuspended, ownerOf } from "./inventory";
+import { MANAGER, awaitedBy, hasSameSource, isSuspended, ownerOf } from "./inventory";
 import { remembered } from "./live";
 import type { Live } from "./live";
 
@@ -42,7 +43,7 @@ export interface Delivery {
 export interface Version {
   builds: ReadonlyMap<string, Build>;
   unread: readonly Unread[];
-  /** The ConfigMaps and Secrets that Pulumi applies. */
+  /** The ConfigMaps and Secrets that Flux does not apply. */
   given: readonly Content[];
   /** The files that differ from the checkout. */
   changed: readonly string[];
@@ -72,15 +73,18 @@ export async function versionsOf(
   running: ReadonlyMap<string, JsonMap>,
   delivery: Delivery,
 ): Promise<Versions | undefined> {
-  const reading = delivery.managesFlux ? stated : await withRunningRoot(stated, running);
+  const { managesFlux } = delivery;
+  if (!managesFlux && (await runsCheckout(stated, running))) return undefined;
+  const rooted = managesFlux ? stated : await withRunningRoot(stated, running);
+  const reading = await withOthersVariables(rooted, live, managesFlux);
   const root = labelOf(rootOf(reading));
   const wanted = await versionOf(reading.tree);
   const top = running.get(root);
   const applied = new Map<string, Version>();
   const versions = { root, wanted, applied, interim: undefined, ahead: undefined };
-  if (top === undefined) return delivery.managesFlux || running.size > 0 ? versions : undefined;
+  if (top === undefined) return versions;
 
-  const given = delivery.managesFlux ? await inCluster(wanted.given, live) : wanted.given;
+  const given = managesFlux ? await inCluster(wanted.given, live) : wanted.given;
   const hasSameData = isDeepStrictEqual(dataIn(given), dataIn(wanted.given));
   const followers = [...running.values()].filter((one) => hasSameSource(one, top));
   const outdated = followers.filter((one) => isOutdated(one, wanted, running));
@@ -113,8 +117,50 @@ export async function versionsOf(
 
 export const dataIn = (all: readonly Content[]) => all.map(({ object }) => dataOf(object));
 
-const rootOf = ({ settings, path }: Reading): JsonMap =>
-  settings.root ?? rootKustomization(path, settings.ageKey !== undefined);
+const rootOf = ({ tree }: Reading): JsonMap => tree.root ?? {};
+
+const runningRootOf = (reading: Reading, running: ReadonlyMap<string, JsonMap>) =>
+  [running.get(labelOf(rootOf(reading))), ...running.values()].find(
+    (one) => one !== undefined && pathOf(one) === pathOf(rootOf(reading)),
+  );
+
+/** Whether Flux has applied these files everywhere, or applies nothing at all. */
+async function runsCheckout(reading: Reading, running: ReadonlyMap<string, JsonMap>) {
+  const top = runningRootOf(reading, running);
+  if (top === undefined) return running.size === 0;
+  const commit = commitOf(top);
+  const lags = (one: JsonMap): boolean => hasSameSource(one, top) && commitOf(one) !== commit;
+  if (commit === "" || [...running.values()].some(lags)) return false;
+  const files = await reading.settings.kept?.checkout?.at(commit).catch(() => undefined);
+  return files?.changed.length === 0;
+}
+
+/** Adds the sources of variables that people or operators have created in the cluster. */
+async function withOthersVariables(
+  reading: Reading,
+  live: Live,
+  managesFlux: boolean,
+): Promise<Reading> {
+  const { objects } = reading.tree;
+  const known = new Set(objects.filter((one) => managesFlux || isApplied(one)).map(shown));
+  const stated = (await plainObjects(objects.filter(isKustomization))).map(({ object }) => object);
+  const missing = [rootOf(reading), ...stated]
+    .flatMap(variableSources)
+    .filter((key) => !known.has(shown(key)));
+  const found = await Promise.all(missing.map((key) => live.get({ ...key, apiVersion: "v1" })));
+  const given = found.flatMap((object) => {
+    // What Flux has applied leaves with the tree, and may have been encrypted.
+    if (object === undefined || isAppliedByFlux(object)) return [];
+    return [asTreeObject({ object, redacted: object["kind"] === "Secret" ? {} : object })];
+  });
+  if (given.length === 0) return reading;
+  const settings = { ...reading.settings, stated: [...given, ...(reading.settings.stated ?? [])] };
+  return { ...reading, settings, tree: await readWith({ ...reading, settings }, []) };
+}
+
+/** Operators copy Flux's labels to what they create, so the labels do not tell it. */
+const isAppliedByFlux = (object: JsonMap): boolean =>
+  listAt(object, "metadata", "managedFields").some((one) => textAt(one, "manager") === MANAGER);
 
 /** Others have installed Flux, so the reader has only assumed the root Kustomization. */
 async function withRunningRoot(
@@ -122,9 +168,7 @@ async function withRunningRoot(
   running: ReadonlyMap<string, JsonMap>,
 ): Promise<Reading> {
   const assumed = rootOf(reading);
-  const found = [running.get(`${FLUX_NAMESPACE}/${FLUX_SYNC}`), ...running.values()].find(
-    (one) => one !== undefined && pathOf(one) === pathOf(assumed),
-  );
+  const found = runningRootOf(reading, running);
   if (found === undefined || ownerOf(found) === labelOf(assumed)) return reading;
   const real = { ...reading, settings: { ...reading.settings, root: found } };
   return { ...real, tree: await readWith(real, []) };
@@ -171,7 +215,7 @@ export const asTreeObject = (content: Content): TreeObject => ({
 
 async function versionOf({ objects, builds = new Map(), unread }: Tree): Promise<Version> {
   const given = objects.filter(
-    (one) => one.origin.kustomization === "" && ["ConfigMap", "Secret"].includes(one.kind),
+    (one) => !isApplied(one) && ["ConfigMap", "Secret"].includes(one.kind),
   );
   return { builds, unread, given: await Promise.all(given.map(({ read }) => read())), changed: [] };
 }
@@ -181,7 +225,7 @@ function inCluster(given: readonly Content[], live: Live): Promise<Content[]> {
   return Promise.all(
     given.map(async (content) => {
       const object = (await live.get(keyOf(content.object))) ?? content.object;
-      return { object, redacted: isSecretAt(content) ? {} : object };
+      return { object, redacted: isSecretAt(content) || isAppliedByFlux(object) ? {} : object };
     }),
   );
 }

@@ -84,7 +84,10 @@ export class FluxTree {
   async read(): Promise<Reading> {
     const { directory, path } = this;
     const [map, secret, root] = this.ofPulumi();
-    const stated = [{ object: map, redacted: map }, { object: secret, redacted: {} }].map(asTreeObject);
+    const stated = [
+      { object: map, redacted: map },
+      { object: secret, redacted: {} },
+    ].map(asTreeObject);
     const settings = { root, stated, kept: { builds: new Map() } };
     const tree = await withTree(directory, path, settings, (read) => Promise.resolve(read));
     return { directory, path, settings, tree, programs: PROGRAMS };

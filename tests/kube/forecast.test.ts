@@ -9,6 +9,7 @@ import { Live } from "../../gitops/forecast/live";
 import { at, merged, textAt } from "../../gitops/tree/json";
 import type { JsonMap } from "../../gitops/tree/json";
 import { keyOf, shown } from "../../gitops/tree/objects";
+import { withTree } from "../../gitops/tree/tree";
 import { RealFlux } from "../../lab/realFlux/controllers";
 import { FluxTree } from "../../lab/realFlux/tree";
 import { stepsUpTo } from "../sample";
@@ -21,7 +22,9 @@ const MAP = { apiVersion: "v1", kind: "ConfigMap" };
 const CLAIM = { apiVersion: "v1", kind: "PersistentVolumeClaim" };
 const KEEP = { metadata: { annotations: { "kustomize.toolkit.fluxcd.io/prune": "disabled" } } };
 const VARIABLES = {
-  postBuild: { substituteFrom: ["ConfigMap", "Secret"].map((kind) => ({ kind, name: "variables" })) },
+  postBuild: {
+    substituteFrom: ["ConfigMap", "Secret"].map((kind) => ({ kind, name: "variables" })),
+  },
 };
 
 let flux: RealFlux;
@@ -56,7 +59,9 @@ test("a rename that deletes a claim is refused, its remedy works, a removal is l
   const shop = { ...NAMESPACE, metadata: { name: "shop" } };
   tree.edit({ root: [tree.kustomization("apps")], apps: [shop] });
   const first = { isPushed: true, isFirstPush: true, managesFlux: true };
-  expect(linesOf(await forecast(await tree.read(), undefined, first))).toContain("create Namespace shop");
+  expect(linesOf(await forecast(await tree.read(), undefined, first))).toContain(
+    "create Namespace shop",
+  );
   await tree.push();
   await flux.apply(claim(tree, "data", { metadata: { namespace: "shop" } }));
   const elsewhere = { isPushed: false, managesFlux: false };
@@ -67,7 +72,9 @@ test("a rename that deletes a claim is refused, its remedy works, a removal is l
   const renamed = { root: [tree.kustomization("workloads", { path: "apps" })] };
   const refused = await tree.edit(renamed).forecast();
   expect(lossesOf(refused)).toEqual(["PersistentVolumeClaim shop/data"]);
-  expect(refused.refusal).toContain("prune: false and deletionPolicy: Orphan in Kustomization a/apps");
+  expect(refused.refusal).toContain(
+    "prune: false and deletionPolicy: Orphan in Kustomization a/apps",
+  );
   expect((await tree.forecast(elsewhere)).refusal).toContain("Do not push");
 
   const orphaning = tree.kustomization("apps", { prune: false, deletionPolicy: "Orphan" });
@@ -94,14 +101,19 @@ test("a claim moves only in order, or with the annotation in the cluster", async
   tree.edit({ root: [one, tree.kustomization("two", { path: "new" })], new: [data], two: [] });
   expect((await tree.forecast()).refusal).toContain("b/two deletes it");
   const back = { root, one: [merged(data, KEEP)], two: [] };
-  expect((await tree.edit(back).forecast()).refusal).toContain("prune: disabled to PersistentVolumeClaim b/data");
+  expect((await tree.edit(back).forecast()).refusal).toContain(
+    "prune: disabled to PersistentVolumeClaim b/data",
+  );
   await pushWithoutLoss(tree.edit({ one: [], two: back.one }));
   await pushWithoutLoss(tree.edit(back));
   expect(await exists(data)).toBe(true);
 
   tree.path = "two";
   expect(linesOf(await tree.forecast())).toEqual(
-    expect.arrayContaining(["delete Kustomization b/one", "keep unmanaged PersistentVolumeClaim b/data"]),
+    expect.arrayContaining([
+      "delete Kustomization b/one",
+      "keep unmanaged PersistentVolumeClaim b/data",
+    ]),
   );
 });
 
@@ -109,8 +121,14 @@ test("a release shows its chart and values, and loses claims only on purpose", a
   const tree = new FluxTree(flux, "c");
   const sourceRef = { kind: "GitRepository", name: "git" };
   const spec = {
-    ...{ interval: "1h", releaseName: "db", chart: { spec: { chart: "db", version: "1.0.0", sourceRef } } },
-    ...Object.fromEntries(["install", "upgrade", "uninstall"].map((key) => [key, { disableWait: true }])),
+    ...{
+      interval: "1h",
+      releaseName: "db",
+      chart: { spec: { chart: "db", version: "1.0.0", sourceRef } },
+    },
+    ...Object.fromEntries(
+      ["install", "upgrade", "uninstall"].map((key) => [key, { disableWait: true }]),
+    ),
     valuesFrom: [{ kind: "ConfigMap", name: "values" }],
   };
   const withRelease = (name: string, more: JsonMap = {}, text = "size: 1") => {
@@ -118,7 +136,9 @@ test("a release shows its chart and values, and loses claims only on purpose", a
     return tree.edit({ root: [release, tree.map("values", { "values.yaml": text })] });
   };
   const data = claim(tree, "data");
-  const kept = claim(tree, "kept", { metadata: { annotations: { "helm.sh/resource-policy": "keep" } } });
+  const kept = claim(tree, "kept", {
+    metadata: { annotations: { "helm.sh/resource-policy": "keep" } },
+  });
   tree.edit({
     "db/Chart.yaml": "{ apiVersion: v2, name: db, version: 1.0.0 }",
     "db/templates/data.yaml": JSON.stringify(data, null, 1),
@@ -126,7 +146,9 @@ test("a release shows its chart and values, and loses claims only on purpose", a
   });
   await withRelease("db").push();
 
-  expect(linesOf(await withRelease("db", {}, "size: 2").forecast())).toContain("values.size: 1 -> 2");
+  expect(linesOf(await withRelease("db", {}, "size: 2").forecast())).toContain(
+    "values.size: 1 -> 2",
+  );
   const newer = { chart: { spec: { version: "1.1.0" } }, values: { a: { b: true } } };
   expect(linesOf(await withRelease("db", newer).forecast()).slice(2)).toEqual([
     "change HelmRelease c/db",
@@ -137,13 +159,18 @@ test("a release shows its chart and values, and loses claims only on purpose", a
     const { refusal } = await withRelease("db", { [field]: "other" }).forecast();
     expect(refusal).toMatch(/c\/data: with HelmRelease c\/db, .* reinstalls/);
   }
-  expect((await withRelease("new").forecast()).refusal).toContain("suspend: true in HelmRelease c/db");
+  expect((await withRelease("new").forecast()).refusal).toContain(
+    "suspend: true in HelmRelease c/db",
+  );
   await pushWithoutLoss(withRelease("db", { suspend: true }));
   await pushWithoutLoss(withRelease("new"));
   expect(await exists(data)).toBe(true);
 
   const removed = await tree.edit({ root: [] }).forecast();
-  expect([lossesOf(removed), removed.refusal]).toEqual([["PersistentVolumeClaim c/data"], undefined]);
+  expect([lossesOf(removed), removed.refusal]).toEqual([
+    ["PersistentVolumeClaim c/data"],
+    undefined,
+  ]);
   await tree.push();
   expect([await exists(data), await exists(kept)]).toEqual([false, true]);
 });
@@ -176,13 +203,26 @@ test("variables change objects without a commit, and no secret is shown", async 
     merged(tree.map("labelled"), { metadata: { labels: { a: "${LABEL}" } } }),
   ];
   Object.assign(tree, { settings: { REGION: "east" }, secrets: { TOKEN: "zq.old", LABEL: "zq" } });
-  await tree.edit({ root: [tree.kustomization("apps", VARIABLES)], apps: apps("${TOKEN}", "zq1") }).push();
+  await tree
+    .edit({ root: [tree.kustomization("apps", VARIABLES)], apps: apps("${TOKEN}", "zq1") })
+    .push();
   Object.assign(tree, { settings: { REGION: "west" }, secrets: { TOKEN: "zq.new", LABEL: "zq!" } });
   const ofVariables = await tree.forecast();
   expect(linesOf(ofVariables)).toEqual(
-    expect.arrayContaining(["data.region: east -> west", "data.token changes", "delete ConfigMap e/[secret]"]),
+    expect.arrayContaining([
+      "data.region: east -> west",
+      "data.token changes",
+      "delete ConfigMap e/[secret]",
+    ]),
   );
   expect(ofVariables.warnings).toEqual([expect.stringContaining("refuses ConfigMap e/labelled")]);
+  const { settings, ...reading } = await tree.edit({ apps: apps("${REGION}-1", "zq1") }).read();
+  const alone = { ...settings, stated: [] };
+  const unresolved = await withTree(tree.directory, tree.path, alone, (one) =>
+    Promise.resolve(one),
+  );
+  const ofCluster = await tree.forecast({}, { ...reading, settings: alone, tree: unresolved });
+  expect(linesOf(ofCluster).slice(2)).toEqual(["change ConfigMap e/app", "data.token changes"]);
   const ofCommit = await tree.edit({ apps: apps("plain", "zq2") }).forecast();
   expect(linesOf(ofCommit)).toContain("change Secret e/app");
   for (const { plan, warnings } of [ofVariables, ofCommit]) {
@@ -196,7 +236,9 @@ test("a commit that the checkout lacks is not undone, and a suspension holds", a
   await tree.edit({ root: [tree.kustomization("apps")], apps: [map("a")] }).push();
   await tree.edit({ apps: [map("b"), claim(tree, "newer")] }).push();
   await tree.git("checkout", "-q", "HEAD^");
-  expect(linesOf(await tree.forecast())).toEqual([expect.stringContaining("the checkout lacks it")]);
+  expect(linesOf(await tree.forecast())).toEqual([
+    expect.stringContaining("the checkout lacks it"),
+  ]);
   await tree.git("checkout", "-q", "main");
 
   await flux.apply(tree.object(KUSTOMIZATION, "apps", { spec: { suspend: true } }), "flux");
@@ -241,13 +283,16 @@ function fateOf(before: JsonMap | undefined, after: JsonMap | undefined): string
   if (textAt(before, "metadata", "uid") !== textAt(after, "metadata", "uid")) return "delete";
   if (ownerOf(before) !== ownerOf(after)) return "move";
   const paths = [["data"], ["spec"], ["metadata", "labels"], ["metadata", "annotations"]];
-  return paths.every((path) => isDeepStrictEqual(at(before, ...path), at(after, ...path))) ? "nothing" : "change";
+  return paths.every((path) => isDeepStrictEqual(at(before, ...path), at(after, ...path)))
+    ? "nothing"
+    : "change";
 }
 
 async function compareRandomEdits(run: number): Promise<void> {
   const tree = new FluxTree(flux, `random${run}`);
   const model = new RandomTree(tree, run);
-  const look = async () => new Map((await tree.list(MAP, KUSTOMIZATION)).map((one) => [shown(keyOf(one)), one]));
+  const look = async () =>
+    new Map((await tree.list(MAP, KUSTOMIZATION)).map((one) => [shown(keyOf(one)), one]));
   await tree.edit(model.files()).push();
   let compared = 0;
   for (const round of stepsUpTo(SOAK ? 8 : 4)) {
@@ -267,7 +312,9 @@ async function compareRandomEdits(run: number): Promise<void> {
         return [];
       }
       // The forecast names a race, which the object has survived.
-      const isRace = said.some(({ details }) => /\b(if|unless)\b/.test(details.join()));
+      const isRace = changes.some(
+        ({ object, details }) => object === name && /\b(if|unless)\b/.test(details.join()),
+      );
       return isRace && fate !== "delete" ? [] : [`round ${round}, ${name}: ${fate}`];
     });
     if (wrong.length > 0) throw new Error([...wrong, ...fluxPlanLines(found.plan)].join("\n"));
@@ -278,4 +325,8 @@ async function compareRandomEdits(run: number): Promise<void> {
 }
 
 test("Flux does with random edits what the forecast says", () => compareRandomEdits(0), 300_000);
-soakTest.each(stepsUpTo(12))("Flux does so with more random edits: %i", compareRandomEdits, 600_000);
+soakTest.each(stepsUpTo(12))(
+  "Flux does so with more random edits: %i",
+  compareRandomEdits,
+  600_000,
+);

@@ -14,7 +14,10 @@ interface Item {
 }
 
 const MARKS = [{}, { prune: "disabled" }, { ssa: "IfNotPresent" }, { reconcile: "Disabled" }].map(
-  (marks) => Object.entries(marks).map(([key, text]) => [`kustomize.toolkit.fluxcd.io/${key}`, text] as const),
+  (marks) =>
+    Object.entries(marks).map(
+      ([key, text]) => [`kustomize.toolkit.fluxcd.io/${key}`, text] as const,
+    ),
 );
 const SPECS: JsonMap[] = [
   ...[{}, {}, { prune: false }, { suspend: true }, { deletionPolicy: "Orphan" }],
@@ -42,7 +45,10 @@ export class RandomTree {
     const kustomizations = this.items.filter(({ path }) => path !== undefined);
     const item = this.pick([...this.items, ...kustomizations]);
     // A Kustomization moves only to an older directory, so it never contains itself.
-    const above = this.directories.slice(0, item.path ? this.directories.indexOf(item.path) : undefined);
+    const above = this.directories.slice(
+      0,
+      item.path ? this.directories.indexOf(item.path) : undefined,
+    );
     this.pick<() => unknown>([
       () => (item.content = item.path ? this.pick(SPECS) : { value: this.name() }),
       () => (this.items = this.items.filter((one) => one !== item)),
@@ -58,7 +64,8 @@ export class RandomTree {
       path === undefined
         ? merged(this.tree.map(name, content), { metadata: marks })
         : this.tree.kustomization(name, { path, ...content });
-    const objectsIn = (directory: string) => this.items.filter((one) => one.directory === directory).map(objectOf);
+    const objectsIn = (directory: string) =>
+      this.items.filter((one) => one.directory === directory).map(objectOf);
     return Object.fromEntries(this.directories.map((one) => [one, objectsIn(one)]));
   }
 

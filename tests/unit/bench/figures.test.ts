@@ -35,7 +35,7 @@ describe("the command line", () => {
   test("refuses unknown subjects and more starts than a host has memory for", () => {
     const tooMany = ["--only=starts", `--sizes=${MOST_VMS_PER_HOST + 1}`];
     expect(() => parseOptions(tooMany)).toThrow(/is not a number from 1 to 150/);
-    expect(() => parseOptions(["--only=stops"])).toThrow(/is not noop, .* or bootstrap/);
+    expect(() => parseOptions(["--only=stops"])).toThrow(/is not noop, .* or forecast/);
   });
 });
 
