@@ -57,21 +57,24 @@ export interface Rendering {
   isUpgrade: boolean;
   /** Additional entries of `.Capabilities.APIVersions`, for the client. Default: none. */
   apiVersions?: readonly string[];
+  /** Default: false. */
+  withHooks?: boolean;
 }
 
 /**
- * Renders the manifests without hooks, and changes nothing. With `by: server`, Helm uses the
+ * Renders the manifests, and changes nothing. With `by: server`, Helm uses the
  * versions and objects of the cluster, and the cluster checks the result.
  */
 export function renderArgs(
   target: CommandTarget,
-  { by, isUpgrade, apiVersions = [] }: Rendering,
+  { by, isUpgrade, apiVersions = [], withHooks = false }: Rendering,
 ): string[] {
   const more = [
+    ...(withHooks ? [] : ["--no-hooks"]),
     ...(isUpgrade ? ["--is-upgrade"] : []),
     ...apiVersions.map((one) => `--api-versions=${one}`),
   ];
-  return ["template", ...targetArgs(target), `--dry-run=${by}`, "--no-hooks", ...more];
+  return ["template", ...targetArgs(target), `--dry-run=${by}`, ...more];
 }
 
 /** Reads the chart's description, without a cluster. */

@@ -8,6 +8,51 @@ const HIDDEN = "(hidden)";
 /** Shorter secrets are not hidden, because they could be parts of common words. */
 const SHORTEST_SECRET = 4;
 
+/** Why the API server rejects an object. The first match counts. */
+const REFUSALS = [
+  [
+    "webhook",
+    /failed calling webhook/,
+    "A webhook of the cluster does not answer. Fix its service, or delete its configuration.",
+  ],
+  [
+    "denied",
+    /admission webhook|denied request/,
+    "A webhook or a policy of the cluster refuses the objects. Fix the reported problem.",
+  ],
+  [
+    "claim",
+    /for bound claims|field can not be less than|pvc can be resized/,
+    "Set the previous size, class and access modes of the volume claim again. A claim can only " +
+      "grow, and only if its StorageClass allows that. Deleting it deletes its data.",
+  ],
+  [
+    "immutable",
+    /is immutable|may not change once set|cannot change roleRef|updates to .* are forbidden/,
+    "This field cannot change. Set its previous value again. Or, if no data depends on the " +
+      "object, delete it with kubectl, and run up to create it again. That ends its pods.",
+  ],
+  ["quota", /exceeded quota/, "Raise the ResourceQuota of the namespace, or request less."],
+  [
+    "ending",
+    /because it is being terminated/,
+    "The namespace is being deleted. Run up when it is gone.",
+  ],
+  [
+    "invalid",
+    /" is invalid: |failed to create typed patch|quantities must match|illegal base64/,
+    "Correct the values or the manifest that set this field.",
+  ],
+] as const;
+export type RefusalCause = (typeof REFUSALS)[number][0];
+
+export const refusalCause = (message: string): RefusalCause | undefined =>
+  REFUSALS.find(([, pattern]) => pattern.test(message))?.[0];
+
+export const refusalRemedy = (cause: RefusalCause | undefined): string =>
+  REFUSALS.find(([name]) => name === cause)?.[2] ??
+  "Fix the reported problem, or undo the last change of this add-on. Then run up.";
+
 const REMEDIES: readonly [RegExp, string][] = [
   [
     /invalid ownership metadata|cannot be imported into the current release/,
@@ -18,13 +63,10 @@ const REMEDIES: readonly [RegExp, string][] = [
     /no matches for kind|ensure CRDs are installed first/,
     "The cluster lacks the CRDs of the kind. Install the chart that has them first.",
   ],
+  ...REFUSALS.map(([, pattern, remedy]): [RegExp, string] => [pattern, remedy]),
   [
-    /failed calling webhook/,
-    "A webhook of the cluster does not answer. Fix its service, or delete its configuration.",
-  ],
-  [
-    /admission webhook|denied request/,
-    "A webhook or a policy of the cluster refuses the objects. Fix the reported problem.",
+    /(pre|post)-(install|upgrade) hooks failed|failed (pre|post)-install/,
+    "A hook of the chart has failed. Read the log of its Job with kubectl logs, and fix the cause.",
   ],
   [
     /execution error at.*(CRD|CustomResourceDefinition|monitoring\.coreos\.com)/,
@@ -65,7 +107,7 @@ export function helmFailure(
 ): ProviderError {
   const text = errorIn(complained);
   const said = printable(withoutSecrets(text, secrets)).slice(0, MOST).trim();
-  const remedy = REMEDIES.find(([pattern]) => pattern.test(text))?.[1];
+  const remedy = REMEDIES.find(([pattern]) => pattern.test(text))?.[1] ?? refusalRemedy(undefined);
   const error = new ProviderError("operation", `${doing}: ${said || "helm failed"}`, remedy);
   const kinds = missingIn(text);
   return kinds.length === 0 ? error : new MissingKinds(error, kinds);

@@ -1,6 +1,7 @@
 /** The manifests of a release: its objects and its workloads. */
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
+import type { Applied } from "../kube/apply";
 import { yamlDocuments } from "../kube/yamlDocuments";
 
 const WORKLOADS: Readonly<Record<string, string>> = {
@@ -12,7 +13,7 @@ const WORKLOADS: Readonly<Record<string, string>> = {
 const rendered = z.looseObject({
   apiVersion: z.string(),
   kind: z.string(),
-  metadata: z.looseObject({ name: z.string(), namespace: z.string().optional() }),
+  metadata: z.looseObject({ name: z.string(), namespace: z.string().nullish() }),
   items: z.array(z.unknown()).optional(),
 });
 type Rendered = z.infer<typeof rendered>;
@@ -27,14 +28,64 @@ export interface Manifest {
 
 /** `namespace`: of the release, for objects that state none. */
 export async function parseManifests(text: string, namespace: string): Promise<Manifest[]> {
-  return (await yamlDocuments(text)).flatMap(objectsIn).map((content) => ({
-    apiVersion: content.apiVersion,
-    kind: content.kind,
-    namespace: content.metadata.namespace ?? namespace,
-    name: content.metadata.name,
-    content,
-  }));
+  return (await yamlDocuments(text)).flatMap(objectsIn).map((one) => manifestOf(one, namespace));
 }
+
+export function manifestOf(content: Rendered | Applied, namespace: string): Manifest {
+  const { apiVersion, kind, metadata } = content;
+  const stated = metadata.namespace ?? "";
+  return { apiVersion, kind, namespace: stated || namespace, name: metadata.name, content };
+}
+
+/**
+ * Like `parseManifests`, but only workloads are sure to have their whole content. Each refresh
+ * reads the manifests, and the CRDs of Rook alone take a second to parse.
+ */
+export function outlineOf(text: string, namespace: string): Promise<Manifest[]> {
+  const outlines = text.split(/^(?=---)/m).map((document) => {
+    const kind = /^kind: *["']?(\w+)/m.exec(document)?.[1];
+    if (kind === undefined || kind in WORKLOADS) return document;
+    const blocks = document.split(/^(?=[a-z]\w*:)/m);
+    const outline = blocks.filter((block) => !/^(spec|data|rules):/.test(block)).join("");
+    const mayHaveAlias = /[\s[,]\*\w/.test(outline);
+    return mayHaveAlias ? document : outline;
+  });
+  return parseManifests(outlines.join(""), namespace);
+}
+
+/** The label that Helm adds to each object of a release. */
+export const OF_HELM = "app.kubernetes.io/managed-by=Helm";
+
+/** Helm makes an empty text of a label without a value. */
+const texts = z.record(z.string(), z.string().catch("")).catch({});
+
+/** The object as Helm applies it, with the marks of its release (pkg/action/validate.go). */
+export function asOfRelease(
+  { content, namespace }: Manifest,
+  release: { name: string; namespace: string },
+): Applied {
+  const { metadata, ...object } = rendered.parse(content);
+  const labels = { ...texts.parse(metadata["labels"]), "app.kubernetes.io/managed-by": "Helm" };
+  const annotations = {
+    ...texts.parse(metadata["annotations"]),
+    "meta.helm.sh/release-name": release.name,
+    "meta.helm.sh/release-namespace": release.namespace,
+  };
+  return { ...object, metadata: { ...metadata, namespace, labels, annotations } };
+}
+
+export const isClaim = ({ kind }: Manifest): boolean => kind === "PersistentVolumeClaim";
+
+/** Empty for the core group. */
+export const groupOf = ({ apiVersion }: { apiVersion: string }): string =>
+  apiVersion.replace(/\/?[^/]*$/, "");
+
+/** Whether the manifests have a CRD in the API group of the object. */
+export const definesGroupOf = (all: readonly Manifest[], object: { apiVersion: string }): boolean =>
+  all.some(
+    ({ kind, name }) =>
+      kind === "CustomResourceDefinition" && name.replace(/^[^.]*\./, "") === groupOf(object),
+  );
 
 function objectsIn(content: unknown): Rendered[] {
   const parsed = rendered.safeParse(content);

@@ -1,6 +1,6 @@
 /**
  * The Helm releases of the cluster. Each provider process has one instance. All Seeds share one
- * observation, which takes two list calls.
+ * observation, which takes two list calls, and one inventory.
  */
 import type { ClusterAccess } from "../k0s/access";
 import type { KubeObject } from "../kube/objectClient";
@@ -12,6 +12,9 @@ import type { Limits } from "../../base/wait";
 import { HELM_RELEASES, helmReleaseOf } from "./helmReleases";
 import type { HelmRelease } from "./helmReleases";
 import { Helm } from "./helm";
+import { Inventory, isDamaged, noFindings } from "./inventory";
+import type { Findings } from "./inventory";
+import { OF_HELM, definesGroupOf, outlineOf } from "./manifests";
 import { latest, recordPath, releaseOf } from "./release";
 import type { Release } from "./release";
 import { STACK_LABEL } from "./ownership";
@@ -34,6 +37,7 @@ export type AddOnCluster = Pick<
 
 export class ClusterReleases {
   readonly helm: Helm;
+  readonly inventory: Inventory;
   /** Kinds that the releases of this preview would define -> whether they have namespaces. */
   readonly foreseen = new Map<string, boolean>();
   private readonly seen: Shared<Releases>;
@@ -43,6 +47,7 @@ export class ClusterReleases {
     helm: string | undefined,
   ) {
     this.helm = new Helm(helm);
+    this.inventory = new Inventory(cluster);
     this.seen = new Shared(cluster.config.name, LOOK_MS, (wait) => this.look(callFor(wait)));
   }
 
@@ -59,6 +64,34 @@ export class ClusterReleases {
   /** Drops the observation. Must be called after a change. */
   forget(): void {
     this.seen.forget();
+    this.inventory.forget();
+  }
+
+  /**
+   * Compares the objects of a release with the cluster. Its record has neither hooks nor objects
+   * that were left out. `parse`: with `parseManifests`, the findings have their whole content.
+   */
+  async inspect(call: Limits, release: Release, parse = outlineOf): Promise<Findings> {
+    const manifests = await parse(release.manifest, release.namespace);
+    const found = await this.inventory.compare(call, manifests, OF_HELM);
+    // Only a finished revision has created all its objects.
+    if (release.status !== "deployed") return { ...noFindings(), workloads: found.workloads };
+    if (found.unserved.length === 0) return found;
+    // A deleted CRD takes its objects with it. They can follow if a release restores it.
+    const made = [...(await this.observe(call)).made.values()];
+    const all = (await Promise.all(made.map(({ manifest }) => outlineOf(manifest, "")))).flat();
+    const following = found.unserved.filter((one) => definesGroupOf(all, one));
+    const unserved = found.unserved.filter((one) => !following.includes(one));
+    return { ...found, missing: [...found.missing, ...following], unserved };
+  }
+
+  /** Whether a release in the namespace has objects to restore. */
+  async hasDamage(call: Limits, namespace: string): Promise<boolean> {
+    const releases = [...(await this.observe(call)).made.values()].filter(
+      (one) => one.namespace === namespace,
+    );
+    const findings = await Promise.all(releases.map((one) => this.inspect(call, one)));
+    return findings.some(isDamaged);
   }
 
   /** The latest record of a release, even if no stack created the release. */

@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
 import type { ApiRequest } from "./connection";
-import { isNotFound, isUnprocessable } from "./failure";
+import { ApiFailure, isNotFound, isUnprocessable } from "./failure";
 import type { KubeRequests } from "./objectClient";
 import { ProviderError } from "../../base/errors";
 import { NotYet, cancelled, poll } from "../../base/wait";
@@ -24,7 +24,7 @@ const resourceList = z.looseObject({
     z.looseObject({ name: z.string(), kind: z.string(), namespaced: z.boolean() }),
   ),
 });
-type Kinds = z.infer<typeof resourceList>["resources"];
+export type Kinds = z.infer<typeof resourceList>["resources"];
 
 /**
  * The path of the first manager. Managers that apply come first in managedFields, the oldest at the
@@ -65,6 +65,17 @@ export class Applier {
     return !isDeepStrictEqual(contentOf(JSON.parse(body)), contentOf(found));
   }
 
+  /** Why the API would reject `apply`. Changes nothing. */
+  async refusalOf(object: Applied, path: string): Promise<ApiFailure | undefined> {
+    try {
+      await this.api.request(this.call, this.requestFor(object, path, "&dryRun=All"));
+      return undefined;
+    } catch (error) {
+      if (error instanceof ApiFailure) return error;
+      throw error;
+    }
+  }
+
   private requestFor(object: Applied, path: string, query = ""): ApiRequest {
     return {
       method: "PATCH",
@@ -97,10 +108,7 @@ export class Applier {
   /** The API path of an object. Undefined if the cluster does not have its kind. */
   async pathOf({ apiVersion, kind, metadata }: Applied): Promise<string | undefined> {
     const found = await this.find(apiVersion, kind);
-    if (found === undefined) return undefined;
-    const { name, namespace = "default" } = metadata;
-    const where = found.namespaced ? `/namespaces/${namespace}` : "";
-    return `${groupPath(apiVersion)}${where}/${found.name}/${name}`;
+    return found && objectPath(apiVersion, found, metadata);
   }
 
   /** Waits for a new kind, because the API serves it a moment after its definition. */
@@ -116,7 +124,19 @@ export class Applier {
   }
 }
 
-const groupPath = (apiVersion: string): string =>
+export function objectPath(
+  apiVersion: string,
+  kind: Kinds[number],
+  { name, namespace = "default" }: { name: string; namespace?: string | undefined },
+): string {
+  const where = kind.namespaced ? `/namespaces/${segment(namespace)}` : "";
+  return `${groupPath(apiVersion)}${where}/${kind.name}/${segment(name)}`;
+}
+
+/** A name may be invalid. Those of roles have colons. */
+const segment = (name: string): string => encodeURIComponent(name).replaceAll("%3A", ":");
+
+export const groupPath = (apiVersion: string): string =>
   apiVersion.includes("/") ? `/apis/${apiVersion}` : `/api/${apiVersion}`;
 
 /** The kinds of an API version, without subresources. Empty if the cluster does not serve it. */

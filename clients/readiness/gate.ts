@@ -106,7 +106,8 @@ const isRefusal = (error: unknown): error is ApiFailure =>
 const whyOf = (error: ProviderError | ApiFailure): string =>
   error instanceof ProviderError ? error.what : error.message;
 
-async function reasonsFor(
+/** Empty if they cannot be read. */
+export async function reasonsFor(
   call: Call,
   cluster: GateCluster,
   about: readonly Subject[],

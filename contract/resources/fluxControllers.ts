@@ -28,8 +28,8 @@ export const outputs = z.object({
   status: z
     .string()
     .describe(
-      "ready; not ready: a controller is not available; incomplete: a controller was deleted, " +
-        "and Flux does not restore it.",
+      "ready; not ready: a controller is not available; incomplete: an object is missing or " +
+        "scaled to 0, and Flux does not restore it.",
     ),
   owner: z
     .string()

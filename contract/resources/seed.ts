@@ -162,7 +162,10 @@ export const outputs = z.object({
   owner: owner.describe("The manager of the release: flux as soon as its HelmRelease exists."),
   status: z
     .string()
-    .describe("deployed; changed: by somebody else; failed; pending: interrupted; handed over."),
+    .describe(
+      "deployed; changed: by somebody else; incomplete: an object is missing or scaled to 0; " +
+        "failed; pending: interrupted; handed over.",
+    ),
   revision: z.int().describe("The last revision that Pulumi made. 0: none."),
   generations: z
     .record(z.string(), z.int())

@@ -127,7 +127,12 @@ describe("the adoption", () => {
     await recordHistory("e", [3, 2]);
     expect(await seeds.read("e", adopted)).toEqual(adopted);
     expect(seeds.cluster.requests.sort()).toEqual([
+      "GET /api/v1",
+      "GET /api/v1/configmaps",
       "GET /api/v1/secrets",
+      "GET /api/v1/secrets",
+      "GET /apis/apps/v1",
+      "GET /apis/apps/v1/namespaces/e/deployments",
       `GET /apis/${HELM_RELEASES}/v2/helmreleases`,
     ]);
   });

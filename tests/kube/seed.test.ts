@@ -41,12 +41,17 @@ test("an absent release is installed by server-side apply, and is ours", async (
   expect(state["generations"]).toEqual({ "Deployment a/a": 1 });
 });
 
-test("a pass with nothing to do runs no helm and makes two list calls", async () => {
+test("a pass with nothing to do runs no helm and makes one list call for each kind", async () => {
   const state = await seeds.create("b", seeds.wanted("b"));
   const before = runs();
   expect(await seeds.read("b", state)).toEqual(state);
   expect(seeds.cluster.requests.sort()).toEqual([
+    "GET /api/v1",
+    "GET /api/v1/configmaps",
     "GET /api/v1/secrets",
+    "GET /api/v1/secrets",
+    "GET /apis/apps/v1",
+    "GET /apis/apps/v1/namespaces/b/deployments",
     "GET /apis/helm.toolkit.fluxcd.io/v2/helmreleases",
   ]);
   const news = seeds.wanted("b");
@@ -230,7 +235,7 @@ test("without a cluster that answers, a preview says what will be installed", as
   try {
     await seeds.create("m", seeds.wanted("m"), true);
     expect(seeds.said.join()).toContain(
-      "chart demo 1.0.0 will be installed, once the cluster answers",
+      "chart demo 1.0.0 will be installed if the cluster lacks the release, once it answers",
     );
     const error = await failed(bound.read(seeds.pass("l"), "", state, state));
     if (!(error instanceof InitFailed)) throw new Error("the state was lost");

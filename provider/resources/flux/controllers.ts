@@ -1,7 +1,7 @@
 /**
  * `FluxControllers`: Flux's controllers and custom resource definitions, from the manifests in the
  * GitOps tree. Pulumi applies them until Flux applies them itself. After that, this resource only
- * reports them.
+ * reports them, and restores what Flux needs to do so.
  */
 import { readFileSync, statSync } from "node:fs";
 import { sha256 } from "../../../base/hash";
@@ -10,20 +10,34 @@ import type { Inputs, State } from "../../../contract/resources/fluxControllers"
 import { declaration } from "../../../contract/resources/fluxControllers";
 import { requireCa } from "../../../clients/k0s/identity";
 import type { KubeObject } from "../../../clients/kube/objectClient";
-import { ProviderError, isSilence, messageOf } from "../../../base/errors";
+import { ProviderError, hasReason, isSilence, messageOf } from "../../../base/errors";
 import { Applier, inOrder, kubeObject } from "../../../clients/kube/apply";
 import type { Applied } from "../../../clients/kube/apply";
 import { hasInstance, instanceOf, instanceReady } from "../../../clients/flux/fluxInstance";
 import { awaitGates } from "../../../clients/readiness/gate";
 import { unmetBy, workloadReady } from "../../../clients/readiness/workloads";
+import { refusalsOf } from "../../../clients/helm/dryRun";
+import { isDamaged } from "../../../clients/helm/inventory";
+import type { Damage } from "../../../clients/helm/inventory";
+import { manifestOf, outlineOf } from "../../../clients/helm/manifests";
+import type { Manifest } from "../../../clients/helm/manifests";
 import { isOurs, ownerLabels } from "../../../clients/helm/ownership";
 import { PULUMI, controllerOf, fluxWriterIn, writersOf } from "../../../clients/flux/writers";
 import { yamlDocuments } from "../../../clients/kube/yamlDocuments";
 import { within } from "../../../base/wait";
 import type { Limits } from "../../../base/wait";
 import { AFTER_STACK_RENAME } from "../../../base/ownership";
-import type { Context, Resource } from "../../lifecycle/resource";
+import type { Change, Context, Resource } from "../../lifecycle/resource";
 import { UNKNOWN } from "../../../base/wire";
+import {
+  reportRefusals,
+  restoringText,
+  unreadyOf,
+  warn,
+  warnOfFindings,
+  warnOfUnready,
+} from "../shared/addOns";
+import { NOT_RESTORED, PART_OF_FLUX, findingsOf, needsUp, remedyFor } from "./damage";
 import { refuseDeletedRoot } from "./loss";
 import { translatingForFlux } from "./sync";
 
@@ -36,38 +50,72 @@ const BUILD_SECONDS = 120;
  * internal/controller/kustomization_controller.go).
  */
 export const MANAGER = "kubectl";
-/** Flux needs these controllers to apply its own manifests, so it cannot restore them. */
-const NOT_RESTORED = ["source-controller", "kustomize-controller"];
 
 const pathOf = ({ namespace }: Inputs): string =>
   `/apis/apps/v1/namespaces/${namespace}/deployments`;
 
-/** `recorded`: shows which controllers were deleted. */
+/** `recorded`: shows which controllers were deleted. `isRefresh`: also warns of what fails. */
 async function look(
   context: Context,
   limits: Limits,
   wanted: Inputs,
   recorded?: State,
+  isRefresh = false,
 ): Promise<State | undefined> {
+  const call = { ...context, ...limits };
+  const cluster = context.pool.cluster();
   const all = await listed(context, limits, wanted);
-  const objects = context.pool.cluster().objects(limits);
-  const instance = await instanceOf(objects, wanted.namespace, all);
-  const state = withDeleted(stateOf(context, all, instance), recorded);
-  if (state?.owner !== "flux") return state;
+  const instance = await instanceOf(cluster.objects(limits), wanted.namespace, all);
+  const found = withDeleted(stateOf(context, all, instance), recorded);
+  if (found === undefined && isRefresh) {
+    warn(context, "Flux: all its controllers are missing", "up installs them again.");
+  }
+  if (found === undefined || found.owner === "foreign") return found;
   // Checks that this is the right cluster. Otherwise, Flux of another cluster would apply the tree
   // of this site.
-  const cluster = context.pool.cluster();
-  const identity = await cluster.identity({ ...context, ...limits });
-  requireCa(`Flux runs in ${cluster.config.name}`, identity, wanted.caFingerprint);
+  if (found.owner === "flux") {
+    const identity = await cluster.identity(call);
+    requireCa(`Flux runs in ${cluster.config.name}`, identity, wanted.caFingerprint);
+  }
+  if (recorded === undefined) return found;
+  const findings = await findingsOf(call, found, await outlineIn(wanted));
+  const state = needsUp(found, findings) ? { ...found, status: "incomplete" } : found;
+  if (isRefresh) {
+    warnOfFindings(context, "Flux", findings, remedyFor(state));
+    const remedy =
+      `Check kubectl -n ${wanted.namespace} get pods,events, and the logs. If a change of Flux's ` +
+      "manifests caused this, undo it in a commit, and apply them with kubectl apply " +
+      "--server-side --force-conflicts. Then run up.";
+    await warnOfUnready(context, "Flux", unreadyOf(all), remedy);
+  }
   return state;
 }
 
+/**
+ * Empty if this machine does not have the recorded manifests. `withDeleted` still finds a deleted
+ * controller, and changed manifests cause an update, which looks again.
+ */
+async function outlineIn({ manifests, digest, namespace }: Inputs): Promise<Manifest[]> {
+  try {
+    const text = await textOf(manifests);
+    return sha256(text) === digest ? await outlineOf(text, namespace) : [];
+  } catch (error) {
+    if (hasReason(error, "input")) return [];
+    throw error;
+  }
+}
+
+/** With the whole content of the missing objects. */
+async function damageOf(context: Context, wanted: Inputs, state: State): Promise<Damage> {
+  const manifests = (await objectsIn(wanted)).map((one) => manifestOf(one, wanted.namespace));
+  return findingsOf(context, state, manifests);
+}
+
 async function listed(context: Context, limits: Limits, wanted: Inputs): Promise<KubeObject[]> {
-  const labelSelector = "app.kubernetes.io/part-of=flux";
   const found = await context.pool
     .cluster()
     .objects(limits)
-    .list(pathOf(wanted), { labelSelector });
+    .list(pathOf(wanted), { labelSelector: PART_OF_FLUX });
   // The API leaves out the kind of items in a list.
   return found.map((one) => ({ ...one, kind: "Deployment" }));
 }
@@ -115,7 +163,7 @@ function isRestored(object: string, writer: string, isHandedOver: boolean): bool
 }
 
 /** Whether Flux applies the manifests, and can do so. */
-const isLeftToFlux = (state: State | undefined): state is State =>
+const isLeftToFlux = (state: State | undefined): boolean =>
   state?.owner === "flux" && state.status !== "incomplete";
 
 function refuseForeign(wanted: Inputs, observed: State | undefined): void {
@@ -184,17 +232,28 @@ async function converge(
   recorded: State | undefined,
 ): Promise<State> {
   const limits = within(context, context.workSeconds);
+  const { inventory } = context.pool.gitOps();
+  inventory.forget();
   const before = await look(context, limits, wanted, recorded);
   refuseForeign(wanted, before);
-  if (isLeftToFlux(before)) return before;
+  if (before !== undefined && isLeftToFlux(before)) return before;
   const applier = new Applier(context.pool.cluster(), limits, MANAGER);
   const objects = inOrder(await objectsIn(wanted));
   const isOperated = hasInstance(wanted.manifests, objects);
-  for (const object of objects) {
+  // Flux may have patched the objects that exist, or removed controllers.
+  const isOfFlux = before?.owner === "flux";
+  for (const object of isOfFlux ? [] : objects) {
     context.status(`applying ${object.kind} ${object.metadata.name}`);
     await applier.apply(owned(object, context.urn));
   }
-  await whenAvailable(context, limits, wanted, objects, isOperated);
+  if (before?.status === "incomplete") {
+    inventory.forget();
+    await inventory.restore(limits, await damageOf(context, wanted, before), MANAGER, (one) =>
+      owned(kubeObject.parse(one.content), context.urn),
+    );
+  }
+  const awaited = objects.filter((one) => !isOfFlux || NOT_RESTORED.includes(one.metadata.name));
+  await whenAvailable(context, limits, wanted, awaited, isOperated);
   const after = await look(context, limits, wanted);
   return after ?? { status: "not ready", owner: "pulumi", writers: {} };
 }
@@ -228,6 +287,32 @@ async function whenAvailable(
   });
 }
 
+/** Also throws what the API server would refuse. */
+async function explain(
+  context: Context,
+  { inputs: wanted, observed, isNew }: Change<Inputs, State>,
+): Promise<string | undefined> {
+  const damage =
+    observed?.status === "incomplete" ? await damageOf(context, wanted, observed) : undefined;
+  const isOfFlux = observed?.owner === "flux";
+  if (isOfFlux && damage === undefined) {
+    return `${wanted.manifests}: not applied in this run, because Flux applies its own manifests`;
+  }
+  const applied = isOfFlux
+    ? (damage?.missing ?? []).map(({ content }) => kubeObject.parse(content))
+    : await objectsIn(wanted);
+  const objects = applied.map((one) => owned(one, context.urn));
+  try {
+    const run = { objects, manager: MANAGER, secrets: [] };
+    reportRefusals(context, "Flux", await refusalsOf(context.pool.cluster(), context, run));
+  } catch (error) {
+    if (!isNew || !isSilence(error)) throw error;
+    return "Flux will be installed if the cluster lacks it, once it answers";
+  }
+  if (isNew && observed !== undefined) return "Flux runs already; its manifests are applied again";
+  return damage && isDamaged(damage) ? restoringText(damage) : undefined;
+}
+
 export const fluxControllers: Resource<Inputs, State> = {
   ...declaration,
   timeoutSeconds: 900,
@@ -242,20 +327,20 @@ export const fluxControllers: Resource<Inputs, State> = {
   predict: (_wanted, state) => ({
     status: "ready",
     owner: state?.owner ?? "pulumi",
-    writers: state?.writers ?? UNKNOWN,
+    writers: state === undefined || state.status === "incomplete" ? UNKNOWN : state.writers,
   }),
 
-  explain: (_context, { inputs: { manifests }, observed }) =>
-    isLeftToFlux(observed)
-      ? `${manifests}: not applied in this run, because Flux applies its own manifests`
-      : undefined,
+  explain: (context, change) => translatingForFlux(context, () => explain(context, change)),
 
   isInCluster: true,
 
-  async observe(context, wanted, recorded) {
+  async observe(context, wanted, recorded, before) {
     try {
       const limits = within(context, LOOK_SECONDS);
-      return await translatingForFlux(context, () => look(context, limits, wanted, recorded));
+      const isRefresh = recorded !== undefined && before === undefined;
+      return await translatingForFlux(context, () =>
+        look(context, limits, wanted, recorded, isRefresh),
+      );
     } catch (error) {
       // The cluster does not exist yet, so this is a preview.
       if (recorded === undefined && isSilence(error)) return undefined;

@@ -1,5 +1,5 @@
-/** Installs, upgrades and unlocks the release of a seed, and waits for its gate. */
-import { isConflict, translating } from "../../../clients/kube/failure";
+/** Installs, upgrades, unlocks and restores the release of a seed, and waits for its gate. */
+import { ApiFailure, isConflict, translating } from "../../../clients/kube/failure";
 import { ProviderError, messageOf } from "../../../base/errors";
 import { Applier } from "../../../clients/kube/apply";
 import { awaitGates } from "../../../clients/readiness/gate";
@@ -14,10 +14,12 @@ import {
 import { workloadReady } from "../../../clients/readiness/workloads";
 import { chartText, installArgs, upgradeArgs } from "../../../clients/helm/commands";
 import type { Applying, CommandTarget } from "../../../clients/helm/commands";
-import { leavesOf } from "../../../clients/helm/failures";
+import { reasonOf, secretsIn } from "../../../clients/helm/dryRun";
+import { isDamaged } from "../../../clients/helm/inventory";
+import { leavesOf, refusalCause, refusalRemedy } from "../../../clients/helm/failures";
 import type { HelmCommand } from "../../../clients/helm/helm";
 import { leavingOut, leftOutOf } from "../../../clients/helm/leftOut";
-import { parseManifests } from "../../../clients/helm/manifests";
+import { asOfRelease, parseManifests } from "../../../clients/helm/manifests";
 import type { Manifest, Workload } from "../../../clients/helm/manifests";
 import { recordPath, unlockPatch } from "../../../clients/helm/release";
 import type { Release } from "../../../clients/helm/release";
@@ -37,8 +39,9 @@ import {
 } from "./state";
 import type { Inputs, Observed, State, Step } from "./state";
 import { withStorageClass } from "./storageClass";
-import { LOST_VOLUME, nodeOfVolume } from "./giteaVolume";
+import { volumeRemedy } from "./giteaVolume";
 import { stoppedNodes } from "../member/view";
+import { restoringText } from "../shared/addOns";
 
 /** Helm must time out before the call does. */
 const MARGIN_SECONDS = 10;
@@ -50,6 +53,10 @@ const MARGIN_SECONDS = 10;
  */
 const HELM = "helm";
 const FLUX = "helm-controller";
+
+/** The manager that has the fields between runs. A failed run leaves them with Helm. */
+export const managerOf = ({ owner }: Inputs, release: Release | undefined): string =>
+  owner === "flux" && release?.status === "deployed" ? FLUX : HELM;
 
 /** Installs or upgrades the release and waits for its gate, within the time limit of the seed. */
 export async function applySeed(
@@ -75,6 +82,7 @@ export async function applySeed(
   const { release } = after;
   if (release === undefined) throw notListed(wanted);
   await giveFields(context, wanted, release, { from: HELM, to: FLUX });
+  if (before.release !== undefined) await restore(context, wanted, release);
   const made = await workloadsOf(release, wanted);
   // Flux may adopt the release while this waits for the gate.
   const versions = await translating(wanted.releaseName, wanted.cluster, () =>
@@ -83,6 +91,29 @@ export async function applySeed(
   const gates = gatesOf(wanted.gate, made, stoppedNodes(context), needsWrites);
   await passGates(context, wanted, gates, leftOutOf(release));
   return { ...(await finished(context, wanted, after, recorded)), ...versions };
+}
+
+/**
+ * Restores objects from the record of the release. An upgrade would do more: run hooks, generate
+ * new certificates, and install the newest version of a range.
+ */
+async function restore(context: Context, wanted: Inputs, release: Release): Promise<void> {
+  const gitOps = context.pool.gitOps();
+  if (!isDamaged(await gitOps.inspect(context, release))) return;
+  const damage = await gitOps.inspect(context, release, parseManifests);
+  const whole = (one: Manifest) => asOfRelease(one, release);
+  context.status(restoringText(damage));
+  try {
+    await gitOps.inventory.restore(context, damage, managerOf(wanted, release), whole);
+  } catch (error) {
+    if (!(error instanceof ApiFailure)) throw error;
+    const secrets = [...secretsOf(context, wanted), ...secretsIn(damage.missing.map(whole))];
+    throw new ProviderError(
+      "operation",
+      `${wanted.releaseName}: Kubernetes refuses to restore an object: ${reasonOf(error, secrets)}`,
+      refusalRemedy(refusalCause(error.message)),
+    );
+  }
 }
 
 /** An upgrade does not wait for pools that were blocked before it, such as an unused one. */
@@ -261,7 +292,7 @@ export function commandOf(
 }
 
 /** Values that an error must not contain. If any value is secret, this returns all of them. */
-function secretsOf({ secretInputs = [] }: Context, { values }: Inputs): string[] {
+export function secretsOf({ secretInputs = [] }: Context, { values }: Inputs): string[] {
   return secretInputs.includes("values") ? leavesOf(JSON.parse(values)) : [];
 }
 
@@ -291,11 +322,7 @@ async function passGates(
 ): Promise<void> {
   if (gates.length === 0) return;
   const seconds = Math.max(1, Math.floor((context.deadline - Date.now()) / 1000));
-  const node = nodeOfVolume(wanted);
-  const ofVolume =
-    node === undefined
-      ? ""
-      : ` If its volume is lost, or not on the node ${node}, replace its claim: ${LOST_VOLUME}`;
+  const ofVolume = volumeRemedy(wanted);
   const ofKinds =
     leftOut.length === 0
       ? ""

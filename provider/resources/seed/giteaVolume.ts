@@ -11,3 +11,10 @@ export const pinnedNode = (values: unknown): string | undefined =>
 
 export const nodeOfVolume = ({ owner, values }: Inputs): string | undefined =>
   owner === "pulumi" ? pinnedNode(JSON.parse(values)) : undefined;
+
+/** A further sentence of the remedy for pods that are not ready. Empty without such a volume. */
+export function volumeRemedy(wanted: Inputs): string {
+  const node = nodeOfVolume(wanted);
+  if (node === undefined) return "";
+  return ` If its volume is lost, or not on the node ${node}, replace its claim: ${LOST_VOLUME}`;
+}

@@ -5,16 +5,18 @@
  */
 import { declaration } from "../../../contract/resources/seed";
 import { isSilence, ProviderError } from "../../../base/errors";
+import { isDamaged } from "../../../clients/helm/inventory";
 import { isPending } from "../../../clients/helm/release";
 import type { Context, Resource } from "../../lifecycle/resource";
 import { UNKNOWN } from "../../../base/wire";
 import { applySeed } from "./apply";
+import { findingsOf, warnOfHealth } from "./health";
 import { lookAt, lookIfPossible, stateOf } from "./look";
 import { explainSeed, handedOverText } from "./report";
 import { faultsOf, isHandedOver, refuseFaults, refuseForeign, releaseKey } from "./state";
 import type { Inputs, Observed, State } from "./state";
 
-const ANOTHER = "Add another seed with the new value. The old release stays in the cluster.";
+const ANOTHER = "Add another seed with the new value. Pulumi does not uninstall the old release.";
 
 /** Refuses a release that must stay with Pulumi if a HelmRelease manages it too. */
 function refuseFlux(wanted: Inputs, { helmRelease }: Observed): void {
@@ -99,6 +101,7 @@ export const seed: Resource<Inputs, State> = {
     const ready = true;
     if (state?.owner === "flux" || state?.status === "deployed") return { ...state, ready };
     const versions = { revision: UNKNOWN, generations: UNKNOWN, uids: UNKNOWN };
+    if (state?.status === "incomplete") return { ...state, ...versions, status: "deployed", ready };
     const unknown = { ...versions, writers: UNKNOWN };
     const made = { owner: "pulumi", status: "deployed", ready, adopted: false, restarted: [] };
     return { ...made, ...unknown };
@@ -110,11 +113,16 @@ export const seed: Resource<Inputs, State> = {
   isInCluster: true,
 
   /** Returns undefined for a new seed if the cluster does not answer. */
-  async observe(context, wanted, recorded) {
+  async observe(context, wanted, recorded, before) {
     try {
-      const state = await stateOf(context, wanted, await lookAt(context, wanted), recorded);
+      const seen = await lookAt(context, wanted);
+      const state = await stateOf(context, wanted, seen, recorded);
       if (recorded?.adopted !== true) warnOfRestarts(context, wanted, state);
-      return state;
+      const findings = await findingsOf(context, seen);
+      const isRefresh = recorded !== undefined && before === undefined;
+      if (isRefresh) await warnOfHealth(context, wanted, seen, recorded, findings);
+      const isIncomplete = state?.status === "deployed" && isDamaged(findings);
+      return isIncomplete ? { ...state, status: "incomplete" } : state;
     } catch (error) {
       if (recorded === undefined && isSilence(error)) return undefined;
       throw error;
@@ -145,9 +153,14 @@ export const seed: Resource<Inputs, State> = {
   /** A failed installation belongs to this resource, and the next run continues it. */
   owned: ({ owner, status }) => owner === "pulumi" && !isPending(status),
 
-  remove(context, wanted) {
+  remove(context, wanted, state) {
     const name = `the Helm release ${releaseKey(wanted)}`;
-    context.log.info(context.urn, `${name} left the state; it stays in the cluster`);
+    // The recorded owner may date from before the adoption.
+    const fate =
+      state?.owner === "flux" || wanted.adopter !== undefined
+        ? "if its HelmRelease has left the tree too, Flux prunes and uninstalls it"
+        : "it stays in the cluster";
+    context.log.info(context.urn, `${name} left the state; ${fate}`);
     return Promise.resolve();
   },
 };

@@ -88,6 +88,13 @@ export async function restartedByAdoption(
   return before && after && restartedBetween(before, after);
 }
 
+/** Whether a hook runs before the upgrade. True if that is unknown. */
+export async function hasUpgradeHook(context: Context, wanted: Inputs): Promise<boolean> {
+  if (wanted.withoutHooks?.includes("upgrade") === true) return false;
+  const all = await renderIfPossible(context, wanted, { isUpgrade: true, withHooks: true });
+  return all === undefined || /"helm\.sh\/hook":"[^"]*pre-upgrade/.test(JSON.stringify(all));
+}
+
 type How = Partial<Omit<Rendering, "by">>;
 
 function renderIfPossible(

@@ -1,15 +1,31 @@
 /** Explains in a preview what creating or updating a seed does to the cluster. Changes nothing. */
 import { changesOf, linesOf } from "../../../clients/helm/changes";
 import { chartText } from "../../../clients/helm/commands";
+import { refusalsOf } from "../../../clients/helm/dryRun";
+import type { Refusal } from "../../../clients/helm/dryRun";
+import { isDamaged } from "../../../clients/helm/inventory";
 import { kindOf } from "../../../clients/helm/leftOut";
-import { labelledWith, parseManifests } from "../../../clients/helm/manifests";
+import {
+  asOfRelease,
+  isClaim,
+  labelledWith,
+  parseManifests,
+} from "../../../clients/helm/manifests";
 import type { Manifest } from "../../../clients/helm/manifests";
 import { isRange, plainVersion } from "../../../clients/helm/release";
+import type { Release } from "../../../clients/helm/release";
 import { translating } from "../../../clients/kube/failure";
 import type { Context } from "../../lifecycle/resource";
+import { reportRefusals, restoringText, warn } from "../shared/addOns";
+import { managerOf, secretsOf } from "./apply";
 import { leftOutText, refuseLeavingOut, scopesOf } from "./kinds";
 import { lookIfPossible } from "./look";
-import { renderForNewCluster, renderInCluster, restartedByAdoption } from "./render";
+import {
+  hasUpgradeHook,
+  renderForNewCluster,
+  renderInCluster,
+  restartedByAdoption,
+} from "./render";
 import type { Rendered } from "./render";
 import { chartOf, isHandedOver, stepFor, withFirstValues } from "./state";
 import type { Inputs, Observed, State, Step } from "./state";
@@ -25,11 +41,16 @@ export async function explainSeed(
   const chart = `chart ${chartText(chartOf(wanted))}`;
   if (seen === undefined) {
     const remarks = recorded ? remarksOn(wanted) : await remarksForNewCluster(context, wanted);
-    return [`${chart} will be installed, once the cluster answers`, ...remarks].join("\n");
+    // A cluster that resumes from retained volumes still has its releases.
+    const title = `${chart} will be installed if the cluster lacks the release, once it answers`;
+    return [title, ...remarks].join("\n");
   }
   if (isHandedOver(seen, recorded)) return handedOverText(wanted, seen);
   const step = stepFor(wanted, seen.release, seen.hasNewKinds);
-  if (step === "nothing") return undefined;
+  if (step === "nothing") {
+    const kept = recorded ? undefined : `${chart} is installed already, and does not change`;
+    return (seen.release && (await explainRestoring(context, wanted, seen.release))) ?? kept;
+  }
   warnOfMove(context, wanted, seen);
   warnOfSkippedVersions(context, wanted, seen);
   const whole = withFirstValues(await withStorageClass(context, wanted, seen), seen.release);
@@ -37,9 +58,56 @@ export async function explainSeed(
   const rendered = await renderInCluster(context, whole, isUpgrade);
   const old = await parseManifests(seen.release?.manifest ?? "", wanted.namespace);
   refuseLeavingOut(wanted, rendered.leftOut, isUpgrade ? old : []);
+  await askCluster(context, whole, seen.release, rendered.manifests);
+  if (isUpgrade) warnOfDeletedClaims(context, wanted, old, rendered.manifests);
   const remarks = await remarksOnRendered(context, wanted, whole, rendered);
   const changes = await changeLines(context, wanted, old, rendered.manifests);
   return [titleOf(step, chart, seen), ...remarks, ...changes].join("\n");
+}
+
+async function explainRestoring(
+  context: Context,
+  wanted: Inputs,
+  release: Release,
+): Promise<string | undefined> {
+  const damage = await context.pool.gitOps().inspect(context, release, parseManifests);
+  if (!isDamaged(damage)) return undefined;
+  await askCluster(context, wanted, release, damage.missing);
+  return `${restoringText(damage)} from revision ${release.revision}`;
+}
+
+/** Throws what the API server would refuse. It cannot judge kinds that this `up` defines anew. */
+async function askCluster(
+  context: Context,
+  wanted: Inputs,
+  release: Release | undefined,
+  manifests: readonly Manifest[],
+): Promise<void> {
+  const { releaseName: name, namespace } = wanted;
+  const { cluster, foreseen } = context.pool.gitOps();
+  const objects = manifests
+    .filter((one) => !foreseen.has(kindOf(one)))
+    .map((one) => asOfRelease(one, { name, namespace }));
+  const run = { objects, manager: managerOf(wanted, release), secrets: secretsOf(context, wanted) };
+  const found = await translating(name, wanted.cluster, () => refusalsOf(cluster, context, run));
+  // A hook may delete such an object first, as that of OpenEBS does.
+  const isImmutable = ({ cause }: Refusal): boolean => cause === "immutable";
+  const mayDelete = found.some(isImmutable) && (await hasUpgradeHook(context, wanted));
+  const judged = (one: Refusal): Refusal =>
+    mayDelete && isImmutable(one) ? { ...one, isCertain: false } : one;
+  reportRefusals(context, name, found.map(judged));
+}
+
+function warnOfDeletedClaims(
+  context: Context,
+  { releaseName }: Inputs,
+  before: readonly Manifest[],
+  after: readonly Manifest[],
+): void {
+  const { removed } = changesOf(before.filter(isClaim), after.filter(isClaim));
+  if (removed.length === 0) return;
+  const remedy = "To keep one, annotate it with helm.sh/resource-policy=keep before the up.";
+  warn(context, `${releaseName}: the upgrade deletes claims with their data`, ...removed, remedy);
 }
 
 async function remarksForNewCluster(context: Context, wanted: Inputs): Promise<string[]> {
@@ -147,9 +215,13 @@ export function handedOverText(
   const { namespace, name, isSuspended } = helmRelease;
   const where = adopter === undefined ? "in the GitOps tree" : `in ${adopter.source}`;
   const paused = isSuspended ? " (suspended)" : "";
+  const ifRemoved =
+    adopter === undefined
+      ? " If the HelmRelease leaves the tree, Flux uninstalls the release."
+      : "";
   return (
     `${releaseName} belongs to Flux: HelmRelease ${namespace}/${name}${paused}. ` +
-    `Nothing is changed here. Change it ${where}, and push.`
+    `Nothing is changed here. Change it ${where}, and push.${ifRemoved}`
   );
 }
 

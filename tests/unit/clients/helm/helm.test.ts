@@ -186,8 +186,9 @@ describe("an error of Helm", () => {
   test("is one line without warnings and secrets", () => {
     const text =
       'level=WARN msg="x"\nError: INSTALLATION FAILED: "hunter2" is\nwrong: aHVudGVyMg==\n';
-    const { message } = helmFailure("demo: installing", text, ["hunter2", "is"]);
-    expect(message).toBe('demo: installing: INSTALLATION FAILED: "(hidden)" is wrong: (hidden)');
+    const { what, remedy } = helmFailure("demo: installing", text, ["hunter2", "is"]);
+    expect(remedy).toContain("undo the last change");
+    expect(what).toBe('demo: installing: INSTALLATION FAILED: "(hidden)" is wrong: (hidden)');
   });
 
   test.each([

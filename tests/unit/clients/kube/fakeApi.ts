@@ -34,6 +34,7 @@ export class FakeApi {
     }
     const found = this.objects_.get(path);
     if (found !== undefined) return answerOf(found);
+    if (/\/v\d+$/.test(path)) return answerOf({ resources: [] });
     const inside = [...this.objects_].filter(([one]) => one.startsWith(`${path}/`));
     if (inside.length > 0) return answerOf({ items: inside.map(([, object]) => object) });
     throw failureOf(404, JSON.stringify({ reason: "NotFound", message: `${path} not found` }));

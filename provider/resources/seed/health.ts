@@ -1,0 +1,93 @@
+/** Says in each refresh what a release lacks and what fails in it, also if Flux manages it. */
+import { noFindings, replicasOf } from "../../../clients/helm/inventory";
+import type { Damage, Findings } from "../../../clients/helm/inventory";
+import { translating } from "../../../clients/kube/failure";
+import type { Unmet } from "../../../clients/readiness/gate";
+import { cephReady, countDown } from "../../../clients/readiness/platform";
+import type { Context } from "../../lifecycle/resource";
+import { stoppedNodes } from "../member/view";
+import { unreadyOf, warn, warnOfFindings, warnOfUnready } from "../shared/addOns";
+import { volumeRemedy } from "./giteaVolume";
+import { isHandedOver, releaseKey } from "./state";
+import type { Inputs, Observed, State } from "./state";
+
+export async function findingsOf(context: Context, { release }: Observed): Promise<Findings> {
+  return release === undefined ? noFindings() : context.pool.gitOps().inspect(context, release);
+}
+
+export async function warnOfHealth(
+  context: Context,
+  wanted: Inputs,
+  seen: Observed,
+  recorded: State,
+  findings: Findings,
+): Promise<void> {
+  const { releaseName, namespace, cluster, adopter } = wanted;
+  const isOfFlux = isHandedOver(seen, recorded);
+  if (seen.release === undefined || seen.release.status === "uninstalled") {
+    // Flux may not have installed it yet.
+    if (!isOfFlux || recorded.adopted) warnOfAbsence(context, wanted, isOfFlux);
+    return;
+  }
+  const remedy = isOfFlux ? remedyWithFlux(seen, findings) : ["up restores this."];
+  warnOfFindings(context, releaseName, findings, remedy);
+  const unready = await translating(releaseName, cluster, () =>
+    unreadyIn(context, wanted, findings),
+  );
+  await warnOfUnready(
+    context,
+    releaseName,
+    unready,
+    `Check kubectl -n ${namespace} get pods,events, and the logs. If a change of the release ` +
+      `caused this, undo it in ${adopter?.source ?? "the site"}, and run up.${volumeRemedy(wanted)}`,
+  );
+}
+
+function warnOfAbsence(context: Context, wanted: Inputs, isOfFlux: boolean): void {
+  warn(
+    context,
+    `the Helm release ${releaseKey(wanted)} is no longer installed`,
+    isOfFlux
+      ? "Flux installs it again if the tree has its HelmRelease. Check flux get all -A."
+      : "up installs it again if the site has its seed.",
+    "Volume claims that were deleted with it come back empty.",
+  );
+}
+
+/** Without `driftDetection`, helm-controller restores objects only in an upgrade. */
+function remedyWithFlux({ helmRelease, release }: Observed, damage: Damage): string[] {
+  if (helmRelease === undefined) return ["Push its HelmRelease, so that Flux restores this."];
+  const { namespace, name, isSuspended } = helmRelease;
+  // As `flux reconcile --force`. The value must differ from that of the last request.
+  const request = ["requestedAt", "forceAt"].map(
+    (key) => `reconcile.fluxcd.io/${key}=after-${release?.revision}`,
+  );
+  const upgrade = [
+    ...(isSuspended ? [`flux -n ${namespace} resume helmrelease ${name}`] : []),
+    `kubectl -n ${namespace} annotate --overwrite helmrelease ${name} ${request.join(" ")}`,
+  ];
+  return [
+    "Flux manages the release, so up does not restore this. Run:",
+    ...damage.stopped.map(
+      (one) =>
+        `kubectl -n ${one.namespace} scale ${one.kind.toLowerCase()} ${one.name} ` +
+        `--replicas=${replicasOf(one.content)}`,
+    ),
+    ...(damage.missing.length > 0 ? upgrade : []),
+  ];
+}
+
+async function unreadyIn(context: Context, { gate }: Inputs, found: Findings): Promise<Unmet[]> {
+  const objects = context.pool.gitOps().cluster.objects(context);
+  const workloads = gate.workloads ? found.workloads : [];
+  const stopped = stoppedNodes(context);
+  const mayBeDown = stopped.size > 0 && unreadyOf(workloads).length > 0;
+  const unready = unreadyOf(workloads, mayBeDown ? await countDown(objects, stopped) : 0);
+  if (gate.cephCluster === undefined) return unready;
+  if (found.missing.some(({ kind }) => kind === "CephCluster")) return unready;
+  const { namespace, name, osds } = gate.cephCluster;
+  const ceph = cephReady(namespace, name, osds);
+  const unmet = await ceph.look(objects);
+  if (unmet === undefined) return unready;
+  return [...unready, { ...unmet, why: `expected that ${ceph.what}, but ${unmet.why}` }];
+}
