@@ -85,7 +85,7 @@ export const outputs = z.object({
       "seeded: the branch contains the last seed, and maybe more; differs: it does not; empty: " +
         "the branch does not exist; absent: the repository does not exist; behind: a commit was " +
         "not pushed, because the node of the Git server was down; incomplete: the commit of a " +
-        "submodule or the webhook is missing.",
+        "submodule or the webhook is missing; unavailable: the Git server must be restored first.",
     ),
   seeded: z.string().describe("The last commit of the site that the branch contained."),
 });

@@ -16,6 +16,7 @@ import { lossOf } from "../flux/loss";
 import { readSync, suspensionOf, translatingForFlux } from "../flux/sync";
 import {
   LOOK_SECONDS,
+  awaitsRestoring,
   changePassword,
   headOf,
   isDown,
@@ -70,6 +71,9 @@ async function observe(
     if (!isSilence(error)) throw error;
     // The server may not exist before its creation.
     if (recorded === undefined) return undefined;
+    if (await awaitsRestoring(context, wanted, error)) {
+      return recorded.status === "behind" ? recorded : { ...recorded, status: "unavailable" };
+    }
     // An update may have restarted the server's node. `converge` waits for the server.
     if (before !== undefined || (await mayBeDown(context, wanted))) return recorded;
     throw error;
@@ -125,6 +129,9 @@ async function explain(
   before: Inputs | undefined,
 ): Promise<string> {
   const { repository, branch } = wanted;
+  if (observed?.status === "unavailable") {
+    return `${repository}: when Gitea is restored, the commit is pushed unless ${branch} has it`;
+  }
   const { left, found } = await withEitherPassword(wanted, before, (known) =>
     withServer(context, known, LOOK_SECONDS, async (to) => {
       const head = observed && (await headOf(to));

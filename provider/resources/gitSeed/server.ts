@@ -98,6 +98,24 @@ export async function mayBeDown(context: Context, { node }: Inputs): Promise<boo
   return found?.metadata.annotations[DRAINED] !== undefined;
 }
 
+/** Whether the server is silent because it lacks objects, which its seed restores. */
+export async function awaitsRestoring(
+  context: Context,
+  { namespace, service }: Inputs,
+  error: unknown,
+): Promise<boolean> {
+  // With a place, it is the API that does not answer.
+  if (!hasReason(error, "unreachable") || error.place !== undefined) return false;
+  const call = within(context, LOOK_SECONDS);
+  const path = `/api/v1/namespaces/${namespace}/services/${service}`;
+  try {
+    const found = await context.pool.cluster().objects(call).get(path);
+    return found === undefined || (await context.pool.gitOps().hasDamage(call, namespace));
+  } catch {
+    return false;
+  }
+}
+
 /** Whether the server does not answer because of its node. */
 export async function isDown(context: Context, wanted: Inputs): Promise<boolean> {
   if (!(await mayBeDown(context, wanted))) return false;
