@@ -235,7 +235,7 @@ test("without a cluster that answers, a preview says what will be installed", as
   try {
     await seeds.create("m", seeds.wanted("m"), true);
     expect(seeds.said.join()).toContain(
-      "chart demo 1.0.0 will be installed if the cluster lacks the release, once it answers",
+      "chart demo 1.0.0 will be installed unless the cluster has the release, once it answers",
     );
     const error = await failed(bound.read(seeds.pass("l"), "", state, state));
     if (!(error instanceof InitFailed)) throw new Error("the state was lost");

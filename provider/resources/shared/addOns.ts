@@ -13,6 +13,8 @@ import { atMost, shortList } from "../../../contract/plural";
 import type { Context } from "../../lifecycle/resource";
 
 const MOST = 10;
+/** Rook may have deleted their data with them. */
+const WITH_POOLS = ["CephCluster", "CephBlockPool", "CephFilesystem", "CephObjectStore"];
 
 const namesOf = (objects: readonly Manifest[]): string => shortList(MOST, objects.map(objectName));
 
@@ -43,6 +45,9 @@ export function warnOfFindings(
     [...are(missing, "missing"), ...are(stopped, "scaled to 0")],
     ...remedy,
     ...ofClaims(missing, "comes back empty. If its volume was retained, bind a claim to it first."),
+    ...missing
+      .filter(({ kind }) => WITH_POOLS.includes(kind))
+      .map((one) => `${objectName(one)} may come back without its data.`),
   );
   say(
     are(ending, "being deleted"),
