@@ -3,6 +3,7 @@ import { parseUrn } from "../../base/urn";
 import { joinPath } from "../../base/diff";
 import type { ResourceState, Step } from "./events";
 import type { Change, ChangedPath, Counts, Deletion, VolumeChange } from "./model";
+import { fateOfRelease } from "../../contract/resources/seed";
 import { siteKeyField } from "./siteKeys";
 import { isComponent, shortName } from "./urn";
 import { Hidden, Unknown, at, canonical, isMap } from "./values";
@@ -166,6 +167,15 @@ export function fateOf(step: Step): Fate {
       return { fate: "the member leaves the cluster", losesData: false };
     case "microvm:index:K0sCluster":
       return { fate: "k0s stops on all members", losesData: false };
+    case "microvm:index:Seed": {
+      const then = fateOfRelease(step.before?.outputs["owner"], inputs["adopter"] !== undefined);
+      return { fate: `the release leaves the state; ${then}`, losesData: false };
+    }
+    case "microvm:index:GitSeed":
+      return { fate: "the repository stays in Gitea", losesData: false };
+    case "microvm:index:FluxControllers":
+    case "microvm:index:FluxHandOver":
+      return { fate: "Flux is not uninstalled, and still applies its source", losesData: false };
     default:
       return { fate: "", losesData: false };
   }

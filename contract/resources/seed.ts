@@ -186,11 +186,17 @@ export const outputs = z.object({
 });
 export type State = z.infer<typeof outputs>;
 
+/** What becomes of a release without its seed. The recorded owner may predate the adoption. */
+export const fateOfRelease = (recordedOwner: unknown, hasAdopter: boolean): string =>
+  recordedOwner === "flux" || hasAdopter
+    ? "if its HelmRelease leaves the tree too, Flux prunes and uninstalls it"
+    : "it stays in the cluster";
+
 export const declaration = {
   type: "Seed",
   description:
     "A Helm release that is installed once. Flux manages it as soon as its HelmRelease exists. " +
-    "Removing the resource leaves the release in the cluster.",
+    "Removing the resource does not uninstall the release.",
   inputs,
   outputs,
   ...SECRETS.Seed,

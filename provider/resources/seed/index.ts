@@ -3,7 +3,7 @@
  * belongs to Flux as soon as its HelmRelease exists in the cluster. After that, this resource only
  * reports it. Removing the resource does not remove the release.
  */
-import { declaration } from "../../../contract/resources/seed";
+import { declaration, fateOfRelease } from "../../../contract/resources/seed";
 import { isSilence, ProviderError } from "../../../base/errors";
 import { isDamaged } from "../../../clients/helm/inventory";
 import { isPending } from "../../../clients/helm/release";
@@ -155,11 +155,7 @@ export const seed: Resource<Inputs, State> = {
 
   remove(context, wanted, state) {
     const name = `the Helm release ${releaseKey(wanted)}`;
-    // The recorded owner may date from before the adoption.
-    const fate =
-      state?.owner === "flux" || wanted.adopter !== undefined
-        ? "if its HelmRelease has left the tree too, Flux prunes and uninstalls it"
-        : "it stays in the cluster";
+    const fate = fateOfRelease(state?.owner, wanted.adopter !== undefined);
     context.log.info(context.urn, `${name} left the state; ${fate}`);
     return Promise.resolve();
   },
