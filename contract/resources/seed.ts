@@ -162,7 +162,10 @@ export const outputs = z.object({
   owner: owner.describe("The manager of the release: flux as soon as its HelmRelease exists."),
   status: z
     .string()
-    .describe("deployed; changed: by somebody else; failed; pending: interrupted; handed over."),
+    .describe(
+      "deployed; changed: by somebody else; incomplete: an object is missing or scaled to 0; " +
+        "failed; pending: interrupted; handed over.",
+    ),
   revision: z.int().describe("The last revision that Pulumi made. 0: none."),
   generations: z
     .record(z.string(), z.int())
@@ -183,11 +186,17 @@ export const outputs = z.object({
 });
 export type State = z.infer<typeof outputs>;
 
+/** What becomes of a release without its seed. The recorded owner may predate the adoption. */
+export const fateOfRelease = (recordedOwner: unknown, hasAdopter: boolean): string =>
+  recordedOwner === "flux" || hasAdopter
+    ? "if its HelmRelease leaves the tree too, Flux prunes and uninstalls it"
+    : "it stays in the cluster";
+
 export const declaration = {
   type: "Seed",
   description:
     "A Helm release that is installed once. Flux manages it as soon as its HelmRelease exists. " +
-    "Removing the resource leaves the release in the cluster.",
+    "Removing the resource does not uninstall the release.",
   inputs,
   outputs,
   ...SECRETS.Seed,
