@@ -12,6 +12,7 @@ import { messageOf } from "../../contract/errors";
 import type { FluxNotice, FluxPlan } from "../../contract/fluxPlan";
 import { fluxPlanLines } from "../../contract/fluxPlanText";
 import { NOTICES_FILE } from "../../contract/notices";
+import { forecast } from "../../gitops/forecast/forecast";
 import type { Forecast } from "../../gitops/forecast/forecast";
 import type { Reading } from "../../gitops/forecast/versions";
 import { DETACHED } from "../../gitops/repository";
@@ -61,7 +62,6 @@ export function forecasterOf(
     await allRegistered((await knownValue(pulumi.all(after))) ?? []);
     const isAbsent = pulumi.isDryRun() && !(await knownValue(caFingerprint));
     const isFirstPush = isPushed && (last.seed === undefined || !isKnown);
-    const { forecast } = await import("../../gitops/forecast/forecast.js");
     const api = isAbsent ? undefined : apiOf(provider);
     const found = await forecast(reading, api, { isPushed, isFirstPush, managesFlux }).catch(
       (error: unknown) => unknownAfter(error, isPushed),

@@ -81,21 +81,31 @@ async function drop(
   { stays = "", remark = "" },
 ): Promise<void> {
   const found = await draft.live.find(ref, "applied");
-  if (found === undefined || ownerOf(found) !== label) return;
+  if (found === undefined) return;
+  // If two Kustomizations have an object, each puts its label on it whenever it applies it.
+  const mayReturn = cause.within.length > 0 && appliesEarly(draft, label, ref);
+  const isOwn = ownerOf(found) === label;
+  if (!isOwn && !mayReturn) return;
   const takers = draft.wanted.get(idOf(ref)) ?? [];
   const why = stays || (isProtected(found) ? "a label or an annotation keeps it" : "");
   if (why !== "") {
-    if (takers.length === 0) draft.add(label, "abandon", ref, [why]);
+    if (isOwn && takers.length === 0) draft.add(label, "abandon", ref, [why]);
     return;
   }
   const others = takers.filter((one) => one.label !== label && !isOnlyCreated(one.content.object));
-  if (others.some((one) => appliesFirst(draft, one.label, cause.by))) return;
+  if (!mayReturn && others.some((one) => appliesFirst(draft, one.label, cause.by))) return;
   const again = takers.map((one) => {
     const unless = others.includes(one) ? ", unless it takes it over first" : "";
     return `${one.label} creates it again${unless}`;
   });
-  draft.add(label, "delete", ref, [remark, ...again]);
+  draft.add(label, "delete", ref, [isOwn ? remark : EARLY, ...again]);
   await cascade(draft, ref, cause);
+}
+
+function appliesEarly(draft: Draft, label: string, ref: Ref): boolean {
+  const objects = draft.versions.interim?.builds.get(label)?.objects ?? [];
+  const id = idOf(ref);
+  return objects.some(({ object }) => idOf(draft.refOf(object)) === id && !isOnlyCreated(object));
 }
 
 /** Whether `taker` has its label on an object before `deleter` looks at it. */

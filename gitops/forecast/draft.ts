@@ -48,7 +48,10 @@ export class Draft {
     for (const [label, one] of running) {
       for (const ref of inventoryOf(one)) this.listed.set(idOf(ref), label);
     }
-    for (const [label, build] of versions.wanted.builds) {
+  }
+
+  want(builds: ReadonlyMap<string, Build>): void {
+    for (const [label, build] of builds) {
       for (const [id, content] of this.objectsOf(build)) {
         remembered(this.wanted, id, () => []).push({ label, content });
       }

@@ -3,12 +3,12 @@ import { ApiFailure } from "../../clients/kube/failure";
 import type { KubeRequests } from "../../clients/kube/objectClient";
 import type { FluxPlan } from "../../contract/fluxPlan";
 import type { Build } from "../tree/build";
-import { keyOf, labelOf } from "../tree/objects";
+import { isKustomization, keyOf, labelOf } from "../tree/objects";
 import { apply, applyEarly, candidatesOf } from "./applications";
 import type { Candidate } from "./applications";
 import { prune, pruneEarly } from "./deletions";
 import { Draft } from "./draft";
-import { KUSTOMIZATION, idOf, isRemote } from "./inventory";
+import { KUSTOMIZATION, idOf, isRemote, isSuspended, ownerOf } from "./inventory";
 import { Live } from "./live";
 import { maskOf, planOf, refusalOf } from "./verdict";
 import { versionsOf } from "./versions";
@@ -45,21 +45,18 @@ export async function forecast(
     draft.unread.push("what the cluster has: it does not run yet, so each object counts as new");
   }
   const candidates: Candidate[] = [];
-  const reconcile = async (label: string, build: Build): Promise<void> => {
-    await prune(draft, label, build);
-    candidates.push(...(await candidatesOf(draft, label, build)));
-  };
-  for (const [label, build] of versions.wanted.builds) await reconcile(label, build);
-  const early: Candidate[] = [];
-  for (const [label, build] of versions.interim?.builds ?? []) {
-    const id = idOf(keyOf(build.kustomization.object));
-    const isOutside =
-      !versions.wanted.builds.has(label) && !draft.wanted.has(id) && !draft.deleted.has(id);
-    if (isOutside && running.has(label)) await reconcile(label, build);
-    else if (running.has(label)) {
-      await pruneEarly(draft, label, build);
-      early.push(...(await candidatesOf(draft, label, build)));
+  const rest = new Map(versions.interim?.builds);
+  for (let next = versions.wanted.builds; next.size > 0; next = takeOutside(draft, rest)) {
+    draft.want(next);
+    for (const [label, build] of next) {
+      await prune(draft, label, build);
+      candidates.push(...(await candidatesOf(draft, label, build)));
     }
+  }
+  const early: Candidate[] = [];
+  for (const [label, build] of rest) {
+    await pruneEarly(draft, label, build);
+    early.push(...(await candidatesOf(draft, label, build)));
   }
   await apply(draft, candidates, running.size > 0);
   applyEarly(draft, early);
@@ -70,4 +67,30 @@ export async function forecast(
     warnings: draft.warnings.map(mask),
     refusal: refusal && mask(refusal),
   };
+}
+
+/**
+ * Takes the Kustomizations that stay and apply the commit, although the tree does not lead to them:
+ * people have created them, or their parent is suspended, fails or has left them behind.
+ */
+function takeOutside(draft: Draft, rest: Map<string, Build>): Map<string, Build> {
+  const { running, wanted, deleted, versions } = draft;
+  const isOpen = (label: string): boolean => rest.has(label) && !versions.wanted.builds.has(label);
+  const isFree = (label: string): boolean => {
+    const id = idOf(keyOf(running.get(label) ?? {}));
+    return isOpen(label) && running.has(label) && !wanted.has(id) && !deleted.has(id);
+  };
+  const taken = new Map(
+    [...rest].filter(([label]) => isFree(label) && !isFree(ownerOf(running.get(label)))),
+  );
+  // The loop also visits what it adds.
+  for (const [label, { objects }] of taken) {
+    rest.delete(label);
+    for (const kustomization of objects.filter(({ object }) => isKustomization(keyOf(object)))) {
+      const child = labelOf(kustomization.object);
+      const build = isOpen(child) && !isSuspended(kustomization.object) && rest.get(child);
+      if (build) taken.set(child, { ...build, kustomization });
+    }
+  }
+  return taken;
 }

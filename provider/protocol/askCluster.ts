@@ -6,20 +6,19 @@ import { messageOf } from "../../base/errors";
 import { Secret, reveal } from "../../base/wire";
 import type { ValueMap } from "../../base/wire";
 import { ApiFailure } from "../../clients/kube/failure";
-import type { HostPool } from "../lifecycle/pool";
+import type { KubeRequests } from "../../clients/kube/objectClient";
 
 const ANSWER_MS = 45_000;
 
 export async function askCluster(
-  pool: Pick<HostPool, "cluster">,
+  api: KubeRequests,
   signal: AbortSignal,
   args: ValueMap,
 ): Promise<ValueMap> {
   const request = question.parse(JSON.parse(z.string().parse(reveal(args)["question"])));
   if (request.method !== "GET")
     request.path += `${request.path.includes("?") ? "&" : "?"}dryRun=All`;
-  const answer = await pool
-    .cluster()
+  const answer = await api
     .request({ signal, deadline: Date.now() + ANSWER_MS }, request)
     .catch((error: unknown): Answer => {
       if (!(error instanceof ApiFailure)) return { silence: messageOf(error) };

@@ -190,7 +190,8 @@ export class Provider {
     if (token !== ASK_CLUSTER) throw new ProviderError("input", `unknown function ${token}`);
     if (this.pool === undefined) throw new Error("Configure was not called");
     const args = properties("args") ?? {};
-    return messages.invokeResponse(await askCluster(this.pool, this.cancelled.signal, args));
+    const result = await askCluster(this.pool.cluster(), this.cancelled.signal, args);
+    return messages.invokeResponse(result);
   }
 
   private context(

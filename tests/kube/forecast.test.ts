@@ -4,7 +4,13 @@ import { fluxPlanLines } from "../../contract/fluxPlanText";
 import { MOST_DRY_RUNS } from "../../gitops/forecast/applications";
 import { forecast } from "../../gitops/forecast/forecast";
 import type { Forecast } from "../../gitops/forecast/forecast";
-import { HELM_RELEASE, KUSTOMIZATION, NAMESPACE, ownerOf } from "../../gitops/forecast/inventory";
+import {
+  HELM_RELEASE,
+  KUSTOMIZATION,
+  NAMESPACE,
+  inventoryOf,
+  ownerOf,
+} from "../../gitops/forecast/inventory";
 import { Live } from "../../gitops/forecast/live";
 import { at, merged, textAt } from "../../gitops/tree/json";
 import type { JsonMap } from "../../gitops/tree/json";
@@ -277,6 +283,24 @@ test("a definition takes its objects along, and an object its claims", async () 
   expect(accident.refusal).toContain("The new tree has CephCluster g/ceph");
 });
 
+test("a claim is guarded in two Kustomizations, and below a suspended one", async () => {
+  const tree = new FluxTree(flux, "h");
+  const named = (name: string): JsonMap => tree.kustomization(name, { path: "data" });
+  const apps = ["one", "two"].map(named);
+  const files = { root: [tree.kustomization("top")], top: [tree.kustomization("apps")], apps };
+  await tree.edit({ ...files, data: [claim(tree, "data")] }).push();
+  await tree.edit({ root: [tree.kustomization("top", { suspend: true })] }).push();
+  for (const name of ["one", "two", "three"]) {
+    const { refusal } = await tree.edit({ apps: [named(name)] }).forecast();
+    expect(refusal).toContain("The new tree has PersistentVolumeClaim h/data");
+  }
+  const removed = await tree.edit({ apps: [] }).forecast();
+  expect([lossesOf(removed), removed.refusal]).toEqual([
+    ["PersistentVolumeClaim h/data"],
+    undefined,
+  ]);
+});
+
 /** What has happened to an object between two looks at the cluster. */
 function fateOf(before: JsonMap | undefined, after: JsonMap | undefined): string {
   if (before === undefined) return after === undefined ? "nothing" : "create";
@@ -311,6 +335,10 @@ async function compareRandomEdits(run: number): Promise<void> {
         compared += said.length;
         return [];
       }
+      // Two Kustomizations with the same object take it from each other in any order.
+      const isShared = (all: Map<string, JsonMap>): boolean =>
+        [...all.values()].flatMap(inventoryOf).filter((ref) => shown(ref) === name).length > 1;
+      if (fate !== "delete" && [before, after].some(isShared)) return [];
       // The forecast names a race, which the object has survived.
       const isRace = changes.some(
         ({ object, details }) => object === name && /\b(if|unless)\b/.test(details.join()),

@@ -1,0 +1,71 @@
+/** When the program asks the cluster for a forecast, and what it does without an answer. */
+import * as pulumi from "@pulumi/pulumi";
+import { Secret, reveal } from "../../../../base/wire";
+import { forecasterOf } from "../../../../components/gitops/forecast";
+import { Provider } from "../../../../components/resources";
+import { ASK_CLUSTER } from "../../../../contract/askCluster";
+import { PROGRAMS } from "../../../../gitops/tree/commands";
+import { SECRETS, SETTINGS, rootKustomization } from "../../../../gitops/tree/pulumiObjects";
+import { askCluster } from "../../../../provider/protocol/askCluster";
+
+const SAME = { content: "c", path: "prod", region: "east", token: "t", status: "seeded" };
+
+/** The number of requests to a cluster that does not answer. */
+async function requestsWith(change: object, isPreview: boolean, isPushed = true): Promise<number> {
+  const { content, path, region, token, status } = { ...SAME, ...change };
+  const type = "kubernetes:core/v1:Object";
+  const outputs = {
+    seed: { type: "microvm:index:GitSeed", outputs: { content: "c", status } },
+    settings: { type, outputs: { ...SETTINGS, data: { region: "east" } } },
+    secrets: { type, outputs: { ...SECRETS, data: pulumi.secret({ token: btoa("t") }) } },
+    root: { type, outputs: rootKustomization("prod", false) },
+  };
+  let requests = 0;
+  const call = ({ token: name }: pulumi.runtime.MockCallArgs) => {
+    if (name !== ASK_CLUSTER) return { outputs };
+    requests++;
+    return { answer: JSON.stringify({ silence: "no controller answers" }) };
+  };
+  const newResource = () => ({ id: "id", state: {} });
+  await pulumi.runtime.setMocks({ newResource, call }, "site", "prod", isPreview);
+  const microvm = new Provider("site", { hosts: "{}", agent: false, identityFiles: [] });
+  const parent = new pulumi.ComponentResource("a:b:C", "gitops", {}, { providers: { microvm } });
+  const settings = { settings: { region }, secrets: { token } };
+  const tree = { objects: [], excluded: [], unread: [] };
+  const reading = { directory: "", path, settings, tree, programs: PROGRAMS };
+  const push = isPushed ? { content, faults: [] } : undefined;
+  await forecasterOf(reading, push, isPushed)(parent, pulumi.output("AB"), []);
+  return requests;
+}
+
+beforeAll(() => jest.spyOn(console, "log").mockImplementation(() => undefined));
+
+test("an unchanged commit costs no request", async () => {
+  expect(await requestsWith({}, false)).toBe(0);
+});
+
+test.each(Object.keys(SAME))("with another %s, only a preview needs no answer", async (key) => {
+  expect(await requestsWith({ [key]: "other" }, true)).toBe(1);
+  await expect(requestsWith({ [key]: "other" }, false)).rejects.toThrow(
+    /Nothing is pushed.*no controller answers/,
+  );
+});
+
+test("with another Git server, an up needs no answer", async () => {
+  expect(await requestsWith({}, false, false)).toBe(1);
+});
+
+test("the provider sends only reads and dry runs, and its answer is secret", async () => {
+  const ask = (method: string) => {
+    const question = JSON.stringify({ method, path: "/api/v1/namespaces/a", headers: {} });
+    return askCluster(
+      { request: (_, { path }) => Promise.resolve({ status: 200, headers: {}, body: path }) },
+      new AbortController().signal,
+      { question },
+    );
+  };
+  const result = await ask("PATCH");
+  expect(result["answer"]).toBeInstanceOf(Secret);
+  expect(reveal(result)["answer"]).toContain("/a?dryRun=All");
+  await expect(ask("DELETE")).rejects.toThrow(/method/);
+});
