@@ -62,7 +62,7 @@ export interface ResourceStatus {
   paths: string[];
   /** Why it could not be read. */
   reason: string;
-  /** What the provider warns of. */
+  /** What the provider has warned of, also if the read then failed. */
   warnings: readonly string[];
 }
 
@@ -170,7 +170,10 @@ export class StackHosts {
   async observe(): Promise<Observations> {
     const hosts = await Promise.all(this.hostNames().map((host) => this.observeHost(host)));
     const resources = await Promise.all(
-      this.state.resources.map((one) => this.observeResource(one)),
+      this.state.resources.map(async (one) => {
+        const status = await this.observeResource(one);
+        return { ...status, warnings: this.warnings.get(one.urn) ?? [] };
+      }),
     );
     return { hosts, resources };
   }
@@ -234,10 +237,12 @@ export class StackHosts {
     }
   }
 
-  private async observeResource(resource: StateResource): Promise<ResourceStatus> {
+  private async observeResource(
+    resource: StateResource,
+  ): Promise<Omit<ResourceStatus, "warnings">> {
     const { urn, type, id, inputs, outputs } = resource;
     const bound = RESOURCES.get(type);
-    const status = { resource, observed: undefined, paths: [], reason: "", warnings: [] };
+    const status = { resource, observed: undefined, paths: [], reason: "" };
     const { host } = inputs;
     const closed = typeof host === "string" ? this.pool.closed(host) : undefined;
     if (closed !== undefined) return { ...status, observed: outputs, condition: closed };
@@ -249,7 +254,7 @@ export class StackHosts {
       const observed = found.properties;
       const paths = [...bound.diff(observed, inputs, inputs, []).keys()].sort();
       const condition = paths.length === 0 ? "ok" : "drifted";
-      return { ...status, observed, paths, condition, warnings: this.warnings.get(urn) ?? [] };
+      return { ...status, observed, paths, condition };
     } catch (error) {
       const reason = error instanceof InitFailed ? error.reasons.join("\n") : messageOf(error);
       return { ...status, condition: "unread", reason: this.failures.get(urn)?.what ?? reason };

@@ -15,7 +15,7 @@ export interface Status {
   vms: VmStatus[];
   /** Members of the k0s cluster. */
   members: MemberStatus[];
-  /** What breaks the cluster if nobody acts. */
+  /** What fails now, or will fail if nobody acts. Further lines have details and the remedy. */
   warnings: string[];
   ownership: Ownership;
   /** What the loss of each hypervisor would cost. Empty without a cluster. */
@@ -71,7 +71,7 @@ export function statusOf({ hosts, resources }: Observations, losses: Loss[] = []
     hypervisors: hosts.map((host) => hypervisorStatus(host, resources)),
     vms,
     members: membersOf(of("K0sNode"), of("K0sCluster")),
-    warnings: of("K0sCluster").flatMap((cluster) => cluster.warnings),
+    warnings: warningsIn(resources),
     ownership: ownershipIn(resources),
     losses,
     others: resources
@@ -82,6 +82,15 @@ export function statusOf({ hosts, resources }: Observations, losses: Loss[] = []
     ),
   };
   return { version: 1, ...found, isFine: isFine(found) };
+}
+
+/** The row of a hypervisor has their verdicts. A check that the site sets to `warn` is no finding. */
+const OF_HOST: ReadonlySet<string> = new Set([`${TYPE}Hypervisor`, `${TYPE}NixosSystem`]);
+
+/** Whatever a resource warns of while it is read is a finding. */
+function warningsIn(resources: readonly ResourceStatus[]): string[] {
+  const others = resources.filter(({ resource }) => !OF_HOST.has(resource.type));
+  return [...new Set(others.flatMap(({ warnings }) => warnings))];
 }
 
 function hypervisorStatus(
@@ -140,7 +149,14 @@ function isFine({
   );
 }
 
-const LONGEST_WARNING = 600;
+const LONGEST_LINE = 1000;
+
+/** Each line is cut by itself, so that a long cause does not hide the remedy. */
+const warningText = (warning: string): string =>
+  warning
+    .split("\n")
+    .map((line) => oneLine(line.trim(), LONGEST_LINE))
+    .join("\n  ");
 
 const isClosed = (condition: ResourceStatus["condition"]): boolean =>
   condition === "in maintenance" || condition === "forgotten";
@@ -194,7 +210,7 @@ export function statusText(status: Status, terminal: Terminal): string {
     table(MEMBER_COLUMNS, memberRows(members)),
     table(OWNERSHIP_COLUMNS, Object.entries(ownership)),
     lossTable(status.losses),
-    ...warnings.map((text) => warn(oneLine(text, LONGEST_WARNING))),
+    ...warnings.map((text) => warn(warningText(text))),
     ...others
       .filter(({ hypervisor, condition }) => condition !== "unread" || !unreachable.has(hypervisor))
       .map(({ resource, condition, drifted, reason }) =>

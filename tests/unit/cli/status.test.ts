@@ -167,6 +167,17 @@ describe("status", () => {
     expect(statusText(status, terminal)).toContain(text);
   });
 
+  test("shows the warning of any resource once, with its remedy after a long cause", () => {
+    const warnings = [`gitea fails: ${"x".repeat(5000)}\n  Run up.`];
+    const status = of([read("Seed", "a", { warnings }), read("K0sNode", "b", { warnings })]);
+    expect(status).toMatchObject({ isFine: false, warnings });
+    expect(statusText(status, terminal)).toMatch(/^gitea fails: x{500}.{0,600}\n {2}Run up\.$/m);
+  });
+
+  test("is fine with a check of a hypervisor that only warns", () => {
+    expect(of([read("Hypervisor", "hv1", { warnings: ["hv1: kvm: none"] })]).isFine).toBe(true);
+  });
+
   const member = (name: string, more: Partial<ResourceStatus>): ResourceStatus => {
     const { resource, ...found } = read("K0sNode", name, more);
     return { ...found, resource: { ...resource, inputs: { name, role: "controller" } } };
