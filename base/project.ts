@@ -56,6 +56,10 @@ export function nearestProject(directory: string): string | undefined {
   return upward(directory).find((one) => projectFile(one) !== undefined);
 }
 
+/** The path from the project of this process. It is the same in every checkout. */
+export const fromProject = (path: string): string =>
+  relative(nearestProject(process.cwd()) ?? ".", path);
+
 /** The project file in `directory` itself. */
 export function projectFile(directory: string): string | undefined {
   const names = ["Pulumi.yaml", "Pulumi.yml"];

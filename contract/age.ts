@@ -1,4 +1,4 @@
-/** Public keys of age: 32 bytes in bech32 (BIP 173) with the prefix `age`. Pure. */
+/** Keys of age: 32 bytes in bech32 (BIP 173). Public ones have the prefix `age`. Pure. */
 
 const CHARACTERS = "qpzry9x8gf2tvdw0s3jn54khce6mua7l";
 const GENERATOR = [0x3b6a57b2, 0x26508e6d, 0x1ea119fa, 0x3d4233dd, 0x2a1462b3] as const;
@@ -19,6 +19,15 @@ export function ageKeyOf(x25519: Uint8Array): string {
   const sum = checksum([...PREFIX, ...values, 0, 0, 0, 0, 0, 0]) ^ 1;
   const check = [25, 20, 15, 10, 5, 0].map((shift) => (sum >> shift) & 31);
   return `age1${[...values, ...check].map((value) => CHARACTERS.charAt(value)).join("")}`;
+}
+
+/** The 32 bytes of `AGE-SECRET-KEY-1...`. Undefined for any other text. */
+export function ageSecretOf(text: string): Uint8Array | undefined {
+  const [, data] = /^AGE-SECRET-KEY-1([02-9AC-HJ-NP-Z]{52})\w{6}$/.exec(text) ?? [];
+  if (data === undefined) return undefined;
+  const values = Array.from(data.toLowerCase(), (character) => CHARACTERS.indexOf(character));
+  const bits = values.map((value) => value.toString(2).padStart(5, "0")).join("");
+  return Uint8Array.from(bits.match(/.{8}/g) ?? [], (byte) => parseInt(byte, 2));
 }
 
 function checksum(values: readonly number[]): number {

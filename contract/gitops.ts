@@ -63,3 +63,6 @@ export function chartName(chart: SeedChart): string {
 /** Helm runs hooks of the chart for them. */
 export const HELM_ACTIONS = ["install", "upgrade"] as const;
 export type HelmAction = (typeof HELM_ACTIONS)[number];
+
+/** Begins the warning of a fault of Flux that lasts until somebody acts. `drift` counts these. */
+export const FLUX_FAULT = "Flux needs attention: ";

@@ -72,7 +72,7 @@ export class GuestKey {
   }
 }
 
-function publicOf(curve: keyof typeof PKCS8, secret: Buffer): Buffer {
+export function publicOf(curve: keyof typeof PKCS8, secret: Buffer): Buffer {
   const key = Buffer.concat([Buffer.from(PKCS8[curve], "hex"), secret]);
   const pair = createPrivateKey({ key, format: "der", type: "pkcs8" });
   return createPublicKey(pair).export({ format: "der", type: "spki" }).subarray(-SEED_BYTES);

@@ -167,11 +167,11 @@ export class StackHosts {
   }
 
   /** Reads the hosts as a refresh does: one connection and one probe for each. */
-  async observe(): Promise<Observations> {
+  async observe(project = process.cwd()): Promise<Observations> {
     const hosts = await Promise.all(this.hostNames().map((host) => this.observeHost(host)));
     const resources = await Promise.all(
       this.state.resources.map(async (one) => {
-        const status = await this.observeResource(one);
+        const status = await this.observeResource(one, project);
         return { ...status, warnings: this.warnings.get(one.urn) ?? [] };
       }),
     );
@@ -239,6 +239,7 @@ export class StackHosts {
 
   private async observeResource(
     resource: StateResource,
+    project: string,
   ): Promise<Omit<ResourceStatus, "warnings">> {
     const { urn, type, id, inputs, outputs } = resource;
     const bound = RESOURCES.get(type);
@@ -249,7 +250,7 @@ export class StackHosts {
     if (bound === undefined)
       return { ...status, condition: "unread", reason: `unknown type ${type}` };
     try {
-      const found = await bound.read(this.context(urn), id, inputs, outputs);
+      const found = await bound.read({ ...this.context(urn), project }, id, inputs, outputs);
       if (found === undefined) return { ...status, condition: "gone" };
       const observed = found.properties;
       const paths = [...bound.diff(observed, inputs, inputs, []).keys()].sort();

@@ -29,7 +29,9 @@ export async function status(terminal: Terminal, flags: StatusFlags): Promise<Ex
     const state = await readState(terminal, flags.directory, flags.stack);
     if (!flags.json) terminal.note(`Stack: ${parseUrn(state.prefix).stack}`);
     const isDone = await interruptible(async (signal) => {
-      const found = await terminal.during("looking at the hosts", () => observe(state, signal));
+      const found = await terminal.during("looking at the hosts", () =>
+        observe(state, flags.directory, signal),
+      );
       if (found === undefined) return true;
       code = show(terminal, flags, found);
       if (flags.watch === undefined) return true;
@@ -50,10 +52,14 @@ function show(terminal: Terminal, { json, watch }: StatusFlags, found: Status): 
 }
 
 /** Undefined after an interruption, which makes hosts look unreachable. */
-async function observe(state: StackState, signal: AbortSignal): Promise<Status | undefined> {
+async function observe(
+  state: StackState,
+  directory: string,
+  signal: AbortSignal,
+): Promise<Status | undefined> {
   const stackHosts = new StackHosts(state, signal);
   try {
-    const found = await stackHosts.observe();
+    const found = await stackHosts.observe(directory);
     return signal.aborted ? undefined : statusOf(found, lossesOf(layoutOf(state.declared ?? [])));
   } finally {
     stackHosts.close();

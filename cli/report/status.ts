@@ -84,7 +84,7 @@ export function statusOf({ hosts, resources }: Observations, losses: Loss[] = []
   return { version: 1, ...found, isFine: isFine(found) };
 }
 
-/** The row of a hypervisor has their verdicts. A check that the site sets to `warn` is no finding. */
+/** The row of a hypervisor has their verdicts. A check that only warns is no finding. */
 const OF_HOST: ReadonlySet<string> = new Set([`${TYPE}Hypervisor`, `${TYPE}NixosSystem`]);
 
 /** Whatever a resource warns of while it is read is a finding. */

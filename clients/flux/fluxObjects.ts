@@ -20,9 +20,23 @@ const condition = z.looseObject({
   status: z.string(),
   reason: z.string().default(""),
   message: z.string().default(""),
+  observedGeneration: z.number().optional(),
 });
 
-/** The fields of a GitRepository or a Kustomization that the provider reads. */
+const reference = z.looseObject({
+  kind: z.string().default(""),
+  namespace: z.string().default(""),
+  name: z.string().default(""),
+});
+
+/** A reconciliation of a Kustomization, or a revision of a HelmRelease, which has `status`. */
+const attempt = z.looseObject({
+  status: z.string().default(""),
+  lastReconciledStatus: z.string().default(""),
+  metadata: z.record(z.string(), z.string()).default({}),
+});
+
+/** The fields of a source, a Kustomization or a HelmRelease that the provider reads. */
 export const fluxObject = z.looseObject({
   metadata: z.looseObject({
     namespace: z.string().default(""),
@@ -30,6 +44,7 @@ export const fluxObject = z.looseObject({
     generation: z.number().default(0),
     labels: z.record(z.string(), z.string()).default({}),
     annotations: z.record(z.string(), z.string()).default({}),
+    managedFields: z.array(z.unknown()).default([]),
   }),
   spec: z
     .looseObject({
@@ -37,13 +52,9 @@ export const fluxObject = z.looseObject({
       /** Only a GitRepository has it. */
       url: z.string().default(""),
       /** Only a Kustomization has it. */
-      sourceRef: z
-        .looseObject({
-          kind: z.string().default(""),
-          namespace: z.string().default(""),
-          name: z.string().default(""),
-        })
-        .prefault({}),
+      path: z.string().default(""),
+      sourceRef: reference.prefault({}),
+      dependsOn: z.array(reference).default([]),
     })
     .prefault({}),
   status: z
@@ -56,6 +67,10 @@ export const fluxObject = z.looseObject({
       /** Only a Kustomization has these revisions. */
       lastAppliedRevision: z.string().default(""),
       lastAttemptedRevision: z.string().default(""),
+      /** The latest first. */
+      history: z.array(attempt).nullish(),
+      /** Only a HelmRelease has it. */
+      lastAttemptedGeneration: z.number().default(-1),
     })
     .prefault({}),
 });

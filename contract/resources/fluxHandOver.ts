@@ -11,6 +11,13 @@ export const inputs = z.object({
     .string()
     .regex(/^[0-9a-f]{40,64}$/, "must be a commit")
     .describe("The commit that was pushed. A change of it requests a reconciliation."),
+  tree: z
+    .string()
+    .optional()
+    .describe(
+      "The GitOps tree, relative to the project. A refresh compares its checkout with what Flux " +
+        "runs. Default: no comparison.",
+    ),
   objects: z
     .record(z.string(), z.string())
     .optional()

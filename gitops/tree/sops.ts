@@ -4,9 +4,11 @@ import { join } from "node:path";
 import { CommandError, NotInstalled } from "./commands";
 import type { Command } from "./commands";
 import { checkLimits, parseGoYaml } from "./goYaml";
-import { isMap, mapAt, textAt, textMapAt } from "./json";
+import { at, isMap, mapAt, textAt, textMapAt } from "./json";
 import type { Json, JsonMap } from "./json";
 import { isMarked } from "./objects";
+import type { Lock, Seal } from "./recipients";
+import { lockOf, lockOfLines } from "./recipients";
 
 type Format = "json" | "yaml" | "dotenv" | "binary";
 
@@ -27,6 +29,30 @@ export function isEncrypted(object: JsonMap): boolean {
   return (
     hasSops(object) || encryptedEntries(object).length > 0 || encryptedLines(object).length > 0
   );
+}
+
+/** For whom an object is encrypted, and where its Kustomization looks for keys. */
+export function sealOf(object: JsonMap, kustomization: JsonMap): Seal {
+  const decryption = at(kustomization, "spec", "decryption");
+  const namespace = textAt(kustomization, "metadata", "namespace");
+  const keys = `${namespace}/${textAt(decryption, "secretRef", "name")}`;
+  const locks = locksOf(object).filter(({ groups }) => groups.length > 0);
+  return { locks, keys: decryption === undefined ? undefined : keys };
+}
+
+function locksOf(object: JsonMap): Lock[] {
+  if (hasSops(object)) return [lockOf("", object)];
+  const ofFiles = encryptedEntries(object).flatMap(({ key, text, format }) => {
+    const entry = `its entry ${key}`;
+    if (format === "dotenv") return lockOfLines(entry, text.split("\n"));
+    try {
+      return lockOf(entry, parseGoYaml(text));
+    } catch {
+      // Its recipients are unknown. Flux reports a file that sops cannot read.
+      return [];
+    }
+  });
+  return [...ofFiles, lockOfLines("its file in envs", encryptedLines(object))];
 }
 
 function hasSops(object: JsonMap): boolean {

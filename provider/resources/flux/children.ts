@@ -1,98 +1,57 @@
 /**
- * Waits for the Kustomizations that the root Kustomization has applied. The root is Ready as soon
- * as they exist, but they contain the add-ons and workloads. They belong to Flux, which retries
- * failures, so `up` only warns if they have not applied the tree.
+ * Waits for the Kustomizations below the root Kustomization. The root is Ready as soon as they
+ * exist, but they contain the add-ons and workloads. They belong to Flux, which retries failures,
+ * so the wait never fails.
  */
-import type { ObjectApi } from "../../../clients/kube/objectClient";
 import { hasReason } from "../../../base/errors";
-import { KUSTOMIZATIONS, fluxObject } from "../../../clients/flux/fluxObjects";
-import type { FluxObject } from "../../../clients/flux/fluxObjects";
+import { troublesIn } from "../../../clients/flux/health";
+import { readFlux, sourceOf, titleOf } from "../../../clients/flux/view";
+import type { FluxView, Part } from "../../../clients/flux/view";
 import { awaitGates } from "../../../clients/readiness/gate";
 import type { Gate } from "../../../clients/readiness/gate";
-import { printable } from "../../../base/printable";
 import { atMost } from "../../../contract/plural";
 import type { Context } from "../../lifecycle/resource";
 
 const GROUP = "kustomize.toolkit.fluxcd.io";
-/** Reasons of Kustomizations that wait for something else. */
-const WAITING = ["DependencyNotReady", "HealthCheckCanceled"];
-/** How many Kustomizations a message names. */
+/** How many Kustomizations the status line names. */
 const NAMED = 5;
+/** Enough to see a failure. A tree asks for a longer wait with `wait: true`. */
+const NESTED_SECONDS = 30;
 
-interface Root {
-  namespace: string;
-  name: string;
-}
+const parentOf = ({ metadata: { labels } }: Part): string | undefined =>
+  labels[`${GROUP}/name`] &&
+  `Kustomization ${labels[`${GROUP}/namespace`] ?? ""}/${labels[`${GROUP}/name`] ?? ""}`;
 
-/** A Kustomization that has not applied the revision of the root Kustomization. */
-interface Unapplied {
-  hasFailed: boolean;
-  /** The reason, with the name of the Kustomization. */
-  why: string;
-}
-
-/** Waits until all have applied the revision, until one has failed, or until the call ends. */
-export async function awaitChildren(context: Context, root: Root): Promise<void> {
-  let left: Unapplied[] = [];
-  const gate: Gate = {
-    what: "Flux has applied the Kustomizations of the tree",
-    async look(api) {
-      left = await unappliedIn(api, root);
-      if (left.length === 0 || left.some(({ hasFailed }) => hasFailed)) return undefined;
-      return { why: firstReasons(left).join("; "), about: [] };
-    },
+/** `root`: the title of the root Kustomization. */
+export async function awaitChildren(context: Context, root: string): Promise<void> {
+  const wait = (seconds: number, isAwaited: (part: Part) => boolean): Promise<void> => {
+    const gate: Gate = {
+      what: "Flux has applied the Kustomizations of the tree",
+      async look(api) {
+        const view = await readFlux(api, ["GitRepository", "Kustomization"]);
+        const left = unfinished(view, root, isAwaited);
+        return left.length === 0 ? undefined : { why: atMost(NAMED, left).join("; "), about: [] };
+      },
+    };
+    return awaitGates(context, context.pool.cluster(), { name: "Flux", gates: [gate], seconds });
   };
   try {
-    const seconds = context.workSeconds;
-    await awaitGates(context, context.pool.cluster(), { name: "Flux", gates: [gate], seconds });
+    await wait(context.workSeconds, (part) => parentOf(part) === root);
+    await wait(NESTED_SECONDS, (part) => parentOf(part) !== undefined);
   } catch (error) {
     if (!hasReason(error, "deadline")) throw error;
   }
-  if (left.length === 0) return;
-  const text = "Flux has the commit, but has not applied all of the tree yet. It tries again:";
-  context.log.warning(context.urn, [text, ...firstReasons(left)].join("\n  "));
 }
 
-/** The first reasons: failures first, then Kustomizations that wait. */
-function firstReasons(left: readonly Unapplied[]): string[] {
-  const failedFirst = left.toSorted((a, b) => Number(b.hasFailed) - Number(a.hasFailed));
-  const reasons = failedFirst.map(({ why }) => why);
-  return atMost(NAMED, reasons);
-}
-
-async function unappliedIn(api: ObjectApi, { namespace, name }: Root): Promise<Unapplied[]> {
-  const all = (await api.list(KUSTOMIZATIONS)).map((one) => fluxObject.parse(one));
-  const root = all.find(
-    ({ metadata }) => metadata.namespace === namespace && metadata.name === name,
-  );
-  if (root === undefined) return [];
-  const children = all.filter(
-    (one) =>
-      // With `flux bootstrap`, the root Kustomization applies itself.
-      one !== root &&
-      one.metadata.labels[`${GROUP}/name`] === name &&
-      one.metadata.labels[`${GROUP}/namespace`] === namespace &&
-      !one.spec.suspend &&
-      sourceOf(one) === sourceOf(root),
-  );
-  return children.flatMap((child) => unapplied(child, root.status.lastAppliedRevision) ?? []);
-}
-
-function sourceOf({ metadata, spec: { sourceRef } }: FluxObject): string {
-  return [sourceRef.kind, sourceRef.namespace || metadata.namespace, sourceRef.name].join("/");
-}
-
-function unapplied({ metadata, status }: FluxObject, revision: string): Unapplied | undefined {
-  const ready = status.conditions.find(({ type }) => type === "Ready");
-  const isCurrent = status.observedGeneration === metadata.generation;
-  if (ready?.status === "True" && isCurrent && status.lastAppliedRevision === revision) {
-    return undefined;
-  }
-  const hasFailed =
-    ready?.status === "False" &&
-    status.lastAttemptedRevision === revision &&
-    !WAITING.includes(ready.reason);
-  const said = ready === undefined ? "not reconciled yet" : `${ready.reason}: ${ready.message}`;
-  const why = `Kustomization ${metadata.namespace}/${metadata.name}: ${printable(said)}`;
-  return { hasFailed, why };
+/** Empty also if waiting is useless: one has failed, or Flux works on none. Pure. */
+function unfinished(view: FluxView, root: string, isAwaited: (part: Part) => boolean): string[] {
+  const top = view.get(root);
+  const troubles = troublesIn(view);
+  if (top === undefined || !troubles.some(({ state }) => state === "pending")) return [];
+  const awaited = [...view.values()]
+    .filter((one) => !one.spec.suspend && sourceOf(one) === sourceOf(top) && isAwaited(one))
+    .map(titleOf);
+  const left = troubles.filter(({ title }) => awaited.includes(title));
+  if (left.some(({ state }) => state === "failing")) return [];
+  return left.map(({ title, what }) => `${title} ${what}`);
 }

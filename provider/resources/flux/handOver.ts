@@ -6,9 +6,11 @@
  */
 import type { Inputs, State } from "../../../contract/resources/fluxHandOver";
 import { declaration } from "../../../contract/resources/fluxHandOver";
-import { isLinkLost } from "../../../base/errors";
+import { ProviderError, isLinkLost } from "../../../base/errors";
 import { REQUESTED_AT, commitIn, isRequested, unready } from "../../../clients/flux/fluxObjects";
 import type { FluxObject } from "../../../clients/flux/fluxObjects";
+import { troublesIn } from "../../../clients/flux/health";
+import { readFlux, viewOf } from "../../../clients/flux/view";
 import { awaitGates } from "../../../clients/readiness/gate";
 import type { Gate } from "../../../clients/readiness/gate";
 import type { Subject } from "../../../clients/readiness/reasons";
@@ -19,7 +21,8 @@ import type { Context, Resource } from "../../lifecycle/resource";
 import { UNKNOWN } from "../../../base/wire";
 import { applyBootstrap, lookAtBootstrap } from "./bootstrap";
 import { awaitChildren } from "./children";
-import { pathsOf, readSync, suspensionOf, translatingForFlux } from "./sync";
+import { apiOf, reportFlux, reportResult, sentenceOf } from "./report";
+import { partsOf, pathsOf, readSync, suspensionOf, translatingForFlux } from "./sync";
 import type { SyncObjects } from "./sync";
 
 const LOOK_SECONDS = 60;
@@ -59,6 +62,16 @@ function refuseSuspended(wanted: Inputs, objects: SyncObjects): void {
   if (suspension !== undefined) throw suspension;
 }
 
+/** Flux would build the same files again only after its whole interval. */
+function refuseUnbuildable(wanted: Inputs, requestedAt: string, objects: SyncObjects): void {
+  const root = objects.kustomization;
+  if (root === undefined || root.spec["retryInterval"] !== undefined) return;
+  if (unready(root, requestedAt)?.startsWith("BuildFailed") !== true) return;
+  const [trouble] = troublesIn(viewOf(partsOf(wanted, objects)));
+  if (trouble?.state !== "failing") return;
+  throw new ProviderError("operation", sentenceOf(trouble), trouble.remedy);
+}
+
 async function handOver(context: Context, wanted: Inputs): Promise<State> {
   const limits = within(context, context.workSeconds);
   const cluster = context.pool.cluster();
@@ -68,11 +81,13 @@ async function handOver(context: Context, wanted: Inputs): Promise<State> {
     name: "Flux",
     gates: [applied(wanted)],
     seconds: context.workSeconds,
+    remedy: "pulumi-microvm status shows what fails, with a remedy. Follow it, and run up.",
     place: `cluster ${cluster.config.name}`,
   });
   const objects = await readSync(cluster.objects(context), wanted);
   // The children get the remaining time of the same limit.
-  await awaitChildren(limits, { namespace: wanted.namespace, name: wanted.kustomization });
+  await awaitChildren(limits, `Kustomization ${wanted.namespace}/${wanted.kustomization}`);
+  await reportResult(context);
   const state = reached(context, wanted, objects);
   const { writers } = await lookAtBootstrap(within(context, LOOK_SECONDS), wanted);
   return { ...state, writers: { ...state.writers, ...writers } };
@@ -95,6 +110,8 @@ function applied(wanted: Inputs): Gate {
         if (kind === "kustomization" && !isFetched(objects, requestedAt)) continue;
         await api.patch(path, { metadata: { annotations: { [REQUESTED_AT]: requestedAt } } });
       }
+      refuseSuspended(wanted, objects);
+      refuseUnbuildable(wanted, requestedAt, objects);
       const why = pending(wanted, requestedAt, objects);
       return why === undefined ? undefined : { why, about: podsBehind(wanted) };
     },
@@ -132,6 +149,7 @@ export const fluxHandOver: Resource<Inputs, State> = {
   immutable: {
     kustomization: "Keep its name. Two root Kustomizations would apply the same objects.",
   },
+  incidental: ["tree"],
   mirrored: [],
   id: ({ namespace, kustomization }) => `${namespace}/${kustomization}`,
 
@@ -145,10 +163,12 @@ export const fluxHandOver: Resource<Inputs, State> = {
 
   isInCluster: true,
 
-  /** Does not check readiness, because that is the responsibility of Flux after the hand-over. */
-  async observe(context, wanted, recorded) {
+  /** What fails after the hand-over is a warning and no drift, because `up` cannot repair it. */
+  async observe(context, wanted, recorded, before) {
     if (recorded === undefined) return undefined;
     const objects = await look(context, wanted);
+    // An update reports at its end.
+    if (before === undefined) await translatingForFlux(context, () => report(context, wanted));
     const exists = objects.gitRepository !== undefined && objects.kustomization !== undefined;
     const { status, writers } = await translatingForFlux(context, () =>
       lookAtBootstrap(within(context, LOOK_SECONDS), wanted),
@@ -179,8 +199,11 @@ export const fluxHandOver: Resource<Inputs, State> = {
   remove: () => Promise.resolve(),
 };
 
+async function report(context: Context, { tree, namespace, gitRepository }: Inputs): Promise<void> {
+  const source = `GitRepository ${namespace}/${gitRepository}`;
+  await reportFlux(context, await readFlux(apiOf(context)), { tree, source, isPushed: true });
+}
+
 function look(context: Context, wanted: Inputs): Promise<SyncObjects> {
-  return translatingForFlux(context, async () =>
-    readSync(context.pool.cluster().objects(within(context, LOOK_SECONDS)), wanted),
-  );
+  return translatingForFlux(context, async () => readSync(apiOf(context), wanted));
 }

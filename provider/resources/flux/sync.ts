@@ -7,8 +7,12 @@ import {
   kustomizationPath,
 } from "../../../clients/flux/fluxObjects";
 import type { FluxObject } from "../../../clients/flux/fluxObjects";
+import { troublesIn } from "../../../clients/flux/health";
+import { viewOf } from "../../../clients/flux/view";
+import type { Kind, Part } from "../../../clients/flux/view";
 import { translating } from "../../../clients/kube/failure";
 import type { Context } from "../../lifecycle/resource";
+import { sentenceOf } from "./report";
 
 export interface SyncNames {
   namespace: string;
@@ -45,20 +49,26 @@ export async function readSync(api: ObjectApi, names: SyncNames): Promise<SyncOb
   return { gitRepository, kustomization };
 }
 
+/** Those that exist. */
+export function partsOf({ namespace, ...names }: SyncNames, objects: SyncObjects): Part[] {
+  const part = (kind: Kind, name: string, object: FluxObject | undefined): Part[] =>
+    object ? [{ ...object, kind, metadata: { ...object.metadata, namespace, name } }] : [];
+  return [
+    ...part("GitRepository", names.gitRepository, objects.gitRepository),
+    ...part("Kustomization", names.kustomization, objects.kustomization),
+  ];
+}
+
 /** The error if one of them is suspended. */
 export function suspensionOf(wanted: SyncNames, objects: SyncObjects): ProviderError | undefined {
-  const names = [
-    ...(objects.gitRepository?.spec.suspend === true ? [`source git ${wanted.gitRepository}`] : []),
-    ...(objects.kustomization?.spec.suspend === true
-      ? [`kustomization ${wanted.kustomization}`]
-      : []),
-  ];
-  if (names.length === 0) return undefined;
-  const commands = names.map((name) => `flux resume ${name} --namespace ${wanted.namespace}`);
+  const suspended = partsOf(wanted, objects).filter(({ spec }) => spec.suspend);
+  if (suspended.length === 0) return undefined;
+  const troubles = troublesIn(viewOf(suspended));
+  const remedies = troubles.map(({ remedy }) => remedy).join(" ");
   return new ProviderError(
     "operation",
-    `Flux is suspended: ${names.join(", ")}: it does not apply what was pushed`,
-    `Run ${commands.join(" && ")}.`,
+    troubles.map(sentenceOf).join("\n"),
+    `${remedies} Until then, up pushes no new commit. If Flux needs one first, push it by hand.`,
   );
 }
 

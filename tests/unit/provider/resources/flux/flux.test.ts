@@ -104,12 +104,12 @@ describe("FluxHandOver", () => {
     expect(patches).toEqual([...both, ...both]);
   });
 
-  test("a pass without changes makes two calls, and later failures are Flux's own", async () => {
+  test("a pass without changes makes ten calls, and later failures are no drift", async () => {
     reconciles();
     api.set(KUSTOMIZATION, shown({ ready: "False", message: "later" }));
     const recorded = { status: "ready", revision: COMMIT, writers: WRITERS };
     expect(await fluxHandOver.observe(context(), wanted, recorded)).toEqual(recorded);
-    expect(api.requests).toHaveLength(2);
+    expect(api.requests).toHaveLength(10);
   });
 
   test("a refresh keeps a resource whose state comes from an older version", async () => {
@@ -178,6 +178,7 @@ describe("FluxHandOver", () => {
       return { metadata, spec: { sourceRef }, status: { ...status, ...more } };
     }
     const root = kustomization("flux-system", "True", "Succeeded");
+    const source = kustomization("flux-system", "True", "Succeeded", artifact);
     const ready = kustomization("infrastructure", "True", "Succeeded");
 
     async function handOver(children: () => object[], workSeconds = 60): Promise<string> {
@@ -185,6 +186,7 @@ describe("FluxHandOver", () => {
       const { before } = api;
       api.before = (request) => {
         before(request);
+        api.set("/apis/source.toolkit.fluxcd.io/v1/gitrepositories", { items: [source] });
         api.set(KUSTOMIZATIONS, { items: [root, ...children()] });
       };
       const call = { ...context(), workSeconds };
@@ -202,37 +204,44 @@ describe("FluxHandOver", () => {
         return looks > 1 ? [ready] : [stale];
       };
       expect(await handOver(children)).toBe("");
-      expect(looks).toBe(2);
+      // Then one for nested Kustomizations, and one for the report.
+      expect(looks).toBe(4);
     });
 
     test("are named in a warning if one of them has failed", async () => {
       const failed = kustomization("infrastructure", "False", "BuildFailed");
       const blocked = kustomization("apps", "False", "DependencyNotReady");
       expect(await handOver(() => [failed, blocked])).toMatch(
-        /has not applied all .*\n.*\/infrastructure: BuildFailed: message of inf.*\n.*\/apps: Dep/,
+        /\/infrastructure fails: BuildFailed: message of inf.*\n +Correct .*\n.*\/apps has not/,
       );
     });
 
-    test("are named up to five, and those that have failed first", async () => {
-      const names = ["a", "b", "c", "d", "e", "f"];
+    test("are named up to ten, and those that have failed first", async () => {
+      const names = Array.from("abcdefghijk");
       const waiting = names.map((name) => kustomization(name, "False", "DependencyNotReady"));
       const failed = kustomization("z", "False", "BuildFailed");
       const warning = await handOver(() => [...waiting, failed]);
-      const named = [...warning.matchAll(/flux-system\/(\w+): /g)].map(([, name]) => name);
-      expect(named).toEqual(["z", "a", "b", "c", "d"]);
-      expect(warning).toMatch(/\n {2}and 2 more$/);
+      const named = [...warning.matchAll(/flux-system\/(\w+) /g)].map(([, name]) => name);
+      expect(named).toEqual(Array.from("zabcdefghi"));
+      expect(warning).toMatch("2 more objects");
     });
 
     test("do not fail the up if they take longer than its time", async () => {
       const slow = kustomization("apps", "Unknown", "Progressing");
-      expect(await handOver(() => [ready, slow], 10)).toMatch(/flux-system\/apps: Progressing/);
+      expect(await handOver(() => [ready, slow], 10)).toMatch(
+        /apps has not applied a{12} yet: Progressing/,
+      );
     });
 
-    test("are left alone if others have applied them, or if they are suspended", async () => {
-      const other = { ...kustomization("other", "False", "BuildFailed"), metadata: { name: "x" } };
-      const failed = kustomization("paused", "False", "BuildFailed");
-      const paused = { ...failed, spec: { sourceRef, suspend: true } };
-      expect(await handOver(() => [other, paused])).toBe("");
+    test("are not waited for if they are suspended, or depend on one that is", async () => {
+      const behind = kustomization("paused", "Unknown", "Progressing");
+      const paused = { ...behind, spec: { sourceRef, suspend: true } };
+      const waiting = kustomization("apps", "False", "DependencyNotReady");
+      const blocked = { ...waiting, spec: { sourceRef, dependsOn: [{ name: "paused" }] } };
+      expect(await handOver(() => [blocked, paused])).toMatch(
+        /paused is suspended.*\n +Run flux resume .*\n.*apps waits for .*\/paused/,
+      );
+      expect(said.join()).not.toContain("Kustomizations of the tree");
     });
   });
 

@@ -1,0 +1,58 @@
+/** All objects of Flux in the cluster, read with one list call for each kind. */
+import { HELM_RELEASES } from "../helm/helmReleases";
+import type { KubeObject, ObjectApi } from "../kube/objectClient";
+import { KUSTOMIZATIONS, fluxObject } from "./fluxObjects";
+import type { FluxObject } from "./fluxObjects";
+
+const source = (plural: string, word: string) => ({
+  path: `/apis/source.toolkit.fluxcd.io/v1/${plural}`,
+  words: `source ${word}`,
+  controller: "source-controller",
+});
+
+/** Causes come before their effects. `words`: the kind in the commands of `flux`. */
+export const KINDS = {
+  GitRepository: source("gitrepositories", "git"),
+  OCIRepository: source("ocirepositories", "oci"),
+  Bucket: source("buckets", "bucket"),
+  HelmRepository: source("helmrepositories", "helm"),
+  HelmChart: source("helmcharts", "chart"),
+  HelmRelease: { path: HELM_RELEASES, words: "helmrelease", controller: "helm-controller" },
+  Kustomization: {
+    path: KUSTOMIZATIONS,
+    words: "kustomization",
+    controller: "kustomize-controller",
+  },
+};
+export type Kind = keyof typeof KINDS;
+const isKind = (kind: string): kind is Kind => Object.hasOwn(KINDS, kind);
+
+export type Part = FluxObject & { kind: Kind };
+
+/** By `KIND NAMESPACE/NAME`. */
+export type FluxView = ReadonlyMap<string, Part>;
+
+export const titleOf = ({ kind, metadata }: Part): string =>
+  `${kind} ${metadata.namespace}/${metadata.name}`;
+
+export const viewOf = (parts: readonly Part[]): FluxView =>
+  new Map(parts.map((part) => [titleOf(part), part]));
+
+/** The title of what a Kustomization reads. */
+export const sourceOf = ({ metadata, spec: { sourceRef } }: Part): string =>
+  `${sourceRef.kind} ${sourceRef.namespace || metadata.namespace}/${sourceRef.name}`;
+
+export async function readFlux(
+  api: ObjectApi,
+  kinds: readonly Kind[] = Object.keys(KINDS).filter(isKind),
+): Promise<FluxView> {
+  const lists = kinds.map(async (kind) => {
+    const found = await api.list(KINDS[kind].path, { limit: "500" });
+    return found.map((one) => ({ ...fluxObject.parse(one), kind }));
+  });
+  return viewOf((await Promise.all(lists)).flat());
+}
+
+/** The Deployments of Flux, in any namespace. */
+export const readControllers = (api: ObjectApi): Promise<KubeObject[]> =>
+  api.list("/apis/apps/v1/deployments", { labelSelector: "app.kubernetes.io/part-of=flux" });

@@ -1,0 +1,126 @@
+/** Finds what Flux could not decrypt. Recipients are plain text, so sops never runs. */
+import { ageKeyOf, ageSecretOf, isAgeKey } from "../contract/age";
+import { publicOf } from "../contract/guestKey";
+import { atMost, shortList } from "../contract/plural";
+import type { Bootstrap } from "./bootstrap/bootstrap";
+import { formatFault } from "./releases/fault";
+import type { Locate, Problem } from "./releases/fault";
+import { textAt } from "./tree/json";
+import { dataOf, isSame } from "./tree/objects";
+import type { TreeObject } from "./tree/objects";
+import { AGE_SECRET, FLUX_NAMESPACE, FLUX_SYNC } from "./tree/pulumiObjects";
+import { PLACEHOLDER } from "./tree/sops";
+import type { Lock } from "./tree/recipients";
+
+const NAMED = 20;
+const ROTATION = "docs/operations.md#the-age-key-of-the-gitops-tree";
+
+/** Where the keys of the cluster come from. */
+interface Keys {
+  /** Of the stack. */
+  ageKey: string | undefined;
+  bootstrap: Bootstrap | undefined;
+}
+
+interface Keyring {
+  /** For people. */
+  name: string;
+  recipients: string[];
+  /** It has keys whose recipients cannot be derived here: post-quantum ones, or of a plugin. */
+  hasOthers: boolean;
+}
+
+interface Finding extends Problem {
+  isCertain: boolean;
+}
+
+/** For a site whose Flux gets its keys from Pulumi. */
+export function checkDecryption(
+  { objects, locate }: { objects: readonly TreeObject[]; locate: Locate },
+  keys: Keys,
+): { faults: string[]; warnings: string[] } {
+  const keyrings = keyringsOf(keys);
+  const found = objects.flatMap((object) =>
+    findingsOf(object, keyrings, keys).map((finding) => ({ ...finding, object, path: ["sops"] })),
+  );
+  const texts = (isCertain: boolean): string[] => {
+    const all = found.filter((one) => one.isCertain === isCertain);
+    return atMost(NAMED, [...new Set(all.map((one) => formatFault(locate, one)))]);
+  };
+  return { faults: texts(true), warnings: texts(false) };
+}
+
+/** NAMESPACE/NAME of the Secrets whose keys are all known -> those keys. */
+function keyringsOf({ ageKey, bootstrap }: Keys): Map<string, Keyring> {
+  const keyrings = new Map<string, Keyring>();
+  const stated = (bootstrap?.objects ?? []).filter(({ kind }) => kind === "Secret");
+  const named = textAt(bootstrap?.sync?.root.object, "spec", "decryption", "secretRef", "name");
+  const own = { kind: "Secret", namespace: FLUX_NAMESPACE, name: named || AGE_SECRET };
+  if (ageKey !== undefined && !stated.some((one) => isSame(one, own))) {
+    keyrings.set(`${own.namespace}/${own.name}`, keyringOf("ageKey", ageKey));
+  }
+  for (const { namespace, name, object } of stated) {
+    const entries = Object.entries(dataOf(object));
+    if (!entries.every(([entry, key]) => entry.endsWith(".agekey") && key !== PLACEHOLDER))
+      continue;
+    const text = entries.map(([, key]) => key).join("\n");
+    keyrings.set(`${namespace}/${name}`, keyringOf(`the Secret ${name} of the bootstrap`, text));
+  }
+  return keyrings;
+}
+
+function keyringOf(name: string, text: string): Keyring {
+  const secrets = text.split("\n").flatMap((line) => ageSecretOf(line.trim()) ?? []);
+  return {
+    name,
+    recipients: secrets.map((secret) => ageKeyOf(publicOf("x25519", Buffer.from(secret)))),
+    hasOthers: /^AGE-(PLUGIN|SECRET-KEY-PQ)-/m.test(text),
+  };
+}
+
+function findingsOf(
+  { kind, seal, origin }: TreeObject,
+  keyrings: ReadonlyMap<string, Keyring>,
+  { bootstrap }: Keys,
+): Finding[] {
+  if (seal === undefined) return [];
+  if (seal.keys !== undefined) {
+    const keyring = keyrings.get(seal.keys);
+    return keyring === undefined ? [] : seal.locks.flatMap((one) => mismatchOf(one, keyring) ?? []);
+  }
+  // Flux applies anything else as it is, and another program may decrypt it.
+  if (kind !== "Secret" || !seal.locks.some(({ entry }) => entry === "")) return [];
+  if (bootstrap === undefined && origin.kustomization === `${FLUX_NAMESPACE}/${FLUX_SYNC}`) {
+    const what = "Flux cannot decrypt it: the stack has no ageKey";
+    return [{ what, remedy: "run pulumi config set --secret ageKey", isCertain: true }];
+  }
+  const what = `Flux cannot decrypt it: Kustomization ${origin.kustomization} has no decryption`;
+  return [{ what, remedy: "add spec.decryption there", isCertain: false }];
+}
+
+function mismatchOf({ entry, groups, threshold }: Lock, keyring: Keyring): Finding | undefined {
+  const { name, recipients, hasOthers } = keyring;
+  const mayFit = (one: string): boolean =>
+    recipients.includes(one) || (hasOthers && !isAgeKey(one));
+  // The controller may have its own login for a key service.
+  const closed = groups.filter(({ age, others }) =>
+    age.length === 0 ? others.every((kind) => kind === "pgp") : !age.some(mayFit),
+  );
+  if (groups.length - closed.length >= threshold) return undefined;
+  const isCertain =
+    groups.length - closed.filter((one) => one.others.length === 0).length < threshold;
+  const wanted = closed.flatMap(({ age, others }) => [
+    ...age,
+    ...others.map((one) => `a ${one} key`),
+  ]);
+  const has =
+    recipients.length === 0 ? "no private age key" : `the key of ${shortList(3, recipients)}`;
+  const needs = groups.length > 1 ? `needs ${threshold} key groups, and lacks` : "is encrypted for";
+  return {
+    what:
+      `Flux ${isCertain ? "cannot" : "may be unable to"} decrypt ${entry || "it"}: ` +
+      `it ${needs} ${shortList(3, wanted)}, but ${name} has ${has}`,
+    remedy: `add the key of a recipient to ${name}, or run sops updatekeys on the file: ${ROTATION}`,
+    isCertain,
+  };
+}

@@ -1,0 +1,129 @@
+/** Warns while Flux fails, or runs another tree than the checkout has. */
+import { posix, resolve } from "node:path";
+import { nearestProject } from "../../../base/project";
+import { within } from "../../../base/wait";
+import { standingOf } from "../../../clients/flux/checkout";
+import type { Standing } from "../../../clients/flux/checkout";
+import { commitIn } from "../../../clients/flux/fluxObjects";
+import { stoppedControllers, troublesIn } from "../../../clients/flux/health";
+import type { Trouble } from "../../../clients/flux/health";
+import { readControllers, readFlux, sourceOf } from "../../../clients/flux/view";
+import type { FluxView } from "../../../clients/flux/view";
+import { FLUX_FAULT } from "../../../contract/gitops";
+import { plural, shortList } from "../../../contract/plural";
+import type { HostPool } from "../../lifecycle/pool";
+import type { Context } from "../../lifecycle/resource";
+
+const LOOK_SECONDS = 60;
+/** How many troubles get a warning of their own. */
+const NAMED = 10;
+
+export interface Watched {
+  /** The GitOps tree, relative to the project. Undefined: unknown. */
+  tree: string | undefined;
+  /** The title of the GitRepository that is the checkout's repository. */
+  source: string;
+  /** Whether `up` pushes to that repository. */
+  isPushed: boolean;
+}
+
+/** The runs that have warned of a trouble. */
+const warned = new WeakSet<HostPool>();
+
+export const apiOf = (context: Context) =>
+  context.pool.cluster().objects(within(context, LOOK_SECONDS));
+
+/** What ends by itself, or what the tree asks for, is no fault. */
+export function sentenceOf({ state, title, what }: Trouble): string {
+  const isFault = state === "failing" || state === "suspended";
+  return `${isFault ? FLUX_FAULT : "Flux: "}${title} ${what}`;
+}
+
+/** One warning for each, so that the log drops those that a run finds twice. */
+function warnOf({ log, urn, pool }: Context, troubles: readonly Trouble[]): void {
+  if (troubles.length > 0) warned.add(pool);
+  for (const one of troubles.slice(0, NAMED)) {
+    log.warning(urn, `${sentenceOf(one)}\n  ${one.remedy}`);
+  }
+  if (troubles.length <= NAMED) return;
+  const more = plural(troubles.length - NAMED, "more object");
+  log.warning(urn, `Flux: not ready: ${more}\n  List them: flux get all --all-namespaces`);
+}
+
+/** For a refresh and for `status`. */
+export async function reportFlux(
+  context: Context,
+  view: FluxView,
+  watched: Watched,
+): Promise<void> {
+  const fetched = commitIn(view.get(watched.source)?.status.artifact?.revision ?? "");
+  const [controllers, standing] = await Promise.all([
+    readControllers(apiOf(context)),
+    compare(context, view, watched, fetched),
+  ]);
+  warnOf(context, [...stoppedControllers(view, controllers), ...troublesIn(view, standing?.equal)]);
+  const difference = standing && differenceOf(context, watched, standing, fetched);
+  if (difference !== undefined) context.log.warning(context.urn, difference);
+}
+
+/** `./a/b/` -> `a/b`. */
+export const plainPath = (path: string): string => posix.resolve("/", path).slice(1);
+
+async function compare(
+  { project = process.cwd() }: Context,
+  view: FluxView,
+  { tree, source }: Watched,
+  fetched: string,
+): Promise<Standing | undefined> {
+  if (tree === undefined) return undefined;
+  const readers = [...view.values()].filter(
+    (one) => one.kind === "Kustomization" && sourceOf(one) === source,
+  );
+  return standingOf(resolve(nearestProject(project) ?? project, tree), {
+    fetched,
+    applied: readers.map(({ status }) => commitIn(status.lastAppliedRevision)),
+    paths: readers.map(({ spec }) => plainPath(spec.path)),
+  });
+}
+
+function differenceOf(
+  { project }: Context,
+  { isPushed }: Watched,
+  { head, relation }: Standing,
+  fetched: string,
+): string | undefined {
+  if (relation === "same") return undefined;
+  const [theirs, ours] = [fetched.slice(0, 12), head.slice(0, 12)];
+  if (relation === "lacking") {
+    return (
+      `The Git server is ahead of the checkout: Flux follows the commit ${theirs}, ` +
+      `which is not in the history of ${ours}\n` +
+      "  Fetch the branch that Flux reads, and merge it without a squash or a rebase."
+    );
+  }
+  // The plan that follows this refresh shows the push.
+  if (isPushed && project === undefined) return undefined;
+  const remedy = isPushed ? "Run up." : "Push or merge it to the branch that Flux reads.";
+  return (
+    `The cluster does not run the commit ${ours} of the checkout, which changes the GitOps ` +
+    `tree: Flux is at ${theirs}\n  ${remedy}`
+  );
+}
+
+/** For the end of an `up`, which does not wait for Helm releases. */
+export async function reportResult(context: Context): Promise<void> {
+  const { log, urn, pool } = context;
+  const all = troublesIn(await readFlux(apiOf(context)));
+  const busy = all.filter(
+    ({ title, state }) => title.startsWith("HelmRelease ") && /pending|blocked/.test(state),
+  );
+  const left = all.filter((one) => !busy.includes(one));
+  warnOf(context, left);
+  const titles = busy.map(({ title }) => title);
+  if (busy.length > 0) {
+    const names = shortList(NAMED, titles);
+    log.info(urn, `Flux has not finished ${names}: pulumi-microvm status shows the result`);
+  } else if (left.length === 0 && warned.has(pool)) {
+    log.info(urn, "Flux has applied the whole tree now");
+  }
+}
