@@ -6,6 +6,7 @@ import type { Webhook } from "../contract/resources/gitSeed";
 import { readBootstrap } from "./bootstrap/bootstrap";
 import type { Bootstrap } from "./bootstrap/bootstrap";
 import { webhookIn, withGiteaValues } from "./bootstrap/gitServer";
+import { checkDecryption } from "./decryption";
 import type { Disks } from "./releases/cephDisks";
 import { formatFault, locator } from "./releases/fault";
 import { readSeeds } from "./releases/seeds";
@@ -130,6 +131,11 @@ export async function readGitOps(
     const mayHaveKey = ageKey !== undefined || secrets.areUnknown === true || isKeyGuessed;
     if (gitOps.flux !== undefined && !mayHaveKey) {
       for (const text of await keysMissing(context)) warn(text);
+    }
+    if (gitOps.flux !== undefined) {
+      const sealed = checkDecryption(context, { ageKey: secrets.ageKey, bootstrap });
+      faults.push(...sealed.faults);
+      for (const text of sealed.warnings) warn(text);
     }
     const paths = await pathsRead(context, path, seeds.seeds);
     const notApplied = fluxObjectsNotApplied(read, sync?.root.name);

@@ -4,6 +4,7 @@ import type { ExitCode } from "../errors";
 import { writeDriftIssue } from "../forge/driftIssue";
 import { forgeOf } from "../forge/environment";
 import { marker } from "../forge/marker";
+import { hasFindings } from "../preview/findings";
 import { comment } from "../report/comment";
 import { LONGEST_COMMENT } from "../report/cut";
 import { textSummary } from "../report/text";
@@ -25,7 +26,7 @@ export async function drift(
   const reported = await takePreview(terminal, flags, args, "pulumi-microvm drift");
   const { model, run } = reported;
   terminal.print(textSummary(model, run, terminal));
-  const hasDrift = model.drift.length > 0;
+  const hasDrift = hasFindings(model);
   // If a host is unreachable, the issue is not closed.
   if (flags.issue && (hasDrift || model.isWhole)) await keepIssue(terminal, flags, reported);
   if (!model.isWhole) return model.problems.length > 0 ? EXIT.blocked : EXIT.failed;
@@ -39,7 +40,7 @@ async function keepIssue(
 ): Promise<void> {
   const { stack, key, model } = reported;
   if (stack === "") throw new CliError("the stack is not known: pass --stack", EXIT.usage);
-  const body = model.drift.length === 0 ? undefined : issueBody(reported);
+  const body = hasFindings(model) ? issueBody(reported) : undefined;
   const issue = { title: `Drift of ${stack}`, body };
   const done = await writeDriftIssue(forgeOf(process.env, account, terminal), stack, issue, key);
   terminal.note(`issue about drift: ${done}`);

@@ -55,6 +55,8 @@ export interface FluxArgs {
   };
   /** The directory that Flux applies, relative to the root of the repository. */
   path: string;
+  /** The GitOps tree, relative to the project. */
+  tree?: string | undefined;
   /** Pushes the tree after these resources. */
   push: (...after: pulumi.Resource[]) => GitSeed;
   /** The provider of the plugin `kubernetes`. */
@@ -127,6 +129,7 @@ export class Flux extends pulumi.ComponentResource {
         gitRepository: sync?.source.name ?? FLUX_SYNC,
         kustomization: sync?.root.name ?? FLUX_SYNC,
         revision: seed.seeded,
+        tree: args.tree,
         ...(bootstrap && {
           objects: textsOf(stated.filter(({ isSecret }) => !isSecret)),
           secretObjects: pulumi.secret(textsOf(stated.filter(({ isSecret }) => isSecret))),

@@ -4,6 +4,7 @@
  */
 import { join } from "node:path";
 import { sha256 } from "../../base/hash";
+import { fromProject } from "../../base/project";
 import type { SeedName } from "../../contract/gitops";
 import * as pulumi from "../sdk/pulumi";
 import { ClusterApi, GitSeed } from "./resources";
@@ -213,6 +214,7 @@ export class GitOps extends pulumi.ComponentResource {
         ageKey: secrets.ageKey,
         source: { url, branch, ...account, hasSubmodules: tree.submodules !== undefined },
         path,
+        tree: fromProject(directory),
         push,
         kubernetes,
         after: [api, ...network],

@@ -21,7 +21,14 @@ import {
   withoutAnnotation,
 } from "./objects";
 import type { Content, ObjectKey, TreeObject } from "./objects";
-import { PLACEHOLDER, decrypt, isEncrypted, mayWorkElsewhere, withPlaceholders } from "./sops";
+import {
+  PLACEHOLDER,
+  decrypt,
+  isEncrypted,
+  mayWorkElsewhere,
+  sealOf,
+  withPlaceholders,
+} from "./sops";
 import type { Sops } from "./sops";
 import { substitute } from "./substitute";
 import type { Variable, Variables } from "./variables";
@@ -78,6 +85,7 @@ export function objectsOf(content: Content, output: Output, given: Given): Built
       ...keyOf(object),
       origin: { file: fileOf(context, document), kustomization: `${namespace}/${name}` },
       isEncrypted: isClosed,
+      ...(isClosed && { seal: sealOf(object, kustomization) }),
       read,
     };
   });

@@ -1,6 +1,7 @@
 /** Objects of Kubernetes as the tree has them. Pure. */
 import { at, isMap, mapAt, textAt, textMapAt } from "./json";
 import type { JsonMap } from "./json";
+import type { Seal } from "./recipients";
 
 export interface ObjectKey {
   kind: string;
@@ -20,6 +21,7 @@ export interface TreeObject extends ObjectKey {
   apiVersion: string;
   origin: Origin;
   isEncrypted?: boolean;
+  seal?: Seal;
   /** As it is applied. An encrypted object is decrypted when it is read. */
   read: () => Promise<Content>;
 }

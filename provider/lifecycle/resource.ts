@@ -21,6 +21,8 @@ export interface Context extends Call {
   log: Log;
   /** Inputs that are secret, also those with a secret part. Absent: none. */
   secretInputs?: readonly string[];
+  /** The user's project. Only `status` sets it: it reads without a plan, and records nothing. */
+  project?: string;
 }
 
 /** A fault in the inputs of one resource: the path of the property, and the reason. */

@@ -104,6 +104,10 @@ async function compare(
   return { head, relation, loss, suspension: suspensionOf(names, sync) };
 }
 
+/** Whether `FluxHandOver` will wait for the commit. Its own refusal would come after the push. */
+const isHandedOver = ({ managesFlux, commit }: Inputs, state: State | undefined): boolean =>
+  managesFlux === true && commit !== state?.seeded;
+
 function diverged({ repository, branch, commit }: Inputs, head: string): ProviderError {
   return new ProviderError(
     "foreign",
@@ -139,8 +143,7 @@ async function explain(
     const why = "its GitRepository has no secretRef";
     context.log.warning(context.urn, `${repository}: every pod can read it, because ${why}`);
   }
-  // FluxHandOver refuses this, but not in a preview, which does not know its inputs yet.
-  if (found?.suspension !== undefined) context.log.warning(context.urn, found.suspension.message);
+  if (found?.suspension !== undefined && isHandedOver(wanted, observed)) throw found.suspension;
   if (found?.loss !== undefined) {
     if (found.head !== "") throw found.loss;
     // Only a warning: this `up` creates the repository, and people can then push to it by hand.
@@ -186,7 +189,8 @@ async function converge(
     const limits = within(context, context.workSeconds);
     const head = await headOf(to);
     await Commits.with(limits, wanted, to.server.account, async (commits) => {
-      const { relation, loss } = await compare(limits, wanted, commits, to, head);
+      const { relation, loss, suspension } = await compare(limits, wanted, commits, to, head);
+      if (suspension !== undefined && isHandedOver(wanted, recorded)) throw suspension;
       if (loss !== undefined) throw loss;
       if (relation === "ahead") context.log.warning(context.urn, aheadOf(wanted, head));
       // Flux fetches the submodules with the commit.

@@ -68,6 +68,8 @@ async function refuseMove(
 /** Logged once, when the adoption by Flux is detected. */
 function warnOfRestarts(context: Context, { releaseName }: Inputs, state: State | undefined): void {
   if (state === undefined || state.restarted.length === 0) return;
+  // Nothing fails, so it is no finding of `status`.
+  if (context.project !== undefined) return;
   const text = `Flux has adopted ${releaseName}, and restarted the pods of`;
   context.log.warning(context.urn, `${text} ${state.restarted.join(", ")}`);
 }

@@ -111,6 +111,16 @@ describe("drift", () => {
     expect(forge().issues[0]?.state).toBe("closed");
   });
 
+  test.each([
+    ["FluxHandOver", "Flux needs attention: Kustomization a/b is suspended\n  Resume it.", 5],
+    ["Seed", "gitea is not ready\n  Check its pods.", 5],
+    ["FluxHandOver", "The Git server is ahead of the checkout\n  Fetch it.", 0],
+  ])("with a warning of %s: %j, exits with %d", async (type, text, code) => {
+    pulumiPreviews([step(type, "a", { op: "same" }), said("warning", text, urnOf(type, "a")), END]);
+    expect((await run("drift", "--issue")).code).toBe(code);
+    expect(forge().issues).toHaveLength(code === 0 ? 0 : 1);
+  });
+
   test("leaves the issue open while a host cannot be read", async () => {
     pulumiPreviews([drifted, same, END]);
     await run("drift", "--issue");

@@ -81,7 +81,7 @@ test("a further commit is a fast-forward", async () => {
   expect(headOf()).toBe(commit);
 });
 
-test("a preview warns if Flux is suspended, and would not apply the push", async () => {
+test("a suspended Flux is refused by the preview, and before the push", async () => {
   const applied = bench.user.commit("one");
   const state = await converge(bench.user.inputs());
   bench.user.commit("two");
@@ -89,10 +89,11 @@ test("a preview warns if Flux is suspended, and would not apply the push", async
   await explained(bench.user.inputs(), state);
   expect(said.join("\n")).not.toContain("suspended");
   bench.cluster.isSuspended = true;
-  await explained(bench.user.inputs(), state);
-  expect(said.join("\n")).toMatch(
-    /warning: Flux is suspended: kustomization flux-system: .*\n.*flux resume kustomization /,
-  );
+  const wanted = bench.user.inputs({ managesFlux: true });
+  const says = /flux-system\/flux-system is suspended.*\n.*flux resume kustomization flux-system/;
+  await expect(explained(wanted, state)).rejects.toThrow(says);
+  await expect(converge(wanted, state)).rejects.toThrow(says);
+  expect(headOf()).toBe(applied);
 });
 
 test("a preview reads the source and the root Kustomization of Flux once", async () => {
