@@ -7,7 +7,7 @@ import { sha256 } from "../../base/hash";
 import { fromProject } from "../../base/project";
 import type { SeedName } from "../../contract/gitops";
 import * as pulumi from "../sdk/pulumi";
-import { ClusterApi, GitSeed } from "./resources";
+import { ClusterApi, FluxWatch, GitSeed } from "./resources";
 import type { Submodule, Webhook } from "../../contract/resources/gitSeed";
 import type { Writers } from "../../contract/resources/fields";
 import type { Writing } from "./resources";
@@ -68,6 +68,8 @@ export interface GitOpsArgs {
   seeds: readonly ClusterSeed[];
   /** Absent: nothing is pushed. */
   tree?: PushedTree | undefined;
+  /** The tree, if the user installs Flux. */
+  watched?: Pick<PushedTree, "directory" | "path"> | undefined;
   settings: Record<string, string>;
   /** Path of Flux's manifests in the tree. Absent: Flux is not installed. */
   manifests?: string | undefined;
@@ -81,7 +83,14 @@ export interface GitOpsArgs {
 /** The part of GitOpsArgs that the program reads from the site, the tree and the secrets. */
 export type SiteGitOps = Pick<
   GitOpsArgs,
-  "seeds" | "tree" | "settings" | "manifests" | "manifestsDigest" | "bootstrap" | "secrets"
+  | "seeds"
+  | "tree"
+  | "watched"
+  | "settings"
+  | "manifests"
+  | "manifestsDigest"
+  | "bootstrap"
+  | "secrets"
 >;
 
 /** The API of the cluster, as this machine reaches it without the hypervisors. */
@@ -128,6 +137,11 @@ export class GitOps extends pulumi.ComponentResource {
       );
       return { gitea, flux: this.handOver(gitea, direct, network) };
     });
+    if (args.watched !== undefined) {
+      const { directory, path } = args.watched;
+      const tree = { tree: fromProject(directory), path, isPushed: args.tree !== undefined };
+      new FluxWatch(NAME, { cluster: name, ...tree }, { ...parent, dependsOn: [resource] });
+    }
     const seeds = [cilium, openEbs, rook].flatMap((addOn) => addOn?.seeds ?? []);
     const handedOver = [server?.gitea, server?.flux].flatMap((one) => one?.writing ?? []);
     this.ownership = ownershipOf([...seeds, ...handedOver]);

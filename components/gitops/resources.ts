@@ -35,6 +35,9 @@ export type FluxHandOverArgs = ArgsOf<InputsOf<"FluxHandOver">>;
 /** Flux has applied what was pushed. */
 export class FluxHandOver extends resourceClass("FluxHandOver", "writers")<FluxHandOverArgs> {}
 
+/** Reports on a Flux that Pulumi does not install. */
+export class FluxWatch extends resourceClass("FluxWatch")<ArgsOf<InputsOf<"FluxWatch">>> {}
+
 export type SeedArgs = ArgsOf<
   Omit<InputsOf<"Seed">, "chart" | "gate"> & { chart: SeedChart; gate: SeedGate },
   "gate" | "timeoutSeconds"

@@ -67,6 +67,10 @@ export async function readSiteGitOps(
     seeds: read.seeds,
     tree: await pushedTree(gitOps, read),
     settings: gitOps.settings,
+    watched:
+      gitOps.flux === undefined && gitOps.tree && read.repository
+        ? { directory: gitOps.tree.directory, path: read.repository.path }
+        : undefined,
     manifests: gitOps.flux?.manifests,
     manifestsDigest: await digestOfBuild(gitOps, (fault) => refuseUnlessFluxRuns(site, fault)),
     bootstrap,

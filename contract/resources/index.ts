@@ -3,6 +3,7 @@ import type { z } from "zod";
 import type { declaration as clusterApi } from "./clusterApi";
 import type { declaration as fluxControllers } from "./fluxControllers";
 import type { declaration as fluxHandOver } from "./fluxHandOver";
+import type { declaration as fluxWatch } from "./fluxWatch";
 import type { declaration as gitSeed } from "./gitSeed";
 import type { declaration as hypervisor } from "./hypervisor";
 import type { declaration as hypervisorReboot } from "./hypervisorReboot";
@@ -27,6 +28,7 @@ type Declaration =
   | typeof gitSeed
   | typeof fluxControllers
   | typeof fluxHandOver
+  | typeof fluxWatch
   | typeof seed;
 
 /** The last part of a token: `microvm:index:TYPE`. */

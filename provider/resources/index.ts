@@ -6,6 +6,7 @@ import { k0sNode } from "./k0sNode";
 import { clusterApi } from "./clusterApi/clusterApi";
 import { fluxControllers } from "./flux/controllers";
 import { fluxHandOver } from "./flux/handOver";
+import { fluxWatch } from "./flux/watch";
 import { gitSeed } from "./gitSeed";
 import { seed } from "./seed";
 import { hypervisor } from "./hypervisor";
@@ -30,6 +31,7 @@ const ALL = [
   bind(gitSeed),
   bind(fluxControllers),
   bind(fluxHandOver),
+  bind(fluxWatch),
   bind(seed),
 ];
 

@@ -1,4 +1,4 @@
-/** Troubles of the real Flux: what a preview, `up` and `status` say, and that the remedy ends it. */
+/** Troubles of the real Flux: what a preview, `up` and `status` say, and their remedies. */
 import { statusOf } from "../../cli/report/status";
 import { ensureAddOn, ensureK0s } from "../../lab/kubernetes/ensure";
 import { StackHosts, parseConfig } from "../../provider/operations";
@@ -122,15 +122,6 @@ test("a key that was replaced in the cluster is reported", async () => {
   await set("cat ~/config/ageKey");
 });
 
-test("a suspended HelmRelease and a stopped controller are named, although all is Ready", async () => {
-  await suspend("-n openebs hr/openebs", true);
-  expect(await emptyPreview()).toMatch("Run flux resume helmrelease openebs --namespace openebs");
-  await suspend("-n openebs hr/openebs", null);
-  await sh(`${KUBECTL} scale deployment kustomize-controller --replicas=0`);
-  const [, remedy = "false"] = /is scaled to 0.*\n +Run (.*)\./.exec(await status()) ?? [];
-  await sh(remedy);
-});
-
 test("the checkout differs from the cluster only by commits that change the tree", async () => {
   await sh(`date >notes && ${COMMIT}`);
   expect(await status()).toBe("");
@@ -190,4 +181,18 @@ soakTest("a HelmRelease that fails", async () => {
   await expectStatus(/HelmRelease openebs\/openebs fails: .*no way.*\n +Correct its chart/);
   await sh(REVERT);
   await up();
+});
+
+test("a Flux that Pulumi does not manage is reported too", async () => {
+  site = { ...TREE, seeds: SEEDS };
+  await up();
+  await suspend("-n openebs hr/openebs", true);
+  await sh(`${EDIT} && ${KUBECTL} scale deployment helm-controller --replicas=0`);
+  const said = await emptyPreview();
+  expect(said).toMatch("Run flux resume helmrelease openebs --namespace openebs");
+  expect(said).toMatch(/does not run the commit .*\n +Push or merge it/);
+  const [, scale = "false"] = /is scaled to 0.*\n +Run (.*)\./.exec(said) ?? [];
+  await sh(`${scale} && git push ${remote()}`);
+  await suspend("-n openebs hr/openebs", null);
+  await reconcile(SOURCE);
 });

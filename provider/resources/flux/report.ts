@@ -5,9 +5,9 @@ import { within } from "../../../base/wait";
 import { standingOf } from "../../../clients/flux/checkout";
 import type { Standing } from "../../../clients/flux/checkout";
 import { commitIn } from "../../../clients/flux/fluxObjects";
-import { stoppedControllers, troublesIn } from "../../../clients/flux/health";
+import { troublesIn } from "../../../clients/flux/health";
 import type { Trouble } from "../../../clients/flux/health";
-import { readControllers, readFlux, sourceOf } from "../../../clients/flux/view";
+import { readFlux, sourceOf } from "../../../clients/flux/view";
 import type { FluxView } from "../../../clients/flux/view";
 import { FLUX_FAULT } from "../../../contract/gitops";
 import { plural, shortList } from "../../../contract/plural";
@@ -40,7 +40,7 @@ export function sentenceOf({ state, title, what }: Trouble): string {
 }
 
 /** One warning for each, so that the log drops those that a run finds twice. */
-function warnOf({ log, urn, pool }: Context, troubles: readonly Trouble[]): void {
+export function warnOf({ log, urn, pool }: Context, troubles: readonly Trouble[]): void {
   if (troubles.length > 0) warned.add(pool);
   for (const one of troubles.slice(0, NAMED)) {
     log.warning(urn, `${sentenceOf(one)}\n  ${one.remedy}`);
@@ -57,11 +57,8 @@ export async function reportFlux(
   watched: Watched,
 ): Promise<void> {
   const fetched = commitIn(view.get(watched.source)?.status.artifact?.revision ?? "");
-  const [controllers, standing] = await Promise.all([
-    readControllers(apiOf(context)),
-    compare(context, view, watched, fetched),
-  ]);
-  warnOf(context, [...stoppedControllers(view, controllers), ...troublesIn(view, standing?.equal)]);
+  const standing = await compare(context, view, watched, fetched);
+  warnOf(context, troublesIn(view, standing?.equal));
   const difference = standing && differenceOf(context, watched, standing, fetched);
   if (difference !== undefined) context.log.warning(context.urn, difference);
 }

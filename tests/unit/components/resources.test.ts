@@ -49,9 +49,14 @@ const schema = z
 
 const TOKENS = Object.keys(schema.resources);
 /** Registered for a site with add-ons in the cluster. */
-const ADD_ONS = ["ClusterApi", "GitSeed", "FluxControllers", "FluxHandOver", "Seed"].map(
-  (type) => `microvm:index:${type}`,
-);
+const ADD_ONS = [
+  "ClusterApi",
+  "GitSeed",
+  "FluxControllers",
+  "FluxHandOver",
+  "FluxWatch",
+  "Seed",
+].map((type) => `microvm:index:${type}`);
 const OTHERS = TOKENS.filter((token) => !ADD_ONS.includes(token));
 
 /** Token -> the inputs of its resources in the site above. */

@@ -6,7 +6,7 @@ import { keyOf } from "../../../gitops/tree/objects";
 import { rootKustomization } from "../../../gitops/tree/pulumiObjects";
 import { sealOf } from "../../../gitops/tree/sops";
 
-/** 32 times the byte 0x42. The recipient is from `age-keygen -y`. */
+/** 32 times the byte 0x42. */
 const KEY = "AGE-SECRET-KEY-1GFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPQ4EGAEX";
 const OURS = "age1zvkyg2lqzraa2lnjvqej32nkuu0ues2s82hzrye869xeexvn73equnujwj";
 const OTHER = ageKeyOf(new Uint8Array(32));

@@ -104,12 +104,12 @@ describe("FluxHandOver", () => {
     expect(patches).toEqual([...both, ...both]);
   });
 
-  test("a pass without changes makes ten calls, and later failures are no drift", async () => {
+  test("a pass without changes makes nine calls, and later failures are no drift", async () => {
     reconciles();
     api.set(KUSTOMIZATION, shown({ ready: "False", message: "later" }));
     const recorded = { status: "ready", revision: COMMIT, writers: WRITERS };
     expect(await fluxHandOver.observe(context(), wanted, recorded)).toEqual(recorded);
-    expect(api.requests).toHaveLength(10);
+    expect(api.requests).toHaveLength(9);
   });
 
   test("a refresh keeps a resource whose state comes from an older version", async () => {

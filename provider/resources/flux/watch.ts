@@ -1,0 +1,52 @@
+/** `FluxWatch`: reports a Flux that the user has installed, as `FluxHandOver` does for ours. */
+import { isSilence } from "../../../base/errors";
+import { stoppedControllers } from "../../../clients/flux/health";
+import { readControllers, readFlux, sourceOf } from "../../../clients/flux/view";
+import { declaration } from "../../../contract/resources/fluxWatch";
+import type { Inputs, State } from "../../../contract/resources/fluxWatch";
+import type { Context, Resource } from "../../lifecycle/resource";
+import { isApiStopped } from "../../lifecycle/stoppedApi";
+import { apiOf, plainPath, reportFlux, warnOf } from "./report";
+import { translatingForFlux } from "./sync";
+
+async function report(context: Context, { tree, path, isPushed }: Inputs): Promise<void> {
+  const api = apiOf(context);
+  const [view, controllers] = await Promise.all([readFlux(api), readControllers(api)]);
+  const all = [...view.values()].filter(({ kind }) => kind === "Kustomization");
+  if (all.length === 0) {
+    const what = "Nothing applies the GitOps tree: the cluster has no Kustomization of Flux";
+    const remedy = "Install Flux: docs/gitops.md#flux-with-another-git-server";
+    context.log.warning(context.urn, `${what}\n  ${remedy}`);
+  }
+  warnOf(context, stoppedControllers(view, controllers));
+  const roots = all.filter(({ spec }) => plainPath(spec.path) === plainPath(path));
+  const [source = "", other] = new Set(roots.map(sourceOf));
+  // Another repository may have the same path, and other sources have no commit.
+  const isKnown = other === undefined && source.startsWith("GitRepository ");
+  await reportFlux(context, view, { tree: isKnown ? tree : undefined, source, isPushed });
+}
+
+export const fluxWatch: Resource<Inputs, State> = {
+  ...declaration,
+  timeoutSeconds: 180,
+  immutable: {},
+  incidental: ["tree", "path", "isPushed"],
+  mirrored: [],
+  id: ({ cluster }) => cluster,
+  drift: () => [],
+  predict: () => ({}),
+  explain: () => "changes nothing in the cluster: it lets previews and status report on Flux",
+
+  async observe(context, wanted, recorded) {
+    if (recorded === undefined || isApiStopped(context)) return recorded;
+    await translatingForFlux(context, () => report(context, wanted)).catch((error: unknown) => {
+      // K0sCluster reports an API that does not answer.
+      if (!isSilence(error)) throw error;
+    });
+    return recorded;
+  },
+
+  converge: () => Promise.resolve({}),
+
+  remove: () => Promise.resolve(),
+};
