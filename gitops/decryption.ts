@@ -120,7 +120,7 @@ function mismatchOf({ entry, groups, threshold }: Lock, keyring: Keyring): Findi
     what:
       `Flux ${isCertain ? "cannot" : "may be unable to"} decrypt ${entry || "it"}: ` +
       `it ${needs} ${shortList(3, wanted)}, but ${name} has ${has}`,
-    remedy: `add the key of a recipient to ${name}, or run sops updatekeys on the file: ${ROTATION}`,
+    remedy: `add a matching key to ${name}, or run sops updatekeys on the file: ${ROTATION}`,
     isCertain,
   };
 }
