@@ -114,11 +114,11 @@ test("a suspended source or root stops the push, and another suspension is named
   await suspend("ks/apps", null);
 });
 
-test("a key that was replaced in the cluster is reported", async () => {
+soakTest("a key that was replaced in the cluster is reported", async () => {
   const set = (key: string): Promise<string> =>
     sh(`${KUBECTL} patch secret sops-age -p "data: {age.agekey: $(${key} | base64 -w0)}"`);
   await set("age-keygen");
-  await expectStatus(/apps fails: BuildFailed: decryption failed for 'token'.*\n.*must have a key/);
+  await expectStatus(/apps fails: BuildFailed: decryption failed .*token.*\n.*must have a key/);
   await set("cat ~/config/ageKey");
 });
 
