@@ -3,6 +3,8 @@
  * A merge has another commit than the pull request. The hash of a plan does not cover them. Pure.
  */
 export const CHECKOUT_INPUTS: Readonly<Record<string, readonly string[]>> = {
+  "microvm:index:FluxHandOver": ["tree"],
+  "microvm:index:FluxWatch": ["tree"],
   "microvm:index:GitSeed": ["directory", "commit"],
   "microvm:index:FluxControllers": ["manifests"],
   // The adopter's source and faults are messages that can name absolute paths.
