@@ -123,6 +123,7 @@ export async function readGitOps(
       objects,
       source,
       others,
+      isSourceUnknown: gitOps.flux === undefined && read.unread.length === 0,
       root: directory,
       locate: valueLocator(directory, objects, ofSetting(siteFile)),
     };

@@ -20,6 +20,8 @@ export interface Sources {
   objects: readonly TreeObject[];
   /** Directory of the repository that the tree is in. */
   root: string;
+  /** The user makes its GitRepository, so it can be any that the tree does not define. */
+  isSourceUnknown?: boolean;
   /** The name of its GitRepository. Default: flux-system. */
   source?: string;
   /** NAMESPACE/NAME of more GitRepositories that are this repository. */
@@ -141,7 +143,7 @@ async function fromOciRepository(
 }
 
 function fromPath(
-  { root, source: own = FLUX_SYNC, others = [] }: Sources,
+  { root, objects, source: own = FLUX_SYNC, others = [], isSourceUnknown = false }: Sources,
   namespace: string,
   spec: JsonMap,
   path: string[],
@@ -149,12 +151,14 @@ function fromPath(
 ): ChartResult {
   const reference = mapAt(spec, "sourceRef");
   const source = `${textAt(reference, "namespace") || namespace}/${textAt(reference, "name")}`;
-  if (source !== `${FLUX_NAMESPACE}/${own}` && !others.includes(source)) {
+  const directory = join(root, normalize(`/${textAt(spec, "chart")}`));
+  const file = join(directory, "Chart.yaml");
+  const isDefined = objects.some((one) => shown(one) === `GitRepository ${source}`);
+  const isAssumed = isSourceUnknown && !isDefined && existsSync(file);
+  if (source !== `${FLUX_NAMESPACE}/${own}` && !others.includes(source) && !isAssumed) {
     const what = `its chart is in another Git repository: ${source}`;
     return refuse([...path, "sourceRef"], what, OTHER_SOURCE);
   }
-  const directory = join(root, normalize(`/${textAt(spec, "chart")}`));
-  const file = join(directory, "Chart.yaml");
   if (!existsSync(file)) {
     const remedy = "correct the path; it starts at the root of the repository";
     return refuse([...path, "chart"], `${directory} has no Chart.yaml`, remedy);

@@ -1,7 +1,7 @@
 /** A tree means the same, whether or not its objects have the names of the template. */
 import * as pulumi from "../../../components/sdk/pulumi";
 import { configMap, kustomization, mapsIn, objectOf, saidAbout, yamlOf } from "./layouts";
-import { RELEASE, REPOSITORY, reading } from "./releaseTree";
+import { RELEASE, REPOSITORY, onlyRelease, reading } from "./releaseTree";
 import { removeTrees, treeOf } from "./simpleTree";
 
 afterAll(removeTrees);
@@ -41,6 +41,14 @@ test.each(["flux-system", "home"])("the root Kustomization %s of the tree counts
     maps: ["own cluster/map.yaml", "variables cluster/sync.yaml"],
     unread: [],
   });
+});
+
+test("a chart in a path is found through a GitRepository that the user makes", async () => {
+  const { release } = await onlyRelease({
+    "cluster/release.yaml": RELEASE.replace("HelmRepository", "GitRepository"),
+    "cilium/Chart.yaml": "name: cilium\nversion: 1.2.3\n",
+  });
+  expect(release.chart).toMatchObject({ kind: "path", version: "1.2.3" });
 });
 
 test("a key of SOPS must exist under the name that a Kustomization gives it", async () => {
