@@ -2,13 +2,13 @@
 import { ageKeyOf, ageSecretOf, isAgeKey } from "../contract/age";
 import { publicOf } from "../contract/guestKey";
 import { atMost, shortList } from "../contract/plural";
+import { ageSecretOf } from "./bootstrap/bootstrap";
 import type { Bootstrap } from "./bootstrap/bootstrap";
 import { formatFault } from "./releases/fault";
 import type { Locate, Problem } from "./releases/fault";
-import { textAt } from "./tree/json";
 import { dataOf, isSame } from "./tree/objects";
 import type { TreeObject } from "./tree/objects";
-import { AGE_SECRET, FLUX_NAMESPACE, FLUX_SYNC } from "./tree/pulumiObjects";
+import { FLUX_NAMESPACE, FLUX_SYNC } from "./tree/pulumiObjects";
 import { PLACEHOLDER } from "./tree/sops";
 import type { Lock } from "./tree/recipients";
 
@@ -54,8 +54,7 @@ export function checkDecryption(
 function keyringsOf({ ageKey, bootstrap }: Keys): Map<string, Keyring> {
   const keyrings = new Map<string, Keyring>();
   const stated = (bootstrap?.objects ?? []).filter(({ kind }) => kind === "Secret");
-  const named = textAt(bootstrap?.sync?.root.object, "spec", "decryption", "secretRef", "name");
-  const own = { kind: "Secret", namespace: FLUX_NAMESPACE, name: named || AGE_SECRET };
+  const own = { kind: "Secret", namespace: FLUX_NAMESPACE, name: ageSecretOf(bootstrap?.sync) };
   if (ageKey !== undefined && !stated.some((one) => isSame(one, own))) {
     keyrings.set(`${own.namespace}/${own.name}`, keyringOf("ageKey", ageKey));
   }

@@ -7,10 +7,13 @@ import { PROGRAMS } from "./commands";
 import type { Programs } from "./commands";
 import type { JsonMap } from "./json";
 import { Builder } from "./kustomize";
+import type { Printed } from "./kustomize";
 import type { Content, TreeObject } from "./objects";
 import { isSame, keyOf } from "./objects";
 import { SECRETS, SETTINGS, rootKustomization } from "./pulumiObjects";
-import { Sources } from "./sources";
+import { ownRoot, settled } from "./settle";
+import type { Start } from "./settle";
+import { Sources, sourceKeyOf } from "./sources";
 import type { RepositoryNames } from "./sources";
 import { walk } from "./walk";
 import type { Tree } from "./walk";
@@ -36,6 +39,10 @@ export interface TreeSettings extends RepositoryNames {
   stated?: readonly TreeObject[];
   /** The root Kustomization among them. */
   root?: JsonMap;
+  /** The user starts Flux, so the root Kustomization can have any name. */
+  isRootUnknown?: boolean;
+  /** Reads that share this object list the files once, and build the same inputs once. */
+  kept?: { checkout?: Checkout; builds: Map<string, Promise<Printed[]>> };
 }
 
 /**
@@ -53,15 +60,30 @@ export async function withTree<T>(
   sweep();
   // mkdtemp makes it with mode 0700.
   const scratch = mkdtempSync(join(tmpdir(), PREFIX));
-  const builder = new Builder(programs.kustomize, scratch, settings.isOffline);
+  const builder = new Builder(
+    programs.kustomize,
+    scratch,
+    settings.isOffline,
+    settings.kept?.builds,
+  );
   try {
-    const checkout = await Checkout.of(programs.command, directory);
+    const checkout = settings.kept?.checkout ?? (await Checkout.of(programs.command, directory));
+    if (settings.kept) settings.kept.checkout = checkout;
     const sops = { run: programs.command, scratch, ageKey: settings.ageKey };
     const { guessed, areSecretsUnknown: areUnknown = false, isOffline = false } = settings;
     const root = settings.root ?? rootKustomization(path, areUnknown || sops.ageKey !== undefined);
-    const sources = new Sources(checkout, root, settings);
-    const workspace = { sources, builder, secrets: { sops, guessed, areUnknown }, isOffline };
-    return await use(await walk(workspace, root, given(settings)));
+    const once = (start: Start): Promise<Tree> => {
+      const sources = new Sources(checkout, start.root, settings);
+      if (start.root !== root) sources.assume(sourceKeyOf(root), path);
+      const workspace = { sources, builder, secrets: { sops, guessed, areUnknown }, isOffline };
+      return walk(workspace, start.root, start.given);
+    };
+    const hasRemote = async () => (await checkout.identity()).urls.length > 0;
+    const findRoot = async (tree: Tree) =>
+      settings.isRootUnknown === true && settings.root === undefined
+        ? ownRoot(tree, root, hasRemote)
+        : undefined;
+    return await use(await settled({ root, given: given(settings) }, once, findRoot));
   } finally {
     await builder.close();
     rmSync(scratch, { recursive: true, force: true });
@@ -79,8 +101,8 @@ function sweep(): void {
 }
 
 /**
- * The objects that the program creates for `postBuild.substituteFrom`. Without `secrets`, it
- * creates no Secret, and the tree may contain one with that name.
+ * The objects for `postBuild.substituteFrom` that the program creates, or else the user. An object
+ * of the tree with the same name replaces them.
  */
 function given({ settings = {}, secrets, stated = [] }: TreeSettings): TreeObject[] {
   const map = { ...SETTINGS, data: { ...settings } };
