@@ -22,7 +22,7 @@ export function ageKeyOf(x25519: Uint8Array): string {
 }
 
 /** The 32 bytes of `AGE-SECRET-KEY-1...`. Undefined for any other text. */
-export function ageSecretOf(text: string): Uint8Array | undefined {
+export function parseAgeIdentity(text: string): Uint8Array | undefined {
   const [, data] = /^AGE-SECRET-KEY-1([02-9AC-HJ-NP-Z]{52})\w{6}$/.exec(text) ?? [];
   if (data === undefined) return undefined;
   const values = Array.from(data.toLowerCase(), (character) => CHARACTERS.indexOf(character));

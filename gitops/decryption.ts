@@ -1,5 +1,5 @@
 /** Finds what Flux could not decrypt. Recipients are plain text, so sops never runs. */
-import { ageKeyOf, ageSecretOf, isAgeKey } from "../contract/age";
+import { ageKeyOf, isAgeKey, parseAgeIdentity } from "../contract/age";
 import { publicOf } from "../contract/guestKey";
 import { atMost, shortList } from "../contract/plural";
 import { ageSecretOf } from "./bootstrap/bootstrap";
@@ -69,7 +69,7 @@ function keyringsOf({ ageKey, bootstrap }: Keys): Map<string, Keyring> {
 }
 
 function keyringOf(name: string, text: string): Keyring {
-  const secrets = text.split("\n").flatMap((line) => ageSecretOf(line.trim()) ?? []);
+  const secrets = text.split("\n").flatMap((line) => parseAgeIdentity(line.trim()) ?? []);
   return {
     name,
     recipients: secrets.map((secret) => ageKeyOf(publicOf("x25519", Buffer.from(secret)))),
