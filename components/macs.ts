@@ -4,16 +4,22 @@ import type { SiteModel } from "../site/model";
 import type { Issue } from "../site/parse/issues";
 import { deriveMacs } from "../site/vm/macs";
 import { siteError } from "./project/project";
-import { lastState } from "./sdk/lastState";
+import { lastResources, lastState } from "./sdk/lastState";
 import * as pulumi from "./sdk/pulumi";
+import { hasDerivedLabels, withRecordedLabels } from "./volumeLabels";
 
 /**
  * The site with the MACs of this stack. A deployed VM without `mac` keeps the MAC that it has, and
  * a new VM gets one that derives from the names of the project, the stack and the VM. Rejects with
  * a RunError if the state cannot be read, or if a stated MAC is that of such a deployed VM.
+ * Likewise, a deployed volume without `label` keeps its label.
  */
 export async function withStackMacs(model: SiteModel): Promise<SiteModel> {
-  if (!model.vms.some(({ isMacDerived }) => isMacDerived)) return model;
+  if (!model.vms.some(({ isMacDerived }) => isMacDerived)) {
+    if (!hasDerivedLabels(model)) return model;
+    // The labels do not require the state, because the provider refuses a wrong one.
+    return withRecordedLabels(model, await lastResources().catch(() => []));
+  }
   const stack = `${pulumi.getProject()}/${pulumi.getStack()}`;
   const { resources, outputs } = await lastState();
   const macs = deriveMacs(
@@ -24,7 +30,8 @@ export async function withStackMacs(model: SiteModel): Promise<SiteModel> {
     Object.keys(outputs).length > 0 ? exportedMacs(model, outputs) : recordedMacs(resources),
   );
   refuseTaken(model, macs);
-  return { ...model, vms: model.vms.map((vm) => ({ ...vm, mac: macs.get(vm.name) ?? vm.mac })) };
+  const vms = model.vms.map((vm) => ({ ...vm, mac: macs.get(vm.name) ?? vm.mac }));
+  return withRecordedLabels({ ...model, vms }, resources);
 }
 
 function refuseTaken(model: SiteModel, macs: ReadonlyMap<string, string>): void {

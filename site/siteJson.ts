@@ -128,7 +128,9 @@ function machineSlice(site: SiteModel, vm: VmModel): object {
   } satisfies Slice<VmModel, NotForNix | keyof typeof network>;
 }
 
-function volumeSlice(volume: VolumeModel): Slice<VolumeModel, "onDelete" | "protect" | "wipe"> {
+function volumeSlice(
+  volume: VolumeModel,
+): Slice<VolumeModel, "onDelete" | "protect" | "wipe" | "isLabelDerived"> {
   const { name, image, sizeMiB, fsType, label, mountPoint } = volume;
   return { name, image, sizeMiB, fsType, label, mountPoint };
 }

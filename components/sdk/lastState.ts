@@ -23,10 +23,7 @@ export async function lastState(): Promise<{
 }> {
   const name = fullStackName();
   try {
-    const found = await askEngine("readStackResourceOutputs", { stackName: name });
-    const listed = answer.safeParse(found?.toJavaScript()).data;
-    if (listed === undefined) throw new Error("the engine's answer has an unknown format");
-    return { resources: Object.values(listed.outputs), outputs: {} };
+    return { resources: await lastResources(), outputs: {} };
   } catch (error) {
     const fault = `the state of ${name} cannot be read: ${messageOf(error)}`;
     // The public way is the second choice: it adds a resource to the stack, and knows less.
@@ -35,6 +32,14 @@ export async function lastState(): Promise<{
     void pulumi.log.warn(`${fault}; its stack outputs are used instead`);
     return { resources: [], outputs: (await knownValue(stack.outputs)) ?? {} };
   }
+}
+
+/** The type and the outputs of each resource. Rejects if the engine does not list them. */
+export async function lastResources(): Promise<unknown[]> {
+  const found = await askEngine("readStackResourceOutputs", { stackName: fullStackName() });
+  const listed = answer.safeParse(found?.toJavaScript()).data;
+  if (listed === undefined) throw new Error("the engine's answer has an unknown format");
+  return Object.values(listed.outputs);
 }
 
 /**

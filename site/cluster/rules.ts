@@ -265,7 +265,7 @@ function checkName({ name, role, renamedFrom, hostName }: VmDraft): Issue[] {
   const old = renamedFrom.value;
   if (role.value === undefined || old === undefined || hostName.isStated) return [];
   const what = `the node would become ${name}, which is another member of the cluster`;
-  const remedy = `set the host name that the VM has: hostName: ${old}`;
+  const remedy = `set the host name that the VM has: hostName: ${old}, unless it kept an older one`;
   return [{ path: renamedFrom.path, code: "rename", what, remedy }];
 }
 

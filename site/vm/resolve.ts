@@ -76,13 +76,14 @@ function merged(own: Place, base: Place): Entry[] {
 /** The VM's volume overrides its profile's key by key. */
 function resolveVolume({ name, own, base }: Entry, vm: string, renamedFrom: string | undefined) {
   const keys = read(VOLUME, own, base);
-  // A label cannot change, so a VM that was renamed keeps its labels.
+  // A deployed volume gets the label that it has instead: components/volumeLabels.ts.
   const label = `${renamedFrom ?? vm}-${name}`;
   return {
     name,
     ...keys,
     image: withDefault(keys.image, defaultImage(vm, name)),
     label: withDefault(keys.label, label.length <= MAX_LABEL ? label : name.slice(0, MAX_LABEL)),
+    isLabelDerived: keys.label.isStated ? undefined : true,
     origin: { path: own.path },
   };
 }

@@ -22,7 +22,7 @@ const VOLUME_OF_PROFILE = {
     scalar.label,
     "Label of the file system. Default: VM-VOLUME. If that is longer than 16 characters: the " +
       "first 16 characters of VOLUME. While the VM has renamedFrom, VM is its old name. " +
-      "Cannot change.",
+      "Cannot change: without this key, a deployed volume keeps its label.",
   ),
   image: key(
     scalar.imagePath,
@@ -144,9 +144,8 @@ export const VM = {
   renamedFrom: key(
     scalar.name,
     "The previous name of this VM. The VM stops and starts once; its directory and its " +
-      "volumes move to the new name. The default labels of its volumes keep the old name. " +
-      "Before you remove or change this key, set `label` of each volume to its current " +
-      "label. Labels cannot change. The old name must not be in the site.",
+      "volumes move to the new name. The volumes keep their labels. Remove the key after the " +
+      "next successful up. The old name must not be in the site.",
   ),
 };
 

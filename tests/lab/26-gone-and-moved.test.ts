@@ -146,7 +146,7 @@ describe("a rename", () => {
     expect(await on("kw1", `cat ${WRITTEN}`)).toBe("precious");
     expect([await bootId("kc1"), await bootId("kw2")]).toEqual(others);
     await on("kw1", `rm ${WRITTEN}`);
-    await site.set({ "vms.kw1.volumes": { var: { label: "kw1-var" } } });
+    await site.reset();
     await expectNoChanges();
   });
 
@@ -181,12 +181,11 @@ describe("a rename", () => {
     await on("hv2", "cd /var/lib && rm -rf microvms/third pulumi-microvm/shares/third.json");
   });
 
-  /** The label of its volume and the name of its k0s node do not change. */
+  /** The name of its k0s node does not change. */
   const backAs = (renamedFrom: string): object => ({
     ...fields.parse(site.get("vms.kw1")),
     renamedFrom,
     hostName: "kw1",
-    volumes: { var: { label: "kw1-var" } },
   });
 
   soakTest("a hypervisor is renamed and renamed back while its VM runs", async () => {

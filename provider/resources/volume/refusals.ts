@@ -58,7 +58,7 @@ export async function refuse(
   refuseMissing(what, wanted, observed);
   if (recorded === undefined) refuseUnowned(what, wanted, observed, facts);
   refuseShrinking(what, wanted, observed);
-  refuseContent(what, wanted, observed.content, former);
+  refuseContent(what, wanted, observed.content, former, recorded === undefined);
   if (parseContent(observed.content).kind === "no label") refuseLabelling(what, wanted, facts);
   await refuseWipe(context, wanted, what, facts, hasNewWipe(facts, wanted, before, context));
   // A renamed VM stops before its volumes grow.
@@ -239,6 +239,7 @@ function refuseContent(
   wanted: Inputs,
   found: string,
   former: FormerVolume | undefined,
+  isNew: boolean,
 ): void {
   const key = former?.key ?? keyOf(wanted);
   const record = `/var/lib/pulumi-microvm/volumes/${key}.json`;
@@ -274,8 +275,9 @@ function refuseContent(
       "data-loss",
       `${what} has the label ${label}, not ${stated}; it may belong to another volume; ` +
         "nothing was changed",
-      "Restore the right image. If this is the right one, run: " +
-        `e2label IMAGE '${wanted.label}'.`,
+      "Restore the right image. If this is the right one, " +
+        // Only the state knows the label from before a rename of the VM.
+        (isNew ? `set label: ${label} in the site.` : `run: e2label IMAGE '${wanted.label}'.`),
     );
   }
 }

@@ -1,4 +1,4 @@
-/** The MACs of VMs that state none, with the stack's last state. */
+/** The MACs of VMs and the labels of volumes that state none, with the stack's last state. */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -6,6 +6,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { stringify } from "yaml";
 import { withStackMacs } from "../../../components/macs";
 import { readSite } from "../../../components/project/project";
+import type { SiteModel } from "../../../site/model";
 import { KEY } from "../site/cases";
 
 const [A, B] = ["02:00:00:00:00:0a", "02:00:00:00:00:0b"];
@@ -23,12 +24,12 @@ const file = join(directory, "site.yaml");
 afterAll(() => rmSync(directory, { recursive: true }));
 
 /** `vms`: name -> further keys. `outputs`: of the stack, if they can be read. */
-async function macsOf(
+async function modelOf(
   vms: Record<string, object>,
   state: object[] | Error | "reshaped" = [],
   [project, stack] = ["site", "prod"],
   outputs?: object,
-): Promise<Record<string, string>> {
+): Promise<SiteModel> {
   const call = (): object => {
     if (state instanceof Error) throw state;
     if (state === "reshaped") return { resources: [] };
@@ -46,7 +47,11 @@ async function macsOf(
   ]);
   const site = { flake: "path:/flake", hypervisors: { hv1 }, vms: Object.fromEntries(entries) };
   writeFileSync(file, stringify(site, { lineWidth: 0 }));
-  const model = await withStackMacs(readSite(file));
+  return withStackMacs(readSite(file));
+}
+
+async function macsOf(...args: Parameters<typeof modelOf>): Promise<Record<string, string>> {
+  const model = await modelOf(...args);
   return Object.fromEntries(model.vms.map(({ name, mac }) => [name, mac]));
 }
 
@@ -114,5 +119,25 @@ describe.each([new Error("no such function"), "reshaped" as const])("the engine:
   test.each([{ vms: { a: {} } }, { url: "x" }])("%j requires a stated MAC", async (outputs) => {
     await expect(withOutputs({ a: {} }, outputs)).rejects.toThrow(/vms\.a: .* lacks the MAC/);
     expect(await withOutputs({ a: { mac: A } }, outputs)).toEqual({ a: A });
+  });
+});
+
+describe.each([{}, { mac: A }])("the label of a volume, in a VM with %j", (mac) => {
+  const size = "8MiB";
+  const stated = { size, label: "first-var" };
+
+  test.each<[string, object, string, string, string]>([
+    ["is kept in a rename back", { renamedFrom: "b" }, "b", "a-var", "a-var"],
+    ["is kept in a second rename", { renamedFrom: "b" }, "b", "first-var", "first-var"],
+    ["is kept after a rename", { renamedFrom: "b" }, "a", "first-var", "first-var"],
+    ["is kept without renamedFrom", {}, "a", "first-var", "first-var"],
+    ["is not that of another VM", {}, "b", "b-var", "a-var"],
+    ["is given to an image without one", {}, "a", "", "a-var"],
+    ["is the stated one", { volumes: { var: stated } }, "a", "a-var", "first-var"],
+    ["is never used twice", { volumes: { var: { size }, z: stated } }, "a", "first-var", "a-var"],
+  ])("%s", async (_, keys, vm, label, expected) => {
+    const state = [{ type: "microvm:index:Volume", outputs: { vm, name: "var", label } }];
+    const { vms } = await modelOf({ a: { volumes: { var: { size } }, ...mac, ...keys } }, state);
+    expect(vms[0]?.volumes[0]?.label).toBe(expected);
   });
 });

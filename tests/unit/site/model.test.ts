@@ -105,6 +105,7 @@ describe("the normalised site", () => {
           sizeMiB: 64,
           fsType: "ext4",
           label: "kw1-var",
+          isLabelDerived: true,
           onDelete: "retain",
           protect: false,
         },
