@@ -1,4 +1,5 @@
 /** The difference between two property maps, by path, in the engine's terms. Pure. */
+import { isReordered, pairsOf, withReplacements } from "./lists";
 import { containsUnknown, equal, isMap } from "./wire";
 import type { Value, ValueMap } from "./wire";
 
@@ -33,6 +34,36 @@ function compare(
       changes.set(path, { inputDiff, kind: kindOf(was, is) });
     }
   }
+}
+
+/**
+ * The changes for Pulumi's display, which compares a list by position. Where that would show items
+ * as changed that have only shifted, the items that do differ replace the path of the list.
+ */
+export function withItems(changes: Changes, before: ValueMap, after: ValueMap): Changes {
+  const shown = new Map(changes);
+  const visit = (path: string, was: Value | undefined, is: Value | undefined): void => {
+    if (isMap(was) && isMap(is)) {
+      for (const key of Object.keys(is)) visit(joinPath(path, key), was[key], is[key]);
+    } else if (Array.isArray(was) && Array.isArray(is) && changes.get(path)?.inputDiff === true) {
+      for (const [index, kind] of changedItems(was, is)) {
+        shown.set(`${path}[${index}]`, { inputDiff: true, kind }).delete(path);
+      }
+    }
+  };
+  if (changes.size > 0) visit("", before, after);
+  return shown;
+}
+
+/** Empty if no item has shifted, or if the order changes. */
+function changedItems(was: Value[], is: Value[]): [number, ChangeKind][] {
+  if (containsUnknown(was) || containsUnknown(is)) return [];
+  const keyOf = (item: Value): string => String(was.findIndex((one) => equal(one, item)));
+  const pairs = pairsOf(was.map(keyOf), is.map(keyOf));
+  const single = pairs.filter(({ from, to }) => from === undefined || to === undefined);
+  const hasShifted = pairs.some((pair) => pair.from !== pair.to && !single.includes(pair));
+  if (!hasShifted || isReordered(pairs)) return [];
+  return withReplacements(single).map(({ from, to }) => [to ?? from ?? 0, kindOf(from, to)]);
 }
 
 function kindOf(was: Value | undefined, is: Value | undefined): ChangeKind {

@@ -4,7 +4,7 @@ import type { FluxAction, FluxChange, FluxPlan, KustomizationPlan } from "./flux
 import { atMost } from "./plural";
 
 /** Of one Kustomization. Deletions do not count, and are all listed. */
-const MOST_CHANGES = 20;
+export const MOST_CHANGES = 20;
 
 export const FLUX_VERBS: Readonly<Record<FluxAction, string>> = {
   delete: "delete",
@@ -37,10 +37,18 @@ export function fluxCounts(changes: readonly FluxChange[]): string {
 
 export const isFluxDeletion = ({ action }: FluxChange): boolean => action === "delete";
 
-function kustomizationLines({ name, held, changes }: KustomizationPlan): string[] {
+/** All deletions, and the first `most` of the other changes. */
+export function shownChanges(
+  changes: readonly FluxChange[],
+  most: number,
+): Record<"shown" | "rest", FluxChange[]> {
   const others = changes.filter((change) => !isFluxDeletion(change));
-  const shown = [...changes.filter(isFluxDeletion), ...others.slice(0, MOST_CHANGES)];
-  const rest = others.slice(MOST_CHANGES);
+  const shown = [...changes.filter(isFluxDeletion), ...others.slice(0, most)];
+  return { shown, rest: others.slice(most) };
+}
+
+function kustomizationLines({ name, held, changes }: KustomizationPlan): string[] {
+  const { shown, rest } = shownChanges(changes, MOST_CHANGES);
   return [
     `  Kustomization ${name}${held === "" ? "" : ` (on hold: ${held})`}`,
     ...shown.flatMap(({ action, object, details }) => [

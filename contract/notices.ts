@@ -84,6 +84,17 @@ export interface ClusterNotice extends ClusterPlan {
   urn: string;
 }
 
+/** What is on the host already: nothing, an object that is kept, or an image that is erased. */
+export const FINDINGS = ["nothing", "kept", "erased"] as const;
+export type Finding = (typeof FINDINGS)[number];
+
+/** Of a VM or a volume that is new to the state, and of a volume with `wipe`. */
+export interface FoundNotice {
+  kind: "found";
+  urn: string;
+  found: Finding;
+}
+
 /** A call of the engine failed. The engine shows the same as text. */
 export interface FailureNotice {
   kind: "failure";
@@ -96,7 +107,7 @@ export interface FailureNotice {
   remedy?: string;
 }
 
-export type Notice = PlanNotice | ClusterNotice | FluxNotice | FailureNotice;
+export type Notice = PlanNotice | ClusterNotice | FluxNotice | FoundNotice | FailureNotice;
 
 /** Causes of a failure after which the state of the host is unknown. */
 export const UNREAD_CAUSES: readonly string[] = [

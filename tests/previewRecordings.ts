@@ -66,10 +66,14 @@ export function outdatedLines(recording: Recording, preview: Recording): string[
   return head.split("\n").filter((line) => !VARYING.test(line) && !current.has(wordsOf(line)));
 }
 
-/** Sorted, because the engine reports resources in any order. Without positions in the site. */
+/**
+ * Sorted, because the engine reports resources in any order. Without positions in the site, and
+ * without the count of warnings, which depends on the state of the lab.
+ */
 function wordsOf(line: string): string {
   return line
     .replace(/\.yaml:\d+:\d+/, "")
+    .replace(/, needs attention .*/, "")
     .split(/[ ,]+/)
     .sort()
     .join(" ");

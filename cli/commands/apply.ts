@@ -13,6 +13,7 @@ import { shortName } from "../preview/urn";
 import { progressOn } from "../progress/follow";
 import { agrees } from "../question";
 import { failureText } from "../report/failure";
+import { lostData } from "../report/overview";
 import { textSummary } from "../report/text";
 import { pulumiText, stackOption } from "../state/pulumi";
 import type { StackFlags } from "../state/state";
@@ -73,7 +74,8 @@ export async function apply(
     // The engine reports new stack outputs and aliases as no change, but only an `up` records them.
     terminal.note("There is nothing to review. pulumi up records new stack outputs and aliases.");
   } else if (isReviewedHere(flags)) {
-    if (!(await agrees(`Apply this plan to ${now.stack}?`, PASS_HASH, false))) {
+    const loss = lostData(now.model).map((what) => `, and lose the data in ${what}`);
+    if (!(await agrees(`Apply this plan to ${now.stack}${loss.join("")}?`, PASS_HASH, false))) {
       terminal.note("Nothing was changed.");
       return EXIT.notReviewed;
     }

@@ -2,6 +2,8 @@
 import { z } from "zod";
 import { parseUrn } from "../../base/urn";
 import { nameOf } from "../../base/configSchema";
+import type { FluxPlan } from "../../contract/fluxPlan";
+import { fluxPlanLines } from "../../contract/fluxPlanText";
 import { parseJson } from "../../contract/json";
 import { plannedLosses } from "../loss/planned";
 import { driftOf } from "./drift";
@@ -12,6 +14,7 @@ import type { PlanHash } from "./hash";
 import { machinesOf } from "./machines";
 import type { AddOn, PreviewModel, Problem } from "./model";
 import { parseNotices } from "./notices";
+import type { Notices } from "./notices";
 import { parsePlanFile, withPlannedSecrets } from "./planFile";
 import {
   changesOf,
@@ -50,8 +53,8 @@ export function buildPreview(recording: Recording, key: string | undefined): Pre
   const reader = new ValueReader(key);
   const values = parsePlanFile(recording.plan, reader);
   const events = parseEventLog(recording.events, reader);
-  const log = withForgottenHosts(withPlannedSecrets(events, values));
   const notices = parseNotices(recording.notices, reader);
+  const log = withFindings(withForgottenHosts(withPlannedSecrets(events, values)), notices);
   const problems = problemsOf(log, notices, reader.redact(recording.stderr.trim()));
   const isWhole = log.isComplete && recording.exitCode === 0 && problems.length === 0;
   const losses = isWhole ? plannedLosses(log.steps) : [];
@@ -61,7 +64,7 @@ export function buildPreview(recording: Recording, key: string | undefined): Pre
     isWhole,
     counts: countsOf(log.steps),
     problems,
-    warnings: warningsOf(log, problems),
+    warnings: warningsOf(log, problems, notices),
     unread: unreadOf(log, notices),
     deletions: deletionsOf(log.steps),
     ...(kept.length > 0 && { keptVolumes: kept }),
@@ -69,12 +72,16 @@ export function buildPreview(recording: Recording, key: string | undefined): Pre
     volumes: volumeChanges(log.steps),
     machines: machinesOf(log, notices, isWhole),
     ...(notices.cluster !== undefined && { cluster: notices.cluster }),
+    ...fluxField(notices),
     ...(losses.length > 0 && { losses }),
     drift: driftOf(log, isWhole),
     changes: changesOf(log.steps),
     unchanged: log.steps.filter((step) => !isChange(step)).map(({ urn }) => urn),
   };
-  return { model: redacted(model, reader), hash: isWhole ? planHash(log.steps) : undefined };
+  return {
+    model: redacted(model, reader),
+    hash: isWhole ? planHash(log.steps, notices.flux) : undefined,
+  };
 }
 
 /** The errors of a `pulumi up`. `plan` is that of its preview: it has the secrets to hide. */
@@ -83,6 +90,21 @@ export function problemsOfUp(recording: Recording): Problem[] {
   parsePlanFile(recording.plan, reader);
   const log = { ...parseEventLog(recording.events, reader), hasGaps: false };
   return redacted(problemsOf(log, parseNotices(recording.notices, reader), ""), reader);
+}
+
+function fluxField(notices: Notices): { flux?: FluxPlan } {
+  const plans = notices.flux.filter((plan) => fluxPlanLines(plan).length > 0);
+  const flux = {
+    isPushed: plans.every(({ isPushed }) => isPushed),
+    losses: plans.flatMap(({ losses }) => losses),
+    kustomizations: plans.flatMap(({ kustomizations }) => kustomizations),
+    unread: plans.flatMap(({ unread }) => unread),
+  };
+  return plans.length === 0 ? {} : { flux };
+}
+
+function withFindings(log: EventLog, { findings }: Notices): EventLog {
+  return { ...log, steps: log.steps.map((step) => ({ ...step, found: findings.get(step.urn) })) };
 }
 
 function stackOf({ steps, refreshes }: EventLog): string {

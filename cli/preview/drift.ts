@@ -3,9 +3,10 @@ import { z } from "zod";
 import type { State as VmState } from "../../contract/resources/microVm";
 import { parseUrn } from "../../base/urn";
 import { schemasOf } from "../../provider/operations";
+import { differences } from "./differences";
 import type { EventLog, ResourceState, Step } from "./events";
 import type { Drift } from "./model";
-import { differingPaths, isChange, textOf, valueChanges } from "./plan";
+import { isChange, textOf, valueChanges } from "./plan";
 import { siteKeyField } from "./siteKeys";
 import { shortName } from "./urn";
 import { Hidden, at, keysOf } from "./values";
@@ -102,12 +103,16 @@ function ofRefresh(refresh: Step, isRepaired: boolean): Found[] {
   // The log contains no secrets, so only the provider knows whether a secret differs.
   const changedPaths = Object.keys(refresh.changes ?? {});
   const secrets = changedPaths.filter((path) => at(was, path) instanceof Hidden);
-  const paths = differingPaths(was, is).filter(
-    (path) => !isAddedOutput(refresh, before, path) && !isEcho(refresh, after, path),
+  const found = differences(was, is).filter(
+    ({ path }) => !isAddedOutput(refresh, before, path) && !isEcho(refresh, after, path),
   );
-  return [...new Set([...paths, ...secrets])].map((path) => {
-    const [recorded, observed] = [textOf(at(was, path)), textOf(at(is, path))];
-    return { resource, path, ...siteKeyField(refresh, path), recorded, observed, isRepaired };
+  const hidden = secrets
+    .filter((path) => !found.some((one) => one.path === path))
+    .map((path) => ({ path, named: path, before: at(was, path), after: at(is, path) }));
+  return [...found, ...hidden].map(({ path, named, ...values }) => {
+    const [recorded, observed] = [textOf(values.before), textOf(values.after)];
+    const key = siteKeyField(refresh, path, named);
+    return { resource, path, ...key, recorded, observed, isRepaired };
   });
 }
 

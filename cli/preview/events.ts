@@ -4,7 +4,8 @@
  */
 import { z } from "zod";
 import { parseJson } from "../../contract/json";
-import { byUrn, isEvaluator } from "./urn";
+import type { Finding } from "../../contract/notices";
+import { byUrn, isEvaluator, isOwn } from "./urn";
 import { ValueReader } from "./values";
 import type { ValueMap } from "./values";
 
@@ -92,6 +93,8 @@ export interface Step {
   keys: string[];
   /** Its host has `forget: true`, so the provider does not contact it. */
   isForgotten?: boolean;
+  /** What the provider has found on the host. Undefined if it has not said so. */
+  found?: Finding | undefined;
 }
 
 export interface Diagnostic {
@@ -182,7 +185,7 @@ function step(raw: RawStep, reader: ValueReader): Step {
     formerUrn: raw.old?.urn || urn,
     ...(before !== undefined && { before }),
     ...(after !== undefined && { after }),
-    ...(detailedDiff && { changes: changesOf(detailedDiff) }),
+    ...(detailedDiff && { changes: changesOf(urn, detailedDiff) }),
     keys: raw.diffs ?? [],
   };
 }
@@ -197,10 +200,15 @@ function withAppliedInputs(planned: Step, recorded: ResourceState | undefined): 
   return { ...planned, before: { ...before, inputs: recorded.inputs } };
 }
 
-function changesOf(diff: NonNullable<RawStep["detailedDiff"]>): Record<string, PropertyChange> {
-  const entries = Object.entries(diff).map(
-    ([path, { diffKind: kind, inputDiff }]) => [path, { kind, inputDiff }] as const,
-  );
+/** Our provider names the items of a list only for Pulumi's display. A plan has the whole list. */
+function changesOf(
+  urn: string,
+  diff: NonNullable<RawStep["detailedDiff"]>,
+): Record<string, PropertyChange> {
+  const entries = Object.entries(diff).map(([path, { diffKind, inputDiff }]) => {
+    const whole = inputDiff && isOwn(urn) ? path.replace(/\[\d+\]$/, "") : path;
+    return [whole, { kind: whole === path ? diffKind : "update", inputDiff }] as const;
+  });
   return Object.fromEntries(entries);
 }
 

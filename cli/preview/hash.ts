@@ -1,13 +1,15 @@
 /**
  * The canonical hash of a plan. Equal plans have the same hash on any machine and at any time. It
- * covers URNs, operations, changed paths and their new values. Secrets are included as a keyed
- * hash. It does not cover drift, times, messages, or differences between checkouts with the same
- * content. docs/design.md#reviewed-plans explains why. Pure.
+ * covers URNs, operations, changed paths, their new values, and the data that a push makes Flux
+ * delete. Secrets are included as a keyed hash. It does not cover drift, times, messages, or
+ * differences between checkouts with the same content. docs/design.md#reviewed-plans explains why.
+ * Pure.
  */
 import { sha256 } from "../../base/hash";
 import { parseUrn } from "../../base/urn";
 import { CHECKOUT_INPUTS } from "../../contract/checkouts";
 import { isIgnored, joinPath } from "../../base/diff";
+import type { FluxNotice } from "../../contract/fluxPlan";
 import type { Step } from "./events";
 import {
   fateOf,
@@ -35,11 +37,11 @@ export interface PlanHash {
   entries: Record<string, string>;
 }
 
-export function planHash(steps: readonly Step[]): PlanHash {
+export function planHash(steps: readonly Step[], flux: readonly FluxNotice[]): PlanHash {
   const lines = steps
     .flatMap((step) => {
-      const what = whatHappens(step);
-      return what === undefined ? [] : [[step.urn, what] as const];
+      const what = [whatHappens(step) ?? [], lossesOf(step, flux)].flat().join(" ");
+      return what === "" ? [] : [[step.urn, what] as const];
     })
     .sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0));
   const text = lines.map(([urn, what]) => `${JSON.stringify(urn)} ${what}\n`).join("");
@@ -47,6 +49,15 @@ export function planHash(steps: readonly Step[]): PlanHash {
     hash: sha256(`pulumi-microvm plan ${VERSION}\n${text}`),
     entries: Object.fromEntries(lines.map(([urn, what]) => [short(urn), short(what)])),
   };
+}
+
+/**
+ * The same commit can delete a claim that was made after the review. With another Git server, the
+ * merge causes the loss, which may be over before `apply` runs.
+ */
+function lossesOf({ urn }: Step, flux: readonly FluxNotice[]): string[] {
+  const { losses = [] } = flux.find((plan) => plan.urn === urn && plan.isPushed) ?? {};
+  return losses.map(({ object }) => `loses ${JSON.stringify(object)}`).sort();
 }
 
 /** Undefined if the hash does not cover the step: it changes nothing, or only repairs drift. */

@@ -12,6 +12,7 @@ import {
   isCreation,
   isDeletion,
   isImport,
+  isRetained,
   textOf,
   volumeChanges,
 } from "./plan";
@@ -114,20 +115,37 @@ function verdictOf(parts: Parts, log: EventLog, notices: Notices, isWhole: boole
     return { effect: "blocked", reason: failure?.what ?? failed.text };
   }
   // The reboot comes after the switch, and has the larger effect.
-  const reboot = parts.steps.find(({ urn }) => parseUrn(urn).type === REBOOT);
+  const reboot = stepOf(parts, REBOOT);
   const plan = reboot && notices.plans.get(reboot.urn);
   if (plan?.effect === "reboot") return { effect: plan.effect, reason: plan.reason };
-  const main = parts.kind === "VM" ? [MICRO_VM] : [SYSTEM, HYPERVISOR];
-  const step = main
-    .map((type) => parts.steps.find(({ urn }) => parseUrn(urn).type === type))
-    .find((found) => found !== undefined);
-  if (step === undefined) return isWhole ? NOTHING : ENDED;
+  const verdict = parts.kind === "VM" ? ofVm(parts, notices) : ofHypervisor(parts, notices);
+  const isPlanned = isWhole || parts.steps.length >= parts.urns.size;
+  if (verdict === undefined) return isWhole ? NOTHING : ENDED;
+  return verdict.effect === "nothing" && !isPlanned ? ENDED : verdict;
+}
+
+const stepOf = ({ steps }: Parts, type: string): Step | undefined =>
+  steps.find(({ urn }) => parseUrn(urn).type === type);
+
+function ofVm(parts: Parts, notices: Notices): Verdict | undefined {
+  const step = stepOf(parts, MICRO_VM);
+  if (step === undefined) return undefined;
   if (isCreation(step)) return created(step, parts, notices);
   const verdict = planned(step, notices);
   return withVolumes(
     verdict.effect === "nothing" ? (ofMember(parts, notices) ?? verdict) : verdict,
     parts,
   );
+}
+
+/** A host that gets or loses the key `system` is neither new nor removed. */
+function ofHypervisor(parts: Parts, notices: Notices): Verdict | undefined {
+  const host = stepOf(parts, HYPERVISOR);
+  const step = stepOf(parts, SYSTEM) ?? host;
+  if (step === undefined) return undefined;
+  const stays = host !== undefined && !isCreation(host) && !isDeletion(host);
+  if (stays && isDeletion(step)) return { effect: "nothing", reason: fateOf(step).fate };
+  return isCreation(step) && !stays ? created(step, parts, notices) : planned(step, notices);
 }
 
 /** The plan of a cluster member comes from its K0sNode, which changes the VM. */
@@ -145,12 +163,13 @@ const ON_RUNNING: Readonly<Record<Machine["kind"], readonly MachineEffect[]>> = 
   hypervisor: ["reboot"],
 };
 
-function created({ urn }: Step, parts: Parts, notices: Notices): Verdict {
+function created({ urn, found }: Step, parts: Parts, notices: Notices): Verdict {
   const plan = notices.plans.get(urn);
   const change = [plan, ofMember(parts, notices)].find(
     (one) => one !== undefined && ON_RUNNING[parts.kind].includes(one.effect),
   );
   if (change !== undefined) return { effect: change.effect, reason: change.reason };
+  if (found === "kept") return { effect: "import", reason: "it is on the host already" };
   const reason = parts.kind === "VM" ? undefined : plan?.reason;
   return { effect: "create", reason: reason ?? "it is new in the site" };
 }
@@ -162,7 +181,10 @@ function planned(step: Step, notices: Notices): Verdict {
   const plan = notices.plans.get(step.urn);
   const isVm = parseUrn(step.urn).type === MICRO_VM;
   if (isDeletion(step)) {
-    const reason = step.isForgotten === true ? fateOf(step).fate : "it is no longer in the site";
+    const reason =
+      step.isForgotten === true || isRetained(step)
+        ? fateOf(step).fate
+        : "it is no longer in the site";
     return { effect: "remove", reason };
   }
   if (isImport(step)) return { effect: "import", reason: "it is taken over as it runs" };
@@ -174,8 +196,8 @@ function planned(step: Step, notices: Notices): Verdict {
 }
 
 /** Adds volumes that grow. This needs no restart, but a reviewer should see it. */
-function withVolumes(verdict: Verdict, { kind, name, steps }: Parts): Verdict {
-  if (kind !== "VM" || ["import", "remove"].includes(verdict.effect)) return verdict;
+function withVolumes(verdict: Verdict, { name, steps }: Parts): Verdict {
+  if (["import", "remove"].includes(verdict.effect)) return verdict;
   const volumes = volumeChanges(steps).map(
     ({ volume, text }) => `volume ${volume.slice(name.length + 1)}: ${text}`,
   );

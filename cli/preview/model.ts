@@ -1,4 +1,5 @@
 /** The result of a preview, in the terms of its reviewers. No text contains secrets. */
+import type { FluxPlan } from "../../contract/fluxPlan";
 import type { ClusterPlan, PackageChange, PlanEffect } from "../../contract/notices";
 import type { ChangedLoss } from "../loss/losses";
 
@@ -21,6 +22,8 @@ export interface PreviewModel {
   machines: Machine[];
   /** What happens to the k0s cluster. Absent if it does not change, or if there is none. */
   cluster?: ClusterPlan;
+  /** What Flux does with the tree. Absent if that is nothing. */
+  flux?: FluxPlan;
   /** What the loss of each hypervisor would cost. Absent unless the change makes that worse. */
   losses?: ChangedLoss[];
   drift: Drift[];
@@ -47,6 +50,8 @@ export interface Problem {
   remedy: string;
   /** How many other resources have the same problem. */
   others: number;
+  /** Of a warning: it is about what runs, and is not one that the site has accepted. */
+  needsAttention?: true;
 }
 
 /** A host that the preview could not read completely. */

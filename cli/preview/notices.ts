@@ -1,10 +1,14 @@
 /** The provider's notices: contract/notices.ts. Lines of a newer provider are ignored. Pure. */
 import { z } from "zod";
-import { CLUSTER_ACTIONS, PLAN_EFFECTS } from "../../contract/notices";
+import { FLUX_ACTIONS } from "../../contract/fluxPlan";
+import type { FluxNotice } from "../../contract/fluxPlan";
+import { CLUSTER_ACTIONS, FINDINGS, PLAN_EFFECTS } from "../../contract/notices";
 import type {
   ClusterNotice,
   ClusterPlan,
   FailureNotice,
+  Finding,
+  FoundNotice,
   PlanNotice,
 } from "../../contract/notices";
 import { parseJson } from "../../contract/json";
@@ -38,6 +42,26 @@ const clusterNotice = z.object({
   unread: z.string(),
   remark: z.string(),
 }) satisfies z.ZodType<ClusterNotice>;
+const fluxChange = z.object({
+  action: z.enum(FLUX_ACTIONS),
+  object: z.string(),
+  details: z.array(z.string()),
+});
+const fluxNotice = z.object({
+  kind: z.literal("flux"),
+  urn: z.string(),
+  isPushed: z.boolean(),
+  losses: z.array(z.object({ object: z.string(), why: z.string() })),
+  kustomizations: z.array(
+    z.object({ name: z.string(), held: z.string(), changes: z.array(fluxChange) }),
+  ),
+  unread: z.array(z.string()),
+}) satisfies z.ZodType<FluxNotice>;
+const foundNotice = z.object({
+  kind: z.literal("found"),
+  urn: z.string(),
+  found: z.enum(FINDINGS),
+}) satisfies z.ZodType<FoundNotice>;
 const failureNotice = z.object({
   kind: z.literal("failure"),
   urn: z.string(),
@@ -46,7 +70,13 @@ const failureNotice = z.object({
   what: z.string(),
   remedy: z.string().exactOptional(),
 }) satisfies z.ZodType<FailureNotice>;
-const notice = z.discriminatedUnion("kind", [planNotice, clusterNotice, failureNotice]);
+const notice = z.discriminatedUnion("kind", [
+  planNotice,
+  clusterNotice,
+  fluxNotice,
+  foundNotice,
+  failureNotice,
+]);
 
 /** The plan of each resource, and each failure once. */
 export interface Notices {
@@ -54,11 +84,16 @@ export interface Notices {
   failures: readonly FailureNotice[];
   /** Undefined if the cluster does not change, or if there is none. */
   cluster: ClusterPlan | undefined;
+  /** The last plan of each resource. A program with several sites can have several. */
+  flux: readonly FluxNotice[];
+  findings: ReadonlyMap<string, Finding>;
 }
 
 export function parseNotices(text: string, reader: ValueReader): Notices {
   const plans = new Map<string, PlanNotice>();
   const failures = new Map<string, FailureNotice>();
+  const flux = new Map<string, FluxNotice>();
+  const findings = new Map<string, Finding>();
   let cluster: ClusterPlan | undefined;
   for (const line of text.split("\n")) {
     const parsed = notice.safeParse(parseJson(reader.redact(line)));
@@ -66,9 +101,17 @@ export function parseNotices(text: string, reader: ValueReader): Notices {
     const found = parsed.data;
     if (found.kind === "plan") plans.set(found.urn, found);
     else if (found.kind === "cluster") cluster = planIn(found);
+    else if (found.kind === "flux") flux.set(found.urn, found);
+    else if (found.kind === "found") findings.set(found.urn, found.found);
     else failures.set(JSON.stringify([found.urn, found.cause, found.what]), found);
   }
-  return { plans, failures: [...failures.values()].sort(byUrn), cluster };
+  return {
+    plans,
+    failures: [...failures.values()].sort(byUrn),
+    cluster,
+    flux: [...flux.values()].sort(byUrn),
+    findings,
+  };
 }
 
 function planIn({ name, steps, interruption, unread, remark }: ClusterNotice): ClusterPlan {

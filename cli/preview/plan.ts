@@ -1,11 +1,12 @@
 /** The planned changes: of resources, of volumes, and what is deleted. Pure. */
 import { parseUrn } from "../../base/urn";
-import { joinPath } from "../../base/diff";
+import { parseJson } from "../../contract/json";
+import { differences } from "./differences";
 import type { ResourceState, Step } from "./events";
 import type { Change, ChangedPath, Counts, Deletion, VolumeChange } from "./model";
 import { siteKeyField } from "./siteKeys";
 import { isComponent, shortName } from "./urn";
-import { Hidden, Unknown, at, canonical, isMap } from "./values";
+import { Hidden, Unknown, ValueReader, at, canonical, isMap } from "./values";
 import type { Value, ValueMap } from "./values";
 
 export const VOLUME = "microvm:index:Volume";
@@ -27,7 +28,7 @@ export const operationOf = (step: Step): string =>
 
 function changedOptions({ before, after }: Step): string[] {
   if (before === undefined || after === undefined) return [];
-  return differingPaths(before.options, after.options);
+  return differences(before.options, after.options).map(({ path }) => path);
 }
 
 export const isChange = (step: Step): boolean => !SILENT.includes(operationOf(step));
@@ -99,25 +100,34 @@ export function changesOf(steps: readonly Step[]): Change[] {
   return steps
     .filter(isChange)
     .map((step) => {
-      const paths = valueChanges(step)
-        .flatMap(displayed)
-        .map((one) => ({ ...one, ...siteKeyField(step, one.path) }));
+      const paths = valueChanges(step).flatMap((change) => displayed(step, change));
       return { urn: step.urn, resource: shortName(step.urn), op: operationOf(step), paths };
     })
     .sort((a, b) => (a.resource < b.resource ? -1 : 1));
 }
 
 /** Lists and maps may be long: only their differences are shown. */
-function displayed({ path, before, after, kind, isIntended }: ValueChange): ChangedPath[] {
-  if (isContainer(before) && isContainer(after)) {
-    return differingPaths(before, after, path).map((inner) => {
-      const [was, is] = [before, after].map((value) => textOf(at(value, inner.slice(path.length))));
-      return { path: inner, kind, isIntended, before: was ?? "", after: is ?? "" };
-    });
-  }
-  const isNewSecret = before instanceof Hidden && after instanceof Hidden;
-  const text = isNewSecret ? "[another secret]" : textOf(after);
-  return [{ path, kind, isIntended, before: textOf(before), after: text }];
+function displayed(step: Step, change: ValueChange): ChangedPath[] {
+  const { kind, isIntended } = change;
+  const [was, is] = [decoded(step, change.before), decoded(step, change.after)];
+  const found =
+    isContainer(was) && isContainer(is)
+      ? differences(was, is, change.path)
+      : [{ ...change, named: change.path }];
+  return found.map(({ path, named, before, after }) => {
+    const isNewSecret = before instanceof Hidden && after instanceof Hidden;
+    const texts = {
+      before: textOf(before),
+      after: isNewSecret ? "[another secret]" : textOf(after),
+    };
+    return { path, kind, isIntended, ...texts, ...siteKeyField(step, path, named) };
+  });
+}
+
+/** Our provider gets its maps and lists as JSON. */
+function decoded({ urn }: Step, value: Value | undefined): Value | undefined {
+  const isJson = typeof value === "string" && parseUrn(urn).type === "pulumi:providers:microvm";
+  return isJson ? new ValueReader(undefined).value(parseJson(value)) : value;
 }
 
 function isContainer(value: Value | undefined): value is Value[] | ValueMap {
@@ -128,7 +138,11 @@ function isContainer(value: Value | undefined): value is Value[] | ValueMap {
 export function deletionsOf(steps: readonly Step[]): Deletion[] {
   return steps
     .filter((step) => isDeletion(step) && !isComponent(step.urn))
-    .map((step) => ({ step, resource: shortName(step.urn), ...fateOf(step) }))
+    .map((step) => ({
+      step,
+      resource: shortName(step.urn),
+      ...(takeoverOf(step, steps) ?? fateOf(step)),
+    }))
     .sort((a, b) => rankOf(a) - rankOf(b) || (a.resource < b.resource ? -1 : 1))
     .map(({ resource, fate, losesData }) => ({ resource, fate, losesData }));
 }
@@ -141,10 +155,26 @@ function rankOf({ step, losesData }: { step: Step; losesData: boolean }): number
 
 type Fate = Omit<Deletion, "resource">;
 
+/** The fate of a removed volume whose image a new volume gets. */
+function takeoverOf({ before }: Step, steps: readonly Step[]): Fate | undefined {
+  const { host, image, onDelete } = before?.inputs ?? {};
+  if (onDelete !== "retain") return undefined;
+  const heir = steps.find(
+    ({ found, after }) =>
+      found === "kept" && after?.inputs["host"] === host && after?.inputs["image"] === image,
+  );
+  return heir && { fate: `${shortName(heir.urn)} takes over its image`, losesData: false };
+}
+
+/** The engine does not call the provider for such a deletion. */
+export const isRetained = ({ before }: Step): boolean => before?.options["retainOnDelete"] === true;
+
 /** What remains of a deleted resource. */
 export function fateOf(step: Step): Fate {
   const inputs = step.before?.inputs ?? {};
   const { type } = parseUrn(step.urn);
+  if (isRetained(step))
+    return { fate: "it only leaves the state (retainOnDelete)", losesData: false };
   // A forgotten member is still removed from the cluster.
   if (step.isForgotten === true && type !== K0S_NODE) {
     return { fate: "it leaves the state; the host is not contacted", losesData: false };
@@ -188,7 +218,10 @@ export function keptVolumes(steps: readonly Step[]): string[] {
   return steps
     .filter((step) => parseUrn(step.urn).type === VOLUME && isDeletion(step))
     .filter(
-      ({ isForgotten, before }) => isForgotten === true || before?.inputs["onDelete"] === "retain",
+      (step) =>
+        step.isForgotten === true ||
+        isRetained(step) ||
+        step.before?.inputs["onDelete"] === "retain",
     )
     .map(({ urn }) => shortName(urn));
 }
@@ -207,51 +240,33 @@ export function volumeChanges(steps: readonly Step[]): VolumeChange[] {
     });
 }
 
-/** Whether an existing image is erased. If there is no value, the text has only left the site. */
-const isWiped = (step: Step): boolean =>
-  (isCreation(step) && step.after?.inputs["wipe"] !== undefined) ||
-  valueChanges(step).some(({ path, after }) => path === "wipe" && after !== undefined);
+/** Whether an existing image is erased. Unless the provider has looked, a new `wipe` counts. */
+function isWiped(step: Step): boolean {
+  if (step.found !== undefined) return step.found === "erased";
+  if (isCreation(step)) return step.after?.inputs["wipe"] !== undefined;
+  return valueChanges(step).some(({ path, after }) => path === "wipe" && after !== undefined);
+}
+
+function newVolumeText(step: Step, size: string): string {
+  if (isWiped(step)) return `a disk of ${size}; all of its data is erased`;
+  if (step.found === "kept") return `the existing image with its data, as a disk of ${size}`;
+  const doubt = step.found === undefined ? ", unless the host has kept its image" : "";
+  return `a new empty disk of ${size}${doubt}`;
+}
 
 function volumeText(step: Step, inputs: ValueMap): string {
   if (isDeletion(step)) return fateOf(step).fate;
   const size = `${textOf(inputs["sizeMiB"])} MiB`;
-  if (isCreation(step)) {
-    return isWiped(step)
-      ? `a disk of ${size}; all of its data is erased`
-      : `a new empty disk of ${size}`;
-  }
+  if (isCreation(step)) return newVolumeText(step, size);
   if (isImport(step)) return `the existing image ${textOf(inputs["image"])} is taken over`;
   const parts = valueChanges(step).flatMap(({ path, before, after, isIntended }) => {
-    if (!isIntended || INCIDENTAL.includes(path)) return [];
-    if (path === "wipe") return after === undefined ? [] : ["all of its data is erased"];
+    if (!isIntended || INCIDENTAL.includes(path) || path === "wipe") return [];
     if (path === "sizeMiB") return [`grows from ${textOf(before)} MiB to ${size}`];
     const key = siteKeyField(step, path).siteKey ?? path;
     return [`${key} changes from ${textOf(before) || "none"} to ${textOf(after) || "none"}`];
   });
-  return parts.join("; ");
+  return [...parts, ...(isWiped(step) ? ["all of its data is erased"] : [])].join("; ");
 }
 
 /** Inputs of a volume that affect only how a change is applied. */
 const INCIDENTAL: readonly string[] = ["address", "renamedFrom", "machineId"];
-
-/** Paths of leaves that differ between two lists or maps, sorted. */
-export function differingPaths(
-  a: Value[] | ValueMap,
-  b: Value[] | ValueMap,
-  prefix = "",
-): string[] {
-  const [was, is] = [childrenOf(a), childrenOf(b)];
-  const keys = [...new Set([...was.keys(), ...is.keys()])];
-  return keys.flatMap((key) => {
-    const path = typeof key === "number" ? `${prefix}[${key}]` : joinPath(prefix, key);
-    const [old, now] = [was.get(key), is.get(key)];
-    if (isContainer(old) && isContainer(now)) return differingPaths(old, now, path);
-    return canonical(old) === canonical(now) ? [] : [path];
-  });
-}
-
-function childrenOf(value: Value[] | ValueMap): Map<string | number, Value> {
-  if (Array.isArray(value)) return new Map(value.entries());
-  const sorted = Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1));
-  return new Map<string | number, Value>(sorted);
-}

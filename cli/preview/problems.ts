@@ -1,10 +1,13 @@
 /** Errors and warnings of a preview, and hosts that it could not read. Pure. */
+import { fluxPlanLines } from "../../contract/fluxPlanText";
+import { CHECK_NAMES } from "../../contract/names";
 import { UNREAD_CAUSES } from "../../contract/notices";
 import type { FailureNotice } from "../../contract/notices";
+import { plain as withoutMarks } from "./events";
 import type { Diagnostic, EventLog } from "./events";
 import type { Problem, UnreadHost } from "./model";
 import type { Notices } from "./notices";
-import { shortName } from "./urn";
+import { isOwn, shortName } from "./urn";
 import { textOf } from "./plan";
 
 const INCOMPLETE_LOG: Problem = {
@@ -81,13 +84,27 @@ export const isUnread = ({ cause }: FailureNotice): boolean => UNREAD_CAUSES.inc
 /** The engine's warning about a resource that the refresh could not read. */
 const NOT_READ = "Refreshed resource is in an unhealthy state";
 
-/** All warnings except those that repeat a problem, or the failed reads of `unreadOf`. */
-export function warningsOf(log: EventLog, problems: readonly Problem[]): Problem[] {
+/** A check of a hypervisor that the site has set to `warn`. */
+const ACCEPTED = new RegExp(`^Hypervisor (\\S+) \\1: (${CHECK_NAMES.join("|")}): `);
+
+/** All warnings except those that repeat a problem, the plan of Flux, or a read of `unreadOf`. */
+export function warningsOf(
+  log: EventLog,
+  problems: readonly Problem[],
+  { flux }: Notices,
+): Problem[] {
+  const ofFlux = new Set(flux.flatMap(fluxPlanLines).map(withoutMarks));
   const repeats = (text: string): boolean =>
-    text.startsWith(NOT_READ) || problems.some((problem) => text.startsWith(problem.text));
+    text.startsWith(NOT_READ) ||
+    problems.some((problem) => text.startsWith(problem.text)) ||
+    text.split("\n").every((line) => ofFlux.has(line.trim()));
   const found = log.diagnostics
     .filter(({ severity, text }) => severity === "warning" && !repeats(text))
-    .map(({ urn, text }) => ({ resource: shortName(urn), text, remedy: "", others: 0 }));
+    .map(({ urn, text }): Problem => {
+      const resource = shortName(urn);
+      const needsAttention = urn !== "" && isOwn(urn) && !ACCEPTED.test(`${resource} ${text}`);
+      return { resource, text, remedy: "", others: 0, ...(needsAttention && { needsAttention }) };
+    });
   const once = [...new Map(found.map((one) => [JSON.stringify(one), one])).values()];
   return once.sort((a, b) => compare(a.resource, b.resource) || compare(a.text, b.text));
 }

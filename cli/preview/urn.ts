@@ -10,6 +10,9 @@ const NATURAL = new Intl.Collator("en", { numeric: true });
 export const byUrn = (a: { urn: string }, b: { urn: string }): number =>
   NATURAL.compare(a.urn, b.urn) || Number(a.urn > b.urn) - Number(a.urn < b.urn);
 
+/** A resource of our provider. */
+export const isOwn = (urn: string): boolean => parseUrn(urn).type.startsWith(OWN);
+
 /** A group of resources. It is nothing real. */
 export const isComponent = (urn: string): boolean => parseUrn(urn).type.startsWith(COMPONENTS);
 

@@ -2,11 +2,13 @@
  * The comment on a pull request. The most important parts come first, so that a review takes only a
  * minute. Pure.
  */
+import { MOST_CHANGES } from "../../contract/fluxPlanText";
 import type { PreviewModel } from "../preview/model";
 import { clusterSteps } from "./cluster";
 import { LONGEST_COMMENT, fit } from "./cut";
 import type { Block } from "./cut";
 import { code, link } from "./escape";
+import { fluxTable, fluxUnread } from "./flux";
 import {
   details,
   driftTable,
@@ -16,7 +18,7 @@ import {
   warningItems,
 } from "./sections";
 import type { Section } from "./sections";
-import { headline, overview } from "./overview";
+import { headline, otherWarnings, overview, urgentWarnings } from "./overview";
 
 /** Information about the run. Unknown values are empty. */
 export interface RunInfo {
@@ -60,27 +62,30 @@ export function comment(
   run: RunInfo,
   { longest = LONGEST_COMMENT, kind = "preview" }: CommentOptions = {},
 ): string {
-  return fit(blocks(model, run, kind), WORDING[kind].rest, longest);
+  return fit(blocks(model, run, kind, MOST_CHANGES), WORDING[kind].rest, longest);
 }
 
 /** The same report without any omissions. */
 export function wholeReport(model: PreviewModel, run: RunInfo): string {
-  return fit(blocks(model, run, "preview"), "", Number.POSITIVE_INFINITY);
+  return fit(blocks(model, run, "preview", Number.POSITIVE_INFINITY), "", Number.POSITIVE_INFINITY);
 }
 
-function blocks(model: PreviewModel, run: RunInfo, kind: Kind): Block[] {
-  const { problems, warnings, cluster } = model;
+function blocks(model: PreviewModel, run: RunInfo, kind: Kind, mostOfFlux: number): Block[] {
+  const { problems, cluster, flux } = model;
   const { drift, renewal } = WORDING[kind];
   return [
     fixed(title(model, run)),
     fixed(overview(model)),
     section("Blocked", problemItems(problems), "problems", 9),
+    section("Needs attention", warningItems(urgentWarnings(model)), "warnings", 8.5),
     section(`Cluster ${code(cluster?.name ?? "")}`, clusterSteps(cluster), "steps", 9),
     section("Machines", machineTable(model.machines), "machines", 8),
+    section("Flux", fluxTable(flux, mostOfFlux), "rows", 4),
+    section("Not in the plan of Flux", fluxUnread(flux), "parts", 7),
     section("If a hypervisor is lost", lossTable(model.losses ?? []), "hypervisors", 7),
     section("Drift", driftTable(model.drift, drift), "differences", 5),
-    section("Warnings", warningItems(warnings), "warnings", 6),
-    details(model.changes, model.keptVolumes),
+    section("Warnings", warningItems(otherWarnings(model)), "warnings", 6),
+    details(model),
     fixed(again(run, renewal)),
   ];
 }

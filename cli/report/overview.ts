@@ -2,7 +2,8 @@
  * The overview at the top of a comment: one line for each thing that a reviewer must not miss, so
  * that deletions, restarts and blockers are always among the first lines. Pure.
  */
-import { atMost, plural } from "../../contract/plural";
+import { fluxCounts, isFluxDeletion } from "../../contract/fluxPlanText";
+import { atMost, list, plural } from "../../contract/plural";
 import type {
   Deletion,
   Machine,
@@ -14,6 +15,8 @@ import type {
 import { summaryOf } from "../preview/summary";
 import { clusterHeadline, clusterOverview } from "./cluster";
 import { code } from "./escape";
+import { fluxChanges, fluxLosses } from "./flux";
+import { resourcesByWarning } from "./sections";
 
 /** Names in one line. The sections below have all. `Data lost` is never shortened. */
 const MOST_NAMES = 12;
@@ -21,27 +24,58 @@ const MOST_NAMES = 12;
 /** `2 blocked, 1 deletion, 3 restarts`. */
 export function headline(model: PreviewModel): string {
   if (!model.isWhole && model.problems.length === 0) return "the preview did not end";
-  const erased = volumesThatStay(model).filter(({ losesData }) => losesData);
+  const unknown = model.isWhole && model.unread.length === 0 ? machinesWith(model, "unknown") : [];
   const unread = model.isWhole ? model.unread.flatMap(({ resources }) => resources) : [];
   const parts = [
     ...counted(model.problems, "problem").map((text) => `blocked by ${text}`),
+    ...lostData(model).map((what) => `data lost in ${what}`),
     ...clusterHeadline(model.cluster),
     ...counted(deleted(model), "deletion"),
     ...counted(kept(model), "kept volume"),
-    ...counted(erased, "erased volume"),
     ...counted(machinesWith(model, "reboot"), "reboot"),
     ...counted(machinesWith(model, "restart"), "restart"),
     ...counted(machinesWith(model, "k0sRestart"), "member").map((on) => `k0s restarts on ${on}`),
     ...counted(machinesWith(model, "stop"), "stop"),
+    ...counted(unknown, "machine").map((text) => `an unknown effect on ${text}`),
     ...counted(unread, "resource").map((text) => `${text} not read`),
   ];
   const drift = counted(driftedResources(model), "resource").map((text) => `drift of ${text}`);
-  if (parts.length > 0) return [...parts, ...drift].join(", ");
-  const { create, update, other } = model.counts;
-  const changes = create + update + other;
-  if (changes === 0) return drift[0] ?? "no changes";
-  return [plural(changes, "change"), "nothing restarts", ...drift].join(", ");
+  const rest = [...fluxHeadline(model), ...drift];
+  const alerts = counted([...resourcesByWarning(urgentWarnings(model))], "warning");
+  const all = [...(parts.length > 0 ? parts : harmlessChanges(model)), ...rest];
+  const attention = alerts.map((text) => `needs attention (${text})`);
+  return [...all, ...attention].join(", ") || "no changes";
 }
+
+function harmlessChanges({ counts: { create, update, other }, flux }: PreviewModel): string[] {
+  const changes = create + update + other;
+  // Flux may restart pods.
+  const restarts = flux === undefined ? "nothing restarts" : "no machine restarts";
+  return changes === 0 ? [] : [plural(changes, "change"), restarts];
+}
+
+function fluxHeadline({ flux }: PreviewModel): string[] {
+  const all = fluxChanges(flux);
+  const others = all.filter((change) => !isFluxDeletion(change));
+  const counts = [...counted(all.filter(isFluxDeletion), "deletion"), ...counted(others, "change")];
+  return [
+    ...(all.length === 0 ? [] : [`${list(counts)} by Flux`]),
+    ...(flux?.unread.length ? ["an incomplete plan of Flux"] : []),
+  ];
+}
+
+/** `2 volumes and 1 Kubernetes object`. Empty if no data is lost. */
+export function lostData({ volumes, flux }: PreviewModel): string[] {
+  const lost = volumes.filter(({ losesData }) => losesData);
+  const all = [...counted(lost, "volume"), ...counted(flux?.losses ?? [], "Kubernetes object")];
+  return all.length === 0 ? [] : [list(all)];
+}
+
+export const urgentWarnings = ({ warnings }: PreviewModel): Problem[] =>
+  warnings.filter(({ needsAttention }) => needsAttention);
+
+export const otherWarnings = ({ warnings }: PreviewModel): Problem[] =>
+  warnings.filter(({ needsAttention }) => !needsAttention);
 
 /** `3 restarts`. Empty if there are none. */
 function counted(items: readonly unknown[], noun: string): string[] {
@@ -55,15 +89,21 @@ export function machinesWith({ machines }: PreviewModel, ...effects: MachineEffe
 /** Counts, then a list in the order of importance. */
 export function overview(model: PreviewModel): string {
   const cluster = clusterOverview(model.cluster);
+  const byFlux = fluxChanges(model.flux);
   const found = [
     lines("Blocked", model.problems.map(problemLine)),
-    ...cluster.facts.map(([what, text]) => fact(what, text)),
-    ...cluster.lists.map(([what, names]) => line(what, names)),
-    lines("Deleted", deleted(model).map(fateLine)),
     line(
       "Data lost",
       model.volumes.filter(({ losesData }) => losesData).map(({ volume }) => volume),
       Number.POSITIVE_INFINITY,
+    ),
+    fluxLosses(model.flux),
+    ...cluster.facts.map(([what, text]) => fact(what, text)),
+    ...cluster.lists.map(([what, names]) => line(what, names)),
+    lines("Deleted", deleted(model).map(fateLine)),
+    line(
+      "Deleted by Flux",
+      byFlux.filter(isFluxDeletion).map(({ object }) => object),
     ),
     lines(
       "Volumes",
@@ -78,8 +118,8 @@ export function overview(model: PreviewModel): string {
     line("New add-ons", names(model.newAddOns ?? []), Number.POSITIVE_INFINITY),
     line("Drift", driftedResources(model)),
   ].filter((text) => text !== "");
-  const list = found.length === 0 ? "" : `\n${found.join("\n")}\n`;
-  return `${countsText(model)}\n${list}`;
+  const items = found.length === 0 ? "" : `\n${found.join("\n")}\n`;
+  return `${countsText(model)}\n${items}`;
 }
 
 /** The section below has all of it. */
@@ -109,6 +149,8 @@ const names = (all: readonly { name: string }[]): string[] => all.map(({ name })
 export function countsText({
   counts: { create, update, delete: removed, same, other },
   keptVolumes = [],
+  isWhole,
+  flux,
 }: PreviewModel): string {
   const all: [number, string][] = [
     [create, "to create"],
@@ -119,7 +161,9 @@ export function countsText({
     [same, "unchanged"],
   ];
   const parts = all.filter(([count]) => count > 0).map(([count, what]) => `${count} ${what}`);
-  return `Resources: ${parts.join(", ") || "none"}`;
+  const end = isWhole ? "" : " (until the preview failed)";
+  const ofFlux = fluxCounts(fluxChanges(flux));
+  return `Resources: ${parts.join(", ") || "none"}${end}${ofFlux && `. Objects of Flux: ${ofFlux}`}`;
 }
 
 function line(what: string, items: readonly string[], most = MOST_NAMES): string {

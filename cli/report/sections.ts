@@ -4,7 +4,14 @@ import type { ChangedLoss } from "../loss/losses";
 import { shownColumns } from "../loss/table";
 import type { PackageChange } from "../../contract/notices";
 import { withUnit } from "../../contract/changes/siteWords";
-import type { Change, ChangedPath, Drift, Machine, MachineEffect, Problem } from "../preview/model";
+import type {
+  ChangedPath,
+  Drift,
+  Machine,
+  MachineEffect,
+  PreviewModel,
+  Problem,
+} from "../preview/model";
 import { isComponent } from "../preview/urn";
 import type { Block } from "./cut";
 import { cell, code, codeBlock, html } from "./escape";
@@ -42,13 +49,14 @@ export function warningItems(warnings: readonly Problem[]): Section {
 }
 
 function item(where: string, text: string, remedy: string): string {
-  const how = remedy === "" ? "" : `  To do: ${code(remedy)}\n`;
+  const how = remedy === "" ? "" : `  To do: ${code(remedy, LONGEST_REMEDY)}\n`;
   const isShort = !text.includes("\n") && text.length <= LONGEST_LINE;
   if (isShort) return `- ${where}: ${code(text, LONGEST_LINE)}\n${how}`;
   return `- ${where}:\n\n${indented(codeBlock(folded(text)))}\n\n${how}`;
 }
 
 const LONGEST_LINE = 300;
+const LONGEST_REMEDY = 2_000;
 
 /** Blocks do not fold long lines, and the end of a line is often the remedy. */
 function folded(text: string): string {
@@ -105,8 +113,8 @@ export function lossTable(losses: readonly ChangedLoss[]): Section {
   return { head: `This change makes the bold entries worse.\n\n${head}`, items: rows };
 }
 
-const row = (cells: readonly string[]): string => `| ${cells.join(" | ")} |\n`;
-const tableHead = (columns: readonly string[]): string =>
+export const row = (cells: readonly string[]): string => `| ${cells.join(" | ")} |\n`;
+export const tableHead = (columns: readonly string[]): string =>
   row(columns) + row(columns.map(() => "---"));
 
 const MOST_PACKAGES = 8;
@@ -162,14 +170,16 @@ function withIt(one: Drift, drift: readonly Drift[]): string {
 }
 
 /** Folded: one block for each resource. */
-export function details(changes: readonly Change[], keptVolumes: readonly string[] = []): Block {
+export function details({ changes, keptVolumes = [], unread }: PreviewModel): Block {
   const real = changes.filter(({ urn }) => !isComponent(urn));
   const items = real.map(({ resource, op, paths }) => {
     const title = `${keptVolumes.includes(resource) ? "keep" : op} ${resource}`;
     // Two properties can come from one key.
     const lines = [...new Set(paths.map((path) => pathLine(resource, path)))];
     const summary = `<summary>${html(title)}</summary>`;
-    if (lines.length === 0) return `- ${code(title)}\n`;
+    const isUnread = op === "update" && unread.some((one) => one.resources.includes(resource));
+    const why = isUnread ? ", only because it was not read" : "";
+    if (lines.length === 0) return `- ${code(title)}${why}\n`;
     return `\n<details>${summary}\n\n${lines.join("")}\n</details>\n\n`;
   });
   const head = items.length === 0 ? "" : "\n### Details\n\n";

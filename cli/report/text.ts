@@ -1,17 +1,22 @@
 /** The result of a preview on a terminal. */
-import type { Machine, PreviewModel } from "../preview/model";
+import { fluxPlanLines, isFluxDeletion } from "../../contract/fluxPlanText";
+import type { Machine, PreviewModel, Problem } from "../preview/model";
 import type { Terminal } from "../terminal";
 import { clusterLines } from "./cluster";
 import type { RunInfo } from "./comment";
 import { oneLine } from "./escape";
 import { problemText } from "./failure";
+import { fluxChanges } from "./flux";
 import {
   countsText,
   deleted,
   fateLine,
   headline,
   kept,
+  lostData,
   machinesWith,
+  otherWarnings,
+  urgentWarnings,
   volumesThatStay,
   whyUnread,
 } from "./overview";
@@ -24,12 +29,13 @@ export function textSummary(
   terminal: Terminal,
 ): string {
   const paint: Paint = (style, text) => terminal.paint(style, text);
-  const isBad = !model.isWhole || model.volumes.some(({ losesData }) => losesData);
-  const isClear = model.deletions.length === 0 && model.unread.length === 0;
+  const ofFlux = model.flux === undefined ? [] : fluxPlanLines(model.flux);
+  const losses = model.flux?.losses.length ?? 0;
   const lines = [
-    paint(isBad ? "red" : isClear ? "green" : "yellow", `${model.stack}: ${headline(model)}`),
+    paint(colorOf(model), `${model.stack}: ${headline(model)}`),
     countsText(model),
     ...model.problems.map((problem) => problemText(paint("red", "blocked"), problem)),
+    ...ofFlux.slice(0, losses).map((line) => paint("red", line)),
     ...model.unread.map((one) => {
       const isWarning = model.warnings.some(({ text }) => text.startsWith(one.text));
       const why = isWarning ? "" : whyUnread(one, model.problems);
@@ -45,9 +51,11 @@ export function textSummary(
       ({ volume, text, losesData }) =>
         `${losesData ? paint("red", "data lost") : "volume"} ${volume}: ${oneLine(text)}`,
     ),
+    ...warningLines(urgentWarnings(model), paint),
     ...clusterLines(model.cluster).map((line) => oneLine(line, LONGEST)),
     ...machinesWith(model, ...SHOWN).map((machine) => machineLine(machine, paint)),
     ...(model.newAddOns ?? []).map(({ name, text }) => `new add-on ${name}: ${oneLine(text)}`),
+    ...ofFlux.slice(losses),
     ...model.drift
       .filter(({ isConsequence }) => !isConsequence)
       .map((one) => {
@@ -55,14 +63,26 @@ export function textSummary(
         const values = `${oneLine(recorded)} -> ${oneLine(observed)}`;
         return `${paint("yellow", "drift")} ${one.resource} ${key}: ${values}`;
       }),
-    ...[...resourcesByWarning(model.warnings)].map(
-      ([text, resources]) =>
-        `${paint("yellow", "warning")} ` +
-        `${resources.map((resource) => resource || "Pulumi").join(", ")}: ${text}`,
-    ),
+    ...warningLines(otherWarnings(model), paint),
     ...(hash === "" ? [] : [`plan ${hash}`]),
   ];
   return lines.join("\n");
+}
+
+function colorOf(model: PreviewModel): "red" | "yellow" | "green" {
+  if (!model.isWhole || lostData(model).length > 0) return "red";
+  const { deletions, unread, flux } = model;
+  const ofFlux = [fluxChanges(flux).filter(isFluxDeletion), flux?.unread ?? []];
+  const doubts = [deletions, unread, urgentWarnings(model), ...ofFlux];
+  return doubts.some(({ length }) => length > 0) ? "yellow" : "green";
+}
+
+function warningLines(warnings: readonly Problem[], paint: Paint): string[] {
+  return [...resourcesByWarning(warnings)].map(
+    ([text, resources]) =>
+      `${paint("yellow", "warning")} ` +
+      `${resources.map((resource) => resource || "Pulumi").join(", ")}: ${text}`,
+  );
 }
 
 /** A step with its quorum and what blocks it. */

@@ -9,6 +9,7 @@ import { PluginInfo } from "@pulumi/pulumi/proto/plugin_pb";
 import { Status } from "@pulumi/pulumi/proto/status_pb";
 import { parseUrn } from "../../base/urn";
 import { checkConfig, diffConfig, parseConfig } from "./configuration";
+import { withItems } from "../../base/diff";
 import type { ChangeKind, Changes } from "../../base/diff";
 import { InitFailed, ProviderError, hasReason, messageOf } from "../../base/errors";
 import { HostPool } from "../lifecycle/pool";
@@ -116,7 +117,7 @@ export class Provider {
     const state = request.properties("olds") ?? {};
     const ignored = request.message.getIgnorechangesList();
     const changes = resource.diff(state, olds, news, ignored, this.pool);
-    const response = diffResponse(changes);
+    const response = diffResponse(withItems(changes, olds, news));
     if (changes.size === 0 && this.unread.needsUpdate(urn, resource, olds, this.pool)) {
       response.setChanges(pb.DiffResponse.DiffChanges.DIFF_SOME);
     }

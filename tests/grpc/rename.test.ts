@@ -247,3 +247,14 @@ test("the preview warns that a renamed volume is an empty disk", async () => {
     "kc1.data: a new empty disk; kc1 has var already",
   );
 });
+
+test("a kept volume returns with its data, and with the label from before a rename", async () => {
+  const volume = (await provider.check("Volume", { ...inputsOfVolume, label: "old-var" })).inputs;
+  await provider.create("Volume", volume);
+  await provider.removeNow("Volume", "hv1/kc1.var", volume);
+  await expect(provider.create("Volume", { ...volume, label: "kc1-var" }, true)).rejects.toThrow(
+    "set label: old-var in the site",
+  );
+  await provider.create("Volume", volume, true);
+  expect(await provider.logged("exists, and")).toContain("var.img exists, and keeps its data");
+});

@@ -195,6 +195,9 @@ export const microVm: Resource<Inputs, State> = {
     const facts = await context.pool.get(own.host).read(context);
     warnOfKeptVolumes(context, facts, own, observed);
     if (isNew) warnOfNewMac(context, facts, inputs);
+    if (isNew && facts.vms.get(inputs.name)?.current !== undefined) {
+      context.log.notice({ kind: "found", urn: context.urn, found: "kept" });
+    }
     const line = explain(own, observed, before);
     if (line === undefined || isNew || !(await isLeaving(context, inputs, observed))) return line;
     return `${line}; it leaves ${observed?.member ?? "the cluster"} first`;

@@ -119,7 +119,12 @@ export const volume: Resource<Inputs, State> = {
   async explain(context, { isNew, inputs: wanted, observed, before }) {
     if (!isNew && wanted.wipe === undefined) return undefined;
     const facts = await context.pool.get(wanted.host).read(context);
-    if (await isErased(context, wanted, facts)) {
+    const erases = await isErased(context, wanted, facts);
+    // After an interrupted removal, the image comes back from the trash.
+    const hasImage = (observed?.sizeMiB ?? 0) > 0 || observed?.status === "trashing";
+    const found = erases ? "erased" : hasImage ? "kept" : "nothing";
+    context.log.notice({ kind: "found", urn: context.urn, found });
+    if (erases) {
       const loss = `${keyOf(wanted)}: all data in ${wanted.image} is erased`;
       // If the state already has this text, no diff shows it. Pull requests show warnings too.
       if (wanted.wipe === before?.wipe) context.log.warning(context.urn, loss);
@@ -131,6 +136,7 @@ export const volume: Resource<Inputs, State> = {
       const { image } = wanted;
       return `${keyOf(wanted)}: takes over the image ${image} of ${former.key} with its data`;
     }
+    if (hasImage) return `${keyOf(wanted)}: the image ${wanted.image} exists, and keeps its data`;
     const others = volumesOf(facts, wanted.vm);
     if (observed !== undefined || others.length === 0) return undefined;
     return (

@@ -73,7 +73,7 @@ test("details and drift have the keys of the site, and the model keeps its paths
     }),
     END,
   ]);
-  const text = details(model.changes).items.join("");
+  const text = details(model).items.join("");
   expect(text).toContain("- `vms.kw1.memory`: `192 MiB` → `256 MiB`");
   expect(text).toContain("- `ip`: `a` → `b`");
   expect(driftTable(model.drift, "").items.join("")).toMatch(/size.*64 MiB.*80 MiB/);

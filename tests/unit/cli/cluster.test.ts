@@ -115,7 +115,7 @@ test("a cluster that does not answer is one problem, not one for each hypervisor
   ]);
   expect(model.warnings).toMatchObject([{ resource: "K0sNode kw1", text: away }]);
   const text = comment(model, RUN);
-  expect(text).toMatch(/^## `site\/prod`: 2 resources not read\n/);
+  expect(text).toMatch(/^## `site\/prod`: 2 resources not read, needs attention/);
   expect(text).toContain(`- **Not read: \`cluster prod\`** (\`${what}\`), so the real state`);
   const summary = textSummary(model, RUN, terminal);
   expect(summary).toContain("not read cluster prod: unknown: ");

@@ -26,7 +26,7 @@ describe("preview", () => {
       ...["--out", place("out"), "--", "--target", "x"],
     );
     expect(code).toBe(0);
-    expect(out).toContain("site/prod: 1 change, nothing restarts");
+    expect(out).toContain("site/prod: an unknown effect on 1 machine");
     expect(calls()[0]).toMatch(/--show-secrets .*--stack=prod --target x$/);
     // The plan has secrets.
     expect(readFileSync(place("mode"), "utf8")).toBe("600\n600\n");

@@ -18,7 +18,7 @@ test("an erased volume is red, also if its VM stays as it is", () => {
     diff: { wipe: "input" },
   });
   expect(linesOf(erased)).toEqual([
-    "<red>site/prod: 1 erased volume",
+    "<red>site/prod: data lost in 1 volume",
     "Resources: 1 to update",
     "<red>data lost kw1.osd: all of its data is erased",
     "plan h",
@@ -27,13 +27,13 @@ test("an erased volume is red, also if its VM stays as it is", () => {
 
 test("a warning of several resources is one line", () => {
   const warnings = ["hv1", "hv2"].map((host) =>
-    said("warning", `${host}: no KVM`, urnOf("Hypervisor", host)),
+    said("warning", `${host}: kvm: none`, urnOf("Hypervisor", host)),
   );
   const same = step("Hypervisor", "hv1", { op: "same" });
   expect(linesOf(same, ...warnings)).toEqual([
     "<green>site/prod: no changes",
     "Resources: 1 unchanged",
-    "<yellow>warning Hypervisor hv1, Hypervisor hv2: no KVM",
+    "<yellow>warning Hypervisor hv1, Hypervisor hv2: kvm: none",
     "plan h",
   ]);
 });

@@ -1,0 +1,38 @@
+/** Compares lists by their items, so that a removed item does not change those after it. Pure. */
+
+/** The indexes of one item in both lists. An index is absent where the item is. */
+export interface Pair {
+  from?: number;
+  to?: number;
+}
+
+/** Pairs equal keys: the items of `before` in their order, then the new items of `after`. */
+export function pairsOf(before: readonly string[], after: readonly string[]): Pair[] {
+  const free = new Map<string, number[]>();
+  for (const [to, key] of after.entries()) {
+    if (before[to] !== key) free.set(key, [...(free.get(key) ?? []), to]);
+  }
+  const known = before.map((key, from): Pair => {
+    const to = after[from] === key ? from : free.get(key)?.shift();
+    return to === undefined ? { from } : { from, to };
+  });
+  const added = [...free.values()].flat().sort((a, b) => a - b);
+  return [...known, ...added.map((to) => ({ to }))];
+}
+
+/** Joins a removed and a new item that have the same index. */
+export function withReplacements(pairs: readonly Pair[]): Pair[] {
+  const removed = new Set(pairs.filter(({ to }) => to === undefined).map(({ from }) => from));
+  const added = new Set(pairs.filter(({ from }) => from === undefined).map(({ to }) => to));
+  return pairs.flatMap((pair) => {
+    const { from, to } = pair;
+    if (from === undefined) return removed.has(to) ? [] : [pair];
+    return to === undefined && added.has(from) ? [{ from, to: from }] : [pair];
+  });
+}
+
+/** Whether the items that are in both lists have another order. */
+export function isReordered(pairs: readonly Pair[]): boolean {
+  const order = pairs.flatMap(({ from, to }) => (from === undefined ? [] : (to ?? [])));
+  return order.some((to, index) => to < (order[index - 1] ?? 0));
+}

@@ -1,0 +1,60 @@
+/** The plan of Flux in a comment. Pure. */
+import type { FluxChange, FluxPlan, KustomizationPlan } from "../../contract/fluxPlan";
+import {
+  FLUX_VERBS,
+  fluxCounts,
+  isFluxDeletion,
+  shownChanges,
+  whenFluxActs,
+} from "../../contract/fluxPlanText";
+import { atMost } from "../../contract/plural";
+import { cell, code } from "./escape";
+import { row, tableHead } from "./sections";
+import type { Section } from "./sections";
+
+/** More than the kind, the namespace and the name of any object. */
+const LONGEST = 600;
+
+export const fluxChanges = (plan: FluxPlan | undefined): FluxChange[] =>
+  plan?.kustomizations.flatMap(({ changes }) => changes) ?? [];
+
+/** An item of the overview with every loss. Each cause is named once, so that many losses fit. */
+export function fluxLosses(plan: FluxPlan | undefined): string {
+  if (plan === undefined || plan.losses.length === 0) return "";
+  const items = [...new Set(plan.losses.map(({ why }) => why))].map((cause) => {
+    const lost = plan.losses.filter(({ why }) => why === cause);
+    const objects = lost.map(({ object }) => code(object, LONGEST));
+    return `${objects.join(",\n    ")}: ${code(cause, LONGEST)}`;
+  });
+  return [`- **Data that Flux deletes (${plan.losses.length})**:`, ...items].join("\n  - ");
+}
+
+/** `most`: as in `shownChanges`. */
+export function fluxTable(plan: FluxPlan | undefined, most: number): Section {
+  if (plan === undefined) return { head: "", items: [] };
+  const head = tableHead(["Kustomization", "Effect", "Object", "Details"]);
+  const items = plan.kustomizations.flatMap((one) => rowsOf(one, most));
+  return { head: `${whenFluxActs(plan)}:\n\n${head}`, items };
+}
+
+function rowsOf({ name, held, changes }: KustomizationPlan, most: number): string[] {
+  const { shown, rest } = shownChanges(changes, most);
+  return [
+    ...(held === "" ? [] : [["**on hold**", "", cell(held, LONGEST)]]),
+    ...shown.map((change) => {
+      const verb = FLUX_VERBS[change.action];
+      const details = change.details.map((detail) => cell(detail));
+      return [
+        isFluxDeletion(change) ? `**${verb}**` : verb,
+        cell(change.object, LONGEST),
+        atMost(most, details).join("<br>"),
+      ];
+    }),
+    ...(rest.length === 0 ? [] : [["", `*left out: ${fluxCounts(rest)}*`, ""]]),
+  ].map((cells) => row([cell(name), ...cells]));
+}
+
+export function fluxUnread(plan: FluxPlan | undefined): Section {
+  const items = (plan?.unread ?? []).map((what) => `- ${code(what, LONGEST)}\n`);
+  return { head: "Flux may change or delete more than this report shows:\n\n", items };
+}
