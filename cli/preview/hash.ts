@@ -40,9 +40,10 @@ export interface PlanHash {
 export function planHash(steps: readonly Step[], flux: readonly FluxNotice[]): PlanHash {
   const lines = steps
     .flatMap((step) => {
-      const what = [whatHappens(step) ?? [], lossesOf(step, flux)].flat().join(" ");
-      return what === "" ? [] : [[step.urn, what] as const];
+      const what = whatHappens(step);
+      return what === undefined ? [] : [[step.urn, what] as const];
     })
+    .concat(flux.flatMap(lossesOf))
     .sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0));
   const text = lines.map(([urn, what]) => `${JSON.stringify(urn)} ${what}\n`).join("");
   return {
@@ -55,9 +56,9 @@ export function planHash(steps: readonly Step[], flux: readonly FluxNotice[]): P
  * The same commit can delete a claim that was made after the review. With another Git server, the
  * merge causes the loss, which may be over before `apply` runs.
  */
-function lossesOf({ urn }: Step, flux: readonly FluxNotice[]): string[] {
-  const { losses = [] } = flux.find((plan) => plan.urn === urn && plan.isPushed) ?? {};
-  return losses.map(({ object }) => `loses ${JSON.stringify(object)}`).sort();
+function lossesOf({ urn, isPushed, losses }: FluxNotice): [string, string][] {
+  const objects = losses.map(({ object }) => object).sort();
+  return isPushed && objects.length > 0 ? [[urn, `loses ${canonical(objects)}`]] : [];
 }
 
 /** Undefined if the hash does not cover the step: it changes nothing, or only repairs drift. */

@@ -7,7 +7,7 @@ import { plain as withoutMarks } from "./events";
 import type { Diagnostic, EventLog } from "./events";
 import type { Problem, UnreadHost } from "./model";
 import type { Notices } from "./notices";
-import { isOwn, shortName } from "./urn";
+import { isComponent, isOwn, shortName } from "./urn";
 import { textOf } from "./plan";
 
 const INCOMPLETE_LOG: Problem = {
@@ -102,7 +102,8 @@ export function warningsOf(
     .filter(({ severity, text }) => severity === "warning" && !repeats(text))
     .map(({ urn, text }): Problem => {
       const resource = shortName(urn);
-      const needsAttention = urn !== "" && isOwn(urn) && !ACCEPTED.test(`${resource} ${text}`);
+      const isOurs = urn !== "" && (isOwn(urn) || isComponent(urn));
+      const needsAttention = isOurs && !ACCEPTED.test(`${resource} ${text}`);
       return { resource, text, remedy: "", others: 0, ...(needsAttention && { needsAttention }) };
     });
   const once = [...new Map(found.map((one) => [JSON.stringify(one), one])).values()];
