@@ -10,7 +10,7 @@ import { comment } from "../cli/report/comment";
 
 export const RECORDINGS = join(__dirname, "fixtures", "previews");
 
-function writeRecording(name: string, { events, notices, exitCode }: Recording): void {
+export function writeRecording(name: string, { events, notices, exitCode }: Recording): void {
   const directory = join(RECORDINGS, name);
   mkdirSync(directory, { recursive: true });
   writeFileSync(join(directory, "events.jsonl"), events);
