@@ -11,6 +11,7 @@ import { ASK_CLUSTER } from "../../contract/askCluster";
 import { parseUrn } from "../../base/urn";
 import { askCluster } from "./askCluster";
 import { checkConfig, diffConfig, parseConfig } from "./configuration";
+import { withItems } from "../../base/diff";
 import type { ChangeKind, Changes } from "../../base/diff";
 import { InitFailed, ProviderError, hasReason, messageOf } from "../../base/errors";
 import { HostPool } from "../lifecycle/pool";
@@ -119,7 +120,7 @@ export class Provider {
     const state = request.properties("olds") ?? {};
     const ignored = request.message.getIgnorechangesList();
     const changes = resource.diff(state, olds, news, ignored, this.pool);
-    const response = diffResponse(changes);
+    const response = diffResponse(withItems(changes, olds, news));
     if (changes.size === 0 && this.unread.needsUpdate(urn, resource, olds, this.pool)) {
       response.setChanges(pb.DiffResponse.DiffChanges.DIFF_SOME);
     }
