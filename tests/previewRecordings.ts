@@ -10,7 +10,7 @@ import { comment } from "../cli/report/comment";
 
 export const RECORDINGS = join(__dirname, "fixtures", "previews");
 
-function writeRecording(name: string, { events, notices, exitCode }: Recording): void {
+export function writeRecording(name: string, { events, notices, exitCode }: Recording): void {
   const directory = join(RECORDINGS, name);
   mkdirSync(directory, { recursive: true });
   writeFileSync(join(directory, "events.jsonl"), events);
@@ -66,10 +66,14 @@ export function outdatedLines(recording: Recording, preview: Recording): string[
   return head.split("\n").filter((line) => !VARYING.test(line) && !current.has(wordsOf(line)));
 }
 
-/** Sorted, because the engine reports resources in any order. Without positions in the site. */
+/**
+ * Sorted, because the engine reports resources in any order. Without positions in the site, and
+ * without the count of warnings, which depends on the state of the lab.
+ */
 function wordsOf(line: string): string {
   return line
     .replace(/\.yaml:\d+:\d+/, "")
+    .replace(/, needs attention .*/, "")
     .split(/[ ,]+/)
     .sort()
     .join(" ");
