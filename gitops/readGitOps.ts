@@ -6,6 +6,7 @@ import type { Webhook } from "../contract/resources/gitSeed";
 import { readBootstrap } from "./bootstrap/bootstrap";
 import type { Bootstrap } from "./bootstrap/bootstrap";
 import { webhookIn, withGiteaValues } from "./bootstrap/gitServer";
+import { checkDecryption } from "./decryption";
 import { startWarnings } from "./bootstrap/needs";
 import type { Machines } from "./fit/facts";
 import type { Reading } from "./forecast/versions";
@@ -123,6 +124,7 @@ export async function readGitOps(
       objects,
       source,
       others,
+      isSourceUnknown: gitOps.flux === undefined && read.unread.length === 0,
       root: directory,
       locate: valueLocator(directory, objects, ofSetting(siteFile)),
     };
@@ -137,6 +139,11 @@ export async function readGitOps(
     const mayHaveKey = secrets.ageKey !== undefined || secrets.areUnknown === true;
     for (const text of await startWarnings(context, gitOps, { path, bootstrap, mayHaveKey })) {
       warn(text);
+    }
+    if (gitOps.flux !== undefined) {
+      const sealed = checkDecryption(context, { ageKey: secrets.ageKey, bootstrap });
+      faults.push(...sealed.faults);
+      for (const text of sealed.warnings) warn(text);
     }
     const paths = await pathsRead(context, path, seeds.seeds);
     const notApplied = fluxObjectsNotApplied(read, read.root && keyOf(read.root).name);

@@ -4,9 +4,10 @@
  */
 import { join } from "node:path";
 import { sha256 } from "../../base/hash";
+import { fromProject } from "../../base/project";
 import type { SeedName } from "../../contract/gitops";
 import * as pulumi from "../sdk/pulumi";
-import { ClusterApi, GitSeed } from "./resources";
+import { ClusterApi, FluxWatch, GitSeed } from "./resources";
 import type { Submodule, Webhook } from "../../contract/resources/gitSeed";
 import type { Writers } from "../../contract/resources/fields";
 import type { Writing } from "./resources";
@@ -68,6 +69,8 @@ export interface GitOpsArgs {
   seeds: readonly ClusterSeed[];
   /** Absent: nothing is pushed. */
   tree?: PushedTree | undefined;
+  /** The tree, if the user installs Flux. */
+  watched?: Pick<PushedTree, "directory" | "path"> | undefined;
   settings: Record<string, string>;
   /** Path of Flux's manifests in the tree. Absent: Flux is not installed. */
   manifests?: string | undefined;
@@ -85,6 +88,7 @@ export type SiteGitOps = Pick<
   GitOpsArgs,
   | "seeds"
   | "tree"
+  | "watched"
   | "settings"
   | "manifests"
   | "manifestsDigest"
@@ -137,6 +141,11 @@ export class GitOps extends pulumi.ComponentResource {
       );
       return { gitea, flux: this.handOver(gitea, direct, network) };
     });
+    if (args.watched !== undefined) {
+      const { directory, path } = args.watched;
+      const tree = { tree: fromProject(directory), path, isPushed: args.tree !== undefined };
+      new FluxWatch(NAME, { cluster: name, ...tree }, { ...parent, dependsOn: [resource] });
+    }
     const seeds = [cilium, openEbs, rook].flatMap((addOn) => addOn?.seeds ?? []);
     const handedOver = [server?.gitea, server?.flux].flatMap((one) => one?.writing ?? []);
     const ownership = ownershipOf([...seeds, ...handedOver]);
@@ -237,6 +246,7 @@ export class GitOps extends pulumi.ComponentResource {
         ageKey: secrets.ageKey,
         source: { url, branch, ...account, hasSubmodules: tree.submodules !== undefined },
         path,
+        tree: fromProject(directory),
         push,
         kubernetes,
         after: [accepted, ...network],

@@ -70,6 +70,10 @@ export async function readSiteGitOps(
     tree,
     forecaster: read.reading && forecasterOf(read.reading, tree, gitOps.flux !== undefined),
     settings: gitOps.settings,
+    watched:
+      gitOps.flux === undefined && gitOps.tree && read.repository
+        ? { directory: gitOps.tree.directory, path: read.repository.path }
+        : undefined,
     manifests: gitOps.flux?.manifests,
     manifestsDigest: await digestOfBuild(gitOps, (fault) => refuseUnlessFluxRuns(site, fault)),
     bootstrap,

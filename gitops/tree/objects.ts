@@ -1,6 +1,7 @@
 /** Objects of Kubernetes as the tree has them. Pure. */
 import { at, isMap, mapAt, textAt, textMapAt } from "./json";
 import type { JsonMap } from "./json";
+import type { Seal } from "./recipients";
 
 export interface ObjectKey {
   kind: string;
@@ -20,6 +21,7 @@ export interface TreeObject extends ObjectKey {
   apiVersion: string;
   origin: Origin;
   isEncrypted?: boolean;
+  seal?: Seal;
   /** What it was made from: the files of its build, kustomize's output, and the variables. */
   made?: {
     files: readonly string[];

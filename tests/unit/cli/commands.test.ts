@@ -26,7 +26,7 @@ describe("preview", () => {
       ...["--out", place("out"), "--", "--target", "x"],
     );
     expect(code).toBe(0);
-    expect(out).toContain("site/prod: 1 change, nothing restarts");
+    expect(out).toContain("site/prod: an unknown effect on 1 machine");
     expect(calls()[0]).toMatch(/--show-secrets .*--stack=prod --target x$/);
     // The plan has secrets.
     expect(readFileSync(place("mode"), "utf8")).toBe("600\n600\n");
@@ -109,6 +109,16 @@ describe("drift", () => {
     pulumiPreviews([same, END]);
     expect((await run("drift", "--issue")).code).toBe(0);
     expect(forge().issues[0]?.state).toBe("closed");
+  });
+
+  test.each([
+    ["FluxHandOver", "Flux needs attention: Kustomization a/b is suspended\n  Resume it.", 5],
+    ["Seed", "gitea is not ready\n  Check its pods.", 5],
+    ["FluxHandOver", "The Git server is ahead of the checkout\n  Fetch it.", 0],
+  ])("with a warning of %s: %j, exits with %d", async (type, text, code) => {
+    pulumiPreviews([step(type, "a", { op: "same" }), said("warning", text, urnOf(type, "a")), END]);
+    expect((await run("drift", "--issue")).code).toBe(code);
+    expect(forge().issues).toHaveLength(code === 0 ? 0 : 1);
   });
 
   test("leaves the issue open while a host cannot be read", async () => {
