@@ -254,6 +254,16 @@ test("a changed setting reaches the cluster without a commit", async () => {
   );
 });
 
+test("up does not push a rename with which Flux would delete Ceph", async () => {
+  const file = join(gitOps.tree, "clusters", "lab", "infrastructure.yaml");
+  writeFileSync(file, readFileSync(file, "utf8").replace("name: infrastructure", "name: base"));
+  gitOps.commit("a rename");
+  const text = await failingUp().finally(() => gitOps.git("reset", "--quiet", "--hard", "HEAD^"));
+  expect(text).toMatch(/Nothing is pushed[^]*CephCluster rook-ceph\/rook-ceph: /);
+  expect(leaks(text, SECRETS)).toEqual([]);
+  await kubectl("c1", "-n flux-system get kustomization infrastructure");
+});
+
 test("Flux upgrades Cilium by a commit, and the preview stays empty", async () => {
   await withGitea(async ({ url, run }) => {
     const other = join(gitOps.directory, "clone");
