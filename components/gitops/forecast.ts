@@ -68,10 +68,14 @@ export function forecasterOf(
     );
     await report(parent, found.plan);
     for (const text of found.warnings) await pulumi.log.warn(printableLines(text), parent);
-    if (found.refusal === undefined) return;
-    // The SDK prints the stack of a RunError that it gets after `main` has ended.
-    throw Object.assign(new pulumi.RunError(printableLines(found.refusal)), { stack: "" });
+    if (found.refusal !== undefined) throw plainError(printableLines(found.refusal));
   };
+}
+
+/** The SDK would print a stack, and add `error serializing property` for each dependent value. */
+function plainError(text: string): Error {
+  const error = Object.assign(new pulumi.RunError(text), { stack: "" });
+  return Object.defineProperty(error, "message", { get: () => text, set: () => undefined });
 }
 
 /** The recorded outputs of the GitSeed, and of the objects of the plugin `kubernetes`. */

@@ -82,8 +82,9 @@ async function drop(
 ): Promise<void> {
   const found = await draft.live.find(ref, "applied");
   if (found === undefined) return;
+  const effect = cause.within.length > 0 ? lastEffect(draft, label, ref) : undefined;
   // If two Kustomizations have an object, each puts its label on it whenever it applies it.
-  const mayReturn = cause.within.length > 0 && appliesEarly(draft, label, ref);
+  const mayReturn = effect === "label";
   const isOwn = ownerOf(found) === label;
   if (!isOwn && !mayReturn) return;
   const takers = draft.wanted.get(idOf(ref)) ?? [];
@@ -98,14 +99,20 @@ async function drop(
     const unless = others.includes(one) ? ", unless it takes it over first" : "";
     return `${one.label} creates it again${unless}`;
   });
-  draft.add(label, "delete", ref, [isOwn ? remark : EARLY, ...again]);
-  await cascade(draft, ref, cause);
+  const race = effect === "rescue" ? `it stays ${EARLY}` : isOwn ? remark : EARLY;
+  draft.add(label, "delete", ref, [race, ...again]);
+  await cascade(draft, ref, { ...cause, isRace: race !== "" || others.length > 0 });
 }
 
-function appliesEarly(draft: Draft, label: string, ref: Ref): boolean {
-  const objects = draft.versions.interim?.builds.get(label)?.objects ?? [];
+/** What it can mean for an object that its Kustomization applies the commit before its own end. */
+function lastEffect(draft: Draft, label: string, ref: Ref): "label" | "rescue" | undefined {
+  const build = draft.versions.interim?.builds.get(label);
+  if (build === undefined) return undefined;
   const id = idOf(ref);
-  return objects.some(({ object }) => idOf(draft.refOf(object)) === id && !isOnlyCreated(object));
+  const found = build.objects.find(({ object }) => idOf(draft.refOf(object)) === id)?.object;
+  if (found === undefined) return prunes(build.kustomization.object) ? undefined : "rescue";
+  if (isOnlyCreated(found)) return undefined;
+  return isProtected(found) ? "rescue" : "label";
 }
 
 /** Whether `taker` has its label on an object before `deleter` looks at it. */
@@ -186,8 +193,9 @@ async function finalize(draft: Draft, label: string, cause: Cause): Promise<void
   // It is created again, and its objects are unknown: they are probably the same.
   const isBack = draft.wanted.has(idOf(keyOf(found))) && !draft.versions.wanted.builds.has(label);
   const inner = isBack ? { ...cause, kept: shown(keyOf(found)) } : cause;
+  const remark = cause.isRace === true ? "if its Kustomization is deleted" : "";
   for (const ref of inventoryOf(found)) {
-    await drop(draft, label, ref, inner, { stays: whyOrphaned(found) });
+    await drop(draft, label, ref, inner, { stays: whyOrphaned(found), remark });
   }
 }
 

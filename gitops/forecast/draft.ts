@@ -20,6 +20,8 @@ export interface Cause {
   how: "deletes" | "reinstalls" | "replaces";
   /** What the new tree still has of them. */
   kept?: string | undefined;
+  /** It depends on the order in which Flux reconciles. */
+  isRace?: boolean;
 }
 
 export class Draft {

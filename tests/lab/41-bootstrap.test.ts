@@ -259,7 +259,7 @@ test("up does not push a rename with which Flux would delete Ceph", async () => 
   writeFileSync(file, readFileSync(file, "utf8").replace("name: infrastructure", "name: base"));
   gitOps.commit("a rename");
   const text = await failingUp().finally(() => gitOps.git("reset", "--quiet", "--hard", "HEAD^"));
-  expect(text).toMatch(/Nothing is pushed[^]*CephCluster rook-ceph\/rook-ceph: /);
+  expect(text).toMatch(/error: Flux would delete data[^]*CephCluster rook-ceph\/rook-ceph: /);
   expect(leaks(text, SECRETS)).toEqual([]);
   await kubectl("c1", "-n flux-system get kustomization infrastructure");
 });
