@@ -112,3 +112,19 @@ test("a server that is down on a running node is an error", async () => {
     reasons: [expect.stringContaining("none of its pods is ready")],
   });
 });
+
+test("a server that lacks objects is drift, and is seeded when it is restored", async () => {
+  const { before, commit } = await seeded();
+  const { inputs } = before;
+  const damaged = context();
+  const gitOps = { cluster: bench.cluster, hasDamage: () => Promise.resolve(true) };
+  Object.assign(damaged.pool, { gitOps: () => gitOps });
+  bench.cluster.isReady = false;
+  const state = (await bound.read(damaged, "id", inputs, before.state))?.properties ?? {};
+  expect([...bound.diff(state, inputs, inputs, []).keys()]).toEqual(["status"]);
+  await bound.update(damaged, { state, inputs }, inputs, true);
+  expect(said.join()).toContain("when Gitea is restored");
+  bench.cluster.isReady = true;
+  const after = await bound.update(context(), { state, inputs }, inputs, false);
+  expect(after).toMatchObject({ status: "seeded", seeded: commit });
+});
