@@ -1,8 +1,9 @@
 /**
  * Notices: what the provider tells the program `pulumi-microvm` beside what it tells the engine, so
  * that no message for people has to be parsed. The provider appends them to the file that the
- * environment names, one JSON object per line. Imports nothing. Pure.
+ * environment names, one JSON object per line. Pure.
  */
+import type { FluxNotice } from "./fluxPlan";
 
 /** The environment variable with the path of the file. Unset: no notices. */
 export const NOTICES_FILE = "PULUMI_MICROVM_NOTICES";
@@ -83,6 +84,17 @@ export interface ClusterNotice extends ClusterPlan {
   urn: string;
 }
 
+/** What is on the host already: nothing, an object that is kept, or an image that is erased. */
+export const FINDINGS = ["nothing", "kept", "erased"] as const;
+export type Finding = (typeof FINDINGS)[number];
+
+/** Of a VM or a volume that is new to the state, and of a volume with `wipe`. */
+export interface FoundNotice {
+  kind: "found";
+  urn: string;
+  found: Finding;
+}
+
 /** A call of the engine failed. The engine shows the same as text. */
 export interface FailureNotice {
   kind: "failure";
@@ -95,7 +107,7 @@ export interface FailureNotice {
   remedy?: string;
 }
 
-export type Notice = PlanNotice | ClusterNotice | FailureNotice;
+export type Notice = PlanNotice | ClusterNotice | FluxNotice | FoundNotice | FailureNotice;
 
 /** Causes of a failure after which the state of the host is unknown. */
 export const UNREAD_CAUSES: readonly string[] = [
