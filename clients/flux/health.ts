@@ -169,7 +169,8 @@ function delayOf(part: Part, view: FluxView, equal: ReadonlySet<string>): Verdic
     return { state: "blocked", what: `waits for ${blocker}`, remedy };
   }
   const target = targetOf(part, view);
-  const goal = target === undefined ? "its spec" : printable(commitIn(target)).slice(0, 12);
+  const isBehind = target !== undefined && target !== part.status.lastAppliedRevision;
+  const goal = isBehind ? printable(commitIn(target)).slice(0, 12) : "its spec";
   const cause = ready === undefined || ready.status === "True" ? "" : `: ${causeOf(ready)}`;
   const remedy = `If this lasts, find the cause: ${events(part)}`;
   return { state: "pending", what: `has not applied ${goal} yet${cause}`, remedy };

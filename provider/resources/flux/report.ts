@@ -27,8 +27,8 @@ export interface Watched {
   isPushed: boolean;
 }
 
-/** The runs that have warned of a trouble. */
-const warned = new WeakSet<HostPool>();
+/** The titles that a run has warned of. */
+const warned = new WeakMap<HostPool, string[]>();
 
 export const apiOf = (context: Context) =>
   context.pool.cluster().objects(within(context, LOOK_SECONDS));
@@ -41,7 +41,8 @@ export function sentenceOf({ state, title, what }: Trouble): string {
 
 /** One warning for each, so that the log drops those that a run finds twice. */
 export function warnOf({ log, urn, pool }: Context, troubles: readonly Trouble[]): void {
-  if (troubles.length > 0) warned.add(pool);
+  const titles = troubles.map(({ title }) => title);
+  warned.set(pool, titles);
   for (const one of troubles.slice(0, NAMED)) {
     log.warning(urn, `${sentenceOf(one)}\n  ${one.remedy}`);
   }
@@ -114,13 +115,13 @@ export async function reportResult(context: Context): Promise<void> {
   const busy = all.filter(
     ({ title, state }) => title.startsWith("HelmRelease ") && /pending|blocked/.test(state),
   );
+  // The engine prints the warnings of the refresh at the end of the run too.
+  const solved = (warned.get(pool) ?? []).filter((one) => !all.some(({ title }) => title === one));
+  if (solved.length > 0) log.info(urn, `Flux: solved during this run: ${shortList(NAMED, solved)}`);
   const left = all.filter((one) => !busy.includes(one));
   warnOf(context, left);
+  if (busy.length === 0) return;
   const titles = busy.map(({ title }) => title);
-  if (busy.length > 0) {
-    const names = shortList(NAMED, titles);
-    log.info(urn, `Flux has not finished ${names}: pulumi-microvm status shows the result`);
-  } else if (left.length === 0 && warned.has(pool)) {
-    log.info(urn, "Flux has applied the whole tree now");
-  }
+  const names = shortList(NAMED, titles);
+  log.info(urn, `Flux has not finished ${names}: pulumi-microvm status shows the result`);
 }

@@ -216,6 +216,16 @@ describe("FluxHandOver", () => {
       );
     });
 
+    test("are called solved if only the refresh of the run has found them failing", async () => {
+      reconciles();
+      const call = context();
+      api.set(KUSTOMIZATIONS, { items: [kustomization("infrastructure", "False", "BuildFailed")] });
+      await fluxHandOver.observe(call, wanted, { status: "ready", revision: COMMIT, writers: {} });
+      api.set(KUSTOMIZATIONS, { items: [ready] });
+      await fluxHandOver.converge(call, wanted, undefined, undefined);
+      expect(said.at(-1)).toMatch("solved during this run: Kustomization flux-system/infra");
+    });
+
     test("are named up to ten, and those that have failed first", async () => {
       const names = Array.from("abcdefghijk");
       const waiting = names.map((name) => kustomization(name, "False", "DependencyNotReady"));
