@@ -169,7 +169,7 @@ export async function cascade(draft: Draft, ref: Ref, outer: Cause): Promise<voi
   await all((await live.list(CLAIM, "metadata")).filter((claim) => belongsTo(claim, ref)));
 }
 
-/** Operators of databases own their claims, and so does a StatefulSet with `whenDeleted: Delete`. */
+/** Database operators own their claims, and so does a StatefulSet with `whenDeleted: Delete`. */
 function belongsTo(claim: JsonMap, { kind, namespace, name }: Ref): boolean {
   return listAt(claim, "metadata", "ownerReferences").some(
     (owner) =>

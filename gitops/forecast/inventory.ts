@@ -95,7 +95,8 @@ export function awaitedBy(label: string, find: (label: string) => JsonMap | unde
   for (const name of all) {
     const one = find(name) ?? {};
     for (const entry of listAt(one, "spec", "dependsOn")) {
-      const other = `${textAt(entry, "namespace") || keyOf(one).namespace}/${textAt(entry, "name")}`;
+      const namespace = textAt(entry, "namespace") || keyOf(one).namespace;
+      const other = `${namespace}/${textAt(entry, "name")}`;
       const found = find(other);
       if (found && hasSameSource(one, found) && !textAt(entry, "readyExpr")) all.add(other);
     }

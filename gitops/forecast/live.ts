@@ -34,7 +34,7 @@ export class Live {
 
   constructor(private readonly api: KubeRequests) {}
 
-  /** The objects of a kind in all namespaces. `applied`: the metadata of those that Flux applies. */
+  /** All objects of a kind. `applied`: the metadata of those that Flux applies. */
   list({ apiVersion, kind }: Kind, part: "whole" | "metadata" | "applied"): Promise<JsonMap[]> {
     return remembered(this.lists, `${apiVersion} ${kind} ${part}`, async () => {
       const path = await this.pathOf({ apiVersion, kind, namespace: "", name: "" });

@@ -125,5 +125,5 @@ function remedyOf({ how, within, ref }: Cause & { ref: Ref }): string {
     : isKind(first, HELM_RELEASE)
       ? `set suspend: true in ${name}, whose release name must stay the same`
       : annotation;
-  return `Undo the change, and first ${step}. When Flux has applied that commit, repeat the change.`;
+  return `Undo the change, and first ${step}. When Flux has applied that, repeat the change.`;
 }

@@ -60,7 +60,7 @@ async function pushWithoutLoss(tree: FluxTree): Promise<void> {
   expect(linesOf(await tree.forecast())).toEqual([]);
 }
 
-test("a rename that deletes a claim is refused, its remedy works, a removal is listed", async () => {
+test("a rename that loses data is refused, its remedy works, a removal is listed", async () => {
   const tree = new FluxTree(flux, "a");
   const shop = { ...NAMESPACE, metadata: { name: "shop" } };
   tree.edit({ root: [tree.kustomization("apps")], apps: [shop] });
