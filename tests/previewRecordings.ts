@@ -1,6 +1,7 @@
 /**
  * Recordings of real previews in tests/fixtures/previews: tests/lab/21-report.test.ts and
- * 32-cluster-nodes.test.ts make them, and check that they are current.
+ * 32-cluster-nodes.test.ts make them, and check that they are current. readme.record.ts makes
+ * `flux`.
  */
 import { mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

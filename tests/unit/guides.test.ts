@@ -183,7 +183,7 @@ test("docs/cli.md names each command and each option", () => {
 
 test("the comment in the README is one that the program writes", () => {
   const [shown = ""] = blocks(read("README.md"), "markdown");
-  const comment = read(join("tests", "fixtures", "previews", "memory", "comment.md"));
+  const comment = read(join("tests", "fixtures", "previews", "flux", "comment.md"));
   expect(shown.length).toBeGreaterThan(100);
   expect(comment).toContain(shown);
 });

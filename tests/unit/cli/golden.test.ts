@@ -21,7 +21,7 @@ const FIRST_LINES = 25;
 const previewOf = (name: string): Preview => buildPreview(readRecording(name), "key");
 
 test("there is a recording of each kind", () => {
-  const kinds = ["blocked", "cluster", "dead", "drift", "memory", "packages", "removed"];
+  const kinds = ["blocked", "cluster", "dead", "drift", "flux", "memory", "packages", "removed"];
   expect(recordingNames()).toEqual(kinds);
 });
 
