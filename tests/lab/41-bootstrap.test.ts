@@ -6,10 +6,13 @@ import { randomBytes } from "node:crypto";
 import { readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
+import { buildPreview } from "../../cli/preview/build";
+import { readRecording } from "../previewRecordings";
 import { soakTest } from "../selection";
 import { PROVIDER_USER, auditedBefore } from "./audit";
 import { clusterSite, kubectl, useCluster } from "./cluster";
 import { PASSWORD, withGitea } from "./flux";
+import { previewOfCommit } from "./fluxPreview";
 import { GITEA_CHART, LabGitOps, gitIn, giteaChart, setSecret } from "./gitOpsSite";
 import {
   STACK,
@@ -242,6 +245,14 @@ test("a second up has nothing to do, and records the adoption", async () => {
   expect(handedOver.map(({ outputs }) => [outputs?.["adopted"], outputs?.["restarted"]])).toEqual(
     RELEASES.map(() => [true, []]),
   );
+});
+
+test("the preview of a commit has the plan of Flux that the README shows", async () => {
+  const [now, shown] = [await previewOfCommit(gitOps.tree), readRecording("flux")].map(
+    (recording) => buildPreview(recording, "key").model.flux?.kustomizations,
+  );
+  expect(now).toHaveLength(2);
+  expect(now).toEqual(shown);
 });
 
 test("a changed setting reaches the cluster without a commit", async () => {
