@@ -222,6 +222,24 @@ async function fromRepository(directory: string, question: readonly string[]): P
 export const checkoutOf = (directory: string): Promise<string> =>
   fromRepository(directory, ["--show-toplevel"]);
 
+/** Whether the checkout has merged `head`, and then returned to `content`, which `head` lacks. */
+export async function hasReverted(
+  directory: string,
+  head: string,
+  content: string,
+): Promise<boolean> {
+  try {
+    const trees = await fromRepository(directory, ["HEAD^{tree}", `${head}^{tree}`]);
+    const [ours, theirs] = trees.split("\n");
+    if (ours !== content || theirs === content) return false;
+    await outputOf("git", ["-C", directory, "merge-base", "--is-ancestor", head, "HEAD"]);
+    return true;
+  } catch {
+    // This machine lacks the checkout, or its history lacks the commit.
+    return false;
+  }
+}
+
 /** Refuses a shallow clone. Its history cannot be compared or pushed. */
 async function refuseIncomplete(directory: string): Promise<void> {
   if ((await fromRepository(directory, ["--is-shallow-repository"])) !== "true") return;

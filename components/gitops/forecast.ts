@@ -32,7 +32,7 @@ export type Forecaster = (
 ) => Promise<void>;
 
 interface Push {
-  content: string;
+  commit: string;
   faults: readonly string[];
 }
 
@@ -95,7 +95,7 @@ async function lastRun(): Promise<LastRun> {
   return { seed: seeds.length === 1 ? seeds[0] : undefined, objects: ofType("kubernetes:") };
 }
 
-/** Whether the run gives Flux nothing new: no content, no variable and no path. */
+/** Whether the run gives Flux nothing new: no commit, no variable and no path. */
 function isAsRecorded({ settings, path }: Reading, push: Push, last: LastRun): boolean {
   const { seed, objects } = last;
   const hasData = (header: JsonMap, data: object | undefined): boolean => {
@@ -107,7 +107,7 @@ function isAsRecorded({ settings, path }: Reading, push: Push, last: LastRun): b
   const roots = objects.filter((one) => isKustomization(keyOf(one)));
   return (
     push.faults.every((fault) => fault === DETACHED) &&
-    textAt(seed, "content") === push.content &&
+    textAt(seed, "commit") === push.commit &&
     textAt(seed, "status") === "seeded" &&
     hasData(SETTINGS, settings.settings) &&
     hasData(SECRETS, settings.secrets) &&

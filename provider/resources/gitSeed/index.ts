@@ -6,7 +6,7 @@
 import { declaration } from "../../../contract/resources/gitSeed";
 import { FLUX_NAMESPACE, FLUX_SYNC } from "../../../contract/gitops";
 import { ProviderError, isSilence } from "../../../base/errors";
-import { Commits } from "../../../clients/git/commits";
+import { Commits, hasReverted } from "../../../clients/git/commits";
 import type { Destination, Relation } from "../../../clients/git/commits";
 import { repositoryOf } from "../../../clients/git/gitServer";
 import { within } from "../../../base/wait";
@@ -53,7 +53,9 @@ async function stateOf(
     [wanted.commit, seeded].includes(head) ||
     (seeded !== "" &&
       (await Commits.isInBranch(within(context, context.workSeconds), source, to, head)));
-  if (!isContained) return { status: "differs", seeded };
+  // The revert of a push by hand has the recorded content, so no input shows it.
+  const isReverted = head !== seeded && (await hasReverted(wanted.directory, head, wanted.content));
+  if (!isContained || isReverted) return { status: "differs", seeded };
   return { status: (await isComplete(server, wanted)) ? "seeded" : "incomplete", seeded };
 }
 

@@ -8,14 +8,14 @@ import { PROGRAMS } from "../../../../gitops/tree/commands";
 import { SECRETS, SETTINGS, rootKustomization } from "../../../../gitops/tree/pulumiObjects";
 import { askCluster } from "../../../../provider/protocol/askCluster";
 
-const SAME = { content: "c", path: "prod", region: "east", token: "t", status: "seeded" };
+const SAME = { commit: "c", path: "prod", region: "east", token: "t", status: "seeded" };
 
 /** The number of requests to a cluster that does not answer. */
 async function requestsWith(change: object, isPreview: boolean, isPushed = true): Promise<number> {
-  const { content, path, region, token, status } = { ...SAME, ...change };
+  const { commit, path, region, token, status } = { ...SAME, ...change };
   const type = "kubernetes:core/v1:Object";
   const outputs = {
-    seed: { type: "microvm:index:GitSeed", outputs: { content: "c", status } },
+    seed: { type: "microvm:index:GitSeed", outputs: { commit: "c", status } },
     settings: { type, outputs: { ...SETTINGS, data: { region: "east" } } },
     secrets: { type, outputs: { ...SECRETS, data: pulumi.secret({ token: btoa("t") }) } },
     root: { type, outputs: rootKustomization("prod", false) },
@@ -33,7 +33,7 @@ async function requestsWith(change: object, isPreview: boolean, isPushed = true)
   const settings = { settings: { region }, secrets: { token } };
   const tree = { objects: [], excluded: [], unread: [] };
   const reading = { directory: "", path, settings, tree, programs: PROGRAMS };
-  const push = isPushed ? { content, faults: [] } : undefined;
+  const push = isPushed ? { commit, faults: [] } : undefined;
   await forecasterOf(reading, push, isPushed)(parent, pulumi.output("AB"), []);
   return requests;
 }

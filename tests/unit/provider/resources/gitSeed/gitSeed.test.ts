@@ -116,6 +116,20 @@ test("a branch that is ahead is reported, is not drift, and stays as it is", asy
   expect(said.join("\n")).toMatch(/warning: .*main at \w{12} is ahead .* nothing is pushed/);
 });
 
+test("the revert of a push by hand is pushed, although it has the recorded content", async () => {
+  bench.user.commit("one");
+  const recorded = bench.user.inputs();
+  const state = await converge(recorded);
+  bench.user.commit("by hand");
+  await converge(bench.user.inputs(), state);
+  expect(await observe(recorded, state)).toEqual(state);
+  bench.user.git("revert", "--no-edit", "HEAD");
+  expect(await observe(recorded, state)).toMatchObject({ status: "differs" });
+  const wanted = bench.user.inputs();
+  const pushed = await converge(wanted, state);
+  expect([headOf(), await observe(wanted, pushed)]).toEqual([wanted.commit, pushed]);
+});
+
 test("Git decides whether a moved branch has the commit, also without the checkout", async () => {
   bench.user.commit("one");
   const state = await converge(bench.user.inputs());
