@@ -12,6 +12,7 @@ import { at, isMap, isTrueAt, listAt, mapAt, merged, textAt, textsAt } from "../
 import type { Json, JsonMap } from "../tree/json";
 import { FLUX_GROUPS, dataOf, groupOf, isSame, isSecretAt, shown } from "../tree/objects";
 import type { TreeObject } from "../tree/objects";
+import { NOT_IN_TREE } from "./fault";
 import type { Fault } from "./fault";
 
 /** What a chart is looked up in. */
@@ -19,6 +20,8 @@ export interface Sources {
   objects: readonly TreeObject[];
   /** Directory of the repository that the tree is in. */
   root: string;
+  /** The user makes its GitRepository, so it can be any that the tree does not define. */
+  isSourceUnknown?: boolean;
   /** The name of its GitRepository. Default: flux-system. */
   source?: string;
   /** NAMESPACE/NAME of more GitRepositories that are this repository. */
@@ -140,7 +143,7 @@ async function fromOciRepository(
 }
 
 function fromPath(
-  { root, source: own = FLUX_SYNC, others = [] }: Sources,
+  { root, objects, source: own = FLUX_SYNC, others = [], isSourceUnknown = false }: Sources,
   namespace: string,
   spec: JsonMap,
   path: string[],
@@ -148,12 +151,14 @@ function fromPath(
 ): ChartResult {
   const reference = mapAt(spec, "sourceRef");
   const source = `${textAt(reference, "namespace") || namespace}/${textAt(reference, "name")}`;
-  if (source !== `${FLUX_NAMESPACE}/${own}` && !others.includes(source)) {
+  const directory = join(root, normalize(`/${textAt(spec, "chart")}`));
+  const file = join(directory, "Chart.yaml");
+  const isDefined = objects.some((one) => shown(one) === `GitRepository ${source}`);
+  const isAssumed = isSourceUnknown && !isDefined && existsSync(file);
+  if (source !== `${FLUX_NAMESPACE}/${own}` && !others.includes(source) && !isAssumed) {
     const what = `its chart is in another Git repository: ${source}`;
     return refuse([...path, "sourceRef"], what, OTHER_SOURCE);
   }
-  const directory = join(root, normalize(`/${textAt(spec, "chart")}`));
-  const file = join(directory, "Chart.yaml");
   if (!existsSync(file)) {
     const remedy = "correct the path; it starts at the root of the repository";
     return refuse([...path, "chart"], `${directory} has no Chart.yaml`, remedy);
@@ -207,7 +212,7 @@ async function sourceOf(
     if (isSecretAt(content)) return { faults: [hasSecret(source)] };
     return { source, object: content.object };
   }
-  const result = refuse(path, `${shown(key)} is not in the tree`, "add it, or correct the name");
+  const result = refuse(path, `${shown(key)} ${NOT_IN_TREE}`, "add it, or correct the name");
   return "faults" in result ? result : { faults: [] };
 }
 
@@ -324,7 +329,7 @@ async function secretOf(
   if (at(source, "spec", field) === undefined) return undefined;
   const key = { kind: "Secret", namespace, name: textAt(source, "spec", field, "name") };
   const secret = objects.find((one) => isSame(one, key));
-  if (secret === undefined) throw new Error(`${shown(key)} is not in the tree`);
+  if (secret === undefined) throw new Error(`${shown(key)} ${NOT_IN_TREE}`);
   return { name: shown(key), data: dataOf((await secret.read()).object) };
 }
 

@@ -6,13 +6,13 @@
 import { messageOf } from "../../contract/errors";
 import type { Artifact } from "./artifact";
 import { objectsOf } from "./build";
-import type { Secrets } from "./build";
+import type { Build, Secrets } from "./build";
 import { at, isTrueAt } from "./json";
 import type { JsonMap } from "./json";
 import { isUnavailable } from "./inputs";
 import type { Builder, Output } from "./kustomize";
 import { LimitError, requireWithin } from "./limits";
-import { isKustomization, keyOf, shown } from "./objects";
+import { isKustomization, keyOf, labelOf, shown } from "./objects";
 import type { Content, ObjectKey, TreeObject } from "./objects";
 import { SECRETS } from "./pulumiObjects";
 import { isResourceSet, objectsOfSet } from "./resourceSet";
@@ -21,11 +21,15 @@ import { lookUpVariables } from "./variables";
 import type { Lookup } from "./variables";
 
 export interface Tree {
+  /** The Kustomization at which the walk began. */
+  root?: JsonMap;
   objects: TreeObject[];
   /** More objects of the root Kustomization, which Flux does not delete: see build.ts. */
   excluded: ObjectKey[];
   /** Kustomizations that could not be read, so their objects are unknown. */
   unread: Unread[];
+  /** By NAMESPACE/NAME of each Kustomization that was read, parents first. */
+  builds?: Map<string, Build>;
   /** As in `Output`. */
   copied?: string[];
   /** A source that the tree names but does not define, and that is taken for this repository. */
@@ -46,6 +50,8 @@ export interface Unread {
   isIdle?: boolean;
   /** A preview may read it. */
   isUnavailable?: boolean;
+  /** Its source, if no object that was read defines it. */
+  missing?: ObjectKey | undefined;
 }
 
 /** What a walk needs beside the root Kustomization. */
@@ -90,6 +96,7 @@ export async function walk(
 ): Promise<Tree> {
   const { guessed } = workspace.secrets;
   const tree: Tree = { objects: [...given], excluded: [], unread: [], copied: [], guessed };
+  tree.builds = new Map();
   const known = new Set([labelOf(root)]);
   const waiting = [{ kustomization: { object: root, redacted: root }, level: 0 }];
   const all: Walk = { workspace, root, tree, waiting, known, superseded: [], hasSource: false };
@@ -100,13 +107,10 @@ export async function walk(
     if (next !== undefined) await attempt(all, next, () => take(all, next));
     else if (!assumeSource(all)) break;
   }
-  tree.unread.push(...all.waiting.map(neverReady));
+  const lacked = new Set(all.waiting.flatMap(({ lookup }) => lookup?.missing[0]?.what ?? []));
+  const isPartial = tree.unread.length > 0 || lacked.size > 1;
+  tree.unread.push(...all.waiting.map((one) => neverReady(one, isPartial)));
   return { ...tree, repositories: await workspace.sources.repositories(tree.objects) };
-}
-
-function labelOf(object: JsonMap): string {
-  const { namespace, name } = keyOf(object);
-  return `${namespace}/${name}`;
 }
 
 function remove(all: Walk, one: Waiting, unread?: Omit<Unread, "kustomization">): void {
@@ -177,7 +181,8 @@ async function take(all: Walk, one: Waiting): Promise<void> {
   const output = await build.output;
   const lacking = lookup.missing.find(({ what }) => what === OF_STACK)?.what;
   const context = { ...lookup, ...workspace.secrets, lacking, artifact: build.artifact };
-  const { objects, excluded } = objectsOf(kustomization, output, context);
+  const { objects, excluded, build: built } = objectsOf(kustomization, output, context);
+  tree.builds?.set(labelOf(kustomization.object), built);
   for (const set of objects.filter(isResourceSet)) {
     const made = await objectsOfSet(set);
     objects.push(...made.objects);
@@ -206,14 +211,18 @@ function assumeSource({ workspace, tree, waiting, hasSource }: Walk): boolean {
   return false;
 }
 
-function neverReady({ kustomization: { object }, source, lookup }: Waiting): Unread {
+function neverReady(
+  { kustomization: { object }, source, lookup }: Waiting,
+  isPartial: boolean,
+): Unread {
   const kustomization = labelOf(object);
   if (source !== undefined && "why" in source) {
-    return { kustomization, why: source.why, isFault: false };
+    return { kustomization, why: source.why, isFault: false, missing: source.missing?.key };
   }
   const required = lookup?.missing.filter(({ isOptional }) => !isOptional) ?? [];
   const names = required.map(({ what }) => what);
-  const why = `its substituteFrom names ${names.join(", ")}, which the tree does not have`;
+  const lack = isPartial ? "may be in a part that was not read" : "the tree does not have";
+  const why = `its substituteFrom names ${names.join(", ")}, which ${lack}`;
   const remedy = "; run pulumi config set --secret --path clusterSecrets.NAME";
   return { kustomization, why: names.includes(OF_STACK) ? `${why}${remedy}` : why, isFault: true };
 }
@@ -239,6 +248,7 @@ async function isRedefined(
   if (own === undefined || JSON.stringify(own.object["spec"]) === JSON.stringify(root["spec"])) {
     return false;
   }
+  tree.builds?.delete(labelOf(root));
   all.superseded.push(...objects);
   all.waiting.unshift({ kustomization: own, level: 1 });
   return true;

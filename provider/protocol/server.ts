@@ -7,8 +7,11 @@ import { ErrorResourceInitFailed } from "@pulumi/pulumi/proto/provider_pb";
 import * as pb from "@pulumi/pulumi/proto/provider_pb";
 import { PluginInfo } from "@pulumi/pulumi/proto/plugin_pb";
 import { Status } from "@pulumi/pulumi/proto/status_pb";
+import { ASK_CLUSTER } from "../../contract/askCluster";
 import { parseUrn } from "../../base/urn";
+import { askCluster } from "./askCluster";
 import { checkConfig, diffConfig, parseConfig } from "./configuration";
+import { withItems } from "../../base/diff";
 import type { ChangeKind, Changes } from "../../base/diff";
 import { InitFailed, ProviderError, hasReason, messageOf } from "../../base/errors";
 import { HostPool } from "../lifecycle/pool";
@@ -95,6 +98,7 @@ export class Provider {
       read: unary<messages.ReadRequest, Buffer>((request) => this.read(request)),
       update: unary<messages.UpdateRequest, Buffer>((request) => this.update(request)),
       delete: unary<messages.DeleteRequest, Empty>((request) => this.remove(request)),
+      invoke: unary<messages.InvokeRequest, Buffer>((request) => this.invoke(request)),
       cancel: unary<Empty, Empty>(() => {
         this.cancelled.abort();
         return new Empty();
@@ -116,7 +120,7 @@ export class Provider {
     const state = request.properties("olds") ?? {};
     const ignored = request.message.getIgnorechangesList();
     const changes = resource.diff(state, olds, news, ignored, this.pool);
-    const response = diffResponse(changes);
+    const response = diffResponse(withItems(changes, olds, news));
     if (changes.size === 0 && this.unread.needsUpdate(urn, resource, olds, this.pool)) {
       response.setChanges(pb.DiffResponse.DiffChanges.DIFF_SOME);
     }
@@ -180,6 +184,15 @@ export class Provider {
     const state = properties("properties") ?? {};
     await resource.remove(context, inputs, state);
     return new Empty();
+  }
+
+  private async invoke({ message, properties }: messages.InvokeRequest): Promise<Buffer> {
+    const token = message.getTok();
+    if (token !== ASK_CLUSTER) throw new ProviderError("input", `unknown function ${token}`);
+    if (this.pool === undefined) throw new Error("Configure was not called");
+    const args = properties("args") ?? {};
+    const result = await askCluster(this.pool.cluster(), this.cancelled.signal, args);
+    return messages.invokeResponse(result);
   }
 
   private context(

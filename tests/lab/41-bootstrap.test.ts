@@ -6,10 +6,13 @@ import { randomBytes } from "node:crypto";
 import { readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
+import { buildPreview } from "../../cli/preview/build";
+import { readRecording } from "../previewRecordings";
 import { soakTest } from "../selection";
 import { PROVIDER_USER, auditedBefore } from "./audit";
 import { clusterSite, kubectl, useCluster } from "./cluster";
 import { PASSWORD, withGitea } from "./flux";
+import { previewOfCommit } from "./fluxPreview";
 import { GITEA_CHART, LabGitOps, gitIn, giteaChart, setSecret } from "./gitOpsSite";
 import {
   STACK,
@@ -244,6 +247,14 @@ test("a second up has nothing to do, and records the adoption", async () => {
   );
 });
 
+test("the preview of a commit has the plan of Flux that the README shows", async () => {
+  const [now, shown] = [await previewOfCommit(gitOps.tree), readRecording("flux")].map(
+    (recording) => buildPreview(recording, "key").model.flux?.kustomizations,
+  );
+  expect(now).toHaveLength(2);
+  expect(now).toEqual(shown);
+});
+
 test("one up starts the controller, and applies a changed setting without a commit", async () => {
   await on("hv1", "systemctl stop microvm@c1");
   await setSite("elsewhere");
@@ -253,6 +264,16 @@ test("one up starts the controller, and applies a changed setting without a comm
   await until("the new region", 60, async () =>
     (await kubectl("c1", get)) === "elsewhere" ? true : undefined,
   );
+});
+
+test("up does not push a rename with which Flux would delete Ceph", async () => {
+  const file = join(gitOps.tree, "clusters", "lab", "infrastructure.yaml");
+  writeFileSync(file, readFileSync(file, "utf8").replace("name: infrastructure", "name: base"));
+  gitOps.commit("a rename");
+  const text = await failingUp().finally(() => gitOps.git("reset", "--quiet", "--hard", "HEAD^"));
+  expect(text).toMatch(/error: Flux would delete data[^]*CephCluster rook-ceph\/rook-ceph: /);
+  expect(leaks(text, SECRETS)).toEqual([]);
+  await kubectl("c1", "-n flux-system get kustomization infrastructure");
 });
 
 test("Flux upgrades Cilium by a commit, and the preview stays empty", async () => {

@@ -6,7 +6,7 @@
 import { declaration } from "../../../contract/resources/gitSeed";
 import { FLUX_NAMESPACE, FLUX_SYNC } from "../../../contract/gitops";
 import { ProviderError, isSilence } from "../../../base/errors";
-import { Commits } from "../../../clients/git/commits";
+import { Commits, hasReverted } from "../../../clients/git/commits";
 import type { Destination, Relation } from "../../../clients/git/commits";
 import { repositoryOf } from "../../../clients/git/gitServer";
 import { within } from "../../../base/wait";
@@ -16,6 +16,7 @@ import { lossOf } from "../flux/loss";
 import { readSync, suspensionOf, translatingForFlux } from "../flux/sync";
 import {
   LOOK_SECONDS,
+  awaitsRestoring,
   changePassword,
   headOf,
   isDown,
@@ -52,7 +53,9 @@ async function stateOf(
     [wanted.commit, seeded].includes(head) ||
     (seeded !== "" &&
       (await Commits.isInBranch(within(context, context.workSeconds), source, to, head)));
-  if (!isContained) return { status: "differs", seeded };
+  // The revert of a push by hand has the recorded content, so no input shows it.
+  const isReverted = head !== seeded && (await hasReverted(wanted.directory, head, wanted.content));
+  if (!isContained || isReverted) return { status: "differs", seeded };
   return { status: (await isComplete(server, wanted)) ? "seeded" : "incomplete", seeded };
 }
 
@@ -70,6 +73,9 @@ async function observe(
     if (!isSilence(error)) throw error;
     // The server may not exist before its creation.
     if (recorded === undefined) return undefined;
+    if (await awaitsRestoring(context, wanted, error)) {
+      return recorded.status === "behind" ? recorded : { ...recorded, status: "unavailable" };
+    }
     // An update may have restarted the server's node. `converge` waits for the server.
     if (before !== undefined || (await mayBeDown(context, wanted))) return recorded;
     throw error;
@@ -104,6 +110,10 @@ async function compare(
   return { head, relation, loss, suspension: suspensionOf(names, sync) };
 }
 
+/** Whether `FluxHandOver` will wait for the commit. Its own refusal would come after the push. */
+const isHandedOver = ({ managesFlux, commit }: Inputs, state: State | undefined): boolean =>
+  managesFlux === true && commit !== state?.seeded;
+
 function diverged({ repository, branch, commit }: Inputs, head: string): ProviderError {
   return new ProviderError(
     "foreign",
@@ -125,6 +135,9 @@ async function explain(
   before: Inputs | undefined,
 ): Promise<string> {
   const { repository, branch } = wanted;
+  if (observed?.status === "unavailable") {
+    return `${repository}: when Gitea is restored, the commit is pushed unless ${branch} has it`;
+  }
   const { left, found } = await withEitherPassword(wanted, before, (known) =>
     withServer(context, known, LOOK_SECONDS, async (to) => {
       const head = observed && (await headOf(to));
@@ -139,8 +152,7 @@ async function explain(
     const why = "its GitRepository has no secretRef";
     context.log.warning(context.urn, `${repository}: every pod can read it, because ${why}`);
   }
-  // FluxHandOver refuses this, but not in a preview, which does not know its inputs yet.
-  if (found?.suspension !== undefined) context.log.warning(context.urn, found.suspension.message);
+  if (found?.suspension !== undefined && isHandedOver(wanted, observed)) throw found.suspension;
   if (found?.loss !== undefined) {
     if (found.head !== "") throw found.loss;
     // Only a warning: this `up` creates the repository, and people can then push to it by hand.
@@ -186,7 +198,8 @@ async function converge(
     const limits = within(context, context.workSeconds);
     const head = await headOf(to);
     await Commits.with(limits, wanted, to.server.account, async (commits) => {
-      const { relation, loss } = await compare(limits, wanted, commits, to, head);
+      const { relation, loss, suspension } = await compare(limits, wanted, commits, to, head);
+      if (suspension !== undefined && isHandedOver(wanted, recorded)) throw suspension;
       if (loss !== undefined) throw loss;
       if (relation === "ahead") context.log.warning(context.urn, aheadOf(wanted, head));
       // Flux fetches the submodules with the commit.
