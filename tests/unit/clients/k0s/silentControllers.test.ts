@@ -1,6 +1,5 @@
 /** How often a preview tries to log in to controllers that do not run or do not answer. */
 import { PassThrough } from "node:stream";
-import { PassThrough } from "node:stream";
 import { Client } from "../../../../clients/ssh/client";
 import { ProviderError } from "../../../../base/errors";
 import { parseFacts } from "../../../../clients/host/facts/hostFacts";
