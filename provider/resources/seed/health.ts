@@ -39,7 +39,8 @@ export async function warnOfHealth(
     releaseName,
     unready,
     `Check kubectl -n ${namespace} get pods,events, and the logs. If a change of the release ` +
-      `caused this, undo it in ${adopter?.source ?? "the site"}, and run up.${volumeRemedy(wanted)}`,
+      `caused this, undo it in ${adopter?.source ?? "the site"}, and run up.` +
+      volumeRemedy(wanted),
   );
 }
 
