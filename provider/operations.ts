@@ -62,7 +62,7 @@ export interface ResourceStatus {
   paths: string[];
   /** Why it could not be read. */
   reason: string;
-  /** What the provider warns of. */
+  /** What the provider has warned of, also if the read then failed. */
   warnings: readonly string[];
 }
 
@@ -167,10 +167,13 @@ export class StackHosts {
   }
 
   /** Reads the hosts as a refresh does: one connection and one probe for each. */
-  async observe(): Promise<Observations> {
+  async observe(project = process.cwd()): Promise<Observations> {
     const hosts = await Promise.all(this.hostNames().map((host) => this.observeHost(host)));
     const resources = await Promise.all(
-      this.state.resources.map((one) => this.observeResource(one)),
+      this.state.resources.map(async (one) => {
+        const status = await this.observeResource(one, project);
+        return { ...status, warnings: this.warnings.get(one.urn) ?? [] };
+      }),
     );
     return { hosts, resources };
   }
@@ -234,22 +237,25 @@ export class StackHosts {
     }
   }
 
-  private async observeResource(resource: StateResource): Promise<ResourceStatus> {
+  private async observeResource(
+    resource: StateResource,
+    project: string,
+  ): Promise<Omit<ResourceStatus, "warnings">> {
     const { urn, type, id, inputs, outputs } = resource;
     const bound = RESOURCES.get(type);
-    const status = { resource, observed: undefined, paths: [], reason: "", warnings: [] };
+    const status = { resource, observed: undefined, paths: [], reason: "" };
     const { host } = inputs;
     const closed = typeof host === "string" ? this.pool.closed(host) : undefined;
     if (closed !== undefined) return { ...status, observed: outputs, condition: closed };
     if (bound === undefined)
       return { ...status, condition: "unread", reason: `unknown type ${type}` };
     try {
-      const found = await bound.read(this.context(urn), id, inputs, outputs);
+      const found = await bound.read({ ...this.context(urn), project }, id, inputs, outputs);
       if (found === undefined) return { ...status, condition: "gone" };
       const observed = found.properties;
       const paths = [...bound.diff(observed, inputs, inputs, []).keys()].sort();
       const condition = paths.length === 0 ? "ok" : "drifted";
-      return { ...status, observed, paths, condition, warnings: this.warnings.get(urn) ?? [] };
+      return { ...status, observed, paths, condition };
     } catch (error) {
       const reason = error instanceof InitFailed ? error.reasons.join("\n") : messageOf(error);
       return { ...status, condition: "unread", reason: this.failures.get(urn)?.what ?? reason };

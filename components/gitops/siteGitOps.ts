@@ -21,6 +21,7 @@ import type { StatedObject } from "../../gitops/bootstrap/files";
 import { giteaOf } from "../../gitops/bootstrap/gitServer";
 import type { Administrator } from "../../gitops/bootstrap/gitServer";
 import type { ClusterSecrets, PushedTree, SiteGitOps } from "./gitOps";
+import { forecasterOf } from "./forecast";
 import { refuseUnlessFluxRuns } from "./installed";
 import type { Machines } from "./installed";
 import { exampleKeyWarnings } from "./exampleKey";
@@ -58,15 +59,21 @@ export async function readSiteGitOps(
   const disks = disksOf(site.vms, site.hypervisors);
   const secrets = configured();
   if (needsPassword(gitOps)) await requirePassword(secrets);
-  const read = await readGitOps({ ...gitOps, siteFile }, disks, await plainOf(secrets));
+  const read = await readGitOps({ ...gitOps, siteFile, site }, disks, await plainOf(secrets));
   const { bootstrap } = read;
   for (const text of gitOps.tree ? exampleKeyWarnings(gitOps.tree.directory) : []) {
     void pulumi.log.warn(text);
   }
+  const tree = await pushedTree(gitOps, read);
   return {
     seeds: read.seeds,
-    tree: await pushedTree(gitOps, read),
+    tree,
+    forecaster: read.reading && forecasterOf(read.reading, tree, gitOps.flux !== undefined),
     settings: gitOps.settings,
+    watched:
+      gitOps.flux === undefined && gitOps.tree && read.repository
+        ? { directory: gitOps.tree.directory, path: read.repository.path }
+        : undefined,
     manifests: gitOps.flux?.manifests,
     manifestsDigest: await digestOfBuild(gitOps, (fault) => refuseUnlessFluxRuns(site, fault)),
     bootstrap,

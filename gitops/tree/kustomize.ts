@@ -25,18 +25,18 @@ import type { Content } from "./objects";
 import { hasPlainSecret } from "./sops";
 
 /** Raise it if the same output of kustomize gives other `Printed` documents. */
-const CACHE_FORMAT = 1;
+const CACHE_FORMAT = 2;
 const MAX_PARALLEL = 8;
 
 /** The fields of a Kustomization that kustomize sees. */
-const BUILD_FIELDS = [
+export const BUILD_FIELDS = [
   ...["path", "targetNamespace", "namePrefix", "nameSuffix"],
   ...["patches", "components", "images", "buildMetadata"],
 ];
 
 const printedDocuments = z.array(z.object({ text: z.string(), object: z.custom<JsonMap>(isMap) }));
 
-/** A document of kustomize. Of a CustomResourceDefinition, only the kind and the name are kept. */
+/** A document of kustomize. Of a CustomResourceDefinition, only its names and a hash are kept. */
 export type Printed = z.infer<typeof printedDocuments>[number];
 
 export interface Output {
@@ -45,6 +45,8 @@ export interface Output {
   keepsOrigin: boolean;
   /** Where its inputs come from, beside its path: what a generator has copied, and submodules. */
   copied: string[];
+  /** Its inputs, relative to the root of the repository. */
+  files: string[];
 }
 
 /** For a directory on the disk that has a kustomization file, and is built as it is. */
@@ -72,7 +74,6 @@ interface Job {
 
 export class Builder {
   private readonly cache = cacheDirectory("trees");
-  private readonly started = new Map<string, Promise<Printed[]>>();
   private readonly queue: (() => void)[] = [];
   private free = Math.min(availableParallelism(), MAX_PARALLEL);
   private version: Promise<string | undefined> | undefined;
@@ -80,11 +81,12 @@ export class Builder {
   /** Ends the builds that have not begun. */
   private stop: Error | undefined;
 
-  /** `scratch`: a private directory. */
+  /** `scratch`: a private directory. `started`: the builds of an earlier read. */
   constructor(
     private readonly kustomize: Kustomize,
     private readonly scratch: string,
     private readonly isOffline = false,
+    private readonly started = new Map<string, Promise<Printed[]>>(),
   ) {}
 
   /** Rejects with a LimitError, a CommandError or NotFetched. */
@@ -99,7 +101,8 @@ export class Builder {
       const moved = [...job.inputs.files].filter(([path, { origin }]) => path !== origin);
       const submodules = [...job.inputs.files.values()].flatMap((one) => one.submodule ?? []);
       const copied = [...moved.map(([, { origin }]) => dirname(origin)), ...submodules];
-      return { documents: await documents, keepsOrigin, copied };
+      const files = [...job.inputs.files.values()].map(({ origin }) => origin);
+      return { documents: await documents, keepsOrigin, copied, files };
     } catch (error) {
       if (error instanceof LimitError) this.stop ??= error;
       throw error;
@@ -207,7 +210,9 @@ function documentsOf(output: string): Printed[] {
     const kind = /^kind: (CustomResourceDefinition)$/m.exec(text)?.[1];
     if (kind === undefined) return { text, object: objectOf(text) };
     const name = /^ {2}name: (.*)$/m.exec(text)?.[1] ?? "";
-    return { text: "", object: { kind, metadata: { name } } };
+    const spec = hashOf([text.slice(text.indexOf("\nspec:"))]);
+    const apiVersion = "apiextensions.k8s.io/v1";
+    return { text: "", object: { apiVersion, kind, metadata: { name }, spec } };
   });
 }
 

@@ -1,6 +1,7 @@
 /** Objects of Kubernetes as the tree has them. Pure. */
 import { at, isMap, mapAt, textAt, textMapAt } from "./json";
 import type { JsonMap } from "./json";
+import type { Seal } from "./recipients";
 
 export interface ObjectKey {
   kind: string;
@@ -20,6 +21,13 @@ export interface TreeObject extends ObjectKey {
   apiVersion: string;
   origin: Origin;
   isEncrypted?: boolean;
+  seal?: Seal;
+  /** What it was made from: the files of its build, kustomize's output, and the variables. */
+  made?: {
+    files: readonly string[];
+    printed: JsonMap;
+    variables: ReadonlyMap<string, { value: string; from?: TreeObject | undefined }>;
+  };
   /** As it is applied. An encrypted object is decrypted when it is read. */
   read: () => Promise<Content>;
 }
@@ -42,6 +50,12 @@ export function keyOf(object: JsonMap): ObjectKey & { apiVersion: string } {
     namespace: textAt(object, "metadata", "namespace"),
     name: textAt(object, "metadata", "name"),
   };
+}
+
+/** NAMESPACE/NAME. */
+export function labelOf(object: JsonMap): string {
+  const { namespace, name } = keyOf(object);
+  return `${namespace}/${name}`;
 }
 
 export const isSame = (a: ObjectKey, b: ObjectKey): boolean =>
