@@ -1,6 +1,8 @@
 /** The site file as a draft: each default is filled in, and each reference is resolved. Pure. */
+import type { Copy } from "../contract/copies";
 import { ofFamily } from "../contract/ip";
 import { resolveCluster } from "./cluster/resolve";
+import { COPIES } from "./copies/schema";
 import { isIndirect } from "./flakePath";
 import type { Paths } from "./flakePath";
 import { resolveGitOps } from "./gitops/resolve";
@@ -17,7 +19,7 @@ import { resolveVms } from "./vm/resolve";
 
 export type SiteDraft = ReturnType<typeof resolveSite>;
 
-export function resolveSite(file: Place, paths: Paths) {
+export function resolveSite(file: Place, paths: Paths, copy?: Copy) {
   const keys = read(SITE, file);
   const flake = keys.flake.value;
   const { agent, identityFiles, ...ssh } = read(SSH, file.at("ssh"));
@@ -37,6 +39,10 @@ export function resolveSite(file: Place, paths: Paths) {
     ...keys,
     ...ssh,
     flake: mapValue(keys.flake, paths.flake),
+    onDestroy: mapValue(keys.onDestroy, (stated) => (copy === undefined ? stated : "erase")),
+    copies: file.at("copies").ifPresent((place) => read(COPIES, place)),
+    /** Only if the site was loaded for the stack of a copy. */
+    copy,
     credentials: { agent, identityFiles: mapValue(identityFiles, (all) => all.map(paths.file)) },
     cluster,
     gitOps: gitOps?.tree === undefined && gitOps?.seeds.length === 0 ? undefined : gitOps,

@@ -1,10 +1,11 @@
 /** The schema of the site file. site.schema.json and docs/site-file.md are generated from it. */
 import { z } from "zod";
 import { clusterSchema } from "./cluster/schema";
+import { copiesSchema } from "./copies/schema";
 import { gitOpsSchema } from "./gitops/schema";
 import { hypervisorSchema, sshSchema } from "./hypervisor/schema";
 import { namedSchema, networkSchema } from "./network/schema";
-import { key, section } from "./parse/keys";
+import { choice, key, section } from "./parse/keys";
 import { flakeReference, name } from "./parse/scalars";
 import { profileSchema, vmSchema } from "./vm/schema";
 
@@ -13,6 +14,12 @@ export const SITE = {
     flakeReference,
     "Flake reference with the output pulumiMicrovm. ./ and ../ are relative to this file.",
   ).required(),
+  onDestroy: choice(
+    ["keep", "erase"],
+    "What `pulumi destroy` leaves on the hypervisors. keep (default): each VM's /etc, and its " +
+      "volumes as their onDelete says. erase: nothing. A copy always has erase.",
+  ),
+  copies: copiesSchema.optional(),
   ssh: sshSchema.optional(),
   network: networkSchema.optional(),
   networks: z

@@ -54,7 +54,7 @@ const inside = text(
 );
 
 /** As kustomize-controller checks the names of variables. */
-const variable = matching(
+export const variable = matching(
   /^[_A-Za-z][_A-Za-z0-9]*$/,
   "is not the name of a variable",
   "use letters, digits and '_', starting with a letter: REGION",

@@ -103,6 +103,7 @@ function pair(check: Check, clean = cleanOne): z.ZodType<string> {
 const NO_DHCP = { what: "must be a static address", remedy: "write a free one of the network" };
 
 export const addresses = pair((one) => (one === DHCP ? NO_DHCP : mayHavePrefix(one)));
+export const oneAddress = text(faultOfAddress);
 export const gateways = pair(faultOfGateway, cleanGateway);
 export const networks = pair(faultOfNetwork);
 export const anyNetworks = pair(faultOfAnyNetwork);

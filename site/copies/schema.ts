@@ -1,0 +1,28 @@
+/** The keys of `copies`. */
+import { z } from "zod";
+import { variable } from "../gitops/schema";
+import { oneAddress } from "../network/scalars";
+import { defaulted, duration, key, section } from "../parse/keys";
+
+export const COPIES = {
+  count: key(
+    z.int().min(1).max(64),
+    "How many copies can exist at the same time, 1 to 64.",
+  ).required(),
+  addressStep: key(
+    z.int().min(1).max(65536),
+    "Copy N adds (N - 1) times this number to each ip, to virtualIp and to addresses.",
+  ).required(),
+  addresses: defaulted(
+    z.record(variable, oneAddress),
+    {},
+    "Further addresses of copy 1 by name, such as INGRESS_IP. Each copy has its own in " +
+      "gitops.settings, and its number as COPY. Default: none.",
+  ),
+  lifetime: duration("8h", "How long a holder keeps a copy before `copy sweep` removes it."),
+};
+
+export const copiesSchema = section(COPIES).describe(
+  "Makes stacks/dev.yaml the site of the throw-away stacks dev-1, dev-2 and so on: " +
+    "[temporary-clusters.md](temporary-clusters.md). Default: the site has one lasting stack.",
+);
