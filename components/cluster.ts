@@ -143,6 +143,7 @@ export function clusterJson({ cluster, vms }: SiteModel): string | undefined {
     name,
     ...(!nodeLocalLoadBalancing && { endpoint }),
     members: Object.fromEntries(members),
+    ...(cluster.running === false && { running: false }),
     maxUnavailable,
     drain,
     backup: backup && { recipients: backup.recipients, keep: backup.keep },

@@ -1,5 +1,5 @@
 /** A complete site: the provider with its hosts, all hypervisors, all VMs, and the cluster. */
-import { stopsApi } from "../contract/smallCluster";
+import { stopsApi } from "../contract/stoppedCluster";
 import type { HostConfig } from "../contract/resources/config";
 import { isWorker } from "../contract/names";
 import * as pulumi from "./sdk/pulumi";

@@ -73,6 +73,7 @@ export function wantsOf(vm: VmModel): VmWants {
   const { name, memoryMiB, ip, mac, card, vsockCid, volumes, pciDevices } = vm;
   const images = volumes.map(({ image, sizeMiB }) => ({ image, sizeMiB }));
   const optional = {
+    ...(vm.stopsWithCluster && { freesMemory: true }),
     ...(card && { card }),
     ...(vsockCid !== undefined && { vsockCid }),
     ...(pciDevices && { pciDevices }),

@@ -51,7 +51,16 @@ export interface PlanNotice extends Plan {
 }
 
 /** What happens to members of the k0s cluster, in its order. */
-export const CLUSTER_ACTIONS = ["found", "resume", "join", "change", "leave", "remove"] as const;
+export const CLUSTER_ACTIONS = [
+  "found",
+  "resume",
+  "join",
+  "change",
+  "leave",
+  "remove",
+  "stop",
+  "start",
+] as const;
 export type ClusterAction = (typeof CLUSTER_ACTIONS)[number];
 
 export interface ClusterStep {

@@ -97,6 +97,7 @@ type NotForNix =
   | "memoryTargetMiB"
   | "updatePolicy"
   | "running"
+  | "stopsWithCluster"
   | "restart"
   | "import"
   | "protect"

@@ -5,6 +5,7 @@
 import { z } from "zod";
 import { ZONE_LABEL, isWorker } from "../../contract/names";
 import { role } from "../../contract/resources/fields";
+import { stopsAll } from "../../contract/stoppedCluster";
 import { parseUrn } from "../../base/urn";
 import { parseJson } from "../../contract/json";
 
@@ -73,7 +74,8 @@ export function layoutOf(resources: readonly Declared[]): Layout | undefined {
       hypervisor: member.host,
       address: member.address,
       role: member.role,
-      isRunning: member.running,
+      // A stopped cluster is judged as it will run.
+      isRunning: member.running || stopsAll(Object.values(found.members)),
       memoryMiB: vms.find((vm) => vm.name === name)?.memoryMiB ?? 0,
       hasGitea: gitea?.node === hostName,
       cephZone: hasOsd ? labels[ZONE_LABEL] : undefined,

@@ -204,7 +204,12 @@ export class K0sGuest {
     return this.operate(call, "k0s-stop", parameters, END_SECONDS);
   }
 
-  /** Ends the containers that remain after k0s has restarted without its kubelet. */
+  /** Stops k0s until the next boot, and ends the pods with network volumes. Others keep running. */
+  async endStorageClients(call: Call): Promise<void> {
+    await this.operate(call, "k0s-end-clients", {}, END_SECONDS);
+  }
+
+  /** Ends the containers that remain after the kubelet has ended. */
   async endContainers(call: Call): Promise<void> {
     await this.operate(call, "k0s-end-containers", { pod_seconds: String(POD_SECONDS) });
   }

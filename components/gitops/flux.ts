@@ -59,6 +59,8 @@ export interface FluxArgs {
   tree?: string | undefined;
   /** Pushes the tree after these resources. */
   push: (...after: pulumi.Resource[]) => GitSeed;
+  /** The site stops the API. Default: false. */
+  isStopped?: boolean | undefined;
   /** The provider of the plugin `kubernetes`. */
   kubernetes: pulumi.ProviderResource;
   /** The API, and the resources that Flux's pods need. */
@@ -128,6 +130,7 @@ export class Flux extends pulumi.ComponentResource {
         kustomization: sync?.root.name ?? FLUX_SYNC,
         revision: seed.seeded,
         tree: args.tree,
+        ...(args.isStopped && { stopped: true }),
         ...(bootstrap && {
           objects: textsOf(stated.filter(({ isSecret }) => !isSecret)),
           secretObjects: pulumi.secret(textsOf(stated.filter(({ isSecret }) => isSecret))),

@@ -25,6 +25,9 @@ import { COMPONENTS } from "../../contract/components";
 
 const NAME = "gitops";
 
+/** The state keeps the last push while the API is stopped, so the start finds the new commits. */
+const PUSH_WAITS = { ignoreChanges: ["commit", "content", "notApplied", "submodules"] };
+
 /** A seed with the settings that only some seeds have. */
 export interface ClusterSeed extends SeedSpec {
   osds?: number;
@@ -206,7 +209,7 @@ export class GitOps extends pulumi.ComponentResource {
     { api, kubernetes }: DirectAccess,
     network: pulumi.Input<pulumi.Resource>[],
   ): Flux | undefined {
-    const { tree, settings, manifests, secrets, resource, bootstrap } = this.args;
+    const { tree, settings, manifests, secrets, resource, bootstrap, isStopped } = this.args;
     if (tree === undefined) return undefined;
     const { directory, commit, content, branch, repository, path, notApplied } = tree;
     const { namespace, name: service, port, node } = gitea.service;
@@ -230,7 +233,7 @@ export class GitOps extends pulumi.ComponentResource {
           ...account,
           ...besideBranch(tree, bootstrap),
         },
-        { parent: this, dependsOn: [...gitea.ready, ...after] },
+        { parent: this, dependsOn: [...gitea.ready, ...after], ...(isStopped && PUSH_WAITS) },
       );
     if (manifests === undefined) {
       push(accepted);
@@ -251,6 +254,7 @@ export class GitOps extends pulumi.ComponentResource {
         path,
         tree: fromProject(directory),
         push,
+        isStopped,
         kubernetes,
         after: [accepted, ...network],
       },

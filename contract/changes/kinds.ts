@@ -36,6 +36,13 @@ export const KINDS = {
       "The system of each controller changes, and k0s restarts on one controller after another. " +
       "Workers get the configuration from the controllers. Other VMs are not affected.",
   },
+  clusterRunning: {
+    what: "whether a k0s cluster runs",
+    vms: always("varies"),
+    note:
+      "All members [stop or start](cluster.md#stop-and-start-the-cluster) together. Other VMs " +
+      "are not affected.",
+  },
   clusterFixed: {
     what: "the name, networks, address families or node-local load balancing of a k0s cluster",
     vms: always("refused"),

@@ -121,6 +121,7 @@ const CLUSTER: Rows = {
   "network.services": "clusterFixed",
   nodeLocalLoadBalancing: "clusterFixed",
   caFingerprint: "nextRun",
+  running: "clusterRunning",
   maxUnavailable: "nextRun",
   "drain.timeout": "nextRun",
   "drain.localStorage": "nextRun",

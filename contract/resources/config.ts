@@ -139,6 +139,10 @@ export const clusterSchema = z
       .optional()
       .describe("Where workers reach the API. Default: at the controllers, by load balancing."),
     members: z.record(z.string(), member).describe("VM -> where it is, and what it does."),
+    running: z
+      .boolean()
+      .optional()
+      .describe("False: the site stops all members with one key. Default: true."),
     maxUnavailable: z
       .int()
       .min(1)

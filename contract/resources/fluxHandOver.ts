@@ -18,6 +18,10 @@ export const inputs = z.object({
       "The GitOps tree, relative to the project. A refresh compares its checkout with what Flux " +
         "runs. Default: no comparison.",
     ),
+  stopped: z
+    .boolean()
+    .optional()
+    .describe("The site stops the API. The next start waits for Flux. Default: false."),
   objects: z
     .record(z.string(), z.string())
     .optional()

@@ -108,6 +108,10 @@ export const outputs = z.object({
     .record(z.string(), z.string())
     .default({})
     .describe("Members whose upgrade to another minor version is pending -> their k0s version."),
+  stopping: z
+    .array(z.string())
+    .optional()
+    .describe("Members that still run although the site stops them with the API. Absent: none."),
   ownership: z.string().describe("owned, altered, missing or `owned by URN`."),
 });
 export type State = z.infer<typeof outputs>;

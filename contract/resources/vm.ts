@@ -179,6 +179,10 @@ export const vmWants = z
   .object({
     name: name.describe("Name of the VM."),
     memoryMiB: z.int().min(0).describe("Memory of the guest."),
+    freesMemory: z
+      .boolean()
+      .optional()
+      .describe("Other stacks may use its memory while it is stopped. Default: false."),
     ip: ipOrEmpty.describe("Address of the guest."),
     mac: macOrEmpty.describe("MAC address of its network card."),
     card: optionalCard,

@@ -1,30 +1,37 @@
 /**
- * A cluster whose API the site stops: docs/cluster.md#small-clusters. Its objects keep their
- * recorded state, and cannot change.
+ * A cluster whose API the site stops: docs/cluster.md#stop-and-start-the-cluster. Its objects keep
+ * their recorded state, and cannot change.
  */
 import { isController } from "../../contract/names";
-import { stopsApi } from "../../contract/smallCluster";
+import { list } from "../../contract/plural";
+import { stopsAll, stopsApi } from "../../contract/stoppedCluster";
 import { ProviderError } from "../../base/errors";
 import type { Context, Resource } from "./resource";
 
-/** The controllers whose `running: false` stops the API. Empty if the site does not stop it. */
-export function stoppersOfApi({ pool }: Pick<Context, "pool">): string[] {
-  const members = Object.entries(pool.config.cluster?.members ?? {})
+function membersOf({ pool }: Pick<Context, "pool">) {
+  return Object.entries(pool.config.cluster?.members ?? {})
     .map(([name, member]) => ({ name, ...member }))
     .filter(({ host }) => pool.closed(host) !== "forgotten");
-  if (!stopsApi(members)) return [];
-  const stopped = members.filter(({ role, running }) => isController(role) && running === false);
-  return stopped.map(({ name }) => name);
 }
 
 export const isApiStopped = (context: Pick<Context, "pool">): boolean =>
-  stoppersOfApi(context).length > 0;
+  stopsApi(membersOf(context));
+
+export const areAllStopped = (context: Pick<Context, "pool">): boolean =>
+  stopsAll(membersOf(context));
+
+/** What the site states to stop the API. */
+function keyOfStop(context: Pick<Context, "pool">): string {
+  if (context.pool.config.cluster?.running === false) return "cluster.running: false";
+  const off = membersOf(context).filter((one) => isController(one.role) && one.running === false);
+  return `running: false of ${list(off.map(({ name }) => name))}`;
+}
 
 export const cannotChange = (context: Pick<Context, "pool">, what: string): ProviderError =>
   new ProviderError(
     "input",
     `${what} cannot change while the site stops the API of the cluster`,
-    `Remove running: false of ${stoppersOfApi(context).join(" and ")}, and run up.`,
+    `Remove ${keyOfStop(context)}, and run up. Then set it again.`,
   );
 
 /** Whether the resource cannot be read or changed, because the site stops the API. */

@@ -6,6 +6,8 @@
 import { checkK0sLog } from "../../base/remedies";
 import { isController, isWorker } from "../../contract/names";
 import type { K0sRole } from "../../contract/names";
+import { stopsApi } from "../../contract/stoppedCluster";
+import type { ClusterConfig } from "../../base/clusterConfig";
 import { ProviderError, isRefused } from "../../base/errors";
 import type { Call } from "../../clients/host/operation";
 import { warn } from "../../clients/host/operation";
@@ -55,6 +57,14 @@ export interface Disruption {
   pollMs?: number;
 }
 
+/** Whether the site stops these members and the API. Then there is nothing to ask or to drain. */
+export function areOffWithApi(
+  config: Pick<ClusterConfig, "members">,
+  members: readonly DisruptedMember[],
+): boolean {
+  return members.every(({ isStopped }) => isStopped) && stopsApi(Object.values(config.members));
+}
+
 /**
  * Makes a change that the cluster allows. Checks this before and after the drain.
  *
@@ -69,6 +79,7 @@ export async function disrupt<T>(
   change: (requireAllowed: () => Promise<void>) => Promise<T>,
 ): Promise<T> {
   const { call, cluster, rollout, members, action, effect = "restart" } = disruption;
+  if (areOffWithApi(cluster.config, members)) return change(() => Promise.resolve());
   // Other changes that pass the gate meanwhile must count these members as down.
   const taken: string[] = [];
   const onOpen = (names: readonly string[]): void => {

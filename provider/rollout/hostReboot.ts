@@ -1,6 +1,7 @@
 /** What a reboot of a hypervisor does to the members of the cluster there. Pure. */
 import { isController, isWorker } from "../../contract/names";
 import type { ClusterConfig } from "../../base/clusterConfig";
+import { areOffWithApi } from "./disruption";
 import type { DisruptedMember } from "./disruption";
 import {
   drainedAsDown,
@@ -30,6 +31,7 @@ export function membersOn({ members }: Members, host: string): DisruptedMember[]
 
 /** Why the hypervisor cannot be rebooted as long as its members stay there. */
 export function refusalsOfLayout(config: Members, host: string): Reason[] {
+  if (areOffWithApi(config, membersOn(config, host))) return [];
   const controllers = Object.entries(config.members).filter(([, { role }]) => isController(role));
   return quorumOnHost(
     controllers.map(([name]) => name),
@@ -47,6 +49,7 @@ export function describeReboot(
   observed: readonly ObservedMember[] | undefined,
 ): string {
   const own = membersOn(config, host);
+  if (areOffWithApi(config, own)) return "its members are stopped";
   const names = namesOf(own);
   const running = own.filter(({ isStopped }) => isStopped !== true);
   const members = drainedAsDown(observed ?? assumedOf(config), names);

@@ -15,13 +15,7 @@ import {
   workersOf,
 } from "../../clients/k0s/members";
 import type { ObservedMember, Quorum, Runs, WantedMember } from "../../clients/k0s/members";
-import {
-  blockersOf,
-  refusalsOf,
-  refusalsWhileStopped,
-  stoppersOf,
-  unavailable,
-} from "./planBlockers";
+import { blockersOf, refusalsOf, unavailable } from "./planBlockers";
 import type { DesiredCluster, Reason } from "./planBlockers";
 
 export interface Step {
@@ -60,18 +54,28 @@ export function planOf(desired: DesiredCluster, members: Members | undefined): P
     const isNew = members === undefined && steps.length === 0;
     const move = isNew ? found(desired) : nextMove(desired, state);
     if (move === undefined) return { steps, refusals };
-    const needsApi = members === undefined ? [] : refusalsWhileStopped(desired, state, move.names);
-    if (needsApi.length > 0) return { steps: [], refusals: needsApi };
     const counted = drainedAsDown(state, move.names);
     const after = moved(desired, state, move);
     const step = stepOf(desired, counted, drainedAsDown(after, move.names), move);
-    // The second of two controllers stops without a quorum.
-    const isOff = stoppersOf(desired.members).length > 0 && !hasQuorum(step.before);
-    const reasons = isOff ? [] : blockersOf(desired, counted, move.action, move.names);
+    const reasons = blockersOf(desired, counted, move.action, move.names);
     if (reasons.length > 0) return { steps, blocked: { step, reasons }, refusals };
     steps.push(step);
     state = after;
   }
+}
+
+/**
+ * For a site that stops the API: the members of the first step that needs it. A stopped member gets
+ * a new system without the API, but no other role, and no upgrade, which begins with a backup.
+ */
+export function needingApi(desired: DesiredCluster, members: Members): string[] {
+  const installed = desired.members.filter(({ name, role, runs }) => {
+    const from = findMember(members, name);
+    const isUpgrade = minorOf(from?.runs?.version ?? "") < minorOf(runs.version);
+    return runs.running === false && from?.role === role && !isUpgrade;
+  });
+  const after = moved(desired, members, { action: "change", names: namesOf(installed) });
+  return nextMove(desired, after)?.names ?? [];
 }
 
 /**

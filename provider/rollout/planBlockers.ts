@@ -1,7 +1,7 @@
 /** Why a whole plan is refused, and what blocks one of its steps. Pure. */
 import { isController } from "../../contract/names";
 import type { K0sRole } from "../../contract/names";
-import { stopsApi } from "../../contract/smallCluster";
+import { stopsAll, stopsApi } from "../../contract/stoppedCluster";
 import type { ClusterAction } from "../../contract/notices";
 import {
   controllersOf,
@@ -25,7 +25,6 @@ export type Reason =
   | { code: "too-many-leave"; leaving: string[]; controllers: number; allowed: number }
   | { code: "none-stays"; controllers: string[] }
   | { code: "too-many-stop"; stopped: string[]; controllers: number }
-  | { code: "changes-while-stopped"; stopped: string[]; names: string[] }
   | { code: "role-changes"; name: string; from: K0sRole; to: K0sRole; isOnlyController?: true }
   | { code: "downgrade"; name: string; from: string; to: string }
   | { code: "minor-skipped"; name: string; from: string; to: string }
@@ -72,7 +71,7 @@ export function refusalsOf(
   return [
     ...tooManyLeave(wanted, members),
     ...noneStays(wanted, members),
-    ...tooManyStop(wanted, members),
+    ...tooManyStop(desired, members),
     ...desired.members.flatMap((member) => refusalsOfMember(member, members)),
   ];
 }
@@ -108,44 +107,17 @@ function noneStays(wanted: readonly WantedMember[], members: readonly ObservedMe
 }
 
 /**
- * Refuses to stop the quorum of etcd. Stopped controllers keep their votes. One or two controllers
- * cannot stop otherwise, so they may, after they have joined.
+ * Refuses to stop the quorum of etcd, unless the site means to stop the API. Stopped controllers
+ * keep their votes. One that has not joined has none, so the API would go on without it.
  */
-function tooManyStop(
-  wanted: readonly WantedMember[],
-  members: readonly ObservedMember[],
-): Reason[] {
-  const stopped = namesOf(wanted.filter(({ runs }) => runs.running === false));
-  const controllers = wanted.length;
+function tooManyStop(desired: DesiredCluster, members: readonly ObservedMember[]): Reason[] {
+  const vms = desired.members.map(({ name, role, runs: { running } }) => ({ name, role, running }));
+  const stopped = namesOf(controllersOf(vms).filter(({ running }) => running === false));
+  const controllers = controllersOf(vms).length;
   if (stopped.length === 0 || controllers - stopped.length >= quorumSize(controllers)) return [];
   const haveJoined = stopped.every((name) => findMember(members, name)?.etcd === "voter");
-  if (haveJoined && stoppersOf(wanted).length > 0) return [];
+  if (stopsAll(vms) || (haveJoined && stopsApi(vms))) return [];
   return [{ code: "too-many-stop", stopped, controllers }];
-}
-
-/** The controllers of a small cluster whose `running: false` stops its API. */
-export function stoppersOf(wanted: readonly WantedMember[]): string[] {
-  if (!stopsApi(wanted.map(({ role, runs: { running } }) => ({ role, running })))) return [];
-  return namesOf(controllersOf(wanted).filter(({ runs }) => runs.running === false));
-}
-
-/**
- * Refuses each step that needs the API, if the site stops it. Only the stopped controllers may
- * change. They keep their roles, and their minor version, because an upgrade begins with a backup.
- */
-export function refusalsWhileStopped(
-  { members: wanted }: DesiredCluster,
-  members: readonly ObservedMember[],
-  names: readonly string[],
-): Reason[] {
-  const stopped = stoppersOf(wanted);
-  const needsApi = (name: string): boolean => {
-    const [from, to] = [findMember(members, name), findMember(wanted, name)];
-    if (from === undefined || to === undefined || !stopped.includes(name)) return true;
-    return from.role !== to.role || minorOf(from.runs?.version ?? "") < minorOf(to.runs.version);
-  };
-  if (stopped.length === 0 || !names.some(needsApi)) return [];
-  return [{ code: "changes-while-stopped", stopped, names: [...names] }];
 }
 
 function refusalsOfMember(

@@ -1,7 +1,7 @@
 /** Describes a plan in words, for the preview. Pure. */
 import { END_CLUSTER } from "../../base/remedies";
 import type { ClusterAction, ClusterStep } from "../../contract/notices";
-import { hasQuorum, quorumSize } from "../../clients/k0s/members";
+import { quorumSize } from "../../clients/k0s/members";
 import type { Quorum } from "../../clients/k0s/members";
 import { list } from "../../contract/plural";
 import type { Plan, Step } from "./plan";
@@ -29,7 +29,7 @@ function inWords(step: Step, blockers: string[]): ClusterStep {
   return { action, names, text: describeStep(step), blockers };
 }
 
-function linesOfStep({ text, blockers }: ClusterStep, index: number): string[] {
+export function linesOfStep({ text, blockers }: ClusterStep, index: number): string[] {
   const blocked = blockers.length === 0 ? "" : "blocked: ";
   return [`${index + 1}. ${blocked}${text}`, ...blockers.map((blocker) => `   ${blocker}`)];
 }
@@ -39,18 +39,12 @@ function describeStep(step: Step): string {
   const { action, names, reasons, before, interruptsApi } = step;
   const verb = names.length === 1 ? VERBS[action].one : VERBS[action].many;
   const why = reasons.length === 0 ? "" : ` (${reasons.join(", ")})`;
-  const outage = endsApi(step)
-    ? "is unavailable until it runs again, and running pods continue"
-    : "can be unavailable meanwhile";
   const interruption = interruptsApi
-    ? `; the API ${outage}: ${healthOf(before)}, ` + `and ${quorumSize(before.voters)} needed`
+    ? `; the API can be unavailable meanwhile: ${healthOf(before)}, ` +
+      `and ${quorumSize(before.voters)} needed`
     : "";
   return `${names.join(", ")} ${verb}${why}: ${quorumChange(step)}${interruption}`;
 }
-
-/** Whether the step leaves the cluster without its quorum: the site stops a controller. */
-export const endsApi = ({ interruptsApi, after }: Step): boolean =>
-  interruptsApi && !hasQuorum(after);
 
 const VERBS: Readonly<Record<ClusterAction, { one: string; many: string }>> = {
   found: { one: "creates the cluster", many: "create the cluster" },
@@ -58,6 +52,8 @@ const VERBS: Readonly<Record<ClusterAction, { one: string; many: string }>> = {
     one: "resumes the previous cluster with its data",
     many: "resume the previous cluster with their data",
   },
+  stop: { one: "stops", many: "stop" },
+  start: { one: "starts with its data", many: "start with their data" },
   join: { one: "joins", many: "join" },
   change: { one: "changes", many: "change" },
   leave: { one: "is drained and leaves", many: "are drained and leave" },
@@ -150,14 +146,8 @@ export function wordsOf(reason: Reason): { what: string; remedy: string } {
         what:
           `${list([...stopped].sort())} would be stopped: ${stopped.length} of ${controllers} ` +
           `controllers, whose quorum is ${quorumSize(controllers)}`,
-        remedy: "remove `running: false` of a controller",
-      };
-    }
-    case "changes-while-stopped": {
-      const stopped = list([...reason.stopped].sort());
-      return {
-        what: `the change of ${list(reason.names)} needs the API, which stops with ${stopped}`,
-        remedy: `remove \`running: false\` of ${stopped}, run up, then set it again`,
+        remedy:
+          "remove `running: false` of a controller, or stop all with `cluster.running: false`",
       };
     }
     case "role-changes":
@@ -225,7 +215,7 @@ export function wordsOf(reason: Reason): { what: string; remedy: string } {
           `its ${voters} controllers, and ${quorumSize(voters)} must run`,
         remedy:
           "set rebootPolicy: never for this hypervisor, " +
-          "or replace a controller by one on another hypervisor",
+          "or replace a controller by one on another hypervisor, or set `cluster.running: false`",
       };
     }
     case "controllers-older":

@@ -1,7 +1,7 @@
 /** Rules about the k0s cluster: its version, its endpoint, its networks and its nodes. Pure. */
 import { contains, isIPv4Network, networkOf, ofFamily, overlap, prefixOf } from "../../contract/ip";
 import { isController, isWorker } from "../../contract/names";
-import { plural } from "../../contract/plural";
+import { list, plural } from "../../contract/plural";
 import { duplicates } from "../parse/issues";
 import type { Issue } from "../parse/issues";
 import type { Value } from "../parse/value";
@@ -28,6 +28,7 @@ export function checkCluster(site: SiteDraft): Issue[] {
     ...ofNodes,
     ...checkControllers(site, cluster),
     ...checkVersion(cluster),
+    ...checkStop(site, cluster),
     ...checkVirtualIp(site, cluster),
     ...checkEndpoint(site, cluster),
     ...checkBackup(cluster),
@@ -43,6 +44,14 @@ function checkControllers(site: SiteDraft, { origin }: ClusterDraft): Issue[] {
     "set role: controller for one or three VMs; to remove a cluster, remove cluster, gitops, " +
     "and all roles, labels and taints";
   return [{ path: origin.path, code: "missing", what: "no VM has the role controller", remedy }];
+}
+
+function checkStop({ vms }: SiteDraft, { running: { path } }: ClusterDraft): Issue[] {
+  const imported = vms.filter((vm) => vm.stopsWithCluster === true && vm.import.value === true);
+  if (imported.length === 0) return [];
+  const what = `cannot stop ${list(imported.map(({ name }) => name))}: an imported VM is not changed`;
+  const remedy = "remove import: true, and run up before you stop the cluster";
+  return [{ path, code: "unsupported", what, remedy }];
 }
 
 function checkVersion({ k0sVersion: { path, value } }: ClusterDraft): Issue[] {

@@ -172,6 +172,10 @@ export const CLUSTER = {
     k0sMinor,
     'Minor version of k0s: "1.36". The flake pins the patch version.',
   ).required(),
+  running: key(
+    z.boolean(),
+    "false stops all members, and frees their memory for other stacks. Default: true.",
+  ),
   api: section(API).describe("How clients reach the API.").optional(),
   network: section(NETWORKS)
     .describe("Networks inside the cluster. They cannot change once the cluster exists.")

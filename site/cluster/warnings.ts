@@ -73,7 +73,7 @@ function hostsWithQuorum({ origin: { path, controllers } }: ClusterDraft): Issue
 function endpointOnOne({ endpoint, origin: { controllers } }: ClusterDraft): Issue[] {
   const owner = controllers.find(({ ip }) => ip.value === endpoint.value);
   if (owner === undefined || controllers.length < 2) return [];
-  if (owner.running.value === false) {
+  if (owner.running.value === false && owner.stopsWithCluster !== true) {
     const what = `${owner.name} has running: false, so kubeconfigs of this cluster reach no API`;
     const remedy = "set the address of a controller that runs, or use a virtual IP";
     return [{ path: endpoint.path, code: "endpoint", what, remedy }];

@@ -2,6 +2,7 @@
 import { defaultImage } from "../../contract/names";
 import { resolveCard } from "../network/card";
 import type { NamedDraft } from "../network/named";
+import { runningOf } from "../cluster/running";
 import { read } from "../parse/keys";
 import { NOWHERE, UNKNOWN } from "../parse/place";
 import type { Place } from "../parse/place";
@@ -43,6 +44,7 @@ function resolveVm(site: Place, name: string, networks: readonly NamedDraft[]) {
     ...read(PROFILE, place, profile),
     ...read(TAP, place.at("tap"), profile.at("tap")),
     ...card,
+    ...runningOf(site, own),
     hostName: withDefault(own.hostName, name),
     volumes: merged(place.at("volumes"), profile.at("volumes")).map((volume) =>
       resolveVolume(volume, name, own.renamedFrom.value),

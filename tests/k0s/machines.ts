@@ -55,6 +55,8 @@ export interface Vm {
   isForeign?: boolean;
   /** k0s does not come up. */
   isBroken?: boolean;
+  /** k0s is stopped until the next boot. */
+  isIdle?: boolean;
 }
 
 type Parameters = Record<string, string | undefined>;
@@ -126,9 +128,9 @@ export class Machines {
 
   /** The systems in which k0s runs. */
   running(): Required<System>[] {
-    return [...this.vms].flatMap(([name, { isBroken }]) => {
+    return [...this.vms].flatMap(([name, { isBroken, isIdle }]) => {
       const [system, { hasData, stopped }] = [this.system(name), this.disk(name)];
-      const runs = hasData && stopped === undefined && isBroken !== true;
+      const runs = hasData && stopped === undefined && isBroken !== true && isIdle !== true;
       return runs && system?.k0s !== undefined ? { ...system, k0s: system.k0s } : [];
     });
   }
@@ -209,13 +211,14 @@ export class Machines {
     if (script === "cluster-claim") this.founders.set(host, record);
     if (script === "cluster-release") this.founders.delete(host);
     if (script === "microvm-remove") this.vms.delete(name);
+    if (script === "microvm-stop") this.vm(name).booted = undefined;
     if (script === "microvm-settle") this.vm(name).phase = "ready";
     if (script !== "microvm-apply") return;
     const vm = { ...this.vms.get(name), host, runner, record, autostart: running === "yes" };
     const starts = vm.autostart && (vm.booted === undefined || update === "restart");
     if (!vm.autostart) vm.booted = undefined;
     if (starts && vm.hostKey !== undefined) vm.phase = "switching";
-    if (starts) Object.assign(vm, { booted: runner, isForeign: false });
+    if (starts) Object.assign(vm, { booted: runner, isForeign: false, isIdle: false });
     this.vms.set(name, vm);
     if (starts) this.api.register(name);
   }
@@ -225,6 +228,7 @@ export class Machines {
     const { record, reason, taints = "", labels = "", address } = parameters;
     if (script === "k0s-found" || script === "k0s-join") {
       this.api.isStarting = false;
+      this.vm(name).isIdle = false;
       if (!disk.hasData && script === "k0s-found") this.api.clear();
       if (!disk.hasData) this.api.admit(name);
       if (!disk.hasData && script === "k0s-join") disk.token = "real";
@@ -233,6 +237,7 @@ export class Machines {
       Object.assign(disk, { hasData: true, stopped: undefined }, !isKept && { record });
       this.api.register(name);
     }
+    if (script === "k0s-end-clients") this.vm(name).isIdle = true;
     if (script === "k0s-stop") {
       disk.stoppedVersion = `v${this.system(name)?.k0s?.version ?? ""}`;
       disk.stopped = reason;
@@ -270,7 +275,7 @@ export class Machines {
     if (k0s === undefined) return guestFacts({ name, system });
     const { hasData, token, stopped, stoppedVersion, record, taints, labels } = this.disk(name);
     const { lacksIdentity = false, isRestored = false, used } = this.disk(name);
-    const isActive = hasData && stopped === undefined;
+    const isActive = hasData && stopped === undefined && this.vm(name).isIdle !== true;
     const answers = this.api.answersAt(address);
     const facts = {
       role: isController(k0s.role) ? "controller" : "worker",

@@ -64,9 +64,12 @@ export const servedChart = (name: string, version: string): object => ({
 
 export const GITEA_CHART = join(checkout, "lab", "gitops", "charts", "gitea");
 
-export function giteaChart(): object {
-  const text = readFileSync(join(GITEA_CHART, "Chart.yaml"), "utf8");
-  return servedChart("gitea", /^version: *(\S+)/m.exec(text)?.[1] ?? "");
+export const giteaChart = (): object => labChart("gitea");
+
+/** A chart of the lab's tree, as `serve` offers it. */
+export function labChart(name: string): object {
+  const text = readFileSync(join(GITEA_CHART, "..", name, "Chart.yaml"), "utf8");
+  return servedChart(name, /^version: *(\S+)/m.exec(text)?.[1] ?? "");
 }
 
 /** In the configuration of the stack, by standard input. `path`: `clusterSecrets.NAME`. */

@@ -89,9 +89,9 @@ describe("a pod with a volume of Ceph", () => {
   afterEach(() => spawnSync("umount", [box.path(CLAIM)]));
 
   /** Its last write takes a moment, and requires the OSD. */
-  async function writerIn(cgroup: string, osd: ChildProcess): Promise<void> {
+  async function writerIn(cgroup: string, osd: ChildProcess, device = "/dev/rbd0"): Promise<void> {
     for (const one of [CLAIM, cgroup]) fs.mkdirSync(box.path(one), { recursive: true });
-    spawnSync("mount", ["-t", "tmpfs", "/dev/rbd0", box.path(CLAIM)]);
+    spawnSync("mount", ["-t", "tmpfs", device, box.path(CLAIM)]);
     const write = `sleep 0.5; grep -q ") [^Z]" /proc/${osd.pid}/stat && : >${box.path("last")}`;
     const procs = box.path(cgroup, "cgroup.procs");
     const writer = `trap '${write}; exit' TERM; echo $$ >${procs}; while [ -e ${procs} ]; do`;
@@ -111,6 +111,19 @@ describe("a pod with a volume of Ceph", () => {
     expect(fs.readFileSync("/proc/self/mountinfo", "utf8")).not.toContain(box.path(CLAIM));
     expect(isRunning(osd)).toBe(osdStays);
   });
+
+  test.each(["/dev/rbd0", "/dev/longhorn/a"])(
+    "ends alone if the cluster stops: %s",
+    async (device) => {
+      const osd = await pod();
+      await writerIn("kubepods/pod4a-7f/1", osd, device);
+      expect(box.run("k0s-end-clients", {})).toMatchObject({ code: 0 });
+      expect(fs.existsSync(box.path("last"))).toBe(true);
+      expect(fs.readFileSync("/proc/self/mountinfo", "utf8")).not.toContain(box.path(CLAIM));
+      expect(isRunning(osd)).toBe(true);
+      expect(fs.existsSync(box.path("data/pulumi-microvm/stopped"))).toBe(false);
+    },
+  );
 
   test("ends before the OSD after a restore", async () => {
     const osd = await pod();

@@ -91,6 +91,7 @@ test("nothing stops the VM or changes the image until the remedy has moved it ba
     ["microvm-apply", vm({}, "lab", "1")],
     ["microvm-apply", vm({ update: "restart" })],
     ["microvm-rename", vm(rename)],
+    ["microvm-stop", vm()],
     ["microvm-remove", vm()],
     ["volume-apply", volume(box, { bytes: "2097152" })],
   ] as const) {

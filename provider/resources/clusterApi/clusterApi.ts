@@ -121,7 +121,12 @@ export const clusterApi: Resource<Inputs, State> = {
         "state of the objects in the cluster. An up waits for the API, and then applies the " +
         "settings and secrets of the site to them",
 
-  async observe(context, wanted, recorded) {
+  async observe(context, wanted, recorded, before) {
+    // This run starts the API, so its silence is no news.
+    if (before?.stopped === true && recorded?.status === "stopped") {
+      if (wanted.stopped !== true) refuseProxy(wanted);
+      return recorded;
+    }
     // After an up that failed to start the API, the recorded inputs still have `stopped`.
     if (wanted.stopped === true && isApiStopped(context))
       return { ...recorded, status: statusOf(wanted) };

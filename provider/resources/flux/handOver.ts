@@ -4,6 +4,7 @@
  * not apply the root Kustomization, which Pulumi creates. If the tree states the objects that start
  * Flux, it applies them first.
  */
+import { isDeepStrictEqual } from "node:util";
 import type { Inputs, State } from "../../../contract/resources/fluxHandOver";
 import { declaration } from "../../../contract/resources/fluxHandOver";
 import { ProviderError, isLinkLost } from "../../../base/errors";
@@ -19,6 +20,7 @@ import { within } from "../../../base/wait";
 import { printable } from "../../../base/printable";
 import type { Context, Resource } from "../../lifecycle/resource";
 import { UNKNOWN } from "../../../base/wire";
+import { stoppedNodes } from "../member/view";
 import { applyBootstrap, lookAtBootstrap } from "./bootstrap";
 import { awaitChildren } from "./children";
 import { apiOf, reportFlux, reportResult, sentenceOf } from "./report";
@@ -150,6 +152,8 @@ export const fluxHandOver: Resource<Inputs, State> = {
     kustomization: "Keep its name. Two root Kustomizations would apply the same objects.",
   },
   incidental: ["tree"],
+  // The engine records it without an update. Its removal is one, which waits for Flux.
+  settled: ({ stopped }) => (stopped === true ? ["stopped"] : []),
   mirrored: [],
   id: ({ namespace, kustomization }) => `${namespace}/${kustomization}`,
 
@@ -165,7 +169,7 @@ export const fluxHandOver: Resource<Inputs, State> = {
 
   /** What fails after the hand-over is a warning and no drift, because `up` cannot repair it. */
   async observe(context, wanted, recorded, before) {
-    if (recorded === undefined) return undefined;
+    if (recorded === undefined || before?.stopped === true) return recorded;
     const objects = await look(context, wanted);
     // An update reports at its end.
     if (before === undefined) await translatingForFlux(context, () => report(context, wanted));
@@ -180,7 +184,8 @@ export const fluxHandOver: Resource<Inputs, State> = {
     };
   },
 
-  async refuse(context, wanted) {
+  async refuse(context, wanted, _observed, _recorded, before) {
+    if (onlyStarts(wanted, before)) return;
     try {
       refuseSuspended(wanted, await look(context, wanted));
     } catch (error) {
@@ -189,15 +194,28 @@ export const fluxHandOver: Resource<Inputs, State> = {
     }
   },
 
-  explain: (_context, { inputs: { revision }, observed }) =>
-    observed?.revision === revision
+  explain: (_context, { inputs: { revision }, observed, before }) =>
+    observed?.revision === revision && before?.stopped !== true
       ? undefined
       : `requests a reconciliation, and waits until Flux has applied ${revision.slice(0, 12)}`,
 
-  converge: (context, wanted) => translatingForFlux(context, () => handOver(context, wanted)),
+  async converge(context, wanted, _observed, recorded, before) {
+    const isOptional = recorded?.status === "ready" && onlyStarts(wanted, before);
+    if (isOptional && (await mayRest(context, wanted))) return recorded;
+    return translatingForFlux(context, () => handOver(context, wanted));
+  },
 
   remove: () => Promise.resolve(),
 };
+
+const onlyStarts = (wanted: Inputs, before: Inputs | undefined): boolean =>
+  isDeepStrictEqual({ ...wanted, stopped: true }, before);
+
+/** Whether Flux may do nothing on purpose: it is suspended, or a node that it needs may be off. */
+async function mayRest(context: Context, wanted: Inputs): Promise<boolean> {
+  if (stoppedNodes(context).size > 0) return true;
+  return suspensionOf(wanted, await look(context, wanted)) !== undefined;
+}
 
 async function report(context: Context, { tree, namespace, gitRepository }: Inputs): Promise<void> {
   const source = `GitRepository ${namespace}/${gitRepository}`;

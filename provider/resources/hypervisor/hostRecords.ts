@@ -9,7 +9,7 @@ import { ProviderError } from "../../../base/errors";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { parseRecord } from "../../../base/record";
 import { makeRecord } from "../../../base/ownership";
-import { sorted } from "./reservations";
+import { sorted, withoutFreedMemory } from "./reservations";
 import { vmWants } from "../../../contract/resources/vm";
 import type { StackReservations } from "./reservations";
 import type { VmWants } from "../../../contract/resources/vm";
@@ -128,7 +128,7 @@ export function otherStacks(hostName: string, facts: HostFacts, urn: string): St
         );
       }
       const leaving = claimed.leaving.filter(({ name }) => isThere(facts, record.urn, name));
-      const vms = [...claimed.wants, ...leaving];
+      const vms = withoutFreedMemory([...claimed.wants, ...leaving], facts);
       return { urn: record.urn, vms, cluster: claimed.cluster };
     });
 }

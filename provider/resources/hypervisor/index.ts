@@ -32,7 +32,7 @@ import type { Finding } from "./checks";
 import { faultsOf } from "./networks";
 import { takenPorts } from "./otherJobs";
 import { checkedNetworks, restoreNetworks } from "./restoreNetworks";
-import { describeStack, withPresentImages } from "./reservations";
+import { describeStack, withPresentImages, withoutFreedMemory } from "./reservations";
 import { refuseReplacedOfRemoved } from "../shared/replacedImages";
 import { refuseDevices } from "../shared/pciDevices";
 
@@ -44,7 +44,7 @@ interface CheckInputs extends Inputs {
 function findings(facts: HostFacts, wanted: CheckInputs, check: CheckName): Finding[] {
   if (wanted.checks[check] === "off") return [];
   const { wants, renamedVms } = wanted;
-  const own = withPresentImages(wants, renamedVms, facts);
+  const own = withPresentImages(withoutFreedMemory(wants), renamedVms, facts);
   const others = wanted.shared ? otherStacks(wanted.host, facts, wanted.urn) : [];
   return CHECK[check](facts, { ...wanted, own, others });
 }

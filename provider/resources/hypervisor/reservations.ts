@@ -3,6 +3,7 @@ import { commonAddresses, wantedAddresses } from "../../../base/addresses";
 import { parseUrn } from "../../../base/urn";
 import type { VmWants } from "../../../contract/resources/vm";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
+import { isStopped } from "../../../clients/host/facts/vmFacts";
 import { pathUnder } from "../shared/renamed";
 
 /** The wants of one stack on a host. */
@@ -34,6 +35,18 @@ export function withPresentImages(
       return images.has(image) ? { ...volume, image } : volume;
     });
     return { ...vm, volumes };
+  });
+}
+
+/**
+ * The wants without the memory of a stopped cluster. A stack records its claim before it stops its
+ * VMs. So with `facts`, a VM counts until it is off, and does not start with the host.
+ */
+export function withoutFreedMemory(vms: readonly VmWants[], facts?: HostFacts): VmWants[] {
+  return vms.map((vm) => {
+    const found = facts?.vms.get(vm.name);
+    const isFree = vm.freesMemory === true && isStopped(found) && found?.autostart !== true;
+    return isFree ? { ...vm, memoryMiB: 0 } : vm;
   });
 }
 

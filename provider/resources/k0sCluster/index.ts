@@ -6,6 +6,7 @@
 import { declaration } from "../../../contract/resources/k0sCluster";
 import type { Inputs, State } from "../../../contract/resources/k0sCluster";
 import { isController } from "../../../contract/names";
+import { stopsApi } from "../../../contract/stoppedCluster";
 import { remedyOf } from "../../../contract/changes/kinds";
 import { OTHER_CLUSTER } from "../../../clients/k0s/identity";
 import { makeKubeconfig, serverOf, withServer } from "../../../clients/k0s/kubeconfig";
@@ -14,7 +15,7 @@ import { ANSWER_SECONDS } from "../../../clients/host/guest";
 import { within } from "../../../base/wait";
 import type { Change, Context, Resource } from "../../lifecycle/resource";
 import { isApiStopped } from "../../lifecycle/stoppedApi";
-import { UNKNOWN } from "../../../base/wire";
+import { UNKNOWN, toMap } from "../../../base/wire";
 import { awaitedControllers, getsOurUnit, reportOf, upgradesOf } from "./plan";
 import type { Upgrade } from "./plan";
 import { LOST, NO_DATA, observeCluster, stateOf, statusOf } from "./observed";
@@ -46,6 +47,8 @@ import {
   refuseUnknownMembers,
 } from "./refusals";
 import { refuseNewIdentity } from "./newIdentity";
+import { finishStart } from "./start";
+import { refuseStop, reportOfStop, stopCluster } from "./stop";
 import { removeCluster } from "./removal";
 import {
   backUpBeforeUpgrade,
@@ -106,6 +109,10 @@ async function converge(
   before: Inputs | undefined,
 ): Promise<State> {
   const found = await lookAgain(context, wanted, recorded);
+  if (recorded !== undefined && isApiStopped(context)) {
+    await stopCluster(context, wanted, found);
+    return whileStopped(recorded);
+  }
   if (withData(found).length > 0 && !isApiStopped(context)) {
     await resumeCluster(context, wanted, found, before);
     await finishRestore(context, withData(found));
@@ -114,11 +121,20 @@ async function converge(
   const view = await lookAgain(context, wanted, recorded);
   if (recorded === undefined) refuseUnknownMembers(wanted, view);
   // If no API answers, the change of a controller may be what brings it back.
-  if (apiReady(view) !== undefined) await removeDead(context, wanted, before);
+  if (apiReady(view) !== undefined) {
+    if (recorded !== undefined) await finishStart(context, wanted, recorded, before);
+    await removeDead(context, wanted, before);
+  }
   await backUpBeforeUpgrade(context, view);
   const state = stateOf(context, wanted, view, recorded);
   if (state !== undefined) return withKubeconfig(context, wanted, view, state);
   throw new ProviderError("operation", `${wanted.name}: the cluster has no CA after its creation`);
+}
+
+/** Only a running controller can renew the kubeconfig or the record, so that waits for the start. */
+function whileStopped({ caFingerprint, founder, kubeconfig, kubeconfigStatus, ownership }: State) {
+  const kept = { caFingerprint, founder, kubeconfig, kubeconfigStatus, ownership };
+  return { ...kept, unavailable: {}, outdated: {} };
 }
 
 /** Makes an identity on each controller, so that the loss of one controller does not lose it. */
@@ -142,7 +158,10 @@ async function explain(
   const report =
     isNew && !isRunning
       ? await reportOfBeginning(context, wanted, view)
-      : reportOf(wanted, view, before, remark);
+      : isApiStopped(context)
+        ? await reportOfStop(context, wanted, view)
+        : reportOf(wanted, view, before, remark);
+  if (report === undefined && isApiStopped(context)) return undefined;
   if (report === undefined) return awaitedControllers(view).join("\n") || undefined;
   context.log.notice({ kind: "cluster", urn: context.urn, ...report.plan });
   return report.text;
@@ -206,6 +225,8 @@ export const k0sCluster: Resource<Inputs, State> = {
   },
 
   drift(wanted, state) {
+    const stopping = state.stopping === undefined ? [] : ["stopping"];
+    if (stopsApi(Object.values(wanted.members))) return stopping;
     // While an API answers, the `K0sNode` of a controller starts its k0s. Otherwise, this
     // resource waits for the API, because all others in the cluster depend on it.
     const isDown = Object.entries(wanted.members).every(
@@ -218,6 +239,7 @@ export const k0sCluster: Resource<Inputs, State> = {
         (isDown && [STARTS_AGAIN, NOT_RUNNING, NO_API].some((end) => why.endsWith(end))),
     );
     return [
+      ...stopping,
       ...(isUsable(wanted, state) ? [] : ["kubeconfigStatus"]),
       ...(state.ownership === "owned" ? [] : ["ownership"]),
       ...unfinished.map(([name]) => `unavailable.${name}`),
@@ -241,9 +263,10 @@ export const k0sCluster: Resource<Inputs, State> = {
         ownership: "owned",
       };
     }
+    if (stopsApi(Object.values(wanted.members))) return whileStopped(state);
     const isValid = statusOf(wanted, state) === "valid";
     return {
-      ...state,
+      ...toMap(state),
       kubeconfig: isValid ? state.kubeconfig : UNKNOWN,
       kubeconfigStatus: "valid",
       outdated: {},
@@ -261,6 +284,7 @@ export const k0sCluster: Resource<Inputs, State> = {
     refuseLockedOut(view);
     const onLoss = lossWarning(context, wanted, view, recorded);
     refuseCluster(context, wanted, view, recorded, before, onLoss);
+    refuseStop(context, wanted, view, before);
     await refuseToLeave(context, wanted, before);
     await checkEndpoint(context, wanted, before);
     if (view.workers !== undefined) await checkLeaves(context, wanted, before);

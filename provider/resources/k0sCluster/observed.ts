@@ -6,17 +6,19 @@ import { isSilence } from "../../../base/errors";
 import { stackOwnership } from "../../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
 import { isApiStopped } from "../../lifecycle/stoppedApi";
-import { stopsApi } from "../../../contract/smallCluster";
+import { stopsApi } from "../../../contract/stoppedCluster";
 import { within } from "../../../base/wait";
 import { systemOf } from "../../../clients/host/facts/vmFacts";
 import { ANSWER_SECONDS } from "../../../clients/host/guest";
 import { isController } from "../../../contract/names";
+import { namesOf } from "../../../clients/k0s/members";
 import { membersOf } from "../../../clients/k0s/observed";
 import type { Observed } from "../../../clients/k0s/observed";
 import { isSlow } from "../../../base/silences";
 import { diskWarnings, readSuspects } from "./diskWarnings";
 import { lossWarnings, warningsOf } from "./health";
 import { observedMembers, upgradesOf } from "./plan";
+import { stillRunning } from "./stop";
 import {
   apiReady,
   peersOf,
@@ -54,7 +56,10 @@ export async function observeCluster(
     context.log.warning(context.urn, text);
   }
   const state = stateOf(context, wanted, view, recorded);
-  return state && { ...state, outdated: outdatedOf(context, wanted, view) };
+  if (state === undefined) return undefined;
+  const stopping = namesOf(await stillRunning(context, wanted));
+  const outdated = outdatedOf(context, wanted, view);
+  return { ...state, outdated, ...(stopping.length > 0 && { stopping }) };
 }
 
 async function viewOf(
@@ -196,11 +201,14 @@ export function stateOf(
   const caFingerprint = recorded?.caFingerprint ?? withData(view)[0]?.k0s?.caFingerprint;
   if (caFingerprint === undefined) return undefined;
   const kubeconfig = recorded?.kubeconfig ?? "";
+  // Nothing can renew it before the start, so its age is no drift.
+  const atStop = stopsApi(Object.values(wanted.members)) ? recorded?.kubeconfigStatus : undefined;
   return {
     caFingerprint,
     founder: recorded?.founder ?? view.founder ?? "",
     kubeconfig,
-    kubeconfigStatus: isLost(view) ? LOST : statusOf(wanted, { kubeconfig, caFingerprint }),
+    kubeconfigStatus:
+      atStop ?? (isLost(view) ? LOST : statusOf(wanted, { kubeconfig, caFingerprint })),
     unavailable: {
       ...unavailableOf(wanted, view, recorded),
       ...Object.fromEntries(others.map(({ name }) => [name, OTHER_CLUSTER])),

@@ -8,7 +8,7 @@ import {
   quorumOf,
 } from "../../../clients/k0s/members";
 import type { ObservedMember, Runs, WantedMember } from "../../../clients/k0s/members";
-import { planOf } from "../../rollout/plan";
+import { needingApi, planOf } from "../../rollout/plan";
 import type { Plan, Step } from "../../rollout/plan";
 import {
   NO_API,
@@ -20,21 +20,58 @@ import {
 } from "../member/view";
 import type { ClusterView, ControllerState, Member } from "../member/view";
 import { isController } from "../../../contract/names";
+import { stopsApi } from "../../../contract/stoppedCluster";
 import { isIdle } from "../member/data";
 import type { ClusterPlan } from "../../../contract/notices";
-import { describePlan, endsApi, stepsOf } from "../../rollout/planText";
+import { describePlan, linesOfStep, stepsOf } from "../../rollout/planText";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
+
+export function planOfCluster(wanted: Inputs, view: ClusterView, before: Inputs | undefined): Plan {
+  const names = startedWithApi(wanted, before);
+  const { desired, observed } = compared(wanted, view, before, names);
+  const plan = planOf(desired, observed);
+  if (names.length === 0 || plan.refusals.length > 0) return plan;
+  return { ...plan, steps: [together("start", names, observed ?? []), ...plan.steps] };
+}
+
+/** The members whose change must wait, if the site stops the API. */
+export function waitingForApi(wanted: Inputs, view: ClusterView, before: Inputs): string[] {
+  const { desired, observed = [] } = compared(wanted, view, before, []);
+  return needingApi(desired, observed);
+}
+
+/** The members that start together, because the site no longer stops the API. */
+export function startedWithApi(wanted: Inputs, before: Inputs | undefined): string[] {
+  const recorded = recordedMembers(wanted, before);
+  if (!stopsApi(Object.values(recorded)) || stopsApi(Object.values(wanted.members))) return [];
+  return Object.entries(wanted.members)
+    .filter(([name, { running }]) => running !== false && recorded[name]?.running === false)
+    .map(([name]) => name);
+}
+
+/** The step that brings a cluster without a quorum to `members`. */
+function together(action: Step["action"], names: string[], members: ObservedMember[]): Step {
+  const after = quorumOf(members);
+  const before = { ...after, healthy: 0 };
+  return { action, names, reasons: [], before, during: before, after, interruptsApi: false };
+}
 
 /**
  * The cluster exists if the stack has recorded it, if the site names its CA, or if a controller has
- * data.
+ * data. `started`: members that run again before the first step.
  */
-export function planOfCluster(wanted: Inputs, view: ClusterView, before: Inputs | undefined): Plan {
+function compared(
+  wanted: Inputs,
+  view: ClusterView,
+  before: Inputs | undefined,
+  started: string[],
+) {
   const isKnown = before !== undefined || wanted.caFingerprint !== undefined;
   const exists = isKnown || withData(view).length > 0;
-  const observed = exists
-    ? asResumed(observedMembers(wanted, view, before), view, wanted)
-    : undefined;
+  const members = observedMembers(wanted, view, before).map((one) =>
+    one.runs && started.includes(one.name) ? { ...one, runs: { ...one.runs, running: true } } : one,
+  );
+  const observed = exists ? asResumed(members, view, wanted) : undefined;
   const desired = {
     members: Object.entries(wanted.members).map(([name, member]) => {
       const stays = isImported(member) || view.closed?.includes(member.host) === true;
@@ -44,7 +81,7 @@ export function planOfCluster(wanted: Inputs, view: ClusterView, before: Inputs 
     maxUnavailable: wanted.maxUnavailable,
     ...(view.founder !== undefined && { founder: view.founder }),
   };
-  return planOf(desired, observed);
+  return { desired, observed };
 }
 
 /**
@@ -266,7 +303,8 @@ export function reportOf(
   before: Inputs | undefined,
   remark = "",
 ): Report | undefined {
-  const unread = before === undefined ? "" : unreadOf(view);
+  const isOff = before === undefined || startedWithApi(wanted, before).length > 0;
+  const unread = isOff ? "" : unreadOf(view);
   return described(wanted, planOfCluster(wanted, view, before), unread, remark);
 }
 
@@ -280,23 +318,24 @@ export function reportOfResume(wanted: Inputs, kept: string[], remark: string): 
       ...(isController(one.role) && { etcd: "voter" }),
     }));
   const plan = planOf({ members, maxUnavailable: wanted.maxUnavailable }, resumed);
-  const after = quorumOf(resumed);
-  const before = { ...after, healthy: 0 };
   const names = namesOf(resumed).sort();
-  const quorum = { before, during: before, after, interruptsApi: false };
-  const first: Step[] =
-    names.length === 0 ? [] : [{ action: "resume", names, reasons: [], ...quorum }];
+  const first = names.length === 0 ? [] : [together("resume", names, resumed)];
   return described(wanted, { ...plan, steps: [...first, ...plan.steps] }, "", remark);
 }
 
 function described(wanted: Inputs, plan: Plan, unread: string, remark: string): Report | undefined {
-  const steps = stepsOf(plan);
-  if (steps.length === 0) return undefined;
-  const lines = [`cluster ${wanted.name}:`, unread, ...describePlan(plan), remark];
-  return {
-    text: lines.filter((line) => line !== "").join("\n"),
-    plan: { name: wanted.name, steps, interruption: interruptionOf(plan), unread, remark },
-  };
+  const interruption = interruptionOf(plan);
+  const inWords = { name: wanted.name, steps: stepsOf(plan), interruption, unread, remark };
+  return reportOfSteps(inWords, describePlan(plan));
+}
+
+export function reportOfSteps(
+  plan: ClusterPlan,
+  steps = plan.steps.flatMap(linesOfStep),
+): Report | undefined {
+  if (plan.steps.length === 0) return undefined;
+  const lines = [`cluster ${plan.name}:`, plan.unread, ...steps, plan.remark];
+  return { text: lines.filter((line) => line !== "").join("\n"), plan };
 }
 
 /**
@@ -304,8 +343,6 @@ function described(wanted: Inputs, plan: Plan, unread: string, remark: string): 
  * not.
  */
 function interruptionOf({ steps }: Plan): string {
-  const stopped = steps.filter(endsApi).flatMap((step) => step.names);
-  if (stopped.length > 0) return `there is no quorum until ${stopped.join(" and ")} runs again`;
   const names = steps.filter(({ interruptsApi }) => interruptsApi).flatMap((step) => step.names);
   if (names.length === 0) return "";
   return `there is no quorum while ${names.join(" or ")} restarts`;

@@ -20,6 +20,7 @@ import {
 import { ANSWER_SECONDS, isListening } from "../../../clients/host/guest";
 import { Wait, within } from "../../../base/wait";
 import type { Context } from "../../lifecycle/resource";
+import { isApiStopped } from "../../lifecycle/stoppedApi";
 import { SLOT_SECONDS, untilInTime } from "../shared/slots";
 import { asFound } from "../vm/memberVm";
 import { contact, guestOf } from "../member/view";
@@ -66,7 +67,9 @@ export async function changeMember(
   const found = await findVm(context, node);
   if (!hasChange(found)) return;
   requireRunner(found.facts, found.wanted, { urn: found.owner });
-  if (pendingOf(found) === "install") return changeVm(context, node, found);
+  // `K0sCluster` has stopped it together with the API.
+  const isOff = isApiStopped(context) && !found.state.running;
+  if (isOff || pendingOf(found) === "install") return changeVm(context, node, found);
   const cluster = context.pool.cluster();
   // A member that is down comes first. Its change makes nothing unavailable, and may repair it.
   const rank = (await isHealthyNow(context, cluster, node)) ? RANKS.healthy : RANKS.down;

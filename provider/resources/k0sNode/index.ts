@@ -14,7 +14,7 @@ import type { Context, Resource } from "../../lifecycle/resource";
 import { UNKNOWN } from "../../../base/wire";
 import type { ValueMap } from "../../../base/wire";
 import { refuseBeingDeleted, warnOfRemains } from "./finalizers";
-import { isApiStopped } from "../../lifecycle/stoppedApi";
+import { areAllStopped, cannotChange, isApiStopped } from "../../lifecycle/stoppedApi";
 import { slotWaitOf } from "./change";
 import { leaveCluster, reach } from "./leave";
 import { warnOfReplacedLabels } from "./nodeObject";
@@ -126,7 +126,7 @@ export const k0sNode: Resource<Inputs, State> = {
     (await explainChange(context, inputs, before)) ?? explainIdle(context, inputs, observed),
 
   isInCluster: true,
-  needsNoApi: ({ role, vm }) => isController(role) && vm?.running === false,
+  needsNoApi: ({ vm }) => vm?.running === false,
 
   /** Returns undefined for a new member if the cluster does not answer. */
   async observe(context, wanted, recorded) {
@@ -137,6 +137,8 @@ export const k0sNode: Resource<Inputs, State> = {
     } catch (error) {
       if (!isLinkLost(error)) throw error;
       if (recorded === undefined) return undefined;
+      // A preview of the start, or the refresh after one that was interrupted.
+      if (recorded.status === "stopped") return stateWithoutApi(wanted, found, recorded);
       // The pending change of a controller may be what brings the API back.
       if (!isController(wanted.role) || !hasChange(found)) throw error;
       return { ...recorded, ...vmStateOf(found), status: "not ready" };
@@ -144,6 +146,7 @@ export const k0sNode: Resource<Inputs, State> = {
   },
 
   async refuse(context, wanted, state, recorded, before) {
+    if (recorded === undefined && areAllStopped(context)) throw cannotChange(context, wanted.name);
     await refuseChange(context, wanted, before);
     if (isApiStopped(context)) return;
     try {

@@ -3,6 +3,7 @@ import { isController } from "../../../contract/names";
 import { isListed } from "../../../clients/k0s/observed";
 import type { Observed } from "../../../clients/k0s/observed";
 import type { Context } from "../../lifecycle/resource";
+import { areAllStopped } from "../../lifecycle/stoppedApi";
 import { explain, plan } from "../vm/decision";
 import { warnOfKeptVolumes } from "../vm/keptVolumes";
 import { vmOf } from "../vm/memberVm";
@@ -113,7 +114,9 @@ export async function explainChange(
   const { wanted, state } = found;
   const earlier = before && vmOf(before);
   warnOfKeptVolumes(context, found.facts, wanted, state);
-  const { restartsOnlyK0s, text } = effectOnMember(found, node, before);
+  const { restartsOnlyK0s, text } = areAllStopped(context)
+    ? { restartsOnlyK0s: false, text: "" }
+    : effectOnMember(found, node, before);
   const ofVm = plan(wanted, state, earlier);
   const effect = restartsOnlyK0s ? "k0sRestart" : ofVm.effect;
   const reason = [ofVm.reason, text].filter((part) => part !== "").join("; ");

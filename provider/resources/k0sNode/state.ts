@@ -98,7 +98,7 @@ export function stateOf(
   };
 }
 
-/** The state of a controller whose stop ends the API. Only its VM can be read. */
+/** The state of a member that stops with the API. Only its VM can be read. */
 export function stateWithoutApi(
   wanted: Inputs,
   found: FoundVm | undefined,

@@ -7,6 +7,7 @@ import { openWorkers } from "../../../clients/k0s/members";
 import { translating } from "../../../clients/kube/failure";
 import { list } from "../../../contract/plural";
 import type { Context } from "../../lifecycle/resource";
+import { areAllStopped } from "../../lifecycle/stoppedApi";
 import { forecastOf } from "../../rollout/drainForecast";
 import type { Forecast } from "../../rollout/drainForecast";
 import type { Obstacle } from "../../rollout/podRules";
@@ -35,6 +36,7 @@ export async function checkDrainBeforeRestart(
   members: readonly { name: string; hostName: string; isLeaving?: boolean }[],
   condition?: string,
 ): Promise<void> {
+  if (areAllStopped(context)) return;
   // While this run moves pods, the counts of budgets change. The drain makes its own checks.
   if (context.pool.rollout().goingDown.size > 0) return;
   const cluster = context.pool.cluster();

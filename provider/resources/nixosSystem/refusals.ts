@@ -53,8 +53,8 @@ export function refuseReboot(
     "owned",
     `${host}: ${toplevel} requires a reboot of the host, and VMs of other stacks run there: ` +
       running.join(", "),
-    "Stop them in their site first. Or set rebootPolicy: never for this hypervisor: the system " +
-      "is then switched without a reboot.",
+    "Stop them in their site first, a whole cluster with cluster.running: false. Or set " +
+      "rebootPolicy: never for this hypervisor: the system is then switched without a reboot.",
   );
 }
 

@@ -7,7 +7,7 @@ K0S_RUN=/run/k0s
 # The kubelet's cgroup for all pods: `kubepods` or `kubepods.slice`.
 K0S_PODS=/sys/fs/cgroup/kubepods
 # As for ordinary pods in nixos/lib/nodeShutdown.nix.
-CEPH_CLIENT_SECONDS=60
+CLIENT_SECONDS=60
 UNMOUNT_SECONDS=30
 
 pods_run() {
@@ -75,37 +75,38 @@ restart_containers() {
   journal "restarting the containers"
   status "restarting the containers"
   # shellcheck disable=SC2046
-  end_processes "$p_pod_seconds" $(ceph_client_processes)
+  end_processes "$p_pod_seconds" $(storage_client_processes)
   # shellcheck disable=SC2086
   end_processes "$p_pod_seconds" $processes
 }
 
-# Prints the kubelet's mounts of Ceph's volumes: RBD, also encrypted or through NBD, and CephFS.
-ceph_mounts() {
-  grep -E ' - ([^ ]*ceph|[^ ]+ /dev/(mapper/luks-)?[rn]bd)' /proc/self/mountinfo |
-    mounts_below "$k0s_data/kubelet"
+# Prints the kubelet's mounts of volumes that other pods may serve: RBD, also encrypted or through
+# NBD, CephFS, NFS and Longhorn.
+network_mounts() {
+  grep -E ' - ([^ ]*ceph|nfs4? |[^ ]+ /dev/((mapper/luks-)?[rn]bd|longhorn/))' \
+    /proc/self/mountinfo | mounts_below "$k0s_data/kubelet"
 }
 
-ceph_client_processes() {
+storage_client_processes() {
   # The name of a pod's cgroup has its UID, with `-` or `_`.
-  ceph_mounts | sed -n 's|.*/pods/\([0-9a-f-]*\)/.*|\1|p' | sort -u | tr - '?' |
+  network_mounts | sed -n 's|.*/pods/\([0-9a-f-]*\)/.*|\1|p' | sort -u | tr - '?' |
     while read -r uid; do pod_processes -path "*pod$uid*"; done |
     # In a pod that shares its processes, the end of `pause` would kill the others at once.
     while read -r pid; do grep -qsx pause "/proc/$pid/comm" || echo "$pid"; done
 }
 
-# Ends the pods with a volume of Ceph, and unmounts it, while Ceph's own pods still run. Without a
+# Ends the pods with such a volume, and unmounts it, while the storage's pods still run. Without a
 # kubelet, nothing else keeps this order, and their last writes would be lost.
-end_ceph_clients() {
-  [ -n "$(ceph_mounts)" ] || return 0
-  journal "ending the pods that use volumes of Ceph"
-  status "ending the pods that use volumes of Ceph"
+end_storage_clients() {
+  [ -n "$(network_mounts)" ] || return 0
+  journal "ending the pods that use network volumes"
+  status "ending the pods that use network volumes"
   # shellcheck disable=SC2046
-  end_processes "$CEPH_CLIENT_SECONDS" $(ceph_client_processes)
+  end_processes "$CLIENT_SECONDS" $(storage_client_processes)
   # If Ceph is down, this never ends and cannot be killed. So it must not inherit a lock.
   (
     exec >/dev/null 2>&1 3>&- 4>&- 5>&- 6>&- 7>&- 8>&- 9>&-
-    ceph_mounts | while IFS= read -r place; do
+    network_mounts | while IFS= read -r place; do
       sync -f "$place" || true
       umount "$place" || true
     done
@@ -115,7 +116,7 @@ end_ceph_clients() {
 
 # end_containers SECONDS: ends all containers, and kills those that still run after this time.
 end_containers() {
-  end_ceph_clients
+  end_storage_clients
   journal "ending the containers that k0s has left"
   status "ending the containers"
   # shellcheck disable=SC2046

@@ -1,5 +1,5 @@
 # needs: k0s-operation k0s-containers
-# Ends the containers of a controller that is no longer a worker too. k0s keeps running.
+# Ends the containers of a node whose kubelet has ended. Does not stop k0s.
 # p_pod_seconds: the time for containers to end
 lock 4 host
 working

@@ -19,6 +19,6 @@ remove_files "$K0S_MARK"
 record_version
 forbid_start "$p_reason"
 stop_k0s
-[ -z "${p_cluster_ends:-}" ] || end_ceph_clients
+[ -z "${p_cluster_ends:-}" ] || end_storage_clients
 [ -z "$p_pod_seconds" ] || end_containers "$p_pod_seconds"
 finish

@@ -35,11 +35,11 @@ export function onlyController(): void {
     await siteWith({ "vms.c1.volumes.var.size": "544MiB" });
     expect(await failingPreview()).toContain("set running: false, and run up");
     await siteWith({ "vms.c1.running": false });
-    expect(await previewText()).toContain("the API is unavailable until it runs again");
+    expect(await previewText()).toContain("The API is unavailable until the site starts it again");
     await up();
     await expectNoChanges();
     await siteWith({ "vms.c1.running": false, "vms.w1.memory": "272MiB" });
-    expect(await failingPreview()).toContain("the change of w1 needs the API");
+    expect(await failingPreview()).toContain("w1 cannot change while the site stops the API");
     // A volume never shrinks, so the scenarios that follow keep this size.
     growController("544MiB");
     await siteWith();

@@ -124,6 +124,7 @@ export class GuestStandIn implements ClusterGuest {
   stopAndForbidStart = (_call: object, reason: string): Promise<K0sFacts> =>
     this.step(`stop: ${reason}`);
   stopWithCluster = (): Promise<K0sFacts> => this.step("stop with the cluster");
+  endStorageClients = (): Promise<void> => this.step("end the clients").then(() => undefined);
   endContainers = (): Promise<void> => this.step("end the containers").then(() => undefined);
   endMembership = (): Promise<K0sFacts> => this.step("end k0s and its containers");
 

@@ -149,7 +149,7 @@ describe("running: false", () => {
     const wanted = { ...ONE, ...change, "vms.kc1.running": false };
     await followRemedy(operator, {
       refused: wanted,
-      says: ["emove `running: false` of kc1, run up, then set it again"],
+      says: ["Remove running: false of kc1, and run up. Then set it again"],
       steps: [{ ...ONE, ...change }, wanted],
     });
   });

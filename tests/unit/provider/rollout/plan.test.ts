@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { K0sRole } from "../../../../contract/names";
 import type { ObservedMember, Runs, WantedMember } from "../../../../clients/k0s/members";
-import { planOf } from "../../../../provider/rollout/plan";
+import { needingApi, planOf } from "../../../../provider/rollout/plan";
 import type { DesiredCluster } from "../../../../provider/rollout/planBlockers";
 import { describePlan } from "../../../../provider/rollout/planText";
 import { documented } from "../../../troubleshooting";
@@ -348,20 +348,17 @@ describe("members that the site stops", () => {
   test("are refused if their controllers have no quorum without them", () => {
     expect(lines(stopping("kc1 kc2 kc3", "kc1", "kc2"), observed("kc1 kc2 kc3"))).toEqual([
       "refused: kc1 and kc2 would be stopped: 2 of 3 controllers, whose quorum is 2; remove " +
-        "`running: false` of a controller",
+        "`running: false` of a controller, or stop all with `cluster.running: false`",
     ]);
     expect(planOf(stopping("kc1 kc2", "kc2"), observed("kc1")).refusals).toMatchObject([
       { code: "too-many-stop" },
     ]);
   });
 
-  test("may stop the API of one or two controllers, and the plan says so", () => {
-    expect(lines(stopping("kc1 kw1", "kc1"), observed("kc1 kw1"))).toEqual([
-      expect.stringMatching(/^1\. kc1 changes \(stops\).*API is unavailable until it runs again/),
-    ]);
-    const both = planOf(stopping("kc1 kc2", "kc1", "kc2"), observed("kc1 kc2"));
-    expect(both.steps.map(({ names }) => names)).toEqual([["kc1"], ["kc2"]]);
-    expect(both.blocked).toBeUndefined();
+  test.each(["kc1", "kc1 kc2", "kc1 kc2 kc3 kw1"])("may be all of %s", (all) => {
+    const site = stopping(all, ...all.split(" "));
+    expect(planOf(site, observed(all)).refusals).toEqual([]);
+    expect(needingApi(site, observed(all))).toEqual([]);
   });
 
   test.each([
@@ -369,10 +366,7 @@ describe("members that the site stops", () => {
     ["leaves", "kc1", "kc1 kw1", "kw1"],
     ["leaves as a controller", "kc1 kc2", "kc1 kc2 kc3", "kc3"],
   ])("do not stop the API while a member %s", (_, site, members, name) => {
-    expect(planOf(stopping(site, "kc1"), observed(members))).toEqual({
-      steps: [],
-      refusals: [{ code: "changes-while-stopped", stopped: ["kc1"], names: [name] }],
-    });
+    expect(needingApi(stopping(site, "kc1"), observed(members))).toEqual([name]);
   });
 
   test("do not join", () => {

@@ -74,7 +74,7 @@ test("while the site stops the API, a worker keeps its state and cannot change",
   expect(await resource.observe(context, worker, JOINING)).toBe(JOINING);
   await expect(resource.observe(context, worker, undefined)).rejects.toMatchObject({
     reason: "input",
-    remedy: "Remove running: false of kc1, and run up.",
+    remedy: "Remove running: false of kc1, and run up. Then set it again.",
   });
   expect(() => resource.refuse?.(context, worker, JOINING, JOINING, worker)).toThrow("kw1");
 });

@@ -1,0 +1,199 @@
+/**
+ * Stops the members of a cluster whose API the site stops. Their `K0sNode`s cannot do it: they come
+ * in the order of a start, and none of them knows when the pods of all nodes have ended.
+ */
+import { isController, isWorker } from "../../../contract/names";
+import type { ClusterStep } from "../../../contract/notices";
+import { list } from "../../../contract/plural";
+import type { Inputs } from "../../../contract/resources/k0sCluster";
+import { stopsApi } from "../../../contract/stoppedCluster";
+import { hostNameOf } from "../../../base/clusterConfig";
+import { ProviderError, isSilence, messageOf } from "../../../base/errors";
+import { refuseOthers, stackOwnership } from "../../../base/ownership";
+import { parseRecord } from "../../../base/record";
+import { isStopped } from "../../../clients/host/facts/vmFacts";
+import type { K0sGuest } from "../../../clients/k0s/k0sGuest";
+import { controllersOf, namesOf, workersOf } from "../../../clients/k0s/members";
+import type { Context } from "../../lifecycle/resource";
+import { areAllStopped, cannotChange, isApiStopped } from "../../lifecycle/stoppedApi";
+import { disrupt } from "../../rollout/disruption";
+import { apiReady, contact, guestOf, recordedMembers } from "../member/view";
+import type { ClusterView, Member } from "../member/view";
+import { untilInTime, withLimit } from "../shared/slots";
+import { STOP_SECONDS, slotParameters } from "../vm/start";
+import { isImported, reportOfSteps, waitingForApi } from "./plan";
+import type { Report } from "./plan";
+
+export type Named = Member & { name: string; hostName: string };
+
+/** The members on hypervisors that may be contacted. */
+export function openMembers({ pool }: Context, { members }: Inputs): Named[] {
+  const { config } = pool.cluster();
+  return Object.entries(members)
+    .map(([name, member]) => ({ ...member, name, hostName: hostNameOf(config, name) }))
+    .filter(({ host }) => pool.closed(host) === undefined);
+}
+
+/**
+ * The members that stop with the API. After an interrupted stop, only the provider's configuration
+ * has them, and after an interrupted start, only the recorded inputs.
+ */
+function stoppedWithApi(context: Context, wanted: Inputs): Named[] {
+  const { members } = isApiStopped(context) ? context.pool.cluster().config : wanted;
+  if (!isApiStopped(context) && !stopsApi(Object.values(members))) return [];
+  return openMembers(context, wanted).filter(
+    (one) => members[one.name]?.running === false && !isImported(one),
+  );
+}
+
+/** Those of them that still run. Only `up` fails at a silent hypervisor, which others report. */
+export async function stillRunning(context: Context, wanted: Inputs): Promise<Named[]> {
+  const found = stoppedWithApi(context, wanted).map(async (member) => {
+    try {
+      const { vms } = await context.pool.get(member.host).read(context);
+      return isStopped(vms.get(member.name)) ? [] : [member];
+    } catch (error) {
+      if (context.pool.isChanging || !isSilence(error)) throw error;
+      return [];
+    }
+  });
+  return (await Promise.all(found)).flat();
+}
+
+/** Refuses what needs the API while the site stops it, and the stop of a member out of reach. */
+export function refuseStop(
+  context: Context,
+  wanted: Inputs,
+  view: ClusterView,
+  before: Inputs | undefined,
+): void {
+  if (context.pool.config.cluster?.running === false && before === undefined) {
+    throw new ProviderError(
+      "input",
+      `${wanted.name} is not in the state yet, and only running members can create or resume it`,
+      "Remove cluster.running: false, and run up. Then set it again.",
+    );
+  }
+  if (!isApiStopped(context) || before === undefined) return;
+  const recorded = recordedMembers(wanted, before);
+  for (const [name, { host, running }] of Object.entries(wanted.members)) {
+    const stops = running === false && recorded[name]?.running !== false;
+    if (!stops || context.pool.closed(host) === undefined) continue;
+    throw new ProviderError(
+      "maintenance",
+      `${wanted.name} cannot stop: ${name} may run on ${host}, which is in maintenance`,
+      `End the maintenance of ${host} first.`,
+    );
+  }
+  const added = Object.keys(wanted.members).filter((name) => recorded[name] === undefined);
+  const waiting = added.length > 0 ? added : waitingForApi(wanted, view, before);
+  if (waiting.length > 0) throw cannotChange(context, list(waiting));
+}
+
+const nodesIn = (members: readonly Named[]): Named[] =>
+  members.filter(({ role }) => isWorker(role));
+
+/** Pods can move only if other members keep running, and the API still answers. */
+const drains = (context: Context, members: readonly Named[], view: ClusterView): boolean =>
+  !areAllStopped(context) && nodesIn(members).length > 0 && apiReady(view) !== undefined;
+
+export async function stopCluster(
+  context: Context,
+  wanted: Inputs,
+  view: ClusterView,
+): Promise<void> {
+  const members = await stillRunning(context, wanted);
+  const [cluster, rollout] = [context.pool.cluster(), context.pool.rollout()];
+  const stop = (): Promise<void> => stopInOrder(context, members);
+  const disruption = { call: context, cluster, rollout, members };
+  if (!drains(context, members, view)) await stop();
+  else await disrupt({ ...disruption, action: "change", effect: "stop" }, stop);
+  cluster.forget();
+}
+
+/** Each step ends on all members before the next begins, and each can be repeated. */
+async function stopInOrder(context: Context, members: readonly Named[]): Promise<void> {
+  const nodes = nodesIn(members);
+  const failed = await endPods(context, nodes, (guest) => guest.endStorageClients(context));
+  // Their kubelets end the pods at the shutdown, while the other nodes still serve volumes.
+  await stopVms(context, failed);
+  const others = members.filter((member) => !failed.includes(member));
+  await endPods(context, nodesIn(others), (guest) => guest.endContainers(context));
+  await stopVms(context, workersOf(others));
+  await stopVms(context, controllersOf(others));
+}
+
+/** Returns the nodes on which it fails. A guest that hangs must not keep a cluster running. */
+async function endPods(
+  context: Context,
+  nodes: readonly Named[],
+  end: (guest: K0sGuest) => Promise<void>,
+): Promise<Named[]> {
+  const failed: Named[] = [];
+  await onAll(nodes, async (node) => {
+    const { absence, error: silence } = await contact(context, node);
+    try {
+      if (absence === "silent") throw silence;
+      if (absence === undefined) await untilInTime(context, () => end(guestOf(context, node)));
+    } catch (error) {
+      if (context.signal.aborted) throw error;
+      const [why = ""] = messageOf(error).split("\n");
+      context.log.warning(context.urn, `the pods of ${node.name} end only with its VM: ${why}`);
+      failed.push(node);
+    }
+  });
+  return failed;
+}
+
+function stopVms(context: Context, members: readonly Named[]): Promise<void> {
+  return onAll(members, async ({ name, host }) => {
+    const hypervisor = context.pool.get(host);
+    const { records, machineId } = await hypervisor.read(context);
+    const record = records.get(`vms/${name}`);
+    refuseOthers(stackOwnership(record, context), `${host}: VM ${name}`);
+    // The host knows its `MicroVm` as the owner.
+    const owner = { ...context, urn: parseRecord(record)?.urn ?? context.urn };
+    const parameters = { name, ...slotParameters(context, { host }) };
+    const operation = { script: "microvm-stop", machineId, parameters, seconds: STOP_SECONDS };
+    await withLimit(context, context.pool.limitsOf(host).vms, host, name, () =>
+      untilInTime(context, () => hypervisor.operate(owner, operation)),
+    );
+  });
+}
+
+/** Throws the first failure, after all work has ended. */
+async function onAll(
+  members: readonly Named[],
+  work: (member: Named) => Promise<void>,
+): Promise<void> {
+  const all = members.map(work);
+  await Promise.allSettled(all);
+  await Promise.all(all);
+}
+
+/** The steps of `stopCluster`. Undefined if everything is stopped. */
+export async function reportOfStop(
+  context: Context,
+  wanted: Inputs,
+  view: ClusterView,
+): Promise<Report | undefined> {
+  const members = await stillRunning(context, wanted);
+  const step = (some: readonly Named[], text: (who: string) => string): ClusterStep[] => {
+    const names = namesOf(some);
+    if (names.length === 0) return [];
+    return [{ action: "stop", names, text: text(names.join(", ")), blockers: [] }];
+  };
+  const stop = (some: readonly Named[]): ClusterStep[] =>
+    step(some, (who) => `${who} ${some.length === 1 ? "stops" : "stop"}`);
+  const how = `${drains(context, members, view) ? "after" : "without"} a drain`;
+  const steps = [
+    ...step(nodesIn(members), (who) => `the pods on ${who} end ${how}, their storage last`),
+    ...stop(workersOf(members)),
+    ...stop(controllersOf(members)),
+  ];
+  const until = "until the site starts it again";
+  const interruption = members.some(({ role }) => isController(role)) ? `it stops ${until}` : "";
+  const pods = areAllStopped(context) ? "All disks stay." : "Pods on other nodes keep running.";
+  const remark = `The API is unavailable ${until}. ${pods}`;
+  return reportOfSteps({ name: wanted.name, steps, interruption, unread: "", remark });
+}

@@ -1,0 +1,18 @@
+/** What `cluster.running` means for a VM. Pure. */
+import { read } from "../parse/keys";
+import type { Place } from "../parse/place";
+import { mapValue } from "../parse/value";
+import type { Value } from "../parse/value";
+import { CLUSTER } from "./schema";
+
+/** The keys that `cluster.running: false` overrides in a VM with a role. */
+export function runningOf(
+  site: Place,
+  vm: { role: Value<unknown>; running: Value<boolean, true> },
+) {
+  const stops = vm.role.isStated && read(CLUSTER, site.at("cluster")).running.value === false;
+  return {
+    running: mapValue(vm.running, (own) => own && !stops),
+    stopsWithCluster: stops ? true : undefined,
+  };
+}
