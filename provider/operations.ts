@@ -1,5 +1,6 @@
 /** What the provider does without the engine. The CLI imports no other file of the provider. */
-import { withoutParents } from "../base/urn";
+import { prefixOf, withoutParents } from "../base/urn";
+import type { StackName } from "../base/urn";
 import type { FailureNotice } from "../contract/notices";
 import { InitFailed, ProviderError, messageOf } from "../base/errors";
 import type { HostFacts } from "../clients/host/facts/hostFacts";
@@ -9,12 +10,15 @@ import type { Closed, ProviderConfig } from "../base/configSchema";
 import { silentLog } from "../base/log";
 import type { ValueMap } from "../base/wire";
 import type { CheckName } from "../contract/names";
+import { refuseIfClosed } from "./lifecycle/closedHosts";
 import { HostPool } from "./lifecycle/pool";
 import type { BoundResource, Context } from "./lifecycle/resource";
 import { RESOURCES } from "./resources";
 import { BYTES_PER_MIB } from "./resources/volume/state";
 import { CHECK, beforeSwitch } from "./resources/hypervisor/checks";
 import type { Finding, Requirements } from "./resources/hypervisor/checks";
+import { eraseCopy, notACopy, remainsOn } from "./resources/hypervisor/remains";
+import type { Remains } from "./resources/hypervisor/remains";
 import { drainHost, undrainHost } from "./rollout/hostDrain";
 import { describeQuorum, membersOn, refusalsOfLayout } from "./rollout/hostReboot";
 import { wordsOf } from "./rollout/planText";
@@ -28,7 +32,7 @@ export type { Origin, RestorePlan } from "./resources/k0sCluster/restore";
 export { mayBeMember } from "./resources/microVm/leavingMember";
 export { untilInTime } from "./resources/shared/slots";
 export { version } from "./version";
-export type { Context, HostPool };
+export type { Context, HostPool, Remains };
 
 const READ_SECONDS = 120;
 const PURGE_SECONDS = 3600;
@@ -191,6 +195,32 @@ export class StackHosts {
     };
     const inputs = orphan.kind === "VM" ? vmInputs(orphan, facts) : volumeInputs(orphan, facts);
     await resource.remove(context, inputs, {});
+  }
+
+  /**
+   * What the hosts have of any stack, by their own records. Empty if they have nothing. Throws if a
+   * host cannot be read or is in maintenance. Skips hosts with `forget`.
+   */
+  async remainsOf(stack: StackName, hosts = this.hostNames()): Promise<Remains[]> {
+    const context = this.context(prefixOf(stack));
+    const open = hosts.filter((host) => this.pool.closed(host) !== "forgotten");
+    for (const host of open) refuseIfClosed(context, { host }, "read");
+    const found = await Promise.all(open.map((host) => remainsOn(context, host)));
+    return found.filter((one) => one !== undefined);
+  }
+
+  /**
+   * Stops and erases what `remainsOf` finds, and returns it. Throws before any change unless all of
+   * it was created as a copy. The caller must hold the stack, so that no `up` of it runs.
+   */
+  async removeCopy(stack: StackName, hosts = this.hostNames()): Promise<Remains[]> {
+    const found = await this.remainsOf(stack, hosts);
+    const urn = prefixOf(stack);
+    const lasting = found.find(({ isCopy }) => !isCopy);
+    if (lasting !== undefined) throw notACopy(urn, lasting);
+    const context = { ...this.context(urn), deadline: Date.now() + PURGE_SECONDS * 1000 };
+    await Promise.all(found.map(({ host }) => eraseCopy(context, host)));
+    return found;
   }
 
   /** The drain of a hypervisor. Undefined if no member of a cluster runs there. */

@@ -10,6 +10,7 @@ import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { parseRecord } from "../../../base/record";
 import { makeRecord } from "../../../base/ownership";
 import { sorted } from "./reservations";
+import { name } from "../../../contract/resources/fields";
 import { vmWants } from "../../../contract/resources/vm";
 import type { StackReservations } from "./reservations";
 import type { VmWants } from "../../../contract/resources/vm";
@@ -33,12 +34,28 @@ const reservationsSchema = z.object({
   leaving: z.array(vmWants).default([]),
   /** Empty if the site has no cluster. Claims of older versions lack it. */
   cluster: z.string().optional(),
+  /** The memory that all stacks leave to the host. Older releases ignore it, and `copy`. */
+  reserveMiB: z.int().optional(),
+  copy: z
+    .object({
+      of: z.string(),
+      /** Each name that its cluster has had. Backups have no record of their own. */
+      clusters: z.array(name),
+      /** Holder and expiry, in base64: scripts search records for text. */
+      lease: z.string(),
+    })
+    .optional(),
 });
 type Reservations = z.infer<typeof reservationsSchema>;
 
 function reservationsOf(text: string | undefined): Reservations | undefined {
   if (parseRecord(text) === undefined) return undefined;
   return reservationsSchema.safeParse(JSON.parse(text ?? "")).data;
+}
+
+/** The shared claim of the stack of this URN. */
+export function ownClaim(facts: HostFacts, urn: string): Reservations | undefined {
+  return reservationsOf(hostRecord(facts, sharedName(urn)));
 }
 
 /**
@@ -52,7 +69,7 @@ export function sharedRecord(
   cluster = "",
 ): string {
   const wants = sorted(vms);
-  const before = reservationsOf(hostRecord(facts, sharedName(urn)));
+  const before = ownClaim(facts, urn);
   const known = new Set(wants.map(({ name }) => name));
   const leaving = [...(before?.wants ?? []), ...(before?.leaving ?? [])].filter(
     ({ name }) => !known.has(name) && isThere(facts, urn, name),
@@ -85,7 +102,7 @@ export function states(
   vms: readonly VmWants[],
   cluster = "",
 ): boolean {
-  const recorded = reservationsOf(hostRecord(facts, sharedName(urn)));
+  const recorded = ownClaim(facts, urn);
   if (recorded === undefined || (recorded.cluster ?? "") !== cluster) return false;
   return JSON.stringify(recorded.wants) === JSON.stringify(sorted(vms));
 }
@@ -101,7 +118,7 @@ export function coversCluster(
   cluster: string | undefined,
   before: string | undefined,
 ): boolean {
-  const recorded = reservationsOf(hostRecord(facts, sharedName(urn)));
+  const recorded = ownClaim(facts, urn);
   if (recorded === undefined) return before !== undefined && before === cluster;
   return (recorded.cluster ?? cluster) === cluster;
 }

@@ -24,4 +24,5 @@ forget_system() {
 lock 5 system
 working
 forget_system
+leave_no_log
 finish

@@ -66,6 +66,14 @@ make_directories() {
   enter_own_directory
 }
 
+# `onDestroy: erase` keeps the data of a VM that another tool has installed. A VM of ours that has
+# only lost its record is in `guests`.
+mark_imported() {
+  if [ ! -L "$directory/current" ] || [ -e "$STATE/guests/$p_name" ]; then return 0; fi
+  mkdir -p "$STATE/imported"
+  write_file "$STATE/imported/$p_name" 0644 ''
+}
+
 # The provider pins the public key in the share, and reports one that is not the stack's as drift.
 correct_public_key() {
   [ -n "${host_key_public:-}" ] || return 0
@@ -303,6 +311,7 @@ apply_vm() {
   esac
   phase=$(recorded_phase)
   make_directories
+  [ -e "$record" ] || mark_imported
   [ -e "$record" ] || put_record "$phase"
   remove_files "$share_record"
   correct_public_key
@@ -316,8 +325,11 @@ apply_vm() {
   if [ "$phase" != ready ]; then keeps_slot=yes; fi
 }
 
-# The parameters have been read, and their file has the private key.
-[ -z "${p_guest_key:-}" ] || rm -f "$RUN/operations/$p_operation/parameters"
+# The parameters have been read, and their file has the private key. stack-erase.sh needs the owner.
+if [ -n "${p_guest_key:-}" ]; then
+  printf '%s\n' "$p_owner" >"$RUN/operations/$p_operation/owner"
+  rm -f "$RUN/operations/$p_operation/parameters"
+fi
 lock 4 host shared
 lock 5 "vm.$p_name"
 working

@@ -107,6 +107,7 @@ move() {
 # Drops the hardware of the old runners, and the target that the ended VMM has received.
 move_settings() {
   move "$STATE/autostart/$p_from" "$p_name"
+  move "$STATE/imported/$p_from" "$p_name"
   move "$STATE/memory/$p_from" "$p_name"
   remove_files "$RUN/memory/$p_from" "$STATE/hardware/$p_from" "$STATE/guests/$p_from"
   remove_files "$GCROOTS/microvm/$p_from" "$GCROOTS/microvm/booted-$p_from" \

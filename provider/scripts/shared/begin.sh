@@ -5,7 +5,7 @@
 # Locks are as small as what they protect, and are taken in this order:
 #   4  host       shared by work on VMs and volumes, exclusive for a reboot
 #   5  one thing  vm.NAME, volume.VM.NAME, closure.NAME, claims, cluster, backups, system,
-#                 built-system
+#                 built-system, erase
 #   6  a second   vm.NAME, shared by work on its volumes; the other name of a renamed VM or closure
 # 9 is the queue for slots or a second volume, 8 an image, 7 is held while the operation runs
 # (operate.sh), 3 is the standard error of `begin`'s caller.
@@ -76,6 +76,12 @@ conclude() {
     *) remedy= ;;
   esac
   fail operation "a step failed: ${words:-it printed nothing}" "$remedy"
+}
+
+# leave_no_log: operate.sh removes the files of this operation when it has reported the result. So
+# after a lost answer, the operation runs again.
+leave_no_log() {
+  : >"$RUN/operations/$p_operation/transient"
 }
 
 begin() {

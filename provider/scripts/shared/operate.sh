@@ -86,5 +86,6 @@ fi
 await_start
 await_operation
 report_operation
+[ ! -e "$directory/transient" ] || rm -rf "$directory"
 probe
 finish

@@ -1,0 +1,131 @@
+/**
+ * What a host has of a stack, and its erasure: scripts/hosts/remains.sh. The records on the host
+ * decide, so neither needs Pulumi's state.
+ */
+import { ProviderError, hasReason } from "../../../base/errors";
+import { printable } from "../../../base/printable";
+import { parseRecord } from "../../../base/record";
+import { retry } from "../../../base/wait";
+import type { HostFacts } from "../../../clients/host/facts/hostFacts";
+import type { Context } from "../../lifecycle/resource";
+import { untilInTime, withLimit } from "../shared/slots";
+import { stackField } from "../vm/rename";
+import { STOP_SECONDS } from "../vm/start";
+import { ownClaim, sharedName, vmsOf } from "./hostRecords";
+import { describeStack } from "./reservations";
+
+const ERASE_SECONDS = 3600;
+/** Operations of a killed `up` can still create VMs. */
+const ATTEMPTS = 3;
+
+/** What the records of a stack do not say. */
+export interface Scope {
+  isCopy: boolean;
+  vms: readonly string[];
+  clusters: readonly string[];
+  /** VMs whose data stays. */
+  spared?: readonly string[];
+  /** Pulumi has removed the VMs and volumes of its state. */
+  isRemoved?: boolean;
+}
+
+/** Paths on the host. */
+export interface Listing {
+  records: string[];
+  /** Images, /etc shares and backups that an erasure deletes. */
+  data: string[];
+  /** What it keeps, each with the reason. */
+  kept: string[];
+  /** Directories of the scope's VMs that are not the stack's. */
+  foreign: string[];
+}
+
+export interface Remains {
+  host: string;
+  /** The claim on the host says that the stack was created as a copy. */
+  isCopy: boolean;
+  /** Its data and its records. Never empty. */
+  paths: string[];
+}
+
+function parametersOf(urn: string, { isCopy, vms, clusters, spared = [], isRemoved }: Scope) {
+  return {
+    stack: stackField(urn),
+    claim: sharedName(urn),
+    copy: isCopy ? "yes" : "no",
+    removed: isRemoved === true ? "yes" : "no",
+    vms: vms.join(" "),
+    clusters: clusters.join(" "),
+    spared: spared.join(" "),
+  };
+}
+
+export async function listStack(context: Context, host: string, scope: Scope): Promise<Listing> {
+  const parameters = parametersOf(context.urn, scope);
+  const lines = await context.pool.get(host).ask(context, "stack-list", parameters);
+  const of = (kind: string): string[] =>
+    lines.flatMap((line) =>
+      line.startsWith(`${kind}\t`) ? printable(line.slice(kind.length + 1)) : [],
+    );
+  return { records: of("record"), data: of("data"), kept: of("kept"), foreign: of("foreign") };
+}
+
+/** Also releases the host. */
+export async function eraseStack(context: Context, name: string, scope: Scope): Promise<void> {
+  const host = context.pool.get(name);
+  const { machineId } = await host.read(context);
+  const parameters = parametersOf(context.urn, scope);
+  const operation = { script: "stack-erase", machineId, parameters, seconds: ERASE_SECONDS };
+  await untilInTime(context, () => host.operate(context, operation));
+}
+
+/** A copy writes its claim before anything else, and removes it last. */
+export function claimedScope(facts: HostFacts, urn: string): Scope {
+  const { copy, wants = [], leaving = [] } = ownClaim(facts, urn) ?? {};
+  const vms = [...wants, ...leaving].map(({ name }) => name);
+  return { isCopy: copy !== undefined, vms, clusters: copy?.clusters ?? [] };
+}
+
+/** Undefined if the host has nothing of the context's stack. */
+export async function remainsOn(context: Context, host: string): Promise<Remains | undefined> {
+  const scope = claimedScope(await context.pool.get(host).readAgain(context), context.urn);
+  const { data, records } = await listStack(context, host, scope);
+  const paths = [...data, ...records];
+  return paths.length === 0 ? undefined : { host, isCopy: scope.isCopy, paths };
+}
+
+export function notACopy(urn: string, { host, paths }: Omit<Remains, "isCopy">): ProviderError {
+  return new ProviderError(
+    "foreign",
+    `${host} has objects of ${describeStack(urn)} that were not created as a copy; nothing was ` +
+      `changed: ${paths.join(", ")}`,
+    "Give the site with `copies` another name. If nobody needs these objects, destroy their " +
+      "stack, and delete what remains of them on the host.",
+  );
+}
+
+/** Stops the VMs of a copy, and erases all of it. Does nothing without the claim of a copy. */
+export async function eraseCopy(context: Context, host: string): Promise<void> {
+  const attempt = async (): Promise<void> => {
+    const facts = await context.pool.get(host).read(context);
+    const scope = claimedScope(facts, context.urn);
+    if (!scope.isCopy) return;
+    await Promise.all(vmsOf(facts, context.urn).map((vm) => removeVm(context, host, facts, vm)));
+    await eraseStack(context, host, scope);
+  };
+  await retry({ attempts: ATTEMPTS }, attempt, (error) => hasReason(error, "stale"));
+}
+
+async function removeVm(context: Context, host: string, facts: HostFacts, name: string) {
+  const { pool } = context;
+  const owner = { ...context, urn: parseRecord(facts.records.get(`vms/${name}`))?.urn ?? "" };
+  const operation = {
+    script: "microvm-remove",
+    machineId: facts.machineId,
+    parameters: { name, parallelism: String(pool.configOf(host).parallelism) },
+    seconds: STOP_SECONDS,
+  };
+  await withLimit(context, pool.limitsOf(host).vms, host, name, () =>
+    untilInTime(context, () => pool.get(host).operate(owner, operation)),
+  );
+}

@@ -1,0 +1,37 @@
+# needs: remains
+# Prints what this host has of a stack. Only reads. Parsed by resources/hypervisor/remains.ts.
+# p_removed: yes if Pulumi has removed the VMs and volumes of its state
+list_vm() {
+  reason=$(reasons_to_keep "$1" | sed -n 1p)
+  if [ "$p_copy:$p_removed" = no:yes ] && is_in_service "$1"; then
+    reason="it or one of its volumes was not in the state"
+  fi
+  if [ -n "$reason" ]; then
+    fact kept "$1 ($reason)"
+    return 0
+  fi
+  for path in $(images_of "$1"); do
+    [ ! -e "$path" ] || fact data "$path"
+  done
+  if [ -d "$MICROVMS/$1/etc" ] && has_share "$1"; then fact data "$MICROVMS/$1/etc"; fi
+}
+
+read_parameters
+for record in $(own "$STATE"/*/*.json); do fact record "$record"; done
+recorded=$(recorded_vms | tr '\n' ' ')
+for vm in $recorded; do list_vm "$vm"; done
+for vm in $p_vms; do
+  case " $recorded" in *" $vm "*) continue ;; esac
+  if [ -n "$(ls -A "$MICROVMS/$vm" 2>/dev/null)" ] || is_foreign "$vm"; then
+    fact foreign "$MICROVMS/$vm"
+  fi
+done
+for cluster in $p_clusters; do
+  [ -n "$(ls -A "$STATE/backups/$cluster" 2>/dev/null)" ] || continue
+  if has_own_backups "$cluster"; then
+    fact data "$STATE/backups/$cluster"
+  else
+    fact kept "$STATE/backups/$cluster (another stack may use it)"
+  fi
+done
+finish
