@@ -26,6 +26,7 @@ const CLUSTERS = [
 const LONGEST_IN_SOAK = [
   ...["32-cluster-nodes", "19-changes", "35-cluster-faults", "34-controller-crashes"],
   ...["33-cluster-crashes", "42-gitops-crashes", "10-crashes", "44-cluster-model", "36-troubles"],
+  "39-stopped-cluster",
   ...["46-networks", "38-recovery", "13-nixos-system", "14-live-switch", "03-volumes"],
 ].map((name) => `lab/${name}`);
 

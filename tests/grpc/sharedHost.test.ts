@@ -1,5 +1,5 @@
 /** A host that several stacks share: their claims, and what preview and `up` refuse. */
-import { existsSync, mkdirSync, readFileSync, readdirSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { totalmem } from "node:os";
 import { messageOf } from "../../base/errors";
 import { makeRecord } from "../../base/ownership";
@@ -171,6 +171,24 @@ test("memory that other stacks claim is not available to this one", async () => 
   );
   await update(prod, state, { wants: [vm("kc2")] });
   expect(await create(lab, wants("kc1"))).toMatchObject({ verdicts: { memory: "ok" } });
+});
+
+test("a stopped cluster frees its memory when it is off, and needs it at its start", async () => {
+  const memoryMiB = Math.ceil((totalmem() / 1024 ** 2) * 0.7);
+  const wants = (name: string, more = {}): Given => ({
+    wants: [vm(name, { memoryMiB, ...more })],
+    required: ["memory"],
+  });
+  const stopped = wants("kc2", { freesMemory: true });
+  mkdirSync(box.path("state/autostart"), { recursive: true });
+  writeFileSync(box.path("state/autostart/kc2"), "");
+  const state = await create(prod, stopped);
+  expect(await refused(lab, wants("kc1"))).toContain(`kc2 ${memoryMiB}`);
+  rmSync(box.path("state/autostart/kc2"));
+  expect(await refused(lab, wants("kc2"))).toContain("its name is used");
+  await create(lab, wants("kc1"));
+  expect(await update(prod, state, stopped)).toMatchObject({ verdicts: { memory: "ok" } });
+  expect(await refused(prod, wants("kc2"), state)).toContain(`kc1 ${memoryMiB}`);
 });
 
 test("disk space that other stacks claim is not available, image by image", async () => {

@@ -40,6 +40,7 @@ const inFile = (file: string, keys: string[]): Record<string, string> =>
 const ELSEWHERE: Readonly<Record<string, string>> = {
   "vms.*": "lab/01-converge.test.ts",
   "vms.*.restart": "lab/01-converge.test.ts",
+  "cluster.running": "lab/39-stopped-cluster.test.ts",
   flake: "lab/17-first-switch.test.ts",
   "vms.*.renamedFrom": "lab/26-gone-and-moved.test.ts",
   "vms.*.volumes.*.wipe": "lab/03-volumes.test.ts",

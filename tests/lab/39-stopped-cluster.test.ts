@@ -1,6 +1,7 @@
 /** `cluster.running: false` for three controllers and two workers, with Gitea and Flux. */
-import { mkdirSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { totalmem } from "node:os";
+import { dirname, join } from "node:path";
 import { soakTest } from "../selection";
 import {
   caFingerprint,
@@ -16,6 +17,7 @@ import { GITEA_CHART, LabGitOps, giteaChart, labChart, setSecret } from "./gitOp
 import { Gate, killAt } from "./kill";
 import {
   STACK,
+  STACK_NAME,
   awaitBuilt,
   bootId,
   destroy,
@@ -196,6 +198,38 @@ soakTest("the host of two controllers reboots for a kernel in the up that stops 
   expect(await bootId("hv1")).not.toBe(boot);
   await expectOff();
   await expectNoChanges();
+});
+
+soakTest("another stack reboots a host and takes the memory, which the start checks", async () => {
+  const shared = { "hypervisors.hv2.shared": true, "hypervisors.hv2.checks.memory": "require" };
+  const memory = `${Math.ceil((totalmem() / 2 ** 20) * 0.6)}MiB`;
+  const large = { ...shared, "vms.w2.memory": memory };
+  await setSite({ ...large, ...OFF });
+  await up();
+  const [other, stack] = [new SiteCopy(), `--stack=${STACK_NAME}-beside`];
+  const boot = await bootId("hv2");
+  flake.write("hypervisor/start.sh", GOOD);
+  flake.write("hypervisor/kernel", `lab kernel after the boot ${boot}\n`);
+  await other.set({
+    ...shared,
+    flake: flake.reference,
+    "hypervisors.hv1": undefined,
+    "hypervisors.hv2.system": { ...SYSTEM, rebootPolicy: "ifRequired" },
+    vms: { beside: { hypervisor: "hv2", vcpu: 1, memory, ip: "198.18.0.71", running: false } },
+  });
+  await ok(pulumi("stack", "init", "--no-select", stack));
+  try {
+    await ok(pulumi("up", "--yes", "--skip-preview", `--config=site=${other.file}`, stack));
+    expect(await bootId("hv2")).not.toBe(boot);
+    await expectNoChanges();
+    await setSite(large);
+    expect(await failingPreview()).toMatch(/memory: the VMs need .*-beside/);
+    await expectOff();
+  } finally {
+    await ok(pulumi("destroy", "--yes", "--skip-preview", "--remove", stack));
+    rmSync(dirname(other.file), { recursive: true });
+  }
+  expect(await previewText()).toContain("start with their data");
 });
 
 test("a stopped cluster is destroyed", async () => {
