@@ -95,6 +95,7 @@ const HYPERVISOR: Rows = {
   build: "nextRun",
   parallelism: "nextRun",
   shared: "claim",
+  reserve: "claim",
   buildTimeout: "nextRun",
   waitTimeout: "nextRun",
   ...under("checks", Object.fromEntries(CHECK_NAMES.map((check) => [check, "nextRun"]))),

@@ -26,6 +26,7 @@ const RULES: Readonly<Record<string, Rules>> = {
     [/^endpoint$/, "address, ssh"],
     [/^verdicts\./, "checks."],
     [/^memoryLimitMiB$/, "memoryMiB"],
+    [/^erase\b/, "onDestroy"],
     [/^wants/, "vms"],
     [/^networkFaults/, "networks"],
   ],
@@ -42,7 +43,7 @@ const RULES: Readonly<Record<string, Rules>> = {
 };
 
 /** A property has its unit in its name. A site has it in the value. */
-const UNIT = /(?<=\b(?:size|memory|memoryLimit|memoryTarget))MiB$|(?<=[Tt]imeout)Seconds$/;
+const UNIT = /(?<=\b(?:size|memory|memoryLimit|memoryTarget|reserve))MiB$|(?<=[Tt]imeout)Seconds$/;
 
 /**
  * `ip` for the `address` of a `MicroVm`. The key is relative to the VM, volume, hypervisor or

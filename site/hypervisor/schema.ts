@@ -103,6 +103,10 @@ const ssh = section({ ...LOGIN, ...HOP })
 
 export const HYPERVISOR = {
   memory: size("Memory for VMs. The site is rejected if its VMs need more. Default: no limit."),
+  reserve: size(
+    "Memory that the VMs of all stacks [leave to the host](operations.md#the-reserve-of-a-host). " +
+      "Default with shared: what memory leaves, but at most a quarter.",
+  ),
   disk: size(
     "Disk space for volumes. The site is rejected if its volumes need more. Default: no limit.",
   ),
