@@ -10,7 +10,7 @@ import { RECORD_VERSION, parseRecord } from "./record";
  */
 export function makeRecord(
   urn: string,
-  fields: Readonly<Record<string, string | boolean | object>>,
+  fields: Readonly<Record<string, string | number | boolean | object>>,
 ): string {
   const body = { version: RECORD_VERSION, urn, ...fields };
   return JSON.stringify({ ...body, digest: digestOf(body) });

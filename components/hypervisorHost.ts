@@ -8,6 +8,7 @@ import type { SystemAccess } from "../contract/resources/systemAccess";
 import * as pulumi from "./sdk/pulumi";
 import type { HypervisorModel, SshEndpoint, SystemModel, VmModel } from "../site/model";
 import type { HypervisorSystem } from "../evaluation/evaluate";
+import type { Lifetime } from "./lifetime";
 import { aliasesOf } from "./sdk/options";
 import { dependencyOn, ifRegistered, refuseInlineProgram } from "./sdk/registration";
 import { Hypervisor, HypervisorReboot, NixosSystem } from "./resources";
@@ -22,6 +23,8 @@ export interface HypervisorHostArgs {
   runners: string[];
   /** The name of the site's cluster. No other stack on a shared hypervisor may use it. */
   cluster?: string | undefined;
+  /** Default: a lasting stack, whose data stays after a destroy. */
+  lifetime?: Lifetime | undefined;
   /** What the flake builds for it, if the site manages its system. */
   system?: HypervisorSystem | undefined;
   /**
@@ -73,7 +76,7 @@ export class HypervisorHost extends pulumi.ComponentResource {
   }
 
   private hypervisor(
-    { hypervisor, vms, system, cluster }: HypervisorHostArgs,
+    { hypervisor, vms, system, cluster, lifetime = {} }: HypervisorHostArgs,
     dependsOn: NixosSystem | undefined,
   ): Hypervisor {
     const stopped = vms.filter(({ running }) => !running).map(({ name }) => name);
@@ -88,6 +91,10 @@ export class HypervisorHost extends pulumi.ComponentResource {
         wants: vms.map(wantsOf),
         stoppedVms: stopped.length > 0 ? stopped : undefined,
         memoryLimitMiB: hypervisor.memoryMiB,
+        reserveMiB: hypervisor.reserveMiB,
+        erase: lifetime.erase,
+        copyOf: lifetime.copyOf,
+        lease: lifetime.lease,
         cluster: hypervisor.shared ? cluster : undefined,
         renamedVms: Object.fromEntries(
           vms.flatMap(({ name, renamedFrom }) =>

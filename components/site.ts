@@ -14,6 +14,7 @@ import { GitOps } from "./gitops/gitOps";
 import type { SiteGitOps } from "./gitops/gitOps";
 import { HypervisorHost } from "./hypervisorHost";
 import type { HypervisorOutput } from "./hypervisorHost";
+import { lifetimeOf } from "./lifetime";
 import { MicroVm } from "./microVm";
 import type { VmOutput } from "./microVm";
 import { allRegistered, ifRegistered } from "./sdk/registration";
@@ -125,7 +126,7 @@ function registerHosts(
     const members = hasMembers ? joined : undefined;
     const host = new HypervisorHost(
       hypervisor.name,
-      { hypervisor, vms, runners, system, members, cluster },
+      { hypervisor, vms, runners, system, members, cluster, lifetime: lifetimeOf(model, vms) },
       options,
     );
     hosts.set(hypervisor.name, host);

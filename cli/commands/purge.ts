@@ -3,8 +3,10 @@ import { CliError, EXIT } from "../errors";
 import type { ExitCode } from "../errors";
 import { parseRecord } from "../../base/record";
 import { END_CLUSTER } from "../../base/remedies";
+import { parseUrn } from "../../base/urn";
+import { copyOfStack } from "../../contract/copies";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import type { Context, Orphan, StateResource } from "../../provider/operations";
+import type { Context, Orphan, Stack, StackHosts, StateResource } from "../../provider/operations";
 import { mayBeMember } from "../../provider/operations";
 import { ask } from "../question";
 import type { StackFlags } from "../state/state";
@@ -22,7 +24,11 @@ export interface PurgeFlags extends StackFlags {
 const JOINED = ["ready", "cordoned", "draining", "drained"];
 
 export function purge(terminal: Terminal, name: string, flags: PurgeFlags): Promise<ExitCode> {
-  return withHosts(terminal, flags, async (stackHosts, { resources }) => {
+  return withHosts(terminal, flags, async (stackHosts, { resources, prefix }) => {
+    const isStack = name === parseUrn(prefix).stack && copyOfStack(name) !== undefined;
+    if (isStack && (await purgeCopy(terminal, stackHosts, { resources, prefix }, flags))) {
+      return EXIT.done;
+    }
     const { hosts } = await terminal.during("looking at the hosts", () => stackHosts.observe());
     // An interruption makes hosts look unreachable.
     stackHosts.signal.throwIfAborted();
@@ -43,6 +49,29 @@ export function purge(terminal: Terminal, name: string, flags: PurgeFlags): Prom
     terminal.print(`${orphan.host}: ${orphan.kind} ${orphan.name} was removed`);
     return EXIT.done;
   });
+}
+
+/** Erases a copy on the hosts that are not in the state. False if they have nothing of a copy. */
+export async function purgeCopy(
+  terminal: Terminal,
+  stackHosts: StackHosts,
+  { resources, prefix }: Pick<Stack, "resources" | "prefix">,
+  flags: Pick<PurgeFlags, "host" | "confirm">,
+): Promise<boolean> {
+  const stack = parseUrn(prefix);
+  const inUse = resources.map(({ outputs }) => outputs["machineId"]);
+  const all = await terminal.during("looking at the hosts", () => stackHosts.remainsOf(stack));
+  const found = all.filter(
+    ({ host, machineId, isCopy }) =>
+      isCopy && !inUse.includes(machineId) && host === (flags.host ?? host),
+  );
+  if (found.length === 0) return false;
+  for (const { host, paths } of found) terminal.note(`${host}: ${paths.join(", ")}`);
+  await confirm(terminal, { kind: "copy", name: stack.stack }, flags.confirm, stackHosts.signal);
+  const hosts = found.map(({ host }) => host);
+  await terminal.during(`removing ${stack.stack}`, () => stackHosts.removeCopy(stack, hosts));
+  terminal.print(`${hosts.join(", ")}: the copy ${stack.stack} was erased`);
+  return true;
 }
 
 /**
@@ -127,11 +156,11 @@ export async function refuseMember(
 
 async function confirm(
   terminal: Terminal,
-  { kind, name }: Orphan,
+  { kind, name }: { kind: Orphan["kind"] | "copy"; name: string },
   given: string | undefined,
   signal: AbortSignal,
 ): Promise<void> {
-  const loss = kind === "volume" ? "Its data is lost. " : "";
+  const loss = kind === "VM" ? "" : "Its data is lost. ";
   const question = `${loss}Type its name to remove it: `;
   const answer = given ?? (await ask(question, `Pass --confirm ${name}.`, signal));
   if (answer === name) return;

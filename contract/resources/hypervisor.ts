@@ -15,6 +15,13 @@ export type Verdict = z.infer<typeof verdict>;
 /** In a state from before claims existed, while the host has no record. */
 export const UNCLAIMED = "unclaimed";
 
+const erasure = z
+  .object({
+    cluster: name.optional().describe("The cluster whose backups are erased. Default: none."),
+    spared: z.array(name).describe("The VMs whose data stays."),
+  })
+  .meta({ id: "Erasure" });
+
 export const inputs = z.object({
   ...onHost,
   endpoint: z
@@ -54,6 +61,26 @@ export const inputs = z.object({
     .min(0)
     .optional()
     .describe("The preview warns if the VMs can need more during the run. Default: no limit."),
+  reserveMiB: z
+    .int()
+    .min(0)
+    .optional()
+    .describe(
+      "Memory that the VMs of all stacks leave to the host. Default on a shared host: what " +
+        "`memoryLimitMiB` leaves, but at most a quarter.",
+    ),
+  erase: erasure
+    .optional()
+    .describe("A destroy erases what the stack has left on the host. Default: that stays."),
+  copyOf: z
+    .string()
+    .min(1)
+    .optional()
+    .describe("The stack is a copy of this site, and is always erased. Default: a lasting stack."),
+  lease: z
+    .string()
+    .optional()
+    .describe("Holder and expiry of a copy, for messages of other stacks. Default: unchanged."),
   system: storePath
     .optional()
     .describe("The NixOS system that this host must run before the checks apply."),
@@ -86,7 +113,7 @@ export const declaration = {
   description:
     "A host that runs microVMs. Checks KVM, libvirtd, the bridge, units, Nix, clock, memory and " +
     "disk; one error reports all failing checks. Records on the host which stacks use it, and " +
-    "restores its named networks. It changes nothing else.",
+    "restores its named networks. With `erase` or `copyOf`, its deletion erases the stack's data.",
   inputs,
   outputs,
 } as const;

@@ -21,6 +21,8 @@ export interface Context extends Call {
   log: Log;
   /** Inputs that are secret, also those with a secret part. Absent: none. */
   secretInputs?: readonly string[];
+  /** Only in a deletion: the program has other resources, so this is not a destroy. */
+  hasProgram?: boolean;
   /** The user's project. Only `status` sets it: it reads without a plan, and records nothing. */
   project?: string;
 }

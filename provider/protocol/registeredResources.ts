@@ -16,6 +16,7 @@ import {
 } from "../../base/privateDirectory";
 
 const UNREAD = "unread objects";
+const ANY = "any resource";
 
 export class RegisteredResources {
   private directory: string | undefined;
@@ -25,7 +26,12 @@ export class RegisteredResources {
 
   /** `object`: what the resource stands for, as `objectOf` in resource.ts names it. */
   add(urn: string, object: string | undefined): void {
-    for (const file of this.filesOf(urn, object)) this.append(file, "");
+    for (const file of [...this.filesOf(urn, object), this.fileOf(ANY)]) this.append(file, "");
+  }
+
+  /** False in a destroy. */
+  hasAny(): boolean {
+    return this.has(ANY, undefined);
   }
 
   /** Whether the program has registered the resource. Ignores files of earlier runs. */

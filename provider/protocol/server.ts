@@ -182,7 +182,7 @@ export class Provider {
     }
     const context = this.context(message, resource, false);
     const state = properties("properties") ?? {};
-    await resource.remove(context, inputs, state);
+    await resource.remove({ ...context, hasProgram: this.registered.hasAny() }, inputs, state);
     return new Empty();
   }
 

@@ -74,6 +74,19 @@ describe("two stacks that share hv1", () => {
     return theirs.set({ "hypervisors.hv2": undefined, vms: { kx1 }, ...SHARED, ...changes });
   }
 
+  /** Files, links, interfaces and units, without the directories and locks of all stacks. */
+  const objects = async (): Promise<string[]> => {
+    const found = await on(
+      "hv1",
+      "find /var/lib/microvms -maxdepth 2; " +
+        "find /var/lib/pulumi-microvm /run/pulumi-microvm /nix/var/nix/gcroots -mindepth 2 " +
+        "! -path '*/operations/*' ! -path '*/gcroots/auto/*' ! -regex '.*/locks/[a-z-]*'; " +
+        "grep -rl urn:pulumi:other:: /run/pulumi-microvm; ip -br link | cut -d ' ' -f 1; " +
+        "systemctl list-units -q --all --plain '*kx1*'",
+    );
+    return found.split("\n").sort();
+  };
+
   beforeAll(async () => {
     await setTheirs({});
     await makeOther(theirs.file);
@@ -92,6 +105,31 @@ describe("two stacks that share hv1", () => {
     await up();
     expect(await claims()).toBe("host.json");
     flake.remove();
+  });
+
+  test("onDestroy: erase leaves the host as it was", async () => {
+    const before = await objects();
+    await setTheirs({ "vms.kx1.volumes": { old: { size: "16MiB", fsType: "none" } } });
+    await ok(pulumi(...UP));
+    await setTheirs({ onDestroy: "erase" });
+    const data = /onDestroy (becomes|is) erase: .*kx1\/old.img, .*kx1\/var.img, .*kx1\/etc/;
+    expect(await ok(pulumi("up", "--yes", OTHER))).toMatch(data);
+    expect(await objects()).toContain("/var/lib/microvms/kx1/old.img");
+    expect(await ok(pulumi("destroy", "--yes", OTHER))).toMatch(data);
+    expect(await objects()).toEqual(before);
+    await setTheirs({});
+  });
+
+  soakTest("onDestroy: erase loses nothing in a replacement", async () => {
+    const before = await objects();
+    await setTheirs({ onDestroy: "erase" });
+    await ok(pulumi(...UP));
+    await setTheirs({ onDestroy: "erase", vms: {} });
+    await ok(pulumi(...UP, "--replace", "**:Hypervisor::hv1"));
+    expect(await objects()).toContain("/var/lib/microvms/kx1/var.img");
+    await ok(pulumi("destroy", "--yes", "--skip-preview", "--run-program", OTHER));
+    expect(await objects()).toEqual(before);
+    await setTheirs({});
   });
 
   test("both converge, and neither sees a change of the other", async () => {

@@ -2,8 +2,8 @@
 import type { FileSystemFact, HostFacts } from "../../../clients/host/facts/hostFacts";
 import { isStopped } from "../../../clients/host/facts/vmFacts";
 import { fileSystemOf } from "../shared/fileSystems";
-import { describeStack } from "./reservations";
-import type { StackReservations } from "./reservations";
+import { describeHolder, describeStack } from "./reservations";
+import type { Reserve, StackReservations } from "./reservations";
 import type { CheckMode } from "../../../contract/names";
 import type { VmWants } from "../../../contract/resources/vm";
 
@@ -12,12 +12,13 @@ export interface Demand {
   own: readonly VmWants[];
   /** VMs of the other stacks of a shared host. */
   others: readonly StackReservations[];
+  reserve?: Reserve | undefined;
 }
 
 /** The demand of one stack for one resource: MiB per VM. */
 interface Share {
   /** Undefined for this stack. */
-  urn?: string;
+  holder?: string;
   perVm: readonly (readonly [vm: string, mib: number])[];
 }
 
@@ -27,8 +28,12 @@ const MIB = 1_048_576;
 export function memoryShortage(facts: HostFacts, demand: Demand): string | undefined {
   const shares = sharesOf(demand, ({ memoryMiB }) => memoryMiB);
   const has = Math.floor(facts.memoryKiB / 1024);
-  if (!isShort(shares, has)) return undefined;
-  return `the VMs need ${total(shares)} MiB of memory${breakdown(shares)}, the host has ${has} MiB`;
+  const { mib = 0, urn } = demand.reserve ?? {};
+  if (!isShort(shares, has - mib)) return undefined;
+  const by = urn === undefined ? "this site" : describeStack(urn);
+  const reserved = mib === 0 ? "" : `, of which ${by} reserves ${mib} MiB for the host itself`;
+  const need = `${total(shares)} MiB of memory${breakdown(shares)}`;
+  return `the VMs need ${need}, the host has ${has} MiB${reserved}`;
 }
 
 /** What the site wants of one host. */
@@ -136,7 +141,10 @@ function keyOf({ device, mountPoint }: FileSystemFact): string {
 function sharesOf({ own, others }: Demand, of: (vm: VmWants) => number): Share[] {
   const perVm = (vms: readonly VmWants[]): Share["perVm"] =>
     vms.map((vm) => [vm.name, of(vm)] as const).filter(([, mib]) => mib > 0);
-  return [{ perVm: perVm(own) }, ...others.map(({ urn, vms }) => ({ urn, perVm: perVm(vms) }))];
+  return [
+    { perVm: perVm(own) },
+    ...others.map((one) => ({ holder: describeHolder(one), perVm: perVm(one.vms) })),
+  ];
 }
 
 /** Only a demand of this stack is an error of this stack. */
@@ -145,11 +153,11 @@ function isShort(shares: readonly Share[], has: number): boolean {
 }
 
 function breakdown(shares: readonly Share[]): string {
-  const others = shares.filter((share) => share.urn !== undefined && totalOf(share) > 0);
+  const others = shares.filter((share) => share.holder !== undefined && totalOf(share) > 0);
   if (others.length === 0) return "";
   const parts = others.map((share) => {
     const vms = share.perVm.map(([vm, mib]) => `${vm} ${mib}`).join(", ");
-    return `${totalOf(share)} for ${describeStack(share.urn ?? "")}: ${vms}`;
+    return `${totalOf(share)} for ${share.holder ?? ""}: ${vms}`;
   });
   return ` (${[`${totalOf(shares[0])} for this stack`, ...parts].join("; ")})`;
 }

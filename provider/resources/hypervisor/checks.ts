@@ -7,6 +7,7 @@ import type { Demand } from "./capacity";
 import type { Finding } from "./finding";
 import { overlapping, undeclared, withoutIPv6 } from "./networks";
 import { cutOff } from "./otherJobs";
+import { END_COPIES } from "./reservations";
 
 export interface Requirements extends Demand, HostLinks {
   shared?: boolean;
@@ -109,14 +110,23 @@ export const CHECK: Record<CheckName, (facts: HostFacts, required: Requirements)
     const what = memoryShortage(facts, required);
     if (what === undefined) return [];
     const remedy = "Lower the memory of VMs in the site, or put new VMs on another hypervisor.";
-    return [{ what, remedy }];
+    const lower = required.reserve
+      ? " Or set a lower `reserve` for it in the site that reserves."
+      : "";
+    return [{ what, remedy: remedy + lower + ofCopies(required) }];
   },
   disk: (facts, required) => {
     if (facts.fileSystems.length === 0) return noAnswer("df");
     const remedy = "Free some space on the host, or lower the size of new volumes in the site.";
-    return diskShortages(facts, required).map((what) => ({ what, remedy }));
+    return diskShortages(facts, required).map((what) => ({
+      what,
+      remedy: remedy + ofCopies(required),
+    }));
   },
 };
+
+const ofCopies = ({ others }: Demand): string =>
+  others.some(({ lease }) => lease !== undefined) ? ` ${END_COPIES}` : "";
 
 function lanFindings(
   bridges: NonNullable<HostFacts["bridges"]>,

@@ -24,28 +24,52 @@ import {
   coversCluster,
   hostRecord,
   otherStacks,
+  ownClaim,
   sharedName,
   sharedRecord,
   states,
 } from "./hostRecords";
+import type { Terms } from "./hostRecords";
+import { reserveOf } from "./reserve";
+import type { ReserveKeys } from "./reserve";
 import { hasRecords, lostRecords } from "../shared/lostRecords";
 import { renameHint } from "../shared/renamed";
-import { conflicts, describeStack } from "./reservations";
+import { conflicts, describeHolder } from "./reservations";
 import type { StackReservations } from "./reservations";
 import type { VmWants } from "../../../contract/resources/vm";
 import { NotYet, poll } from "../../../base/wait";
 
-/** How often this stack decides again because another stack changed its claim. */
-const CLAIM_ATTEMPTS = 5;
+/**
+ * How often this stack decides again because another stack changed its claim. One stack wins each
+ * round, and all copies of a site can come up at once.
+ */
+const CLAIM_ATTEMPTS = 70;
 
 type ClaimState = Pick<State, "ownership">;
 
 /** The claim that a stack wants on the host. */
-export interface Claim {
+export interface Claim extends ReserveKeys {
   host: string;
-  shared: boolean;
   wants: readonly VmWants[];
   cluster?: string | undefined;
+  lease?: string | undefined;
+}
+
+/** A copy records no reserve, which would bind lasting stacks. */
+function termsOf(facts: HostFacts, urn: string, wanted: Claim): Terms {
+  const { copyOf: of, cluster, lease: text } = wanted;
+  if (of === undefined) return { reserveMiB: reserveOf(facts, wanted) };
+  const before = ownClaim(facts, urn)?.copy;
+  const clusters = [...new Set([before?.clusters ?? [], cluster ?? []].flat())];
+  const lease = text === undefined ? (before?.lease ?? "") : Buffer.from(text).toString("base64");
+  return { copy: { of, clusters, lease } };
+}
+
+/** Other terms are no drift, because older claims have none. Each update writes them. */
+function hasTerms(facts: HostFacts, urn: string, wanted: Claim): boolean {
+  if (!wanted.shared) return true;
+  const { reserveMiB, copy } = ownClaim(facts, urn) ?? {};
+  return JSON.stringify({ reserveMiB, copy }) === JSON.stringify(termsOf(facts, urn, wanted));
 }
 
 /** The name of the stack's record, and the name that its record must not have. */
@@ -144,7 +168,7 @@ function refuseShared(host: string, others: readonly StackReservations[]): void 
   if (others.length === 0) return;
   throw new ProviderError(
     "owned",
-    `${host}: this host is shared by ${others.map(({ urn }) => describeStack(urn)).join(", ")}`,
+    `${host}: this host is shared by ${others.map(describeHolder).join(", ")}`,
     "Set shared: true for the hypervisor in this site too, " +
       "or remove the host from the sites of the other stacks.",
   );
@@ -226,7 +250,9 @@ export async function claim(
   return poll({ attempts: CLAIM_ATTEMPTS }, async () => {
     const facts = await host.read(context);
     decide(facts);
-    if (claimOf(facts, context, wanted) === "owned") return facts;
+    if (claimOf(facts, context, wanted) === "owned" && hasTerms(facts, context.urn, wanted)) {
+      return facts;
+    }
     return host.operate(context, claimOperation(context, wanted, facts)).catch((error: unknown) => {
       if (!hasReason(error, "stale")) throw error;
       return new NotYet(error);
@@ -238,10 +264,16 @@ function claimOperation(context: Context, wanted: Claim, facts: HostFacts) {
   const { urn, workSeconds: seconds } = context;
   const { name, outdated } = names(wanted, urn);
   const record = wanted.shared
-    ? sharedRecord(facts, urn, wanted.wants, wanted.cluster)
+    ? sharedRecord(facts, urn, wanted.wants, wanted.cluster, termsOf(facts, urn, wanted))
     : makeRecord(urn, {});
   const parameters = { record, name, outdated, seen: claimsDigest(facts) };
   return { script: "host-claim", machineId: facts.machineId, parameters, seconds };
+}
+
+export function hasClaim(owner: Owner, facts: HostFacts): boolean {
+  return [EXCLUSIVE, sharedName(owner.urn)].some((name) =>
+    ["owned", "renamed", "altered"].includes(ownership(hostRecord(facts, name), owner)),
+  );
 }
 
 /** On a reinstalled machine without our claim, nothing is left to do. */
@@ -249,9 +281,7 @@ export async function release(context: Context, hostName: string): Promise<void>
   const host = context.pool.get(hostName);
   const facts = await host.read(context);
   const shared = sharedName(context.urn);
-  const isOurs = (name: string): boolean =>
-    ["owned", "renamed", "altered"].includes(ownership(hostRecord(facts, name), context));
-  if (![EXCLUSIVE, shared].some(isOurs)) return;
+  if (!hasClaim(context, facts)) return;
   const { machineId } = facts;
   const seconds = context.workSeconds;
   const parameters = { shared };

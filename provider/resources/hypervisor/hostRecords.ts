@@ -4,6 +4,7 @@
  */
 import { z } from "zod";
 import { sha256 } from "../../../base/hash";
+import { printable } from "../../../base/printable";
 import { stackPrefix } from "../../../base/urn";
 import { ProviderError } from "../../../base/errors";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
@@ -47,6 +48,7 @@ const reservationsSchema = z.object({
     .optional(),
 });
 type Reservations = z.infer<typeof reservationsSchema>;
+export type Terms = Pick<Reservations, "reserveMiB" | "copy">;
 
 function reservationsOf(text: string | undefined): Reservations | undefined {
   if (parseRecord(text) === undefined) return undefined;
@@ -67,14 +69,26 @@ export function sharedRecord(
   urn: string,
   vms: readonly VmWants[],
   cluster = "",
+  { reserveMiB, copy }: Terms = {},
 ): string {
-  const wants = sorted(vms);
+  const [wants, leaving] = [sorted(vms), leavingVms(facts, urn, vms)];
+  const terms = { ...(reserveMiB !== undefined && { reserveMiB }), ...(copy && { copy }) };
+  return makeRecord(urn, { shared: true, wants, leaving, cluster, ...terms });
+}
+
+/** The VMs of the stack's claim that are still on the host, but not among `wants`. */
+export function leavingVms(facts: HostFacts, urn: string, wants: readonly VmWants[]): VmWants[] {
   const before = ownClaim(facts, urn);
   const known = new Set(wants.map(({ name }) => name));
-  const leaving = [...(before?.wants ?? []), ...(before?.leaving ?? [])].filter(
+  return [...(before?.wants ?? []), ...(before?.leaving ?? [])].filter(
     ({ name }) => !known.has(name) && isThere(facts, urn, name),
   );
-  return makeRecord(urn, { shared: true, wants, leaving, cluster });
+}
+
+/** Undefined unless the stack of this URN is a copy. */
+export function leaseOf(facts: HostFacts, urn: string): string | undefined {
+  const copy = ownClaim(facts, urn)?.copy;
+  return copy && printable(Buffer.from(copy.lease, "base64").toString());
 }
 
 function isOfStack(text: string | undefined, urn: string): boolean {
@@ -146,7 +160,8 @@ export function otherStacks(hostName: string, facts: HostFacts, urn: string): St
       }
       const leaving = claimed.leaving.filter(({ name }) => isThere(facts, record.urn, name));
       const vms = [...claimed.wants, ...leaving];
-      return { urn: record.urn, vms, cluster: claimed.cluster };
+      const { cluster, reserveMiB } = claimed;
+      return { urn: record.urn, vms, cluster, reserveMiB, lease: leaseOf(facts, record.urn) };
     });
 }
 

@@ -1,6 +1,6 @@
 /**
  * `Hypervisor`: checks whether a host can run VMs, claims it for the stack, and restores its
- * named networks. It changes nothing else on the host.
+ * named networks. Its deletion can erase what the stack has left: onDestroy.ts.
  */
 import { declaration, inputs } from "../../../contract/resources/hypervisor";
 import type { Inputs, State, Verdict } from "../../../contract/resources/hypervisor";
@@ -13,7 +13,10 @@ import type { Context, Resource } from "../../lifecycle/resource";
 import { UNKNOWN, toMap } from "../../../base/wire";
 import { host } from "../../../contract/resources/placement";
 import { importable, notAnId, requireMachine } from "../shared/fields";
-import { otherStacks, vmsOf } from "./hostRecords";
+import { leavingVms, otherStacks, vmsOf } from "./hostRecords";
+import { checkCopy, refuseBlocking, refuseInheritance } from "./copies";
+import { describeErasure, leave } from "./onDestroy";
+import { bindingReserve } from "./reserve";
 import { isFormerName } from "../shared/renamed";
 import { memoryPeak } from "./capacity";
 import { refuseHeldAddresses } from "./heldAddresses";
@@ -25,7 +28,6 @@ import {
   claimState,
   refuseClaimed,
   refuseEmptied,
-  release,
   warnOfSameCluster,
 } from "./claim";
 import type { Finding } from "./checks";
@@ -41,12 +43,21 @@ interface CheckInputs extends Inputs {
   urn: string;
 }
 
+/** A copy that overfills the host would make these checks fail for the other stacks. */
+function modeOf({ checks, copyOf }: Inputs, check: CheckName): CheckMode {
+  return copyOf !== undefined && ["memory", "disk"].includes(check) ? "require" : checks[check];
+}
+
 function findings(facts: HostFacts, wanted: CheckInputs, check: CheckName): Finding[] {
-  if (wanted.checks[check] === "off") return [];
+  if (modeOf(wanted, check) === "off") return [];
   const { wants, renamedVms } = wanted;
-  const own = withPresentImages(wants, renamedVms, facts);
+  // The other stacks count these VMs too.
+  const leaving = wanted.copyOf === undefined ? [] : leavingVms(facts, wanted.urn, wants);
+  const own = [...withPresentImages(wants, renamedVms, facts), ...leaving];
   const others = wanted.shared ? otherStacks(wanted.host, facts, wanted.urn) : [];
-  return CHECK[check](facts, { ...wanted, own, others });
+  const reserve =
+    check === "memory" ? bindingReserve(facts, wanted, wanted.urn, others) : undefined;
+  return CHECK[check](facts, { ...wanted, own, others, reserve });
 }
 
 function stateOf(
@@ -56,7 +67,7 @@ function stateOf(
   recorded: State | undefined,
 ): State {
   const verdictOf = (check: CheckName): Verdict => {
-    if (wanted.checks[check] === "off") return "off";
+    if (modeOf(wanted, check) === "off") return "off";
     return findings(facts, { ...wanted, urn: owner.urn }, check).length === 0 ? "ok" : "failed";
   };
   const networks = checkedNetworks(wanted);
@@ -71,7 +82,7 @@ function stateOf(
 
 /** The findings of all checks with one mode: `bridge: br0 is down. Remedy: ip link set br0 up`. */
 function report(facts: HostFacts, wanted: CheckInputs, which: CheckMode): string[] {
-  return CHECK_NAMES.filter((check) => wanted.checks[check] === which).flatMap((check) =>
+  return CHECK_NAMES.filter((check) => modeOf(wanted, check) === which).flatMap((check) =>
     findings(facts, wanted, check).map((finding) => lineOf(check, finding)),
   );
 }
@@ -102,6 +113,7 @@ function refuse(
   before: Inputs | undefined,
 ): void {
   refuseClaimed(context, wanted, facts, before);
+  if (wanted.copyOf !== undefined) refuseBlocking(context.urn, wanted.host, facts);
   refuseEmptied(context, wanted, facts, recorded);
   const failing = isDue(facts, wanted)
     ? report(facts, { ...wanted, urn: context.urn }, "require")
@@ -168,12 +180,18 @@ async function explainStrayVms(context: Context, wanted: Inputs): Promise<string
   );
 }
 
-/** What `status` reports as not in the state. In an update, it may be about to be deleted. */
-async function tellOfStrays(context: Context, wanted: Inputs, facts: HostFacts): Promise<void> {
+/**
+ * What `status` reports as not in the state, and what a destroy erases. Only for a refresh: in an
+ * update, it may be about to be deleted.
+ */
+async function tellOfData(context: Context, wanted: Inputs, facts: HostFacts): Promise<void> {
   const vms = await explainStrayVms(context, wanted);
   if (vms !== undefined) context.log.warning(context.urn, vms);
   const volumes = explainStrayVolumes(facts, wanted, context);
   if (volumes !== undefined) context.log.info(context.urn, volumes);
+  if (wanted.erase === undefined) return;
+  const erasure = await describeErasure(context, wanted);
+  context.log.info(context.urn, `${wanted.host}: onDestroy is erase: ${erasure}`);
 }
 
 function explainRename(wanted: Inputs, before: Inputs | undefined): string | undefined {
@@ -197,12 +215,14 @@ export const hypervisor: Resource<Inputs, State> = {
   recordedName: ({ host }) => host,
   isRenamed: isFormerName,
   incidental: ["renamedFrom", "renamedVms", "stoppedVms", "memoryLimitMiB"],
+  settled: ({ lease }) => (lease === undefined ? ["lease"] : []),
+  check: checkCopy,
   mirrored: [],
   id: (wanted) => wanted.host,
 
   drift(wanted, state) {
     const failed = CHECK_NAMES.filter(
-      (check) => wanted.checks[check] === "require" && state.verdicts[check] === "failed",
+      (check) => modeOf(wanted, check) === "require" && state.verdicts[check] === "failed",
     );
     const ofNetworks = state.networkFaults?.length ? ["networkFaults"] : [];
     return [...failed.map((check) => `verdicts.${check}`), ...ofNetworks, ...claimDrift(state)];
@@ -225,20 +245,21 @@ export const hypervisor: Resource<Inputs, State> = {
 
   async observe(context, wanted, recorded, before) {
     const facts = await context.pool.get(wanted.host).read(context);
-    if (recorded === undefined) warnOfTakeover(context, wanted.host, facts);
-    else requireMachine(facts, wanted.host, recorded.machineId);
+    if (recorded !== undefined) requireMachine(facts, wanted.host, recorded.machineId);
+    else if (wanted.copyOf === undefined) warnOfTakeover(context, wanted.host, facts);
     context.pool.registerMachine(wanted.host, facts.machineId);
     const failing = report(facts, { ...wanted, urn: context.urn }, "warn");
     for (const line of [...failing, ...takenPorts(facts, checkedNetworks(wanted) ?? [])]) {
       context.log.warning(context.urn, `${wanted.host}: ${line}`);
     }
     warnOfSameCluster(context, wanted, facts, before);
-    if (recorded !== undefined && before === undefined) await tellOfStrays(context, wanted, facts);
+    if (recorded !== undefined && before === undefined) await tellOfData(context, wanted, facts);
     return stateOf(facts, wanted, context, recorded);
   },
 
   async refuse(context, wanted, _observed, recorded, before) {
     const facts = await context.pool.get(wanted.host).read(context);
+    if (wanted.copyOf !== undefined) await refuseInheritance(context, wanted, facts, before);
     refuse(context, wanted, facts, recorded, before);
     // A preview does not call the provider for the removal of a VM.
     const isRemoved = (vm: string): boolean => !wanted.wants.some(({ name }) => name === vm);
@@ -248,6 +269,10 @@ export const hypervisor: Resource<Inputs, State> = {
   },
 
   async foresee(context, { inputs: wanted, before }) {
+    if (wanted.erase !== undefined && before?.erase === undefined) {
+      const erasure = await describeErasure(context, wanted);
+      context.log.warning(context.urn, `${wanted.host}: onDestroy becomes erase: ${erasure}`);
+    }
     if (before === undefined) return;
     const facts = await context.pool.get(wanted.host).read(context);
     refuseRemovals(facts, wanted, before, context);
@@ -269,7 +294,7 @@ export const hypervisor: Resource<Inputs, State> = {
     return stateOf(await restoreNetworks(context, wanted, claimed), wanted, context, recorded);
   },
 
-  remove: (context, wanted) => release(context, wanted.host),
+  remove: leave,
 
   async find(context, id) {
     if (!host.safeParse(id).success) throw notAnId(id, "the hypervisor's name");

@@ -10,7 +10,7 @@ import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import type { Context } from "../../lifecycle/resource";
 import { untilInTime, withLimit } from "../shared/slots";
 import { stackField } from "../vm/rename";
-import { STOP_SECONDS } from "../vm/start";
+import { STOP_SECONDS, slotParameters } from "../vm/start";
 import { ownClaim, sharedName, vmsOf } from "./hostRecords";
 import { describeStack } from "./reservations";
 
@@ -38,10 +38,13 @@ export interface Listing {
   kept: string[];
   /** Directories of the scope's VMs that are not the stack's. */
   foreign: string[];
+  /** Directories with backups of the scope's clusters, whoever has made them. */
+  backups: string[];
 }
 
 export interface Remains {
   host: string;
+  machineId: string;
   /** The claim on the host says that the stack was created as a copy. */
   isCopy: boolean;
   /** Its data and its records. Never empty. */
@@ -67,7 +70,13 @@ export async function listStack(context: Context, host: string, scope: Scope): P
     lines.flatMap((line) =>
       line.startsWith(`${kind}\t`) ? printable(line.slice(kind.length + 1)) : [],
     );
-  return { records: of("record"), data: of("data"), kept: of("kept"), foreign: of("foreign") };
+  return {
+    records: of("record"),
+    data: of("data"),
+    kept: of("kept"),
+    foreign: of("foreign"),
+    backups: of("backups"),
+  };
 }
 
 /** Also releases the host. */
@@ -88,13 +97,18 @@ export function claimedScope(facts: HostFacts, urn: string): Scope {
 
 /** Undefined if the host has nothing of the context's stack. */
 export async function remainsOn(context: Context, host: string): Promise<Remains | undefined> {
-  const scope = claimedScope(await context.pool.get(host).readAgain(context), context.urn);
+  const facts = await context.pool.get(host).readAgain(context);
+  const scope = claimedScope(facts, context.urn);
   const { data, records } = await listStack(context, host, scope);
   const paths = [...data, ...records];
-  return paths.length === 0 ? undefined : { host, isCopy: scope.isCopy, paths };
+  if (paths.length === 0) return undefined;
+  return { host, machineId: facts.machineId, isCopy: scope.isCopy, paths };
 }
 
-export function notACopy(urn: string, { host, paths }: Omit<Remains, "isCopy">): ProviderError {
+export function notACopy(
+  urn: string,
+  { host, paths }: Pick<Remains, "host" | "paths">,
+): ProviderError {
   return new ProviderError(
     "foreign",
     `${host} has objects of ${describeStack(urn)} that were not created as a copy; nothing was ` +
@@ -113,7 +127,9 @@ export async function eraseCopy(context: Context, host: string): Promise<void> {
     await Promise.all(vmsOf(facts, context.urn).map((vm) => removeVm(context, host, facts, vm)));
     await eraseStack(context, host, scope);
   };
-  await retry({ attempts: ATTEMPTS }, attempt, (error) => hasReason(error, "stale"));
+  await retry({ attempts: ATTEMPTS }, attempt, (error): error is ProviderError =>
+    hasReason(error, "stale"),
+  );
 }
 
 async function removeVm(context: Context, host: string, facts: HostFacts, name: string) {
@@ -122,7 +138,7 @@ async function removeVm(context: Context, host: string, facts: HostFacts, name: 
   const operation = {
     script: "microvm-remove",
     machineId: facts.machineId,
-    parameters: { name, parallelism: String(pool.configOf(host).parallelism) },
+    parameters: { name, ...slotParameters(context, { host }) },
     seconds: STOP_SECONDS,
   };
   await withLimit(context, pool.limitsOf(host).vms, host, name, () =>

@@ -11,6 +11,16 @@ export interface StackReservations {
   vms: readonly VmWants[];
   /** The name of its cluster, or empty. Records of older versions lack it. */
   cluster?: string | undefined;
+  reserveMiB?: number | undefined;
+  /** Only for a copy: its holder and expiry, or empty. */
+  lease?: string | undefined;
+}
+
+/** Memory that stays free for the host. */
+export interface Reserve {
+  mib: number;
+  /** The stack that asks for it. Absent: this one. */
+  urn?: string;
 }
 
 /** Sorted by name, so that equal wants give equal records. */
@@ -43,6 +53,16 @@ export function describeStack(urn: string): string {
   return project === "" ? urn : `stack ${stack} of project ${project}`;
 }
 
+/** The same, with holder and expiry of a copy. */
+export function describeHolder({ urn, lease }: Pick<StackReservations, "urn" | "lease">): string {
+  if (lease === undefined) return describeStack(urn);
+  return `${describeStack(urn)} (a copy${lease === "" ? "" : `, ${lease}`})`;
+}
+
+export const END_COPIES =
+  "To remove a copy, run pulumi-microvm copy down HOLDER in its project, or copy sweep after its " +
+  "expiry.";
+
 /**
  * Everything that this stack and another stack both use, one line each. Names of VMs are unique on
  * a host, and so are names of clusters, because hosts keep backups by them. Addresses and MACs are
@@ -55,14 +75,15 @@ export function conflicts(
 ): string[] {
   const ofClusters = others.flatMap((other) =>
     cluster !== undefined && cluster === other.cluster
-      ? [`cluster ${cluster}: its name is used by ${describeStack(other.urn)}`]
+      ? [`cluster ${cluster}: its name is used by ${describeHolder(other)}`]
       : [],
   );
-  const ofVms = others.flatMap(({ urn, vms }) =>
-    vms.flatMap((theirs) =>
+  const ofVms = others.flatMap((other) =>
+    other.vms.flatMap((theirs) =>
       own.flatMap((vm) =>
         shared(vm, theirs).map(
-          (what) => `VM ${vm.name}: ${what} is used by VM ${theirs.name} of ${describeStack(urn)}`,
+          (what) =>
+            `VM ${vm.name}: ${what} is used by VM ${theirs.name} of ${describeHolder(other)}`,
         ),
       ),
     ),

@@ -5,17 +5,18 @@ import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { parseRecord } from "../../../base/record";
 import { isStopped } from "../../../clients/host/facts/vmFacts";
 import type { Context } from "../../lifecycle/resource";
-import { describeStack } from "../hypervisor/reservations";
+import { leaseOf } from "../hypervisor/hostRecords";
+import { END_COPIES, describeHolder } from "../hypervisor/reservations";
 import { refuseReplaced } from "../shared/replacedImages";
 import type { Inputs } from "./state";
 
-/** Running VMs of other stacks by their records: `VM kw1 of stack prod of project site`. */
-function runningOfOthers(facts: HostFacts, urn: string): string[] {
+/** Running VMs of other stacks by their records. */
+function runningOfOthers(facts: HostFacts, urn: string) {
   return [...facts.vms].flatMap(([name, vm]) => {
     const record = parseRecord(facts.records.get(`vms/${name}`));
     if (isStopped(vm) || record === undefined) return [];
     if (stackPrefix(record.urn) === stackPrefix(urn)) return [];
-    return [`VM ${name} of ${describeStack(record.urn)}`];
+    return [{ name, urn: record.urn, lease: leaseOf(facts, record.urn) }];
   });
 }
 
@@ -38,7 +39,9 @@ export function refuseReboot(
   facts: HostFacts,
 ): void {
   refuseReplaced(host, facts);
-  const leaving = leavingMembers(facts, Object.keys(pool.config.cluster?.members ?? {}));
+  const running = runningOfOthers(facts, urn);
+  const members = Object.keys(pool.config.cluster?.members ?? {});
+  const leaving = leavingMembers(facts, [...members, ...running.map(({ name }) => name)]);
   if (leaving.length > 0) {
     throw new ProviderError(
       "checks",
@@ -47,14 +50,14 @@ export function refuseReboot(
       "Set rebootPolicy: never for this hypervisor, run up, and then set it back.",
     );
   }
-  const running = runningOfOthers(facts, urn);
   if (running.length === 0) return;
   throw new ProviderError(
     "owned",
     `${host}: ${toplevel} requires a reboot of the host, and VMs of other stacks run there: ` +
-      running.join(", "),
+      running.map((vm) => `VM ${vm.name} of ${describeHolder(vm)}`).join(", "),
     "Stop them in their site first. Or set rebootPolicy: never for this hypervisor: the system " +
-      "is then switched without a reboot.",
+      "is then switched without a reboot." +
+      (running.some(({ lease }) => lease !== undefined) ? ` ${END_COPIES}` : ""),
   );
 }
 

@@ -28,6 +28,7 @@ for vm in $p_vms; do
 done
 for cluster in $p_clusters; do
   [ -n "$(ls -A "$STATE/backups/$cluster" 2>/dev/null)" ] || continue
+  fact backups "$STATE/backups/$cluster"
   if has_own_backups "$cluster"; then
     fact data "$STATE/backups/$cluster"
   else

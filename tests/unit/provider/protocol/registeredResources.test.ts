@@ -20,7 +20,9 @@ test("all provider processes of the run know a registered resource", () => {
   expect(other.has(urn, object)).toBe(true);
   expect(other.has(urn, "MicroVm formerName/kc1")).toBe(true);
   expect(other.has(urn.replace("kc1", "kc2"), undefined)).toBe(false);
+  expect(other.hasAny()).toBe(true);
   registered.clear();
+  expect(other.hasAny()).toBe(false);
   expect(other.has(urn, object)).toBe(false);
 });
 

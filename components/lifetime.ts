@@ -1,0 +1,34 @@
+/** The inputs of `Hypervisor` that say how long the stack and its data last. */
+import { printable } from "../base/printable";
+import { VMS_DIRECTORY } from "../contract/names";
+import type { Inputs } from "../contract/resources/hypervisor";
+import type { SiteModel, VmModel } from "../site/model";
+
+export type Lifetime = Pick<Inputs, "erase" | "copyOf" | "lease">;
+
+const HOLDER_LENGTH = 200;
+
+/** `vms`: those of one hypervisor. */
+export function lifetimeOf(
+  { copy, onDestroy, cluster }: SiteModel,
+  vms: readonly VmModel[],
+): Lifetime {
+  if (copy !== undefined) return { copyOf: copy.of, lease: leaseOf(process.env) };
+  if (onDestroy !== "erase") return {};
+  const sources = vms.flatMap(({ shares }) => shares.map(({ source }) => `${source}/`));
+  const isSpared = (vm: VmModel): boolean =>
+    vm.import ||
+    [vm, ...vm.volumes].some(({ protect }) => protect) ||
+    sources.some((source) => source.startsWith(`${VMS_DIRECTORY}/${vm.name}/etc/`));
+  const spared = vms.filter(isSpared).map(({ name }) => name);
+  return { erase: { spared, ...(cluster && { cluster: cluster.name }) } };
+}
+
+/** `copy up` sets these variables. The engine would read `<{%` as the start of a colour. */
+export function leaseOf(environment: NodeJS.ProcessEnv): string | undefined {
+  const { PULUMI_MICROVM_COPY_HOLDER: holder, PULUMI_MICROVM_COPY_EXPIRES: expires } = environment;
+  if (!holder) return undefined;
+  const name = JSON.stringify(holder.slice(0, HOLDER_LENGTH));
+  const until = expires ? ` until ${expires}` : "";
+  return printable(`held by ${name}${until}`).replaceAll("<{%", "\\u003c{%");
+}

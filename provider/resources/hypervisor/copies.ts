@@ -1,0 +1,102 @@
+/** A copy inherits nothing, and writes no claim that blocks a lasting stack. */
+import { z } from "zod";
+import { parseAs } from "../../../contract/json";
+import type { Inputs } from "../../../contract/resources/hypervisor";
+import { ProviderError } from "../../../base/errors";
+import { ownership } from "../../../base/ownership";
+import { RECORD_VERSION, parseRecord } from "../../../base/record";
+import { parseUrn, stackPrefix } from "../../../base/urn";
+import type { HostFacts } from "../../../clients/host/facts/hostFacts";
+import type { Context, InputFault } from "../../lifecycle/resource";
+import { hostRecord, sharedName } from "./hostRecords";
+import { claimedScope, listStack, notACopy } from "./remains";
+import { describeStack } from "./reservations";
+
+export function checkCopy({ copyOf, shared }: Inputs, before: Inputs | undefined): InputFault[] {
+  if (before !== undefined && before.copyOf !== copyOf) {
+    const was = before.copyOf === undefined ? "a lasting stack" : `a copy of ${before.copyOf}`;
+    const reason = `this stack was created as ${was}, which cannot change. Destroy it first.`;
+    return [{ property: "", reason }];
+  }
+  if (copyOf === undefined || shared) return [];
+  return [{ property: "shared", reason: "must be true for a copy." }];
+}
+
+/** The claim of a copy marks all that has its names as its own, so none of it may exist before. */
+export async function refuseInheritance(
+  context: Context,
+  { host, wants, cluster }: Inputs,
+  facts: HostFacts,
+  before: Inputs | undefined,
+): Promise<void> {
+  const { urn } = context;
+  const claimed = claimedScope(facts, urn);
+  const known = before === undefined ? [] : claimed.vms;
+  const vms = wants.map(({ name }) => name).filter((name) => !known.includes(name));
+  const isKnown = (name: string): boolean =>
+    before !== undefined && (claimed.isCopy ? claimed.clusters.includes(name) : name === before.cluster);
+  const clusters = cluster === undefined || isKnown(cluster) ? [] : [cluster];
+  if (before !== undefined && vms.length + clusters.length === 0) return;
+  const { records, backups, foreign } = await listStack(context, host, {
+    isCopy: true,
+    vms,
+    clusters,
+  });
+  if (before === undefined && records.length > 0) {
+    if (!claimed.isCopy) throw notACopy(urn, { host, paths: records });
+    // An `up` that was killed before it could record the host has left only its claim.
+    const isOurs = ownership(hostRecord(facts, sharedName(urn)), context) === "owned";
+    if (!isOurs || records.length + backups.length > 1) throw leftOver(urn, host);
+  }
+  const taken = [...foreign, ...backups];
+  if (taken.length === 0) return;
+  throw new ProviderError(
+    "foreign",
+    `${host}: a copy takes over no data, but these exist already: ${taken.join(", ")}`,
+    "Give the VM or the cluster another name. If nobody needs the data, delete it on the host.",
+  );
+}
+
+function leftOver(urn: string, host: string): ProviderError {
+  const { stack } = parseUrn(urn);
+  return new ProviderError(
+    "owned",
+    `${host} still has VMs or data of an earlier copy ${stack}; nothing was changed`,
+    "If nobody uses that copy, for example with another backend, erase it: " +
+      `pulumi-microvm purge ${stack} --stack ${stack}`,
+  );
+}
+
+const anyClaim = z.object({ version: z.int(), urn: z.string(), copy: z.unknown().optional() });
+
+/** `version`: that of the records which the copy would write. Pure. */
+export function refuseBlocking(
+  urn: string,
+  host: string,
+  { records }: Pick<HostFacts, "records">,
+  version = RECORD_VERSION,
+): void {
+  const texts = (kind: string): string[] =>
+    [...records].flatMap(([key, text]) => (key.startsWith(`${kind}/`) ? text : []));
+  const claims = texts("hosts").flatMap((text) => parseAs(anyClaim, text) ?? []);
+  const older = claims.find((one) => one.copy === undefined && one.version < version);
+  if (older !== undefined) {
+    throw new ProviderError(
+      "newer-release",
+      `${host}: ${describeStack(older.urn)} may not read the records of this release; nothing ` +
+        "was changed",
+      "Upgrade pulumi-microvm for that stack, and run up there first.",
+    );
+  }
+  // The memory and the addresses of such a stack are unknown, and it may not share the host.
+  const known = new Set([urn, ...claims.map((one) => one.urn)].map(stackPrefix));
+  const unclaimed = texts("vms")
+    .flatMap((text) => parseRecord(text)?.urn ?? [])
+    .find((owner) => !known.has(stackPrefix(owner)));
+  if (unclaimed === undefined) return;
+  throw new ProviderError(
+    "owned",
+    `${host} has VMs of ${describeStack(unclaimed)}, but no claim of it; nothing was changed`,
+    "Set shared: true for the hypervisor in the site of that stack, and run up there first.",
+  );
+}

@@ -1,0 +1,56 @@
+/**
+ * `onDestroy: erase`. VMs and volumes leave as always, so no rename or replacement can lose data.
+ * `Hypervisor` leaves after them, and erases what they have left.
+ */
+import type { Inputs, State } from "../../../contract/resources/hypervisor";
+import type { Context } from "../../lifecycle/resource";
+import { hasClaim, release } from "./claim";
+import { claimedScope, eraseCopy, eraseStack, listStack } from "./remains";
+import type { Listing, Scope } from "./remains";
+
+function scopeOf({ wants, erase }: Inputs): Scope {
+  const { cluster, spared = [] } = erase ?? {};
+  const clusters = cluster === undefined ? [] : [cluster];
+  return { isCopy: false, vms: wants.map(({ name }) => name), clusters, spared };
+}
+
+const pathsOf = ({ data }: Listing): string => data.join(", ") || "none";
+
+/** The engine does not call the provider to preview a destroy, except for its refresh. */
+export async function describeErasure(context: Context, wanted: Inputs): Promise<string> {
+  const listing = await listStack(context, wanted.host, scopeOf(wanted));
+  const kept = listing.kept.length === 0 ? "" : `. It keeps ${listing.kept.join(", ")}`;
+  return (
+    "a destroy deletes all volumes, /etc shares and backups of this stack here, also with " +
+    `onDelete: retain. At present: ${pathsOf(listing)}${kept}`
+  );
+}
+
+/** Releases the host. */
+export async function leave(
+  context: Context,
+  wanted: Inputs,
+  recorded: State | undefined,
+): Promise<void> {
+  const { log, urn, pool } = context;
+  const { host, erase, copyOf } = wanted;
+  if (erase === undefined && copyOf === undefined) return release(context, host);
+  const facts = await pool.get(host).read(context);
+  if (facts.machineId !== recorded?.machineId || !hasClaim(context, facts)) {
+    log.warning(urn, `${host}: nothing was erased: its machine-id or its claim has changed`);
+    return release(context, host);
+  }
+  if (copyOf !== undefined && claimedScope(facts, urn).isCopy) {
+    await eraseCopy(context, host);
+    return log.info(urn, `${host}: the copy was erased, with its retained volumes`);
+  }
+  if (context.hasProgram === true || pool.configOf(host).retired) {
+    log.warning(urn, `${host} has left the site and keeps its data: only a destroy erases`);
+    return release(context, host);
+  }
+  const scope = { ...scopeOf(wanted), isRemoved: true };
+  const listing = await listStack(context, host, scope);
+  await eraseStack(context, host, scope);
+  log.info(urn, `${host}: erased (onDestroy: erase): ${pathsOf(listing)}`);
+  for (const kept of listing.kept) log.warning(urn, `${host}: not erased: ${kept}`);
+}

@@ -1,0 +1,75 @@
+/** What the claims of copies and of lasting stacks mean for each other. */
+import { makeRecord } from "../../../../../base/ownership";
+import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
+import type { HostFacts } from "../../../../../clients/host/facts/hostFacts";
+import { leaseOf } from "../../../../../components/lifetime";
+import { inputs } from "../../../../../contract/resources/hypervisor";
+import { HostPool } from "../../../../../provider/lifecycle/pool";
+import { parseConfig } from "../../../../../provider/protocol/configuration";
+import { memoryShortage } from "../../../../../provider/resources/hypervisor/capacity";
+import { refuseBlocking } from "../../../../../provider/resources/hypervisor/copies";
+import { sharedName } from "../../../../../provider/resources/hypervisor/hostRecords";
+import { demandOf } from "../../../../../provider/resources/hypervisor/demand";
+import { refuseReboot } from "../../../../../provider/resources/nixosSystem/refusals";
+import { vmFacts } from "../../../../grpc/vmFacts";
+
+const urn = (stack: string): string => `urn:pulumi:${stack}::site::microvm:index:Hypervisor::hv1`;
+const GIB = 1024;
+const wants = (gib: number, more = {}) => ({ wants: [{ name: "a", memoryMiB: gib * GIB, ...more }] });
+
+/** A host of 48 GiB with these claims, on which a member of dev-1 runs. */
+function host(claims: Record<string, object>): HostFacts {
+  const vm = { name: "w1", phase: "ready", active: "active", hostKey: "ssh-ed25519 AAAA" } as const;
+  const facts = parseFacts("hv1", vmFacts({ ...vm, urn: urn("dev-1"), member: "dev-1" }), 1);
+  const records = new Map([...facts.records].filter(([key]) => key.startsWith("vms/")));
+  for (const [stack, claim] of Object.entries(claims)) {
+    records.set(`hosts/${sharedName(urn(stack))}`, makeRecord(urn(stack), { wants: [], ...claim }));
+  }
+  return { ...facts, memoryKiB: 48 * GIB * 1024, records };
+}
+
+describe("the memory of a shared host", () => {
+  const HALF = { ...wants(24), memoryLimitMiB: 24 * GIB };
+  const STOPPED = { ...wants(30, { freesMemory: true }), reserveMiB: 0 };
+  const COPY = { ...wants(24), copyOf: "dev" };
+  test.each<[string, object, Record<string, object>, RegExp]>([
+    ["two halves", HALF, { b: wants(24) }, /this site reserves 12288 MiB/],
+    ["two halves that exist", HALF, { own: wants(24), b: wants(24) }, /^fits/],
+    ["a small part", { ...wants(4), memoryLimitMiB: 4 * GIB }, { b: wants(32) }, /^fits/],
+    ["no limits", wants(24), { b: wants(24) }, /^fits/],
+    ["another's reserve", wants(24), { b: { ...wants(24), reserveMiB: 1 } }, /b of.* reserves 1 /],
+    ["a start", { ...wants(30), reserveMiB: 1 }, { own: STOPPED, b: wants(18) }, /reserves 1 /],
+    ["a copy beside a stopped cluster", COPY, { b: STOPPED }, /^fits/],
+    ["the same with an older release", COPY, { b: STOPPED, c: wants(1) }, /30720 for stack b/],
+  ])("%s", (_, site, claims, expected) => {
+    const wanted = inputs.parse({ host: "hv1", bridge: "br0", nic: "e", shared: true, ...site });
+    const facts = host(claims);
+    expect(memoryShortage(facts, demandOf(facts, wanted, urn("own"))) ?? "fits").toMatch(expected);
+  });
+});
+
+test("a copy writes no record that a lasting stack cannot read", () => {
+  const check = (claims: Record<string, object>) => () =>
+    refuseBlocking(urn("dev-1"), "hv1", host(claims), 2);
+  expect(check({ prod: {} })).toThrow("stack prod of project site may not read the records");
+  expect(check({ prod: { version: 2 }, "dev-2": { copy: {} } })).not.toThrow();
+});
+
+test("a copy stays away from VMs without a claim", () => {
+  expect(() => refuseBlocking(urn("dev-2"), "hv1", host({}))).toThrow(/dev-1.*no claim/);
+  expect(() => refuseBlocking(urn("dev-2"), "hv1", host({ "dev-1": {} }))).not.toThrow();
+});
+
+test("the refusal of a reboot names holder and expiry, as text", () => {
+  const text = leaseOf({
+    PULUMI_MICROVM_COPY_HOLDER: 'a"\n\u001b[2J<{%reset%}>',
+    PULUMI_MICROVM_COPY_EXPIRES: "2030-01-01T00:00:00Z",
+  });
+  const lease = Buffer.from(text ?? "").toString("base64");
+  const facts = host({ "dev-1": { copy: { of: "dev", clusters: [], lease } } });
+  const context = { urn: urn("prod"), pool: new HostPool(parseConfig({ hosts: "{}" })) };
+  expect(() => refuseReboot(context, { host: "hv1", toplevel: "new" }, facts)).toThrow(
+    "VM w1 of stack dev-1 of project site (a copy, held by " +
+      String.raw`"a\"\n\u001b[2J\u003c{%reset%}>" until 2030-01-01T00:00:00Z)`,
+  );
+});
