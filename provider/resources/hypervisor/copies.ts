@@ -34,7 +34,8 @@ export async function refuseInheritance(
   const known = before === undefined ? [] : claimed.vms;
   const vms = wants.map(({ name }) => name).filter((name) => !known.includes(name));
   const isKnown = (name: string): boolean =>
-    before !== undefined && (claimed.isCopy ? claimed.clusters.includes(name) : name === before.cluster);
+    before !== undefined &&
+    (claimed.isCopy ? claimed.clusters.includes(name) : name === before.cluster);
   const clusters = cluster === undefined || isKnown(cluster) ? [] : [cluster];
   if (before !== undefined && vms.length + clusters.length === 0) return;
   const { records, backups, foreign } = await listStack(context, host, {

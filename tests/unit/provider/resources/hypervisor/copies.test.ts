@@ -15,7 +15,9 @@ import { vmFacts } from "../../../../grpc/vmFacts";
 
 const urn = (stack: string): string => `urn:pulumi:${stack}::site::microvm:index:Hypervisor::hv1`;
 const GIB = 1024;
-const wants = (gib: number, more = {}) => ({ wants: [{ name: "a", memoryMiB: gib * GIB, ...more }] });
+const wants = (gib: number, more = {}) => ({
+  wants: [{ name: "a", memoryMiB: gib * GIB, ...more }],
+});
 
 /** A host of 48 GiB with these claims, on which a member of dev-1 runs. */
 function host(claims: Record<string, object>): HostFacts {
