@@ -6,8 +6,8 @@ import * as pulumi from "./sdk/pulumi";
 /** The secret of each VM that has one. Throws a RunError if one is not a key. */
 export function guestKeysOf({ vms }: SiteModel): Record<string, pulumi.Output<string>> {
   const config = new pulumi.Config();
-  const found = vms.flatMap(({ name, renamedFrom = name }) => {
-    const secret = [name, renamedFrom].map(secretNameOf).find((one) => config.get(one));
+  const found = vms.flatMap(({ name, nameInSite = name, renamedFrom = nameInSite }) => {
+    const secret = [nameInSite, renamedFrom].map(secretNameOf).find((one) => config.get(one));
     return secret === undefined ? [] : [{ name, secret }];
   });
   const faults = found
@@ -29,7 +29,7 @@ export function warnOfStrayKeys({ vms }: SiteModel): void {
   const prefix = `${pulumi.getProject()}:${secretNameOf("")}`;
   for (const key of Object.keys(pulumi.allConfig()).filter((one) => one.startsWith(prefix))) {
     const owner = key.slice(prefix.length);
-    if (vms.some(({ name }) => name === owner)) continue;
+    if (vms.some(({ name, nameInSite = name }) => nameInSite === owner)) continue;
     const secret = secretNameOf(owner);
     const renamed = vms.find(({ renamedFrom }) => renamedFrom === owner)?.name;
     void pulumi.log.warn(

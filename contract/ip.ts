@@ -2,7 +2,7 @@
  * Addresses of both families, as text. A `cidr` is an address with its prefix length. It stands for
  * its network, also if it is not the first address. Pure.
  */
-import { IPv4, IPv6, parse, parseCIDR } from "ipaddr.js";
+import { IPv4, IPv6, fromByteArray, parse, parseCIDR } from "ipaddr.js";
 
 export type Family = 4 | 6;
 
@@ -46,6 +46,17 @@ export const numberOf = (ip: string): number =>
   Buffer.from(IPv4.parse(ip).toByteArray()).readUInt32BE();
 
 export const ipOfNumber = (number: number): string => IPv4.parse(String(number)).toString();
+
+/** The address that is `offset` higher. A prefix length stays. */
+export function shifted(text: string, offset: number): string {
+  const address = addressOf(text);
+  const bytes = parse(address).toByteArray();
+  for (let at = bytes.length - 1, carry = offset; at >= 0; at--) {
+    const sum = (bytes[at] ?? 0) + carry;
+    [bytes[at], carry] = [sum % 256, Math.floor(sum / 256)];
+  }
+  return canonical(fromByteArray(bytes).toString()) + text.slice(address.length);
+}
 
 /** As `ip address` and sshd print it (RFC 5952). A prefix length stays. */
 export function canonical(text: string): string {

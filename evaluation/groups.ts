@@ -18,6 +18,7 @@ export interface Group {
 
 /** What selects the modules of a VM. */
 export interface Selection {
+  nameInSite?: string | undefined;
   profile?: string | undefined;
   role?: string | undefined;
 }
@@ -33,7 +34,7 @@ export function selects({ selector }: Group, system: SystemName, vm: Selection):
       ? { hosts: [], hypervisors: [system.name] }
       : {
           guests: [],
-          machines: [system.name],
+          machines: [vm.nameInSite ?? system.name],
           profiles: [vm.profile],
           roles: vm.role?.split("+") ?? [],
         };

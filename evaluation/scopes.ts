@@ -131,7 +131,8 @@ function tryToReach({ source, directory, inputs }: Identity): Reach | Obstacle {
 }
 
 const byName = z.record(z.string(), z.unknown());
-const machine = z.looseObject({ profile: z.string().optional(), role: z.string().optional() });
+const word = z.string().optional();
+const machine = z.looseObject({ nameInSite: word, profile: word, role: word });
 const siteJson = z.looseObject({ machines: z.record(z.string(), machine), hypervisors: byName });
 
 /** What mkSite gives a system of the site. */

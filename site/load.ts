@@ -1,8 +1,10 @@
-/** Reads a site file. This is the only file in `site/` with side effects. */
+/** Reads a site file. Only this file and stack.ts have side effects in `site/`. */
 import { closeSync, fstatSync, openSync, readFileSync, readSync, statSync } from "node:fs";
-import { dirname, resolve } from "node:path";
-import { messageOf } from "../contract/errors";
+import { dirname, parse, resolve } from "node:path";
+import type { Copy } from "../contract/copies";
+import { ifPossible, messageOf } from "../contract/errors";
 import { warningsOf } from "./cluster/warnings";
+import { modelsOfCopies } from "./copies/models";
 import { absoluteFlake } from "./flakePath";
 import type { FileKind, Paths } from "./flakePath";
 import { endangeredAddresses, exampleKeys } from "./hypervisor/lockOut";
@@ -24,8 +26,10 @@ import { checkRules } from "./rules";
 import { siteSchema } from "./schema";
 
 /** A site and its warnings. */
-interface LoadedSite {
+export interface LoadedSite {
   model: SiteModel;
+  /** The model of each copy. Empty for a site without `copies`. */
+  copies: SiteModel[];
   /** In the order of the file. */
   warnings: LocatedIssue[];
   /** Keys of our examples. `validate` warns of them, and a run refuses them. */
@@ -34,17 +38,24 @@ interface LoadedSite {
   lockOuts: LocatedIssue[];
 }
 
-function loaded(model: SiteModel, issues: LocatedIssue[]): LoadedSite {
+/** For whom a site with `copies` is read. Without `copy`, the model is the site as written. */
+interface Reader {
+  /** Default: the name of the file. */
+  stack?: string;
+  copy?: Copy;
+}
+
+function loaded(model: SiteModel, copies: SiteModel[], issues: LocatedIssue[]): LoadedSite {
   const examples = issues.filter(({ code }) => code === "example");
   const lockOuts = issues.filter(({ code }) => code === "lock-out");
   const warnings = issues.filter(({ code }) => code !== "example" && code !== "lock-out");
-  return { model, warnings, examples, lockOuts };
+  return { model, copies, warnings, examples, lockOuts };
 }
 
 /**
  * Reads the site at `file`. Throws a SiteError with all issues, each with its position and remedy.
  */
-export function loadSiteWithWarnings(file: string): LoadedSite {
+export function loadSiteWithWarnings(file: string, reader: Reader = {}): LoadedSite {
   let bytes: Buffer | undefined;
   try {
     bytes = readUpTo(file, LIMITS.bytes);
@@ -55,13 +66,24 @@ export function loadSiteWithWarnings(file: string): LoadedSite {
     throw new SiteError([{ file, path: [], code: "unreadable", what, remedy }]);
   }
   if (bytes === undefined) throw tooLarge(file);
-  return load(decode(bytes), file);
+  return load(decode(bytes), file, reader);
+}
+
+/** Undefined if the file cannot be read as YAML. */
+export function hasCopies(file: string): boolean | undefined {
+  const bytes = ifPossible(() => readUpTo(file, LIMITS.bytes));
+  const tree = bytes && documentOf(bytes).tree;
+  return tree?.kind === "map" ? tree.entries.has("copies") : undefined;
+}
+
+function documentOf(bytes: Buffer): SiteDocument {
+  const { text, isLossy } = decode(bytes);
+  return parseSiteDocument({ text: withPlainLines(text), isLossy });
 }
 
 /** Gives positions to issues that were found after the site at `file` was loaded. */
 export function locateIn(file: string, issues: readonly Issue[]): LocatedIssue[] {
-  const { text, isLossy } = decode(readFileSync(file));
-  const document = parseSiteDocument({ text: withPlainLines(text), isLossy });
+  const document = documentOf(readFileSync(file));
   return inOrder(issues.map((issue) => locate(issue, document, file)));
 }
 
@@ -90,24 +112,25 @@ const tooLarge = (file: string) => new SiteError([{ file, position: START, ...TO
  * Like loadSiteWithWarnings, but parses `text`. Messages name `file`, and relative paths start at
  * its directory.
  */
-export function parseSiteWithWarnings(text: string, file: string): LoadedSite {
+export function parseSiteWithWarnings(text: string, file: string, reader: Reader = {}): LoadedSite {
   if (Buffer.byteLength(text) > LIMITS.bytes) throw tooLarge(file);
-  return load({ text, isLossy: false }, file);
+  return load({ text, isLossy: false }, file, reader);
 }
 
 /** If damage of the text causes the issues, it is reported instead of them. */
-function load({ text: raw, isLossy }: Decoded, file: string): LoadedSite {
+function load({ text: raw, isLossy }: Decoded, file: string, reader: Reader): LoadedSite {
+  const { copy, stack = parse(file).name } = reader;
   const paths = pathsFrom(dirname(resolve(file)));
   const readText = (text: string) => {
     const document = parseSiteDocument({ text, isLossy });
-    const { model, issues } = read(document, paths);
-    return { model, issues: inOrder(issues.map((issue) => locate(issue, document, file))) };
+    const { issues, ...models } = read(document, paths, copy ?? { of: stack });
+    return { ...models, issues: inOrder(issues.map((issue) => locate(issue, document, file))) };
   };
   const text = withPlainLines(raw);
-  const { model, issues } = readText(text);
+  const { model, copies = [], issues } = readText(text);
   if (model !== undefined) {
     const suspects = suspectsOf(text).map((issue) => ({ file, ...issue }));
-    return loaded(model, inOrder([...issues, ...suspects]));
+    return loaded(model, copies, inOrder([...issues, ...suspects]));
   }
   if (issues[0]?.code === "limit") throw new SiteError(issues);
   const cause = causeOf({ text, isLossy }, issues, (repaired) => readText(repaired).issues);
@@ -121,7 +144,8 @@ function load({ text: raw, isLossy }: Decoded, file: string): LoadedSite {
 function read(
   document: SiteDocument,
   paths: Paths,
-): { model?: SiteModel; issues: readonly Issue[] } {
+  wanted: { of: string; number?: number },
+): { model?: SiteModel; copies?: SiteModel[]; issues: readonly Issue[] } {
   if (document.tree === undefined) return { issues: document.issues };
   const clean = cleanValue(siteSchema, document.tree);
   const known = [...document.issues, ...clean.issues];
@@ -136,7 +160,10 @@ function read(
     ...endangeredAddresses(draft),
     ...loopbackNameservers(draft),
   ];
-  return { model: modelOf(draft), issues: warnings };
+  if (draft.copies === undefined && wanted.number === undefined) {
+    return { model: modelOf(draft), issues: warnings };
+  }
+  return { issues: warnings, ...modelsOfCopies(draft, paths, wanted) };
 }
 
 function locate(issue: Issue, document: SiteDocument, file: string): LocatedIssue {

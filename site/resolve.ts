@@ -15,6 +15,7 @@ import { read } from "./parse/keys";
 import type { Place } from "./parse/place";
 import { mapValue } from "./parse/value";
 import { SITE } from "./schema";
+import { membersOf } from "./vm/count";
 import { resolveVms } from "./vm/resolve";
 
 export type SiteDraft = ReturnType<typeof resolveSite>;
@@ -26,7 +27,8 @@ export function resolveSite(file: Place, paths: Paths, copy?: Copy) {
   const networks = file
     .at("networks")
     .names.map((name) => resolveNamed(file.at("networks").at(name), name));
-  const vms = resolveVms(file, networks);
+  const { members, issues: countIssues } = membersOf(file.at("vms"));
+  const vms = resolveVms(file, members, networks);
   const hypervisors = file
     .at("hypervisors")
     .names.map((name) =>
@@ -53,11 +55,12 @@ export function resolveSite(file: Place, paths: Paths, copy?: Copy) {
     origin: {
       file,
       networks,
+      countIssues,
       /** Also if it has no tree and skips every seed. */
       gitOps,
       jumpHosts: jumpHosts.flatMap((name) => resolveJumpHost(file, name) ?? []),
       /** False if a fault in the file may hide a VM or its role. */
-      knowsMembers: !file.at("vms").hasFaultBelow,
+      knowsMembers: !file.at("vms").hasFaultBelow && countIssues.length === 0,
       /** Nix looks up the flake's name in its registry, but a directory has that name too. */
       looksLikeDirectory:
         flake !== undefined && isIndirect(flake) && paths.kindOf(paths.file(flake)) === "directory",

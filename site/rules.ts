@@ -1,6 +1,7 @@
 /** The rules that look at several values together. Pure: a draft in, issues out. */
 import { addressOf, canonical, isIp, isLinkLocal } from "../contract/ip";
 import { checkCluster } from "./cluster/rules";
+import { checkCopies } from "./copies/rules";
 import { checkGitOps } from "./gitops/rules";
 import { checkHypervisors } from "./hypervisor/rules";
 import { checkNetworks } from "./network/rules";
@@ -9,14 +10,19 @@ import type { Claim, Issue, Path } from "./parse/issues";
 import { checkRequired } from "./parse/value";
 import type { Value } from "./parse/value";
 import type { SiteDraft } from "./resolve";
+import { withCountIssues } from "./vm/countRules";
 import type { VmDraft } from "./vm/resolve";
 import { checkGuest, checkMachines, checkVm } from "./vm/rules";
 
 /** Every issue that the schema cannot see, each once: a profile's issue is found in each VM. */
-export function checkRules(site: SiteDraft): Issue[] {
+export function checkRules(draft: SiteDraft): Issue[] {
+  // kw10 comes after kw9 here, so that an entry has the fault of its lowest number.
+  const vms = draft.vms.toSorted((a, b) => (a.origin.number ?? 0) - (b.origin.number ?? 0));
+  const site = { ...draft, vms };
   const all = [
     ...checkRequired(site),
     ...checkFlake(site),
+    ...site.origin.countIssues,
     ...checkHypervisors(site),
     ...site.vms.flatMap((vm) => checkVm(site.origin.file, vm)),
     ...checkNetworks(site),
@@ -28,7 +34,10 @@ export function checkRules(site: SiteDraft): Issue[] {
     ...checkCluster(site),
     ...checkGitOps(site),
   ];
-  return [...new Map(all.map((one) => [JSON.stringify([one.path, one.what]), one])).values()];
+  // Other rules would ask for more of what a copy cannot have, such as a mac for an import.
+  const refused = checkCopies(site);
+  const issues = refused.length > 0 ? refused : withCountIssues(site.vms, all);
+  return [...new Map(issues.map((one) => [JSON.stringify([one.path, one.what]), one])).values()];
 }
 
 function checkFlake({ flake: { path, value }, origin }: SiteDraft): Issue[] {

@@ -59,9 +59,11 @@ export function siteJson(site: SiteModel): string {
 
 /**
  * The flake pins our modules on its own. Those that know only version 1 would ignore these keys,
- * and put a VM of a named network into the LAN. They refuse another version.
+ * and put a VM of a named network into the LAN. They refuse another version. Those that know only
+ * version 2 would build the VM of a copy without its entry of `modules.machines`.
  */
-function versionOf({ vms, hypervisors }: SiteModel): number {
+function versionOf({ vms, hypervisors, copy }: SiteModel): number {
+  if (copy !== undefined) return 3;
   const newer = [
     ...vms.flatMap((vm) => [vm.card, vm.writableStore, vm.pciDevices, vm.vhost]),
     ...vms.flatMap(({ volumes }) => volumes.find(({ mountPoint }) => mountPoint === "/")),
@@ -110,6 +112,7 @@ function machineSlice(site: SiteModel, vm: VmModel): object {
   const network = { ip, prefixLength, gateway, nameservers, mac, card };
   return {
     name: vm.name,
+    nameInSite: vm.nameInSite,
     hostName: vm.hostName,
     hypervisor: vm.hypervisor,
     role: vm.role,

@@ -13,7 +13,7 @@ import { localFindings } from "../doctor/local";
 import { hostFindings } from "../doctor/hosts";
 import { pluginFindings } from "../doctor/plugins";
 import { optionalPrograms } from "../doctor/programs";
-import { evaluateFlake, readSite, siteFile } from "../state/site";
+import { deployedModels, evaluateFlake, readWholeSite, siteFile } from "../state/site";
 import type { StackFlags } from "../state/state";
 import type { Terminal } from "../terminal";
 
@@ -44,7 +44,8 @@ async function siteFindings(
   // Only Pulumi knows the site file of a stack.
   if (site === undefined && findProgram("pulumi") === undefined) return [];
   try {
-    const model = readSite(terminal, await siteFile(directory, stack, site));
+    const loaded = readWholeSite(terminal, await siteFile(directory, stack, site));
+    const [model = loaded.model] = deployedModels(loaded);
     const { gitOps } = model;
     const programs = [
       ...(await builderFindings(model, () => evaluateFlake(terminal, directory, model))),

@@ -33,10 +33,12 @@ export async function guestKey(
 ): Promise<ExitCode> {
   const { directory, stack } = flags;
   const model = readSite(terminal, await siteFile(directory, stack, undefined));
-  const vms = [...new Set(names)].map((name) => vmNamed(model.vms, name));
+  const vms = [...new Set(names.map((name) => vmNamed(model.vms, name)))];
   const secrets = await readSecrets(directory, stack);
   const state = await readState(terminal, directory, stack);
   const config = await hostConfig(directory, stack, model);
+  // A VM of this name on the hypervisor would belong to another site.
+  const isForCopies = model.copies !== undefined && model.copy === undefined;
   const choices: Choice[] = [];
   const failures: string[] = [];
   await withPool(config, (pool) =>
@@ -44,7 +46,7 @@ export async function guestKey(
       for (const vm of vms) {
         try {
           const find = (): Promise<FoundKey> => findGuestKey(pool, state, vm, signal);
-          const found = await terminal.during(`reading ${vm.hypervisor}`, find);
+          const found = isForCopies ? {} : await terminal.during(`reading ${vm.hypervisor}`, find);
           choices.push(choose(vm, secrets, found, flags.fromHost));
         } catch (error) {
           if (signal.aborted) throw error;
@@ -69,7 +71,7 @@ export async function guestKey(
 }
 
 function vmNamed(vms: readonly VmModel[], name: string): VmModel {
-  const vm = vms.find((one) => one.name === name);
+  const vm = vms.find((one) => one.name === name || one.nameInSite === name);
   if (vm !== undefined) return vm;
   const known = vms.map((one) => one.name);
   throw new CliError(`the site has no VM ${name}; ${suggestion(name, known)}`, EXIT.usage);
@@ -87,11 +89,12 @@ interface Choice {
 
 /** The key that the guest has or will have. Throws if that is not certain. */
 function choose(
-  { name, renamedFrom = name }: VmModel,
+  vm: VmModel,
   secrets: ReadonlyMap<string, string>,
   found: FoundKey,
   fromHost: boolean,
 ): Choice {
+  const { nameInSite: name = vm.name, renamedFrom = name } = vm;
   const [own, former] = [secretNameOf(name), secretNameOf(renamedFrom)];
   const secret = secrets.has(own) ? own : former;
   const text = secrets.get(secret);

@@ -30,7 +30,11 @@ export async function logs(terminal: Terminal, name: string, flags: LogsFlags): 
   }
   return interruptible(async (signal) => {
     const call = { urn: name, deadline: Date.now() + LONGEST_MS, signal, status: () => undefined };
-    const parameters = { name, lines: String(flags.lines), follow: flags.follow ? "yes" : "no" };
+    const parameters = {
+      name: vm.name,
+      lines: String(flags.lines),
+      follow: flags.follow ? "yes" : "no",
+    };
     // The input stays open. Its end tells the script that nobody reads any more.
     const data = { input: new PassThrough(), output: new ConsoleLines(terminal) };
     try {

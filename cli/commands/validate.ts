@@ -2,7 +2,7 @@
 import { plural } from "../../contract/plural";
 import { CliError, EXIT, messageOf } from "../errors";
 import type { ExitCode } from "../errors";
-import { evaluateFlake, readSite, siteFile } from "../state/site";
+import { deployedModels, evaluateFlake, readWholeSite, siteFile } from "../state/site";
 import { staleCopies } from "../state/siteCopy";
 import type { StackFlags } from "../state/state";
 import { checkTree } from "../state/tree";
@@ -17,16 +17,21 @@ export interface ValidateFlags extends StackFlags {
 
 export async function validate(terminal: Terminal, flags: ValidateFlags): Promise<ExitCode> {
   const { directory, stack, site, flake, tree = true } = flags;
-  const file = await siteFile(directory, stack, site);
-  const model = readSite(terminal, file, { guessesLockOuts: true });
+  const found = await siteFile(directory, stack, site);
+  const loaded = readWholeSite(terminal, found, { isStrict: true });
+  const models = deployedModels(loaded);
+  // Copies have the same modules, so one evaluation stands for all.
+  const [model = loaded.model] = models;
   for (const warning of staleCopies(model)) terminal.note(`warning: ${warning}`);
-  const { vms, hypervisors, gitOps } = model;
-  if (tree && gitOps !== undefined) {
-    const hasStack = site === undefined || stack !== undefined;
-    await checkTree(terminal, { ...gitOps, siteFile: file }, model, hasStack ? flags : undefined);
+  const ofStack = site === undefined || stack !== undefined ? flags : undefined;
+  const once = withoutRepeats(terminal);
+  for (const one of tree ? models : []) {
+    if (one.gitOps) await checkTree(once, { ...one.gitOps, siteFile: found.file }, one, ofStack);
   }
+  const { vms, hypervisors } = model;
   const counts = `${plural(hypervisors.length, "hypervisor")}, ${plural(vms.length, "VM")}`;
-  terminal.print(`${file}: ${counts}: no errors`);
+  const each = models.length > 1 ? ` in each of ${models.length} copies` : "";
+  terminal.print(`${found.file}: ${counts}${each}: no errors`);
   if (!flake) return EXIT.done;
   try {
     const output = await evaluateFlake(terminal, directory, model);
@@ -36,4 +41,13 @@ export async function validate(terminal: Terminal, flags: ValidateFlags): Promis
   } catch (error) {
     throw new CliError(messageOf(error), EXIT.findings);
   }
+}
+
+function withoutRepeats(terminal: Terminal): Terminal {
+  const said = new Set<string>();
+  const note = (text: string): void => {
+    if (!said.has(text)) terminal.note(text);
+    said.add(text);
+  };
+  return { ...terminal, note };
 }

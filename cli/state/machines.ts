@@ -12,6 +12,8 @@ const VM = "microvm:index:MicroVm";
 
 export interface KnownVm {
   name: string;
+  /** In a copy: kw1 for dev-2-kw1. */
+  nameInSite?: string | undefined;
   host: string;
   address: string;
 }
@@ -67,7 +69,8 @@ export function machineOf(
   const hosts = { ...state?.config.hosts, ...site?.config.hosts };
   const config = { ...state?.config, ...newest.config, hosts };
   const currentName = (host: string): string => nameOf(newest.config, host);
-  const vms = [state, site].flatMap((one) => one?.vms.filter((vm) => vm.name === name) ?? []);
+  const full = site?.vms.find(({ nameInSite }) => nameInSite === name)?.name ?? name;
+  const vms = [state, site].flatMap((one) => one?.vms.filter((vm) => vm.name === full) ?? []);
   const vm = vms.find(({ host }) => hosts[currentName(host)]?.forget === false) ?? vms.at(-1);
   if (vm !== undefined) return { config, host: currentName(vm.host), vm };
   return Object.hasOwn(hosts, name) ? { config, host: currentName(name) } : undefined;
@@ -79,9 +82,16 @@ async function ofSite(
   stack: string | undefined,
 ): Promise<Inventory> {
   const model = readSite(terminal, await siteFile(directory, stack, undefined));
+  // Only the copies of such a site have VMs.
+  const vms = model.copies !== undefined && model.copy === undefined ? [] : model.vms;
   return {
     config: await hostConfig(directory, stack, model),
-    vms: model.vms.map(({ name, hypervisor, ip }) => ({ name, host: hypervisor, address: ip })),
+    vms: vms.map(({ name, nameInSite, hypervisor, ip }) => ({
+      name,
+      nameInSite,
+      host: hypervisor,
+      address: ip,
+    })),
   };
 }
 

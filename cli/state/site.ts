@@ -1,13 +1,18 @@
 /** The site file of a stack, and the flake of it. */
-import { join, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { evaluateSite } from "../../evaluation/evaluate";
 import type { FlakeOutput } from "../../evaluation/evaluate";
 import { runDirectly } from "../../evaluation/nix";
 import { hostsJson } from "../../components/site";
-import { NoSiteFile, nearestProject, shownPath, siteFileOf } from "../../base/project";
+import { NoSiteFile, nearestProject } from "../../base/project";
+import { stackFiles } from "../../base/stackFiles";
+import { copyOfStack } from "../../contract/copies";
 import { parseConfig } from "../../provider/operations";
 import type { ProviderConfig } from "../../base/configSchema";
-import { loadSiteWithWarnings } from "../../site/load";
+import { hasCopies } from "../../site/load";
+import type { LoadedSite } from "../../site/load";
+import { loadStackSite, siteOfStack } from "../../site/stack";
+import type { StackSite } from "../../site/stack";
 import { SiteError, formatIssue } from "../../site/parse/issues";
 import type { SiteModel } from "../../site/model";
 import type { Terminal } from "../terminal";
@@ -19,8 +24,12 @@ export async function siteFile(
   directory: string,
   stack: string | undefined,
   given: string | undefined,
-): Promise<string> {
-  if (given !== undefined) return resolve(given);
+): Promise<StackSite> {
+  if (given !== undefined) {
+    const file = resolve(given);
+    if (stack === undefined) return { file, project: nearestProject(dirname(file)) ?? directory };
+    return siteOfStack(directory, await selectedStack(directory, stack), file);
+  }
   if (nearestProject(directory) === undefined) {
     throw new CliError(
       `there is no Pulumi.yaml in ${directory}, nor in a directory above it`,
@@ -29,29 +38,41 @@ export async function siteFile(
     );
   }
   const name = await selectedStack(directory, stack);
-  const configured = await configuredSite(directory, stack);
+  const configured = await configuredSite(directory, stack).catch((error: unknown) => {
+    // A site with copies needs no stack of its own, and a free copy has none.
+    const files = stackFiles(directory);
+    const file = files.get(name) ?? files.get(copyOfStack(name)?.of ?? name);
+    if (file === undefined || hasCopies(file) === false) throw error;
+    return file;
+  });
   try {
-    return siteFileOf(directory, name, configured);
+    return siteOfStack(directory, name, configured);
   } catch (error) {
     if (error instanceof NoSiteFile) throw new CliError(error.message, EXIT.findings);
     throw error;
   }
 }
 
-/**
- * Prints its warnings. Throws all its faults as one error. `guessesLockOuts`: also prints what only
- * a host can confirm.
- */
-export function readSite(
+/** Prints its warnings. Throws all its faults as one error. */
+export const readSite = (terminal: Terminal, site: StackSite): SiteModel =>
+  readWholeSite(terminal, site).model;
+
+/** The models that the stack stands for: all copies for dev, and otherwise one. */
+export const deployedModels = ({ model, copies }: LoadedSite): SiteModel[] =>
+  model.copy === undefined && copies.length > 0 ? copies : [model];
+
+/** `isStrict`: refuses what a run refuses, and also prints what only a host can confirm. */
+export function readWholeSite(
   terminal: Terminal,
-  file: string,
-  { guessesLockOuts = false } = {},
-): SiteModel {
+  site: StackSite,
+  { isStrict = false } = {},
+): LoadedSite {
   try {
-    const { model, warnings, examples, lockOuts } = loadSiteWithWarnings(shownPath(file));
-    const all = [...warnings, ...examples, ...(guessesLockOuts ? lockOuts : [])];
+    const loaded = loadStackSite(site, isStrict);
+    const { warnings, examples, lockOuts } = loaded;
+    const all = [...warnings, ...examples, ...(isStrict ? lockOuts : [])];
     for (const warning of all) terminal.note(`warning: ${formatIssue(warning)}`);
-    return model;
+    return loaded;
   } catch (error) {
     if (error instanceof SiteError) throw new CliError(error.message, EXIT.findings);
     throw error;

@@ -1,11 +1,13 @@
 /** The user's Pulumi project: its directory, and the site file of the stack. */
-import { isAbsolute, resolve } from "node:path";
+import { isAbsolute } from "node:path";
 import * as pulumi from "../sdk/pulumi";
-import { NoSiteFile, nearestProject, shownPath, siteFileOf } from "../../base/project";
+import { NoSiteFile, nearestProject, shownPath } from "../../base/project";
 import type { SiteModel } from "../../site/model";
 import { SiteError, formatIssue } from "../../site/parse/issues";
 import type { Issue } from "../../site/parse/issues";
-import { loadSiteWithWarnings, locateIn } from "../../site/load";
+import { locateIn } from "../../site/load";
+import { loadStackSite, siteOfStack } from "../../site/stack";
+import type { StackSite } from "../../site/stack";
 
 /** The file of each site that was read. */
 const files = new WeakMap<SiteModel, string>();
@@ -36,17 +38,22 @@ export function projectDirectory(): string {
 /**
  * Reads the site file at `file`, relative to the project. Default: `site` in the stack
  * configuration, or else stacks/STACK.yaml. Throws a RunError with all faults of the file, or with
- * the keys in it that are still our examples.
+ * the keys in it that are still our examples. For the stack of a copy, it returns that copy.
  */
 export function loadSite(file?: string): SiteModel {
-  const project = projectDirectory();
-  const path = file === undefined ? fileOfStack(project) : resolve(project, file);
-  return readSite(shownPath(path), { refusesExamples: true });
+  const model = readSite(findSite(file), { refusesExamples: true });
+  if (model.copies === undefined || model.copy !== undefined) return model;
+  const stack = pulumi.getStack();
+  const what = `only the copies of this site can be deployed, such as ${stack}-1, and not ${stack}`;
+  const remedy =
+    `run: pulumi-microvm copy up HOLDER --stack ${stack}. If ${stack} is a lasting stack, ` +
+    "move copies to a site file with another name and other addresses";
+  throw siteError(model, [{ path: ["copies"], code: "inconsistent", what, remedy }]);
 }
 
-function fileOfStack(project: string): string {
+function findSite(file = new pulumi.Config().get("site")): StackSite {
   try {
-    return siteFileOf(project, pulumi.getStack(), new pulumi.Config().get("site"));
+    return siteOfStack(projectDirectory(), pulumi.getStack(), file);
   } catch (error) {
     if (error instanceof NoSiteFile) throw new pulumi.RunError(error.message);
     throw error;
@@ -54,12 +61,12 @@ function fileOfStack(project: string): string {
 }
 
 /** Logs each warning of the site once. Throws a RunError with all its faults. */
-export function readSite(file: string, { refusesExamples = false } = {}): SiteModel {
+export function readSite(site: StackSite, { refusesExamples = false } = {}): SiteModel {
   try {
-    const { model, warnings, examples } = loadSiteWithWarnings(file);
+    const { model, warnings, examples } = loadStackSite(site, true);
     if (refusesExamples && examples.length > 0) throw new SiteError(examples);
     for (const warning of warnings) void pulumi.log.warn(formatIssue(warning));
-    files.set(model, file);
+    files.set(model, shownPath(site.file));
     return model;
   } catch (error) {
     if (error instanceof SiteError) throw new pulumi.RunError(error.message);

@@ -57,6 +57,8 @@ const VM: Rows = {
   "volumes.*.wipe": "wipe",
   hypervisor: "move",
   profile: "varies",
+  count: "vm",
+  without: "vm",
   ip: "address",
   mac: "hardware",
   vsockCid: "hardware",
@@ -171,6 +173,12 @@ const GITOPS: Rows = {
 
 export const SITE_KEYS: Rows = {
   flake: "varies",
+  onDestroy: "onDelete",
+  copies: "varies",
+  "copies.count": "nextRun",
+  "copies.addressStep": "address",
+  "copies.addresses.*": "fluxSource",
+  "copies.lifetime": "nextRun",
   "ssh.user": "access",
   "ssh.port": "access",
   "ssh.agent": "access",

@@ -45,11 +45,11 @@ let
 
   # All faults are reported together, so that a user can fix them in one pass.
   faults =
-    if !(elem (site.version or null) [ 1 2 ]) then
+    if !(elem (site.version or null) [ 1 2 3 ]) then
       [
         (
           "site.json has version ${toString (site.version or "none")}; "
-          + "mkSite supports version 1 and 2"
+          + "mkSite supports version 1 to 3"
         )
       ]
     else
@@ -78,7 +78,7 @@ let
     let
       machines = builtins.attrValues site.machines;
       targets = {
-        machines = attrNames site.machines;
+        machines = map nameInSite machines;
         profiles = map (machine: machine.profile or null) machines;
         roles = concatMap rolesOf machines;
         hypervisors = attrNames site.hypervisors;
@@ -124,6 +124,9 @@ let
 
   # "controller+worker" has both roles.
   rolesOf = machine: filter isString (split "[+]" (machine.role or ""));
+
+  # The VM kw1 has the name dev-2-kw1 in a copy.
+  nameInSite = machine: machine.nameInSite or machine.name;
 
   own = kind: name: listOf (modules.${kind}.${name} or [ ]);
 
@@ -214,7 +217,7 @@ let
     ++ listOf (modules.guests or [ ])
     ++ (if machine ? profile then own "profiles" machine.profile else [ ])
     ++ concatMap (own "roles") (rolesOf machine)
-    ++ own "machines" machine.name;
+    ++ own "machines" (nameInSite machine);
   };
 
   hypervisorSettings = host: {

@@ -4,15 +4,17 @@ import { variable } from "../gitops/schema";
 import { oneAddress } from "../network/scalars";
 import { defaulted, duration, key, section } from "../parse/keys";
 
+export const MAX_COPIES = 64;
+
 export const COPIES = {
   count: key(
-    z.int().min(1).max(64),
-    "How many copies can exist at the same time, 1 to 64.",
-  ).required(),
+    z.int().min(1).max(MAX_COPIES),
+    `How many copies can exist at the same time, 1 to ${MAX_COPIES}.`,
+  ).requiredByRule(),
   addressStep: key(
     z.int().min(1).max(65536),
     "Copy N adds (N - 1) times this number to each ip, to virtualIp and to addresses.",
-  ).required(),
+  ).requiredByRule(),
   addresses: defaulted(
     z.record(variable, oneAddress),
     {},
@@ -22,7 +24,7 @@ export const COPIES = {
   lifetime: duration("8h", "How long a holder keeps a copy before `copy sweep` removes it."),
 };
 
-export const copiesSchema = section(COPIES).describe(
+export const copiesSchema = section(COPIES, "count", "addressStep").describe(
   "Makes stacks/dev.yaml the site of the throw-away stacks dev-1, dev-2 and so on: " +
     "[temporary-clusters.md](temporary-clusters.md). Default: the site has one lasting stack.",
 );

@@ -47,15 +47,26 @@ function checkCapacity(site: SiteDraft, { name, memoryMiB, diskMiB }: Hypervisor
     vm: vm.name,
     mib: sum(vm.volumes.map(({ sizeMiB }) => sizeMiB.value ?? 0)),
   }));
-  return [...exceeded(memoryMiB, "memory", memory), ...exceeded(diskMiB, "disk", disk)];
+  const copies = site.copies?.count.value ?? 1;
+  return [
+    ...exceeded(memoryMiB, "memory", memory, copies),
+    ...exceeded(diskMiB, "disk", disk, copies),
+  ];
 }
 
-function exceeded({ path, value: limit }: Value<number>, key: string, needs: Need[]): Issue[] {
-  const total = sum(needs.map(({ mib }) => mib));
+function exceeded(
+  { path, value: limit }: Value<number>,
+  key: string,
+  needs: Need[],
+  copies: number,
+): Issue[] {
+  const total = copies * sum(needs.map(({ mib }) => mib));
   if (limit === undefined || total <= limit) return [];
   const list = needs.map(({ vm, mib }) => `${vm} ${formatSize(mib)}`).join(", ");
-  const what = `its VMs need ${formatSize(total)}, but ${key} is ${formatSize(limit)} (${list})`;
-  const remedy = `move a VM, make it smaller, or raise ${key}`;
+  const who = copies === 1 ? "its VMs" : `${copies} copies of its VMs`;
+  const what = `${who} need ${formatSize(total)}, but ${key} is ${formatSize(limit)} (${list})`;
+  const fewer = copies === 1 ? "" : "lower copies.count, ";
+  const remedy = `${fewer}move a VM, make it smaller, or raise ${key}`;
   return [{ path, code: "capacity", what, remedy }];
 }
 

@@ -124,8 +124,11 @@ function checkForwards({ vms, origin }: SiteDraft, named: NamedDraft): Issue[] {
     }
     const vm = vms.find((one) => one.name === to);
     if (vm === undefined) {
-      if (origin.file.at("vms").at(to).isStated) return [];
-      const remedy = suggestion(to, origin.file.at("vms").names);
+      if (!origin.knowsMembers) return [];
+      const remedy = suggestion(
+        to,
+        vms.map((one) => one.name),
+      );
       return [{ path, code: "unknown-reference", what: `there is no VM ${to}`, remedy }];
     }
     const { named: its, isInLan } = vm.origin.card;

@@ -129,6 +129,16 @@ function editDistance(a: string, b: string): number {
   return row[b.length] ?? 0;
 }
 
+/** An issue if the file states the key, with another value than false. */
+export function refusal(
+  { statedAt, isStated, value }: { statedAt: Path; isStated: boolean; value: unknown },
+  what: string,
+  remedy: string,
+): Issue[] {
+  const isSet = isStated && value !== undefined && value !== false;
+  return isSet ? [{ path: statedAt, code: "inconsistent", what, remedy }] : [];
+}
+
 export interface Claim {
   path: Path;
   /** Equal values are a conflict. */

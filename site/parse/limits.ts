@@ -14,6 +14,8 @@ export const LIMITS = {
   aliasCharacters: 16 * MIB,
   /** Jump hosts behind each other. */
   hops: 32,
+  /** Of all entries with `count` together. */
+  countedVms: 2_000,
 } as const;
 
 export const formatLimit = (limit: number): string =>

@@ -50,6 +50,11 @@ export class Place {
     return new Place([...path, key], below, faults);
   }
 
+  /** The same place with another value, which must pass the schema too. */
+  with(value: unknown): Place {
+    return new Place(this.path, value, this.faults);
+  }
+
   /** The result of `resolve`, if the file has a value here. */
   ifPresent<T>(resolve: (place: Place) => T): T | undefined {
     return this.value === undefined ? undefined : resolve(this);

@@ -32,6 +32,8 @@ export function matching(pattern: RegExp, what: string, remedy: string, ...more:
   return text(rule, ...more).meta({ pattern: pattern.source });
 }
 
+export const MAX_NAME = 63;
+
 export const name = matching(
   /^[a-z]([a-z0-9-]{0,61}[a-z0-9])?$/,
   "is not a valid name",

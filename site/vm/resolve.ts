@@ -1,12 +1,14 @@
 /** A VM of the site file: its own keys, then those of its profile, the site and its host. Pure. */
+import { shifted } from "../../contract/ip";
 import { defaultImage } from "../../contract/names";
 import { resolveCard } from "../network/card";
 import type { NamedDraft } from "../network/named";
 import { read } from "../parse/keys";
 import { NOWHERE, UNKNOWN } from "../parse/place";
 import type { Place } from "../parse/place";
-import { withDefault } from "../parse/value";
+import { mapValue, withDefault } from "../parse/value";
 import type { Value } from "../parse/value";
+import type { Member } from "./count";
 import { TAP } from "./machine";
 import { deriveMacs } from "./macs";
 import { PROFILE, SHARE, VM, VOLUME } from "./schema";
@@ -16,9 +18,16 @@ export type VolumeDraft = ReturnType<typeof resolveVolume>;
 
 const MAX_LABEL = 16;
 
+/** In a copy, `name` is dev-2-kw1 and `nameInSite` is kw1: site/copies/resolve.ts. */
+const NO_COPY: { nameInSite: string | undefined } = { nameInSite: undefined };
+
 /** Derived MACs are provisional here, because they depend on the stack: components/macs.ts. */
-export function resolveVms(site: Place, networks: readonly NamedDraft[]) {
-  const vms = site.at("vms").names.map((name) => resolveVm(site, name, networks));
+export function resolveVms(
+  site: Place,
+  members: readonly Member[],
+  networks: readonly NamedDraft[],
+) {
+  const vms = members.map((member) => resolveVm(site, member, networks));
   const macs = deriveMacs(
     vms.map(({ name, renamedFrom, mac }) => {
       return { name, renamedFrom: renamedFrom.value, stated: mac.value };
@@ -31,14 +40,15 @@ export function resolveVms(site: Place, networks: readonly NamedDraft[]) {
   }));
 }
 
-function resolveVm(site: Place, name: string, networks: readonly NamedDraft[]) {
-  const place = site.at("vms").at(name);
+function resolveVm(site: Place, { name, place, number }: Member, networks: readonly NamedDraft[]) {
   const own = read(VM, place);
   const profile = profileOf(site, own.profile);
   const host = site.at("hypervisors").at(own.hypervisor.value ?? "");
-  const card = resolveCard(own.ip, { site, vm: place, profile, host, networks });
+  const ip = mapValue(own.ip, (all) => (number ? all.map((one) => shifted(one, number - 1)) : all));
+  const card = resolveCard(ip, { site, vm: place, profile, host, networks });
   return {
     name,
+    ...NO_COPY,
     ...own,
     ...read(PROFILE, place, profile),
     ...read(TAP, place.at("tap"), profile.at("tap")),
@@ -48,7 +58,7 @@ function resolveVm(site: Place, name: string, networks: readonly NamedDraft[]) {
       resolveVolume(volume, name, own.renamedFrom.value),
     ),
     shares: merged(place.at("shares"), profile.at("shares")).map(resolveShare),
-    origin: { place, profile, card: card.origin },
+    origin: { place, number, profile, card: card.origin },
   };
 }
 

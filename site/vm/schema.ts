@@ -149,8 +149,24 @@ export const VM = {
   ),
 };
 
+const MAX_COUNT = 250;
+
+export const COUNT = {
+  count: key(
+    z.int().min(0).max(MAX_COUNT),
+    `[Several VMs](machines.md#several-vms-in-one-entry), at most ${MAX_COUNT}: the entry kw ` +
+      "gives kw1, kw2 and so on. VM N has ip plus N - 1. Default: one VM with the entry's name.",
+  ),
+  without: defaulted(
+    z.array(z.int().min(1).max(MAX_COUNT)),
+    [],
+    "With count: the numbers that are left out. Default: none.",
+  ),
+};
+
 export const vmSchema = section({
   ...VM,
+  ...COUNT,
   ...PROFILE,
   volumes: volumesOf(section(VOLUME)),
 }).describe("A virtual machine.");

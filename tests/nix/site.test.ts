@@ -7,6 +7,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { z } from "zod";
 import { checkout } from "../../lab/paths";
+import { parseSiteWithWarnings } from "../../site/load";
+import { siteJson } from "../../site/siteJson";
+import { devSite } from "../unit/site/copies/site";
 import { complaint, edited, evaluate, evaluateWithWarnings, stackJson } from "./nix";
 
 describe("the machines of stacks/example-production.yaml", () => {
@@ -266,6 +269,26 @@ describe("a hardware-configuration.nix that nixos-generate-config wrote", () => 
   });
 });
 
+test("the VM of a copy has the modules and the host name of its entry", () => {
+  const copy = { of: "dev", number: 2 };
+  const found = evaluateWithWarnings(
+    `builtins.mapAttrs (_: c: [ c.networking.hostName c.system.stateVersion (t.failing c) ])
+      (t.systems site {
+        guests.system.stateVersion = t.lib.mkOverride 70 "26.05";
+        machines.kw2.system.stateVersion = t.lib.mkForce "25.11";
+      }).machines`,
+    siteJson(parseSiteWithWarnings(devSite(), "dev.yaml", { copy }).model),
+  );
+  expect(found).toEqual({
+    value: {
+      "dev-2-kc1": ["kc1", "26.05", []],
+      "dev-2-kw2": ["kw2", "25.11", []],
+      "dev-2-kw3": ["kw3", "26.05", []],
+    },
+    warnings: [],
+  });
+});
+
 describe("mkSite rejects", () => {
   test("faulty modules and sites, with all errors together", () => {
     const said = complaint(
@@ -287,8 +310,8 @@ describe("mkSite rejects", () => {
   });
 
   test("a site of another version", () => {
-    expect(complaint("t.systems { version = 3; } { }")).toContain(
-      "site.json has version 3; mkSite supports version 1 and 2",
+    expect(complaint("t.systems { version = 4; } { }")).toContain(
+      "site.json has version 4; mkSite supports version 1 to 3",
     );
   });
 });

@@ -86,7 +86,38 @@ const SPELLINGS = table(
   ],
 );
 
+const COPIES = `## Sites with copies
+
+Copy 2 of stacks/dev.yaml is the stack \`dev-2\`. Its cluster is \`NAME-2\`, and its VM \`kw1\` is
+\`dev-2-kw1\` on the hypervisor, with at most 63 characters. The host name stays \`kw1\`. An
+address that moves with the copy also moves where another key repeats it, such as \`endpoint\`,
+\`nameservers\` or a setting. It does not move inside a URL, or in the GitOps tree.`;
+
+const REFUSED_WITH_COPIES = table(
+  ["refused", "why"],
+  [
+    [
+      "`mac`, `vsockCid`, `pciDevices`, `image`, `forward`, `virtualRouterId`, writable shares, " +
+        "an `endpoint` that does not move, the setting `CLUSTER_NAME`",
+      "all copies would have the same",
+    ],
+    ["`import`, `renamedFrom`, `caFingerprint`", "a copy takes nothing over"],
+    ["`protect`, `onDestroy: keep`", "a copy is erased when it ends"],
+    ["a hypervisor with `system`, or without `shared`", "other stacks use the host"],
+    ["`memory` or `disk` of a hypervisor below `count` times the need", "all copies must fit"],
+    [
+      "a name or address that another copy or another site of the repository has",
+      "they would collide. It is a warning if the two sites have no host in common",
+    ],
+    ["`up` of `dev`, or of a number above `count`", "these are no copies. `destroy` still works"],
+    ["a stacks/dev-2.yaml beside it", "that stack keeps its own site"],
+    ["a deployed stack that becomes a copy, or the reverse", "`destroy` erases a copy"],
+  ],
+);
+
 const FORMAT = [
+  COPIES,
+  REFUSED_WITH_COPIES,
   "## Other spellings",
   SPELLINGS,
   "The file is UTF-8, UTF-16 or UTF-32, with any line ends. Anchors, aliases and merge keys " +
@@ -98,6 +129,7 @@ const FORMAT = [
       ["size of the file (1,000 VMs take about 200 KiB)", formatLimit(LIMITS.bytes)],
       ["tokens: keys, values, comments and punctuation marks", formatLimit(LIMITS.tokens)],
       ["jump hosts behind each other", formatLimit(LIMITS.hops)],
+      ["VMs of all entries with `count`", formatLimit(LIMITS.countedVms)],
       ["levels of maps and lists, also through aliases", formatLimit(LIMITS.depth)],
       [
         "keys and values that all aliases repeat, at least one each",

@@ -47,7 +47,7 @@ async function modelOf(
   ]);
   const site = { flake: "path:/flake", hypervisors: { hv1 }, vms: Object.fromEntries(entries) };
   writeFileSync(file, stringify(site, { lineWidth: 0 }));
-  return withStackMacs(readSite(file));
+  return withStackMacs(readSite({ file }));
 }
 
 async function macsOf(...args: Parameters<typeof modelOf>): Promise<Record<string, string>> {

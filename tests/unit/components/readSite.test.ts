@@ -20,7 +20,7 @@ afterAll(() => {
 
 const read = (text: string) => {
   writeFileSync(file, text);
-  return readSite(file);
+  return readSite({ file });
 };
 
 test("a right site is read in silence", () => {

@@ -1,0 +1,34 @@
+/** The site files of all stacks of a project, without Pulumi. The stacks may not exist. */
+import { readdirSync, readFileSync, statSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { parseDocument } from "yaml";
+import { ifPossible } from "../contract/errors";
+import { projectFile } from "./project";
+
+/** Stack -> `site` of its Pulumi.STACK.yaml, or else stacks/STACK.yaml. Only files that exist. */
+export function stackFiles(project: string): Map<string, string> {
+  const name = textIn(projectFile(project) ?? "", "name") ?? "";
+  const files = new Map(filesByStack(join(project, "stacks"), /^(.+)\.ya?ml$/));
+  for (const [stack, settings] of filesByStack(project, /^Pulumi\.(.+)\.ya?ml$/)) {
+    const site = textIn(settings, "config", `${name}:site`) ?? textIn(settings, "config", "site");
+    if (site !== undefined) files.set(stack, resolve(project, site));
+  }
+  return new Map([...files].filter(([, file]) => ifPossible(() => statSync(file).isFile())));
+}
+
+/** Another process may remove the settings of a copy at any time. */
+function textIn(file: string, ...path: string[]): string | undefined {
+  const value = ifPossible(() => parseDocument(readFileSync(file, "utf8")).getIn(path));
+  return typeof value === "string" ? value : undefined;
+}
+
+/** .yaml comes after .yml, so that it wins. */
+function filesByStack(folder: string, pattern: RegExp): [stack: string, file: string][] {
+  const names = ifPossible(() => readdirSync(folder)) ?? [];
+  return names
+    .sort((a, b) => Number(a.endsWith(".yaml")) - Number(b.endsWith(".yaml")))
+    .flatMap((name) => {
+      const stack = pattern.exec(name)?.[1];
+      return stack === undefined ? [] : [[stack, resolve(folder, name)]];
+    });
+}

@@ -1,0 +1,54 @@
+/** The models of the copies of a site. Each passes the rules of any site. Pure. */
+import type { Paths } from "../flakePath";
+import type { SiteModel } from "../model";
+import type { Issue } from "../parse/issues";
+import { missing, modelOf } from "../parse/value";
+import { resolveSite } from "../resolve";
+import type { SiteDraft } from "../resolve";
+import { checkRules } from "../rules";
+import { numbersUpTo } from "../vm/count";
+import { fileOfCopy, withNamesOf } from "./resolve";
+import { beyondCount, checkNumbers } from "./rules";
+import { MAX_COPIES } from "./schema";
+
+/**
+ * For a draft without issues. `model` is copy `number`, or else the site as written. That number
+ * may be beyond `count`, so that commands still reach a copy after `count` was lowered.
+ */
+export function modelsOfCopies(
+  site: SiteDraft,
+  paths: Paths,
+  { of, number }: { of: string; number?: number },
+): { model: SiteModel; copies: SiteModel[] } | { issues: Issue[] } {
+  const count = site.copies?.count.value;
+  if (count === undefined) return { issues: [missing(["copies"], "set count and addressStep")] };
+  const copies = modelsUpTo(site, paths, of, count);
+  if ("issues" in copies) return copies;
+  if (number === undefined) return { model: modelOf(site), copies };
+  const all = number > count && number <= MAX_COPIES ? modelsUpTo(site, paths, of, number) : copies;
+  const model = "issues" in all ? undefined : all[number - 1];
+  return model === undefined ? { issues: [beyondCount({ of, number }, count)] } : { model, copies };
+}
+
+/** Or the issues of the first copy that has some. */
+function modelsUpTo(
+  site: SiteDraft,
+  paths: Paths,
+  of: string,
+  count: number,
+): SiteModel[] | { issues: Issue[] } {
+  const faults = checkNumbers(site, { of, number: count });
+  if (faults.length > 0) return { issues: faults };
+  const models: SiteModel[] = [];
+  for (const number of numbersUpTo(count)) {
+    const copy = { of, number };
+    const draft = resolveSite(fileOfCopy(site, number), paths, copy);
+    const issues = checkRules(draft).map((one) => ({
+      ...one,
+      what: `in copy ${number}, ${one.what}`,
+    }));
+    if (issues.length > 0) return { issues };
+    models.push(withNamesOf(copy, modelOf(draft)));
+  }
+  return models;
+}

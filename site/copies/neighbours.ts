@@ -1,0 +1,57 @@
+/** What the copies of a site would take from another site of the repository. Pure. */
+import { addressOf, canonical, isIp, networkOf } from "../../contract/ip";
+import { isController } from "../../contract/names";
+import { routerIdOf } from "../cluster/virtualIp";
+import type { SiteModel, VmModel } from "../model";
+
+interface Use {
+  what: string;
+  /** The key of the host on which it must be unique. Absent: in the whole network. */
+  host?: string | undefined;
+}
+
+const address = (text: string): string => `the address ${canonical(addressOf(text))}`;
+
+function usesOf({ vms, hypervisors, cluster, copies }: SiteModel): Use[] {
+  const keys = new Map(hypervisors.map(({ name, endpoint }) => [name, endpoint.hostKey]));
+  // A nat network ends at its host.
+  const near = (vm: VmModel | undefined, what: string): Use => ({
+    what,
+    host: vm?.card?.network?.kind === "nat" ? keys.get(vm.hypervisor) : undefined,
+  });
+  const controller = vms.find(({ role }) => isController(role));
+  return [
+    ...vms.flatMap((vm) => [
+      ...(vm.card?.addresses ?? [vm.ip]).map((one) => near(vm, address(one))),
+      { what: `the VM name ${vm.name}`, host: keys.get(vm.hypervisor) },
+    ]),
+    ...Object.values(copies?.addresses ?? {}).map((one) => near(vms[0], address(one))),
+    ...[cluster?.virtualIp?.address ?? []].flat().flatMap((one) => {
+      const id = cluster?.virtualRouterId ?? routerIdOf(one);
+      const network = networkOf(`${one}/${controller?.prefixLength ?? 32}`);
+      const uses = [address(one), `the VRRP router id ${id} in ${network}`];
+      return uses.map((what) => near(controller, what));
+    }),
+    ...(cluster ? [...keys.values()] : []).map((host) => {
+      return { what: `the cluster name ${cluster?.name ?? ""}`, host };
+    }),
+  ];
+}
+
+/** The first thing that one of `copies` and one of `others` both use. */
+export function firstClash(copies: readonly SiteModel[], others: readonly SiteModel[]) {
+  const idOf = ({ what, host = "" }: Use): string => `${what} ${host}`;
+  // A setting may be the address of a load balancer.
+  const further = others.flatMap(({ hypervisors, cluster, gitOps }) => [
+    ...hypervisors.map(({ hostIp }) => addressOf(hostIp)),
+    ...Object.values(gitOps?.settings ?? {}).filter(isIp),
+    cluster?.endpoint ?? "",
+  ]);
+  const uses = [...others.flatMap(usesOf), ...further.map((one) => ({ what: address(one) }))];
+  const taken = new Set(uses.map(idOf));
+  for (const model of copies) {
+    const use = usesOf(model).find((one) => taken.has(idOf(one)));
+    if (use !== undefined) return `copy ${model.copy?.number ?? 1} gets ${use.what}`;
+  }
+  return undefined;
+}

@@ -1,0 +1,191 @@
+/** Rules about a site with `copies`. Pure. */
+import { stackOfCopy } from "../../contract/copies";
+import type { Copy } from "../../contract/copies";
+import { addressOf, canonical, contains, isHostOf, networkOf, shifted } from "../../contract/ip";
+import { routerIdOf } from "../cluster/virtualIp";
+import { oneAddress } from "../network/scalars";
+import { refusal } from "../parse/issues";
+import type { Issue, Path } from "../parse/issues";
+import { MAX_NAME, name as validName } from "../parse/scalars";
+import { missing } from "../parse/value";
+import type { Value } from "../parse/value";
+import type { SiteDraft } from "../resolve";
+import { numbersUpTo } from "../vm/count";
+import { offsetOf, ownAddresses, vmOfCopy } from "./resolve";
+
+export const conflict = (path: Path, what: string, remedy: string): Issue => ({
+  path,
+  code: "inconsistent",
+  what,
+  remedy,
+});
+
+/** The keys that such a site cannot have. */
+export function checkCopies(site: SiteDraft): Issue[] {
+  const { copies, cluster, vms, hypervisors, onDestroy, origin } = site;
+  if (copies === undefined) return [];
+  const volumes = vms.flatMap((vm) => vm.volumes);
+  const refuse = (why: string, keys: (Value<unknown> | undefined)[]): Issue[] =>
+    keys.flatMap((one) => (one ? refusal(one, `cannot go with copies: ${why}`, "remove it") : []));
+  return [
+    ...[copies.count, copies.addressStep]
+      .filter(({ isStated }) => !isStated)
+      .map(({ path }) => missing(path, "set it (a number)")),
+    ...refuse("all of them would have the same", [
+      ...vms.flatMap((vm) => [vm.mac, vm.vsockCid, vm.pciDevices]),
+      ...volumes.map(({ image }) => image),
+      ...origin.networks.map(({ forward }) => forward).filter(({ value }) => value?.length !== 0),
+      cluster?.virtualRouterId,
+    ]),
+    ...refuse("a copy takes nothing over", [
+      ...vms.map((vm) => vm.import),
+      ...[...vms, ...hypervisors].map(({ renamedFrom }) => renamedFrom),
+      cluster?.caFingerprint,
+    ]),
+    ...refuse("a copy is erased when it ends", [
+      ...[...vms, ...volumes].map(({ protect }) => protect),
+      onDestroy.value === "keep" ? onDestroy : undefined,
+    ]),
+    ...vms
+      .flatMap(({ shares }) => shares.filter(({ readOnly }) => readOnly.value === false))
+      .map(({ origin: { path } }) =>
+        conflict(path, "all copies would write to it", "set readOnly: true, or use a volume"),
+      ),
+    ...hypervisors.flatMap(checkHost),
+    ...checkSettings(site),
+  ];
+}
+
+function checkHost({ shared, system, origin }: SiteDraft["hypervisors"][number]): Issue[] {
+  const issues: Issue[] = [];
+  if (shared.value === false) {
+    const remedy = "set shared: true, here and in each other site with this host";
+    issues.push(conflict(shared.path, "each copy is a further stack on this host", remedy));
+  }
+  if (system !== undefined) {
+    const what = "cannot go with copies: a copy must not change its host";
+    issues.push(conflict([...origin.path, "system"], what, "move it to a site without copies"));
+  }
+  return issues;
+}
+
+function checkSettings({ copies, origin: { file } }: SiteDraft): Issue[] {
+  const given = ["COPY", "CLUSTER_NAME"];
+  const names = [...given, ...Object.keys(copies?.addresses.value ?? {})];
+  return [
+    ...names.map((name) => file.at("gitops").at("settings").at(name)),
+    ...given.map((name) => file.at("copies").at("addresses").at(name)),
+  ]
+    .filter(({ value }) => value !== undefined)
+    .map(({ path }) => conflict(path, "each copy gets its own value of this setting", "remove it"));
+}
+
+/** Whether all copies up to `last` have names and addresses. Only for a site without issues. */
+export const checkNumbers = (site: SiteDraft, last: Copy): Issue[] => [
+  ...checkNames(site, last),
+  ...checkEndpoint(site),
+  ...checkAddresses(site, last.number),
+];
+
+function checkNames({ vms, cluster }: SiteDraft, last: Copy): Issue[] {
+  const stack = stackOfCopy(last);
+  if (!validName.safeParse(vmOfCopy(last, "a")).success) {
+    const what = `the names of VMs cannot start with ${stack}`;
+    const remedy = "give the stack and this file a short name of a-z, 0-9 and '-', such as dev";
+    return [conflict(["copies"], what, remedy)];
+  }
+  const names = new Map<Path, string>();
+  for (const { name, origin } of vms.toSorted((a, b) => a.name.length - b.name.length)) {
+    names.set(origin.place.path, vmOfCopy(last, name));
+  }
+  if (cluster) names.set(cluster.name.path, `${cluster.name.value ?? ""}-${last.number}`);
+  return [...names]
+    .filter(([, name]) => name.length > MAX_NAME)
+    .map(([path, name]) => {
+      const what = `becomes ${name}, which has more than ${MAX_NAME} characters`;
+      return conflict(path, what, `shorten it by ${name.length - MAX_NAME}`);
+    });
+}
+
+function checkEndpoint(site: SiteDraft): Issue[] {
+  const endpoint = site.cluster?.endpoint;
+  if (!endpoint || ownAddresses(site).some(({ address }) => address === endpoint.value)) return [];
+  return refusal(
+    endpoint,
+    "would lead to the same cluster in all copies",
+    "replace it with virtualIp, or write the ip of a controller or one of copies.addresses",
+  );
+}
+
+/** The addresses that stay the same in all copies, with their owners. */
+function fixedAddresses({ hypervisors, vms, origin }: SiteDraft): Map<string, string> {
+  const of = (owner: string, all: (string | undefined)[] = []): [string, string][] =>
+    all.map((one = "") => [canonical(addressOf(one)), owner]);
+  const ofVms = new Set(vms.flatMap((vm) => vm.origin.card.ips));
+  const all = [
+    ...origin.jumpHosts.flatMap(({ address }) => of("a jump host", [address.value])),
+    ...vms.flatMap((vm) => of("a name server", vm.nameservers.value)),
+    ...vms.flatMap((vm) => of("the gateway", vm.origin.card.gateways.value)),
+    ...hypervisors.flatMap(({ name, endpoint, networks = [], origin: { networks: lan } }) =>
+      of(name, [endpoint.address.value, ...lan.addresses, ...networks.flatMap((n) => n.addresses)]),
+    ),
+  ];
+  return new Map(all.filter(([address]) => !ofVms.has(address)));
+}
+
+/** Steps beyond this are not tried for the remedy. */
+const LARGEST_PROPOSAL = 256;
+
+/** At most one issue, because one edit moves the addresses of all copies. */
+function checkAddresses(site: SiteDraft, count: number): Issue[] {
+  const faultOf = addressCheck(site);
+  const fault = faultOf(count, offsetOf(site, 2));
+  if (fault === undefined) return [];
+  const { number, what } = fault;
+  if (number === 1) return [conflict(["copies"], what, "give it an address that is free")];
+  const step = numbersUpTo(LARGEST_PROPOSAL).find((one) => faultOf(count, one) === undefined);
+  const other = step === undefined ? "use other addresses" : `set addressStep: ${step}`;
+  return [conflict(["copies", "addressStep"], what, `${other}, or set count: ${number - 1}`)];
+}
+
+/** The function finds the first copy that cannot have its addresses. */
+function addressCheck(site: SiteDraft) {
+  const cards = site.vms.map(({ origin }) => origin.card);
+  const own = ownAddresses(site)
+    .filter((one, at, all) => all.findIndex(({ address }) => address === one.address) === at)
+    .map((one) => {
+      const card = cards.find(({ ips }) => ips.includes(one.address));
+      const fits = card?.named?.kind.value === "routed" ? contains : isHostOf;
+      const cidrs = card?.cidrs ?? cards.flatMap((each) => each.cidrs);
+      return { ...one, fits, cidr: cidrs.find((cidr) => fits(cidr, one.address)) };
+    });
+  const fixed = fixedAddresses(site);
+  const virtualIp = site.cluster?.virtualIp.value?.address;
+  return (count: number, step: number): { number: number; what: string } | undefined => {
+    const owners = new Map(fixed);
+    for (const number of numbersUpTo(count)) {
+      for (const { address: first, owner, fits, cidr } of own) {
+        const address = shifted(first, (number - 1) * step);
+        const who = `${owner} of copy ${number}`;
+        const fault = (what: string) => ({ number, what: `${who} gets ${what}` });
+        if (cidr !== undefined && !fits(cidr, address)) {
+          return fault(`${address}, which is not a host address of ${networkOf(cidr)}`);
+        }
+        if (!oneAddress.safeParse(address).success) return fault(`the reserved ${address}`);
+        const ids = first === virtualIp ? [`the VRRP router id ${routerIdOf(address)}`] : [];
+        for (const value of [address, ...ids]) {
+          const other = owners.get(value);
+          if (other !== undefined) return fault(`${value}, which ${other} has`);
+          owners.set(value, who);
+        }
+      }
+    }
+    return undefined;
+  };
+}
+
+export function beyondCount(copy: Copy, count: number): Issue {
+  const stack = stackOfCopy(copy);
+  const remedy = `raise count, or remove that stack: pulumi destroy --remove --stack ${stack}`;
+  return conflict(["copies", "count"], `is ${count}, so there is no copy ${stack}`, remedy);
+}

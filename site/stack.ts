@@ -1,0 +1,114 @@
+/** The site of a stack, among the other sites of its repository. It reads their files. */
+import { parse } from "node:path";
+import { shownPath, siteFileOf } from "../base/project";
+import { stackFiles } from "../base/stackFiles";
+import { copyOfStack, stackOfCopy } from "../contract/copies";
+import type { Copy } from "../contract/copies";
+import { firstClash } from "./copies/neighbours";
+import { beyondCount, conflict } from "./copies/rules";
+import { hasCopies, loadSiteWithWarnings, locateIn } from "./load";
+import type { LoadedSite } from "./load";
+import type { SiteModel } from "./model";
+import { SiteError } from "./parse/issues";
+import type { Issue } from "./parse/issues";
+
+export interface StackSite {
+  file: string;
+  /** Default: the name of the file. */
+  stack?: string;
+  /** Only for the stack of a copy. */
+  copy?: Copy;
+  /** Its directory. Without it, the site is not compared with other ones. */
+  project?: string;
+}
+
+/**
+ * `configured`: `site` of the stack's configuration. The stack dev-2 is a copy if it has no file of
+ * its own, and the site of dev has `copies`. Throws NoSiteFile.
+ */
+export function siteOfStack(project: string, stack: string, configured?: string): StackSite {
+  const ownFile = (): string => siteFileOf(project, stack, configured);
+  const copy = copyOfStack(stack);
+  if (copy !== undefined) {
+    const files = stackFiles(project);
+    const file = configured === undefined ? (files.get(stack) ?? files.get(copy.of)) : ownFile();
+    // A file that is not YAML is taken, so that its own error is shown.
+    const isCopy = file !== undefined && parse(file).name !== stack && hasCopies(file) !== false;
+    if (isCopy) return { file, stack, copy, project };
+  }
+  return { file: ownFile(), stack, project };
+}
+
+/**
+ * `isStrict`: for `validate` and runs. Other commands must still reach a copy that `count` no
+ * longer covers, or that a new site conflicts with. Throws a SiteError.
+ */
+export function loadStackSite(site: StackSite, isStrict = false): LoadedSite {
+  const { project, copy } = site;
+  const file = shownPath(site.file);
+  const loaded = loadSiteWithWarnings(file, site);
+  if (loaded.model.copies === undefined) return loaded;
+  const { count } = loaded.model.copies;
+  const all = project === undefined ? [] : [...stackFiles(project)];
+  const others = new Map(all.filter(([, one]) => shownPath(one) !== file));
+  const issues = takenNames(loaded.copies, others);
+  if (isStrict && copy !== undefined && copy.number > count) issues.push(beyondCount(copy, count));
+  const own = copy === undefined ? loaded.copies : [loaded.model];
+  const found = isStrict && issues.length === 0 ? compare(own, others) : [];
+  issues.push(...found.filter(({ isCertain }) => isCertain));
+  if (issues.length > 0) throw new SiteError(locateIn(file, issues));
+  return { ...loaded, warnings: [...loaded.warnings, ...locateIn(file, found)] };
+}
+
+/** The stack with its own file keeps the name, because it may be a lasting one. */
+function takenNames(copies: readonly SiteModel[], others: ReadonlyMap<string, string>): Issue[] {
+  return copies.flatMap(({ copy }) => {
+    const file = copy && others.get(stackOfCopy(copy));
+    if (copy === undefined || file === undefined) return [];
+    const what = `${stackOfCopy(copy)} cannot be a copy, because it has the site ${shownPath(file)}`;
+    const remedy = "rename the site with copies, or that file if no stack was deployed from it";
+    return conflict(["copies", "count"], what, remedy);
+  });
+}
+
+/** Sites without a common host may be in separate networks with the same addresses. */
+function compare(copies: readonly SiteModel[], others: ReadonlyMap<string, string>) {
+  const keys = new Set(copies[0]?.hypervisors.map(({ endpoint }) => endpoint.hostKey));
+  // The copies of another site may name its file too. Its own stack has the shortest name.
+  const longestFirst = [...others].sort(([a], [b]) => b.length - a.length);
+  const stacks = new Map(longestFirst.map(([stack, file]) => [shownPath(file), stack]));
+  return [...stacks].flatMap(([file, stack]) => {
+    const issue = (isCertain: boolean, what: string, remedy: string) => [
+      { ...conflict(["copies"], what, remedy), isCertain },
+    ];
+    const models = modelsIn(file, stack);
+    if (models === undefined) {
+      const what = `${file} has errors, so the copies are not compared with it`;
+      return issue(false, what, `run: pulumi-microvm validate --site ${file}`);
+    }
+    const common = models[0]?.hypervisors.filter(({ endpoint }) => keys.has(endpoint.hostKey));
+    const { name } = common?.find(({ shared }) => !shared) ?? {};
+    const clash = firstClash(copies, models);
+    const isNear = common?.length !== 0;
+    const unless = isNear ? "" : ", unless the two sites are in separate networks";
+    return [
+      ...(name === undefined
+        ? []
+        : issue(true, `${file} does not share ${name}`, "set shared: true there, and run its up")),
+      ...(clash === undefined
+        ? []
+        : issue(isNear, `${clash}, which ${file} has`, `change it in this file${unless}`)),
+    ];
+  });
+}
+
+/** The site, or each of its copies. Undefined if the file has errors. */
+function modelsIn(file: string, stack: string): SiteModel[] | undefined {
+  try {
+    const { model, copies } = loadSiteWithWarnings(file, { stack });
+    return copies.length > 0 ? copies : [model];
+  } catch (error) {
+    if (error instanceof SiteError) return undefined;
+    throw error;
+  }
+}
