@@ -4,12 +4,14 @@
  */
 import { z } from "zod";
 import { sha256 } from "../../../base/hash";
+import { printable } from "../../../base/printable";
 import { stackPrefix } from "../../../base/urn";
 import { ProviderError } from "../../../base/errors";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { parseRecord } from "../../../base/record";
 import { makeRecord } from "../../../base/ownership";
 import { sorted } from "./reservations";
+import { name } from "../../../contract/resources/fields";
 import { vmWants } from "../../../contract/resources/vm";
 import type { StackReservations } from "./reservations";
 import type { VmWants } from "../../../contract/resources/vm";
@@ -33,12 +35,29 @@ const reservationsSchema = z.object({
   leaving: z.array(vmWants).default([]),
   /** Empty if the site has no cluster. Claims of older versions lack it. */
   cluster: z.string().optional(),
+  /** The memory that all stacks leave to the host. Older releases ignore it, and `copy`. */
+  reserveMiB: z.int().optional(),
+  copy: z
+    .object({
+      of: z.string(),
+      /** Each name that its cluster has had. Backups have no record of their own. */
+      clusters: z.array(name),
+      /** Holder and expiry, in base64: scripts search records for text. */
+      lease: z.string(),
+    })
+    .optional(),
 });
 type Reservations = z.infer<typeof reservationsSchema>;
+export type Terms = Pick<Reservations, "reserveMiB" | "copy">;
 
 function reservationsOf(text: string | undefined): Reservations | undefined {
   if (parseRecord(text) === undefined) return undefined;
   return reservationsSchema.safeParse(JSON.parse(text ?? "")).data;
+}
+
+/** The shared claim of the stack of this URN. */
+export function ownClaim(facts: HostFacts, urn: string): Reservations | undefined {
+  return reservationsOf(hostRecord(facts, sharedName(urn)));
 }
 
 /**
@@ -50,14 +69,26 @@ export function sharedRecord(
   urn: string,
   vms: readonly VmWants[],
   cluster = "",
+  { reserveMiB, copy }: Terms = {},
 ): string {
-  const wants = sorted(vms);
-  const before = reservationsOf(hostRecord(facts, sharedName(urn)));
+  const [wants, leaving] = [sorted(vms), leavingVms(facts, urn, vms)];
+  const terms = { ...(reserveMiB !== undefined && { reserveMiB }), ...(copy && { copy }) };
+  return makeRecord(urn, { shared: true, wants, leaving, cluster, ...terms });
+}
+
+/** The VMs of the stack's claim that are still on the host, but not among `wants`. */
+export function leavingVms(facts: HostFacts, urn: string, wants: readonly VmWants[]): VmWants[] {
+  const before = ownClaim(facts, urn);
   const known = new Set(wants.map(({ name }) => name));
-  const leaving = [...(before?.wants ?? []), ...(before?.leaving ?? [])].filter(
+  return [...(before?.wants ?? []), ...(before?.leaving ?? [])].filter(
     ({ name }) => !known.has(name) && isThere(facts, urn, name),
   );
-  return makeRecord(urn, { shared: true, wants, leaving, cluster });
+}
+
+/** Undefined unless the stack of this URN is a copy. */
+export function leaseOf(facts: HostFacts, urn: string): string | undefined {
+  const copy = ownClaim(facts, urn)?.copy;
+  return copy && printable(Buffer.from(copy.lease, "base64").toString());
 }
 
 function isOfStack(text: string | undefined, urn: string): boolean {
@@ -85,7 +116,7 @@ export function states(
   vms: readonly VmWants[],
   cluster = "",
 ): boolean {
-  const recorded = reservationsOf(hostRecord(facts, sharedName(urn)));
+  const recorded = ownClaim(facts, urn);
   if (recorded === undefined || (recorded.cluster ?? "") !== cluster) return false;
   return JSON.stringify(recorded.wants) === JSON.stringify(sorted(vms));
 }
@@ -101,7 +132,7 @@ export function coversCluster(
   cluster: string | undefined,
   before: string | undefined,
 ): boolean {
-  const recorded = reservationsOf(hostRecord(facts, sharedName(urn)));
+  const recorded = ownClaim(facts, urn);
   if (recorded === undefined) return before !== undefined && before === cluster;
   return (recorded.cluster ?? cluster) === cluster;
 }
@@ -129,7 +160,8 @@ export function otherStacks(hostName: string, facts: HostFacts, urn: string): St
       }
       const leaving = claimed.leaving.filter(({ name }) => isThere(facts, record.urn, name));
       const vms = [...claimed.wants, ...leaving];
-      return { urn: record.urn, vms, cluster: claimed.cluster };
+      const { cluster, reserveMiB } = claimed;
+      return { urn: record.urn, vms, cluster, reserveMiB, lease: leaseOf(facts, record.urn) };
     });
 }
 
