@@ -8,7 +8,7 @@ import { clusterSteps } from "./cluster";
 import { LONGEST_COMMENT, fit } from "./cut";
 import type { Block } from "./cut";
 import { code, link } from "./escape";
-import { fluxTable, fluxUnread } from "./flux";
+import { fluxTable, fluxUnread, lastFluxDeletion } from "./flux";
 import {
   details,
   driftTable,
@@ -62,7 +62,11 @@ export function comment(
   run: RunInfo,
   { longest = LONGEST_COMMENT, kind = "preview" }: CommentOptions = {},
 ): string {
-  return fit(blocks(model, run, kind, MOST_CHANGES), WORDING[kind].rest, longest);
+  const listing = (most: number) =>
+    fit(blocks(model, run, kind, most), WORDING[kind].rest, longest);
+  const text = listing(MOST_CHANGES);
+  // The other changes make room for the deletions.
+  return text.includes(lastFluxDeletion(model.flux, MOST_CHANGES)) ? text : listing(0);
 }
 
 /** The same report without any omissions. */

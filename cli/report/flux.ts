@@ -37,6 +37,10 @@ export function fluxTable(plan: FluxPlan | undefined, most: number): Section {
   return { head: `${whenFluxActs(plan)}:\n\n${head}`, items };
 }
 
+/** Its row of `fluxTable`. Empty if nothing is deleted. */
+export const lastFluxDeletion = (plan: FluxPlan | undefined, most: number): string =>
+  fluxTable(plan, most).items.findLast((one) => one.includes(`**${FLUX_VERBS.delete}**`)) ?? "";
+
 function rowsOf({ name, held, changes }: KustomizationPlan, most: number): string[] {
   const { shown, rest } = shownChanges(changes, most);
   return [

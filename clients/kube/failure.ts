@@ -85,6 +85,18 @@ export function noAnswer(
   );
 }
 
+/** Kubernetes quotes the values that it rejects, and they may derive from secrets. */
+export function withoutValues(message: string): string {
+  return message
+    .replace(/(for bound claims)\n[^]*/, "$1")
+    .replace(
+      /((?:Invalid|Unsupported|Duplicate) value): (?:"(?:[^"\\]|\\.)*"|[^"])*?(?=: |$)/g,
+      "$1",
+    )
+    .replace(/\[(?:\w+=(?:"(?:[^"\\]|\\.)*"|\w+),?)+\]/g, "[]")
+    .replace(/, got &.*/g, "");
+}
+
 function parsed(text: string): z.infer<typeof status> {
   return parseAs(status, text) ?? { message: text.trim().slice(0, 200), reason: "" };
 }
@@ -111,6 +123,11 @@ export const isNamespaceEnding = (error: unknown): boolean =>
   error instanceof ApiFailure && error.causes.includes("NamespaceTerminating");
 /** A PodDisruptionBudget does not allow the eviction now. */
 export const isTooManyRequests = hasCode(429);
+/** No verdict about the request: a webhook or an aggregated API is down, or the server is busy. */
+export const isOutage = (error: unknown): error is ApiFailure =>
+  isTooManyRequests(error) ||
+  // Server-side apply reports an unknown field as an internal error.
+  (error instanceof ApiFailure && error.code >= 500 && !error.message.includes("typed patch"));
 /**
  * The pod cannot be evicted: Kubernetes does not support several PodDisruptionBudgets for one pod.
  * See pkg/registry/core/pod/storage/eviction.go.

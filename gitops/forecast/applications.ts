@@ -8,13 +8,14 @@ import type { JsonMap } from "../tree/json";
 import { groupOf, isExcluded, isMarked, isSecretAt, shown } from "../tree/objects";
 import type { Content } from "../tree/objects";
 import { isEncrypted } from "../tree/sops";
-import { EARLY, cascade, hasData, uninstall } from "./deletions";
+import { EARLY, cascade, deletableOf, hasData, uninstall } from "./deletions";
 import { differences, liveDifferences } from "./details";
 import type { Draft } from "./draft";
 import {
   CRD,
   HELM_RELEASE,
   KUSTOMIZE,
+  RESOURCE_SET,
   idOf,
   inventoryOf,
   isKind,
@@ -24,7 +25,7 @@ import {
   isSuspended,
 } from "./inventory";
 import type { Ref } from "./inventory";
-import { isOfRelease, releaseDifferences, whyReinstalled } from "./releases";
+import { isOfRelease, releaseDifferences, versionInCluster, whyReinstalled } from "./releases";
 
 /** Each costs two requests. Objects that `force` could delete are asked about in any case. */
 export const MOST_DRY_RUNS = 100;
@@ -100,10 +101,15 @@ export async function apply(
   const answers = await Promise.all(
     all.map(async (one) => {
       if (!asked.has(one)) return { one };
-      const [found, result] = await Promise.all([
+      const both = await Promise.all([
         draft.live.get(one.ref),
         draft.live.dryRun(one.content.object, one.kustomization),
-      ]);
+      ]).catch((error: unknown) => {
+        if (one.from !== undefined && hasData(one.ref) && isForced(one)) throw error;
+        return draft.withoutKind(one.ref, error);
+      });
+      if (both === null) return { one };
+      const [found, result] = both;
       const isMoot =
         result instanceof ApiFailure &&
         (result.code === 404 || redefined.includes(groupOf(one.ref)));
@@ -159,8 +165,12 @@ async function describe(draft: Draft, one: Candidate, answer: Answer | undefined
     draft.refused.set(label, shown(ref));
     draft.warnings.push(
       `Kustomization ${label} will fail, because the API server refuses ${shown(ref)}: ${said}. ` +
-        "Correct the object. If the field cannot change, give the object a new name",
+        "Correct the object. If the field cannot change, add an object with a new name, and move " +
+        "any data to it before you remove the old one",
     );
+  }
+  if (isKind(ref, RESOURCE_SET) && details.length > 0) {
+    draft.unread.push(`the objects of ${shown(ref)}: only the cluster evaluates its templates`);
   }
   const owner = from === label ? label : found === undefined ? from : ownerOf(found);
   if (!exists) draft.add(label, "create", ref, details);
@@ -196,11 +206,18 @@ async function fateOfRelease(draft: Draft, one: Candidate): Promise<string[]> {
   const object = isKind(ref, HELM_RELEASE) ? await draft.live.find(ref, "whole") : undefined;
   if (object === undefined) return [];
   const { applied, wanted } = draft.versions;
-  const running = { content: { object, redacted: {} }, version: applied.get(from) ?? wanted };
+  const version = applied.get(from) ?? (await versionInCluster(draft.live, object));
+  const running = { content: { object, redacted: {} }, version };
   const field = whyReinstalled(running, { content, version: wanted });
   const isIdle = isSuspended(content.object) || staysSuspended(object, content.object);
   const lines = isIdle && one.ofRelease.length > 0 ? ["Helm acts only when it is resumed"] : [];
-  if (field === undefined) return lines;
+  if (field === undefined) {
+    const data = one.ofRelease.length > 0 ? (await deletableOf(draft, object)).filter(hasData) : [];
+    const names = data.map(shown).join(", ");
+    const why = "Helm deletes what the changed chart or values no longer make";
+    if (names !== "") draft.unread.push(`whether ${shown(ref)} keeps ${names}: ${why}`);
+    return lines;
+  }
   await uninstall(draft, object, { by: label, within: [ref], how: "reinstalls", kept: shown(ref) });
   return [`the release is uninstalled and installed again, because its ${field} changes`, ...lines];
 }

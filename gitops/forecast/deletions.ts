@@ -3,13 +3,14 @@ import { plural } from "../../contract/plural";
 import type { Build } from "../tree/build";
 import { isTrueAt, listAt, textAt } from "../tree/json";
 import type { JsonMap } from "../tree/json";
-import { keyOf, labelOf, shown } from "../tree/objects";
+import { groupOf, isMarked, keyOf, labelOf, shown } from "../tree/objects";
 import type { Cause, Draft } from "./draft";
 import {
   CRD,
   HELM_RELEASE,
   KUSTOMIZATION,
   NAMESPACE,
+  RESOURCE_SET,
   awaitedBy,
   idOf,
   inventoryOf,
@@ -80,15 +81,17 @@ async function drop(
   cause: Cause,
   { stays = "", remark = "" },
 ): Promise<void> {
-  const found = await draft.live.find(ref, "applied");
+  const found = await draft.live
+    .find(ref, "applied")
+    .catch((error: unknown) => draft.withoutKind(ref, error));
   if (found === undefined) return;
   const effect = cause.within.length > 0 ? lastEffect(draft, label, ref) : undefined;
   // If two Kustomizations have an object, each puts its label on it whenever it applies it.
   const mayReturn = effect === "label";
-  const isOwn = ownerOf(found) === label;
+  const isOwn = found === null || ownerOf(found) === label;
   if (!isOwn && !mayReturn) return;
   const takers = draft.wanted.get(idOf(ref)) ?? [];
-  const why = stays || (isProtected(found) ? "a label or an annotation keeps it" : "");
+  const why = stays || (isProtected(found ?? {}) ? "a label or an annotation keeps it" : "");
   if (why !== "") {
     if (isOwn && takers.length === 0) draft.add(label, "abandon", ref, [why]);
     return;
@@ -134,23 +137,25 @@ function appliesFirst(draft: Draft, taker: string, deleter: string): boolean {
 export async function cascade(draft: Draft, ref: Ref, outer: Cause): Promise<void> {
   const { live } = draft;
   const id = idOf(ref);
-  // A Kustomization that stays may have lost the object on purpose.
-  const isWanted = draft.wanted.has(id) && !isKind(ref, KUSTOMIZATION);
-  const cause = { ...outer, kept: isWanted ? shown(ref) : outer.kept };
+  const cause = { ...outer, kept: keptOf(draft, ref) ?? outer.kept };
   // A second way to the same object matters only if it shows an accident.
   const visited = cause.kept === undefined ? draft.deleted : draft.needed;
-  if (visited.has(id)) return;
-  visited.add(id);
+  const way = cause.kept === undefined ? id : `${id} ${idOf(cause.within[0] ?? ref)}`;
+  if (visited.has(way)) return;
+  visited.add(way);
   draft.deleted.add(id);
   const inner = { ...cause, within: [...cause.within, ref] };
-  const lose = (remark = "") => draft.losses.set(id, { ...cause, ref, remark });
+  const lose = (remark = ""): void => {
+    draft.losses.set(id, { ...cause, ref, remark });
+    if (cause.kept !== undefined) draft.accidents.push({ ...cause, ref });
+  };
   const all = async (objects: readonly JsonMap[]): Promise<void> => {
     for (const one of objects) await cascade(draft, keyOf(one), inner);
   };
   if (hasData(ref)) {
     if (await live.find(ref, "metadata")) lose();
   } else if (isKind(ref, NAMESPACE)) {
-    const kinds = [...WITH_DATA, HELM_RELEASE, KUSTOMIZATION];
+    const kinds = [...WITH_DATA, HELM_RELEASE, KUSTOMIZATION, RESOURCE_SET];
     const lists = await Promise.all(kinds.map((kind) => live.list(kind, "metadata")));
     await all(lists.flat().filter((one) => keyOf(one).namespace === ref.name));
   } else if (ref.kind === CRD) {
@@ -161,12 +166,35 @@ export async function cascade(draft: Draft, ref: Ref, outer: Cause): Promise<voi
     await all(objects);
   } else if (isKind(ref, KUSTOMIZATION)) {
     await finalize(draft, `${ref.namespace}/${ref.name}`, inner);
+  } else if (isKind(ref, RESOURCE_SET)) {
+    await all(await objectsOfSet(draft, ref));
   } else if (isKind(ref, HELM_RELEASE)) {
     const release = await live.find(ref, "whole");
     if (release === undefined || isSuspended(release)) return;
     await uninstall(draft, release, { ...inner, kept: cause.kept ?? successorOf(draft, release) });
   }
   await all((await live.list(CLAIM, "metadata")).filter((claim) => belongsTo(claim, ref)));
+}
+
+/** What the new tree has that needs the object. */
+function keptOf({ wanted }: Draft, ref: Ref): string | undefined {
+  // A Kustomization that stays may have lost its objects on purpose.
+  if (wanted.has(idOf(ref)) && !isKind(ref, KUSTOMIZATION)) return shown(ref);
+  if (!isKind(ref, NAMESPACE)) return undefined;
+  const isInside = (one: JsonMap): boolean =>
+    keyOf(one).namespace === ref.name || textAt(one, "spec", "targetNamespace") === ref.name;
+  const found = [...wanted.values()].flat().find(({ content }) => isInside(content.object));
+  return found && shown(keyOf(found.content.object));
+}
+
+/** What the flux-operator deletes with a ResourceSet. */
+async function objectsOfSet({ live }: Draft, ref: Ref): Promise<JsonMap[]> {
+  const isOff = (one: JsonMap, what: string) =>
+    isMarked(one, `${groupOf(ref)}/${what}`, "disabled");
+  const set = (await live.find(ref, "whole")) ?? {};
+  const made = isOff(set, "reconcile") ? [] : inventoryOf(set);
+  const found = await Promise.all(made.map((one) => live.find(one, "metadata")));
+  return found.flatMap((one) => (one === undefined || isOff(one, "prune") ? [] : [one]));
 }
 
 /** Database operators own their claims, and so does a StatefulSet with `whenDeleted: Delete`. */
@@ -199,22 +227,26 @@ async function finalize(draft: Draft, label: string, cause: Cause): Promise<void
   }
 }
 
-/** Helm looks for `keep` in its record, not in the cluster. */
 export async function uninstall(draft: Draft, release: JsonMap, cause: Cause): Promise<void> {
-  if (isRemote(release)) return;
+  for (const ref of await deletableOf(draft, release)) await cascade(draft, ref, cause);
+}
+
+/** Helm looks for `keep` in its record, not in the cluster. */
+export async function deletableOf(draft: Draft, release: JsonMap): Promise<Ref[]> {
+  if (isRemote(release)) return [];
   const manifests = await draft.live.manifestsOf(release);
   if (manifests === undefined) {
     draft.unread.push(
       `the objects of HelmRelease ${labelOf(release)}: Helm has no readable record`,
     );
   }
-  for (const one of manifests ?? []) {
+  return (manifests ?? []).flatMap((one) => {
     const policy = textAt(one, "metadata", "annotations", "helm.sh/resource-policy");
-    if (policy.trim().toLowerCase() === "keep") continue;
+    if (policy.trim().toLowerCase() === "keep") return [];
     const ref = keyOf(one);
     const isClusterWide = [CRD, NAMESPACE.kind, "PersistentVolume"].includes(ref.kind);
-    await cascade(draft, isClusterWide ? { ...ref, namespace: "" } : ref, cause);
-  }
+    return isClusterWide ? { ...ref, namespace: "" } : ref;
+  });
 }
 
 /** A new HelmRelease that installs the same release, or the same chart in the same namespace. */

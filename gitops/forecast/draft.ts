@@ -1,11 +1,12 @@
 /** A forecast while it is made: what is known, and what has been found so far. */
+import { isOutage } from "../../clients/kube/failure";
 import type { FluxAction, FluxChange } from "../../contract/fluxPlan";
 import type { Build } from "../tree/build";
 import type { JsonMap } from "../tree/json";
 import { keyOf, shown } from "../tree/objects";
 import type { Content } from "../tree/objects";
 import { awaitedBy, idOf, inventoryOf, ownerOf, staysSuspended } from "./inventory";
-import type { Ref } from "./inventory";
+import type { Kind, Ref } from "./inventory";
 import { remembered } from "./live";
 import type { Live } from "./live";
 import type { Versions } from "./versions";
@@ -30,7 +31,9 @@ export class Draft {
   readonly losses = new Map<string, Cause & { ref: Ref; remark: string }>();
   /** Ids of all objects that go. */
   readonly deleted = new Set<string>();
-  /** Those of them that go although the new tree needs them. */
+  /** Every way in which data goes that the new tree needs. Each has its own remedy. */
+  readonly accidents: (Cause & { ref: Ref })[] = [];
+  /** The objects that go although the new tree needs them, once for each outermost cause. */
   readonly needed = new Set<string>();
   /** Kustomization -> an object of it that the API server refuses. */
   readonly refused = new Map<string, string>();
@@ -75,6 +78,16 @@ export class Draft {
     const { applied, ahead, root } = this.versions;
     const build = applied.get(ahead === undefined ? label : root)?.builds.get(label);
     return build && this.objectsOf(build);
+  }
+
+  /** For `catch`. One kind that cannot be read must not block the commit that repairs it. */
+  withoutKind({ kind }: Kind, error: unknown): null {
+    if (!isOutage(error)) throw error;
+    this.unread.push(
+      `the state of the kind ${kind}: the API server fails for it with status ${error.code}. ` +
+        "Its webhook or its API service may be down",
+    );
+    return null;
   }
 
   /** A deletion stands, whatever else is found for the object. */

@@ -29,6 +29,7 @@ export type Ref = Kind & ObjectKey;
 
 export const KUSTOMIZATION: Kind = { apiVersion: `${KUSTOMIZE}/v1`, kind: "Kustomization" };
 export const HELM_RELEASE: Kind = { apiVersion: `${FLUX_GROUPS.helm}/v2`, kind: "HelmRelease" };
+export const RESOURCE_SET: Kind = { apiVersion: "fluxcd.controlplane.io/v1", kind: "ResourceSet" };
 export const NAMESPACE: Kind = { apiVersion: "v1", kind: "Namespace" };
 
 export const isKind = (a: Kind, b: Kind): boolean => a.kind === b.kind && groupOf(a) === groupOf(b);

@@ -4,7 +4,7 @@ import { parseManifests } from "../../clients/helm/manifests";
 import { recordPath, releaseOf } from "../../clients/helm/release";
 import { servedKinds } from "../../clients/kube/apply";
 import type { ApiAnswer } from "../../clients/kube/connection";
-import { ApiFailure } from "../../clients/kube/failure";
+import { ApiFailure, isOutage } from "../../clients/kube/failure";
 import { ObjectClient } from "../../clients/kube/objectClient";
 import type { KubeRequests } from "../../clients/kube/objectClient";
 import { isMap, listAt, merged, textAt } from "../tree/json";
@@ -74,6 +74,7 @@ export class Live {
       });
       return asMap(JSON.parse(body));
     } catch (error) {
+      if (isOutage(error)) throw error;
       if (error instanceof ApiFailure) return error;
       throw error;
     }

@@ -1,16 +1,18 @@
 /** What changes for a HelmRelease, also through the objects that it refers to. Pure. */
-import { basename } from "node:path";
+import { basename, join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
+import { parseDocument } from "yaml";
 import { helmReleaseOf } from "../../clients/helm/helmReleases";
 import { parseKubeObject } from "../../clients/kube/objectClient";
 import { valuesOf } from "../releases/values";
 import { inside } from "../tree/artifact";
 import { at, listAt, mapAt, textAt } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";
-import { keyOf, shown } from "../tree/objects";
+import { FLUX_GROUPS, keyOf, shown } from "../tree/objects";
 import type { Content } from "../tree/objects";
 import { referenceOf } from "../tree/sources";
 import { differences } from "./details";
+import type { Live } from "./live";
 import { asTreeObject, dataIn } from "./versions";
 import type { Version } from "./versions";
 
@@ -47,10 +49,21 @@ function chartOf(one: Release, part: keyof Content = "object"): JsonMap {
 const isInPath = (chart: JsonMap): boolean =>
   textAt(chart, "sourceRef", "kind") === "GitRepository";
 
-/** For a chart in a path, only the name of its directory. */
+/** For a chart in a path of another repository, only the name of its directory. */
 export function chartNameOf(one: Release): string {
   const chart = chartOf(one);
-  return basename(textAt(chart, "chart") || textAt(chart, "url"));
+  const path = textAt(chart, "chart");
+  const file = isInPath(chart) && one.version.files?.textOf(join(inside(path), "Chart.yaml"));
+  const name = parseDocument(file || "").get("name");
+  return typeof name === "string" ? name : basename(path || textAt(chart, "url"));
+}
+
+/** What a HelmRelease refers to for its chart, if the commit that Flux runs cannot be built. */
+export async function versionInCluster(live: Live, release: JsonMap): Promise<Version> {
+  const key = referenceOf(at(release, "spec", "chartRef"), keyOf(release).namespace);
+  const object = await live.find({ ...key, apiVersion: `${FLUX_GROUPS.source}/v1` }, "whole");
+  const given = object === undefined ? [] : [{ object, redacted: {} }];
+  return { builds: new Map(), unread: [], changed: [], given };
 }
 
 /** `chart: ...` and `values.KEY: ...`. Empty if Helm gets the same. */

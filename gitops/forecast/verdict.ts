@@ -2,6 +2,7 @@
 import { FLUX_ACTIONS } from "../../contract/fluxPlan";
 import type { FluxChange, FluxPlan } from "../../contract/fluxPlan";
 import { isFluxDeletion } from "../../contract/fluxPlanText";
+import { pathOf } from "../tree/build";
 import { keyOf, shown } from "../tree/objects";
 import { FLUX_NAMESPACE } from "../tree/pulumiObjects";
 import { masking } from "./details";
@@ -79,20 +80,14 @@ function unreadOf({
 /** Undefined if each loss is deliberate. */
 export function refusalOf(draft: Draft, delivery: Delivery): string | undefined {
   if (delivery.managesFlux && deletesFlux(draft)) return undefined;
-  const { wanted, applied } = draft.versions;
-  // The objects may have moved to one of them.
-  const unknown = wanted.unread.find(({ kustomization: label, isFault }) => {
-    if (draft.running.has(label)) return isFault && applied.get(label)?.builds.has(label) === true;
-    return !label.includes(" ") && !draft.listed.has(`${KUSTOMIZE}/Kustomization/${label}`);
-  });
   const accidents = [...draft.losses.values()].filter(
-    ({ kept }) => (kept ?? unknown) !== undefined,
+    (loss) => (loss.kept ?? unreadTaker(draft, loss)) !== undefined,
   );
   if (accidents.length === 0) return undefined;
   const lines = accidents.map((loss) => {
     const has =
       loss.kept === undefined
-        ? `Kustomization ${unknown?.kustomization ?? ""} was not read, and may still have it`
+        ? `Kustomization ${unreadTaker(draft, loss) ?? ""} was not read, and may still have it`
         : `The new tree has ${loss.kept}`;
     return `  ${shown(loss.ref)}: ${causeOf(loss)}. ${has}.`;
   });
@@ -100,10 +95,30 @@ export function refusalOf(draft: Draft, delivery: Delivery): string | undefined 
   return [
     `Flux would delete data that the new tree still needs. ${result}.`,
     ...lines,
-    ...new Set(accidents.map(remedyOf)),
+    ...new Set([...accidents, ...draft.accidents].map(remedyOf)),
     "To delete the data, remove these objects from the tree in a commit of its own: " +
       "docs/flux-changes.md#refused-changes",
   ].join("\n");
+}
+
+/** A Kustomization that was not read, and to which the lost object may have moved. */
+function unreadTaker(draft: Draft, { ref, within }: Cause & { ref: Ref }): string | undefined {
+  const { wanted, applied, root } = draft.versions;
+  const mentions = (text: string): boolean =>
+    [ref, ...within].some(({ kind, name }) => text.includes(kind) && text.includes(name));
+  const before = applied.get(root);
+  const gained = (before?.changed ?? []).filter(
+    (path) =>
+      mentions(wanted.files?.textOf(path) ?? "") && !mentions(before?.files?.textOf(path) ?? ""),
+  );
+  return wanted.unread.find(({ kustomization: label, isFault }) => {
+    const found = draft.running.get(label);
+    if (found === undefined) {
+      return !label.includes(" ") && !draft.listed.has(`${KUSTOMIZE}/Kustomization/${label}`);
+    }
+    const isNewFault = isFault && applied.get(label)?.builds.has(label) === true;
+    return isNewFault || gained.some((path) => path.startsWith(pathOf(found)));
+  })?.kustomization;
 }
 
 /** provider/resources/flux/loss.ts refuses that, with the remedy that fits. */

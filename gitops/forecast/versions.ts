@@ -7,6 +7,7 @@ import { commitIn } from "../../clients/flux/fluxObjects";
 import { runner } from "../repository";
 import { pathOf } from "../tree/build";
 import type { Build } from "../tree/build";
+import type { Checkout } from "../tree/checkout";
 import type { Programs } from "../tree/commands";
 import { at, listAt, mapAt, textAt } from "../tree/json";
 import type { JsonMap } from "../tree/json";
@@ -47,6 +48,7 @@ export interface Version {
   given: readonly Content[];
   /** The files that differ from the checkout. */
   changed: readonly string[];
+  files?: Checkout | undefined;
 }
 
 export interface Versions {
@@ -78,7 +80,7 @@ export async function versionsOf(
   const rooted = managesFlux ? stated : await withRunningRoot(stated, running);
   const reading = await withOthersVariables(rooted, live, managesFlux);
   const root = labelOf(rootOf(reading));
-  const wanted = await versionOf(reading.tree);
+  const wanted = { ...(await versionOf(reading.tree)), files: reading.settings.kept?.checkout };
   const top = running.get(root);
   const applied = new Map<string, Version>();
   const versions = { root, wanted, applied, interim: undefined, ahead: undefined };
@@ -91,7 +93,7 @@ export async function versionsOf(
   const outside = outdated.filter(
     (one) => ownerOf(one) === "" || isSuspended(running.get(ownerOf(one))),
   );
-  const base = await baseOf(reading.directory, commitOf(top), delivery);
+  const base = await baseOf(reading.directory, top, delivery);
   const read = async (commit: string): Promise<Version> => {
     const checkout = await reading.settings.kept?.checkout?.at(commit);
     if (checkout === undefined) throw new Error("the files of the tree were not kept");
@@ -99,7 +101,7 @@ export async function versionsOf(
     const kept = { builds: new Map(), ...reading.settings.kept, checkout };
     const earlier = { ...reading, settings: { ...reading.settings, kept } };
     const version = await versionOf(await readWith(earlier, outside, given));
-    return { ...version, given, changed: checkout.changed };
+    return { ...version, given, changed: checkout.changed, files: checkout };
   };
   const known = new Map<string, Promise<Version | undefined>>();
   for (const one of [top, ...running.values()]) {
@@ -241,15 +243,24 @@ function commitOf(kustomization: JsonMap): string {
 /** Where the checkout has left the history that Flux runs. Undefined: it replaces that commit. */
 async function baseOf(
   directory: string,
-  commit: string,
+  root: JsonMap,
   { isPushed, isFirstPush }: Delivery,
 ): Promise<string | undefined> {
   const git = (...args: string[]): Promise<string> => runner(directory)(...args).catch(() => "");
+  const commit = commitOf(root);
   if (commit === "") return undefined;
   const common = await git("merge-base", "HEAD", commit);
   if (common === commit) return undefined;
   if (isFirstPush && common !== (await git("rev-parse", "HEAD"))) return undefined;
   if (common !== "") return common;
   if ((await git("rev-parse", "--is-shallow-repository")) !== "false") return undefined;
-  return (!isPushed && (await git("merge-base", "HEAD", "@{upstream}"))) || "HEAD";
+  if (isPushed) return "HEAD";
+  const revision = textAt(root, "status", "lastAppliedRevision");
+  const branch = revision.replace(/^refs\/heads\/|@[^@]*$/g, "");
+  const fetched = await git("for-each-ref", "--format=%(refname)", `refs/remotes/*/${branch}`);
+  for (const known of [...fetched.split("\n"), "origin/HEAD", `refs/heads/${branch}`]) {
+    const base = await git("merge-base", "HEAD", known);
+    if (base !== "") return base;
+  }
+  return "HEAD";
 }

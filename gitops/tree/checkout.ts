@@ -52,6 +52,11 @@ export class Checkout {
     return earlier;
   }
 
+  /** Empty if there is no such file. */
+  textOf(path: string): string {
+    return this.files.get(path)?.read().toString() ?? "";
+  }
+
   private async revert(below: string, commit: string): Promise<void> {
     const git = (...args: string[]) =>
       this.run("git", ["--no-optional-locks", "-C", join(this.root, below), ...args]);

@@ -1,5 +1,6 @@
 /** The forecast of a commit, compared with what the real controllers of Flux then do. */
 import { isDeepStrictEqual } from "node:util";
+import { ApiFailure } from "../../clients/kube/failure";
 import { fluxPlanLines } from "../../contract/fluxPlanText";
 import { MOST_DRY_RUNS } from "../../gitops/forecast/applications";
 import { forecast } from "../../gitops/forecast/forecast";
@@ -8,13 +9,14 @@ import {
   HELM_RELEASE,
   KUSTOMIZATION,
   NAMESPACE,
+  RESOURCE_SET,
   inventoryOf,
   ownerOf,
 } from "../../gitops/forecast/inventory";
 import { Live } from "../../gitops/forecast/live";
 import { at, merged, textAt } from "../../gitops/tree/json";
 import type { JsonMap } from "../../gitops/tree/json";
-import { keyOf, shown } from "../../gitops/tree/objects";
+import { groupOf, keyOf, shown } from "../../gitops/tree/objects";
 import { withTree } from "../../gitops/tree/tree";
 import { RealFlux } from "../../lab/realFlux/controllers";
 import { FluxTree } from "../../lab/realFlux/tree";
@@ -88,6 +90,8 @@ test("a rename that loses data is refused, its remedy works, a removal is listed
   await pushWithoutLoss(tree.edit(renamed));
   expect(await exists(shop)).toBe(true);
 
+  const app = merged(tree.map("app"), { metadata: { namespace: "shop" } });
+  expect((await tree.edit({ apps: [app] }).forecast()).refusal).toContain("has ConfigMap shop/app");
   const broken = await tree.edit({ "apps/objects.yaml": null }).forecast();
   expect(linesOf(broken)).toEqual([expect.stringMatching(/a\/workloads: .* does not exist/)]);
   const removed = await tree.edit({ apps: [] }).forecast();
@@ -160,7 +164,12 @@ test("a release shows its chart and values, and loses claims only on purpose", a
     "change HelmRelease c/db",
     "chart: 1.0.0 -> 1.1.0",
     "values.a.b: (none) -> true",
+    expect.stringContaining("whether HelmRelease c/db keeps PersistentVolumeClaim c/data: "),
   ]);
+  tree.edit({ "moved/Chart.yaml": "name: db", "other/db/Chart.yaml": "name: sql" });
+  const from = (chart: string) => withRelease("db", { chart: { spec: { chart } } }).forecast();
+  expect((await from("moved")).refusal).toBeUndefined();
+  expect((await from("other/db")).refusal).toContain("reinstalls");
   for (const field of ["releaseName", "targetNamespace", "storageNamespace"]) {
     const { refusal } = await withRelease("db", { [field]: "other" }).forecast();
     expect(refusal).toMatch(/c\/data: with HelmRelease c\/db, .* reinstalls/);
@@ -260,16 +269,7 @@ test("a commit that the checkout lacks is not undone, and a suspension holds", a
 
 test("a definition takes its objects along, and an object its claims", async () => {
   const tree = new FluxTree(flux, "g");
-  const schema = { openAPIV3Schema: { type: "object" } };
-  const definition = {
-    ...{ apiVersion: "apiextensions.k8s.io/v1", kind: "CustomResourceDefinition" },
-    metadata: { name: "cephclusters.ceph.rook.io" },
-    spec: {
-      ...{ group: "ceph.rook.io", scope: "Namespaced" },
-      names: { kind: "CephCluster", plural: "cephclusters" },
-      versions: [{ name: "v1", served: true, storage: true, schema }],
-    },
-  };
+  const definition = definitionOf("ceph.rook.io", "CephCluster");
   const kind = { apiVersion: "ceph.rook.io/v1", kind: "CephCluster" };
   const ceph = tree.object(kind, "ceph");
   await tree.edit({ root: [definition, ceph] }).push();
@@ -299,6 +299,69 @@ test("a claim is guarded in two Kustomizations, and below a suspended one", asyn
     ["PersistentVolumeClaim h/data"],
     undefined,
   ]);
+});
+
+function definitionOf(group: string, kind: string): JsonMap {
+  const plural = `${kind.toLowerCase()}s`;
+  const openAPIV3Schema = { type: "object", "x-kubernetes-preserve-unknown-fields": true };
+  const versions = [{ name: "v1", served: true, storage: true, schema: { openAPIV3Schema } }];
+  return {
+    ...{ apiVersion: "apiextensions.k8s.io/v1", kind: "CustomResourceDefinition" },
+    metadata: { name: `${plural}.${group}` },
+    spec: { group, scope: "Namespaced", names: { kind, plural }, versions },
+  };
+}
+
+describe("data that moves to another Kustomization", () => {
+  let tree: FluxTree;
+  let app: JsonMap[];
+  let set: JsonMap;
+  const edited = (edits: object) => tree.edit({ one: [...app, set], two: [], idle: [], ...edits });
+  beforeAll(async () => {
+    tree = new FluxTree(flux, "i");
+    const data = claim(tree, "data", { metadata: { namespace: "wiki" } });
+    app = [{ ...NAMESPACE, metadata: { name: "wiki" } }, data];
+    set = tree.object(RESOURCE_SET, "set");
+    const root = ["one", "two", "idle"].map((name) =>
+      tree.kustomization(name, { suspend: name === "idle" }),
+    );
+    await edited({ root: [definitionOf(groupOf(RESOURCE_SET), "ResourceSet"), ...root] }).push();
+    await flux.apply(claim(tree, "made"));
+    const entries = [{ id: "i_made__PersistentVolumeClaim", v: "v1" }];
+    await flux.apply({ ...set, status: { inventory: { entries } } }, "flux-operator");
+  });
+
+  test("has a remedy for each way in which it would go", async () => {
+    const { refusal } = await edited({ one: [], two: [...app, set] }).forecast();
+    for (const one of [...app, set]) expect(refusal).toContain(`disabled to ${shown(keyOf(one))}`);
+  });
+
+  test("is guarded if that one is suspended", async () => {
+    const { refusal } = await edited({ one: [set], idle: app }).forecast();
+    expect(refusal).toContain("i/idle was not read");
+    expect((await edited({ one: [set] }).forecast()).refusal).toBeUndefined();
+  });
+
+  test("is guarded while the API fails for another kind", async () => {
+    const request: typeof flux.api.request = (limits, one) =>
+      one.path.includes("/configmaps/new")
+        ? Promise.reject(new ApiFailure(500, "InternalError", "failed calling webhook"))
+        : flux.api.request(limits, one);
+    const reading = await edited({ one: [set, tree.map("new")], two: app }).read();
+    const delivery = { isPushed: true, isFirstPush: false, managesFlux: true };
+    const { refusal, plan } = await forecast(reading, { request }, delivery);
+    expect(refusal).toContain("wiki/data");
+    expect(plan.unread).toContainEqual(expect.stringContaining("the kind ConfigMap"));
+  });
+
+  test("is guarded on a branch of a clone that has not fetched what Flux runs", async () => {
+    const clone = new FluxTree(flux, "i");
+    await clone.git("clone", "-q", tree.directory, ".");
+    await edited({}).push();
+    await clone.git("checkout", "-qb", "move");
+    await clone.edit({ one: [set], two: app }).git("commit", "-qam", "move");
+    expect((await clone.forecast({ isPushed: false })).refusal).toContain("wiki/data");
+  });
 });
 
 /** What has happened to an object between two looks at the cluster. */

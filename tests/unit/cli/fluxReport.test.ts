@@ -81,6 +81,18 @@ test("a long plan is cut, but not its losses, and not in the whole report", () =
   expect(wholeReport(model, RUN).match(/ConfigMap/g)).toHaveLength(3000);
 });
 
+test("other changes make room for deletions", () => {
+  const changes = Array.from({ length: 20 }, (_, n) =>
+    change(n === 0 ? "delete" : "change", `ConfigMap ${n}`, "a".repeat(60)),
+  );
+  const kustomizations = Array.from({ length: 60 }, (_, n) => ({
+    name: `k${n}`,
+    held: "",
+    changes,
+  }));
+  expect(comment(previewOf({ kustomizations }).model, RUN).match(/\*\*delete/g)).toHaveLength(60);
+});
+
 test("names and values stay text", () => {
   const text = "a|`b\n# @all\u001b<img>";
   const preview = previewOf({
