@@ -29,6 +29,7 @@ const VERSION = "2";
 /** Inputs that decide only about a warning. Plans of older releases lack them. */
 const WARNING_INPUTS: Readonly<Record<string, readonly string[]>> = {
   "microvm:index:Hypervisor": ["memoryLimitMiB", "stoppedVms"],
+  "microvm:index:K0sCluster": ["dataVolumes"],
 };
 
 export interface PlanHash {

@@ -101,7 +101,10 @@ export function changesOf(steps: readonly Step[]): Change[] {
   return steps
     .filter(isChange)
     .map((step) => {
-      const paths = valueChanges(step).flatMap((change) => displayed(step, change));
+      const paths = valueChanges(step)
+        // It repeats what the volumes show.
+        .filter(({ path }) => !path.startsWith("dataVolumes"))
+        .flatMap((change) => displayed(step, change));
       return { urn: step.urn, resource: shortName(step.urn), op: operationOf(step), paths };
     })
     .sort((a, b) => (a.resource < b.resource ? -1 : 1));
@@ -142,7 +145,7 @@ export function deletionsOf(steps: readonly Step[]): Deletion[] {
     .map((step) => ({
       step,
       resource: shortName(step.urn),
-      ...(takeoverOf(step, steps) ?? fateOf(step)),
+      ...(takeoverOf(step, steps) ?? endWithCluster(step, steps) ?? fateOf(step)),
     }))
     .sort((a, b) => rankOf(a) - rankOf(b) || (a.resource < b.resource ? -1 : 1))
     .map(({ resource, fate, losesData }) => ({ resource, fate, losesData }));
@@ -155,6 +158,14 @@ function rankOf({ step, losesData }: { step: Step; losesData: boolean }): number
 }
 
 type Fate = Omit<Deletion, "resource">;
+
+function endWithCluster({ urn }: Step, steps: readonly Step[]): Fate | undefined {
+  const isInside = /^microvm:index:(Seed|GitSeed|Flux)/.test(parseUrn(urn).type);
+  const ends = (one: Step): boolean =>
+    parseUrn(one.urn).type === "microvm:index:K0sCluster" && isDeletion(one) && !isRetained(one);
+  const fate = "it ends with the cluster; its data is on the volumes of the members";
+  return isInside && steps.some(ends) ? { fate, losesData: false } : undefined;
+}
 
 /** The fate of a removed volume whose image a new volume gets. */
 function takeoverOf({ before }: Step, steps: readonly Step[]): Fate | undefined {

@@ -1,6 +1,7 @@
 /** Judges whether Flux does what its sources say. Previews, `up` and `status` share this. Pure. */
 import { z } from "zod";
 import { printable } from "../../base/printable";
+import { withoutValues } from "../kube/failure";
 import type { KubeObject } from "../kube/objectClient";
 import { commitIn } from "./fluxObjects";
 import { KINDS, sourceOf, titleOf } from "./view";
@@ -40,7 +41,7 @@ function troubleOf(part: Part, view: FluxView, equal: ReadonlySet<string>): Trou
   return verdict && { title: titleOf(part), ...verdict };
 }
 
-const flux = (verb: string, { kind, metadata }: Part): string =>
+export const flux = (verb: string, { kind, metadata }: Part): string =>
   `flux ${verb} ${KINDS[kind].words} ${metadata.name} --namespace ${metadata.namespace}`;
 
 const events = ({ kind, metadata }: Part): string =>
@@ -52,7 +53,9 @@ const conditionOf = ({ status }: Part, wanted: string) =>
   status.conditions.find(({ type }) => type === wanted);
 
 function causeOf({ reason, message }: { reason: string; message: string }): string {
-  const text = printable(`${reason}: ${message}`).replace(/ +/g, " ").trim();
+  const text = printable(`${reason}: ${withoutValues(message)}`)
+    .replace(/ +/g, " ")
+    .trim();
   return text.length > LONGEST_CAUSE ? `${text.slice(0, LONGEST_CAUSE)}…` : text;
 }
 

@@ -3,6 +3,7 @@ import { printable } from "../../base/printable";
 import type { Limits } from "../../base/wait";
 import { Applier } from "../kube/apply";
 import type { Applied } from "../kube/apply";
+import { withoutValues } from "../kube/failure";
 import type { ApiFailure } from "../kube/failure";
 import { ObjectClient } from "../kube/objectClient";
 import type { KubeRequests } from "../kube/objectClient";
@@ -100,16 +101,10 @@ export function secretsIn(objects: readonly Applied[]): string[] {
     ]);
 }
 
-/** Kubernetes quotes the values that it rejects, and a chart may have derived them from secrets. */
 export function reasonOf({ message }: ApiFailure, secrets: readonly string[]): string {
-  const reason = message
-    .replace(/^\S+ "[^"]*" is (invalid|forbidden): |^failed to create typed patch .*?\): /, "")
-    .replace(/(for bound claims)\n[^]*/, "$1")
-    .replace(
-      /((?:Invalid|Unsupported|Duplicate) value): (?:"(?:[^"\\]|\\.)*"|[^"])*?(?=: |$)/g,
-      "$1",
-    )
-    .replace(/\[(?:\w+=(?:"(?:[^"\\]|\\.)*"|\w+),?)+\]/g, "[]")
-    .replace(/, got &.*/g, "");
+  const reason = withoutValues(message).replace(
+    /^\S+ "[^"]*" is (invalid|forbidden): |^failed to create typed patch .*?\): /,
+    "",
+  );
   return printable(withoutSecrets(reason, secrets).replace(/\s+/g, " ")).slice(0, MOST);
 }

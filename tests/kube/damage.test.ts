@@ -1,5 +1,6 @@
 /** Add-ons and Flux with missing objects, failing pods, and changes that the API would refuse. */
 import { X509Certificate } from "node:crypto";
+import { renameSync } from "node:fs";
 import { join } from "node:path";
 import { messageOf } from "../../base/errors";
 import { sha256 } from "../../base/hash";
@@ -262,6 +263,16 @@ describe("Flux's manifests", () => {
   });
 
   test("are restored", damageAndRestore);
+
+  test("are restored if another machine has recorded their path", async () => {
+    const program = flux("b");
+    const manifests = join(harness.home, "moved.yaml");
+    renameSync(join(harness.home, "flux.yaml"), manifests);
+    await kubectl("scale deployment source-controller --replicas=0");
+    const moved = { "FluxControllers flux": { ...program["FluxControllers flux"], manifests } };
+    expect(await preview(moved)).toContain("source-controller is scaled to 0");
+    await converge(flux("b"));
+  });
 
   test("are restored after the hand-over too, except what Flux has removed", async () => {
     const group = "kustomize.toolkit.fluxcd.io";

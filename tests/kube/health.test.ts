@@ -148,6 +148,21 @@ soakTest("nested Kustomizations that fail, wait or are suspended by the tree", a
   await up();
 });
 
+soakTest("a value that the API server refuses is not repeated", async () => {
+  const metadata = { name: "a", namespace: "default", labels: { token: "zq!" } };
+  platform.write(
+    "site/gitops/bad/map.yaml",
+    JSON.stringify({ apiVersion: "v1", kind: "ConfigMap", metadata }),
+  );
+  writeKustomization("bad");
+  await include("bad");
+  await up();
+  await expectStatus(/bad fails: .*Invalid value: a valid label/);
+  expect(await status()).not.toContain("zq!");
+  await sh(REVERT);
+  await up();
+});
+
 soakTest("a failed health check is reported also during its retry", async () => {
   const healthChecks = [{ apiVersion: "v1", kind: "ConfigMap", name: "a", namespace: "default" }];
   platform.write("site/gitops/sick/kustomization.yaml", "resources: []\n");

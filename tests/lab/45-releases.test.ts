@@ -70,7 +70,10 @@ describe.each(releasesWith("state.json"))("the site of %s", (_, recording) => {
   });
 
   test("has the same status", async () => {
-    const status: unknown = JSON.parse(await project.program("status", "--json"));
+    // It fails while Flux has not recovered from the restore.
+    const status: unknown = JSON.parse(
+      await until("status", 180, () => project.program("status", "--json")),
+    );
     expect(status).toMatchObject(recording.readJson("status.json", fields));
   });
 

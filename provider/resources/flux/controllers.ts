@@ -78,7 +78,8 @@ async function look(
     requireCa(`Flux runs in ${cluster.config.name}`, identity, wanted.caFingerprint);
   }
   if (recorded === undefined) return found;
-  const findings = await findingsOf(call, found, await outlineIn(wanted));
+  const outline = (await outlineIn(wanted)) ?? (instance === undefined ? essentialsOf(all) : []);
+  const findings = await findingsOf(call, found, outline);
   const state = needsUp(found, findings) ? { ...found, status: "incomplete" } : found;
   if (isRefresh) {
     warnOfFindings(context, "Flux", findings, remedyFor(state));
@@ -91,16 +92,32 @@ async function look(
   return state;
 }
 
+/** The controllers that any manifests of Flux let run. */
+function essentialsOf(all: readonly KubeObject[]): Manifest[] {
+  return all
+    .filter(({ metadata }) => [...NOT_RESTORED, "helm-controller"].includes(metadata.name))
+    .map(({ metadata: { name, namespace } }) =>
+      manifestOf(
+        kubeObject.parse({ apiVersion: "apps/v1", kind: "Deployment", metadata: { name } }),
+        namespace,
+      ),
+    );
+}
+
 /**
- * Empty if this machine does not have the recorded manifests. `withDeleted` still finds a deleted
+ * Undefined if this machine lacks the recorded manifests. `withDeleted` still finds a deleted
  * controller, and changed manifests cause an update, which looks again.
  */
-async function outlineIn({ manifests, digest, namespace }: Inputs): Promise<Manifest[]> {
+async function outlineIn({
+  manifests,
+  digest,
+  namespace,
+}: Inputs): Promise<Manifest[] | undefined> {
   try {
     const text = await textOf(manifests);
-    return sha256(text) === digest ? await outlineOf(text, namespace) : [];
+    return sha256(text) === digest ? await outlineOf(text, namespace) : undefined;
   } catch (error) {
-    if (hasReason(error, "input")) return [];
+    if (hasReason(error, "input")) return undefined;
     throw error;
   }
 }

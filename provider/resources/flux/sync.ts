@@ -7,7 +7,7 @@ import {
   kustomizationPath,
 } from "../../../clients/flux/fluxObjects";
 import type { FluxObject } from "../../../clients/flux/fluxObjects";
-import { troublesIn } from "../../../clients/flux/health";
+import { flux, troublesIn } from "../../../clients/flux/health";
 import { viewOf } from "../../../clients/flux/view";
 import type { Kind, Part } from "../../../clients/flux/view";
 import { translating } from "../../../clients/kube/failure";
@@ -64,11 +64,15 @@ export function suspensionOf(wanted: SyncNames, objects: SyncObjects): ProviderE
   const suspended = partsOf(wanted, objects).filter(({ spec }) => spec.suspend);
   if (suspended.length === 0) return undefined;
   const troubles = troublesIn(viewOf(suspended));
-  const remedies = troubles.map(({ remedy }) => remedy).join(" ");
+  // Suspended, they do not apply a commit that resumes them.
+  const isParked = troubles.some(({ state }) => state === "parked");
+  const first = isParked ? "Remove spec.suspend from the tree, and push that by hand. " : "";
+  const remedies = first + suspended.map((part) => `Run ${flux("resume", part)}.`).join(" ");
   return new ProviderError(
     "operation",
     troubles.map(sentenceOf).join("\n"),
-    `${remedies} Until then, up pushes no new commit. If Flux needs one first, push it by hand.`,
+    `${remedies} Until then, up pushes no new commit. If Flux needs one first, push it by hand. ` +
+      "To change only the machines: pulumi up --exclude '**:GitSeed::*'",
   );
 }
 

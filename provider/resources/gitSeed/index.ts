@@ -103,11 +103,16 @@ async function compare(
   const relation = head === "" ? "behind" : await commits.relation(context, to, head);
   if (relation === "diverged") throw diverged(wanted, head);
   const followed = { head: relation === "ahead" ? head : wanted.commit, isNew: head === "" };
+  const { sync, suspension } = await lookAtFlux(context, wanted);
+  const loss = await lossOf(context, wanted, commits, followed, sync);
+  return { head, relation, loss, suspension };
+}
+
+async function lookAtFlux(context: Context, wanted: Inputs) {
   const api = context.pool.cluster().objects(within(context, LOOK_SECONDS));
   const names = { ...SYNC, ...wanted.sync };
   const sync = await translatingForFlux(context, () => readSync(api, names));
-  const loss = await lossOf(context, wanted, commits, followed, sync);
-  return { head, relation, loss, suspension: suspensionOf(names, sync) };
+  return { sync, suspension: suspensionOf(names, sync) };
 }
 
 /** Whether `FluxHandOver` will wait for the commit. Its own refusal would come after the push. */
@@ -136,6 +141,8 @@ async function explain(
 ): Promise<string> {
   const { repository, branch } = wanted;
   if (observed?.status === "unavailable") {
+    const { suspension } = await lookAtFlux(context, wanted);
+    if (suspension !== undefined && isHandedOver(wanted, observed)) throw suspension;
     return `${repository}: when Gitea is restored, the commit is pushed unless ${branch} has it`;
   }
   const { left, found } = await withEitherPassword(wanted, before, (known) =>

@@ -50,6 +50,16 @@ export async function reportOfBeginning(
   refuseKeptData(context, wanted, controllersOf(kept));
   const unread = namesOf(controllersOf(all).filter(({ isUnread }) => isUnread));
   if (controllersOf(kept).length > 0) {
+    const isKnown = kept.some(
+      ({ name, k0s }) => name === view.founder || k0s?.record !== undefined,
+    );
+    if (!isKnown && wanted.caFingerprint === undefined) {
+      context.log.warning(
+        context.urn,
+        `The up fails: no stack has recorded the cluster on ${list(namesOf(kept))}.\n` +
+          "  To take it over, set cluster.caFingerprint to the value that the up prints.",
+      );
+    }
     // A member that has left the cluster joins again.
     const resuming = kept.filter(({ k0s }) => k0s?.stopped === undefined || isResumed(k0s.stopped));
     return reportOfResume(wanted, namesOf(resuming), remarkOnQuorum(all, resuming));

@@ -10,3 +10,10 @@ test.each([
   const { deletions } = build([step(type, "a", { op: "delete", old, new: null }), END]).model;
   expect(deletions).toMatchObject([{ fate: expect.stringContaining(fate), losesData: false }]);
 });
+
+test("nothing stays in a cluster that is removed too", () => {
+  const steps = ["GitSeed", "K0sCluster"].map((type) =>
+    step(type, "a", { op: "delete", old: {}, new: null }),
+  );
+  expect(build([...steps, END]).model.deletions[0]?.fate).toContain("it ends with the cluster");
+});
