@@ -276,6 +276,24 @@ test("up does not push a rename with which Flux would delete Ceph", async () => 
   await kubectl("c1", "-n flux-system get kustomization infrastructure");
 });
 
+soakTest("while the root is suspended, up changes the machines without the push", async () => {
+  const suspend = (value: string) =>
+    kubectl(
+      "c1",
+      `-n flux-system patch ks flux-system --type merge -p 'spec: {suspend: ${value}}'`,
+    );
+  await suspend("true");
+  writeFileSync(join(gitOps.tree, "notes"), "");
+  gitOps.commit("notes");
+  await setSite("elsewhere", { "vms.w2.restart": "suspended" });
+  const before = await bootId("w2");
+  const { stdout } = await pulumi("preview", STACK);
+  await up("--exclude", /--exclude '(.*)'/.exec(stdout)?.[1] ?? "");
+  expect(await bootId("w2")).not.toBe(before);
+  await suspend("null");
+  await up();
+});
+
 test("Flux upgrades Cilium by a commit, and the preview stays empty", async () => {
   await withGitea(async ({ url, run }) => {
     const other = join(gitOps.directory, "clone");
