@@ -4,6 +4,7 @@ import type { SiteModel } from "../site/model";
 import type { Issue } from "../site/parse/issues";
 import { deriveMacs } from "../site/vm/macs";
 import { siteError } from "./project/project";
+import { requireSameKind } from "./project/stackKind";
 import { lastResources, lastState } from "./sdk/lastState";
 import * as pulumi from "./sdk/pulumi";
 import { hasDerivedLabels, withRecordedLabels } from "./volumeLabels";
@@ -12,16 +13,20 @@ import { hasDerivedLabels, withRecordedLabels } from "./volumeLabels";
  * The site with the MACs of this stack. A deployed VM without `mac` keeps the MAC that it has, and
  * a new VM gets one that derives from the names of the project, the stack and the VM. Rejects with
  * a RunError if the state cannot be read, or if a stated MAC is that of such a deployed VM.
- * Likewise, a deployed volume without `label` keeps its label.
+ * Likewise, a deployed volume without `label` keeps its label. Also rejects if a deployed stack
+ * would become a copy, or the reverse.
  */
 export async function withStackMacs(model: SiteModel): Promise<SiteModel> {
   if (!model.vms.some(({ isMacDerived }) => isMacDerived)) {
     if (!hasDerivedLabels(model)) return model;
     // The labels do not require the state, because the provider refuses a wrong one.
-    return withRecordedLabels(model, await lastResources().catch(() => []));
+    const resources = await lastResources().catch(() => []);
+    requireSameKind(model, resources);
+    return withRecordedLabels(model, resources);
   }
   const stack = `${pulumi.getProject()}/${pulumi.getStack()}`;
   const { resources, outputs } = await lastState();
+  requireSameKind(model, resources);
   const macs = deriveMacs(
     model.vms.map(({ name, renamedFrom, mac, isMacDerived }) => {
       return { name, renamedFrom, stated: isMacDerived ? undefined : mac };

@@ -65,7 +65,7 @@ function takenNames(copies: readonly SiteModel[], others: ReadonlyMap<string, st
   return copies.flatMap(({ copy }) => {
     const file = copy && others.get(stackOfCopy(copy));
     if (copy === undefined || file === undefined) return [];
-    const what = `${stackOfCopy(copy)} cannot be a copy, because it has the site ${shownPath(file)}`;
+    const what = `${stackOfCopy(copy)} cannot be a copy: it has the site ${shownPath(file)}`;
     const remedy = "rename the site with copies, or that file if no stack was deployed from it";
     return conflict(["copies", "count"], what, remedy);
   });

@@ -2,6 +2,7 @@
 import { symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
+import { withNamesOf } from "../../site/copies/resolve";
 import { byName, soakDescribe, soakTest } from "../selection";
 import { run } from "./flakes";
 import { ALL, SiteRepository } from "./siteRepository";
@@ -68,6 +69,25 @@ describe("the template", () => {
       expect(await evaluated()).toEqual(["hv1"]);
     },
   );
+
+  test("evaluates a copy once, and its VM again for an edit of its own module", async () => {
+    repository.replace("flake.nix", "hosts =", "machines.kw2 = ./kw2.nix; hosts =");
+    repository.write("kw2.nix", "{ }");
+    const { model } = repository;
+    const take = (number: number): void => {
+      const copy = { of: "dev", number };
+      repository.model = withNamesOf(copy, { ...model, copy });
+      repository.write(`Pulumi.dev-${number}.yaml`, "config: {}");
+    };
+    for (const number of [2, 1]) {
+      take(number);
+      expect((await repository.pass()).evaluated).toContain(`dev-${number}-kw2`);
+    }
+    take(2);
+    expect(await processes()).toBe(0);
+    repository.write("kw2.nix", "{ facts.edited = 1; }");
+    expect(await evaluated()).toEqual(["dev-2-kw2"]);
+  });
 
   test("evaluates the systems that import an edited module", async () => {
     repository.replace("flake.nix", "hosts =", 'machines."kw2" = [ ./kw2.nix ]; hosts =');

@@ -110,3 +110,13 @@ test("a conflict stops the copy, and not the lasting stack", async () => {
   await expect(modelOf("dev-2")).rejects.toThrow("copy 2 gets the address 192.0.2.110");
   expect((await modelOf("prod")).vms).toHaveLength(1);
 });
+
+test("a deployed stack stays a lasting one, or a copy", async () => {
+  const type = "microvm:index:Hypervisor";
+  const [lasting, copy] = [{}, { copyOf: "dev" }].map((outputs) => [{ type, outputs }]);
+  await expect(modelOf("dev-2", {}, lasting)).rejects.toThrow("deployed as a lasting stack");
+  expect((await modelOf("dev-2", {}, copy)).onDestroy).toBe("erase");
+  write("dev-2", LASTING);
+  await expect(modelOf("dev-2", {}, copy)).rejects.toThrow("deployed as a copy of dev");
+  expect((await modelOf("dev-2", {}, lasting)).onDestroy).toBe("keep");
+});
