@@ -32,8 +32,11 @@ export function siteOfStack(project: string, stack: string, configured?: string)
   if (copy !== undefined) {
     const files = stackFiles(project);
     const file = configured === undefined ? (files.get(stack) ?? files.get(copy.of)) : ownFile();
-    // A file that is not YAML is taken, so that its own error is shown.
-    const isCopy = file !== undefined && parse(file).name !== stack && hasCopies(file) !== false;
+    // If the file of dev is not YAML, its error says more than that dev-2 has no file.
+    const isCopy =
+      file !== undefined &&
+      parse(file).name !== stack &&
+      (hasCopies(file) ?? configured === undefined);
     if (isCopy) return { file, stack, copy, project };
   }
   return { file: ownFile(), stack, project };
