@@ -1,4 +1,4 @@
-/** Each stack has one comment on a pull request, which is updated in place. */
+/** Each stack has one comment of each kind on a pull request, which is updated in place. */
 import { z } from "zod";
 import type { Forge } from "./api";
 import { readMarker } from "./marker";
@@ -23,6 +23,7 @@ export async function findComment(
   pullRequest: number,
   stack: string,
   key: string | undefined,
+  kind: Marker["kind"] = "preview",
 ): Promise<Found | undefined> {
   const account = await forge.account();
   const path = forge.inRepository(`/issues/${pullRequest}/comments`);
@@ -31,7 +32,7 @@ export async function findComment(
     .filter(({ user }) => user?.login === account)
     .flatMap(({ id, body }): Found[] => {
       const marker = readMarker(body ?? "", key);
-      return marker?.kind === "preview" && marker.stack === stack ? [{ id, marker }] : [];
+      return marker?.kind === kind && marker.stack === stack ? [{ id, marker }] : [];
     })
     .sort((a, b) => a.id - b.id)
     .at(-1);
@@ -44,8 +45,9 @@ export async function writeComment(
   stack: string,
   body: string,
   key: string | undefined,
+  kind: Marker["kind"] = "preview",
 ): Promise<"updated" | "created"> {
-  const find = (): Promise<Found | undefined> => findComment(forge, pullRequest, stack, key);
+  const find = (): Promise<Found | undefined> => findComment(forge, pullRequest, stack, key, kind);
   const found = await find();
   if (found === undefined) {
     const path = forge.inRepository(`/issues/${pullRequest}/comments`);

@@ -11,8 +11,8 @@ const END = " -->";
 
 const facts = z.object({
   version: z.literal(1),
-  /** What the comment or issue is: `preview` or `drift`. */
-  kind: z.enum(["preview", "drift"]),
+  /** What the comment or issue is about. */
+  kind: z.enum(["preview", "drift", "copy"]),
   stack: z.string(),
   commit: z.string(),
   /** Empty if the plan is incomplete and cannot be reviewed. */

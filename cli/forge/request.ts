@@ -109,7 +109,7 @@ const NOT_THE_API =
 const REMEDY: Readonly<Record<number, string>> = {
   401: "The token is invalid or expired: pass the workflow's own as GITHUB_TOKEN.",
   403:
-    "Give the job permissions: pull-requests: write for preview, issues: write for drift, " +
+    "Give the job permissions: pull-requests: write for a comment, issues: write for drift, " +
     "actions: read for queue.",
   404: "Check GITHUB_API_URL and GITHUB_REPOSITORY, and that the token may read the repository.",
 };

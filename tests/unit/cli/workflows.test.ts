@@ -12,7 +12,7 @@ import { parseCommandLine } from "./commandLine";
 
 const TEMPLATE = join(checkout, "templates", "site");
 const KINDS = [".github", ".gitea"] as const;
-const NAMES = ["apply.yml", "destroy.yml", "drift.yml", "preview.yml"];
+const NAMES = ["apply.yml", "copy.yml", "destroy.yml", "drift.yml", "preview.yml", "sweep.yml"];
 /** They change the stack. */
 const CHANGING = ["apply.yml", "destroy.yml"];
 const QUEUE = `npx pulumi-microvm queue ${CHANGING.join(" ")}`;
@@ -33,6 +33,8 @@ const ACTIONS = [
 ];
 
 const stepSchema = z.strictObject({
+  id: z.string().optional(),
+  "timeout-minutes": z.number().optional(),
   uses: z.string().optional(),
   run: z.string().optional(),
   if: z.string().optional(),
@@ -63,7 +65,7 @@ const textOf = (kind: string, name: string): string =>
 const read = (kind: string, name: string): Workflow => schema.parse(parse(textOf(kind, name)));
 const jobsOf = (workflow: Workflow): Workflow["jobs"][string][] => Object.values(workflow.jobs);
 
-test.each(KINDS)("%s has the four workflows", (kind) => {
+test.each(KINDS)("%s has all workflows", (kind) => {
   expect(readdirSync(join(TEMPLATE, kind, "workflows")).sort()).toEqual(NAMES);
 });
 
@@ -78,7 +80,8 @@ describe.each(KINDS.flatMap((kind) => NAMES.map((name) => [kind, name] as const)
       expect(Object.keys(workflow.on)).not.toContain("workflow_run");
       if (!("pull_request" in workflow.on)) return;
       for (const job of jobsOf(workflow)) {
-        expect(job.if).toBe("github.event.pull_request.head.repo.full_name == github.repository");
+        expect(job.if).not.toContain("||");
+        expect(job.if?.split(" && ")[0]).toBe("github.event.pull_request.head.repo.full_name == github.repository");
       }
     });
 
@@ -90,17 +93,17 @@ describe.each(KINDS.flatMap((kind) => NAMES.map((name) => [kind, name] as const)
       const checkout = steps.find(({ uses = "" }) => uses.includes("actions/checkout@"));
       expect(checkout?.with).toMatchObject({ "persist-credentials": false });
       const holders = steps.filter(({ env = {} }) => "GITHUB_TOKEN" in env);
-      expect(holders).toEqual(steps.filter(({ run }) => run?.startsWith("npx pulumi-microvm ")));
+      expect(holders).toEqual(steps.filter(({ run = "" }) => /^npx pulumi-microvm (?!.* copy (up|down|sweep))/.test(run)));
       expect(Object.keys(workflow.env)).not.toContain("GITHUB_TOKEN");
     });
 
-    test("gives secrets to the last command only, not to actions and packages", () => {
+    test("gives secrets only to what deploys, not to actions, packages and tests", () => {
       const hasSecret = (env: Record<string, string> = {}): boolean =>
         Object.values(env).some((value) => value.includes("secrets."));
       expect(hasSecret(workflow.env)).toBe(false);
       const holders = steps.filter(({ env }) => hasSecret(env));
-      expect(holders).toHaveLength(1);
-      expect(holders[0]?.run).toMatch(/^(npx pulumi-microvm|pulumi destroy) /);
+      expect(holders).toHaveLength(name === "copy.yml" ? 2 : 1);
+      for (const { run } of holders) expect(run).toMatch(/^(npx pulumi-microvm|pulumi destroy) /);
     });
 
     test("changes hosts only in a protected environment, one run at a time", () => {
@@ -112,9 +115,9 @@ describe.each(KINDS.flatMap((kind) => NAMES.map((name) => [kind, name] as const)
       expect(workflow.permissions["actions"]).toBe("read");
     });
 
-    test("keeps evaluations between runs only if it changes nothing", () => {
+    test("keeps evaluations between runs only if it changes no lasting stack", () => {
       const caches = steps.filter(({ uses = "" }) => uses.includes("actions/cache"));
-      const kept = CHANGING.includes(name)
+      const kept = [...CHANGING, "sweep.yml"].includes(name)
         ? []
         : [cacheDirectory("evaluations", {}).replace(homedir(), "~")];
       expect(caches.map((step) => step.with?.["path"])).toEqual(kept);
@@ -189,7 +192,7 @@ describe("our own workflows", () => {
   });
 });
 
-test.each(["apply.yml", "drift.yml", "preview.yml"])("%s installs what add-ons need", (name) => {
+test.each(["apply.yml", "copy.yml", "drift.yml", "preview.yml"])("%s installs what add-ons need", (name) => {
   const steps = jobsOf(read(".github", name)).flatMap((job) => job.steps);
   const helm = steps.find(({ uses = "" }) => uses.includes("setup-helm@"));
   expect(helm?.with?.["version"]).toMatch(/^v4\.\d+\.\d+$/);
@@ -200,6 +203,8 @@ test("permissions are the least that each needs", () => {
   const permissions = NAMES.map((name) => [name, read(".github", name).permissions] as const);
   expect(Object.fromEntries(permissions)).toEqual({
     "apply.yml": { contents: "read", issues: "read", "pull-requests": "read" },
+    "copy.yml": { contents: "read", "pull-requests": "write" },
+    "sweep.yml": { contents: "read" },
     "destroy.yml": { contents: "read" },
     "drift.yml": { contents: "read", issues: "write" },
     "preview.yml": { contents: "read", "pull-requests": "write" },

@@ -1,0 +1,93 @@
+# Gives a pull request with the label `cluster` its own cluster, tests it, and removes it. To switch
+# this on, set the variable COPIES_STACK of the repository to the name of a site with `copies`.
+#
+# The branch is deployed with the SSH key of the hosts. This therefore runs only for branches of
+# this repository, and never on pull_request_target.
+name: copy
+
+on:
+  pull_request:
+    types: [opened, reopened, synchronize, labeled]
+
+permissions:
+  contents: read
+  pull-requests: write
+
+# A run that is cancelled in the middle leaves the lock of its copy.
+concurrency:
+  group: copy-${{ github.event.pull_request.number }}
+  cancel-in-progress: false
+
+env:
+  STACK: ${{ vars.COPIES_STACK }}
+  # Where the state is: docs/ci-and-state.md of pulumi-microvm.
+  PULUMI_BACKEND_URL: ${{ vars.PULUMI_BACKEND_URL }}
+  # One for each run, so that no run gets or removes the cluster of another commit.
+  HOLDER: pr-${{ github.event.pull_request.number }}-run-${{ github.run_number }}
+
+jobs:
+  copy:
+    if: >-
+      github.event.pull_request.head.repo.full_name == github.repository
+      && github.event.pull_request.state == 'open'
+      && contains(github.event.pull_request.labels.*.name, 'cluster')
+      && vars.COPIES_STACK != ''
+    runs-on: ubuntu-latest
+    # Keep it above the limits of the steps together, and below `copies.lifetime` of the site.
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+          # The head of the branch, not the merge that the forge makes.
+          ref: ${{ github.event.pull_request.head.sha }}
+          # With `gitops` in the site, this commit is pushed to the cluster.
+          fetch-depth: 0
+          # The GitOps tree may use submodules. Private ones also need `token` or `ssh-key`.
+          submodules: recursive
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 22
+      - uses: cachix/install-nix-action@v31
+      - uses: pulumi/actions@v7
+        with:
+          pulumi-version-file: .pulumi.version
+      # For `gitops` in the site, and for the tests. flake.lock pins kubectl and sops.
+      - uses: azure/setup-helm@v5
+        with:
+          version: v4.2.4
+      - run: nix profile install --inputs-from . nixpkgs#kubectl nixpkgs#sops
+      # Evaluations of earlier runs. `apply` does not use them.
+      - uses: actions/cache@v5
+        with:
+          path: ~/.cache/pulumi-microvm/evaluations
+          key: evaluations-${{ github.run_id }}
+          restore-keys: evaluations-
+      - id: install
+        run: npm ci
+      - id: up
+        run: npx pulumi-microvm --stack "$STACK" copy up "$HOLDER" --kubeconfig "$RUNNER_TEMP/kube"
+        timeout-minutes: 90
+        env:
+          # Only for this step. A backend may need more secrets.
+          PULUMI_CONFIG_PASSPHRASE: ${{ secrets.PULUMI_CONFIG_PASSPHRASE }}
+      - id: test
+        # Replace this command with your tests. They get the kubeconfig, and no other secret.
+        run: kubectl wait --for=condition=Ready nodes --all
+        timeout-minutes: 45
+        env:
+          KUBECONFIG: ${{ runner.temp }}/kube
+      - id: down
+        if: always() && steps.install.outcome == 'success'
+        run: npx pulumi-microvm --stack "$STACK" copy down "$HOLDER"
+        timeout-minutes: 20
+        env:
+          # Only for this step. A backend may need more secrets.
+          PULUMI_CONFIG_PASSPHRASE: ${{ secrets.PULUMI_CONFIG_PASSPHRASE }}
+      - if: always() && steps.install.outcome == 'success'
+        run: npx pulumi-microvm --stack "$STACK" copy comment "$UP" "$TEST" "$DOWN"
+        env:
+          GITHUB_TOKEN: ${{ github.token }}
+          UP: ${{ steps.up.outcome }}
+          TEST: ${{ steps.test.outcome }}
+          DOWN: ${{ steps.down.outcome }}

@@ -1,0 +1,44 @@
+# Removes the copies whose lifetime has ended, such as that of a runner that was lost. To switch
+# this on, set the variable COPIES_STACK of the repository to the name of a site with `copies`.
+name: sweep
+
+on:
+  schedule:
+    - cron: "43 */2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: sweep
+  cancel-in-progress: false
+
+env:
+  STACK: ${{ vars.COPIES_STACK }}
+  # Where the state is: docs/ci-and-state.md of pulumi-microvm.
+  PULUMI_BACKEND_URL: ${{ vars.PULUMI_BACKEND_URL }}
+
+jobs:
+  sweep:
+    if: vars.COPIES_STACK != ''
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+          # The site file may name files in submodules. Private ones also need `token` or `ssh-key`.
+          submodules: recursive
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 22
+      - uses: cachix/install-nix-action@v31
+      - uses: pulumi/actions@v7
+        with:
+          pulumi-version-file: .pulumi.version
+      - run: npm ci
+      - run: npx pulumi-microvm --stack "$STACK" copy sweep
+        env:
+          # Only for this step. A backend may need more secrets.
+          PULUMI_CONFIG_PASSPHRASE: ${{ secrets.PULUMI_CONFIG_PASSPHRASE }}

@@ -1,0 +1,98 @@
+/** The steps of copy.yml and sweep.yml. Their programs are stand-ins, except `copy comment`. */
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { delimiter, join } from "node:path";
+import { marker } from "../../../cli/forge/marker";
+import { LABELLED, runWorkflow } from "../../workflowRunner";
+import type { Context } from "../../workflowRunner";
+import { FakeForge } from "./fakeForge";
+import { run } from "./standIns";
+
+/** Prints its call and its secrets. Fails if the call contains FAILING. */
+const PROGRAM = `#!/bin/sh
+call="\${0##*/} $*"
+echo "$call [$PULUMI_CONFIG_PASSPHRASE$GITHUB_TOKEN$KUBECONFIG]"
+case $call in *"$FAILING"*) exit 1 ;; esac
+`;
+const COPY = "npx pulumi-microvm --stack dev copy";
+const before = process.env;
+let cwd = "";
+
+beforeAll(() => {
+  cwd = mkdtempSync(join(tmpdir(), "pulumi-microvm-workflow-"));
+  for (const name of ["nix", "npm", "npx", "kubectl"]) {
+    writeFileSync(join(cwd, name), PROGRAM, { mode: 0o755 });
+  }
+  writeFileSync(join(cwd, "Pulumi.yaml"), "name: site\n");
+  const event = { pull_request: { number: 17, head: { sha: "abc1234" } } };
+  writeFileSync(join(cwd, "event"), JSON.stringify(event));
+});
+afterAll(() => rmSync(cwd, { recursive: true }));
+
+describe.each(["github", "gitea"] as const)("%s", (kind) => {
+  let forge: FakeForge;
+  beforeAll(async () => {
+    forge = await FakeForge.start(kind);
+    process.env = {
+      ...{ GITHUB_API_URL: forge.apiUrl, GITHUB_REPOSITORY: "me/site", GITHUB_TOKEN: "token" },
+      ...{ GITHUB_EVENT_PATH: join(cwd, "event"), GITEA_ACTIONS: String(kind === "gitea") },
+      PATH: `${cwd}${delimiter}${before["PATH"] ?? ""}`,
+    };
+  });
+  afterAll(async () => {
+    process.env = before;
+    await forge.stop();
+  });
+
+  async function job(name: string, changes: Context = {}, failing = "nothing") {
+    const own = { "secrets.PULUMI_CONFIG_PASSPHRASE": "passphrase", "runner.temp": "/temp" };
+    const env = { PATH: process.env["PATH"], RUNNER_TEMP: "/temp", FAILING: failing };
+    const context = { ...LABELLED, ...own, ...changes };
+    const { result, log } = await runWorkflow(`.${kind}/workflows/${name}`, context, { cwd, env });
+    return { result, calls: log.match(/^(npx|kubectl) .*/gm) ?? [] };
+  }
+
+  test("each step gets only its own secret", async () => {
+    expect((await job("copy.yml")).calls).toEqual([
+      `${COPY} up pr-17-run-42 --kubeconfig /temp/kube [passphrase]`,
+      "kubectl wait --for=condition=Ready nodes --all [/temp/kube]",
+      `${COPY} down pr-17-run-42 [passphrase]`,
+      `${COPY} comment success success success [token]`,
+    ]);
+    expect((await job("sweep.yml")).calls).toEqual([`${COPY} sweep [passphrase]`]);
+  });
+
+  test("the copy is always removed, and one comment beside the preview reports it", async () => {
+    const facts = { stack: "site/dev", commit: "", hash: "", entries: {} };
+    const preview = marker({ kind: "preview", ...facts }, undefined);
+    forge.comment(17, forge.login, preview);
+    for (const [failing, text] of [
+      ["copy up", /dev`: not run\n\n- Create.*failed.*\n- Remove.*passed/],
+      ["kubectl wait", /dev`: \*\*failed.*\n\n- Create.*passed\n- Remove.*passed/],
+      ["copy down", /Remove.*failed.*\n\nThe copy may still be/],
+      ["nothing", /dev`: passed\n\n.*passed\n.*passed\n\nCommit `abc1234`/],
+    ] as const) {
+      const { result, calls } = await job("copy.yml", {}, failing);
+      expect(result).toBe(failing === "nothing" ? "success" : "failure");
+      const words = calls.at(-1)?.split(" ").slice(2, -1) ?? [];
+      expect((await run("-C", cwd, ...words)).failure).toBeUndefined();
+      expect(forge.comments.map(({ body }) => body)).toEqual([preview, expect.stringMatching(text)]);
+    }
+    const { failure } = await run("-C", cwd, "-s", "dev", "copy", "comment", "ok", "", "");
+    expect(failure).toMatchObject({ exitCode: 2 });
+  });
+
+  test("after a failed installation, npx does not fetch a package from the registry", async () => {
+    expect(await job("copy.yml", {}, "npm ci")).toEqual({ result: "failure", calls: [] });
+  });
+
+  test.each<[string, Context]>([
+    ["copy.yml", { "github.event.pull_request.head.repo.full_name": "fork/site" }],
+    ["copy.yml", { "github.event.pull_request.labels.*.name": ["no-cluster"] }],
+    ["copy.yml", { "github.event.pull_request.state": "closed" }],
+    ["copy.yml", { "vars.COPIES_STACK": "" }],
+    ["sweep.yml", { "vars.COPIES_STACK": "" }],
+  ])("%s is skipped with %j", async (name, changes) => {
+    expect((await job(name, changes)).result).toBe("skipped");
+  });
+});
