@@ -189,7 +189,7 @@ async function finish(
     );
   }
   if (gitOps !== undefined) await complete(terminal, request, gitOps, paths);
-  const other = request.otherSites[0]?.stack;
+  const other = request.otherSites.find((one) => one.model?.copies === undefined)?.stack;
   const back = other === undefined ? "" : ` To change that: pulumi stack select ${other}`;
   terminal.print(`The stack ${stack} is selected.${back}\n`);
   const linesOf = ({ name }: Host): string =>
@@ -203,6 +203,7 @@ async function finish(
       pin,
       passphraseFile: savedPassphrase(),
       ageKeyFile: gitOps !== undefined && existsSync(gitOps.keyFile) ? gitOps.keyFile : undefined,
+      copies: model.copies && { stack, keyFile: gitOps?.copiesKeyFile },
       hasCluster: model.cluster !== undefined,
       firstVm: model.vms[0]?.name,
       steps,

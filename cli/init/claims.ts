@@ -1,12 +1,14 @@
 /** What other stacks claim on a host: by its records, and by the sites of this repository. Pure. */
 import { z } from "zod";
 import { wantsOf } from "../../components/vmInputs";
+import { stackOfCopy } from "../../contract/copies";
 import { vmWants } from "../../contract/resources/vm";
 import { prefixOf, stackPrefix } from "../../base/urn";
 import { parseRecord, refuseNewer } from "../../base/record";
 import { describeStack } from "../../provider/operations";
 import { routerIdOf } from "../../site/cluster/virtualIp";
 import { CliError, EXIT } from "../errors";
+import { copiesOf } from "./copies";
 import type { Claims, Facts } from "./facts";
 import type { Host } from "./hosts";
 import { addressesIn } from "./nat";
@@ -15,7 +17,8 @@ import { shellWord } from "./quote";
 import type { Request } from "./request";
 import type { Hop } from "./ssh";
 
-type Repository = Pick<Request, "project" | "shortStack" | "otherSites">;
+type Repository = Pick<Request, "project" | "shortStack" | "otherSites"> &
+  Partial<Pick<Request, "copies">>;
 
 /** An exclusive claim has none of these. */
 const hostClaim = z.object({
@@ -25,9 +28,11 @@ const hostClaim = z.object({
 });
 
 export function claimsOn(hop: Hop, facts: Facts, repository: Repository): Claims {
-  const { project, shortStack, otherSites } = repository;
+  const { project, shortStack, otherSites, copies = 0 } = repository;
   requireReadable(hop, facts, repository);
-  const own = prefixOf({ project, stack: shortStack });
+  const own = [shortStack, ...copiesOf(shortStack, copies).map(stackOfCopy)].map((stack) =>
+    prefixOf({ project, stack }),
+  );
   const sites = entriesOf(otherSites, hop.hostKey).map((site) => ({
     ...site,
     urn: prefixOf({ project, stack: site.stack }),
@@ -36,7 +41,7 @@ export function claimsOn(hop: Hop, facts: Facts, repository: Repository): Claims
   const records = [...facts.records].flatMap(([key, text]) => {
     const [kind, name = ""] = key.split("/");
     const record = parseRecord(text);
-    return record && stackPrefix(record.urn) !== own ? [{ ...record, kind, name, text }] : [];
+    return record && !own.includes(stackPrefix(record.urn)) ? [{ ...record, kind, name, text }] : [];
   });
   const recordsOf = (...kinds: string[]) => records.filter(({ kind = "" }) => kinds.includes(kind));
   const shared = recordsOf("hosts").map(({ text }) => {

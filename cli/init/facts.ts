@@ -115,6 +115,7 @@ export function parseFacts(answer: Answer) {
     routes: json(routes, lines("routes")) ?? [],
     routes6: json(routes, lines("routes6")) ?? [],
     nameservers: matches(lines("resolvers"), /^nameserver\s+(\S+)/).filter(servesVms),
+    hasResolved: lines("resolvers").some((line) => /^nameserver\s+127\.0\.0\.53$/.test(line)),
     hasNetworkManager: answer.has("network-manager"),
     /** The module `microvm-bridge` configures the bridge. */
     hasOurBridge: answer.has("our-bridge"),

@@ -1,5 +1,7 @@
 /** Asks the LAN, from a host, for addresses that nobody answers for. */
 import { CliError, EXIT } from "../errors";
+import { freeInAll } from "./copies";
+import type { Copies } from "./copies";
 import { parseNeighbours } from "./facts";
 import type { Host } from "./hosts";
 import { candidates, differentLans } from "./lan";
@@ -13,6 +15,7 @@ export async function freeAddresses(
   hosts: readonly Host[],
   count: number,
   { range, taken }: { range: Range | undefined; taken: readonly string[] },
+  copies?: Copies,
 ): Promise<string[]> {
   const [asker, ...others] = hosts;
   if (asker === undefined) return [];
@@ -27,7 +30,7 @@ export async function freeAddresses(
   const open = candidates(asker.uplink, range).filter((ip) => ![...known, ...taken].includes(ip));
   const peers = others.map(({ uplink }) => uplink.address.ip);
   const free: string[] = [];
-  while (free.length < count && open.length > 0) {
+  while (freeInAll(free, copies).length < count && open.length > 0) {
     const batch = open.splice(0, AT_ONCE);
     const answering = await answeringOf(asker, [...peers, ...batch]);
     // Two LANs can have the same numbers.
@@ -37,10 +40,12 @@ export async function freeAddresses(
     }
     free.push(...batch.filter((ip) => !answering.includes(ip)));
   }
-  if (free.length >= count) return free.slice(0, count);
+  const found = freeInAll(free, copies);
+  if (found.length >= count) return found.slice(0, count);
+  const each = copies ? ` for each of ${copies.count} copies, ${copies.addressStep} apart` : "";
   const where = range === undefined ? asker.uplink.network : "--addresses";
   throw new CliError(
-    `${where} has too few free addresses: found ${free.length}, the site needs ${count}`,
+    `${where} has too few free addresses: found ${free.length}, the site needs ${count}${each}`,
     EXIT.usage,
     "Name a range with more free addresses: --addresses FIRST-LAST",
   );

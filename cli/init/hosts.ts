@@ -4,6 +4,7 @@ import type { HostNetwork } from "../../contract/resources/network";
 import { CliError, EXIT } from "../errors";
 import type { Facts } from "./facts";
 import { firstFree, formatAddress } from "./lan";
+import { isOnWifi } from "./nat";
 import type { Uplink } from "./uplink";
 import { shellWord } from "./quote";
 import type { Hop } from "./ssh";
@@ -15,6 +16,8 @@ export interface Host {
   uplink: Uplink;
   /** Its named networks, as soon as the site is written. */
   networks?: readonly HostNetwork[] | undefined;
+  /** If the site has copies: how many of them share the host. */
+  copies?: number | undefined;
 }
 
 export const PLATFORMS = { default: "x86_64-linux", arm: "aarch64-linux" };
@@ -71,6 +74,7 @@ export function requireManageable({ name, hop, facts, uplink }: Host): void {
     );
   };
   const { bootLoader, hardware, stateVersion, login, links, routes, reachedAt } = facts;
+  if (isOnWifi({ uplink })) refuse("init cannot copy the settings of its Wi-Fi");
   if (bootLoader === undefined) refuse("its boot loader is neither systemd-boot nor GRUB");
   if (hardware === undefined) refuse("nixos-generate-config printed no hardware configuration");
   // nixos-generate-config misses an encrypted device below LVM or ZFS.
@@ -150,8 +154,11 @@ export function warningsOf(
         "a router, set network.gateway in the site.",
     hasNewVms &&
       uplink.nat !== undefined &&
-      `has no LAN for VMs, so they are behind NAT, in ${uplink.nat.cidr}. If you own further ` +
-        "addresses beside it, name them with --addresses.",
+      `has no LAN for VMs, so they are behind NAT, in ${uplink.nat.cidr}. ` +
+        (isOnWifi({ uplink })
+          ? "They use the name servers of this Wi-Fi. If you also work elsewhere, set public " +
+            `ones in networks.${uplink.nat.name}.nameservers.`
+          : "If you own further addresses beside it, name them with --addresses."),
     hasNewVms &&
       gateway !== undefined &&
       facts.nameservers.length === 0 &&

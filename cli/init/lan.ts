@@ -11,18 +11,17 @@ import {
   overlap,
   prefixOf,
 } from "../../contract/ip";
+import { isThisMachine } from "../../site/hypervisor/thisMachine";
 import { CliError, EXIT } from "../errors";
 import type { Address, Facts, Link } from "./facts";
-import { natUplink } from "./nat";
+import { WIRED, isOnWifi, natUplink } from "./nat";
+import type { Hop } from "./ssh";
 import type { Uplink } from "./uplink";
 
 export interface Range {
   first: number;
   last: number;
 }
-
-/** These can be the port of a bridge. A host that is a container has a veth as its card. */
-const PORTS = ["card", "bond", "vlan", "veth"];
 
 /** Networks that are not routed in the internet (RFC 6890). */
 const NOT_PUBLIC = [
@@ -52,7 +51,7 @@ type Connected<Host> = Host & { uplink: Uplink };
  * Gives each host its uplink: to one LAN, or to a nat network of its own if it has no LAN and the
  * user names no addresses. `site`: the text of the site that gets the hosts.
  */
-export function connect<Host extends { name: string; facts: Facts }>(
+export function connect<Host extends { name: string; hop: Hop; facts: Facts }>(
   hosts: readonly Host[],
   range: Range | undefined,
   site = "",
@@ -73,7 +72,9 @@ export function connect<Host extends { name: string; facts: Facts }>(
       host.facts,
       site + JSON.stringify(behindNat.map((one) => one.uplink.nat)),
     );
-    if (uplink !== undefined) behindNat.push({ ...host, uplink });
+    if (uplink === undefined) continue;
+    const isAlone = more.length === 0 && site === "" && isThisMachine(host.hop);
+    if (isAlone || !isOnWifi({ uplink })) behindNat.push({ ...host, uplink });
   }
   const others = hosts.filter(({ name }) => !behindNat.some((one) => one.name === name));
   return [...connectToLan(others, range), ...behindNat];
@@ -127,7 +128,10 @@ function usableUplinks({ name, facts }: { name: string; facts: Facts }, range: R
     `${name} has no LAN for VMs: ${reasons.join("; ") || "it has no IPv4 address"}`,
     EXIT.usage,
     "VMs need their own addresses in a wired network of the host. Connect a card or a VLAN to a " +
-      "private network, or name addresses that you own there with --addresses FIRST-LAST.",
+      "private network, or name addresses that you own there with --addresses FIRST-LAST." +
+      (verdicts.some(({ link }) => link.kind === "wireless")
+        ? " A workstation on Wi-Fi can be its own and only host. Run this on it: init localhost"
+        : ""),
   );
 }
 
@@ -137,7 +141,7 @@ export function wiredPort({ links }: Facts, link: Link): Link | undefined {
     link.kind === "bridge" ? links.filter(({ master }) => master === link.name) : [link];
   // The other veths lead to containers, as on the bridge of Docker.
   return ports.find(
-    ({ kind, name }) => PORTS.includes(kind) && (kind !== "veth" || /^(en|eth|host)/.test(name)),
+    ({ kind, name }) => WIRED.includes(kind) && (kind !== "veth" || /^(en|eth|host)/.test(name)),
   );
 }
 

@@ -1,5 +1,8 @@
 /** A host without a LAN for VMs, such as a rented server, gets a nat network. Pure. */
 import { contains, isCidr, isIPv4, networkOf, overlap } from "../../contract/ip";
+import { refuse } from "../errors";
+import { freeInAll } from "./copies";
+import type { Copies } from "./copies";
 import type { Facts, Link } from "./facts";
 import type { Nat, Uplink } from "./uplink";
 
@@ -7,6 +10,12 @@ import type { Nat, Uplink } from "./uplink";
 const CANDIDATES = ["10.0", "172.30", "192.168"].flatMap((start) =>
   Array.from({ length: 256 }, (_, third) => `${start}.${third}.0/24`),
 );
+
+/** The next Wi-Fi of a workstation may have addresses in this range. */
+const COMMON_WIFI = "10.0.0.0/16";
+
+/** These can be the port of a bridge. A host that is a container has a veth as its card. */
+export const WIRED = ["card", "bond", "vlan", "veth"];
 
 const FIRST_VM = 21;
 
@@ -16,18 +25,28 @@ export const addressesIn = (text: string): string[] => text.match(/\d+(\.\d+){3}
 /** The named networks that the host has, or gets from another stack. */
 export const networksOf = ({ networks, claims }: Facts) => [...networks, ...claims.networks];
 
+/** A workstation. Its address changes, and only its own configuration can join the network. */
+export const isOnWifi = ({ uplink }: { uplink: Uplink }): boolean => uplink.link.kind === "wireless";
+
 /**
- * Undefined unless the default route uses a wired card with an address of its own. `taken`: the
+ * Undefined unless the default route uses a card with an address of its own. `taken`: the
  * text of the site, and of the networks that other new hosts get.
  */
 export function natUplink(facts: Facts, taken: string): Uplink | undefined {
-  const route = facts.routes.find(({ dst }) => dst === "default");
-  const link = facts.links.find(({ name }) => name === route?.dev);
+  const linkOf = (dev = ""): Link | undefined => facts.links.find(({ name }) => name === dev);
+  // The VPN of a workstation may have a default route before that of its Wi-Fi.
+  const route = facts.routes
+    .filter(({ dst }) => dst === "default")
+    .find(({ dev }, index) => {
+      const { kind = "" } = linkOf(dev) ?? {};
+      return kind === "wireless" || (index === 0 && WIRED.includes(kind));
+    });
+  const link = linkOf(route?.dev);
   const own = link?.addresses.filter(({ ip }) => isIPv4(ip)) ?? [];
   const address = own.find(({ ip }) => ip === facts.reachedAt) ?? own[0];
   if (link === undefined || address === undefined) return undefined;
-  if (!["card", "bond", "vlan", "veth"].includes(link.kind)) return undefined;
-  const nat = sharedNat(facts, taken) ?? newNat(facts, taken + JSON.stringify(networksOf(facts)));
+  const avoided = JSON.stringify([networksOf(facts), link.kind === "wireless" && COMMON_WIFI]);
+  const nat = sharedNat(facts, taken) ?? newNat(facts, taken + avoided);
   if (nat === undefined) return undefined;
   const gateway = route?.gateway;
   return { network: nat.cidr, link, address, nic: link, bridge: `br-${nat.name}`, gateway, nat };
@@ -63,9 +82,14 @@ function newNat(facts: Facts, taken: string): Nat | undefined {
   return { name, cidr };
 }
 
-/** The address of the VM with this number on its host, from 1. */
-export const natAddress = ({ cidr }: Nat, number: number): string =>
-  cidr.replace(/0\/24$/, String(FIRST_VM + number - 1));
+/** The first address for a VM that is free in each copy. */
+export function freeBehind({ cidr }: Nat, used: readonly string[], copies?: Copies): string {
+  const free = Array.from({ length: 255 - FIRST_VM }, (_, index) =>
+    cidr.replace(/0\/24$/, String(FIRST_VM + index)),
+  ).filter((ip) => !used.includes(ip));
+  const remedy = "Use fewer copies, or remove VMs of other stacks.";
+  return freeInAll(free, copies)[0] ?? refuse(`${cidr} has too few free addresses`, remedy);
+}
 
 /** An address or a route from a router advertisement returns by itself. */
 export const staticIPv6 = (link: Link, { routes6 }: Facts) => ({

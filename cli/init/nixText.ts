@@ -5,7 +5,7 @@ import type { BootLoader } from "./facts";
 import { PLATFORMS } from "./hosts";
 import type { Host } from "./hosts";
 import { formatAddress } from "./lan";
-import { staticIPv6 } from "./nat";
+import { isOnWifi, staticIPv6 } from "./nat";
 import type { GitPin } from "./pin";
 import { nixList, nixString } from "./quote";
 
@@ -38,10 +38,12 @@ export function hostLines(host: Host, microvm: string, pin: GitPin | undefined):
   const { name, facts, uplink } = host;
   const ours = fetchable(host, pin);
   const hasOwnBridge = uplink.link.kind === "bridge" && !facts.hasOurBridge;
+  const keepsResolver = isOnWifi(host) && !facts.hasResolved;
   return moduleText(
     `Makes ${name} a hypervisor. The host's own configuration imports this file.`,
     [
       hasOwnBridge && "{ pkgs, ... }:",
+      keepsResolver && "{ lib, ... }:",
       "let",
       `  microvm = ${microvm};`,
       `  pulumi-microvm = ${ours === undefined ? `./${COPY}` : fetchGit(ours.url, ours.rev)};`,
@@ -55,8 +57,14 @@ export function hostLines(host: Host, microvm: string, pin: GitPin | undefined):
     ],
     uplink.nat !== undefined ? [] : hasOwnBridge ? ownBridge(host) : ourBridge(host),
     (host.networks ?? []).map(nixOf),
+    keepsResolver ? WITHOUT_RESOLVED : [],
   );
 }
+
+const WITHOUT_RESOLVED = [
+  "# systemd-networkd makes only the bridge. By default, it would also replace the resolver.",
+  "services.resolved.enable = lib.mkOverride 999 false;",
+];
 
 function ownBridge({ facts, uplink: { bridge } }: Host): Line[] {
   return [

@@ -2,10 +2,13 @@
 import { existsSync, readFileSync, readdirSync, statSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
 import { parseDocument } from "yaml";
+import { stackOfCopy } from "../../contract/copies";
+import type { Copy } from "../../contract/copies";
 import { loadSiteWithWarnings } from "../../site/load";
 import type { SiteModel } from "../../site/model";
 import { decode } from "../../site/parse/encoding";
 import { SiteError } from "../../site/parse/issues";
+import { copiesOf } from "./copies";
 
 export interface OtherSite {
   stack: string;
@@ -16,6 +19,7 @@ export interface OtherSite {
   model: SiteModel | undefined;
 }
 
+/** A site with `copies` has one entry for each of them. */
 export function otherSites(directory: string, project: string, own: string): OtherSite[] {
   const files = new Map(filesByStack(join(directory, "stacks"), /^(.+)\.ya?ml$/));
   for (const [stack, settings] of filesByStack(directory, /^Pulumi\.(.+)\.ya?ml$/)) {
@@ -25,12 +29,16 @@ export function otherSites(directory: string, project: string, own: string): Oth
   const stacks = new Map([...files].map(([stack, file]) => [file, stack]));
   return [...stacks]
     .filter(([file, stack]) => stack !== own && isFile(file))
-    .map(([file, stack]) => ({
-      stack,
-      path: relative(directory, file),
-      text: decode(readFileSync(file)).text,
-      model: modelIn(file),
-    }));
+    .flatMap(([file, stack]): OtherSite[] => {
+      const site = { path: relative(directory, file), text: decode(readFileSync(file)).text };
+      const model = modelIn(file);
+      if (model?.copies === undefined) return [{ ...site, stack, model }];
+      return copiesOf(stack, model.copies.count).map((copy) => ({
+        ...site,
+        stack: stackOfCopy(copy),
+        model: modelIn(file, copy),
+      }));
+    });
 }
 
 const isFile = (path: string): boolean => existsSync(path) && statSync(path).isFile();
@@ -42,9 +50,9 @@ function filesByStack(folder: string, pattern: RegExp): [stack: string, file: st
   });
 }
 
-function modelIn(file: string): SiteModel | undefined {
+function modelIn(file: string, copy?: Copy): SiteModel | undefined {
   try {
-    return loadSiteWithWarnings(file).model;
+    return loadSiteWithWarnings(file, copy).model;
   } catch (error) {
     if (error instanceof SiteError) return undefined;
     throw error;

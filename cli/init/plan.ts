@@ -1,7 +1,8 @@
 /** From hosts to all files that init writes. Nothing is written here. */
 import { existsSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { findProgram } from "../../base/programs";
+import { isThisMachine } from "../../site/hypervisor/thisMachine";
 import { parseSiteWithWarnings } from "../../site/load";
 import type { SiteModel } from "../../site/model";
 import { SiteError } from "../../site/parse/issues";
@@ -9,6 +10,7 @@ import { nixOf } from "../../contract/resources/network";
 import { CliError, EXIT } from "../errors";
 import { agrees } from "../question";
 import { isShared, notShared } from "./claims";
+import { addressesOf } from "./copies";
 import { freeAddresses } from "./freeAddresses";
 import { PLATFORMS, warningsOf } from "./hosts";
 import type { Host } from "./hosts";
@@ -26,9 +28,10 @@ import {
   systemFiles,
   templateOf,
   vendoredFiles,
+  workflowFiles,
 } from "./repository";
 import type { InitFlags, Request } from "./request";
-import { extendedSite, newSite } from "./siteText";
+import { extendedSite, forwardsApi, newSite } from "./siteText";
 import type { Choices } from "./siteText";
 
 export interface Plan {
@@ -85,21 +88,27 @@ export async function chooseVms(hosts: readonly Host[], { flags, site }: Request
 export async function place(
   hosts: readonly Host[],
   vms: readonly Vm[],
-  { site, range, otherSites }: Request,
+  { site, range, otherSites, copies: count }: Request,
 ): Promise<Proposal> {
   const sites = [...(site === undefined ? [] : [site]), ...otherSites];
   const machines = sites.flatMap(({ model }) =>
     model ? [...model.hypervisors, ...model.vms] : [],
   );
-  // Also a virtual IP, or an address in a comment.
-  const taken = sites.flatMap(({ text }) => addressesIn(text));
+  const taken = [
+    // Also an address in a comment.
+    ...sites.flatMap(({ text }) => addressesIn(text)),
+    ...sites.flatMap(({ model }) => (model ? addressesOf(model) : [])),
+  ];
+  const copies =
+    count === undefined ? undefined : (site?.model.copies ?? { count, addressStep: vms.length });
   const inLan = hosts.filter(({ uplink }) => uplink.nat === undefined);
-  const free = await freeAddresses(inLan, addressesNeeded(vms), { range, taken });
+  const free = await freeAddresses(inLan, addressesNeeded(vms), { range, taken }, copies);
   return propose(
     hosts,
     vms,
     free,
     machines.map(({ name }) => name),
+    copies,
   );
 }
 
@@ -170,6 +179,7 @@ export function planWith(siteText: string, hosts: readonly Host[], request: Dest
     ...(hasProject
       ? []
       : projectFiles({ name: project, stack: request.shortStack, hosts, hasWorkers, root, pin })),
+    ...newWorkflows(request, model),
     ...(needsCopy && !hasCopy ? vendoredFiles(root) : []),
     ...systemFiles(managed, inherited),
   ]);
@@ -181,6 +191,19 @@ export function planWith(siteText: string, hosts: readonly Host[], request: Dest
     ...(hasProject ? [] : ["Pulumi.yml"]),
   ];
   return { siteText, model, files, absent };
+}
+
+/**
+ * The first lasting site brings its workflows, and the first site with copies brings its own. An
+ * existing repository keeps its files, and gets none for a forge that it does not use.
+ */
+function newWorkflows(request: Destination, { copies }: SiteModel): Files {
+  const { root, shortStack, directory, hasProject, site, otherSites = [] } = request;
+  const hasCopies = copies !== undefined;
+  const isFirst = otherSites.every(({ model }) => (model?.copies !== undefined) !== hasCopies);
+  const has = (path: string): boolean => existsSync(join(directory, path));
+  const files = isFirst && site === undefined ? workflowFiles(root, shortStack, hasCopies) : [];
+  return new Map(files.filter(([path]) => !hasProject || (has(dirname(path)) && !has(path))));
 }
 
 /** The lines of its errors are those of a text that nobody has seen, so they are left out. */
@@ -231,6 +254,7 @@ export function notesOf(
     ),
     notShared(hosts)?.remedy,
     ...hosts.filter(isShared).flatMap((host) => sharingNotes(host, model, flags)),
+    ...hosts.map((host) => tunnelNote(host, model)),
     ...hosts.flatMap(({ name, facts }) => [
       releaseNote(name, facts.release, release, isManaged(name)),
       hasProject &&
@@ -254,12 +278,11 @@ export function notesOf(
   return notes.filter((note) => typeof note === "string");
 }
 
-function sharingNotes({ name, facts, uplink }: Host, model: SiteModel, flags: InitFlags) {
+function sharingNotes({ name, facts }: Host, model: SiteModel, flags: InitFlags) {
   const { stacks, isManaged } = facts.claims;
   const missing = (model.hypervisors.find((one) => one.name === name)?.networks ?? []).filter(
     (wanted) => !networksOf(facts).some((one) => one.name === wanted.name),
   );
-  const controller = model.vms.find((vm) => vm.hypervisor === name && vm.role === "controller");
   return [
     `${name} is shared with ${stacks.join(" and ")}.` +
       (isManaged || flags.manageSystem === true ? " This stack does not deploy its system." : ""),
@@ -267,11 +290,17 @@ function sharingNotes({ name, facts, uplink }: Host, model: SiteModel, flags: In
       !facts.isPrepared &&
       `${name} is no hypervisor yet. First run \`pulumi up\` in the stack that has its system.`,
     ...missing.map((one) => `Add this to the configuration of ${name}, and switch: ${nixOf(one)}`),
-    uplink.nat !== undefined &&
-      controller !== undefined &&
-      `${name} forwards no port to ${controller.name}, so kubectl needs a tunnel: see ` +
-        "docs/getting-started.md#a-second-stack.",
   ];
+}
+
+function tunnelNote(host: Host, { vms }: SiteModel): string | false {
+  if (host.uplink.nat === undefined || forwardsApi(host) || isThisMachine(host.hop)) return false;
+  const controller = vms.find((vm) => vm.hypervisor === host.name && vm.role === "controller");
+  return (
+    controller !== undefined &&
+    `${host.name} forwards no port to ${controller.name}, so kubectl needs a tunnel: see ` +
+      "docs/getting-started.md#a-second-stack."
+  );
 }
 
 function releaseNote(

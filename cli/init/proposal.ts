@@ -2,10 +2,12 @@
 import { formatSize } from "../../site/parse/units";
 import { CliError, EXIT } from "../errors";
 import { isShared, notShared } from "./claims";
+import { inAllCopies } from "./copies";
+import type { Copies } from "./copies";
 import type { Facts } from "./facts";
 import type { Host } from "./hosts";
 import { firstFree } from "./lan";
-import { natAddress } from "./nat";
+import { freeBehind } from "./nat";
 
 export type Kind = "controller" | "worker" | "vm";
 
@@ -24,6 +26,7 @@ export interface Proposal {
   hosts: readonly Host[];
   vms: (Vm & { name: string; ip: string })[];
   virtualIp: string | undefined;
+  copies?: Copies | undefined;
 }
 
 const GIB = 1024;
@@ -68,13 +71,23 @@ export function roomOf(facts: Facts, ownImages: readonly string[] = []): Size {
   };
 }
 
+/** The room of one copy, or of a site without copies. */
+function shareOf({ facts, copies = 1 }: Host): Size {
+  const { vcpu, memoryMiB, diskMiB } = roomOf(facts);
+  return {
+    vcpu,
+    memoryMiB: roundDown(memoryMiB / copies, GIB / 2),
+    diskMiB: roundDown(diskMiB / copies, GIB),
+  };
+}
+
 export const sum = (numbers: Iterable<number>): number => [...numbers].reduce((a, b) => a + b, 0);
 
 /** The memory that the first stack on a host leaves for a second one. */
 function spareMiB(host: Host): number {
   const { memoryMiB } = roomOf(host.facts);
   if (isShared(host) || memoryMiB < 2 * SECOND_STACK_MIB) return 0;
-  return Math.max(SECOND_STACK_MIB, memoryMiB / 3);
+  return Math.max(SECOND_STACK_MIB, memoryMiB / 3) / (host.copies ?? 1);
 }
 
 /** To whole GiB. Small amounts of memory have halves. */
@@ -115,13 +128,14 @@ export function cluster(all: readonly Host[]): Vm[] | undefined {
 
 function members(hosts: readonly Host[]): Vm[] | undefined {
   const able = hosts
-    .filter(({ facts }) => fits("controller", roomOf(facts)))
+    .filter((host) => fits("controller", shareOf(host)))
     .map((host) => ({ host, vms: controllerOn(host) }));
   // A controller goes first where it does not displace a worker.
   const cost = ({ host, vms }: (typeof able)[number]): number =>
     oneOn(host, "worker").length + 1 - vms.length;
   able.sort((a, b) => cost(a) - cost(b));
-  return [3, 1]
+  // A copy need not survive the failure of a host.
+  return (hosts[0]?.copies === undefined ? [3, 1] : [1])
     .filter((count) => count <= able.length)
     .map((count) =>
       hosts.flatMap(
@@ -134,7 +148,7 @@ function members(hosts: readonly Host[]): Vm[] | undefined {
 
 /** A controller, and a worker if one fits beside it. */
 function controllerOn(host: Host): Vm[] {
-  const room = roomOf(host.facts);
+  const room = shareOf(host);
   const controller = vmIn(host, "controller", room, 1 / 3);
   const rest = {
     vcpu: room.vcpu,
@@ -146,7 +160,7 @@ function controllerOn(host: Host): Vm[] {
 }
 
 function oneOn(host: Host, kind: Kind): Vm[] {
-  const room = roomOf(host.facts);
+  const room = shareOf(host);
   return fits(kind, room) ? [vmIn(host, kind, room)] : [];
 }
 
@@ -166,16 +180,19 @@ export function tooSmall(hosts: readonly Host[], ...kinds: Kind[]): CliError {
   const has = hosts.map(({ name, facts }) =>
     [`${name} can spare ${amounts(roomOf(facts))}`, ...facts.claims.stacks].join(" beside "),
   );
-  const hasRoomForVm = hosts.some(({ facts }) => fits("vm", roomOf(facts)));
+  const hasRoomForVm = hosts.some((host) => fits("vm", shareOf(host)));
+  const { copies = 1 } = hosts[0] ?? {};
+  const each = copies > 1 ? `, in each of ${copies} copies` : "";
   const other = kinds.length > 1 && hasRoomForVm ? ", or pass --no-cluster" : "";
   const remedies = [
     `Free some memory or disk space, or use a larger host${other}.`,
+    copies > 1 && "Fewer copies need less.",
     hosts.some(isShared) &&
       "To free memory of another stack, lower `memory` of its VMs, and run up there.",
     notShared(hosts)?.remedy,
   ];
   return new CliError(
-    `the hosts are too small: ${needs.join(", ")}; ${has.join(", ")}`,
+    `the hosts are too small: ${needs.join(", ")}${each}; ${has.join(", ")}`,
     EXIT.usage,
     remedies.filter(Boolean).join(" "),
   );
@@ -193,6 +210,7 @@ export function propose(
   vms: readonly Vm[],
   free: readonly string[],
   taken: readonly string[],
+  copies?: Copies,
 ): Proposal {
   const names = [
     ...taken,
@@ -207,11 +225,11 @@ export function propose(
       const name = firstFree(names, (number) => `${PREFIX[vm.kind]}${number}`);
       names.push(name);
       const { nat } = vm.host.uplink;
-      const ip = nat ? firstFree(used, (number) => natAddress(nat, number)) : addresses.shift();
-      used.push(ip ?? "");
-      return { ...vm, name, ip: ip ?? "" };
+      const ip = nat ? freeBehind(nat, used, copies) : (addresses.shift() ?? "");
+      if (nat) used.push(...inAllCopies(ip, copies));
+      return { ...vm, name, ip };
     });
-  return { hosts, vms: named, virtualIp };
+  return { hosts, vms: named, virtualIp, copies };
 }
 
 export const describeSize = ({ vcpu, memoryMiB, diskMiB }: Size): string =>

@@ -31,7 +31,7 @@ export async function readHosts(
   scratch: string,
   listed: readonly ListedVm[] = [],
 ): Promise<Hosts> {
-  const { flags, site, range, otherSites } = request;
+  const { flags, site, range, otherSites, copies } = request;
   const stated = site?.model.hypervisors ?? [];
   const ofOthers = otherSites.flatMap(({ model }) => model?.hypervisors ?? []);
   const pinned = [...stated, ...ofOthers].flatMap(({ endpoint }) => keysOf(endpoint));
@@ -73,7 +73,7 @@ export async function readHosts(
       usual.find((one) => !names.includes(one)) ??
       nameOf(facts.hostName, [...names, ...ofOthers.map((one) => one.name)]);
     names.push(name);
-    return { name, hop, facts: { ...facts, claims: claimsOn(hop, facts, request) } };
+    return { name, hop, copies, facts: { ...facts, claims: claimsOn(hop, facts, request) } };
   });
   const known = named.flatMap((host) => {
     const entry = inSite(host.hop);

@@ -1,8 +1,10 @@
 /** What init prints: the proposal, and the commands that remain. Pure. */
 import { basename, dirname, join } from "node:path";
+import { inAllCopies } from "./copies";
 import { zfsCommands } from "./hosts";
 import type { Host } from "./hosts";
 import { formatAddress } from "./lan";
+import { isOnWifi } from "./nat";
 import { fetchable } from "./nixText";
 import type { GitPin } from "./pin";
 import { describeSize } from "./proposal";
@@ -16,7 +18,7 @@ export const hostLine = ({ name, facts, uplink }: Host): string =>
   `NixOS ${facts.release ?? "unknown"}, ${facts.platform}, ` +
   `${facts.processors} CPU, ${Math.round(facts.memoryMiB / 1024)}GiB memory`;
 
-export function proposalText({ hosts, vms, virtualIp }: Proposal): string {
+export function proposalText({ hosts, vms, virtualIp, copies }: Proposal): string {
   const lines = hosts.flatMap((host) => {
     const own = vms.filter((vm) => vm.host === host);
     return [
@@ -28,6 +30,10 @@ export function proposalText({ hosts, vms, virtualIp }: Proposal): string {
   return [
     ...lines,
     ...(virtualIp === undefined ? [] : [`The API's virtual IP: ${virtualIp}`]),
+    ...(copies === undefined ? [] : ["Each copy has these VMs, with these addresses:"]),
+    ...vms.flatMap(({ name, ip }) =>
+      copies === undefined ? [] : `  ${name}  ${inAllCopies(ip, copies).join(" ")}`,
+    ),
   ].join("\n");
 }
 
@@ -41,6 +47,8 @@ export interface Remaining {
   passphraseFile: string | undefined;
   /** With --gitops. */
   ageKeyFile?: string | undefined;
+  /** Of a site with copies. `keyFile`: with --gitops. */
+  copies?: { stack: string; keyFile: string | undefined } | undefined;
   hasCluster: boolean;
   firstVm: string | undefined;
   /** Of an import: what is left to do before and after the first `pulumi up`. */
@@ -67,8 +75,11 @@ const TRIAL = [
   indented([`systemctl stop ${UNDO}.timer && nixos-rebuild switch`]),
 ].join("\n");
 
+/** A workstation keeps its cards, and its user is at the console. */
+const SWITCH = `Then switch, with your usual options:\n${indented(["sudo nixos-rebuild switch"])}`;
+
 export function remainingText(remaining: Remaining): string {
-  const { directory, kept, managed, passphraseFile, hasCluster, firstVm, steps } = remaining;
+  const { directory, kept, managed, passphraseFile, copies, steps } = remaining;
   const open = kept.filter(({ host }) => !isPrepared(host));
   const commands = [
     ...(remaining.isCurrentDirectory ? [] : [`cd ${shellWord(directory)}`]),
@@ -76,15 +87,11 @@ export function remainingText(remaining: Remaining): string {
       ? []
       : [`export PULUMI_CONFIG_PASSPHRASE_FILE=${shellWord(passphraseFile)}`]),
     ...(steps === undefined ? [] : ["pulumi preview"]),
-    "pulumi up",
-    ...(hasCluster
-      ? ["npx pulumi-microvm kubeconfig", "kubectl --kubeconfig kubeconfig get nodes"]
-      : []),
-    ...(!hasCluster && firstVm !== undefined ? [`npx pulumi-microvm ssh ${firstVm}`] : []),
+    ...firstCommands(remaining),
   ];
   return [
     ...kept.map(({ host, lines }) => keptText(host, lines, remaining)),
-    ...(open.length > 0 ? [TRIAL] : []),
+    ...(open.length > 0 ? [open.every(({ host }) => isOnWifi(host)) ? SWITCH : TRIAL] : []),
     ...managed.map(
       ({ name }) =>
         `\`pulumi up\` REPLACES the configuration of ${name} with hypervisors/${name}.nix.\n` +
@@ -104,10 +111,35 @@ export function remainingText(remaining: Remaining): string {
     ...(remaining.ageKeyFile === undefined
       ? []
       : [`Keep a copy of ${remaining.ageKeyFile} too: it opens the secrets in gitops/.`]),
+    ...(copies?.keyFile === undefined
+      ? []
+      : [
+          "The copies have an age key of their own. Encrypt the files that they apply also for:\n" +
+            indented([`age-keygen -y ${shellWord(copies.keyFile)}`]),
+        ]),
+    ...(copies === undefined
+      ? []
+      : [
+          "For a cluster in each pull request with the label `cluster`, put your tests into the " +
+            `workflow\ncopy.yml, and set the variable COPIES_STACK of the forge to ${copies.stack}.`,
+        ]),
     ...(steps?.before ?? []),
     `Next:\n${indented(commands)}`,
     ...(steps?.after ?? []),
   ].join("\n\n");
+}
+
+function firstCommands({ copies, hasCluster, firstVm }: Remaining): string[] {
+  const nodes = "kubectl --kubeconfig kubeconfig get nodes";
+  if (copies !== undefined) {
+    const copy = `npx pulumi-microvm --stack ${copies.stack} copy`;
+    const use = hasCluster
+      ? [`${copy} up first --kubeconfig kubeconfig`, nodes]
+      : [`${copy} up first`];
+    return [...use, `${copy} down first`];
+  }
+  if (hasCluster) return ["pulumi up", "npx pulumi-microvm kubeconfig", nodes];
+  return ["pulumi up", ...(firstVm === undefined ? [] : [`npx pulumi-microvm ssh ${firstVm}`])];
 }
 
 const isPrepared = ({ facts, uplink }: Host): boolean =>

@@ -58,7 +58,7 @@ function templateFiles(root: string): Files {
   return files;
 }
 
-/** Everything except the site file, the modules of the hosts, and vendor/. */
+/** Everything except the site file, the workflows, the modules of the hosts, and vendor/. */
 export function projectFiles({ name, stack, hosts, hasWorkers, root, pin }: Project): Files {
   const files = templateFiles(root);
   const textOf = (path: string): string => String(files.get(path)?.content);
@@ -92,16 +92,24 @@ export function projectFiles({ name, stack, hosts, hasWorkers, root, pin }: Proj
     edit("flake.nix", /\.\/modules\/guest\.nix/, `[ ./modules/guest.nix ./${PLATFORM_MODULE} ]`);
   }
 
-  for (const path of files.keys()) {
-    if (!/^(\.git(hub|ea)\/|README\.md|flake\.nix)/.test(path)) continue;
-    // Quoted where it is a whole value: a stack may be called 1.10.
-    const content = textOf(path).replace(/(?<=: )(prod)$|\bprod\b/gm, (_, whole: unknown) =>
-      whole === undefined ? stack : stringify(stack).trim(),
-    );
-    files.set(path, { content });
-  }
-  return files;
+  for (const path of ["README.md", "flake.nix"]) files.set(path, forStack(textOf(path), stack));
+  return new Map([...files].filter(([path]) => !WORKFLOW.test(path)));
 }
+
+const WORKFLOW = /^\.git(hub|ea)\//;
+
+/** Quoted where it is a whole value: a stack may be called 1.10. */
+const forStack = (text: string, stack: string) => ({
+  content: text.replace(/(?<=: )(prod)$|\bprod\b/gm, (_, whole: unknown) =>
+    whole === undefined ? stack : stringify(stack).trim(),
+  ),
+});
+
+/** A site with copies has no stack of its own that a workflow could preview or apply. */
+export const workflowFiles = (root: string, stack: string, hasCopies: boolean) =>
+  [...templateFiles(root)]
+    .filter(([path]) => WORKFLOW.test(path) && /\/(copy|sweep)\.yml$/.test(path) === hasCopies)
+    .map(([path, { content }]) => [path, forStack(String(content), stack)] as const);
 
 export const vendoredFiles = (root: string): Files =>
   new Map([...flakeFiles(root)].map(([path, file]) => [`${VENDORED}/${path}`, file]));

@@ -2,12 +2,15 @@
 import { existsSync, readFileSync, readdirSync, statSync } from "node:fs";
 import { basename, join } from "node:path";
 import { findProgram } from "../../base/programs";
+import { copyOfStack } from "../../contract/copies";
+import { MOST_COPIES } from "../../site/copies/schema";
 import { loadSiteWithWarnings } from "../../site/load";
 import { decode } from "../../site/parse/encoding";
 import { refuse } from "../errors";
 import { projectName } from "../state/pulumi";
 import { parseRange } from "./lan";
 import { otherSites } from "./otherSites";
+import type { OtherSite } from "./otherSites";
 import { gitPinOf, packageRoot } from "./pin";
 
 export interface InitFlags {
@@ -20,6 +23,8 @@ export interface InitFlags {
   gitops?: boolean;
   manageSystem?: boolean;
   add?: boolean;
+  /** `copies.count` of a new site. */
+  copies?: number;
   name?: string;
   operatorKey?: string[];
   addresses?: string;
@@ -39,7 +44,7 @@ const NAME_REMEDY = "Use up to 100 letters, digits, '-', '_' and '.', and begin 
 
 export function requestOf(destinations: readonly string[], flags: InitFlags) {
   checkArguments(destinations, flags);
-  const { directory: given, stack = "prod" } = flags;
+  const { directory: given, stack = flags.copies === undefined ? "prod" : "dev" } = flags;
   if (statSync(given, { throwIfNoEntry: false })?.isDirectory() === false) {
     refuse(`${given} is not a directory`, "Correct -C DIRECTORY.");
   }
@@ -64,14 +69,35 @@ export function requestOf(destinations: readonly string[], flags: InitFlags) {
     refuse(`the project in ${directory} already has the name ${project}`, "Omit --name.");
   }
   const root = packageRoot();
+  const site = found === undefined ? undefined : siteIn(siteFile, flags);
+  const copies = site === undefined ? flags.copies : site.model.copies?.count;
+  if (flags.copies !== undefined && flags.copies !== copies) {
+    const remedy = copies === undefined ? "Name a new site: -s STACK" : "Edit copies.count there.";
+    refuse(`${siteFile} already exists, and --copies does not change it`, remedy);
+  }
+  if (copies !== undefined && flags.manageSystem === true) {
+    refuse("a site with copies cannot deploy the system of a host", "Omit --manage-system.");
+  }
+  const others = hasProject ? otherSites(directory, project, shortStack) : [];
+  if (site === undefined) requireOwnStacks(shortStack, copies !== undefined, others);
   return {
     ...{ flags, directory, stack, shortStack, project, hasProject, sitePath, siteFile, root },
-    isNested,
-    otherSites: hasProject ? otherSites(directory, project, shortStack) : [],
+    ...{ isNested, site, copies },
+    otherSites: others,
     pin: gitPinOf(root),
     range: parseRange(flags.addresses ?? ""),
-    site: found === undefined ? undefined : siteIn(siteFile, flags),
   };
+}
+
+/** The stack dev-2 cannot be both a copy of dev and a site of its own. */
+function requireOwnStacks(own: string, hasCopies: boolean, others: readonly OtherSite[]): void {
+  const rival = others.find(({ stack, model }) =>
+    model?.copy === undefined
+      ? hasCopies && copyOfStack(stack)?.of === own
+      : model.copy.of === copyOfStack(own)?.of,
+  );
+  if (rival === undefined) return;
+  refuse(`${own} and ${rival.path} could have stacks of one name`, "Use another name: -s STACK");
 }
 
 /** The flake of the present systems must stay, and so must an inventory that is called hosts. */
@@ -94,6 +120,12 @@ function checkArguments(destinations: readonly string[], flags: InitFlags): void
   }
   if (flags.gitops === true && flags.fromInventory !== undefined) {
     refuse("--gitops does not take over an imported cluster", "Omit it, and see docs/import.md.");
+  }
+  if (flags.copies !== undefined && flags.fromInventory !== undefined) {
+    refuse("imported VMs cannot be copies", "Omit --copies or --from-inventory.");
+  }
+  if ((flags.copies ?? 0) > MOST_COPIES) {
+    refuse(`a site has at most ${MOST_COPIES} copies`, "Lower --copies.");
   }
   if (flags.gitops === true && flags.cluster === false) {
     refuse("--gitops needs a cluster", "Omit --gitops or --no-cluster.");

@@ -13,7 +13,7 @@ import { validName } from "./hosts";
 import type { Host } from "./hosts";
 import { firstFree, formatAddress } from "./lan";
 import type { Uplink } from "./uplink";
-import { staticIPv6 } from "./nat";
+import { isOnWifi, staticIPv6 } from "./nat";
 import { roomOf } from "./proposal";
 import type { Proposal, Size } from "./proposal";
 import type { Hop } from "./ssh";
@@ -56,6 +56,9 @@ const IMPORT_COMMENTS = {
 };
 
 export const COMMENTS: Readonly<Record<string, string>> = {
+  copies:
+    "Numbered throw-away stacks. The addresses below are those of copy 1, and each further copy\n" +
+    " adds addressStep. For more VMs or copies, make sure that their addresses are free.",
   operatorKeys: "These keys may log in as root: to the VMs, and to hypervisors with `system`.",
   network: "The LAN of the VMs.",
   networks: "For hosts without a LAN. A forwarded port is open to everyone who reaches the host.",
@@ -95,6 +98,7 @@ export function newSite(proposal: Proposal, site: NewSite): string {
   const hasCluster = vms.some(({ kind }) => kind === "controller");
   const body = render({
     flake: "..",
+    copies: proposal.copies && { ...proposal.copies, lifetime: "8h" },
     ssh: { operatorKeys: site.operatorKeys, jumpHosts: jumps.added() },
     network,
     networks: natNetworksOf(proposal),
@@ -190,10 +194,9 @@ function hypervisorsOf(
     const { address, ...ssh } = jumps.keysOf(hop);
     const keys = {
       ...{ address, ssh },
-      nic: uplink.nic.name,
       ...(uplink.nat === undefined
-        ? { bridge: uplink.bridge, hostIp: formatAddress(uplink.address) }
-        : ownAddresses(uplink, facts)),
+        ? { nic: uplink.nic.name, bridge: uplink.bridge, hostIp: formatAddress(uplink.address) }
+        : !isOnWifi({ uplink }) && { nic: uplink.nic.name, ...ownAddresses(uplink, facts) }),
       ...ofHosts?.get(name),
       shared: true,
       ...(limitsMemory && { memory: formatSize(Math.max(1, roomOf(facts).memoryMiB)) }),
@@ -224,14 +227,20 @@ function ownAddresses({ link, address, gateway }: Uplink, facts: Facts): object 
   };
 }
 
+/**
+ * On a shared host, the port is taken, or needs a switch that this stack does not make. Copies
+ * cannot share one port. A workstation reaches its VMs, and must not offer them to each Wi-Fi.
+ */
+export const forwardsApi = (host: Host): boolean =>
+  !isShared(host) && host.copies === undefined && !isOnWifi(host);
+
 function natNetworksOf({ hosts, vms }: Proposal): object | undefined {
   const entries = hosts.flatMap((host) => {
     const { nat } = host.uplink;
     if (nat === undefined) return [];
     const controller = vms.find((vm) => vm.host === host && vm.kind === "controller");
-    // On a shared host, the port is taken, or needs a switch that this stack does not make.
     const forward =
-      controller && !isShared(host) ? [{ port: 6443, to: controller.name }] : undefined;
+      controller && forwardsApi(host) ? [{ port: 6443, to: controller.name }] : undefined;
     // Without the key, network.nameservers applies, which the warning about this host names.
     const nameservers = host.facts.nameservers.length > 0 ? host.facts.nameservers : undefined;
     return [[nat.name, { kind: "nat", cidr: nat.cidr, nameservers, forward }] as const];
@@ -291,7 +300,7 @@ function isolated(hosts: readonly Host[]): object | undefined {
 }
 
 function clusterOf(
-  { hosts, vms, virtualIp }: Proposal,
+  { hosts, vms, virtualIp, copies }: Proposal,
   { project, stack, template }: NewSite,
 ): object {
   const { cluster, gitops } = z
@@ -302,14 +311,18 @@ function clusterOf(
   );
   const host = vms.find(({ kind }) => kind === "controller")?.host;
   const names = [project, `${project}-${stack}`].map((one) => validName(one) || "cluster");
-  const taken = hosts.flatMap(({ facts }) => facts.claims.clusters);
+  const clusters = hosts.flatMap(({ facts }) => facts.claims.clusters);
+  // A copy appends its number. The name of the project stays free for a lasting stack.
+  const taken = copies
+    ? [...names.slice(0, 1), ...clusters.map((name) => name.replace(/-\d+$/, ""))]
+    : clusters;
   return {
     cluster: {
       name: firstFree(taken, (number) => names[number - 1] ?? `${names[1] ?? ""}-${number - 1}`),
       ...cluster,
       ...(virtualIp !== undefined && { api: virtualIpKeys(virtualIp, hosts) }),
       ...(host?.uplink.nat !== undefined &&
-        !isShared(host) && { api: { endpoint: host.uplink.address.ip } }),
+        forwardsApi(host) && { api: { endpoint: host.uplink.address.ip } }),
       ...(collides && { network: { pods: "172.28.0.0/16", services: "172.29.0.0/16" } }),
     },
     gitops,

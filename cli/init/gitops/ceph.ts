@@ -38,7 +38,7 @@ export const hasVolume = ({ volumes }: VmModel): boolean =>
 /** The volumes of the site count in full, because their images are sparse or do not exist yet. */
 export function chooseCeph({ vms }: SiteModel, hosts: readonly Host[]): Ceph {
   const ceph: Ceph = { workers: [], sizeMiB: MOST_OSD_MIB, reasons: [] };
-  for (const { name, facts } of hosts) {
+  for (const { name, facts, copies: stacks = 1 } of hosts) {
     const own = vms.filter(({ hypervisor }) => hypervisor === name);
     const workers = own.filter(({ role, running }) => role === "worker" && running);
     if (workers.length === 0) continue;
@@ -48,7 +48,7 @@ export function chooseCeph({ vms }: SiteModel, hosts: readonly Host[]): Ceph {
     const volumes = own.flatMap((vm) => vm.volumes);
     const images = volumes.map(({ image }) => image);
     const claimed = sum(volumes.map(({ sizeMiB }) => sizeMiB));
-    const spare = Math.max(0, Math.floor((roomOf(facts, images).diskMiB - claimed) / GIB));
+    const spare = Math.max(0, Math.floor((roomOf(facts, images).diskMiB / stacks - claimed) / GIB));
     if (worker === undefined) {
       const least = `${LEAST.vcpu} vCPU and ${formatSize(LEAST.memoryMiB)} of memory`;
       ceph.reasons.push(`no worker on ${name} has ${least}`);

@@ -43,7 +43,7 @@ export async function complete(
 }
 
 /** Existing secrets stay. */
-async function ensureSecrets(request: Request, { keyFile }: GitOps): Promise<void> {
+async function ensureSecrets(request: Request, { keyFile, copiesKeyFile }: GitOps): Promise<void> {
   const { directory, stack, root } = request;
   const secrets = await readSecrets(directory, stack);
   if (!secrets.has("giteaPassword")) {
@@ -52,8 +52,13 @@ async function ensureSecrets(request: Request, { keyFile }: GitOps): Promise<voi
 
   const rules = textIn(join(directory, SOPS)) ?? readFileSync(join(templateOf(root), SOPS), "utf8");
   const hasExample = rules.search(EXAMPLE_KEY) >= 0;
-  const stated = secrets.get("ageKey");
-  if (stated !== undefined && !hasExample) return;
+  if (copiesKeyFile !== undefined && !secrets.has("ageKey")) {
+    const own = textIn(copiesKeyFile) ?? (await newKey(copiesKeyFile));
+    await setSecret(directory, stack, "ageKey", own);
+  }
+  const hasKey = copiesKeyFile !== undefined || secrets.has("ageKey");
+  if (hasKey && !hasExample) return;
+  const stated = copiesKeyFile === undefined ? secrets.get("ageKey") : undefined;
   const key = stated ?? textIn(keyFile) ?? (hasExample ? await newKey(keyFile) : undefined);
   const recipient = key === undefined ? undefined : await recipientOf(key);
   if (key === undefined || recipient === undefined || !(hasExample || rules.includes(recipient))) {
@@ -66,7 +71,7 @@ async function ensureSecrets(request: Request, { keyFile }: GitOps): Promise<voi
     const text = rules.replace(EXAMPLE_COMMENT, "").replace(EXAMPLE_KEY, recipient);
     writeWhole(join(directory, SOPS), text, 0o666);
   }
-  if (stated === undefined) await setSecret(directory, stack, "ageKey", key);
+  if (!hasKey) await setSecret(directory, stack, "ageKey", key);
 }
 
 /** age-keygen creates the file with mode 0600, and overwrites none. */

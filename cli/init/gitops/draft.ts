@@ -5,6 +5,7 @@ import { isMap, isNode, isScalar, parse, parseDocument } from "yaml";
 import { z } from "zod";
 import { sha256 } from "../../../base/hash";
 import { addressOf } from "../../../contract/ip";
+import { isThisMachine } from "../../../site/hypervisor/thisMachine";
 import type { SiteModel } from "../../../site/model";
 import { formatSize } from "../../../site/parse/units";
 import { isHiddenByNat } from "../../../site/cluster/reach";
@@ -105,6 +106,7 @@ const example = z.object({
 function requireReachableApi({ cluster, hypervisors }: SiteModel): void {
   const endpoint = cluster?.endpoint ?? "";
   const closed = hypervisors
+    .filter((host) => !isThisMachine(host.endpoint))
     .flatMap(({ networks = [] }) => networks)
     .filter(({ kind }) => kind === "nat")
     .find(({ addresses: cidrs, allowFrom }) =>

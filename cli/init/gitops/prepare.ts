@@ -18,6 +18,8 @@ export interface GitOps {
   branch: string;
   /** One for all stacks of the project, because they share `.sops.yaml`. */
   keyFile: string;
+  /** Of a site with copies. A test in a copy can read it, so it must not open the other stacks. */
+  copiesKeyFile?: string | undefined;
 }
 
 export const TREE = "gitops";
@@ -42,7 +44,8 @@ export async function asksForGitOps(
 
 const PACKAGES = { git: "git", flux: "fluxcd", "age-keygen": "age" };
 
-export async function prepare({ directory, project, shortStack }: Request): Promise<GitOps> {
+export async function prepare(request: Request): Promise<GitOps> {
+  const { directory, project, shortStack, copies } = request;
   const missing = Object.entries(PACKAGES).filter(([name]) => findProgram(name) === undefined);
   if (missing.length > 0) {
     refuse(
@@ -59,7 +62,9 @@ export async function prepare({ directory, project, shortStack }: Request): Prom
   }
   const branch = await checkGit(directory);
   const present = textIn(join(directory, TREE, manifestsPath(shortStack))) ?? "";
-  return { manifests: hasNoObjects(present) ? await exportFlux() : undefined, branch, keyFile };
+  const manifests = hasNoObjects(present) ? await exportFlux() : undefined;
+  const copiesKeyFile = join(dirname(keyFile), `${project}+${shortStack}.agekey`);
+  return { manifests, branch, keyFile, ...(copies !== undefined && { copiesKeyFile }) };
 }
 
 /** Returns the branch of the first commit. */

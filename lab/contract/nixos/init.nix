@@ -42,6 +42,9 @@ let
       gateways = bridge.gateway or [ ];
       inherit (config.services.openssh) ports;
       keys = builtins.mapAttrs (_: user: user.openssh.authorizedKeys.keys) config.users.users;
+      networkd = builtins.attrNames config.systemd.network.networks;
+      hasResolved = config.services.resolved.enable;
+      inherit (config.networking.networkmanager) unmanaged;
       sudo = config.security.sudo.configFile;
     };
 in

@@ -14,7 +14,7 @@ import { checkout } from "../../paths";
 import { holds, same, type Report } from "../report";
 import { entry } from "./facts";
 import { directoriesOf, evaluate, type Inputs } from "./real";
-import { OPERATOR_KEY, hostOf, link, network } from "./surveys";
+import { OPERATOR_KEY, WIFI, hostOf, link, network } from "./surveys";
 
 const strings = z.array(z.string());
 const systems = z.record(
@@ -22,6 +22,7 @@ const systems = z.record(
   z.object({
     ...{ warnings: strings, addresses: strings, gateways: strings },
     ...{ drvPath: z.string().endsWith(".drv"), system: z.string(), sudo: z.string() },
+    ...{ networkd: strings, unmanaged: strings, hasResolved: z.boolean() },
     ports: z.array(z.number()),
     keys: z.record(z.string(), strings),
   }),
@@ -114,6 +115,18 @@ export async function checkInit(report: Report, scratch: string, inputs: Inputs)
     same(of("kc1").keys["root"], [OPERATOR_KEY], "keys of kc1");
   });
 
+  await report.check("init: a workstation keeps its Wi-Fi and its resolver", async () => {
+    const directory = join(scratch, "workstation");
+    const host = hostOf(1, WIFI, { address: "localhost" });
+    const networks = write(directory, [host], [], false).hypervisors[0]?.networks;
+    const lines = hostLines({ ...host, networks }, nixString(directories.microvm), undefined);
+    writeFiles(join(directory, ".kept", host.name), configurationOf(host, "", lines));
+    const { networkd, unmanaged, hasResolved } = (await systemsOf(directory))("hv1");
+    same(networkd, ["10-br-private", "10-microvm-named-ports"], "units of networkd");
+    same(unmanaged, ["interface-name:br-private", "interface-name:vn-*"], "unmanaged links");
+    holds(!hasResolved, "systemd-resolved stays off");
+  });
+
   await report.check("init: hosts with --manage-system keep their login", async () => {
     const directory = join(scratch, "managed");
     write(directory, managedHosts(), ["kw3"], true);
@@ -128,7 +141,7 @@ export async function checkInit(report: Report, scratch: string, inputs: Inputs)
 }
 
 /** `machines`: the VMs to evaluate. Each takes 10 s. */
-function write(directory: string, hosts: Host[], machines: string[], manageSystem: boolean): void {
+function write(directory: string, hosts: Host[], machines: string[], manageSystem: boolean) {
   const free = Array.from({ length: 7 }, (_, index) => `192.0.2.${200 + index}`);
   const { files, model } = planOf(
     propose(hosts, cluster(hosts) ?? [], free, []),
@@ -145,6 +158,7 @@ function write(directory: string, hosts: Host[], machines: string[], manageSyste
   }
   writeFiles(directory, files);
   mkdirSync(join(directory, ".kept"));
+  return model;
 }
 
 function configurationOf({ name, facts }: Host, own: string, lines: string): Files {

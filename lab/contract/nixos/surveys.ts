@@ -39,6 +39,14 @@ export const network = (links: object[], dev = "eno1", gateway = "192.0.2.1"): C
   routes: JSON.stringify([{ dst: "default", gateway, dev }]),
 });
 
+/** A workstation that is read from itself. */
+export const WIFI: Changes = {
+  ...network([link("wlp2s0", ["192.0.2.11/24"], { isDynamic: true })], "wlp2s0"),
+  wireless: "/sys/class/net/wlp2s0/phy80211",
+  connection: "::1 50000 ::1 22",
+  "network-manager": "yes",
+};
+
 export const memory = (totalGiB: number, availableGiB = totalGiB - 0.5): Changes => ({
   memory: `MemTotal:  ${totalGiB * 2 ** 20} kB\nMemAvailable:  ${availableGiB * 2 ** 20} kB`,
 });

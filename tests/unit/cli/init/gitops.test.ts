@@ -6,6 +6,7 @@ import {
   mkdirSync,
   mkdtempSync,
   readFileSync,
+  readdirSync,
   rmSync,
   statSync,
   writeFileSync,
@@ -18,6 +19,7 @@ import type { Hop } from "../../../../cli/init/ssh";
 import { wantsOf } from "../../../../components/vmInputs";
 import {
   OPERATOR_KEY,
+  WIFI,
   answerOf,
   hopOf,
   link,
@@ -30,6 +32,7 @@ import { makeRecord } from "../../../../base/ownership";
 import { conflicts } from "../../../../provider/resources/hypervisor/reservations";
 import { loadSiteWithWarnings } from "../../../../site/load";
 import { LOCK } from "../../../setUpPrograms";
+import { parseCommandLine } from "../commandLine";
 import { run } from "../standIns";
 
 const PEERS = ["192.0.2.11", "192.0.2.12", "192.0.2.13"];
@@ -40,7 +43,7 @@ const world: { facts: Changes; questions: string[]; wantsFlux?: boolean | undefi
 
 jest.mock("../../../../cli/init/ssh", () => ({
   forSsh: (destination: string) => destination,
-  reach: (destination: string) => Promise.resolve(hopOf(Number(destination))),
+  reach: (destination: string) => Promise.resolve(destination === "localhost" ? hopOf(1, { address: destination }) : hopOf(Number(destination))),
   survey({ address }: Hop, { ask }: { ask: string }): Promise<Answer> {
     const table = ask
       .split(" ")
@@ -399,5 +402,70 @@ describe("a second stack on the same hosts", () => {
     world.facts = {};
     edit(/vcpu:/, "vpcu:");
     expect(String((await staging("1")).failure)).toMatch(/prod.yaml also uses .* has errors/);
+  });
+});
+
+describe("--copies", () => {
+  const copies = (count: number) =>
+    Array.from({ length: count }, (_, index) =>
+      loadSiteWithWarnings(place("site/stacks/dev.yaml"), { of: "dev", number: index + 1 }),
+    );
+  const vmsOf = (count: number) => copies(count).flatMap(({ model }) => model.vms);
+  const ends = (vms: { ip: string }[]): string => vms.map(({ ip }) => ip.split(".")[3]).join(" ");
+  const workflows = (): string =>
+    readdirSync(place("site/.github/workflows")).sort().join(" ").replaceAll(".yml", "");
+  const succeeds = async (...words: string[]): Promise<string> => {
+    const { failure, out } = await init("--yes", ...words);
+    expect(failure).toBeUndefined();
+    return out;
+  };
+
+  test("beside a lasting site: all fit, with their own path, key and workflows", async () => {
+    await succeeds("1", "--gitops");
+    expect(workflows()).toBe("apply destroy drift preview");
+    rmSync(place("site/.gitea"), { recursive: true });
+    const out = await succeeds("1", "--gitops", "--copies", "3");
+
+    const all = [...site().vms, ...vmsOf(3)];
+    expect(ends(all)).toBe("200 201 202 203 204 205 206 207");
+    expect(all.reduce((mib, vm) => mib + vm.memoryMiB, 0)).toBe(23.5 * 1024);
+    expect(site("dev").gitOps?.tree?.path).toBe("clusters/dev");
+    expect(read("dev-ageKey")).toBe(read("config/sops/age/site+dev.agekey"));
+    expect(read("dev-ageKey")).not.toBe(read("prod-ageKey"));
+    expect(workflows()).toBe("apply copy destroy drift preview sweep");
+    expect(git("status", "--short", ".github")).toBe("");
+    expect(existsSync(place("site/.gitea"))).toBe(false);
+    expect(out).not.toMatch(/^ +pulumi up$/m);
+    const next = out.match(/(?<=^ {4}npx pulumi-microvm ).*/gm) ?? [];
+    expect(next).toHaveLength(2);
+    for (const line of next) await parseCommandLine(line.split(" "));
+    expect(String((await init("1", "-s", "prod", "--copies", "2")).failure)).toMatch(/exists/);
+  });
+
+  test("no copy gets a used address, and a later init avoids those of all copies", async () => {
+    const range = ["--addresses", "192.0.2.8-192.0.2.40"];
+    await succeeds("1", "--copies", "3", ...range);
+    expect(ends(vmsOf(3))).toBe("14 15 16 17 18 19");
+    expect(workflows()).toBe("copy sweep");
+    await succeeds("2", "--add", "-s", "dev", ...range);
+    expect(ends(vmsOf(3))).toBe("14 15 20 16 17 22 18 19 24");
+    expect(String((await init("1", "-s", "dev-2")).failure)).toMatch(/stacks of one name/);
+
+    await succeeds("3", "--addresses", "192.0.2.14-192.0.2.40");
+    expect(ends(site().vms)).toBe("21 23");
+    expect(read("site/.github/workflows/apply.yml")).toContain("STACK: prod");
+  });
+
+  test("a workstation on Wi-Fi gets copies and a lasting site in one nat network", async () => {
+    world.facts = WIFI;
+    const out = await succeeds("localhost", "--gitops", "--copies", "2");
+    expect(out).toContain("sudo nixos-rebuild switch");
+    expect(out).not.toMatch(/REBOOTS|tunnel/);
+    expect(copies(2).flatMap(({ warnings }) => warnings)).toEqual([]);
+    expect(await succeeds("localhost", "--copies", "2")).toContain("already has these hosts");
+    await succeeds("localhost", "--gitops");
+    expect(ends([...vmsOf(2), ...site().vms])).toBe("21 22 23 24 25 26");
+    expect(site().hypervisors[0]?.networks).toEqual(site("dev").hypervisors[0]?.networks);
+    expect(read("prod-ageKey")).toBe(read(KEY));
   });
 });

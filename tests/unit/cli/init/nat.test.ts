@@ -1,11 +1,11 @@
 /** What init proposes for a host without a LAN. */
 import { parseDocument } from "yaml";
-import { warningsOf } from "../../../../cli/init/hosts";
+import { requireManageable, warningsOf } from "../../../../cli/init/hosts";
 import { connect } from "../../../../cli/init/lan";
 import { hostLines, systemModule } from "../../../../cli/init/nixText";
 import { cluster, oneEach, propose } from "../../../../cli/init/proposal";
 import { extendedSite, newSite } from "../../../../cli/init/siteText";
-import { hopOf, hostOf, link, network, surveyed } from "../../../../lab/contract/nixos/surveys";
+import { WIFI, hopOf, hostOf, link, network, surveyed } from "../../../../lab/contract/nixos/surveys";
 import { parseSiteWithWarnings } from "../../../../site/load";
 import { read } from "../../../documents";
 import type { Host } from "../../../../cli/init/hosts";
@@ -73,4 +73,37 @@ test("with only the resolver of Tailscale, the key of the warning sets the name 
   document.setIn(["network", "nameservers"], ["192.0.2.53"]);
   const { vms } = load(document.toString()).model;
   expect(vms.map(({ nameservers }) => nameservers)).toEqual([["192.0.2.53"], ["192.0.2.53"]]);
+});
+
+describe("a workstation on Wi-Fi", () => {
+  const own = { address: "localhost" };
+
+  test.each(["localhost", "127.0.0.1", "::1"])("at %s names no card, and opens no port", (address) => {
+    const text = siteOf([hostOf(1, WIFI, { address })]);
+    const { model, warnings } = load(text);
+    expect(warnings).toEqual([]);
+    expect(text).not.toMatch(/wlp2s0|192\.0\.2\.11/);
+    expect(model.cluster?.endpoint).toBe("172.30.0.21");
+    expect(model.hypervisors).toMatchObject([{ lacksLan: true, networks: [{ forward: [] }] }]);
+  });
+
+  test("keeps its resolver", () => {
+    const lines = (resolvers: string): string =>
+      hostLines(hostOf(1, { ...WIFI, resolvers }, own), "./microvm", undefined);
+    expect(lines("nameserver 192.0.2.1")).toMatch(/resolved.enable = .* false/);
+    expect(lines("nameserver 127.0.0.53\nnameserver 192.0.2.1")).not.toContain("resolved");
+  });
+
+  test("may be in a VPN", () => {
+    const routes = JSON.stringify(["tun0", "wlp2s0"].map((dev) => ({ dst: "default", dev })));
+    expect(hostOf(1, { ...WIFI, routes }, own).uplink.link.name).toBe("wlp2s0");
+  });
+
+  test("is refused beside other hosts, behind a jump host, and with --manage-system", () => {
+    const host = surveyed(1, WIFI, own);
+    expect(() => connect([host, surveyed(2)], undefined)).toThrow("Wi-Fi");
+    expect(() => connect([host], undefined, "flake: ..")).toThrow("Wi-Fi");
+    expect(() => hostOf(1, WIFI, { ...own, jump: hopOf(2) })).toThrow("Wi-Fi");
+    expect(() => requireManageable(hostOf(1, WIFI, own))).toThrow("Wi-Fi");
+  });
 });
