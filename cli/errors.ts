@@ -1,7 +1,9 @@
 /**
  * The exit codes of the program, and its errors for users. docs/cli.md documents the exit codes.
  */
-export { messageOf } from "../contract/errors";
+import { messageOf } from "../contract/errors";
+
+export { messageOf };
 
 export const EXIT = {
   done: 0,
@@ -27,6 +29,12 @@ export class CliError extends Error {
   ) {
     super(what);
   }
+}
+
+/** The message, with its remedy. */
+export function explain(error: unknown): string {
+  const remedy = error instanceof CliError ? error.remedy : undefined;
+  return messageOf(error) + (remedy === undefined ? "" : `\n  ${remedy}`);
 }
 
 /** Ends the command because of its arguments or settings. */

@@ -38,6 +38,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   apply: ["--hash 3f2a9c81d04e", "--pull-request 12"],
   drift: ["", "--issue"],
   queue: ["apply.yml destroy.yml"],
+  copy: ["up pr-17 -s dev", "list -s dev", "down pr-17 -s dev", "sweep -s dev"],
   purge: ["kw2.var", "kw2 --host hv2 --confirm kw2"],
   drain: ["hv2"],
   undrain: ["hv2"],

@@ -3,7 +3,7 @@
 import "../compileCache";
 import { CommanderError } from "commander";
 import { GET_PULUMI } from "./doctor/programs";
-import { CliError, EXIT, messageOf } from "./errors";
+import { CliError, EXIT, explain } from "./errors";
 import { endWithout } from "./interrupt";
 import { printableLines } from "../base/printable";
 import { version } from "../provider/operations";
@@ -25,20 +25,17 @@ async function main(): Promise<number> {
   } catch (error) {
     // Commander has already printed its message or the requested help.
     if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.done : EXIT.usage;
-    process.stderr.write(`pulumi-microvm: ${printableLines(explain(error))}\n`);
+    process.stderr.write(`pulumi-microvm: ${printableLines(describe(error))}\n`);
     return error instanceof CliError ? error.exitCode : EXIT.failed;
   }
 }
 
-function explain(error: unknown): string {
-  if (error instanceof CliError && error.remedy !== undefined) {
-    return `${error.message}\n  ${error.remedy}`;
-  }
+function describe(error: unknown): string {
   // Node's error for a program that is not on the PATH.
   if (error instanceof Error && "path" in error && error.path === "pulumi") {
     return `pulumi is not on PATH\n  Install it: ${GET_PULUMI}`;
   }
-  return messageOf(error);
+  return explain(error);
 }
 
 void main().then((code) => {

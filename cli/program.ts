@@ -8,6 +8,8 @@ import { apply } from "./commands/apply";
 import type { ApplyFlags } from "./commands/apply";
 import { authorizeKeys } from "./commands/authorizeKeys";
 import { backup, backupFetch, backupList, backupVerify } from "./commands/backup";
+import { copyDown, copyList, copySweep, copyUp } from "./commands/copy";
+import type { CopyFlags } from "./commands/copy";
 import { doctor } from "./commands/doctor";
 import { drain, undrain } from "./commands/drain";
 import { drift } from "./commands/drift";
@@ -64,6 +66,7 @@ export function makeProgram(
   addCheckCommands(program, invocation);
   addDailyCommands(program.commandsGroup("After pulumi up:"), invocation);
   addReviewCommands(program.commandsGroup("Review changes:"), invocation);
+  addCopyCommands(program.commandsGroup("Temporary clusters:"), invocation);
   addMaintenanceCommands(program.commandsGroup("Maintain:"), invocation);
   addBackupCommands(program, invocation);
   program.commandsGroup("Help:").helpCommand(true);
@@ -153,6 +156,34 @@ function addReviewCommands(program: Command, { terminal, shared, end }: Invocati
     .action(async (workflows: string[]) => {
       end(await queue(terminal, workflows));
     });
+}
+
+function addCopyCommands(program: Command, { terminal, shared, end }: Invocation): void {
+  const copy = program
+    .command("copy")
+    .description("take, list and remove the throw-away copies of a site with `copies`");
+  const command = (name: string, description: string): Command =>
+    copy.command(name).description(description).option("--json", "print the result as JSON");
+  const ofHolder = (name: string, description: string): Command =>
+    command(name, description)
+      .argument("<holder>", "any text, such as pr-17", someText)
+      .option("--unlock", "remove the locks that a killed command of this holder has left");
+  ofHolder("up", "bring up a free copy, or update and extend the holder's copy")
+    .option("--kubeconfig <file>", "default: kubeconfig-STACK in the project", someText)
+    .action(async (holder: string, flags: Partial<CopyFlags>) => {
+      end(await copyUp(terminal, holder, { ...flags, ...shared() }));
+    });
+  command("list", "list holders and expiry").action(async (flags: Partial<CopyFlags>) => {
+    end(await copyList(terminal, { ...flags, ...shared() }));
+  });
+  ofHolder("down", "erase the holder's copy, with all its data").action(
+    async (holder: string, flags: Partial<CopyFlags>) => {
+      end(await copyDown(terminal, holder, { ...flags, ...shared() }));
+    },
+  );
+  command("sweep", "erase the expired copies").action(async (flags: Partial<CopyFlags>) => {
+    end(await copySweep(terminal, { ...flags, ...shared() }));
+  });
 }
 
 function addDailyCommands(program: Command, { terminal, shared, end }: Invocation): void {
@@ -302,6 +333,11 @@ function projectAt(directory: string): string {
     throw new CliError(`there is no directory ${directory}`, EXIT.usage, "Correct -C DIRECTORY.");
   }
   return nearestProject(directory) ?? directory;
+}
+
+function someText(text: string): string {
+  if (text === "") throw new InvalidArgumentError("It must not be empty.");
+  return text;
 }
 
 function seconds(text: string): number {

@@ -60,7 +60,7 @@ function textIn(path: string): string {
 }
 
 /** The one of the cluster in the state. After a failed first `up`, the stack has no outputs. */
-function recordedKubeconfig(state: StackState | undefined): string | undefined {
+export function recordedKubeconfig(state: StackState | undefined): string | undefined {
   const cluster = state?.resources.find(({ type }) => type === CLUSTER);
   const { kubeconfig: text } = reveal(cluster?.outputs ?? {});
   return typeof text === "string" && text !== "" ? text : undefined;
@@ -81,7 +81,7 @@ async function exportedKubeconfig({ directory, stack }: StackFlags): Promise<str
  * Replaces the file atomically. Other users can never read it, even if the old file was readable.
  * Creates a missing directory, such as ~/.kube on a new machine.
  */
-function writePrivately(path: string, text: string): void {
+export function writePrivately(path: string, text: string): void {
   const part = `${path}.${randomUUID()}`;
   try {
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 });

@@ -113,7 +113,7 @@ export function parseState(text: string): StackState | undefined {
  * them can have a cluster: the URNs of two clusters would be equal. A host that has moved from one
  * Site to the other is `retired` in the old one. Otherwise, the first Site takes precedence.
  */
-function merged(one: ProviderConfig, other: ProviderConfig): ProviderConfig {
+export function merged(one: ProviderConfig, other: ProviderConfig): ProviderConfig {
   const hosts = [other, one].flatMap((config) => Object.entries(config.hosts));
   const retiredFirst = hosts.sort(([, a], [, b]) => Number(b.retired) - Number(a.retired));
   return {

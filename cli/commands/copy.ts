@@ -1,0 +1,194 @@
+/** `pulumi-microvm copy`: lends the numbered copies of a site to holders, and takes them back. */
+import { rmSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { withPrivateDirectory } from "../../base/privateDirectory";
+import { shownPath } from "../../base/project";
+import type { SiteModel } from "../../site/model";
+import { Backend } from "../copy/backend";
+import { erase } from "../copy/erase";
+import type { Run } from "../copy/erase";
+import { Leases, isHeld, isOver, word } from "../copy/leases";
+import type { Held, Numbered } from "../copy/leases";
+import { describe, headOf, renew, takeFree } from "../copy/take";
+import { CliError, EXIT, explain, refuse } from "../errors";
+import type { ExitCode } from "../errors";
+import { keepOutOfGit } from "../gitIgnore";
+import { interruptible } from "../interrupt";
+import { table } from "../report/status";
+import { hostConfig, readWholeSite, siteFile } from "../state/site";
+import { parseState } from "../state/state";
+import type { StackFlags } from "../state/state";
+import type { Terminal } from "../terminal";
+import { recordedKubeconfig, writePrivately } from "./kubeconfig";
+
+export interface CopyFlags extends StackFlags {
+  json?: boolean;
+  /** Removes the locks that a killed command of this holder has left. */
+  unlock?: boolean;
+  kubeconfig?: string;
+}
+
+export async function copyUp(terminal: Terminal, holder: string, flags: CopyFlags) {
+  const { directory, unlock = false } = flags;
+  const site = await siteFile(directory, flags.stack, undefined);
+  const { model } = readWholeSite(terminal, site, { isStrict: true });
+  const { count, lifetimeSeconds } =
+    model.copies ??
+    refuse(`${shownPath(site.file)} has no copies`, "Add `copies`, or pass another --stack.");
+  const checkout = (model.gitOps?.repository && model.gitOps.tree?.directory) ?? directory;
+  const commit = await headOf(checkout);
+
+  const work = async (run: Run): Promise<ExitCode> => {
+    const { own, others } = await copiesOf(run, holder, unlock);
+    const { removed } = await sweep(run, others.filter(isHeld));
+    const used = others.map(({ stack }) => stack).filter((stack) => !removed.includes(stack));
+    const end = new Date(Date.now() + lifetimeSeconds * 1000);
+    const lease = { holder, expires: end.toISOString().replace(/\.\d+/, ""), commit };
+    const copy = await (own ? renew(run, own, lease, checkout) : takeFree(run, count, used, lease));
+    terminal.note(describe(copy));
+    await deploy(run, copy);
+    const file = resolve(flags.kubeconfig ?? kubeconfigOf(run, copy));
+    const kubeconfig = model.cluster === undefined ? null : await writeKubeconfig(run, copy, file);
+    const use = kubeconfig === null ? "" : ` Use it: export KUBECONFIG=${word(kubeconfig)}`;
+    const text = `${copy.stack} is up until ${lease.expires}.${use}`;
+    terminal.print(flags.json ? json({ ...summaryOf(copy), kubeconfig }) : text);
+    return EXIT.done;
+  };
+  return withRun(terminal, flags, model, (run) => run.leases.as(holder, unlock, () => work(run)));
+}
+
+export async function copyDown(terminal: Terminal, holder: string, flags: CopyFlags) {
+  const { unlock = false } = flags;
+  const removed = await withRun(terminal, flags, await modelOf(terminal, flags), (run) =>
+    run.leases.as(holder, unlock, async () => {
+      const { own } = await copiesOf(run, holder, unlock);
+      if (own !== undefined) await remove(run, own);
+      return own === undefined ? [] : [own.stack];
+    }),
+  );
+  if (removed.length === 0) terminal.note(`${word(holder)} has no copy`);
+  if (flags.json) terminal.print(json({ removed }));
+  return EXIT.done;
+}
+
+export async function copySweep(terminal: Terminal, flags: CopyFlags): Promise<ExitCode> {
+  const result = await withRun(terminal, flags, await modelOf(terminal, flags), async (run) => {
+    const all = await run.leases.all();
+    const skipped = all.filter(({ lease }) => lease === undefined);
+    for (const one of skipped) terminal.note(describe(one));
+    const held = all.flatMap((one) => (isHeld(one) ? one : []));
+    return { ...(await sweep(run, held)), skipped: skipped.map(({ stack }) => stack) };
+  });
+  if (result.removed.length + result.failed.length === 0) terminal.note("No copy has expired.");
+  if (flags.json) terminal.print(json(result));
+  return result.failed.length === 0 ? EXIT.done : EXIT.failed;
+}
+
+export async function copyList(terminal: Terminal, flags: CopyFlags): Promise<ExitCode> {
+  const all = (await withLeases(flags, (leases) => leases.all())).map((one) => {
+    return { ...summaryOf(one), state: one.isLocked ? "locked" : stateOf(one) };
+  });
+  const rows = all.map((one) => [one.stack, word(one.holder ?? "-"), one.expires ?? "-", one.state]);
+  const text = table(["STACK", "HOLDER", "EXPIRES", "STATE"], rows) || "No copy is taken.";
+  terminal.print(flags.json ? json(all) : text);
+  return EXIT.done;
+}
+
+async function copiesOf({ leases }: Run, holder: string, unlocks: boolean) {
+  const all: Numbered[] = await leases.all();
+  const own = all.filter(isHeld).find(({ lease }) => lease.holder === holder);
+  if (own !== undefined && unlocks) await leases.backend.cancel(own.stack);
+  return { own, others: all.filter((one) => one !== own) };
+}
+
+async function deploy({ leases, signal }: Run, { stack, lease }: Held): Promise<void> {
+  const { holder, expires } = lease;
+  const variables = { PULUMI_MICROVM_COPY_HOLDER: holder, PULUMI_MICROVM_COPY_EXPIRES: expires };
+  if (await leases.backend.deploy(stack, ["up"], signal, variables)) return;
+  throw new CliError(
+    `${stack} did not come up; ${word(holder)} keeps it until ${expires}`,
+    EXIT.failed,
+    `Repeat this command to continue, or run: ${leases.command("down", holder)}`,
+  );
+}
+
+/** Removes the expired ones of these copies. One failure does not stop the others. */
+async function sweep(run: Run, copies: readonly Held[]) {
+  const { leases, terminal, signal } = run;
+  const [removed, failed]: [string[], string[]] = [[], []];
+  for (const { stack, lease } of copies.filter((one) => isOver(one.lease))) {
+    signal.throwIfAborted();
+    try {
+      await leases.as(lease.holder, false, async () => {
+        // Before the lock, the holder may have extended the lease, or another one may have come.
+        const now = await leases.read(stack);
+        if (now !== undefined) {
+          if (!isHeld(now) || now.lease.holder !== lease.holder || !isOver(now.lease)) return;
+          await remove(run, now);
+        }
+        removed.push(stack);
+      });
+    } catch (error) {
+      failed.push(stack);
+      terminal.note(`${stack} was not removed: ${explain(error)}`);
+    }
+  }
+  return { removed, failed };
+}
+
+async function remove(run: Run, copy: Held): Promise<void> {
+  await erase(run, copy);
+  rmSync(kubeconfigOf(run, copy), { force: true });
+  run.terminal.note(`${copy.stack} of ${word(copy.lease.holder)} was removed`);
+}
+
+const kubeconfigOf = ({ leases }: Run, { stack }: Held): string =>
+  join(leases.backend.directory, `kubeconfig-${stack}`);
+
+async function writeKubeconfig({ leases, terminal }: Run, { stack }: Held, file: string) {
+  const text = recordedKubeconfig(parseState(await leases.backend.export(stack)));
+  if (text === undefined) return null;
+  writePrivately(file, text);
+  const aboutGit = await keepOutOfGit(file);
+  if (aboutGit !== undefined) terminal.note(aboutGit);
+  return file;
+}
+
+/** A removal needs only the hosts of the site. It also works after `copies` is gone. */
+async function modelOf(terminal: Terminal, { directory, stack }: CopyFlags): Promise<SiteModel> {
+  return readWholeSite(terminal, await siteFile(directory, stack, undefined)).model;
+}
+
+function withLeases<T>(flags: StackFlags, work: (leases: Leases) => Promise<T>): Promise<T> {
+  return withPrivateDirectory(async (path) => work(new Leases(await Backend.open(flags, path))));
+}
+
+/** After Ctrl-C, the work still releases its locks. */
+async function withRun<T>(
+  terminal: Terminal,
+  flags: StackFlags,
+  model: SiteModel,
+  work: (run: Run) => Promise<T>,
+): Promise<T> {
+  if (model.copy !== undefined) refuse("this stack is a copy", `Pass --stack ${model.copy.of}.`);
+  const config = await hostConfig(flags.directory, flags.stack, model);
+  return interruptible((signal) =>
+    withLeases(flags, (leases) => work({ terminal, leases, signal, config })),
+  );
+}
+
+function summaryOf({ stack, number, lease }: Numbered) {
+  return { stack, number, holder: lease?.holder ?? null, expires: lease?.expires ?? null };
+}
+
+function stateOf({ lease }: Numbered): string {
+  if (lease === undefined) return "unmanaged";
+  return lease.removing ? "removing" : isOver(lease) ? "expired" : "held";
+}
+
+/** In ASCII, because the terminal would replace some characters of a holder. */
+const json = (value: unknown): string =>
+  JSON.stringify(value, null, 2).replace(
+    /[\u007f-\uffff]/g,
+    (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`,
+  );

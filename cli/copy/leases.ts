@@ -1,0 +1,132 @@
+/**
+ * Who holds which copy. Pulumi's only atomic step is the creation of a stack, so:
+ * - The caller that creates `dev-2` has that number. It then writes its lease as one tag.
+ * - Only the caller that has created the holder's lock, an empty stack, reads a lease to act on it.
+ *   So a holder never gets two copies, and a copy cannot change hands during its removal.
+ */
+import { z } from "zod";
+import { sha256 } from "../../base/hash";
+import { printable } from "../../base/printable";
+import { copyOfStack } from "../../contract/copies";
+import { parseJson } from "../../contract/json";
+import { CliError, EXIT } from "../errors";
+import { Locked } from "./backend";
+import type { Backend } from "./backend";
+
+const TAG = "pulumi-microvm:lease";
+
+const leaseSchema = z.object({
+  holder: z.string(),
+  expires: z.iso.datetime(),
+  /** Of the last `copy up`. Absent outside of Git. */
+  commit: z.hex().optional(),
+  /** A removal has begun, so the copy cannot be updated. */
+  removing: z.literal(true).optional(),
+});
+export type Lease = z.infer<typeof leaseSchema>;
+
+/** A stack with the name of a copy. Without a lease, the commands never change it. */
+export interface Numbered {
+  stack: string;
+  number: number;
+  lease: Lease | undefined;
+}
+export interface Held extends Numbered {
+  lease: Lease;
+}
+
+export const isHeld = (one: Numbered): one is Held => one.lease !== undefined;
+
+export const isOver = ({ expires, removing }: Lease): boolean =>
+  removing === true || Date.parse(expires) <= Date.now();
+
+export class Leases {
+  constructor(readonly backend: Backend) {}
+
+  /** By number. Includes numbers above `copies.count`: another branch may have a higher one. */
+  async all(): Promise<(Numbered & { isLocked: boolean })[]> {
+    const stacks = await this.backend.stacks();
+    const found = await Promise.all(stacks.map((stack) => this.read(stack)));
+    const isLocked = ({ lease }: Numbered): boolean =>
+      lease !== undefined && stacks.includes(this.lockOf(lease.holder));
+    return found
+      .flatMap((one) => (one === undefined ? [] : { ...one, isLocked: isLocked(one) }))
+      .sort((a, b) => a.number - b.number);
+  }
+
+  /** Undefined if the stack is gone, or does not have the name of a copy. */
+  async read(stack: string): Promise<Numbered | undefined> {
+    const copy = copyOfStack(stack);
+    if (copy?.of !== this.backend.base) return undefined;
+    const tags = await this.backend.tags(stack);
+    const lease = leaseSchema.safeParse(parseJson(tags?.[TAG] ?? "")).data;
+    return tags && { stack, number: copy.number, lease };
+  }
+
+  /** False if another caller has this stack. */
+  async take(copy: Held): Promise<boolean> {
+    if (!(await this.backend.create(copy.stack))) return false;
+    await this.write(copy).catch(async (error: unknown) => {
+      await this.backend.remove(copy.stack);
+      throw error;
+    });
+    return true;
+  }
+
+  write({ stack, lease }: Held): Promise<void> {
+    return this.backend.setTag(stack, TAG, JSON.stringify(lease));
+  }
+
+  /** Runs the work with the holder's lock. `unlocks`: takes over the lock of a killed command. */
+  async as<T>(holder: string, unlocks: boolean, work: () => Promise<T>): Promise<T> {
+    const { backend } = this;
+    const lock = this.lockOf(holder);
+    const remedy =
+      "Wait for it. If it was killed, pass --unlock to copy up, or run: " +
+      this.command("down --unlock", holder);
+    if (unlocks) await backend.cancel(lock);
+    const isNew = await backend.create(lock).catch(withRemedy(DELETE_LOCK));
+    if (!isNew && !unlocks) throw new Locked(`another command works for ${word(holder)}`, remedy);
+    try {
+      return await work().catch(withRemedy(remedy));
+    } finally {
+      await backend.remove(lock);
+    }
+  }
+
+  notACopy(stack: string, host: string): CliError {
+    return new CliError(
+      `${host} has objects of ${stack} that were not created as a copy; nothing was changed`,
+      EXIT.failed,
+      `To keep it as a lasting stack, run: pulumi stack tag rm ${TAG} --stack ${stack}`,
+    );
+  }
+
+  /** A command line for a remedy. */
+  command(verb: string, holder: string): string {
+    const stack = this.backend.qualified(this.backend.base);
+    const separator = holder.startsWith("-") ? "-- " : "";
+    return `pulumi-microvm -s ${stack} copy ${verb} ${separator}${word(holder)}`;
+  }
+
+  private lockOf(holder: string): string {
+    return `${this.backend.base}.lock.${sha256(holder).slice(0, 16)}`;
+  }
+}
+
+/** `pulumi cancel` does not work for a stack that does not exist. */
+export const DELETE_LOCK = "If that process has ended, delete this file in the backend.";
+
+const withRemedy =
+  (remedy: string) =>
+  (error: unknown): never => {
+    throw error instanceof Locked ? new Locked(error.message, remedy) : error;
+  };
+
+/** A holder as one printable word that Bash and zsh read as that holder. */
+export function word(holder: string): string {
+  if (/^[\w@%+:,./-]+$/.test(holder)) return holder;
+  if (printable(holder) === holder) return `'${holder.replaceAll("'", "'\\''")}'`;
+  const bytes = (text: string): string => Buffer.from(text).toString("hex").replace(/../g, "\\x$&");
+  return `$'${holder.replace(/[^\w ./-]+/g, bytes)}'`;
+}
