@@ -161,3 +161,12 @@ test.each(["refs/pull/7/merge", "refs/pull/7/head"])(
     await expect(readRepository(tree)).rejects.toThrow("check out a branch");
   },
 );
+
+test.each(["--detach", "-bfeature"])("only a copy is deployed after checkout %s", async (how) => {
+  git("checkout", "--quiet", how);
+  jest.spyOn(settings, "isDryRun").mockReturnValue(false);
+  await expect(readRepository(tree, [], "main")).rejects.toThrow("check out");
+  expect((await readRepository(tree, [], "main", true)).faults).toEqual([]);
+  write("gitops/a.yaml", "a: 2\n");
+  await expect(readRepository(tree, [], "main", true)).rejects.toThrow("uncommitted");
+});
