@@ -1,6 +1,7 @@
 /** Whether the members of the cluster reach each other, and how clients reach its API. Pure. */
 import { contains, familyOf, isCidr } from "../../contract/ip";
 import { API_PORT } from "../../contract/names";
+import { isThisMachine } from "../hypervisor/thisMachine";
 import { wrong } from "../network/rules";
 import type { Issue } from "../parse/issues";
 import type { SiteDraft } from "../resolve";
@@ -146,16 +147,22 @@ export function isHiddenByNat(
 }
 
 /** A warning: only the hypervisor reaches an address in its nat network. */
-export function endpointBehindNat({ endpoint, origin: { controllers } }: ClusterDraft): Issue[] {
+export function endpointBehindNat(
+  { hypervisors, copies }: SiteDraft,
+  { endpoint, origin: { controllers } }: ClusterDraft,
+): Issue[] {
   const { path, value = "" } = endpoint;
   const first = controllers.find(isBehindNat);
   const named = first?.origin.card.named;
   if (first === undefined || named === undefined) return [];
+  const ssh = hypervisors.find(({ name }) => name === first.hypervisor.value)?.endpoint;
+  if (isThisMachine({ address: ssh?.address.value ?? "", jump: ssh?.jump })) return [];
   const [{ cidrs }, allowFrom] = [first.origin.card, named.allowFrom.value ?? []];
   if (!isHiddenByNat(value, { cidrs, gateways: named.gateways, allowFrom })) return [];
   const what = `only ${first.hypervisor.value} reaches the API at ${value}, behind NAT`;
-  const remedy =
-    `add { port: ${API_PORT}, to: ${first.name} } to networks.${named.name}.forward` +
-    (endpoint.isStated ? ", and remove this key" : "");
+  const remedy = copies
+    ? `route a VPN there, and add its addresses to networks.${named.name}.allowFrom`
+    : `add { port: ${API_PORT}, to: ${first.name} } to networks.${named.name}.forward` +
+      (endpoint.isStated ? ", and remove this key" : "");
   return [{ path, code: "endpoint", what, remedy }];
 }

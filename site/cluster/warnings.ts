@@ -14,7 +14,7 @@ export function warningsOf(site: SiteDraft): Issue[] {
     ...evenNumber(cluster),
     ...hostsWithQuorum(cluster),
     ...endpointOnOne(cluster),
-    ...endpointBehindNat(cluster),
+    ...endpointBehindNat(site, cluster),
     ...unbalancedVirtualIp(cluster),
     ...noPodNetwork(site, cluster),
     ...noWorker(site),
