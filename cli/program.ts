@@ -28,6 +28,7 @@ import { ssh } from "./commands/ssh";
 import { status } from "./commands/status";
 import { validate } from "./commands/validate";
 import { CliError, EXIT } from "./errors";
+import { copyComment } from "./forge/copyComment";
 import { addHelp } from "./help";
 import type { InitFlags } from "./init/request";
 import type { StackFlags } from "./state/state";
@@ -87,6 +88,7 @@ function addInitCommand(program: Command, { terminal, end }: Invocation): void {
     .option("--gitops", "Flux runs the cluster, with Gitea, OpenEBS, and Ceph if it fits")
     .option("--no-gitops", "only Cilium; the default, but a terminal asks")
     .option("--manage-system", "replace the hosts' own configuration with one in the repository")
+    .option("--copies <count>", "a site of throw-away copies; default stack: dev", wholeNumber)
     .option("--add", "add the hosts to the existing site")
     .option("--name <name>", "of the project; default: that of the directory")
     .option("--operator-key <file>", "may log in to the VMs; default: your own keys", collect)
@@ -184,6 +186,16 @@ function addCopyCommands(program: Command, { terminal, shared, end }: Invocation
   command("sweep", "erase the expired copies").action(async (flags: Partial<CopyFlags>) => {
     end(await copySweep(terminal, { ...flags, ...shared() }));
   });
+  copy
+    .command("comment")
+    .description("in a workflow, report the test of a copy on the pull request")
+    .argument("<up>", "the outcome of that step: success, failure, cancelled or skipped")
+    .argument("<test>", "the same for the tests")
+    .argument("<down>", "the same for copy down")
+    .option("--account <name>", "owner of the comment; default: the token's account")
+    .action(async (up: string, test: string, down: string, flags: { account?: string }) => {
+      end(await copyComment(terminal, { up, test, down }, { ...flags, ...shared() }));
+    });
 }
 
 function addDailyCommands(program: Command, { terminal, shared, end }: Invocation): void {

@@ -103,7 +103,7 @@ function compare(copies: readonly SiteModel[], others: ReadonlyMap<string, strin
 }
 
 /** The site, or each of its copies. Undefined if the file has errors. */
-function modelsIn(file: string, stack: string): SiteModel[] | undefined {
+export function modelsIn(file: string, stack: string): SiteModel[] | undefined {
   try {
     const { model, copies } = loadSiteWithWarnings(file, { stack });
     return copies.length > 0 ? copies : [model];
