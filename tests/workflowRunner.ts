@@ -45,7 +45,9 @@ export async function runWorkflow(
     if (run === undefined || !isReached || !holds(condition ?? "always()", context)) continue;
     const env = { ...ofRunner };
     for (const [name, value] of Object.entries({ ...workflow.env, ...own })) {
-      env[name] = value.replace(/\$\{\{ (\S+) \}\}/g, (_, key: string) => String(context[key] ?? ""));
+      env[name] = value.replace(/\$\{\{ (\S+) \}\}/g, (_, key: string) =>
+        String(context[key] ?? ""),
+      );
     }
     const { code, stdout, stderr } = await runProgram("bash", ["-ec", run], { cwd, env });
     log += stdout + stderr;

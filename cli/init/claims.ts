@@ -7,8 +7,8 @@ import { prefixOf, stackPrefix } from "../../base/urn";
 import { parseRecord, refuseNewer } from "../../base/record";
 import { describeStack } from "../../provider/operations";
 import { routerIdOf } from "../../site/cluster/virtualIp";
+import { numbersUpTo } from "../../site/vm/count";
 import { CliError, EXIT } from "../errors";
-import { copiesOf } from "./copies";
 import type { Claims, Facts } from "./facts";
 import type { Host } from "./hosts";
 import { addressesIn } from "./nat";
@@ -30,9 +30,8 @@ const hostClaim = z.object({
 export function claimsOn(hop: Hop, facts: Facts, repository: Repository): Claims {
   const { project, shortStack, otherSites, copies = 0 } = repository;
   requireReadable(hop, facts, repository);
-  const own = [shortStack, ...copiesOf(shortStack, copies).map(stackOfCopy)].map((stack) =>
-    prefixOf({ project, stack }),
-  );
+  const ownCopies = numbersUpTo(copies).map((number) => stackOfCopy({ of: shortStack, number }));
+  const own = [shortStack, ...ownCopies].map((stack) => prefixOf({ project, stack }));
   const sites = entriesOf(otherSites, hop.hostKey).map((site) => ({
     ...site,
     urn: prefixOf({ project, stack: site.stack }),
@@ -41,7 +40,9 @@ export function claimsOn(hop: Hop, facts: Facts, repository: Repository): Claims
   const records = [...facts.records].flatMap(([key, text]) => {
     const [kind, name = ""] = key.split("/");
     const record = parseRecord(text);
-    return record && !own.includes(stackPrefix(record.urn)) ? [{ ...record, kind, name, text }] : [];
+    return record && !own.includes(stackPrefix(record.urn))
+      ? [{ ...record, kind, name, text }]
+      : [];
   });
   const recordsOf = (...kinds: string[]) => records.filter(({ kind = "" }) => kinds.includes(kind));
   const shared = recordsOf("hosts").map(({ text }) => {

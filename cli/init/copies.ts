@@ -1,5 +1,4 @@
-/** The stacks and addresses of a site with `copies`. Pure. */
-import type { Copy } from "../../contract/copies";
+/** The addresses of a site with `copies`. Pure. */
 import { ipOfNumber, isIPv4, numberOf } from "../../contract/ip";
 import type { SiteModel } from "../../site/model";
 
@@ -7,9 +6,6 @@ export interface Copies {
   count: number;
   addressStep: number;
 }
-
-export const copiesOf = (of: string, count: number): Copy[] =>
-  Array.from({ length: count }, (_, index) => ({ of, number: index + 1 }));
 
 /** An address of the site file, as each copy has it. */
 export const inAllCopies = (ip: string, copies: Copies | undefined): string[] =>

@@ -26,7 +26,8 @@ export const addressesIn = (text: string): string[] => text.match(/\d+(\.\d+){3}
 export const networksOf = ({ networks, claims }: Facts) => [...networks, ...claims.networks];
 
 /** A workstation. Its address changes, and only its own configuration can join the network. */
-export const isOnWifi = ({ uplink }: { uplink: Uplink }): boolean => uplink.link.kind === "wireless";
+export const isOnWifi = ({ uplink }: { uplink: Uplink }): boolean =>
+  uplink.link.kind === "wireless";
 
 /**
  * Undefined unless the default route uses a card with an address of its own. `taken`: the

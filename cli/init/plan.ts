@@ -213,10 +213,12 @@ export function modelOf(text: string, file: string): SiteModel {
   } catch (error) {
     if (!(error instanceof SiteError)) throw error;
     const issues = error.issues.map(({ path, what }) => `${path.join(".")}: ${what}`);
+    const ofCopies = error.issues.find(({ path }) => path[0] === "copies");
     throw new CliError(
       `the site would be invalid with these hosts: ${issues.join("; ")}`,
       EXIT.usage,
-      "Correct that on the host, in your SSH configuration, or in the existing site.",
+      ofCopies?.remedy ??
+        "Correct that on the host, in your SSH configuration, or in the existing site.",
     );
   }
 }

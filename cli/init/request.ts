@@ -78,7 +78,7 @@ export function requestOf(destinations: readonly string[], flags: InitFlags) {
   if (copies !== undefined && flags.manageSystem === true) {
     refuse("a site with copies cannot deploy the system of a host", "Omit --manage-system.");
   }
-  const others = hasProject ? otherSites(directory, project, shortStack) : [];
+  const others = hasProject ? otherSites(directory, shortStack) : [];
   if (site === undefined) requireOwnStacks(shortStack, copies !== undefined, others);
   return {
     ...{ flags, directory, stack, shortStack, project, hasProject, sitePath, siteFile, root },

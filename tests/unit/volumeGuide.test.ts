@@ -77,7 +77,9 @@ describe.each([
 
 test("a volume from the trash does not replace a newer one", () => {
   const places = [`${HV1}/microvms/vm1/data.img`, `${HV1}/pulumi-microvm/volumes/vm1.data.json`];
-  const old = ["img", "json"].map((end) => fill(`${HV1}/pulumi-microvm/trash/vm1.data-TIME.${end}`));
+  const old = ["img", "json"].map((end) =>
+    fill(`${HV1}/pulumi-microvm/trash/vm1.data-TIME.${end}`),
+  );
   const newer = places.map(fill);
   expect([follow("trash/"), places.map(hashOf)]).toEqual([false, newer]);
   for (const place of places) rmSync(at(place));

@@ -76,7 +76,10 @@ describe.each(["github", "gitea"] as const)("%s", (kind) => {
       expect(result).toBe(failing === "nothing" ? "success" : "failure");
       const words = calls.at(-1)?.split(" ").slice(2, -1) ?? [];
       expect((await run("-C", cwd, ...words)).failure).toBeUndefined();
-      expect(forge.comments.map(({ body }) => body)).toEqual([preview, expect.stringMatching(text)]);
+      expect(forge.comments.map(({ body }) => body)).toEqual([
+        preview,
+        expect.stringMatching(text),
+      ]);
     }
     const { failure } = await run("-C", cwd, "-s", "dev", "copy", "comment", "ok", "", "");
     expect(failure).toMatchObject({ exitCode: 2 });

@@ -81,7 +81,9 @@ describe.each(KINDS.flatMap((kind) => NAMES.map((name) => [kind, name] as const)
       if (!("pull_request" in workflow.on)) return;
       for (const job of jobsOf(workflow)) {
         expect(job.if).not.toContain("||");
-        expect(job.if?.split(" && ")[0]).toBe("github.event.pull_request.head.repo.full_name == github.repository");
+        expect(job.if?.split(" && ")[0]).toBe(
+          "github.event.pull_request.head.repo.full_name == github.repository",
+        );
       }
     });
 
@@ -93,7 +95,9 @@ describe.each(KINDS.flatMap((kind) => NAMES.map((name) => [kind, name] as const)
       const checkout = steps.find(({ uses = "" }) => uses.includes("actions/checkout@"));
       expect(checkout?.with).toMatchObject({ "persist-credentials": false });
       const holders = steps.filter(({ env = {} }) => "GITHUB_TOKEN" in env);
-      expect(holders).toEqual(steps.filter(({ run = "" }) => /^npx pulumi-microvm (?!.* copy (up|down|sweep))/.test(run)));
+      expect(holders).toEqual(
+        steps.filter(({ run = "" }) => /^npx pulumi-microvm (?!.* copy (up|down|sweep))/.test(run)),
+      );
       expect(Object.keys(workflow.env)).not.toContain("GITHUB_TOKEN");
     });
 
@@ -192,12 +196,15 @@ describe("our own workflows", () => {
   });
 });
 
-test.each(["apply.yml", "copy.yml", "drift.yml", "preview.yml"])("%s installs what add-ons need", (name) => {
-  const steps = jobsOf(read(".github", name)).flatMap((job) => job.steps);
-  const helm = steps.find(({ uses = "" }) => uses.includes("setup-helm@"));
-  expect(helm?.with?.["version"]).toMatch(/^v4\.\d+\.\d+$/);
-  expect(steps.map(({ run }) => run).join("\n")).toMatch(/nixpkgs#kubectl nixpkgs#sops/);
-});
+test.each(["apply.yml", "copy.yml", "drift.yml", "preview.yml"])(
+  "%s installs what add-ons need",
+  (name) => {
+    const steps = jobsOf(read(".github", name)).flatMap((job) => job.steps);
+    const helm = steps.find(({ uses = "" }) => uses.includes("setup-helm@"));
+    expect(helm?.with?.["version"]).toMatch(/^v4\.\d+\.\d+$/);
+    expect(steps.map(({ run }) => run).join("\n")).toMatch(/nixpkgs#kubectl nixpkgs#sops/);
+  },
+);
 
 test("permissions are the least that each needs", () => {
   const permissions = NAMES.map((name) => [name, read(".github", name).permissions] as const);

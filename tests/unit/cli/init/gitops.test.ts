@@ -43,7 +43,10 @@ const world: { facts: Changes; questions: string[]; wantsFlux?: boolean | undefi
 
 jest.mock("../../../../cli/init/ssh", () => ({
   forSsh: (destination: string) => destination,
-  reach: (destination: string) => Promise.resolve(destination === "localhost" ? hopOf(1, { address: destination }) : hopOf(Number(destination))),
+  reach: (destination: string) =>
+    Promise.resolve(
+      destination === "localhost" ? hopOf(1, { address: destination }) : hopOf(Number(destination)),
+    ),
   survey({ address }: Hop, { ask }: { ask: string }): Promise<Answer> {
     const table = ask
       .split(" ")
@@ -408,7 +411,9 @@ describe("a second stack on the same hosts", () => {
 describe("--copies", () => {
   const copies = (count: number) =>
     Array.from({ length: count }, (_, index) =>
-      loadSiteWithWarnings(place("site/stacks/dev.yaml"), { of: "dev", number: index + 1 }),
+      loadSiteWithWarnings(place("site/stacks/dev.yaml"), {
+        copy: { of: "dev", number: index + 1 },
+      }),
     );
   const vmsOf = (count: number) => copies(count).flatMap(({ model }) => model.vms);
   const ends = (vms: { ip: string }[]): string => vms.map(({ ip }) => ip.split(".")[3]).join(" ");

@@ -5,7 +5,14 @@ import { connect } from "../../../../cli/init/lan";
 import { hostLines, systemModule } from "../../../../cli/init/nixText";
 import { cluster, oneEach, propose } from "../../../../cli/init/proposal";
 import { extendedSite, newSite } from "../../../../cli/init/siteText";
-import { WIFI, hopOf, hostOf, link, network, surveyed } from "../../../../lab/contract/nixos/surveys";
+import {
+  WIFI,
+  hopOf,
+  hostOf,
+  link,
+  network,
+  surveyed,
+} from "../../../../lab/contract/nixos/surveys";
 import { parseSiteWithWarnings } from "../../../../site/load";
 import { read } from "../../../documents";
 import type { Host } from "../../../../cli/init/hosts";
@@ -78,14 +85,17 @@ test("with only the resolver of Tailscale, the key of the warning sets the name 
 describe("a workstation on Wi-Fi", () => {
   const own = { address: "localhost" };
 
-  test.each(["localhost", "127.0.0.1", "::1"])("at %s names no card, and opens no port", (address) => {
-    const text = siteOf([hostOf(1, WIFI, { address })]);
-    const { model, warnings } = load(text);
-    expect(warnings).toEqual([]);
-    expect(text).not.toMatch(/wlp2s0|192\.0\.2\.11/);
-    expect(model.cluster?.endpoint).toBe("172.30.0.21");
-    expect(model.hypervisors).toMatchObject([{ lacksLan: true, networks: [{ forward: [] }] }]);
-  });
+  test.each(["localhost", "127.0.0.1", "::1"])(
+    "at %s names no card, and opens no port",
+    (address) => {
+      const text = siteOf([hostOf(1, WIFI, { address })]);
+      const { model, warnings } = load(text);
+      expect(warnings).toEqual([]);
+      expect(text).not.toMatch(/wlp2s0|192\.0\.2\.11/);
+      expect(model.cluster?.endpoint).toBe("172.30.0.21");
+      expect(model.hypervisors).toMatchObject([{ lacksLan: true, networks: [{ forward: [] }] }]);
+    },
+  );
 
   test("keeps its resolver", () => {
     const lines = (resolvers: string): string =>

@@ -51,7 +51,10 @@ test("an installed package has the pin of its lock file, or is packed as it is",
 test("the flake and a host get the commit, and npm the compiled package", () => {
   const hosts = [hostOf(1, { git: "yes" })];
   const project = { name: "My.Site", stack: "1.10", hosts, hasWorkers: false };
-  const files = new Map([...projectFiles({ ...project, root: packageRoot(), pin: PIN }), ...workflowFiles(packageRoot(), "1.10", false)]);
+  const files = new Map([
+    ...projectFiles({ ...project, root: packageRoot(), pin: PIN }),
+    ...workflowFiles(packageRoot(), "1.10", false),
+  ]);
   const text = (path: string): string => String(files.get(path)?.content);
   expect(text("package.json")).toContain('"pulumi-microvm": "file:vendor/pulumi-microvm.tgz"');
   expect(files.has(".npmrc")).toBe(false);
