@@ -8,6 +8,8 @@ import { apply } from "./commands/apply";
 import type { ApplyFlags } from "./commands/apply";
 import { authorizeKeys } from "./commands/authorizeKeys";
 import { backup, backupFetch, backupList, backupVerify } from "./commands/backup";
+import { copyDown, copyList, copySweep, copyUp } from "./commands/copy";
+import type { CopyFlags } from "./commands/copy";
 import { doctor } from "./commands/doctor";
 import { drain, undrain } from "./commands/drain";
 import { drift } from "./commands/drift";
@@ -26,6 +28,7 @@ import { ssh } from "./commands/ssh";
 import { status } from "./commands/status";
 import { validate } from "./commands/validate";
 import { CliError, EXIT } from "./errors";
+import { copyComment } from "./forge/copyComment";
 import { addHelp } from "./help";
 import type { InitFlags } from "./init/request";
 import type { StackFlags } from "./state/state";
@@ -64,6 +67,7 @@ export function makeProgram(
   addCheckCommands(program, invocation);
   addDailyCommands(program.commandsGroup("After pulumi up:"), invocation);
   addReviewCommands(program.commandsGroup("Review changes:"), invocation);
+  addCopyCommands(program.commandsGroup("Temporary clusters:"), invocation);
   addMaintenanceCommands(program.commandsGroup("Maintain:"), invocation);
   addBackupCommands(program, invocation);
   program.commandsGroup("Help:").helpCommand(true);
@@ -84,6 +88,7 @@ function addInitCommand(program: Command, { terminal, end }: Invocation): void {
     .option("--gitops", "Flux runs the cluster, with Gitea, OpenEBS, and Ceph if it fits")
     .option("--no-gitops", "only Cilium; the default, but a terminal asks")
     .option("--manage-system", "replace the hosts' own configuration with one in the repository")
+    .option("--copies <count>", "a site of throw-away copies; default stack: dev", wholeNumber)
     .option("--add", "add the hosts to the existing site")
     .option("--name <name>", "of the project; default: that of the directory")
     .option("--operator-key <file>", "may log in to the VMs; default: your own keys", collect)
@@ -152,6 +157,44 @@ function addReviewCommands(program: Command, { terminal, shared, end }: Invocati
     .argument("<workflows...>", "names of their files, including that of this job")
     .action(async (workflows: string[]) => {
       end(await queue(terminal, workflows));
+    });
+}
+
+function addCopyCommands(program: Command, { terminal, shared, end }: Invocation): void {
+  const copy = program
+    .command("copy")
+    .description("take, list and remove the throw-away copies of a site with `copies`");
+  const command = (name: string, description: string): Command =>
+    copy.command(name).description(description).option("--json", "print the result as JSON");
+  const ofHolder = (name: string, description: string): Command =>
+    command(name, description)
+      .argument("<holder>", "any text, such as pr-17", someText)
+      .option("--unlock", "remove the locks that a killed command of this holder has left");
+  ofHolder("up", "bring up a free copy, or update and extend the holder's copy")
+    .option("--kubeconfig <file>", "default: kubeconfig-STACK in the project", someText)
+    .action(async (holder: string, flags: Partial<CopyFlags>) => {
+      end(await copyUp(terminal, holder, { ...flags, ...shared() }));
+    });
+  command("list", "list holders and expiry").action(async (flags: Partial<CopyFlags>) => {
+    end(await copyList(terminal, { ...flags, ...shared() }));
+  });
+  ofHolder("down", "erase the holder's copy, with all its data").action(
+    async (holder: string, flags: Partial<CopyFlags>) => {
+      end(await copyDown(terminal, holder, { ...flags, ...shared() }));
+    },
+  );
+  command("sweep", "erase the expired copies").action(async (flags: Partial<CopyFlags>) => {
+    end(await copySweep(terminal, { ...flags, ...shared() }));
+  });
+  copy
+    .command("comment")
+    .description("in a workflow, report the test of a copy on the pull request")
+    .argument("<up>", "the outcome of that step: success, failure, cancelled or skipped")
+    .argument("<test>", "the same for the tests")
+    .argument("<down>", "the same for copy down")
+    .option("--account <name>", "owner of the comment; default: the token's account")
+    .action(async (up: string, test: string, down: string, flags: { account?: string }) => {
+      end(await copyComment(terminal, { up, test, down }, { ...flags, ...shared() }));
     });
 }
 
@@ -302,6 +345,11 @@ function projectAt(directory: string): string {
     throw new CliError(`there is no directory ${directory}`, EXIT.usage, "Correct -C DIRECTORY.");
   }
   return nearestProject(directory) ?? directory;
+}
+
+function someText(text: string): string {
+  if (text === "") throw new InvalidArgumentError("It must not be empty.");
+  return text;
 }
 
 function seconds(text: string): number {
