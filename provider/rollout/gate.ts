@@ -35,7 +35,7 @@ export interface MemberName {
 export interface GatedMember extends MemberName {
   role?: K0sRole;
   /** The version of k0s after the step. Absent if the step does not change it. */
-  k0sVersion?: string;
+  k0sVersion?: string | undefined;
 }
 
 export interface Gated {

@@ -282,9 +282,9 @@ export const k0sCluster: Resource<Inputs, State> = {
     await refuseNewIdentity(context, wanted, before);
     const view = await readCluster(context, wanted, before);
     refuseLockedOut(view);
+    refuseStop(context, wanted, view, before);
     const onLoss = lossWarning(context, wanted, view, recorded);
     refuseCluster(context, wanted, view, recorded, before, onLoss);
-    refuseStop(context, wanted, view, before);
     await refuseToLeave(context, wanted, before);
     await checkEndpoint(context, wanted, before);
     if (view.workers !== undefined) await checkLeaves(context, wanted, before);
