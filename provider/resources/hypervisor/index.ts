@@ -280,7 +280,9 @@ export const hypervisor: Resource<Inputs, State> = {
   owned: (state) => state.ownership === "owned",
 
   async converge(context, wanted, _observed, recorded, before) {
-    const claimed = await claim(context, wanted, (facts) => {
+    // The claim that a killed `up` has left can name an earlier holder.
+    const lease = wanted.lease ?? (before === undefined ? "" : undefined);
+    const claimed = await claim(context, { ...wanted, lease }, (facts) => {
       refuse(context, wanted, facts, recorded, before);
       requireDue(facts, wanted);
     });
