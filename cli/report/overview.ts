@@ -163,7 +163,8 @@ export function countsText({
   const parts = all.filter(([count]) => count > 0).map(([count, what]) => `${count} ${what}`);
   const end = isWhole ? "" : " (until the preview failed)";
   const ofFlux = fluxCounts(fluxChanges(flux));
-  return `Resources: ${parts.join(", ") || "none"}${end}${ofFlux && `. Objects of Flux: ${ofFlux}`}`;
+  const objects = ofFlux && `. Objects of Flux: ${ofFlux}`;
+  return `Resources: ${parts.join(", ") || "none"}${end}${objects}`;
 }
 
 function line(what: string, items: readonly string[], most = MOST_NAMES): string {

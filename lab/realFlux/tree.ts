@@ -126,11 +126,12 @@ export class FluxTree {
       spec: { url, interval: "1h", ref: { branch: "main" }, secretRef: { name: "login" } },
     });
     const commit = (await this.git("rev-parse", "HEAD")).trim();
-    for (const deadline = Date.now() + SETTLE_MS; ; await sleep(100)) {
+    for (const deadline = Date.now() + SETTLE_MS; ;) {
       const all = await this.list(KUSTOMIZATION, HELM_RELEASE);
       const busy = all.find((one) => !isSettled(one, commit));
       if (busy === undefined) return;
       if (Date.now() > deadline) throw new Error(`Flux is not done: ${JSON.stringify(busy)}`);
+      await sleep(100);
     }
   }
 

@@ -174,7 +174,10 @@ async function resume(context: Context, wanted: Inputs, seen: ControllerState): 
     await guest.resume(context, wanted, isChanged ? BEFORE_CHANGE_SECONDS : seconds);
   } catch (error) {
     if (context.signal.aborted || !hasReason(error, "operation", "deadline")) throw error;
-    if (isChanged) return context.status(`${seen.name} does not answer: ${error.what}`);
+    if (isChanged) {
+      context.status(`${seen.name} does not answer: ${error.what}`);
+      return;
+    }
     if (!hasFullDisk(seen.k0s)) throw error;
     const what = `${seen.name}: k0s does not come up, because ${describeDisks(seen.k0s)}`;
     throw new ProviderError("guest", what, diskRemedy(seen, seen.k0s));

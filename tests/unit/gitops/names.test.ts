@@ -73,5 +73,5 @@ test.each([
     "a/all.yaml": `${REPOSITORY}---\n${RELEASE.replace("replicas: 1", "replicas: '${COUNT:=1}'")}`,
   };
   await reading({ ...files, ...more }, {}, new Map(), { settings });
-  expect(warn.mock.calls.join()).toMatch(says);
+  expect(warn.mock.calls.map(([text]) => text).join()).toMatch(says);
 });
