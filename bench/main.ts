@@ -9,6 +9,7 @@ import { say, step } from "../lab/progress";
 import { measureBootstrap } from "./bootstrap/measure";
 import { clusterFiguresOf, clusterTable } from "./cluster/figures";
 import { measureCluster } from "./cluster/measure";
+import { copiesTable, measureCopies } from "./copies";
 import { evaluationFiguresOf, evaluationTable } from "./evaluation/figures";
 import { measureEvaluation } from "./evaluation/measure";
 import { figuresOf, startFiguresOf, startTable, table } from "./figures";
@@ -44,6 +45,8 @@ async function figures(options: Options): Promise<string> {
       return print(await measureForecast(options), forecastTable);
     case "cluster":
       return print(clusterFiguresOf(await measured(measureCluster, "k0s")), clusterTable);
+    case "copies":
+      return print(await measured(measureCopies, "k0s"), copiesTable);
     case "bootstrap": {
       const times = await measured(measureBootstrap, "k0s", "flux", "gitea");
       return print(clusterFiguresOf(times), clusterTable);

@@ -3,7 +3,7 @@ import { parseArgs } from "node:util";
 import type { Inputs } from "../lab/contract/nixos/real";
 
 /** `USAGE` describes them. */
-const NAMES = ["noop", "starts", "evaluation", "cluster", "bootstrap", "forecast"] as const;
+const NAMES = ["noop", "starts", "evaluation", "cluster", "bootstrap", "copies", "forecast"] as const;
 export type Subject = (typeof NAMES)[number];
 
 export interface Options {
@@ -21,6 +21,7 @@ export const USAGE =
   "       --only   noop (default): passes without changes; starts: starts of VMs (--sizes 20);\n" +
   "                cluster: an up of 3+2 from nothing, and passes over nodes (--sizes 100);\n" +
   "                bootstrap: an up of 1+2 from nothing until Flux runs it, and passes over it;\n" +
+  "                copies: copy up of 1+1, compared with a plain up;\n" +
   "                forecast: what Flux does with one changed file (--sizes 100 Kustomizations);\n" +
   "                evaluation: Nix for real systems, cold and after edits (--sizes 30), with\n" +
   "                --nixpkgs DIR --microvm DIR --k0s-nix DIR, checkouts of the inputs\n" +
@@ -45,6 +46,7 @@ const SUBJECTS: Readonly<Record<Subject, SubjectOptions>> = {
   evaluation: { defaultSizes: "30", mostVms: 200 },
   cluster: { defaultSizes: "100", mostVms: MOST_NODES },
   bootstrap: { defaultSizes: "3", mostVms: 3 },
+  copies: { defaultSizes: "2", mostVms: 2 },
   forecast: { defaultSizes: "100", mostVms: 1000 },
 };
 export const MOST_VMS = SUBJECTS.noop.mostVms;
@@ -86,7 +88,7 @@ export function parseOptions(words: string[]): Options {
 function subject(text: string): Subject {
   const known = NAMES.find((one) => one === text);
   if (known !== undefined) return known;
-  const names = "noop, starts, evaluation, cluster, bootstrap or forecast";
+  const names = "noop, starts, evaluation, cluster, bootstrap, copies or forecast";
   throw new Error(`--only: ${JSON.stringify(text)} is not ${names}\n${USAGE}`);
 }
 

@@ -74,7 +74,7 @@ export class Ours {
   }
 
   async remove(): Promise<void> {
-    await this.stack.destroy();
+    if (await this.stack.exists()) await this.stack.destroy();
     await this.stack.forget();
     this.forgetFiles();
   }

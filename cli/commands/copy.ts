@@ -3,7 +3,9 @@ import { rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { withPrivateDirectory } from "../../base/privateDirectory";
 import { shownPath } from "../../base/project";
+import { ifPossible } from "../../contract/errors";
 import type { SiteModel } from "../../site/model";
+import { siteOfStack } from "../../site/stack";
 import { Backend } from "../copy/backend";
 import { erase } from "../copy/erase";
 import type { Run } from "../copy/erase";
@@ -15,7 +17,7 @@ import type { ExitCode } from "../errors";
 import { keepOutOfGit } from "../gitIgnore";
 import { interruptible } from "../interrupt";
 import { table } from "../report/status";
-import { hostConfig, readWholeSite, siteFile } from "../state/site";
+import { hostConfig, readSite, readWholeSite, siteFile } from "../state/site";
 import { parseState } from "../state/state";
 import type { StackFlags } from "../state/state";
 import type { Terminal } from "../terminal";
@@ -39,7 +41,7 @@ export async function copyUp(terminal: Terminal, holder: string, flags: CopyFlag
   const commit = await headOf(checkout);
 
   const work = async (run: Run): Promise<ExitCode> => {
-    const { own, others } = await copiesOf(run, holder, unlock);
+    const [{ own, others }] = await Promise.all([copiesOf(run, holder, unlock), run.config()]);
     const { removed } = await sweep(run, others.filter(isHeld));
     const used = others.map(({ stack }) => stack).filter((stack) => !removed.includes(stack));
     const end = new Date(Date.now() + lifetimeSeconds * 1000);
@@ -54,12 +56,12 @@ export async function copyUp(terminal: Terminal, holder: string, flags: CopyFlag
     terminal.print(flags.json ? json({ ...summaryOf(copy), kubeconfig }) : text);
     return EXIT.done;
   };
-  return withRun(terminal, flags, model, (run) => run.leases.as(holder, unlock, () => work(run)));
+  return withRun(terminal, flags, (run) => run.leases.as(holder, unlock, () => work(run)), model);
 }
 
 export async function copyDown(terminal: Terminal, holder: string, flags: CopyFlags) {
   const { unlock = false } = flags;
-  const removed = await withRun(terminal, flags, await modelOf(terminal, flags), (run) =>
+  const removed = await withRun(terminal, flags, (run) =>
     run.leases.as(holder, unlock, async () => {
       const { own } = await copiesOf(run, holder, unlock);
       if (own !== undefined) await remove(run, own);
@@ -72,7 +74,7 @@ export async function copyDown(terminal: Terminal, holder: string, flags: CopyFl
 }
 
 export async function copySweep(terminal: Terminal, flags: CopyFlags): Promise<ExitCode> {
-  const result = await withRun(terminal, flags, await modelOf(terminal, flags), async (run) => {
+  const result = await withRun(terminal, flags, async (run) => {
     const all = await run.leases.all();
     const skipped = all.filter(({ lease }) => lease === undefined);
     for (const one of skipped) terminal.note(describe(one));
@@ -154,24 +156,32 @@ async function writeKubeconfig({ leases, terminal }: Run, { stack }: Held, file:
   return file;
 }
 
-/** A removal needs only the hosts of the site. It also works after `copies` is gone. */
-async function modelOf(terminal: Terminal, { directory, stack }: CopyFlags): Promise<SiteModel> {
-  return readWholeSite(terminal, await siteFile(directory, stack, undefined)).model;
-}
-
 function withLeases<T>(flags: StackFlags, work: (leases: Leases) => Promise<T>): Promise<T> {
-  return withPrivateDirectory(async (path) => work(new Leases(await Backend.open(flags, path))));
+  return withPrivateDirectory(async (scratch) => {
+    const backend = await Backend.open(flags, scratch);
+    const copy = ifPossible(() => siteOfStack(flags.directory, backend.base))?.copy;
+    if (copy !== undefined) refuse(`${backend.base} is a copy itself`, `Pass --stack ${copy.of}.`);
+    return work(new Leases(backend));
+  });
 }
 
-/** After Ctrl-C, the work still releases its locks. */
-async function withRun<T>(
+/**
+ * After Ctrl-C, the work still releases its locks. A removal reads the site only for its hosts, so
+ * it also works after `copies` is gone.
+ */
+function withRun<T>(
   terminal: Terminal,
   flags: StackFlags,
-  model: SiteModel,
   work: (run: Run) => Promise<T>,
+  model?: SiteModel,
 ): Promise<T> {
-  if (model.copy !== undefined) refuse("this stack is a copy", `Pass --stack ${model.copy.of}.`);
-  const config = await hostConfig(flags.directory, flags.stack, model);
+  const { directory, stack } = flags;
+  const read = async () => {
+    const site = model ?? readSite(terminal, await siteFile(directory, stack, undefined));
+    return hostConfig(directory, stack, site);
+  };
+  let known: ReturnType<typeof read> | undefined;
+  const config = () => (known ??= read());
   return interruptible((signal) =>
     withLeases(flags, (leases) => work({ terminal, leases, signal, config })),
   );

@@ -20,8 +20,8 @@ export interface Run {
   terminal: Terminal;
   leases: Leases;
   signal: AbortSignal;
-  /** The hosts of the checkout's site. */
-  config: ProviderConfig;
+  /** The hosts of the checkout's site. The first call reads it. */
+  config: () => Promise<ProviderConfig>;
 }
 
 const exported = z.looseObject({
@@ -39,7 +39,7 @@ export async function erase(run: Run, copy: Held, { keepsNumber = false } = {}):
   await backend.create(stack);
   const text = await backend.export(stack);
   const state = exported.parse(JSON.parse(text));
-  const config = withRecordedHosts(run.config, parseState(text)?.config);
+  const config = async () => withRecordedHosts(await run.config(), parseState(text)?.config);
   await onHosts({ ...run, config }, stack, async (hosts, name) => {
     const lasting = (await hosts.remainsOf(name)).find(({ isCopy }) => !isCopy);
     if (lasting !== undefined) throw leases.notACopy(stack, lasting.host);
@@ -74,7 +74,8 @@ export async function onHosts<T>(
   work: (hosts: StackHosts, name: StackName) => Promise<T>,
 ): Promise<T> {
   const name = { stack, project: projectName(leases.backend.directory) };
-  const hosts = new StackHosts({ config, resources: [], prefix: prefixOf(name) }, signal);
+  const prefix = prefixOf(name);
+  const hosts = new StackHosts({ config: await config(), resources: [], prefix }, signal);
   hosts.pool.isChanging = true;
   try {
     return await work(hosts, name);

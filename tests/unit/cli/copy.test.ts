@@ -1,0 +1,53 @@
+/** The parts of `copy` that need no Pulumi. tests/lab/48-copies.test.ts has the commands. */
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { configSchema } from "../../../base/configSchema";
+import { printable } from "../../../base/printable";
+import { withRecordedHosts } from "../../../cli/copy/erase";
+import { word } from "../../../cli/copy/leases";
+import { isRewritten } from "../../../cli/copy/take";
+
+test.each(["pr-17", "it's $(echo x) `y` *", "~", "a\nb\u001b[2J\u202e1'é😀"])(
+  "the holder %j is printable, and a shell reads it back",
+  (holder) => {
+    expect(printable(word(holder))).toBe(word(holder));
+    expect(execFileSync("bash", ["-c", `printf %s ${word(holder)}`]).toString()).toBe(holder);
+  },
+);
+
+test("a removal visits each machine of the checkout and of the state once", () => {
+  const host = (last: number, key: string) => ({
+    address: `192.0.2.${last}`,
+    hostKey: `ssh-ed25519 ${key}`,
+  });
+  const site = configSchema.parse({ hosts: { hv1: host(1, "A"), hv2: host(2, "B") } });
+  const hosts = { hv1: host(1, "rotated"), moved: host(9, "B"), hv2: host(3, "C") };
+  const recorded = configSchema.parse({ hosts, identityFiles: ["/of/a/runner"] });
+  const config = withRecordedHosts(site, recorded);
+  expect(config.hosts).toEqual({ ...site.hosts, "hv2-of-the-copy": recorded.hosts["hv2"] });
+  expect(config.identityFiles).toEqual([]);
+});
+
+test("history is rewritten if it lacks the deployed commit, unless the clone is shallow", async () => {
+  const place = mkdtempSync(join(tmpdir(), "pulumi-microvm-history-"));
+  const identity = ["-c", "user.name=a", "-c", "user.email=a@example.org"];
+  const git = (...words: string[]): string =>
+    execFileSync("git", ["-C", place, ...identity, ...words], { encoding: "utf8" }).trim();
+  const commit = (...words: string[]): string => {
+    git("commit", "--quiet", "--allow-empty", "--no-gpg-sign", "-m", ...words);
+    return git("rev-parse", "HEAD");
+  };
+  try {
+    git("init", "--quiet");
+    const [first, second, amended] = [commit("1"), commit("2"), commit("3", "--amend")];
+    git("clone", "--quiet", "--depth=1", `file://${place}`, "shallow");
+    expect(await isRewritten(place, first, amended)).toBe(false);
+    expect(await isRewritten(place, second, amended)).toBe(true);
+    expect(await isRewritten(place, "1".repeat(40), amended)).toBe(true);
+    expect(await isRewritten(join(place, "shallow"), first, amended)).toBe(false);
+  } finally {
+    rmSync(place, { recursive: true });
+  }
+});
