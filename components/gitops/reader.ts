@@ -21,17 +21,18 @@ export function readGitOps(
 /**
  * Reads the checkout that the GitOps tree in `directory` is in. `paths` of the checkout were read
  * for the site, in the tree and outside of it. Its faults are warnings in a preview, and an error
- * in an `up`.
+ * in an `up`. A copy of a site deploys any branch, and a detached HEAD.
  */
 export async function readRepository(
   directory: string,
   paths?: readonly string[],
   followed?: string,
+  isCopy = false,
 ): Promise<SiteRepository> {
-  const repository = await inspectRepository(directory, paths, followed);
+  const repository = await inspectRepository(directory, paths, isCopy ? undefined : followed);
   refusePush(
     directory,
-    repository.faults.filter((fault) => fault !== DETACHED || !isReview()),
+    repository.faults.filter((fault) => fault !== DETACHED || !(isCopy || isReview())),
   );
   return repository;
 }
