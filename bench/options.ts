@@ -3,7 +3,15 @@ import { parseArgs } from "node:util";
 import type { Inputs } from "../lab/contract/nixos/real";
 
 /** `USAGE` describes them. */
-const NAMES = ["noop", "starts", "evaluation", "cluster", "bootstrap", "copies", "forecast"] as const;
+const NAMES = [
+  "noop",
+  "starts",
+  "evaluation",
+  "cluster",
+  "bootstrap",
+  "copies",
+  "forecast",
+] as const;
 export type Subject = (typeof NAMES)[number];
 
 export interface Options {

@@ -90,7 +90,12 @@ export async function copyList(terminal: Terminal, flags: CopyFlags): Promise<Ex
   const all = (await withLeases(flags, (leases) => leases.all())).map((one) => {
     return { ...summaryOf(one), state: one.isLocked ? "locked" : stateOf(one) };
   });
-  const rows = all.map((one) => [one.stack, word(one.holder ?? "-"), one.expires ?? "-", one.state]);
+  const rows = all.map((one) => [
+    one.stack,
+    word(one.holder ?? "-"),
+    one.expires ?? "-",
+    one.state,
+  ]);
   const text = table(["STACK", "HOLDER", "EXPIRES", "STATE"], rows) || "No copy is taken.";
   terminal.print(flags.json ? json(all) : text);
   return EXIT.done;

@@ -55,7 +55,8 @@ async function take(run: Run, copy: Held): Promise<string | undefined> {
   const [obstacle] = remains.flatMap((one) => reasonToKeep(one, lease.holder) ?? []);
   if (obstacle !== undefined) return `${stack}: ${obstacle}`;
   // With this mark, no `up` resumes the remains, also after a crash.
-  const first: Held = remains.length === 0 ? copy : { ...copy, lease: { ...lease, removing: true } };
+  const first: Held =
+    remains.length === 0 ? copy : { ...copy, lease: { ...lease, removing: true } };
   if (!(await run.leases.take(first))) return `${stack}: another caller has just taken it`;
   if (remains.length === 0) return undefined;
   run.terminal.note(`${stack}: erasing what an earlier copy has left on the hosts`);

@@ -252,7 +252,9 @@ describe("the lease", () => {
     project.before("pulumi", `case "$*" in "stack init"*=dev-1) ${meet} ;; esac`);
     const ended = await Promise.all(["a", "a", "b", "c"].map((one) => copy("up", "--json", one)));
     const won = ended.flatMap((one) => (one.code === 0 ? entry.parse(JSON.parse(one.stdout)) : []));
-    const lost = ended.flatMap(({ text }) => /another command|no copy of dev/.exec(text)?.[0] ?? []);
+    const lost = ended.flatMap(
+      ({ text }) => /another command|no copy of dev/.exec(text)?.[0] ?? [],
+    );
     expect(won.map(({ stack }) => stack).sort()).toEqual(["dev-1", "dev-2"]);
     expect(lost.sort()).toEqual(["another command", "no copy of dev"]);
     expect(await holders()).toEqual(Object.fromEntries(won.map((one) => [one.stack, one.holder])));
@@ -307,10 +309,10 @@ soakDescribe("a copy with Flux", () => {
 
   test("gets the secrets of dev, and follows a pull request, also after a rebase", async () => {
     await charts.serve(GITEA_CHART);
-    await ok(lab(["gitops", join(project.directory, "gitops")]));
+    await ok(lab(["gitops", project.directory]));
     project.setSite("dev", {
       gitops: readLabSite().get("gitops"),
-      "gitops.tree": "../gitops",
+      "gitops.tree": "..",
       "gitops.seeds.gitea.chart": giteaChart(),
       "vms.kw1.volumes": { osd: { size: "16MiB", fsType: "none" } },
     });
