@@ -55,8 +55,8 @@ export function refuseReboot(
     "owned",
     `${host}: ${toplevel} requires a reboot of the host, and VMs of other stacks run there: ` +
       running.map((vm) => `VM ${vm.name} of ${describeHolder(vm)}`).join(", "),
-    "Stop them in their site first. Or set rebootPolicy: never for this hypervisor: the system " +
-      "is then switched without a reboot." +
+    "Stop them in their site first, a whole cluster with cluster.running: false. Or set " +
+      "rebootPolicy: never for this hypervisor: the system is then switched without a reboot." +
       (running.some(({ lease }) => lease !== undefined) ? ` ${END_COPIES}` : ""),
   );
 }

@@ -1,0 +1,65 @@
+/** What all stacks need of a host, and the memory that they leave to it. Pure. */
+import type { Inputs } from "../../../contract/resources/hypervisor";
+import type { VmWants } from "../../../contract/resources/vm";
+import type { HostFacts } from "../../../clients/host/facts/hostFacts";
+import type { Demand } from "./capacity";
+import { isThere, leavingVms, otherStacks, ownClaim } from "./hostRecords";
+import { withPresentImages, withoutFreedMemory } from "./reservations";
+import type { Reserve, StackReservations } from "./reservations";
+
+export type ReserveKeys = Pick<Inputs, "shared" | "reserveMiB" | "memoryLimitMiB" | "copyOf">;
+
+/**
+ * A copy counts as the lasting stacks do, so that it never makes their checks fail: with its VMs
+ * that leave, and beside an older release also with the memory of stopped clusters.
+ */
+export function demandOf(facts: HostFacts, wanted: Inputs, urn: string): Demand {
+  const { host, shared, wants, renamedVms } = wanted;
+  const claims = shared ? otherStacks(host, facts, urn) : [];
+  const isCopy = wanted.copyOf !== undefined;
+  const hasOlder = claims.some((one) => one.lease === undefined && one.reserveMiB === undefined);
+  const counted = (vms: readonly VmWants[]): readonly VmWants[] =>
+    isCopy && hasOlder ? vms : withoutFreedMemory(vms, facts);
+  const own = isCopy
+    ? counted([...wants, ...leavingVms(facts, urn, wants)])
+    : withoutFreedMemory(wants);
+  return {
+    own: withPresentImages(own, renamedVms, facts),
+    others: claims.map((one) => ({ ...one, vms: counted(one.vms) })),
+    reserve: bindingReserve(facts, wanted, urn, claims),
+  };
+}
+
+/**
+ * What one site reserves. A small limit can be the stack's part of a shared host, so it reserves at
+ * most a quarter, as `init` does. A copy always does: older releases record no reserve.
+ */
+export function reserveOf({ memoryKiB }: HostFacts, site: ReserveKeys): number {
+  if (site.reserveMiB !== undefined || !site.shared) return site.reserveMiB ?? 0;
+  const has = Math.floor(memoryKiB / 1024);
+  const limit = site.memoryLimitMiB ?? (site.copyOf === undefined ? has : 0);
+  return Math.max(0, Math.min(has - limit, Math.floor(has / 4)));
+}
+
+/**
+ * The largest reserve. On a shared host, it binds only a stack that asks for more memory than it
+ * has. So a new reserve, or an older release that ignores it, blocks no other change.
+ */
+function bindingReserve(
+  facts: HostFacts,
+  wanted: Inputs,
+  urn: string,
+  others: readonly StackReservations[],
+): Reserve | undefined {
+  const theirs = others.map((other) => ({ urn: other.urn, mib: other.reserveMiB ?? 0 }));
+  const [largest] = [{ mib: reserveOf(facts, wanted) }, ...theirs]
+    .filter(({ mib }) => mib > 0)
+    .sort((a, b) => b.mib - a.mib);
+  if (largest === undefined || !wanted.shared) return largest;
+  const had =
+    ownClaim(facts, urn)?.wants ?? wanted.wants.filter(({ name }) => isThere(facts, urn, name));
+  return memoryOf(wanted.wants) > memoryOf(had) ? largest : undefined;
+}
+
+const memoryOf = (vms: readonly VmWants[]): number =>
+  withoutFreedMemory(vms).reduce((sum, { memoryMiB }) => sum + memoryMiB, 0);
