@@ -5,7 +5,7 @@ import { isImportedMember } from "../../contract/names";
 import { lastState } from "../sdk/lastState";
 import * as pulumi from "../sdk/pulumi";
 
-export type Machines = Pick<SiteModel, "vms" | "hypervisors" | "cluster" | "copy">;
+export type Machines = Pick<SiteModel, "vms" | "hypervisors" | "cluster">;
 
 const writing = z.object({ outputs: z.object({ writers: z.looseObject({}) }) });
 

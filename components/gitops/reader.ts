@@ -21,18 +21,17 @@ export function readGitOps(
 /**
  * Reads the checkout that the GitOps tree in `directory` is in. `paths` of the checkout were read
  * for the site, in the tree and outside of it. Its faults are warnings in a preview, and an error
- * in an `up`. A copy of a site deploys any branch, and a detached HEAD.
+ * in an `up`.
  */
 export async function readRepository(
   directory: string,
   paths?: readonly string[],
   followed?: string,
-  isCopy = false,
 ): Promise<SiteRepository> {
-  const repository = await inspectRepository(directory, paths, isCopy ? undefined : followed);
+  const repository = await inspectRepository(directory, paths, followed);
   refusePush(
     directory,
-    repository.faults.filter((fault) => fault !== DETACHED || !(isCopy || isReview())),
+    repository.faults.filter((fault) => fault !== DETACHED || !isReview()),
   );
   return repository;
 }

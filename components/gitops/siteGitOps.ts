@@ -64,7 +64,7 @@ export async function readSiteGitOps(
   for (const text of gitOps.tree ? exampleKeyWarnings(gitOps.tree.directory) : []) {
     void pulumi.log.warn(text);
   }
-  const tree = await pushedTree(gitOps, read, site.copy !== undefined);
+  const tree = await pushedTree(gitOps, read);
   return {
     seeds: read.seeds,
     tree,
@@ -148,14 +148,13 @@ function valueOf<T>(output: pulumi.Output<T>): Promise<T> {
 async function pushedTree(
   gitOps: GitOpsModel,
   read: GitOpsReading,
-  isCopy: boolean,
 ): Promise<PushedTree | undefined> {
   const { tree, repository, branch } = gitOps;
   const { repository: root, paths, notApplied, webhook } = read;
   if (tree === undefined || root === undefined || repository === undefined) return undefined;
   const { directory } = tree;
   const name = `${repository.owner}/${repository.name}`;
-  const pushed = await readRepository(directory, paths, branch, isCopy);
+  const pushed = await readRepository(directory, paths, branch);
   const all = { ...pushed, directory, path: root.path, branch, repository: name, notApplied };
   const found = await submodulesOf(gitOps, read, pushed);
   if (found === undefined) return { ...all, webhook };
