@@ -11,7 +11,7 @@ import type { Context } from "../../lifecycle/resource";
 import { untilInTime, withLimit } from "../shared/slots";
 import { stackField } from "../vm/rename";
 import { STOP_SECONDS, slotParameters } from "../vm/start";
-import { ownClaim, sharedName, vmsOf } from "./hostRecords";
+import { leaseOf, ownClaim, sharedName, vmsOf } from "./hostRecords";
 import { describeStack } from "./reservations";
 
 const ERASE_SECONDS = 3600;
@@ -47,6 +47,8 @@ export interface Remains {
   machineId: string;
   /** The claim on the host says that the stack was created as a copy. */
   isCopy: boolean;
+  /** `held by "HOLDER" until TIME`, or empty. */
+  lease: string;
   /** Its data and its records. Never empty. */
   paths: string[];
 }
@@ -102,7 +104,8 @@ export async function remainsOn(context: Context, host: string): Promise<Remains
   const { data, records } = await listStack(context, host, scope);
   const paths = [...data, ...records];
   if (paths.length === 0) return undefined;
-  return { host, machineId: facts.machineId, isCopy: scope.isCopy, paths };
+  const lease = leaseOf(facts, context.urn) ?? "";
+  return { host, machineId: facts.machineId, isCopy: scope.isCopy, lease, paths };
 }
 
 export function notACopy(
