@@ -96,7 +96,7 @@ export function withRecordedHosts(site: ProviderConfig, recorded = site): Provid
     .filter(([, host]) => !isKnown(host))
     .map(([name, host]): [string, HostConfig] => [
       Object.hasOwn(site.hosts, name) ? `${name}-of-the-copy` : name,
-      { ...host, retired: false },
+      { ...host, retired: false, maintenance: false },
     ]);
   // The key files in the state may be those of another machine.
   return merged(site, { ...recorded, hosts: Object.fromEntries(further), identityFiles: [] });

@@ -8,7 +8,9 @@ import { z } from "zod";
 import { sha256 } from "../../base/hash";
 import { printable } from "../../base/printable";
 import { copyOfStack } from "../../contract/copies";
+import { ifPossible } from "../../contract/errors";
 import { parseJson } from "../../contract/json";
+import { siteOfStack } from "../../site/stack";
 import { CliError, EXIT } from "../errors";
 import { Locked } from "./backend";
 import type { Backend } from "./backend";
@@ -54,12 +56,14 @@ export class Leases {
       .sort((a, b) => a.number - b.number);
   }
 
-  /** Undefined if the stack is gone, or does not have the name of a copy. */
+  /** Undefined if the stack is gone, or is known not to be a copy. */
   async read(stack: string): Promise<Numbered | undefined> {
     const copy = copyOfStack(stack);
     if (copy?.of !== this.backend.base) return undefined;
     const tags = await this.backend.tags(stack);
     const lease = leaseSchema.safeParse(parseJson(tags?.[TAG] ?? "")).data;
+    const site = ifPossible(() => siteOfStack(this.backend.directory, stack));
+    if (lease === undefined && site !== undefined && site.copy === undefined) return undefined;
     return tags && { stack, number: copy.number, lease };
   }
 

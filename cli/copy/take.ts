@@ -23,7 +23,12 @@ export async function renew(run: Run, own: Held, lease: Lease, checkout: string)
 }
 
 /** Takes the lowest free number. `used`: the stacks that are known to exist. */
-export async function takeFree(run: Run, count: number, used: string[], lease: Lease) {
+export async function takeFree(
+  run: Run,
+  count: number,
+  used: string[],
+  lease: Lease,
+): Promise<Held> {
   const { leases, terminal } = run;
   const obstacles = new Map<string, string>();
   for (let number = 1; number <= count; number++) {
@@ -40,7 +45,10 @@ export async function takeFree(run: Run, count: number, used: string[], lease: L
     }
     obstacles.set(stack, obstacle);
   }
-  for (const one of await leases.all()) obstacles.set(one.stack, describe(one));
+  const all = await leases.all();
+  const stillUsed = used.filter((stack) => all.some((one) => one.stack === stack));
+  if (stillUsed.length < used.length) return takeFree(run, count, stillUsed, lease);
+  for (const one of all) obstacles.set(one.stack, describe(one));
   throw new CliError(
     [`no copy of ${leases.backend.base} is free`, ...obstacles.values()].join("\n  "),
     EXIT.failed,

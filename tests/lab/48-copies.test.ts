@@ -1,4 +1,4 @@
-/** `pulumi-microvm copy` with the real Pulumi, beside a lasting stack: docs/temporary-clusters.md. */
+/** `pulumi-microvm copy` with the real Pulumi, beside a lasting stack. */
 import { readFileSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
@@ -34,8 +34,7 @@ const take = async (holder: string, ...options: string[]) =>
 
 async function holders(): Promise<Record<string, string | null>> {
   const all = z.array(entry).parse(await result("list"));
-  const copies = all.filter(({ stack }) => stack !== "dev-3");
-  return Object.fromEntries(copies.map(({ stack, holder }) => [stack, holder]));
+  return Object.fromEntries(all.map(({ stack, holder }) => [stack, holder]));
 }
 
 /** Runs the command that a message ends with. */
@@ -136,7 +135,7 @@ describe("two clusters", () => {
     project.setSite("dev", { ...SMALL, "hypervisors.hv2": undefined });
     await expire(first.stack, "pr-17");
     const swept = await result("sweep");
-    expect(swept).toEqual({ removed: [first.stack], failed: [], skipped: ["dev-3"] });
+    expect(swept).toEqual({ removed: [first.stack], failed: [], skipped: [] });
     await ok(copy("down", "pr-19"));
     await expectNothingLeft();
     expect(readdirSync(project.directory).filter((name) => /dev-[12]/.test(name))).toEqual([]);

@@ -30,7 +30,7 @@ test("a removal visits each machine of the checkout and of the state once", () =
   expect(config.identityFiles).toEqual([]);
 });
 
-test("history is rewritten if it lacks the deployed commit, unless the clone is shallow", async () => {
+test("a history without the deployed commit is rewritten, unless it is shallow", async () => {
   const place = mkdtempSync(join(tmpdir(), "pulumi-microvm-history-"));
   const identity = ["-c", "user.name=a", "-c", "user.email=a@example.org"];
   const git = (...words: string[]): string =>
