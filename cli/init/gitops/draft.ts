@@ -75,6 +75,16 @@ export function withGitOps(
   requireReachableApi(plan.model);
 
   const ceph = chooseCeph(plan.model, hosts);
+  const entries = parseDocument(plan.siteText);
+  const counted = ceph.workers.filter((vm) => !hasVolume(vm) && !entries.hasIn(["vms", vm.name]));
+  if (counted.length > 0) {
+    const names = counted.map(({ name }) => name).join(", ");
+    refuse(
+      `--gitops cannot add a volume for Ceph to one VM of an entry with count: ${names}`,
+      `Add \`${VOLUME}: { size: ${formatSize(ceph.sizeMiB)}, fsType: none }\` to the volumes of ` +
+        "the entry, or give that VM its own entry: docs/machines.md#several-vms-in-one-entry.",
+    );
+  }
   const key = keyOf(request, branch, roomiest.name, ceph);
   const osd = { [VOLUME]: { size: formatSize(ceph.sizeMiB), fsType: "none" } };
   const withVolumes = editedSite(plan.siteText, (text) =>

@@ -474,3 +474,17 @@ describe("--copies", () => {
     expect(read("prod-ageKey")).toBe(read(KEY));
   });
 });
+
+test("a worker of an entry with count gets its volume for Ceph from the user", async () => {
+  await init("--yes", "1");
+  const document = parseDocument(read("site/stacks/prod.yaml").replace(/^ {2}kw1:/m, "  kw:"));
+  const edit = (path: string[], value: unknown): void => {
+    document.setIn(["vms", "kw", ...path], value);
+    put("site/stacks/prod.yaml", document.toString());
+    git("commit", "--quiet", "--all", "--message=edit");
+  };
+  edit(["count"], 1);
+  expect(String((await flux("1")).failure)).toContain("an entry with count: kw1");
+  edit(["volumes", "osd"], { size: "32GiB", fsType: "none" });
+  expect((await flux("1")).failure).toBeUndefined();
+});
