@@ -155,6 +155,7 @@ export const ROWS: readonly Row[] = [
     "hypervisors.hv1.ssh.user": "root",
     "hypervisors.hv1.ssh.port": 22,
     "hypervisors.hv1.memory": "3GiB",
+    "hypervisors.hv1.reserve": "1GiB",
     "hypervisors.hv1.disk": "5GiB",
     "hypervisors.hv1.parallelism": 2,
     "hypervisors.hv1.buildTimeout": "3h",

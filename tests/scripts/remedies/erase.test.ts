@@ -14,7 +14,7 @@ import { followRemedy } from "../../remedies/follow";
 import { GUARD, SOAK, THOROUGH, soakTest, spread } from "../../selection";
 import { stepsUpTo } from "../../sample";
 import { OFF, box, endpointOf, expectData, host, key, newStack } from "./site";
-import { operator, remove, stack, useStack } from "./site";
+import { operator, remove, stack, useSite, useStack } from "./site";
 import type { Site } from "./site";
 
 useStack();
@@ -55,6 +55,14 @@ describe("onDestroy: erase", () => {
     expectData();
     await stack.destroy();
     expect([files(), has("etc/far.img"), has("etc")]).toEqual([[], false, true]);
+  });
+
+  guardTest("keeps the data of a hypervisor that only leaves the site", async () => {
+    await operator.up(erasing());
+    useSite({ host: { retired: true } });
+    await stack.up({});
+    expectData();
+    expect(stack.warnings.at(-1)).toMatch("only a destroy erases");
   });
 
   const KEPT: [string, () => unknown, string[]][] = [

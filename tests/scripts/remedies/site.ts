@@ -19,7 +19,7 @@ import type { Program } from "../stack";
 /** What differs from the first site. */
 export interface Site {
   /** The provider's configuration of hv1. */
-  host?: { maintenance?: true; forget?: true; port?: number; hostKey?: string };
+  host?: { maintenance?: true; forget?: true; retired?: true; port?: number; hostKey?: string };
   hypervisor?: ValueMap;
   /** The inputs of its `NixosSystem`. Default: the site does not manage it. */
   system?: ValueMap;
