@@ -3,7 +3,7 @@ import { existsSync, readFileSync, readdirSync, statSync } from "node:fs";
 import { basename, join } from "node:path";
 import { findProgram } from "../../base/programs";
 import { copyOfStack } from "../../contract/copies";
-import { MOST_COPIES } from "../../site/copies/schema";
+import { MAX_COPIES } from "../../site/copies/schema";
 import { loadSiteWithWarnings } from "../../site/load";
 import { decode } from "../../site/parse/encoding";
 import { refuse } from "../errors";
@@ -124,8 +124,8 @@ function checkArguments(destinations: readonly string[], flags: InitFlags): void
   if (flags.copies !== undefined && flags.fromInventory !== undefined) {
     refuse("imported VMs cannot be copies", "Omit --copies or --from-inventory.");
   }
-  if ((flags.copies ?? 0) > MOST_COPIES) {
-    refuse(`a site has at most ${MOST_COPIES} copies`, "Lower --copies.");
+  if ((flags.copies ?? 0) > MAX_COPIES) {
+    refuse(`a site has at most ${MAX_COPIES} copies`, "Lower --copies.");
   }
   if (flags.gitops === true && flags.cluster === false) {
     refuse("--gitops needs a cluster", "Omit --gitops or --no-cluster.");

@@ -6,8 +6,6 @@ import { defaulted, duration, key, section } from "../parse/keys";
 
 export const MAX_COPIES = 64;
 
-export const MOST_COPIES = 64;
-
 export const COPIES = {
   count: key(
     z.int().min(1).max(MAX_COPIES),
