@@ -99,6 +99,7 @@ type NotForNix =
   | "memoryTargetMiB"
   | "updatePolicy"
   | "running"
+  | "stopsWithCluster"
   | "restart"
   | "import"
   | "protect"

@@ -32,8 +32,11 @@ export function siteOfStack(project: string, stack: string, configured?: string)
   if (copy !== undefined) {
     const files = stackFiles(project);
     const file = configured === undefined ? (files.get(stack) ?? files.get(copy.of)) : ownFile();
-    // A file that is not YAML is taken, so that its own error is shown.
-    const isCopy = file !== undefined && parse(file).name !== stack && hasCopies(file) !== false;
+    // If the file of dev is not YAML, its error says more than that dev-2 has no file.
+    const isCopy =
+      file !== undefined &&
+      parse(file).name !== stack &&
+      (hasCopies(file) ?? configured === undefined);
     if (isCopy) return { file, stack, copy, project };
   }
   return { file: ownFile(), stack, project };
@@ -65,7 +68,7 @@ function takenNames(copies: readonly SiteModel[], others: ReadonlyMap<string, st
   return copies.flatMap(({ copy }) => {
     const file = copy && others.get(stackOfCopy(copy));
     if (copy === undefined || file === undefined) return [];
-    const what = `${stackOfCopy(copy)} cannot be a copy, because it has the site ${shownPath(file)}`;
+    const what = `${stackOfCopy(copy)} cannot be a copy: it has the site ${shownPath(file)}`;
     const remedy = "rename the site with copies, or that file if no stack was deployed from it";
     return conflict(["copies", "count"], what, remedy);
   });

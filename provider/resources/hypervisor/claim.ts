@@ -30,8 +30,8 @@ import {
   states,
 } from "./hostRecords";
 import type { Terms } from "./hostRecords";
-import { reserveOf } from "./reserve";
-import type { ReserveKeys } from "./reserve";
+import { reserveOf } from "./demand";
+import type { ReserveKeys } from "./demand";
 import { hasRecords, lostRecords } from "../shared/lostRecords";
 import { renameHint } from "../shared/renamed";
 import { conflicts, describeHolder } from "./reservations";

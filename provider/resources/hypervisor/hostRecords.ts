@@ -35,7 +35,7 @@ const reservationsSchema = z.object({
   leaving: z.array(vmWants).default([]),
   /** Empty if the site has no cluster. Claims of older versions lack it. */
   cluster: z.string().optional(),
-  /** The memory that all stacks leave to the host. Older releases ignore it, and `copy`. */
+  /** The memory that all stacks leave to the host. Copies and older releases do not write it. */
   reserveMiB: z.int().optional(),
   copy: z
     .object({
@@ -97,7 +97,7 @@ function isOfStack(text: string | undefined, urn: string): boolean {
 }
 
 /** The VM has a record of this stack. */
-function isThere(facts: HostFacts, urn: string, vm: string): boolean {
+export function isThere(facts: HostFacts, urn: string, vm: string): boolean {
   return isOfStack(facts.records.get(`vms/${vm}`), urn);
 }
 

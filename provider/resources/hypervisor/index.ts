@@ -13,10 +13,10 @@ import type { Context, Resource } from "../../lifecycle/resource";
 import { UNKNOWN, toMap } from "../../../base/wire";
 import { host } from "../../../contract/resources/placement";
 import { importable, notAnId, requireMachine } from "../shared/fields";
-import { leavingVms, otherStacks, vmsOf } from "./hostRecords";
+import { otherStacks, vmsOf } from "./hostRecords";
 import { checkCopy, refuseBlocking, refuseInheritance } from "./copies";
 import { describeErasure, leave } from "./onDestroy";
-import { bindingReserve } from "./reserve";
+import { demandOf } from "./demand";
 import { isFormerName } from "../shared/renamed";
 import { memoryPeak } from "./capacity";
 import { refuseHeldAddresses } from "./heldAddresses";
@@ -34,7 +34,7 @@ import type { Finding } from "./checks";
 import { faultsOf } from "./networks";
 import { takenPorts } from "./otherJobs";
 import { checkedNetworks, restoreNetworks } from "./restoreNetworks";
-import { describeStack, withPresentImages } from "./reservations";
+import { describeStack } from "./reservations";
 import { refuseReplacedOfRemoved } from "../shared/replacedImages";
 import { refuseDevices } from "../shared/pciDevices";
 
@@ -50,14 +50,7 @@ function modeOf({ checks, copyOf }: Inputs, check: CheckName): CheckMode {
 
 function findings(facts: HostFacts, wanted: CheckInputs, check: CheckName): Finding[] {
   if (modeOf(wanted, check) === "off") return [];
-  const { wants, renamedVms } = wanted;
-  // The other stacks count these VMs too.
-  const leaving = wanted.copyOf === undefined ? [] : leavingVms(facts, wanted.urn, wants);
-  const own = [...withPresentImages(wants, renamedVms, facts), ...leaving];
-  const others = wanted.shared ? otherStacks(wanted.host, facts, wanted.urn) : [];
-  const reserve =
-    check === "memory" ? bindingReserve(facts, wanted, wanted.urn, others) : undefined;
-  return CHECK[check](facts, { ...wanted, own, others, reserve });
+  return CHECK[check](facts, { ...wanted, ...demandOf(facts, wanted, wanted.urn) });
 }
 
 function stateOf(
@@ -279,7 +272,7 @@ export const hypervisor: Resource<Inputs, State> = {
     for (const text of explainForeignRemovals(facts, wanted, before, context)) {
       context.log.warning(context.urn, text);
     }
-    const others = wanted.shared ? otherStacks(wanted.host, facts, context.urn) : [];
+    const { others } = demandOf(facts, wanted, context.urn);
     const peak = memoryPeak(facts, wanted, before.wants, others);
     if (peak !== undefined) context.log.warning(context.urn, `${wanted.host}: ${peak}`);
   },
@@ -287,7 +280,9 @@ export const hypervisor: Resource<Inputs, State> = {
   owned: (state) => state.ownership === "owned",
 
   async converge(context, wanted, _observed, recorded, before) {
-    const claimed = await claim(context, wanted, (facts) => {
+    // The claim that a killed `up` has left can name an earlier holder.
+    const lease = wanted.lease ?? (before === undefined ? "" : undefined);
+    const claimed = await claim(context, { ...wanted, lease }, (facts) => {
       refuse(context, wanted, facts, recorded, before);
       requireDue(facts, wanted);
     });
