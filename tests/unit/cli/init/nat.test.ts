@@ -14,6 +14,10 @@ import {
   surveyed,
 } from "../../../../lab/contract/nixos/surveys";
 import { parseSiteWithWarnings } from "../../../../site/load";
+import { parseFacts } from "../../../../clients/host/facts/hostFacts";
+import { linksOf, wantsOf } from "../../../../components/vmInputs";
+import { checkHost } from "../../../../provider/operations";
+import { healthyFacts } from "../../../grpc/scriptedHost";
 import { read } from "../../../documents";
 import type { Host } from "../../../../cli/init/hosts";
 
@@ -96,6 +100,22 @@ describe("a workstation on Wi-Fi", () => {
       expect(model.hypervisors).toMatchObject([{ lacksLan: true, networks: [{ forward: [] }] }]);
     },
   );
+
+  test("lacks only its nat network for doctor and the preview", () => {
+    const { hypervisors, vms } = load(siteOf([hostOf(1, WIFI, own)])).model;
+    const findings = (isSwitched: boolean) =>
+      hypervisors.flatMap((host) => {
+        const lines = [
+          ...["interfaces\t lo wlp2s0", "address\twlp2s0\t10.0.0.7/24"],
+          `networks\t${JSON.stringify(isSwitched ? host.networks : [])}`,
+        ];
+        const facts = parseFacts("hv1", [...lines, ...healthyFacts()], 1);
+        const required = { ...linksOf(host), shared: true, own: vms.map(wantsOf), others: [] };
+        return checkHost("bridge", facts, required, false);
+      });
+    expect(findings(false)).toMatchObject([{ what: "the host has no network private" }]);
+    expect(findings(true)).toEqual([]);
+  });
 
   test("keeps its resolver", () => {
     const lines = (resolvers: string): string =>
