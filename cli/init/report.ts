@@ -121,7 +121,7 @@ export function remainingText(remaining: Remaining): string {
       ? []
       : [
           "For a cluster in each pull request with the label `cluster`, put your tests into the " +
-            `workflow\ncopy.yml, and set the variable COPIES_STACK of the forge to ${copies.stack}.`,
+            `workflow\ncopy.yml, and set the forge's variable COPIES_STACK to ${copies.stack}.`,
         ]),
     ...(steps?.before ?? []),
     `Next:\n${indented(commands)}`,
