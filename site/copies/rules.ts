@@ -20,6 +20,8 @@ export const conflict = (path: Path, what: string, remedy: string): Issue => ({
   remedy,
 });
 
+const YEAR_SECONDS = 365 * 86_400;
+
 /** The keys that such a site cannot have. */
 export function checkCopies(site: SiteDraft): Issue[] {
   const { copies, cluster, vms, hypervisors, onDestroy, origin } = site;
@@ -31,6 +33,9 @@ export function checkCopies(site: SiteDraft): Issue[] {
     ...[copies.count, copies.addressStep]
       .filter(({ isStated }) => !isStated)
       .map(({ path }) => missing(path, "set it (a number)")),
+    ...((copies.lifetimeSeconds.value ?? 0) > YEAR_SECONDS
+      ? refusal(copies.lifetimeSeconds, "is more than a year", "write at most 365d")
+      : []),
     ...refuse("all of them would have the same", [
       ...vms.flatMap((vm) => [vm.mac, vm.vsockCid, vm.pciDevices]),
       ...volumes.map(({ image }) => image),

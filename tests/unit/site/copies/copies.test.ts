@@ -64,6 +64,7 @@ test.each<[string, unknown, string]>([
   ["gitops.settings.INGRESS_IP", "a", "its own value"],
   ["gitops.settings.CLUSTER_NAME", "a", "its own value"],
   ["copies.addresses.A", "192.0.2.300", "above 255"],
+  ["copies.lifetime", "366d", "more than a year"],
   ["copies.count", 0, "out of range"],
   ["copies.addressStep", undefined, "is missing; set it (a number)"],
 ])("%s: %j is one fault", (path, value, expected) => {
