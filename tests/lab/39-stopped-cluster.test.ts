@@ -201,7 +201,7 @@ soakTest("the host of two controllers reboots for a kernel in the up that stops 
 });
 
 soakTest("another stack reboots a host and takes the memory, which the start checks", async () => {
-  const shared = { "hypervisors.hv2.shared": true, "hypervisors.hv2.checks.memory": "require" };
+  const shared = { "hypervisors.hv2.shared": true, "hypervisors.hv2.memory": undefined };
   const memory = `${Math.ceil((totalmem() / 2 ** 20) * 0.6)}MiB`;
   const large = { ...shared, "vms.w2.memory": memory };
   await setSite({ ...large, ...OFF });
