@@ -19,6 +19,7 @@ const FOLDERS = ["scripts", "kube", "grpc", "unit/provider", "unit/components"];
  */
 const CLUSTERS = [
   ...["32-cluster-nodes", "36-troubles", "35-cluster-faults", "27-first-cluster"],
+  "39-stopped-cluster",
   ...["48-copies", "41-bootstrap", "45-releases", "31-cluster-founding", "33-cluster-crashes"],
 ].map((name) => `lab/${name}`);
 
@@ -26,6 +27,7 @@ const CLUSTERS = [
 const LONGEST_IN_SOAK = [
   ...["32-cluster-nodes", "19-changes", "35-cluster-faults", "34-controller-crashes"],
   ...["33-cluster-crashes", "42-gitops-crashes", "10-crashes", "44-cluster-model", "36-troubles"],
+  "39-stopped-cluster",
   ...["46-networks", "38-recovery", "13-nixos-system", "14-live-switch", "03-volumes"],
 ].map((name) => `lab/${name}`);
 
