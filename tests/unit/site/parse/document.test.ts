@@ -7,7 +7,7 @@ testFaults([
     "unknown key",
     (s) => s.replace("nic:", "nik:").replace("    hostIp", "    nic: eno1\n    hostIp"),
     "16:5 hypervisors.hv1.nik: unknown key; did you mean nic? known: address, ssh, nic, bridge, " +
-      "hostIp, gateway, bonds, networks, memory, disk, build, parallelism, shared, " +
+      "hostIp, gateway, bonds, networks, memory, reserve, disk, build, parallelism, shared, " +
       "buildTimeout, waitTimeout, checks, " +
       "maintenance, forget, renamedFrom, system",
   ],
