@@ -272,18 +272,15 @@ describe("a hardware-configuration.nix that nixos-generate-config wrote", () => 
 test("the VM of a copy has the modules and the host name of its entry", () => {
   const copy = { of: "dev", number: 2 };
   const found = evaluateWithWarnings(
-    `builtins.mapAttrs (_: c: [ c.networking.hostName c.system.stateVersion (t.failing c) ])
-      (t.systems site {
-        guests.system.stateVersion = t.lib.mkOverride 70 "26.05";
-        machines.kw2.system.stateVersion = t.lib.mkForce "25.11";
-      }).machines`,
+    `builtins.mapAttrs (_: c: [ c.networking.hostName c.microvm.vcpu (t.failing c) ])
+      (t.systems site { machines.kw2.microvm.vcpu = t.lib.mkForce 7; }).machines`,
     siteJson(parseSiteWithWarnings(devSite(), "dev.yaml", { copy }).model),
   );
   expect(found).toEqual({
     value: {
-      "dev-2-kc1": ["kc1", "26.05", []],
-      "dev-2-kw2": ["kw2", "25.11", []],
-      "dev-2-kw3": ["kw3", "26.05", []],
+      "dev-2-kc1": ["kc1", 1, []],
+      "dev-2-kw2": ["kw2", 7, []],
+      "dev-2-kw3": ["kw3", 1, []],
     },
     warnings: [],
   });
