@@ -4,7 +4,7 @@
  * whole cluster, so members do not leave it one by one.
  */
 import type { ClusterConfig } from "../contract/resources/config";
-import { ROLES_WITHOUT_CLUSTER, isController, taintText } from "../contract/names";
+import { K0S_DATA, ROLES_WITHOUT_CLUSTER, isController, taintText } from "../contract/names";
 import * as pulumi from "./sdk/pulumi";
 import type { ClusterModel, SiteModel, VmModel } from "../site/model";
 import { nodeLabels } from "../site/vm/nodeLabels";
@@ -92,8 +92,6 @@ export class Cluster extends pulumi.ComponentResource {
     );
   }
 }
-
-const K0S_DATA = "/var/lib/k0s";
 
 /** The volume that is mounted nearest to the data of k0s, as an entry of `dataVolumes`. */
 function dataVolumeOf({ name, volumes }: VmModel) {

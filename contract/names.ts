@@ -115,3 +115,6 @@ export const API_PORT = 6443;
 /** A VM that the site takes over as a member of a running cluster. */
 export const isImportedMember = (vm: { import: boolean; role?: K0sRole | undefined }): boolean =>
   vm.import && vm.role !== undefined;
+
+/** Where k0s keeps its data in a guest. */
+export const K0S_DATA = "/var/lib/k0s";

@@ -162,7 +162,7 @@ export class Machines {
         if (this.disk(name).lacksIdentity === true) return ["data\tyes"];
         return ["data\tyes", ...pems.map(([field, text]) => `${field}\t${base64(text)}`)];
       case "image-k0s":
-        return this.factsInImage(basename(dirname(image)));
+        return this.factsInImage(image === "" ? name : basename(dirname(image)));
       case "k0s-status":
         return [`status\t${base64(JSON.stringify({ ClusterConfig: { spec: { network } } }))}`];
       case "k0s-token":

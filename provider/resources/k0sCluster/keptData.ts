@@ -2,7 +2,7 @@
  * The preview of a cluster that is not in the state. Its members may have data from before a
  * `destroy`. `up` finds that in the running guests, so a preview reads the images of the others.
  */
-import { isController } from "../../../contract/names";
+import { K0S_DATA, isController } from "../../../contract/names";
 import { list } from "../../../contract/plural";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
 import { printable } from "../../../base/printable";
@@ -33,7 +33,12 @@ async function readKept(
   const host = context.pool.get(member.host);
   if (!(await host.read(context)).images.has(volume.image)) return seen;
   const role = isController(member.role) ? "controller" : "worker";
-  const lines = await host.ask(context, "image-k0s", { ...volume, role });
+  // The image of a running guest lacks its latest writes.
+  const lines = await (seen.absence === "no k0s"
+    ? context.pool
+        .guest(member.host, { name, address: member.address })
+        .ask(context, "image-k0s", { image: "", directory: K0S_DATA, role })
+    : host.ask(context, "image-k0s", { ...volume, role }));
   const k0s = parseK0sFacts(lines.map((line) => line.split("\t").map(printable)));
   return { ...seen, k0s, isUnread: k0s === undefined };
 }

@@ -1,7 +1,8 @@
 # needs: facts
 # Prints the facts about the data of k0s in an image, like k0s-probe.sh. Prints nothing if the image
 # cannot be read. Mounts nothing and changes nothing.
-# p_image p_role
+# p_role
+# p_image: empty in a guest, which reads its own files
 # p_directory: the data directory of k0s, from the root of the image
 
 # A guest has written the image, so root does not parse it.
@@ -11,12 +12,17 @@ in_image() {
 }
 
 image_has() {
-  [ -n "$(in_image "stat $1")" ]
+  if [ -z "$p_image" ]; then [ -e "$1" ]; else [ -n "$(in_image "stat $1")" ]; fi
 }
 
 # own_fact NAME FILE
 own_fact() {
-  line=$(in_image "cat $p_directory/pulumi-microvm/$2")
+  file=$p_directory/pulumi-microvm/$2
+  if [ -z "$p_image" ]; then
+    line=$(head -n 1 "$file" 2>/dev/null) || true
+  else
+    line=$(in_image "cat $file")
+  fi
   [ -z "$line" ] || fact "$1" "$line"
 }
 
