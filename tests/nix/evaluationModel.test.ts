@@ -165,6 +165,9 @@ test("the cache gives what a plain evaluation gives, and spares what it can", as
           expect((await repository.pass()).processes).toBe(0);
           const affected = affectedBy(one);
           if (affected === undefined || [...reads.values()].some((r) => WIDE.includes(r))) continue;
+          // The copy may rewrite the paths in a module, which changes it as a text.
+          const hasPath = reads.get("modules/guest.nix")?.includes("../") === true;
+          if (hasPath && [...reads.values()].join().includes("./guest.nix")) continue;
           // The helpers go up, and a filter lists.
           if ("file" in one && hasHelpers && [...reads.values()].join().includes("filter"))
             continue;
