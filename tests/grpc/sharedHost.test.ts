@@ -180,6 +180,7 @@ test("a stopped cluster frees its memory when it is off, and needs it at its sta
     required: ["memory"],
   });
   const stopped = wants("kc2", { freesMemory: true });
+  box.fill({ "microvms/kc2": "directory 700", "microvms/kc2/current": "-> /nix/store/runner" });
   mkdirSync(box.path("state/autostart"), { recursive: true });
   writeFileSync(box.path("state/autostart/kc2"), "");
   const state = await create(prod, stopped);
