@@ -125,7 +125,7 @@ describe("a copy", () => {
     before = files();
   });
 
-  test("is removed without its state, and no other stack is", async () => {
+  guardTest("is removed without its state, and no other stack is", async () => {
     await newStack("dev-2")[1].up(site());
     for (const path of ["microvms/dev-2-a/other.img", "state/backups/dev-2/one"]) put(path);
     await expect(removeCopy({ ...NAME, stack: "lab" })).rejects.toThrow("not created as a copy");
