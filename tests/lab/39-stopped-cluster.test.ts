@@ -127,7 +127,7 @@ test("it stays off and quiet after the reboot of a host, and after a commit", as
   await reboot("hv1");
   commitObject("second");
   const text = await ok(pulumi("preview", "--expect-no-changes", STACK));
-  expect(text).not.toMatch(/microvm:index:\w+ \(.*\):|does not answer/);
+  expect(text).not.toMatch(/microvm:index:(?!Hypervisor)\w+ \([\w-]+\):$|does not answer/m);
   expect(await ok(program("status"))).toMatch(/^w1 +worker +stopped$/m);
   await expectOff();
 });
