@@ -87,7 +87,16 @@ const NOT_READ = "Refreshed resource is in an unhealthy state";
 /** A check of a hypervisor that the site has set to `warn`. */
 const ACCEPTED = new RegExp(`^Hypervisor (\\S+) \\1: (${CHECK_NAMES.join("|")}): `);
 
-/** All warnings except those that repeat a problem, the plan of Flux, or a read of `unreadOf`. */
+/** What the plugin `kubernetes` says of each object while it has no API. */
+const NO_API = /^(configured Kubernetes cluster|Cluster) is unreachable/;
+
+/** Whether the site stops the API before or after this run. */
+const hasStoppedApi = ({ steps }: EventLog): boolean =>
+  steps
+    .filter(({ urn }) => shortName(urn).startsWith("ClusterApi "))
+    .some(({ before, after }) => [before, after].some((one) => one?.inputs["stopped"] === true));
+
+/** All warnings except those that repeat a problem, the plan, or a read of `unreadOf`. */
 export function warningsOf(
   log: EventLog,
   problems: readonly Problem[],
@@ -96,6 +105,7 @@ export function warningsOf(
   const ofFlux = new Set(flux.flatMap(fluxPlanLines).map(withoutMarks));
   const repeats = (text: string): boolean =>
     text.startsWith(NOT_READ) ||
+    (NO_API.test(text) && hasStoppedApi(log)) ||
     problems.some((problem) => text.startsWith(problem.text)) ||
     text.split("\n").every((line) => ofFlux.has(line.trim()));
   const found = log.diagnostics

@@ -120,7 +120,7 @@ test("one up stops all members, the controllers last", async () => {
   const workers = await timesOf(cluster.workers, "Stopped");
   const controllers = await timesOf(cluster.controllers, "Stopping");
   expect(Math.max(...workers)).toBeLessThan(Math.min(...controllers));
-  await ok(program("drift"));
+  expect(await ok(program("drift"))).not.toContain("unreachable");
 });
 
 test("it stays off and quiet after the reboot of a host, and after a commit", async () => {

@@ -3,7 +3,7 @@ import { isController } from "../../../contract/names";
 import { isListed } from "../../../clients/k0s/observed";
 import type { Observed } from "../../../clients/k0s/observed";
 import type { Context } from "../../lifecycle/resource";
-import { areAllStopped } from "../../lifecycle/stoppedApi";
+import { areAllStopped, isApiStopped } from "../../lifecycle/stoppedApi";
 import { explain, plan } from "../vm/decision";
 import { warnOfKeptVolumes } from "../vm/keptVolumes";
 import { vmOf } from "../vm/memberVm";
@@ -74,14 +74,20 @@ function controllerInMaintenance({ pool }: Context): { name: string; host: strin
     .find(({ role, host }) => role === "controller" && pool.closed(host) === "in maintenance");
 }
 
+/** An API that this run has just stopped would be silent until the time limit. */
+async function observeIfUp(context: Context): Promise<Observed | undefined> {
+  if (isApiStopped(context)) return undefined;
+  const cluster = context.pool.cluster();
+  return cluster.observe(context).catch(() => undefined);
+}
+
 /**
  * The version of k0s that the member has. The node of a worker also has the last version of a
  * stopped VM.
  */
 async function versionSeen(context: Context, node: Inputs): Promise<string | undefined> {
   if (isController(node.role)) return k0sVersionOf(context, node, undefined);
-  const cluster = context.pool.cluster();
-  const observed = await cluster.observe(context).catch(() => undefined);
+  const observed = await observeIfUp(context);
   return observed?.nodes.get(node.hostName)?.version;
 }
 
@@ -95,8 +101,7 @@ export async function k0sVersionOf(
   node: Inputs,
   before: Inputs | undefined,
 ): Promise<string | undefined> {
-  const cluster = context.pool.cluster();
-  const observed = await cluster.observe(context).catch(() => undefined);
+  const observed = await observeIfUp(context);
   const listed = observed?.nodes.get(node.hostName);
   if (listed?.isReady === true) return listed.version;
   const seen = await contact(context, node).catch(() => undefined);

@@ -61,6 +61,19 @@ test("one up stops all members in the order of its preview, and one starts them"
   expect(JSON.stringify([...etcd, ...nodes])).toBe(before);
 });
 
+test("no member asks the API that the same run has stopped", async () => {
+  const operator = await operatorOf(SITE);
+  const steps = watch(operator);
+  const { api } = operator.machines;
+  const answer = api.answer.bind(api);
+  jest.spyOn(api, "answer").mockImplementation((address, request) => {
+    if (steps.length > 0) steps.push(request.path);
+    return answer(address, request);
+  });
+  await operator.up(STOPPED);
+  expect(steps).toEqual(STEPS);
+});
+
 test("a node whose pods cannot be ended shuts down while the storage still runs", async () => {
   const operator = await operatorOf(SITE);
   const steps = watch(operator, "k0s-end-clients kw2");
