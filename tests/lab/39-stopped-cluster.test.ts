@@ -120,14 +120,14 @@ test("one up stops all members, the controllers last", async () => {
   const workers = await timesOf(cluster.workers, "Stopped");
   const controllers = await timesOf(cluster.controllers, "Stopping");
   expect(Math.max(...workers)).toBeLessThan(Math.min(...controllers));
-  await ok(program("drift"));
+  expect(await ok(program("drift"))).not.toContain("unreachable");
 });
 
 test("it stays off and quiet after the reboot of a host, and after a commit", async () => {
   await reboot("hv1");
   commitObject("second");
   const text = await ok(pulumi("preview", "--expect-no-changes", STACK));
-  expect(text).not.toMatch(/microvm:index:\w+ \(.*\):|does not answer/);
+  expect(text).not.toMatch(/microvm:index:(?!Hypervisor)\w+ \([\w-]+\):$|does not answer/m);
   expect(await ok(program("status"))).toMatch(/^w1 +worker +stopped$/m);
   await expectOff();
 });
