@@ -50,10 +50,15 @@ export function loadStackSite(site: StackSite, isStrict = false): LoadedSite {
   const { project, copy } = site;
   const file = shownPath(site.file);
   const loaded = loadSiteWithWarnings(file, site);
-  if (loaded.model.copies === undefined) return loaded;
-  const { count } = loaded.model.copies;
+  if (loaded.model.copies === undefined && !isStrict) return loaded;
   const all = project === undefined ? [] : [...stackFiles(project)];
   const others = new Map(all.filter(([, one]) => shownPath(one) !== file));
+  if (loaded.model.copies === undefined) {
+    const taken = takenByCopies(loaded.model, others);
+    if (taken.length === 0) return loaded;
+    return { ...loaded, warnings: [...loaded.warnings, ...locateIn(file, taken)] };
+  }
+  const { count } = loaded.model.copies;
   const issues = takenNames(loaded.copies, others);
   if (isStrict && copy !== undefined && copy.number > count) issues.push(beyondCount(copy, count));
   const own = copy === undefined ? loaded.copies : [loaded.model];
@@ -61,6 +66,18 @@ export function loadStackSite(site: StackSite, isStrict = false): LoadedSite {
   issues.push(...found.filter(({ isCertain }) => isCertain));
   if (issues.length > 0) throw new SiteError(locateIn(file, issues));
   return { ...loaded, warnings: [...loaded.warnings, ...locateIn(file, found)] };
+}
+
+/** Only warnings: a copy never blocks a lasting stack. */
+function takenByCopies(lasting: SiteModel, others: ReadonlyMap<string, string>): Issue[] {
+  return [...others].flatMap(([stack, file]) => {
+    const copies =
+      copyOfStack(stack) === undefined && hasCopies(file) === true ? modelsIn(file, stack) : [];
+    const clash = firstClash(copies ?? [], [lasting]);
+    if (clash === undefined) return [];
+    const remedy = "change it in one of the two files, unless they are in separate networks";
+    return conflict(["vms"], `in ${shownPath(file)}, ${clash}, which this site has`, remedy);
+  });
 }
 
 /** The stack with its own file keeps the name, because it may be a lasting one. */

@@ -99,18 +99,22 @@ export async function place(
     ...sites.flatMap(({ text }) => addressesIn(text)),
     ...sites.flatMap(({ model }) => (model ? addressesOf(model) : [])),
   ];
-  const copies =
-    count === undefined ? undefined : (site?.model.copies ?? { count, addressStep: vms.length });
   const inLan = hosts.filter(({ uplink }) => uplink.nat === undefined);
-  const free = await freeAddresses(inLan, addressesNeeded(vms), { range, taken }, copies);
-  return propose(
-    hosts,
-    vms,
-    free,
-    machines.map(({ name }) => name),
-    copies,
-  );
+  const names = machines.map(({ name }) => name);
+  const withStep = async (addressStep: number): Promise<Proposal> => {
+    const copies = count === undefined ? undefined : (site?.model.copies ?? { count, addressStep });
+    const free = await freeAddresses(inLan, addressesNeeded(vms), { range, taken }, copies);
+    return propose(hosts, vms, free, names, copies);
+  };
+  const isRoomy =
+    count !== undefined && count * ROOMY_STEP <= MOST_SPREAD && vms.length < ROOMY_STEP;
+  if (!isRoomy) return withStep(vms.length);
+  return withStep(ROOMY_STEP).catch(() => withStep(vms.length));
 }
+
+/** Leaves addresses for more VMs, because another step later would move those of all copies. */
+const ROOMY_STEP = 10;
+const MOST_SPREAD = 100;
 
 const PLATFORM = `${process.arch === "arm64" ? "aarch64" : "x86_64"}-${process.platform}`;
 

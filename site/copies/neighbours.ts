@@ -1,5 +1,16 @@
 /** What the copies of a site would take from another site of the repository. Pure. */
-import { addressOf, canonical, isIp, networkOf } from "../../contract/ip";
+import {
+  addressOf,
+  bitsOf,
+  canonical,
+  isCidr,
+  isIPv4,
+  isIp,
+  networkOf,
+  numberOf,
+  prefixOf,
+  shifted,
+} from "../../contract/ip";
 import { isController } from "../../contract/names";
 import { routerIdOf } from "../cluster/virtualIp";
 import type { SiteModel, VmModel } from "../model";
@@ -11,6 +22,22 @@ interface Use {
 }
 
 const address = (text: string): string => `the address ${canonical(addressOf(text))}`;
+
+/** A larger block is taken for a network, and so is one with the size of the VMs' network. */
+const LARGEST_POOL = 128;
+
+/** The addresses that a setting names: single ones, or a pool as `FIRST-LAST` or as a block. */
+function addressesIn(setting: string, prefixLength = 0): string[] {
+  const parts = setting.split(/[\s,]+/);
+  return parts.flatMap((text) => {
+    if (isIp(text)) return text;
+    const [first = "", last = ""] = addressOf(text).split("-");
+    const ofRange = isIPv4(first) && isIPv4(last) ? numberOf(last) - numberOf(first) + 1 : 0;
+    const length = isCidr(text) ? 2 ** (bitsOf(text) - prefixOf(text)) : ofRange;
+    const isPool = length <= LARGEST_POOL && !(isCidr(text) && prefixOf(text) <= prefixLength);
+    return isPool ? Array.from({ length }, (_, index) => shifted(first, index)) : [];
+  });
+}
 
 function usesOf({ vms, hypervisors, cluster, copies }: SiteModel): Use[] {
   const keys = new Map(hypervisors.map(({ name, endpoint }) => [name, endpoint.hostKey]));
@@ -42,9 +69,12 @@ function usesOf({ vms, hypervisors, cluster, copies }: SiteModel): Use[] {
 export function firstClash(copies: readonly SiteModel[], others: readonly SiteModel[]) {
   const idOf = ({ what, host = "" }: Use): string => `${what} ${host}`;
   // A setting may be the address of a load balancer.
-  const further = others.flatMap(({ hypervisors, cluster, gitOps }) => [
+  const further = others.flatMap(({ hypervisors, vms, cluster, gitOps }) => [
+    ...vms.flatMap(({ gateway, nameservers }) => [gateway, ...nameservers]),
     ...hypervisors.map(({ hostIp }) => addressOf(hostIp)),
-    ...Object.values(gitOps?.settings ?? {}).filter(isIp),
+    ...Object.values(gitOps?.settings ?? {}).flatMap((one) =>
+      addressesIn(one, vms[0]?.prefixLength),
+    ),
     cluster?.endpoint ?? "",
   ]);
   const uses = [...others.flatMap(usesOf), ...further.map((one) => ({ what: address(one) }))];

@@ -150,7 +150,9 @@ function checkAddresses(site: SiteDraft, count: number): Issue[] {
   if (number === 1) return [conflict(["copies"], what, "give it an address that is free")];
   const step = numbersUpTo(LARGEST_PROPOSAL).find((one) => faultOf(count, one) === undefined);
   const other = step === undefined ? "use other addresses" : `set addressStep: ${step}`;
-  return [conflict(["copies", "addressStep"], what, `${other}, or set count: ${number - 1}`)];
+  return [
+    conflict(["copies", "addressStep"], what, `${other}, or set copies.count: ${number - 1}`),
+  ];
 }
 
 /** The function finds the first copy that cannot have its addresses. */

@@ -92,12 +92,22 @@ test("validate needs no stack for a site with copies", async () => {
 const OTHER = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIFVddpft3uvfFTe1YbhbebgnsAlax57h0p0jKK4+1kZ/";
 const prod = (ip: string, more: Edits = {}): Edits => ({ ...LASTING, "vms.kc1.ip": ip, ...more });
 
+const withPool = (POOL: string): Edits =>
+  prod("192.0.2.21", {
+    cluster: { name: "prod", k0sVersion: "1.36" },
+    gitops: { tree: ".", path: ".", settings: { POOL } },
+  });
+
 test.each<[Edits, RegExp]>([
   [prod("192.0.2.21"), /no errors/],
   [prod("192.0.2.125"), /^failed: .* copy 3 gets the address 192.0.2.125, which .*prod.yaml has/],
   [prod("192.0.2.125", { "hypervisors.hv1.ssh.hostKey": OTHER }), /warning: .* copy 3 gets/],
   [prod("192.0.2.21", { "hypervisors.hv1.shared": false }), /^failed: .* does not share hv1/],
   [prod("192.0.2.21", { cluster: { name: "test-2", k0sVersion: "1.36" } }), /cluster name test-2/],
+  [prod("192.0.2.21", { "network.nameservers": ["192.0.2.111"] }), /^failed: .* 192.0.2.111/],
+  [withPool("192.0.2.115/32"), /^failed: .* 192.0.2.115/],
+  [withPool("192.0.2.116-192.0.2.120"), /^failed: .* 192.0.2.120/],
+  [withPool("192.0.2.0/24"), /^(?!.*prod.yaml)[^]*no errors/],
   [prod("none"), /warning: .*prod.yaml has errors/],
   [{}, /^failed: .* copy 1 gets the address 192.0.2.101/],
 ])("validate compares the copies with the site %j", async (edits, expected) => {
@@ -109,6 +119,7 @@ test("a conflict stops the copy, and not the lasting stack", async () => {
   write("prod", prod("192.0.2.110"));
   await expect(modelOf("dev-2")).rejects.toThrow("copy 2 gets the address 192.0.2.110");
   expect((await modelOf("prod")).vms).toHaveLength(1);
+  expect(await validated("prod")).toMatch(/warning: .* copy 2 gets the address 192.0.2.110/);
 });
 
 test("a deployed stack stays a lasting one, or a copy", async () => {

@@ -1,4 +1,4 @@
-# Removes the copies whose lifetime has ended, such as that of a runner that was lost. To switch
+# Removes the copies whose lifetime has ended, such as that of a runner lost in the tests. To switch
 # this on, set the variable COPIES_STACK of the repository to the name of a site with `copies`.
 name: sweep
 
