@@ -70,7 +70,7 @@ export function firstClash(copies: readonly SiteModel[], others: readonly SiteMo
   const idOf = ({ what, host = "" }: Use): string => `${what} ${host}`;
   // A setting may be the address of a load balancer.
   const further = others.flatMap(({ hypervisors, vms, cluster, gitOps }) => [
-    ...vms.flatMap(({ gateway, nameservers }) => [gateway, ...nameservers]),
+    ...vms.flatMap(({ gateway, nameservers }) => [gateway ?? "", ...nameservers]),
     ...hypervisors.map(({ hostIp }) => addressOf(hostIp)),
     ...Object.values(gitOps?.settings ?? {}).flatMap((one) =>
       addressesIn(one, vms[0]?.prefixLength),

@@ -8,6 +8,8 @@ import type { CheckMode } from "../../../contract/names";
 import type { VmWants } from "../../../contract/resources/vm";
 
 export interface Demand {
+  /** `own` counts more memory than the site states. */
+  shrinksLater?: boolean;
   /** VMs of this stack. */
   own: readonly VmWants[];
   /** VMs of the other stacks of a shared host. */
@@ -33,7 +35,11 @@ export function memoryShortage(facts: HostFacts, demand: Demand): string | undef
   const by = urn === undefined ? "this site" : describeStack(urn);
   const reserved = mib === 0 ? "" : `, of which ${by} reserves ${mib} MiB for the host itself`;
   const need = `${total(shares)} MiB of memory${breakdown(shares)}`;
-  return `the VMs need ${need}, the host has ${has} MiB${reserved}`;
+  const early =
+    demand.shrinksLater === true
+      ? ". A stopped cluster starts with its previous memory: lower that in an up before the start"
+      : "";
+  return `the VMs need ${need}, the host has ${has} MiB${reserved}${early}`;
 }
 
 /** What the site wants of one host. */

@@ -2,6 +2,7 @@
 import type { Inputs } from "../../../contract/resources/hypervisor";
 import type { VmWants } from "../../../contract/resources/vm";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
+import { memoryShortage } from "./capacity";
 import type { Demand } from "./capacity";
 import { isThere, leavingVms, otherStacks, ownClaim } from "./hostRecords";
 import { withPresentImages, withoutFreedMemory } from "./reservations";
@@ -22,12 +23,20 @@ export function demandOf(facts: HostFacts, wanted: Inputs, urn: string): Demand 
     isCopy && hasOlder ? vms : withoutFreedMemory(vms, facts);
   const own = isCopy
     ? counted([...wants, ...leavingVms(facts, urn, wants)])
-    : withoutFreedMemory(wants);
+    : withoutFreedMemory(wants).map((vm) => atStart(vm, ownClaim(facts, urn)?.wants ?? []));
   return {
+    shrinksLater: !isCopy && memoryOf(own) > memoryOf(wants),
     own: withPresentImages(own, renamedVms, facts),
     others: claims.map((one) => ({ ...one, vms: counted(one.vms) })),
     reserve: bindingReserve(facts, wanted, urn, claims),
   };
+}
+
+/** A member of a stopped cluster boots what is installed, and shrinks only with its restart. */
+function atStart(vm: VmWants, claimed: readonly VmWants[]): VmWants {
+  const before = claimed.find(({ name }) => name === vm.name);
+  if (vm.freesMemory === true || before?.freesMemory !== true) return vm;
+  return { ...vm, memoryMiB: Math.max(vm.memoryMiB, before.memoryMiB) };
 }
 
 /**
@@ -51,14 +60,35 @@ function bindingReserve(
   urn: string,
   others: readonly StackReservations[],
 ): Reserve | undefined {
-  const theirs = others.map((other) => ({ urn: other.urn, mib: other.reserveMiB ?? 0 }));
-  const [largest] = [{ mib: reserveOf(facts, wanted) }, ...theirs]
-    .filter(({ mib }) => mib > 0)
-    .sort((a, b) => b.mib - a.mib);
+  const largest = largestReserve(facts, wanted, others);
   if (largest === undefined || !wanted.shared) return largest;
   const had =
     ownClaim(facts, urn)?.wants ?? wanted.wants.filter(({ name }) => isThere(facts, urn, name));
   return memoryOf(wanted.wants) > memoryOf(had) ? largest : undefined;
+}
+
+function largestReserve(
+  facts: HostFacts,
+  wanted: Inputs,
+  others: readonly StackReservations[],
+): Reserve | undefined {
+  const theirs = others.map((other) => ({ urn: other.urn, mib: other.reserveMiB ?? 0 }));
+  return [{ mib: reserveOf(facts, wanted) }, ...theirs]
+    .filter(({ mib }) => mib > 0)
+    .sort((a, b) => b.mib - a.mib)[0];
+}
+
+/** For a stop: a cluster that runs within the reserve does not get that memory back. */
+export function shortageAtStart(facts: HostFacts, wanted: Inputs, urn: string): string | undefined {
+  const { wants, checks } = wanted;
+  if (checks.memory !== "require" || !wants.some(({ freesMemory }) => freesMemory))
+    return undefined;
+  const { others } = demandOf(facts, wanted, urn);
+  return memoryShortage(facts, {
+    own: wants,
+    others,
+    reserve: largestReserve(facts, wanted, others),
+  });
 }
 
 const memoryOf = (vms: readonly VmWants[]): number =>

@@ -16,7 +16,7 @@ import { importable, notAnId, requireMachine } from "../shared/fields";
 import { otherStacks, vmsOf } from "./hostRecords";
 import { checkCopy, refuseBlocking, refuseInheritance } from "./copies";
 import { describeErasure, leave } from "./onDestroy";
-import { demandOf } from "./demand";
+import { shortageAtStart, demandOf } from "./demand";
 import { isFormerName } from "../shared/renamed";
 import { memoryPeak } from "./capacity";
 import { refuseHeldAddresses } from "./heldAddresses";
@@ -271,6 +271,11 @@ export const hypervisor: Resource<Inputs, State> = {
     refuseRemovals(facts, wanted, before, context);
     for (const text of explainForeignRemovals(facts, wanted, before, context)) {
       context.log.warning(context.urn, text);
+    }
+    const shortage = shortageAtStart(facts, wanted, context.urn);
+    if (shortage !== undefined) {
+      const what = `the cluster cannot start again unless memory or \`reserve\` change: ${shortage}`;
+      context.log.warning(context.urn, `${wanted.host}: ${what}`);
     }
     const { others } = demandOf(facts, wanted, context.urn);
     const peak = memoryPeak(facts, wanted, before.wants, others);

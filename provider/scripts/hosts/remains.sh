@@ -79,6 +79,15 @@ is_in_service() {
   [ -e "$STATE/vms/$1.json" ] || grep -Eqs '"phase":"(ready|growing)"' "$STATE/volumes/$1".*.json
 }
 
+# A stack without a claim has left data here, and maybe backups of a cluster with any name.
+has_destroyed_stack() {
+  for left in $(others "$STATE"/shares/*.json "$STATE"/volumes/*.json); do
+    its=$(sed -n 's/.*\(urn:pulumi:[^:]*::[^:]*::\).*/\1/p' "$left")
+    grep -Fqs -e "$its" "$STATE"/hosts/*.json || return 0
+  done
+  return 1
+}
+
 # has_own_backups CLUSTER: backups have no record. The claim of an older release names no cluster,
 # so it can mean any, but not that of a copy, which began without backups.
 has_own_backups() {
@@ -86,6 +95,7 @@ has_own_backups() {
     if grep -Fq "\"cluster\":\"$1\"" "$claim"; then return 1; fi
     [ "$p_copy" = yes ] || grep -Fq '"cluster":' "$claim" || return 1
   done
+  if [ "$p_copy" = no ] && has_destroyed_stack; then return 1; fi
   [ -z "$(others "$STATE/clusters/$1.json")" ]
 }
 

@@ -65,6 +65,15 @@ describe("onDestroy: erase", () => {
     expect(stack.warnings.at(-1)).toMatch("only a destroy erases");
   });
 
+  guardTest("keeps backups that a destroyed stack may have left", async () => {
+    put("state/backups/lab/one");
+    put("state/shares/old.json");
+    box.write("state/shares/old.json", '{"version":1,"urn":"urn:pulumi:old::model::a::old"}\n');
+    await operator.up(erasing());
+    await stack.destroy();
+    expect([has("state/backups/lab/one"), has("microvms/kc1")]).toEqual([true, false]);
+  });
+
   const KEPT: [string, () => unknown, string[]][] = [
     ["the site protects", () => undefined, ["kc1"]],
     ["was not in the state", () => stack.state.delete("Volume kc1-var"), []],

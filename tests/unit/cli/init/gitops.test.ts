@@ -432,7 +432,7 @@ describe("--copies", () => {
     const out = await succeeds("1", "--gitops", "--copies", "3");
 
     const all = [...site().vms, ...vmsOf(3)];
-    expect(ends(all)).toBe("200 201 202 203 204 205 206 207");
+    expect(ends(all)).toBe("200 201 202 203 212 213 222 223");
     expect(all.reduce((mib, vm) => mib + vm.memoryMiB, 0)).toBe(23.5 * 1024);
     expect(site("dev").gitOps?.tree?.path).toBe("clusters/dev");
     expect(read("dev-ageKey")).toBe(read("config/sops/age/site+dev.agekey"));
@@ -450,14 +450,14 @@ describe("--copies", () => {
   test("no copy gets a used address, and a later init avoids those of all copies", async () => {
     const range = ["--addresses", "192.0.2.8-192.0.2.40"];
     await succeeds("1", "--copies", "3", ...range);
-    expect(ends(vmsOf(3))).toBe("14 15 16 17 18 19");
+    expect(ends(vmsOf(3))).toBe("8 9 18 19 28 29");
     expect(workflows()).toBe("copy sweep");
     await succeeds("2", "--add", "-s", "dev", ...range);
-    expect(ends(vmsOf(3))).toBe("14 15 20 16 17 22 18 19 24");
+    expect(ends(vmsOf(3))).toBe("8 9 10 18 19 20 28 29 30");
     expect(String((await init("1", "-s", "dev-2")).failure)).toMatch(/stacks of one name/);
 
-    await succeeds("3", "--addresses", "192.0.2.14-192.0.2.40");
-    expect(ends(site().vms)).toBe("21 23");
+    await succeeds("3", "--addresses", "192.0.2.18-192.0.2.40");
+    expect(ends(site().vms)).toBe("21 22");
     expect(read("site/.github/workflows/apply.yml")).toContain("STACK: prod");
   });
 
@@ -469,7 +469,7 @@ describe("--copies", () => {
     expect(copies(2).flatMap(({ warnings }) => warnings)).toEqual([]);
     expect(await succeeds("localhost", "--copies", "2")).toContain("already has these hosts");
     await succeeds("localhost", "--gitops");
-    expect(ends([...vmsOf(2), ...site().vms])).toBe("21 22 23 24 25 26");
+    expect(ends([...vmsOf(2), ...site().vms])).toBe("21 22 31 32 23 24");
     expect(site().hypervisors[0]?.networks).toEqual(site("dev").hypervisors[0]?.networks);
     expect(read("prod-ageKey")).toBe(read(KEY));
   });

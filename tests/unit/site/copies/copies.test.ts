@@ -82,7 +82,7 @@ test.each<[Edits, string]>([
 ])("%j is one fault with two remedies that work", (edits, expected) => {
   const faults = faultsOf(devSite(edits));
   expect(faults).toEqual([expect.stringContaining(expected)]);
-  const remedies = [...faults.join().matchAll(/set (\w+): (\d+)/g)];
+  const remedies = [...faults.join().matchAll(/set (?:copies\.)?(\w+): (\d+)/g)];
   const left = remedies.map(([, key = "", value]) =>
     faultsOf(devSite({ ...edits, [`copies.${key}`]: Number(value) })),
   );

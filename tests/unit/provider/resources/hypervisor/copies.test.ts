@@ -9,7 +9,7 @@ import { parseConfig } from "../../../../../provider/protocol/configuration";
 import { memoryShortage } from "../../../../../provider/resources/hypervisor/capacity";
 import { refuseBlocking } from "../../../../../provider/resources/hypervisor/copies";
 import { sharedName } from "../../../../../provider/resources/hypervisor/hostRecords";
-import { demandOf } from "../../../../../provider/resources/hypervisor/demand";
+import { demandOf, shortageAtStart } from "../../../../../provider/resources/hypervisor/demand";
 import { refuseReboot } from "../../../../../provider/resources/nixosSystem/refusals";
 import { vmFacts } from "../../../../grpc/vmFacts";
 
@@ -41,6 +41,7 @@ describe("the memory of a shared host", () => {
     ["no limits", wants(24), { b: wants(24) }, /^fits/],
     ["another's reserve", wants(24), { b: { ...wants(24), reserveMiB: 1 } }, /b of.* reserves 1 /],
     ["a start", { ...wants(30), reserveMiB: 1 }, { own: STOPPED, b: wants(18) }, /reserves 1 /],
+    ["a smaller start", wants(8), { own: STOPPED, b: wants(28) }, /its previous memory/],
     ["a copy beside a stopped cluster", COPY, { b: STOPPED }, /^fits/],
     ["the same with an older release", COPY, { b: STOPPED, c: wants(1) }, /30720 for stack b/],
   ])("%s", (_, site, claims, expected) => {
@@ -48,6 +49,14 @@ describe("the memory of a shared host", () => {
     const facts = host(claims);
     expect(memoryShortage(facts, demandOf(facts, wanted, urn("own"))) ?? "fits").toMatch(expected);
   });
+});
+
+test("a stop warns if the start would meet the reserve", () => {
+  const site = { ...wants(20, { freesMemory: true }), memoryLimitMiB: 24 * GIB, shared: true };
+  const wanted = inputs.parse({ host: "hv1", bridge: "br0", nic: "e", ...site });
+  const beside = (gib: number) =>
+    shortageAtStart(host({ own: wants(20), b: wants(gib) }), wanted, urn("own"));
+  expect([beside(20), beside(16)]).toEqual([expect.stringContaining("reserves 12288"), undefined]);
 });
 
 test("a copy writes no record that a lasting stack cannot read", () => {
