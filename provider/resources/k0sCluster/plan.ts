@@ -46,7 +46,8 @@ export function startedWithApi(wanted: Inputs, before: Inputs | undefined): stri
   if (!stopsApi(Object.values(recorded)) || stopsApi(Object.values(wanted.members))) return [];
   return Object.entries(wanted.members)
     .filter(([name, { running }]) => running !== false && recorded[name]?.running === false)
-    .map(([name]) => name);
+    .map(([name]) => name)
+    .sort();
 }
 
 /** The step that brings a cluster without a quorum to `members`. */

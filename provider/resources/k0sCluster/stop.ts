@@ -26,10 +26,11 @@ import type { Report } from "./plan";
 
 export type Named = Member & { name: string; hostName: string };
 
-/** The members on hypervisors that may be contacted. */
+/** The members on hypervisors that may be contacted, by name. */
 export function openMembers({ pool }: Context, { members }: Inputs): Named[] {
   const { config } = pool.cluster();
   return Object.entries(members)
+    .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(([name, member]) => ({ ...member, name, hostName: hostNameOf(config, name) }))
     .filter(({ host }) => pool.closed(host) === undefined);
 }
