@@ -1,5 +1,13 @@
 /** A host that several stacks share: their claims, and what preview and `up` refuse. */
-import { existsSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  readdirSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { totalmem } from "node:os";
 import { messageOf } from "../../base/errors";
 import { makeRecord } from "../../base/ownership";
@@ -180,7 +188,10 @@ test("a stopped cluster frees its memory when it is off, and needs it at its sta
     required: ["memory"],
   });
   const stopped = wants("kc2", { freesMemory: true });
-  mkdirSync(box.path("state/autostart"), { recursive: true });
+  for (const one of ["state/autostart", "microvms/kc2"]) {
+    mkdirSync(box.path(one), { recursive: true });
+  }
+  symlinkSync("/nix/store/runner", box.path("microvms/kc2/current"));
   writeFileSync(box.path("state/autostart/kc2"), "");
   const state = await create(prod, stopped);
   expect(await refused(lab, wants("kc1"))).toContain(`kc2 ${memoryMiB}`);
