@@ -191,7 +191,7 @@ soakTest("the host of two controllers reboots for a kernel in the up that stops 
   const boot = await bootId("hv1");
   flake.write("hypervisor/kernel", `lab kernel after the boot ${boot}\n`);
   await setSite(system("ifRequired"));
-  expect(await failingPreview()).toMatch(/would lose its quorum[^]*cluster.running: false/);
+  expect(await previewText()).toMatch(/would lose its quorum[^]*cluster.running: false/);
   await setSite({ ...system("ifRequired"), ...OFF });
   expect(await previewText()).toMatch(/hv1: reboots.*its members are stopped$/m);
   await up();
