@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"net"
 	"os"
 	"path/filepath"
@@ -113,10 +114,10 @@ func prepareController(r *podRun, path string, values map[string]string) (launch
 		"--enable-leader-election=false")
 	ready := "http://" + health + "/readyz"
 	if filepath.Base(path) == "source-controller" {
-		storage, err := freeAddress(nodeAddress(r.agent.client.server))
-		if err != nil {
-			return launch{}, err
-		}
+		// Like the name of its Service, the address outlives a restart of the node. Flux retries
+		// a stale one for minutes. The port is below those that the kernel hands out.
+		port := 20000 + crc32.ChecksumIEEE([]byte(r.pod.Metadata.Name))%10000
+		storage := net.JoinHostPort(nodeAddress(r.agent.client.server), fmt.Sprint(port))
 		args = append(args, "--storage-addr="+storage, "--storage-adv-addr="+storage,
 			"--storage-path="+filepath.Join(r.directory, "tmp"))
 		ready = "http://" + storage + "/"
