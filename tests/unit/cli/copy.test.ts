@@ -20,6 +20,7 @@ test.each(["pr-17", "it's $(echo x) `y` *", "~", "a\nb\u001b[2J\u202e1'é😀"])
 test("a removal visits each machine of the checkout and of the state once", () => {
   const host = (last: number, key: string) => ({
     address: `192.0.2.${last}`,
+    user: "root",
     hostKey: `ssh-ed25519 ${key}`,
   });
   const site = configSchema.parse({ hosts: { hv1: host(1, "A"), hv2: host(2, "B") } });
