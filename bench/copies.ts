@@ -1,18 +1,21 @@
 /** `copy up` of a number that was used before, compared with a plain `up` of the same stack. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { run } from "../lab/command";
 import { CopiesProject } from "../lab/copies";
 import { labEnvironment } from "../lab/environment";
-import { inOperator } from "../lab/network";
+import { HOSTS, inOperator } from "../lab/network";
 import { step } from "../lab/progress";
+import { sshCommand, sshTarget } from "../lab/ssh";
 import { aligned, median, rounded } from "./figures";
 import type { Options } from "./options";
 import { seconds } from "./stack";
 
-/** Starts of `nix eval` and of `nix copy`. */
-interface NixCalls {
+interface NixWork {
+  /** Starts of `nix eval`. */
   evaluations: number;
-  transfers: number;
+  /** Store paths that have arrived on the hosts. */
+  copiedPaths: number;
 }
 
 export interface CopiesFigures {
@@ -22,9 +25,9 @@ export interface CopiesFigures {
     ratioToUp: number;
     copyDownSeconds: number;
     /** The first use of the number, with an empty cache. */
-    first: NixCalls;
+    first: NixWork;
     /** All later uses together. */
-    again: NixCalls;
+    again: NixWork;
   };
 }
 
@@ -35,12 +38,13 @@ export async function measureCopies({ rounds }: Options): Promise<CopiesFigures>
   const env = { ...labEnvironment(), XDG_CACHE_HOME: join(project.root, "cache") };
   const timed = (words: string[]) => seconds(inOperator(words), { env, timeoutSeconds: 3600 });
   const log = join(project.root, "nix.log");
-  const takeCalls = (): NixCalls => {
+  const workSince = async (time: number): Promise<NixWork> => {
     const words = readFileSync(log, "utf8").split("\n");
     writeFileSync(log, "");
-    const count = (verb: string): number => words.filter((word) => word === verb).length;
-    return { evaluations: count("eval"), transfers: count("copy") };
+    const evaluations = words.filter((word) => word === "eval").length;
+    return { evaluations, copiedPaths: await pathsSince(time) };
   };
+  const start = Date.now();
   const [taken, plain, returned]: [number[], number[], number[]] = [[], [], []];
   await project.make();
   try {
@@ -49,7 +53,8 @@ export async function measureCopies({ rounds }: Options): Promise<CopiesFigures>
     await project.commit();
     await step("the first use of dev-1", () => timed(project.copy("up", "first")));
     await timed(project.copy("down", "first"));
-    const first = takeCalls();
+    const first = await workSince(start);
+    const reuse = Date.now();
     for (let round = 1; round <= rounds; round++) {
       await step(`round ${round} of ${rounds}`, async () => {
         taken.push(await timed(project.copy("up", `pr-${round}`)));
@@ -65,7 +70,7 @@ export async function measureCopies({ rounds }: Options): Promise<CopiesFigures>
       ratioToUp: rounded(median(taken) / median(plain)),
       copyDownSeconds: rounded(median(returned)),
     };
-    return { copies: { ...copies, first, again: takeCalls() } };
+    return { copies: { ...copies, first, again: await workSince(reuse) } };
   } finally {
     // After a failure, the hosts may still have the copy.
     await timed(project.pulumi("destroy", ...PLAIN)).catch(() => undefined);
@@ -73,11 +78,19 @@ export async function measureCopies({ rounds }: Options): Promise<CopiesFigures>
   }
 }
 
+/** How many store paths the hosts have registered since then. */
+async function pathsSince(time: number): Promise<number> {
+  const list = "nix --extra-experimental-features nix-command path-info --all --json";
+  const all = await Promise.all(HOSTS.map(({ name }) => run(sshCommand(...sshTarget(name), list))));
+  const times = all.join().match(/(?<="registrationTime":)\d+/g) ?? [];
+  return times.filter((one) => Number(one) * 1000 >= time).length;
+}
+
 export function copiesTable({ copies }: CopiesFigures): string {
   const { copyUpSeconds, upSeconds, ratioToUp, copyDownSeconds, again } = copies;
   const times = [copyUpSeconds, upSeconds, ratioToUp, copyDownSeconds];
   return aligned([
-    ["copy up", "up", "ratio", "copy down", "nix eval", "nix copy"],
-    [...times, again.evaluations, again.transfers].map(String),
+    ["copy up", "up", "ratio", "down", "evals", "copied"],
+    [...times, again.evaluations, again.copiedPaths].map(String),
   ]);
 }
