@@ -205,8 +205,8 @@ export class K0sGuest {
   }
 
   /** Stops k0s until the next boot, and ends the pods with network volumes. Others keep running. */
-  async endStorageClients(call: Call): Promise<void> {
-    await this.operate(call, "k0s-end-clients", {}, END_SECONDS);
+  async endStorageClients(call: Call, volumes: "files" | "all"): Promise<void> {
+    await this.operate(call, "k0s-end-clients", { volumes }, END_SECONDS);
   }
 
   /** Ends the containers that remain after the kubelet has ended. */

@@ -117,7 +117,9 @@ describe("a pod with a volume of Ceph", () => {
     async (device) => {
       const osd = await pod();
       await writerIn("kubepods/pod4a-7f/1", osd, device);
-      expect(box.run("k0s-end-clients", {})).toMatchObject({ code: 0 });
+      expect(box.run("k0s-end-clients", { volumes: "files" })).toMatchObject({ code: 0 });
+      expect(fs.existsSync(box.path("last"))).toBe(false);
+      expect(box.run("k0s-end-clients", { volumes: "all" })).toMatchObject({ code: 0 });
       expect(fs.existsSync(box.path("last"))).toBe(true);
       expect(fs.readFileSync("/proc/self/mountinfo", "utf8")).not.toContain(box.path(CLAIM));
       expect(isRunning(osd)).toBe(true);

@@ -6,7 +6,7 @@ import { isController, isWorker } from "../../../contract/names";
 import type { ClusterStep } from "../../../contract/notices";
 import { list } from "../../../contract/plural";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
-import { stopsApi } from "../../../contract/stoppedCluster";
+import { stopsAll, stopsApi } from "../../../contract/stoppedCluster";
 import { hostNameOf } from "../../../base/clusterConfig";
 import { ProviderError, isSilence, messageOf } from "../../../base/errors";
 import { refuseOthers, stackOwnership } from "../../../base/ownership";
@@ -21,7 +21,7 @@ import { apiReady, contact, guestOf, recordedMembers } from "../member/view";
 import type { ClusterView, Member } from "../member/view";
 import { untilInTime, withLimit } from "../shared/slots";
 import { STOP_SECONDS, slotParameters } from "../vm/start";
-import { isImported, reportOfSteps, waitingForApi } from "./plan";
+import { isImported, reportOfSteps, startedWithApi, waitingForApi } from "./plan";
 import type { Report } from "./plan";
 
 export type Named = Member & { name: string; hostName: string };
@@ -75,8 +75,9 @@ export function refuseStop(
       "Remove cluster.running: false, and run up. Then set it again.",
     );
   }
-  if (!isApiStopped(context) || before === undefined) return;
   const recorded = recordedMembers(wanted, before);
+  if (startedWithApi(wanted, before).length > 0) refuseStoppedLeave(context, wanted, recorded);
+  if (!isApiStopped(context) || before === undefined) return;
   for (const [name, { host, running }] of Object.entries(wanted.members)) {
     const stops = running === false && recorded[name]?.running !== false;
     if (!stops || context.pool.closed(host) === undefined) continue;
@@ -89,6 +90,20 @@ export function refuseStop(
   const added = Object.keys(wanted.members).filter((name) => recorded[name] === undefined);
   const waiting = added.length > 0 ? added : waitingForApi(wanted, view, before);
   if (waiting.length > 0) throw cannotChange(context, list(waiting));
+}
+
+/** Nothing would start them for their drain or their vote, and no preview could name their data. */
+function refuseStoppedLeave({ pool }: Context, wanted: Inputs, recorded: Inputs["members"]): void {
+  if (!stopsAll(Object.values(recorded))) return;
+  const leaving = Object.entries(recorded).flatMap(([name, { host }]) =>
+    name in wanted.members || pool.closed(host) === "forgotten" ? [] : name,
+  );
+  if (leaving.length === 0) return;
+  throw new ProviderError(
+    "input",
+    `${list(leaving)} cannot leave before the cluster has started`,
+    "Keep them in the site for the up that starts the cluster. Then remove them.",
+  );
 }
 
 const nodesIn = (members: readonly Named[]): Named[] =>
@@ -114,12 +129,19 @@ export async function stopCluster(
 
 /** Each step ends on all members before the next begins, and each can be repeated. */
 async function stopInOrder(context: Context, members: readonly Named[]): Promise<void> {
-  const nodes = nodesIn(members);
-  const failed = await endPods(context, nodes, (guest) => guest.endStorageClients(context));
-  // Their kubelets end the pods at the shutdown, while the other nodes still serve volumes.
-  await stopVms(context, failed);
-  const others = members.filter((member) => !failed.includes(member));
-  await endPods(context, nodesIn(others), (guest) => guest.endContainers(context));
+  let others = members;
+  const steps = [
+    (guest: K0sGuest) => guest.endStorageClients(context, "files"),
+    (guest: K0sGuest) => guest.endStorageClients(context, "all"),
+    (guest: K0sGuest) => guest.endContainers(context),
+  ];
+  // The kubelet of a single node keeps the order itself, and also runs the hooks of the pods.
+  for (const step of nodesIn(members).length > 1 ? steps : []) {
+    const failed = await endPods(context, nodesIn(others), step);
+    // Their kubelets end the pods at the shutdown, while the other nodes still serve volumes.
+    await stopVms(context, failed);
+    others = others.filter((member) => !failed.includes(member));
+  }
   await stopVms(context, workersOf(others));
   await stopVms(context, controllersOf(others));
 }

@@ -3,6 +3,7 @@
  * share, and from its hypervisor. Contacts the guest only when the member joins, changes or leaves,
  * or gets other taints or another zone.
  */
+import { isDeepStrictEqual } from "node:util";
 import { declaration } from "../../../contract/resources/k0sNode";
 import { VM_INCIDENTAL } from "../../../contract/resources/vm";
 import { isController } from "../../../contract/names";
@@ -148,7 +149,12 @@ export const k0sNode: Resource<Inputs, State> = {
   async refuse(context, wanted, state, recorded, before) {
     if (recorded === undefined && areAllStopped(context)) throw cannotChange(context, wanted.name);
     await refuseChange(context, wanted, before);
-    if (isApiStopped(context)) return;
+    if (isApiStopped(context)) {
+      // The start would not know which labels and taints to remove.
+      const marks = ({ labels, taints }: Inputs) => [labels, taints];
+      if (before === undefined || isDeepStrictEqual(marks(before), marks(wanted))) return;
+      throw cannotChange(context, `the labels and taints of ${wanted.name}`);
+    }
     try {
       const observed = await lookAt(context, wanted);
       if (wanted.vm?.running !== false) refuseBeingDeleted(wanted, observed);

@@ -81,10 +81,13 @@ restart_containers() {
 }
 
 # Prints the kubelet's mounts of volumes that other pods may serve: RBD, also encrypted or through
-# NBD, CephFS, NFS and Longhorn.
+# NBD, CephFS, NFS, SMB and Longhorn.
+# p_volumes: `files` for only NFS and SMB, whose server may be a pod with one of the other volumes.
 network_mounts() {
-  grep -E ' - ([^ ]*ceph|nfs4? |[^ ]+ /dev/((mapper/luks-)?[rn]bd|longhorn/))' \
-    /proc/self/mountinfo | mounts_below "$k0s_data/kubelet"
+  kinds='(nfs4?|cifs) '
+  [ "${p_volumes:-all}" = files ] ||
+    kinds="$kinds|[^ ]*ceph|[^ ]+ /dev/((mapper/luks-)?[rn]bd|longhorn/)"
+  grep -E " - ($kinds)" /proc/self/mountinfo | mounts_below "$k0s_data/kubelet"
 }
 
 storage_client_processes() {

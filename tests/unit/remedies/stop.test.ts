@@ -16,7 +16,7 @@ const SITE = {
 };
 const STOPPED = { ...SITE, ...OFF };
 const STEPS = [
-  ...["kc3", "kw1", "kw2"].map((name) => `k0s-end-clients ${name}`),
+  ...["kc3", "kw1", "kw2", "kc3", "kw1", "kw2"].map((name) => `k0s-end-clients ${name}`),
   ...["kc3", "kw1", "kw2"].map((name) => `k0s-end-containers ${name}`),
   ...["kw1", "kw2", "kc1", "kc2", "kc3"].map((name) => `microvm-stop ${name}`),
 ];
@@ -78,7 +78,7 @@ test("a node whose pods cannot be ended shuts down while the storage still runs"
   const operator = await operatorOf(SITE);
   const steps = watch(operator, "k0s-end-clients kw2");
   await operator.up(STOPPED);
-  expect(steps.slice(2, 4)).toEqual(["microvm-stop kw2", "k0s-end-containers kc3"]);
+  expect(steps.slice(2, 4)).toEqual(["microvm-stop kw2", "k0s-end-clients kc3"]);
   expect(awake(operator)).toEqual([]);
 });
 
@@ -105,7 +105,7 @@ describe.each([
 describe("while the cluster is stopped", () => {
   test.each([
     ["a join", members("kw2"), "kw2"],
-    ["a leave", { "vms.kw1": undefined }, "kw1"],
+    ["a label", { "vms.kw1.labels": { tier: "a" } }, "kw1"],
     ["a role", { "vms.kc1.role": "controller+worker" }, "kc1"],
     ["an upgrade", { "cluster.k0sVersion": "1.37" }, "kc1"],
   ])("%s waits for the start", async (_, change, name) => {
@@ -117,6 +117,18 @@ describe("while the cluster is stopped", () => {
       refused,
       says: [`${name} cannot change`, "Remove cluster.running: false, and run up"],
       steps: [{ ...ONE, ...change }, refused],
+    });
+  });
+
+  test("a leave waits until the cluster runs", async () => {
+    const operator = await operatorOf(ONE);
+    const refused = { ...ONE, "vms.kw1": undefined };
+    await operator.up({ ...ONE, ...OFF });
+    await expect(operator.preview({ ...refused, ...OFF })).rejects.toThrow("kw1 cannot change");
+    await followRemedy(operator, {
+      refused,
+      says: ["kw1 cannot leave before", "Then remove them"],
+      steps: [ONE, refused],
     });
   });
 
