@@ -6,7 +6,7 @@ import { shownPath } from "../../base/project";
 import { ifPossible } from "../../contract/errors";
 import type { SiteModel } from "../../site/model";
 import { siteOfStack } from "../../site/stack";
-import { Backend } from "../copy/backend";
+import { Backend, Locked } from "../copy/backend";
 import { erase } from "../copy/erase";
 import type { Run } from "../copy/erase";
 import { Leases, isHeld, isOver, word } from "../copy/leases";
@@ -136,6 +136,8 @@ async function sweep(run: Run, copies: readonly Held[]) {
         removed.push(stack);
       });
     } catch (error) {
+      // Its holder removes it at this moment.
+      if (error instanceof Locked && Date.parse(lease.expires) > Date.now()) continue;
       failed.push(stack);
       terminal.note(`${stack} was not removed: ${explain(error)}`);
     }

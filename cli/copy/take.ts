@@ -60,7 +60,7 @@ export async function takeFree(
 async function take(run: Run, copy: Held): Promise<string | undefined> {
   const { stack, lease } = copy;
   const remains = await onHosts(run, stack, (hosts, name) => hosts.remainsOf(name));
-  const [obstacle] = remains.flatMap((one) => reasonToKeep(one, lease.holder) ?? []);
+  const [obstacle] = remains.flatMap((one) => reasonToKeep(one, copy) ?? []);
   if (obstacle !== undefined) return `${stack}: ${obstacle}`;
   // With this mark, no `up` resumes the remains, also after a crash.
   const first: Held =
@@ -74,10 +74,17 @@ async function take(run: Run, copy: Held): Promise<string | undefined> {
 }
 
 /** For objects on a host without a stack. Their holder may use another backend. */
-function reasonToKeep({ host, isCopy, paths, lease }: Remains, holder: string): string | undefined {
+export function reasonToKeep(
+  { host, isCopy, paths, lease }: Remains,
+  { stack, lease: { holder } }: Held,
+): string | undefined {
   if (!isCopy) return `${host} has objects of a lasting stack of this name: ${paths.join(", ")}`;
-  const isCurrent = Date.parse(/ until (\S+)$/.exec(lease)?.[1] ?? "") > Date.now();
-  if (!isCurrent || lease.startsWith(`held by ${JSON.stringify(holder)} `)) return undefined;
+  const end = Date.parse(/ until (\S+)$/.exec(lease)?.[1] ?? "");
+  if (Number.isNaN(end)) {
+    const remedy = `pulumi stack init ${stack}, and pulumi-microvm purge ${stack} --stack ${stack}`;
+    return `${host} has it without a holder. If no other backend has this stack, run ${remedy}`;
+  }
+  if (end <= Date.now() || lease.startsWith(`held by ${JSON.stringify(holder)} `)) return undefined;
   return `${host} has it as ${lease}; until then, only that holder can take it`;
 }
 

@@ -7,7 +7,7 @@ import { configSchema } from "../../../base/configSchema";
 import { printable } from "../../../base/printable";
 import { withRecordedHosts } from "../../../cli/copy/erase";
 import { word } from "../../../cli/copy/leases";
-import { isRewritten } from "../../../cli/copy/take";
+import { isRewritten, reasonToKeep } from "../../../cli/copy/take";
 
 test.each(["pr-17", "it's $(echo x) `y` *", "~", "a\nb\u001b[2J\u202e1'é😀"])(
   "the holder %j is printable, and a shell reads it back",
@@ -16,6 +16,18 @@ test.each(["pr-17", "it's $(echo x) `y` *", "~", "a\nb\u001b[2J\u202e1'é😀"])
     expect(execFileSync("bash", ["-c", `printf %s ${word(holder)}`]).toString()).toBe(holder);
   },
 );
+
+test.each([
+  ["", /without a holder/],
+  ['held by "b" until 2999-01-01T00:00:00Z', /only that holder/],
+  ['held by "a" until 2999-01-01T00:00:00Z', /^free/],
+  ['held by "b" until 2001-01-01T00:00:00Z', /^free/],
+])("a copy on a host, without a stack and with the lease %j: %s", (lease, expected) => {
+  const wanted = { stack: "dev-1", number: 1, lease: { holder: "a", expires: "" } };
+  expect(reasonToKeep({ host: "hv1", isCopy: true, paths: [], lease }, wanted) ?? "free").toMatch(
+    expected,
+  );
+});
 
 test("a removal visits each machine of the checkout and of the state once", () => {
   const host = (last: number, key: string) => ({
