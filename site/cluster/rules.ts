@@ -49,7 +49,8 @@ function checkControllers(site: SiteDraft, { origin }: ClusterDraft): Issue[] {
 function checkStop({ vms }: SiteDraft, { running: { path } }: ClusterDraft): Issue[] {
   const imported = vms.filter((vm) => vm.stopsWithCluster === true && vm.import.value === true);
   if (imported.length === 0) return [];
-  const what = `cannot stop ${list(imported.map(({ name }) => name))}: an imported VM is not changed`;
+  const names = list(imported.map(({ name }) => name));
+  const what = `cannot stop ${names}: an imported VM is not changed`;
   const remedy = "remove import: true, and run up before you stop the cluster";
   return [{ path, code: "unsupported", what, remedy }];
 }

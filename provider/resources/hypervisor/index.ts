@@ -274,7 +274,7 @@ export const hypervisor: Resource<Inputs, State> = {
     }
     const shortage = shortageAtStart(facts, wanted, context.urn);
     if (shortage !== undefined) {
-      const what = `the cluster cannot start again unless memory or \`reserve\` change: ${shortage}`;
+      const what = `to start again, the cluster needs less memory or \`reserve\`: ${shortage}`;
       context.log.warning(context.urn, `${wanted.host}: ${what}`);
     }
     const { others } = demandOf(facts, wanted, context.urn);

@@ -42,7 +42,8 @@ export async function leave(
   }
   if (copyOf !== undefined && claimedScope(facts, urn).isCopy) {
     await eraseCopy(context, host);
-    return log.info(urn, `${host}: the copy was erased, with its retained volumes`);
+    log.info(urn, `${host}: the copy was erased, with its retained volumes`);
+    return;
   }
   if (context.hasProgram === true || pool.configOf(host).retired) {
     log.warning(urn, `${host} has left the site and keeps its data: only a destroy erases`);

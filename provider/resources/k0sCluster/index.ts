@@ -131,7 +131,7 @@ async function converge(
   throw new ProviderError("operation", `${wanted.name}: the cluster has no CA after its creation`);
 }
 
-/** Only a running controller can renew the kubeconfig or the record, so that waits for the start. */
+/** Only a running controller can renew the kubeconfig or the record, so that awaits the start. */
 function whileStopped({ caFingerprint, founder, kubeconfig, kubeconfigStatus, ownership }: State) {
   const kept = { caFingerprint, founder, kubeconfig, kubeconfigStatus, ownership };
   return { ...kept, unavailable: {}, outdated: {} };
