@@ -251,11 +251,11 @@ describe("the lease", () => {
     project.before("pulumi", `case "$*" in "stack init"*=dev-1) ${meet} ;; esac`);
     const ended = await Promise.all(["a", "a", "b", "c"].map((one) => copy("up", "--json", one)));
     const won = ended.flatMap((one) => (one.code === 0 ? entry.parse(JSON.parse(one.stdout)) : []));
-    const lost = ended.flatMap(
-      ({ text }) => /another command|no copy of dev/.exec(text)?.[0] ?? [],
-    );
-    expect(won.map(({ stack }) => stack).sort()).toEqual(["dev-1", "dev-2"]);
+    const lost = ended
+      .filter(({ code }) => code !== 0)
+      .map(({ text }) => /another command|no copy of dev/.exec(text)?.[0] ?? text);
     expect(lost.sort()).toEqual(["another command", "no copy of dev"]);
+    expect(won.map(({ stack }) => stack).sort()).toEqual(["dev-1", "dev-2"]);
     expect(await holders()).toEqual(Object.fromEntries(won.map((one) => [one.stack, one.holder])));
     await Promise.all(["a", "b", "c"].map((one) => ok(copy("down", one))));
     expect(await holders()).toEqual({});
