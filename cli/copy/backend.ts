@@ -100,7 +100,7 @@ export class Backend {
   async create(stack: string): Promise<boolean> {
     const { provider } = this.configure(stack);
     const args = ["stack", "init", "--no-select", `--secrets-provider=${provider}`];
-    return (await this.pulumi(stack, args, /already exists/)).code === 0;
+    return (await this.pulumi(stack, args, /stack '.*' already exists/)).code === 0;
   }
 
   /** With its state, and the backups of the state. */
