@@ -13,7 +13,7 @@ import { resolveNamed } from "./network/named";
 import { NETWORK } from "./network/schema";
 import { read } from "./parse/keys";
 import type { Place } from "./parse/place";
-import { mapValue } from "./parse/value";
+import { asOptional, mapValue } from "./parse/value";
 import { SITE } from "./schema";
 import { membersOf } from "./vm/count";
 import { resolveVms } from "./vm/resolve";
@@ -41,7 +41,7 @@ export function resolveSite(file: Place, paths: Paths, copy?: Copy) {
     ...keys,
     ...ssh,
     flake: mapValue(keys.flake, paths.flake),
-    onDestroy: mapValue(keys.onDestroy, (stated) => (copy === undefined ? stated : "erase")),
+    onDestroy: asOptional(mapValue(keys.onDestroy, (stated) => (copy ? "erase" : stated))),
     copies: file.at("copies").ifPresent((place) => read(COPIES, place)),
     /** Only if the site was loaded for the stack of a copy. */
     copy,

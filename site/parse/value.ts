@@ -31,6 +31,9 @@ export function mapValue<T, U, Always extends boolean>(
   return { ...from, value: from.value === undefined ? undefined : convert(from.value) };
 }
 
+/** For a new key with a default: a model that an older program builds does not have it. */
+export const asOptional = <T>(from: Value<T>): Value<T, false> => ({ ...from, isAlways: false });
+
 /** For a default that depends on other values. */
 export function withDefault<T>(from: Value<T>, otherwise: T | undefined): Value<T, true> {
   return { ...from, isAlways: true, value: from.isStated ? from.value : otherwise };
