@@ -26,17 +26,24 @@ const contractReport = z.object({ passed: z.number(), failed: z.number() });
 /** These tests require neither the lab nor Nix. They mostly wait, so several run in parallel. */
 const QUICK: Tests = {
   name: "quick",
-  projects: ["unit", "scripts", "grpc", "sdk"],
+  projects: ["unit", "scripts"],
   workers: 6,
   // A worker keeps memory from each file, which slows down its garbage collection and its forks.
   options: ["--workerIdleMemoryLimit=250MB"],
 };
 
+/** The provider and the program as processes. They require no lab either, but take minutes. */
+const PROCESSES: Tests = { ...QUICK, name: "processes", projects: ["grpc", "sdk"] };
+
 /** One lab each. Three occupy two processors. */
 const LABS: Tests = { name: "lab", projects: ["lab"], workers: 3 };
 
 /** The same beside labs. */
-const OTHERS: Tests = { name: "others", projects: QUICK.projects, workers: 2 };
+const OTHERS: Tests = {
+  name: "others",
+  projects: [...QUICK.projects, ...PROCESSES.projects],
+  workers: 2,
+};
 
 /** They use programs that the contract suites build. */
 const PROGRAMS: Tests = { name: "programs", projects: ["kube", "nix", "ssh"], workers: 1 };
@@ -55,7 +62,7 @@ export async function verify(): Promise<number> {
   return summed(verifySource());
 }
 
-/** `npm test`: unit tests, gRPC, scripts in a sandbox. */
+/** `npm test`: unit tests, and scripts in a sandbox. */
 export async function testDefault(): Promise<number> {
   await ensureTools();
   const launcher = await namespace();
@@ -69,11 +76,13 @@ async function namespace(): Promise<string[]> {
   return (await attempt([...unshare, "true"])).code === 0 ? unshare : [];
 }
 
-/** `npm run test:lab`: the contract suites, Nix, Go, the lab, and every step that guards data. */
+/** `npm run test:lab`: gRPC, the contracts, Nix, Go, the lab, and every step that guards data. */
 export async function testLab(): Promise<number> {
   await requireMachine();
   await ensureSystemPackages();
   await ensureTools();
+  const processes = runTests([PROCESSES], { env: {} });
+  if (CANCELLED.includes((await processes).code)) return summed(processes);
   // The suite of k0s builds Kubernetes and runs several API servers: too much beside the scenarios.
   const checks = Promise.all([verifyNixAndGo(), contract("k0s")]).then(total);
   const beside = after(checks).then((ended) => (ended.code === 0 ? lightContracts() : ended));
@@ -82,7 +91,7 @@ export async function testLab(): Promise<number> {
     ...result,
     skipped: 0,
   }));
-  return summed(checks, beside, guards, inLabs({ env: {} }, checks, beside));
+  return summed(processes, checks, beside, guards, inLabs({ env: {} }, checks, beside));
 }
 
 /**

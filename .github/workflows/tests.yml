@@ -23,3 +23,4 @@ jobs:
       - run: npm run verify
       # As root, because Ubuntu restricts user namespaces: the tests that mount would be skipped.
       - run: sudo env "PATH=$PATH" npm test
+      - run: sudo env "PATH=$PATH" npm run jest -- --selectProjects grpc sdk
