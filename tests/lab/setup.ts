@@ -15,3 +15,11 @@ process.env["PULUMI_MICROVM_SSH_CONFIG"] = "none";
 
 // More than the time limit of a command in lab.ts, so that a command that hangs shows its output.
 jest.setTimeout(1_200_000);
+
+// An earlier file may have used the same addresses with the MACs of another stack. The imports are
+// late, because they read the environment.
+beforeAll(async () => {
+  const { attempt } = await import("../../lab/command");
+  const { inOperator } = await import("../../lab/network");
+  await attempt(inOperator(["ip", "neighbour", "flush", "all"]));
+});
