@@ -2,6 +2,9 @@
  * Chooses the lab of a Jest worker, before a test file reads the environment. Workers run at the
  * same time, so each has a lab and a stack of its own. lab/suite.ts starts them.
  */
+import type * as Command from "../../lab/command";
+import type * as Network from "../../lab/network";
+
 const worker = Number(process.env["JEST_WORKER_ID"] ?? "1");
 if (worker > 1) {
   const directory = process.env["PULUMI_MICROVM_LAB_DIRS"]?.split(":")[worker - 1];
@@ -19,7 +22,7 @@ jest.setTimeout(1_200_000);
 // An earlier file may have used the same addresses with the MACs of another stack. The imports are
 // late, because they read the environment.
 beforeAll(async () => {
-  const { attempt } = await import("../../lab/command");
-  const { inOperator } = await import("../../lab/network");
+  const { attempt } = jest.requireActual<typeof Command>("../../lab/command");
+  const { inOperator } = jest.requireActual<typeof Network>("../../lab/network");
   await attempt(inOperator(["ip", "neighbour", "flush", "all"]));
 });
