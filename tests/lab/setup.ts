@@ -19,10 +19,12 @@ process.env["PULUMI_MICROVM_SSH_CONFIG"] = "none";
 // More than the time limit of a command in lab.ts, so that a command that hangs shows its output.
 jest.setTimeout(1_200_000);
 
-// An earlier file may have used the same addresses with the MACs of another stack. The imports are
-// late, because they read the environment.
-beforeAll(async () => {
-  const { attempt } = jest.requireActual<typeof Command>("../../lab/command");
-  const { inOperator } = jest.requireActual<typeof Network>("../../lab/network");
-  await attempt(inOperator(["ip", "neighbour", "flush", "all"]));
-});
+// An earlier file may have used the same addresses with the MACs of another stack. The modules read
+// the environment, which a test may change before it loads them, so this hook has its own copies.
+beforeAll(() =>
+  jest.isolateModulesAsync(async () => {
+    const { attempt } = jest.requireActual<typeof Command>("../../lab/command");
+    const { inOperator } = jest.requireActual<typeof Network>("../../lab/network");
+    await attempt(inOperator(["ip", "neighbour", "flush", "all"]));
+  }),
+);
