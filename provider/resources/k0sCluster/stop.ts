@@ -8,7 +8,7 @@ import { list } from "../../../contract/plural";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
 import { stopsAll, stopsApi } from "../../../contract/stoppedCluster";
 import { hostNameOf } from "../../../base/clusterConfig";
-import { ProviderError, isSilence, messageOf } from "../../../base/errors";
+import { ProviderError, isRefused, isSilence, messageOf } from "../../../base/errors";
 import { refuseOthers, stackOwnership } from "../../../base/ownership";
 import { parseRecord } from "../../../base/record";
 import { isStopped } from "../../../clients/host/facts/vmFacts";
@@ -17,6 +17,8 @@ import { controllersOf, namesOf, workersOf } from "../../../clients/k0s/members"
 import type { Context } from "../../lifecycle/resource";
 import { areAllStopped, cannotChange, isApiStopped } from "../../lifecycle/stoppedApi";
 import { disrupt } from "../../rollout/disruption";
+import { gateAll } from "../../rollout/gate";
+import { ifClusterAnswers } from "../member/drainCheck";
 import { apiReady, contact, guestOf, recordedMembers } from "../member/view";
 import type { ClusterView, Member } from "../member/view";
 import { untilInTime, withLimit } from "../shared/slots";
@@ -194,6 +196,20 @@ async function onAll(
   await Promise.all(all);
 }
 
+/** What the gate before the drain of these members says now. */
+async function blockersOfDrain(context: Context, wanted: readonly Named[]): Promise<string[]> {
+  const [cluster, rollout] = [context.pool.cluster(), context.pool.rollout()];
+  try {
+    await ifClusterAnswers(context, list(namesOf(wanted)), (call) =>
+      gateAll({ call, cluster, rollout, wanted, attempts: 1 }, "change"),
+    );
+    return [];
+  } catch (error) {
+    if (!isRefused(error)) throw error;
+    return [error.what];
+  }
+}
+
 /** The steps of `stopCluster`. Undefined if everything is stopped. */
 export async function reportOfStop(
   context: Context,
@@ -208,9 +224,12 @@ export async function reportOfStop(
   };
   const stop = (some: readonly Named[]): ClusterStep[] =>
     step(some, (who) => `${who} ${some.length === 1 ? "stops" : "stop"}`);
-  const how = `${drains(context, members, view) ? "after" : "without"} a drain`;
+  const isDrained = drains(context, members, view);
+  const how = `${isDrained ? "after" : "without"} a drain`;
+  const ends = step(nodesIn(members), (who) => `the pods on ${who} end ${how}, their storage last`);
+  const blockers = isDrained ? await blockersOfDrain(context, members) : [];
   const steps = [
-    ...step(nodesIn(members), (who) => `the pods on ${who} end ${how}, their storage last`),
+    ...ends.map((one) => ({ ...one, blockers })),
     ...stop(workersOf(members)),
     ...stop(controllersOf(members)),
   ];

@@ -173,6 +173,17 @@ test("running: false of the only controller drains it, and leaves the workers", 
   await followProcedure(operator, [{ ...stopped, ...OFF }, site]);
 });
 
+test("the preview names what blocks that drain, and the whole cluster still stops", async () => {
+  const site = { ...ONE, "vms.kc1.role": "controller+worker" };
+  const stopped = { ...site, "vms.kc1.running": false };
+  const operator = await operatorOf(site);
+  operator.machines.vm("kw1").booted = undefined;
+  expect(await operator.explanation(stopped)).toMatch(/1\. blocked: the pods on kc1.*\n.*kw1/);
+  expect(await operator.explanation({ ...site, ...OFF })).not.toContain("blocked");
+  await followProcedure(operator, [{ ...site, ...OFF }]);
+  expect(awake(operator)).toEqual([]);
+});
+
 describe("the stop is refused", () => {
   test("for a new cluster", async () => {
     await followRemedy(new ClusterOperator(), {
