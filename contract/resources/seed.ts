@@ -190,7 +190,7 @@ export type State = z.infer<typeof outputs>;
 export const fateOfRelease = (recordedOwner: unknown, hasAdopter: boolean): string =>
   recordedOwner === "flux" || hasAdopter
     ? "if its HelmRelease leaves the tree too, Flux prunes and uninstalls it"
-    : "it stays in the cluster";
+    : "it is not uninstalled";
 
 export const declaration = {
   type: "Seed",

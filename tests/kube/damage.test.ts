@@ -108,7 +108,10 @@ describe("a release of Pulumi", () => {
 
   test("gets its missing objects back as they were, without a new revision", async () => {
     const all = "deploy/web ds/agent cm/web secret/web clusterrole/web:a";
-    const fields = "{..spec}{..data}{..labels}{..annotations}{..manager}";
+    // `..` visits the keys of an object in a random order. The lab writes each status as "unknown".
+    const fields =
+      "{range .items[*]}{.spec}{.data}{.metadata.labels}{.metadata.annotations}" +
+      '{.metadata.managedFields[?(@.manager!="unknown")].manager}{end}';
     const content = () => sh(`kubectl -n a get ${all} -o 'jsonpath=${fields}'`);
     const before = await content();
     await sh(`kubectl -n a delete ${all} service/web`);
@@ -210,7 +213,7 @@ describe("a release of Pulumi", () => {
   test("stays without its seed, and is installed again only if it is gone", async () => {
     const program = seed("a", { app: "b", size: "" });
     await harness.stack.destroy();
-    expect(harness.stack.warnings.at(-1)).toContain("it stays in the cluster");
+    expect(harness.stack.warnings.at(-1)).toContain("it is not uninstalled");
     expect(await preview(program)).toContain("is installed already");
     await converge(program);
     await sh("helm -n a uninstall a");

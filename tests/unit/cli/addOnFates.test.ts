@@ -2,7 +2,7 @@
 import { END, build, step } from "./eventLog";
 
 test.each([
-  ["Seed", {}, "it stays in the cluster"],
+  ["Seed", {}, "it is not uninstalled"],
   ["Seed", { adopter: { name: "a" } }, "Flux prunes and uninstalls it"],
   ["GitSeed", {}, "stays in Gitea"],
   ["FluxControllers", {}, "Flux is not uninstalled"],
