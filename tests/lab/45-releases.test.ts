@@ -6,6 +6,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { z } from "zod";
+import { EXIT } from "../../cli/errors";
 import { ensureChartRepository } from "../../lab/gitops";
 import { checkout } from "../../lab/paths";
 import { Project } from "../../tools/release/project";
@@ -25,11 +26,14 @@ beforeAll(async () => {
 
 const GITEA = "/api/v1/namespaces/gitea/services/gitea-http:3000/proxy";
 
+/** Their sites have a pool of three replicas on one OSD. Their `status` did not notice that. */
+const WITH_BROKEN_POOL = ["b19cacdc", "d502d51c"];
+
 const bootIds = (): Promise<string[]> => Promise.all(Object.values(VMS).flat().map(bootId));
 
 const fields = z.record(z.string(), z.unknown());
 
-describe.each(releasesWith("state.json"))("the site of %s", (_, recording) => {
+describe.each(releasesWith("state.json"))("the site of %s", (release, recording) => {
   let project: Project;
   let identity: string;
   let boots: string[];
@@ -70,11 +74,16 @@ describe.each(releasesWith("state.json"))("the site of %s", (_, recording) => {
   });
 
   test("has the same status", async () => {
-    // It fails while Flux has not recovered from the restore.
-    const status: unknown = JSON.parse(
-      await until("status", 180, () => project.program("status", "--json")),
-    );
-    expect(status).toMatchObject(recording.readJson("status.json", fields));
+    const isFine = !WITH_BROKEN_POOL.includes(release);
+    const warnings = isFine ? [] : [expect.stringContaining("ceph-blockpool is not Ready")];
+    const expected = { ...recording.readJson("status.json", fields), isFine, warnings };
+    // It has more warnings while Flux has not recovered from the restore.
+    await until("status", 180, async () => {
+      const command = project.command("status", "--json");
+      const text = await project.run(command, isFine ? EXIT.done : EXIT.findings);
+      expect(JSON.parse(text)).toMatchObject(expected);
+      return true;
+    });
   });
 
   test("an up changes nothing, and no VM has restarted", async () => {

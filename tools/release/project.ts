@@ -49,23 +49,27 @@ export class Project {
   }
 
   /** Runs a command of the operator, and returns its standard output. */
-  async run(command: readonly string[]): Promise<string> {
+  async run(command: readonly string[], expectedCode = 0): Promise<string> {
     const env = { ...labEnvironment(), KUBECONFIG: this.at("kubeconfig") };
     const options = { cwd: this.directory, env, timeoutSeconds: 1800 };
     const { code, stdout, stderr } = await attempt(inOperator(command), options);
+    if (code === expectedCode) return stdout;
     // Pulumi's errors are anywhere in its output.
-    if (code !== 0) throw new Error(`${command.join(" ")}: exit code ${code}:\n${stdout}${stderr}`);
-    return stdout;
+    throw new Error(`${command.join(" ")}: exit code ${code}:\n${stdout}${stderr}`);
   }
 
   pulumi(...words: string[]): Promise<string> {
     return this.run(["pulumi", ...words, `--stack=${STACK}`, "--non-interactive", "--color=never"]);
   }
 
-  /** The program `pulumi-microvm`. */
-  program(...words: string[]): Promise<string> {
+  /** A command line of the program `pulumi-microvm`. */
+  command(...words: string[]): string[] {
     const main = join(this.checkout, "bin", "cli", "main.js");
-    return this.run([process.execPath, main, `--stack=${STACK}`, ...words]);
+    return [process.execPath, main, `--stack=${STACK}`, ...words];
+  }
+
+  program(...words: string[]): Promise<string> {
+    return this.run(this.command(...words));
   }
 
   /** The flake's output for the site.json in a directory. */
