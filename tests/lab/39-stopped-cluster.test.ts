@@ -147,6 +147,14 @@ test("one up starts it with its data, and Flux applies the commit", async () => 
   await expectBack();
 });
 
+soakTest("without a quorum, the named up starts the controllers that are down", async () => {
+  for (const name of ["c2", "c3"]) await on(hypervisorOf(name), `systemctl stop microvm@${name}`);
+  const { stdout } = await pulumi("preview", STACK);
+  expect(stdout).toContain("etcd is down or has no quorum");
+  await up("--exclude", /--exclude '(.*)'/.exec(stdout)?.[1] ?? "");
+  await expectBack();
+});
+
 async function killedAt(machine: string, text: string): Promise<void> {
   const gate = new Gate(machine);
   await gate.install();
