@@ -21,6 +21,8 @@ import type { StackFlags } from "../state/state";
 const PLAIN = ["--non-interactive", "--color=never"];
 /** Pulumi has met the lock of another run, or one that was just written or removed. */
 const CONTENDED = /\.pulumi\/locks\/|(error|create stack): unexpected end of JSON input/;
+/** The same in an object store. `up` and `destroy` print its error without the lock's name. */
+const CONTENDED_OBJECT = /^error: 2 errors occurred:\n.*(StatusCode: 409,|\n +2\) NotFound$)/m;
 const MISSING = /no stack named/;
 /** If runs lock a stack at the same moment, all of them may fail. */
 const PACE = { attempts: 6, pauseMs: () => randomInt(50, 800) };
@@ -137,7 +139,7 @@ export class Backend {
       passSignals(child);
       child.stdout?.on("data", (text: string) => process.stderr.write(text));
       const { code, stderr } = await finished;
-      if (code !== 0 && CONTENDED.test(stderr)) return contended(stack, stderr);
+      if (code !== 0 && isContended(stderr)) return contended(stack, stderr);
       process.stderr.write(stderr);
       return code === 0;
     });
@@ -170,12 +172,15 @@ export class Backend {
       const result = await runProgram("pulumi", args, { ...this.scratch, isDetached: true });
       const { code, stderr } = result;
       if (code === 0 || expected?.test(stderr) === true) return result;
-      if (CONTENDED.test(stderr)) return contended(stack ?? this.base, stderr);
+      if (isContended(stderr)) return contended(stack ?? this.base, stderr);
       const cause = stderr.trim() || `exit code ${code}`;
       throw new CliError(`pulumi ${words.slice(0, 2).join(" ")}: ${cause}`, EXIT.failed);
     });
   }
 }
+
+const isContended = (stderr: string): boolean =>
+  CONTENDED.test(stderr) || CONTENDED_OBJECT.test(stderr);
 
 /** Keeps the lines that name the locks. The remedy depends on the caller. */
 function contended(stack: string, stderr: string): NotYet {

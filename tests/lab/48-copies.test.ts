@@ -277,6 +277,17 @@ describe("the lease", () => {
     }
   });
 
+  test("is deployed although a loser's lock leaves S3 while up reads it", async () => {
+    const lines = [
+      "error: 2 errors occurred:",
+      "    1) operation error S3: GetObject, https response error StatusCode: 404, NoSuchKey",
+      "    2) NotFound",
+    ];
+    onceBefore('"up "*', `echo '${lines.join("\n")}' >&2; exit 1`);
+    expect(await take("a")).toMatchObject({ stack: "dev-1" });
+    await ok(copy("down", "a"));
+  });
+
   test("of a new holder survives a sweep that has read the expired one", async () => {
     await take("a");
     await expire("dev-1", "a");
