@@ -1,9 +1,11 @@
 /**
- * The commands of the README, from `init --gitops` to a cluster that Flux runs, and a second stack
- * on the same hosts. `npm run test:newest` also runs this file.
+ * The commands of the README, from `init --gitops` to a cluster that Flux runs. Then a second stack
+ * and a pull request's copy on the same hosts. `npm run test:newest` also runs this file.
  */
-import { symlinkSync } from "node:fs";
+import { readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
+import { parse } from "yaml";
+import { z } from "zod";
 import { FLUX_CLI } from "../../lab/kubernetes/addOns";
 import { makeSource } from "../../lab/kubernetes/ensure";
 import { soakDescribe } from "../selection";
@@ -24,6 +26,9 @@ async function onHosts(script: string) {
   for (const host of ["hv1", "hv2"]) await on(host, script);
 }
 
+const steps = z.array(z.object({ id: z.string().optional(), run: z.string().optional() }));
+const workflow = z.object({ jobs: z.object({ copy: z.object({ steps }) }) });
+
 soakDescribe("a new user", () => {
   const user = new NewUser();
   const sh = (...lines: string[]) => ok(user.later(...lines));
@@ -42,7 +47,7 @@ soakDescribe("a new user", () => {
     await sh("git config --global user.name lab", "git config --global user.email lab@example.org");
   });
   afterAll(async () => {
-    await user.remove("staging", "prod");
+    await user.remove("dev-1", "dev", "staging", "prod");
     await onHosts("umount /var/lib/microvms");
   });
 
@@ -79,5 +84,32 @@ soakDescribe("a new user", () => {
     for (const stack of ["staging", "prod"]) {
       await sh(`pulumi preview --stack ${stack} --expect-no-changes --diff`);
     }
+  });
+
+  test("in its place, the workflow of a site with copies tests a pull request", async () => {
+    await sh("pulumi destroy --yes --skip-preview --remove -s staging", "rm stacks/staging.yaml");
+    const commit = "git add --all && git commit --quiet --allow-empty --message changes";
+    await sh(commit, "npx pulumi-microvm init hv1 hv2 --copies 1 --gitops --yes", commit);
+    // The tree has a new path, so prod has a commit to push.
+    await sh("pulumi up --yes --skip-preview --stack prod");
+    await sh("git clone --quiet . ../job", "git -C ../job checkout --quiet --detach");
+    const file = join(user.directory, "../job/.github/workflows/copy.yml");
+    const { copy } = workflow.parse(parse(readFileSync(file, "utf8"))).jobs;
+    const step = (name: string) =>
+      sh(
+        "cd ../job",
+        'export STACK=dev HOLDER=pr-17-run-1 RUNNER_TEMP="$HOME"',
+        name === "test" ? 'export KUBECONFIG="$HOME/kube"' : "",
+        copy.steps.find(({ id }) => id === name)?.run ?? "false",
+      );
+    await step("install");
+    expect(await step("up")).toContain("dev-1 is up");
+    expect(await step("test")).toMatch(/^node\/\S+ condition met/m);
+    expect(await readyReleases('"$HOME/kube"')).toContain("cilium");
+    await step("down");
+    for (const host of ["hv1", "hv2"]) {
+      expect(await on(host, "find /var/lib/*microvm* -name '*dev-1*'")).toBe("");
+    }
+    await sh("pulumi preview --stack prod --expect-no-changes --diff");
   });
 });
