@@ -20,7 +20,7 @@ export class Silences {
   /** `onlyReads`: a process that changes something may repair a target, and remembers nothing. */
   constructor(readonly onlyReads: () => boolean = () => false) {}
 
-  /** Runs the work. If one call has waited in vain, all calls for this key fail with its error. */
+  /** Runs the work. Once a call has got no answer, all calls for this key fail with its error. */
   async run<T>(key: string, work: () => Promise<T>): Promise<T> {
     if (!this.onlyReads()) return work();
     const target = this.targets.get(key) ?? { waiting: new Set() };

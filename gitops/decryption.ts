@@ -87,7 +87,7 @@ function findingsOf(
     const keyring = keyrings.get(seal.keys);
     return keyring === undefined ? [] : seal.locks.flatMap((one) => mismatchOf(one, keyring) ?? []);
   }
-  // Flux applies anything else as it is, and another program may decrypt it.
+  // Flux applies anything else unchanged, and another program may decrypt it.
   if (kind !== "Secret" || !seal.locks.some(({ entry }) => entry === "")) return [];
   if (bootstrap === undefined && origin.kustomization === `${FLUX_NAMESPACE}/${FLUX_SYNC}`) {
     const what = "Flux cannot decrypt it: the stack has no ageKey";

@@ -21,7 +21,7 @@ import type { StackFlags } from "../state/state";
 const PLAIN = ["--non-interactive", "--color=never"];
 /** Pulumi has met the lock of another run, or one that was just written or removed. */
 const CONTENDED = /\.pulumi\/locks\/|(error|create stack): unexpected end of JSON input/;
-/** The same in an object store. `up` and `destroy` print its error without the lock's name. */
+/** The same in an object store. Pulumi 3.259's `up` prints its error without the lock's name. */
 const CONTENDED_OBJECT = /^error: 2 errors occurred:\n.*(StatusCode: 409,|\n +2\) NotFound$)/m;
 const MISSING = /no stack named/;
 /** If runs lock a stack at the same moment, all of them may fail. */

@@ -186,7 +186,7 @@ export const outputs = z.object({
 });
 export type State = z.infer<typeof outputs>;
 
-/** What becomes of a release without its seed. The recorded owner may predate the adoption. */
+/** Describes the effect of a seed's removal. Flux may own the release before the state says so. */
 export const fateOfRelease = (recordedOwner: unknown, hasAdopter: boolean): string =>
   recordedOwner === "flux" || hasAdopter
     ? "if its HelmRelease leaves the tree too, Flux prunes and uninstalls it"

@@ -64,7 +64,7 @@ export const podNetwork = eachWord((network, facts) =>
 /** The defaults of k3s and RKE2, and of Talos and Flannel. */
 const USUAL_PODS = ["10.42.0.0/16", "10.244.0.0/16"];
 
-/** Such a list can have any network, so only a well-known one is taken for that of pods. */
+/** Such a list can have any network, so only a well-known one counts as a pod network. */
 export const trustedNetworks: Check = (value, facts, whole) => {
   if (wordsOf(value).some((one) => isIn(facts.pods, one))) return [];
   const isStale = (one: string): boolean => USUAL_PODS.includes(one) && !isIn(facts.links, one);

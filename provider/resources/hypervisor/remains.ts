@@ -38,7 +38,7 @@ export interface Listing {
   kept: string[];
   /** Directories of the scope's VMs that are not the stack's. */
   foreign: string[];
-  /** Directories with backups of the scope's clusters, whoever has made them. */
+  /** Directories with backups of the scope's clusters, regardless of their owner. */
   backups: string[];
 }
 
