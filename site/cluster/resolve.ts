@@ -7,6 +7,7 @@ import type { Place } from "../parse/place";
 import { mapValue, withDefault } from "../parse/value";
 import type { VmDraft } from "../vm/resolve";
 import { frontOf } from "./front";
+import { LOAD_BALANCER } from "./loadBalancer";
 import { API, BACKUP, CLUSTER, DRAIN, NETWORKS } from "./schema";
 
 export type ClusterDraft = ReturnType<typeof resolveCluster>;
@@ -36,6 +37,7 @@ export function resolveCluster(
     serviceNetwork: mapValue(services, (all) => ofFamily(all, 4)),
     /** The networks of IPv6. */
     dualStack: pods6 && services6 ? { podNetwork: pods6, serviceNetwork: services6 } : undefined,
+    loadBalancer: place.at("loadBalancer").ifPresent((stated) => read(LOAD_BALANCER, stated)),
     drain: read(DRAIN, place.at("drain")),
     backup: place.at("backup").ifPresent((backup) => read(BACKUP, backup)),
     origin: { path: place.path, controllers, front, pods, services },

@@ -7,6 +7,7 @@ import { choice, defaulted, duration, flag, key, section } from "../parse/keys";
 import { isDnsName, matching, name, text } from "../parse/scalars";
 import { spelled } from "../parse/spelling";
 import { cleanKey, faultOfKey } from "../parse/sshKeys";
+import { LOAD_BALANCER } from "./loadBalancer";
 
 /** k0s takes a name of digits and dots for an address. */
 const apiName = spelled(
@@ -179,6 +180,9 @@ export const CLUSTER = {
   api: section(API).describe("How clients reach the API.").optional(),
   network: section(NETWORKS)
     .describe("Networks inside the cluster. They cannot change once the cluster exists.")
+    .optional(),
+  loadBalancer: section(LOAD_BALANCER)
+    .describe("Addresses for Services of the type LoadBalancer. Default: they stay pending.")
     .optional(),
   nodeLocalLoadBalancing: flag(
     true,

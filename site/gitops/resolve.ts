@@ -2,6 +2,7 @@
 import { join } from "node:path";
 import { SEED_NAMES } from "../../contract/gitops";
 import type { SeedName } from "../../contract/gitops";
+import { settingsOf } from "../../contract/loadBalancer";
 import type { ClusterDraft } from "../cluster/resolve";
 import type { FileKind, Paths } from "../flakePath";
 import type { Path } from "../parse/issues";
@@ -84,9 +85,12 @@ function plain(path: string): string {
  */
 function defaultSettings(cluster: ClusterDraft | undefined): Record<string, string> {
   const api = { API_HOST: cluster?.endpoint.value ?? "", API_PORT: "6443" };
+  const range = cluster?.loadBalancer?.range.value;
+  const addresses = cluster?.loadBalancer?.addresses.value ?? {};
   return {
     CLUSTER_NAME: cluster?.name.value ?? "",
     ...(cluster?.nodeLocalLoadBalancing.value === false && api),
+    ...(range && settingsOf({ range, addresses })),
   };
 }
 
