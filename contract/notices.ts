@@ -93,6 +93,21 @@ export interface ClusterNotice extends ClusterPlan {
   urn: string;
 }
 
+/** A Service whose address a node announces. */
+export interface ServiceOutage {
+  /** NAMESPACE/NAME. */
+  name: string;
+  /** When it can be unreachable, and why: `while kc1 restarts (...)`. Empty: it stays reachable. */
+  occasions: string[];
+}
+
+/** Of a resource that takes members of the cluster down. */
+export interface ServicesNotice {
+  kind: "services";
+  urn: string;
+  services: ServiceOutage[];
+}
+
 /** What is on the host already: nothing, an object that is kept, or an image that is erased. */
 export const FINDINGS = ["nothing", "kept", "erased"] as const;
 export type Finding = (typeof FINDINGS)[number];
@@ -116,7 +131,8 @@ export interface FailureNotice {
   remedy?: string;
 }
 
-export type Notice = PlanNotice | ClusterNotice | FluxNotice | FoundNotice | FailureNotice;
+export type Notice =
+  PlanNotice | ClusterNotice | ServicesNotice | FluxNotice | FoundNotice | FailureNotice;
 
 /** Causes of a failure after which the state of the host is unknown. */
 export const UNREAD_CAUSES: readonly string[] = [

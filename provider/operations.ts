@@ -4,6 +4,12 @@ import type { StackName } from "../base/urn";
 import type { FailureNotice } from "../contract/notices";
 import { InitFailed, ProviderError, messageOf } from "../base/errors";
 import type { HostFacts } from "../clients/host/facts/hostFacts";
+import { ANSWER_SECONDS } from "../clients/host/guest";
+import { hasBgp, hasMetalLb, listPolicies, listPools } from "../clients/kube/servicePools";
+import type { AnnouncementPolicy, ServicePool } from "../clients/kube/servicePools";
+import { listBalancedServices } from "../clients/kube/services";
+import type { BalancedService } from "../clients/kube/services";
+import { within } from "../base/wait";
 import { parseRecord } from "../base/record";
 import { nameOf } from "../base/configSchema";
 import type { Closed, ProviderConfig } from "../base/configSchema";
@@ -13,6 +19,7 @@ import type { CheckName } from "../contract/names";
 import { refuseIfClosed } from "./lifecycle/closedHosts";
 import { HostPool } from "./lifecycle/pool";
 import type { BoundResource, Context } from "./lifecycle/resource";
+import { isApiStopped } from "./lifecycle/stoppedApi";
 import { RESOURCES } from "./resources";
 import { BYTES_PER_MIB } from "./resources/volume/state";
 import { CHECK, beforeSwitch } from "./resources/hypervisor/checks";
@@ -38,6 +45,9 @@ const READ_SECONDS = 120;
 const PURGE_SECONDS = 3600;
 /** Added to the limits of the drains: time for the cluster to become healthy, and for requests. */
 const MARGIN_SECONDS = 120;
+
+/** The states of a member that show that the API answers. */
+const ANSWERING = ["ready", "cordoned", "draining", "drained"];
 
 export interface StateResource {
   urn: string;
@@ -95,6 +105,26 @@ export interface Observations {
   hosts: HostStatus[];
   resources: ResourceStatus[];
 }
+
+/** The Services of the type LoadBalancer. The other fields are read only if one has no node. */
+export interface ServiceObservations {
+  services: BalancedService[];
+  pools: ServicePool[];
+  policies: AnnouncementPolicy[];
+  hasBgp: boolean;
+  hasMetalLb: boolean;
+  /** Why they could not be read. Empty if they were. */
+  unread: string;
+}
+
+export const NO_SERVICES: ServiceObservations = {
+  services: [],
+  pools: [],
+  policies: [],
+  hasBgp: false,
+  hasMetalLb: false,
+  unread: "",
+};
 
 /** The schemas of a resource by its token. Undefined for another package. */
 export const schemasOf = (type: string): Pick<BoundResource, "inputs" | "outputs"> | undefined =>
@@ -181,6 +211,33 @@ export class StackHosts {
       }),
     );
     return { hosts, resources };
+  }
+
+  /** Reads the Services, unless the members already show that the API does not answer. */
+  async observeServices({ resources }: Observations): Promise<ServiceObservations> {
+    const ready = resources.find(
+      ({ resource, observed, condition }) =>
+        resource.type === "microvm:index:K0sNode" &&
+        (condition === "ok" || condition === "drifted") &&
+        ANSWERING.some((status) => status === observed?.["status"]),
+    );
+    if (ready === undefined || isApiStopped(this)) return NO_SERVICES;
+    try {
+      const limits = within(this.context(ready.resource.urn), ANSWER_SECONDS);
+      const objects = this.pool.cluster().objects(limits);
+      const services = await listBalancedServices(objects);
+      if (services.every(({ node }) => node !== undefined)) return { ...NO_SERVICES, services };
+      return {
+        services,
+        pools: await listPools(objects),
+        policies: await listPolicies(objects),
+        hasBgp: await hasBgp(objects),
+        hasMetalLb: await hasMetalLb(objects),
+        unread: "",
+      };
+    } catch (error) {
+      return { ...NO_SERVICES, unread: messageOf(error) };
+    }
   }
 
   /** Removes the object and its data. */

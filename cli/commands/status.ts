@@ -60,7 +60,15 @@ async function observe(
   const stackHosts = new StackHosts(state, signal);
   try {
     const found = await stackHosts.observe(directory);
-    return signal.aborted ? undefined : statusOf(found, lossesOf(layoutOf(state.declared ?? [])));
+    const live = await stackHosts.observeServices(found);
+    if (signal.aborted) return undefined;
+    const layout = layoutOf(state.declared ?? []);
+    const announced = live.services.filter(({ node }) => node !== undefined);
+    const losses = lossesOf(
+      layout,
+      announced.map(({ name }) => name),
+    );
+    return statusOf(found, losses, live, layout?.serviceRange);
   } finally {
     stackHosts.close();
   }

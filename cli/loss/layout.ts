@@ -30,6 +30,10 @@ export interface Layout {
   members: Member[];
   endpoint: string;
   hasBackups: boolean;
+  /** The addresses of `cluster.loadBalancer`. Absent: the site has none. */
+  serviceRange?: string[];
+  /** The workers reach the API only at the endpoint. Absent: they reach each controller. */
+  needsEndpoint?: true;
 }
 
 const text = z.string();
@@ -39,6 +43,8 @@ const hypervisor = z.object({
 });
 const cluster = z.object({
   endpoint: text,
+  serviceAddresses: z.array(text).optional().catch(undefined),
+  nodeLocalLoadBalancing: z.boolean().catch(true),
   members: z.record(
     text,
     z.object({ host: text, address: text, role, running: z.boolean().catch(true) }),
@@ -86,5 +92,7 @@ export function layoutOf(resources: readonly Declared[]): Layout | undefined {
     members,
     endpoint: found.endpoint,
     hasBackups: all("pulumi:providers:microvm", withBackups).length > 0,
+    ...(found.serviceAddresses && { serviceRange: found.serviceAddresses }),
+    ...(!found.nodeLocalLoadBalancing && { needsEndpoint: true }),
   };
 }

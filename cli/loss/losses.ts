@@ -16,9 +16,22 @@ export interface Loss {
   cephZones: { remaining: number; all: number } | null;
   /** Of the running workers. Null without any. */
   workerMemoryMiB: { remaining: number; all: number } | null;
+  /**
+   * Whether a node still announces the addresses of Services, and their names if they are known.
+   * Absent if the site has no range, and no Service is announced.
+   */
+  services?: { addresses: Fate; names: string[] };
 }
 
-const COLUMNS = ["quorum", "endpoint", "gitea", "backup", "cephZones", "workerMemoryMiB"] as const;
+const COLUMNS = [
+  "quorum",
+  "endpoint",
+  "gitea",
+  "backup",
+  "cephZones",
+  "workerMemoryMiB",
+  "services",
+] as const;
 export type Column = (typeof COLUMNS)[number];
 
 export interface ChangedLoss extends Loss {
@@ -26,10 +39,11 @@ export interface ChangedLoss extends Loss {
   worse: Column[];
 }
 
-export const lossesOf = (layout: Layout | undefined): Loss[] =>
-  layout?.hypervisors.map((hypervisor) => lossOf(layout, hypervisor)) ?? [];
+/** `services`: those that are announced now. */
+export const lossesOf = (layout: Layout | undefined, services: string[] = []): Loss[] =>
+  layout?.hypervisors.map((hypervisor) => lossOf(layout, hypervisor, services)) ?? [];
 
-function lossOf(layout: Layout, hypervisor: string): Loss {
+function lossOf(layout: Layout, hypervisor: string, names: string[]): Loss {
   const { members, endpoint } = layout;
   const running = members.filter(({ isRunning }) => isRunning);
   const left = running.filter((member) => member.hypervisor !== hypervisor);
@@ -39,15 +53,22 @@ function lossOf(layout: Layout, hypervisor: string): Loss {
   const gitea = members.find(({ hasGitea }) => hasGitea);
   const part = (count: (some: readonly Member[]) => number, whole: readonly Member[]) =>
     count(whole) === 0 ? null : { remaining: count(left), all: count(whole) };
+  // A stopped controller still has a vote.
+  const hasQuorum = controllers(left).length * 2 > controllers(members).length;
+  const hasEndpoint = controllers(left).some((one) => servers.includes(one));
+  // A node announces an address only while it can renew a lease in the API.
+  const hasApi = hasQuorum && (hasEndpoint || layout.needsEndpoint !== true);
+  const addresses = keptIf(hasApi && left.some(({ role }) => isWorker(role)));
+  const hasServices = names.length > 0 || layout.serviceRange !== undefined;
   return {
     hypervisor,
-    // A stopped controller still has a vote.
-    quorum: keptIf(controllers(left).length * 2 > controllers(members).length),
-    endpoint: keptIf(controllers(left).some((one) => servers.includes(one))),
+    quorum: keptIf(hasQuorum),
+    endpoint: keptIf(hasEndpoint),
     gitea: gitea === undefined ? "none" : keptIf(gitea.hypervisor !== hypervisor),
     backup: backupOf(layout, hypervisor),
     cephZones: part(cephZones, members),
     workerMemoryMiB: part(workerMemoryMiB, running),
+    ...(hasServices && { services: { addresses, names } }),
   };
 }
 
@@ -100,6 +121,8 @@ function isWorse(column: Column, before: Loss | undefined, after: Loss): boolean
       );
     case "workerMemoryMiB":
       return isBelowHalf(after[column]) && !isBelowHalf(before?.[column] ?? null);
+    case "services":
+      return after.services?.addresses === "lost" && before?.services?.addresses !== "lost";
     default:
       return after[column] === "lost" && before?.[column] !== "lost";
   }

@@ -6,10 +6,16 @@ import { layoutOf } from "./layout";
 import { lossesOf, worseLosses } from "./losses";
 import type { ChangedLoss, Loss } from "./losses";
 
-/** `steps`: of a whole plan, since a missing resource would look like a removed one. */
-export function plannedLosses(steps: readonly Step[]): ChangedLoss[] {
+/**
+ * `steps`: of a whole plan, since a missing resource would look like a removed one. `services`:
+ * those that are announced now, if the plan has read them.
+ */
+export function plannedLosses(steps: readonly Step[], services: string[] = []): ChangedLoss[] {
   const losses = (some: readonly Step[], side: "before" | "after"): Loss[] =>
-    lossesOf(layoutOf(some.map((step) => ({ urn: step.urn, inputs: step[side]?.inputs }))));
+    lossesOf(
+      layoutOf(some.map((step) => ({ urn: step.urn, inputs: step[side]?.inputs }))),
+      services,
+    );
   const existing = steps.filter(({ before }) => before !== undefined);
   const remaining = steps.filter((step) => !isDeletion(step));
   const formerNames = new Map(

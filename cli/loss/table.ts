@@ -1,4 +1,5 @@
 /** The table of losses in words, for `status` and the comment. Pure. */
+import { list, shortList } from "../../contract/plural";
 import { isBelowHalf } from "./losses";
 import type { Column, Loss } from "./losses";
 
@@ -26,12 +27,26 @@ const SHOWN: readonly Shown[] = [
     text: ({ cephZones: zones }) => (zones ? `${zones.remaining} of ${zones.all} left` : undefined),
   },
   { column: "workerMemoryMiB", title: "Worker memory", text: memoryText },
+  { column: "services", title: "Services", text: ({ services }) => services?.addresses },
 ];
 
 function memoryText({ workerMemoryMiB: memory }: Loss): string | undefined {
   if (memory === null) return undefined;
   const percent = `${Math.floor((memory.remaining * 100) / memory.all)}% left`;
   return isBelowHalf(memory) ? `${percent}, less than half` : percent;
+}
+
+const MOST_NAMES = 12;
+
+/** The sentence below the table that names the lost Services. Empty if none is lost. */
+export function lostServices(losses: readonly Loss[]): string[] {
+  const rows = losses.filter(({ services }) => services?.addresses === "lost");
+  const names = rows[0]?.services?.names;
+  if (names === undefined) return [];
+  const hosts = rows.map(({ hypervisor }) => hypervisor);
+  const without = hosts.length === 1 ? list(hosts) : `one of ${list(hosts)}`;
+  const what = shortList(MOST_NAMES, names) || "the addresses of Services";
+  return [`Without ${without}, no node announces ${what}.`];
 }
 
 /** The columns that this site has. */

@@ -57,7 +57,9 @@ export function buildPreview(recording: Recording, key: string | undefined): Pre
   const log = withFindings(withForgottenHosts(withPlannedSecrets(events, values)), notices);
   const problems = problemsOf(log, notices, reader.redact(recording.stderr.trim()));
   const isWhole = log.isComplete && recording.exitCode === 0 && problems.length === 0;
-  const losses = isWhole ? plannedLosses(log.steps) : [];
+  const announced = notices.services.map(({ name }) => name);
+  const unreachable = notices.services.filter(({ occasions }) => occasions.length > 0);
+  const losses = isWhole ? plannedLosses(log.steps, announced) : [];
   const [kept, addOns] = [keptVolumes(log.steps), newAddOns(log.steps)];
   const model: PreviewModel = {
     stack: stackOf(log),
@@ -72,6 +74,7 @@ export function buildPreview(recording: Recording, key: string | undefined): Pre
     volumes: volumeChanges(log.steps),
     machines: machinesOf(log, notices, isWhole),
     ...(notices.cluster !== undefined && { cluster: notices.cluster }),
+    ...(unreachable.length > 0 && { unreachableServices: unreachable }),
     ...fluxField(notices),
     ...(losses.length > 0 && { losses }),
     drift: driftOf(log, isWhole),

@@ -1,6 +1,6 @@
 /** The result of a preview, in the terms of its reviewers. No text contains secrets. */
 import type { FluxPlan } from "../../contract/fluxPlan";
-import type { ClusterPlan, PackageChange, PlanEffect } from "../../contract/notices";
+import type { ClusterPlan, PackageChange, PlanEffect, ServiceOutage } from "../../contract/notices";
 import type { ChangedLoss } from "../loss/losses";
 
 export interface PreviewModel {
@@ -22,6 +22,8 @@ export interface PreviewModel {
   machines: Machine[];
   /** What happens to the k0s cluster. Absent if it does not change, or if there is none. */
   cluster?: ClusterPlan;
+  /** The Services that can be unreachable during the change. Absent if there are none. */
+  unreachableServices?: ServiceOutage[];
   /** What Flux does with the tree. Absent if that is nothing. */
   flux?: FluxPlan;
   /** What the loss of each hypervisor would cost. Absent unless the change makes that worse. */

@@ -10,8 +10,11 @@ import type {
   Finding,
   FoundNotice,
   PlanNotice,
+  ServiceOutage,
+  ServicesNotice,
 } from "../../contract/notices";
 import { parseJson } from "../../contract/json";
+import { mergedOutages } from "../../contract/outages";
 import { byUrn } from "./urn";
 import type { ValueReader } from "./values";
 
@@ -42,6 +45,11 @@ const clusterNotice = z.object({
   unread: z.string(),
   remark: z.string(),
 }) satisfies z.ZodType<ClusterNotice>;
+const servicesNotice = z.object({
+  kind: z.literal("services"),
+  urn: z.string(),
+  services: z.array(z.object({ name: z.string(), occasions: z.array(z.string()) })),
+}) satisfies z.ZodType<ServicesNotice>;
 const fluxChange = z.object({
   action: z.enum(FLUX_ACTIONS),
   object: z.string(),
@@ -73,6 +81,7 @@ const failureNotice = z.object({
 const notice = z.discriminatedUnion("kind", [
   planNotice,
   clusterNotice,
+  servicesNotice,
   fluxNotice,
   foundNotice,
   failureNotice,
@@ -84,6 +93,8 @@ export interface Notices {
   failures: readonly FailureNotice[];
   /** Undefined if the cluster does not change, or if there is none. */
   cluster: ClusterPlan | undefined;
+  /** The announced Services. Empty unless a step takes a member down. */
+  services: ServiceOutage[];
   /** The last plan of each resource. A program with several sites can have several. */
   flux: readonly FluxNotice[];
   findings: ReadonlyMap<string, Finding>;
@@ -93,6 +104,7 @@ export function parseNotices(text: string, reader: ValueReader): Notices {
   const plans = new Map<string, PlanNotice>();
   const failures = new Map<string, FailureNotice>();
   const flux = new Map<string, FluxNotice>();
+  const services = new Map<string, ServicesNotice>();
   const findings = new Map<string, Finding>();
   let cluster: ClusterPlan | undefined;
   for (const line of text.split("\n")) {
@@ -101,6 +113,7 @@ export function parseNotices(text: string, reader: ValueReader): Notices {
     const found = parsed.data;
     if (found.kind === "plan") plans.set(found.urn, found);
     else if (found.kind === "cluster") cluster = planIn(found);
+    else if (found.kind === "services") services.set(found.urn, found);
     else if (found.kind === "flux") flux.set(found.urn, found);
     else if (found.kind === "found") findings.set(found.urn, found.found);
     else failures.set(JSON.stringify([found.urn, found.cause, found.what]), found);
@@ -109,6 +122,7 @@ export function parseNotices(text: string, reader: ValueReader): Notices {
     plans,
     failures: [...failures.values()].sort(byUrn),
     cluster,
+    services: mergedOutages([...services.values()].sort(byUrn).flatMap((one) => one.services)),
     flux: [...flux.values()].sort(byUrn),
     findings,
   };

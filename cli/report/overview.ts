@@ -3,6 +3,7 @@
  * that deletions, restarts and blockers are always among the first lines. Pure.
  */
 import { fluxCounts, isFluxDeletion } from "../../contract/fluxPlanText";
+import { outageLines } from "../../contract/outages";
 import { atMost, list, plural } from "../../contract/plural";
 import type {
   Deletion,
@@ -20,6 +21,7 @@ import { resourcesByWarning } from "./sections";
 
 /** Names in one line. The sections below have all. `Data lost` is never shortened. */
 const MOST_NAMES = 12;
+const LONGEST_OUTAGE = 1000;
 
 /** `2 blocked, 1 deletion, 3 restarts`. */
 export function headline(model: PreviewModel): string {
@@ -30,6 +32,7 @@ export function headline(model: PreviewModel): string {
     ...counted(model.problems, "problem").map((text) => `blocked by ${text}`),
     ...lostData(model).map((what) => `data lost in ${what}`),
     ...clusterHeadline(model.cluster),
+    ...counted(model.unreachableServices ?? [], "Service").map((text) => `an outage of ${text}`),
     ...counted(deleted(model), "deletion"),
     ...counted(kept(model), "kept volume"),
     ...counted(machinesWith(model, "reboot"), "reboot"),
@@ -99,6 +102,9 @@ export function overview(model: PreviewModel): string {
     ),
     fluxLosses(model.flux),
     ...cluster.facts.map(([what, text]) => fact(what, text)),
+    ...outageLines(model.unreachableServices ?? []).map(
+      (text) => `- **Services that can be unreachable**: ${code(text, LONGEST_OUTAGE)}`,
+    ),
     ...cluster.lists.map(([what, names]) => line(what, names)),
     lines("Deleted", deleted(model).map(fateLine)),
     line(

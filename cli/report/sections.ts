@@ -1,7 +1,7 @@
 /** The sections of a comment below its overview. Pure. */
 import { atMost } from "../../contract/plural";
 import type { ChangedLoss } from "../loss/losses";
-import { shownColumns } from "../loss/table";
+import { lostServices, shownColumns } from "../loss/table";
 import type { PackageChange } from "../../contract/notices";
 import { withUnit } from "../../contract/changes/siteWords";
 import type {
@@ -110,7 +110,11 @@ export function lossTable(losses: readonly ChangedLoss[]): Section {
     );
     return row([cell(loss.hypervisor), ...cells]);
   });
-  return { head: `This change makes the bold entries worse.\n\n${head}`, items: rows };
+  const said = [
+    "This change makes the bold entries worse.",
+    ...lostServices(losses).map((text) => code(text, 600)),
+  ];
+  return { head: `${said.join(" ")}\n\n${head}`, items: rows };
 }
 
 export const row = (cells: readonly string[]): string => `| ${cells.join(" | ")} |\n`;

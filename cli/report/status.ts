@@ -3,11 +3,14 @@ import { z } from "zod";
 import { siteKeyOf } from "../../contract/changes/siteWords";
 import type { Closed } from "../../base/configSchema";
 import type { ValueMap } from "../../base/wire";
+import { NO_SERVICES } from "../../provider/operations";
 import type { HostStatus, Observations, ResourceStatus } from "../../provider/operations";
 import type { Loss } from "../loss/losses";
-import { shownColumns } from "../loss/table";
+import { lostServices, shownColumns } from "../loss/table";
 import type { Terminal } from "../terminal";
 import { oneLine } from "./escape";
+import { SERVICE_COLUMNS, serviceProblems, serviceRow, servicesOf } from "./services";
+import type { ServiceStatus } from "./services";
 
 export interface Status {
   version: 1;
@@ -15,6 +18,10 @@ export interface Status {
   vms: VmStatus[];
   /** Members of the k0s cluster. */
   members: MemberStatus[];
+  /** Of the type LoadBalancer. Absent if there are none. */
+  services?: ServiceStatus[];
+  /** Why the Services could not be read. Absent if they were. */
+  servicesUnread?: string;
   /** What fails now, or will fail if nobody acts. Further lines have details and the remedy. */
   warnings: string[];
   ownership: Ownership;
@@ -62,7 +69,18 @@ const verdictsSchema = z.record(z.string(), z.string()).catch({});
 const TYPE = "microvm:index:";
 const OWN_ROWS: ReadonlySet<string> = new Set([`${TYPE}MicroVm`, `${TYPE}K0sNode`]);
 
-export function statusOf({ hosts, resources }: Observations, losses: Loss[] = []): Status {
+/** `range`: the site's addresses for Services. With it, an unreachable Service is a finding. */
+export function statusOf(
+  { hosts, resources }: Observations,
+  losses: Loss[] = [],
+  live = NO_SERVICES,
+  range: readonly string[] = [],
+): Status {
+  const services = servicesOf(live, range);
+  const ofServices = {
+    ...(services.length > 0 && { services }),
+    ...(live.unread !== "" && { servicesUnread: live.unread }),
+  };
   const of = (type: string): ResourceStatus[] =>
     resources.filter(({ resource }) => resource.type === `${TYPE}${type}`);
   const vms = of("MicroVm").map(vmStatus);
@@ -71,7 +89,8 @@ export function statusOf({ hosts, resources }: Observations, losses: Loss[] = []
     hypervisors: hosts.map((host) => hypervisorStatus(host, resources)),
     vms,
     members: membersOf(of("K0sNode"), of("K0sCluster")),
-    warnings: warningsIn(resources),
+    ...ofServices,
+    warnings: [...warningsIn(resources), ...(range.length > 0 ? serviceWarnings(ofServices) : [])],
     ownership: ownershipIn(resources),
     losses,
     others: resources
@@ -91,6 +110,14 @@ const OF_HOST: ReadonlySet<string> = new Set([`${TYPE}Hypervisor`, `${TYPE}Nixos
 function warningsIn(resources: readonly ResourceStatus[]): string[] {
   const others = resources.filter(({ resource }) => !OF_HOST.has(resource.type));
   return [...new Set(others.flatMap(({ warnings }) => warnings))];
+}
+
+function serviceWarnings({
+  services = [],
+  servicesUnread,
+}: Pick<Status, "services" | "servicesUnread">): string[] {
+  if (servicesUnread === undefined) return serviceProblems(services);
+  return [`The Services were not read: ${servicesUnread}`];
 }
 
 function hypervisorStatus(
@@ -204,13 +231,23 @@ export function statusText(status: Status, terminal: Terminal): string {
         : []),
     ].join("; "),
   ]);
+  const ofServices = serviceWarnings(status);
+  const verdict =
+    ofServices.length === 0
+      ? terminal.paint("green", "Everything is as recorded.")
+      : warn("The stack is as recorded, but its Services need attention.");
   const sections = [
     table(["HYPERVISOR", "STATE", ""], hostRows),
     table(["VM", "HYPERVISOR", "STATE", ""], vmRows),
     table(MEMBER_COLUMNS, memberRows(members)),
+    table(
+      SERVICE_COLUMNS,
+      (status.services ?? []).map(serviceRow).map((row) => row.map((cell) => oneLine(cell))),
+    ),
     table(OWNERSHIP_COLUMNS, Object.entries(ownership)),
     lossTable(status.losses),
-    ...warnings.map((text) => warn(warningText(text))),
+    ...lostServices(status.losses),
+    ...[...new Set([...warnings, ...ofServices])].map((text) => warn(warningText(text))),
     ...others
       .filter(({ hypervisor, condition }) => condition !== "unread" || !unreachable.has(hypervisor))
       .map(({ resource, condition, drifted, reason }) =>
@@ -220,7 +257,7 @@ export function statusText(status: Status, terminal: Terminal): string {
       warn(`${host}: ${kind} ${name} belongs to this stack, but is not in the state: ${what}`),
     ),
     ...(orphans.length === 0 ? [] : ["Remove one of them for good: pulumi-microvm purge NAME"]),
-    isFine ? terminal.paint("green", "Everything is as recorded.") : "",
+    isFine ? verdict : "",
   ];
   return sections.filter((section) => section !== "").join("\n\n");
 }

@@ -1,5 +1,6 @@
 /** The result of a preview on a terminal. */
 import { fluxPlanLines, isFluxDeletion } from "../../contract/fluxPlanText";
+import { outageLines } from "../../contract/outages";
 import type { Machine, PreviewModel, Problem } from "../preview/model";
 import type { Terminal } from "../terminal";
 import { clusterLines } from "./cluster";
@@ -53,6 +54,9 @@ export function textSummary(
     ),
     ...warningLines(urgentWarnings(model), paint),
     ...clusterLines(model.cluster).map((line) => oneLine(line, LONGEST)),
+    ...outageLines(model.unreachableServices ?? []).map(
+      (line) => `${paint("yellow", "can be unreachable")} ${oneLine(line, LONGEST)}`,
+    ),
     ...machinesWith(model, ...SHOWN).map((machine) => machineLine(machine, paint)),
     ...(model.newAddOns ?? []).map(({ name, text }) => `new add-on ${name}: ${oneLine(text)}`),
     ...ofFlux.slice(losses),

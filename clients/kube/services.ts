@@ -16,6 +16,8 @@ export const REQUEST_ANNOTATIONS = ["lbipam.cilium.io/ips", "io.cilium/lb-ipam-i
 export interface BalancedService {
   /** NAMESPACE/NAME. */
   name: string;
+  /** Absent: it has none. */
+  labels?: Readonly<Record<string, string>>;
   /** Empty: the Service is pending. */
   addresses: string[];
   /** The addresses that it asks for. Empty: any. */
@@ -92,7 +94,7 @@ async function leaseHolders(objects: ObjectApi): Promise<Map<string, string>> {
 
 /** Empty for a Service of another type. */
 function serviceOf(object: KubeObject): BalancedService[] {
-  const { namespace, name, annotations } = object.metadata;
+  const { namespace, name, labels, annotations } = object.metadata;
   const { spec, status } = service.parse(object);
   if (spec.type !== "LoadBalancer") return [];
   const { loadBalancerClass } = spec;
@@ -104,6 +106,7 @@ function serviceOf(object: KubeObject): BalancedService[] {
       addresses: status.loadBalancer.ingress.flatMap(({ ip, hostname }) => ip ?? hostname ?? []),
       requested: asked.flatMap((text) => text?.match(/[^\s,]+/g) ?? []),
       isLocal: spec.externalTrafficPolicy === "Local",
+      ...(Object.keys(labels).length > 0 && { labels }),
       ...(loadBalancerClass !== undefined && { loadBalancerClass }),
       ...(refusal && { refusal: { reason: refusal.reason, message: refusal.message } }),
     },

@@ -8,7 +8,7 @@ import type { Problem } from "../releases/fault";
 import { apiRemedy } from "../releases/foreignValues";
 import { textAt } from "../tree/json";
 import type { JsonMap } from "../tree/json";
-import { cidrsOf, eachWord, wordsOf } from "./facts";
+import { cidrsOf, eachWord, isBehindHost, wordsOf } from "./facts";
 import type { Check, Facts } from "./facts";
 
 const some = (names: readonly string[]): string => shortList(3, names);
@@ -106,7 +106,7 @@ export const bgpPeer = eachWord((address, { links, isMultihop, workers }) => {
 
 /** An address, a network, or `FIRST-LAST`. */
 export const announced = eachWord((range, facts) => {
-  const { links, hasBgp } = facts;
+  const { links, hasBgp, hasArp, workers, cluster } = facts;
   const [first = "", last = ""] = range.split("-");
   const has = (address: string): boolean =>
     [first, last, address].every(isIPv4)
@@ -117,7 +117,10 @@ export const announced = eachWord((range, facts) => {
     const what = `lets a Service take the address of ${taken.name}`;
     return { what, remedy: "choose free addresses" };
   }
-  if (hasBgp || !isOutside(links, first)) return undefined;
+  // The site checks its own range. Announcements that cannot work have their own warning.
+  const isOfSite = cluster.loadBalancer?.range.includes(first) === true;
+  const isExplained = hasBgp || isOfSite || (hasArp && workers.every(isBehindHost));
+  if (isExplained || !isOutside(links, first)) return undefined;
   const what = "is in no network of a worker, so only a route in your router can lead there";
   return { what, remedy: `choose free addresses of ${some(links)}` };
 });
@@ -131,7 +134,7 @@ export const poolBlocks: Check = (value, facts, whole) =>
     return announced(range, facts, whole).map((one) => ({ ...one, path }));
   });
 
-/** A Service may share the address of a worker. */
+/** A Service may share the address of a worker, unless it is announced: services/pools.ts. */
 function takenAddresses({ vms, workers, hypervisors, cluster }: Facts) {
   const others = vms.filter((vm) => !workers.includes(vm));
   return [

@@ -2,17 +2,35 @@
 import { networkOf } from "../../contract/ip";
 import { isImportedMember, isWorker } from "../../contract/names";
 import type { ClusterModel, SiteModel, VmModel } from "../../site/model";
-import type { Problem } from "../releases/fault";
+import type { Problem, Say } from "../releases/fault";
 import { at, isTrueAt, scalarText, textAt } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";
+import type { TreeObject } from "../tree/objects";
 
-export type Machines = Pick<SiteModel, "vms" | "hypervisors" | "cluster">;
+export type Machines = Pick<SiteModel, "vms" | "hypervisors" | "cluster" | "copies">;
 
 /** An object, or the values of a release. */
 export interface Subject {
   /** The kind, or the name of the chart. */
   type: string;
   content: JsonMap;
+}
+
+/** A subject with its place. */
+export interface Placed extends Subject {
+  said: Say;
+  /** The objects of the tree that have its content. Absent: the site states it. */
+  sources?: readonly TreeObject[];
+  /** Only for the values of a release. */
+  release?: {
+    /** For messages. */
+    name: string;
+    /** Where Helm installs it. */
+    namespace: string;
+    isSeed: boolean;
+    /** A part of its values was not read. */
+    isIncomplete: boolean;
+  };
 }
 
 export interface Facts extends Machines {
@@ -28,6 +46,8 @@ export interface Facts extends Machines {
   hasBgp: boolean;
   /** A peer of BGP may be behind a router. */
   isMultihop: boolean;
+  /** The tree announces addresses with ARP. */
+  hasArp: boolean;
 }
 
 /** `path`: of the faulty part in the value. It never quotes the value, which can be a secret. */
@@ -52,9 +72,13 @@ export const wordsOf = (value: Json | undefined): string[] =>
 export const cidrsOf = ({ card, ip, prefixLength }: VmModel): string[] =>
   card?.addresses ?? [`${ip}/${prefixLength}`];
 
+/** Whether its network ends at its hypervisor. */
+export const isBehindHost = ({ card }: VmModel): boolean =>
+  card?.network?.kind === "nat" || card?.network?.kind === "routed";
+
 /** Undefined: the site has no worker, so nothing runs. */
 export function factsOf(site: Machines, subjects: readonly Subject[]): Facts | undefined {
-  const { vms, hypervisors, cluster } = site;
+  const { vms, hypervisors, cluster, copies } = site;
   const workers = vms.filter(({ role }) => isWorker(role));
   if (cluster === undefined || workers.length === 0) return undefined;
   const families = [cluster, cluster.dualStack ?? []].flat();
@@ -63,6 +87,7 @@ export function factsOf(site: Machines, subjects: readonly Subject[]): Facts | u
   const ofBgp = subjects.filter(({ type }) => type.includes("BGP"));
   return {
     ...{ vms, hypervisors, cluster, workers },
+    ...(copies && { copies }),
     links: [...new Set(workers.flatMap(cidrsOf).map(networkOf))],
     pods: [
       ...(textAt(cilium, "ipam", "mode") === "kubernetes" ? [] : pool),
@@ -71,6 +96,11 @@ export function factsOf(site: Machines, subjects: readonly Subject[]): Facts | u
     services: families.map(({ serviceNetwork }) => serviceNetwork),
     isImported: cluster.caFingerprint !== undefined || vms.some(isImportedMember),
     hasBgp: ofBgp.length > 0 || isTrueAt(cilium, "bgpControlPlane", "enabled"),
+    hasArp: subjects.some(
+      ({ type, content }) =>
+        type === "L2Advertisement" ||
+        (type === "CiliumL2AnnouncementPolicy" && isTrueAt(content, "spec", "loadBalancerIPs")),
+    ),
     isMultihop: ofBgp.some(({ content }) =>
       /multihop\w*":(true|[2-9]|\d\d)/i.test(JSON.stringify(content)),
     ),

@@ -92,7 +92,7 @@ const HOST_NAME = "kubernetes.io/hostname";
 const OF_MACHINES =
   /^[^/]*$|^(topology|node-role)\.kubernetes\.io\/|\b(k3s\.io|talos\.dev|k0sproject\.io)\//;
 
-const labelsOf = (vm: VmModel): Record<string, string> => ({
+export const labelsOf = (vm: VmModel): Record<string, string> => ({
   ...(isController(vm.role) && {
     "node-role.kubernetes.io/control-plane": "true",
     "node.k0sproject.io/role": "control-plane",
@@ -101,11 +101,14 @@ const labelsOf = (vm: VmModel): Record<string, string> => ({
   [HOST_NAME]: vm.hostName,
 });
 
+/** Whether the site tells which nodes have the label. */
+export const isKnownLabel = ({ isImported, workers }: Facts, key: string): boolean =>
+  !isImported && (OF_MACHINES.test(key) || workers.some((vm) => key in labelsOf(vm)));
+
 /** Without `wanted`, any value will do. */
 function label(facts: Facts, path: string[], key: string, wanted?: string[]): Finding[] {
   const values = [...new Set(facts.workers.flatMap((vm) => labelsOf(vm)[key] ?? []))];
-  const isKnown = !facts.isImported && (values.length > 0 || OF_MACHINES.test(key));
-  if (!isKnown || values.some((one) => wanted?.includes(one) ?? true)) return [];
+  if (!isKnownLabel(facts, key) || values.some((one) => wanted?.includes(one) ?? true)) return [];
   const remedy =
     values.length > 0
       ? `write one of: ${shortList(5, values)}`

@@ -4,11 +4,11 @@ import type { SeedChart, SeedName } from "../../contract/gitops";
 import type { SeedRelease } from "../../contract/resources/seed";
 import type { NamespacedName, ReleaseModel, SeedModel } from "../../site/gitops/model";
 import type { Path } from "../../site/parse/issues";
-import type { Machines } from "../fit/facts";
+import type { Machines, Placed } from "../fit/facts";
 import { fitWarnings } from "../fit/warnings";
-import type { Placed } from "../fit/warnings";
 import { at, isMap, merged, sortedJson } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";
+import { shown } from "../tree/objects";
 import type { TreeObject } from "../tree/objects";
 import { plainObjects } from "../tree/settle";
 import { unlessUnread } from "../tree/unread";
@@ -94,8 +94,8 @@ export async function readSeeds(
     const osds = seed.osds ?? (seed.name === "rookCeph" ? osdsOfRook(known, disks) : undefined);
     read.push({ ...seed, ...(osds !== undefined && { osds }), releases: known });
   }
-  const seeded = results.flatMap(({ helmRelease }) => helmRelease ?? []);
-  if (site) warnings.push(...(await fitWarnings(site, results.flatMap(placed), seeded, context)));
+  const ofRange = inSite(siteFile, ["cluster", "loadBalancer"]);
+  if (site) warnings.push(...(await fitWarnings(site, results.flatMap(placed), ofRange, context)));
   return { seeds: read, faults, untilAdopted: sharedFaults(read), warnings, unlessInstalled };
 }
 
@@ -119,10 +119,19 @@ interface Result {
   helmRelease?: TreeObject;
 }
 
-function placed({ release: read, said }: Result): Placed[] {
-  return read && said
-    ? [{ type: chartName(read.release.chart), content: valuesOf(read), said }]
-    : [];
+function placed({ release: read, said, helmRelease }: Result): Placed[] {
+  if (read === undefined || said === undefined) return [];
+  const { chart, namespace, releaseName } = read.release;
+  const name = helmRelease ? shown(helmRelease) : `Helm release ${namespace}/${releaseName}`;
+  return [
+    {
+      type: chartName(chart),
+      content: valuesOf(read),
+      said,
+      ...(helmRelease && { sources: [helmRelease] }),
+      release: { name, namespace, isSeed: true, isIncomplete: false },
+    },
+  ];
 }
 
 function misfitsOf({ release: read, said }: Result, disks: Disks, needsAllOsds: boolean) {

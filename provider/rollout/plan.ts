@@ -2,6 +2,7 @@
  * Plans the steps from a cluster's present members to the site's members: their order, the
  * quorum before and after each step, and what blocks them. Pure. See docs/design.md#the-cluster.
  */
+import { isWorker } from "../../contract/names";
 import type { ClusterAction as Action } from "../../contract/notices";
 import {
   controllersOf,
@@ -30,6 +31,8 @@ export interface Step {
   after: Quorum;
   /** etcd has no quorum during the step, because the cluster has only one or two controllers. */
   interruptsApi: boolean;
+  /** The members with a node that keep running. Absent if the step takes no healthy member down. */
+  workersMeanwhile?: string[];
 }
 
 export interface Plan {
@@ -249,6 +252,9 @@ function stepOf(
     goDown && names.includes(member.name) ? { ...member, isHealthy: false } : member,
   );
   const during = quorumOf(meanwhile);
+  const healthy = before.filter(({ isHealthy }) => isHealthy);
+  const staying = healthy.filter(({ name }) => !names.includes(name));
+  const takesDown = (goDown || action === "leave") && staying.length < healthy.length;
   return {
     action,
     names,
@@ -257,6 +263,7 @@ function stepOf(
     during,
     after: quorumOf(after),
     interruptsApi: hasQuorum(quorumOf(before)) && !hasQuorum(during),
+    ...(takesDown && { workersMeanwhile: namesOf(staying.filter(({ role }) => isWorker(role))) }),
   };
 }
 

@@ -7,13 +7,17 @@ import { declaration } from "../../../contract/resources/hypervisorReboot";
 import { awaitDuties, awaitReady, disrupt } from "../../rollout/disruption";
 import type { Disruption } from "../../rollout/disruption";
 import { describeReboot, membersOn, refusalsOfLayout } from "../../rollout/hostReboot";
+import { namesOf } from "../../../clients/k0s/members";
 import type { ObservedMember } from "../../../clients/k0s/members";
+import { downtimeOf } from "../../rollout/planOutages";
 import { asSentence, wordsOf } from "../../rollout/planText";
 import { ProviderError, isLinkLost } from "../../../base/errors";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import type { Change, Context, Resource } from "../../lifecycle/resource";
+import { isApiStopped } from "../../lifecycle/stoppedApi";
 import { UNKNOWN } from "../../../base/wire";
 import { checkDrainBeforeRestart } from "../member/drainCheck";
+import { reportOutages } from "../member/outages";
 import { requireMachine } from "../shared/fields";
 import { refuseObstacles } from "../shared/obstacles";
 import { isFormerName } from "../shared/renamed";
@@ -59,12 +63,20 @@ async function explain(
   if (isNeeded === false) return undefined;
   const { config } = context.pool.cluster();
   const members = await observed(context);
-  const drained = describeReboot(config, context.pool.nameOf(wanted.host), members);
-  if (isNeeded === undefined) return `${wanted.host}: reboots if the kernel changes: ${drained}`;
+  const host = context.pool.nameOf(wanted.host);
+  const drained = describeReboot(config, host, members);
+  const when = `${isNeeded === true ? "while" : "if"} ${wanted.host} reboots`;
+  const down = namesOf(membersOn(config, host));
+  // The plan of the cluster reports a stop of the API.
+  const isServing = members !== undefined && !isApiStopped(context);
+  const outages = await reportOutages(context, isServing ? [downtimeOf(when, down, members)] : []);
+  if (isNeeded === undefined) {
+    return [`${wanted.host}: reboots if the kernel changes: ${drained}`, ...outages].join("\n");
+  }
   const reason = `reboots: kernel or initrd changes; ${drained}`;
   const { urn } = context;
   context.log.notice({ kind: "plan", urn, effect: "reboot", reason, packages: [] });
-  return `${wanted.host}: ${reason}`;
+  return [`${wanted.host}: ${reason}`, ...outages].join("\n");
 }
 
 /** Undefined if no controller answers. There may be none yet. */

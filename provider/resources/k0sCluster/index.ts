@@ -56,6 +56,7 @@ import {
   warnWithoutBackup,
 } from "../member/upgradeBackup";
 import { describeRemoved, removedApis } from "./health";
+import { reportOutages } from "../member/outages";
 import { STARTS_AGAIN, isResumed } from "../member/data";
 
 /** Makes a new kubeconfig only if the recorded one is no longer usable. */
@@ -164,7 +165,8 @@ async function explain(
   if (report === undefined && isApiStopped(context)) return undefined;
   if (report === undefined) return awaitedControllers(view).join("\n") || undefined;
   context.log.notice({ kind: "cluster", urn: context.urn, ...report.plan });
-  return report.text;
+  const outages = isRunning ? await reportOutages(context, report.downtimes) : [];
+  return [report.text, ...outages].join("\n");
 }
 
 /** Lists API versions that clients still use and the upgrade removes. Empty if no API answers. */

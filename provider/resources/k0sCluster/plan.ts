@@ -23,6 +23,8 @@ import { isController } from "../../../contract/names";
 import { stopsApi } from "../../../contract/stoppedCluster";
 import { isIdle } from "../member/data";
 import type { ClusterPlan } from "../../../contract/notices";
+import { downtimesOf } from "../../rollout/planOutages";
+import type { Downtime } from "../../rollout/planOutages";
 import { describePlan, linesOfStep, stepsOf } from "../../rollout/planText";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
 
@@ -293,6 +295,8 @@ export interface Report {
   text: string;
   /** For programs. */
   plan: ClusterPlan;
+  /** When members are down during the steps. */
+  downtimes: Downtime[];
 }
 
 /**
@@ -327,16 +331,17 @@ export function reportOfResume(wanted: Inputs, kept: string[], remark: string): 
 function described(wanted: Inputs, plan: Plan, unread: string, remark: string): Report | undefined {
   const interruption = interruptionOf(plan);
   const inWords = { name: wanted.name, steps: stepsOf(plan), interruption, unread, remark };
-  return reportOfSteps(inWords, describePlan(plan));
+  return reportOfSteps(inWords, downtimesOf(plan), describePlan(plan));
 }
 
 export function reportOfSteps(
   plan: ClusterPlan,
+  downtimes: Downtime[] = [],
   steps = plan.steps.flatMap(linesOfStep),
 ): Report | undefined {
   if (plan.steps.length === 0) return undefined;
   const lines = [`cluster ${plan.name}:`, plan.unread, ...steps, plan.remark];
-  return { text: lines.filter((line) => line !== "").join("\n"), plan };
+  return { text: lines.filter((line) => line !== "").join("\n"), plan, downtimes };
 }
 
 /**

@@ -237,5 +237,8 @@ export async function reportOfStop(
   const interruption = members.some(({ role }) => isController(role)) ? `it stops ${until}` : "";
   const pods = areAllStopped(context) ? "All disks stay." : "Pods on other nodes keep running.";
   const remark = `The API is unavailable ${until}. ${pods}`;
-  return reportOfSteps({ name: wanted.name, steps, interruption, unread: "", remark });
+  const down = namesOf(members);
+  const downtime = { when: "while the cluster is stopped", down, workers: [], interruptsApi: true };
+  const plan = { name: wanted.name, steps, interruption, unread: "", remark };
+  return reportOfSteps(plan, [downtime]);
 }

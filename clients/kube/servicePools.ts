@@ -1,0 +1,109 @@
+/** Cilium's pools and policies: which Services get an address, and which nodes announce it. */
+import { z } from "zod";
+import { spanOfBlock } from "../../contract/addressSpans";
+import type { Span } from "../../contract/addressSpans";
+import type { ObjectApi } from "./objectClient";
+import { selects } from "./objects";
+import type { Labels, Selector } from "./objects";
+import type { BalancedService } from "./services";
+
+const POOLS = "/apis/cilium.io/v2/ciliumloadbalancerippools";
+const POLICIES = "/apis/cilium.io/v2alpha1/ciliuml2announcementpolicies";
+const BGP = "/apis/cilium.io/v2/ciliumbgpclusterconfigs";
+const METAL_LB_POOLS = "/apis/metallb.io/v1beta1/ipaddresspools";
+
+/** The values of `loadBalancerClass` that Cilium's pools serve. */
+export const L2_CLASS = "io.cilium/l2-announcer";
+export const CILIUM_CLASSES = [L2_CLASS, "io.cilium/bgp-control-plane"];
+
+/** The labels that Cilium adds to a Service before it applies a selector. */
+export const NAMESPACE_LABEL = "io.kubernetes.service.namespace";
+export const NAME_LABEL = "io.kubernetes.service.name";
+
+/** An absent selector selects everything. */
+const selector = z
+  .object({
+    matchLabels: z.record(z.string(), z.string()).default({}),
+    matchExpressions: z
+      .array(
+        z.object({
+          key: z.string(),
+          operator: z.string(),
+          values: z.array(z.string()).default([]),
+        }),
+      )
+      .default([]),
+  })
+  .catch({ matchLabels: {}, matchExpressions: [] });
+
+export const selectorOf = (stated: unknown): Selector => selector.parse(stated);
+
+export interface ServicePool {
+  name: string;
+  spans: Span[];
+  isDisabled: boolean;
+  /** Cilium does not use a pool that overlaps another one. */
+  hasConflict: boolean;
+}
+
+export interface AnnouncementPolicy {
+  serviceSelector: Selector;
+  nodeSelector: Selector;
+}
+
+const text = z.string().optional();
+const poolSpec = z.object({
+  blocks: z.array(z.object({ cidr: text, start: text, stop: text })).catch([]),
+  disabled: z.boolean().default(false),
+});
+const poolStatus = z
+  .object({ conditions: z.array(z.object({ type: z.string(), status: z.string() })) })
+  .catch({ conditions: [] });
+
+const policySpec = z.object({
+  loadBalancerIPs: z.boolean().default(false),
+  serviceSelector: selector,
+  nodeSelector: selector,
+});
+
+/** Without the pools that have no address. */
+export async function listPools(objects: ObjectApi): Promise<ServicePool[]> {
+  const pools = (await objects.list(POOLS)).map(({ metadata, spec, status }): ServicePool => {
+    const { blocks, disabled } = poolSpec.parse(spec ?? {});
+    const { conditions } = poolStatus.parse(status);
+    return {
+      name: metadata.name,
+      spans: blocks.flatMap((block) => spanOfBlock(block) ?? []),
+      isDisabled: disabled,
+      hasConflict: conditions.some(
+        (one) => one.type === "cilium.io/PoolConflict" && one.status === "True",
+      ),
+    };
+  });
+  return pools.filter(({ spans }) => spans.length > 0);
+}
+
+/** Only the policies that announce the addresses of load balancers. */
+export async function listPolicies(objects: ObjectApi): Promise<AnnouncementPolicy[]> {
+  const policies = (await objects.list(POLICIES)).map(({ spec }) => policySpec.parse(spec ?? {}));
+  return policies.filter(({ loadBalancerIPs }) => loadBalancerIPs);
+}
+
+export async function hasBgp(objects: ObjectApi): Promise<boolean> {
+  return (await objects.listMetadata(BGP)).length > 0;
+}
+
+export async function hasMetalLb(objects: ObjectApi): Promise<boolean> {
+  return (await objects.listMetadata(METAL_LB_POOLS)).length > 0;
+}
+
+/** The policies that make a node announce the Service. */
+export function policiesOf(
+  { name, labels, loadBalancerClass = L2_CLASS }: BalancedService,
+  policies: readonly AnnouncementPolicy[],
+): AnnouncementPolicy[] {
+  if (loadBalancerClass !== L2_CLASS) return [];
+  const [namespace = "", own = ""] = name.split("/");
+  const all: Labels = { ...labels, [NAMESPACE_LABEL]: namespace, [NAME_LABEL]: own };
+  return policies.filter(({ serviceSelector }) => selects(serviceSelector, all));
+}

@@ -1,0 +1,154 @@
+/** Checks that a node announces the addresses of the pools. Pure. */
+import { L2_CLASS, selectorOf } from "../../../clients/kube/servicePools";
+import { ANNOUNCEMENT_VALUES, STOPPING } from "../../../contract/loadBalancer";
+import { shortList } from "../../../contract/plural";
+import type { VmModel } from "../../../site/model";
+import { at } from "../../tree/json";
+import { isBehindHost } from "../facts";
+import type { Facts, Placed } from "../facts";
+import { isKnownLabel, labelsOf } from "../machines";
+import { namesOf } from "./assignment";
+import { ANNOUNCES, POLICY, TEMPLATE } from "./inventory";
+import { hasAddresses, isOn, maySelect, maySelectService } from "./inventory";
+import type { Inventory, Pool, ServiceFault } from "./inventory";
+
+const UNREACHABLE = "so no client reaches the Services";
+
+export function announcementFaults(inventory: Inventory): ServiceFault[] {
+  const { facts, pools, policies, subjects } = inventory;
+  const used = pools.filter((pool) => hasAddresses(pool) && !pool.isDisabled);
+  const ofCilium = used.find(({ isOfCilium }) => isOfCilium);
+  const ofMetalLb = used.find(({ isOfCilium }) => !isOfCilium);
+  const isMeant = ofCilium !== undefined || facts.cluster.loadBalancer !== undefined;
+  const advertisements = subjects.filter(({ type }) => type === "L2Advertisement");
+  return [
+    ...(ofCilium && policies.length === 0 ? withoutPolicy(ofCilium, inventory) : []),
+    ...(isMeant ? ofValues(inventory) : []),
+    ...(isMeant ? policies.flatMap((policy) => ofNodes(policy, facts) ?? []) : []),
+    ...(isMeant ? unselected(inventory) : []),
+    ...(ofMetalLb && advertisements.length === 0 ? withoutAdvertisement(ofMetalLb, inventory) : []),
+    ...(ofMetalLb
+      ? advertisements.flatMap((one) => behindHost(one, facts.workers, facts) ?? [])
+      : []),
+  ];
+}
+
+/** Whether BGP, a route or an object that was not read may lead to the addresses. */
+const mayBeRouted = ({ facts, isPartial }: Inventory): boolean =>
+  isPartial || facts.hasBgp || facts.workers.every(isBehindHost);
+
+function withoutPolicy(pool: Pool, inventory: Inventory): ServiceFault[] {
+  const { facts, subjects, cilium, requests, hasOtherAssigner } = inventory;
+  // Without either of them, the tree is only a part of what the cluster has.
+  const isUsed = cilium !== undefined || requests.length > 0;
+  if (mayBeRouted(inventory) || hasOtherAssigner || !isUsed) return [];
+  const idle = subjects.find(({ type }) => type === POLICY);
+  if (idle !== undefined) {
+    const what = `it announces no address of a pool, ${UNREACHABLE}`;
+    const remedy = "set loadBalancerIPs: true";
+    return [{ subject: idle, path: ["spec", "loadBalancerIPs"], what, remedy }];
+  }
+  const what = `neither a policy nor BGP announces its addresses, ${UNREACHABLE}`;
+  const values = isOn(cilium, ...ANNOUNCES)
+    ? ""
+    : ", and set l2announcements.enabled: true in the values of Cilium";
+  const remedy = facts.cluster.loadBalancer
+    ? `copy the ${POLICY} of ${TEMPLATE}`
+    : `add a ${POLICY} with loadBalancerIPs: true${values}`;
+  return [{ subject: pool.subject, path: ["kind"], what, remedy }];
+}
+
+function withoutAdvertisement(pool: Pool, inventory: Inventory): ServiceFault[] {
+  const { subjects, requests } = inventory;
+  const isUsed = requests.length > 0 || subjects.some(({ type }) => type === "metallb");
+  if (mayBeRouted(inventory) || !isUsed) return [];
+  const what = `nothing announces its addresses, ${UNREACHABLE}`;
+  return [{ subject: pool.subject, path: ["kind"], what, remedy: "add an L2Advertisement" }];
+}
+
+/** The values of Cilium that pools and policies require. */
+function ofValues({ facts, cilium, policies }: Inventory): ServiceFault[] {
+  if (cilium === undefined || cilium.release?.isIncomplete === true) return [];
+  const hasRange = facts.cluster.loadBalancer !== undefined;
+  const fault = (path: string[], what: string, remedy = `set ${path.join(".")}: true`) => [
+    { subject: cilium, path, what: `${what}, ${UNREACHABLE}`, remedy },
+  ];
+  if (at(cilium.content, "enableLBIPAM") === false) {
+    return fault(["enableLBIPAM"], "Cilium assigns no address of a pool");
+  }
+  if (policies.length === 0 && (!hasRange || facts.hasBgp)) return [];
+  // A release that the site states gets the values of the range as defaults.
+  const isDefault = hasRange && cilium.sources === undefined;
+  if (
+    !isOn(cilium, ...ANNOUNCES) &&
+    !(isDefault && at(cilium.content, ...ANNOUNCES) === undefined)
+  ) {
+    const all = Object.entries(ANNOUNCEMENT_VALUES).map(([key, value]) => {
+      const pairs = Object.entries(value).map(([name, one]) => `${name}: ${String(one)}`);
+      return `${key}: { ${pairs.join(", ")} }`;
+    });
+    const remedy = hasRange ? `set ${all.join(" and ")}` : undefined;
+    return fault(ANNOUNCES, "Cilium announces no address", remedy);
+  }
+  // A seed has its own check of this value.
+  if (cilium.release?.isSeed !== false || isOn(cilium, "kubeProxyReplacement")) return [];
+  return fault(["kubeProxyReplacement"], "announcements require kubeProxyReplacement");
+}
+
+function ofNodes(policy: Placed, facts: Facts): ServiceFault | undefined {
+  const path = ["spec", "nodeSelector"];
+  const selector = selectorOf(at(policy.content, ...path));
+  const workers = facts.workers.filter((vm) =>
+    maySelect(selector, labelsOf(vm), (key) => isKnownLabel(facts, key)),
+  );
+  if (workers.length === 0) {
+    const what = `nodeSelector selects no worker of the site, ${UNREACHABLE}`;
+    return { subject: policy, path, what, remedy: "remove the requirement that excludes them" };
+  }
+  const excludesStopping = selector.matchExpressions.some(
+    ({ key, operator }) => key === STOPPING && operator === "DoesNotExist",
+  );
+  if (facts.cluster.loadBalancer === undefined) return behindHost(policy, workers, facts);
+  if (excludesStopping) return undefined;
+  return {
+    subject: policy,
+    path,
+    what: "a node keeps its addresses until it stops, so each restart interrupts the Services",
+    remedy: `add { key: ${STOPPING}, operator: DoesNotExist } to nodeSelector.matchExpressions`,
+  };
+}
+
+/** The answers to ARP do not leave a nat or routed network. The site checks its own range. */
+function behindHost(
+  subject: Placed,
+  announcers: readonly VmModel[],
+  facts: Facts,
+): ServiceFault | undefined {
+  const hidden = announcers.filter(isBehindHost).map(({ name }) => name);
+  const isAll = facts.workers.every(isBehindHost);
+  // The selectors of MetalLB are not evaluated.
+  if (hidden.length === 0 || (subject.type !== POLICY && !isAll)) return undefined;
+  return {
+    subject,
+    path: ["kind"],
+    what: `announcements of ${shortList(3, hidden)} do not leave their nat or routed network`,
+    remedy: isAll
+      ? "put the workers into the LAN or a VLAN, or use Services of the type NodePort"
+      : "select only workers in the LAN or a VLAN with nodeSelector",
+  };
+}
+
+/** The Services that the serviceSelector of each policy misses. */
+function unselected(inventory: Inventory): ServiceFault[] {
+  const { requests, policies, hasOtherAssigner } = inventory;
+  const path = ["spec", "serviceSelector"];
+  const selectors = policies.map(({ content }) => selectorOf(at(content, ...path)));
+  const missed = requests
+    .filter(({ loadBalancerClass }) => ["", L2_CLASS].includes(loadBalancerClass))
+    .filter((request) => !selectors.some((selector) => maySelectService(selector, request)));
+  const [subject] = policies;
+  if (subject === undefined || missed.length === 0) return [];
+  if (mayBeRouted(inventory) || hasOtherAssigner) return [];
+  const what = `no policy selects ${namesOf(missed)}, so no node announces it`;
+  return [{ subject, path, what, remedy: "correct serviceSelector, or the labels of the Service" }];
+}

@@ -1,0 +1,152 @@
+/** Checks that each Service gets an address. Pure. */
+import { CILIUM_CLASSES } from "../../../clients/kube/servicePools";
+import { hasAddress, sizeOf } from "../../../contract/addressSpans";
+import { list, plural, shortList } from "../../../contract/plural";
+import type { Problem } from "../../releases/fault";
+import { at } from "../../tree/json";
+import { isBehindHost } from "../facts";
+import { isInAllCopies } from "./copies";
+import { ANNOUNCES, TEMPLATE, hasAddresses, isOn, maySelectService } from "./inventory";
+import type { Inventory, Pool, ServiceFault } from "./inventory";
+import type { ServiceRequest } from "./requests";
+
+const RANGE = "cluster.loadBalancer.range";
+
+export const namesOf = (requests: readonly ServiceRequest[]): string =>
+  shortList(3, [...new Set(requests.map(({ name }) => name))]);
+
+/** At most one fault for each Service, and one for all Services that have the same cause. */
+export function assignmentFaults(inventory: Inventory): ServiceFault[] {
+  const { pools, isPartial, hasOtherAssigner } = inventory;
+  const requests = inventory.requests.filter(({ loadBalancerClass }) =>
+    ["", ...CILIUM_CLASSES].includes(loadBalancerClass),
+  );
+  const isOpen = isPartial || hasOtherAssigner || pools.some(({ isUnknown }) => isUnknown);
+  const unserved = isOpen ? [] : requests.filter((one) => poolsOf(one, pools).length === 0);
+  const served = requests.filter((one) => !unserved.includes(one));
+  const ofFixed = served.flatMap((request, index) => {
+    const faults = request.fixed.flatMap(({ address, path }) => {
+      const problem =
+        ofCopies(request, address, inventory) ??
+        askedTwice(request, address, served.slice(0, index)) ??
+        (isOpen ? undefined : outsidePools(request, address, inventory));
+      return problem ? [{ ...problem, subject: request.subject, path }] : [];
+    });
+    return faults.slice(0, 1);
+  });
+  const canCount = !isOpen && ofFixed.length === 0;
+  return [
+    ...withoutPool(unserved, inventory),
+    ...ofFixed,
+    ...(canCount ? tooMany(served, inventory) : []),
+  ];
+}
+
+/** The pools that can give the Service an address. */
+const poolsOf = (request: ServiceRequest, pools: readonly Pool[]): Pool[] =>
+  pools.filter(
+    (pool) => hasAddresses(pool) && !pool.isDisabled && maySelectService(pool.selector, request),
+  );
+
+function withoutPool(unserved: readonly ServiceRequest[], inventory: Inventory): ServiceFault[] {
+  const { pools } = inventory;
+  const [first, ...others] = unserved;
+  if (first === undefined) return [];
+  const filled = pools.filter(hasAddresses);
+  const disabled = filled.find(
+    (pool) => pool.isDisabled && unserved.some((one) => maySelectService(pool.selector, one)),
+  );
+  if (disabled !== undefined) {
+    const what = `it is disabled, so nothing gives ${namesOf(unserved)} an address`;
+    const remedy = "remove disabled";
+    return [{ subject: disabled.subject, path: ["spec", "disabled"], what, remedy }];
+  }
+  const { subject, path } = first;
+  const also = others.length === 0 ? "" : `, like ${namesOf(others)}`;
+  if (filled.length > 0) {
+    const what = `the serviceSelector of no pool selects it, so it stays pending${also}`;
+    return [{ subject, path, what, remedy: "correct the selector, or the labels of the Service" }];
+  }
+  const what = `nothing in the tree gives it an address, so it stays pending${also}`;
+  return [{ subject, path, what, remedy: howToGetAddresses(inventory) }];
+}
+
+function howToGetAddresses({ facts, pools, cilium }: Inventory): string {
+  if (facts.workers.every(isBehindHost)) return "use the type NodePort in a nat or routed network";
+  const lacksValues = cilium?.sources !== undefined && !isOn(cilium, ...ANNOUNCES);
+  return list([
+    `set ${RANGE} in the site`,
+    ...(pools.some(({ isOfCilium }) => isOfCilium) ? [] : [`add ${TEMPLATE} to the tree`]),
+    ...(lacksValues ? [`set ${ANNOUNCES.join(".")}: true for Cilium`] : []),
+  ]);
+}
+
+function ofCopies(
+  { subject }: ServiceRequest,
+  address: string,
+  { facts }: Inventory,
+): Problem | undefined {
+  if (!isInAllCopies(subject, address, facts)) return undefined;
+  const key = facts.cluster.loadBalancer ? "cluster.loadBalancer.addresses" : "copies.addresses";
+  return {
+    what: `all ${facts.copies?.count ?? 0} copies would ask for the same fixed address`,
+    remedy: `name it in ${key}, and use that variable`,
+  };
+}
+
+function askedTwice(
+  { sharingKey }: ServiceRequest,
+  address: string,
+  earlier: readonly ServiceRequest[],
+): Problem | undefined {
+  const rivals = earlier.filter(
+    (other) =>
+      other.fixed.some((one) => one.address === address) &&
+      (sharingKey === "" || other.sharingKey !== sharingKey),
+  );
+  if (rivals.length === 0) return undefined;
+  return {
+    what: `${namesOf(rivals)} asks for the same fixed address, so one Service stays pending`,
+    remedy: "choose another address, or give both the same annotation lbipam.cilium.io/sharing-key",
+  };
+}
+
+function outsidePools(
+  request: ServiceRequest,
+  address: string,
+  { pools, facts }: Inventory,
+): Problem | undefined {
+  if (poolsOf(request, pools).some(({ spans }) => hasAddress(spans, address))) return undefined;
+  return {
+    what: "its fixed address is in no pool that selects it, so it stays pending",
+    remedy: `choose an address of ${facts.cluster.loadBalancer ? RANGE : "such a pool"}`,
+  };
+}
+
+/** Compares the IPv4 addresses of the pools of a Service with the Services that have no others. */
+function tooMany(requests: readonly ServiceRequest[], { pools, facts }: Inventory): ServiceFault[] {
+  const faults = requests.flatMap((request) => {
+    const own = poolsOf(request, pools);
+    const rivals = requests.filter((one) =>
+      poolsOf(one, pools).every((pool) => own.includes(pool)),
+    );
+    const needed = new Set(rivals.map((one) => one.sharingKey || one)).size;
+    const available = own.reduce((sum, pool) => sum + capacityOf(pool), 0);
+    if (available === 0 || needed <= available) return [];
+    const what =
+      `${plural(needed, "Service")} need an address, and their pools have only ${available}, ` +
+      "so some stay pending";
+    const remedy = `add addresses to ${facts.cluster.loadBalancer ? RANGE : "a pool"}`;
+    return [{ subject: request.subject, path: request.path, what, remedy }];
+  });
+  return faults.slice(-1);
+}
+
+function capacityOf({ subject, blocks }: Pool): number {
+  const skipsEnds = at(subject.content, "spec", "allowFirstLastIPs") === "No";
+  const sizes = blocks.map(({ text, span }) => {
+    const size = span?.family === 4 ? Number(sizeOf(span)) : 0;
+    return skipsEnds && text.includes("/") && size > 2 ? size - 2 : size;
+  });
+  return sizes.reduce((sum, size) => sum + size, 0);
+}

@@ -1,0 +1,34 @@
+/**
+ * Checks the way from a Service of the type LoadBalancer to its clients: a pool has free addresses,
+ * the Service gets one, and a node announces it. Pure.
+ */
+import type { ValueFault } from "../../releases/fault";
+import type { Placed } from "../facts";
+import { announcementFaults } from "./announcement";
+import { assignmentFaults } from "./assignment";
+import type { Inventory, ServiceFault } from "./inventory";
+import { poolFaults, rangeFaults } from "./pools";
+
+/**
+ * Leaves out what only follows from another fault. `known`: the faults of single values, which have
+ * their own warnings.
+ */
+export function serviceFaults(
+  inventory: Inventory,
+  known: ReadonlyMap<Placed, readonly ValueFault[]>,
+): ServiceFault[] {
+  const isSound = (subject: Placed | undefined): boolean =>
+    subject === undefined || (known.get(subject) ?? []).length === 0;
+  const soundPools = inventory.pools.filter(({ subject }) => isSound(subject));
+  const ofBlocks = poolFaults(soundPools, inventory);
+  const hasWrongBlocks = ofBlocks.length > 0 || soundPools.length < inventory.pools.length;
+  const ofPools = hasWrongBlocks ? ofBlocks : rangeFaults(inventory);
+  // The addresses of a faulty pool will change, and with them what the Services get.
+  const ofServices = hasWrongBlocks || ofPools.length > 0 ? [] : assignmentFaults(inventory);
+  const ofNodes = announcementFaults({ ...inventory, pools: soundPools });
+  const isNew = ({ subject, path }: ServiceFault): boolean =>
+    (subject && known.get(subject))?.every(
+      (other) => !path.every((key, index) => other.path[index] === key),
+    ) ?? true;
+  return [...ofPools, ...ofServices, ...ofNodes].filter(isNew);
+}

@@ -1,0 +1,162 @@
+/** What a tree has that asks for addresses of Services, assigns them or announces them. Pure. */
+import { selects } from "../../../clients/kube/objects";
+import type { Labels, Selector } from "../../../clients/kube/objects";
+import { NAMESPACE_LABEL, selectorOf } from "../../../clients/kube/servicePools";
+import { spanOf, spanOfBlock } from "../../../contract/addressSpans";
+import type { Span } from "../../../contract/addressSpans";
+import type { ValueFault } from "../../releases/fault";
+import { at, isTrueAt, listAt, scalarText, textAt, textMapAt } from "../../tree/json";
+import { PLACEHOLDER } from "../../tree/sops";
+import type { Facts, Placed } from "../facts";
+import { requestsOf } from "./requests";
+import type { ServiceRequest } from "./requests";
+
+export const POOL = "CiliumLoadBalancerIPPool";
+export const POLICY = "CiliumL2AnnouncementPolicy";
+const METAL_LB_POOL = "IPAddressPool";
+
+/** The file with the pool and the policy of `cluster.loadBalancer`. */
+export const TEMPLATE =
+  "node_modules/pulumi-microvm/templates/site/gitops/infrastructure/load-balancer.yaml";
+
+export interface Block {
+  /** As it is written: the first address or the network. */
+  text: string;
+  /** Undefined: it is malformed. */
+  span: Span | undefined;
+  path: string[];
+}
+
+export interface Pool {
+  subject: Placed;
+  isOfCilium: boolean;
+  blocks: Block[];
+  spans: Span[];
+  /** Its addresses come from a secret that is not available. */
+  isUnknown: boolean;
+  isDisabled: boolean;
+  selector: Selector;
+}
+
+export interface Inventory {
+  facts: Facts;
+  subjects: readonly Placed[];
+  requests: ServiceRequest[];
+  pools: Pool[];
+  /** The policies of Cilium that announce the addresses of load balancers. */
+  policies: Placed[];
+  /** The release of Cilium. */
+  cilium: Placed | undefined;
+  /** The cluster may have pools and policies that were not read. */
+  isPartial: boolean;
+  /** Something else than these pools gives addresses to Services without a class. */
+  hasOtherAssigner: boolean;
+}
+
+/** Without `subject`, it is a fault of the key `cluster.loadBalancer`. */
+export interface ServiceFault extends ValueFault {
+  subject?: Placed;
+}
+
+const OTHER_PROGRAMS = /metallb|kube-vip|purelb|openelb|loxilb|cloud-(provider|controller)/i;
+const NAMES_OBJECTS = new RegExp([POOL, POLICY, METAL_LB_POOL, "L2Advertisement"].join("|"));
+
+/** Whether an object of this kind, if it cannot be read, leaves the addresses open. */
+export const mayServe = (kind: string): boolean =>
+  kind === "HelmRelease" || kind.includes("BGP") || NAMES_OBJECTS.test(kind);
+
+/** `hasUnread`: a part of the tree was not read. */
+export function inventoryOf(
+  subjects: readonly Placed[],
+  facts: Facts,
+  hasUnread: boolean,
+): Inventory {
+  const pools = subjects.filter(({ type }) => [POOL, METAL_LB_POOL].includes(type)).map(poolOf);
+  const cilium = subjects.find(({ type }) => type === "cilium");
+  const others = subjects.flatMap((one) => OTHER_PROGRAMS.exec(programsOf(one))?.[0] ?? []);
+  const hasMetalLbPool = pools.some(({ isOfCilium }) => !isOfCilium);
+  const isImported = facts.isImported && facts.cluster.loadBalancer === undefined;
+  return {
+    facts,
+    subjects,
+    requests: requestsOf(subjects),
+    pools,
+    policies: subjects.filter(
+      ({ type, content }) => type === POLICY && isTrueAt(content, "spec", "loadBalancerIPs"),
+    ),
+    cilium,
+    isPartial: hasUnread || isImported || subjects.some(mayRenderPools),
+    hasOtherAssigner:
+      others.some((name) => name !== "metallb" || !hasMetalLbPool) ||
+      isTrueAt(cilium?.content, "nodeIPAM", "enabled"),
+  };
+}
+
+/** The name of a chart, or the images of a workload. */
+function programsOf({ type, content }: Placed): string {
+  const containers = listAt(content, "spec", "template", "spec", "containers");
+  return [type, ...containers.map((one) => textAt(one, "image"))].join(" ");
+}
+
+/** A chart can get whole objects as values, or be the user's own configuration of Cilium. */
+function mayRenderPools({ type, content, release }: Placed): boolean {
+  if (release === undefined) return false;
+  return /cilium.|.cilium/.test(type) || NAMES_OBJECTS.test(JSON.stringify(content));
+}
+
+function poolOf(subject: Placed): Pool {
+  const spec = at(subject.content, "spec");
+  const isOfCilium = subject.type === POOL;
+  // Cilium up to 1.14 has `cidrs`.
+  const blocks = (isOfCilium ? ["blocks", "cidrs"] : ["addresses"]).flatMap((key) =>
+    listAt(spec, key).map((item, index): Block => {
+      const path = ["spec", key, String(index)];
+      if (!isOfCilium) return { text: scalarText(item), span: spanOf(scalarText(item)), path };
+      const field = textAt(item, "cidr") === "" ? "start" : "cidr";
+      const span = spanOfBlock(textMapAt(item));
+      return { text: textAt(item, field), span, path: [...path, field] };
+    }),
+  );
+  return {
+    subject,
+    isOfCilium,
+    blocks,
+    spans: blocks.flatMap(({ span }) => span ?? []),
+    isUnknown: JSON.stringify(spec ?? {}).includes(PLACEHOLDER),
+    isDisabled: isTrueAt(spec, "disabled"),
+    selector: selectorOf(at(spec, "serviceSelector")),
+  };
+}
+
+/** The value of Cilium that turns announcements on. */
+export const ANNOUNCES = ["l2announcements", "enabled"];
+
+/** Whether a value of Cilium is true. Older charts have `strict` for it. */
+export const isOn = (cilium: Placed | undefined, ...path: string[]): boolean =>
+  ["true", "strict"].includes(scalarText(at(cilium?.content, ...path)));
+
+/** An empty pool is normal: the template has one in a site without a range. */
+export const hasAddresses = ({ blocks, isUnknown }: Pool): boolean =>
+  blocks.length > 0 || isUnknown;
+
+/** Ignores the requirements for labels that are not known. */
+export function maySelect(
+  { matchLabels, matchExpressions }: Selector,
+  labels: Labels,
+  isKnown: (key: string) => boolean,
+): boolean {
+  const known = {
+    matchLabels: Object.fromEntries(Object.entries(matchLabels).filter(([key]) => isKnown(key))),
+    matchExpressions: matchExpressions.filter(({ key }) => isKnown(key)),
+  };
+  return selects(known, labels);
+}
+
+/** A chart or a controller adds its own labels to the Service that it creates. */
+export const maySelectService = (selector: Selector, request: ServiceRequest): boolean =>
+  maySelect(
+    selector,
+    request.labels,
+    (key) =>
+      key in request.labels || (request.subject.type === "Service" && key !== NAMESPACE_LABEL),
+  );

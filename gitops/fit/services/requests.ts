@@ -1,0 +1,128 @@
+/** Finds the Services of the type LoadBalancer that a tree creates. Pure. */
+import type { Labels } from "../../../clients/kube/objects";
+import { NAMESPACE_LABEL, NAME_LABEL } from "../../../clients/kube/servicePools";
+import { REQUEST_ANNOTATIONS } from "../../../clients/kube/services";
+import { canonical, isIp } from "../../../contract/ip";
+import { at, isMap, isTrueAt, listAt, reach, textAt, textMapAt } from "../../tree/json";
+import type { Json } from "../../tree/json";
+import { keyOf, shown } from "../../tree/objects";
+import { wordsOf } from "../facts";
+import type { Placed } from "../facts";
+
+export interface ServiceRequest {
+  subject: Placed;
+  /** For messages: `Service default/shop`. */
+  name: string;
+  /** The key that makes it a load balancer. */
+  path: string[];
+  /** Those that are known, with the labels that Cilium adds. */
+  labels: Labels;
+  fixed: { address: string; path: string[] }[];
+  /** Services with the same key can have one address. Empty: it has none. */
+  sharingKey: string;
+  /** Empty: the default one. */
+  loadBalancerClass: string;
+}
+
+const TYPE = "LoadBalancer";
+const FIXED_ANNOTATIONS = [
+  ...REQUEST_ANNOTATIONS,
+  "metallb.io/loadBalancerIPs",
+  "metallb.universe.tf/loadBalancerIPs",
+];
+const SHARING_ANNOTATION = /[/-](sharing-key|allow-shared-ip)$/;
+
+export function requestsOf(subjects: readonly Placed[]): ServiceRequest[] {
+  const all = subjects.flatMap((subject) => {
+    if (subject.release !== undefined) return inValues(subject, subject.content, []);
+    if (subject.type === "Gateway") return hasService(subject, subjects) ? ofGateway(subject) : [];
+    const isOne = subject.type === "Service" && textAt(subject.content, "spec", "type") === TYPE;
+    return isOne ? [requestOf(subject, ["spec", "type"], ["metadata"], ["spec"])] : [];
+  });
+  // Several Kustomizations can apply the same object.
+  return [...new Map(all.map((one) => [`${one.name} ${one.path.join()}`, one])).values()];
+}
+
+/** `metadata` and `spec`: the paths of the maps with the annotations, and with the other keys. */
+function requestOf(
+  subject: Placed,
+  path: string[],
+  metadata: string[],
+  spec: string[],
+): ServiceRequest {
+  const { type, content, release } = subject;
+  const key = keyOf(content);
+  const namespace = release?.namespace ?? key.namespace;
+  const annotations = Object.entries(textMapAt(reach(content, metadata), "annotations"));
+  const places = [
+    [...spec, "loadBalancerIP"],
+    ...FIXED_ANNOTATIONS.map((name) => [...metadata, "annotations", name]),
+  ];
+  return {
+    subject,
+    name: release?.name ?? shown(key),
+    path,
+    labels: {
+      ...textMapAt(reach(content, metadata), "labels"),
+      ...(namespace !== "" && { [NAMESPACE_LABEL]: namespace }),
+      ...(type === "Service" && { [NAME_LABEL]: key.name }),
+    },
+    fixed: places.flatMap((place) => addressesAt(subject, place)),
+    sharingKey: annotations.find(([name]) => SHARING_ANNOTATION.test(name))?.[1] ?? "",
+    loadBalancerClass: textAt(reach(content, spec), "loadBalancerClass"),
+  };
+}
+
+const addressesAt = ({ content }: Placed, path: string[]): ServiceRequest["fixed"] =>
+  wordsOf(reach(content, path))
+    .filter(isIp)
+    .map((address) => ({ address: canonical(address), path }));
+
+/** Charts have the keys of a Service in a map below a key such as `service` or `serviceDns`. */
+function inValues(subject: Placed, value: Json | undefined, path: string[]): ServiceRequest[] {
+  if (!isMap(value) || at(value, "enabled") === false) return [];
+  const isOff = subject.type === "cilium" && path.length === 1 && !isTrueAt(value, "enabled");
+  if (isOff) return [];
+  const isService = path.some((key) => /service|svc/i.test(key));
+  const keys = isService ? [["type"], ["spec", "type"], ["serviceType"]] : [["serviceType"]];
+  const stated = keys.find((one) => at(value, ...one) !== undefined);
+  const spec = isMap(at(value, "spec")) ? [...path, "spec"] : path;
+  const request = requestOf(subject, [...path, ...(stated ?? [])], path, spec);
+  if (stated !== undefined && textAt(value, ...stated) === TYPE) return [request];
+  // A fixed address shows that the chart's default type is LoadBalancer.
+  if (isService && stated === undefined && request.fixed.length > 0) return [request];
+  return Object.entries(value).flatMap(([key, inner]) => inValues(subject, inner, [...path, key]));
+}
+
+/** These controllers use a tunnel, or the Service of their own chart. */
+const WITHOUT_SERVICE = /cloudflare|tailscale|ngrok|waypoint|traefik|kong/;
+/** The kinds that configure the Services of Gateways, and the settings that change their type. */
+const PARAMETERS = /^(EnvoyProxy|NginxProxy|GatewayParameters|CiliumGatewayClassConfig)$/;
+const OTHER_TYPE = /ClusterIP|NodePort|loadBalancerClass|"mergeGateways":true/;
+
+/** Whether the controller of a Gateway creates a Service of the type LoadBalancer for it. */
+function hasService({ content }: Placed, subjects: readonly Placed[]): boolean {
+  const className = textAt(content, "spec", "gatewayClassName");
+  const isChanged = subjects.some(({ type, content: other }) => {
+    if (type === "cilium") return isTrueAt(other, "gatewayAPI", "hostNetwork", "enabled");
+    if (type !== "GatewayClass") return PARAMETERS.test(type) && isOfOtherType(other);
+    const controller = textAt(other, "spec", "controllerName");
+    return keyOf(other).name === className && WITHOUT_SERVICE.test(controller);
+  });
+  // A Gateway of Istio's own API has no class.
+  if (className === "" || WITHOUT_SERVICE.test(className)) return false;
+  return !isChanged && !isOfOtherType(content);
+}
+
+const isOfOtherType = (content: Json): boolean => OTHER_TYPE.test(JSON.stringify(content));
+
+/** Only Cilium's controller asks the pool for the addresses in `spec.addresses`. */
+function ofGateway(subject: Placed): ServiceRequest[] {
+  const own = ["spec", "infrastructure"];
+  const request = requestOf(subject, ["spec", "gatewayClassName"], own, own);
+  const isOfCilium = textAt(subject.content, "spec", "gatewayClassName") === "cilium";
+  const stated = listAt(subject.content, "spec", "addresses").flatMap((_, index) =>
+    addressesAt(subject, ["spec", "addresses", String(index), "value"]),
+  );
+  return [{ ...request, fixed: [...request.fixed, ...(isOfCilium ? stated : [])] }];
+}

@@ -1,0 +1,44 @@
+/** Tells in a preview which Services are unreachable during the planned steps. Only reads. */
+import { isSilence, messageOf } from "../../../base/errors";
+import { within } from "../../../base/wait";
+import { ANSWER_SECONDS } from "../../../clients/host/guest";
+import { listPolicies } from "../../../clients/kube/servicePools";
+import { listBalancedServices } from "../../../clients/kube/services";
+import { outageLines } from "../../../contract/outages";
+import type { Context } from "../../lifecycle/resource";
+import { outagesOf } from "../../rollout/planOutages";
+import type { Announcements, Downtime } from "../../rollout/planOutages";
+
+/** The cluster and the reboots of all hypervisors share one reading. */
+const readings = new WeakMap<Context["pool"], Promise<Announcements>>();
+
+async function readAnnouncements(context: Context): Promise<Announcements> {
+  const cluster = context.pool.cluster();
+  const limits = within(context, ANSWER_SECONDS);
+  const objects = cluster.objects(limits);
+  const services = (await listBalancedServices(objects)).filter(({ node }) => node !== undefined);
+  if (services.length === 0) return { services, policies: [], nodes: new Map() };
+  const { nodes } = await cluster.observe(limits);
+  return { services, policies: await listPolicies(objects), nodes };
+}
+
+/** Sends the notice for programs, and returns the lines for people. */
+export async function reportOutages(
+  context: Context,
+  downtimes: readonly Downtime[],
+): Promise<string[]> {
+  if (downtimes.length === 0) return [];
+  const { pool, log, urn } = context;
+  const reading = readings.get(pool) ?? readAnnouncements(context);
+  readings.set(pool, reading);
+  try {
+    const services = outagesOf(pool.cluster().config, await reading, downtimes);
+    if (services.length > 0) log.notice({ kind: "services", urn, services });
+    return outageLines(services).map((line) => `can be unreachable: ${line}`);
+  } catch (error) {
+    if (context.signal.aborted) throw error;
+    // The plan already says that the API does not answer.
+    if (!isSilence(error)) log.warning(urn, `the Services were not read: ${messageOf(error)}`);
+    return [];
+  }
+}

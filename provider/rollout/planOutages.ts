@@ -1,0 +1,92 @@
+/**
+ * Finds the Services that no node announces during planned steps. A node announces an address only
+ * while it can renew a lease in the API. So a Service needs the API, and one node that its policy
+ * selects. Pure.
+ */
+import { hostNameOf } from "../../base/clusterConfig";
+import type { ClusterConfig } from "../../base/clusterConfig";
+import { hasQuorum, namesOf, quorumOf } from "../../clients/k0s/members";
+import type { ObservedMember } from "../../clients/k0s/members";
+import { selects } from "../../clients/kube/objects";
+import type { Labels } from "../../clients/kube/objects";
+import { policiesOf } from "../../clients/kube/servicePools";
+import type { AnnouncementPolicy } from "../../clients/kube/servicePools";
+import type { BalancedService } from "../../clients/kube/services";
+import { isWorker } from "../../contract/names";
+import type { ServiceOutage } from "../../contract/notices";
+import { list } from "../../contract/plural";
+import type { Plan, Step } from "./plan";
+
+/** A time in which some members are down. */
+export interface Downtime {
+  /** `while kc1 restarts` */
+  when: string;
+  down: readonly string[];
+  /** The members with a node that run meanwhile. */
+  workers: readonly string[];
+  interruptsApi: boolean;
+}
+
+export interface Announcements {
+  /** Only those that a node announces now. */
+  services: readonly BalancedService[];
+  policies: readonly AnnouncementPolicy[];
+  /** By the name of the node. */
+  nodes: ReadonlyMap<string, { labels: Labels }>;
+}
+
+export function downtimesOf({ steps }: Plan): Downtime[] {
+  return steps.flatMap((step) => {
+    const { names: down, workersMeanwhile: workers, interruptsApi } = step;
+    return workers === undefined ? [] : [{ when: whenOf(step), down, workers, interruptsApi }];
+  });
+}
+
+function whenOf({ action, names, reasons }: Step): string {
+  const verb = (word: string): string => `${list(names)} ${word}${names.length === 1 ? "s" : ""}`;
+  if (action === "leave") return `after ${verb("leave")}`;
+  return reasons.includes("stops") ? `after ${verb("stop")}` : `while ${verb("restart")}`;
+}
+
+/** Of the members `down`, which go down together. */
+export function downtimeOf(
+  when: string,
+  down: readonly string[],
+  members: readonly ObservedMember[],
+): Downtime {
+  const meanwhile = members.map((one) =>
+    down.includes(one.name) ? { ...one, isHealthy: false } : one,
+  );
+  return {
+    when,
+    down,
+    workers: namesOf(meanwhile.filter(({ role, isHealthy }) => isWorker(role) && isHealthy)),
+    interruptsApi: !hasQuorum(quorumOf(meanwhile)),
+  };
+}
+
+/** An entry for each Service. That of a Service that stays reachable has no occasions. */
+export function outagesOf(
+  config: Pick<ClusterConfig, "members" | "endpoint">,
+  { services, policies, nodes }: Announcements,
+  downtimes: readonly Downtime[],
+): ServiceOutage[] {
+  // Without load balancing on the nodes, they reach the API only at the endpoint.
+  const isEndpoint = (name: string): boolean =>
+    config.endpoint !== undefined && config.members[name]?.address === config.endpoint;
+  const canAnnounce = (service: BalancedService, member: string): boolean => {
+    const node = hostNameOf(config, member);
+    const labels = nodes.get(node)?.labels ?? { "kubernetes.io/hostname": node };
+    const selecting = policiesOf(service, policies);
+    return node === service.node || selecting.some((one) => selects(one.nodeSelector, labels));
+  };
+  return services.map((service) => ({
+    name: service.name,
+    occasions: downtimes.flatMap(({ when, down, workers, interruptsApi }) => {
+      if (interruptsApi || down.some(isEndpoint)) return `${when} (announcements need the API)`;
+      const able = (names: readonly string[]): boolean =>
+        names.some((name) => canAnnounce(service, name));
+      return able(down) && !able(workers) ? `${when} (no other node can announce)` : [];
+    }),
+  }));
+}
