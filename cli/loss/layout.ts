@@ -32,8 +32,6 @@ export interface Layout {
   hasBackups: boolean;
   /** The addresses of `cluster.loadBalancer`. Absent: the site has none. */
   serviceRange?: string[];
-  /** The workers reach the API only at the endpoint. Absent: they reach each controller. */
-  needsEndpoint?: true;
 }
 
 const text = z.string();
@@ -44,7 +42,6 @@ const hypervisor = z.object({
 const cluster = z.object({
   endpoint: text,
   serviceAddresses: z.array(text).optional().catch(undefined),
-  nodeLocalLoadBalancing: z.boolean().catch(true),
   members: z.record(
     text,
     z.object({ host: text, address: text, role, running: z.boolean().catch(true) }),
@@ -93,6 +90,5 @@ export function layoutOf(resources: readonly Declared[]): Layout | undefined {
     endpoint: found.endpoint,
     hasBackups: all("pulumi:providers:microvm", withBackups).length > 0,
     ...(found.serviceAddresses && { serviceRange: found.serviceAddresses }),
-    ...(!found.nodeLocalLoadBalancing && { needsEndpoint: true }),
   };
 }

@@ -55,15 +55,13 @@ function lossOf(layout: Layout, hypervisor: string, names: string[]): Loss {
     count(whole) === 0 ? null : { remaining: count(left), all: count(whole) };
   // A stopped controller still has a vote.
   const hasQuorum = controllers(left).length * 2 > controllers(members).length;
-  const hasEndpoint = controllers(left).some((one) => servers.includes(one));
   // A node announces an address only while it can renew a lease in the API.
-  const hasApi = hasQuorum && (hasEndpoint || layout.needsEndpoint !== true);
-  const addresses = keptIf(hasApi && left.some(({ role }) => isWorker(role)));
+  const addresses = keptIf(hasQuorum && left.some(({ role }) => isWorker(role)));
   const hasServices = names.length > 0 || layout.serviceRange !== undefined;
   return {
     hypervisor,
     quorum: keptIf(hasQuorum),
-    endpoint: keptIf(hasEndpoint),
+    endpoint: keptIf(controllers(left).some((one) => servers.includes(one))),
     gitea: gitea === undefined ? "none" : keptIf(gitea.hypervisor !== hypervisor),
     backup: backupOf(layout, hypervisor),
     cephZones: part(cephZones, members),

@@ -133,7 +133,7 @@ function whyUnannounced(service: BalancedService, cluster: Cluster): Cause | und
   }
   if (isLocal) {
     return {
-      reason: "with externalTrafficPolicy: Local, only a node with a ready pod of it announces it",
+      reason: "externalTrafficPolicy: Local requires a node with a ready pod of it",
       remedy: "Repair its pods, or set externalTrafficPolicy: Cluster.",
     };
   }

@@ -67,13 +67,10 @@ export function downtimeOf(
 
 /** An entry for each Service. That of a Service that stays reachable has no occasions. */
 export function outagesOf(
-  config: Pick<ClusterConfig, "members" | "endpoint">,
+  config: Pick<ClusterConfig, "members">,
   { services, policies, nodes }: Announcements,
   downtimes: readonly Downtime[],
 ): ServiceOutage[] {
-  // Without load balancing on the nodes, they reach the API only at the endpoint.
-  const isEndpoint = (name: string): boolean =>
-    config.endpoint !== undefined && config.members[name]?.address === config.endpoint;
   const canAnnounce = (service: BalancedService, member: string): boolean => {
     const node = hostNameOf(config, member);
     const labels = nodes.get(node)?.labels ?? { "kubernetes.io/hostname": node };
@@ -83,7 +80,7 @@ export function outagesOf(
   return services.map((service) => ({
     name: service.name,
     occasions: downtimes.flatMap(({ when, down, workers, interruptsApi }) => {
-      if (interruptsApi || down.some(isEndpoint)) return `${when} (announcements need the API)`;
+      if (interruptsApi) return `${when} (announcements need the API)`;
       const able = (names: readonly string[]): boolean =>
         names.some((name) => canAnnounce(service, name));
       return able(down) && !able(workers) ? `${when} (no other node can announce)` : [];

@@ -149,7 +149,7 @@ test("a report names a Service once for all steps, and its hash stays", () => {
 describe("the loss of a hypervisor", () => {
   const HOSTS = ["hv1", "hv2", "hv3"];
 
-  /** Each hypervisor has a controller, and that of hv1 has the endpoint. */
+  /** Each hypervisor has a controller. */
   function layout(workers: string[], more: object = {}) {
     const member = (host: string, role: string) => [
       `${role}-${host}`,
@@ -169,9 +169,15 @@ describe("the loss of a hypervisor", () => {
   test.each<[string, string[], object, (string | undefined)[]]>([
     ["no range", ["hv2"], {}, [undefined, undefined, undefined]],
     ["one worker", ["hv2"], ranged, ["kept", "lost", "kept"]],
-    ["no balancer", HOSTS, { ...ranged, nodeLocalLoadBalancing: false }, ["lost", "kept", "kept"]],
   ])("with %s", (_, workers, more, expected) => {
     expect(lossesOf(layout(workers, more)).map((row) => row.services?.addresses)).toEqual(expected);
+  });
+
+  test("with the only controller", () => {
+    const all = layout(HOSTS, ranged);
+    const members = all?.members.filter((one) => one.role === "worker" || one.hypervisor === "hv1");
+    const rows = lossesOf(all && members && { ...all, members });
+    expect(rows.map((row) => row.services?.addresses)).toEqual(["lost", "kept", "kept"]);
   });
 
   test("names the live Services in status", () => {

@@ -265,7 +265,8 @@ test.each<Case>([
     [pool(), policy()],
     SEEDED(RANGED),
   ],
-])("%s: one warning, and none after its remedy", async (_, site, wrong, says, right, after) => {
+])("%s: one warning, and none after its remedy", async (...row) => {
+  const [, site, wrong, says, right, after] = row;
   const warnings = await warningsOf(site, wrong);
   expect(warnings).toEqual([expect.stringMatching(says)]);
   expect(warnings[0]).toMatch(/\.yaml:\d+/);

@@ -32,11 +32,6 @@ test.each<[string, Site, Site]>([
   ["while kw1 restarts (no other node can announce)", ONE, restart("kw1")],
   ["after kw1 stops (no other node can announce)", ONE, { "vms.kw1.running": false }],
   ["while the cluster is stopped (announcements need the API)", ONE, { "cluster.running": false }],
-  [
-    "while kc1 restarts (announcements need the API)",
-    { ...THREE, "cluster.nodeLocalLoadBalancing": false },
-    restart("kc1"),
-  ],
 ])("a Service is named once: %s", async (when, site, change) => {
   const { named, requests } = await previewOf(site, change);
   expect(named).toEqual([`can be unreachable: default/shop: ${when}`]);
