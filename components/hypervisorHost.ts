@@ -23,6 +23,10 @@ export interface HypervisorHostArgs {
   runners: string[];
   /** The name of the site's cluster. No other stack on a shared hypervisor may use it. */
   cluster?: string | undefined;
+  /** Each address of `cluster.loadBalancer.range`. No other stack there may use one. */
+  serviceAddresses?: string[] | undefined;
+  /** The virtual IP of the API. It must not be in the range of another stack there. */
+  virtualIp?: string | undefined;
   /** Default: a lasting stack, whose data stays after a destroy. */
   lifetime?: Lifetime | undefined;
   /** What the flake builds for it, if the site manages its system. */
@@ -75,10 +79,8 @@ export class HypervisorHost extends pulumi.ComponentResource {
     this.registerOutputs({ output: this.output });
   }
 
-  private hypervisor(
-    { hypervisor, vms, system, cluster, lifetime = {} }: HypervisorHostArgs,
-    dependsOn: NixosSystem | undefined,
-  ): Hypervisor {
+  private hypervisor(args: HypervisorHostArgs, dependsOn: NixosSystem | undefined): Hypervisor {
+    const { hypervisor, vms, system, cluster, serviceAddresses, virtualIp, lifetime = {} } = args;
     const stopped = vms.filter(({ running }) => !running).map(({ name }) => name);
     return new Hypervisor(
       hypervisor.name,
@@ -96,6 +98,7 @@ export class HypervisorHost extends pulumi.ComponentResource {
         copyOf: lifetime.copyOf,
         lease: lifetime.lease,
         cluster: hypervisor.shared ? cluster : undefined,
+        ...(hypervisor.shared && { serviceAddresses, virtualIp }),
         renamedVms: Object.fromEntries(
           vms.flatMap(({ name, renamedFrom }) =>
             renamedFrom === undefined ? [] : [[name, renamedFrom]],

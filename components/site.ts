@@ -114,6 +114,11 @@ function registerHosts(
   const hosts = new Map<string, HypervisorHost>();
   const machines = new Map<string, MicroVm>();
   const cluster = model.cluster?.name;
+  const claimed = {
+    cluster,
+    serviceAddresses: model.cluster?.loadBalancer?.range,
+    virtualIp: model.cluster?.virtualIp?.address,
+  };
   for (const hypervisor of model.hypervisors) {
     const vms = model.vms.filter((vm) => vm.hypervisor === hypervisor.name);
     if (hypervisor.forget) {
@@ -126,7 +131,7 @@ function registerHosts(
     const members = hasMembers ? joined : undefined;
     const host = new HypervisorHost(
       hypervisor.name,
-      { hypervisor, vms, runners, system, members, cluster, lifetime: lifetimeOf(model, vms) },
+      { hypervisor, vms, runners, system, members, ...claimed, lifetime: lifetimeOf(model, vms) },
       options,
     );
     hosts.set(hypervisor.name, host);

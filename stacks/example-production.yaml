@@ -35,6 +35,8 @@ cluster:
     endpoint: 192.0.2.20
     sans: [k8s.example.org]
   network: { pods: 10.244.0.0/16, services: 10.96.0.0/12 }
+  # Free addresses in the LAN, for Services of the type LoadBalancer.
+  loadBalancer: { range: 192.0.2.200-192.0.2.209 }
   maxUnavailable: 1
   drain: { timeout: 15m, localStorage: delete, unmanagedPods: refuse }
 

@@ -50,6 +50,23 @@ export const KINDS = {
       "k0s cannot change it in a cluster that exists. Create another cluster in another stack, " +
       "move the workloads, and destroy this one.",
   },
+  announcements: {
+    what: "whether Services get addresses",
+    vms: always("nothing"),
+    host: "On a shared host, the claim of the stack changes.",
+    note:
+      "Without a tree, the values of the seed `cilium` change, and its agents restart on one " +
+      "node after another. With a tree, the settings change, and Flux applies them. If the key " +
+      "is removed, Services lose their addresses.",
+  },
+  serviceAddresses: {
+    what: "the addresses that Services can get",
+    vms: always("nothing"),
+    host: "On a shared host, the claim of the stack gets the new range.",
+    note:
+      "Cilium's pool changes, with a tree through the settings. No agent restarts. A Service " +
+      "loses an address that leaves the range.",
+  },
   backup: {
     what: "the backups of a k0s cluster",
     vms: always("varies"),

@@ -29,9 +29,12 @@ const RULES: Readonly<Record<string, Rules>> = {
     [/^erase\b/, "onDestroy"],
     [/^wants/, "vms"],
     [/^networkFaults/, "networks"],
+    [/^serviceAddresses/, "cluster.loadBalancer.range"],
+    [/^virtualIp$/, "cluster.api.virtualIp"],
   ],
   K0sCluster: [
     [/^(endpoint|sans)\b/, "api.$1"],
+    [/^serviceAddresses/, "loadBalancer.range"],
     [/^podNetwork$/, "network.pods"],
     [/^serviceNetwork$/, "network.services"],
     [/^members(.+)\.address$/, "vms$1.ip"],
@@ -95,7 +98,7 @@ export function wholeSiteKeyOf(
     case "Hypervisor":
     case "NixosSystem":
     case "HypervisorReboot":
-      return under("hypervisors", host, ...own("host"));
+      return key.startsWith("cluster.") ? key : under("hypervisors", host, ...own("host"));
     case "K0sCluster":
       return /^vms\b/.test(key) ? key : `cluster.${key}`;
     default:

@@ -48,6 +48,17 @@ export const inputs = z.object({
   cluster: name
     .optional()
     .describe("The cluster of this site, for the claim of a shared host. Default: none."),
+  serviceAddresses: z
+    .array(z.ipv4())
+    .optional()
+    .describe("The addresses of its Services, for the claim of a shared host. Default: none."),
+  virtualIp: z
+    .ipv4()
+    .optional()
+    .describe(
+      "The virtual IP of its API, which no Service of another stack may get. The claim has it " +
+        "only with `serviceAddresses`. Default: none.",
+    ),
   renamedVms: z
     .record(name, name)
     .default({})

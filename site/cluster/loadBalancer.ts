@@ -1,28 +1,181 @@
-/** The keys of `cluster.loadBalancer`. */
-import { z } from "zod";
-import { ipOfNumber, isIPv4, numberOf } from "../../contract/ip";
-import { variable } from "../gitops/schema";
-import { oneAddress } from "../network/scalars";
-import { defaulted, key } from "../parse/keys";
-import { text } from "../parse/scalars";
+/** The rules and warnings of `cluster.loadBalancer`. Pure. */
+import { overlap } from "../../contract/ip";
+import { BLOCKS_SETTING, rangeText } from "../../contract/loadBalancer";
+import { isWorker } from "../../contract/names";
+import { wrong } from "../network/rules";
+import type { Issue, Path } from "../parse/issues";
+import type { SiteDraft } from "../resolve";
+import type { VmDraft } from "../vm/resolve";
+import { networkOfVm, outsideOf, ownersOf } from "./freeAddress";
+import { looksLikeEnds } from "./range";
+import type { ClusterDraft } from "./resolve";
 
-function addressesOf(range: string): string[] {
-  const [first = 0, last = 0] = range.split("-").map(numberOf);
-  return Array.from({ length: last - first + 1 }, (_, index) => ipOfNumber(first + index));
+type LoadBalancerDraft = NonNullable<ClusterDraft["loadBalancer"]>;
+
+/** The settings that the tree can get without `gitops.settings`. */
+const BUILT_IN = ["CLUSTER_NAME", "API_HOST", "API_PORT", "COPY", BLOCKS_SETTING];
+
+const REMOVE = "remove loadBalancer";
+
+const pathOf = ({ origin }: ClusterDraft): Path => [...origin.path, "loadBalancer"];
+
+export function checkLoadBalancer(site: SiteDraft, cluster: ClusterDraft): Issue[] {
+  const { loadBalancer } = cluster;
+  if (loadBalancer === undefined) return [];
+  const workers = site.vms.filter(({ role }) => isWorker(role.value));
+  const ofWorkers = checkWorkers(site, workers, pathOf(cluster));
+  if (ofWorkers.length > 0) return ofWorkers;
+  const ofRange = [
+    ...checkOwners(site, cluster, loadBalancer),
+    ...checkNetwork(workers, loadBalancer),
+  ].slice(0, 1);
+  return [
+    ...checkCilium(site, cluster),
+    // The fixed addresses may be right once the range is corrected.
+    ...(ofRange.length > 0 ? ofRange : checkFixed(loadBalancer)),
+    ...checkNames(site, loadBalancer),
+  ];
 }
 
-const range = text({
-  test: (value) => value.split("-").length === 2 && value.split("-").every(isIPv4),
-  what: "is not a range of IPv4 addresses",
-  remedy: "write the first and the last one: 192.0.2.200-192.0.2.209",
-});
+/** Any worker may announce an address with ARP, so all must be in one bridged network. */
+function checkWorkers(site: SiteDraft, workers: readonly VmDraft[], path: Path): Issue[] {
+  const [first] = workers;
+  if (first === undefined) {
+    if (!site.origin.knowsMembers) return [];
+    const what = "no VM is a worker, so none can announce the addresses";
+    const remedy = `set role: worker or role: controller+worker for a VM, or ${REMOVE}`;
+    return [{ path, code: "missing", what, remedy }];
+  }
+  const [unbridged] = workers.flatMap((vm) => checkKind(site, vm, path));
+  if (unbridged !== undefined) return [unbridged];
+  const network = networkOfVm(first);
+  const apart = network && workers.find((vm) => !overlap(network, networkOfVm(vm) ?? network));
+  if (!apart) return [];
+  const what = `the workers ${first.name} and ${apart.name} are in different networks`;
+  return [wrong(path, what, `put all workers into one network, or ${REMOVE}`)];
+}
 
-export const LOAD_BALANCER = {
-  range: key(range, "Free addresses in the network of the workers.").map(addressesOf).required(),
-  addresses: defaulted(
-    z.record(variable, oneAddress),
-    {},
-    "Fixed addresses of the range by name, such as INGRESS_IP. The tree gets them as settings. " +
-      "Default: none.",
-  ),
-};
+function checkKind({ copies }: SiteDraft, { name, origin }: VmDraft, path: Path): Issue[] {
+  const { named } = origin.card;
+  const kind = named?.kind.value;
+  if (named === undefined || (kind !== "nat" && kind !== "routed")) return [];
+  const what = `${name} is in the ${kind} network ${named.name}, so no client gets its ARP answers`;
+  // Copies cannot have forward.
+  const way =
+    kind === "nat" && copies === undefined
+      ? `: for the nodePort 30080, add { port: 80, to: ${name}, toPort: 30080 } to ` +
+        `networks.${named.name}.forward`
+      : " at the address of a worker";
+  const remedy = `${REMOVE}, and use a Service of the type NodePort${way}`;
+  return [{ path, code: "unsupported", what, remedy }];
+}
+
+/** A cluster that is taken over may have its own Cilium. */
+function checkCilium({ origin: { file } }: SiteDraft, cluster: ClusterDraft): Issue[] {
+  const seeds = file.at("gitops").at("seeds");
+  if (seeds.at("cilium").isStated || seeds.hasFaultBelow) return [];
+  if (cluster.caFingerprint.isStated) return [];
+  const what = "requires Cilium, but nothing installs it";
+  const remedy =
+    "add gitops.seeds.cilium, with a chart, or with `skip: true` if you install it yourself";
+  return [{ path: pathOf(cluster), code: "missing", what, remedy }];
+}
+
+function checkOwners(
+  site: SiteDraft,
+  { virtualIp, endpoint }: ClusterDraft,
+  { range: { path, value = [] }, addresses }: LoadBalancerDraft,
+): Issue[] {
+  const owners = new Map([
+    [endpoint.value, "the API's endpoint"],
+    [virtualIp.value?.address, "the virtual IP"],
+    ...ownersOf(site),
+  ]);
+  const taken = value.find((address) => owners.has(address));
+  if (taken !== undefined) {
+    const what = `${taken} is the address of ${owners.get(taken) ?? ""}`;
+    return [{ path, code: "not-unique", what, remedy: "use addresses that no machine has" }];
+  }
+  // A name that both keys have has its own issue.
+  return Object.entries(site.copies?.addresses.value ?? {})
+    .filter(([name, one]) => value.includes(one) && !Object.hasOwn(addresses.value ?? {}, name))
+    .map(([name, address]) => ({
+      path,
+      code: "not-unique",
+      what: `${address} is also copies.addresses.${name}`,
+      remedy: `move ${name} to cluster.loadBalancer.addresses, or use other addresses`,
+    }));
+}
+
+/** This also excludes the networks of pods and Services, which cannot overlap that of a VM. */
+function checkNetwork(workers: readonly VmDraft[], { range }: LoadBalancerDraft): Issue[] {
+  const { path, value = [] } = range;
+  // If both ends are in a network, so are the addresses between them.
+  const ends = [...value.slice(0, 1), ...value.slice(-1)];
+  return workers
+    .flatMap((vm) => ends.flatMap((address) => outsideOf(vm, address) ?? []))
+    .map((what) => wrong(path, what, "use free addresses of a network that all workers are in"));
+}
+
+function checkFixed({ range: { value: range }, addresses }: LoadBalancerDraft): Issue[] {
+  if (range === undefined) return [];
+  const fixed = Object.entries(addresses.value ?? {}).map(([name, value]) => ({
+    path: [...addresses.path, name],
+    name,
+    value,
+  }));
+  return fixed.flatMap(({ path, name, value }): Issue[] => {
+    if (!range.includes(value)) {
+      return [wrong(path, `${value} is not in the range`, `use one of ${rangeText(range)}`)];
+    }
+    const first = fixed.find((other) => other.value === value)?.name ?? name;
+    if (first === name) return [];
+    const what = `${value} is already the address of ${first}`;
+    return [{ path, code: "not-unique", what, remedy: "give each name its own address" }];
+  });
+}
+
+/** Each setting of the tree has one source. */
+function checkNames({ origin: { file } }: SiteDraft, { addresses }: LoadBalancerDraft): Issue[] {
+  const names = Object.keys(addresses.value ?? {});
+  const reserved = names
+    .filter((name) => BUILT_IN.includes(name))
+    .map((name): Issue => {
+      const what = "is the name of a built-in setting";
+      return { path: [...addresses.path, name], code: "reserved", what, remedy: "use another one" };
+    });
+  const own = [BLOCKS_SETTING, ...names.filter((name) => !BUILT_IN.includes(name))];
+  const repeated = [file.at("gitops").at("settings"), file.at("copies").at("addresses")]
+    .flatMap((map) => own.map((name) => map.at(name)))
+    .filter(({ value }) => value !== undefined)
+    .map(({ path }): Issue => {
+      const what = "cluster.loadBalancer already gives this setting";
+      return { path, code: "not-unique", what, remedy: "remove it here" };
+    });
+  return [...reserved, ...repeated];
+}
+
+export function warningsOfLoadBalancer(site: SiteDraft, cluster: ClusterDraft): Issue[] {
+  if (cluster.loadBalancer === undefined) return [];
+  return [...onlyEnds(site, cluster.loadBalancer), ...ownCilium(site, cluster)];
+}
+
+function onlyEnds({ origin: { file } }: SiteDraft, { range }: LoadBalancerDraft): Issue[] {
+  const { value: stated } = file.at("cluster").at("loadBalancer").at("range");
+  if (typeof stated !== "string" || !looksLikeEnds(stated)) return [];
+  const [first = "", last = ""] = range.value ?? [];
+  const remedy =
+    `for all addresses between them, write ${first}-${last}. ` +
+    `For only these two, write [${first}/32, ${last}/32]`;
+  return [wrong(range.path, `has only the two addresses ${first} and ${last}`, remedy)];
+}
+
+/** The values of a Cilium in the tree are checked with the tree. */
+function ownCilium({ gitOps }: SiteDraft, cluster: ClusterDraft): Issue[] {
+  if (gitOps?.tree !== undefined || gitOps?.seeds.some(({ name }) => name === "cilium")) return [];
+  const what = "the site does not install Cilium, so it cannot switch on the announcements";
+  const remedy =
+    "set l2announcements.enabled and kubeProxyReplacement in the values of your Cilium, " +
+    "or give gitops.seeds.cilium a chart";
+  return [{ path: pathOf(cluster), code: "pod-network", what, remedy }];
+}

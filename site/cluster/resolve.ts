@@ -7,8 +7,7 @@ import type { Place } from "../parse/place";
 import { mapValue, withDefault } from "../parse/value";
 import type { VmDraft } from "../vm/resolve";
 import { frontOf } from "./front";
-import { LOAD_BALANCER } from "./loadBalancer";
-import { API, BACKUP, CLUSTER, DRAIN, NETWORKS } from "./schema";
+import { API, BACKUP, CLUSTER, DRAIN, LOAD_BALANCER, NETWORKS } from "./schema";
 
 export type ClusterDraft = ReturnType<typeof resolveCluster>;
 

@@ -8,6 +8,7 @@ import type { Value } from "../parse/value";
 import type { SiteDraft } from "../resolve";
 import type { VmDraft } from "../vm/resolve";
 import { wrong } from "../network/rules";
+import { checkLoadBalancer } from "./loadBalancer";
 import { checkReach } from "./reach";
 import type { ClusterDraft } from "./resolve";
 import { checkVirtualIp } from "./virtualIp";
@@ -31,6 +32,7 @@ export function checkCluster(site: SiteDraft): Issue[] {
     ...checkStop(site, cluster),
     ...checkVirtualIp(site, cluster),
     ...checkEndpoint(site, cluster),
+    ...checkLoadBalancer(site, cluster),
     ...checkBackup(cluster),
     ...checkNetworks(site, cluster),
     ...checkDualStack(site, cluster),

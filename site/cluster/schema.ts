@@ -2,12 +2,13 @@
 import { z } from "zod";
 import { isAgeKey } from "../../contract/age";
 import { isIPv4 } from "../../contract/ip";
-import { listOf, networks } from "../network/scalars";
+import { variable } from "../gitops/schema";
+import { listOf, networks, oneAddress } from "../network/scalars";
 import { choice, defaulted, duration, flag, key, section } from "../parse/keys";
 import { isDnsName, matching, name, text } from "../parse/scalars";
 import { spelled } from "../parse/spelling";
 import { cleanKey, faultOfKey } from "../parse/sshKeys";
-import { LOAD_BALANCER } from "./loadBalancer";
+import { MAX_RANGE, addressesOfRange, range } from "./range";
 
 /** k0s takes a name of digits and dots for an address. */
 const apiName = spelled(
@@ -164,6 +165,22 @@ export const BACKUP = {
   schedule: choice(
     BACKUP_SCHEDULES,
     "How often a controller makes a scheduled backup. Default: none.",
+  ),
+};
+
+export const LOAD_BALANCER = {
+  range: key(
+    range,
+    "Free IPv4 addresses in the LAN, VLAN or bridged network of all workers, outside of the " +
+      `range of its DHCP server: 192.0.2.200-192.0.2.209. At most ${MAX_RANGE}.`,
+  )
+    .map(addressesOfRange)
+    .required(),
+  addresses: defaulted(
+    z.record(variable, oneAddress),
+    {},
+    "Fixed addresses of the range by name, such as INGRESS_IP. The tree gets them as settings. " +
+      "Default: none.",
   ),
 };
 

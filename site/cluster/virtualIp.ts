@@ -1,8 +1,9 @@
 /** The virtual IP of the API: its derived VRRP settings, and its rules. Pure. */
 import { sha256 } from "../../base/hash";
-import { isHostOf, isIPv4Network, ofFamily, prefixOf } from "../../contract/ip";
+import { prefixOf } from "../../contract/ip";
 import type { Issue } from "../parse/issues";
 import type { SiteDraft } from "../resolve";
+import { networkOfVm, outsideOf, ownersOf } from "./freeAddress";
 import type { ClusterDraft } from "./resolve";
 
 /** The last byte, so that two clusters in one /24 differ. VRRP has no id 0. */
@@ -23,7 +24,7 @@ export function checkVirtualIp(site: SiteDraft, cluster: ClusterDraft): Issue[] 
   }
   if (virtualIp.value === undefined) return [];
   const { path, value } = virtualIp;
-  const owner = ownerOf(site, value.address);
+  const owner = ownersOf(site).get(value.address);
   if (owner !== undefined) {
     const what = `${value.address} is the address of ${owner}`;
     return [{ path, code: "not-unique", what, remedy: "use an address that no machine has" }];
@@ -31,35 +32,21 @@ export function checkVirtualIp(site: SiteDraft, cluster: ClusterDraft): Issue[] 
   return checkNetwork(cluster, value).slice(0, 1);
 }
 
-function ownerOf({ vms, hypervisors, origin }: SiteDraft, address: string): string | undefined {
-  const machine =
-    vms.find(({ ip }) => ip.value === address) ??
-    hypervisors.find(
-      ({ hostIp, endpoint }) =>
-        hostIp.value.split("/")[0] === address || endpoint.address.value === address,
-    );
-  if (machine !== undefined) return machine.name;
-  if (vms.some(({ gateway }) => gateway.value === address)) return "the gateway";
-  if (vms.some(({ nameservers }) => nameservers.value?.includes(address))) return "a name server";
-  const isJumpHost = origin.jumpHosts.some((hop) => hop.address.value === address);
-  return isJumpHost ? "a jump host" : undefined;
-}
-
 /** With another prefix than 32 or that of the network, the holder would get a wrong route. */
 function checkNetwork(
   { virtualIp: { path }, origin }: ClusterDraft,
   { address, prefixLength }: NonNullable<ClusterDraft["virtualIp"]["value"]>,
 ): Issue[] {
-  return origin.controllers.flatMap(({ name, origin: { card } }): Issue[] => {
-    const cidr = ofFamily(card.cidrs, 4) ?? "";
-    if (!isIPv4Network(cidr)) return [];
-    if (!isHostOf(cidr, address)) {
-      const what = `${address} is not a host address of ${cidr}, the network of ${name}`;
+  return origin.controllers.flatMap((vm): Issue[] => {
+    const cidr = networkOfVm(vm);
+    if (cidr === undefined) return [];
+    const outside = outsideOf(vm, address);
+    if (outside !== undefined) {
       const remedy = "use a free address of a network that all controllers are in";
-      return [{ path, code: "network", what, remedy }];
+      return [{ path, code: "network", what: outside, remedy }];
     }
     if ([undefined, 32, prefixOf(cidr)].includes(prefixLength)) return [];
-    const what = `has another prefix than ${cidr}, the network of ${name}`;
+    const what = `has another prefix than ${cidr}, the network of ${vm.name}`;
     return [{ path, code: "network", what, remedy: `write ${address}` }];
   });
 }

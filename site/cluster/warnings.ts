@@ -3,6 +3,7 @@ import { isWorker } from "../../contract/names";
 import type { Issue } from "../parse/issues";
 import type { SiteDraft } from "../resolve";
 import type { VmDraft } from "../vm/resolve";
+import { warningsOfLoadBalancer } from "./loadBalancer";
 import { endpointBehindNat } from "./reach";
 import type { ClusterDraft } from "./resolve";
 
@@ -17,6 +18,7 @@ export function warningsOf(site: SiteDraft): Issue[] {
     ...endpointBehindNat(site, cluster),
     ...unbalancedVirtualIp(cluster),
     ...noPodNetwork(site, cluster),
+    ...warningsOfLoadBalancer(site, cluster),
     ...noWorker(site),
     ...onlyTainted(site),
     ...noGateway(site),

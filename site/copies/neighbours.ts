@@ -53,6 +53,7 @@ function usesOf({ vms, hypervisors, cluster, copies }: SiteModel): Use[] {
       { what: `the VM name ${vm.name}`, host: keys.get(vm.hypervisor) },
     ]),
     ...Object.values(copies?.addresses ?? {}).map((one) => near(vms[0], address(one))),
+    ...(cluster?.loadBalancer?.range ?? []).map((one) => ({ what: address(one) })),
     ...[cluster?.virtualIp?.address ?? []].flat().flatMap((one) => {
       const id = cluster?.virtualRouterId ?? routerIdOf(one);
       const network = networkOf(`${one}/${controller?.prefixLength ?? 32}`);

@@ -3,7 +3,9 @@ import { stackOfCopy } from "../../contract/copies";
 import type { Copy } from "../../contract/copies";
 import { addressOf, canonical, isCidr, isIp, shifted } from "../../contract/ip";
 import { isMap } from "../../contract/json";
+import { rangeText } from "../../contract/loadBalancer";
 import { defaultImage } from "../../contract/names";
+import { addressesOfRange } from "../cluster/range";
 import type { SiteModel } from "../model";
 import type { Path } from "../parse/issues";
 import type { Place } from "../parse/place";
@@ -22,6 +24,7 @@ export function ownAddresses({ vms, cluster, copies }: SiteDraft): OwnAddress[] 
   return [
     ...vms.flatMap(({ name, origin }) => of(name, origin.card.ips)),
     ...of("virtualIp", cluster?.virtualIp.value?.address),
+    ...of("loadBalancer.range", cluster?.loadBalancer?.range.value),
     ...Object.entries(copies?.addresses.value ?? {}).flatMap(([name, one]) => of(name, one)),
   ];
 }
@@ -50,6 +53,9 @@ export function fileOfCopy(site: SiteDraft, number: number): Place {
     }
     if (typeof value !== "string") return value;
     if (at === "cluster.name") return `${value}-${number}`;
+    if (at === "cluster.loadBalancer.range") {
+      return rangeText(addressesOfRange(value).map((one) => shifted(one, offsetOf(site, number))));
+    }
     // With `without: [1]`, no VM has the ip of its entry.
     const isOfVm = /^vms\.[^.]+\.ip$/.test(at);
     return value.replace(/[^, ]+/g, (one) =>

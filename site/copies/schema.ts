@@ -13,7 +13,8 @@ export const COPIES = {
   ).requiredByRule(),
   addressStep: key(
     z.int().min(1).max(65536),
-    "Copy N adds (N - 1) times this number to each ip, to virtualIp and to addresses.",
+    "Copy N adds (N - 1) times this number to each ip, to virtualIp, to addresses, and to " +
+      "the addresses of cluster.loadBalancer.",
   ).requiredByRule(),
   addresses: defaulted(
     z.record(variable, oneAddress),

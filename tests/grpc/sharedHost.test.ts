@@ -30,6 +30,8 @@ interface Given {
   wants?: Value[];
   cluster?: string;
   shared?: boolean;
+  /** `serviceAddresses` and `virtualIp`. */
+  addresses?: ValueMap;
   /** The required checks. The others are off. */
   required?: string[];
 }
@@ -43,6 +45,7 @@ async function inputsOf(provider: ProviderProcess, given: Given = {}): Promise<V
     checks,
     shared,
     wants,
+    ...given.addresses,
     ...(cluster !== undefined && { cluster }),
   });
   expect(failures).toEqual([]);
@@ -126,6 +129,53 @@ test.each<[string, ValueMap, ValueMap, string]>([
   const message = await refused(lab, { wants: [vm("kc1", own)] });
   expect(message).toContain(words);
   expect(message).toContain("VM kc2 of stack prod of project site");
+});
+
+describe("a range for Services", () => {
+  const at = (number: number): string => `198.18.0.${number}`;
+  const range = (...numbers: number[]) => ({ addresses: { serviceAddresses: numbers.map(at) } });
+  const RANGE = "cluster.loadBalancer.range";
+
+  test("is refused where another stack has a VM, its virtual IP or its range", async () => {
+    const addresses = { ...range(203, 204, 205).addresses, virtualIp: at(201) };
+    await create(prod, { wants: [vm("kc2", { ip: at(200) })], addresses });
+    const message = await refused(lab, range(200, 201, 202, 203, 204));
+    expect(message.match(/(?<=- ).*(?= of stack prod )/g)).toEqual([
+      `${RANGE}: 198.18.0.203-198.18.0.204 is used by ${RANGE}`,
+      `${RANGE}: 198.18.0.201 is used by cluster.api.virtualIp`,
+      `${RANGE}: 198.18.0.200 is used by VM kc2`,
+    ]);
+    expect(await create(lab, range(202))).toMatchObject({ ownership: "owned" });
+  });
+
+  test("keeps the VMs and the virtual IP of another stack out, until it shrinks", async () => {
+    const state = await create(prod, range(200, 201, 202));
+    const given = { wants: [vm("kc1", { ip: at(200) })], addresses: { virtualIp: at(201) } };
+    const message = await refused(lab, given);
+    expect(message).toContain(`VM kc1: 198.18.0.200 is used by ${RANGE} of stack prod`);
+    expect(message).toContain(`virtualIp: 198.18.0.201 is used by ${RANGE} of stack prod`);
+    await update(prod, state, range(202));
+    expect(await create(lab, given)).toMatchObject({ ownership: "owned" });
+  });
+
+  test("is written once, and a site without it has the claim of older releases", async () => {
+    const state = await create(lab);
+    const plain = claims();
+    await update(lab, state, range(200));
+    expect(claims()).toEqual([expect.stringContaining('"serviceAddresses":["198.18.0.200"]')]);
+    const journal = box.journal();
+    expect(await update(lab, state, range(200))).toEqual(state);
+    expect(box.journal()).toEqual(journal);
+
+    const virtual = { addresses: { virtualIp: at(20) } };
+    await update(lab, state, virtual);
+    expect(claims()).toEqual(plain);
+    const older = await inputsOf(lab);
+    const newer = await inputsOf(lab, virtual);
+    expect(await lab.diff("Hypervisor", state, older, newer)).toMatchObject({ some: false });
+    const moved = await inputsOf(lab, { addresses: { virtualIp: at(19) } });
+    expect(await lab.diff("Hypervisor", state, newer, moved)).toMatchObject({ some: true });
+  });
 });
 
 test("the same name of a cluster in two stacks is refused", async () => {

@@ -47,6 +47,10 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   "copies.addressStep": "unit/site/copies/copies.test.ts",
   "copies.addresses.*": "unit/site/copies/copies.test.ts",
   "copies.lifetime": "unit/site/copies/copies.test.ts",
+  ...inFile(
+    "unit/site/cluster/loadBalancer.test.ts",
+    ["", ".range", ".addresses.*"].map((key) => `cluster.loadBalancer${key}`),
+  ),
   "vms.*.count": "unit/site/vm/count.test.ts",
   "vms.*.without": "unit/site/vm/count.test.ts",
   flake: "lab/17-first-switch.test.ts",

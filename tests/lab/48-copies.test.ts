@@ -5,7 +5,7 @@ import { z } from "zod";
 import { CopiesProject } from "../../lab/copies";
 import { readLabSite } from "../../lab/site";
 import { soakDescribe, soakTest } from "../selection";
-import { GITEA_CHART, LabGitOps, giteaChart } from "./gitOpsSite";
+import { GITEA_CHART, LabGitOps, giteaChart, labChart } from "./gitOpsSite";
 import { Gate, send, terminate } from "./kill";
 import { MAIN, awaitBuilt, failing, lab, ok, on, releaseHosts, start } from "./lab";
 
@@ -16,6 +16,12 @@ const YES = ["--yes", "--skip-preview"];
 const vm = (hypervisor: string, ip: string) => ({ hypervisor, profile: "worker", ip });
 /** One VM without a cluster. */
 const SMALL = { cluster: undefined, gitops: undefined, vms: { web: vm("hv1", "198.18.0.51") } };
+
+/** Copy 1 has 198.18.0.81 and .82, and copy 2 the next two. */
+const BALANCED = {
+  "gitops.seeds.cilium": { chart: labChart("cilium") },
+  "cluster.loadBalancer": { range: "198.18.0.81 - 82" },
+};
 
 const copy = (...words: string[]) => lab(["exec", ...project.copy(...words)]);
 const pulumi = (...words: string[]) => ok(lab(["exec", ...project.pulumi(...words)]));
@@ -82,6 +88,7 @@ beforeAll(async () => {
   // The lasting stack has a name that a copy could have.
   const vms = { db: vm("hv1", "198.18.0.71") };
   project.setSite("dev-3", { ...SMALL, vms, copies: undefined, onDestroy: "erase" });
+  project.setSite("dev", BALANCED);
   for (const stack of ["dev", "dev-3"]) await pulumi("stack", "init", stack);
   await project.commit();
   await pulumi("up", ...YES);
@@ -99,6 +106,9 @@ afterAll(async () => {
 describe("two clusters", () => {
   let first: z.infer<typeof taken>;
   let second: typeof first;
+  const charts = new LabGitOps();
+  beforeAll(() => charts.serve(join(GITEA_CHART, "..", "cilium")));
+  afterAll(() => charts.close());
 
   test("come up at once beside a lasting stack, and the checkout stays as it is", async () => {
     [first, second] = await Promise.all([take("pr-17"), take(ODD)]);
@@ -112,6 +122,32 @@ describe("two clusters", () => {
     await expectLastingUnchanged();
     expect(await project.git("status", "--porcelain")).toBe("");
     expect(await pulumi("stack", "--show-name")).toBe("dev-3\n");
+  });
+
+  test("have their own ranges for Services, which the lasting stack cannot take", async () => {
+    const pool = ["ciliumloadbalancerippool/load-balancer", "-ojsonpath={.spec.blocks[*].start}"];
+    const ranges: Record<string, string> = {};
+    for (const { stack, kubeconfig } of [first, second]) {
+      ranges[stack] = (await ok(kubectl(kubeconfig, "get", ...pool))).trim();
+    }
+    expect(ranges).toEqual({
+      "dev-1": "198.18.0.81 198.18.0.82",
+      "dev-2": "198.18.0.83 198.18.0.84",
+    });
+
+    const node = { ...vm("hv1", "198.18.0.81"), profile: "controller", role: "controller+worker" };
+    project.setSite("dev-3", {
+      copies: undefined,
+      onDestroy: "erase",
+      vms: { db: vm("hv1", "198.18.0.71"), node },
+      "cluster.loadBalancer": { range: "198.18.0.84-85" },
+    });
+    const text = await failing(lab(["exec", ...project.pulumi("preview", "-s", "dev-3")])).finally(
+      () => project.git("checkout", "stacks/dev-3.yaml"),
+    );
+    const range = "cluster.loadBalancer.range";
+    expect(text).toContain(`VM node: 198.18.0.81 is used by ${range} of stack dev-1 `);
+    expect(text).toContain(`${range}: 198.18.0.84 is used by ${range} of stack dev-2 `);
   });
 
   test("leave no copy for a third holder, who learns holders and expiry", async () => {

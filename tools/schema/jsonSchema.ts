@@ -65,8 +65,9 @@ const NUMBERS = ["1", "1.36", "020000000021"];
 function widenedText({ pattern: spelling, structure }: Spelling, json: Schema): Schema {
   const { pattern, ...rest } = json;
   if (pattern === undefined) {
-    const shape = structure && z.toJSONSchema(structure, { io: "input" }).type;
-    return withTypes(json, ["number", "boolean", shape ?? []].flat());
+    const shape = structure && z.toJSONSchema(structure, { io: "input" });
+    const types = (shape?.anyOf ?? [shape]).flatMap((one) => one?.type ?? []);
+    return withTypes(json, ["number", "boolean", ...new Set(types)]);
   }
   // A block scalar ends with a line break.
   const other = spelling?.source ?? pattern.replace(/^\^/, "^\\s*").replace(/\$$/, "\\s*$");

@@ -82,6 +82,12 @@ const SPELLINGS = table(
     ["`taints`", "`{ key: gpu, effect: NoSchedule }`", "–"],
     ["`k0sVersion`", "`v1.36`, `v1.36.3+k0s.0`: only the minor version counts", "`1.36.3`"],
     ["`endpoint`", "`https://k8s.example.org:6443`", "another port"],
+    [
+      "`range`",
+      "`192.0.2.200 - 209`, `192.0.2.200/29`, one address, `{ start: A, stop: B }`, " +
+        "`{ cidr: N }`; several as a list or with commas",
+      "`192.0.2.200/28`, whose network starts at .192",
+    ],
     ["`caFingerprint`, `recipients`", "the line of openssl or age-keygen", "a private key"],
   ],
 );

@@ -34,8 +34,8 @@ import { reserveOf } from "./demand";
 import type { ReserveKeys } from "./demand";
 import { hasRecords, lostRecords } from "../shared/lostRecords";
 import { renameHint } from "../shared/renamed";
-import { conflicts, describeHolder } from "./reservations";
-import type { StackReservations } from "./reservations";
+import { conflicts, describeHolder, rangeConflicts } from "./reservations";
+import type { ClusterAddresses, StackReservations } from "./reservations";
 import type { VmWants } from "../../../contract/resources/vm";
 import { NotYet, poll } from "../../../base/wait";
 
@@ -48,7 +48,7 @@ const CLAIM_ATTEMPTS = 70;
 type ClaimState = Pick<State, "ownership">;
 
 /** The claim that a stack wants on the host. */
-export interface Claim extends ReserveKeys {
+export interface Claim extends ReserveKeys, ClusterAddresses {
   host: string;
   wants: readonly VmWants[];
   cluster?: string | undefined;
@@ -87,7 +87,7 @@ function claimOf(facts: HostFacts, owner: Owner, wanted: Claim): Ownership {
   if (wanted.shared) {
     const exclusive = ownership(hostRecord(facts, EXCLUSIVE), owner);
     if (otherOwnerOf(exclusive) !== undefined) return exclusive;
-    const isStated = states(facts, urn, wanted.wants, wanted.cluster);
+    const isStated = states(facts, urn, wanted.wants, wanted.cluster, wanted);
     if (found === "owned" && !isStated) return "altered";
   }
   // Both exist if a run was killed while it replaced one of them.
@@ -140,7 +140,10 @@ export function refuseClaimed(
   }
   const { wants, cluster } = wanted;
   const isKnown = coversCluster(facts, context.urn, cluster, before?.cluster);
-  refuseConflicts(host, conflicts(wants, others, isKnown ? undefined : cluster));
+  refuseConflicts(host, [
+    ...conflicts(wants, others, isKnown ? undefined : cluster),
+    ...rangeConflicts({ ...wanted, vms: wants }, others),
+  ]);
 }
 
 /**
@@ -264,7 +267,7 @@ function claimOperation(context: Context, wanted: Claim, facts: HostFacts) {
   const { urn, workSeconds: seconds } = context;
   const { name, outdated } = names(wanted, urn);
   const record = wanted.shared
-    ? sharedRecord(facts, urn, wanted.wants, wanted.cluster, termsOf(facts, urn, wanted))
+    ? sharedRecord(facts, urn, wanted.wants, wanted.cluster, termsOf(facts, urn, wanted), wanted)
     : makeRecord(urn, {});
   const parameters = { record, name, outdated, seen: claimsDigest(facts) };
   return { script: "host-claim", machineId: facts.machineId, parameters, seconds };

@@ -13,7 +13,7 @@ import { makeRecord } from "../../../base/ownership";
 import { sorted } from "./reservations";
 import { name } from "../../../contract/resources/fields";
 import { vmWants } from "../../../contract/resources/vm";
-import type { StackReservations } from "./reservations";
+import type { ClusterAddresses, StackReservations } from "./reservations";
 import type { VmWants } from "../../../contract/resources/vm";
 
 /** The name of the record of an exclusive claim. */
@@ -35,6 +35,9 @@ const reservationsSchema = z.object({
   leaving: z.array(vmWants).default([]),
   /** Empty if the site has no cluster. Claims of older versions lack it. */
   cluster: z.string().optional(),
+  /** The range for Services. Older releases ignore it. */
+  serviceAddresses: z.array(z.ipv4()).optional(),
+  virtualIp: z.ipv4().optional(),
   /** The memory that all stacks leave to the host. Copies and older releases do not write it. */
   reserveMiB: z.int().optional(),
   copy: z
@@ -70,10 +73,18 @@ export function sharedRecord(
   vms: readonly VmWants[],
   cluster = "",
   { reserveMiB, copy }: Terms = {},
+  addresses: ClusterAddresses = {},
 ): string {
   const [wants, leaving] = [sorted(vms), leavingVms(facts, urn, vms)];
   const terms = { ...(reserveMiB !== undefined && { reserveMiB }), ...(copy && { copy }) };
-  return makeRecord(urn, { shared: true, wants, leaving, cluster, ...terms });
+  const claimed = claimedAddresses(addresses);
+  return makeRecord(urn, { shared: true, wants, leaving, cluster, ...terms, ...claimed });
+}
+
+/** Only a site with a range claims its virtual IP, so that the claims of other sites stay. */
+function claimedAddresses({ serviceAddresses, virtualIp }: ClusterAddresses): ClusterAddresses {
+  if (serviceAddresses === undefined) return {};
+  return { serviceAddresses, ...(virtualIp !== undefined && { virtualIp }) };
 }
 
 /** The VMs of the stack's claim that are still on the host, but not among `wants`. */
@@ -115,10 +126,14 @@ export function states(
   urn: string,
   vms: readonly VmWants[],
   cluster = "",
+  addresses: ClusterAddresses = {},
 ): boolean {
   const recorded = ownClaim(facts, urn);
   if (recorded === undefined || (recorded.cluster ?? "") !== cluster) return false;
-  return JSON.stringify(recorded.wants) === JSON.stringify(sorted(vms));
+  return (
+    JSON.stringify([recorded.wants, claimedAddresses(recorded)]) ===
+    JSON.stringify([sorted(vms), claimedAddresses(addresses)])
+  );
 }
 
 /**
@@ -161,7 +176,8 @@ export function otherStacks(hostName: string, facts: HostFacts, urn: string): St
       const leaving = claimed.leaving.filter(({ name }) => isThere(facts, record.urn, name));
       const vms = [...claimed.wants, ...leaving];
       const { cluster, reserveMiB } = claimed;
-      return { urn: record.urn, vms, cluster, reserveMiB, lease: leaseOf(facts, record.urn) };
+      const lease = leaseOf(facts, record.urn);
+      return { urn: record.urn, vms, cluster, reserveMiB, lease, ...claimedAddresses(claimed) };
     });
 }
 

@@ -200,6 +200,14 @@ function explainNetworks({ host }: Inputs, state: State | undefined): string | u
     : `${host}: its networks are restored: ${faults.join("; ")}`;
 }
 
+function settled(wanted: Inputs, _state: State, before: Inputs | undefined): (keyof Inputs)[] {
+  const names: (keyof Inputs)[] = [];
+  if (wanted.lease === undefined) names.push("lease");
+  // The state of an older release lacks the virtual IP, and only a claim with a range has it.
+  if (before?.virtualIp === undefined && !wanted.serviceAddresses) names.push("virtualIp");
+  return names;
+}
+
 export const hypervisor: Resource<Inputs, State> = {
   ...declaration,
   timeoutSeconds: 120,
@@ -208,7 +216,7 @@ export const hypervisor: Resource<Inputs, State> = {
   recordedName: ({ host }) => host,
   isRenamed: isFormerName,
   incidental: ["renamedFrom", "renamedVms", "stoppedVms", "memoryLimitMiB"],
-  settled: ({ lease }) => (lease === undefined ? ["lease"] : []),
+  settled,
   check: checkCopy,
   mirrored: [],
   id: (wanted) => wanted.host,

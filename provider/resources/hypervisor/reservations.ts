@@ -1,13 +1,20 @@
 /** The wants of stacks on a host, and the conflicts between them. Pure. */
 import { commonAddresses, wantedAddresses } from "../../../base/addresses";
 import { parseUrn } from "../../../base/urn";
+import { rangeText } from "../../../contract/loadBalancer";
 import type { VmWants } from "../../../contract/resources/vm";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { isStopped } from "../../../clients/host/facts/vmFacts";
 import { pathUnder } from "../shared/renamed";
 
+/** The addresses of a cluster that belong to none of its VMs. */
+export interface ClusterAddresses {
+  serviceAddresses?: string[] | undefined;
+  virtualIp?: string | undefined;
+}
+
 /** The wants of one stack on a host. */
-export interface StackReservations {
+export interface StackReservations extends ClusterAddresses {
   urn: string;
   vms: readonly VmWants[];
   /** The name of its cluster, or empty. Records of older versions lack it. */
@@ -102,6 +109,36 @@ export function conflicts(
     ),
   );
   return [...ofClusters, ...ofVms];
+}
+
+type AddressUsers = ClusterAddresses & Pick<StackReservations, "vms">;
+
+const RANGE = "cluster.loadBalancer.range";
+
+/** What has addresses in a stack, by its name in messages. */
+function usersOf({ vms, virtualIp, serviceAddresses = [] }: AddressUsers) {
+  return [
+    { user: RANGE, addresses: serviceAddresses },
+    { user: "cluster.api.virtualIp", addresses: virtualIp === undefined ? [] : [virtualIp] },
+    ...vms.map(({ name, ip }) => ({ user: `VM ${name}`, addresses: [ip] })),
+  ];
+}
+
+/** The addresses that one stack has in its range for Services, and the other one uses in any way. */
+export function rangeConflicts(own: AddressUsers, others: readonly StackReservations[]): string[] {
+  const ours = usersOf(own);
+  return others.flatMap((other) =>
+    usersOf(other).flatMap((theirs) =>
+      ours
+        .filter(({ user }) => user === RANGE || theirs.user === RANGE)
+        .flatMap(({ user, addresses }) => {
+          const common = addresses.filter((address) => theirs.addresses.includes(address));
+          if (common.length === 0) return [];
+          const holder = `${theirs.user} of ${describeHolder(other)}`;
+          return `${user}: ${rangeText(common)} is used by ${holder}`;
+        }),
+    ),
+  );
 }
 
 function shared(vm: VmWants, theirs: VmWants): string[] {

@@ -1,4 +1,5 @@
 /** Asks the LAN, from a hypervisor, whether another device has an address or a MAC. */
+import { rangeText } from "../../../contract/loadBalancer";
 import type { CheckMode } from "../../../contract/names";
 import { ProviderError } from "../../../base/errors";
 import { printable } from "../../../base/printable";
@@ -26,18 +27,28 @@ interface Answer {
   who: string;
 }
 
+export const ROUTED = "routed";
+
+/** Asks for addresses and MACs in one round. The result also has those of other callers. */
+export async function askLan(context: Context, host: string, words: readonly string[]) {
+  const rows = await askTogether(context.pool.get(host), context, "address-users", words);
+  const of = (kind: string): string[][] => rows.filter(([first]) => first === kind);
+  return {
+    answers: of("used").map(([, address = "", who = ""]): Answer => ({ address, who })),
+    /** The ports of bridges that have seen a MAC. */
+    learned: of("learned").map(([, mac = "", port = ""]) => ({ mac, port })),
+  };
+}
+
 /** Throws if a device that is not a VM of this stack has the address or the MAC. */
 export async function refuseUsedAddress(context: Context, question: LanQuestion): Promise<void> {
-  const { host, subject, address, mode = "require" } = question;
+  const { host, subject, address, mode } = question;
   if (mode === "off") return;
   const mac = question.mac.toLowerCase();
-  const words = mac === "" ? [address] : [address, mac];
-  const rows = await askTogether(context.pool.get(host), context, "address-users", words);
-  const answers = rows
-    .flatMap(([kind, at = "", who = ""]) => (kind === "used" ? [{ address: at, who }] : []))
-    .filter((one) => one.address === address || one.who === mac);
+  const found = await askLan(context, host, mac === "" ? [address] : [address, mac]);
+  const answers = found.answers.filter((one) => one.address === address || one.who === mac);
   if (answers.length === 0) {
-    const port = rows.find(([kind, learned]) => kind === "learned" && learned === mac)?.[2];
+    const port = found.learned.find((one) => one.mac === mac)?.port;
     if (port === undefined) return;
     const seen = `a device on the port ${printable(port)} has used its mac ${mac}`;
     const remedy = "If that was not this VM, give the VM another mac.";
@@ -47,42 +58,50 @@ export async function refuseUsedAddress(context: Context, question: LanQuestion)
   const ours = await ownAddresses(context);
   const foreign = answers.find((one) => !ours.has(one.address) && !ours.has(one.who));
   if (foreign === undefined) return;
-  const { what, remedy } = conflictOf(question, foreign);
-  if (mode === "require") throw new ProviderError("checks", `${what}; nothing was changed`, remedy);
-  context.log.warning(context.urn, what);
+  if (foreign.address === address) {
+    refuseAnswers(context, question, [foreign]);
+    return;
+  }
+  const device = `another device, which has the address ${printable(foreign.address)}`;
+  const what = `its mac ${printable(foreign.who)} is already in use by ${device}`;
+  report(context, question, what, "Set another mac, or take that device off the LAN.");
 }
+
+type Asker = Omit<LanQuestion, "address" | "mac">;
 
 const DEVICES: Readonly<Record<string, string>> = {
   host: "the hypervisor itself",
-  routed: "another device, behind a router",
+  [ROUTED]: "another device, behind a router",
 };
 
-function conflictOf(
-  { host, subject, key, address }: LanQuestion,
-  answer: Answer,
-): { what: string; remedy: string } {
-  const who = printable(answer.who);
-  if (answer.address !== address) {
-    const device = `another device, which has the address ${printable(answer.address)}`;
-    return {
-      what: `${host}: ${subject}: its mac ${who} is already in use by ${device}`,
-      remedy: "Set another mac, or take that device off the LAN.",
-    };
-  }
-  const device = DEVICES[who] ?? `another device, which has the MAC ${who}`;
-  return {
-    what: `${host}: ${subject}: its ${key} ${address} is already in use by ${device}`,
-    remedy:
-      `Set another ${key}, or take the address from that device. If a router answers for free ` +
-      `addresses (proxy ARP), set hypervisors.${host}.checks.address: warn.`,
-  };
+/** Reports the devices that have addresses of the subject, if there are any. */
+export function refuseAnswers(context: Context, asker: Asker, foreign: readonly Answer[]): void {
+  const { host, key } = asker;
+  if (foreign.length === 0) return;
+  const uses = [...new Set(foreign.map(({ who }) => who))].map((who) => {
+    const addresses = foreign.filter((one) => one.who === who).map(({ address }) => address);
+    const device = DEVICES[who] ?? `another device, which has the MAC ${printable(who)}`;
+    return `${rangeText(addresses)} is already in use by ${device}`;
+  });
+  const remedy =
+    `Set another ${key}, or take the address from that device. If a router answers for free ` +
+    `addresses (proxy ARP), set hypervisors.${host}.checks.address: warn.`;
+  report(context, asker, `its ${key} ${uses.join("; ")}`, remedy);
+}
+
+/** An error, or a warning if the mode is `warn`. */
+function report({ log, urn }: Context, asker: Asker, conflict: string, remedy: string): void {
+  const { host, subject, mode = "require" } = asker;
+  const what = `${host}: ${subject}: ${conflict}`;
+  if (mode === "require") throw new ProviderError("checks", `${what}; nothing was changed`, remedy);
+  log.warning(urn, what);
 }
 
 /**
  * The addresses and MACs of the running VMs of this stack, which `Hypervisor` checks. Read again:
  * a VM may have started since, for example with its host.
  */
-async function ownAddresses(context: Context): Promise<Set<string>> {
+export async function ownAddresses(context: Context): Promise<Set<string>> {
   const { pool, urn } = context;
   const open = pool.names().filter((name) => pool.closed(name) === undefined);
   const read = await Promise.allSettled(open.map((name) => pool.get(name).readAgain(context)));
