@@ -82,7 +82,7 @@ export function sharedRecord(
 }
 
 /** Only a site with a range claims its virtual IP, so that the claims of other sites stay. */
-function claimedAddresses({ serviceAddresses, virtualIp }: ClusterAddresses): ClusterAddresses {
+function claimedAddresses({ serviceAddresses, virtualIp }: ClusterAddresses): object {
   if (serviceAddresses === undefined) return {};
   return { serviceAddresses, ...(virtualIp !== undefined && { virtualIp }) };
 }

@@ -98,6 +98,18 @@ test("only the claim of a shared hypervisor names the cluster", async () => {
   expect(Object.fromEntries(clusters)).toEqual({ hv1: undefined, hv2: "lab" });
 });
 
+test("only a shared hypervisor claims the range for Services", async () => {
+  const hypervisors = model.hypervisors.map((one) => ({ ...one, shared: one.name === "hv2" }));
+  const range = ["198.18.0.200"];
+  const cluster = model.cluster && { ...model.cluster, loadBalancer: { range, addresses: {} } };
+  const { requests } = await registerAll({ ...model, hypervisors, ...(cluster && { cluster }) });
+  const ranges = requests
+    .filter((one) => one.getType() === "microvm:index:Hypervisor")
+    .map((one) => propertiesOf(one.getObject()?.toJavaScript()))
+    .map(({ host, serviceAddresses }) => [host, serviceAddresses]);
+  expect(Object.fromEntries(ranges)).toEqual({ hv1: undefined, hv2: range });
+});
+
 class Thing extends pulumi.CustomResource {
   constructor(name: string) {
     super("test:index:Thing", name);
