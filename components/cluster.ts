@@ -67,6 +67,7 @@ export class Cluster extends pulumi.ComponentResource {
         name: cluster.name,
         endpoint: cluster.endpoint,
         virtualIp: cluster.virtualIp?.address,
+        serviceAddresses: cluster.loadBalancer?.range,
         addressCheck: [...machines.values()]
           .map(({ args }) => args.hypervisor.checks.address)
           .find((mode) => mode === "warn" || mode === "off"),

@@ -1,6 +1,7 @@
 /** A complete site: the provider with its hosts, all hypervisors, all VMs, and the cluster. */
 import { stopsApi } from "../contract/stoppedCluster";
 import type { HostConfig } from "../contract/resources/config";
+import { LOAD_BALANCER } from "../contract/loadBalancer";
 import { isWorker } from "../contract/names";
 import * as pulumi from "./sdk/pulumi";
 import type { HypervisorModel, SiteModel, VmModel } from "../site/model";
@@ -12,6 +13,7 @@ import type { ClusterOutput } from "./cluster";
 import type { K0sNode, ProviderArgs } from "./resources";
 import { GitOps } from "./gitops/gitOps";
 import type { SiteGitOps } from "./gitops/gitOps";
+import { LoadBalancer } from "./gitops/resources";
 import { HypervisorHost } from "./hypervisorHost";
 import type { HypervisorOutput } from "./hypervisorHost";
 import { lifetimeOf } from "./lifetime";
@@ -66,6 +68,7 @@ export class Site extends pulumi.ComponentResource {
     // Otherwise, the state would have a dependency from each host to each member.
     if (cluster) joined.resolve(Promise.all(cluster.members).then(() => [cluster.resource]));
     const gitOps = cluster && registerGitOps(args, cluster, hosts, options);
+    if (cluster) registerLoadBalancer(args, cluster, gitOps, { parent: this, provider: microvm });
 
     this.hypervisors = pulumi.output(
       Object.fromEntries([...hosts].map(([host, { output }]) => [host, output] as const)),
@@ -175,6 +178,22 @@ function registerGitOps(
   const nodes = nodesOf(model.vms);
   const isStopped = stopsApi(model.vms);
   return new GitOps({ ...gitOps, cluster, resource, after, nodes, isStopped }, options);
+}
+
+/** With a GitOps tree, Flux applies the pool and the policy instead. */
+function registerLoadBalancer(
+  { model }: SiteArgs,
+  { members, resource }: Cluster,
+  gitOps: GitOps | undefined,
+  options: pulumi.CustomResourceOptions,
+): void {
+  const { cluster } = model;
+  if (cluster?.loadBalancer === undefined || model.gitOps?.tree !== undefined) return;
+  new LoadBalancer(
+    LOAD_BALANCER,
+    { cluster: cluster.name, caFingerprint: resource.caFingerprint, ...cluster.loadBalancer },
+    { ...options, dependsOn: gitOps?.network ?? members, deletedWith: resource },
+  );
 }
 
 /**

@@ -11,6 +11,8 @@ import { ObjectClient } from "./objectClient";
 import type { KubeObject, Query } from "./objectClient";
 import { budgetOf, node, nodeOf, podOf } from "./objects";
 import type { Budget, KubeNode, Pod, Taint } from "./objects";
+import { excludesStoppingNodes, listBalancedServices } from "./services";
+import type { BalancedService } from "./services";
 
 const lease = z.object({ renewTime: z.string().optional() });
 
@@ -51,6 +53,8 @@ export interface KubeApi {
   resetNetworkProbe(node: string, anew: boolean): Promise<void>;
   listPods(node: string): Promise<Pod[]>;
   listBudgets(): Promise<Budget[]>;
+  listBalancedServices(): Promise<BalancedService[]>;
+  excludesStoppingNodes(): Promise<boolean>;
   /**
    * Does nothing if the pod is gone, if its namespace is being deleted, or if another pod has its
    * name.
@@ -125,6 +129,14 @@ export class KubeClient implements KubeApi {
   async listBudgets(): Promise<Budget[]> {
     const budgets = await this.list("/apis/policy/v1/poddisruptionbudgets");
     return budgets.map(budgetOf);
+  }
+
+  listBalancedServices(): Promise<BalancedService[]> {
+    return listBalancedServices(new ObjectClient(this.controllers, this.limits));
+  }
+
+  excludesStoppingNodes(): Promise<boolean> {
+    return excludesStoppingNodes(new ObjectClient(this.controllers, this.limits));
   }
 
   /**

@@ -2,6 +2,7 @@
 import { chartName } from "../../contract/gitops";
 import type { HelmAction, SeedName } from "../../contract/gitops";
 import { parseValues } from "../../contract/json";
+import { ANNOUNCEMENT_VALUES } from "../../contract/loadBalancer";
 import { API_PORT } from "../../contract/names";
 import type { SeedGate, SeedRelease } from "../../contract/resources/seed";
 import * as pulumi from "../sdk/pulumi";
@@ -111,7 +112,13 @@ function installedValues({ adopter, values }: SeedRelease, defaults: JsonMap): s
 }
 
 export interface CiliumArgs extends Pick<AddOnArgs, "seed" | "after"> {
-  cluster: { name: string; endpoint: string; nodeLocalLoadBalancing: boolean; dualStack?: object };
+  cluster: {
+    name: string;
+    endpoint: string;
+    nodeLocalLoadBalancing: boolean;
+    dualStack?: object;
+    loadBalancer?: object;
+  };
 }
 
 /** k0s's load balancer on each node. */
@@ -131,7 +138,7 @@ export class Cilium extends AddOn {
 
 /** What k0s without kube-proxy and NixOS require. */
 function ciliumValues(cluster: CiliumArgs["cluster"]): Values {
-  const { endpoint, nodeLocalLoadBalancing, dualStack } = cluster;
+  const { endpoint, nodeLocalLoadBalancing, dualStack, loadBalancer } = cluster;
   const api = nodeLocalLoadBalancing
     ? LOCAL
     : { k8sServiceHost: endpoint, k8sServicePort: API_PORT };
@@ -141,6 +148,7 @@ function ciliumValues(cluster: CiliumArgs["cluster"]): Values {
     // Otherwise, Cilium would use a separate pod network.
     ipam: { mode: "kubernetes" },
     ...(dualStack && { ipv6: { enabled: true }, k8s: { requireIPv6PodCIDR: true } }),
+    ...(loadBalancer && ANNOUNCEMENT_VALUES),
     // Each replica needs its own running node without taints. If it tolerated all taints, it would
     // return to a node that is being drained (cilium#28549).
     operator: { replicas: 1, rollOutPods: true },

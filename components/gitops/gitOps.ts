@@ -109,6 +109,8 @@ interface DirectAccess {
 export class GitOps extends pulumi.ComponentResource {
   /** Object in the cluster -> who changes it, as this run has observed it. */
   readonly ownership: pulumi.Output<Writers>;
+  /** Ready when Cilium runs on all members. */
+  readonly network: pulumi.Input<pulumi.Resource>[];
   private readonly seeds: ReadonlyMap<SeedName, ClusterSeed>;
 
   constructor(
@@ -125,6 +127,7 @@ export class GitOps extends pulumi.ComponentResource {
     });
     // Nodes need Cilium to become Ready. When all members are Ready, Cilium runs on all of them.
     const network = [...(cilium?.ready ?? []), ...after];
+    this.network = network;
     const name = cluster.name;
     const openEbs = this.add("openebs", (seed) => {
       return new OpenEbs({ cluster: name, seed, after: network }, parent);

@@ -38,6 +38,11 @@ export class FluxHandOver extends resourceClass("FluxHandOver", "writers")<FluxH
 /** Reports on a Flux that Pulumi does not install. */
 export class FluxWatch extends resourceClass("FluxWatch")<ArgsOf<InputsOf<"FluxWatch">>> {}
 
+export type LoadBalancerArgs = ArgsOf<InputsOf<"LoadBalancer">>;
+
+/** The addresses of Services, for a site without a GitOps tree. */
+export class LoadBalancer extends resourceClass("LoadBalancer")<LoadBalancerArgs> {}
+
 export type SeedArgs = ArgsOf<
   Omit<InputsOf<"Seed">, "chart" | "gate"> & { chart: SeedChart; gate: SeedGate },
   "gate" | "timeoutSeconds"

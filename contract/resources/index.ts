@@ -9,6 +9,7 @@ import type { declaration as hypervisor } from "./hypervisor";
 import type { declaration as hypervisorReboot } from "./hypervisorReboot";
 import type { declaration as k0sCluster } from "./k0sCluster";
 import type { declaration as k0sNode } from "./k0sNode";
+import type { declaration as loadBalancer } from "./loadBalancer";
 import type { declaration as microVm } from "./microVm";
 import type { declaration as nixClosure } from "./nixClosure";
 import type { declaration as nixosSystem } from "./nixosSystem";
@@ -29,6 +30,7 @@ type Declaration =
   | typeof fluxControllers
   | typeof fluxHandOver
   | typeof fluxWatch
+  | typeof loadBalancer
   | typeof seed;
 
 /** The last part of a token: `microvm:index:TYPE`. */

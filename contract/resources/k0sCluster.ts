@@ -53,8 +53,12 @@ export const inputs = z.object({
     .ipv4()
     .optional()
     .describe("The virtual IP of the controllers, which must be free. Default: none."),
+  serviceAddresses: z
+    .array(z.ipv4())
+    .optional()
+    .describe("Each address that a Service can get. They must be free. Default: none."),
   addressCheck: memberVm.shape.addressCheck.describe(
-    "Whether no other device may have the virtual IP. Default: require.",
+    "Whether no other device may have these addresses. Default: require.",
   ),
   sans: z.array(z.string()).default([]).describe("More names of the API's certificate."),
   podNetwork: z.string().describe("Network of the pods. Dual-stack: IPv4, a comma, IPv6."),

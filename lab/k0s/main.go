@@ -65,6 +65,7 @@ var commands = []command{
 	{"version", "Print the k0s version", runVersion},
 	{provisionerCommand, "Not of k0s: provisions local volumes, in a pod", runProvisioner},
 	{rookCommand, "Not of k0s: makes the OSDs of a CephCluster, in a pod", runRook},
+	{ciliumCommand, "Not of k0s: gives Services their addresses, in a pod", runCilium},
 }
 
 func main() {

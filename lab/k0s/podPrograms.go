@@ -55,6 +55,7 @@ var labPrograms = []*labProgram{
 	{"gitea/gitea", "gitea/gitea", prepareGitea},
 	{"openebs/provisioner-localpv", "", prepareCommand(provisionerCommand)},
 	{"rook/ceph", "", prepareCommand(rookCommand)},
+	{"cilium/operator-generic", "", prepareCommand(ciliumCommand)},
 }
 
 // programOf looks at the first container's image. Without the directory of programs, all pods

@@ -11,6 +11,7 @@ import { gitSeed } from "./gitSeed";
 import { seed } from "./seed";
 import { hypervisor } from "./hypervisor";
 import { hypervisorReboot } from "./hypervisorReboot";
+import { loadBalancer } from "./loadBalancer";
 import { microVm } from "./microVm";
 import { nixClosure } from "./nixClosure";
 import { nixosSystem } from "./nixosSystem";
@@ -32,6 +33,7 @@ const ALL = [
   bind(fluxControllers),
   bind(fluxHandOver),
   bind(fluxWatch),
+  bind(loadBalancer),
   bind(seed),
 ];
 

@@ -1,7 +1,7 @@
 /**
  * Every change of a member goes through these steps: check that the cluster allows it, drain the
- * nodes, make the change, wait until the members are Ready, make the nodes schedulable, wait until
- * their pod network and their daemons of Ceph work.
+ * nodes, move their addresses of Services, make the change, wait until the members are Ready, make
+ * the nodes schedulable, wait until their pod network and their daemons of Ceph work.
  */
 import { checkK0sLog } from "../../base/remedies";
 import { isController, isWorker } from "../../contract/names";
@@ -13,6 +13,7 @@ import type { Call } from "../../clients/host/operation";
 import { warn } from "../../clients/host/operation";
 import { DUTIES, isPodNetwork, nameOfDuty, recordedDuties } from "../../clients/kube/duties";
 import { ApiFailure } from "../../clients/kube/failure";
+import { moveAddresses } from "./announcements";
 import { CORDONED, cordon, drain, isCordonedByOthers, uncordon, uncordonAfterwards } from "./drain";
 import { gateAll } from "./gate";
 import type { GatedMember, GatedMembers, NodeCluster } from "./gate";
@@ -99,6 +100,11 @@ export async function disrupt<T>(
       await Promise.all((await nodesOf(disruption)).map(record));
     }
     if (effect === "restart" || effect === "stop") await drainAll(disruption, nodes);
+    if (nodes.length > 0) {
+      // After the drain, so that the nodes that have taken the pods can announce their Services.
+      const labelled = await moveAddresses(call, await api(call), nodes);
+      nodes.splice(0, nodes.length, ...labelled);
+    }
     // A drain takes minutes, in which other members can fail.
     if (nodes.length > 0) await gateAll({ ...gated, attempts: DRAINED_ATTEMPTS }, action);
     const result = await change(() => requireOpen(gated, action)).catch((error: unknown) => {

@@ -10,6 +10,7 @@ import { untilReachable } from "../../clients/k0s/waiting";
 import type { KubeApi } from "../../clients/kube/client";
 import { hasSeveralBudgets, isTooManyRequests } from "../../clients/kube/failure";
 import type { KubeNode, Pod } from "../../clients/kube/objects";
+import { announceAgain, isStopping } from "./announcements";
 import { ADD_NODE } from "./drainForecast";
 import {
   canMove,
@@ -117,8 +118,8 @@ export async function cordon(api: Pick<Api, "patchNode">, node: KubeNode): Promi
 }
 
 /**
- * Uncordons a node that the provider has cordoned. It stays cordoned if an operator has drained its
- * hypervisor in the meantime.
+ * Uncordons a node that the provider has cordoned, and lets it announce addresses again. It stays
+ * cordoned if an operator has drained its hypervisor in the meantime.
  */
 export async function uncordon(api: Pick<Api, "patchNode">, name: string): Promise<KubeNode> {
   const node = await api.patchNode(name, {
@@ -126,7 +127,7 @@ export async function uncordon(api: Pick<Api, "patchNode">, name: string): Promi
     annotations: { [CORDONED]: null },
   });
   return node.annotations[DRAINED] === undefined
-    ? node
+    ? announceAgain(api, node)
     : api.patchNode(name, { unschedulable: true });
 }
 
@@ -138,12 +139,13 @@ export async function uncordonAfterwards(
   call: Call,
   { api, node }: Pick<Drain, "api" | "node">,
 ): Promise<void> {
-  if (isCordonedByOthers(node)) return;
+  const staysCordoned = isCordonedByOthers(node);
+  if (staysCordoned && !isStopping(node)) return;
   const own = withGrace(within(call, RETURN_SECONDS), UNCORDON_SECONDS);
   const doing = `waiting for the API, to make ${node.name} schedulable again`;
   try {
     await untilReachable(own, { name: node.name, doing }, async () =>
-      uncordon(await api(own), node.name),
+      staysCordoned ? announceAgain(await api(own), node) : uncordon(await api(own), node.name),
     );
   } catch (error) {
     warn(call, `${node.name} stays cordoned: ${messageOf(error)}`);

@@ -7,6 +7,7 @@ import { ProviderError, messageOf } from "../../base/errors";
 import { warn } from "../../clients/host/operation";
 import type { Call } from "../../clients/host/operation";
 import { withGrace, within } from "../../base/wait";
+import { announceAgain, moveAddresses } from "./announcements";
 import { drainCordoned } from "./disruption";
 import type { DisruptedMember } from "./disruption";
 import { gateAll } from "./gate";
@@ -53,6 +54,7 @@ export async function drainHost(wanted: HostDrain): Promise<string[]> {
     const others = own.nodes.filter(({ name }) => !marked.some((node) => node.name === name));
     const ready = [...marked, ...others].filter(({ isReady }) => isReady);
     await drainCordoned(wanted, ready);
+    await moveAddresses(call, await cluster.api(call), ready);
     // Another member may have failed meanwhile. Or an `up` that did not see the annotations has
     // stopped one.
     await allowed();
@@ -148,12 +150,13 @@ const UNMARKED = { [DRAINED]: null, [DRAINING]: null };
 async function release(call: Call, cluster: NodeCluster, { nodes, etcd }: Marked): Promise<void> {
   const api = await cluster.api(call);
   await Promise.all([
-    ...nodes.map(({ name, annotations }) => {
+    ...nodes.map(async ({ name, annotations }) => {
       const cordoned = annotations[CORDONED] ?? null;
-      return api.patchNode(name, {
+      const node = await api.patchNode(name, {
         unschedulable: cordoned !== null,
         annotations: { ...UNMARKED, [CORDONED]: cordoned },
       });
+      if (cordoned === null) await announceAgain(api, node);
     }),
     ...etcd.map(({ name }) => api.annotateEtcdMember(name, UNMARKED)),
   ]);

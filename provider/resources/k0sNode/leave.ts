@@ -1,6 +1,7 @@
 /** Removes a member from the cluster, whether it runs or is dead. */
 import { isController, isWorker } from "../../../contract/names";
 import { memberNames } from "../../../base/clusterConfig";
+import { moveAddresses } from "../../rollout/announcements";
 import { drain, uncordonAfterwards } from "../../rollout/drain";
 import type { Drain } from "../../rollout/drain";
 import type { Observed } from "../../../clients/k0s/observed";
@@ -142,6 +143,7 @@ async function drainNode(leaving: Leaving, observed: Observed): Promise<void> {
   try {
     // A drain takes minutes, in which other members can fail.
     await gate(leaving, "leave");
+    await moveAddresses(call, await cluster.api(call), [node]);
   } catch (error) {
     await uncordonAfterwards(call, drained);
     throw error;

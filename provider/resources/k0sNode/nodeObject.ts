@@ -1,6 +1,7 @@
 /** The node of a member: sets its labels and taints, ends a cordon, and removes a former node. */
 import { isDeepStrictEqual } from "node:util";
 import type { ClusterAccess } from "../../../clients/k0s/access";
+import { announceAgain, isStopping } from "../../rollout/announcements";
 import { CORDONED, uncordon } from "../../rollout/drain";
 import { isConflict } from "../../../clients/kube/failure";
 import type { KubeNode } from "../../../clients/kube/objects";
@@ -41,8 +42,9 @@ async function patchNode(
   let node = found;
   let isChanged = false;
   // If the site stops the member, the node stays cordoned until its next start.
-  if (wanted.vm?.running !== false && node.annotations[CORDONED] !== undefined) {
-    node = await uncordon(api, node.name);
+  const isCordoned = node.annotations[CORDONED] !== undefined;
+  if (wanted.vm?.running !== false && (isCordoned || isStopping(node))) {
+    node = await (isCordoned ? uncordon(api, node.name) : announceAgain(api, node));
     isChanged = true;
   }
   const patchOnce = async (): Promise<boolean> => {

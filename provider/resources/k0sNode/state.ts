@@ -2,6 +2,7 @@
 import { lacksPodNetwork } from "../../../clients/kube/duties";
 import type { Inputs, State } from "../../../contract/resources/k0sNode";
 import type { EtcdMember, KubeNode } from "../../../clients/kube/objects";
+import { isStopping } from "../../rollout/announcements";
 import { CORDONED } from "../../rollout/drain";
 import { labelsAndTaintsOn } from "./labelsAndTaints";
 import { DRAINED, DRAINING, isHealthy, isListed } from "../../../clients/k0s/observed";
@@ -135,5 +136,6 @@ function statusOf(wanted: Inputs, observed: Observed): string {
   const has = (key: string): boolean =>
     [node, etcd].some((one) => one?.annotations[key] !== undefined);
   if (has(DRAINED)) return has(DRAINING) ? "draining" : "drained";
-  return node?.annotations[CORDONED] === undefined ? "ready" : "cordoned";
+  const isLeftClosed = node && (node.annotations[CORDONED] !== undefined || isStopping(node));
+  return isLeftClosed === true ? "cordoned" : "ready";
 }

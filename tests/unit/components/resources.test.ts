@@ -55,6 +55,7 @@ const ADD_ONS = [
   "FluxControllers",
   "FluxHandOver",
   "FluxWatch",
+  "LoadBalancer",
   "Seed",
 ].map((type) => `microvm:index:${type}`);
 const OTHERS = TOKENS.filter((token) => !ADD_ONS.includes(token));

@@ -248,6 +248,8 @@ export class ClusterStandIn implements NodeCluster {
     resetNetworkProbe: () => Promise.resolve(),
     listPods: () => Promise.resolve(this.pods),
     listBudgets: () => Promise.resolve([]),
+    listBalancedServices: () => Promise.resolve([]),
+    excludesStoppingNodes: () => Promise.resolve(false),
     evict: ({ name }) => {
       this.pods = this.pods.filter((pod) => pod.name !== name);
       return this.call(`evict ${name}`);

@@ -8,6 +8,9 @@ data:
   ipam: {{ .Values.ipam.mode | quote }}
   cgroup-root: {{ .Values.cgroup.hostRoot | quote }}
   debug: "false"
+  {{- if (.Values.l2announcements).enabled }}
+  enable-l2-announcements: "true"
+  {{- end }}
 ---
 apiVersion: v1
 kind: ServiceAccount
@@ -45,4 +48,42 @@ roleRef:
 subjects:
   - kind: ServiceAccount
     name: cilium
+    namespace: {{ .Release.Namespace }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: cilium-operator
+  labels:
+    app.kubernetes.io/part-of: cilium
+rules:
+  - apiGroups: [""]
+    resources: [services, nodes, configmaps]
+    verbs: [get, list, watch]
+  - apiGroups: [""]
+    resources: [services/status]
+    verbs: [patch]
+  - apiGroups: [apiextensions.k8s.io]
+    resources: [customresourcedefinitions]
+    verbs: [create]
+  - apiGroups: [cilium.io]
+    resources: [ciliumloadbalancerippools, ciliuml2announcementpolicies]
+    verbs: [list]
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    verbs: [list, create, patch, delete]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: cilium-operator
+  labels:
+    app.kubernetes.io/part-of: cilium
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: cilium-operator
+subjects:
+  - kind: ServiceAccount
+    name: cilium-operator
     namespace: {{ .Release.Namespace }}

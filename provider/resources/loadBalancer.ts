@@ -1,0 +1,180 @@
+/**
+ * `LoadBalancer`: the pool and the policy with which Cilium gives Services their addresses. Only a
+ * site without a GitOps tree has this resource. In a tree, the same two objects belong to Flux.
+ */
+import { isDeepStrictEqual } from "node:util";
+import { z } from "zod";
+import { ProviderError, isSilence } from "../../base/errors";
+import { fluxWriterIn } from "../../clients/flux/writers";
+import { isOurs, ownerLabels, stackIn } from "../../clients/helm/ownership";
+import { Applier } from "../../clients/kube/apply";
+import { ifNotFound, translating } from "../../clients/kube/failure";
+import type { KubeObject } from "../../clients/kube/objectClient";
+import { POLICIES, POOLS } from "../../clients/kube/services";
+import { awaitGates } from "../../clients/readiness/gate";
+import { crdEstablished } from "../../clients/readiness/platform";
+import { contains, isIPv4, numberOf } from "../../contract/ip";
+import { LOAD_BALANCER, POLICY, poolOf, rangeText } from "../../contract/loadBalancer";
+import { declaration } from "../../contract/resources/loadBalancer";
+import type { Inputs, State } from "../../contract/resources/loadBalancer";
+import type { Context, Resource } from "../lifecycle/resource";
+
+const MANAGER = "pulumi-microvm";
+const NAME = "cluster.loadBalancer";
+
+/** Cilium's operator registers them when it starts. Its chart has none. */
+const DEFINITIONS = [
+  "ciliumloadbalancerippools.cilium.io",
+  "ciliuml2announcementpolicies.cilium.io",
+];
+
+interface Found {
+  /** Our two objects, by their kind and their path. `object` is undefined if it is missing. */
+  own: { kind: string; path: string; object: KubeObject | undefined }[];
+  otherPools: KubeObject[];
+}
+
+/** Sends two requests. */
+function look(context: Context, { cluster }: Inputs): Promise<Found> {
+  return translating(NAME, cluster, async () => {
+    const objects = context.pool.cluster().objects(context);
+    const policyPath = `${POLICIES}/${LOAD_BALANCER}`;
+    const [pools, policy] = await Promise.all([objects.list(POOLS), objects.get(policyPath)]);
+    const pool = pools.find(({ metadata }) => metadata.name === LOAD_BALANCER);
+    return {
+      own: [
+        { kind: "CiliumLoadBalancerIPPool", path: `${POOLS}/${LOAD_BALANCER}`, object: pool },
+        { kind: POLICY.kind, path: policyPath, object: policy },
+      ],
+      otherPools: pools.filter((one) => one !== pool),
+    };
+  });
+}
+
+const objectsOf = (wanted: Inputs) => [poolOf(wanted), POLICY];
+
+const fields = z.record(z.string(), z.unknown()).catch({});
+
+/** The API adds defaults, so only the fields that we state are compared. */
+function stateOf(wanted: Inputs, { own }: Found): State {
+  const isApplied = objectsOf(wanted).every(({ kind, spec }) => {
+    const live = fields.parse(own.find((one) => one.kind === kind)?.object?.spec);
+    return Object.entries(spec).every(([key, value]) => isDeepStrictEqual(live[key], value));
+  });
+  return { status: isApplied ? "applied" : "changed" };
+}
+
+/** Refuses an object with our name that Flux, another stack or a person has made. */
+function refuseForeign({ urn }: Context, { own }: Found): void {
+  for (const { kind, object } of own) {
+    if (object === undefined) continue;
+    const name = `${kind} ${LOAD_BALANCER}`;
+    const { labels } = object.metadata;
+    const flux = fluxWriterIn(labels);
+    if (flux !== undefined) {
+      const remedy = "Set gitops.tree, so that only Flux applies it. Or remove it from the tree.";
+      throw new ProviderError("owned", `${NAME}: ${name} is applied by ${flux}`, remedy);
+    }
+    if (isOurs(labels, urn)) continue;
+    const stack = stackIn(labels);
+    const ours = Object.entries(ownerLabels(urn)).map((label) => label.join("="));
+    throw new ProviderError(
+      stack === undefined ? "foreign" : "owned",
+      `${NAME}: ${name} exists, and ${stack ? `the stack ${stack}` : "no stack"} has made it`,
+      `To take it over, run: kubectl label --overwrite ${name} ${ours.join(" ")}`,
+    );
+  }
+}
+
+const text = z.string().default("");
+const poolSpec = z.object({
+  blocks: z.array(z.object({ cidr: text, start: text, stop: text })).default([]),
+});
+
+/** Refuses a range that another pool has too. Cilium would give no address of the newer pool. */
+function refuseOverlap({ range }: Inputs, { otherPools }: Found): void {
+  for (const { metadata, spec } of otherPools) {
+    const blocks = poolSpec.safeParse(spec).data?.blocks ?? [];
+    const shared = range.filter((address) =>
+      blocks.some(
+        ({ cidr, start, stop }) => contains(cidr, address) || isBetween(start, stop, address),
+      ),
+    );
+    if (shared.length === 0) continue;
+    const pool = `CiliumLoadBalancerIPPool ${metadata.name}`;
+    throw new ProviderError(
+      "input",
+      `${NAME}: ${pool} already has ${rangeText(shared)}`,
+      `Choose another range, or run: kubectl delete ${pool}`,
+    );
+  }
+}
+
+/** A block without `stop` has one address. */
+function isBetween(start: string, stop: string, address: string): boolean {
+  const last = stop || start;
+  if (!isIPv4(start) || !isIPv4(last)) return false;
+  return numberOf(start) <= numberOf(address) && numberOf(address) <= numberOf(last);
+}
+
+/** Undefined if the API does not answer. A new cluster has none during its preview. */
+function lookIfPossible(context: Context, wanted: Inputs): Promise<Found | undefined> {
+  return look(context, wanted).catch((error: unknown) => {
+    if (!isSilence(error)) throw error;
+    return undefined;
+  });
+}
+
+export const loadBalancer: Resource<Inputs, State> = {
+  ...declaration,
+  timeoutSeconds: 600,
+  immutable: {},
+  mirrored: [],
+  isInCluster: true,
+  id: ({ cluster }) => `${cluster}/${LOAD_BALANCER}`,
+  drift: (_wanted, { status }) => (status === "applied" ? [] : ["status"]),
+  predict: () => ({ status: "applied" }),
+  explain: (_context, { inputs }) => `Services get the addresses ${rangeText(inputs.range)}`,
+
+  async observe(context, wanted, recorded) {
+    const found = await (recorded === undefined ? lookIfPossible : look)(context, wanted);
+    return found && stateOf(wanted, found);
+  },
+
+  async refuse(context, wanted) {
+    const found = await lookIfPossible(context, wanted);
+    if (found === undefined) return;
+    refuseForeign(context, found);
+    refuseOverlap(wanted, found);
+  },
+
+  async converge(context, wanted) {
+    const cluster = context.pool.cluster();
+    const applier = new Applier(cluster, context, MANAGER);
+    await translating(NAME, wanted.cluster, async () => {
+      await awaitGates(context, cluster, {
+        name: NAME,
+        gates: DEFINITIONS.map(crdEstablished),
+        seconds: context.workSeconds,
+        remedy: "Install Cilium with gitops.seeds.cilium, or check the log of cilium-operator.",
+      });
+      for (const object of objectsOf(wanted)) {
+        const metadata = { ...object.metadata, labels: ownerLabels(context.urn) };
+        await applier.apply({ ...object, metadata });
+      }
+    });
+    return stateOf(wanted, await look(context, wanted));
+  },
+
+  /** The addresses are no longer claimed, so the cluster must stop announcing them. */
+  async remove(context, wanted) {
+    for (const { path, object } of (await look(context, wanted)).own) {
+      const labels = object?.metadata.labels ?? {};
+      if (!isOurs(labels, context.urn) || fluxWriterIn(labels) !== undefined) continue;
+      const request = { method: "DELETE", path, headers: { accept: "application/json" } };
+      await translating(NAME, wanted.cluster, () =>
+        context.pool.cluster().request(context, request).catch(ifNotFound(undefined)),
+      );
+    }
+  },
+};
