@@ -161,20 +161,20 @@ describe("a range for Services", () => {
   test("is written once, and a site without it has the claim of older releases", async () => {
     const state = await create(lab);
     const plain = claims();
-    await update(lab, state, range(200));
+    const claimed = await update(lab, state, range(200));
     expect(claims()).toEqual([expect.stringContaining('"serviceAddresses":["198.18.0.200"]')]);
     const journal = box.journal();
-    expect(await update(lab, state, range(200))).toEqual(state);
+    expect(await update(lab, claimed, range(200))).toEqual(claimed);
     expect(box.journal()).toEqual(journal);
 
     const virtual = { addresses: { virtualIp: at(20) } };
-    await update(lab, state, virtual);
+    const recorded = await update(lab, claimed, virtual);
     expect(claims()).toEqual(plain);
     const older = await inputsOf(lab);
     const newer = await inputsOf(lab, virtual);
     expect(await lab.diff("Hypervisor", state, older, newer)).toMatchObject({ some: false });
     const moved = await inputsOf(lab, { addresses: { virtualIp: at(19) } });
-    expect(await lab.diff("Hypervisor", state, newer, moved)).toMatchObject({ some: true });
+    expect(await lab.diff("Hypervisor", recorded, newer, moved)).toMatchObject({ some: true });
   });
 });
 

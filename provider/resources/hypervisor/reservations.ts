@@ -124,7 +124,7 @@ function usersOf({ vms, virtualIp, serviceAddresses = [] }: AddressUsers) {
   ];
 }
 
-/** The addresses that one stack has in its range for Services, and the other one uses in any way. */
+/** The addresses that one stack has in its range for Services, and that the other one uses. */
 export function rangeConflicts(own: AddressUsers, others: readonly StackReservations[]): string[] {
   const ours = usersOf(own);
   return others.flatMap((other) =>

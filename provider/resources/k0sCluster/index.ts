@@ -47,6 +47,7 @@ import {
   refuseUnknownMembers,
 } from "./refusals";
 import { refuseNewIdentity } from "./newIdentity";
+import { refuseUsedServiceAddresses } from "./serviceAddresses";
 import { checkServiceRange } from "./serviceRange";
 import { finishStart } from "./start";
 import { refuseStop, reportOfStop, stopCluster } from "./stop";
@@ -291,6 +292,7 @@ export const k0sCluster: Resource<Inputs, State> = {
     if (view.workers !== undefined) await checkLeaves(context, wanted, before);
     await refuseUsedVirtualIp(context, wanted, before, observed !== undefined);
     await checkServiceRange(context, wanted, before);
+    await refuseUsedServiceAddresses(context, wanted, before);
     if (!context.pool.isChanging) await warnOfLostQuorum(context, wanted, view);
     warnWithoutBackup(context, view);
     refuseImportedBackup(context, view);

@@ -63,7 +63,7 @@ test("one error names all devices, and both remedies work", async () => {
   expect(warning).toHaveBeenCalledTimes(1);
 });
 
-test("a worker that already announces an address is no conflict, also without a record", async () => {
+test("a worker that announces an address is no conflict, also without a record", async () => {
   await lanWith(used(200, WORKER), used(31, WORKER)).check(cluster([200]));
   const { check } = lanWith(used(200, PRINTER), used(31, WORKER));
   await expect(check(cluster([200]))).rejects.toThrow("already in use");
