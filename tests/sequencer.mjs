@@ -19,7 +19,7 @@ const FOLDERS = ["scripts", "kube", "grpc", "unit/provider", "unit/components"];
  */
 const CLUSTERS = [
   ...["32-cluster-nodes", "36-troubles", "35-cluster-faults", "27-first-cluster"],
-  "39-stopped-cluster",
+  ...["39-stopped-cluster", "49-service-addresses"],
   ...["48-copies", "41-bootstrap", "45-releases", "31-cluster-founding", "33-cluster-crashes"],
 ].map((name) => `lab/${name}`);
 

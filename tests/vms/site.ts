@@ -9,6 +9,7 @@ import { WORKER_ADDRESS, clusterSite } from "../lab/cluster";
 import { LabGitOps, servedChart } from "../lab/gitOpsSite";
 import { on } from "../lab/lab";
 import { FlakeCopy, SiteCopy } from "../lab/site";
+import { SERVICE_ADDRESS } from "./lan";
 
 export const WORKERS = ["kq1", "kq2"];
 
@@ -58,6 +59,10 @@ export class QemuSite {
       ...clusterSite({ controllers: 1, workers: 0 }),
       flake: this.flake.reference,
       "cluster.network": NETWORKS,
+      "cluster.loadBalancer": {
+        range: `${SERVICE_ADDRESS}-198.18.0.203`,
+        addresses: { WEB_IP: SERVICE_ADDRESS },
+      },
       "gitops.seeds.cilium": { chart, values, timeout: "30m" },
       "profiles.worker": {
         vcpu: 1,

@@ -30,8 +30,11 @@ spec:
 ---
 apiVersion: v1
 kind: Service
-metadata: { name: web }
+metadata:
+  name: web
+  annotations: { lbipam.cilium.io/ips: 198.18.0.200 }
 spec:
+  type: LoadBalancer
   selector: { app: web }
   ports: [{ port: 8080 }]
 ---

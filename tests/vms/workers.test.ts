@@ -4,28 +4,34 @@
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { STOPPING } from "../../contract/loadBalancer";
 import { kubectl } from "../lab/cluster";
 import {
   STACK,
   awaitBuilt,
   bootId,
   destroy,
+  execute,
   expectNoChanges,
   failing,
   lab,
   ok,
   on,
+  previewText,
+  program,
   start,
   until,
 } from "../lab/lab";
 import type { Ended } from "../lab/lab";
+import { SERVICE_ADDRESS, callFromLan } from "./lan";
 import { QemuSite, WORKERS } from "./site";
 
 const AN_HOUR_MS = 3_600_000;
 jest.setTimeout(2 * AN_HOUR_MS);
 
 const site = new QemuSite();
-const MORE_MEMORY = { "profiles.worker.memory": "4GiB" };
+const RESTARTED = { "vms.c1.restart": "once" };
+const MORE_MEMORY = { ...RESTARTED, "profiles.worker.memory": "4GiB" };
 
 awaitBuilt("k0s");
 beforeAll(() => site.open());
@@ -55,6 +61,10 @@ async function call(node: string, address: string): Promise<string> {
   const client = await ofPod("app=client", node);
   return kube(`exec ${client} -- curl --silent --fail --max-time 30 http://${address}:8080`);
 }
+
+/** The worker that answers ARP for the address of the Service. */
+const announcer = (): Promise<string> =>
+  kube("get -n kube-system lease cilium-l2announce-default.web -o jsonpath={.spec.holderIdentity}");
 
 /** The clients must get answers during `work`. Some calls may time out on a stalled machine. */
 async function expectService(during: string, work: () => Promise<unknown>): Promise<void> {
@@ -95,9 +105,56 @@ test("up installs Cilium, and a pod reaches a pod on the other node, and a Servi
   await expectNoChanges();
 });
 
+test("a client outside the cluster gets an answer from the address of the Service", async () => {
+  const curl = ["curl", "--silent", "--fail", "--noproxy", "*", "--max-time", "30"];
+  const answer = await until("an answer", 300, () =>
+    execute(...curl, `http://${SERVICE_ADDRESS}:8080`),
+  );
+  expect(answer).toMatch(/^web-/);
+  const { text } = await program("status");
+  expect(text).toMatch(new RegExp(`^default/web +${SERVICE_ADDRESS} +${await announcer()}`, "m"));
+});
+
+test("the address answers again after a restart of the only controller", async () => {
+  await site.set(RESTARTED);
+  expect(await previewText()).toMatch(/unreachable[^]*default\/web|default\/web[^]*unreachable/);
+  const before = await bootId("c1");
+  await callFromLan("the restart of the controller", () => ok(up()));
+  expect(await bootId("c1")).not.toBe(before);
+});
+
+test("the other worker takes the address when the announcing one is killed", async () => {
+  const killed = await announcer();
+  const before = await bootId(killed);
+  // Later scenarios need its images.
+  await on(killed, "sync");
+  await callFromLan("the killed worker", async () => {
+    const host = `hv${WORKERS.indexOf(killed) + 1}`;
+    await on(host, `systemctl kill --signal=KILL microvm@${killed}`);
+    await until("another announcer", 300, async () =>
+      WORKERS.filter((name) => name !== killed).includes(await announcer()) ? true : undefined,
+    );
+    // systemd starts the VM again. Until then, the API may show the pods of the previous boot.
+    await until(`the client on ${killed}`, 1200, async () => {
+      const isBack = (await bootId(killed)) !== before;
+      return isBack ? call(killed, await ofPod("app=web", killed, "status.podIP")) : undefined;
+    });
+    await kube("wait -n kube-system --for=condition=Ready pods -l k8s-app=cilium --timeout=14m");
+    await kube("rollout status deployment/web --timeout=14m");
+  });
+  await expectNoChanges();
+});
+
 test("a memory edit rolls both workers, and the Service keeps answering", async () => {
   await site.set(MORE_MEMORY);
-  await expectService("the roll", () => ok(up()));
+  const figures = await callFromLan("the roll", () =>
+    expectService("the roll", async () => {
+      expect(await ok(up())).not.toContain("no other node has taken the addresses");
+    }),
+  );
+  // A lease that has to expire would fail some 40 calls in a row.
+  for (const { failed } of figures) expect(failed).toBeLessThan(20);
+  expect(await kube("get nodes --show-labels")).not.toContain(STOPPING);
 
   for (const node of WORKERS) {
     const kibibytes = await on(node, "awk '/^MemTotal/ { print $2 }' /proc/meminfo");
