@@ -47,7 +47,7 @@ import {
   refuseUnknownMembers,
 } from "./refusals";
 import { refuseNewIdentity } from "./newIdentity";
-import { refuseUsedServiceAddresses } from "./serviceAddresses";
+import { refuseUsedServiceAddresses } from "./freeRange";
 import { checkServiceRange } from "./serviceRange";
 import { finishStart } from "./start";
 import { refuseStop, reportOfStop, stopCluster } from "./stop";

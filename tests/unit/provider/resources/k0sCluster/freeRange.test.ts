@@ -2,7 +2,7 @@
 import { inputs } from "../../../../../contract/resources/k0sCluster";
 import type { Inputs } from "../../../../../contract/resources/k0sCluster";
 import { parseFacts } from "../../../../../clients/host/facts/hostFacts";
-import { refuseUsedServiceAddresses } from "../../../../../provider/resources/k0sCluster/serviceAddresses";
+import { refuseUsedServiceAddresses } from "../../../../../provider/resources/k0sCluster/freeRange";
 import { healthyFacts } from "../../../../grpc/scriptedHost";
 import { contextOf } from "../../context";
 
