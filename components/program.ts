@@ -62,11 +62,13 @@ async function readGitOpsOf(model: SiteModel): Promise<SiteGitOps | undefined> {
 /**
  * The program of a stack. Returns the stack outputs `hypervisors` and `vms`, by name. With a
  * cluster, it also returns `cluster` and the secret `kubeconfig`, and with `gitops`, `ownership`.
+ * `web` has the commands that reach the apps. Pulumi sorts the outputs, so a run ends with it.
  */
-export async function run(): Promise<SiteOutputs> {
+export async function run(): Promise<SiteOutputs & Pick<SiteGitOps, "web">> {
   const kept = keepLastOutputs();
   const args = await siteArgs().finally(() => kept);
-  return outputsOf(new Site(pulumi.getStack(), args));
+  const web = args.gitOps?.web;
+  return { ...outputsOf(new Site(pulumi.getStack(), args)), ...(web && { web }) };
 }
 
 function warnOfLinks(project: string): void {

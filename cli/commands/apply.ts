@@ -17,6 +17,7 @@ import { lostData } from "../report/overview";
 import { textSummary } from "../report/text";
 import { pulumiText, stackOption } from "../state/pulumi";
 import type { StackFlags } from "../state/state";
+import { webLines } from "../state/web";
 import type { Terminal } from "../terminal";
 import { takePreview } from "./preview";
 import type { Reported } from "./preview";
@@ -208,16 +209,22 @@ function differenceText(reviewed: Reviewed, now: PlanHash, { model }: Reported):
   ].join("\n");
 }
 
-/** A failed run ends with each cause once. */
+/** A run ends with the commands that reach its apps, or with each cause of its failure once. */
 async function up(
   terminal: Terminal,
-  { directory, stack }: ApplyFlags,
+  flags: ApplyFlags,
   args: readonly string[],
   { savedPlan }: Reported,
 ): Promise<ExitCode> {
+  const { directory, stack } = flags;
   const progress = terminal.screen && progressOn(terminal.screen, savedPlan);
   const recording = await runUp({ directory, stack, args }, progress);
-  if (recording.exitCode === 0) return EXIT.done;
+  if (recording.exitCode === 0) {
+    for (const text of await webLines(flags)) {
+      terminal.print(text);
+    }
+    return EXIT.done;
+  }
   const problems = problemsOfUp({ ...recording, plan: savedPlan });
   // Pulumi has failed before its first event, and its last line says why.
   if (problems.length === 0) return EXIT.failed;

@@ -20,7 +20,7 @@ import { machinesOf } from "../init/inventory/machines";
 import { readInventory } from "../init/inventory/read";
 import { operatorKeys } from "../init/operatorKeys";
 import { tarballOf } from "../init/pin";
-import { chooseVms, notesOf, place, planOf } from "../init/plan";
+import { NO_RANGE, chooseVms, notesOf, place, planOf } from "../init/plan";
 import type { Draft } from "../init/plan";
 import type { Vm } from "../init/proposal";
 import { readHosts } from "../init/reading";
@@ -77,7 +77,7 @@ export async function init(
         if (await asksForGitOps(vms, request)) gitOps = await prepare(request);
         draft = await propose(terminal, fresh, vms, request, keys);
       }
-      if (gitOps !== undefined) draft = withGitOps(draft, hosts, request, gitOps);
+      if (gitOps !== undefined) draft = await withGitOps(draft, hosts, request, gitOps);
       model = await write(terminal, draft, request, { keys, scratch });
     }
     await finish(terminal, hosts, request, model, { steps: found?.steps(model), gitOps });
@@ -106,7 +106,10 @@ async function propose(
   return {
     plan,
     summary: proposalText(proposal),
-    notesWith: (kept) => notesOf(hosts, request, plan, kept),
+    notesWith: (kept) => [
+      ...notesOf(hosts, request, plan, kept),
+      ...(proposal.services?.length === 0 ? [NO_RANGE] : []),
+    ],
   };
 }
 

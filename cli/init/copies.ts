@@ -18,6 +18,7 @@ export const addressesOf = ({ vms, cluster, copies, copy }: SiteModel): string[]
   vms
     .map(({ ip }) => ip)
     .concat(cluster?.virtualIp?.address ?? [], Object.values(copies?.addresses ?? {}))
+    .concat(cluster?.loadBalancer?.range ?? [])
     .filter(isIPv4)
     .flatMap((ip) => (copy === undefined ? inAllCopies(ip, copies) : ip));
 

@@ -29,6 +29,9 @@ const NOT_PUBLIC = [
   ...["192.0.2.0/24", "198.51.100.0/24", "203.0.113.0/24"],
 ];
 
+export const isPublic = (network: string): boolean =>
+  !NOT_PUBLIC.some((one) => overlap(one, network));
+
 export const formatAddress = ({ ip, prefixLength }: Address): string => `${ip}/${prefixLength}`;
 
 function rangeOfNetwork(cidr: string): Range {
@@ -171,7 +174,7 @@ function uplinkOf(
   if (nic === undefined) return "has no wired card";
   if (!isIPv4Network(formatAddress(address))) return "leaves no address for a VM";
   const network = networkOf(formatAddress(address));
-  if (range === undefined && !NOT_PUBLIC.some((one) => overlap(one, network))) {
+  if (range === undefined && isPublic(network)) {
     return "is public, so its neighbours may belong to others";
   }
   const all = rangeOfNetwork(network);
@@ -201,7 +204,7 @@ const MAX_CANDIDATES = 256;
  * The addresses to try, in order. Without a range they are near the host's own, and begin at .200:
  * most DHCP servers give out lower ones first.
  */
-export function candidates({ network, address }: Uplink, range: Range | undefined): string[] {
+export function candidates({ network, address }: Pick<Uplink, "network" | "address">, range: Range | undefined): string[] {
   const near = `${address.ip}/${Math.max(24, prefixOf(network))}`;
   const { first, last } = range ?? rangeOfNetwork(near);
   const size = last - first + 1;

@@ -11,7 +11,7 @@ import { CliError, EXIT } from "../errors";
 import { agrees } from "../question";
 import { isShared, notShared } from "./claims";
 import { addressesOf } from "./copies";
-import { freeAddresses } from "./freeAddresses";
+import { freeAddresses, lanOf } from "./freeAddresses";
 import { PLATFORMS, warningsOf } from "./hosts";
 import type { Host } from "./hosts";
 import { addressesIn, networksOf } from "./nat";
@@ -31,6 +31,7 @@ import {
   workflowFiles,
 } from "./repository";
 import type { InitFlags, Request } from "./request";
+import { servicesWanted } from "./serviceRange";
 import { extendedSite, forwardsApi, newSite } from "./siteText";
 import type { Choices } from "./siteText";
 
@@ -85,31 +86,54 @@ export async function chooseVms(hosts: readonly Host[], { flags, site }: Request
   return isWanted ? members : oneEach(hosts, "vm");
 }
 
+/** The addresses that the sites have, also in a comment. */
+export const takenAddresses = (
+  sites: readonly { text: string; model: SiteModel | undefined }[],
+): string[] =>
+  sites.flatMap(({ text, model }) => [...addressesIn(text), ...(model ? addressesOf(model) : [])]);
+
+export const NO_RANGE =
+  "Services of the type LoadBalancer get no address, because init found no free private one in " +
+  "the workers' network. Set cluster.loadBalancer.range: docs/networks.md#addresses-for-services.";
+
+/** Gives the VMs their addresses, and a new cluster in the LAN a range for its Services. */
 export async function place(
   hosts: readonly Host[],
   vms: readonly Vm[],
   { site, range, otherSites, copies: count }: Request,
 ): Promise<Proposal> {
   const sites = [...(site === undefined ? [] : [site]), ...otherSites];
-  const machines = sites.flatMap(({ model }) =>
-    model ? [...model.hypervisors, ...model.vms] : [],
-  );
-  const taken = [
-    // Also an address in a comment.
-    ...sites.flatMap(({ text }) => addressesIn(text)),
-    ...sites.flatMap(({ model }) => (model ? addressesOf(model) : [])),
-  ];
+  const names = sites
+    .flatMap(({ model }) => (model ? [...model.hypervisors, ...model.vms] : []))
+    .map(({ name }) => name);
   const inLan = hosts.filter(({ uplink }) => uplink.nat === undefined);
-  const names = machines.map(({ name }) => name);
+  const lan = lanOf(inLan);
+  const hasServices =
+    site === undefined && vms.some(({ kind, host }) => kind === "worker" && inLan.includes(host));
+  const wanted = {
+    machines: addressesNeeded(vms),
+    services: hasServices ? servicesWanted(count) : 0,
+  };
   const withStep = async (addressStep: number): Promise<Proposal> => {
     const copies = count === undefined ? undefined : (site?.model.copies ?? { count, addressStep });
-    const free = await freeAddresses(inLan, addressesNeeded(vms), { range, taken }, copies);
-    return propose(hosts, vms, free, names, copies);
+    const search = { hosts: inLan, range, taken: takenAddresses(sites), copies };
+    const free = lan && (await freeAddresses(lan, wanted, search));
+    const proposal = propose(hosts, vms, free?.machines ?? [], names, copies);
+    return { ...proposal, ...(hasServices && free && { services: free.services }) };
   };
-  const isRoomy =
-    count !== undefined && count * ROOMY_STEP <= MOST_SPREAD && vms.length < ROOMY_STEP;
-  if (!isRoomy) return withStep(vms.length);
-  return withStep(ROOMY_STEP).catch(() => withStep(vms.length));
+  const isNewWithCopies = count !== undefined && site === undefined;
+  for (const step of isNewWithCopies ? widerSteps(count, vms.length, wanted.services) : []) {
+    const proposal = await withStep(step).catch(() => undefined);
+    if (proposal !== undefined && proposal.services?.length !== 0) return proposal;
+  }
+  return withStep(vms.length);
+}
+
+/** The values of `addressStep` that leave room beside the VMs of a copy, the largest first. */
+function widerSteps(count: number, vms: number, services: number): number[] {
+  const roomy = count * ROOMY_STEP <= MOST_SPREAD ? ROOMY_STEP : 0;
+  const steps = [Math.max(roomy, vms + services), vms + services, vms + Math.min(1, services)];
+  return [...new Set(steps)].filter((step) => step > vms);
 }
 
 /** Leaves addresses for more VMs, because another step later would move those of all copies. */

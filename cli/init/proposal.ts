@@ -27,6 +27,8 @@ export interface Proposal {
   vms: (Vm & { name: string; ip: string })[];
   virtualIp: string | undefined;
   copies?: Copies | undefined;
+  /** The range of `cluster.loadBalancer`. Empty: the LAN has no room. Absent: none is wanted. */
+  services?: readonly string[];
 }
 
 const GIB = 1024;

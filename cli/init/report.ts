@@ -1,6 +1,8 @@
 /** What init prints: the proposal, and the commands that remain. Pure. */
 import { basename, dirname, join } from "node:path";
+import { rangeText } from "../../contract/loadBalancer";
 import { inAllCopies } from "./copies";
+import type { Copies } from "./copies";
 import { zfsCommands } from "./hosts";
 import type { Host } from "./hosts";
 import { formatAddress } from "./lan";
@@ -18,7 +20,15 @@ export const hostLine = ({ name, facts, uplink }: Host): string =>
   `NixOS ${facts.release ?? "unknown"}, ${facts.platform}, ` +
   `${facts.processors} CPU, ${Math.round(facts.memoryMiB / 1024)}GiB memory`;
 
-export function proposalText({ hosts, vms, virtualIp, copies }: Proposal): string {
+export function servicesLine(range: readonly string[], copies: Copies | undefined): string {
+  const all = range.map((ip) => inAllCopies(ip, copies));
+  const ofCopies = Array.from({ length: copies?.count ?? 1 }, (_, index) =>
+    rangeText(all.flatMap((ips) => ips[index] ?? [])),
+  );
+  return `Addresses for Services: ${ofCopies.join(" ")}`;
+}
+
+export function proposalText({ hosts, vms, virtualIp, copies, services = [] }: Proposal): string {
   const lines = hosts.flatMap((host) => {
     const own = vms.filter((vm) => vm.host === host);
     return [
@@ -34,6 +44,7 @@ export function proposalText({ hosts, vms, virtualIp, copies }: Proposal): strin
     ...vms.flatMap(({ name, ip }) =>
       copies === undefined ? [] : `  ${name}  ${inAllCopies(ip, copies).join(" ")}`,
     ),
+    ...(services.length === 0 ? [] : [servicesLine(services, copies)]),
   ].join("\n");
 }
 

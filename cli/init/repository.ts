@@ -151,14 +151,14 @@ export function packagesToInstall(directory: string, hasProject: boolean): strin
 
 /**
  * Refuses files that exist with another content. Returns those of the user that may stay in place
- * of ours: a forge creates the first two, and `npm install` the third.
+ * of ours: a forge and Renovate create the first three, and `npm install` package.json.
  */
 export function checkFiles(directory: string, files: Files, absent: readonly string[]): string[] {
   const differing = [...files]
     .filter(([path, { content }]) => differs(join(directory, path), content))
     .map(([path]) => path);
   const installs = dependencyOf(directory) === undefined ? [] : ["package.json"];
-  const mayStay = ["README.md", ".gitignore", ...installs];
+  const mayStay = ["README.md", ".gitignore", "renovate.json", ...installs];
   const isFile = (path: string): boolean =>
     statSync(join(directory, path), { throwIfNoEntry: false })?.isDirectory() === false;
   const conflicts = [

@@ -5,6 +5,7 @@ import { routerIdOf } from "../../site/cluster/virtualIp";
 import type { SiteModel } from "../../site/model";
 import { withPlainLines } from "../../site/parse/encoding";
 import { isHostOf, isIPv4Network, networkOf, overlap } from "../../contract/ip";
+import { rangeText } from "../../contract/loadBalancer";
 import { formatSize } from "../../site/parse/units";
 import { CliError, EXIT } from "../errors";
 import { isShared } from "./claims";
@@ -64,6 +65,7 @@ export const COMMENTS: Readonly<Record<string, string>> = {
   networks: "For hosts without a LAN. A forwarded port is open to everyone who reaches the host.",
   cluster: "The k0s cluster of the VMs that have a role.",
   virtualIp: "One controller at a time has this address.",
+  loadBalancer: "For Services. Keep this range out of the range of your DHCP server.",
   gitops:
     "The pod network, without which no worker becomes Ready. For more add-ons, and for Flux,\n" +
     " see gitops/README.md.",
@@ -300,7 +302,7 @@ function isolated(hosts: readonly Host[]): object | undefined {
 }
 
 function clusterOf(
-  { hosts, vms, virtualIp, copies }: Proposal,
+  { hosts, vms, virtualIp, copies, services = [] }: Proposal,
   { project, stack, template }: NewSite,
 ): object {
   const { cluster, gitops } = z
@@ -324,6 +326,7 @@ function clusterOf(
       ...(host?.uplink.nat !== undefined &&
         forwardsApi(host) && { api: { endpoint: host.uplink.address.ip } }),
       ...(collides && { network: { pods: "172.28.0.0/16", services: "172.29.0.0/16" } }),
+      ...(services.length > 0 && { loadBalancer: { range: rangeText(services) } }),
     },
     gitops,
   };
@@ -368,7 +371,7 @@ export function render(entries: object, path: readonly string[] = [], comments =
       if (!isScalar(key)) continue;
       const [section, name] = [above[0], String(key.value)];
       const isOfHost = section === "hypervisors" && above.length === 2;
-      const isOfSite = section === undefined || ["operatorKeys", "virtualIp"].includes(name);
+      const isOfSite = section === undefined || ["operatorKeys", "virtualIp", "loadBalancer"].includes(name);
       const comment = isOfHost ? HOST_COMMENTS[name] : isOfSite ? comments[name] : undefined;
       if (comment !== undefined) key.commentBefore = ` ${comment}`;
       key.spaceBefore = section === undefined && index > 0;

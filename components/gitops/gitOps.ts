@@ -98,7 +98,10 @@ export type SiteGitOps = Pick<
   | "bootstrap"
   | "secrets"
   | "forecaster"
->;
+> & {
+  /** The stack output of that name. Absent: no Service of the tree asks for it. */
+  web?: Record<string, string> | undefined;
+};
 
 /** The API of the cluster, as this machine reaches it without the hypervisors. */
 interface DirectAccess {

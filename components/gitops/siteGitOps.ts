@@ -26,6 +26,7 @@ import { refuseUnlessFluxRuns } from "./installed";
 import type { Machines } from "./installed";
 import { exampleKeyWarnings } from "./exampleKey";
 import { readGitOps, readRepository, refusePush } from "./reader";
+import { webOf } from "./web";
 import { disksOf } from "../../gitops/releases/cephDisks";
 import type { GitOpsReading, GitOpsSecrets } from "../../gitops/readGitOps";
 import type { SiteRepository } from "../../gitops/repository";
@@ -77,6 +78,7 @@ export async function readSiteGitOps(
     manifests: gitOps.flux?.manifests,
     manifestsDigest: await digestOfBuild(gitOps, (fault) => refuseUnlessFluxRuns(site, fault)),
     bootstrap,
+    web: await webOf(read.reading?.tree.objects ?? [], site),
     secrets: bootstrap ? await withPasswordOf(bootstrap.administrator, secrets) : secrets,
   };
 }

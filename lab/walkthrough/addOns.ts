@@ -63,6 +63,7 @@ export async function readVolume(stage: Stage): Promise<void> {
   await kubectl(stage, `wait job/write --for=delete ${WAIT}`);
 }
 
+const LIST = "resources: [data.yaml]\n";
 const CLAIM = {
   apiVersion: "v1",
   kind: "PersistentVolumeClaim",
@@ -91,7 +92,7 @@ async function runJob(stage: Stage, name: string, script: string): Promise<void>
     spec: { backoffLimit: 0, template: { spec } },
   };
   stage.repository.write("gitops/apps/data.yaml", `${stringify(CLAIM)}---\n${stringify(job)}`);
-  stage.repository.replace("gitops/apps/kustomization.yaml", /(?<=^resources: ).*/m, "[data.yaml]");
+  stage.repository.replace("gitops/apps/kustomization.yaml", /^resources:.*/ms, LIST);
   await deploy(stage, `Run the Job ${name}`);
   await kubectl(stage, `wait job/${name} --for=condition=Complete ${WAIT}`);
 }

@@ -11,9 +11,9 @@ import { readSecrets, setSecret } from "../../state/pulumi";
 import type { Terminal } from "../../terminal";
 import { templateOf, writeWhole } from "../repository";
 import type { Request } from "../request";
-import { treePaths } from "./draft";
 import { TREE, manifestsPath, textIn } from "./prepare";
 import type { GitOps } from "./prepare";
+import { treePaths } from "./tree";
 
 export const RESUME = "Correct that, and run the same command with --gitops: it resumes.";
 

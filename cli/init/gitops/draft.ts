@@ -1,9 +1,8 @@
 /** Adds the key `gitops`, the raw volumes and the tree to a draft. Nothing is written here. */
-import { existsSync, readFileSync, readdirSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { isMap, isNode, isScalar, parse, parseDocument } from "yaml";
 import { z } from "zod";
-import { sha256 } from "../../../base/hash";
 import { addressOf } from "../../../contract/ip";
 import { isThisMachine } from "../../../site/hypervisor/thisMachine";
 import type { SiteModel } from "../../../site/model";
@@ -11,18 +10,18 @@ import { formatSize } from "../../../site/parse/units";
 import { isHiddenByNat } from "../../../site/cluster/reach";
 import { refuse } from "../../errors";
 import type { Host } from "../hosts";
-import type { Files } from "../pin";
 import { modelOf } from "../plan";
 import type { Draft } from "../plan";
 import { templateOf } from "../repository";
 import type { Request } from "../request";
 import { COMMENTS, editedSite, insert, render } from "../siteText";
-import { VOLUME, chooseCeph, describeCeph, hasVolume, isTainted, rookText } from "./ceph";
+import { VOLUME, chooseCeph, describeCeph, hasVolume, isTainted } from "./ceph";
 import type { Ceph } from "./ceph";
-import { TREE, clusterPath, manifestsPath, textIn } from "./prepare";
+import { TREE, clusterPath, manifestsPath } from "./prepare";
 import type { GitOps } from "./prepare";
+import { servicesOf } from "./services";
+import { APP, BY_HAND, treeOf } from "./tree";
 
-const BY_HAND = `omit --gitops, and follow "Without init" in ${TREE}/README.md`;
 const COMMENT = "# `pulumi up` installs these add-ons. Then Flux applies gitops/: see its README.";
 
 /** True if a previous run has written the site. Refuses a tree that is laid out differently. */
@@ -41,12 +40,12 @@ export const unchanged = ({ text, model }: { text: string; model: SiteModel }): 
   notesWith: () => [],
 });
 
-export function withGitOps(
+export async function withGitOps(
   draft: Draft,
   hosts: readonly Host[],
   request: Request,
   { branch, manifests }: GitOps,
-): Draft {
+): Promise<Draft> {
   const { plan } = draft;
   if (hasTree(plan.model, request)) return draft;
   const workers = plan.model.vms.filter(({ role, running }) => role === "worker" && running);
@@ -85,9 +84,11 @@ export function withGitOps(
         "the entry, or give that VM its own entry: docs/machines.md#several-vms-in-one-entry.",
     );
   }
-  const key = keyOf(request, branch, roomiest.name, ceph);
+  const tree = treeOf(request, ceph);
+  const services = await servicesOf(plan, hosts, request, tree);
+  const key = { ...keyOf(request, branch, roomiest.name, ceph), settings: services.settings };
   const osd = { [VOLUME]: { size: formatSize(ceph.sizeMiB), fsType: "none" } };
-  const withVolumes = editedSite(plan.siteText, (text) =>
+  const withVolumes = editedSite(services.siteText, (text) =>
     ceph.workers
       .filter((vm) => !hasVolume(vm))
       .reduce((edited, { name }) => insert(edited, ["vms", name, "volumes"], osd), text),
@@ -95,17 +96,23 @@ export function withGitOps(
   // The key refers to files that do not exist yet, so the model is that of the site without it.
   const model = modelOf(withVolumes, request.siteFile);
   const siteText = editedSite(withVolumes, (text) => withKey(text, key, request));
-  const replacements = treeFiles(request, ceph);
+  const replacements = tree.files;
   if (manifests !== undefined) {
     replacements.set(`${TREE}/${manifestsPath(request.shortStack)}`, { content: manifests });
   }
   const files = new Map([...plan.files].filter(([path]) => !replacements.has(path)));
   const summary = [
     ...(draft.summary === "" ? [] : [draft.summary]),
+    ...services.summary,
     `Flux runs Cilium and OpenEBS from ${TREE}/, which it reads from Gitea on ${roomiest.name}.`,
     ...describeCeph(ceph),
+    ...(tree.hasApp ? [`A first app is in ${APP}. \`pulumi up\` prints how to reach it.`] : []),
   ].join("\n");
-  return { ...draft, plan: { ...plan, siteText, model, files, replacements }, summary };
+  return {
+    plan: { ...plan, siteText, model, files, replacements },
+    summary,
+    notesWith: (kept) => [...draft.notesWith(kept), ...services.notes],
+  };
 }
 
 const example = z.object({
@@ -183,67 +190,4 @@ function withKey(text: string, key: object, { root, siteFile }: Request): string
     lines(render({ gitops: key }, [], {}).trimEnd()) +
     text.slice(start + old.length)
   );
-}
-
-/** The values of Ceph name the workers of one stack, so each further stack has its own add-ons. */
-function addOnsPath({ directory, sitePath, shortStack }: Request): string {
-  const stacks = join(directory, "stacks");
-  const isShared = (existsSync(stacks) ? readdirSync(stacks) : [])
-    .filter((name) => /\.ya?ml$/.test(name) && `stacks/${name}` !== sitePath)
-    .some((name) => /^[^#\n]*\btree"?:/m.test(readFileSync(join(stacks, name), "utf8")));
-  return isShared ? `infrastructure-${shortStack}` : "infrastructure";
-}
-
-/** Each file of the tree that the stack needs, with its path in the template. */
-export function treePaths(request: Request): [path: string, source: string][] {
-  const folders = [
-    [clusterPath(request.shortStack), clusterPath("prod")],
-    [addOnsPath(request), "infrastructure"],
-    ["apps", "apps"],
-  ] as const;
-  return folders.flatMap(([folder, source]) =>
-    readdirSync(join(templateOf(request.root), TREE, source)).map((name): [string, string] => [
-      `${TREE}/${folder}/${name}`,
-      `${TREE}/${source}/${name}`,
-    ]),
-  );
-}
-
-/** SHA-256 of the files that earlier releases wrote. Add one when a file of the tree changes. */
-const RELEASED = new Set([
-  "3f52cc2f3c91e6bf1924fb777ced19354ac8f1d24f33350ff7bd7e5a0bd3504c", // cilium.yaml
-  "15389a75b7f789e56118f66416a98c67823df3aa626b50f464522752e438aca6", // openebs.yaml
-  "27e2b13633db6c1ffc60df5c3d4212a7529e0dfd78dbdbd1805813ab9976e436", // rook-ceph.yaml
-  "fdca9ca63ab20ac2bf70975db5fb40b54251a14d33b0bc7dcb904eb70c8562b0", // rook-ceph.yaml
-]);
-
-const isReleased = (text: string): boolean => RELEASED.has(sha256(text));
-
-/** The files that are missing or must change. Refuses to change one that the user has edited. */
-function treeFiles(request: Request, ceph: Ceph): Files {
-  const hasCeph = ceph.workers.length > 0;
-  const edits: Record<string, (text: string) => string> = {
-    [`${TREE}/${clusterPath("prod")}/infrastructure.yaml`]: (text) =>
-      text.replace(`./${TREE}/infrastructure`, `./${TREE}/${addOnsPath(request)}`),
-    [`${TREE}/infrastructure/kustomization.yaml`]: (text) =>
-      hasCeph ? text : text.replace("- rook-ceph.yaml", "# - rook-ceph.yaml"),
-    [`${TREE}/infrastructure/rook-ceph.yaml`]: (text) => (hasCeph ? rookText(text, ceph) : text),
-  };
-  const files: Files = new Map();
-  const edited: string[] = [];
-  for (const [path, source] of treePaths(request)) {
-    const template = readFileSync(join(templateOf(request.root), source), "utf8");
-    const content = edits[source]?.(template) ?? template;
-    const present = textIn(join(request.directory, path))?.replaceAll("\r\n", "\n");
-    const isUnedited = present === undefined || present === template || isReleased(present);
-    if (isUnedited) files.set(path, { content });
-    else if (present !== content && content !== template) edited.push(path);
-  }
-  if (edited.length > 0) {
-    refuse(
-      `--gitops would overwrite your changes in ${edited.join(", ")}`,
-      `Move these files away, run init again, and repeat your changes. Or ${BY_HAND}.`,
-    );
-  }
-  return files;
 }

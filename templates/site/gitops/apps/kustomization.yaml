@@ -1,4 +1,5 @@
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
-# Your workloads: one file or directory each.
-resources: []
+# Your workloads: one file or directory each. All stacks apply them.
+resources:
+  - hello.yaml

@@ -54,3 +54,12 @@ spec:
     updateStrategy:
       rollingUpdate:
         maxUnavailable: 1
+    # For load-balancer.yaml. docs/networks.md of pulumi-microvm explains the times.
+    l2announcements:
+      enabled: true
+      leaseDuration: 15s
+      leaseRenewDeadline: 12s
+      leaseRetryPeriod: 500ms
+    k8sClientRateLimit:
+      qps: 100
+      burst: 200

@@ -1,0 +1,132 @@
+/** The files of the tree that a stack gets from the template. Nothing is written here. */
+import { existsSync, readFileSync, readdirSync } from "node:fs";
+import { join } from "node:path";
+import { sha256 } from "../../../base/hash";
+import { refuse } from "../../errors";
+import type { Files } from "../pin";
+import { templateOf } from "../repository";
+import type { Request } from "../request";
+import { rookText } from "./ceph";
+import type { Ceph } from "./ceph";
+import { TREE, clusterPath, textIn } from "./prepare";
+
+export const BY_HAND = `omit --gitops, and follow "Without init" in ${TREE}/README.md`;
+export const APP = `${TREE}/apps/hello.yaml`;
+const APPS = `${TREE}/apps/kustomization.yaml`;
+
+export interface Tree {
+  /** Those that are missing or must change. */
+  files: Files;
+  /** Whether Flux will apply the first app. */
+  hasApp: boolean;
+  /** Files that the user has edited, and that lack what announcements need. */
+  outdated: string[];
+}
+
+/** Whether another site refers to the tree. */
+function isShared({ directory, sitePath }: Request): boolean {
+  const stacks = join(directory, "stacks");
+  return (existsSync(stacks) ? readdirSync(stacks) : [])
+    .filter((name) => /\.ya?ml$/.test(name) && `stacks/${name}` !== sitePath)
+    .some((name) => /^[^#\n]*\btree"?:/m.test(readFileSync(join(stacks, name), "utf8")));
+}
+
+/** The values of Ceph name the workers of one stack, so each further stack has its own add-ons. */
+const addOnsPath = (request: Request): string =>
+  isShared(request) ? `infrastructure-${request.shortStack}` : "infrastructure";
+
+/** Each file of the tree that the stack needs, with its path in the template. */
+export function treePaths(request: Request): [path: string, source: string][] {
+  const folders = [
+    [clusterPath(request.shortStack), clusterPath("prod")],
+    [addOnsPath(request), "infrastructure"],
+    ["apps", "apps"],
+  ] as const;
+  return folders.flatMap(([folder, source]) =>
+    readdirSync(join(templateOf(request.root), TREE, source)).map((name): [string, string] => [
+      `${TREE}/${folder}/${name}`,
+      `${TREE}/${source}/${name}`,
+    ]),
+  );
+}
+
+/** SHA-256 of the files that earlier releases wrote. Add one when a file of the tree changes. */
+const RELEASED = new Set([
+  "3f52cc2f3c91e6bf1924fb777ced19354ac8f1d24f33350ff7bd7e5a0bd3504c", // cilium.yaml
+  "bb7bb9651a1e713ddf6ada5cfe992ce4bc04c5dbc934348e450b6944331c8b52", // cilium.yaml
+  "76886f5248c3243759bbd61d67af22ff828ed148b59299409840701e56ae9f85", // kustomization.yaml
+  "f96545f68077dd427a22169f8beb34da1ffbe7f23973bd938b0229f9c93b04f3", // apps/kustomization.yaml
+  "15389a75b7f789e56118f66416a98c67823df3aa626b50f464522752e438aca6", // openebs.yaml
+  "27e2b13633db6c1ffc60df5c3d4212a7529e0dfd78dbdbd1805813ab9976e436", // rook-ceph.yaml
+  "fdca9ca63ab20ac2bf70975db5fb40b54251a14d33b0bc7dcb904eb70c8562b0", // rook-ceph.yaml
+]);
+
+const isReleased = (text: string): boolean => RELEASED.has(sha256(text));
+
+const presentText = ({ directory }: Request, path: string): string | undefined =>
+  textIn(join(directory, path))?.replaceAll("\r\n", "\n");
+
+/** Refuses to change a file that the user has edited. */
+export function treeOf(request: Request, ceph: Ceph): Tree {
+  const files = new Map([...addOnFiles(request, ceph), ...appFiles(request)]);
+  const textOf = (path: string): string =>
+    String(files.get(path)?.content ?? presentText(request, path) ?? "");
+  const addOns = `${TREE}/${addOnsPath(request)}`;
+  const needed = {
+    [`${addOns}/cilium.yaml`]: /^[^#\n]*\bl2announcements\b/m,
+    [`${addOns}/kustomization.yaml`]: /^[^#\n]*\bload-balancer\.yaml/m,
+  };
+  return {
+    files,
+    hasApp: textOf(APP) !== "" && /^[^#\n]*\bhello\.yaml/m.test(textOf(APPS)),
+    outdated: Object.entries(needed).flatMap(([path, part]) =>
+      part.test(textOf(path)) ? [] : path,
+    ),
+  };
+}
+
+/**
+ * Adds the first app only to a tree that has never had it, and that no stack applies yet. So a
+ * deleted app does not return, and a new stack does not change what the others run.
+ */
+function appFiles(request: Request): Files {
+  const templateText = (path: string): string =>
+    readFileSync(join(templateOf(request.root), path), "utf8");
+  const list = presentText(request, APPS);
+  const hasFile = presentText(request, APP) !== undefined;
+  if (!isShared(request) && !hasFile && (list === undefined || isReleased(list))) {
+    return new Map([APP, APPS].map((path) => [path, { content: templateText(path) }]));
+  }
+  // kustomize fails without the directory, and for a listed file that is missing.
+  if (hasFile || (list !== undefined && list !== templateText(APPS))) return new Map();
+  return new Map([[APPS, { content: templateText(APPS).replace("\n  - hello.yaml", " []") }]]);
+}
+
+function addOnFiles(request: Request, ceph: Ceph): Files {
+  const hasCeph = ceph.workers.length > 0;
+  const edits: Record<string, (text: string) => string> = {
+    [`${TREE}/${clusterPath("prod")}/infrastructure.yaml`]: (text) =>
+      text.replace(`./${TREE}/infrastructure`, `./${TREE}/${addOnsPath(request)}`),
+    [`${TREE}/infrastructure/kustomization.yaml`]: (text) =>
+      hasCeph ? text : text.replace("- rook-ceph.yaml", "# - rook-ceph.yaml"),
+    [`${TREE}/infrastructure/rook-ceph.yaml`]: (text) => (hasCeph ? rookText(text, ceph) : text),
+  };
+  const files: Files = new Map();
+  const edited: string[] = [];
+  for (const [path, source] of treePaths(request)) {
+    if ([APP, APPS].includes(path)) continue;
+    const template = readFileSync(join(templateOf(request.root), source), "utf8");
+    const content = edits[source]?.(template) ?? template;
+    const present = presentText(request, path);
+    const isUnedited = present === undefined || present === template || isReleased(present);
+    if (isUnedited) files.set(path, { content });
+    else if (present !== content && content !== template) edited.push(path);
+  }
+  if (edited.length > 0) {
+    refuse(
+      `--gitops would overwrite your changes in ${edited.join(", ")}`,
+      `Move these files away, run init again, and repeat your changes. Or ${BY_HAND}.`,
+    );
+  }
+  return files;
+}

@@ -1,0 +1,37 @@
+/** Chooses the range of `cluster.loadBalancer`. Pure. */
+import { numberOf } from "../../contract/ip";
+
+const USUAL = 10;
+/** Enough for a gateway and some other Services. */
+const FEW = 4;
+
+/** How many addresses a cluster gets if the network has room. `copies`: their count. */
+export const servicesWanted = (copies: number | undefined): number =>
+  copies === undefined ? USUAL : FEW;
+
+/**
+ * At most `most` consecutive addresses of `free`, which is in the order of `candidates`. Half of
+ * them stay free for later VMs. A few high addresses are better than many low ones, which a DHCP
+ * server is more likely to give out.
+ */
+export function serviceRange(free: readonly string[], most: number): string[] {
+  const size = Math.min(most, Math.ceil(free.length / 2));
+  const runs = runsOf(free);
+  const isHigh = ([first = ""]: string[]): boolean => numberOf(first) >= numberOf(free[0] ?? "");
+  const run =
+    runs.filter(isHigh).find(({ length }) => length >= size) ??
+    runs.find(({ length }) => length >= FEW) ??
+    runs.toSorted((a, b) => b.length - a.length)[0];
+  return run?.slice(0, size) ?? [];
+}
+
+function runsOf(addresses: readonly string[]): string[][] {
+  const runs: string[][] = [];
+  for (const address of addresses) {
+    const run = runs.at(-1) ?? [];
+    const previous = run.at(-1);
+    if (previous !== undefined && numberOf(previous) + 1 === numberOf(address)) run.push(address);
+    else runs.push([address]);
+  }
+  return runs;
+}

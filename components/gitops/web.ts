@@ -1,0 +1,62 @@
+/**
+ * The stack output `web`: a `curl` command for each Service of the tree that asks for one. It
+ * follows from the tree and the site alone, so the cluster cannot make a preview show a change.
+ */
+import { REQUEST_ANNOTATIONS } from "../../clients/kube/services";
+import { isWorker } from "../../contract/names";
+import { at, listAt, textAt } from "../../gitops/tree/json";
+import type { JsonMap } from "../../gitops/tree/json";
+import { isMarked, labelOf } from "../../gitops/tree/objects";
+import type { TreeObject } from "../../gitops/tree/objects";
+import type { Machines } from "./installed";
+
+/** A Service asks with this annotation and the value `enabled`. */
+const MARK = "pulumi-microvm/curl";
+
+/** Waits for at least two minutes, because the pod may still pull its image. */
+const CURL = "curl --retry 60 --retry-delay 2 --retry-all-errors --max-time 5";
+
+/** The commands by NAMESPACE/NAME of the Service. Undefined if there is none. */
+export async function webOf(
+  objects: readonly TreeObject[],
+  site: Machines,
+): Promise<Record<string, string> | undefined> {
+  const services = objects.filter(
+    ({ apiVersion, kind, isEncrypted }) =>
+      apiVersion === "v1" && kind === "Service" && isEncrypted !== true,
+  );
+  const contents = await Promise.all(services.map(({ read }) => read()));
+  const entries = contents
+    // The output is no secret.
+    .map(({ redacted }) => redacted)
+    .filter((service) => isMarked(service, MARK, "enabled"))
+    .flatMap((service) => entryOf(service, site));
+  return entries.length === 0 ? undefined : Object.fromEntries(entries);
+}
+
+/** For the first port: at the fixed address, or else at the stated node port of a worker. */
+function entryOf(service: JsonMap, { cluster, vms }: Machines): [string, string][] {
+  const worker = vms.find(({ role, running }) => isWorker(role) && running);
+  if (worker === undefined) return [];
+  const name = labelOf(service);
+  const type = textAt(service, "spec", "type");
+  const [first] = listAt(service, "spec", "ports");
+  const port = at(first, "port");
+  const nodePort = at(first, "nodePort");
+  const fixed = requestedBy(service).find((ip) => cluster?.loadBalancer?.range.includes(ip));
+  if (type === "LoadBalancer" && fixed !== undefined && typeof port === "number") {
+    return [[name, commandOf(fixed, port)]];
+  }
+  if (!["LoadBalancer", "NodePort"].includes(type) || typeof nodePort !== "number") return [];
+  const isBehindHost = ["nat", "routed"].includes(worker.card?.network?.kind ?? "");
+  const place = isBehindHost ? ` (run it on ${worker.hypervisor})` : "";
+  return [[name + place, commandOf(worker.ip, nodePort)]];
+}
+
+const requestedBy = (service: JsonMap): string[] =>
+  REQUEST_ANNOTATIONS.flatMap((key) =>
+    textAt(service, "metadata", "annotations", key).split(/[\s,]+/),
+  );
+
+const commandOf = (address: string, port: number): string =>
+  `${CURL} http://${address}${port === 80 ? "" : `:${port}`}/`;
