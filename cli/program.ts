@@ -92,7 +92,7 @@ function addInitCommand(program: Command, { terminal, end }: Invocation): void {
     .option("--add", "add the hosts to the existing site")
     .option("--name <name>", "of the project; default: that of the directory")
     .option("--operator-key <file>", "may log in to the VMs; default: your own keys", collect)
-    .option("--addresses <range>", "for the VMs: FIRST-LAST, or ADDRESS/PREFIX")
+    .option("--addresses <range>", "for VMs and Services: FIRST-LAST, or ADDRESS/PREFIX")
     .option("--host-key <fingerprint>", "trust this key, which known_hosts lacks", collect)
     .option("--state-version <release>", "with --manage-system, if /etc/nixos does not have it")
     .action(async (hosts: string[], flags: Omit<InitFlags, "directory" | "stack">) => {

@@ -25,6 +25,8 @@ const hostClaim = z.object({
   wants: z.array(vmWants).default([]),
   leaving: z.array(vmWants).default([]),
   cluster: z.string().optional(),
+  serviceAddresses: z.array(z.string()).default([]),
+  virtualIp: z.string().optional(),
 });
 
 export function claimsOn(hop: Hop, facts: Facts, repository: Repository): Claims {
@@ -46,9 +48,9 @@ export function claimsOn(hop: Hop, facts: Facts, repository: Repository): Claims
   });
   const recordsOf = (...kinds: string[]) => records.filter(({ kind = "" }) => kinds.includes(kind));
   const shared = recordsOf("hosts").map(({ text }) => {
-    const { wants, leaving, cluster } = hostClaim.parse(JSON.parse(text));
+    const { wants, leaving, cluster, ...addresses } = hostClaim.parse(JSON.parse(text));
     const left = leaving.filter(({ name }) => facts.records.has(`vms/${name}`));
-    return { vms: [...wants, ...left], cluster };
+    return { vms: [...wants, ...left], cluster, addresses };
   });
   const vms = [...shared, ...sites].flatMap((stack) => stack.vms);
   const clusters = otherSites.flatMap(({ model }) => model?.cluster ?? []);
@@ -61,7 +63,9 @@ export function claimsOn(hop: Hop, facts: Facts, repository: Repository): Claims
     exclusive: stacksOf(exclusive),
     isManaged: recordsOf("systems").length > 0 || sites.some(({ entry }) => entry.system),
     names: [...vms, ...recordsOf("vms", "closures", "shares")].map(({ name }) => name),
-    addresses: addressesIn(JSON.stringify([vms, recordsOf("vms")])),
+    addresses: addressesIn(
+      JSON.stringify([vms, recordsOf("vms"), shared.map(({ addresses }) => addresses)]),
+    ),
     clusters: [
       ...shared.flatMap(({ cluster }) => cluster ?? []),
       ...[...recordsOf("clusters"), ...clusters].map(({ name }) => name),

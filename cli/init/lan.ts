@@ -204,7 +204,10 @@ const MAX_CANDIDATES = 256;
  * The addresses to try, in order. Without a range they are near the host's own, and begin at .200:
  * most DHCP servers give out lower ones first.
  */
-export function candidates({ network, address }: Pick<Uplink, "network" | "address">, range: Range | undefined): string[] {
+export function candidates(
+  { network, address }: Pick<Uplink, "network" | "address">,
+  range: Range | undefined,
+): string[] {
   const near = `${address.ip}/${Math.max(24, prefixOf(network))}`;
   const { first, last } = range ?? rangeOfNetwork(near);
   const size = last - first + 1;

@@ -241,11 +241,13 @@ export function modelOf(text: string, file: string): SiteModel {
   } catch (error) {
     if (!(error instanceof SiteError)) throw error;
     const issues = error.issues.map(({ path, what }) => `${path.join(".")}: ${what}`);
-    const ofCopies = error.issues.find(({ path }) => path[0] === "copies");
+    const ofSite = error.issues.find(
+      ({ path }) => path[0] === "copies" || path[1] === "loadBalancer",
+    );
     throw new CliError(
       `the site would be invalid with these hosts: ${issues.join("; ")}`,
       EXIT.usage,
-      ofCopies?.remedy ??
+      ofSite?.remedy ??
         "Correct that on the host, in your SSH configuration, or in the existing site.",
     );
   }

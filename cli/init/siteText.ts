@@ -371,7 +371,8 @@ export function render(entries: object, path: readonly string[] = [], comments =
       if (!isScalar(key)) continue;
       const [section, name] = [above[0], String(key.value)];
       const isOfHost = section === "hypervisors" && above.length === 2;
-      const isOfSite = section === undefined || ["operatorKeys", "virtualIp", "loadBalancer"].includes(name);
+      const isOfSite =
+        section === undefined || ["operatorKeys", "virtualIp", "loadBalancer"].includes(name);
       const comment = isOfHost ? HOST_COMMENTS[name] : isOfSite ? comments[name] : undefined;
       if (comment !== undefined) key.commentBefore = ` ${comment}`;
       key.spaceBefore = section === undefined && index > 0;

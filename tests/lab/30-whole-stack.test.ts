@@ -56,6 +56,14 @@ soakDescribe("a new user", () => {
     expect(commands.length + 1).toBeLessThanOrEqual(6);
     const text = await ok(user.shell(commands));
     expect(text).toMatch(/^kw\d+ +Ready .*\nkw\d+ +Ready /m);
+    const address = /curl .* http:\/\/(198\.18\.[\d.]+)\//.exec(text)?.[1] ?? "no command";
+    const wait = "wait -n flux-system kustomization/apps --for=condition=Ready --timeout=5m";
+    await sh(`kubectl --kubeconfig kubeconfig ${wait}`);
+    const objects = "-n hello service/hello ciliumloadbalancerippool/load-balancer";
+    const applied = await sh(`kubectl --kubeconfig kubeconfig get ${objects} -o yaml`);
+    expect(applied).toContain(`lbipam.cilium.io/ips: ${address}\n`);
+    expect(applied).toContain(`start: ${address}\n`);
+    expect(applied).toContain("type: LoadBalancer\n");
     // The hosts have the memory of this machine.
     const ceph = text.includes("There is no Ceph, because")
       ? []

@@ -28,6 +28,8 @@ import {
   network,
   type Changes,
 } from "../../../../lab/contract/nixos/surveys";
+import { rangeText } from "../../../../contract/loadBalancer";
+import type { SiteModel } from "../../../../site/model";
 import { makeRecord } from "../../../../base/ownership";
 import { conflicts } from "../../../../provider/resources/hypervisor/reservations";
 import { loadSiteWithWarnings } from "../../../../site/load";
@@ -109,6 +111,24 @@ const volumes = (): string[] =>
 const ROOK = "site/gitops/infrastructure/rook-ceph.yaml";
 const KEY = "config/sops/age/site.agekey";
 const rook = (): unknown => parseAllDocuments(read(ROOK)).at(-1)?.toJS();
+const rangeOf = ({ cluster }: SiteModel): string =>
+  rangeText(cluster?.loadBalancer?.range ?? []).replace(/\d+\.\d+\.\d+\./g, "");
+const change = (path: string, from: RegExp | string, to = ""): void =>
+  put(path, read(path).replace(from, to));
+const APPS = "site/gitops/apps/kustomization.yaml";
+const HELLO = "site/gitops/apps/hello.yaml";
+const CILIUM = "site/gitops/infrastructure/cilium.yaml";
+const ADD_ONS = "site/gitops/infrastructure/kustomization.yaml";
+
+/** Makes the site and the tree of a plain `init` those that 0.7.0 wrote. */
+function asOfRelease7(): void {
+  change("site/stacks/prod.yaml", / +# For Services.*\n +loadBalancer:\n.*\n/);
+  change(CILIUM, / +# For load-balancer[^]*/);
+  change(ADD_ONS, "  - load-balancer.yaml\n");
+  change(APPS, / All stacks[^]*/, "\nresources: []\n");
+  for (const path of [HELLO, "site/gitops/infrastructure/load-balancer.yaml"]) rmSync(place(path));
+}
+
 const pools = (size: number): object[] => [0, 1].map(() => ({ spec: { replicated: { size } } }));
 
 beforeEach(() => {
@@ -149,6 +169,10 @@ test("three hosts get three copies, the secrets, and a commit of our files", asy
   for (const secret of ["AGE-SECRET", read("prod-giteaPassword")])
     expect(read("calls") + out).not.toContain(secret);
   expect(git("status", "--short")).toBe("A  notes\n");
+  expect(rangeOf(site())).toBe("207-216");
+  const settings = { HELLO_IP: "192.0.2.216", SERVICE_TYPE: "LoadBalancer" };
+  expect(site().gitOps?.settings).toMatchObject(settings);
+  expect(git("ls-tree", "-r", "HEAD")).toContain("gitops/apps/hello.yaml");
   expect(out).toContain(`Keep a copy of ${place(KEY)}`);
   expect(out).toContain("export PULUMI_CONFIG_PASSPHRASE_FILE=");
 });
@@ -192,6 +216,7 @@ test("a second run resumes, and a third changes nothing", async () => {
 
 test("unedited files of an earlier release get today's values", async () => {
   await init("1", "--yes");
+  asOfRelease7();
   const added = Object.entries({
     cilium: / +rollOutPods: true\n[^]*rollOutPods: true\n/,
     openebs: / +analytics:\n +enabled: false\n/,
@@ -200,6 +225,68 @@ test("unedited files of an earlier release get today's values", async () => {
   for (const { file, lines } of added) put(file, read(file).replace(lines, ""));
   expect((await flux("1")).failure).toBeUndefined();
   for (const { file, lines } of added) expect(read(file)).toMatch(lines);
+});
+
+describe("addresses for Services and the first app", () => {
+  test("a repository of 0.7.0 gets both", async () => {
+    await init("1", "--yes");
+    asOfRelease7();
+    expect((await flux("1")).out).toContain("Addresses for Services: 192.0.2.202-192.0.2.211");
+    expect(site().cluster?.loadBalancer?.addresses).toEqual({ HELLO_IP: "192.0.2.211" });
+    expect(read(CILIUM)).toContain("l2announcements:");
+    expect(read(ADD_ONS)).toContain("- load-balancer.yaml");
+    expect(read(APPS)).toContain("- hello.yaml");
+    expect(git("status", "--short")).toBe("");
+  });
+
+  test("an edited Cilium of 0.7.0 stays, so the app gets a node port", async () => {
+    await init("1", "--yes");
+    asOfRelease7();
+    change(CILIUM, "replicas: 1", "replicas: 2");
+    const { failure, out } = await flux("1");
+    expect(failure).toBeUndefined();
+    expect(out).toMatch(/Note.*Services get no address .* gitops\/infrastructure\/cilium.yaml/);
+    expect(read("site/stacks/prod.yaml")).not.toMatch(/loadBalancer|SERVICE_TYPE/);
+  });
+
+  test.each([
+    ["that no host is in", [], true],
+    ["that the host is in", [link("br-lab", ["10.0.7.200/24"], { kind: "bridge" })], false],
+  ])("workers on a VLAN %s get the range there", async (_, links, hasNote) => {
+    await init("1", "--yes");
+    asOfRelease7();
+    change(
+      "site/stacks/prod.yaml",
+      / {4}ip: 192.0.2.20(\d)/g,
+      "    network: lab\n    ip: 10.0.7.2$1",
+    );
+    const vlan = "networks: { lab: { kind: vlan, id: 7, cidr: 10.0.7.0/24 } }\n";
+    appendFileSync(place("site/stacks/prod.yaml"), vlan);
+    world.facts = network([link("eno1", ["192.0.2.11/24"]), ...links]);
+    const { failure, out } = await flux("1");
+    expect(failure).toBeUndefined();
+    expect(site().cluster?.loadBalancer?.range[0]).toBe(hasNote ? "10.0.7.200" : "10.0.7.201");
+    expect(out.includes("Make sure that 10.0.7.200-10.0.7.209 is free")).toBe(hasNote);
+  });
+
+  test("a deleted app does not return, in this stack or with another one", async () => {
+    await init("1", "--yes");
+    rmSync(place(HELLO));
+    for (const stack of ["prod", "staging"]) {
+      expect((await flux("1", "-s", stack)).failure).toBeUndefined();
+      expect(site(stack).cluster?.loadBalancer?.addresses).toEqual({});
+      expect(existsSync(place(HELLO))).toBe(false);
+      expect(read(APPS)).toContain("resources: []");
+    }
+    expect([site(), site("staging")].map(rangeOf)).toEqual(["202-211", "214-223"]);
+  });
+
+  test("a network with room only for the VMs gets a note", async () => {
+    const { failure, out } = await flux("1", "--addresses", "192.0.2.20-192.0.2.21");
+    expect(failure).toBeUndefined();
+    expect(out).toContain("Services of the type LoadBalancer get no address");
+    expect(read("site/stacks/prod.yaml")).not.toMatch(/loadBalancer|SERVICE_TYPE/);
+  });
 });
 
 test("a tainted worker gets neither an OSD nor Gitea", async () => {
@@ -317,7 +404,7 @@ describe("a second stack on the same hosts", () => {
   ])("fits beside one that is not up: %s, then %s", async (first, second) => {
     world.facts = { ...memory(16), volumes: mount(70) };
     await init("1", "2", "3", "--yes", first);
-    edit(/virtualIp: .*/, "$&\n    virtualRouterId: 207");
+    edit(/virtualIp: .*/, "$&\n    virtualRouterId: 217");
     git("commit", "--quiet", "--all", "--message=first");
     git("tag", "first");
     const { failure, out } = await staging("1", "2", "3", second);
@@ -325,7 +412,7 @@ describe("a second stack on the same hosts", () => {
     expectNoConflict();
     expect(site("staging").cluster).toMatchObject({
       name: "site-staging",
-      virtualIp: { address: "192.0.2.207" },
+      virtualIp: { address: "192.0.2.217" },
       virtualRouterId: 1,
     });
     expect(site("staging").hypervisors.filter(({ system }) => system)).toEqual([]);
@@ -360,6 +447,15 @@ describe("a second stack on the same hosts", () => {
     }
   });
 
+  test("avoids the range in the claim of another repository", async () => {
+    const serviceAddresses = ["192.0.2.200", "192.0.2.205"];
+    const claim = { wants: [], serviceAddresses, virtualIp: "192.0.2.201" };
+    world.facts = { records: record("hosts/shared-1", claim) };
+    expect((await staging("1")).failure).toBeUndefined();
+    expect(site("staging").vms.map(({ ip }) => ip)).toEqual(["192.0.2.202", "192.0.2.203"]);
+    expect(rangeOf(site("staging"))).toBe("206-215");
+  });
+
   test("joins the nat network, so that the host needs no switch", async () => {
     world.facts = network([link("eno1", ["11.0.0.7/26"])], "eno1", "11.0.0.1");
     await init("1", "--yes");
@@ -372,6 +468,7 @@ describe("a second stack on the same hosts", () => {
   test("gets Flux behind NAT only if a VPN reaches its API", async () => {
     world.facts = network([link("eno1", ["11.0.0.7/26"])], "eno1", "11.0.0.1");
     expect((await init("1", "--yes", "--gitops")).failure).toBeUndefined();
+    expect(read("site/stacks/prod.yaml")).not.toMatch(/loadBalancer|SERVICE_TYPE/);
     expect(String((await staging("1", "--gitops")).failure)).toContain("only the host reaches");
     const file = place("site/stacks/staging.yaml");
     expect(existsSync(file)).toBe(false);
@@ -432,7 +529,11 @@ describe("--copies", () => {
     const out = await succeeds("1", "--gitops", "--copies", "3");
 
     const all = [...site().vms, ...vmsOf(3)];
-    expect(ends(all)).toBe("200 201 202 203 212 213 222 223");
+    expect(ends(all)).toBe("200 201 212 213 222 223 232 233");
+    const ranges = copies(3).map(({ model }) => rangeOf(model));
+    expect(ranges).toEqual(["214-217", "224-227", "234-237"]);
+    expect(out).toContain("192.0.2.214-192.0.2.217 192.0.2.224-192.0.2.227 192.0.2.234-");
+    expect(copies(3)[2]?.model.gitOps?.settings).toMatchObject({ HELLO_IP: "192.0.2.237" });
     expect(all.reduce((mib, vm) => mib + vm.memoryMiB, 0)).toBe(23.5 * 1024);
     expect(site("dev").gitOps?.tree?.path).toBe("clusters/dev");
     expect(read("dev-ageKey")).toBe(read("config/sops/age/site+dev.agekey"));

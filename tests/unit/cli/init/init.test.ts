@@ -108,6 +108,9 @@ test("three hosts get a cluster at free addresses, a stack, and the next command
     "207",
     "208",
   ]);
+  expect(read("site/stacks/prod.yaml")).toContain("range: 192.0.2.209-192.0.2.218\n");
+  expect(out).toContain("Addresses for Services: 192.0.2.209-192.0.2.218");
+  expect(status()).toContain("renovate.json");
   expect(model.operatorKeys).toEqual([`${OPERATOR_KEY} me`]);
   expect(read("site/Pulumi.yaml")).toMatch(/^name: site$/m);
   expect(read("site/package.json")).toContain("file:vendor/pulumi-microvm.tgz");
@@ -165,7 +168,7 @@ test("a second run resumes after a failed step, and --add extends the site", asy
   expect(site().model.vms.at(-1)).toMatchObject({
     name: "kw2",
     hypervisor: "hv4",
-    ip: "192.0.2.203",
+    ip: "192.0.2.213",
   });
   // The site now pins the key.
   expect((await init("4", "--yes", "--add")).out).toContain("already has these hosts");
