@@ -39,17 +39,35 @@ let
   # These units must start at any point of a boot, and must not conflict with the shutdown.
   independent.DefaultDependencies = false;
 
+  # The VMM must exit. QEMU and Firecracker do so at a reboot, but cloud-hypervisor boots again.
+  action = if config.microvm.hypervisor or null == "cloud-hypervisor" then "poweroff" else "reboot";
+
+  # Two drivers of the kernel compete for the power key. `button` reports it to logind.
+  # `tiny_power_button` signals systemd, by default to power off without logind. With SIGINT, it
+  # acts as Ctrl+Alt+Del. Neither is disabled, so the key works whichever driver gets it.
+  handlesCtrlAltDel = config.systemd.ctrlAltDelUnit == target;
+  sigint = "2";
+
   hasOwnDirectory = builtins.match ".*--config-dir.*" (config.services.k0s.extraArgs or "") != null;
-  bypassesLogind =
-    config.microvm.hypervisor or null == "qemu" && config.systemd.ctrlAltDelUnit != target;
+  bypassesLogind = config.microvm.hypervisor or null == "qemu" && !handlesCtrlAltDel;
 in
 {
   inherit target;
   kubeletFlag = "--config-dir=/etc/${directory}";
 
   settings = {
-    environment.etc."${directory}/50-shutdown.conf".text = kubelet;
-    environment.etc."systemd/logind.conf.d/50-kubelet.conf".text = logind;
+    environment.etc = {
+      "${directory}/50-shutdown.conf".text = kubelet;
+      "systemd/logind.conf.d/50-kubelet.conf".text = logind;
+    }
+    // lib.optionalAttrs handlesCtrlAltDel {
+      # boot.extraModprobeConfig is part of the initrd, so a change of it restarts the VM.
+      "modprobe.d/power-key.conf".text = "options tiny_power_button power_signal=${sigint}\n";
+    };
+    # For a driver that is loaded already, as in a live switch. Without the file, this does nothing.
+    systemd.tmpfiles.rules = lib.optional handlesCtrlAltDel (
+      "w /sys/module/tiny_power_button/parameters/power_signal - - - - ${sigint}"
+    );
 
     systemd.services.k0s = {
       # A kubelet that does not reach logind at its start does not try again.
@@ -63,8 +81,8 @@ in
       restartTriggers = [ logind ];
     };
 
-    # logind handles the power key. But before pull request 596, microvm.nix stops QEMU with
-    # Ctrl+Alt+Del, which systemd handles without logind.
+    # By default, systemd handles Ctrl+Alt+Del without logind. Before pull request 596, microvm.nix
+    # stops QEMU with these keys.
     systemd.ctrlAltDelUnit = lib.mkDefault target;
     systemd.targets.${unit} = {
       description = "Shutdown after the pods have ended";
@@ -75,7 +93,7 @@ in
       description = "Ask logind for a shutdown";
       restartIfChanged = false;
       unitConfig = independent // {
-        FailureAction = "reboot";
+        FailureAction = action;
       };
       serviceConfig = {
         Type = "oneshot";
@@ -83,9 +101,9 @@ in
         RemainAfterExit = true;
         TimeoutStartSec = 30;
       };
-      # QEMU exits at a reboot. The option does not skip the kubelet's delay. With a lock that
-      # blocks shutdowns, the VM still stops, but does not wait for the pods.
-      script = "systemctl reboot --check-inhibitors=no";
+      # The option does not skip the kubelet's delay. With a lock that blocks shutdowns, the VM
+      # still stops, but does not wait for the pods.
+      script = "systemctl ${action} --check-inhibitors=no";
     };
 
     warnings =

@@ -3,6 +3,8 @@ import { spawn, spawnSync } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import * as fs from "node:fs";
+import { join } from "node:path";
+import { checkout } from "../../lab/paths";
 import { CAN_MOUNT, testIf } from "../machine";
 import { installK0s } from "./fakeK0s";
 import { Sandbox } from "./sandbox";
@@ -153,5 +155,136 @@ describe("after a restore", () => {
       [null, "SIGTERM"],
       [null, "SIGKILL"],
     ]);
+  });
+});
+
+async function appears(file: string): Promise<void> {
+  while (!fs.existsSync(box.path(file))) await new Promise((resolve) => setTimeout(resolve, 20));
+}
+
+/** Runs a shell in the cgroup of a container. `$procs` lists the processes of that cgroup. */
+async function container(cgroup: string, setUp: string, work = IDLE): Promise<ChildProcess> {
+  const directory = join("kubepods", cgroup);
+  fs.mkdirSync(box.path(directory), { recursive: true });
+  const enter = `cd ${box.root}; procs=${directory}/cgroup.procs; echo $$ >$procs`;
+  const child = start("/bin/sh", ["-c", `${enter}\n${setUp}\n: >${directory}/ready\n${work}`]);
+  await appears(join(directory, "ready"));
+  return child;
+}
+
+const read = (file: string): string => fs.readFileSync(box.path(file), "utf8");
+
+describe("the signals", () => {
+  test("leave a daemon its time if its pod shares the process namespace", () => {
+    const scripts = [
+      join(__dirname, "sharedProcessNamespace.sh"),
+      join(checkout, "provider/scripts/guests/k0s-containers.sh"),
+    ];
+    const words = ["-pf", "--kill-child", "--mount-proc", "sh", ...scripts];
+    // Less than the time limit of the pods.
+    const { stdout } = spawnSync("unshare", words, { encoding: "utf8", timeout: 25_000 });
+    expect(stdout).toBe("shared namespace: flushed\nown namespace:    flushed\n");
+  });
+
+  /** A sandbox whose program has another name than `pause`. */
+  async function sandboxOf(uid: string): Promise<ChildProcess> {
+    const sandbox = await container(`pod${uid}/sandbox`, "");
+    const bundle = `k0s-run/containerd/io.containerd.runtime.v2.task/k8s.io/${uid}`;
+    fs.mkdirSync(box.path(bundle), { recursive: true });
+    const annotations = { "io.kubernetes.cri.container-type": "sandbox" };
+    box.write(`${bundle}/config.json`, JSON.stringify({ annotations }));
+    box.write(`${bundle}/init.pid`, String(sandbox.pid));
+    return sandbox;
+  }
+
+  test.each(["k0s-end-containers", "k0s-restore-end"])(
+    "of %s end each sandbox when the rest of its pod has ended",
+    async (script) => {
+      const sandboxes = [await sandboxOf("4a"), await sandboxOf("5b")];
+      const states = sandboxes.map(({ pid }) => `/proc/${pid}/stat`).join(" ");
+      await container("pod4a/1", `trap 'sleep 2; cut -d " " -f 3 ${states} >seen; exit' TERM`);
+      await container("pod5b/1", "");
+      const before = Date.now();
+      expect(box.run(script, { pod_seconds: "40" })).toMatchObject({ code: 0 });
+      expect(Date.now() - before).toBeLessThan(25_000);
+      expect(read("seen")).toMatch(/^[^Z]\nZ\n$/);
+      await Promise.all(sandboxes.map((one) => once(one, "exit")));
+    },
+  );
+
+  /** Like Ceph's daemons, it handles only the first SIGTERM. */
+  async function wrappedDaemon(trap: string): Promise<void> {
+    const flush = "trap - TERM; sleep 1; echo flushed >result; exit";
+    box.write("daemon", `trap '${flush}' TERM; : >runs; while [ -e runs ]; do sleep 0.1; done`);
+    await container("pod4a/1", `sh daemon & echo $! >>$procs; trap '${trap}' TERM`, "wait; wait");
+    await appears("runs");
+  }
+
+  test.each([
+    ["passes the signal on", "sleep 0.5; kill $!"],
+    ["passes nothing on", ":"],
+  ])("reach a daemon once if its parent %s", async (_, trap) => {
+    await wrappedDaemon(trap);
+    expect(box.run("k0s-end-containers", { pod_seconds: "12" })).toMatchObject({ code: 0 });
+    expect(read("result")).toBe("flushed\n");
+  });
+});
+
+describe("the output of containers", () => {
+  const IO = "k0s-run/containerd/io.containerd.grpc.v1.cri/containers/c1/io/1";
+  const READER = "units/pulumi-microvm-pod-logs.service";
+
+  beforeEach(() => {
+    fs.mkdirSync(box.path(IO), { recursive: true });
+    // No process has the last one open: its container has ended.
+    spawnSync("mkfifo", ["c1-stdout", "c1-stderr", "c0-stdout"], { cwd: box.path(IO) });
+    box.write("units/k0s.service", "");
+    // The unit outlives the script, and is active until its command ends.
+    box.stub(
+      "systemd-run",
+      `while [ "$1" != /bin/sh ]; do echo "$1" >>"$BOX/options"; shift; done
+      PATH=$REAL_PATH
+      : >"$BOX/${READER}"
+      ("$@"; rm -f "$BOX/${READER}") >/dev/null 2>&1 3>&- 4>&- &`,
+    );
+  });
+
+  /** Writes more than a pipe holds. As a shim does, it also keeps the pipes open for reading. */
+  const chatty = (when: string): Promise<ChildProcess> =>
+    container(
+      "pod4a/1",
+      `exec 1<>${IO}/c1-stdout 2<>${IO}/c1-stderr
+      log() { printf %0300000d 1; printf %0300000d 2 >&2; : >logged; }
+      trap 'log; exit' ${when}`,
+    );
+
+  test.each([
+    ["k0s-stop", { reason: "r", pod_seconds: "10" }],
+    ["k0s-end-containers", { pod_seconds: "10" }],
+  ])("does not block their end in %s", async (script, parameters) => {
+    await chatty("TERM");
+    if (script !== "k0s-stop") fs.rmSync(box.path("units/k0s.service"));
+    expect(box.run(script, parameters)).toMatchObject({ code: 0 });
+    expect(fs.existsSync(box.path("logged"))).toBe(true);
+  });
+
+  test("is read between the steps of a stop, until they end or k0s starts", async () => {
+    const storage = await chatty("USR1");
+    for (const volumes of ["files", "all"]) {
+      expect(box.run("k0s-end-clients", { volumes })).toMatchObject({ code: 0 });
+    }
+    expect(read("options").match(/(Conflicts|Before)=.*/g)).toEqual([
+      "Conflicts=k0s.service",
+      "Before=k0s.service",
+    ]);
+    storage.kill("SIGUSR1");
+    await appears("logged");
+    while (fs.existsSync(box.path(READER))) await new Promise((resolve) => setTimeout(resolve, 20));
+  });
+
+  test("is left to a containerd that runs", async () => {
+    await container("pod4a/1", "");
+    expect(box.run("k0s-restore-end", { pod_seconds: "5" })).toMatchObject({ code: 0 });
+    expect(fs.existsSync(box.path("options"))).toBe(false);
   });
 });

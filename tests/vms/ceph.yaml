@@ -1,4 +1,4 @@
-# A monitor and an OSD with the labels, priorities and networks that Rook gives them.
+# A monitor and an OSD with the labels, priorities and namespaces that Rook gives them.
 apiVersion: v1
 kind: ConfigMap
 metadata: { name: ceph }
@@ -13,13 +13,27 @@ data:
     ms bind msgr1 = false
     osd pool default size = 1
     osd op queue = wpq
+    osd fast shutdown timeout = 0
     mon data = /data/mon
     osd data = /data/osd
     run dir = /tmp
+  # Passes SIGTERM on, as Rook's script for an OSD does. Records the exit code of the daemon, and
+  # the time of the signal.
+  run: |
+    record=/data/$1-$(cat /proc/sys/kernel/random/boot_id)
+    trap 'signalled=$EPOCHSECONDS; kill -TERM $daemon' TERM
+    CEPH_USE_RANDOM_NONCE=true "$@" &
+    daemon=$!
+    # The signal interrupts the first wait.
+    wait $daemon
+    wait $daemon
+    code=$?
+    echo "$code $signalled" >"$record"
+    exit $code
   mon: |
     set -- --id a --public-addr v2:198.19.128.100:3300
     [ -e /data/mon ] || ceph-mon "$@" --mkfs
-    exec ceph-mon "$@" -d --public-bind-addr "$POD_IP"
+    exec bash /etc/ceph/run ceph-mon "$@" -d --public-bind-addr "$POD_IP"
   osd: |
     if [ ! -e /data/osd/ready ]; then
       uuid=0b7d4f6e-52c1-4a38-8e9d-6a1f3c5b7e20
@@ -29,7 +43,7 @@ data:
       ceph osd pool create volumes 1
       ceph-osd --id 0 --no-mon-config --mkfs --osd-uuid $uuid
     fi
-    exec ceph-osd --id 0 --no-mon-config -d --public-addr "$POD_IP" \
+    exec bash /etc/ceph/run ceph-osd --id 0 --no-mon-config -d --public-addr "$POD_IP" \
       --crush-location "root=default host=kq1"
 ---
 apiVersion: v1
@@ -53,6 +67,7 @@ items:
         spec: &daemon
           nodeSelector: { kubernetes.io/hostname: kq1 }
           priorityClassName: system-node-critical
+          shareProcessNamespace: true
           containers:
             - &container
               name: daemon

@@ -43,8 +43,11 @@ const kube = (words: string): Promise<string> => kubectl("c1", words);
 const bootIds = (): Promise<string[]> => Promise.all(WORKERS.map(bootId));
 const report = (text: string): boolean => process.stderr.write(`${text}\n`);
 
-async function apply(file: string, ...workloads: string[]): Promise<void> {
-  const text = readFileSync(join(__dirname, file), "utf8");
+const manifest = (file: string): string => readFileSync(join(__dirname, file), "utf8");
+const apply = (file: string, ...workloads: string[]): Promise<void> =>
+  applyText(manifest(file), ...workloads);
+
+async function applyText(text: string, ...workloads: string[]): Promise<void> {
   await ok(lab(["ssh", "c1", "k0s kubectl apply -f -"], text));
   for (const workload of workloads) await kube(`rollout status ${workload} --timeout=14m`);
 }
@@ -79,13 +82,16 @@ async function expectService(during: string, work: () => Promise<unknown>): Prom
 }
 
 /** `work` restarts the writer's node. The writer has one file for each boot. */
-async function expectLastWrite(work: () => Promise<unknown>): Promise<void> {
-  const boot = await bootId("kq1");
+async function expectLastWrite(
+  work: () => Promise<unknown>,
+  { node, writer } = { node: "kq1", writer: "writer" },
+): Promise<void> {
+  const boot = await bootId(node);
   const written = (): Promise<string> =>
-    until("the writer", 900, () => kube(`exec deployment/writer -- grep . /volume/${boot}`));
+    until("the writer", 900, () => kube(`exec deployment/${writer} -- grep . /volume/${boot}`));
   expect(await written()).not.toContain("last");
   await work();
-  expect(await bootId("kq1")).not.toBe(boot);
+  expect(await bootId(node)).not.toBe(boot);
   const lines = (await written()).split("\n");
   expect(lines).toEqual([...lines.slice(1).map((_, index) => String(index + 1)), "last"]);
 }
@@ -203,4 +209,37 @@ test("the last write to a volume of Ceph survives a restart without a drain", as
 test("the last write also survives a destroy, after which up resumes the cluster", async () => {
   await site.set(MORE_MEMORY);
   await expectLastWrite(() => destroy().then(() => ok(up())));
+});
+
+test("a stop of the cluster ends a writer on one worker before Ceph on the other", async () => {
+  await kube("uncordon kq2");
+  await kube("exec deployment/osd -- rbd create --size 64M --image-feature layering volumes/far");
+  const onOtherNode = manifest("writer.yaml")
+    .replaceAll("writer", "far-writer")
+    .replace("hostname: kq1", "hostname: kq2")
+    .replace("image: lines", "image: far");
+  await applyText(onOtherNode, "deployment/far-writer");
+  const cephBoot = await bootId("kq1");
+  const writerBoot = await bootId("kq2");
+  // At most the difference of the clocks, because kq2 is read later and both are rounded down.
+  const clock = async (node: string): Promise<number> => Number(await on(node, "date +%s"));
+  const cephAheadSeconds = (await clock("kq1")) - (await clock("kq2")) - 1;
+
+  const stopAndStart = async (): Promise<void> => {
+    await site.set({ ...MORE_MEMORY, "cluster.running": false });
+    expect(await ok(up())).not.toContain("end only with its VM");
+    await site.set(MORE_MEMORY);
+    await ok(up());
+  };
+  await expectLastWrite(stopAndStart, { node: "kq2", writer: "far-writer" });
+
+  const lastWrite = await kube(`exec deployment/far-writer -- stat -c %Y /volume/${writerBoot}`);
+  for (const daemon of ["ceph-mon", "ceph-osd"]) {
+    // A pod that is killed leaves no record.
+    const record = await on("kq1", `cat /var/lib/rook/${daemon}-${cephBoot}`);
+    report(`${daemon}: exit code and time of SIGTERM: ${record}; the last write: ${lastWrite}`);
+    const [code, signalled] = record.split(" ").map(Number);
+    expect(code).toBe(0);
+    expect(signalled).toBeGreaterThanOrEqual(Number(lastWrite) + cephAheadSeconds);
+  }
 });

@@ -1,5 +1,5 @@
-# Writes numbered lines to a volume of Ceph. Like a database, it needs time to end, and then writes
-# once more.
+# Writes numbered lines to a volume of Ceph. Like a database, it needs time to end, logs more than
+# its pipes hold, and then writes once more.
 apiVersion: apps/v1
 kind: Deployment
 metadata: { name: writer }
@@ -18,7 +18,8 @@ spec:
             - |
               file=/volume/$(cat /proc/sys/kernel/random/boot_id)
               write() { echo "$1" >>"$file"; sync "$file"; }
-              trap 'sleep 20; write last; exit' TERM
+              log() { printf '%01000d\n' {1..400}; }
+              trap 'log; sleep 20; write last; exit' TERM
               for ((line = 1; ; line++)); do write $line; sleep 2 & wait; done
           volumeMounts: [{ name: volume, mountPath: /volume }]
       volumes:

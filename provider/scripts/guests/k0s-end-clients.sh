@@ -4,6 +4,6 @@
 lock_in_time
 working
 journal "stopping k0s with its cluster"
-stop_k0s
+stop_k0s_only
 end_storage_clients
 finish

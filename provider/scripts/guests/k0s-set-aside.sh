@@ -50,7 +50,7 @@ require_condition
 working
 remove_files "$K0S_MARK"
 forbid_start "$p_reason"
-stop_k0s
+stop_k0s_only
 [ -n "$p_only" ] || require_unused
 journal "setting the state of k0s aside: $p_reason"
 set_aside

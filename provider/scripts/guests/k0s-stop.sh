@@ -18,7 +18,7 @@ journal "stopping k0s: $p_reason"
 remove_files "$K0S_MARK"
 record_version
 forbid_start "$p_reason"
-stop_k0s
+stop_k0s_only
 [ -z "${p_cluster_ends:-}" ] || end_storage_clients
 [ -z "$p_pod_seconds" ] || end_containers "$p_pod_seconds"
 finish

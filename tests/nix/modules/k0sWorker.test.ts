@@ -1,5 +1,6 @@
 /** What the module k0s-node gives the pods of a worker: an orderly end, DNS, and LVM. */
 import { readFileSync } from "node:fs";
+import { constants } from "node:os";
 import { join } from "node:path";
 import { z } from "zod";
 import { checkout } from "../../../lab/paths";
@@ -68,6 +69,33 @@ describe("a shutdown", () => {
         unitConfig: { DefaultDependencies: false, FailureAction: "reboot" },
       },
     ]);
+  });
+
+  const POWER_KEY = `[
+    (c.environment.etc."modprobe.d/power-key.conf".text or "")
+    (builtins.filter (t.lib.hasPrefix "w /sys/module/") c.systemd.tmpfiles.rules)
+  ]`;
+
+  test("by tiny_power_button acts as Ctrl+Alt+Del, without a new initrd", () => {
+    const { SIGINT } = constants.signals;
+    expect(of(POWER_KEY)).toEqual([
+      `options tiny_power_button power_signal=${SIGINT}\n`,
+      [`w /sys/module/tiny_power_button/parameters/power_signal - - - - ${SIGINT}`],
+    ]);
+    expect(of("c.boot.extraModprobeConfig")).toBe("");
+  });
+
+  test("by tiny_power_button stays as it is where Ctrl+Alt+Del is not ours", () => {
+    expect(of(POWER_KEY, "", "controller")).toEqual(["", []]);
+    expect(of(POWER_KEY, 'systemd.ctrlAltDelUnit = "reboot.target";')).toEqual(["", []]);
+  });
+
+  test("powers cloud-hypervisor off, because it would survive a reboot", () => {
+    const vmm = 'microvm.hypervisor = "cloud-hypervisor";';
+    expect(of("c.systemd.services.pulumi-microvm-shutdown", vmm)).toMatchObject({
+      script: "systemctl poweroff --check-inhibitors=no",
+      unitConfig: { FailureAction: "poweroff" },
+    });
   });
 
   test("gets new limits in a live switch: logind reloads, and k0s restarts", () => {
