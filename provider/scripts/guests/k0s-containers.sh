@@ -78,7 +78,7 @@ discard_logs() {
   if ! unit_has_ended "$k0s_service" || ! unit_has_ended "$LOG_READER"; then return 0; fi
   # Descriptor 3 is a writer for a moment, so that the pipe of an ended container opens too.
   # shellcheck disable=SC2016 # for the inner shell
-  run_unit --unit="$LOG_READER" --service-type=exec \
+  run_unit --unit="$LOG_READER" --description="Discard the output of pods" --service-type=exec \
     --property=Conflicts="$k0s_service" --property=Before="$k0s_service" \
     /bin/sh -c 'for pipe; do cat 3<>"$pipe" <"$pipe" 3>&- >/dev/null & done; wait' sh "$@" ||
     journal "nothing reads the output of the containers: $order_says"
