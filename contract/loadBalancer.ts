@@ -56,9 +56,13 @@ export function blocksOf({
   return ordered.map((address) => ({ start: address, stop: address }));
 }
 
-/** What the tree gets in `cluster-settings`. */
+/**
+ * What the tree gets in `cluster-settings`. With `type: ${SERVICE_TYPE:=NodePort}`, one Service
+ * works in stacks with and without a range.
+ */
 export function settingsOf(stated: ServiceAddresses): Record<string, string> {
-  return { [BLOCKS_SETTING]: JSON.stringify(blocksOf(stated)), ...stated.addresses };
+  const blocks = JSON.stringify(blocksOf(stated));
+  return { [BLOCKS_SETTING]: blocks, SERVICE_TYPE: "LoadBalancer", ...stated.addresses };
 }
 
 export function poolOf(stated: ServiceAddresses) {

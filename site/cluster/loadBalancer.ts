@@ -13,7 +13,7 @@ import type { ClusterDraft } from "./resolve";
 type LoadBalancerDraft = NonNullable<ClusterDraft["loadBalancer"]>;
 
 /** The settings that the tree can get without `gitops.settings`. */
-const BUILT_IN = ["CLUSTER_NAME", "API_HOST", "API_PORT", "COPY", BLOCKS_SETTING];
+const BUILT_IN = ["CLUSTER_NAME", "API_HOST", "API_PORT", "COPY", "SERVICE_TYPE", BLOCKS_SETTING];
 
 const REMOVE = "remove loadBalancer";
 

@@ -204,7 +204,8 @@ export const GITOPS = {
     {},
     "Data of the ConfigMap flux-system/cluster-settings, for postBuild.substituteFrom. " +
       "CLUSTER_NAME is added, and without nodeLocalLoadBalancing API_HOST and API_PORT. " +
-      "cluster.loadBalancer adds its fixed addresses, and its range as LOAD_BALANCER_BLOCKS: " +
+      "cluster.loadBalancer adds its fixed addresses, SERVICE_TYPE with the value " +
+      "LoadBalancer, and its range as LOAD_BALANCER_BLOCKS: " +
       "the value for spec.blocks of a CiliumLoadBalancerIPPool. Default: none.",
   ),
   flux: section(FLUX, "manifests")

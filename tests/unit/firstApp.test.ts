@@ -19,7 +19,6 @@ const [COMMAND = ""] = blocks(GUIDE, "").map((block) => block.trim());
 const RANGE = { range: "192.0.2.202-192.0.2.211", addresses: { HELLO_IP: "192.0.2.211" } };
 const WITH_RANGE = {
   "cluster.loadBalancer": RANGE,
-  "gitops.settings": { SERVICE_TYPE: "LoadBalancer" },
 };
 
 /** The template's site with these keys. */

@@ -86,7 +86,7 @@ export async function withGitOps(
   }
   const tree = treeOf(request, ceph);
   const services = await servicesOf(plan, hosts, request, tree);
-  const key = { ...keyOf(request, branch, roomiest.name, ceph), settings: services.settings };
+  const key = keyOf(request, branch, roomiest.name, ceph);
   const osd = { [VOLUME]: { size: formatSize(ceph.sizeMiB), fsType: "none" } };
   const withVolumes = editedSite(services.siteText, (text) =>
     ceph.workers

@@ -20,8 +20,6 @@ const APP_ADDRESS = "HELLO_IP";
 
 export interface Services {
   siteText: string;
-  /** For `gitops.settings`. The apps are shared with stacks that have no range. */
-  settings?: Record<string, string>;
   summary: string[];
   notes: string[];
 }
@@ -63,7 +61,6 @@ export async function servicesOf(
   const isUnasked = stated === undefined && lan !== undefined && lan.link === undefined;
   return {
     siteText,
-    ...((isFixed || !hasApp) && { settings: { SERVICE_TYPE: "LoadBalancer" } }),
     summary: stated ? [] : [servicesLine(range, plan.model.copies)],
     notes: isUnasked
       ? [`No host is in ${lan.network} yet. Make sure that ${rangeText(range)} is free.`]

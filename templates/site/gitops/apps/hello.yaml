@@ -46,8 +46,8 @@ spec:
             capabilities:
               drop: [ALL]
 ---
-# A site with `cluster.loadBalancer` has HELLO_IP there, and `SERVICE_TYPE: LoadBalancer` in
-# `gitops.settings`. In other sites, the app answers on the node port of each worker.
+# `cluster.loadBalancer` of the site gives the settings HELLO_IP and SERVICE_TYPE. Without that key,
+# the app answers on the node port of each worker.
 apiVersion: v1
 kind: Service
 metadata:
