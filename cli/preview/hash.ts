@@ -26,9 +26,9 @@ import type { Value, ValueMap } from "./values";
 /** Must change if the same plan gets another hash. All plans must then be reviewed again. */
 const VERSION = "2";
 
-/** Inputs that decide only about a warning. Plans of older releases lack them. */
+/** Inputs that decide only about a warning or a refusal. Plans of older releases lack them. */
 const WARNING_INPUTS: Readonly<Record<string, readonly string[]>> = {
-  "microvm:index:Hypervisor": ["memoryLimitMiB", "stoppedVms"],
+  "microvm:index:Hypervisor": ["memoryLimitMiB", "stoppedVms", "virtualIp"],
   "microvm:index:K0sCluster": ["dataVolumes"],
 };
 
