@@ -98,7 +98,10 @@ export type SiteGitOps = Pick<
   | "bootstrap"
   | "secrets"
   | "forecaster"
->;
+> & {
+  /** The stack output of that name. Absent: no Service of the tree asks for it. */
+  web?: Record<string, string> | undefined;
+};
 
 /** The API of the cluster, as this machine reaches it without the hypervisors. */
 interface DirectAccess {
@@ -109,6 +112,8 @@ interface DirectAccess {
 export class GitOps extends pulumi.ComponentResource {
   /** Object in the cluster -> who changes it, as this run has observed it. */
   readonly ownership: pulumi.Output<Writers>;
+  /** Ready when Cilium runs on all members. */
+  readonly network: pulumi.Input<pulumi.Resource>[];
   private readonly seeds: ReadonlyMap<SeedName, ClusterSeed>;
 
   constructor(
@@ -125,6 +130,7 @@ export class GitOps extends pulumi.ComponentResource {
     });
     // Nodes need Cilium to become Ready. When all members are Ready, Cilium runs on all of them.
     const network = [...(cilium?.ready ?? []), ...after];
+    this.network = network;
     const name = cluster.name;
     const openEbs = this.add("openebs", (seed) => {
       return new OpenEbs({ cluster: name, seed, after: network }, parent);

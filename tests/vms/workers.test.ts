@@ -4,28 +4,34 @@
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { STOPPING } from "../../contract/loadBalancer";
 import { kubectl } from "../lab/cluster";
 import {
   STACK,
   awaitBuilt,
   bootId,
   destroy,
+  execute,
   expectNoChanges,
   failing,
   lab,
   ok,
   on,
+  previewText,
+  program,
   start,
   until,
 } from "../lab/lab";
 import type { Ended } from "../lab/lab";
+import { SERVICE_ADDRESS, callFromLan } from "./lan";
 import { QemuSite, WORKERS } from "./site";
 
 const AN_HOUR_MS = 3_600_000;
 jest.setTimeout(2 * AN_HOUR_MS);
 
 const site = new QemuSite();
-const MORE_MEMORY = { "profiles.worker.memory": "4GiB" };
+const RESTARTED = { "vms.c1.restart": "once" };
+const MORE_MEMORY = { ...RESTARTED, "profiles.worker.memory": "4GiB" };
 
 awaitBuilt("k0s");
 beforeAll(() => site.open());
@@ -37,8 +43,11 @@ const kube = (words: string): Promise<string> => kubectl("c1", words);
 const bootIds = (): Promise<string[]> => Promise.all(WORKERS.map(bootId));
 const report = (text: string): boolean => process.stderr.write(`${text}\n`);
 
-async function apply(file: string, ...workloads: string[]): Promise<void> {
-  const text = readFileSync(join(__dirname, file), "utf8");
+const manifest = (file: string): string => readFileSync(join(__dirname, file), "utf8");
+const apply = (file: string, ...workloads: string[]): Promise<void> =>
+  applyText(manifest(file), ...workloads);
+
+async function applyText(text: string, ...workloads: string[]): Promise<void> {
   await ok(lab(["ssh", "c1", "k0s kubectl apply -f -"], text));
   for (const workload of workloads) await kube(`rollout status ${workload} --timeout=14m`);
 }
@@ -56,6 +65,10 @@ async function call(node: string, address: string): Promise<string> {
   return kube(`exec ${client} -- curl --silent --fail --max-time 30 http://${address}:8080`);
 }
 
+/** The worker that answers ARP for the address of the Service. */
+const announcer = (): Promise<string> =>
+  kube("get -n kube-system lease cilium-l2announce-default.web -o jsonpath={.spec.holderIdentity}");
+
 /** The clients must get answers during `work`. Some calls may time out on a stalled machine. */
 async function expectService(during: string, work: () => Promise<unknown>): Promise<void> {
   const onAll = (command: string): Promise<string[]> =>
@@ -69,13 +82,16 @@ async function expectService(during: string, work: () => Promise<unknown>): Prom
 }
 
 /** `work` restarts the writer's node. The writer has one file for each boot. */
-async function expectLastWrite(work: () => Promise<unknown>): Promise<void> {
-  const boot = await bootId("kq1");
+async function expectLastWrite(
+  work: () => Promise<unknown>,
+  { node, writer } = { node: "kq1", writer: "writer" },
+): Promise<void> {
+  const boot = await bootId(node);
   const written = (): Promise<string> =>
-    until("the writer", 900, () => kube(`exec deployment/writer -- grep . /volume/${boot}`));
+    until("the writer", 900, () => kube(`exec deployment/${writer} -- grep . /volume/${boot}`));
   expect(await written()).not.toContain("last");
   await work();
-  expect(await bootId("kq1")).not.toBe(boot);
+  expect(await bootId(node)).not.toBe(boot);
   const lines = (await written()).split("\n");
   expect(lines).toEqual([...lines.slice(1).map((_, index) => String(index + 1)), "last"]);
 }
@@ -95,9 +111,56 @@ test("up installs Cilium, and a pod reaches a pod on the other node, and a Servi
   await expectNoChanges();
 });
 
+test("a client outside the cluster gets an answer from the address of the Service", async () => {
+  const curl = ["curl", "--silent", "--fail", "--noproxy", "*", "--max-time", "30"];
+  const answer = await until("an answer", 300, () =>
+    execute(...curl, `http://${SERVICE_ADDRESS}:8080`),
+  );
+  expect(answer).toMatch(/^web-/);
+  const { text } = await program("status");
+  expect(text).toMatch(new RegExp(`^default/web +${SERVICE_ADDRESS} +${await announcer()}`, "m"));
+});
+
+test("the address answers again after a restart of the only controller", async () => {
+  await site.set(RESTARTED);
+  expect(await previewText()).toMatch(/unreachable[^]*default\/web|default\/web[^]*unreachable/);
+  const before = await bootId("c1");
+  await callFromLan("the restart of the controller", () => ok(up()));
+  expect(await bootId("c1")).not.toBe(before);
+});
+
+test("the other worker takes the address when the announcing one is killed", async () => {
+  const killed = await announcer();
+  const before = await bootId(killed);
+  // Later scenarios need its images.
+  await on(killed, "sync");
+  await callFromLan("the killed worker", async () => {
+    const host = `hv${WORKERS.indexOf(killed) + 1}`;
+    await on(host, `systemctl kill --signal=KILL microvm@${killed}`);
+    await until("another announcer", 300, async () =>
+      WORKERS.filter((name) => name !== killed).includes(await announcer()) ? true : undefined,
+    );
+    // systemd starts the VM again. Until then, the API may show the pods of the previous boot.
+    await until(`the client on ${killed}`, 1200, async () => {
+      const isBack = (await bootId(killed)) !== before;
+      return isBack ? call(killed, await ofPod("app=web", killed, "status.podIP")) : undefined;
+    });
+    await kube("wait -n kube-system --for=condition=Ready pods -l k8s-app=cilium --timeout=14m");
+    await kube("rollout status deployment/web --timeout=14m");
+  });
+  await expectNoChanges();
+});
+
 test("a memory edit rolls both workers, and the Service keeps answering", async () => {
   await site.set(MORE_MEMORY);
-  await expectService("the roll", () => ok(up()));
+  const figures = await callFromLan("the roll", () =>
+    expectService("the roll", async () => {
+      expect(await ok(up())).not.toContain("no other node has taken the addresses");
+    }),
+  );
+  // A lease that has to expire would fail some 40 calls in a row.
+  for (const { failed } of figures) expect(failed).toBeLessThan(20);
+  expect(await kube("get nodes --show-labels")).not.toContain(STOPPING);
 
   for (const node of WORKERS) {
     const kibibytes = await on(node, "awk '/^MemTotal/ { print $2 }' /proc/meminfo");
@@ -146,4 +209,37 @@ test("the last write to a volume of Ceph survives a restart without a drain", as
 test("the last write also survives a destroy, after which up resumes the cluster", async () => {
   await site.set(MORE_MEMORY);
   await expectLastWrite(() => destroy().then(() => ok(up())));
+});
+
+test("a stop of the cluster ends a writer on one worker before Ceph on the other", async () => {
+  await kube("uncordon kq2");
+  await kube("exec deployment/osd -- rbd create --size 64M --image-feature layering volumes/far");
+  const onOtherNode = manifest("writer.yaml")
+    .replaceAll("writer", "far-writer")
+    .replace("hostname: kq1", "hostname: kq2")
+    .replace("image: lines", "image: far");
+  await applyText(onOtherNode, "deployment/far-writer");
+  const cephBoot = await bootId("kq1");
+  const writerBoot = await bootId("kq2");
+  // At most the difference of the clocks, because kq2 is read later and both are rounded down.
+  const clock = async (node: string): Promise<number> => Number(await on(node, "date +%s"));
+  const cephAheadSeconds = (await clock("kq1")) - (await clock("kq2")) - 1;
+
+  const stopAndStart = async (): Promise<void> => {
+    await site.set({ ...MORE_MEMORY, "cluster.running": false });
+    expect(await ok(up())).not.toContain("end only with its VM");
+    await site.set(MORE_MEMORY);
+    await ok(up());
+  };
+  await expectLastWrite(stopAndStart, { node: "kq2", writer: "far-writer" });
+
+  const lastWrite = await kube(`exec deployment/far-writer -- stat -c %Y /volume/${writerBoot}`);
+  for (const daemon of ["ceph-mon", "ceph-osd"]) {
+    // A pod that is killed leaves no record.
+    const record = await on("kq1", `cat /var/lib/rook/${daemon}-${cephBoot}`);
+    report(`${daemon}: exit code and time of SIGTERM: ${record}; the last write: ${lastWrite}`);
+    const [code, signalled] = record.split(" ").map(Number);
+    expect(code).toBe(0);
+    expect(signalled).toBeGreaterThanOrEqual(Number(lastWrite) + cephAheadSeconds);
+  }
 });

@@ -47,6 +47,8 @@ import {
   refuseUnknownMembers,
 } from "./refusals";
 import { refuseNewIdentity } from "./newIdentity";
+import { refuseUsedServiceAddresses } from "./freeRange";
+import { checkServiceRange } from "./serviceRange";
 import { finishStart } from "./start";
 import { refuseStop, reportOfStop, stopCluster } from "./stop";
 import { removeCluster } from "./removal";
@@ -291,6 +293,8 @@ export const k0sCluster: Resource<Inputs, State> = {
     await checkEndpoint(context, wanted, before);
     if (view.workers !== undefined) await checkLeaves(context, wanted, before);
     await refuseUsedVirtualIp(context, wanted, before, observed !== undefined);
+    await checkServiceRange(context, wanted, before);
+    await refuseUsedServiceAddresses(context, wanted, before);
     if (!context.pool.isChanging) await warnOfLostQuorum(context, wanted, view);
     warnWithoutBackup(context, view);
     refuseImportedBackup(context, view);
