@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { ANNOUNCEMENT_VALUES, POLICY } from "../../../contract/loadBalancer";
 import { loadSiteWithWarnings } from "../../../site/load";
 import { kustomization, objectOf, saidAbout, yamlOf } from "./layouts";
-import { removeTrees, treeOf } from "./simpleTree";
+import { removeTrees, siteTree, treeOf } from "./simpleTree";
 
 afterAll(removeTrees);
 
@@ -305,4 +305,14 @@ test("an unread Kustomization may have the pool", async () => {
     SHOP,
   ];
   expect(await warningsOf(PLAIN, objects)).toEqual([expect.stringContaining("were not read")]);
+});
+
+test.each([RANGED, withCopies(RANGED)])("the template fits a site with a range", async (text) => {
+  const file = join(treeOf({ "site.yaml": text, "tree/prod/a.yaml": "" }), "site.yaml");
+  const { gitOps, ...site } = loadSiteWithWarnings(file).model;
+  const tree = { directory: siteTree("templates/site"), path: "gitops/clusters/prod" };
+  const settings = { ...gitOps?.settings, HELLO_IP: "192.0.2.40" };
+  expect(settings).toHaveProperty("SERVICE_TYPE", "LoadBalancer");
+  const said = await saidAbout("", { site, tree, settings }, { ageKey: "k" });
+  expect(said).toEqual({ error: "", warnings: [] });
 });
