@@ -1,6 +1,5 @@
 /** Runs of consecutive addresses, as the pools of load balancers have them. Pure. */
-import { parse } from "ipaddr.js";
-import { addressOf, bitsOf, familyOf, isCidr, isIp, prefixOf } from "./ip";
+import { addressOf, bitsOf, familyOf, isCidr, isIp, prefixBitsOf, prefixOf } from "./ip";
 import type { Family } from "./ip";
 
 export interface Span {
@@ -9,8 +8,7 @@ export interface Span {
   last: bigint;
 }
 
-const valueOf = (address: string): bigint =>
-  BigInt(`0x${Buffer.from(parse(address).toByteArray()).toString("hex")}`);
+const valueOf = (address: string): bigint => BigInt(`0b${prefixBitsOf(address).slice(1)}`);
 
 /** Of an address, a network, or `FIRST-LAST`. Undefined for other texts, and for an empty run. */
 export function spanOf(text: string): Span | undefined {
