@@ -212,6 +212,8 @@ export function fateOf(step: Step): Fate {
       const then = fateOfRelease(step.before?.outputs["owner"], inputs["adopter"] !== undefined);
       return { fate: `the release leaves the state; ${then}`, losesData: false };
     }
+    case "microvm:index:LoadBalancer":
+      return { fate: "the pool and the policy go, unless Flux applies them", losesData: false };
     case "microvm:index:GitSeed":
       return { fate: "the repository stays in Gitea", losesData: false };
     case "microvm:index:FluxControllers":

@@ -11,7 +11,8 @@ import { ObjectClient } from "./objectClient";
 import type { KubeObject, Query } from "./objectClient";
 import { budgetOf, node, nodeOf, podOf } from "./objects";
 import type { Budget, KubeNode, Pod, Taint } from "./objects";
-import { excludesStoppingNodes, listBalancedServices } from "./services";
+import { excludesStoppingNodes } from "./servicePools";
+import { listBalancedServices } from "./services";
 import type { BalancedService } from "./services";
 
 const lease = z.object({ renewTime: z.string().optional() });

@@ -2,13 +2,14 @@
 import { z } from "zod";
 import { spanOfBlock } from "../../contract/addressSpans";
 import type { Span } from "../../contract/addressSpans";
-import type { ObjectApi } from "./objectClient";
+import { STOPPING } from "../../contract/loadBalancer";
+import type { KubeObject, ObjectApi } from "./objectClient";
 import { selects } from "./objects";
 import type { Labels, Selector } from "./objects";
 import type { BalancedService } from "./services";
 
-const POOLS = "/apis/cilium.io/v2/ciliumloadbalancerippools";
-const POLICIES = "/apis/cilium.io/v2alpha1/ciliuml2announcementpolicies";
+export const POOLS = "/apis/cilium.io/v2/ciliumloadbalancerippools";
+export const POLICIES = "/apis/cilium.io/v2alpha1/ciliuml2announcementpolicies";
 const BGP = "/apis/cilium.io/v2/ciliumbgpclusterconfigs";
 const METAL_LB_POOLS = "/apis/metallb.io/v1beta1/ipaddresspools";
 
@@ -66,27 +67,36 @@ const policySpec = z.object({
   nodeSelector: selector,
 });
 
+export function servicePoolOf({ metadata, spec, status }: KubeObject): ServicePool {
+  const { blocks, disabled } = poolSpec.parse(spec ?? {});
+  const { conditions } = poolStatus.parse(status);
+  return {
+    name: metadata.name,
+    spans: blocks.flatMap((block) => spanOfBlock(block) ?? []),
+    isDisabled: disabled,
+    hasConflict: conditions.some(
+      (one) => one.type === "cilium.io/PoolConflict" && one.status === "True",
+    ),
+  };
+}
+
 /** Without the pools that have no address. */
 export async function listPools(objects: ObjectApi): Promise<ServicePool[]> {
-  const pools = (await objects.list(POOLS)).map(({ metadata, spec, status }): ServicePool => {
-    const { blocks, disabled } = poolSpec.parse(spec ?? {});
-    const { conditions } = poolStatus.parse(status);
-    return {
-      name: metadata.name,
-      spans: blocks.flatMap((block) => spanOfBlock(block) ?? []),
-      isDisabled: disabled,
-      hasConflict: conditions.some(
-        (one) => one.type === "cilium.io/PoolConflict" && one.status === "True",
-      ),
-    };
-  });
-  return pools.filter(({ spans }) => spans.length > 0);
+  return (await objects.list(POOLS)).map(servicePoolOf).filter(({ spans }) => spans.length > 0);
 }
 
 /** Only the policies that announce the addresses of load balancers. */
 export async function listPolicies(objects: ObjectApi): Promise<AnnouncementPolicy[]> {
   const policies = (await objects.list(POLICIES)).map(({ spec }) => policySpec.parse(spec ?? {}));
   return policies.filter(({ loadBalancerIPs }) => loadBalancerIPs);
+}
+
+/** Whether a policy of the cluster reads the label of nodes that are about to stop. */
+export async function excludesStoppingNodes(objects: ObjectApi): Promise<boolean> {
+  const policies = await listPolicies(objects);
+  return policies.some(({ nodeSelector }) =>
+    nodeSelector.matchExpressions.some(({ key }) => key === STOPPING),
+  );
 }
 
 export async function hasBgp(objects: ObjectApi): Promise<boolean> {

@@ -1,11 +1,7 @@
 /** The Services of the type LoadBalancer, and the nodes that announce their addresses. */
 import { z } from "zod";
-import { STOPPING } from "../../contract/loadBalancer";
 import { PAGE } from "./lists";
 import type { KubeObject, ObjectApi } from "./objectClient";
-
-export const POOLS = "/apis/cilium.io/v2/ciliumloadbalancerippools";
-export const POLICIES = "/apis/cilium.io/v2alpha1/ciliuml2announcementpolicies";
 
 /** Cilium's leases are in its own namespace, which the user can choose. */
 const LEASES = "/apis/coordination.k8s.io/v1/leases";
@@ -115,16 +111,4 @@ function serviceOf(object: KubeObject): BalancedService[] {
       ...(refusal && { refusal: { reason: refusal.reason, message: refusal.message } }),
     },
   ];
-}
-
-const policy = z.object({
-  nodeSelector: z.object({ matchExpressions: z.array(z.object({ key: z.string() })) }),
-});
-
-/** Whether a policy of the cluster reads the label of nodes that are about to stop. */
-export async function excludesStoppingNodes(objects: ObjectApi): Promise<boolean> {
-  const policies = await objects.list(POLICIES);
-  return policies
-    .flatMap(({ spec }) => policy.safeParse(spec).data?.nodeSelector.matchExpressions ?? [])
-    .some(({ key }) => key === STOPPING);
 }

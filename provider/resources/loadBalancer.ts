@@ -10,10 +10,11 @@ import { isOurs, ownerLabels, stackIn } from "../../clients/helm/ownership";
 import { Applier } from "../../clients/kube/apply";
 import { ifNotFound, translating } from "../../clients/kube/failure";
 import type { KubeObject } from "../../clients/kube/objectClient";
-import { POLICIES, POOLS } from "../../clients/kube/services";
+import { POLICIES, POOLS, servicePoolOf } from "../../clients/kube/servicePools";
+import type { ServicePool } from "../../clients/kube/servicePools";
 import { awaitGates } from "../../clients/readiness/gate";
 import { crdEstablished } from "../../clients/readiness/platform";
-import { contains, isIPv4, numberOf } from "../../contract/ip";
+import { hasAddress } from "../../contract/addressSpans";
 import { LOAD_BALANCER, POLICY, poolOf, rangeText } from "../../contract/loadBalancer";
 import { declaration } from "../../contract/resources/loadBalancer";
 import type { Inputs, State } from "../../contract/resources/loadBalancer";
@@ -31,7 +32,7 @@ const DEFINITIONS = [
 interface Found {
   /** Our two objects, by their kind and their path. `object` is undefined if it is missing. */
   own: { kind: string; path: string; object: KubeObject | undefined }[];
-  otherPools: KubeObject[];
+  otherPools: ServicePool[];
 }
 
 /** Sends two requests. */
@@ -46,7 +47,7 @@ function look(context: Context, { cluster }: Inputs): Promise<Found> {
         { kind: "CiliumLoadBalancerIPPool", path: `${POOLS}/${LOAD_BALANCER}`, object: pool },
         { kind: POLICY.kind, path: policyPath, object: policy },
       ],
-      otherPools: pools.filter((one) => one !== pool),
+      otherPools: pools.filter((one) => one !== pool).map(servicePoolOf),
     };
   });
 }
@@ -86,35 +87,18 @@ function refuseForeign({ urn }: Context, { own }: Found): void {
   }
 }
 
-const text = z.string().default("");
-const poolSpec = z.object({
-  blocks: z.array(z.object({ cidr: text, start: text, stop: text })).default([]),
-});
-
 /** Refuses a range that another pool has too. Cilium would give no address of the newer pool. */
 function refuseOverlap({ range }: Inputs, { otherPools }: Found): void {
-  for (const { metadata, spec } of otherPools) {
-    const blocks = poolSpec.safeParse(spec).data?.blocks ?? [];
-    const shared = range.filter((address) =>
-      blocks.some(
-        ({ cidr, start, stop }) => contains(cidr, address) || isBetween(start, stop, address),
-      ),
-    );
+  for (const { name, spans } of otherPools) {
+    const shared = range.filter((address) => hasAddress(spans, address));
     if (shared.length === 0) continue;
-    const pool = `CiliumLoadBalancerIPPool ${metadata.name}`;
+    const pool = `CiliumLoadBalancerIPPool ${name}`;
     throw new ProviderError(
       "input",
       `${NAME}: ${pool} already has ${rangeText(shared)}`,
       `Choose another range, or run: kubectl delete ${pool}`,
     );
   }
-}
-
-/** A block without `stop` has one address. */
-function isBetween(start: string, stop: string, address: string): boolean {
-  const last = stop || start;
-  if (!isIPv4(start) || !isIPv4(last)) return false;
-  return numberOf(start) <= numberOf(address) && numberOf(address) <= numberOf(last);
 }
 
 /** Undefined if the API does not answer. A new cluster has none during its preview. */

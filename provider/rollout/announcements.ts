@@ -2,9 +2,9 @@
  * Moves the addresses of Services away from nodes that are about to stop. Otherwise, no node would
  * answer for an address until its lease has expired.
  *
- * Example: kw1 announces 192.0.2.200 and is drained for a restart. It gets the label STOPPING, which
- * the policy excludes. Its Cilium releases the lease, kw2 takes it and tells the LAN. Only then kw1
- * stops. It loses the label when it becomes schedulable again, and can take over from kw2.
+ * Example: kw1 announces 192.0.2.200 and is drained for a restart. It gets the label STOPPING,
+ * which the policy excludes. Its Cilium releases the lease, kw2 takes it and tells the LAN. Only
+ * then kw1 stops. It loses the label when it becomes schedulable again, and can take over from kw2.
  */
 import { NotYet, poll } from "../../base/wait";
 import { hasReason, ProviderError } from "../../base/errors";
