@@ -42,7 +42,8 @@ export const ANNOUNCEMENT_VALUES = {
 /**
  * The blocks of the pool, one for each address. Cilium may assign the addresses of a changed block
  * anew, so a larger block would let a new range move Services that it does not concern. Fixed
- * addresses come last, because Cilium gives the first free one to a Service that asks for none.
+ * addresses come last, because Cilium gives the first free one to a Service that asks for none. A
+ * running operator ignores a new order, and appends new blocks.
  */
 export function blocksOf({
   range,

@@ -4,6 +4,7 @@
  */
 import { join } from "node:path";
 import { FLUX_NAMESPACE } from "../../contract/gitops";
+import { BLOCKS_SETTING } from "../../contract/loadBalancer";
 import type { GitOpsModel } from "../../site/gitops/model";
 import { InputError } from "../../contract/errors";
 import { formatFault, locator } from "../releases/fault";
@@ -50,6 +51,12 @@ interface StackSecrets {
 
 /** Settings that the site has without `gitops.settings`. */
 export const DEFAULT_SETTINGS = ["CLUSTER_NAME", "API_HOST", "API_PORT"];
+
+/** The settings that the user has written, and can move. Those of a range are derived. */
+export function writtenSettings({ settings }: Pick<GitOpsModel, "settings">): string[] {
+  const ofRange = BLOCKS_SETTING in settings ? [BLOCKS_SETTING, "SERVICE_TYPE"] : [];
+  return Object.keys(settings).filter((name) => ![...DEFAULT_SETTINGS, ...ofRange].includes(name));
+}
 
 /** The name of the Secret with which Flux logs in to Gitea. Empty: the repository is public. */
 export const loginOf = (sync: StatedSync | undefined): string =>
@@ -208,14 +215,14 @@ function lackFaults(
 function objectFaults(
   object: StatedObject,
   all: readonly StatedObject[],
-  { settings }: GitOpsModel,
+  gitOps: GitOpsModel,
 ): Fault[] {
   const first = all.find((one) => isSame(one, object));
   if (first !== undefined && first !== object) {
     const what = `${first.origin.file} has it too`;
     return [{ object, path: [], what, remedy: "keep one of the two in gitops.flux.bootstrap" }];
   }
-  const own = Object.keys(settings).filter((name) => !DEFAULT_SETTINGS.includes(name));
+  const own = writtenSettings(gitOps);
   if (own.length === 0 || !isSame(object, keyOf(SETTINGS))) return [];
   const what = "it takes the place of gitops.settings";
   return [{ object, path: ["data"], what, remedy: `move ${own.join(", ")} from the site to here` }];

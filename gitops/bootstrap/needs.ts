@@ -17,7 +17,7 @@ import { FLUX_NAMESPACE, FLUX_SYNC, SETTINGS } from "../tree/pulumiObjects";
 import { isApplied, namespaced, plainObjects } from "../tree/settle";
 import { isInCluster, referenceOf, sourceKeyOf } from "../tree/sources";
 import type { Tree } from "../tree/walk";
-import { DEFAULT_SETTINGS, ageSecretOf, loginOf } from "./bootstrap";
+import { DEFAULT_SETTINGS, ageSecretOf, loginOf, writtenSettings } from "./bootstrap";
 import type { Bootstrap } from "./bootstrap";
 import { giteaUrl, sourceFaults } from "./gitServer";
 
@@ -131,8 +131,8 @@ async function otherSettings({ objects }: Tree, gitOps: GitOpsModel): Promise<Fa
   const isOwn = (name: string): boolean => !DEFAULT_SETTINGS.includes(name);
   if (isApplied(settings)) {
     const [plain] = await plainObjects([settings]);
-    const lost = Object.keys(gitOps.settings).filter(
-      (name) => isOwn(name) && textAt(plain?.object, "data", name) !== gitOps.settings[name],
+    const lost = writtenSettings(gitOps).filter(
+      (name) => textAt(plain?.object, "data", name) !== gitOps.settings[name],
     );
     const what = "Flux reads this one, so gitops.settings has no effect";
     const remedy = `move ${lost.join(", ")} from the site to here`;

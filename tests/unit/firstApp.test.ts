@@ -100,6 +100,7 @@ test.each(["nat", "routed"])("in a %s network, the output names the hypervisor",
 
 test.each([
   ["kustomization.yaml", "\n  - hello.yaml", " []"],
+  ["kustomization.yaml", "\n  - hello.yaml", ""],
   ["hello.yaml", "pulumi-microvm/curl: enabled", ""],
   ["hello.yaml", "${SERVICE_TYPE:=NodePort}", "ClusterIP"],
 ])("there is no output after an edit of %s: %j", async (file, from, to) => {

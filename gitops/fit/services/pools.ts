@@ -1,6 +1,6 @@
 /** Checks the addresses of the pools. Pure. */
 import { hasAddress, sizeOf, spansOverlap } from "../../../contract/addressSpans";
-import { addressOf, canonical, isCidr, networkOf } from "../../../contract/ip";
+import { addressOf, canonical, ipOfNumber, isCidr, networkOf } from "../../../contract/ip";
 import { BLOCKS_SETTING } from "../../../contract/loadBalancer";
 import type { Problem } from "../../releases/fault";
 import { keyOf } from "../../tree/objects";
@@ -54,8 +54,11 @@ function ofWorker(
   };
 }
 
-function ofCopies({ text }: Block, pool: Pool, { facts }: Inventory): Problem | undefined {
-  if (pool.isDisabled || !isInAllCopies(pool.subject, text, facts)) return undefined;
+/** One end that is the same in all copies is enough: their blocks then overlap there. */
+function ofCopies({ text, span }: Block, pool: Pool, { facts }: Inventory): Problem | undefined {
+  const ends = span?.family === 4 ? [text, ipOfNumber(Number(span.last))] : [text];
+  const isCommon = ends.some((end) => isInAllCopies(pool.subject, end, facts));
+  if (pool.isDisabled || !isCommon) return undefined;
   return {
     what: `all ${facts.copies?.count ?? 0} copies would announce the same addresses`,
     remedy: pool.isOfCilium
@@ -102,7 +105,8 @@ export function rangeFaults({ facts, pools, isPartial }: Inventory): ServiceFaul
     const what = "its addresses differ from cluster.loadBalancer.range";
     const remedy =
       `write ${FROM_SITE}, and list the ConfigMap cluster-settings in ` +
-      "postBuild.substituteFrom of its Kustomization";
+      "postBuild.substituteFrom of its Kustomization. If that ConfigMap is your own, write " +
+      "the range into blocks instead";
     return [{ subject: wrong.subject, path: ["spec", "blocks"], what, remedy }];
   }
   if (!isLacking) return [];

@@ -4,6 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { stringify } from "yaml";
+import { settingsOf } from "../../../contract/loadBalancer";
 import { readBootstrap } from "../../../gitops/bootstrap/bootstrap";
 import { withGiteaValues } from "../../../gitops/bootstrap/gitServer";
 import { placeOf, readSubmodules } from "../../../gitops/submodules";
@@ -122,6 +123,13 @@ test("an age key without a root Kustomization keeps the name of its Secret", asy
 test("settings of the site are not lost in silence", async () => {
   const site = siteOf({ CLUSTER_NAME: "prod", REGION: "north" });
   await expect(read([SETTINGS], site)).rejects.toThrow("move REGION from the site");
+});
+
+test("the settings of a range cannot be moved, so they do not refuse own settings", async () => {
+  const site = siteOf(settingsOf({ range: ["192.0.2.200"], addresses: {} }));
+  await expect(read([SETTINGS], site)).resolves.toBeDefined();
+  const written = siteOf({ SERVICE_TYPE: "NodePort" });
+  await expect(read([SETTINGS], written)).rejects.toThrow("move SERVICE_TYPE from the site");
 });
 
 const READING = { repository: "a/ops", service: "gitea-http.git", hasLogin: false };

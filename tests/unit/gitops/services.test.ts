@@ -48,6 +48,12 @@ const BGP = named("CiliumBGPClusterConfig", "router", {});
 const SHOP = service("shop");
 const PUBLIC = { serviceSelector: { matchLabels: { lan: "public" } } };
 const SHARED = { "lbipam.cilium.io/sharing-key": "a" };
+const OWN_SETTINGS = {
+  apiVersion: "v1",
+  kind: "ConfigMap",
+  metadata: { name: "cluster-settings", namespace: "flux-system" },
+  data: { WEB_IP: "192.0.2.40" },
+};
 const OFF = { l2announcements: {} };
 /** As in the template. A flow map cannot have the variable without quotes. */
 const FROM_SITE = `apiVersion: cilium.io/v2
@@ -230,6 +236,13 @@ test.each<Case>([
     withCopies(RANGED),
   ],
   [
+    "a pool with a literal end in copies",
+    withCopies(RANGED),
+    [...BASE, pool({ blocks: [{ start: "${WEB_IP}", stop: "192.0.2.42" }] }), SHOP],
+    /all 3 copies would announce/,
+    [...BASE, FROM_SITE, SHOP],
+  ],
+  [
     "a literal fixed address in copies",
     withCopies(RANGED),
     [...BASE, FROM_SITE, fixed("a", "192.0.2.40")],
@@ -249,6 +262,13 @@ test.each<Case>([
     const says = /differ from cluster.loadBalancer.range; write blocks: \$\{LOAD_BAL/;
     return ["a pool beside the range", RANGED, [...BASE, pool(blocks), SHOP], says, WORKING];
   }),
+  [
+    "a range beside the tree's own settings",
+    RANGED,
+    [...BASE, OWN_SETTINGS, FROM_SITE, SHOP],
+    /If that ConfigMap is your own, write the range into blocks/,
+    [...WORKING, OWN_SETTINGS, SHOP],
+  ],
   ["a range without announcer", RANGED, [cilium(OFF), pool(), policy()], /leaseDuration/, WORKING],
   [
     "a policy that selects a stopping node",
