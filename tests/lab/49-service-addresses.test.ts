@@ -127,7 +127,7 @@ test("a smaller range names the Services that lose their address; remedies work"
 test("without the key, the pool and the policy are gone, as the preview says", async () => {
   await setSite({ "cluster.loadBalancer": undefined });
   expect(await previewText()).toMatch(
-    /these Services stay pending:\s+default\/gateway loses 198\.18\.0\.200, which it asks for/,
+    /Services get no address:\s+default\/gateway loses 198\.18\.0\.200, which it asks for/,
   );
   await up();
   expect(await kube("get CiliumLoadBalancerIPPool,CiliumL2AnnouncementPolicy -o name")).toBe("");

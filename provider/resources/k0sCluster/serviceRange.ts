@@ -37,7 +37,7 @@ export async function checkServiceRange(
     if (losing.length === 0) return;
     const lines =
       range.length === 0
-        ? ["without cluster.loadBalancer, these Services stay pending:", ...atMost(MOST, losing)]
+        ? ["without cluster.loadBalancer, Services get no address:", ...atMost(MOST, losing)]
         : [
             "the new cluster.loadBalancer.range takes addresses from Services:",
             ...atMost(MOST, losing),
