@@ -2,6 +2,7 @@
  * Warns where a tree expects another start of Flux than the site gives it: another Git server,
  * other keys, other settings. Someone may have provided for that by hand, so nothing is refused.
  */
+import { BLOCKS_SETTING } from "../../contract/loadBalancer";
 import { atMost } from "../../contract/plural";
 import type { GitOpsModel } from "../../site/gitops/model";
 import { formatFault } from "../releases/fault";
@@ -38,7 +39,9 @@ export async function startWarnings(
   start: Start,
 ): Promise<string[]> {
   const said = (all: Fault[]) => [...new Set(all.map((fault) => formatFault(locate, fault)))];
-  if (gitOps.flux === undefined) return said(await otherSettings(tree, gitOps));
+  if (gitOps.flux === undefined) {
+    return said([...(await otherSettings(tree, gitOps)), ...unfilledPools(tree)]);
+  }
   return [
     ...said(await otherSyncs(tree, gitOps, start)),
     ...atMost(MOST_KEYS, said(await missingKeys(tree, start))),
@@ -122,6 +125,21 @@ async function missingKeys({ objects }: Tree, { bootstrap, mayHaveKey }: Start):
     const what = `Flux can apply it only if somebody makes the Secret ${key.name}: ${why}`;
     return [{ object: one, path: KEY, what, remedy: `${remedy}, or remove spec.decryption` }];
   });
+}
+
+/** The pools that take the range from a ConfigMap which, without `gitops.flux`, nobody writes. */
+function unfilledPools({ objects }: Tree): Fault[] {
+  const settings = objects.find((one) => isSame(one, keyOf(SETTINGS)));
+  if (settings === undefined || isApplied(settings)) return [];
+  const what = "without gitops.flux, up does not write cluster-settings, so the pool stays empty";
+  const remedy =
+    "write blocks: [{ start: FIRST, stop: LAST }] with the range (with copies, as variables of " +
+    "cluster.loadBalancer.addresses), and push. Add SERVICE_TYPE=LoadBalancer and the fixed " +
+    "addresses to your own cluster-settings";
+  return objects
+    .filter(({ made }) => made?.variables.get(BLOCKS_SETTING)?.from === settings)
+    .filter(({ made }) => JSON.stringify(made?.printed ?? {}).includes(`\${${BLOCKS_SETTING}`))
+    .map((object) => ({ object, path: [], what, remedy }));
 }
 
 /** Without `gitops.flux`, `gitops.settings` only describes a ConfigMap that the user makes. */

@@ -3,7 +3,8 @@ import { L2_CLASS, selectorOf } from "../../../clients/kube/servicePools";
 import { ANNOUNCEMENT_VALUES, STOPPING } from "../../../contract/loadBalancer";
 import { shortList } from "../../../contract/plural";
 import type { VmModel } from "../../../site/model";
-import { at } from "../../tree/json";
+import { at, listAt, textAt } from "../../tree/json";
+import { keyOf } from "../../tree/objects";
 import { isBehindHost } from "../facts";
 import type { Facts, Placed } from "../facts";
 import { isKnownLabel, labelsOf } from "../machines";
@@ -26,7 +27,7 @@ export function announcementFaults(inventory: Inventory): ServiceFault[] {
     ...(isMeant ? ofValues(inventory) : []),
     ...(isMeant ? policies.flatMap((policy) => ofNodes(policy, facts) ?? []) : []),
     ...(isMeant ? unselected(inventory) : []),
-    ...(ofMetalLb && advertisements.length === 0 ? withoutAdvertisement(ofMetalLb, inventory) : []),
+    ...used.flatMap((pool) => (pool.isOfCilium ? [] : withoutAdvertisement(pool, inventory))),
     ...(ofMetalLb
       ? advertisements.flatMap((one) => behindHost(one, facts.workers, facts) ?? [])
       : []),
@@ -58,12 +59,28 @@ function withoutPolicy(pool: Pool, inventory: Inventory): ServiceFault[] {
   return [{ subject: pool.subject, path: ["kind"], what, remedy }];
 }
 
+/** Whether an object of MetalLB announces the pool. Its selectors are not evaluated. */
+function mayAdvertise({ type, content }: Placed, { subject }: Pool): boolean {
+  if (!["L2Advertisement", "BGPAdvertisement"].includes(type)) return false;
+  const names = listAt(content, "spec", "ipAddressPools");
+  const hasSelector = listAt(content, "spec", "ipAddressPoolSelectors").length > 0;
+  return names.length === 0 || hasSelector || names.includes(keyOf(subject.content).name);
+}
+
 function withoutAdvertisement(pool: Pool, inventory: Inventory): ServiceFault[] {
-  const { subjects, requests } = inventory;
-  const isUsed = requests.length > 0 || subjects.some(({ type }) => type === "metallb");
-  if (mayBeRouted(inventory) || !isUsed) return [];
+  const { facts, subjects, requests, metalLb } = inventory;
+  const isUsed = requests.length > 0 || metalLb !== undefined;
+  if (!isUsed || subjects.some((one) => mayAdvertise(one, pool))) return [];
+  // MetalLB's own BGP also announces only the pools that an advertisement names.
+  const hasOwnBgp = subjects.some(
+    ({ type, content }) => type === "BGPPeer" && textAt(content, "apiVersion").includes("metallb"),
+  );
+  const hasBgp = facts.hasBgp && !hasOwnBgp;
+  if (mayBeRouted({ ...inventory, facts: { ...facts, hasBgp } })) return [];
+  const kind = hasOwnBgp ? "a BGPAdvertisement" : "an L2Advertisement";
+  const remedy = `add ${kind}, or name the pool in ipAddressPools of one`;
   const what = `nothing announces its addresses, ${UNREACHABLE}`;
-  return [{ subject: pool.subject, path: ["kind"], what, remedy: "add an L2Advertisement" }];
+  return [{ subject: pool.subject, path: ["kind"], what, remedy }];
 }
 
 /** The values of Cilium that pools and policies require. */

@@ -1,13 +1,13 @@
 /** Checks that each Service gets an address. Pure. */
-import { CILIUM_CLASSES } from "../../../clients/kube/servicePools";
+import { CILIUM_CLASSES, NAMESPACE_LABEL } from "../../../clients/kube/servicePools";
 import { hasAddress, sizeOf } from "../../../contract/addressSpans";
 import { list, plural, shortList } from "../../../contract/plural";
 import type { Problem } from "../../releases/fault";
-import { at } from "../../tree/json";
 import { isBehindHost } from "../facts";
 import { isInAllCopies } from "./copies";
 import { ANNOUNCES, TEMPLATE, hasAddresses, isOn, maySelectService } from "./inventory";
 import type { Inventory, Pool, ServiceFault } from "./inventory";
+import { skipsEnds } from "./pools";
 import type { ServiceRequest } from "./requests";
 
 const RANGE = "cluster.loadBalancer.range";
@@ -38,6 +38,7 @@ export function assignmentFaults(inventory: Inventory): ServiceFault[] {
   return [
     ...withoutPool(unserved, inventory),
     ...ofFixed,
+    ...(ofFixed.length === 0 ? withoutPartner(served) : []),
     ...(canCount ? tooMany(served, inventory) : []),
   ];
 }
@@ -94,17 +95,50 @@ function ofCopies(
   };
 }
 
+const haveOneKey = (a: ServiceRequest, b: ServiceRequest): boolean =>
+  a.sharingKey !== "" && a.sharingKey === b.sharingKey;
+
+/** Across namespaces, Cilium requires that each of the two Services permits the other one. */
+function canShare(a: ServiceRequest, b: ServiceRequest): boolean {
+  const permits = ({ labels, sharesWith }: ServiceRequest, other: ServiceRequest): boolean => {
+    const theirs = other.labels[NAMESPACE_LABEL];
+    const own = labels[NAMESPACE_LABEL] ?? theirs;
+    return (
+      theirs === undefined ||
+      theirs === own ||
+      [theirs, "*"].some((one) => sharesWith.includes(one))
+    );
+  };
+  return haveOneKey(a, b) && permits(a, b) && permits(b, a);
+}
+
+const acrossNamespaces = (others: readonly ServiceRequest[]): Problem => ({
+  what: `it cannot share an address with ${namesOf(others)}, which is in another namespace`,
+  remedy:
+    "give each the annotation lbipam.cilium.io/sharing-cross-namespace with the other's namespace",
+});
+
+/** A Service without a fixed address whose sharing key has no effect. */
+function withoutPartner(requests: readonly ServiceRequest[]): ServiceFault[] {
+  const faults = requests.flatMap((request) => {
+    const others = requests.filter((one) => one !== request && haveOneKey(one, request));
+    const isAlone = others.length > 0 && !others.some((one) => canShare(one, request));
+    if (!isAlone || request.fixed.length > 0) return [];
+    return [{ ...acrossNamespaces(others), subject: request.subject, path: request.path }];
+  });
+  return faults.slice(-1);
+}
+
 function askedTwice(
-  { sharingKey }: ServiceRequest,
+  request: ServiceRequest,
   address: string,
   earlier: readonly ServiceRequest[],
 ): Problem | undefined {
   const rivals = earlier.filter(
-    (other) =>
-      other.fixed.some((one) => one.address === address) &&
-      (sharingKey === "" || other.sharingKey !== sharingKey),
+    (other) => other.fixed.some((one) => one.address === address) && !canShare(request, other),
   );
   if (rivals.length === 0) return undefined;
+  if (rivals.every((other) => haveOneKey(request, other))) return acrossNamespaces(rivals);
   return {
     what: `${namesOf(rivals)} asks for the same fixed address, so one Service stays pending`,
     remedy: "choose another address, or give both the same annotation lbipam.cilium.io/sharing-key",
@@ -142,11 +176,10 @@ function tooMany(requests: readonly ServiceRequest[], { pools, facts }: Inventor
   return faults.slice(-1);
 }
 
-function capacityOf({ subject, blocks }: Pool): number {
-  const skipsEnds = at(subject.content, "spec", "allowFirstLastIPs") === "No";
-  const sizes = blocks.map(({ text, span }) => {
-    const size = span?.family === 4 ? Number(sizeOf(span)) : 0;
-    return skipsEnds && text.includes("/") && size > 2 ? size - 2 : size;
+function capacityOf(pool: Pool): number {
+  const sizes = pool.blocks.map((block) => {
+    if (block.span?.family !== 4) return 0;
+    return Number(sizeOf(block.span)) - (skipsEnds(block, pool) ? 2 : 0);
   });
   return sizes.reduce((sum, size) => sum + size, 0);
 }

@@ -7,7 +7,7 @@ import type { Placed } from "../facts";
 import { announcementFaults } from "./announcement";
 import { assignmentFaults } from "./assignment";
 import type { Inventory, ServiceFault } from "./inventory";
-import { poolFaults, rangeFaults } from "./pools";
+import { metalLbFaults, poolFaults, rangeFaults } from "./pools";
 
 /**
  * Leaves out what only follows from another fault. `known`: the faults of single values, which have
@@ -22,7 +22,9 @@ export function serviceFaults(
   const soundPools = inventory.pools.filter(({ subject }) => isSound(subject));
   const ofBlocks = poolFaults(soundPools, inventory);
   const hasWrongBlocks = ofBlocks.length > 0 || soundPools.length < inventory.pools.length;
-  const ofPools = hasWrongBlocks ? ofBlocks : rangeFaults(inventory);
+  const ofPools = hasWrongBlocks
+    ? ofBlocks
+    : [...rangeFaults(inventory), ...metalLbFaults(inventory)].slice(0, 1);
   // The addresses of a faulty pool will change, and with them what the Services get.
   const ofServices = hasWrongBlocks || ofPools.length > 0 ? [] : assignmentFaults(inventory);
   const ofNodes = announcementFaults({ ...inventory, pools: soundPools });

@@ -47,6 +47,8 @@ export interface Inventory {
   policies: Placed[];
   /** The release of Cilium. */
   cilium: Placed | undefined;
+  /** The release or a workload of MetalLB. */
+  metalLb: Placed | undefined;
   /** The cluster may have pools and policies that were not read. */
   isPartial: boolean;
   /** Something else than these pools gives addresses to Services without a class. */
@@ -85,6 +87,7 @@ export function inventoryOf(
       ({ type, content }) => type === POLICY && isTrueAt(content, "spec", "loadBalancerIPs"),
     ),
     cilium,
+    metalLb: subjects.find((one) => programsOf(one).includes("metallb")),
     isPartial: hasUnread || isImported || subjects.some(mayRenderPools),
     hasOtherAssigner:
       others.some((name) => name !== "metallb" || !hasMetalLbPool) ||
@@ -98,10 +101,16 @@ function programsOf({ type, content }: Placed): string {
   return [type, ...containers.map((one) => textAt(one, "image"))].join(" ");
 }
 
-/** A chart can get whole objects as values, or be the user's own configuration of Cilium. */
+/**
+ * A chart can get whole objects as values, or be the user's own configuration of Cilium or MetalLB.
+ * MetalLB up to 0.12 has its pools in the value `configInline`.
+ */
 function mayRenderPools({ type, content, release }: Placed): boolean {
   if (release === undefined) return false;
-  return /cilium.|.cilium/.test(type) || NAMES_OBJECTS.test(JSON.stringify(content));
+  if (at(content, "configInline", "address-pools") !== undefined) return true;
+  return (
+    /(cilium|metallb).|.(cilium|metallb)/.test(type) || NAMES_OBJECTS.test(JSON.stringify(content))
+  );
 }
 
 function poolOf(subject: Placed): Pool {

@@ -1,8 +1,9 @@
 /** Checks the addresses of the pools. Pure. */
-import { hasAddress, sizeOf, spansOverlap } from "../../../contract/addressSpans";
+import { hasAddress, sizeOf, spanOf, spansOverlap } from "../../../contract/addressSpans";
 import { addressOf, canonical, ipOfNumber, isCidr, networkOf } from "../../../contract/ip";
 import { BLOCKS_SETTING } from "../../../contract/loadBalancer";
 import type { Problem } from "../../releases/fault";
+import { at, isTrueAt } from "../../tree/json";
 import { keyOf } from "../../tree/objects";
 import { cidrsOf } from "../facts";
 import { isInAllCopies } from "./copies";
@@ -18,6 +19,7 @@ export function poolFaults(pools: readonly Pool[], inventory: Inventory): Servic
       const problem =
         malformed(block) ??
         ofWorker(block, pool, inventory) ??
+        ofNetwork(block, pool, inventory) ??
         ofCopies(block, pool, inventory) ??
         overlapping(block, pool.blocks.slice(0, position), pools.slice(0, index));
       return problem ? [{ ...problem, subject: pool.subject, path: block.path }] : [];
@@ -54,6 +56,33 @@ function ofWorker(
   };
 }
 
+/** Whether Cilium leaves out the first and the last address of the block. */
+export const skipsEnds = ({ text, span }: Block, { subject }: Pool): boolean =>
+  at(subject.content, "spec", "allowFirstLastIPs") === "No" &&
+  isCidr(text) &&
+  span !== undefined &&
+  sizeOf(span) > 2n;
+
+/** Clients do not connect to the first or the last address of their own IPv4 network. */
+function ofNetwork(block: Block, pool: Pool, { facts }: Inventory): Problem | undefined {
+  const { span } = block;
+  if (span === undefined || pool.isDisabled) return undefined;
+  const skipped = skipsEnds(block, pool) ? [span.first, span.last] : [];
+  // MetalLB then leaves out the addresses that end with .0 or .255.
+  const avoidsBuggy = isTrueAt(pool.subject.content, "spec", "avoidBuggyIPs");
+  const end = facts.links
+    .flatMap((link) => spanOf(link) ?? [])
+    .filter((link) => link.family === 4 && sizeOf(link) > 2n)
+    .flatMap(({ first, last }) => [first, last].filter((one) => !skipped.includes(one)))
+    .map((one) => ipOfNumber(Number(one)))
+    .find((one) => hasAddress([span], one) && !(avoidsBuggy && /\.(0|255)$/.test(one)));
+  if (end === undefined) return undefined;
+  return {
+    what: "a Service can take the network or broadcast address of the workers' network",
+    remedy: `write the first and the last address of the block, and leave out ${end}`,
+  };
+}
+
 /** One end that is the same in all copies is enough: their blocks then overlap there. */
 function ofCopies({ text, span }: Block, pool: Pool, { facts }: Inventory): Problem | undefined {
   const ends = span?.family === 4 ? [text, ipOfNumber(Number(span.last))] : [text];
@@ -82,6 +111,15 @@ function overlapping(
     what: `a block overlaps ${other}, so the pool may assign no address`,
     remedy: "keep each address in one block",
   };
+}
+
+/** MetalLB assigns nothing until it has a pool. */
+export function metalLbFaults({ metalLb, pools, isPartial }: Inventory): ServiceFault[] {
+  if (metalLb === undefined || metalLb.release?.isIncomplete === true) return [];
+  if (isPartial || pools.some(hasAddresses)) return [];
+  const what = "MetalLB has no pool with addresses, so Services stay pending";
+  const remedy = "add an IPAddressPool with free addresses, and an L2Advertisement";
+  return [{ subject: metalLb, path: [], what, remedy }];
 }
 
 /** With `cluster.loadBalancer`, the pools must have its range, and no addresses around it. */

@@ -3,9 +3,10 @@ import type { Labels } from "../../../clients/kube/objects";
 import { NAMESPACE_LABEL, NAME_LABEL } from "../../../clients/kube/servicePools";
 import { REQUEST_ANNOTATIONS } from "../../../clients/kube/services";
 import { canonical, isIp } from "../../../contract/ip";
-import { at, isMap, isTrueAt, listAt, reach, textAt, textMapAt } from "../../tree/json";
-import type { Json } from "../../tree/json";
+import { at, isMap, isTrueAt, listAt, merged, reach, textAt, textMapAt } from "../../tree/json";
+import type { Json, JsonMap } from "../../tree/json";
 import { keyOf, shown } from "../../tree/objects";
+import { PLACEHOLDER } from "../../tree/sops";
 import { wordsOf } from "../facts";
 import type { Placed } from "../facts";
 
@@ -20,6 +21,8 @@ export interface ServiceRequest {
   fixed: { address: string; path: string[] }[];
   /** Services with the same key can have one address. Empty: it has none. */
   sharingKey: string;
+  /** The other namespaces with whose Services it may share an address. `*`: all. */
+  sharesWith: string[];
   /** Empty: the default one. */
   loadBalancerClass: string;
 }
@@ -31,10 +34,29 @@ const FIXED_ANNOTATIONS = [
   "metallb.universe.tf/loadBalancerIPs",
 ];
 const SHARING_ANNOTATION = /[/-](sharing-key|allow-shared-ip)$/;
+const CROSS_ANNOTATION = /[/-]sharing-cross-namespace$/;
+
+/** Well-known charts -> the path of a Service whose default type is LoadBalancer. */
+const BY_DEFAULT = new Map([
+  ["ingress-nginx", ["controller", "service"]],
+  ["traefik", ["service"]],
+  ["cilium", ["ingressController", "service"]],
+]);
+
+/** Undefined if the chart has none, or if values that were not read may state another type. */
+const defaultPathOf = ({ type, release }: Placed): string[] | undefined =>
+  release?.isIncomplete === true ? undefined : BY_DEFAULT.get(type);
+
+/** The values, with a map at the path of the chart's default Service. */
+function withDefaultService(subject: Placed): JsonMap {
+  const path = defaultPathOf(subject) ?? [];
+  const empty = path.reduceRight<JsonMap>((inner, key) => ({ [key]: inner }), {});
+  return merged(empty, subject.content);
+}
 
 export function requestsOf(subjects: readonly Placed[]): ServiceRequest[] {
   const all = subjects.flatMap((subject) => {
-    if (subject.release !== undefined) return inValues(subject, subject.content, []);
+    if (subject.release !== undefined) return inValues(subject, withDefaultService(subject), []);
     if (subject.type === "Gateway") return hasService(subject, subjects) ? ofGateway(subject) : [];
     const isOne = subject.type === "Service" && textAt(subject.content, "spec", "type") === TYPE;
     return isOne ? [requestOf(subject, ["spec", "type"], ["metadata"], ["spec"])] : [];
@@ -54,6 +76,11 @@ function requestOf(
   const key = keyOf(content);
   const namespace = release?.namespace ?? key.namespace;
   const annotations = Object.entries(textMapAt(reach(content, metadata), "annotations"));
+  const [keyName = "", sharingKey = ""] =
+    annotations.find(([name]) => SHARING_ANNOTATION.test(name)) ?? [];
+  const cross = annotations.find(([name]) => CROSS_ANNOTATION.test(name))?.[1] ?? "";
+  // Only Cilium limits a key to its namespace.
+  const isLimited = keyName.includes("cilium") && !cross.includes(PLACEHOLDER);
   const places = [
     [...spec, "loadBalancerIP"],
     ...FIXED_ANNOTATIONS.map((name) => [...metadata, "annotations", name]),
@@ -68,7 +95,8 @@ function requestOf(
       ...(type === "Service" && { [NAME_LABEL]: key.name }),
     },
     fixed: places.flatMap((place) => addressesAt(subject, place)),
-    sharingKey: annotations.find(([name]) => SHARING_ANNOTATION.test(name))?.[1] ?? "",
+    sharingKey,
+    sharesWith: isLimited ? cross.split(",") : ["*"],
     loadBalancerClass: textAt(reach(content, spec), "loadBalancerClass"),
   };
 }
@@ -82,7 +110,7 @@ const addressesAt = ({ content }: Placed, path: string[]): ServiceRequest["fixed
 function inValues(subject: Placed, value: Json | undefined, path: string[]): ServiceRequest[] {
   if (!isMap(value) || at(value, "enabled") === false) return [];
   const isOff = subject.type === "cilium" && path.length === 1 && !isTrueAt(value, "enabled");
-  if (isOff) return [];
+  if (isOff || (subject.type === "cilium" && isTrueAt(value, "hostNetwork", "enabled"))) return [];
   const isService = path.some((key) => /service|svc/i.test(key));
   const keys = isService ? [["type"], ["spec", "type"], ["serviceType"]] : [["serviceType"]];
   const stated = keys.find((one) => at(value, ...one) !== undefined);
@@ -91,7 +119,12 @@ function inValues(subject: Placed, value: Json | undefined, path: string[]): Ser
   if (stated !== undefined && textAt(value, ...stated) === TYPE) return [request];
   // A fixed address shows that the chart's default type is LoadBalancer.
   if (isService && stated === undefined && request.fixed.length > 0) return [request];
-  return Object.entries(value).flatMap(([key, inner]) => inValues(subject, inner, [...path, key]));
+  const below = Object.keys(value).flatMap((key) => inValues(subject, value[key], [...path, key]));
+  const isDefault =
+    stated === undefined &&
+    defaultPathOf(subject)?.join() === path.join() &&
+    at(value, "external", "enabled") !== false;
+  return isDefault && below.length === 0 ? [request] : below;
 }
 
 /** These controllers use a tunnel, or the Service of their own chart. */

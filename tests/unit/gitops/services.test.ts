@@ -45,9 +45,21 @@ const gateway = (gatewayClassName: string, spec: object = {}): object =>
 const metalLb = (range: string): object => named("IPAddressPool", "lan", { addresses: [range] });
 const ADVERTISED = named("L2Advertisement", "lan", {});
 const BGP = named("CiliumBGPClusterConfig", "router", {});
+const PEER = { ...named("BGPPeer", "router", {}), apiVersion: "metallb.io/v1beta2" };
 const SHOP = service("shop");
 const PUBLIC = { serviceSelector: { matchLabels: { lan: "public" } } };
 const SHARED = { "lbipam.cilium.io/sharing-key": "a" };
+const CROSS = "lbipam.cilium.io/sharing-cross-namespace";
+const inMail = (annotations: object): object =>
+  service("b", {}, { namespace: "mail", annotations });
+const AT_40 = { "lbipam.cilium.io/ips": "192.0.2.40" };
+const LAST = { blocks: [{ cidr: "192.0.2.240/28" }] };
+const METAL_LB = release("metallb", {});
+const hidden = (chart: string): object =>
+  named("HelmRelease", chart, {
+    chart: { spec: { chart } },
+    valuesFrom: [{ kind: "Secret", name: "values" }],
+  });
 const OWN_SETTINGS = {
   apiVersion: "v1",
   kind: "ConfigMap",
@@ -65,7 +77,7 @@ spec:
 
 type Tree = (object | string)[];
 
-async function warningsOf(text: string, objects: Tree): Promise<string[]> {
+async function warningsOf(text: string, objects: Tree, startsFlux = true): Promise<string[]> {
   const postBuild = { substituteFrom: [{ kind: "ConfigMap", name: "cluster-settings" }] };
   const directory = treeOf({
     "site.yaml": text,
@@ -77,7 +89,10 @@ async function warningsOf(text: string, objects: Tree): Promise<string[]> {
   const siteFile = join(directory, "site.yaml");
   const { gitOps, ...site } = loadSiteWithWarnings(siteFile).model;
   const seeds = gitOps?.seeds.filter(({ releases }) => releases.length > 0) ?? [];
-  const said = await saidAbout("", { ...gitOps, seeds, site, siteFile });
+  // Pulumi refuses to start Flux with a tree that applies cluster-settings.
+  const flux = startsFlux &&
+    !objects.includes(OWN_SETTINGS) && { flux: { manifests: "flux.yaml" } };
+  const said = await saidAbout("", { ...gitOps, ...flux, seeds, site, siteFile });
   expect(said.error).toBe("");
   return said.warnings;
 }
@@ -118,6 +133,86 @@ test.each<Case>([
     [release("proxy", { controller: { service: { type: "LoadBalancer" } } })],
     /HelmRelease web\/proxy: nothing/,
     [release("proxy", { controller: { service: { type: "LoadBalancer", enabled: false } } })],
+  ],
+  ...[{ enabled: false }, { type: "NodePort" }, { external: { enabled: false } }].map(
+    (values): Case => {
+      const right = [release("ingress-nginx", { controller: { service: values } })];
+      return ["ingress-nginx", PLAIN, [release("ingress-nginx", {})], /nginx: nothing/, right];
+    },
+  ),
+  [
+    "Traefik",
+    PLAIN,
+    [release("traefik", {})],
+    /traefik: nothing/,
+    [release("traefik", { service: { spec: { type: "ClusterIP" } } })],
+  ],
+  [
+    "the ingress of Cilium",
+    PLAIN,
+    [cilium({ ingressController: { enabled: true } })],
+    /cilium: nothing/,
+    [cilium({ ingressController: { enabled: true, hostNetwork: { enabled: true } } })],
+  ],
+  [
+    "MetalLB without a pool",
+    PLAIN,
+    [METAL_LB, SHOP],
+    /MetalLB has no pool/,
+    [METAL_LB, SHOP, metalLb("192.0.2.40/32"), ADVERTISED],
+  ],
+  [
+    "an advertisement for another pool",
+    PLAIN,
+    [METAL_LB, metalLb("192.0.2.40/32"), named("L2Advertisement", "a", { ipAddressPools: ["b"] })],
+    /name the pool in ipAddressPools/,
+    [
+      METAL_LB,
+      metalLb("192.0.2.40/32"),
+      named("L2Advertisement", "a", { ipAddressPools: ["lan"] }),
+    ],
+  ],
+  [
+    "a peer of MetalLB without an advertisement",
+    PLAIN,
+    [METAL_LB, metalLb("10.6.0.0/24"), PEER],
+    /add a BGPAdvertisement/,
+    [METAL_LB, metalLb("10.6.0.0/24"), PEER, named("BGPAdvertisement", "a", {})],
+  ],
+  ...[SHARED, { ...SHARED, ...AT_40 }].map((shared): Case => {
+    const first = service("a", {}, { annotations: { ...shared, [CROSS]: "*" } });
+    return [
+      "a sharing key in two namespaces",
+      PLAIN,
+      [...WORKING, first, inMail(shared)],
+      /cannot share an address .* lbipam.cilium.io\/sharing-cross-namespace/,
+      [...WORKING, first, inMail({ ...shared, [CROSS]: "dns,web" })],
+    ];
+  }),
+  [
+    "the broadcast address",
+    PLAIN,
+    [...BASE, pool(LAST)],
+    /leave out 192.0.2.255/,
+    [...BASE, pool({ ...LAST, allowFirstLastIPs: "No" })],
+  ],
+  [
+    "the broadcast address in a block that is no network",
+    PLAIN,
+    [...BASE, pool({ ...block(240, 255), allowFirstLastIPs: "No" })],
+    /leave out 192.0.2.255/,
+    [...BASE, pool(block(240, 254))],
+  ],
+  ["the network address", PLAIN, [...BASE, pool(block(0, 0))], /leave out 192.0.2.0/, WORKING],
+  [
+    "the broadcast address in MetalLB",
+    PLAIN,
+    [metalLb("192.0.2.240/28"), ADVERTISED],
+    /leave out 192.0.2.255/,
+    [
+      named("IPAddressPool", "a", { addresses: ["192.0.2.240/28"], avoidBuggyIPs: true }),
+      ADVERTISED,
+    ],
   ],
   ["a Gateway", PLAIN, [gateway("envoy")], /Gateway web\/web: nothing/, [gateway("cloudflare")]],
   ["a Service behind nat", NAT, [SHOP], /NodePort/, [service("shop", { type: "NodePort" })]],
@@ -299,7 +394,10 @@ test.each<[string, string, Tree]>([
   ["BGP", PLAIN, [cilium(OFF), BGP, pool({ blocks: [{ cidr: "10.6.0.0/24" }] }), SHOP]],
   ["BGP for some Services", PLAIN, [cilium(), BGP, pool(), policy(PUBLIC), SHOP]],
   ["a second pool beside the range", RANGED, [...WORKING, pool(block(60, 69), "b")]],
-  ["MetalLB", PLAIN, [release("metallb", {}), SHOP]],
+  ["a chart that configures MetalLB", PLAIN, [METAL_LB, release("metallb-config", {}), SHOP]],
+  ["MetalLB with values that were not read", PLAIN, [hidden("metallb"), SHOP]],
+  ["Traefik with values that were not read", PLAIN, [hidden("traefik")]],
+  ["Traefik with a pool", PLAIN, [...WORKING, release("traefik", {})]],
   ["kube-vip", PLAIN, [release("kube-vip", {}), SHOP]],
   ["nodeIPAM", PLAIN, [cilium({ nodeIPAM: { enabled: true } }), SHOP]],
   ["another class", PLAIN, [service("shop", { loadBalancerClass: "tailscale" })]],
@@ -316,6 +414,23 @@ test.each<[string, string, Tree]>([
   ],
 ])("%s has no warning", async (_, site, objects) => {
   expect(await warningsOf(site, objects)).toEqual([]);
+});
+
+test("the user's own Flux does not get the range, until the pool states it", async () => {
+  expect(await warningsOf(RANGED, [...BASE, FROM_SITE, SHOP], false)).toEqual([
+    expect.stringMatching(/a\.yaml:\d+.* without gitops.flux, .*; write blocks: \[\{ start/),
+  ]);
+  expect(await warningsOf(RANGED, [...WORKING, SHOP], false)).toEqual([]);
+  expect(await warningsOf(PLAIN, [...BASE, FROM_SITE], false)).toEqual([]);
+});
+
+test("with the user's own Flux, the pool of copies has two variables", async () => {
+  const site = withCopies(RANGED).replace("WEB_IP:", "LAST_IP: 192.0.2.42, WEB_IP:");
+  expect(await warningsOf(site, [...BASE, FROM_SITE], false)).toEqual([
+    expect.stringContaining("as variables of cluster.loadBalancer.addresses"),
+  ]);
+  const blocks = [{ start: "${WEB_IP}", stop: "${LAST_IP}" }];
+  expect(await warningsOf(site, [...BASE, pool({ blocks })], false)).toEqual([]);
 });
 
 test("an unread Kustomization may have the pool", async () => {
