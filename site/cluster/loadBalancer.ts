@@ -112,9 +112,14 @@ function checkNetwork(workers: readonly VmDraft[], { range }: LoadBalancerDraft)
   const { path, value = [] } = range;
   // If both ends are in a network, so are the addresses between them.
   const ends = [...value.slice(0, 1), ...value.slice(-1)];
+  const usable = value.filter((one) => workers.every((vm) => outsideOf(vm, one) === undefined));
+  const remedy =
+    usable.length > 0
+      ? `write ${rangeText(usable)}`
+      : "use free addresses of a network that all workers are in";
   return workers
     .flatMap((vm) => ends.flatMap((address) => outsideOf(vm, address) ?? []))
-    .map((what) => wrong(path, what, "use free addresses of a network that all workers are in"));
+    .map((what) => wrong(path, what, remedy));
 }
 
 function checkFixed({ range: { value: range }, addresses }: LoadBalancerDraft): Issue[] {

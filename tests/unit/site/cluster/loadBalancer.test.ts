@@ -60,6 +60,12 @@ describe("the range", () => {
     expect(followAll(warnings[0]?.remedy ?? "", /[\d.]+-[\d.]+\d|\[.*\]/g)).toEqual([10, 2]);
   });
 
+  test("with the broadcast address is one error that offers the other addresses", () => {
+    const faults = faultsOf(withRange("192.0.2.240/28"));
+    expect(faults).toEqual([expect.stringContaining("write 192.0.2.240-192.0.2.254")]);
+    expect(followAll(faults.join(), /[\d.]+-[\d.]+\d/g)).toEqual([15]);
+  });
+
   test("as a network with host bits is one error that offers both readings", () => {
     const faults = faultsOf(withRange("192.0.2.200/28"));
     expect(faults).toEqual([expect.stringMatching(/\.192-192.0.2.207 .*\.200-192.0.2.215 /)]);
