@@ -20,6 +20,7 @@ import { table } from "../report/status";
 import { hostConfig, readSite, readWholeSite, siteFile } from "../state/site";
 import { parseState } from "../state/state";
 import type { StackFlags } from "../state/state";
+import { webLines } from "../state/web";
 import type { Terminal } from "../terminal";
 import { recordedKubeconfig, writePrivately } from "./kubeconfig";
 
@@ -54,6 +55,11 @@ export async function copyUp(terminal: Terminal, holder: string, flags: CopyFlag
     const use = kubeconfig === null ? "" : ` Use it: export KUBECONFIG=${word(kubeconfig)}`;
     const text = `${copy.stack} is up until ${lease.expires}.${use}`;
     terminal.print(flags.json ? json({ ...summaryOf(copy), kubeconfig }) : text);
+    // Only a tree has Services with a command.
+    if (flags.json !== true && model.gitOps?.tree !== undefined) {
+      const stack = run.leases.backend.qualified(copy.stack);
+      for (const line of await webLines({ directory, stack })) terminal.print(line);
+    }
     return EXIT.done;
   };
   return withRun(terminal, flags, (run) => run.leases.as(holder, unlock, () => work(run)), model);

@@ -1,0 +1,57 @@
+/** What `copy up` prints at its end. tests/lab/48-copies.test.ts has the deployment. */
+import { copyUp } from "../../../cli/commands/copy";
+import { tryPulumi } from "../../../cli/state/pulumi";
+import { processTerminal } from "../../../cli/terminal";
+
+jest.mock("../../../cli/state/pulumi", () => ({
+  ...jest.requireActual<object>("../../../cli/state/pulumi"),
+  tryPulumi: jest.fn(() => Promise.resolve('{ "web": { "a/b": "curl http://192.0.2.9/" } }')),
+}));
+jest.mock("../../../cli/state/site", () => ({
+  siteFile: () => ({ file: "dev.yaml" }),
+  readWholeSite: () => ({
+    model: { copies: { count: 2, lifetimeSeconds: 60 }, gitOps: { tree: { directory: "." } } },
+  }),
+  hostConfig: () => ({}),
+}));
+jest.mock("../../../cli/copy/backend", () => ({
+  ...jest.requireActual<object>("../../../cli/copy/backend"),
+  Backend: {
+    open: () => ({
+      base: "dev",
+      directory: ".",
+      qualified: (stack: string) => `org/${stack}`,
+      deploy: () => true,
+    }),
+  },
+}));
+jest.mock("../../../cli/copy/leases", () => ({
+  ...jest.requireActual<object>("../../../cli/copy/leases"),
+  Leases: jest.fn((backend: object) => ({
+    backend,
+    all: () => [],
+    as: (_holder: string, _unlocks: boolean, work: () => unknown) => work(),
+  })),
+}));
+jest.mock("../../../cli/copy/take", () => ({
+  headOf: () => undefined,
+  describe: () => "",
+  takeFree: () => ({ stack: "dev-2", number: 2, lease: { holder: "pr-17", expires: "" } }),
+}));
+
+async function printed(json: boolean): Promise<string> {
+  const lines: string[] = [];
+  const print = (text: string): void => void lines.push(text);
+  const terminal = { ...processTerminal(), print, note: () => undefined };
+  await copyUp(terminal, "pr-17", { directory: ".", stack: "org/dev", json });
+  return lines.join("\n");
+}
+
+test("the text ends with the command that reaches the app of this copy", async () => {
+  expect(await printed(false)).toMatch(/^dev-2 is up .*\nTo reach a\/b:\n +curl \S+192.0.2.9\/$/);
+  expect(tryPulumi).toHaveBeenCalledWith(".", expect.arrayContaining(["--stack=org/dev-2"]));
+});
+
+test("--json prints only JSON", async () => {
+  expect(JSON.parse(await printed(true))).toMatchObject({ stack: "dev-2", holder: "pr-17" });
+});
