@@ -194,3 +194,10 @@ describe("the loss of a hypervisor", () => {
     expect(items[1]).toMatch(/\*\*lost\*\* \|\n$/);
   });
 });
+
+test.each(["default.shop", "default-shop"])("the lease of %s names the node", async (end) => {
+  const metadata = { name: `cilium-l2announce-${end}`, namespace: "kube-system" };
+  const leases = [{ metadata, spec: { holderIdentity: "kw2" } }];
+  const status = await statusWith({ ...SERVING, leases });
+  expect(JSON.stringify(status)).toContain('"node":"kw2","state":"announced"');
+});
