@@ -67,6 +67,13 @@ export const KINDS = {
       "Cilium's pool changes, with a tree through the settings. No agent restarts. A Service " +
       "loses an address that leaves the range.",
   },
+  retention: {
+    what: "whether the volumes of claims are retained",
+    vms: always("nothing"),
+    note:
+      "The PersistentVolumes of claims get the reclaim policy Retain. If the key is removed, " +
+      "they keep it, and new volumes have the policy of their StorageClass.",
+  },
   backup: {
     what: "the backups of a k0s cluster",
     vms: always("varies"),

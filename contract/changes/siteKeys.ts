@@ -132,6 +132,7 @@ const CLUSTER: Rows = {
   "drain.timeout": "nextRun",
   "drain.localStorage": "nextRun",
   "drain.unmanagedPods": "nextRun",
+  retainVolumes: "retention",
   backup: "backup",
   "backup.recipients": "backup",
   "backup.keep": "backup",
