@@ -1,21 +1,28 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"os"
+	"path/filepath"
 	"time"
 )
 
 // In place of OpenEBS' provisioner of local volumes: a PersistentVolume on the node that the
 // scheduler chose for a claim. The directory is made by who uses it.
+//
+// Like the real provisioners (sig-storage-lib-external-provisioner), it erases a volume that names
+// it in an annotation, is Released, has the policy Delete, and is not being deleted itself.
 
 const (
 	provisionerCommand = "lab-provisioner"
 	provisionerName    = "openebs.io/local"
 	volumesPath        = "/api/v1/persistentvolumes"
 	selectedNode       = "volume.kubernetes.io/selected-node"
+	provisionedBy      = "pv.kubernetes.io/provisioned-by"
 )
 
 type claim struct {
@@ -35,6 +42,27 @@ type claim struct {
 	} `json:"spec"`
 }
 
+type persistentVolume struct {
+	Metadata struct {
+		Name              string            `json:"name"`
+		Annotations       map[string]string `json:"annotations"`
+		DeletionTimestamp string            `json:"deletionTimestamp"`
+	} `json:"metadata"`
+	Spec struct {
+		ReclaimPolicy string `json:"persistentVolumeReclaimPolicy"`
+		NodeAffinity  struct {
+			Required struct {
+				NodeSelectorTerms []struct {
+					MatchExpressions []struct{ Values []string }
+				}
+			}
+		} `json:"nodeAffinity"`
+	} `json:"spec"`
+	Status struct {
+		Phase string `json:"phase"`
+	} `json:"status"`
+}
+
 type storageClass struct {
 	Provisioner   string `json:"provisioner"`
 	ReclaimPolicy string `json:"reclaimPolicy"`
@@ -48,7 +76,64 @@ func runProvisioner(ctx context.Context, _ []string) error {
 	if err != nil {
 		return err
 	}
+	go eraseVolumes(ctx, client, eraseLocalVolume)
 	return provisionClaims(ctx, client, localVolume)
+}
+
+// localPath is the directory of a volume. The variable is that of OpenEBS.
+func localPath(name string) string {
+	return filepath.Join(cmp.Or(os.Getenv("OPENEBS_IO_BASE_PATH"), "/var/openebs/local"), name)
+}
+
+// volumeEraser erases the data of a volume. False: the volume has another provisioner.
+type volumeEraser func(context.Context, *kubeClient, *persistentVolume) (bool, error)
+
+// eraseLocalVolume fails without the node of the volume, where OpenEBS would start a pod.
+func eraseLocalVolume(
+	ctx context.Context, client *kubeClient, volume *persistentVolume,
+) (bool, error) {
+	if volume.Metadata.Annotations[provisionedBy] != provisionerName {
+		return false, nil
+	}
+	for _, term := range volume.Spec.NodeAffinity.Required.NodeSelectorTerms {
+		for _, expression := range term.MatchExpressions {
+			for _, node := range expression.Values {
+				if err := client.get(ctx, "/api/v1/nodes/"+node, &object{}); err != nil {
+					return true, fmt.Errorf("unable to get the node: %w", err)
+				}
+			}
+		}
+	}
+	return true, os.RemoveAll(localPath(volume.Metadata.Name))
+}
+
+func eraseVolumes(ctx context.Context, client *kubeClient, erase volumeEraser) {
+	for {
+		hasFailed := false
+		_ = client.watchEvents(ctx, volumesPath, nil, func(event string, item json.RawMessage) bool {
+			var found persistentVolume
+			if event != "DELETED" && json.Unmarshal(item, &found) == nil && found.isToErase() {
+				isOurs, err := erase(ctx, client, &found)
+				if isOurs && err == nil {
+					err = client.delete(ctx, volumesPath+"/"+found.Metadata.Name)
+				}
+				if err != nil {
+					logError("provisioner", "%s: %v", found.Metadata.Name, err)
+					hasFailed = true
+				}
+			}
+			// The next list repeats the step.
+			return hasFailed && event != eventListed
+		})
+		if !pause(ctx, time.Second) {
+			return
+		}
+	}
+}
+
+func (v *persistentVolume) isToErase() bool {
+	return v.Status.Phase == "Released" && v.Spec.ReclaimPolicy == "Delete" &&
+		v.Metadata.DeletionTimestamp == ""
 }
 
 func localVolume(wanted *claim, class *storageClass, name string) object {
@@ -57,7 +142,7 @@ func localVolume(wanted *claim, class *storageClass, name string) object {
 		return nil
 	}
 	return object{
-		"local": object{"path": "/var/openebs/local/" + name},
+		"local": object{"path": localPath(name)},
 		"nodeAffinity": object{"required": object{"nodeSelectorTerms": []object{{
 			"matchExpressions": []object{{"key": "kubernetes.io/hostname", "operator": "In",
 				"values": []string{node}}},
@@ -109,9 +194,7 @@ func provision(ctx context.Context, client *kubeClient, wanted *claim, source vo
 		"uid": wanted.Metadata.UID}
 	err := client.create(ctx, volumesPath, object{
 		"apiVersion": "v1", "kind": "PersistentVolume", "spec": spec,
-		"metadata": object{"name": name, "annotations": object{
-			"pv.kubernetes.io/provisioned-by": class.Provisioner,
-		}},
+		"metadata": object{"name": name, "annotations": object{provisionedBy: class.Provisioner}},
 	}, nil)
 	if isStatus(err, http.StatusConflict) {
 		return nil

@@ -20,6 +20,8 @@ const (
 	rookCommand  = "lab-rook"
 	clustersPath = "/apis/ceph.rook.io/v1/cephclusters"
 	poolsPath    = "/apis/ceph.rook.io/v1/cephblockpools"
+	// The end of the driver's name, which begins with the namespace of the operator.
+	rbdDriver = ".rbd.csi.ceph.com"
 	// Labels of an OSD, with its place in the CRUSH map.
 	locationLabel = "topology-location-"
 )
@@ -68,11 +70,17 @@ func runRook(ctx context.Context, _ []string) error {
 	}
 	go reconcileCeph(ctx, client, poolsPath, createPool)
 	go reconcileCeph(ctx, client, clustersPath, orchestrate)
+	go eraseVolumes(ctx, client, eraseRbdVolume)
 	return provisionClaims(ctx, client, rbdVolume)
 }
 
+// eraseRbdVolume has no data to erase, because the lab's Ceph stores none.
+func eraseRbdVolume(_ context.Context, _ *kubeClient, volume *persistentVolume) (bool, error) {
+	return strings.HasSuffix(volume.Metadata.Annotations[provisionedBy], rbdDriver), nil
+}
+
 func rbdVolume(_ *claim, class *storageClass, name string) object {
-	if !strings.HasSuffix(class.Provisioner, ".rbd.csi.ceph.com") {
+	if !strings.HasSuffix(class.Provisioner, rbdDriver) {
 		return nil
 	}
 	return object{"csi": object{"driver": class.Provisioner, "volumeHandle": name}}

@@ -28,7 +28,7 @@ rules:
     verbs: [get, list, watch]
   - apiGroups: [""]
     resources: [persistentvolumes]
-    verbs: [create]
+    verbs: [create, delete, list, watch]
   - apiGroups: [apps]
     resources: [deployments]
     verbs: ["*"]
