@@ -23,6 +23,7 @@ import type { PreviewFlags } from "./commands/preview";
 import { purge } from "./commands/purge";
 import type { PurgeFlags } from "./commands/purge";
 import { queue } from "./commands/queue";
+import { reattach } from "./commands/reattach";
 import { restore } from "./commands/restore";
 import { ssh } from "./commands/ssh";
 import { status } from "./commands/status";
@@ -242,9 +243,18 @@ function addDailyCommands(program: Command, { terminal, shared, end }: Invocatio
 
 function addMaintenanceCommands(program: Command, { terminal, shared, end }: Invocation): void {
   program
+    .command("reattach")
+    .description("give a released volume of the cluster back to its claim")
+    .argument("<name>", "NAMESPACE/CLAIM, or the volume, as status lists it", someText)
+    .option("--yes", "do not ask before pods restart")
+    .action(async (name: string, { yes = false }: { yes?: boolean }) => {
+      end(await reattach(terminal, name, { yes, ...shared() }));
+    });
+
+  program
     .command("purge")
-    .description("remove one retained volume or orphan of this stack for good")
-    .argument("<name>", "VM, or VM.VOLUME, as status lists it")
+    .description("remove one retained or released volume, or an orphan, of this stack for good")
+    .argument("<name>", "VM, VM.VOLUME, or a released volume or its claim, as status lists it")
     .option("--host <name>", "the hypervisor, if several have an object of this name")
     .option("--confirm <name>", "the same name again, to skip the question")
     .action(async (name: string, flags: Omit<PurgeFlags, "directory" | "stack">) => {

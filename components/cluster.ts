@@ -68,6 +68,7 @@ export class Cluster extends pulumi.ComponentResource {
         endpoint: cluster.endpoint,
         virtualIp: cluster.virtualIp?.address,
         serviceAddresses: cluster.loadBalancer?.range,
+        retainVolumes: cluster.retainVolumes === true ? true : undefined,
         addressCheck: [...machines.values()]
           .map(({ args }) => args.hypervisor.checks.address)
           .find((mode) => mode === "warn" || mode === "off"),
@@ -146,6 +147,7 @@ export function clusterJson({ cluster, vms }: SiteModel): string | undefined {
     maxUnavailable,
     drain,
     backup: backup && { recipients: backup.recipients, keep: backup.keep },
+    ...(cluster.retainVolumes === true && { retainVolumes: true }),
   } satisfies ClusterConfig);
 }
 

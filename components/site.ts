@@ -13,13 +13,13 @@ import type { ClusterOutput } from "./cluster";
 import type { K0sNode, ProviderArgs } from "./resources";
 import { GitOps } from "./gitops/gitOps";
 import type { SiteGitOps } from "./gitops/gitOps";
-import { LoadBalancer } from "./gitops/resources";
+import { LoadBalancer, VolumeRetention } from "./gitops/resources";
 import { HypervisorHost } from "./hypervisorHost";
 import type { HypervisorOutput } from "./hypervisorHost";
 import { lifetimeOf } from "./lifetime";
 import { MicroVm } from "./microVm";
 import type { VmOutput } from "./microVm";
-import { allRegistered, ifRegistered } from "./sdk/registration";
+import { allRegistered, dependencyOn, ifRegistered } from "./sdk/registration";
 import { Provider } from "./resources";
 
 export interface SiteArgs {
@@ -67,8 +67,11 @@ export class Site extends pulumi.ComponentResource {
     const cluster = registerCluster(args, { hosts, machines }, options);
     // Otherwise, the state would have a dependency from each host to each member.
     if (cluster) joined.resolve(Promise.all(cluster.members).then(() => [cluster.resource]));
-    const gitOps = cluster && registerGitOps(args, cluster, hosts, options);
-    if (cluster) registerLoadBalancer(args, cluster, gitOps, { parent: this, provider: microvm });
+    const ownOptions = { parent: this, provider: microvm };
+    const settled = cluster ? settledBy(cluster, hosts) : [];
+    const retained = cluster ? registerRetention(args, cluster, settled, ownOptions) : [];
+    const gitOps = cluster && registerGitOps(args, cluster, [...settled, ...retained], options);
+    if (cluster) registerLoadBalancer(args, cluster, gitOps, ownOptions);
 
     this.hypervisors = pulumi.output(
       Object.fromEntries([...hosts].map(([host, { output }]) => [host, output] as const)),
@@ -169,17 +172,38 @@ function registerCluster(
   return new Cluster({ cluster, members, built, machines, hosts }, options);
 }
 
+type Dependencies = pulumi.Input<pulumi.Resource>[];
+
+/** The joined members and the rebooted hypervisors. Only Cilium does not wait for them. */
+function settledBy({ members }: Cluster, hosts: ReadonlyMap<string, HypervisorHost>): Dependencies {
+  return [...members, ...[...hosts.values()].flatMap((host) => host.rebooted ?? [])];
+}
+
+/** It comes after the members, because their changes may be what brings the API back. */
+function registerRetention(
+  { model: { cluster } }: SiteArgs,
+  { resource }: Cluster,
+  after: Dependencies,
+  options: pulumi.CustomResourceOptions,
+): Dependencies {
+  if (cluster?.retainVolumes !== true) return [];
+  const retention = new VolumeRetention(
+    "volumes",
+    { cluster: cluster.name, caFingerprint: resource.caFingerprint },
+    { ...options, dependsOn: after, deletedWith: resource },
+  );
+  return [dependencyOn(retention, "The retention of volumes")];
+}
+
 /** Undefined if the site has no `gitops`. */
 function registerGitOps(
   { model, gitOps }: SiteArgs,
-  { members, resource }: Cluster,
-  hosts: ReadonlyMap<string, HypervisorHost>,
+  { resource }: Cluster,
+  after: Dependencies,
   options: pulumi.ComponentResourceOptions,
 ): GitOps | undefined {
   const { cluster } = model;
   if (cluster === undefined || gitOps === undefined) return undefined;
-  // Only Cilium is installed while hypervisors reboot.
-  const after = [...members, ...[...hosts.values()].flatMap((host) => host.rebooted ?? [])];
   const nodes = nodesOf(model.vms);
   const isStopped = stopsApi(model.vms);
   return new GitOps({ ...gitOps, cluster, resource, after, nodes, isStopped }, options);

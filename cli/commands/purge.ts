@@ -1,14 +1,16 @@
-/** `pulumi-microvm purge NAME`: removes one object that is not in the state, and its data. */
+/** `pulumi-microvm purge NAME`: removes one orphan or released volume, and its data. */
 import { CliError, EXIT } from "../errors";
 import type { ExitCode } from "../errors";
+import { isSilence } from "../../base/errors";
 import { parseRecord } from "../../base/record";
 import { END_CLUSTER } from "../../base/remedies";
 import { parseUrn } from "../../base/urn";
 import { copyOfStack } from "../../contract/copies";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import type { Context, Orphan, Stack, StackHosts, StateResource } from "../../provider/operations";
-import { mayBeMember } from "../../provider/operations";
+import { describeVolume, eraseVolume, findErasable, isApiStopped, mayBeMember, withClusterApi } from "../../provider/operations";
 import { ask } from "../question";
+import { CLUSTER, stackCluster } from "../state/cluster";
 import type { StackFlags } from "../state/state";
 import { withHosts } from "../state/state";
 import type { Terminal } from "../terminal";
@@ -24,7 +26,14 @@ export interface PurgeFlags extends StackFlags {
 const JOINED = ["ready", "cordoned", "draining", "drained"];
 
 export function purge(terminal: Terminal, name: string, flags: PurgeFlags): Promise<ExitCode> {
-  return withHosts(terminal, flags, async (stackHosts, { resources, prefix }) => {
+  return withHosts(terminal, flags, async (stackHosts, state) => {
+    const { resources, prefix } = state;
+    const ofCluster = (): Context => stackCluster(terminal, stackHosts, state).context;
+    if (name.includes("/")) {
+      if (await purgeReleased(terminal, ofCluster(), name, flags)) return EXIT.done;
+      const remedy = "pulumi-microvm status lists the released volumes.";
+      throw new CliError(`the cluster has no released volume ${name}`, EXIT.failed, remedy);
+    }
     const isStack = name === parseUrn(prefix).stack && copyOfStack(name) !== undefined;
     if (isStack && (await purgeCopy(terminal, stackHosts, { resources, prefix }, flags))) {
       return EXIT.done;
@@ -32,12 +41,13 @@ export function purge(terminal: Terminal, name: string, flags: PurgeFlags): Prom
     const { hosts } = await terminal.during("looking at the hosts", () => stackHosts.observe());
     // An interruption makes hosts look unreachable.
     stackHosts.signal.throwIfAborted();
-    const orphan = choose(
-      hosts.flatMap(({ orphans }) => orphans),
-      name,
-      flags.host,
-      hosts.filter(({ reason }) => reason !== "").map(({ host }) => host),
-    );
+    const orphans = hosts.flatMap((host) => host.orphans);
+    const unread = hosts.filter(({ reason }) => reason !== "").map(({ host }) => host);
+    const isOfHost = flags.host !== undefined || orphans.some((one) => one.name === name);
+    if (!isOfHost && resources.some(({ type }) => type === CLUSTER)) {
+      if (await purgeReleased(terminal, ofCluster(), name, flags, unread)) return EXIT.done;
+    }
+    const orphan = choose(orphans, name, flags.host, unread);
     terminal.note(`${orphan.host}: ${orphan.kind} ${orphan.name}: ${orphan.text}`);
     const facts = await stackHosts.facts(orphan.host);
     if (resources.length === 0) refuseRunning(orphan, facts);
@@ -49,6 +59,36 @@ export function purge(terminal: Terminal, name: string, flags: PurgeFlags): Prom
     terminal.print(`${orphan.host}: ${orphan.kind} ${orphan.name} was removed`);
     return EXIT.done;
   });
+}
+
+/**
+ * Erases a released volume of the cluster. False if no volume has or had this name. With `unread`,
+ * a cluster that does not answer is added to that list, because the name may mean something else.
+ */
+export async function purgeReleased(
+  terminal: Terminal,
+  context: Context,
+  name: string,
+  flags: Pick<PurgeFlags, "confirm">,
+  unread?: string[],
+): Promise<boolean> {
+  const objects = context.pool.cluster().objects(context);
+  const volume = await withClusterApi(context, name, () => findErasable(objects, name)).catch(
+    (error: unknown) => {
+      if (unread === undefined || !(isSilence(error) || isApiStopped(context))) throw error;
+      unread.push("the cluster");
+      return undefined;
+    },
+  );
+  if (volume === undefined) return false;
+  const { name: own, claim, size, since } = describeVolume(volume);
+  terminal.note(`volume ${own}: ${size} of the former claim ${claim}, released ${since}`);
+  await confirm(terminal, { kind: "volume", name }, flags.confirm, context.signal);
+  await terminal.during(`erasing ${own}`, () =>
+    withClusterApi(context, own, () => eraseVolume(objects, context, volume)),
+  );
+  terminal.print(`volume ${own} was erased`);
+  return true;
 }
 
 /** Erases a copy on the hosts that are not in the state. False if they have nothing of a copy. */

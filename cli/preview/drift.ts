@@ -6,14 +6,16 @@ import { schemasOf } from "../../provider/operations";
 import { differences } from "./differences";
 import type { EventLog, ResourceState, Step } from "./events";
 import type { Drift } from "./model";
-import { isChange, textOf, valueChanges } from "./plan";
+import { RETENTION, isChange, textOf, valueChanges } from "./plan";
 import { siteKeyField } from "./siteKeys";
 import { shortName } from "./urn";
 import { Hidden, at, keysOf } from "./values";
 import type { ValueMap } from "./values";
 
 /** `isWhole`: the plan is complete, so its updates repair the drift that they touch. */
-export function driftOf({ steps, refreshes }: EventLog, isWhole: boolean): Drift[] {
+export function driftOf(log: EventLog, isWhole: boolean): Drift[] {
+  const steps = log.steps.filter(canDrift);
+  const refreshes = log.refreshes.filter(canDrift);
   const planned = new Map(steps.map((step) => [step.urn, step]));
   const read = refreshes.flatMap((refresh) => {
     const step = planned.get(refresh.urn);
@@ -28,6 +30,9 @@ export function driftOf({ steps, refreshes }: EventLog, isWhole: boolean): Drift
     .map((drift) => ({ ...drift, isConsequence: isConsequence(drift, reported) }))
     .sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1));
 }
+
+/** A new claim is work for the next `up`, but nothing has gone wrong. */
+const canDrift = ({ urn }: Step): boolean => parseUrn(urn).type !== RETENTION;
 
 /** The outputs of a member's `MicroVm` that a rolling change by its `K0sNode` outdates. */
 const CHANGED_BY_NODE: readonly unknown[] = [

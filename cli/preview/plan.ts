@@ -13,6 +13,7 @@ import type { Value, ValueMap } from "./values";
 export const VOLUME = "microvm:index:Volume";
 export const MICRO_VM = "microvm:index:MicroVm";
 export const K0S_NODE = "microvm:index:K0sNode";
+export const RETENTION = "microvm:index:VolumeRetention";
 
 /** Operations that change nothing. */
 export const SILENT: readonly string[] = ["same", "read", "read-discard"];
@@ -160,7 +161,7 @@ function rankOf({ step, losesData }: { step: Step; losesData: boolean }): number
 type Fate = Omit<Deletion, "resource">;
 
 function endWithCluster({ urn }: Step, steps: readonly Step[]): Fate | undefined {
-  const isInside = /^microvm:index:(Seed|GitSeed|Flux)/.test(parseUrn(urn).type);
+  const isInside = /^microvm:index:(Seed|GitSeed|Flux|VolumeRetention)/.test(parseUrn(urn).type);
   const ends = (one: Step): boolean =>
     parseUrn(one.urn).type === "microvm:index:K0sCluster" && isDeletion(one) && !isRetained(one);
   const fate = "it ends with the cluster; its data is on the volumes of the members";
@@ -212,6 +213,8 @@ export function fateOf(step: Step): Fate {
       const then = fateOfRelease(step.before?.outputs["owner"], inputs["adopter"] !== undefined);
       return { fate: `the release leaves the state; ${then}`, losesData: false };
     }
+    case RETENTION:
+      return { fate: "retained volumes stay so; new ones go with their claims", losesData: false };
     case "microvm:index:GitSeed":
       return { fate: "the repository stays in Gitea", losesData: false };
     case "microvm:index:FluxControllers":

@@ -24,19 +24,27 @@ export function withCluster<T>(
   flags: StackFlags,
   work: (cluster: StackCluster) => Promise<T>,
 ): Promise<T> {
-  const withContext = (stackHosts: StackHosts, state: StackState): Promise<T> => {
-    const { urn, caFingerprint } = clusterOf(state);
-    // Ignores controllers with the data of another cluster. Their backup would replace an older one
-    // of this cluster.
-    if (caFingerprint !== undefined) stackHosts.pool.cluster().bind(caFingerprint);
-    const context = {
-      ...stackHosts.context(urn, (text) => terminal.note(text)),
-      deadline: Date.now() + WORK_SECONDS * 1000,
-      workSeconds: WORK_SECONDS,
-    };
-    return work({ context, caFingerprint });
-  };
+  const withContext = (stackHosts: StackHosts, state: StackState): Promise<T> =>
+    work(stackCluster(terminal, stackHosts, state));
   return withHosts(terminal, flags, withContext, "hosts and cluster");
+}
+
+/** The cluster, for a command that has the hosts already. */
+export function stackCluster(
+  terminal: Terminal,
+  stackHosts: StackHosts,
+  state: StackState,
+): StackCluster {
+  const { urn, caFingerprint } = clusterOf(state);
+  // Ignores controllers with the data of another cluster. Their backup would replace an older one
+  // of this cluster.
+  if (caFingerprint !== undefined) stackHosts.pool.cluster().bind(caFingerprint);
+  const context = {
+    ...stackHosts.context(urn, (text) => terminal.note(text)),
+    deadline: Date.now() + WORK_SECONDS * 1000,
+    workSeconds: WORK_SECONDS,
+  };
+  return { context, caFingerprint };
 }
 
 /**

@@ -65,7 +65,7 @@ export interface GitOpsArgs {
   isStopped?: boolean;
   /** The K0sCluster. */
   resource: pulumi.Resource & Record<"caFingerprint" | "kubeconfig", pulumi.Output<string>>;
-  /** The joined members and the rebooted hypervisors. Everything except Cilium waits for them. */
+  /** The members, the reboots and the retention of volumes. All except Cilium wait for them. */
   after: pulumi.Input<pulumi.Resource>[];
   /** VM -> its name in the cluster, for those that have a node. */
   nodes: ReadonlyMap<string, string>;

@@ -43,6 +43,11 @@ export type LoadBalancerArgs = ArgsOf<InputsOf<"LoadBalancer">>;
 /** The addresses of Services, for a site without a GitOps tree. */
 export class LoadBalancer extends resourceClass("LoadBalancer")<LoadBalancerArgs> {}
 
+export type VolumeRetentionArgs = ArgsOf<InputsOf<"VolumeRetention">>;
+
+/** The volume of each claim outlives that claim. */
+export class VolumeRetention extends resourceClass("VolumeRetention")<VolumeRetentionArgs> {}
+
 export type SeedArgs = ArgsOf<
   Omit<InputsOf<"Seed">, "chart" | "gate"> & { chart: SeedChart; gate: SeedGate },
   "gate" | "timeoutSeconds"

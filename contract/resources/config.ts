@@ -150,6 +150,10 @@ export const clusterSchema = z
       .describe("How many members may be down at the same time. Default: 1."),
     drain: drainConfig,
     backup: backupConfig.optional().describe("How backups are made. Default: none are."),
+    retainVolumes: z
+      .boolean()
+      .optional()
+      .describe("Retain the volumes of claims around each change by Helm or Flux. Default: false."),
   })
   .meta({ id: "Cluster" });
 export type ClusterConfig = z.infer<typeof clusterSchema>;

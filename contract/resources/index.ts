@@ -15,6 +15,7 @@ import type { declaration as nixClosure } from "./nixClosure";
 import type { declaration as nixosSystem } from "./nixosSystem";
 import type { declaration as seed } from "./seed";
 import type { declaration as volume } from "./volume";
+import type { declaration as volumeRetention } from "./volumeRetention";
 
 type Declaration =
   | typeof hypervisor
@@ -31,6 +32,7 @@ type Declaration =
   | typeof fluxHandOver
   | typeof fluxWatch
   | typeof loadBalancer
+  | typeof volumeRetention
   | typeof seed;
 
 /** The last part of a token: `microvm:index:TYPE`. */

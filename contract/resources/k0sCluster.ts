@@ -57,6 +57,10 @@ export const inputs = z.object({
     .array(z.ipv4())
     .optional()
     .describe("Each address that a Service can get. They must be free. Default: none."),
+  retainVolumes: z
+    .boolean()
+    .optional()
+    .describe("Whether volumes are retained, for the warning when that ends. Default: false."),
   addressCheck: memberVm.shape.addressCheck.describe(
     "Whether no other device may have these addresses. Default: require.",
   ),

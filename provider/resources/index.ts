@@ -15,6 +15,7 @@ import { loadBalancer } from "./loadBalancer";
 import { microVm } from "./microVm";
 import { nixClosure } from "./nixClosure";
 import { nixosSystem } from "./nixosSystem";
+import { retainingVolumes, volumeRetention } from "./retention";
 import { volume } from "./volume";
 
 export const PACKAGE = "microvm";
@@ -29,12 +30,13 @@ const ALL = [
   bind(k0sCluster),
   bind(k0sNode),
   bind(clusterApi),
-  bind(gitSeed),
-  bind(fluxControllers),
-  bind(fluxHandOver),
+  bind(retainingVolumes(gitSeed)),
+  bind(retainingVolumes(fluxControllers)),
+  bind(retainingVolumes(fluxHandOver)),
   bind(fluxWatch),
   bind(loadBalancer),
-  bind(seed),
+  bind(volumeRetention),
+  bind(retainingVolumes(seed)),
 ];
 
 /** `microvm:index:MicroVm` -> the resource. */

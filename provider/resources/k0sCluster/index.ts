@@ -201,6 +201,17 @@ function lossWarning(
   return ({ message }) => log.warning(urn, `The up fails: ${message}`);
 }
 
+/** This resource has the key, because the engine does not ask about a deletion in a preview. */
+function warnOfRetainedVolumes(context: Context, wanted: Inputs, before: Inputs | undefined): void {
+  if (before?.retainVolumes !== true || wanted.retainVolumes === true) return;
+  context.log.warning(
+    context.urn,
+    `${wanted.name}: without cluster.retainVolumes, new volumes are erased with their claims. ` +
+      "The volumes that are retained or released stay so\n" +
+      "  To undo that: docs/volumes.md#stop-retaining-volumes",
+  );
+}
+
 const FIXED = remedyOf("clusterFixed");
 
 export const k0sCluster: Resource<Inputs, State> = {
@@ -292,6 +303,7 @@ export const k0sCluster: Resource<Inputs, State> = {
     if (view.workers !== undefined) await checkLeaves(context, wanted, before);
     await refuseUsedVirtualIp(context, wanted, before, observed !== undefined);
     await checkServiceRange(context, wanted, before);
+    warnOfRetainedVolumes(context, wanted, before);
     await refuseUsedServiceAddresses(context, wanted, before);
     if (!context.pool.isChanging) await warnOfLostQuorum(context, wanted, view);
     warnWithoutBackup(context, view);

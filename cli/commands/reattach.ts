@@ -1,0 +1,49 @@
+/** `pulumi-microvm reattach NAME`: gives a released volume back to its claim. */
+import { list } from "../../contract/plural";
+import { reattachVolume, withClusterApi } from "../../provider/operations";
+import type { PodOfClaim, Reattached } from "../../provider/operations";
+import { CliError, EXIT } from "../errors";
+import type { ExitCode } from "../errors";
+import { ask } from "../question";
+import { withCluster } from "../state/cluster";
+import type { StackFlags } from "../state/state";
+import type { Terminal } from "../terminal";
+
+export interface ReattachFlags extends StackFlags {
+  /** Do not ask before pods are restarted. */
+  yes: boolean;
+}
+
+export function reattach(terminal: Terminal, name: string, flags: ReattachFlags): Promise<ExitCode> {
+  return withCluster(terminal, flags, async ({ context }) => {
+    const confirm = async (claim: string, pods: readonly PodOfClaim[]): Promise<void> => {
+      terminal.note(restartText(claim, pods));
+      const answer = flags.yes ? "y" : await ask("Go on? [y/N] ", "Pass --yes.", context.signal);
+      if (!/^y(es)?$/i.test(answer)) throw new CliError("no pod was restarted", EXIT.usage);
+    };
+    const request = { name, confirm, status: context.status };
+    const done = await withClusterApi(context, name, (api) => reattachVolume(api, context, request));
+    terminal.print(resultText(done));
+    return EXIT.done;
+  });
+}
+
+function restartText(claim: string, pods: readonly PodOfClaim[]): string {
+  const lines = pods.map(({ name, comesBack }) =>
+    comesBack ? `  ${name}` : `  ${name} (it has no controller, so it does not come back)`,
+  );
+  const first = `The claim ${claim} has another volume now, which is kept. These pods restart:`;
+  return [first, ...lines].join("\n");
+}
+
+function resultText({ volume, size, claim, isBound, replaced }: Reattached): string {
+  if (!isBound) {
+    return (
+      `The volume ${volume} is reserved for the next claim ${claim}.\n` +
+      "Bring that claim back, for example with git revert and pulumi up. If it asks for more " +
+      `than ${size} or for other access modes, repeat this command then.`
+    );
+  }
+  const kept = replaced.length === 0 ? "" : `\nKept as released: ${list(replaced)}`;
+  return `The claim ${claim} has the volume ${volume} (${size}).${kept}`;
+}

@@ -1,0 +1,42 @@
+/** The volumes of claims in a status. Pure. */
+import { plural, shortList } from "../../contract/plural";
+import type { ReleasedVolume, Retention } from "../../provider/operations";
+
+const MOST = 20;
+
+export const RELEASED_COLUMNS = ["RELEASED VOLUME", "FORMER CLAIM", "SIZE", "AGE", "SINCE", ""];
+
+export function releasedRow(volume: ReleasedVolume, now = Date.now()): string[] {
+  const { name, claim, size, created, since } = volume;
+  return [name, claim, size, ageOf(created, now), `${ageOf(since, now)} ago`, noteOf(volume)];
+}
+
+function noteOf({ state, replacedBy }: ReleasedVolume): string {
+  if (state === "reserved") return "reserved for the next claim of this name";
+  if (state === "erasing") return "waits for its provisioner to erase it";
+  return replacedBy === undefined ? "" : `replaced by ${replacedBy}`;
+}
+
+/** `3 days`. */
+function ageOf(time: string, now: number): string {
+  const minutes = Math.max(0, Math.floor((now - Date.parse(time)) / 60_000));
+  if (minutes < 120) return plural(minutes, "minute");
+  const hours = Math.floor(minutes / 60);
+  return hours < 48 ? plural(hours, "hour") : plural(Math.floor(hours / 24), "day");
+}
+
+/** The lines below the table. Empty if there is nothing to say. */
+export function retentionText({ released, uncovered, unbound }: Retention): string {
+  const lines: string[] = [];
+  if (released.length > 0) {
+    lines.push("Give one back to its claim: pulumi-microvm reattach NAMESPACE/CLAIM");
+    lines.push("Erase one for good: pulumi-microvm purge VOLUME");
+  }
+  if (uncovered.length > 0) {
+    lines.push(`Claims whose volume the next up retains: ${shortList(MOST, uncovered)}`);
+  }
+  if (unbound.length > 0) {
+    lines.push(`Claims without a volume to retain yet: ${shortList(MOST, unbound)}`);
+  }
+  return lines.join("\n");
+}

@@ -1,0 +1,115 @@
+/**
+ * Erases a released volume. Only its provisioner can do that, and does so when the volume has the
+ * reclaim policy Delete. Deleting the object instead would leave the data on the disks.
+ */
+import { z } from "zod";
+import { ProviderError } from "../../../base/errors";
+import { NotYet, poll, within } from "../../../base/wait";
+import type { Limits } from "../../../base/wait";
+import { isConflict } from "../../../clients/kube/failure";
+import type { ObjectApi } from "../../../clients/kube/objectClient";
+import {
+  FORMER_POLICY,
+  claimText,
+  getClaim,
+  isReleased,
+  isReserved,
+  isRetained,
+  listVolumes,
+  patchObject,
+  volumePath,
+} from "../../../clients/kube/volumes";
+import type { PersistentVolume } from "../../../clients/kube/volumes";
+import { onlyOne, volumesNamed } from "./released";
+
+const PROVISIONED_BY = "pv.kubernetes.io/provisioned-by";
+const ERASE_SECONDS = 300;
+const PAUSE_MS = 500;
+
+/** The released volume that the name means. Undefined if no volume has or had that name. */
+export async function findErasable(
+  objects: ObjectApi,
+  name: string,
+): Promise<PersistentVolume | undefined> {
+  const named = volumesNamed(await listVolumes(objects), name);
+  const [first] = named;
+  if (first === undefined) return undefined;
+  const released = named.filter(isReleased);
+  if (released.length === 0) throw inUse(first);
+  const volume = onlyOne(released, name);
+  const { claimRef } = volume.spec;
+  if ((await getClaim(objects, claimRef))?.metadata.uid === claimRef.uid) throw inUse(volume);
+  refuseWithoutProvisioner(volume);
+  return volume;
+}
+
+function inUse(volume: PersistentVolume): ProviderError {
+  const { name } = volume.metadata;
+  const { claimRef } = volume.spec;
+  if (isReserved(volume)) {
+    // No claim has this UID, so Kubernetes releases the volume.
+    const patch = '{"spec":{"persistentVolumeReclaimPolicy":"Retain","claimRef":{"uid":"none"}}}';
+    return new ProviderError(
+      "input",
+      `the volume ${name} is reserved for the claim ${claimText(claimRef)}`,
+      `To release it, run: kubectl patch pv ${name} -p '${patch}'`,
+    );
+  }
+  if (claimRef.name === "") {
+    const remedy = "pulumi-microvm status lists the released volumes.";
+    return new ProviderError("input", `the volume ${name} has no former claim`, remedy);
+  }
+  const what = `the volume ${name} is bound to the claim ${claimText(claimRef)}`;
+  return new ProviderError("input", what, "Delete the claim first.");
+}
+
+/** A provisioner ignores the volumes of others, and an object that is being deleted. */
+function refuseWithoutProvisioner({ metadata }: PersistentVolume): void {
+  if (PROVISIONED_BY in metadata.annotations && metadata.deletionTimestamp === undefined) return;
+  throw new ProviderError(
+    "input",
+    `no provisioner would erase the volume ${metadata.name}: it was made or deleted by hand`,
+    `Erase its data yourself, and run: kubectl delete pv ${metadata.name}`,
+  );
+}
+
+/** Waits until the volume is gone. Changes nothing if it has changed since it was read. */
+export async function eraseVolume(
+  objects: ObjectApi,
+  limits: Limits,
+  volume: PersistentVolume,
+): Promise<void> {
+  const { name, resourceVersion, labels } = volume.metadata;
+  if (isRetained(volume)) {
+    await patchObject(objects, volumePath(volume), {
+      // With the label, `status` lists the volume until it is gone.
+      metadata: { resourceVersion, labels: { [FORMER_POLICY]: "Retain", ...labels } },
+      spec: { persistentVolumeReclaimPolicy: "Delete" },
+    }).catch((error: unknown) => {
+      if (!isConflict(error)) throw error;
+      const what = `the volume ${name} has changed meanwhile; nothing was erased`;
+      throw new ProviderError("operation", what, "Repeat the command.");
+    });
+  }
+  // The last request needs time too.
+  const deadline = Math.min(within(limits, ERASE_SECONDS).deadline, limits.deadline - 2000);
+  await poll({ name, signal: limits.signal, deadline, pauseMs: PAUSE_MS }, async () => {
+    const isGone = (await objects.get(volumePath(volume))) === undefined;
+    return isGone ? undefined : new NotYet(() => notErased(objects, volume));
+  });
+}
+
+const event = z.object({ message: z.string() });
+
+async function notErased(objects: ObjectApi, { metadata }: PersistentVolume): Promise<Error> {
+  const fieldSelector = `involvedObject.uid=${metadata.uid},reason=VolumeFailedDelete`;
+  const events = await objects.list("/api/v1/events", { fieldSelector });
+  const cause = event.safeParse(events.at(-1)).data?.message ?? "it has reported nothing";
+  const provisioner = metadata.annotations[PROVISIONED_BY] ?? "";
+  return new ProviderError(
+    "operation",
+    `the provisioner ${provisioner} has not erased the volume ${metadata.name}: ${cause}`,
+    "Repair or restart the provisioner, which then erases it. If the node or the pool of the " +
+      `volume is gone for good, run: kubectl delete pv ${metadata.name}`,
+  );
+}

@@ -1,0 +1,360 @@
+/**
+ * Gives a released volume back to its claim.
+ *
+ * Example: shop/data had the volume A and was deleted. Flux has made it again, with the empty
+ * volume B, which a pod uses. A claim cannot change its volume, so the steps are:
+ * 1. Retain B.
+ * 2. Reserve A for the name shop/data, and store a copy of the new claim on A.
+ * 3. Delete the claim, and the pods that keep it from going.
+ * 4. Create it from the copy, with `volumeName: A`. All that Flux or Helm states stays the same.
+ * 5. When it is bound, give its fields back to their managers, and remove the copy.
+ *
+ * Each round reads the cluster and takes the next step. So a repeated command continues, and a
+ * claim that a StatefulSet makes between the steps 3 and 4 is handled like any other.
+ */
+import { z } from "zod";
+import { ProviderError } from "../../../base/errors";
+import { NotYet, poll } from "../../../base/wait";
+import type { Limits } from "../../../base/wait";
+import { ifNotFound, isConflict, isNamespaceEnding, isNotFound } from "../../../clients/kube/failure";
+import { ObjectClient } from "../../../clients/kube/objectClient";
+import type { KubeRequests } from "../../../clients/kube/objectClient";
+import {
+  claimPath,
+  claimText,
+  claimsPath,
+  getClaim,
+  isReleased,
+  isReserved,
+  isRetained,
+  listVolumes,
+  patchObject,
+  volumePath,
+} from "../../../clients/kube/volumes";
+import type { Claim, ClaimName, PersistentVolume } from "../../../clients/kube/volumes";
+import { parseAs } from "../../../contract/json";
+import { REATTACHING, REPLACED_BY, isReattaching, isWaiting } from "./released";
+import { onlyOne, volumesNamed } from "./released";
+import { retain } from "./retain";
+
+/** Kubernetes sets it on a volume and a claim if it has chosen the one for the other. */
+const BOUND_BY_CONTROLLER = "pv.kubernetes.io/bound-by-controller";
+/** The annotations of a claim that describe its binding and its provisioning. */
+const OF_BINDING = /^(pv|volume|volume\.beta)\.kubernetes\.io\/(?!storage-class$)/;
+/** Annotates a claim whose `volumeName` we have set, so that no manifest states it. */
+const REATTACHED = "pulumi-microvm/reattached";
+
+const PAUSE_MS = 250;
+/** How long one step may take. A pod can have a long grace period. */
+const STEP_SECONDS = 600;
+
+export interface PodOfClaim {
+  name: string;
+  uid: string;
+  /** A controller makes it again. */
+  comesBack: boolean;
+}
+
+export interface ReattachRequest {
+  /** NAMESPACE/CLAIM, or the name of a volume. */
+  name: string;
+  /** Called once, before a change that ends pods. Throws to refuse. */
+  confirm: (claim: string, pods: readonly PodOfClaim[]) => Promise<void>;
+  status: (text: string) => void;
+}
+
+export interface Reattached {
+  volume: string;
+  size: string;
+  claim: string;
+  /** False: there is no such claim, and the volume is reserved for the next one. */
+  isBound: boolean;
+  /** The volumes that the claim had in between. They are retained. */
+  replaced: string[];
+}
+
+export async function reattachVolume(
+  api: KubeRequests,
+  limits: Limits,
+  request: ReattachRequest,
+): Promise<Reattached> {
+  const volumes = await listVolumes(new ObjectClient(api, limits));
+  return new Reattachment(api, limits, request, choose(volumes, request.name)).run();
+}
+
+/**
+ * The volume that a name means. A repeated command gets the same one again, and does not give the
+ * claim the empty volume that it has just replaced. Pure.
+ */
+export function choose(all: readonly PersistentVolume[], name: string): PersistentVolume {
+  const named = volumesNamed(all, name).filter(({ spec }) => spec.claimRef.name !== "");
+  const begun = named.filter((one) => isReattaching(one) && !isReleased(one));
+  if (begun.length > 0) return onlyOne(begun, name);
+  const current = named.find((one) => !isReleased(one));
+  const released = named
+    .filter(isReleased)
+    .filter(({ metadata }) => !current || metadata.annotations[REPLACED_BY] !== current.metadata.name);
+  const isDone = named.some(({ metadata }) => REPLACED_BY in metadata.annotations);
+  const isMeant = current?.metadata.name === name || isDone;
+  return onlyOne(released.length === 0 && current && isMeant ? [current] : released, name);
+}
+
+const fields = z.record(z.string(), z.unknown());
+const copySchema = z.object({ metadata: fields, spec: fields, managedFields: z.unknown() });
+/** What is needed to make a claim again. */
+type ClaimCopy = z.infer<typeof copySchema>;
+
+function copyOf({ metadata, spec }: Claim): ClaimCopy {
+  const { name, namespace, labels, ownerReferences } = metadata;
+  const kept = Object.entries(metadata.annotations).filter(([key]) => !OF_BINDING.test(key));
+  const annotations = { ...Object.fromEntries(kept), [REATTACHED]: "true" };
+  return {
+    metadata: { name, namespace, labels, annotations, ownerReferences },
+    spec,
+    managedFields: metadata["managedFields"],
+  };
+}
+
+const storedCopy = ({ metadata }: PersistentVolume): ClaimCopy | undefined =>
+  parseAs(copySchema, metadata.annotations[REATTACHING] ?? "{}");
+
+const podSchema = z.object({
+  metadata: z.object({
+    name: z.string(),
+    uid: z.string(),
+    ownerReferences: z.array(z.object({ controller: z.boolean().optional() })).default([]),
+  }),
+  spec: z.object({
+    nodeName: z.string().optional(),
+    volumes: z
+      .array(z.object({ persistentVolumeClaim: z.object({ claimName: z.string() }).optional() }))
+      .default([]),
+  }),
+});
+
+/** What one round has read. */
+interface Found {
+  volume: PersistentVolume;
+  /** The other volumes. */
+  others: PersistentVolume[];
+  claim: Claim | undefined;
+}
+
+/** What the next round waits for. Undefined: nothing is left to do. */
+type Waiting = string | undefined;
+
+class Reattachment {
+  private readonly objects: ObjectClient;
+  private readonly name: string;
+  private readonly claimName: ClaimName;
+  private isConfirmed = false;
+
+  constructor(
+    private readonly api: KubeRequests,
+    private readonly limits: Limits,
+    private readonly request: ReattachRequest,
+    { metadata, spec: { claimRef } }: PersistentVolume,
+  ) {
+    this.objects = new ObjectClient(api, limits);
+    this.name = metadata.name;
+    this.claimName = { namespace: claimRef.namespace, name: claimRef.name };
+  }
+
+  async run(): Promise<Reattached> {
+    const { name } = this;
+    const pace = { name, signal: this.limits.signal, pauseMs: PAUSE_MS, deadline: 0 };
+    let last: Waiting;
+    const { volume, others, claim } = await poll(pace, async () => {
+      const found = await this.read();
+      const waiting = await this.step(found).catch((error: unknown) => {
+        if (!isConflict(error)) throw error;
+        return "waiting for a change by another controller";
+      });
+      if (waiting === undefined) return found;
+      if (waiting !== last) {
+        this.request.status(waiting);
+        pace.deadline = Math.min(this.limits.deadline, Date.now() + STEP_SECONDS * 1000);
+      }
+      last = waiting;
+      const remedy = "No volume is lost. Repeat the command to continue.";
+      return new NotYet(new ProviderError("deadline", `${name}: timed out ${waiting}`, remedy));
+    });
+    return {
+      volume: name,
+      size: volume.spec.capacity.storage,
+      claim: claimText(this.claimName),
+      isBound: claim !== undefined,
+      replaced: others
+        .filter(({ metadata }) => metadata.annotations[REPLACED_BY] === name)
+        .map(({ metadata }) => metadata.name),
+    };
+  }
+
+  /** Reads the claim first, so that the list has its volume. */
+  private async read(): Promise<Found> {
+    const claim = await getClaim(this.objects, this.claimName);
+    const all = await listVolumes(this.objects);
+    const volume = onlyOne(volumesNamed(all, this.name), this.name);
+    return { volume, others: all.filter((one) => one !== volume), claim };
+  }
+
+  private async step(found: Found): Promise<Waiting> {
+    const { volume, claim } = found;
+    if (claim?.metadata.uid === volume.spec.claimRef.uid) return this.finish(volume, claim);
+    refuseUnfit(found, this.claimName);
+    const isReplaced = claim !== undefined && ![this.name, ""].includes(claim.spec.volumeName);
+    const pods = isReplaced ? await this.confirmedPods() : [];
+    if (isReplaced) await this.retainVolumeOf(claim, found.others);
+    const isReady = await this.reserve(found);
+    if (!isReady) return "waiting for Kubernetes to reserve the volume";
+    if (claim === undefined) return this.createClaim(volume);
+    if (isReplaced) return this.deleteClaim(claim, pods);
+    if (claim.spec.volumeName === "") await this.pointAtVolume(claim);
+    return "waiting for Kubernetes to bind the claim";
+  }
+
+  /** The pods that keep the claim from going: those that have a node. */
+  private async confirmedPods(): Promise<PodOfClaim[]> {
+    const { namespace, name } = this.claimName;
+    const pods = (await this.objects.list(`/api/v1/namespaces/${namespace}/pods`))
+      .map((one) => podSchema.parse(one))
+      .filter(({ spec }) => spec.nodeName !== undefined)
+      .filter(({ spec }) => spec.volumes.some((one) => one.persistentVolumeClaim?.claimName === name))
+      .map(({ metadata }) => ({
+        name: metadata.name,
+        uid: metadata.uid,
+        comesBack: metadata.ownerReferences.some(({ controller }) => controller === true),
+      }));
+    if (pods.length > 0 && !this.isConfirmed) {
+      await this.request.confirm(claimText(this.claimName), pods);
+      this.isConfirmed = true;
+    }
+    return pods;
+  }
+
+  private async retainVolumeOf(claim: Claim, volumes: PersistentVolume[]): Promise<void> {
+    const own = volumes.find(({ metadata }) => metadata.name === claim.spec.volumeName);
+    if (own === undefined) return;
+    if (isRetained(own) && own.metadata.annotations[REPLACED_BY] === this.name) return;
+    await retain(this.objects, own, { [REPLACED_BY]: this.name });
+  }
+
+  /** True when the volume has a current copy of the claim, and Kubernetes has seen it reserved. */
+  private async reserve({ volume, others, claim }: Found): Promise<boolean> {
+    const isRival = (one: PersistentVolume): boolean =>
+      isWaiting(one) && claimText(one.spec.claimRef) === claimText(this.claimName);
+    const rivals = others.filter(isRival);
+    const stored = [volume, ...rivals].filter(isWaiting).map(storedCopy).find(Boolean);
+    const text = JSON.stringify((claim && copyOf(claim)) ?? stored ?? {});
+    const { resourceVersion, annotations } = volume.metadata;
+    const isCurrent = isReserved(volume) && annotations[REATTACHING] === text;
+    if (!isCurrent) {
+      // With BOUND_BY_CONTROLLER, Kubernetes could drop the reservation and offer it to any claim.
+      const marks = { [REATTACHING]: text, [REPLACED_BY]: null, [BOUND_BY_CONTROLLER]: null };
+      await patchObject(this.objects, volumePath(volume), {
+        metadata: { resourceVersion, annotations: marks },
+        spec: { claimRef: { uid: null, resourceVersion: null } },
+      });
+    }
+    // An earlier command has reserved another volume. No claim has this UID, which releases it.
+    for (const rival of rivals) {
+      const { resourceVersion } = rival.metadata;
+      await patchObject(this.objects, volumePath(rival), {
+        metadata: { resourceVersion, annotations: { [REATTACHING]: null } },
+        spec: { claimRef: { uid: "none" } },
+      });
+    }
+    return isCurrent && volume.status.phase === "Available";
+  }
+
+  private async deleteClaim({ metadata }: Claim, pods: readonly PodOfClaim[]): Promise<Waiting> {
+    if (metadata.deletionTimestamp === undefined) {
+      await this.delete(claimPath(metadata), metadata.uid);
+    }
+    // The scheduler gives no node to a pod whose claim is being deleted.
+    for (const { name, uid } of pods) {
+      await this.delete(`/api/v1/namespaces/${metadata.namespace}/pods/${name}`, uid);
+    }
+    return `waiting for the claim with the volume to be replaced, and its pods, to end`;
+  }
+
+  /** Without a copy, the owner of the claim must make it. A guess could differ from its manifest. */
+  private async createClaim(volume: PersistentVolume): Promise<Waiting> {
+    const copy = storedCopy(volume);
+    if (copy === undefined) return undefined;
+    const path = `${claimsPath(this.claimName.namespace)}?fieldManager=pulumi-microvm`;
+    try {
+      const spec = { ...copy.spec, volumeName: this.name };
+      await this.send("POST", path, { metadata: copy.metadata, spec });
+    } catch (error) {
+      if (isNotFound(error) || isNamespaceEnding(error)) return undefined;
+      throw error;
+    }
+    return "waiting for Kubernetes to bind the claim";
+  }
+
+  /** With `volumeName`, Kubernetes binds a reserved volume of any size and class. */
+  private async pointAtVolume({ metadata }: Claim): Promise<void> {
+    await patchObject(this.objects, claimPath(metadata), {
+      metadata: { resourceVersion: metadata.resourceVersion, annotations: { [REATTACHED]: "true" } },
+      spec: { volumeName: this.name },
+    });
+  }
+
+  private async finish(volume: PersistentVolume, claim: Claim): Promise<Waiting> {
+    if (claim.status.phase !== "Bound") return "waiting for Kubernetes to bind the claim";
+    if (!isReattaching(volume)) return undefined;
+    // Otherwise, the next server-side apply of a changed field would conflict with us.
+    const managedFields = storedCopy(volume)?.managedFields;
+    if (managedFields !== undefined && isCreatedByUs(claim)) {
+      await patchObject(this.objects, claimPath(claim.metadata), { metadata: { managedFields } });
+    }
+    const annotations = { [REATTACHING]: null };
+    await patchObject(this.objects, volumePath(volume), { metadata: { annotations } });
+    return undefined;
+  }
+
+  /** The UID protects a new object of the same name. */
+  private async delete(path: string, uid: string): Promise<void> {
+    await this.send("DELETE", path, { preconditions: { uid } }).catch(ifNotFound(undefined));
+  }
+
+  private send(method: string, path: string, body: object): Promise<unknown> {
+    const headers = { accept: "application/json", "content-type": "application/json" };
+    return this.api.request(this.limits, { method, path, headers, body: JSON.stringify(body) });
+  }
+}
+
+const isCreatedByUs = ({ metadata }: Claim): boolean => REATTACHED in metadata.annotations;
+
+/** Throws if the volume cannot become that of the claim. Pure. */
+function refuseUnfit({ volume, claim }: Found, claimName: ClaimName): void {
+  const { name, deletionTimestamp } = volume.metadata;
+  const wanted = claimText(claimName);
+  if (claimText(volume.spec.claimRef) !== wanted) {
+    const what = `the volume ${name} no longer belongs to the claim ${wanted}`;
+    throw new ProviderError("operation", what, "Check it with: pulumi-microvm status");
+  }
+  if (!isRetained(volume) || deletionTimestamp !== undefined) {
+    const patch = '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}';
+    throw new ProviderError(
+      "input",
+      `the volume ${name} is being erased`,
+      `If its provisioner has not begun, stop that with: kubectl patch pv ${name} -p '${patch}'`,
+    );
+  }
+  if (claim === undefined) return;
+  const { volumeMode, volumeName } = claim.spec;
+  const instead = (line: string): string =>
+    `Write ${line} in the manifest of the claim, and delete the claim. Then repeat the command.`;
+  if (volumeMode !== volume.spec.volumeMode) {
+    const what = `the claim ${wanted} has another volumeMode than the volume ${name}`;
+    throw new ProviderError("input", what, instead(`volumeMode: ${volume.spec.volumeMode}`));
+  }
+  const { annotations } = claim.metadata;
+  const isStated = !(BOUND_BY_CONTROLLER in annotations) && !(REATTACHED in annotations);
+  if (isStated && ![name, ""].includes(volumeName)) {
+    const what = `the claim ${wanted} asks for the volume ${volumeName}`;
+    throw new ProviderError("input", what, instead(`volumeName: ${name}`));
+  }
+}

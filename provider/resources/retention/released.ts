@@ -1,0 +1,114 @@
+/** The volumes that have outlived their claim: which there are, and which one a name means. */
+import { ProviderError } from "../../../base/errors";
+import { translating } from "../../../clients/kube/failure";
+import type { KubeRequests, ObjectApi } from "../../../clients/kube/objectClient";
+import {
+  FORMER_POLICY,
+  claimText,
+  isReleased,
+  isReserved,
+  isRetained,
+  listClaims,
+  listVolumes,
+} from "../../../clients/kube/volumes";
+import type { PersistentVolume } from "../../../clients/kube/volumes";
+import type { Context } from "../../lifecycle/resource";
+import { cannotChange, isApiStopped } from "../../lifecycle/stoppedApi";
+import { claimsOf, coverageOf, unboundIn } from "./retain";
+
+/** Annotates a volume until `reattach` has bound it. The value is the claim to create, or `{}`. */
+export const REATTACHING = "pulumi-microvm/reattaching";
+/** Annotates a volume that `reattach` took from its claim. The value names the other volume. */
+export const REPLACED_BY = "pulumi-microvm/replaced-by";
+
+export interface ReleasedVolume {
+  name: string;
+  /** Its former claim: NAMESPACE/NAME. */
+  claim: string;
+  /** As Kubernetes states it: `10Gi`. */
+  size: string;
+  /** When the volume was made, and when it got its state: RFC 3339. */
+  created: string;
+  since: string;
+  /** `reserved`: it waits for the next claim of that name. `erasing`: `purge` has begun. */
+  state: "released" | "reserved" | "erasing";
+  /** The volume that `reattach` gave to the claim in its place. Absent: none. */
+  replacedBy?: string;
+}
+
+export interface Retention {
+  released: ReleasedVolume[];
+  /** Claims whose volume the next `up` retains. */
+  uncovered: string[];
+  /** Claims that have no volume yet. */
+  unbound: string[];
+}
+
+/** Without the key, this has only the volumes that an earlier run has retained. */
+export async function readRetention(objects: ObjectApi, hasKey: boolean): Promise<Retention> {
+  const volumes = await listVolumes(objects);
+  const claims = hasKey ? await listClaims(objects) : [];
+  const isListed = (volume: PersistentVolume): boolean =>
+    (hasKey && isRetained(volume)) || FORMER_POLICY in volume.metadata.labels;
+  const released = volumes.filter(
+    (volume) => isWaiting(volume) || (isReleased(volume) && isListed(volume)),
+  );
+  return {
+    released: released.map(describe).sort((a, b) => (a.claim + a.since < b.claim + b.since ? -1 : 1)),
+    uncovered: claimsOf(coverageOf(volumes, claims).uncovered),
+    unbound: unboundIn(claims),
+  };
+}
+
+export const isReattaching = ({ metadata }: PersistentVolume): boolean =>
+  REATTACHING in metadata.annotations;
+
+/** `reattach` has reserved it, and no claim has it yet. */
+export const isWaiting = (volume: PersistentVolume): boolean =>
+  isReserved(volume) && isReattaching(volume);
+
+export function describe(volume: PersistentVolume): ReleasedVolume {
+  const { metadata, spec, status } = volume;
+  const replacedBy = metadata.annotations[REPLACED_BY];
+  const ofReleased = isRetained(volume) ? "released" : "erasing";
+  return {
+    name: metadata.name,
+    claim: claimText(spec.claimRef),
+    size: spec.capacity.storage,
+    created: metadata.creationTimestamp,
+    since: status.lastPhaseTransitionTime ?? metadata.creationTimestamp,
+    state: isReserved(volume) ? "reserved" : ofReleased,
+    ...(replacedBy !== undefined && { replacedBy }),
+  };
+}
+
+/** The volume of this name, or those that have or had the claim NAMESPACE/NAME. */
+export const volumesNamed = (all: readonly PersistentVolume[], name: string): PersistentVolume[] =>
+  all.filter(({ metadata, spec }) => [metadata.name, claimText(spec.claimRef)].includes(name));
+
+/** Throws unless there is exactly one volume. */
+export function onlyOne(volumes: readonly PersistentVolume[], name: string): PersistentVolume {
+  const [first, second] = volumes;
+  if (first === undefined) {
+    const remedy = "pulumi-microvm status lists the released volumes.";
+    throw new ProviderError("input", `the cluster has no released volume ${name}`, remedy);
+  }
+  if (second === undefined) return first;
+  const all = volumes.map(describe).map((one) => `${one.name} (${one.size}, made ${one.created})`);
+  throw new ProviderError(
+    "input",
+    `several volumes had the claim ${name}: ${all.join(", ")}`,
+    "Repeat the command with the name of one volume.",
+  );
+}
+
+/** Runs the work of a command with the API. `name` is the object of its errors. */
+export async function withClusterApi<T>(
+  context: Context,
+  name: string,
+  work: (api: KubeRequests) => Promise<T>,
+): Promise<T> {
+  if (isApiStopped(context)) throw cannotChange(context, name);
+  const cluster = context.pool.cluster();
+  return translating(name, cluster.config.name, () => work(cluster));
+}
