@@ -70,6 +70,14 @@ export async function listClaims(objects: ObjectApi): Promise<Claim[]> {
   return claims.map((one) => claim.parse(one));
 }
 
+export async function getVolume(
+  objects: ObjectApi,
+  name: string,
+): Promise<PersistentVolume | undefined> {
+  const found = await objects.get(`${VOLUMES}/${name}`);
+  return found && volume.parse(found);
+}
+
 export async function getClaim(objects: ObjectApi, name: ClaimName): Promise<Claim | undefined> {
   const found = await objects.get(claimPath(name));
   return found && claim.parse(found);

@@ -68,6 +68,10 @@ export class RealFlux {
     start("helm-controller");
   }
 
+  get kubeconfig(): string {
+    return this.server.kubeconfig;
+  }
+
   /** A new directory, which `stop` removes. */
   directory(): string {
     return mkdtempSync(join(this.scratch, "part-"));

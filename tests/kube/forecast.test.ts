@@ -22,7 +22,9 @@ import { RealFlux } from "../../lab/realFlux/controllers";
 import { FluxTree } from "../../lab/realFlux/tree";
 import { stepsUpTo } from "../sample";
 import { SOAK, soakTest } from "../selection";
+import { deleteRandomClaims } from "./gitops/randomClaims";
 import { RandomTree } from "./gitops/randomTree";
+import { Storage } from "./storage";
 
 /** The build of Flux has a low priority, and waits for the lab's other builds. */
 const BUILD_TIMEOUT_MS = 7_200_000;
@@ -421,3 +423,22 @@ soakTest.each(stepsUpTo(12))(
   compareRandomEdits,
   600_000,
 );
+
+// Last, because the other tests expect that Kubernetes' controllers do not run.
+describe("random edits, and deletions of claims that the forecast cannot see", () => {
+  let storage: Storage;
+  beforeAll(async () => {
+    storage = await Storage.start(flux.api, flux.kubeconfig);
+  }, BUILD_TIMEOUT_MS);
+  afterAll(() => storage.stop());
+
+  test("lose a file without cluster.retainVolumes", async () => {
+    const run = deleteRandomClaims(flux, storage, { run: 100, rounds: 1, hasKey: false });
+    await expect(run).rejects.toThrow(/the file of \S+ is gone/);
+  });
+
+  const keepsFiles = (run: number): Promise<void> =>
+    deleteRandomClaims(flux, storage, { run, rounds: SOAK ? 6 : 2, hasKey: true });
+  test("lose none with it, and reattach brings each back", () => keepsFiles(0), 300_000);
+  soakTest.each(stepsUpTo(4))("lose none in more runs: %i", keepsFiles, 900_000);
+});

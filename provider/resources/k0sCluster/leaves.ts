@@ -17,6 +17,7 @@ import type { Context } from "../../lifecycle/resource";
 import { CORDONED } from "../../rollout/drain";
 import { forecastOf } from "../../rollout/drainForecast";
 import { podName } from "../../rollout/podRules";
+import { FORMER_POLICY } from "../../../clients/kube/volumes";
 import type { Target } from "../../rollout/podRules";
 import { describeKept, keptOf } from "../k0sNode/finalizers";
 import { isWorking } from "../k0sNode/state";
@@ -92,8 +93,9 @@ function warnOfMember({ log, urn, pool }: Context, leaver: Leaver, observed: Obs
 }
 
 const expressions = z.array(requirement);
-/** A PersistentVolume that has a claim, and that only some nodes can use. */
+/** A PersistentVolume that has or had a claim, and that only some nodes can use. */
 const localVolume = z.object({
+  metadata: z.object({ labels: z.record(z.string(), z.string()) }),
   spec: z.object({
     claimRef: z.object({ namespace: z.string(), name: z.string() }),
     nodeAffinity: z.object({
@@ -102,8 +104,10 @@ const localVolume = z.object({
       }),
     }),
   }),
-  status: z.object({ phase: z.literal("Bound") }),
+  status: z.object({ phase: z.enum(["Bound", "Released"]) }),
 });
+
+const isBound = ({ status }: z.infer<typeof localVolume>): boolean => status.phase === "Bound";
 
 function isOn({ spec }: z.infer<typeof localVolume>, { labels }: KubeNode): boolean {
   return spec.nodeAffinity.required.nodeSelectorTerms.some(({ matchExpressions }) =>
@@ -122,7 +126,18 @@ async function warnOfData({ context, call, observed, nodes }: Leaves): Promise<v
     .flatMap((one) => localVolume.safeParse(one).data ?? [])
     .filter((volume) => !staying.some((node) => isOn(volume, node)));
   for (const { name, node, pods } of nodes) {
-    const claims = stranded.filter((one) => isOn(one, node)).map(({ spec }) => spec.claimRef);
+    const own = stranded.filter((one) => isOn(one, node));
+    const claims = own.filter(isBound).map(({ spec }) => spec.claimRef);
+    const former = own
+      .filter((one) => !isBound(one) && FORMER_POLICY in one.metadata.labels)
+      .map(({ spec }) => podName(spec.claimRef));
+    if (former.length > 0) {
+      log.warning(
+        urn,
+        `${name} leaves with the released volumes of the former claims ${list(former)}\n` +
+          "  Copy the data that you need before the up. Then erase them: pulumi-microvm purge",
+      );
+    }
     if (claims.length > 0) {
       log.warning(
         urn,

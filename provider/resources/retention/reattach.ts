@@ -15,7 +15,7 @@
 import { z } from "zod";
 import { ProviderError } from "../../../base/errors";
 import { NotYet, poll } from "../../../base/wait";
-import type { Limits } from "../../../base/wait";
+import type { Attempt, Limits } from "../../../base/wait";
 import { ifNotFound, isConflict, isNamespaceEnding, isNotFound } from "../../../clients/kube/failure";
 import { ObjectClient } from "../../../clients/kube/objectClient";
 import type { KubeRequests } from "../../../clients/kube/objectClient";
@@ -24,6 +24,7 @@ import {
   claimText,
   claimsPath,
   getClaim,
+  getVolume,
   isReleased,
   isReserved,
   isRetained,
@@ -41,10 +42,10 @@ import { retain } from "./retain";
 const BOUND_BY_CONTROLLER = "pv.kubernetes.io/bound-by-controller";
 /** The annotations of a claim that describe its binding and its provisioning. */
 const OF_BINDING = /^(pv|volume|volume\.beta)\.kubernetes\.io\/(?!storage-class$)/;
-/** Annotates a claim whose `volumeName` we have set, so that no manifest states it. */
+/** Annotates a volume that was given back, and a claim whose `volumeName` we have set. */
 const REATTACHED = "pulumi-microvm/reattached";
 
-const PAUSE_MS = 250;
+const pauseMs = ({ count }: Attempt): number => Math.min(20 * count, 2000);
 /** How long one step may take. A pod can have a long grace period. */
 const STEP_SECONDS = 600;
 
@@ -91,16 +92,15 @@ export function choose(all: readonly PersistentVolume[], name: string): Persiste
   const begun = named.filter((one) => isReattaching(one) && !isReleased(one));
   if (begun.length > 0) return onlyOne(begun, name);
   const current = named.find((one) => !isReleased(one));
-  const released = named
-    .filter(isReleased)
-    .filter(({ metadata }) => !current || metadata.annotations[REPLACED_BY] !== current.metadata.name);
-  const isDone = named.some(({ metadata }) => REPLACED_BY in metadata.annotations);
-  const isMeant = current?.metadata.name === name || isDone;
-  return onlyOne(released.length === 0 && current && isMeant ? [current] : released, name);
+  const released = named.filter(isReleased);
+  if (current === undefined) return onlyOne(released, name);
+  const { name: own, annotations } = current.metadata;
+  const others = released.filter(({ metadata }) => metadata.annotations[REPLACED_BY] !== own);
+  return others.length === 0 && REATTACHED in annotations ? current : onlyOne(others, name);
 }
 
 const fields = z.record(z.string(), z.unknown());
-const copySchema = z.object({ metadata: fields, spec: fields, managedFields: z.unknown() });
+const copySchema = z.object({ metadata: fields, spec: fields, managedFields: z.unknown().optional() });
 /** What is needed to make a claim again. */
 type ClaimCopy = z.infer<typeof copySchema>;
 
@@ -162,7 +162,7 @@ class Reattachment {
 
   async run(): Promise<Reattached> {
     const { name } = this;
-    const pace = { name, signal: this.limits.signal, pauseMs: PAUSE_MS, deadline: 0 };
+    const pace = { name, signal: this.limits.signal, pauseMs, deadline: 0 };
     let last: Waiting;
     const { volume, others, claim } = await poll(pace, async () => {
       const found = await this.read();
@@ -190,10 +190,10 @@ class Reattachment {
     };
   }
 
-  /** Reads the claim first, so that the list has its volume. */
+  /** Reads the volume first. If it is bound after that, a patch with its version fails. */
   private async read(): Promise<Found> {
-    const claim = await getClaim(this.objects, this.claimName);
     const all = await listVolumes(this.objects);
+    const claim = await getClaim(this.objects, this.claimName);
     const volume = onlyOne(volumesNamed(all, this.name), this.name);
     return { volume, others: all.filter((one) => one !== volume), claim };
   }
@@ -204,8 +204,8 @@ class Reattachment {
     refuseUnfit(found, this.claimName);
     const isReplaced = claim !== undefined && ![this.name, ""].includes(claim.spec.volumeName);
     const pods = isReplaced ? await this.confirmedPods() : [];
-    if (isReplaced) await this.retainVolumeOf(claim, found.others);
-    const isReady = await this.reserve(found);
+    if (isReplaced) await this.retainVolumeOf(claim);
+    const isReady = await this.reserve(found, isReplaced ? copyOf(claim) : undefined);
     if (!isReady) return "waiting for Kubernetes to reserve the volume";
     if (claim === undefined) return this.createClaim(volume);
     if (isReplaced) return this.deleteClaim(claim, pods);
@@ -232,20 +232,21 @@ class Reattachment {
     return pods;
   }
 
-  private async retainVolumeOf(claim: Claim, volumes: PersistentVolume[]): Promise<void> {
-    const own = volumes.find(({ metadata }) => metadata.name === claim.spec.volumeName);
+  private async retainVolumeOf(claim: Claim): Promise<void> {
+    // It may be newer than the list of this round.
+    const own = await getVolume(this.objects, claim.spec.volumeName);
     if (own === undefined) return;
     if (isRetained(own) && own.metadata.annotations[REPLACED_BY] === this.name) return;
     await retain(this.objects, own, { [REPLACED_BY]: this.name });
   }
 
-  /** True when the volume has a current copy of the claim, and Kubernetes has seen it reserved. */
-  private async reserve({ volume, others, claim }: Found): Promise<boolean> {
+  /** True when the volume has the copy of the claim, and Kubernetes has seen it reserved. */
+  private async reserve({ volume, others }: Found, copy: ClaimCopy | undefined): Promise<boolean> {
     const isRival = (one: PersistentVolume): boolean =>
       isWaiting(one) && claimText(one.spec.claimRef) === claimText(this.claimName);
     const rivals = others.filter(isRival);
     const stored = [volume, ...rivals].filter(isWaiting).map(storedCopy).find(Boolean);
-    const text = JSON.stringify((claim && copyOf(claim)) ?? stored ?? {});
+    const text = JSON.stringify(copy ?? stored ?? {});
     const { resourceVersion, annotations } = volume.metadata;
     const isCurrent = isReserved(volume) && annotations[REATTACHING] === text;
     if (!isCurrent) {
@@ -275,7 +276,7 @@ class Reattachment {
     for (const { name, uid } of pods) {
       await this.delete(`/api/v1/namespaces/${metadata.namespace}/pods/${name}`, uid);
     }
-    return `waiting for the claim with the volume to be replaced, and its pods, to end`;
+    return "waiting for the pods and the claim to end";
   }
 
   /** Without a copy, the owner of the claim must make it. A guess could differ from its manifest. */
@@ -306,10 +307,10 @@ class Reattachment {
     if (!isReattaching(volume)) return undefined;
     // Otherwise, the next server-side apply of a changed field would conflict with us.
     const managedFields = storedCopy(volume)?.managedFields;
-    if (managedFields !== undefined && isCreatedByUs(claim)) {
+    if (managedFields !== undefined && REATTACHED in claim.metadata.annotations) {
       await patchObject(this.objects, claimPath(claim.metadata), { metadata: { managedFields } });
     }
-    const annotations = { [REATTACHING]: null };
+    const annotations = { [REATTACHING]: null, [REATTACHED]: "true" };
     await patchObject(this.objects, volumePath(volume), { metadata: { annotations } });
     return undefined;
   }
@@ -324,8 +325,6 @@ class Reattachment {
     return this.api.request(this.limits, { method, path, headers, body: JSON.stringify(body) });
   }
 }
-
-const isCreatedByUs = ({ metadata }: Claim): boolean => REATTACHED in metadata.annotations;
 
 /** Throws if the volume cannot become that of the claim. Pure. */
 function refuseUnfit({ volume, claim }: Found, claimName: ClaimName): void {

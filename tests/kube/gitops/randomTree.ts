@@ -1,8 +1,8 @@
-/** A tree of nested Kustomizations and ConfigMaps, and its random edits. */
+/** A tree of nested Kustomizations and ConfigMaps or claims, and its random edits. */
 import fc from "fast-check";
 import { merged } from "../../../gitops/tree/json";
 import type { JsonMap } from "../../../gitops/tree/json";
-import type { Edits, FluxTree } from "../../../lab/realFlux/tree";
+import type { FluxTree } from "../../../lab/realFlux/tree";
 
 /** A ConfigMap, or with `path` a Kustomization. `directory` has its manifest. */
 interface Item {
@@ -30,9 +30,11 @@ export class RandomTree {
   private readonly numbers: number[];
   private count = 0;
 
+  /** `claim`: makes the claim that takes the place of each ConfigMap. */
   constructor(
     private readonly tree: FluxTree,
     run: number,
+    private readonly claim?: (name: string) => JsonMap,
   ) {
     const seed = (fc.readConfigureGlobal().seed ?? 0) + run;
     this.numbers = fc.sample(fc.noBias(fc.nat()), { seed, numRuns: 5000 });
@@ -59,10 +61,10 @@ export class RandomTree {
     ])();
   }
 
-  files(): Edits {
+  files(): Record<string, JsonMap[]> {
     const objectOf = ({ name, path, content, marks = {} }: Item): JsonMap =>
       path === undefined
-        ? merged(this.tree.map(name, content), { metadata: marks })
+        ? merged(this.claim?.(name) ?? this.tree.map(name, content), { metadata: marks })
         : this.tree.kustomization(name, { path, ...content });
     const objectsIn = (directory: string) =>
       this.items.filter((one) => one.directory === directory).map(objectOf);
@@ -91,7 +93,7 @@ export class RandomTree {
     return `n${++this.count}`;
   }
 
-  private pick<T>(choices: readonly T[]): T {
+  pick<T>(choices: readonly T[]): T {
     const choice = choices[(this.numbers.pop() ?? NaN) % choices.length];
     if (choice === undefined) throw new Error("no random number is left");
     return choice;

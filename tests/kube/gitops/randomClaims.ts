@@ -1,0 +1,98 @@
+/** Random edits of a tree with claims, and accidents between them. No file may be lost. */
+import { claimText, getClaim } from "../../../clients/kube/volumes";
+import type { ClaimName } from "../../../clients/kube/volumes";
+import { at, textAt } from "../../../gitops/tree/json";
+import { KUSTOMIZATION } from "../../../gitops/forecast/inventory";
+import type { RealFlux } from "../../../lab/realFlux/controllers";
+import { FluxTree } from "../../../lab/realFlux/tree";
+import { reattachVolume } from "../../../provider/resources/retention/reattach";
+import { retainVolumes } from "../../../provider/resources/retention/retain";
+import { stepsUpTo } from "../../sample";
+import { accidentsIn } from "../accidents";
+import type { Accident } from "../accidents";
+import { claimOf } from "../storage";
+import type { Storage } from "../storage";
+import { RandomTree } from "./randomTree";
+
+const CLAIM = { apiVersion: "v1", kind: "PersistentVolumeClaim" };
+
+export interface RandomRun {
+  run: number;
+  rounds: number;
+  /** The value of `cluster.retainVolumes`. */
+  hasKey: boolean;
+}
+
+/** Throws `the file of CLAIM is gone` if one that was written before an `up` is lost. */
+export async function deleteRandomClaims(
+  flux: RealFlux,
+  storage: Storage,
+  { run, rounds, hasKey }: RandomRun,
+): Promise<void> {
+  const namespace = `claims${run}`;
+  const tree = new FluxTree(flux, namespace);
+  const model = new RandomTree(tree, run, (name) => claimOf({ namespace, name }));
+  const pushed = { namespace, name: "pushed" };
+  const push = (...fixed: ClaimName[]): Promise<void> => {
+    const files = model.files();
+    const root = [...(files["root"] ?? []), ...fixed.map((one) => claimOf(one))];
+    return tree.edit({ ...files, root }).push();
+  };
+  const accidents: Accident[] = [
+    ...Object.values(accidentsIn(storage, namespace)),
+    { claim: pushed, make: () => push(pushed), happen: () => push() },
+  ];
+  /** Volume -> its claim. Its file has the name of the volume. */
+  const written = new Map<string, ClaimName>();
+  const expectFile = (volume: string, claim: ClaimName): void => {
+    if (storage.fileIn(volume) !== volume) throw new Error(`the file of ${claim.name} is gone`);
+  };
+  const giveBack = async (volume: string, claim: ClaimName, make: () => Promise<unknown>) => {
+    const isOnly = [...written.values()].filter((one) => one.name === claim.name).length === 1;
+    const name = isOnly ? claimText(claim) : volume;
+    const request = { name, confirm: () => Promise.resolve(), status: () => undefined };
+    const limits = { deadline: Date.now() + 150_000, signal: new AbortController().signal };
+    if (!(await reattachVolume(flux.api, limits, request)).isBound) await make();
+    expect(await storage.read(claim)).toBe(volume);
+  };
+
+  await push(pushed);
+  for (const { make } of accidents) await make();
+  for (const round of stepsUpTo(rounds)) {
+    const ofTree = (await tree.list(CLAIM)).filter((one) => !at(one, "metadata", "deletionTimestamp"));
+    const present = ofTree.map((one) => ({ namespace, name: textAt(one, "metadata", "name") }));
+    for (const claim of [...present, ...accidents.map((one) => one.claim)]) {
+      const volume = await storage.volumeOf(claim);
+      written.set(await storage.write(claim, volume), claim);
+    }
+    // An up: it retains the volumes, and pushes whatever the forecast says.
+    if (hasKey) await retainVolumes(storage.objects);
+    for (let edits = 0; edits < 3; edits++) model.edit();
+    await push(pushed);
+
+    // Each kind of accident happens within two rounds.
+    for (const { claim, make, happen } of accidents.filter((_, index) => (index + round) % 2)) {
+      const volume = await storage.volumeOf(claim);
+      await happen();
+      await storage.awaitRelease(volume);
+      expectFile(volume, claim);
+      // The owner may be faster than the command, and make an empty claim.
+      if (model.pick([true, false])) await make().then(() => storage.volumeOf(claim));
+      await giveBack(volume, claim, make);
+    }
+    // Flux applies the claims that the command has made again.
+    await push(pushed);
+    expect(JSON.stringify(await tree.list(KUSTOMIZATION))).not.toContain("immutable");
+  }
+
+  for (const [volume, claim] of written) {
+    const now = await getClaim(storage.objects, claim);
+    if (now?.spec.volumeName === volume && now.metadata.deletionTimestamp === undefined) {
+      expectFile(volume, claim);
+      continue;
+    }
+    await storage.awaitRelease(volume);
+    expectFile(volume, claim);
+    await giveBack(volume, claim, () => storage.apply(claimOf(claim)));
+  }
+}

@@ -1,0 +1,380 @@
+/** `cluster.retainVolumes`, `reattach` and `purge`, with Kubernetes' real controllers. */
+import { X509Certificate } from "node:crypto";
+import { messageOf } from "../../base/errors";
+import { silentLog } from "../../base/log";
+import { purgeReleased } from "../../cli/commands/purge";
+import type { Terminal } from "../../cli/terminal";
+import type { KubeRequests } from "../../clients/kube/objectClient";
+import { FORMER_POLICY, VOLUMES, claimPath, claimText } from "../../clients/kube/volumes";
+import { getClaim, getVolume } from "../../clients/kube/volumes";
+import type { ClaimName } from "../../clients/kube/volumes";
+import { merged } from "../../gitops/tree/json";
+import { HostPool } from "../../provider/lifecycle/pool";
+import type { Context } from "../../provider/lifecycle/resource";
+import { parseConfig } from "../../provider/protocol/configuration";
+import { retainingVolumes, volumeRetention } from "../../provider/resources/retention";
+import { reattachVolume } from "../../provider/resources/retention/reattach";
+import type { ReattachRequest } from "../../provider/resources/retention/reattach";
+import { readRetention } from "../../provider/resources/retention/released";
+import { followRemedy } from "../remedies/follow";
+import type { Operator } from "../remedies/follow";
+import { Stack } from "../scripts/stack";
+import type { Program } from "../scripts/stack";
+import { identity } from "../unit/clients/kube/apiServer";
+import { accidentsIn } from "./accidents";
+import { limits, startCluster } from "./cluster";
+import type { Cluster } from "./cluster";
+import { commandsOf } from "./gitops/platform";
+import { NODE, Storage, claimOf, claimSpec, podSpec, soon, statefulSetOf } from "./storage";
+
+const INPUTS = {
+  cluster: "production",
+  caFingerprint: new X509Certificate(identity.ca).fingerprint256,
+};
+const SITE: Program = { "VolumeRetention volumes": INPUTS };
+
+let cluster: Cluster;
+let storage: Storage;
+const stack = new Stack("prod", () => ({ hosts: "{}" }));
+const operator: Operator<Program> = {
+  up: (site) => stack.up(site),
+  refusal: (site) => stack.up(site).then(() => "accepted", messageOf),
+  expectEmptyPreview: async (site) => expect(await stack.preview(site)).toEqual([]),
+};
+
+beforeAll(async () => {
+  cluster = await startCluster();
+  storage = await Storage.start(cluster.access, cluster.kubeconfig);
+  jest.spyOn(HostPool.prototype, "cluster").mockReturnValue(cluster.access);
+  await storage.addNamespace("shop");
+}, 3_600_000);
+afterAll(async () => {
+  storage.stop();
+  await cluster.stop();
+});
+
+const inShop = (name: string): ClaimName => ({ namespace: "shop", name });
+const policyOf = async (volume: string) =>
+  (await getVolume(storage.objects, volume))?.spec.persistentVolumeReclaimPolicy;
+const releasedOf = async (claim: ClaimName, hasKey = true) =>
+  (await readRetention(storage.objects, hasKey)).released.filter(
+    (one) => one.claim === claimText(claim),
+  );
+
+function contextOf(retainVolumes = true, seconds = 150): Context {
+  const config = JSON.stringify({ ...cluster.access.config, retainVolumes });
+  const host = { address: "198.18.0.11", hostKey: "ssh-ed25519 AAAA" };
+  const pool = new HostPool(parseConfig({ hosts: JSON.stringify({ hv1: host }), cluster: config }));
+  const call = { ...limits(), deadline: Date.now() + seconds * 1000, status: () => undefined };
+  return { ...call, urn: "", workSeconds: seconds, pool, log: silentLog };
+}
+
+function reattach(name: string, more: Partial<ReattachRequest> = {}, api?: KubeRequests) {
+  const request = { name, confirm: () => Promise.resolve(), status: () => undefined, ...more };
+  return reattachVolume(api ?? cluster.access, contextOf(), request);
+}
+
+const terminal: Terminal = {
+  print: () => undefined,
+  note: () => undefined,
+  paint: (_color, text) => text,
+  during: (_what, work) => work(),
+};
+const purge = (name: string, confirm = name, seconds?: number) =>
+  purgeReleased(terminal, contextOf(true, seconds), name, { confirm });
+
+/** Runs the command at the end of an error's remedy. */
+async function follow(failing: Promise<unknown>, says: string): Promise<void> {
+  const error = await failing.then(() => "accepted", messageOf);
+  expect(error).toContain(says);
+  await storage.sh(error.slice(error.lastIndexOf("kubectl ")));
+}
+
+/** Makes a claim with a file, and returns its volume. */
+async function made(claim: ClaimName, text: string, spec = claimSpec()): Promise<string> {
+  await storage.apply(claimOf(claim, spec));
+  return storage.write(claim, text);
+}
+
+/** The same, after an up and the deletion of the claim. */
+async function released(claim: ClaimName, text = "old"): Promise<string> {
+  const volume = await made(claim, text);
+  await stack.up(SITE);
+  await storage.deleteClaim(claim);
+  return volume;
+}
+
+describe("up", () => {
+  test("without the key, a file goes with its claim", async () => {
+    const volume = await made(inShop("lost"), "text");
+    await storage.deleteClaim(inShop("lost"));
+    expect([await policyOf(volume), storage.fileIn(volume)]).toEqual([undefined, undefined]);
+  });
+
+  test("retains new volumes, marks them, and leaves ephemeral ones alone", async () => {
+    await stack.up(SITE);
+    const [ours, theirs] = [await made(inShop("ours"), "a"), await made(inShop("theirs"), "b")];
+    const spec = { persistentVolumeReclaimPolicy: "Retain" };
+    await storage.objects.patch(`${VOLUMES}/${theirs}`, { spec });
+    await storage.apply({ ...claimOf(inShop("unbound")), metadata: inShop("unbound") });
+    expect(await stack.preview(SITE)).toEqual(["VolumeRetention volumes uncovered"]);
+    const change = { isNew: false, inputs: INPUTS, observed: undefined, before: INPUTS };
+    expect(await volumeRetention.explain?.(contextOf(), change)).toMatch(
+      /volumes of shop\/ours; no volume .*: shop\/unbound$/,
+    );
+    expect(await readRetention(storage.objects, true)).toMatchObject({
+      uncovered: ["shop/ours"],
+      unbound: ["shop/unbound"],
+    });
+    expect(await policyOf(ours)).toBe("Delete");
+    await stack.up(SITE);
+
+    const ephemeral = { volumeClaimTemplate: { spec: claimSpec("1Mi", "late") } };
+    const job = podSpec({ name: "scratch", ephemeral });
+    await storage.apply({ apiVersion: "v1", kind: "Pod", metadata: inShop("job"), spec: job });
+    const scratch = await storage.volumeOf(inShop("job-scratch"));
+    await operator.expectEmptyPreview(SITE);
+    await stack.up(SITE);
+    const policies = await Promise.all([ours, theirs, scratch].map(policyOf));
+    expect(policies).toEqual(["Retain", "Retain", "Delete"]);
+    const marked = await storage.objects.list(VOLUMES, { labelSelector: FORMER_POLICY });
+    expect(marked.map(({ metadata }) => metadata.name)).toEqual([ours]);
+
+    cluster.requests.length = 0;
+    await stack.up(SITE);
+    expect(cluster.requests).toEqual([`GET ${VOLUMES}`]);
+  });
+
+  test("retains before and after a change by Helm or Flux, but only with the key", async () => {
+    const before = await made(inShop("before"), "a");
+    const seen: unknown[] = [];
+    const resource = retainingVolumes({
+      ...volumeRetention,
+      async converge() {
+        seen.push(await policyOf(before));
+        await made(inShop(`during${seen.length}`), "b");
+        return { uncovered: [], ephemeral: [] };
+      },
+    });
+    await resource.converge(contextOf(false), INPUTS, undefined, undefined);
+    await resource.converge(contextOf(true), INPUTS, undefined, undefined);
+    expect(seen).toEqual(["Delete", "Retain"]);
+    await operator.expectEmptyPreview(SITE);
+  });
+
+  test("fails closed if the API refuses the policy", async () => {
+    const volume = await made(inShop("guarded"), "a");
+    const apiVersion = "admissionregistration.k8s.io/v1";
+    const metadata = { name: "no-retain" };
+    const rule = { apiGroups: [""], apiVersions: ["v1"], operations: ["UPDATE"] };
+    await storage.apply({
+      apiVersion,
+      kind: "ValidatingAdmissionPolicy",
+      metadata,
+      spec: {
+        matchConstraints: { resourceRules: [{ ...rule, resources: ["persistentvolumes"] }] },
+        validations: [{ expression: "false", message: "not allowed here" }],
+      },
+    });
+    const spec = { policyName: metadata.name, validationActions: ["Deny"] };
+    await storage.apply({ apiVersion, kind: "ValidatingAdmissionPolicyBinding", metadata, spec });
+    const isDenied = () =>
+      storage.objects.patch(`${VOLUMES}/${volume}`, {}).then(() => false, Boolean);
+    await soon("the policy holds", isDenied);
+
+    const converge = jest.fn();
+    const push = retainingVolumes({ ...volumeRetention, converge });
+    await expect(push.converge(contextOf(), INPUTS, undefined, undefined)).rejects.toThrow(
+      "not allowed here",
+    );
+    expect(converge).not.toHaveBeenCalled();
+    const removeCause = async (): Promise<void> => {
+      await storage.delete(`/apis/${apiVersion}/validatingadmissionpolicybindings/no-retain`);
+      await soon("the policy is gone", async () => !(await isDenied()));
+    };
+    const says = ["not allowed here", "Remove the cause, and run up"];
+    await followRemedy(operator, { refused: SITE, says, steps: [removeCause, SITE] });
+  });
+});
+
+describe("reattach", () => {
+  test("brings a file back after each accident, to the next claim", async () => {
+    const accidents = Object.entries(accidentsIn(storage, "shop"));
+    for (const [, { make }] of accidents) await make();
+    for (const [name, { claim }] of accidents) await storage.write(claim, name);
+    await stack.up(SITE);
+    const survive = accidents.map(async ([name, { claim, make, happen }]) => {
+      const volume = await storage.volumeOf(claim);
+      await happen();
+      await storage.awaitRelease(volume);
+      expect(await releasedOf(claim)).toMatchObject([{ size: "1Mi", state: "released" }]);
+      expect(await reattach(claimText(claim))).toMatchObject({ volume, isBound: false });
+      expect(await releasedOf(claim)).toMatchObject([{ name: volume, state: "reserved" }]);
+      await make();
+      expect(await storage.read(claim)).toBe(name);
+    });
+    await Promise.all(survive);
+    await operator.expectEmptyPreview(SITE);
+  });
+
+  test("replaces the new claim of a StatefulSet, after a question", async () => {
+    const claim = inShop("data-queue-0");
+    await storage.apply(statefulSetOf(inShop("queue"), 1));
+    const old = await storage.write(claim, "old");
+    await stack.up(SITE);
+    await storage.apply(statefulSetOf(inShop("queue"), 0));
+    await storage.awaitRelease(old);
+    await storage.apply(statefulSetOf(inShop("queue"), 1));
+    const empty = await storage.write(claim, "new");
+    const runningPod = () =>
+      soon("the pod has a node", async () => {
+        const pod = await storage.objects.get("/api/v1/namespaces/shop/pods/queue-0");
+        return JSON.stringify(pod?.spec ?? {}).includes('"nodeName"') && pod?.metadata.uid;
+      });
+    const first = await runningPod();
+
+    cluster.requests.length = 0;
+    const refuse = jest.fn().mockRejectedValue(new Error("no"));
+    await expect(reattach("shop/data-queue-0", { confirm: refuse })).rejects.toThrow("no");
+    expect(refuse.mock.calls).toMatchObject([["shop/data-queue-0", [{ name: "queue-0" }]]]);
+    expect(cluster.requests.filter((one) => !one.startsWith("GET"))).toEqual([]);
+
+    expect(await reattach("shop/data-queue-0")).toMatchObject({ volume: old, isBound: true });
+    expect(await runningPod()).not.toBe(first);
+    expect([await storage.read(claim), storage.fileIn(empty)]).toEqual(["old", "new"]);
+    await storage.awaitRelease(empty);
+    expect(await releasedOf(claim)).toContainEqual(
+      expect.objectContaining({ name: empty, replacedBy: old }),
+    );
+    // The same command changes nothing more. The name of the other volume undoes it.
+    expect(await reattach("shop/data-queue-0", { confirm: refuse })).toMatchObject({ volume: old });
+    await reattach(empty);
+    expect([await storage.read(claim), storage.fileIn(old)]).toEqual(["new", "old"]);
+  });
+
+  test("continues after each change, and leaves a larger claim to its owner", async () => {
+    const claim = inShop("larger");
+    const old = await released(claim);
+    const larger = claimSpec("5Mi", "late");
+    const manifest = (version: string): string =>
+      JSON.stringify(merged(claimOf(claim, larger), { metadata: { labels: { version } } }));
+    const apply = (version: string) =>
+      storage.sh(`echo '${manifest(version)}' | kubectl apply --server-side --field-manager=helm -f -`);
+    await apply("1");
+    const empty = await storage.write(claim, "new");
+    const volume = { name: "data", persistentVolumeClaim: { claimName: claim.name } };
+    const spec = { ...podSpec(volume), nodeName: NODE };
+    await storage.apply({ apiVersion: "v1", kind: "Pod", metadata: inShop("user"), spec });
+
+    const changes: string[] = [];
+    const interrupted: KubeRequests = {
+      async request(call, request) {
+        const answer = await cluster.access.request(call, request);
+        if (request.method === "GET") return answer;
+        changes.push(request.method);
+        throw new Error("killed");
+      },
+    };
+    await soon("the command ends", () =>
+      reattach("shop/larger", {}, interrupted).catch((error: unknown) => {
+        expect([messageOf(error), storage.fileIn(old), storage.fileIn(empty)]).toEqual([
+          "killed",
+          "old",
+          "new",
+        ]);
+        return undefined;
+      }),
+    );
+    expect(changes).toEqual(expect.arrayContaining(["PATCH", "DELETE", "POST"]));
+    // Without --force-conflicts, as Helm applies it.
+    await apply("2");
+    await storage.awaitRelease(empty);
+    expect([await storage.read(claim), storage.fileIn(empty)]).toEqual(["old", "new"]);
+  });
+
+  test("gives a pending claim its volume, of any size", async () => {
+    const claim = inShop("pending");
+    await released(claim);
+    await storage.apply({ ...claimOf(claim, claimSpec("9Mi", "late")), metadata: claim });
+    const { uid } = (await getClaim(storage.objects, claim))?.metadata ?? {};
+    await reattach("shop/pending");
+    expect(await storage.read(claim)).toBe("old");
+    expect(await reattach("shop/pending")).toMatchObject({ isBound: true, replaced: [] });
+    expect((await getClaim(storage.objects, claim))?.metadata.uid).toBe(uid);
+  });
+
+  test("asks which of several volumes, and reserves only the last choice", async () => {
+    const claim = inShop("twice");
+    const [first, second] = [await released(claim, "first"), await released(claim, "second")];
+    for (const command of [reattach, purge]) {
+      await expect(command("shop/twice")).rejects.toThrow(/several volumes .*name of one volume/s);
+    }
+    await reattach(first);
+    await reattach(second);
+    await storage.awaitRelease(first);
+    await storage.apply(claimOf(claim));
+    expect([await storage.read(claim), storage.fileIn(first)]).toEqual(["second", "first"]);
+  });
+
+  test("refuses a claim that its manifest ties to another volume or mode", async () => {
+    const claim = inShop("tied");
+    const volumeName = await released(claim);
+    const faults = { volumeName: "other", volumeMode: "Block" };
+    for (const [key, value] of Object.entries(faults)) {
+      await storage.apply({ ...claimOf(claim, { ...claimSpec(), [key]: value }), metadata: claim });
+      await expect(reattach("shop/tied")).rejects.toThrow(`Write ${key}: `);
+      await storage.delete(claimPath(claim));
+      await soon("the claim is gone", async () => !(await getClaim(storage.objects, claim)));
+    }
+    await storage.apply(claimOf(claim, { ...claimSpec(), volumeName }));
+    await reattach("shop/tied");
+    expect(await storage.read(claim)).toBe("old");
+    await expect(reattach("shop/ours")).rejects.toThrow("no released volume shop/ours");
+  });
+});
+
+describe("purge", () => {
+  test("erases a volume through its provisioner, but no bound or reserved one", async () => {
+    const claim = inShop("purged");
+    const volume = await made(claim, "text");
+    await stack.up(SITE);
+    for (const name of [volume, "shop/purged"]) {
+      await expect(purge(name)).rejects.toThrow("is bound to the claim shop/purged");
+    }
+    await storage.deleteClaim(claim);
+    await reattach(volume);
+    await follow(purge(volume), "is reserved");
+    await storage.awaitRelease(volume);
+    await expect(purge(volume, "other")).rejects.toThrow("the answer was not");
+    expect(storage.fileIn(volume)).toBe("text");
+    expect(await purge("shop/purged")).toBe(true);
+    expect([await policyOf(volume), storage.fileIn(volume)]).toEqual([undefined, undefined]);
+    expect(await purge("shop/purged")).toBe(false);
+  });
+
+  test("says what to do without the node or the provisioner", async () => {
+    const claim = inShop("stranded");
+    const volume = await released(claim);
+    await storage.delete(`/api/v1/nodes/${NODE}`);
+    await expect(purge(volume, volume, 4)).rejects.toThrow("openebs.io/local has not erased");
+    expect(await releasedOf(claim)).toMatchObject([{ state: "erasing" }]);
+    await follow(reattach(volume), "is being erased");
+    const annotations = { "pv.kubernetes.io/provisioned-by": null };
+    await storage.objects.patch(`${VOLUMES}/${volume}`, { metadata: { annotations } });
+    await storage.addNode();
+    await follow(purge(volume), "no provisioner would erase");
+    expect([await policyOf(volume), storage.fileIn(volume)]).toEqual([undefined, "old"]);
+  });
+});
+
+test("without the key volumes stay, until the guide's command restores the bound ones", async () => {
+  const kept = await released(inShop("kept"));
+  await stack.up({});
+  expect(await releasedOf(inShop("kept"), false)).toMatchObject([{ name: kept }]);
+  const ours = await storage.volumeOf(inShop("ours"));
+  const theirs = await storage.volumeOf(inShop("theirs"));
+  expect(await policyOf(ours)).toBe("Retain");
+  await storage.sh(commandsOf("volumes", "Stop retaining volumes").join("\n"));
+  const policies = await Promise.all([ours, theirs, kept].map(policyOf));
+  expect(policies).toEqual(["Delete", "Retain", "Retain"]);
+});
