@@ -6,6 +6,7 @@ import { KUSTOMIZATION } from "../../../gitops/forecast/inventory";
 import type { RealFlux } from "../../../lab/realFlux/controllers";
 import { FluxTree } from "../../../lab/realFlux/tree";
 import { reattachVolume } from "../../../provider/resources/retention/reattach";
+import { readRetention } from "../../../provider/resources/retention/released";
 import { retainVolumes } from "../../../provider/resources/retention/retain";
 import { stepsUpTo } from "../../sample";
 import { accidentsIn } from "../accidents";
@@ -48,8 +49,10 @@ export async function deleteRandomClaims(
     if (storage.fileIn(volume) !== volume) throw new Error(`the file of ${claim.name} is gone`);
   };
   const giveBack = async (volume: string, claim: ClaimName, make: () => Promise<unknown>) => {
-    const isOnly = [...written.values()].filter((one) => one.name === claim.name).length === 1;
-    const name = isOnly ? claimText(claim) : volume;
+    const { released } = await readRetention(storage.objects, hasKey);
+    const isOnly = released.filter((one) => one.claim === claimText(claim)).length === 1;
+    const isReplaced = released.some((one) => one.name === volume && one.replacedBy !== undefined);
+    const name = isOnly && !isReplaced ? claimText(claim) : volume;
     const request = { name, confirm: () => Promise.resolve(), status: () => undefined };
     const limits = { deadline: Date.now() + 150_000, signal: new AbortController().signal };
     if (!(await reattachVolume(flux.api, limits, request)).isBound) await make();
