@@ -25,10 +25,16 @@ import { wordsOf } from "./rollout/planText";
 
 export { backUp, fetchBackup, listBackups } from "./backup/backups";
 export type { Backup, Backups } from "./backup/backups";
+export { isApiStopped } from "./lifecycle/stoppedApi";
 export { parseConfig } from "./protocol/configuration";
 export { describeStack } from "./resources/hypervisor/reservations";
 export { planRestore, restoreCluster } from "./resources/k0sCluster/restore";
 export type { Origin, RestorePlan } from "./resources/k0sCluster/restore";
+export { eraseVolume, findErasable } from "./resources/retention/erase";
+export { reattachVolume } from "./resources/retention/reattach";
+export type { PodOfClaim, Reattached } from "./resources/retention/reattach";
+export { describeVolume, observeRetention, withClusterApi } from "./resources/retention/released";
+export type { ReleasedVolume, Retention } from "./resources/retention/released";
 export { mayBeMember } from "./resources/microVm/leavingMember";
 export { untilInTime } from "./resources/shared/slots";
 export { version } from "./version";

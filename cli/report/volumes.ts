@@ -1,6 +1,7 @@
-/** The volumes of claims in a status. Pure. */
+/** The volumes of claims in a status and a preview. Pure. */
 import { plural, shortList } from "../../contract/plural";
 import type { ReleasedVolume, Retention } from "../../provider/operations";
+import { oneLine } from "./escape";
 
 const MOST = 20;
 
@@ -25,16 +26,17 @@ function ageOf(time: string, now: number): string {
   return hours < 48 ? plural(hours, "hour") : plural(Math.floor(hours / 24), "day");
 }
 
+export const uncoveredText = (claims: readonly string[]): string =>
+  `Claims whose volume the next up retains: ${shortList(MOST, claims)}`;
+
 /** The lines below the table. Empty if there is nothing to say. */
-export function retentionText({ released, uncovered, unbound }: Retention): string {
-  const lines: string[] = [];
+export function retentionText({ released, uncovered, unbound, unread }: Retention): string {
+  const lines = unread === undefined ? [] : [`The volumes were not read: ${oneLine(unread)}`];
   if (released.length > 0) {
     lines.push("Give one back to its claim: pulumi-microvm reattach NAMESPACE/CLAIM");
     lines.push("Erase one for good: pulumi-microvm purge VOLUME");
   }
-  if (uncovered.length > 0) {
-    lines.push(`Claims whose volume the next up retains: ${shortList(MOST, uncovered)}`);
-  }
+  if (uncovered.length > 0) lines.push(uncoveredText(uncovered));
   if (unbound.length > 0) {
     lines.push(`Claims without a volume to retain yet: ${shortList(MOST, unbound)}`);
   }

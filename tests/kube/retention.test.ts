@@ -62,9 +62,8 @@ const releasedOf = async (claim: ClaimName, hasKey = true) =>
   );
 
 function contextOf(retainVolumes = true, seconds = 150): Context {
-  const config = JSON.stringify({ ...cluster.access.config, retainVolumes });
-  const host = { address: "198.18.0.11", hostKey: "ssh-ed25519 AAAA" };
-  const pool = new HostPool(parseConfig({ hosts: JSON.stringify({ hv1: host }), cluster: config }));
+  const config = { ...cluster.access.config, members: {}, retainVolumes };
+  const pool = new HostPool({ ...parseConfig({ hosts: "{}" }), cluster: config });
   const call = { ...limits(), deadline: Date.now() + seconds * 1000, status: () => undefined };
   return { ...call, urn: "", workSeconds: seconds, pool, log: silentLog };
 }

@@ -41,6 +41,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   "vms.*": "lab/01-converge.test.ts",
   "vms.*.restart": "lab/01-converge.test.ts",
   "cluster.running": "lab/39-stopped-cluster.test.ts",
+  "cluster.retainVolumes": "lab/41-bootstrap.test.ts",
   onDestroy: "lab/15-operators.test.ts",
   copies: "unit/site/copies/copies.test.ts",
   "copies.count": "unit/site/copies/copies.test.ts",

@@ -76,6 +76,7 @@ function setSite(region: string, more: object = {}): Promise<void> {
     "vms.c1.volumes.var.onDelete": "retain",
     // The disk that the tree names for Ceph, and the one OSD that must be up.
     "vms.w1.volumes.osd": { size: "16MiB", fsType: "none", onDelete: "delete" },
+    "cluster.retainVolumes": true,
     gitops: siteGitOps(region),
     ...more,
   });
@@ -245,6 +246,38 @@ test("a second up has nothing to do, and records the adoption", async () => {
   expect(handedOver.map(({ outputs }) => [outputs?.["adopted"], outputs?.["restarted"]])).toEqual(
     RELEASES.map(() => [true, []]),
   );
+});
+
+test("a claim that kubectl deletes keeps its volume, until purge erases it", async () => {
+  const apply = (object: object) =>
+    on("c1", `echo '${JSON.stringify({ apiVersion: "v1", ...object })}' | k0s kubectl apply -f -`);
+  const volumeOfClaim = async (): Promise<string> => {
+    const spec = {
+      storageClassName: "openebs-hostpath",
+      accessModes: ["ReadWriteOnce"],
+      resources: { requests: { storage: "1Mi" } },
+    };
+    // The scheduler would set this for a pod.
+    const annotations = { "volume.kubernetes.io/selected-node": "w1" };
+    const metadata = { namespace: "hello", name: "data", annotations };
+    await apply({ kind: "PersistentVolumeClaim", metadata, spec });
+    await kubectl("c1", "-n hello wait --for=jsonpath={.status.phase}=Bound pvc/data --timeout=90s");
+    return kubectl("c1", "-n hello get pvc data -o jsonpath={.spec.volumeName}");
+  };
+  const volume = await volumeOfClaim();
+  await up();
+  await kubectl("c1", "-n hello delete pvc data");
+  await kubectl("c1", `wait --for=jsonpath={.status.phase}=Released pv/${volume}`);
+  const empty = await volumeOfClaim();
+  const { text } = await program("status");
+  expect(text).toMatch(new RegExp(`^${volume} +hello/data +1Mi `, "m"));
+  expect(text).toContain("the next up retains: hello/data\n");
+
+  expect((await program("reattach", "hello/data")).text).toContain(`has the volume ${volume}`);
+  await kubectl("c1", `wait --for=jsonpath={.status.phase}=Released pv/${empty}`);
+  expect((await program("purge", empty, "--confirm", empty)).text).toContain("was erased");
+  const volumes = await kubectl("c1", "get pv -o name");
+  expect([volumes.includes(volume), volumes.includes(empty)]).toEqual([true, false]);
 });
 
 test("the preview of a commit has the plan of Flux that the README shows", async () => {

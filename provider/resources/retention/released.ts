@@ -1,5 +1,7 @@
 /** The volumes that have outlived their claim: which there are, and which one a name means. */
-import { ProviderError } from "../../../base/errors";
+import { ProviderError, messageOf } from "../../../base/errors";
+import { within } from "../../../base/wait";
+import { ANSWER_SECONDS } from "../../../clients/host/guest";
 import { translating } from "../../../clients/kube/failure";
 import type { KubeRequests, ObjectApi } from "../../../clients/kube/objectClient";
 import {
@@ -42,6 +44,19 @@ export interface Retention {
   uncovered: string[];
   /** Claims that have no volume yet. */
   unbound: string[];
+  /** Why the volumes could not be read. Absent if they were. */
+  unread?: string;
+}
+
+/** For `status`. Undefined if a site without the key has nothing to show, or the API is stopped. */
+export async function observeRetention(context: Context): Promise<Retention | undefined> {
+  if (isApiStopped(context)) return undefined;
+  const hasKey = context.pool.config.cluster?.retainVolumes === true;
+  const objects = context.pool.cluster().objects(within(context, ANSWER_SECONDS));
+  const found = await readRetention(objects, hasKey).catch((error: unknown) => {
+    return { released: [], uncovered: [], unbound: [], unread: messageOf(error) };
+  });
+  return hasKey || found.released.length > 0 ? found : undefined;
 }
 
 /** Without the key, this has only the volumes that an earlier run has retained. */
@@ -54,7 +69,7 @@ export async function readRetention(objects: ObjectApi, hasKey: boolean): Promis
     (volume) => isWaiting(volume) || (isReleased(volume) && isListed(volume)),
   );
   return {
-    released: released.map(describe).sort((a, b) => (a.claim + a.since < b.claim + b.since ? -1 : 1)),
+    released: released.map(describeVolume).sort((a, b) => (a.claim + a.since < b.claim + b.since ? -1 : 1)),
     uncovered: claimsOf(coverageOf(volumes, claims).uncovered),
     unbound: unboundIn(claims),
   };
@@ -67,7 +82,7 @@ export const isReattaching = ({ metadata }: PersistentVolume): boolean =>
 export const isWaiting = (volume: PersistentVolume): boolean =>
   isReserved(volume) && isReattaching(volume);
 
-export function describe(volume: PersistentVolume): ReleasedVolume {
+export function describeVolume(volume: PersistentVolume): ReleasedVolume {
   const { metadata, spec, status } = volume;
   const replacedBy = metadata.annotations[REPLACED_BY];
   const ofReleased = isRetained(volume) ? "released" : "erasing";
@@ -94,7 +109,7 @@ export function onlyOne(volumes: readonly PersistentVolume[], name: string): Per
     throw new ProviderError("input", `the cluster has no released volume ${name}`, remedy);
   }
   if (second === undefined) return first;
-  const all = volumes.map(describe).map((one) => `${one.name} (${one.size}, made ${one.created})`);
+  const all = volumes.map(describeVolume).map((one) => `${one.name} (${one.size}, made ${one.created})`);
   throw new ProviderError(
     "input",
     `several volumes had the claim ${name}: ${all.join(", ")}`,

@@ -112,18 +112,21 @@ describe("the last worker that takes CoreDNS", () => {
 });
 
 test("claims whose volumes no other node has are named, also on a dead node", async () => {
-  const volume = (name: string, key: string, value: string, phase = "Bound"): void => {
+  const volume = (name: string, key: string, value: string, phase = "Bound", labels = {}): void => {
     const nodeSelectorTerms = [{ matchExpressions: [{ key, operator: "In", values: [value] }] }];
     const claimRef = { namespace: "gitea", name };
     const spec = { claimRef, nodeAffinity: { required: { nodeSelectorTerms } } };
-    api.set(`/api/v1/persistentvolumes/${name}`, { spec, status: { phase } });
+    api.set(`/api/v1/persistentvolumes/${name}`, { metadata: { labels }, spec, status: { phase } });
   };
   volume("data", "host", "w1");
   volume("released", "host", "w1", "Released");
   volume("other", "host", "w2");
   volume("zonal", "zone", "a");
+  volume("kept", "host", "w1", "Released", { "pulumi-microvm/former-policy": "Delete" });
   show({ isReady: false });
-  expect(await check()).toContain("w1 leaves with the local volumes of the claims gitea/data: ");
+  const warnings = await check();
+  expect(warnings).toContain("w1 leaves with the local volumes of the claims gitea/data: ");
+  expect(warnings).toContain("w1 leaves with the released volumes of the former claims gitea/kept\n");
 });
 
 test("OSDs, finalizers and backups are named", async () => {
