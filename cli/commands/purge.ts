@@ -8,7 +8,14 @@ import { parseUrn } from "../../base/urn";
 import { copyOfStack } from "../../contract/copies";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import type { Context, Orphan, Stack, StackHosts, StateResource } from "../../provider/operations";
-import { describeVolume, eraseVolume, findErasable, isApiStopped, mayBeMember, withClusterApi } from "../../provider/operations";
+import {
+  describeVolume,
+  eraseVolume,
+  findErasable,
+  isApiStopped,
+  mayBeMember,
+  withClusterApi,
+} from "../../provider/operations";
 import { ask } from "../question";
 import { CLUSTER, stackCluster } from "../state/cluster";
 import type { StackFlags } from "../state/state";

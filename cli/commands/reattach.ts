@@ -14,7 +14,11 @@ export interface ReattachFlags extends StackFlags {
   yes: boolean;
 }
 
-export function reattach(terminal: Terminal, name: string, flags: ReattachFlags): Promise<ExitCode> {
+export function reattach(
+  terminal: Terminal,
+  name: string,
+  flags: ReattachFlags,
+): Promise<ExitCode> {
   return withCluster(terminal, flags, async ({ context }) => {
     const confirm = async (claim: string, pods: readonly PodOfClaim[]): Promise<void> => {
       terminal.note(restartText(claim, pods));
@@ -22,7 +26,9 @@ export function reattach(terminal: Terminal, name: string, flags: ReattachFlags)
       if (!/^y(es)?$/i.test(answer)) throw new CliError("no pod was restarted", EXIT.usage);
     };
     const request = { name, confirm, status: context.status };
-    const done = await withClusterApi(context, name, (api) => reattachVolume(api, context, request));
+    const done = await withClusterApi(context, name, (api) =>
+      reattachVolume(api, context, request),
+    );
     terminal.print(resultText(done));
     return EXIT.done;
   });

@@ -105,6 +105,8 @@ export function changesOf(steps: readonly Step[]): Change[] {
       const paths = valueChanges(step)
         // It repeats what the volumes show.
         .filter(({ path }) => !path.startsWith("dataVolumes"))
+        // The model has them in `uncoveredClaims`, and they are no drift.
+        .filter(({ isIntended }) => isIntended || parseUrn(step.urn).type !== RETENTION)
         .flatMap((change) => displayed(step, change));
       return { urn: step.urn, resource: shortName(step.urn), op: operationOf(step), paths };
     })
@@ -248,6 +250,15 @@ export function keptVolumes(steps: readonly Step[]): string[] {
         step.before?.inputs["onDelete"] === "retain",
     )
     .map(({ urn }) => shortName(urn));
+}
+
+/** The claims that the refresh has found with a volume that is not retained yet. */
+export function uncoveredField(steps: readonly Step[]): { uncoveredClaims?: string[] } {
+  const uncoveredClaims = steps
+    .filter((step) => parseUrn(step.urn).type === RETENTION && step.op === "update")
+    .flatMap(({ before }) => before?.outputs["uncovered"] ?? [])
+    .map(textOf);
+  return uncoveredClaims.length === 0 ? {} : { uncoveredClaims };
 }
 
 export function volumeChanges(steps: readonly Step[]): VolumeChange[] {

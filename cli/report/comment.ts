@@ -19,6 +19,7 @@ import {
 } from "./sections";
 import type { Section } from "./sections";
 import { headline, otherWarnings, overview, urgentWarnings } from "./overview";
+import { uncoveredText } from "./volumes";
 
 /** Information about the run. Unknown values are empty. */
 export interface RunInfo {
@@ -75,7 +76,7 @@ export function wholeReport(model: PreviewModel, run: RunInfo): string {
 }
 
 function blocks(model: PreviewModel, run: RunInfo, kind: Kind, mostOfFlux: number): Block[] {
-  const { problems, cluster, flux } = model;
+  const { problems, cluster, flux, uncoveredClaims } = model;
   const { drift, renewal } = WORDING[kind];
   return [
     fixed(title(model, run)),
@@ -87,6 +88,7 @@ function blocks(model: PreviewModel, run: RunInfo, kind: Kind, mostOfFlux: numbe
     section("Flux", fluxTable(flux, mostOfFlux), "rows", 4),
     section("Not in the plan of Flux", fluxUnread(flux), "parts", 7),
     section("If a hypervisor is lost", lossTable(model.losses ?? []), "hypervisors", 7),
+    fixed(uncoveredClaims ? `\n${uncoveredText(uncoveredClaims.map((one) => code(one)))}\n` : ""),
     section("Drift", driftTable(model.drift, drift), "differences", 5),
     section("Warnings", warningItems(otherWarnings(model)), "warnings", 6),
     details(model),

@@ -1,5 +1,6 @@
 /** The result of a preview on a terminal. */
 import { fluxPlanLines, isFluxDeletion } from "../../contract/fluxPlanText";
+import { outageLines } from "../../contract/outages";
 import type { Machine, PreviewModel, Problem } from "../preview/model";
 import type { Terminal } from "../terminal";
 import { clusterLines } from "./cluster";
@@ -21,6 +22,7 @@ import {
   whyUnread,
 } from "./overview";
 import { driftInSiteWords, resourcesByWarning } from "./sections";
+import { uncoveredText } from "./volumes";
 
 /** The last line has the hash that `apply --hash` takes, in full. */
 export function textSummary(
@@ -53,9 +55,13 @@ export function textSummary(
     ),
     ...warningLines(urgentWarnings(model), paint),
     ...clusterLines(model.cluster).map((line) => oneLine(line, LONGEST)),
+    ...outageLines(model.unreachableServices ?? []).map(
+      (line) => `${paint("yellow", "can be unreachable")} ${oneLine(line, LONGEST)}`,
+    ),
     ...machinesWith(model, ...SHOWN).map((machine) => machineLine(machine, paint)),
     ...(model.newAddOns ?? []).map(({ name, text }) => `new add-on ${name}: ${oneLine(text)}`),
     ...ofFlux.slice(losses),
+    ...(model.uncoveredClaims ? [oneLine(uncoveredText(model.uncoveredClaims), LONGEST)] : []),
     ...model.drift
       .filter(({ isConsequence }) => !isConsequence)
       .map((one) => {

@@ -258,7 +258,9 @@ describe("reattach", () => {
     const manifest = (version: string): string =>
       JSON.stringify(merged(claimOf(claim, larger), { metadata: { labels: { version } } }));
     const apply = (version: string) =>
-      storage.sh(`echo '${manifest(version)}' | kubectl apply --server-side --field-manager=helm -f -`);
+      storage.sh(
+        `echo '${manifest(version)}' | kubectl apply --server-side --field-manager=helm -f -`,
+      );
     await apply("1");
     const empty = await storage.write(claim, "new");
     const volume = { name: "data", persistentVolumeClaim: { claimName: claim.name } };

@@ -179,7 +179,9 @@ export class Storage {
   async awaitRelease(name: string): Promise<void> {
     await soon(`${name} is released or gone`, async () => {
       const volume = await getVolume(this.objects, name);
-      return !volume || (isReleased(volume) && volume.spec.persistentVolumeReclaimPolicy === "Retain");
+      return (
+        !volume || (isReleased(volume) && volume.spec.persistentVolumeReclaimPolicy === "Retain")
+      );
     });
   }
 

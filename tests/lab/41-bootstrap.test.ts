@@ -261,7 +261,10 @@ test("a claim that kubectl deletes keeps its volume, until purge erases it", asy
     const annotations = { "volume.kubernetes.io/selected-node": "w1" };
     const metadata = { namespace: "hello", name: "data", annotations };
     await apply({ kind: "PersistentVolumeClaim", metadata, spec });
-    await kubectl("c1", "-n hello wait --for=jsonpath={.status.phase}=Bound pvc/data --timeout=90s");
+    await kubectl(
+      "c1",
+      "-n hello wait --for=jsonpath={.status.phase}=Bound pvc/data --timeout=90s",
+    );
     return kubectl("c1", "-n hello get pvc data -o jsonpath={.spec.volumeName}");
   };
   const volume = await volumeOfClaim();

@@ -16,7 +16,12 @@ import { z } from "zod";
 import { ProviderError } from "../../../base/errors";
 import { NotYet, poll } from "../../../base/wait";
 import type { Attempt, Limits } from "../../../base/wait";
-import { ifNotFound, isConflict, isNamespaceEnding, isNotFound } from "../../../clients/kube/failure";
+import {
+  ifNotFound,
+  isConflict,
+  isNamespaceEnding,
+  isNotFound,
+} from "../../../clients/kube/failure";
 import { ObjectClient } from "../../../clients/kube/objectClient";
 import type { KubeRequests } from "../../../clients/kube/objectClient";
 import {
@@ -100,7 +105,11 @@ export function choose(all: readonly PersistentVolume[], name: string): Persiste
 }
 
 const fields = z.record(z.string(), z.unknown());
-const copySchema = z.object({ metadata: fields, spec: fields, managedFields: z.unknown().optional() });
+const copySchema = z.object({
+  metadata: fields,
+  spec: fields,
+  managedFields: z.unknown().optional(),
+});
 /** What is needed to make a claim again. */
 type ClaimCopy = z.infer<typeof copySchema>;
 
@@ -219,7 +228,9 @@ class Reattachment {
     const pods = (await this.objects.list(`/api/v1/namespaces/${namespace}/pods`))
       .map((one) => podSchema.parse(one))
       .filter(({ spec }) => spec.nodeName !== undefined)
-      .filter(({ spec }) => spec.volumes.some((one) => one.persistentVolumeClaim?.claimName === name))
+      .filter(({ spec }) =>
+        spec.volumes.some((one) => one.persistentVolumeClaim?.claimName === name),
+      )
       .map(({ metadata }) => ({
         name: metadata.name,
         uid: metadata.uid,
@@ -297,7 +308,10 @@ class Reattachment {
   /** With `volumeName`, Kubernetes binds a reserved volume of any size and class. */
   private async pointAtVolume({ metadata }: Claim): Promise<void> {
     await patchObject(this.objects, claimPath(metadata), {
-      metadata: { resourceVersion: metadata.resourceVersion, annotations: { [REATTACHED]: "true" } },
+      metadata: {
+        resourceVersion: metadata.resourceVersion,
+        annotations: { [REATTACHED]: "true" },
+      },
       spec: { volumeName: this.name },
     });
   }
@@ -320,9 +334,15 @@ class Reattachment {
     await this.send("DELETE", path, { preconditions: { uid } }).catch(ifNotFound(undefined));
   }
 
-  private send(method: string, path: string, body: object): Promise<unknown> {
-    const headers = { accept: "application/json", "content-type": "application/json" };
-    return this.api.request(this.limits, { method, path, headers, body: JSON.stringify(body) });
+  private send(method: string, path: string, content: object): Promise<unknown> {
+    const body = JSON.stringify(content);
+    const headers = {
+      accept: "application/json",
+      "content-type": "application/json",
+      // Node does not state the length of the body of a DELETE.
+      "content-length": String(Buffer.byteLength(body)),
+    };
+    return this.api.request(this.limits, { method, path, headers, body });
   }
 }
 

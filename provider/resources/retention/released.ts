@@ -69,7 +69,9 @@ export async function readRetention(objects: ObjectApi, hasKey: boolean): Promis
     (volume) => isWaiting(volume) || (isReleased(volume) && isListed(volume)),
   );
   return {
-    released: released.map(describeVolume).sort((a, b) => (a.claim + a.since < b.claim + b.since ? -1 : 1)),
+    released: released
+      .map(describeVolume)
+      .sort((a, b) => (a.claim + a.since < b.claim + b.since ? -1 : 1)),
     uncovered: claimsOf(coverageOf(volumes, claims).uncovered),
     unbound: unboundIn(claims),
   };
@@ -109,7 +111,9 @@ export function onlyOne(volumes: readonly PersistentVolume[], name: string): Per
     throw new ProviderError("input", `the cluster has no released volume ${name}`, remedy);
   }
   if (second === undefined) return first;
-  const all = volumes.map(describeVolume).map((one) => `${one.name} (${one.size}, made ${one.created})`);
+  const all = volumes
+    .map(describeVolume)
+    .map((one) => `${one.name} (${one.size}, made ${one.created})`);
   throw new ProviderError(
     "input",
     `several volumes had the claim ${name}: ${all.join(", ")}`,

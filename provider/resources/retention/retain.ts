@@ -47,7 +47,8 @@ export function coverageOf(volumes: readonly PersistentVolume[], claims: Claim[]
   for (const volume of volumes.filter(endsWithClaim)) {
     const claim = byUid.get(volume.spec.claimRef.uid);
     // The claim was deleted a moment ago, or it has got another volume.
-    if (claim === undefined || ![volume.metadata.name, ""].includes(claim.spec.volumeName)) continue;
+    if (claim === undefined || ![volume.metadata.name, ""].includes(claim.spec.volumeName))
+      continue;
     if (isEphemeral(claim)) coverage.ephemeral.push(claim.metadata.uid);
     else coverage.uncovered.push(volume);
   }

@@ -62,7 +62,9 @@ export async function deleteRandomClaims(
   await push(pushed);
   for (const { make } of accidents) await make();
   for (const round of stepsUpTo(rounds)) {
-    const ofTree = (await tree.list(CLAIM)).filter((one) => !at(one, "metadata", "deletionTimestamp"));
+    const ofTree = (await tree.list(CLAIM)).filter(
+      (one) => !at(one, "metadata", "deletionTimestamp"),
+    );
     const present = ofTree.map((one) => ({ namespace, name: textAt(one, "metadata", "name") }));
     for (const claim of [...present, ...accidents.map((one) => one.claim)]) {
       const volume = await storage.volumeOf(claim);

@@ -126,7 +126,9 @@ test("claims whose volumes no other node has are named, also on a dead node", as
   show({ isReady: false });
   const warnings = await check();
   expect(warnings).toContain("w1 leaves with the local volumes of the claims gitea/data: ");
-  expect(warnings).toContain("w1 leaves with the released volumes of the former claims gitea/kept\n");
+  expect(warnings).toContain(
+    "w1 leaves with the released volumes of the former claims gitea/kept\n",
+  );
 });
 
 test("OSDs, finalizers and backups are named", async () => {
