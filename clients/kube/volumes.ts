@@ -7,6 +7,9 @@ export const VOLUMES = "/api/v1/persistentvolumes";
 /** The label of a volume whose reclaim policy we have changed. Its value is the former policy. */
 export const FORMER_POLICY = "pulumi-microvm/former-policy";
 
+/** Our name in the managedFields of an object. */
+export const MANAGER = "pulumi-microvm";
+
 /** Lists everything in one request. A volume or a claim has about 2 kB. */
 const ONE_PAGE = { limit: "0" };
 
@@ -23,6 +26,7 @@ const metadata = z.looseObject({
   ownerReferences: z
     .array(z.looseObject({ kind: z.string(), controller: z.boolean().optional() }))
     .default([]),
+  managedFields: z.array(z.looseObject({ manager: z.string().optional() })).default([]),
   creationTimestamp: text,
   deletionTimestamp: z.string().optional(),
 });
@@ -83,9 +87,9 @@ export async function getClaim(objects: ObjectApi, name: ClaimName): Promise<Cla
   return found && claim.parse(found);
 }
 
-/** Applies a JSON merge patch, under our name in the object's managedFields. */
+/** Applies a JSON merge patch. */
 export const patchObject = (objects: ObjectApi, path: string, body: object): Promise<KubeObject> =>
-  objects.patch(`${path}?fieldManager=pulumi-microvm`, body);
+  objects.patch(`${path}?fieldManager=${MANAGER}`, body);
 
 export const volumePath = ({ metadata }: PersistentVolume): string => `${VOLUMES}/${metadata.name}`;
 

@@ -248,6 +248,35 @@ test("a second up has nothing to do, and records the adoption", async () => {
   );
 });
 
+test("the preview of a commit has the plan of Flux that the README shows", async () => {
+  const [now, shown] = [await previewOfCommit(gitOps.tree), readRecording("flux")].map(
+    (recording) => buildPreview(recording, "key").model.flux?.kustomizations,
+  );
+  expect(now).toHaveLength(2);
+  expect(now).toEqual(shown);
+});
+
+test("one up starts the controller, and applies a changed setting without a commit", async () => {
+  await on("hv1", "systemctl stop microvm@c1");
+  await setSite("elsewhere");
+  await up();
+  const get = "-n hello get configmap hello -o jsonpath={.data.region}";
+  // Without a reason, Flux applies the tree every 10 minutes.
+  await until("the new region", 60, async () =>
+    (await kubectl("c1", get)) === "elsewhere" ? true : undefined,
+  );
+});
+
+test("up does not push a rename with which Flux would delete Ceph", async () => {
+  const file = join(gitOps.tree, "clusters", "lab", "infrastructure.yaml");
+  writeFileSync(file, readFileSync(file, "utf8").replace("name: infrastructure", "name: base"));
+  gitOps.commit("a rename");
+  const text = await failingUp().finally(() => gitOps.git("reset", "--quiet", "--hard", "HEAD^"));
+  expect(text).toMatch(/error: Flux would delete data[^]*CephCluster rook-ceph\/rook-ceph: /);
+  expect(leaks(text, SECRETS)).toEqual([]);
+  await kubectl("c1", "-n flux-system get kustomization infrastructure");
+});
+
 test("a claim that kubectl deletes keeps its volume, until purge erases it", async () => {
   const apply = (object: object) =>
     on("c1", `echo '${JSON.stringify({ apiVersion: "v1", ...object })}' | k0s kubectl apply -f -`);
@@ -281,35 +310,6 @@ test("a claim that kubectl deletes keeps its volume, until purge erases it", asy
   expect((await program("purge", empty, "--confirm", empty)).text).toContain("was erased");
   const volumes = await kubectl("c1", "get pv -o name");
   expect([volumes.includes(volume), volumes.includes(empty)]).toEqual([true, false]);
-});
-
-test("the preview of a commit has the plan of Flux that the README shows", async () => {
-  const [now, shown] = [await previewOfCommit(gitOps.tree), readRecording("flux")].map(
-    (recording) => buildPreview(recording, "key").model.flux?.kustomizations,
-  );
-  expect(now).toHaveLength(2);
-  expect(now).toEqual(shown);
-});
-
-test("one up starts the controller, and applies a changed setting without a commit", async () => {
-  await on("hv1", "systemctl stop microvm@c1");
-  await setSite("elsewhere");
-  await up();
-  const get = "-n hello get configmap hello -o jsonpath={.data.region}";
-  // Without a reason, Flux applies the tree every 10 minutes.
-  await until("the new region", 60, async () =>
-    (await kubectl("c1", get)) === "elsewhere" ? true : undefined,
-  );
-});
-
-test("up does not push a rename with which Flux would delete Ceph", async () => {
-  const file = join(gitOps.tree, "clusters", "lab", "infrastructure.yaml");
-  writeFileSync(file, readFileSync(file, "utf8").replace("name: infrastructure", "name: base"));
-  gitOps.commit("a rename");
-  const text = await failingUp().finally(() => gitOps.git("reset", "--quiet", "--hard", "HEAD^"));
-  expect(text).toMatch(/error: Flux would delete data[^]*CephCluster rook-ceph\/rook-ceph: /);
-  expect(leaks(text, SECRETS)).toEqual([]);
-  await kubectl("c1", "-n flux-system get kustomization infrastructure");
 });
 
 soakTest("while the root is suspended, up changes the machines without the push", async () => {

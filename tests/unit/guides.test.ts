@@ -107,6 +107,7 @@ const COMMON = [
   "ssh-keyscan",
   "test",
   "umount",
+  "xargs",
 ];
 
 describe.each(PAGES)("%s", (page) => {

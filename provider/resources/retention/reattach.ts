@@ -25,6 +25,7 @@ import {
 import { ObjectClient } from "../../../clients/kube/objectClient";
 import type { KubeRequests } from "../../../clients/kube/objectClient";
 import {
+  MANAGER,
   claimPath,
   claimText,
   claimsPath,
@@ -120,7 +121,7 @@ function copyOf({ metadata, spec }: Claim): ClaimCopy {
   return {
     metadata: { name, namespace, labels, annotations, ownerReferences },
     spec,
-    managedFields: metadata["managedFields"],
+    managedFields: metadata.managedFields,
   };
 }
 
@@ -294,7 +295,7 @@ class Reattachment {
   private async createClaim(volume: PersistentVolume): Promise<Waiting> {
     const copy = storedCopy(volume);
     if (copy === undefined) return undefined;
-    const path = `${claimsPath(this.claimName.namespace)}?fieldManager=pulumi-microvm`;
+    const path = `${claimsPath(this.claimName.namespace)}?fieldManager=${MANAGER}`;
     try {
       const spec = { ...copy.spec, volumeName: this.name };
       await this.send("POST", path, { metadata: copy.metadata, spec });
@@ -321,7 +322,8 @@ class Reattachment {
     if (!isReattaching(volume)) return undefined;
     // Otherwise, the next server-side apply of a changed field would conflict with us.
     const managedFields = storedCopy(volume)?.managedFields;
-    if (managedFields !== undefined && REATTACHED in claim.metadata.annotations) {
+    const hasOurFields = claim.metadata.managedFields.some(({ manager }) => manager === MANAGER);
+    if (managedFields !== undefined && hasOurFields) {
       await patchObject(this.objects, claimPath(claim.metadata), { metadata: { managedFields } });
     }
     const annotations = { [REATTACHING]: null, [REATTACHED]: "true" };

@@ -9,7 +9,7 @@ import { END, build, refresh, step, urnOf } from "./eventLog";
 
 const TYPE = "VolumeRetention";
 const terminal = { ...processTerminal(), paint: (_: string, text: string): string => text };
-const RUN = { stack: "prod", commit: "", jobUrl: "", hash: "" };
+const RUN = { stack: "prod", commit: "", jobUrl: "", command: "", hash: "", ignoresSecrets: false };
 
 test("a new claim is a line of the preview, but no drift and no other plan", () => {
   const oldOutputs = { uncovered: [], ephemeral: [] };

@@ -234,6 +234,7 @@ describe("the retained data of a destroyed cluster", () => {
 
 test("the preview says what becomes of the volumes without cluster.retainVolumes", async () => {
   const operator = await operatorOf({ ...ONE, "cluster.retainVolumes": true });
-  expect(await operator.explanation(ONE)).toMatch(/stay so\n.*#stop-retaining-volumes/);
+  await operator.preview(ONE);
+  expect(operator.stack.warnings.join("\n")).toMatch(/stay so\n.*#stop-retaining-volumes/);
   await followProcedure(operator, [ONE]);
 });

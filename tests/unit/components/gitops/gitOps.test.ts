@@ -204,6 +204,21 @@ test("every object is kept when it is forgotten, and waits for the API", async (
   expect(dependencies("FluxControllers flux")).toContain("ClusterApi");
 });
 
+test("only Cilium is registered before the volumes are retained", async () => {
+  let release: () => void = () => undefined;
+  const held = new Promise<void>((go) => (release = go));
+  const hold: Answer = (type) => (type.endsWith(":VolumeRetention") ? held : undefined);
+  const cluster = SITE.cluster && { ...SITE.cluster, retainVolumes: true };
+  const site = { ...SITE, ...(cluster && { cluster }) };
+  const { names } = await registered(hold, false, gitOps, site);
+  await until(() => names().includes("VolumeRetention volumes"));
+  await new Promise((wake) => setTimeout(wake, 200));
+  const changing = /^(Seed|GitSeed|Flux\w+|Secret|ConfigMap|Kustomization) /;
+  expect(names().filter((name) => changing.test(name))).toEqual(["Seed cilium-cilium"]);
+  release();
+  await until(() => names().includes("FluxHandOver flux"));
+});
+
 test("the reader of the tree knows each object that the program creates", async () => {
   const { requests } = await complete();
   const { secrets, seeds } = gitOps();
