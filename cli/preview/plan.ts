@@ -217,6 +217,8 @@ export function fateOf(step: Step): Fate {
     }
     case RETENTION:
       return { fate: "retained volumes stay so; new ones go with their claims", losesData: false };
+    case "microvm:index:LoadBalancer":
+      return { fate: "the pool and the policy go, unless Flux applies them", losesData: false };
     case "microvm:index:GitSeed":
       return { fate: "the repository stays in Gitea", losesData: false };
     case "microvm:index:FluxControllers":

@@ -291,7 +291,7 @@ class Reattachment {
     return "waiting for the pods and the claim to end";
   }
 
-  /** Without a copy, the owner of the claim must make it. A guess could differ from its manifest. */
+  /** Without a copy, the owner must make the claim. A guess could differ from its manifest. */
   private async createClaim(volume: PersistentVolume): Promise<Waiting> {
     const copy = storedCopy(volume);
     if (copy === undefined) return undefined;
