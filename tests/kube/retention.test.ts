@@ -368,7 +368,7 @@ describe("purge", () => {
   });
 });
 
-test("without the key volumes stay, until the guide's command restores the bound ones", async () => {
+test("without the key volumes stay, until the guide's command resets the bound ones", async () => {
   const kept = await released(inShop("kept"));
   await stack.up({});
   expect(await releasedOf(inShop("kept"), false)).toMatchObject([{ name: kept }]);
