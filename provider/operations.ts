@@ -26,16 +26,24 @@ import { CHECK, beforeSwitch } from "./resources/hypervisor/checks";
 import type { Finding, Requirements } from "./resources/hypervisor/checks";
 import { eraseCopy, notACopy, remainsOn } from "./resources/hypervisor/remains";
 import type { Remains } from "./resources/hypervisor/remains";
+import { observeRetention } from "./resources/retention/released";
+import type { Retention } from "./resources/retention/released";
 import { drainHost, undrainHost } from "./rollout/hostDrain";
 import { describeQuorum, membersOn, refusalsOfLayout } from "./rollout/hostReboot";
 import { wordsOf } from "./rollout/planText";
 
 export { backUp, fetchBackup, listBackups } from "./backup/backups";
 export type { Backup, Backups } from "./backup/backups";
+export { isApiStopped } from "./lifecycle/stoppedApi";
 export { parseConfig } from "./protocol/configuration";
 export { describeStack } from "./resources/hypervisor/reservations";
 export { planRestore, restoreCluster } from "./resources/k0sCluster/restore";
 export type { Origin, RestorePlan } from "./resources/k0sCluster/restore";
+export { eraseVolume, findErasable } from "./resources/retention/erase";
+export { reattachVolume } from "./resources/retention/reattach";
+export type { PodOfClaim, Reattached } from "./resources/retention/reattach";
+export { describeVolume, withClusterApi } from "./resources/retention/released";
+export type { ReleasedVolume, Retention } from "./resources/retention/released";
 export { mayBeMember } from "./resources/microVm/leavingMember";
 export { untilInTime } from "./resources/shared/slots";
 export { version } from "./version";
@@ -215,12 +223,7 @@ export class StackHosts {
 
   /** Reads the Services, unless the members already show that the API does not answer. */
   async observeServices({ resources }: Observations): Promise<ServiceObservations> {
-    const ready = resources.find(
-      ({ resource, observed, condition }) =>
-        resource.type === "microvm:index:K0sNode" &&
-        (condition === "ok" || condition === "drifted") &&
-        ANSWERING.some((status) => status === observed?.["status"]),
-    );
+    const ready = answeringMember(resources);
     if (ready === undefined || isApiStopped(this)) return NO_SERVICES;
     try {
       const limits = within(this.context(ready.resource.urn), ANSWER_SECONDS);
@@ -238,6 +241,12 @@ export class StackHosts {
     } catch (error) {
       return { ...NO_SERVICES, unread: messageOf(error) };
     }
+  }
+
+  /** Like `observeServices`. Undefined if there is nothing to show. */
+  async observeVolumes({ resources }: Observations): Promise<Retention | undefined> {
+    const ready = answeringMember(resources);
+    return ready && observeRetention(this.context(ready.resource.urn));
   }
 
   /** Removes the object and its data. */
@@ -350,6 +359,14 @@ export class StackHosts {
     }
   }
 }
+
+const answeringMember = (resources: readonly ResourceStatus[]): ResourceStatus | undefined =>
+  resources.find(
+    ({ resource, observed, condition }) =>
+      resource.type === "microvm:index:K0sNode" &&
+      (condition === "ok" || condition === "drifted") &&
+      ANSWERING.some((status) => status === observed?.["status"]),
+  );
 
 /** Records of this stack that the state does not know. Pure. */
 export function orphansOf(

@@ -24,6 +24,7 @@ import {
   isCreation,
   keptVolumes,
   textOf,
+  uncoveredField,
   volumeChanges,
 } from "./plan";
 import { problemsOf, unreadOf, warningsOf } from "./problems";
@@ -77,6 +78,7 @@ export function buildPreview(recording: Recording, key: string | undefined): Pre
     ...(unreachable.length > 0 && { unreachableServices: unreachable }),
     ...fluxField(notices),
     ...(losses.length > 0 && { losses }),
+    ...uncoveredField(log.steps),
     drift: driftOf(log, isWhole),
     changes: changesOf(log.steps),
     unchanged: log.steps.filter((step) => !isChange(step)).map(({ urn }) => urn),

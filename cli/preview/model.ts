@@ -28,6 +28,8 @@ export interface PreviewModel {
   flux?: FluxPlan;
   /** What the loss of each hypervisor would cost. Absent unless the change makes that worse. */
   losses?: ChangedLoss[];
+  /** The claims whose volume the `up` retains. Absent if there are none. */
+  uncoveredClaims?: string[];
   drift: Drift[];
   changes: Change[];
   /** URNs of the resources that do not change. */

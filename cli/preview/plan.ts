@@ -13,6 +13,7 @@ import type { Value, ValueMap } from "./values";
 export const VOLUME = "microvm:index:Volume";
 export const MICRO_VM = "microvm:index:MicroVm";
 export const K0S_NODE = "microvm:index:K0sNode";
+export const RETENTION = "microvm:index:VolumeRetention";
 
 /** Operations that change nothing. */
 export const SILENT: readonly string[] = ["same", "read", "read-discard"];
@@ -104,6 +105,8 @@ export function changesOf(steps: readonly Step[]): Change[] {
       const paths = valueChanges(step)
         // It repeats what the volumes show.
         .filter(({ path }) => !path.startsWith("dataVolumes"))
+        // The model has them in `uncoveredClaims`, and they are no drift.
+        .filter(({ isIntended }) => isIntended || parseUrn(step.urn).type !== RETENTION)
         .flatMap((change) => displayed(step, change));
       return { urn: step.urn, resource: shortName(step.urn), op: operationOf(step), paths };
     })
@@ -160,7 +163,7 @@ function rankOf({ step, losesData }: { step: Step; losesData: boolean }): number
 type Fate = Omit<Deletion, "resource">;
 
 function endWithCluster({ urn }: Step, steps: readonly Step[]): Fate | undefined {
-  const isInside = /^microvm:index:(Seed|GitSeed|Flux)/.test(parseUrn(urn).type);
+  const isInside = /^microvm:index:(Seed|GitSeed|Flux|VolumeRetention)/.test(parseUrn(urn).type);
   const ends = (one: Step): boolean =>
     parseUrn(one.urn).type === "microvm:index:K0sCluster" && isDeletion(one) && !isRetained(one);
   const fate = "it ends with the cluster; its data is on the volumes of the members";
@@ -212,6 +215,8 @@ export function fateOf(step: Step): Fate {
       const then = fateOfRelease(step.before?.outputs["owner"], inputs["adopter"] !== undefined);
       return { fate: `the release leaves the state; ${then}`, losesData: false };
     }
+    case RETENTION:
+      return { fate: "retained volumes stay so; new ones go with their claims", losesData: false };
     case "microvm:index:LoadBalancer":
       return { fate: "the pool and the policy go, unless Flux applies them", losesData: false };
     case "microvm:index:GitSeed":
@@ -247,6 +252,15 @@ export function keptVolumes(steps: readonly Step[]): string[] {
         step.before?.inputs["onDelete"] === "retain",
     )
     .map(({ urn }) => shortName(urn));
+}
+
+/** The claims that the refresh has found with a volume that is not retained yet. */
+export function uncoveredField(steps: readonly Step[]): { uncoveredClaims?: string[] } {
+  const uncoveredClaims = steps
+    .filter((step) => parseUrn(step.urn).type === RETENTION && step.op === "update")
+    .flatMap(({ before }) => before?.outputs["uncovered"] ?? [])
+    .map(textOf);
+  return uncoveredClaims.length === 0 ? {} : { uncoveredClaims };
 }
 
 export function volumeChanges(steps: readonly Step[]): VolumeChange[] {

@@ -5,12 +5,14 @@ import type { Closed } from "../../base/configSchema";
 import type { ValueMap } from "../../base/wire";
 import { NO_SERVICES } from "../../provider/operations";
 import type { HostStatus, Observations, ResourceStatus } from "../../provider/operations";
+import type { Retention } from "../../provider/operations";
 import type { Loss } from "../loss/losses";
 import { lostServices, shownColumns } from "../loss/table";
 import type { Terminal } from "../terminal";
 import { oneLine } from "./escape";
 import { SERVICE_COLUMNS, serviceProblems, serviceRow, servicesOf } from "./services";
 import type { ServiceStatus } from "./services";
+import { RELEASED_COLUMNS, releasedRow, retentionText } from "./volumes";
 
 export interface Status {
   version: 1;
@@ -30,6 +32,8 @@ export interface Status {
   /** Other resources that are not as recorded. */
   others: OtherStatus[];
   orphans: { host: string; kind: string; name: string; text: string }[];
+  /** Released volumes, and claims that are not covered yet. They are no findings. */
+  volumes?: Retention;
   /** Nothing needs attention. */
   isFine: boolean;
 }
@@ -95,6 +99,7 @@ export function statusOf(
     losses,
     others: resources
       .filter(({ resource: { type }, condition }) => !OWN_ROWS.has(type) && !isCalm(condition))
+      .filter((one) => !hasNewClaims(one))
       .map(otherStatus),
     orphans: hosts.flatMap(({ orphans }) =>
       orphans.map(({ host, kind, name, text: what }) => ({ host, kind, name, text: what })),
@@ -102,6 +107,10 @@ export function statusOf(
   };
   return { version: 1, ...found, isFine: isFine(found) };
 }
+
+/** A new claim is work for the next `up`, but nothing has gone wrong. */
+const hasNewClaims = ({ resource, condition }: ResourceStatus): boolean =>
+  resource.type === `${TYPE}VolumeRetention` && condition === "drifted";
 
 /** The row of a hypervisor has their verdicts. A check that only warns is no finding. */
 const OF_HOST: ReadonlySet<string> = new Set([`${TYPE}Hypervisor`, `${TYPE}NixosSystem`]);
@@ -244,6 +253,7 @@ export function statusText(status: Status, terminal: Terminal): string {
       SERVICE_COLUMNS,
       (status.services ?? []).map(serviceRow).map((row) => row.map((cell) => oneLine(cell))),
     ),
+    ...(status.volumes ? volumeSections(status.volumes) : []),
     table(OWNERSHIP_COLUMNS, Object.entries(ownership)),
     lossTable(status.losses),
     ...lostServices(status.losses),
@@ -260,6 +270,11 @@ export function statusText(status: Status, terminal: Terminal): string {
     isFine ? verdict : "",
   ];
   return sections.filter((section) => section !== "").join("\n\n");
+}
+
+function volumeSections(volumes: Retention): string[] {
+  const rows = volumes.released.map((one) => releasedRow(one).map((cell) => oneLine(cell)));
+  return [table(RELEASED_COLUMNS, rows), retentionText(volumes)];
 }
 
 function lossTable(losses: readonly Loss[]): string {

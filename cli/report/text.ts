@@ -22,6 +22,7 @@ import {
   whyUnread,
 } from "./overview";
 import { driftInSiteWords, resourcesByWarning } from "./sections";
+import { uncoveredText } from "./volumes";
 
 /** The last line has the hash that `apply --hash` takes, in full. */
 export function textSummary(
@@ -60,6 +61,7 @@ export function textSummary(
     ...machinesWith(model, ...SHOWN).map((machine) => machineLine(machine, paint)),
     ...(model.newAddOns ?? []).map(({ name, text }) => `new add-on ${name}: ${oneLine(text)}`),
     ...ofFlux.slice(losses),
+    ...(model.uncoveredClaims ? [oneLine(uncoveredText(model.uncoveredClaims), LONGEST)] : []),
     ...model.drift
       .filter(({ isConsequence }) => !isConsequence)
       .map((one) => {

@@ -156,6 +156,7 @@ test("three hosts get three copies, the secrets, and a commit of our files", asy
   const { failure, out } = await flux("1", "2", "3");
   expect(failure).toBeUndefined();
   expect(volumes()).toEqual(PEERS.map(() => "osd 32, var 20"));
+  expect(site().cluster?.retainVolumes).toBe(true);
   expect(site().gitOps).toMatchObject({ branch: "trunk", tree: { path: "clusters/prod" } });
   const nodes = ["kw1", "kw2", "kw3"].map((name) => ({ name }));
   const cephClusterSpec = { mon: { count: 3 }, storage: { nodes } };
@@ -231,7 +232,9 @@ describe("addresses for Services and the first app", () => {
   test("a repository of 0.7.0 gets both", async () => {
     await init("1", "--yes");
     asOfRelease7();
+    change("site/stacks/prod.yaml", / +retainVolumes: true\n/);
     expect((await flux("1")).out).toContain("Addresses for Services: 192.0.2.202-192.0.2.211");
+    expect(site().cluster?.retainVolumes).toBeUndefined();
     expect(site().cluster?.loadBalancer?.addresses).toEqual({ HELLO_IP: "192.0.2.211" });
     expect(read(CILIUM)).toContain("l2announcements:");
     expect(read(ADD_ONS)).toContain("- load-balancer.yaml");
@@ -530,6 +533,7 @@ describe("--copies", () => {
 
     const all = [...site().vms, ...vmsOf(3)];
     expect(ends(all)).toBe("200 201 212 213 222 223 232 233");
+    expect(copies(3)[0]?.model.cluster).not.toHaveProperty("retainVolumes");
     const ranges = copies(3).map(({ model }) => rangeOf(model));
     expect(ranges).toEqual(["214-217", "224-227", "234-237"]);
     expect(out).toContain("192.0.2.214-192.0.2.217 192.0.2.224-192.0.2.227 192.0.2.234-");
