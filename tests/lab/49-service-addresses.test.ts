@@ -55,7 +55,7 @@ useCluster(site);
 beforeAll(() => charts.serve(join(GITEA_CHART, "..", "cilium")));
 afterAll(() => charts.close());
 
-test("Services get addresses of the range, the fixed one last; a second preview is empty", async () => {
+test("Services get addresses, the fixed one last; a second preview is empty", async () => {
   await setSite({ "cluster.loadBalancer": RANGE });
   expect(await previewText()).toContain("microvm:index:LoadBalancer");
   await up();
@@ -66,7 +66,7 @@ test("Services get addresses of the range, the fixed one last; a second preview 
   await expectNoChanges();
 });
 
-test("status lists each Service with its address and node, and a pending one with the cause", async () => {
+test("status lists the address and the node of a Service, or why it is pending", async () => {
   const node = await until("an announcer", 60, announcer);
   await addService("second", { "lbipam.cilium.io/ips": "198.18.0.200" });
   await kube("wait service second --for=condition=cilium.io/IPAMRequestSatisfied=false");

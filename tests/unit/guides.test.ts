@@ -42,6 +42,9 @@ const PLACES = ["", join(".github", "workflows")];
 /** Of Ansible, in the guide about it. */
 const PLAYBOOK = /^(\w+-microvms|(bootstrap|git-push)-[\w-]+)\.yaml$|^(kubernetes|bootstrap)\//;
 
+/** An annotation of Cilium. */
+const ANNOTATION = /^lbipam\.cilium\.io\//;
+
 function exists(path: string): boolean {
   if (MADE.some((made) => path === made || (made.endsWith("/") && path.startsWith(made)))) {
     return true;
@@ -52,9 +55,9 @@ function exists(path: string): boolean {
 /** What looks like a file of the user's repository: `stacks/prod.yaml`, `./gitops/`. */
 function pathsIn(words: readonly string[]): string[] {
   const isPath = /^(\.\/)?[.\w][\w.-]*\/[\w./-]*$|^[\w.-]+\.(nix|ya?ml|js|json|lock)$/;
-  return words.filter(
-    (word) => isPath.test(word) && !PLAYBOOK.test(word) && !word.includes("STACK"),
-  );
+  const isOther = (word: string): boolean =>
+    PLAYBOOK.test(word) || ANNOTATION.test(word) || word.includes("STACK");
+  return words.filter((word) => isPath.test(word) && !isOther(word));
 }
 
 const NPM = ["ci", "install", "pack", "update"];

@@ -41,7 +41,7 @@ export async function checkServiceRange(
         : [
             "the new cluster.loadBalancer.range takes addresses from Services:",
             ...atMost(MOST, losing),
-            "Each gets a free one of the range, unless it asks for another. Update their DNS names.",
+            "Each gets a free one, unless it asks for another. Update their DNS names.",
           ];
     context.log.warning(context.urn, `${name}: ${lines.join("\n  ")}`);
   });

@@ -107,7 +107,7 @@ test("a cluster whose policies do not read the label gets none", async () => {
   expect(done).toEqual(["cordon w1", "change", "uncordon w1"]);
 });
 
-test("if no node takes the address, a warning names the Service, and the change goes on", async () => {
+test("if no node takes the address, the change goes on with a warning", async () => {
   const { call, kube, cilium, warnings } = clusterOf(BOTH);
   cilium.holders = ["w1", undefined];
   await moveAddresses(call, kube, [node("w1")], 1);
