@@ -1,4 +1,15 @@
-/** What Flux deletes, and what Flux, Helm and Kubernetes then delete with it. */
+/**
+ * What Flux deletes, and what Flux, Helm and Kubernetes then delete with it.
+ *
+ * An example: a commit renames the Kustomization `apps` to `shop`. It has a namespace with a claim.
+ * 1. `prune`: the inventory of the root has `apps`, and its new build does not.
+ * 2. `drop` looks up `apps` in the table `RULES`. Nothing keeps it, so Flux deletes it.
+ * 3. `cascade`: a deleted Kustomization drops its own inventory, and so the namespace.
+ * 4. `drop`: `shop` has the namespace too, but may apply it too late. So Flux deletes it.
+ * 5. `cascade`: the claim goes with its namespace, which is a loss. The new tree still has the
+ *    namespace, so the loss is also an accident, which verdict.ts refuses.
+ */
+import { isDeepStrictEqual } from "node:util";
 import { plural } from "../../contract/plural";
 import type { Build } from "../tree/build";
 import { isTrueAt, listAt, textAt } from "../tree/json";
@@ -39,32 +50,51 @@ export const hasData = (ref: Kind): boolean => WITH_DATA.some((kind) => isKind(k
 
 export const EARLY = "if Flux applies the commit before it changes or deletes this Kustomization";
 
-/** Finds the fate of the objects that leave a Kustomization. */
+/** An object that leaves the inventory of a Kustomization. */
+interface Departure {
+  /** NAMESPACE/NAME of that Kustomization. */
+  label: string;
+  ref: Ref;
+  cause: Cause;
+  /** Why the Kustomization deletes none of its objects. Empty: it deletes them. */
+  orphaned: string;
+  /** The race on which the deletion depends. Empty: none. */
+  condition: string;
+}
+
+/** Drops the objects that a Kustomization has in its inventory, but not in its new build. */
 export async function prune(draft: Draft, label: string, build: Build): Promise<void> {
-  const isPruned = prunes(build.kustomization.object);
-  const isEarly = !isPruned && prunesEarly(draft, label);
-  for (const ref of staleIn(draft, label, build)) {
-    const fate =
-      isPruned || isEarly ? { remark: isEarly ? EARLY : "" } : { stays: "prune is false" };
-    await drop(draft, label, ref, { by: label, within: [], how: "deletes" }, fate);
-  }
+  if (prunes(build.kustomization.object)) await dropStale(draft, label, build, "", "");
+  else if (prunesEarly(draft, label)) await dropStale(draft, label, build, "", EARLY);
+  else await dropStale(draft, label, build, "prune is false", "");
 }
 
-/** The same for what it builds with the spec that it has now: see `Versions.interim`. */
+/** Like `prune`, for what the Kustomization builds with its old spec: see `Versions.interim`. */
 export async function pruneEarly(draft: Draft, label: string, build: Build): Promise<void> {
-  if (!prunesEarly(draft, label)) return;
-  for (const ref of staleIn(draft, label, build)) {
-    const cause: Cause = { by: label, within: [], how: "deletes" };
-    await drop(draft, label, ref, cause, { remark: EARLY });
-  }
+  if (prunesEarly(draft, label)) await dropStale(draft, label, build, "", EARLY);
 }
 
+/** Whether the Kustomization can prune for the new commit before its parent changes it. */
 function prunesEarly({ running }: Draft, label: string): boolean {
   const now = running.get(label);
-  const isLast = awaitedBy(label, (name) => running.get(name)).includes(ownerOf(now));
-  return prunes(now) && !isSuspended(now) && !isLast;
+  const awaitsParent = awaitedBy(label, (name) => running.get(name)).includes(ownerOf(now));
+  return prunes(now) && !isSuspended(now) && !awaitsParent;
 }
 
+async function dropStale(
+  draft: Draft,
+  label: string,
+  build: Build,
+  orphaned: string,
+  condition: string,
+): Promise<void> {
+  const cause: Cause = { by: label, within: [], how: "deletes" };
+  for (const ref of staleIn(draft, label, build)) {
+    await drop(draft, { label, ref, cause, orphaned, condition });
+  }
+}
+
+/** The inventory without the build, and without what a commit that the checkout lacks has added. */
 function staleIn(draft: Draft, label: string, build: Build): Ref[] {
   const objects = draft.objectsOf(build);
   const stale = inventoryOf(draft.running.get(label)).filter((ref) => !objects.has(idOf(ref)));
@@ -73,49 +103,95 @@ function staleIn(draft: Draft, label: string, build: Build): Ref[] {
   return stale.filter((ref) => own?.has(idOf(ref)));
 }
 
-/** Only the labels and annotations in the cluster decide: the tree has lost the object. */
-async function drop(
-  draft: Draft,
-  label: string,
-  ref: Ref,
-  cause: Cause,
-  { stays = "", remark = "" },
-): Promise<void> {
+/** What decides whether Flux deletes an object that leaves a Kustomization. */
+interface Facts {
+  /** It has the label of that Kustomization. Flux deletes nothing that has the label of another. */
+  isOwn: boolean;
+  /** The Kustomization can apply it once more before it is deleted, which restores the label. */
+  mayRelabel: boolean;
+  /** The spec of the Kustomization keeps it, or a label or an annotation in the cluster. */
+  isKept: boolean;
+  /** The new tree has it. */
+  isWanted: boolean;
+  /** Another Kustomization puts its label on it in time. */
+  isTakenFirst: boolean;
+}
+
+/** `stay`: a Kustomization still manages it. `abandon`: it stays without one. */
+type Outcome = "stay" | "abandon" | "delete";
+
+/** The first row that fits decides. If none fits, Flux deletes the object. */
+const RULES: readonly { when: Partial<Facts>; outcome: Outcome }[] = [
+  { when: { isOwn: false, mayRelabel: false }, outcome: "stay" },
+  { when: { isKept: true, isOwn: true, isWanted: false }, outcome: "abandon" },
+  { when: { isKept: true }, outcome: "stay" },
+  { when: { isTakenFirst: true, mayRelabel: false }, outcome: "stay" },
+];
+
+function outcomeOf(facts: Facts): Outcome {
+  const rule = RULES.find(({ when }) => isDeepStrictEqual({ ...facts, ...when }, facts));
+  return rule?.outcome ?? "delete";
+}
+
+/** Records what becomes of an object that leaves a Kustomization, and follows its deletion. */
+async function drop(draft: Draft, departure: Departure): Promise<void> {
+  const { label, ref, cause, orphaned } = departure;
+  // Null: its kind cannot be read, so nothing is known that keeps it.
   const found = await draft.live
     .find(ref, "applied")
     .catch((error: unknown) => draft.withoutKind(ref, error));
   if (found === undefined) return;
-  const effect = cause.within.length > 0 ? lastEffect(draft, label, ref) : undefined;
-  // If two Kustomizations have an object, each puts its label on it whenever it applies it.
-  const mayReturn = effect === "label";
-  const isOwn = found === null || ownerOf(found) === label;
-  if (!isOwn && !mayReturn) return;
-  const takers = draft.wanted.get(idOf(ref)) ?? [];
-  const why = stays || (isProtected(found ?? {}) ? "a label or an annotation keeps it" : "");
-  if (why !== "") {
-    if (isOwn && takers.length === 0) draft.add(label, "abandon", ref, [why]);
-    return;
+  const effect = effectOfLastApply(draft, departure);
+  const rivals = rivalsOf(draft, departure);
+  const facts: Facts = {
+    isOwn: found === null || ownerOf(found) === label,
+    mayRelabel: effect === "relabel",
+    isKept: orphaned !== "" || isProtected(found ?? {}),
+    isWanted: draft.wanted.has(idOf(ref)),
+    isTakenFirst: rivals.some((rival) => appliesFirst(draft, rival, cause.by)),
+  };
+  const outcome = outcomeOf(facts);
+  if (outcome === "abandon") {
+    draft.add(label, "abandon", ref, [orphaned || "a label or an annotation keeps it"]);
+  } else if (outcome === "delete") {
+    const condition = facts.isOwn ? departure.condition : EARLY;
+    const race = effect === "rescue" ? `it stays ${EARLY}` : condition;
+    draft.add(label, "delete", ref, [race, ...recreationsOf(draft, ref, rivals)]);
+    await cascade(draft, ref, { ...cause, isRace: race !== "" || rivals.length > 0 });
   }
-  const others = takers.filter((one) => one.label !== label && !isOnlyCreated(one.content.object));
-  if (!mayReturn && others.some((one) => appliesFirst(draft, one.label, cause.by))) return;
-  const again = takers.map((one) => {
-    const unless = others.includes(one) ? ", unless it takes it over first" : "";
-    return `${one.label} creates it again${unless}`;
-  });
-  const race = effect === "rescue" ? `it stays ${EARLY}` : isOwn ? remark : EARLY;
-  draft.add(label, "delete", ref, [race, ...again]);
-  await cascade(draft, ref, { ...cause, isRace: race !== "" || others.length > 0 });
 }
 
-/** What it can mean for an object that its Kustomization applies the commit before its own end. */
-function lastEffect(draft: Draft, label: string, ref: Ref): "label" | "rescue" | undefined {
+/** The other Kustomizations that put their label on the object when they apply the new tree. */
+function rivalsOf({ wanted }: Draft, { label, ref }: Departure): string[] {
+  return (wanted.get(idOf(ref)) ?? [])
+    .filter((one) => one.label !== label && !isOnlyCreated(one.content.object))
+    .map((one) => one.label);
+}
+
+/** A line for each Kustomization that has a deleted object in the new tree. */
+function recreationsOf({ wanted }: Draft, ref: Ref, rivals: readonly string[]): string[] {
+  return (wanted.get(idOf(ref)) ?? []).map(({ label }) => {
+    const unless = rivals.includes(label) ? ", unless it takes it over first" : "";
+    return `${label} creates it again${unless}`;
+  });
+}
+
+/**
+ * Tells what a Kustomization does to the object if it applies the commit just before it is deleted.
+ * `relabel`: it puts its label on it. `rescue`: it protects it, or forgets it without pruning it.
+ */
+function effectOfLastApply(
+  draft: Draft,
+  { label, ref, cause }: Departure,
+): "relabel" | "rescue" | "none" {
+  const isDeleted = cause.within.length > 0;
   const build = draft.versions.interim?.builds.get(label);
-  if (build === undefined) return undefined;
+  if (!isDeleted || build === undefined) return "none";
   const id = idOf(ref);
   const found = build.objects.find(({ object }) => idOf(draft.refOf(object)) === id)?.object;
-  if (found === undefined) return prunes(build.kustomization.object) ? undefined : "rescue";
-  if (isOnlyCreated(found)) return undefined;
-  return isProtected(found) ? "rescue" : "label";
+  if (found === undefined) return prunes(build.kustomization.object) ? "none" : "rescue";
+  if (isOnlyCreated(found)) return "none";
+  return isProtected(found) ? "rescue" : "relabel";
 }
 
 /** Whether `taker` has its label on an object before `deleter` looks at it. */
@@ -133,12 +209,12 @@ function appliesFirst(draft: Draft, taker: string, deleter: string): boolean {
   return specs.every((find) => awaitedBy(deleter, find).includes(taker));
 }
 
-/** Follows the deletion of an object. */
+/** Records the deletion of an object, and of all that goes with it. */
 export async function cascade(draft: Draft, ref: Ref, outer: Cause): Promise<void> {
   const { live } = draft;
   const id = idOf(ref);
   const cause = { ...outer, kept: keptOf(draft, ref) ?? outer.kept };
-  // A second way to the same object matters only if it shows an accident.
+  // Each object is visited once, and again for each accident, because each has its own remedy.
   const visited = cause.kept === undefined ? draft.deleted : draft.needed;
   const way = cause.kept === undefined ? id : `${id} ${idOf(cause.within[0] ?? ref)}`;
   if (visited.has(way)) return;
@@ -215,23 +291,25 @@ async function objectsOfDefinition({ live }: Draft, ref: Ref): Promise<JsonMap[]
   return live.list({ apiVersion, kind: textAt(found, "spec", "names", "kind") }, "metadata");
 }
 
+/** Drops the inventory of a Kustomization that is deleted. */
 async function finalize(draft: Draft, label: string, cause: Cause): Promise<void> {
   const found = draft.running.get(label);
   if (found === undefined) return;
   // It is created again, and its objects are unknown: they are probably the same.
   const isBack = draft.wanted.has(idOf(keyOf(found))) && !draft.versions.wanted.builds.has(label);
   const inner = isBack ? { ...cause, kept: shown(keyOf(found)) } : cause;
-  const remark = cause.isRace === true ? "if its Kustomization is deleted" : "";
+  const condition = cause.isRace === true ? "if its Kustomization is deleted" : "";
   for (const ref of inventoryOf(found)) {
-    await drop(draft, label, ref, inner, { stays: whyOrphaned(found), remark });
+    await drop(draft, { label, ref, cause: inner, orphaned: whyOrphaned(found), condition });
   }
 }
 
+/** Records the deletion of the objects of a Helm release. */
 export async function uninstall(draft: Draft, release: JsonMap, cause: Cause): Promise<void> {
   for (const ref of await deletableOf(draft, release)) await cascade(draft, ref, cause);
 }
 
-/** Helm looks for `keep` in its record, not in the cluster. */
+/** The objects that Helm can delete. It looks for `keep` in its record, not in the cluster. */
 export async function deletableOf(draft: Draft, release: JsonMap): Promise<Ref[]> {
   if (isRemote(release)) return [];
   const manifests = await draft.live.manifestsOf(release);
