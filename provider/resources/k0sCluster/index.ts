@@ -47,6 +47,7 @@ import {
   refuseUnknownMembers,
 } from "./refusals";
 import { refuseNewIdentity } from "./newIdentity";
+import { refuseUsedServiceAddresses } from "./freeRange";
 import { checkServiceRange } from "./serviceRange";
 import { finishStart } from "./start";
 import { refuseStop, reportOfStop, stopCluster } from "./stop";
@@ -57,6 +58,7 @@ import {
   warnWithoutBackup,
 } from "../member/upgradeBackup";
 import { describeRemoved, removedApis } from "./health";
+import { reportOutages } from "../member/outages";
 import { STARTS_AGAIN, isResumed } from "../member/data";
 
 /** Makes a new kubeconfig only if the recorded one is no longer usable. */
@@ -165,7 +167,8 @@ async function explain(
   if (report === undefined && isApiStopped(context)) return undefined;
   if (report === undefined) return awaitedControllers(view).join("\n") || undefined;
   context.log.notice({ kind: "cluster", urn: context.urn, ...report.plan });
-  return report.text;
+  const outages = isRunning ? await reportOutages(context, report.downtimes) : [];
+  return [report.text, ...outages].join("\n");
 }
 
 /** Lists API versions that clients still use and the upgrade removes. Empty if no API answers. */
@@ -291,6 +294,7 @@ export const k0sCluster: Resource<Inputs, State> = {
     if (view.workers !== undefined) await checkLeaves(context, wanted, before);
     await refuseUsedVirtualIp(context, wanted, before, observed !== undefined);
     await checkServiceRange(context, wanted, before);
+    await refuseUsedServiceAddresses(context, wanted, before);
     if (!context.pool.isChanging) await warnOfLostQuorum(context, wanted, view);
     warnWithoutBackup(context, view);
     refuseImportedBackup(context, view);
