@@ -35,7 +35,12 @@ export interface FluxLoss {
 export interface FluxPlan {
   /** False: Flux reads another Git server, and acts when the commit arrives there. */
   isPushed: boolean;
+  /** The objects whose data goes. */
   losses: FluxLoss[];
+  /** The claims whose volume stays, with its data. Absent: none. */
+  released?: FluxLoss[] | undefined;
+  /** How to keep the data of the claims among `losses`. Absent: nothing would keep it. */
+  advice?: string | undefined;
   /** Only those with changes, and first those that delete. */
   kustomizations: KustomizationPlan[];
   /** What could not be read, each with its cause. The plan says nothing about it. */

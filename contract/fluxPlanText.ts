@@ -14,15 +14,31 @@ export const FLUX_VERBS: Readonly<Record<FluxAction, string>> = {
   create: "create",
 };
 
-/** Losses, the changes of each Kustomization, and what was not read. Empty for an empty plan. */
+export const REATTACH = "pulumi-microvm reattach NAMESPACE/CLAIM";
+export const RECOVERY = "docs/recovery.md#a-deleted-claim";
+
+/** Data, the changes of each Kustomization, and what was not read. Empty for an empty plan. */
 export function fluxPlanLines(plan: FluxPlan): string[] {
   return [
-    ...plan.losses.map(({ object, why }) => `data lost: Flux deletes ${object} (${why})`),
+    ...fluxDataLines(plan),
     ...(plan.kustomizations.length === 0 ? [] : [`${whenFluxActs(plan)}:`]),
     ...plan.kustomizations.flatMap(kustomizationLines),
     ...plan.unread.map((what) => `not in the plan of Flux: ${what}`),
-  ].map((line) => line.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]+/gu, " "));
+  ].map(printable);
 }
+
+/** The first lines of the plan: one for each loss, and then the advice and what is released. */
+export function fluxDataLines({ losses, advice, released = [] }: FluxPlan): string[] {
+  const wayBack = `A released volume keeps its data. To use it again, run ${REATTACH}: ${RECOVERY}`;
+  return [
+    ...losses.map(({ object, why }) => `data lost: Flux deletes ${object} (${why})`),
+    ...(advice === undefined ? [] : [advice]),
+    ...released.map(({ object, why }) => `volume released: Flux deletes ${object} (${why})`),
+    ...(released.length === 0 ? [] : [wayBack]),
+  ].map(printable);
+}
+
+const printable = (line: string): string => line.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]+/gu, " ");
 
 export const whenFluxActs = ({ isPushed }: FluxPlan): string =>
   `Flux makes these changes ${isPushed ? "after the push" : "when its Git server has the commit"}`;

@@ -10,6 +10,7 @@ import { checkDecryption } from "./decryption";
 import { startWarnings } from "./bootstrap/needs";
 import type { Machines } from "./fit/facts";
 import type { Reading } from "./forecast/versions";
+import { referenceWarnings, reportedReferences, sourcePlaces } from "./references";
 import type { Disks } from "./releases/cephDisks";
 import { ofSetting } from "./releases/fault";
 import { valueLocator } from "./releases/valuePlace";
@@ -133,9 +134,11 @@ export async function readGitOps(
     // Several Kustomizations can apply the same file.
     const faults = [...new Set([...seeds.faults, ...conflicts])];
     // The remedy of a conflict may also be that of a missing source.
-    for (const text of assumptions(read, gitOps.flux !== undefined && conflicts.length === 0)) {
-      warn(text);
-    }
+    const startsFlux = gitOps.flux !== undefined && conflicts.length === 0;
+    for (const text of assumptions(read, startsFlux, sourcePlaces(context))) warn(text);
+    const reported = await reportedReferences(read, wanted.seeds);
+    // A preview also asks the cluster: forecast/deadEnds.ts.
+    if (isOffline) for (const text of await referenceWarnings(context, reported)) warn(text);
     const mayHaveKey = secrets.ageKey !== undefined || secrets.areUnknown === true;
     for (const text of await startWarnings(context, gitOps, { path, bootstrap, mayHaveKey })) {
       warn(text);
@@ -149,16 +152,16 @@ export async function readGitOps(
     const notApplied = fluxObjectsNotApplied(read, read.root && keyOf(read.root).name);
     const webhook = bootstrap && (await webhookIn(objects, source));
     const isRootInTree = objects.some((one) => sync && one !== sync.root && isSame(one, sync.root));
-    return { ...seeds, faults, paths, notApplied, webhook, isRootInTree, tree: read };
+    return { ...seeds, faults, paths, notApplied, webhook, isRootInTree, tree: read, reported };
   };
   const read = await withTree(directory, path, beside, use, programs).catch((error: unknown) => {
     if (isOffline && isUnavailable(error)) throw error;
     if (!(error instanceof CommandError || error instanceof LimitError)) throw error;
     throw new InputError(`the GitOps tree ${directory} cannot be read: ${error.message}`);
   });
-  const { paths, notApplied, webhook, isRootInTree } = read;
+  const { paths, notApplied, webhook, isRootInTree, reported } = read;
   const stated = bootstrap && { bootstrap: { ...bootstrap, isRootInTree }, webhook };
-  const reading = { ...repository, settings: beside, programs, tree: read.tree };
+  const reading = { ...repository, settings: beside, programs, tree: read.tree, reported };
   return { seeds: await required(read, reader), repository, paths, notApplied, reading, ...stated };
 }
 
@@ -176,7 +179,7 @@ async function seedsIn(
   const isPartial = (tree.guessed?.size ?? 0) > guesses || tree.unread.some(isDoubtful);
   const read = isPartial ? asWarnings(found) : found;
   const last = read.faults.slice(-1).map((fault) => `${fault}${unreadSuffix(tree)}`);
-  const unread = last.length === 0 ? unreadWarnings(tree) : [];
+  const unread = last.length === 0 ? unreadWarnings(tree, sourcePlaces(context)) : [];
   const warnings = [...unread, ...read.warnings];
   return { ...read, faults: [...read.faults.slice(0, -1), ...last], warnings };
 }

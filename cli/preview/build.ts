@@ -97,9 +97,13 @@ export function problemsOfUp(recording: Recording): Problem[] {
 
 function fluxField(notices: Notices): { flux?: FluxPlan } {
   const plans = notices.flux.filter((plan) => fluxPlanLines(plan).length > 0);
+  const released = plans.flatMap((plan) => plan.released ?? []);
+  const advice = plans.find((plan) => plan.advice !== undefined)?.advice;
   const flux = {
     isPushed: plans.every(({ isPushed }) => isPushed),
     losses: plans.flatMap(({ losses }) => losses),
+    ...(released.length > 0 && { released }),
+    ...(advice !== undefined && { advice }),
     kustomizations: plans.flatMap(({ kustomizations }) => kustomizations),
     unread: plans.flatMap(({ unread }) => unread),
   };

@@ -9,7 +9,7 @@ import { sha256 } from "../../base/hash";
 import { parseUrn } from "../../base/urn";
 import { CHECKOUT_INPUTS } from "../../contract/checkouts";
 import { isIgnored, joinPath } from "../../base/diff";
-import type { FluxNotice } from "../../contract/fluxPlan";
+import type { FluxLoss, FluxNotice } from "../../contract/fluxPlan";
 import type { Step } from "./events";
 import {
   fateOf,
@@ -54,12 +54,15 @@ export function planHash(steps: readonly Step[], flux: readonly FluxNotice[]): P
 }
 
 /**
- * The same commit can delete a claim that was made after the review. With another Git server, the
- * merge causes the loss, which may be over before `apply` runs.
+ * Covers the data that a push deletes or releases. The same commit can delete a claim that was made
+ * after the review, or whose volume would no longer stay. With another Git server, the merge causes
+ * the deletion, which may be over before `apply` runs.
  */
-function lossesOf({ urn, isPushed, losses }: FluxNotice): [string, string][] {
-  const objects = losses.map(({ object }) => object).sort();
-  return isPushed && objects.length > 0 ? [[urn, `loses ${canonical(objects)}`]] : [];
+function lossesOf({ urn, isPushed, losses, released = [] }: FluxNotice): [string, string][] {
+  const part = (verb: string, all: readonly FluxLoss[]): string[] =>
+    all.length === 0 ? [] : [`${verb} ${canonical(all.map(({ object }) => object).sort())}`];
+  const parts = [...part("loses", losses), ...part("releases", released)];
+  return isPushed && parts.length > 0 ? [[urn, parts.join(" ")]] : [];
 }
 
 /** Undefined if the hash does not cover the step: it changes nothing, or only repairs drift. */

@@ -55,11 +55,14 @@ const fluxChange = z.object({
   object: z.string(),
   details: z.array(z.string()),
 });
+const fluxLoss = z.object({ object: z.string(), why: z.string() });
 const fluxNotice = z.object({
   kind: z.literal("flux"),
   urn: z.string(),
   isPushed: z.boolean(),
-  losses: z.array(z.object({ object: z.string(), why: z.string() })),
+  losses: z.array(fluxLoss),
+  released: z.array(fluxLoss).optional(),
+  advice: z.string().optional(),
   kustomizations: z.array(
     z.object({ name: z.string(), held: z.string(), changes: z.array(fluxChange) }),
   ),

@@ -1,7 +1,8 @@
 /** The plan of Flux in a comment. Pure. */
-import type { FluxChange, FluxPlan, KustomizationPlan } from "../../contract/fluxPlan";
+import type { FluxChange, FluxLoss, FluxPlan, KustomizationPlan } from "../../contract/fluxPlan";
 import {
   FLUX_VERBS,
+  REATTACH,
   fluxCounts,
   isFluxDeletion,
   shownChanges,
@@ -18,15 +19,26 @@ const LONGEST = 600;
 export const fluxChanges = (plan: FluxPlan | undefined): FluxChange[] =>
   plan?.kustomizations.flatMap(({ changes }) => changes) ?? [];
 
-/** An item of the overview with every loss. Each cause is named once, so that many losses fit. */
+/** The items of the overview with every loss, and with every claim whose volume is released. */
 export function fluxLosses(plan: FluxPlan | undefined): string {
-  if (plan === undefined || plan.losses.length === 0) return "";
-  const items = [...new Set(plan.losses.map(({ why }) => why))].map((cause) => {
-    const lost = plan.losses.filter(({ why }) => why === cause);
-    const objects = lost.map(({ object }) => code(object, LONGEST));
+  const { losses = [], released = [], advice = "" } = plan ?? {};
+  const wayBack = `Their data stays. To use it again, run ${code(REATTACH)}`;
+  return [
+    dataItem("Data that Flux deletes", losses, code(advice)),
+    dataItem("Claims whose volumes are released", released, wayBack),
+  ]
+    .filter(Boolean)
+    .join("\n");
+}
+
+/** Each cause is named once, so that many objects fit. Empty if there are none. */
+function dataItem(title: string, all: readonly FluxLoss[], last: string): string {
+  if (all.length === 0) return "";
+  const items = [...new Set(all.map(({ why }) => why))].map((cause) => {
+    const objects = all.filter(({ why }) => why === cause).map((one) => code(one.object, LONGEST));
     return `${objects.join(",\n    ")}: ${code(cause, LONGEST)}`;
   });
-  return [`- **Data that Flux deletes (${plan.losses.length})**:`, ...items].join("\n  - ");
+  return [`- **${title} (${all.length})**:`, ...items, last].filter(Boolean).join("\n  - ");
 }
 
 /** `most`: as in `shownChanges`. */
@@ -47,7 +59,7 @@ function rowsOf({ name, held, changes }: KustomizationPlan, most: number): strin
     ...(held === "" ? [] : [["**on hold**", "", cell(held, LONGEST)]]),
     ...shown.map((change) => {
       const verb = FLUX_VERBS[change.action];
-      const details = change.details.map((detail) => cell(detail));
+      const details = change.details.map((detail) => cell(detail, LONGEST));
       return [
         isFluxDeletion(change) ? `**${verb}**` : verb,
         cell(change.object, LONGEST),

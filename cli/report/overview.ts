@@ -62,6 +62,7 @@ function fluxHeadline({ flux }: PreviewModel): string[] {
   const others = all.filter((change) => !isFluxDeletion(change));
   const counts = [...counted(all.filter(isFluxDeletion), "deletion"), ...counted(others, "change")];
   return [
+    ...counted(flux?.released ?? [], "released volume"),
     ...(all.length === 0 ? [] : [`${list(counts)} by Flux`]),
     ...(flux?.unread.length ? ["an incomplete plan of Flux"] : []),
   ];

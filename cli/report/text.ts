@@ -1,5 +1,5 @@
 /** The result of a preview on a terminal. */
-import { fluxPlanLines, isFluxDeletion } from "../../contract/fluxPlanText";
+import { fluxDataLines, fluxPlanLines, isFluxDeletion } from "../../contract/fluxPlanText";
 import { outageLines } from "../../contract/outages";
 import type { Machine, PreviewModel, Problem } from "../preview/model";
 import type { Terminal } from "../terminal";
@@ -31,12 +31,13 @@ export function textSummary(
 ): string {
   const paint: Paint = (style, text) => terminal.paint(style, text);
   const ofFlux = model.flux === undefined ? [] : fluxPlanLines(model.flux);
+  const ofData = model.flux === undefined ? [] : fluxDataLines(model.flux);
   const losses = model.flux?.losses.length ?? 0;
   const lines = [
     paint(colorOf(model), `${model.stack}: ${headline(model)}`),
     countsText(model),
     ...model.problems.map((problem) => problemText(paint("red", "blocked"), problem)),
-    ...ofFlux.slice(0, losses).map((line) => paint("red", line)),
+    ...ofData.map((line, index) => paint(index < losses ? "red" : "yellow", line)),
     ...model.unread.map((one) => {
       const isWarning = model.warnings.some(({ text }) => text.startsWith(one.text));
       const why = isWarning ? "" : whyUnread(one, model.problems);
@@ -59,7 +60,7 @@ export function textSummary(
     ),
     ...machinesWith(model, ...SHOWN).map((machine) => machineLine(machine, paint)),
     ...(model.newAddOns ?? []).map(({ name, text }) => `new add-on ${name}: ${oneLine(text)}`),
-    ...ofFlux.slice(losses),
+    ...ofFlux.slice(ofData.length),
     ...model.drift
       .filter(({ isConsequence }) => !isConsequence)
       .map((one) => {
@@ -76,7 +77,11 @@ export function textSummary(
 function colorOf(model: PreviewModel): "red" | "yellow" | "green" {
   if (!model.isWhole || lostData(model).length > 0) return "red";
   const { deletions, unread, flux } = model;
-  const ofFlux = [fluxChanges(flux).filter(isFluxDeletion), flux?.unread ?? []];
+  const ofFlux = [
+    fluxChanges(flux).filter(isFluxDeletion),
+    flux?.released ?? [],
+    flux?.unread ?? [],
+  ];
   const doubts = [deletions, unread, urgentWarnings(model), ...ofFlux];
   return doubts.some(({ length }) => length > 0) ? "yellow" : "green";
 }

@@ -10,7 +10,7 @@ import type { KubeRequests } from "../../clients/kube/objectClient";
 import { ASK_CLUSTER, answer } from "../../contract/askCluster";
 import { messageOf } from "../../contract/errors";
 import type { FluxNotice, FluxPlan } from "../../contract/fluxPlan";
-import { fluxPlanLines } from "../../contract/fluxPlanText";
+import { fluxDataLines, fluxPlanLines } from "../../contract/fluxPlanText";
 import { NOTICES_FILE } from "../../contract/notices";
 import { forecast } from "../../gitops/forecast/forecast";
 import type { Forecast } from "../../gitops/forecast/forecast";
@@ -46,11 +46,15 @@ function revealed(map: unknown): JsonMap {
   return isMap(plain) ? plain : {};
 }
 
-/** Without `push`, Flux reads another Git server. `managesFlux`: Pulumi applies its root. */
+/**
+ * Makes the forecaster of a tree. Without `push`, Flux reads another Git server. `managesFlux`:
+ * Pulumi applies its root. `retainsVolumes`: the site has `cluster.retainVolumes`.
+ */
 export function forecasterOf(
   reading: Reading,
   push: Push | undefined,
   managesFlux: boolean,
+  retainsVolumes = false,
 ): Forecaster {
   return async (parent, caFingerprint, after) => {
     const provider = parent.getProvider(ASK_CLUSTER);
@@ -63,8 +67,9 @@ export function forecasterOf(
     const isAbsent = pulumi.isDryRun() && !(await knownValue(caFingerprint));
     const isFirstPush = isPushed && (last.seed === undefined || !isKnown);
     const api = isAbsent ? undefined : apiOf(provider);
-    const found = await forecast(reading, api, { isPushed, isFirstPush, managesFlux }).catch(
-      (error: unknown) => unknownAfter(error, isPushed),
+    const delivery = { isPushed, isFirstPush, managesFlux, retainsVolumes };
+    const found = await forecast(reading, api, delivery).catch((error: unknown) =>
+      unknownAfter(error, isPushed),
     );
     await report(parent, found.plan);
     for (const text of found.warnings) await pulumi.log.warn(printableLines(text), parent);
@@ -147,7 +152,8 @@ function unknownAfter(error: unknown, isPushed: boolean): Forecast {
 async function report(parent: pulumi.Resource, plan: FluxPlan): Promise<void> {
   const lines = fluxPlanLines(plan);
   if (lines.length === 0) return;
-  await (plan.losses.length > 0 ? pulumi.log.warn : pulumi.log.info)(lines.join("\n"), parent);
+  const deletesData = fluxDataLines(plan).length > 0;
+  await (deletesData ? pulumi.log.warn : pulumi.log.info)(lines.join("\n"), parent);
   const file = process.env[NOTICES_FILE] ?? "";
   const notice: FluxNotice = { kind: "flux", urn: (await knownValue(parent.urn)) ?? "", ...plan };
   if (file !== "") appendFileSync(file, `${JSON.stringify(notice)}\n`);

@@ -66,10 +66,12 @@ export async function readSiteGitOps(
     void pulumi.log.warn(text);
   }
   const tree = await pushedTree(gitOps, read, site);
+  const managesFlux = gitOps.flux !== undefined;
   return {
     seeds: read.seeds,
     tree,
-    forecaster: read.reading && forecasterOf(read.reading, tree, gitOps.flux !== undefined),
+    forecaster:
+      read.reading && forecasterOf(read.reading, tree, managesFlux, site.cluster?.retainVolumes),
     settings: gitOps.settings,
     watched:
       gitOps.flux === undefined && gitOps.tree && read.repository

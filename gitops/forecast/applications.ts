@@ -8,14 +8,18 @@ import type { JsonMap } from "../tree/json";
 import { groupOf, isExcluded, isMarked, isSecretAt, shown } from "../tree/objects";
 import type { Content } from "../tree/objects";
 import { isEncrypted } from "../tree/sops";
-import { EARLY, cascade, deletableOf, hasData, uninstall } from "./deletions";
-import { differences, liveDifferences } from "./details";
+import { STATEFUL_SET } from "./claims";
+import { EARLY, cascade, scale, uninstall } from "./deletions";
+import { dataAtStake } from "./dependents";
+import { differences, isBump, liveDifferences } from "./details";
 import type { Draft } from "./draft";
+import { ignoredPaths, withValuesOf } from "./ignored";
 import {
   CRD,
   HELM_RELEASE,
   KUSTOMIZE,
   RESOURCE_SET,
+  hasData,
   idOf,
   inventoryOf,
   isKind,
@@ -27,7 +31,7 @@ import {
 import type { Ref } from "./inventory";
 import { isOfRelease, releaseDifferences, versionInCluster, whyReinstalled } from "./releases";
 
-/** Each costs two requests. Objects that `force` could delete are asked about in any case. */
+/** Each costs two requests. Objects whose change can delete data are asked about in any case. */
 export const MOST_DRY_RUNS = 100;
 const LONGEST_MESSAGE = 300;
 
@@ -43,8 +47,11 @@ export interface Candidate {
   from: string | undefined;
   /** The change of a HelmRelease's chart and values. */
   ofRelease: string[];
+  /** The JSON pointers of the fields that Flux does not change. */
+  ignored: string[];
 }
 
+/** The objects of a build that differ from what the Kustomization has applied, or may differ. */
 export async function candidatesOf(
   draft: Draft,
   label: string,
@@ -65,20 +72,38 @@ export async function candidatesOf(
     const before =
       own?.get(id) ?? (from === label ? undefined : draft.appliedBy(from ?? "")?.get(id));
     const version = applied.get(from ?? "");
+    const kustomization = build.kustomization.object;
+    // A rule that this commit adds can come too late.
+    const early = ignoredPaths(now ?? kustomization, content.object);
+    const ignored = ignoredPaths(kustomization, content.object).filter((one) =>
+      early.includes(one),
+    );
+    const old = before && withoutIgnored(before, content, ignored);
     const ofRelease =
-      before && version && isKind(ref, HELM_RELEASE)
-        ? await releaseDifferences({ content: before, version }, { content, version: wanted })
+      old && version && isKind(ref, HELM_RELEASE)
+        ? await releaseDifferences({ content: old, version }, { content, version: wanted })
         : [];
     const isSame =
       ofRelease.length === 0 && isDeepStrictEqual(own?.get(id)?.object, content.object);
     if (isSame && (ahead !== undefined || (from === label && isSettled))) continue;
-    const kustomization = build.kustomization.object;
-    all.push({ label, kustomization, ref, content, before, from, ofRelease });
+    all.push({ label, kustomization, ref, content, before, from, ofRelease, ignored });
   }
   return all;
 }
 
-/** `hasFlux`: without it, the cluster also lacks the namespaces and kinds that a dry run needs. */
+/** The old object without its differences in the ignored fields. */
+function withoutIgnored(before: Content, after: Content, ignored: readonly string[]): Content {
+  const isHidden = Object.keys(before.redacted).length === 0;
+  return {
+    object: withValuesOf(after.object, ignored, before.object),
+    redacted: isHidden ? {} : withValuesOf(after.redacted, ignored, before.redacted),
+  };
+}
+
+/**
+ * Records what Flux does with each candidate. `hasFlux`: without it, the cluster also lacks the
+ * namespaces and kinds that a dry run needs.
+ */
 export async function apply(
   draft: Draft,
   all: readonly Candidate[],
@@ -93,7 +118,8 @@ export async function apply(
   );
   const rank = ({ before, content, from }: Candidate): number =>
     from === undefined ? 1 : before && !isDeepStrictEqual(before, content) ? 0 : 2;
-  const isRisky = (one: Candidate) => one.from !== undefined && (hasData(one.ref) || isForced(one));
+  const isRisky = (one: Candidate): boolean =>
+    one.from !== undefined && (hasData(one.ref) || isKind(one.ref, STATEFUL_SET) || isForced(one));
   const asked = new Set([
     ...possible.toSorted((a, b) => rank(a) - rank(b)).slice(0, MOST_DRY_RUNS),
     ...possible.filter(isRisky),
@@ -113,7 +139,11 @@ export async function apply(
       const isMoot =
         result instanceof ApiFailure &&
         (result.code === 404 || redefined.includes(groupOf(one.ref)));
-      return { one, answer: { found, result: isMoot ? undefined : result } };
+      if (isMoot) return { one, answer: { found, result: undefined } };
+      const isUpdate =
+        found !== undefined && result !== undefined && !(result instanceof ApiFailure);
+      const applied = isUpdate ? withValuesOf(found, one.ignored, result) : result;
+      return { one, answer: { found, result: applied } };
     }),
   );
   for (const { one, answer } of answers) await describe(draft, one, answer);
@@ -131,7 +161,7 @@ export async function apply(
   );
 }
 
-/** For what only the old spec of a Kustomization builds: see `Versions.interim`. */
+/** Records what a Kustomization builds only with its old inputs: see `Versions.interim`. */
 export function applyEarly(draft: Draft, all: readonly Candidate[]): void {
   for (const { label, ref, from, before } of all) {
     if (draft.wanted.has(idOf(ref)) || (from !== undefined && before === undefined)) continue;
@@ -149,12 +179,14 @@ interface Answer {
   result: JsonMap | ApiFailure | undefined;
 }
 
+/** Records the change of one object, and the deletions that follow from it. */
 async function describe(draft: Draft, one: Candidate, answer: Answer | undefined): Promise<void> {
   const { label, ref, content, from } = one;
   const { found, result } = answer ?? {};
   const exists = found !== undefined || (result === undefined && from !== undefined);
   if (exists && (isOnlyCreated(content.object) || isExcluded(found ?? {}))) return;
-  const details = exists ? [...(await fateOfRelease(draft, one)), ...detailsOf(one, answer)] : [];
+  const fields = detailsOf(one, answer).toSorted((a, b) => Number(isBump(b)) - Number(isBump(a)));
+  const details = exists ? [...(await fateOfRelease(draft, one)), ...fields] : [];
   if (result instanceof ApiFailure) {
     const said = refusalOf(one, result);
     if (found !== undefined && isForced(one, found) && isImmutable(result)) {
@@ -168,6 +200,8 @@ async function describe(draft: Draft, one: Candidate, answer: Answer | undefined
         "Correct the object. If the field cannot change, add an object with a new name, and move " +
         "any data to it before you remove the old one",
     );
+  } else if (found !== undefined && result !== undefined) {
+    await scale(draft, label, found, result);
   }
   if (isKind(ref, RESOURCE_SET) && details.length > 0) {
     draft.unread.push(`the objects of ${shown(ref)}: only the cluster evaluates its templates`);
@@ -179,7 +213,9 @@ async function describe(draft: Draft, one: Candidate, answer: Answer | undefined
   else if (details.length > 0) draft.add(label, "change", ref, details);
 }
 
-function detailsOf({ ref, content, before, ofRelease }: Candidate, answer?: Answer): string[] {
+function detailsOf(one: Candidate, answer?: Answer): string[] {
+  const { ref, content, ofRelease, ignored } = one;
+  const before = one.before && withoutIgnored(one.before, content, ignored);
   const { found, result } = answer ?? {};
   const isTried = found !== undefined && result !== undefined && !(result instanceof ApiFailure);
   const real = isTried ? liveDifferences(found, result, content) : undefined;
@@ -212,7 +248,7 @@ async function fateOfRelease(draft: Draft, one: Candidate): Promise<string[]> {
   const isIdle = isSuspended(content.object) || staysSuspended(object, content.object);
   const lines = isIdle && one.ofRelease.length > 0 ? ["Helm acts only when it is resumed"] : [];
   if (field === undefined) {
-    const data = one.ofRelease.length > 0 ? (await deletableOf(draft, object)).filter(hasData) : [];
+    const data = one.ofRelease.length > 0 ? await dataAtStake(draft, object) : [];
     const names = data.map(shown).join(", ");
     const why = "Helm deletes what the changed chart or values no longer make";
     if (names !== "") draft.unread.push(`whether ${shown(ref)} keeps ${names}: ${why}`);

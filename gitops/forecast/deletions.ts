@@ -12,9 +12,19 @@
 import { isDeepStrictEqual } from "node:util";
 import { plural } from "../../contract/plural";
 import type { Build } from "../tree/build";
-import { isTrueAt, listAt, textAt } from "../tree/json";
 import type { JsonMap } from "../tree/json";
-import { groupOf, isMarked, keyOf, labelOf, shown } from "../tree/objects";
+import { keyOf, shown } from "../tree/objects";
+import { needOf, successorOf } from "./accidents";
+import { deletesWhenScaled, isOfReplica } from "./claims";
+import {
+  claimsOf,
+  deletableOf,
+  installedBy,
+  objectsInNamespace,
+  objectsOfDefinition,
+  objectsOfSet,
+  orphansOf,
+} from "./dependents";
 import type { Cause, Draft } from "./draft";
 import {
   CRD,
@@ -23,30 +33,18 @@ import {
   NAMESPACE,
   RESOURCE_SET,
   awaitedBy,
+  hasData,
   idOf,
   inventoryOf,
   isKind,
   isOnlyCreated,
   isProtected,
-  isRemote,
   isSuspended,
   ownerOf,
   prunes,
   whyOrphaned,
 } from "./inventory";
-import type { Kind, Ref } from "./inventory";
-import { chartNameOf, targetOf } from "./releases";
-
-const CLAIM: Kind = { apiVersion: "v1", kind: "PersistentVolumeClaim" };
-const OF_CEPH = ["CephCluster", "CephBlockPool", "CephFilesystem", "CephObjectStore"];
-const WITH_DATA: readonly Kind[] = [
-  CLAIM,
-  { apiVersion: "v1", kind: "PersistentVolume" },
-  { apiVersion: "objectbucket.io/v1alpha1", kind: "ObjectBucketClaim" },
-  ...OF_CEPH.map((kind) => ({ apiVersion: "ceph.rook.io/v1", kind })),
-];
-
-export const hasData = (ref: Kind): boolean => WITH_DATA.some((kind) => isKind(kind, ref));
+import type { Ref } from "./inventory";
 
 export const EARLY = "if Flux applies the commit before it changes or deletes this Kustomization";
 
@@ -148,7 +146,7 @@ async function drop(draft: Draft, departure: Departure): Promise<void> {
     mayRelabel: effect === "relabel",
     isKept: orphaned !== "" || isProtected(found ?? {}),
     isWanted: draft.wanted.has(idOf(ref)),
-    isTakenFirst: rivals.some((rival) => appliesFirst(draft, rival, cause.by)),
+    isTakenFirst: rivals.some((rival) => appliesFirst(draft, rival, cause.by, ref)),
   };
   const outcome = outcomeOf(facts);
   if (outcome === "abandon") {
@@ -195,15 +193,15 @@ function effectOfLastApply(
 }
 
 /** Whether `taker` has its label on an object before `deleter` looks at it. */
-function appliesFirst(draft: Draft, taker: string, deleter: string): boolean {
+function appliesFirst(draft: Draft, taker: string, deleter: string, ref: Ref): boolean {
   const { running, versions } = draft;
   // A Kustomization applies its objects before it deletes any.
   if (taker === deleter) return true;
   const now = running.get(deleter);
   if (isSuspended(now) && draft.whyHeld(deleter) !== "") return draft.whyHeld(taker) === "";
-  // With its old spec, it can be ready without the object.
-  const early = versions.interim?.builds.get(taker)?.kustomization.object;
-  if (early !== undefined && early === running.get(taker)) return false;
+  // With its old spec or variables, it can be ready without the object.
+  const early = versions.interim?.builds.get(taker);
+  if (early !== undefined && !draft.objectsOf(early).has(idOf(ref))) return false;
   const next = (name: string) => versions.wanted.builds.get(name)?.kustomization.object;
   const specs = [(name: string) => running.get(name), next];
   return specs.every((find) => awaitedBy(deleter, find).includes(taker));
@@ -213,7 +211,7 @@ function appliesFirst(draft: Draft, taker: string, deleter: string): boolean {
 export async function cascade(draft: Draft, ref: Ref, outer: Cause): Promise<void> {
   const { live } = draft;
   const id = idOf(ref);
-  const cause = { ...outer, kept: keptOf(draft, ref) ?? outer.kept };
+  const cause = { ...outer, kept: (await needOf(draft, ref)) ?? outer.kept };
   // Each object is visited once, and again for each accident, because each has its own remedy.
   const visited = cause.kept === undefined ? draft.deleted : draft.needed;
   const way = cause.kept === undefined ? id : `${id} ${idOf(cause.within[0] ?? ref)}`;
@@ -231,9 +229,7 @@ export async function cascade(draft: Draft, ref: Ref, outer: Cause): Promise<voi
   if (hasData(ref)) {
     if (await live.find(ref, "metadata")) lose();
   } else if (isKind(ref, NAMESPACE)) {
-    const kinds = [...WITH_DATA, HELM_RELEASE, KUSTOMIZATION, RESOURCE_SET];
-    const lists = await Promise.all(kinds.map((kind) => live.list(kind, "metadata")));
-    await all(lists.flat().filter((one) => keyOf(one).namespace === ref.name));
+    await all(await objectsInNamespace(draft, ref));
   } else if (ref.kind === CRD) {
     const objects = await objectsOfDefinition(draft, ref);
     const stated = objects.map(keyOf).find((one) => draft.wanted.has(idOf(one)));
@@ -247,48 +243,10 @@ export async function cascade(draft: Draft, ref: Ref, outer: Cause): Promise<voi
   } else if (isKind(ref, HELM_RELEASE)) {
     const release = await live.find(ref, "whole");
     if (release === undefined || isSuspended(release)) return;
-    await uninstall(draft, release, { ...inner, kept: cause.kept ?? successorOf(draft, release) });
+    const kept = cause.kept ?? (await successorOf(draft, release));
+    await uninstall(draft, release, { ...inner, kept });
   }
-  await all((await live.list(CLAIM, "metadata")).filter((claim) => belongsTo(claim, ref)));
-}
-
-/** What the new tree has that needs the object. */
-function keptOf({ wanted }: Draft, ref: Ref): string | undefined {
-  // A Kustomization that stays may have lost its objects on purpose.
-  if (wanted.has(idOf(ref)) && !isKind(ref, KUSTOMIZATION)) return shown(ref);
-  if (!isKind(ref, NAMESPACE)) return undefined;
-  const isInside = (one: JsonMap): boolean =>
-    keyOf(one).namespace === ref.name || textAt(one, "spec", "targetNamespace") === ref.name;
-  const found = [...wanted.values()].flat().find(({ content }) => isInside(content.object));
-  return found && shown(keyOf(found.content.object));
-}
-
-/** What the flux-operator deletes with a ResourceSet. */
-async function objectsOfSet({ live }: Draft, ref: Ref): Promise<JsonMap[]> {
-  const isOff = (one: JsonMap, what: string) =>
-    isMarked(one, `${groupOf(ref)}/${what}`, "disabled");
-  const set = (await live.find(ref, "whole")) ?? {};
-  const made = isOff(set, "reconcile") ? [] : inventoryOf(set);
-  const found = await Promise.all(made.map((one) => live.find(one, "metadata")));
-  return found.flatMap((one) => (one === undefined || isOff(one, "prune") ? [] : [one]));
-}
-
-/** Database operators own their claims, and so does a StatefulSet with `whenDeleted: Delete`. */
-function belongsTo(claim: JsonMap, { kind, namespace, name }: Ref): boolean {
-  return listAt(claim, "metadata", "ownerReferences").some(
-    (owner) =>
-      textAt(owner, "kind") === kind &&
-      textAt(owner, "name") === name &&
-      ["", keyOf(claim).namespace].includes(namespace),
-  );
-}
-
-async function objectsOfDefinition({ live }: Draft, ref: Ref): Promise<JsonMap[]> {
-  const found = await live.get(ref);
-  const version = listAt(found, "spec", "versions").find((one) => isTrueAt(one, "served"));
-  if (version === undefined) return [];
-  const apiVersion = `${textAt(found, "spec", "group")}/${textAt(version, "name")}`;
-  return live.list({ apiVersion, kind: textAt(found, "spec", "names", "kind") }, "metadata");
+  await all(await orphansOf(draft, ref));
 }
 
 /** Drops the inventory of a Kustomization that is deleted. */
@@ -306,40 +264,15 @@ async function finalize(draft: Draft, label: string, cause: Cause): Promise<void
 
 /** Records the deletion of the objects of a Helm release. */
 export async function uninstall(draft: Draft, release: JsonMap, cause: Cause): Promise<void> {
-  for (const ref of await deletableOf(draft, release)) await cascade(draft, ref, cause);
+  const manifests = await installedBy(draft, release);
+  for (const ref of deletableOf(manifests)) await cascade(draft, ref, cause);
 }
 
-/** The objects that Helm can delete. It looks for `keep` in its record, not in the cluster. */
-export async function deletableOf(draft: Draft, release: JsonMap): Promise<Ref[]> {
-  if (isRemote(release)) return [];
-  const manifests = await draft.live.manifestsOf(release);
-  if (manifests === undefined) {
-    draft.unread.push(
-      `the objects of HelmRelease ${labelOf(release)}: Helm has no readable record`,
-    );
+/** Records the claims that a StatefulSet with `whenScaled: Delete` deletes when it changes. */
+export async function scale(draft: Draft, by: string, now: JsonMap, next: JsonMap): Promise<void> {
+  if (!deletesWhenScaled(next)) return;
+  const cause: Cause = { by, within: [keyOf(now)], how: "scales down" };
+  for (const claim of (await claimsOf(draft, now)).map(keyOf)) {
+    if (!isOfReplica(next, claim.name)) await cascade(draft, claim, cause);
   }
-  return (manifests ?? []).flatMap((one) => {
-    const policy = textAt(one, "metadata", "annotations", "helm.sh/resource-policy");
-    if (policy.trim().toLowerCase() === "keep") return [];
-    const ref = keyOf(one);
-    const isClusterWide = [CRD, NAMESPACE.kind, "PersistentVolume"].includes(ref.kind);
-    return isClusterWide ? { ...ref, namespace: "" } : ref;
-  });
-}
-
-/** A new HelmRelease that installs the same release, or the same chart in the same namespace. */
-function successorOf({ wanted, listed, versions }: Draft, release: JsonMap): string | undefined {
-  const old = targetOf(release);
-  const chart = textAt(listAt(release, "status", "history")[0], "chartName");
-  for (const [id, [first]] of wanted) {
-    if (first === undefined || listed.has(id)) continue;
-    const { content } = first;
-    if (!isKind(keyOf(content.object), HELM_RELEASE)) continue;
-    const { releaseName, targetNamespace } = targetOf(content.object);
-    const isSame =
-      releaseName === old.releaseName ||
-      chartNameOf({ content, version: versions.wanted }) === chart;
-    if (isSame && targetNamespace === old.targetNamespace) return shown(keyOf(content.object));
-  }
-  return undefined;
 }

@@ -1,10 +1,10 @@
 /** Describes how an object changes, without a secret value. Pure. */
 import { isDeepStrictEqual } from "node:util";
-import { isMap, mapAt } from "../tree/json";
+import { at, isMap, mapAt, scalarText, sortedJson } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";
 import type { Content } from "../tree/objects";
+import { aligned, redactedChange, shapeOf, valueChange } from "./values";
 
-const LONGEST_VALUE = 80;
 /** A shorter secret would also match parts of ordinary words. */
 const SHORTEST_MASKED = 6;
 
@@ -18,40 +18,89 @@ const isOpen = ({ object, redacted }: Side): boolean => isDeepStrictEqual(object
 const entriesOf = (value: Json | undefined): Map<string, Json> =>
   new Map(typeof value === "object" && value !== null ? Object.entries(value) : []);
 
+/** An entry of a map or an item of a list, in the old and in the new value. */
+interface Part {
+  path: string;
+  old: Side;
+  next: Side;
+}
+
 /** `PATH: OLD -> NEW` for each field that differs. A secret on one side hides both. */
 export function differences(before: Side, after: Side, path = ""): string[] {
   const sides = [before, after];
   if (isDeepStrictEqual(before.object, after.object)) return [];
-  const isList = sides.every(({ object }) => Array.isArray(object));
-  if (!isList && !sides.every(({ object }) => object === undefined || isMap(object))) {
-    const [from = "", to = ""] = sides.map(({ object }) => textOf(object));
-    const isShown = sides.every(isOpen) && Math.max(from.length, to.length) <= LONGEST_VALUE;
-    return [isShown ? `${path}: ${from} -> ${to}` : `${path} changes`];
+  const areLists = sides.every(({ object }) => Array.isArray(object));
+  const areMaps = sides.every(({ object }) => object === undefined || isMap(object));
+  if (!areLists && !areMaps) {
+    return sides.every(isOpen)
+      ? valueChange(path, before.object, after.object)
+      : redactedChange(path, before.redacted, after.redacted);
   }
-  const [old, next] = [childrenOf(before), childrenOf(after)];
-  const keys = new Set(sides.flatMap(({ object }) => [...entriesOf(object).keys()]));
-  const lines = [...keys].flatMap((key) => {
-    const [a, b] = [old(key), next(key)];
-    if (isDeepStrictEqual(a.object, b.object)) return [];
+  const { parts, isReordered } = (areLists ? itemsOf : fieldsOf)(before, after, path);
+  const lines = parts.flatMap(({ old, next, path: inner }) => {
+    if (isDeepStrictEqual(old.object, next.object)) return [];
     // The key may be made from a secret.
-    if (path !== "" && a.redacted === undefined && b.redacted === undefined) {
-      return [`${path} changes`];
-    }
-    return differences(a, b, isList ? `${path}[${key}]` : [path, key].filter(Boolean).join("."));
+    const isHidden = path !== "" && old.redacted === undefined && next.redacted === undefined;
+    return isHidden ? [`${path} changes`] : differences(old, next, inner);
   });
+  if (isReordered) lines.push(`${path} changes its order`);
   return lines.length === 0 ? [`${path} changes`] : [...new Set(lines)];
 }
 
+interface Parts {
+  parts: Part[];
+  isReordered: boolean;
+}
+
+function fieldsOf(before: Side, after: Side, path: string): Parts {
+  const old = childrenOf(before);
+  const next = childrenOf(after);
+  const keys = new Set([...entriesOf(before.object).keys(), ...entriesOf(after.object).keys()]);
+  const parts = [...keys].map((key) => ({
+    path: path === "" ? key : `${path}.${key}`,
+    old: old(key),
+    next: next(key),
+  }));
+  return { parts, isReordered: false };
+}
+
+const nameOf = (item: Json | undefined): string | undefined =>
+  scalarText(at(item, "name")) || undefined;
+
+/** An item is known by its content, its name, or its content without versions. */
+const IDENTITIES: readonly ((item: Json) => string | undefined)[] = [
+  sortedJson,
+  nameOf,
+  (item) => (nameOf(item) === undefined ? shapeOf(sortedJson(item)) : undefined),
+];
+
+/** Pairs the items by identity, so that an insertion does not change those after it. */
+function itemsOf(before: Side, after: Side, path: string): Parts {
+  const listOf = ({ object }: Side): Json[] => (Array.isArray(object) ? object : []);
+  const isAnonymous = (item: Json): boolean => nameOf(item) === undefined;
+  const pairs = aligned(listOf(before), listOf(after), IDENTITIES, isAnonymous);
+  const oldAt = childrenOf(before);
+  const nextAt = childrenOf(after);
+  const parts = pairs.map(({ from, to }): Part => {
+    const old = oldAt(String(from));
+    const next = nextAt(String(to));
+    const { object, redacted } = to === undefined ? old : next;
+    const name = nameOf(object) === nameOf(redacted) ? nameOf(object) : undefined;
+    return { path: `${path}[${name ?? to ?? from ?? ""}]`, old, next };
+  });
+  const order = pairs.flatMap(({ from, to }) => (to === undefined ? [] : (from ?? [])));
+  return { parts, isReordered: order.some((from, index) => from < (order[index - 1] ?? 0)) };
+}
+
 function childrenOf({ object, redacted }: Side): (key: string) => Side {
-  const [plain, hidden] = [entriesOf(object), entriesOf(redacted)];
+  const plain = entriesOf(object);
+  const hidden = entriesOf(redacted);
   return (key) => ({ object: plain.get(key), redacted: hidden.get(key) });
 }
 
-function textOf(value: Json | undefined): string {
-  if (value === undefined) return "(none)";
-  const isPlain = typeof value === "string" && /^(?!(true|false|null|\d+)$)\S+$/.test(value);
-  return isPlain ? value : JSON.stringify(value);
-}
+/** Whether a line shows a new version. Such lines come first, because long lists are cut. */
+export const isBump = (line: string): boolean =>
+  /^\S*(chart|image|tag|version)( changes)?: .* -> /i.test(line);
 
 /** The fields in which a dry run differs from the cluster. Its values may be secret. */
 export function liveDifferences(live: JsonMap, result: JsonMap, { redacted }: Content): string[] {

@@ -18,31 +18,41 @@ export interface Cause {
   /** The objects with which it goes, the outermost first. */
   within: Ref[];
   /** What the Kustomization does to the outermost one. */
-  how: "deletes" | "reinstalls" | "replaces";
+  how: "deletes" | "reinstalls" | "replaces" | "scales down";
   /** What the new tree still has of them. */
   kept?: string | undefined;
   /** It depends on the order in which Flux reconciles. */
   isRace?: boolean;
 }
 
+/** An object with data that is deleted. */
+export interface Loss extends Cause {
+  ref: Ref;
+  remark?: string;
+}
+
 export class Draft {
   /** By Kustomization, and by the id of the object. */
   readonly changes = new Map<string, Map<string, FluxChange>>();
-  readonly losses = new Map<string, Cause & { ref: Ref; remark: string }>();
+  readonly losses = new Map<string, Loss>();
   /** Ids of all objects that go. */
   readonly deleted = new Set<string>();
   /** Every way in which data goes that the new tree needs. Each has its own remedy. */
-  readonly accidents: (Cause & { ref: Ref })[] = [];
+  readonly accidents: Loss[] = [];
   /** The objects that go although the new tree needs them, once for each outermost cause. */
   readonly needed = new Set<string>();
   /** Kustomization -> an object of it that the API server refuses. */
   readonly refused = new Map<string, string>();
+  /** Kustomization -> an object that it refers to, and that will not exist. */
+  readonly lacking = new Map<string, string>();
   readonly warnings: string[] = [];
   readonly unread: string[] = [];
   /** Id -> the Kustomizations that have the object in the new tree. */
   readonly wanted = new Map<string, { label: string; content: Content }[]>();
   /** Id -> a Kustomization that has it in its inventory. */
   readonly listed = new Map<string, string>();
+  /** The objects that have an owner and lead to data, once they have been read. */
+  owned: Promise<JsonMap[]> | undefined;
 
   constructor(
     readonly live: Live,
@@ -104,6 +114,7 @@ export class Draft {
     const own = (name: string): string => {
       if (staysSuspended(this.running.get(name), specOf(name) ?? {})) return "is suspended";
       if (this.refused.has(name)) return `cannot apply ${this.refused.get(name) ?? ""}`;
+      if (this.lacking.has(name)) return `needs the missing ${this.lacking.get(name) ?? ""}`;
       const isIdle = unread.some((one) => one.kustomization === name && one.isIdle === true);
       return isIdle ? "is suspended" : "";
     };

@@ -6,17 +6,19 @@ import type { Build } from "../tree/build";
 import { isKustomization, keyOf, labelOf } from "../tree/objects";
 import { apply, applyEarly, candidatesOf } from "./applications";
 import type { Candidate } from "./applications";
+import { checkReferences, warningsWithoutFlux } from "./deadEnds";
 import { prune, pruneEarly } from "./deletions";
 import { Draft } from "./draft";
 import { KUSTOMIZATION, idOf, isRemote, isSuspended, ownerOf } from "./inventory";
 import { Live } from "./live";
+import { judgeLosses } from "./retention";
 import { maskOf, planOf, refusalOf } from "./verdict";
 import { versionsOf } from "./versions";
 import type { Delivery, Reading } from "./versions";
 
 export interface Forecast {
   plan: FluxPlan;
-  /** What the API server would refuse. */
+  /** What the API server would refuse, and references that lead nowhere. */
   warnings: string[];
   /** The data that Flux would delete by accident, and the remedy. */
   refusal?: string | undefined;
@@ -38,7 +40,8 @@ export async function forecast(
   const running = new Map(all.map((one) => [labelOf(one), one]));
   const versions = await versionsOf(reading, live, running, delivery);
   if (versions === undefined) {
-    return { plan: { isPushed, losses: [], kustomizations: [], unread: [] }, warnings: [] };
+    const warnings = running.size === 0 ? await warningsWithoutFlux(reading) : [];
+    return { plan: { isPushed, losses: [], kustomizations: [], unread: [] }, warnings };
   }
   const draft = new Draft(live, running, versions);
   if (api === undefined) {
@@ -60,10 +63,12 @@ export async function forecast(
   }
   await apply(draft, candidates, running.size > 0);
   applyEarly(draft, early);
+  await checkReferences(draft, reading);
+  const losses = await judgeLosses(draft, delivery);
   const mask = maskOf(draft);
   const refusal = refusalOf(draft, delivery);
   return {
-    plan: planOf(draft, isPushed, mask),
+    plan: planOf(draft, losses, delivery, mask),
     warnings: draft.warnings.map(mask),
     refusal: refusal && mask(refusal),
   };

@@ -31,8 +31,20 @@ export const KUSTOMIZATION: Kind = { apiVersion: `${KUSTOMIZE}/v1`, kind: "Kusto
 export const HELM_RELEASE: Kind = { apiVersion: `${FLUX_GROUPS.helm}/v2`, kind: "HelmRelease" };
 export const RESOURCE_SET: Kind = { apiVersion: "fluxcd.controlplane.io/v1", kind: "ResourceSet" };
 export const NAMESPACE: Kind = { apiVersion: "v1", kind: "Namespace" };
+export const CLAIM: Kind = { apiVersion: "v1", kind: "PersistentVolumeClaim" };
+export const VOLUME: Kind = { apiVersion: "v1", kind: "PersistentVolume" };
+
+const OF_CEPH = ["CephCluster", "CephBlockPool", "CephFilesystem", "CephObjectStore"];
+export const WITH_DATA: readonly Kind[] = [
+  CLAIM,
+  VOLUME,
+  { apiVersion: "objectbucket.io/v1alpha1", kind: "ObjectBucketClaim" },
+  ...OF_CEPH.map((kind) => ({ apiVersion: "ceph.rook.io/v1", kind })),
+];
 
 export const isKind = (a: Kind, b: Kind): boolean => a.kind === b.kind && groupOf(a) === groupOf(b);
+
+export const hasData = (ref: Kind): boolean => WITH_DATA.some((kind) => isKind(kind, ref));
 
 /** The same in all versions of the API. */
 export const idOf = (ref: Ref): string =>

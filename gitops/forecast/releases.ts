@@ -13,6 +13,7 @@ import type { Content } from "../tree/objects";
 import { referenceOf } from "../tree/sources";
 import { differences } from "./details";
 import type { Live } from "./live";
+import { valueChange } from "./values";
 import { asTreeObject, dataIn } from "./versions";
 import type { Version } from "./versions";
 
@@ -52,10 +53,16 @@ const isInPath = (chart: JsonMap): boolean =>
 /** For a chart in a path of another repository, only the name of its directory. */
 export function chartNameOf(one: Release): string {
   const chart = chartOf(one);
-  const path = textAt(chart, "chart");
-  const file = isInPath(chart) && one.version.files?.textOf(join(inside(path), "Chart.yaml"));
-  const name = parseDocument(file || "").get("name");
-  return typeof name === "string" ? name : basename(path || textAt(chart, "url"));
+  return inChartFile(one, "name") ?? basename(textAt(chart, "chart") || textAt(chart, "url"));
+}
+
+/** A field of Chart.yaml. Undefined if the chart is not in this repository. */
+function inChartFile(one: Release, field: string): string | undefined {
+  const chart = chartOf(one);
+  const path = join(inside(textAt(chart, "chart")), "Chart.yaml");
+  const text = isInPath(chart) ? one.version.files?.textOf(path) : undefined;
+  const value = parseDocument(text ?? "", { schema: "failsafe" }).get(field);
+  return typeof value === "string" ? value : undefined;
 }
 
 /** What a HelmRelease refers to for its chart, if the commit that Flux runs cannot be built. */
@@ -72,7 +79,7 @@ export async function releaseDifferences(before: Release, after: Release): Promi
   const directory = `${inside(textAt(chart, "chart"))}/`;
   const isEdited =
     isInPath(chart) && before.version.changed.some((one) => one.startsWith(directory));
-  const lines = isEdited ? ["the files of its chart change"] : [];
+  const lines = isEdited ? ["the files of its chart change", ...bumpsInFile(before, after)] : [];
   const inputs = (one: Release) => [one.content.object, chartOf(one), dataIn(sourcesOf(one))];
   if (isDeepStrictEqual(inputs(before), inputs(after))) return lines;
   const hidden = (one: Release) => dataIn(sourcesOf(one).filter(isHidden));
@@ -84,19 +91,33 @@ export async function releaseDifferences(before: Release, after: Release): Promi
   return [...differences(await both(before), await both(after)), ...lines];
 }
 
+function bumpsInFile(before: Release, after: Release): string[] {
+  return ["version", "appVersion"].flatMap((field) => {
+    const from = inChartFile(before, field);
+    const to = inChartFile(after, field);
+    return from === to ? [] : valueChange(`Chart.yaml.${field}`, from, to);
+  });
+}
+
 const isHidden = ({ redacted }: Content): boolean => Object.keys(redacted).length === 0;
 
-async function viewOf(one: Release, part: keyof Content): Promise<JsonMap> {
+/** Its values, without those of Secrets and of other hidden sources. */
+export async function plainValuesOf(
+  one: Release,
+  part: keyof Content = "object",
+): Promise<JsonMap> {
   const open = sourcesOf(one).filter((source) => !isHidden(source));
   const objects = open.map((source) => asTreeObject({ object: source[part], redacted: {} }));
-  const { values } = await valuesOf(
-    one.content[part],
-    keyOf(one.content.object).namespace,
-    objects,
-  );
+  const { namespace } = keyOf(one.content.object);
+  return (await valuesOf(one.content[part], namespace, objects)).values;
+}
+
+async function viewOf(one: Release, part: keyof Content): Promise<JsonMap> {
+  const values = await plainValuesOf(one, part);
   const chart = chartOf(one, part);
-  const pins = ["digest", "semver", "tag"].map((key) => textAt(chart, "ref", key));
-  const version = [...pins, textAt(chart, "version")].find(Boolean) ?? "*";
+  const pin = (key: string): string => textAt(chart, "ref", key);
+  const tag = pin("semver") || pin("tag") || textAt(chart, "version");
+  const version = [tag, pin("digest")].filter(Boolean).join("@") || "*";
   return { "chart name": textAt(chart, "chart") || textAt(chart, "url"), chart: version, values };
 }
 

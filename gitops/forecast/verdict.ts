@@ -1,28 +1,43 @@
 /** Turns the findings into the plan for people, and into a refusal. Pure. */
 import { FLUX_ACTIONS } from "../../contract/fluxPlan";
-import type { FluxChange, FluxPlan } from "../../contract/fluxPlan";
+import type { FluxChange, FluxLoss, FluxPlan } from "../../contract/fluxPlan";
 import { isFluxDeletion } from "../../contract/fluxPlanText";
-import { pathOf } from "../tree/build";
 import { keyOf, shown } from "../tree/objects";
 import { FLUX_NAMESPACE } from "../tree/pulumiObjects";
-import { masking } from "./details";
-import type { Cause, Draft } from "./draft";
+import type { Unread } from "../tree/walk";
+import { unreadTakerOf } from "./accidents";
+import { isBump, masking } from "./details";
+import type { Cause, Draft, Loss } from "./draft";
 import { HELM_RELEASE, KUSTOMIZATION, KUSTOMIZE, NAMESPACE, idOf, isKind } from "./inventory";
-import type { Ref } from "./inventory";
+import { adviceOf } from "./retention";
+import type { JudgedLoss } from "./retention";
 import type { Delivery } from "./versions";
 
 type Mask = (text: string) => string;
 
-export function maskOf({ versions: { wanted, applied } }: Draft): Mask {
+/** Hides the values of secret variables, and the names that are made from them. */
+export function maskOf({ versions: { wanted, applied, interim }, listed, ...draft }: Draft): Mask {
   const all = [...new Set([wanted, ...applied.values()])];
   const builds = all.flatMap((one) => [...one.builds.values()]);
+  // The interim takes all variables from the cluster for secret, so only its own names count.
+  const known = new Set([...listed.keys(), ...draft.wanted.keys()].flatMap((id) => id.split("/")));
+  const early = [...(interim?.builds.values() ?? [])].flatMap(({ secretNames }) => secretNames);
   return masking(
     builds.flatMap(({ secrets }) => secrets),
-    builds.flatMap(({ secretNames }) => secretNames),
+    [
+      ...builds.flatMap(({ secretNames }) => secretNames),
+      ...early.filter((one) => !known.has(one)),
+    ],
   );
 }
 
-export function planOf(draft: Draft, isPushed: boolean, mask: Mask): FluxPlan {
+export function planOf(
+  draft: Draft,
+  judged: readonly JudgedLoss[],
+  delivery: Delivery,
+  mask: Mask,
+): FluxPlan {
+  const bumps = ({ details }: FluxChange): number => Number(details.some(isBump));
   const rank = ({ action }: FluxChange): number => FLUX_ACTIONS.indexOf(action);
   const kustomizations = [...draft.changes].map(([name, found]) => {
     const changes = [...found].map(([id, { action, object, details }]): FluxChange => {
@@ -32,18 +47,25 @@ export function planOf(draft: Draft, isPushed: boolean, mask: Mask): FluxPlan {
       }
       return { action, object: mask(object), details: details.map(mask) };
     });
-    changes.sort((a, b) => rank(a) - rank(b) || a.object.localeCompare(b.object, "en"));
+    changes.sort(
+      (a, b) => rank(a) - rank(b) || bumps(b) - bumps(a) || a.object.localeCompare(b.object, "en"),
+    );
     return { name: mask(name), held: mask(draft.whyHeld(name)), changes };
   });
   const deletes = ({ changes }: { changes: FluxChange[] }) => Number(changes.some(isFluxDeletion));
-  const losses = [...draft.losses.values()].map((loss) => {
+  const described = (loss: JudgedLoss): FluxLoss => {
     const later = draft.whyHeld(loss.by) && " when it is no longer on hold";
-    const why = [loss.remark, `${causeOf(loss)}${later}`].filter(Boolean).join("; ");
+    const below = loss.storage && `its data goes with ${shown(loss.storage)}`;
+    const why = [loss.remark, `${causeOf(loss)}${later}`, below].filter(Boolean).join("; ");
     return { object: mask(shown(loss.ref)), why: mask(why) };
-  });
+  };
+  const released = judged.filter(({ data }) => data === "released").map(described);
+  const advice = adviceOf(judged, delivery);
   return {
-    isPushed,
-    losses,
+    isPushed: delivery.isPushed,
+    losses: judged.filter(({ data }) => data !== "released").map(described),
+    ...(released.length > 0 && { released }),
+    ...(advice !== undefined && { advice }),
     kustomizations: kustomizations.sort((a, b) => deletes(b) - deletes(a)),
     unread: [...new Set(unreadOf(draft))].map(mask),
   };
@@ -77,61 +99,45 @@ function unreadOf({
   ];
 }
 
-/** Undefined if each loss is deliberate. */
+/** The error for data that the new tree still needs. Undefined if each loss is deliberate. */
 export function refusalOf(draft: Draft, delivery: Delivery): string | undefined {
   if (delivery.managesFlux && deletesFlux(draft)) return undefined;
-  const accidents = [...draft.losses.values()].filter(
-    (loss) => (loss.kept ?? unreadTaker(draft, loss)) !== undefined,
-  );
-  if (accidents.length === 0) return undefined;
-  const lines = accidents.map((loss) => {
-    const has =
-      loss.kept === undefined
-        ? `Kustomization ${unreadTaker(draft, loss) ?? ""} was not read, and may still have it`
-        : `The new tree has ${loss.kept}`;
-    return `  ${shown(loss.ref)}: ${causeOf(loss)}. ${has}.`;
+  const accidents = [...draft.losses.values()].flatMap((loss) => {
+    if (loss.kept !== undefined) {
+      return { loss, why: `The new tree has ${loss.kept}`, remedy: remedyOf(loss) };
+    }
+    const taker = unreadTakerOf(draft, loss);
+    if (taker === undefined) return [];
+    const why = `Kustomization ${taker.kustomization} was not read, and may still have it`;
+    return { loss, why, remedy: taker.isFault ? repairOf(taker) : remedyOf(loss) };
   });
+  if (accidents.length === 0) return undefined;
+  const lines = accidents.map(({ loss, why }) => `  ${shown(loss.ref)}: ${causeOf(loss)}. ${why}.`);
   const result = delivery.isPushed ? "Nothing is pushed" : "Do not push this commit";
   return [
     `Flux would delete data that the new tree still needs. ${result}.`,
     ...lines,
-    ...new Set([...accidents, ...draft.accidents].map(remedyOf)),
+    ...new Set([...accidents.map(({ remedy }) => remedy), ...draft.accidents.map(remedyOf)]),
     "To delete the data, remove these objects from the tree in a commit of its own: " +
       "docs/flux-changes.md#refused-changes",
   ].join("\n");
 }
 
-/** A Kustomization that was not read, and to which the lost object may have moved. */
-function unreadTaker(draft: Draft, { ref, within }: Cause & { ref: Ref }): string | undefined {
-  const { wanted, applied, root } = draft.versions;
-  const mentions = (text: string): boolean =>
-    [ref, ...within].some(({ kind, name }) => text.includes(kind) && text.includes(name));
-  const before = applied.get(root);
-  const gained = (before?.changed ?? []).filter(
-    (path) =>
-      mentions(wanted.files?.textOf(path) ?? "") && !mentions(before?.files?.textOf(path) ?? ""),
-  );
-  return wanted.unread.find(({ kustomization: label, isFault }) => {
-    const found = draft.running.get(label);
-    if (found === undefined) {
-      return !label.includes(" ") && !draft.listed.has(`${KUSTOMIZE}/Kustomization/${label}`);
-    }
-    const isNewFault = isFault && applied.get(label)?.builds.has(label) === true;
-    return isNewFault || gained.some((path) => path.startsWith(pathOf(found)));
-  })?.kustomization;
-}
-
-/** provider/resources/flux/loss.ts refuses that, with the remedy that fits. */
+/** Whether Flux deletes itself. provider/resources/flux/loss.ts refuses that, with its remedy. */
 function deletesFlux({ changes, versions: { root, ahead } }: Draft): boolean {
   const namespace = idOf({ ...NAMESPACE, namespace: "", name: FLUX_NAMESPACE });
   const found = changes.get(root)?.get(namespace);
   return ahead === undefined && found?.action === "delete" && found.details.length === 0;
 }
 
-function remedyOf({ how, within, ref }: Cause & { ref: Ref }): string {
+const repairOf = ({ kustomization }: Unread): string =>
+  `Correct Kustomization ${kustomization}, so that the preview can read it.`;
+
+function remedyOf({ how, within, ref }: Loss): string {
   const [first = ref] = within;
   const name = shown(first);
   if (how === "replaces") return `Undo the change of ${name}, or turn off force for it.`;
+  if (how === "scales down") return `Set whenScaled: Retain in ${name}, or keep its replicas.`;
   if (how === "reinstalls")
     return `Keep the release name, the namespaces and the chart of ${name}.`;
   const annotation = `add the annotation ${KUSTOMIZE}/prune: disabled to ${name}`;

@@ -4,24 +4,26 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import { commitIn } from "../../clients/flux/fluxObjects";
+import type { Reference } from "../references";
 import { runner } from "../repository";
 import { pathOf } from "../tree/build";
 import type { Build } from "../tree/build";
 import type { Checkout } from "../tree/checkout";
 import type { Programs } from "../tree/commands";
-import { at, listAt, mapAt, textAt } from "../tree/json";
+import { listAt, mapAt, merged, textAt } from "../tree/json";
 import type { JsonMap } from "../tree/json";
-import { BUILD_FIELDS } from "../tree/kustomize";
 import { dataOf, isKustomization, isSecretAt, keyOf, labelOf, shown } from "../tree/objects";
-import type { Content, TreeObject } from "../tree/objects";
+import type { Content, ObjectKey, TreeObject } from "../tree/objects";
 import { isApplied, plainObjects } from "../tree/settle";
+import { sourceKeyOf } from "../tree/sources";
 import { withTree } from "../tree/tree";
 import type { TreeSettings } from "../tree/tree";
 import { variableSources } from "../tree/variables";
 import type { Tree, Unread } from "../tree/walk";
-import { MANAGER, awaitedBy, hasSameSource, isSuspended, ownerOf } from "./inventory";
+import { MANAGER, hasSameSource, isSuspended, ownerOf } from "./inventory";
 import { remembered } from "./live";
 import type { Live } from "./live";
+import { hasOldSpec, oldInputsOf } from "./outdated";
 
 /** The arguments of `withTree`, and its result. */
 export interface Reading {
@@ -30,6 +32,8 @@ export interface Reading {
   settings: TreeSettings;
   programs: Programs;
   tree: Tree;
+  /** The references that lead nowhere, and that the reader of the tree has reported already. */
+  reported?: readonly Reference[];
 }
 
 export interface Delivery {
@@ -39,6 +43,8 @@ export interface Delivery {
   isFirstPush: boolean;
   /** Pulumi applies the root Kustomization and its variables. */
   managesFlux: boolean;
+  /** `up` makes the volumes of all claims outlive them, before it pushes. Default: false. */
+  retainsVolumes?: boolean | undefined;
 }
 
 export interface Version {
@@ -54,11 +60,13 @@ export interface Version {
 export interface Versions {
   root: string;
   wanted: Version;
+  /** The tree of `wanted`, which has the places of its objects. */
+  tree: Tree;
   /** By Kustomization in the cluster: the version that it has applied, if that can be built. */
   applied: ReadonlyMap<string, Version>;
   /**
-   * What Kustomizations build from the new commit with the spec that they have now. Each begins at
-   * once, and does not wait until its parent has changed or deleted it.
+   * What Kustomizations build from the new commit with the spec and the variables that they have
+   * now. Each begins at once, and does not wait until its parent has changed or deleted it.
    */
   interim: Version | undefined;
   /** A commit of Flux that the checkout lacks. Only the checkout's own changes count then. */
@@ -78,26 +86,30 @@ export async function versionsOf(
   const { managesFlux } = delivery;
   if (!managesFlux && (await runsCheckout(stated, running))) return undefined;
   const rooted = managesFlux ? stated : await withRunningRoot(stated, running);
-  const reading = await withOthersVariables(rooted, live, managesFlux);
+  const reading = await withOthersVariables(rooted, live, running, managesFlux);
+  const { tree } = reading;
   const root = labelOf(rootOf(reading));
-  const wanted = { ...(await versionOf(reading.tree)), files: reading.settings.kept?.checkout };
+  const wanted = { ...(await versionOf(tree)), files: reading.settings.kept?.checkout };
   const top = running.get(root);
   const applied = new Map<string, Version>();
-  const versions = { root, wanted, applied, interim: undefined, ahead: undefined };
+  const versions = { root, wanted, tree, applied, interim: undefined, ahead: undefined };
   if (top === undefined) return versions;
 
   const given = managesFlux ? await inCluster(wanted.given, live) : wanted.given;
   const hasSameData = isDeepStrictEqual(dataIn(given), dataIn(wanted.given));
   const followers = [...running.values()].filter((one) => hasSameSource(one, top));
-  const outdated = followers.filter((one) => isOutdated(one, wanted, running));
-  const outside = outdated.filter(
-    (one) => ownerOf(one) === "" || isSuspended(running.get(ownerOf(one))),
+  const local = followers.map((one) => (one === top ? inCheckout(top, stated) : one));
+  const outside = local.filter(
+    (one) =>
+      hasOldSpec(one, tree, running) &&
+      (ownerOf(one) === "" || isSuspended(running.get(ownerOf(one)))),
   );
+  const hasSameRoot = !outside.some((one) => labelOf(one) === root);
   const base = await baseOf(reading.directory, top, delivery);
   const read = async (commit: string): Promise<Version> => {
     const checkout = await reading.settings.kept?.checkout?.at(commit);
     if (checkout === undefined) throw new Error("the files of the tree were not kept");
-    if (checkout.changed.length === 0 && hasSameData && !outside.includes(top)) return wanted;
+    if (checkout.changed.length === 0 && hasSameData && hasSameRoot) return wanted;
     const kept = { builds: new Map(), ...reading.settings.kept, checkout };
     const earlier = { ...reading, settings: { ...reading.settings, kept } };
     const version = await versionOf(await readWith(earlier, outside, given));
@@ -113,18 +125,44 @@ export async function versionsOf(
   const ahead = base === undefined ? undefined : commitOf(top);
   const isDone = (one: JsonMap): boolean => applied.get(labelOf(one)) === wanted;
   if (followers.every(isDone) && ahead === undefined) return undefined;
-  if (outdated.length === 0) return { ...versions, ahead };
-  return { ...versions, ahead, interim: await versionOf(await readWith(reading, outdated)) };
+  const { kustomizations, variables } = await oldInputsOf(local, tree, running, live);
+  if (kustomizations.length === 0) return { ...versions, ahead };
+  const interim = await versionOf(await readWith(reading, kustomizations, variables));
+  return { ...versions, ahead, interim };
 }
 
 export const dataIn = (all: readonly Content[]) => all.map(({ object }) => dataOf(object));
 
 const rootOf = ({ tree }: Reading): JsonMap => tree.root ?? {};
 
-const runningRootOf = (reading: Reading, running: ReadonlyMap<string, JsonMap>) =>
-  [running.get(labelOf(rootOf(reading))), ...running.values()].find(
-    (one) => one !== undefined && pathOf(one) === pathOf(rootOf(reading)),
+/** The Kustomization in the cluster that applies the directory of the tree. */
+function runningRootOf(reading: Reading, running: ReadonlyMap<string, JsonMap>) {
+  const assumed = rootOf(reading);
+  const all = [running.get(labelOf(assumed)) ?? [], ...running.values()].flat();
+  return (
+    all.find((one) => pathOf(one) === pathOf(assumed)) ??
+    all.find((one) => readsSubdirectory(one, reading))
   );
+}
+
+/**
+ * Whether it is the root, and reads an OCI artifact of a directory of the repository. If that
+ * directory is `k8s`, the path `k8s/prod` of the checkout is `prod` in the artifact.
+ */
+function readsSubdirectory(one: JsonMap, reading: Reading): boolean {
+  const isTop = ["", labelOf(one)].includes(ownerOf(one));
+  if (!isTop || sourceKeyOf(one).kind !== "OCIRepository" || reading.path === "") return false;
+  // Every artifact of another repository has this path too, so only the name can tell.
+  if (pathOf(one) === "") return labelOf(one) === labelOf(rootOf(reading));
+  return reading.path.endsWith(`/${pathOf(one)}`);
+}
+
+/** The root Kustomization of the cluster, with the path and the source that the checkout has. */
+function inCheckout(root: JsonMap, stated: Reading): JsonMap {
+  if (!readsSubdirectory(root, stated)) return root;
+  const sourceRef = { kind: "GitRepository" };
+  return merged(root, { spec: { path: `./${stated.path}`, sourceRef } });
+}
 
 /** Whether Flux has applied these files everywhere, or applies nothing at all. */
 async function runsCheckout(reading: Reading, running: ReadonlyMap<string, JsonMap>) {
@@ -137,27 +175,41 @@ async function runsCheckout(reading: Reading, running: ReadonlyMap<string, JsonM
   return files?.changed.length === 0;
 }
 
-/** Adds the sources of variables that people or operators have created in the cluster. */
+/**
+ * Adds the sources of variables that people or operators have created in the cluster. With them,
+ * more Kustomizations can be read, which can name more sources. So this repeats until none is new.
+ */
 async function withOthersVariables(
   reading: Reading,
   live: Live,
+  running: ReadonlyMap<string, JsonMap>,
   managesFlux: boolean,
+  added: readonly ObjectKey[] = [],
 ): Promise<Reading> {
-  const { objects } = reading.tree;
-  const known = new Set(objects.filter((one) => managesFlux || isApplied(one)).map(shown));
+  const { objects, unread } = reading.tree;
+  const own = objects.filter((one) => managesFlux || isApplied(one));
+  const known = new Set([...own, ...added].map(shown));
   const stated = (await plainObjects(objects.filter(isKustomization))).map(({ object }) => object);
-  const missing = [rootOf(reading), ...stated]
-    .flatMap(variableSources)
-    .filter((key) => !known.has(shown(key)));
-  const found = await Promise.all(missing.map((key) => live.get({ ...key, apiVersion: "v1" })));
+  // The earlier versions need the sources of the Kustomizations in the cluster.
+  const named = [rootOf(reading), ...stated, ...running.values()].flatMap(variableSources);
+  const missing = new Map(named.map((key) => [shown(key), key]));
+  for (const name of known) missing.delete(name);
+  const found = await Promise.all(
+    [...missing.values()].map((key) => live.get({ ...key, apiVersion: "v1" })),
+  );
   const given = found.flatMap((object) => {
-    // What Flux has applied leaves with the tree, and may have been encrypted.
-    if (object === undefined || isAppliedByFlux(object)) return [];
-    return [asTreeObject({ object, redacted: object["kind"] === "Secret" ? {} : object })];
+    if (object === undefined) return [];
+    // What Flux has applied leaves with the tree, unless it is from a part that is never read.
+    const isOfFlux = isAppliedByFlux(object);
+    const stays = unread.some((one) => !one.isFault && one.kustomization === ownerOf(object));
+    if (isOfFlux && !stays) return [];
+    const mayBeSecret = isOfFlux || object["kind"] === "Secret";
+    return [asTreeObject({ object, redacted: mayBeSecret ? {} : object })];
   });
   if (given.length === 0) return reading;
   const settings = { ...reading.settings, stated: [...given, ...(reading.settings.stated ?? [])] };
-  return { ...reading, settings, tree: await readWith({ ...reading, settings }, []) };
+  const wider = { ...reading, settings, tree: await readWith({ ...reading, settings }, []) };
+  return withOthersVariables(wider, live, running, managesFlux, [...added, ...given]);
 }
 
 /** Operators copy Flux's labels to what they create, so the labels do not tell it. */
@@ -172,20 +224,8 @@ async function withRunningRoot(
   const assumed = rootOf(reading);
   const found = runningRootOf(reading, running);
   if (found === undefined || ownerOf(found) === labelOf(assumed)) return reading;
-  const real = { ...reading, settings: { ...reading.settings, root: found } };
+  const real = { ...reading, settings: { ...reading.settings, root: inCheckout(found, reading) } };
   return { ...real, tree: await readWith(real, []) };
-}
-
-/** Whether it can build the new commit in another way than the tree says. */
-function isOutdated(one: JsonMap, wanted: Version, running: ReadonlyMap<string, JsonMap>): boolean {
-  if (isSuspended(one)) return false;
-  const label = labelOf(one);
-  const next = wanted.builds.get(label)?.kustomization.object;
-  if (next === undefined) return true;
-  if (awaitedBy(label, (name) => running.get(name)).includes(ownerOf(one))) return false;
-  return BUILD_FIELDS.some(
-    (key) => !isDeepStrictEqual(at(one, "spec", key), at(next, "spec", key)),
-  );
 }
 
 /** Reads the tree again. These Kustomizations and variables replace those with their names. */

@@ -47,8 +47,16 @@ export function unreadSuffix(tree: Tree): string {
   return unread.length === 0 ? "" : `. These Kustomizations were not read: ${listed(unread)}`;
 }
 
-export function unreadWarnings(tree: Tree): string[] {
-  const unread = explained(tree);
+/** Finds FILE:LINE of a Kustomization that names the source. Undefined: none does. */
+export type PlaceOf = (source: ObjectKey) => string | undefined;
+
+const namedAt = (place: string | undefined): string => (place ? ` (named at ${place})` : "");
+
+export function unreadWarnings(tree: Tree, placeOf: PlaceOf): string[] {
+  const unread = explained(tree).map((one) => {
+    const place = one.missing && placeOf(one.missing);
+    return place === undefined ? one : { ...one, why: `${one.why}; ${place} names it` };
+  });
   const faults = grouped(unread.filter(({ isFault }) => isFault));
   const others = unread.filter(({ isFault, isIdle }) => !isFault && isIdle !== true);
   const unchecked = "These Kustomizations were not read, so their objects are not checked";
@@ -59,16 +67,17 @@ export function unreadWarnings(tree: Tree): string[] {
 }
 
 /** What the reader has taken for granted. `startsFlux`: Pulumi bootstraps Flux. */
-export function assumptions(tree: Tree, startsFlux: boolean): string[] {
+export function assumptions(tree: Tree, startsFlux: boolean, placeOf: PlaceOf): string[] {
   const { assumed, unread, guessed = new Set<string>() } = tree;
   const remedy = startsFlux
     ? ". Flux waits until it exists: add it to the directory of gitops.path"
     : "";
   const ofSource = (key: ObjectKey): string => {
     const doubt = absence(key, unread);
+    const read = `read as this repository${namedAt(placeOf(key))}${remedy}`;
     return doubt === undefined
-      ? `the tree does not define ${shown(key)}, so it was read as this repository${remedy}`
-      : `${doubt}, and was read as this repository${remedy}`;
+      ? `the tree does not define ${shown(key)}, so it was ${read}`
+      : `${doubt}, and was ${read}`;
   };
   const secrets = [...guessed].sort().join(", ");
   const ofSecrets = `some secrets are not available, so placeholders stand for ${secrets}`;

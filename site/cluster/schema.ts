@@ -217,6 +217,11 @@ export const CLUSTER = {
       "How a node is drained. PodDisruptionBudgets are always respected; pods of DaemonSets stay.",
     )
     .optional(),
+  retainVolumes: key(
+    z.boolean(),
+    "true: each up gives the PersistentVolume of every claim the reclaim policy Retain, so " +
+      "that its data stays if the claim is deleted. Default: false.",
+  ),
   backup: section(BACKUP, "recipients")
     .describe("Encrypted backups of the cluster, on the hypervisors of controllers. Default: none.")
     .optional(),

@@ -14,7 +14,7 @@ import {
   ownerOf,
 } from "../../gitops/forecast/inventory";
 import { Live } from "../../gitops/forecast/live";
-import { at, merged, textAt } from "../../gitops/tree/json";
+import { at, mapAt, merged, textAt } from "../../gitops/tree/json";
 import type { JsonMap } from "../../gitops/tree/json";
 import { groupOf, keyOf, shown } from "../../gitops/tree/objects";
 import { withTree } from "../../gitops/tree/tree";
@@ -299,6 +299,46 @@ test("a claim is guarded in two Kustomizations, and below a suspended one", asyn
     ["PersistentVolumeClaim h/data"],
     undefined,
   ]);
+});
+
+test("ignored fields stay, and a StatefulSet or a renamed variable can lose a claim", async () => {
+  const tree = new FluxTree(flux, "j");
+  const labels = { app: "db" };
+  const setWith = (more: JsonMap): JsonMap =>
+    tree.object({ apiVersion: "apps/v1", kind: "StatefulSet" }, "db", {
+      spec: {
+        selector: { matchLabels: labels },
+        template: { metadata: { labels }, spec: { containers: [{ name: "c", image: "none" }] } },
+        persistentVolumeClaimRetentionPolicy: { whenScaled: "Delete" },
+        volumeClaimTemplates: [
+          { metadata: { name: "data" }, spec: mapAt(claim(tree, ""), "spec") },
+        ],
+        ...more,
+      },
+    });
+  const edited = (value: string, variable: string, set: JsonMap) =>
+    tree.edit({
+      root: [
+        tree.kustomization("apps", {
+          ignore: [{ paths: ["/data/a"], target: { kind: "ConfigMap" } }],
+          postBuild: { substitute: { [variable]: "data" } },
+        }),
+      ],
+      apps: [tree.map("app", { a: value }), claim(tree, `\${${variable}:=other}`), setWith(set)],
+    });
+  await edited("old", "A", { replicas: 2 }).push();
+  for (const name of ["data-db-0", "data-db-1"]) await flux.apply(claim(tree, name));
+
+  expect(linesOf(await edited("new", "A", { replicas: 2 }).forecast())).toEqual([]);
+  await tree.push();
+  expect(await new Live(flux.api).get(keyOf(tree.map("app")))).toMatchObject({
+    data: { a: "old" },
+  });
+  // Without the field, the API server sets one replica.
+  const scaled = await edited("new", "A", {}).forecast();
+  expect(lossesOf(scaled)).toEqual(["PersistentVolumeClaim j/data-db-1"]);
+  const renamed = await edited("new", "B", { replicas: 2 }).forecast();
+  expect(renamed.refusal).toContain("The new tree has PersistentVolumeClaim j/data");
 });
 
 function definitionOf(group: string, kind: string): JsonMap {

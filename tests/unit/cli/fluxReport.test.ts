@@ -120,6 +120,41 @@ test("the hash covers the losses of a push, and nothing else of the plan", () =>
   expect(hashOf({ isPushed: false })).toEqual(hashOf(EMPTY));
 });
 
+test("a released claim is listed with the way back, and is no lost data", () => {
+  const plan = { losses: [], released: [loss("db")], unread: [] };
+  const preview = previewOf(
+    plan,
+    said("warning", fluxPlanLines({ ...PLAN, ...plan }).join("\n"), urn),
+  );
+  const lines = linesOf(preview);
+  expect(lines.slice(0, 5)).toEqual([
+    "<yellow>site/prod: 1 released volume, 1 deletion and 1 change by Flux",
+    expect.stringContaining("Resources: "),
+    "<yellow>volume released: Flux deletes PersistentVolumeClaim shop/db (with shop)",
+    expect.stringContaining("pulumi-microvm reattach NAMESPACE/CLAIM"),
+    "Flux makes these changes after the push:",
+  ]);
+  const text = comment(preview.model, RUN);
+  expect(text).toMatch(/released \(1\)[^#]*shop\/db[^#]*reattach/);
+  expect(text + lines.join()).not.toMatch(/lost|warning/i);
+});
+
+test("the advice on lost claims shows once", () => {
+  const preview = previewOf({ losses: [loss("a"), loss("b")], advice: "set the key" });
+  for (const text of [linesOf(preview).join(), comment(preview.model, RUN)]) {
+    expect(text.match(/set the key/g)).toHaveLength(1);
+  }
+});
+
+test("the hash changes if a released claim would be lost, or another one is released", () => {
+  const hashOf = (plan: Partial<FluxPlan>) => previewOf({ losses: [], ...plan }).hash?.hash;
+  const reviewed = hashOf({ released: [loss("a")] });
+  expect(hashOf({ losses: [loss("a")] })).not.toBe(reviewed);
+  expect(hashOf({ released: [loss("a"), loss("b")] })).not.toBe(reviewed);
+  expect(hashOf({ released: [], advice: "a" })).toBe(hashOf({}));
+  expect(hashOf({ released: [loss("a")], isPushed: false })).toBe(hashOf({}));
+});
+
 test.each(["FluxHandOver", "K0sCluster", "Hypervisor"])(
   "a warning of %s is in the headline",
   (type) => {

@@ -1,12 +1,12 @@
-/** Parts of the forecast that need no cluster. tests/kube/forecast.test.ts has the others. */
+/** Releases, inventories and earlier commits, as the forecast reads them. */
 import { execFileSync } from "node:child_process";
-import { inventoryOf } from "../../../gitops/forecast/inventory";
-import { releaseDifferences, whyReinstalled } from "../../../gitops/forecast/releases";
-import type { Release } from "../../../gitops/forecast/releases";
-import { Checkout } from "../../../gitops/tree/checkout";
-import { runCommand } from "../../../gitops/tree/commands";
-import type { JsonMap } from "../../../gitops/tree/json";
-import { removeTrees, treeOf } from "./simpleTree";
+import { inventoryOf } from "../../../../gitops/forecast/inventory";
+import { releaseDifferences, whyReinstalled } from "../../../../gitops/forecast/releases";
+import type { Release } from "../../../../gitops/forecast/releases";
+import { Checkout } from "../../../../gitops/tree/checkout";
+import { runCommand } from "../../../../gitops/tree/commands";
+import type { JsonMap } from "../../../../gitops/tree/json";
+import { removeTrees, treeOf } from "../simpleTree";
 
 afterAll(removeTrees);
 

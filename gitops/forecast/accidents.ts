@@ -1,0 +1,156 @@
+/** Tells an accident from a deliberate removal: finds what in the new tree still needs the data. */
+import { basename } from "node:path";
+import { isDeepStrictEqual } from "node:util";
+import { pathOf } from "../tree/build";
+import { at, isMap, listAt, textAt } from "../tree/json";
+import type { Json, JsonMap } from "../tree/json";
+import { keyOf, shown } from "../tree/objects";
+import type { Content } from "../tree/objects";
+import type { Unread } from "../tree/walk";
+import { mounts, valuesMount } from "./claims";
+import type { Draft, Loss } from "./draft";
+import {
+  CLAIM,
+  HELM_RELEASE,
+  KUSTOMIZATION,
+  KUSTOMIZE,
+  NAMESPACE,
+  VOLUME,
+  idOf,
+  isKind,
+  isRemote,
+  ownerOf,
+} from "./inventory";
+import type { Ref } from "./inventory";
+import { chartNameOf, plainValuesOf, releaseDifferences, targetOf } from "./releases";
+
+const contentsOf = ({ wanted }: Draft): Content[] =>
+  [...wanted.values()].flat().map(({ content }) => content);
+
+/** Names what the new tree has that needs a deleted object. Undefined: nothing. */
+export async function needOf(draft: Draft, ref: Ref): Promise<string | undefined> {
+  // A Kustomization that stays may have lost its objects on purpose.
+  if (draft.wanted.has(idOf(ref)) && !isKind(ref, KUSTOMIZATION)) return shown(ref);
+  const first = (test: (object: JsonMap) => boolean): string | undefined => {
+    const found = contentsOf(draft).find(({ object }) => test(object));
+    return found && shown(keyOf(found.object));
+  };
+  if (isKind(ref, NAMESPACE)) {
+    return first((one) =>
+      [keyOf(one).namespace, textAt(one, "spec", "targetNamespace")].includes(ref.name),
+    );
+  }
+  if (isKind(ref, VOLUME)) return first((one) => textAt(one, "spec", "volumeName") === ref.name);
+  if (!isKind(ref, CLAIM)) return undefined;
+  for (const content of contentsOf(draft)) {
+    const isUser = await usesClaim(draft, content, ref);
+    if (isUser) return `${shown(keyOf(content.object))}, which mounts it`;
+  }
+  return undefined;
+}
+
+async function usesClaim(draft: Draft, content: Content, claim: Ref): Promise<boolean> {
+  const { object } = content;
+  const ref = keyOf(object);
+  if (!isKind(ref, HELM_RELEASE)) {
+    return ref.namespace === claim.namespace && mounts(object, claim.name);
+  }
+  if (isRemote(object) || targetOf(object).targetNamespace !== claim.namespace) return false;
+  const next = { content, version: draft.versions.wanted };
+  if (valuesMount(await plainValuesOf(next), claim.name)) return true;
+  // If Helm gets the same chart and values, its record tells what the release mounts.
+  const label = draft.listed.get(idOf(ref)) ?? "";
+  const before = draft.appliedBy(label)?.get(idOf(ref));
+  const version = draft.versions.applied.get(label);
+  if (before === undefined || version === undefined) return false;
+  if ((await releaseDifferences({ content: before, version }, next)).length > 0) return false;
+  const running = await draft.live.find(ref, "whole");
+  const manifests = (running && (await draft.live.manifestsOf(running))) ?? [];
+  return manifests.some((one) => mounts(one, claim.name));
+}
+
+/** Names a new HelmRelease that installs the application of a deleted one in its namespace. */
+export async function successorOf(draft: Draft, release: JsonMap): Promise<string | undefined> {
+  const { wanted, applied } = draft.versions;
+  const old = targetOf(release);
+  const chart = textAt(listAt(release, "status", "history")[0], "chartName");
+  const version = applied.get(ownerOf(release)) ?? wanted;
+  const values = await plainValuesOf({ content: { object: release, redacted: {} }, version });
+  for (const content of contentsOf(draft)) {
+    const ref = keyOf(content.object);
+    if (!isKind(ref, HELM_RELEASE) || draft.listed.has(idOf(ref))) continue;
+    const { releaseName, targetNamespace } = targetOf(content.object);
+    if (targetNamespace !== old.targetNamespace) continue;
+    if (releaseName === old.releaseName) return shown(ref);
+    const next = { content, version: wanted };
+    if (chartNameOf(next) !== chart) continue;
+    if (isSameApplication(values, await plainValuesOf(next))) return shown(ref);
+  }
+  return undefined;
+}
+
+/**
+ * Whether two releases of one chart run the same application. A generic chart runs any image, so
+ * the images decide. If the values do not name any, most of the old keys must still be set.
+ */
+function isSameApplication(before: JsonMap, after: JsonMap): boolean {
+  const images = imagesIn(before);
+  if (images.length > 0) return isDeepStrictEqual(new Set(images), new Set(imagesIn(after)));
+  const keys = Object.keys(before);
+  return keys.filter((key) => Object.hasOwn(after, key)).length >= keys.length / 2;
+}
+
+/** The values of all keys `image` and `repository`, without registries, tags and digests. */
+function imagesIn(value: Json): string[] {
+  if (Array.isArray(value)) return value.flatMap(imagesIn);
+  return Object.entries(isMap(value) ? value : {}).flatMap(([key, inner]) => {
+    const isImage = typeof inner === "string" && ["image", "repository"].includes(key);
+    return isImage ? basename(inner).replace(/[:@].*/, "") : imagesIn(inner);
+  });
+}
+
+/** Finds a Kustomization that was not read, and to which the lost object may have moved. */
+export function unreadTakerOf(draft: Draft, loss: Loss): Unread | undefined {
+  return draft.versions.wanted.unread.find((unread) => mayHave(draft, unread, loss));
+}
+
+function mayHave(draft: Draft, { kustomization: label, isFault }: Unread, loss: Loss): boolean {
+  const { wanted, applied, root } = draft.versions;
+  const before = applied.get(root);
+  const textNow = (path: string): string => wanted.files?.textOf(path) ?? "";
+  const textBefore = (path: string): string => before?.files?.textOf(path) ?? "";
+  const isStillStated = (): boolean =>
+    [...(wanted.files?.artifact({}).files.keys() ?? [])].some((one) => states(textNow(one), loss));
+
+  const running = draft.running.get(label);
+  if (running === undefined) {
+    const isNew = !label.includes(" ") && !draft.listed.has(`${KUSTOMIZE}/Kustomization/${label}`);
+    // If its build fails, it reads this repository. Another source can have anything.
+    return isNew && (!isFault || isStillStated());
+  }
+  const changed = before?.changed ?? [];
+  const isBelow = (path: string): boolean => `/${path}`.includes(`/${pathOf(running)}`);
+  const gained = changed.filter(
+    (path) => states(textNow(path), loss) && !states(textBefore(path), loss),
+  );
+  if (gained.some(isBelow)) return true;
+
+  // Otherwise, only a build that this commit breaks can hide that it includes other files.
+  if (!isFault || applied.get(label)?.builds.has(label) !== true) return false;
+  const next = draft.wanted.get(idOf(keyOf(running)))?.[0]?.content.object ?? running;
+  const isRedirected = ["path", "components"].some(
+    (key) => !isDeepStrictEqual(at(running, "spec", key), at(next, "spec", key)),
+  );
+  const reachesOut = (path: string): boolean =>
+    (textNow(path).match(/\.\.\/[\w./-]*/g) ?? []).some((one) => !textBefore(path).includes(one));
+  if (gained.length > 0) return true;
+  return (isRedirected || changed.filter(isBelow).some(reachesOut)) && isStillStated();
+}
+
+/** Whether a file may state the lost object, or one with which it goes. */
+function states(text: string, { ref, within }: Loss): boolean {
+  const hasVariableName = /metadata"?:\s*\{?\s*"?name"?:.*\$\{/.test(text);
+  return [ref, ...within].some(
+    ({ kind, name }) => text.includes(kind) && (text.includes(name) || hasVariableName),
+  );
+}

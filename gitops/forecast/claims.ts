@@ -1,0 +1,50 @@
+/** How claims and the workloads that use them refer to each other. Pure. */
+import { at, isMap, isTrueAt, listAt, textAt } from "../tree/json";
+import type { Json, JsonMap } from "../tree/json";
+import { keyOf } from "../tree/objects";
+import { isKind } from "./inventory";
+import type { Kind } from "./inventory";
+
+export const STATEFUL_SET: Kind = { apiVersion: "apps/v1", kind: "StatefulSet" };
+
+/** Whether it is a generic ephemeral volume, which lives only as long as its pod. */
+export const isEphemeral = (claim: JsonMap): boolean =>
+  listAt(claim, "metadata", "ownerReferences").some(
+    (owner) => textAt(owner, "kind") === "Pod" && isTrueAt(owner, "controller"),
+  );
+
+/** Whether the object is a StatefulSet that deletes the claims of the pods that it removes. */
+export const deletesWhenScaled = (object: JsonMap): boolean =>
+  isKind(keyOf(object), STATEFUL_SET) &&
+  textAt(object, "spec", "persistentVolumeClaimRetentionPolicy", "whenScaled") === "Delete";
+
+/** Whether one of the pods of the StatefulSet has the claim, which is TEMPLATE-SET-ORDINAL. */
+export function isOfReplica(statefulSet: JsonMap, claim: string): boolean {
+  const first = Number(at(statefulSet, "spec", "ordinals", "start") ?? 0);
+  const replicas = Number(at(statefulSet, "spec", "replicas") ?? 1);
+  const [, prefix = "", digits = ""] = /^(.*)-(\d+)$/.exec(claim) ?? [];
+  const ordinal = Number(digits);
+  const hasTemplate = listAt(statefulSet, "spec", "volumeClaimTemplates").some(
+    (template) => `${textAt(template, "metadata", "name")}-${keyOf(statefulSet).name}` === prefix,
+  );
+  return hasTemplate && ordinal >= first && ordinal < first + replicas;
+}
+
+/** Whether the pods of a workload, or of a custom resource with a template, mount the claim. */
+export function mounts(object: JsonMap, claim: string): boolean {
+  if (isKind(keyOf(object), STATEFUL_SET) && isOfReplica(object, claim)) return true;
+  return hasEntry(at(object, "spec"), /^claimName$/, claim);
+}
+
+/** Whether the values of a chart name the claim, as `persistence.existingClaim` does. */
+export const valuesMount = (values: JsonMap, claim: string): boolean =>
+  hasEntry(values, /(claim|claimName|existingPvc)$/i, claim);
+
+/** Searches at any depth, but not in a section with `enabled: false`. */
+function hasEntry(value: Json | undefined, key: RegExp, text: string): boolean {
+  if (Array.isArray(value)) return value.some((item) => hasEntry(item, key, text));
+  if (!isMap(value) || value["enabled"] === false) return false;
+  return Object.entries(value).some(
+    ([name, inner]) => (inner === text && key.test(name)) || hasEntry(inner, key, text),
+  );
+}

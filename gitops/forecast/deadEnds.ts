@@ -1,0 +1,87 @@
+/** Warns of references to objects that neither the new tree nor the cluster will have. */
+import {
+  formatReferences,
+  isAmong,
+  openReferences,
+  referenceWarnings,
+  referencesOf,
+} from "../references";
+import type { Reference } from "../references";
+import { ofSetting } from "../releases/fault";
+import type { Locate } from "../releases/fault";
+import { valueLocator } from "../releases/valuePlace";
+import { FLUX_GROUPS, isKustomization, isSame, shown } from "../tree/objects";
+import type { ObjectKey } from "../tree/objects";
+import { namespaced } from "../tree/settle";
+import { sourceKeyOf } from "../tree/sources";
+import type { Draft } from "./draft";
+import { HELM_RELEASE, KUSTOMIZATION, idOf } from "./inventory";
+import type { Ref } from "./inventory";
+import type { Reading } from "./versions";
+
+const API_VERSIONS: Readonly<Record<string, string>> = {
+  Kustomization: KUSTOMIZATION.apiVersion,
+  HelmRelease: HELM_RELEASE.apiVersion,
+  ConfigMap: "v1",
+};
+
+const refOf = (key: ObjectKey): Ref => ({
+  ...key,
+  apiVersion: API_VERSIONS[key.kind] ?? `${FLUX_GROUPS.source}/v1`,
+});
+
+/** Adds the warnings, and puts the Kustomizations on hold. Call it when all deletions are known. */
+export async function checkReferences(draft: Draft, reading: Reading): Promise<void> {
+  const { tree } = draft.versions;
+  const broken: (Reference & { absence: string })[] = [];
+  for (const reference of await openReferences(tree)) {
+    const absence = await absenceOf(draft, reference);
+    if (absence === undefined) continue;
+    hold(draft, reference);
+    // A seed checks its release only until Flux has it.
+    const isAdopted =
+      !isKustomization(reference.from) && draft.listed.has(idOf(refOf(reference.from)));
+    const isReported = isAmong(reading.reported ?? [], reference) && !isAdopted;
+    if (!isReported) broken.push({ ...reference, absence });
+  }
+  draft.warnings.push(...formatReferences(locatorOf({ ...reading, tree }), broken));
+}
+
+/** The warnings for a tree whose Flux somebody else installs later. */
+export function warningsWithoutFlux(reading: Reading): Promise<string[]> {
+  const context = { tree: reading.tree, locate: locatorOf(reading), isSourceUnknown: true };
+  return referenceWarnings(context, reading.reported ?? []);
+}
+
+const locatorOf = ({ directory, tree }: Reading): Locate =>
+  valueLocator(directory, tree.objects, ofSetting(undefined));
+
+/** Tells why the object will not exist. Undefined: it will, or it may. */
+async function absenceOf(draft: Draft, { from, to }: Reference): Promise<string | undefined> {
+  const { live, running, wanted, deleted, versions } = draft;
+  const ref = refOf(to);
+  const root = running.get(versions.root);
+  if (wanted.has(idOf(ref)) || (root && isSame(sourceKeyOf(root), to))) return undefined;
+  // A part that was not read can make it, unless it runs already and this commit cannot change it.
+  const mayBeMade = versions.wanted.unread.some(
+    ({ kustomization, isFault, missing }) =>
+      kustomization !== namespaced(from) &&
+      (isFault || (!running.has(kustomization) && !(missing && isSame(missing, to)))),
+  );
+  if (mayBeMade) return undefined;
+  if (deleted.has(idOf(ref))) return "this commit deletes";
+  // A chart that is not installed yet can make it.
+  if (to.kind === "ConfigMap" && running.size === 0) return undefined;
+  const found = await live
+    .find(ref, "metadata")
+    .catch((error: unknown) => draft.withoutKind(ref, error));
+  return found === undefined ? "neither the tree nor the cluster has" : undefined;
+}
+
+/** With its old spec, a Kustomization can still apply the commit if that lacks the reference. */
+function hold({ running, lacking }: Draft, { from, to }: Reference): void {
+  if (!isKustomization(from)) return;
+  const now = running.get(namespaced(from));
+  const isBlocked = now === undefined || referencesOf(now).some((one) => isSame(one.to, to));
+  if (isBlocked) lacking.set(namespaced(from), shown(to));
+}

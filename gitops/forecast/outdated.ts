@@ -1,0 +1,122 @@
+/**
+ * Finds the Kustomizations that can build a commit with the inputs that they have now.
+ *
+ * An example: a commit renames the variable in `name: ${CLAIM:=data}`, and in the ConfigMap or the
+ * spec that sets it. The Kustomization begins to build at once, before anything has changed these.
+ * So it builds the name `data`, and prunes the real claim.
+ */
+import { isDeepStrictEqual } from "node:util";
+import { at, listAt, mapAt, merged, textAt } from "../tree/json";
+import type { JsonMap } from "../tree/json";
+import { BUILD_FIELDS } from "../tree/kustomize";
+import { dataOf, isSame, labelOf } from "../tree/objects";
+import type { Content, ObjectKey } from "../tree/objects";
+import { sourceKeyOf } from "../tree/sources";
+import { variableSources } from "../tree/variables";
+import type { Tree } from "../tree/walk";
+import { awaitedBy, isSuspended, ownerOf } from "./inventory";
+import type { Live } from "./live";
+
+type Running = ReadonlyMap<string, JsonMap>;
+
+/** What replaces the objects of the tree in a read of the interim version. */
+export interface OldInputs {
+  kustomizations: JsonMap[];
+  /** Their ConfigMaps and Secrets, as the cluster has them. */
+  variables: Content[];
+}
+
+const nextOf = (one: JsonMap, { builds }: Tree): JsonMap | undefined =>
+  builds?.get(labelOf(one))?.kustomization.object;
+
+const awaits = (one: JsonMap, other: string, running: Running): boolean =>
+  awaitedBy(labelOf(one), (name) => running.get(name)).includes(other);
+
+/** Whether the Kustomization can build the commit with a spec that the tree changes or lacks. */
+export function hasOldSpec(one: JsonMap, tree: Tree, running: Running): boolean {
+  if (isSuspended(one)) return false;
+  const next = nextOf(one, tree);
+  if (next === undefined) return true;
+  return !awaits(one, ownerOf(one), running) && !isDeepStrictEqual(inputsOf(one), inputsOf(next));
+}
+
+/** The parts of the spec that decide what is built, without the defaults of the API server. */
+function inputsOf(kustomization: JsonMap): unknown[] {
+  const postBuild = mapAt(kustomization, "spec", "postBuild");
+  return [
+    ...BUILD_FIELDS.map((key) => at(kustomization, "spec", key)),
+    sourceKeyOf(kustomization),
+    variableSources(kustomization),
+    mapAt(postBuild, "substitute"),
+    textAt(postBuild, "substituteStrategy") === "Always",
+  ];
+}
+
+/** `followers`: the Kustomizations in the cluster that get the commit. */
+export async function oldInputsOf(
+  followers: readonly JsonMap[],
+  tree: Tree,
+  running: Running,
+  live: Live,
+): Promise<OldInputs> {
+  const ofOne = async (one: JsonMap): Promise<OldInputs> => {
+    const mayBeEarly = !isSuspended(one) && !awaits(one, ownerOf(one), running);
+    const hasNext = nextOf(one, tree) !== undefined;
+    const stale = mayBeEarly && hasNext ? await staleSources(one, tree, running, live) : [];
+    const isOutdated = stale.length > 0 || hasOldSpec(one, tree, running);
+    return {
+      kustomizations: isOutdated ? [withCopies(one, stale)] : [],
+      variables: stale.flatMap(({ found }) => (found === undefined ? [] : copyOf(found))),
+    };
+  };
+  const all = await Promise.all(followers.map(ofOne));
+  return {
+    kustomizations: all.flatMap(({ kustomizations }) => kustomizations),
+    variables: all.flatMap(({ variables }) => variables),
+  };
+}
+
+interface StaleSource {
+  key: ObjectKey;
+  /** Undefined: the cluster does not have it yet. */
+  found: JsonMap | undefined;
+}
+
+/** The sources of variables that can change after the Kustomization has read them. */
+async function staleSources(
+  one: JsonMap,
+  { objects }: Tree,
+  running: Running,
+  live: Live,
+): Promise<StaleSource[]> {
+  const stale: StaleSource[] = [];
+  for (const key of variableSources(one)) {
+    const stated = objects.find((object) => isSame(object, key));
+    if (stated !== undefined && awaits(one, stated.origin.kustomization, running)) continue;
+    const found = await live.get({ ...key, apiVersion: "v1" });
+    // An encrypted source can be read only if the new tree has used it.
+    const next = await stated?.read().catch(() => undefined);
+    const isSameData = isDeepStrictEqual(found && dataOf(found), next && dataOf(next.object));
+    if (!isSameData) stale.push({ key, found });
+  }
+  return stale;
+}
+
+/** The reader prefers an object of the tree, so the copy gets a name that no object can have. */
+const nameOfCopy = (name: string): string => `${name} (in the cluster)`;
+
+function copyOf(source: JsonMap): Content {
+  const name = nameOfCopy(textAt(source, "metadata", "name"));
+  return { object: merged(source, { metadata: { name } }), redacted: {} };
+}
+
+/** The Kustomization with the copies in place of its stale sources. */
+function withCopies(one: JsonMap, stale: readonly StaleSource[]): JsonMap {
+  if (listAt(one, "spec", "postBuild", "substituteFrom").length === 0) return one;
+  const substituteFrom = variableSources(one).map((source) => ({
+    kind: source.kind,
+    name: stale.some(({ key }) => isSame(key, source)) ? nameOfCopy(source.name) : source.name,
+    optional: source.isOptional,
+  }));
+  return merged(one, { spec: { postBuild: { substituteFrom } } });
+}

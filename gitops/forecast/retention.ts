@@ -1,0 +1,79 @@
+/**
+ * Tells whether the data of a deleted claim stays. It does if its volume has the reclaim policy
+ * Retain when the claim goes, and neither the volume nor the storage below it is deleted too.
+ */
+import { textAt } from "../tree/json";
+import type { JsonMap } from "../tree/json";
+import { isEphemeral } from "./claims";
+import type { Draft, Loss } from "./draft";
+import { CLAIM, VOLUME, idOf, isKind } from "./inventory";
+import type { Ref } from "./inventory";
+import type { Delivery } from "./versions";
+
+export interface Retention {
+  /** `avoidable`: it is lost, but `cluster.retainVolumes` and an `up` would keep it. */
+  data: "released" | "avoidable" | "lost";
+  /** The deleted volume or storage that has the data. */
+  storage?: Ref;
+}
+
+export interface JudgedLoss extends Loss, Retention {}
+
+export async function judgeLosses(draft: Draft, delivery: Delivery): Promise<JudgedLoss[]> {
+  const judged: JudgedLoss[] = [];
+  for (const loss of draft.losses.values()) {
+    judged.push({ ...loss, ...(await retentionOf(draft, loss.ref, delivery)) });
+  }
+  return judged;
+}
+
+async function retentionOf(draft: Draft, ref: Ref, delivery: Delivery): Promise<Retention> {
+  const claim = isKind(ref, CLAIM) ? await draft.live.find(ref, "whole") : undefined;
+  if (claim === undefined) return { data: "lost" };
+  const key = { ...VOLUME, namespace: "", name: textAt(claim, "spec", "volumeName") };
+  const isBound = key.name !== "";
+  const volume = (isBound ? await draft.live.find(key, "whole") : undefined) ?? {};
+  const storage = draft.deleted.has(idOf(key)) ? key : deletedStorageOf(draft, volume);
+  if (storage !== undefined) return { data: "lost", storage };
+  // Flux restores the policy of a volume that the tree states.
+  const stated = draft.wanted.get(idOf(key)) ?? [];
+  if (stated.some(({ content }) => policyOf(content.object) === "Delete")) return { data: "lost" };
+  if (policyOf(volume) === "Retain") return { data: "released" };
+  if (isEphemeral(claim)) return { data: "lost" };
+  if (delivery.retainsVolumes !== true) return { data: "avoidable" };
+  if (!isBound) return { data: "lost" };
+  // With another Git server, the merge deletes the claim, and no `up` comes before it.
+  return { data: delivery.isPushed ? "released" : "avoidable" };
+}
+
+const policyOf = (volume: JsonMap): string =>
+  textAt(volume, "spec", "persistentVolumeReclaimPolicy");
+
+/** Finds the deleted part of Ceph that has the volume, by the attributes that ceph-csi gives it. */
+function deletedStorageOf({ losses }: Draft, volume: JsonMap): Ref | undefined {
+  if (!textAt(volume, "spec", "csi", "driver").endsWith(".csi.ceph.com")) return undefined;
+  const attribute = (key: string): string => textAt(volume, "spec", "csi", "volumeAttributes", key);
+  const names: Readonly<Record<string, readonly string[]>> = {
+    CephBlockPool: [attribute("pool"), attribute("dataPool")],
+    CephFilesystem: [attribute("fsName")],
+  };
+  // The ID is the namespace of the cluster, or a hash, which does not tell the cluster.
+  const cluster = attribute("clusterID");
+  const mayBeIn = ({ namespace }: Ref): boolean =>
+    cluster === namespace || /^([0-9a-f]{32})?$/.test(cluster);
+  return [...losses.values()]
+    .map(({ ref }) => ref)
+    .filter(mayBeIn)
+    .find(({ kind, name }) => kind === "CephCluster" || names[kind]?.includes(name));
+}
+
+/** How to keep the data of claims that would be lost. Undefined if nothing would keep any. */
+export function adviceOf(losses: readonly JudgedLoss[], delivery: Delivery): string | undefined {
+  if (!losses.some(({ data }) => data === "avoidable")) return undefined;
+  const start = "To keep the volumes of deleted claims,";
+  if (delivery.retainsVolumes === true) {
+    return `${start} run up before the merge, so that cluster.retainVolumes covers them`;
+  }
+  const when = delivery.isPushed ? "" : ", and run up before the merge";
+  return `${start} set cluster.retainVolumes: true${when}`;
+}

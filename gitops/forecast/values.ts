@@ -1,0 +1,120 @@
+/**
+ * Shows the change of one value, so that a reviewer sees both versions of a bump. Pure.
+ *
+ * A digest is shortened. A long text is split into lines, then words, then parts of a path, and
+ * only the parts that differ are shown:
+ * `data.config changes: app:1.2.0 -> app:1.3.0`.
+ */
+import type { Json } from "../tree/json";
+
+const LONGEST_VALUE = 80;
+const SEPARATORS = [/\n/, /[\s,]+/, /\//, /[=:@?&"]/];
+const DIGEST = /\b(sha\d+:[0-9a-f]{12})[0-9a-f]{20,}/g;
+/** What the reader of the tree puts in place of a secret variable. */
+const REDACTED = /\uFFFD+/g;
+
+/** Lines for two values that are not secret. */
+export function valueChange(path: string, before?: Json, after?: Json): string[] {
+  const from = textOf(before);
+  const to = textOf(after);
+  if (from !== to && Math.max(from.length, to.length) <= LONGEST_VALUE) {
+    return [`${path}: ${from} -> ${to}`];
+  }
+  if (typeof before !== "string" || typeof after !== "string") return [`${path} changes`];
+  return linesOf(path, excerpts(shortened(before), shortened(after), SEPARATORS));
+}
+
+/**
+ * Lines for two texts with secrets, from their redacted forms. Only new versions around the same
+ * secrets are shown, because any other old part may have become a secret.
+ */
+export function redactedChange(path: string, before?: Json, after?: Json): string[] {
+  if (typeof before !== "string" || typeof after !== "string") return [`${path} changes`];
+  const [from = "", to = ""] = [before, after].map((one) => one.replace(REDACTED, "[secret]"));
+  if (from === to || shapeOf(from) !== shapeOf(to)) return [`${path} changes`];
+  return valueChange(path, from, to);
+}
+
+const shortened = (text: string): string => text.replace(DIGEST, "$1…");
+
+function textOf(value: Json | undefined): string {
+  if (value === undefined) return "(none)";
+  const isPlain = typeof value === "string" && /^(?!(true|false|null|\d+)$)\S+$/.test(value);
+  return shortened(isPlain ? value : JSON.stringify(value));
+}
+
+/** A text without its versions and digests. It is the same before and after a bump. */
+export const shapeOf = (text: string): string =>
+  text
+    .replace(/@sha\d+:[0-9a-f]+…?/g, "")
+    .replace(/[\w.+-]+/g, (word) => (/\d/.test(word) ? "#" : word));
+
+function linesOf(path: string, found: readonly (string | undefined)[]): string[] {
+  const lines = found.map((one) => `${path} changes${one === undefined ? "" : `: ${one}`}`);
+  return lines.length === 0 ? [`${path} changes`] : [...new Set(lines)];
+}
+
+/** `OLD -> NEW` for each part that was replaced. Undefined stands for all other differences. */
+function excerpts(
+  before: string,
+  after: string,
+  [separator, ...finer]: readonly RegExp[],
+): (string | undefined)[] {
+  if (separator === undefined) return [undefined];
+  const partsOf = (text: string): string[] => text.split(separator).map((part) => part.trim());
+  const old = partsOf(before);
+  const next = partsOf(after);
+  return aligned(old, next, [(part) => part, shapeOf]).flatMap(({ from, to }) => {
+    const a = old[from ?? -1];
+    const b = next[to ?? -1];
+    if (a === b) return [];
+    if (a === undefined || b === undefined) return [undefined];
+    return Math.max(a.length, b.length) <= LONGEST_VALUE ? `${a} -> ${b}` : excerpts(a, b, finer);
+  });
+}
+
+/** The positions of one item in the old and in the new list. */
+export interface Pair {
+  from: number | undefined;
+  to: number | undefined;
+}
+
+/**
+ * Pairs the items of two lists, by the first of the identities that is the same for both. The rest
+ * is paired in order if `isAnonymous`, and as many are left on each side. Removed items come last.
+ */
+export function aligned<T>(
+  old: readonly T[],
+  next: readonly T[],
+  identities: readonly ((item: T) => string | undefined)[],
+  isAnonymous: (item: T) => boolean = () => true,
+): Pair[] {
+  const removed = new Map(old.entries());
+  const added = new Map(next.entries());
+  const origins = new Map<number, number>();
+  const pair = (from: number | undefined, to: number): void => {
+    if (from === undefined) return;
+    origins.set(to, from);
+    removed.delete(from);
+    added.delete(to);
+  };
+  for (const identityOf of identities) {
+    const waiting = new Map<string | undefined, number[]>();
+    for (const [from, item] of removed) {
+      const identity = identityOf(item);
+      const same = waiting.get(identity) ?? [];
+      same.push(from);
+      if (identity !== undefined) waiting.set(identity, same);
+    }
+    for (const [to, item] of added) pair(waiting.get(identityOf(item))?.shift(), to);
+  }
+  const anonymous = (left: Map<number, T>): number[] =>
+    [...left].filter(([, item]) => isAnonymous(item)).map(([index]) => index);
+  const froms = anonymous(removed);
+  const tos = anonymous(added);
+  if (froms.length === tos.length) for (const to of tos) pair(froms.shift(), to);
+  return [
+    ...next.map((_, to) => ({ from: origins.get(to), to })),
+    ...[...removed.keys()].map((from) => ({ from, to: undefined })),
+  ];
+}
