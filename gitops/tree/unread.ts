@@ -50,8 +50,6 @@ export function unreadSuffix(tree: Tree): string {
 /** Finds FILE:LINE of a Kustomization that names the source. Undefined: none does. */
 export type PlaceOf = (source: ObjectKey) => string | undefined;
 
-const namedAt = (place: string | undefined): string => (place ? ` (named at ${place})` : "");
-
 export function unreadWarnings(tree: Tree, placeOf: PlaceOf): string[] {
   const unread = explained(tree).map((one) => {
     const place = one.missing && placeOf(one.missing);
@@ -74,10 +72,12 @@ export function assumptions(tree: Tree, startsFlux: boolean, placeOf: PlaceOf): 
     : "";
   const ofSource = (key: ObjectKey): string => {
     const doubt = absence(key, unread);
-    const read = `read as this repository${namedAt(placeOf(key))}${remedy}`;
-    return doubt === undefined
-      ? `the tree does not define ${shown(key)}, so it was ${read}`
-      : `${doubt}, and was ${read}`;
+    const text =
+      doubt === undefined
+        ? `the tree does not define ${shown(key)}, so it was read as this repository${remedy}`
+        : `${doubt}, and was read as this repository${remedy}`;
+    const place = placeOf(key);
+    return place === undefined ? text : `${place}: ${text}`;
   };
   const secrets = [...guessed].sort().join(", ");
   const ofSecrets = `some secrets are not available, so placeholders stand for ${secrets}`;
