@@ -61,6 +61,7 @@ async function observe(
   try {
     const found = await stackHosts.observe(directory);
     const live = await stackHosts.observeServices(found);
+    const volumes = await stackHosts.observeVolumes(found);
     if (signal.aborted) return undefined;
     const layout = layoutOf(state.declared ?? []);
     const announced = live.services.filter(({ node }) => node !== undefined);
@@ -68,7 +69,7 @@ async function observe(
       layout,
       announced.map(({ name }) => name),
     );
-    return statusOf(found, losses, live, layout?.serviceRange);
+    return { ...statusOf(found, losses, live, layout?.serviceRange), ...(volumes && { volumes }) };
   } finally {
     stackHosts.close();
   }

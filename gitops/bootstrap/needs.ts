@@ -2,6 +2,7 @@
  * Warns where a tree expects another start of Flux than the site gives it: another Git server,
  * other keys, other settings. Someone may have provided for that by hand, so nothing is refused.
  */
+import { BLOCKS_SETTING } from "../../contract/loadBalancer";
 import { atMost } from "../../contract/plural";
 import type { GitOpsModel } from "../../site/gitops/model";
 import { formatFault } from "../releases/fault";
@@ -17,7 +18,7 @@ import { FLUX_NAMESPACE, FLUX_SYNC, SETTINGS } from "../tree/pulumiObjects";
 import { isApplied, namespaced, plainObjects } from "../tree/settle";
 import { isInCluster, referenceOf, sourceKeyOf } from "../tree/sources";
 import type { Tree } from "../tree/walk";
-import { DEFAULT_SETTINGS, ageSecretOf, loginOf } from "./bootstrap";
+import { DEFAULT_SETTINGS, ageSecretOf, loginOf, writtenSettings } from "./bootstrap";
 import type { Bootstrap } from "./bootstrap";
 import { giteaUrl, sourceFaults } from "./gitServer";
 
@@ -38,7 +39,9 @@ export async function startWarnings(
   start: Start,
 ): Promise<string[]> {
   const said = (all: Fault[]) => [...new Set(all.map((fault) => formatFault(locate, fault)))];
-  if (gitOps.flux === undefined) return said(await otherSettings(tree, gitOps));
+  if (gitOps.flux === undefined) {
+    return said([...(await otherSettings(tree, gitOps)), ...unfilledPools(tree)]);
+  }
   return [
     ...said(await otherSyncs(tree, gitOps, start)),
     ...atMost(MOST_KEYS, said(await missingKeys(tree, start))),
@@ -124,6 +127,21 @@ async function missingKeys({ objects }: Tree, { bootstrap, mayHaveKey }: Start):
   });
 }
 
+/** The pools that take the range from a ConfigMap which, without `gitops.flux`, nobody writes. */
+function unfilledPools({ objects }: Tree): Fault[] {
+  const settings = objects.find((one) => isSame(one, keyOf(SETTINGS)));
+  if (settings === undefined || isApplied(settings)) return [];
+  const what = "without gitops.flux, up does not write cluster-settings, so the pool stays empty";
+  const remedy =
+    "write blocks: [{ start: FIRST, stop: LAST }] with the range (with copies, as variables of " +
+    "cluster.loadBalancer.addresses), and push. Add SERVICE_TYPE=LoadBalancer and the fixed " +
+    "addresses to your own cluster-settings";
+  return objects
+    .filter(({ made }) => made?.variables.get(BLOCKS_SETTING)?.from === settings)
+    .filter(({ made }) => JSON.stringify(made?.printed ?? {}).includes(`\${${BLOCKS_SETTING}`))
+    .map((object) => ({ object, path: [], what, remedy }));
+}
+
 /** Without `gitops.flux`, `gitops.settings` only describes a ConfigMap that the user makes. */
 async function otherSettings({ objects }: Tree, gitOps: GitOpsModel): Promise<Fault[]> {
   const settings = objects.find((one) => isSame(one, keyOf(SETTINGS)));
@@ -131,8 +149,8 @@ async function otherSettings({ objects }: Tree, gitOps: GitOpsModel): Promise<Fa
   const isOwn = (name: string): boolean => !DEFAULT_SETTINGS.includes(name);
   if (isApplied(settings)) {
     const [plain] = await plainObjects([settings]);
-    const lost = Object.keys(gitOps.settings).filter(
-      (name) => isOwn(name) && textAt(plain?.object, "data", name) !== gitOps.settings[name],
+    const lost = writtenSettings(gitOps).filter(
+      (name) => textAt(plain?.object, "data", name) !== gitOps.settings[name],
     );
     const what = "Flux reads this one, so gitops.settings has no effect";
     const remedy = `move ${lost.join(", ")} from the site to here`;

@@ -2,6 +2,7 @@
 import * as pulumi from "@pulumi/pulumi";
 import type { RegisterResourceRequest } from "@pulumi/pulumi/proto/resource_pb";
 import { allRegistered } from "../../../components/sdk/registration";
+import { siteFiles } from "../../../site/siteJson";
 import { plainLabModel } from "../../siteFiles";
 import { propertiesOf, registerAll, registerSite, until } from "./registrations";
 import type { Answer } from "./registrations";
@@ -108,6 +109,25 @@ test("only a shared hypervisor claims the range for Services", async () => {
     .map((one) => propertiesOf(one.getObject()?.toJavaScript()))
     .map(({ host, serviceAddresses }) => [host, serviceAddresses]);
   expect(Object.fromEntries(ranges)).toEqual({ hv1: undefined, hv2: range });
+});
+
+test.each([undefined, false, true])("cluster.retainVolumes: %s", async (retainVolumes) => {
+  const stated = retainVolumes === undefined ? {} : { retainVolumes };
+  const site = { ...model, ...(model.cluster && { cluster: { ...model.cluster, ...stated } }) };
+  expect(siteFiles(site)).toEqual(siteFiles(model));
+  const { requests } = await registerAll(site);
+  const withKey = requests.filter((one) =>
+    JSON.stringify(one.getObject()?.toJavaScript()).includes("retainVolumes"),
+  );
+  const retention = requests.filter((one) => one.getType() === "microvm:index:VolumeRetention");
+  expect([...withKey, ...retention].map((one) => one.getType().split(":").pop())).toEqual(
+    retainVolumes ? ["microvm", "K0sCluster", "VolumeRetention"] : [],
+  );
+  // The changes of members may be what repairs the API.
+  const awaited = retention.flatMap((one) => one.getDependenciesList());
+  expect(awaited.filter((urn) => urn.includes("K0sNode"))).toHaveLength(
+    retainVolumes ? namesOf(requests, "microvm:index:K0sNode").length : 0,
+  );
 });
 
 class Thing extends pulumi.CustomResource {
