@@ -47,8 +47,14 @@ export function unreadSuffix(tree: Tree): string {
   return unread.length === 0 ? "" : `. These Kustomizations were not read: ${listed(unread)}`;
 }
 
-export function unreadWarnings(tree: Tree): string[] {
-  const unread = explained(tree);
+/** Finds FILE:LINE of a Kustomization that names the source. Undefined: none does. */
+export type PlaceOf = (source: ObjectKey) => string | undefined;
+
+export function unreadWarnings(tree: Tree, placeOf: PlaceOf): string[] {
+  const unread = explained(tree).map((one) => {
+    const place = one.missing && placeOf(one.missing);
+    return place === undefined ? one : { ...one, why: `${one.why}; ${place} names it` };
+  });
   const faults = grouped(unread.filter(({ isFault }) => isFault));
   const others = unread.filter(({ isFault, isIdle }) => !isFault && isIdle !== true);
   const unchecked = "These Kustomizations were not read, so their objects are not checked";
@@ -59,16 +65,19 @@ export function unreadWarnings(tree: Tree): string[] {
 }
 
 /** What the reader has taken for granted. `startsFlux`: Pulumi bootstraps Flux. */
-export function assumptions(tree: Tree, startsFlux: boolean): string[] {
+export function assumptions(tree: Tree, startsFlux: boolean, placeOf: PlaceOf): string[] {
   const { assumed, unread, guessed = new Set<string>() } = tree;
   const remedy = startsFlux
     ? ". Flux waits until it exists: add it to the directory of gitops.path"
     : "";
   const ofSource = (key: ObjectKey): string => {
     const doubt = absence(key, unread);
-    return doubt === undefined
-      ? `the tree does not define ${shown(key)}, so it was read as this repository${remedy}`
-      : `${doubt}, and was read as this repository${remedy}`;
+    const text =
+      doubt === undefined
+        ? `the tree does not define ${shown(key)}, so it was read as this repository${remedy}`
+        : `${doubt}, and was read as this repository${remedy}`;
+    const place = placeOf(key);
+    return place === undefined ? text : `${place}: ${text}`;
   };
   const secrets = [...guessed].sort().join(", ");
   const ofSecrets = `some secrets are not available, so placeholders stand for ${secrets}`;
