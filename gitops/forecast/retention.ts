@@ -32,9 +32,13 @@ async function retentionOf(draft: Draft, ref: Ref, delivery: Delivery): Promise<
   if (claim === undefined) return { data: "lost" };
   const key = { ...VOLUME, namespace: "", name: textAt(claim, "spec", "volumeName") };
   const isBound = key.name !== "";
-  const volume = (isBound ? await draft.live.find(key, "whole") : undefined) ?? {};
+  const found = isBound ? await draft.live.find(key, "whole") : undefined;
+  const volume = found ?? {};
   const storage = draft.deleted.has(idOf(key)) ? key : deletedStorageOf(draft, volume);
   if (storage !== undefined) return { data: "lost", storage };
+  // A volume that somebody has deleted ends with its claim, whatever its policy is.
+  const isEnding = textAt(volume, "metadata", "deletionTimestamp") !== "";
+  if (isBound && (found === undefined || isEnding)) return { data: "lost" };
   // Flux restores the policy of a volume that the tree states.
   const stated = draft.wanted.get(idOf(key)) ?? [];
   if (stated.some(({ content }) => policyOf(content.object) === "Delete")) return { data: "lost" };

@@ -285,6 +285,14 @@ describe("the volume of a deleted claim", () => {
     expect((await cluster.forecast({ app: [bound] })).refusal).toContain(`tree has ${DATA}`);
   });
 
+  test("is lost if it is missing or being deleted, because nothing can give it back", async () => {
+    const metadata = { deletionTimestamp: "2026-01-01T00:00:00Z" };
+    for (const cluster of [[bound], [bound, merged(volumeWith("Retain"), { metadata })]]) {
+      const found = await forecastOf(before, { app: storage }, { cluster, delivery: KEY });
+      expect(found).toMatchObject({ lost: [DATA], released: [] });
+    }
+  });
+
   test("is not covered by the key if it is ephemeral or not bound", async () => {
     const pod = object({ apiVersion: "v1", kind: "Pod" }, "web");
     const cluster = [merged(bound, ownedBy(pod)), volumeWith("Delete"), claim("pending")];
