@@ -48,11 +48,19 @@ export async function deleteRandomClaims(
   const expectFile = (volume: string, claim: ClaimName): void => {
     if (storage.fileIn(volume) !== volume) throw new Error(`the file of ${claim.name} is gone`);
   };
-  const giveBack = async (volume: string, claim: ClaimName, make: () => Promise<unknown>) => {
+  /** The name of the claim if only this volume can be meant, as a user would type it. */
+  const shortestName = async (volume: string, claim: ClaimName): Promise<string> => {
     const { released } = await readRetention(storage.objects, hasKey);
     const isOnly = released.filter((one) => one.claim === claimText(claim)).length === 1;
     const isReplaced = released.some((one) => one.name === volume && one.replacedBy !== undefined);
-    const name = isOnly && !isReplaced ? claimText(claim) : volume;
+    return isOnly && !isReplaced ? claimText(claim) : volume;
+  };
+  const giveBack = async (
+    name: string,
+    volume: string,
+    claim: ClaimName,
+    make: () => Promise<unknown>,
+  ): Promise<void> => {
     const request = { name, confirm: () => Promise.resolve(), status: () => undefined };
     const limits = { deadline: Date.now() + 150_000, signal: new AbortController().signal };
     if (!(await reattachVolume(flux.api, limits, request)).isBound) await make();
@@ -83,7 +91,7 @@ export async function deleteRandomClaims(
       expectFile(volume, claim);
       // The owner may be faster than the command, and make an empty claim.
       if (model.pick([true, false])) await make().then(() => storage.volumeOf(claim));
-      await giveBack(volume, claim, make);
+      await giveBack(await shortestName(volume, claim), volume, claim, make);
     }
     // Flux applies the claims that the command has made again.
     await push(pushed);
@@ -98,6 +106,7 @@ export async function deleteRandomClaims(
     }
     await storage.awaitRelease(volume);
     expectFile(volume, claim);
-    await giveBack(volume, claim, () => storage.apply(claimOf(claim)));
+    // The name of the claim would mean another volume that this loop has reserved for it.
+    await giveBack(volume, volume, claim, () => storage.apply(claimOf(claim)));
   }
 }
