@@ -223,7 +223,7 @@ class Reattachment {
     return "waiting for Kubernetes to bind the claim";
   }
 
-  /** The pods that keep the claim from going: those that have a node. */
+  /** Lists the pods with a node that use the claim, and asks once whether they may be deleted. */
   private async confirmedPods(): Promise<PodOfClaim[]> {
     const { namespace, name } = this.claimName;
     const pods = (await this.objects.list(`/api/v1/namespaces/${namespace}/pods`))
@@ -252,7 +252,10 @@ class Reattachment {
     await retain(this.objects, own, { [REPLACED_BY]: this.name });
   }
 
-  /** True when the volume has the copy of the claim, and Kubernetes has seen it reserved. */
+  /**
+   * Reserves the volume for the name of the claim, and stores the copy of the claim on it. Returns
+   * true once both are done and Kubernetes has seen it.
+   */
   private async reserve({ volume, others }: Found, copy: ClaimCopy | undefined): Promise<boolean> {
     const isRival = (one: PersistentVolume): boolean =>
       isWaiting(one) && claimText(one.spec.claimRef) === claimText(this.claimName);
@@ -269,7 +272,8 @@ class Reattachment {
         spec: { claimRef: { uid: null, resourceVersion: null } },
       });
     }
-    // An earlier command has reserved another volume. No claim has this UID, which releases it.
+    // Releases the volumes that earlier commands have reserved for the same claim. Kubernetes does
+    // that when a volume refers to a UID that no claim has.
     for (const rival of rivals) {
       const { resourceVersion } = rival.metadata;
       await patchObject(this.objects, volumePath(rival), {
@@ -291,7 +295,10 @@ class Reattachment {
     return "waiting for the pods and the claim to end";
   }
 
-  /** Without a copy, the owner must make the claim. A guess could differ from its manifest. */
+  /**
+   * Creates the claim from its stored copy. Without a copy, Flux or Helm must create it, because a
+   * guess could differ from its manifest.
+   */
   private async createClaim(volume: PersistentVolume): Promise<Waiting> {
     const copy = storedCopy(volume);
     if (copy === undefined) return undefined;
@@ -320,7 +327,8 @@ class Reattachment {
   private async finish(volume: PersistentVolume, claim: Claim): Promise<Waiting> {
     if (claim.status.phase !== "Bound") return "waiting for Kubernetes to bind the claim";
     if (!isReattaching(volume)) return undefined;
-    // Otherwise, the next server-side apply of a changed field would conflict with us.
+    // Gives the fields back to their former managers. Otherwise, the next server-side apply of a
+    // changed field would conflict with us.
     const managedFields = storedCopy(volume)?.managedFields;
     const hasOurFields = claim.metadata.managedFields.some(({ manager }) => manager === MANAGER);
     if (managedFields !== undefined && hasOurFields) {
