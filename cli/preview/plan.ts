@@ -163,7 +163,8 @@ function rankOf({ step, losesData }: { step: Step; losesData: boolean }): number
 type Fate = Omit<Deletion, "resource">;
 
 function endWithCluster({ urn }: Step, steps: readonly Step[]): Fate | undefined {
-  const isInside = /^microvm:index:(Seed|GitSeed|Flux|VolumeRetention)/.test(parseUrn(urn).type);
+  const inside = /^microvm:index:(Seed|GitSeed|Flux|LoadBalancer|VolumeRetention)/;
+  const isInside = inside.test(parseUrn(urn).type);
   const ends = (one: Step): boolean =>
     parseUrn(one.urn).type === "microvm:index:K0sCluster" && isDeletion(one) && !isRetained(one);
   const fate = "it ends with the cluster; its data is on the volumes of the members";

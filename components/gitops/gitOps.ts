@@ -60,7 +60,12 @@ export interface ClusterSecrets {
 }
 
 export interface GitOpsArgs {
-  cluster: { name: string; endpoint: string; nodeLocalLoadBalancing: boolean };
+  cluster: {
+    name: string;
+    endpoint: string;
+    nodeLocalLoadBalancing: boolean;
+    retainVolumes?: boolean;
+  };
   /** The site stops the API. Default: false. */
   isStopped?: boolean;
   /** The K0sCluster. */
@@ -190,6 +195,7 @@ export class GitOps extends pulumi.ComponentResource {
         caFingerprint: resource.caFingerprint,
         digests: digestsOf(this.args),
         ...(this.args.isStopped === true && { stopped: true }),
+        ...(cluster.retainVolumes === true && { retainsVolumes: true }),
       },
       // A new endpoint is in the certificate of a controller only after its restart.
       { parent: this, dependsOn: [resource, ...after] },

@@ -15,8 +15,13 @@ export const inputs = z.object({
     .optional()
     .describe(
       "Name of a setting or secret -> digest of the value that objects in the cluster get. With " +
-        "stopped, a change is refused. Otherwise, it has no effect.",
+        "stopped, a change is refused. With retainsVolumes, it is an update. Otherwise, it has " +
+        "no effect.",
     ),
+  retainsVolumes: z
+    .boolean()
+    .optional()
+    .describe("Each update retains the volumes of claims, before objects change. Default: false."),
 });
 export type Inputs = z.infer<typeof inputs>;
 

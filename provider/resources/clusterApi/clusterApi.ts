@@ -23,6 +23,7 @@ import { printable } from "../../../base/printable";
 import type { Context, Resource } from "../../lifecycle/resource";
 import { cannotChange, isApiStopped } from "../../lifecycle/stoppedApi";
 import { usesProxy } from "./proxy";
+import { requireRetained } from "../retention";
 
 /** The plugin takes such an API for reachable. Its reads then fail, and end the run. */
 const WITHOUT_PLUGIN =
@@ -103,8 +104,10 @@ export const clusterApi: Resource<Inputs, State> = {
   timeoutSeconds: 180,
   immutable: {},
   // Older versions did not record the digests.
-  settled: ({ stopped }, _state, before) =>
-    stopped === true && before?.digests !== undefined ? [] : ["digests"],
+  settled: ({ stopped, retainsVolumes }, _state, before) =>
+    (stopped === true || retainsVolumes === true) && before?.digests !== undefined
+      ? []
+      : ["digests"],
   mirrored: [],
   id: ({ cluster }) => cluster,
   drift: (wanted, { status }) => (status === statusOf(wanted) ? [] : ["status"]),
@@ -147,6 +150,8 @@ export const clusterApi: Resource<Inputs, State> = {
   async converge(context, wanted, _observed, recorded) {
     if (wanted.stopped === true) return { ...recorded, status: statusOf(wanted) };
     await whenReady(context, wanted);
+    // New settings can make Flux delete claims, and no other resource changes before them.
+    if (wanted.retainsVolumes === true) await requireRetained(context);
     const isBack = recorded !== undefined && recorded.status !== "ready";
     return { ...recorded, status: "ready", ...(isBack && { connection: randomUUID() }) };
   },

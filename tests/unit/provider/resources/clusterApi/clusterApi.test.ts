@@ -5,6 +5,7 @@ import { ProviderError } from "../../../../../base/errors";
 import { Secret } from "../../../../../base/wire";
 import { bind } from "../../../../../provider/lifecycle/lifecycle";
 import { clusterApi } from "../../../../../provider/resources/clusterApi/clusterApi";
+import { requireRetained } from "../../../../../provider/resources/retention";
 import { identity, startApiServer } from "../../../clients/kube/apiServer";
 import type { ApiServer } from "../../../clients/kube/apiServer";
 import { contextWith } from "../../../clients/git/gitServers";
@@ -20,6 +21,8 @@ jest.mock("node:net", () => {
   };
   return { ...net, connect };
 });
+
+jest.mock("../../../../../provider/resources/retention", () => ({ requireRetained: jest.fn() }));
 
 const wanted = {
   cluster: "production",
@@ -144,6 +147,17 @@ describe("changed settings", () => {
     expect(bound.diff({ status }, inputs, news, []).size).toBeGreaterThan(0);
     await expect(bound.update(stopping, { inputs, state: { status } }, news, true)).rejects.toThrow(
       /^gitops.settings cannot change while .*\n.*Remove running: false of kc1/,
+    );
+  });
+
+  test("wait until the volumes are retained, if the site asks for that", async () => {
+    const retains = { retainsVolumes: true };
+    const before = { ...wanted, ...first, ...retains };
+    expect(bound.diff(READY, before, before, []).size).toBe(0);
+    expect(bound.diff(READY, before, { ...changed, ...retains }, []).size).toBeGreaterThan(0);
+    jest.mocked(requireRetained).mockRejectedValueOnce(new Error("not retained"));
+    await expect(clusterApi.converge(context(), before, READY, READY)).rejects.toThrow(
+      "not retained",
     );
   });
 
