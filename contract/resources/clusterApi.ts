@@ -21,7 +21,9 @@ export const inputs = z.object({
   retainsVolumes: z
     .boolean()
     .optional()
-    .describe("Each update retains the volumes of claims, before objects change. Default: false."),
+    .describe(
+      "The site retains volumes, which an update does before objects change. Default: false.",
+    ),
 });
 export type Inputs = z.infer<typeof inputs>;
 

@@ -29,7 +29,7 @@ const ALL = [
   bind(microVm),
   bind(k0sCluster),
   bind(k0sNode),
-  bind(clusterApi),
+  bind(retainingVolumes(clusterApi)),
   bind(retainingVolumes(gitSeed)),
   bind(retainingVolumes(fluxControllers)),
   bind(retainingVolumes(fluxHandOver)),

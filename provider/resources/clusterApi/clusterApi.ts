@@ -23,7 +23,6 @@ import { printable } from "../../../base/printable";
 import type { Context, Resource } from "../../lifecycle/resource";
 import { cannotChange, isApiStopped } from "../../lifecycle/stoppedApi";
 import { usesProxy } from "./proxy";
-import { requireRetained } from "../retention";
 
 /** The plugin takes such an API for reachable. Its reads then fail, and end the run. */
 const WITHOUT_PLUGIN =
@@ -103,7 +102,8 @@ export const clusterApi: Resource<Inputs, State> = {
   ...declaration,
   timeoutSeconds: 180,
   immutable: {},
-  // Older versions did not record the digests.
+  // New settings can make Flux delete claims, so an update must retain their volumes first. Older
+  // versions did not record the digests.
   settled: ({ stopped, retainsVolumes }, _state, before) =>
     (stopped === true || retainsVolumes === true) && before?.digests !== undefined
       ? []
@@ -150,8 +150,6 @@ export const clusterApi: Resource<Inputs, State> = {
   async converge(context, wanted, _observed, recorded) {
     if (wanted.stopped === true) return { ...recorded, status: statusOf(wanted) };
     await whenReady(context, wanted);
-    // New settings can make Flux delete claims, and no other resource changes before them.
-    if (wanted.retainsVolumes === true) await requireRetained(context);
     const isBack = recorded !== undefined && recorded.status !== "ready";
     return { ...recorded, status: "ready", ...(isBack && { connection: randomUUID() }) };
   },

@@ -18,7 +18,7 @@ import type { Coverage } from "./retain";
 const MOST = 20;
 
 /** Throws unless the volume of each claim is retained afterwards. */
-export async function requireRetained(context: Context): Promise<Coverage> {
+async function requireRetained(context: Context): Promise<Coverage> {
   try {
     return await retainVolumes(context.pool.cluster().objects(context));
   } catch (error) {

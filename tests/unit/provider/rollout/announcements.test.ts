@@ -36,7 +36,7 @@ function clusterOf(nodes: KubeNode[], more: Partial<BalancedService> = {}) {
     cluster.observed = { ...cluster.observed, nodes: all };
     return after;
   };
-  const cilium = { holders: ["w1", undefined, "w2"] as (string | undefined)[] };
+  const cilium = { holders: ["w1", undefined, "w2"] };
   kube.excludesStoppingNodes = () => Promise.resolve(true);
   kube.listBalancedServices = () => {
     const [holder] = cilium.holders;

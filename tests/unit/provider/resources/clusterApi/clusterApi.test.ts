@@ -5,7 +5,6 @@ import { ProviderError } from "../../../../../base/errors";
 import { Secret } from "../../../../../base/wire";
 import { bind } from "../../../../../provider/lifecycle/lifecycle";
 import { clusterApi } from "../../../../../provider/resources/clusterApi/clusterApi";
-import { requireRetained } from "../../../../../provider/resources/retention";
 import { identity, startApiServer } from "../../../clients/kube/apiServer";
 import type { ApiServer } from "../../../clients/kube/apiServer";
 import { contextWith } from "../../../clients/git/gitServers";
@@ -21,8 +20,6 @@ jest.mock("node:net", () => {
   };
   return { ...net, connect };
 });
-
-jest.mock("../../../../../provider/resources/retention", () => ({ requireRetained: jest.fn() }));
 
 const wanted = {
   cluster: "production",
@@ -150,15 +147,11 @@ describe("changed settings", () => {
     );
   });
 
-  test("wait until the volumes are retained, if the site asks for that", async () => {
+  test("are an update if the site retains volumes, which that update does", () => {
     const retains = { retainsVolumes: true };
     const before = { ...wanted, ...first, ...retains };
     expect(bound.diff(READY, before, before, []).size).toBe(0);
     expect(bound.diff(READY, before, { ...changed, ...retains }, []).size).toBeGreaterThan(0);
-    jest.mocked(requireRetained).mockRejectedValueOnce(new Error("not retained"));
-    await expect(clusterApi.converge(context(), before, READY, READY)).rejects.toThrow(
-      "not retained",
-    );
   });
 
   test("are no change of a running API, nor after an upgrade", () => {
