@@ -131,7 +131,7 @@ function parseSettings(destination: string, text: string): Settings {
   const paths = (key: string): string[] =>
     all(key).flatMap((file) => (file === "none" ? [] : [pathOf(expand(file))]));
   const linesOf = (keys: string[]): string[] =>
-    lines.filter((line) => keys.some((key) => line.startsWith(`${key} `)));
+    keys.flatMap((key) => all(key).flatMap((value) => asConfiguration(key, value)));
   const files = all("identityfile");
   const proxyCommand = one("proxycommand");
   const provider = one("pkcs11provider");
@@ -158,6 +158,17 @@ function parseSettings(destination: string, text: string): Settings {
         ? []
         : [`PKCS11Provider works only through the agent: run ssh-add -s ${provider}`],
   };
+}
+
+/**
+ * Turns a setting that `ssh -G` prints into a line that `ssh` reads. It prints paths without
+ * quotes, and UNKNOWN for a value whose name it lacks: OpenSSH 9.9 does so for `Compression yes`.
+ * Another unknown value gives no line, so the default applies.
+ */
+function asConfiguration(key: string, value: string): string[] {
+  if (value === "UNKNOWN") return key === "compression" ? ["compression yes"] : [];
+  const needsQuotes = key === "securitykeyprovider" && /[\s"'#]/.test(value);
+  return [`${key} ${needsQuotes ? `"${value.replace(/["\\]/g, "\\$&")}"` : value}`];
 }
 
 /** TOKENS in ssh_config(5). */

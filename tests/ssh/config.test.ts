@@ -49,6 +49,14 @@ describe("an alias", () => {
     expect(await whoami(silent({ user: "ops", port: sshd.port }))).toBe("ops");
   });
 
+  test.each(["Compression yes", 'SecurityKeyProvider "/My Keys/sk.so"'])(
+    "works with %s, which ssh -G may print in another form",
+    async (line) => {
+      configure(...host("hv1", line));
+      expect(await whoami(silent())).toBe("root");
+    },
+  );
+
   test("does not replace a stated root", async () => {
     configure(...host("hv_1", "User ops"));
     const stated = { address: "hv_1", isUserStated: true };
