@@ -74,10 +74,17 @@ function isOwn(path: string): boolean {
   return fs.lstatSync(path, { throwIfNoEntry: false })?.uid === process.getuid?.();
 }
 
-/** XDG_RUNTIME_DIR is preferred: it is in memory and is removed at logout. */
+/**
+ * A path that stays one word in a command. Nix splits NIX_SSHOPTS at blanks, and for ProxyJump,
+ * OpenSSH gives the path of its configuration to a shell without quotes.
+ */
+const ONE_WORD = /^[\p{L}\p{N}_./@+-]+$/u;
+
+/** The parent of the directories. XDG_RUNTIME_DIR is in memory and is removed at logout. */
 function base(): string {
   const runtime = process.env["XDG_RUNTIME_DIR"] ?? "";
-  return runtime !== "" && fs.existsSync(runtime) ? runtime : tmpdir();
+  if (ONE_WORD.test(runtime) && fs.existsSync(runtime)) return runtime;
+  return ONE_WORD.test(tmpdir()) ? tmpdir() : "/tmp";
 }
 
 /** PIDs are reused, so the start time is compared too. */
