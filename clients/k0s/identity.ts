@@ -4,6 +4,7 @@
  */
 import { X509Certificate } from "node:crypto";
 import { ProviderError } from "../../base/errors";
+import { isFuture } from "../host/facts/k0sFacts";
 import type { Call } from "../host/operation";
 import { isSlow } from "../../base/silences";
 import { within } from "../../base/wait";
@@ -82,7 +83,8 @@ type Having = Pick<K0sFacts, "hasData" | "identity">;
 
 /** Whether the controller has a valid identity. `K0sCluster` renews it before it expires. */
 export function hasIdentity({ hasData, identity }: Having): boolean {
-  return hasData && identity !== undefined && identity.expires.getTime() > Date.now();
+  if (!hasData || identity === undefined) return false;
+  return !isFuture(identity.begins) && identity.expires.getTime() > Date.now();
 }
 
 /** `found`: the CA of a controller. Accepts any CA as long as none is recorded. */
@@ -105,7 +107,8 @@ export function requireCa(cluster: string, identity: Pick<Identity, "ca">, expec
 
 function whyNone({ hasData, identity }: Having): string {
   if (!hasData) return "it has no data of a cluster";
-  return identity === undefined ? "it has no identity of the provider" : "its identity has expired";
+  if (identity === undefined) return "it has no identity of the provider";
+  return isFuture(identity.begins) ? "its identity is not valid yet" : "its identity has expired";
 }
 
 /**

@@ -3,7 +3,7 @@ import type { Readable } from "node:stream";
 import { parseUrn } from "../../base/urn";
 import { ProviderError } from "../../base/errors";
 import type { GuestFacts } from "../host/facts/guestFacts";
-import { expiryOf, parsePeers } from "../host/facts/k0sFacts";
+import { isFuture, parsePeers, validityOf } from "../host/facts/k0sFacts";
 import type { K0sFacts } from "../host/facts/k0sFacts";
 import type { ClusterSettings } from "../../base/record";
 import type { Host } from "../host/host";
@@ -106,12 +106,17 @@ export class K0sGuest {
     return parsePeers(lines[0]?.split("\t")[1]);
   }
 
-  /** Makes the provider's identity on this controller if it is missing or expires soon. */
+  /** Makes the provider's identity here if it is missing, is not valid yet, or expires soon. */
   async ensureIdentity(call: Call): Promise<void> {
     const { identity } = await this.read(call);
-    if (identity === undefined || expiresSoon(identity)) {
-      await this.operate(call, "k0s-identity", {});
-    }
+    if (identity !== undefined && !isFuture(identity.begins) && !expiresSoon(identity)) return;
+    const made = await this.operate(call, "k0s-identity", {});
+    if (!isFuture(made.identity?.begins)) return;
+    throw new ProviderError(
+      "guest",
+      `${this.name}: its clock is ahead, so the identity that it has signed is not valid yet`,
+      `Correct the clock of ${this.name} or of this machine, and run up again.`,
+    );
   }
 
   /** Reads the provider's identity. Changes nothing, so it does not renew an expired one. */
@@ -299,8 +304,8 @@ function parseIdentity(lines: readonly string[]): StoredIdentity {
   );
   const hasData = fields.get("data") === "yes";
   const pem = (key: string): string => Buffer.from(fields.get(key) ?? "", "base64").toString();
-  const expires = expiryOf(fields.get("certificate"));
-  if (expires === undefined) return { hasData, identity: undefined };
-  const identity = { ca: pem("ca"), cert: pem("certificate"), key: pem("key"), expires };
+  const validity = validityOf(fields.get("certificate"));
+  if (validity === undefined) return { hasData, identity: undefined };
+  const identity = { ca: pem("ca"), cert: pem("certificate"), key: pem("key"), ...validity };
   return { hasData, identity };
 }

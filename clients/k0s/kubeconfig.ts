@@ -1,5 +1,6 @@
 /** Makes the kubeconfig that the stack exports, and checks its status. Pure. */
-import { expiryOf, certificateOf } from "../host/facts/k0sFacts";
+import { certificateOf, isFuture, validityOf } from "../host/facts/k0sFacts";
+import type { Validity } from "../host/facts/k0sFacts";
 import { API_PORT } from "../../base/clusterConfig";
 import { expiresSoon } from "./k0sGuest";
 import type { Identity } from "../kube/connection";
@@ -56,17 +57,25 @@ export function withServer(kubeconfig: string, server: string): string {
 
 export type KubeconfigStatus = "valid" | "expires soon" | "outdated";
 
-/** `outdated`: the kubeconfig is for another CA or another server, or has no client certificate. */
+const fieldOf = (text: string, key: string): string | undefined =>
+  new RegExp(`^ *${key}: (.+)$`, "m").exec(text)?.[1];
+
+/** When the client certificate of a kubeconfig is valid. Undefined if it has none. */
+export function clientValidity(text: string): Validity | undefined {
+  return validityOf(fieldOf(text, "client-certificate-data"));
+}
+
+/**
+ * `outdated`: the kubeconfig is for another CA or another server, or its client certificate is
+ * missing or not valid yet.
+ */
 export function kubeconfigStatus(
   text: string,
   { server, caFingerprint }: { server: string; caFingerprint: string },
 ): KubeconfigStatus {
-  const field = (key: string): string | undefined =>
-    new RegExp(`^ *${key}: (.+)$`, "m").exec(text)?.[1];
-  const ca = certificateOf(field("certificate-authority-data"))?.fingerprint256;
-  const expires = expiryOf(field("client-certificate-data"));
-  if (ca !== caFingerprint || field("server") !== server || expires === undefined) {
-    return "outdated";
-  }
-  return expiresSoon({ expires }, Date.now()) ? "expires soon" : "valid";
+  const ca = certificateOf(fieldOf(text, "certificate-authority-data"))?.fingerprint256;
+  if (ca !== caFingerprint || fieldOf(text, "server") !== server) return "outdated";
+  const validity = clientValidity(text);
+  if (validity === undefined || isFuture(validity.begins)) return "outdated";
+  return expiresSoon(validity) ? "expires soon" : "valid";
 }

@@ -44,6 +44,7 @@ export interface Identity {
   ca: string;
   cert: string;
   key: string;
+  begins?: Date | undefined;
   expires: Date;
 }
 

@@ -8,13 +8,12 @@ export function causeText(error: unknown): string {
 }
 
 const CLOCKS = "Compare the clocks of this machine and of the controllers.";
+const RESTART =
+  "If they are right, restart k0s on one controller after the other, which renews it: " +
+  "pulumi-microvm ssh NAME systemctl restart k0s";
 const TLS_REMEDIES: readonly [code: RegExp, remedy: string][] = [
-  [
-    /^CERT_HAS_EXPIRED$/,
-    `The certificate of the API has expired. ${CLOCKS} If they are right, restart k0s on one ` +
-      "controller after the other, which renews it: pulumi-microvm ssh NAME systemctl restart k0s",
-  ],
-  [/^CERT_NOT_YET_VALID$/, `The certificate of the API is not valid yet. ${CLOCKS}`],
+  [/^CERT_HAS_EXPIRED$/, `The certificate of the API has expired. ${CLOCKS} ${RESTART}`],
+  [/^CERT_NOT_YET_VALID$/, `The certificate of the API is not valid yet. ${CLOCKS} ${RESTART}`],
   [
     /ALERT_(CERTIFICATE_EXPIRED|BAD_CERTIFICATE)$/,
     `The API rejects the provider's certificate. ${CLOCKS} Then run up, which renews it.`,

@@ -33,12 +33,16 @@ export interface K0sFacts {
   caFingerprint: string | undefined;
   /** When the CA expires. k0s creates all CAs at the same time, and never renews them. */
   caExpires: Date | undefined;
+  /** When the CA becomes valid. */
+  caBegins?: Date | undefined;
   /** The provider's client certificate on a controller. */
-  identity: { expires: Date } | undefined;
+  identity: Validity | undefined;
   /** The certificate of the API on a controller. k0s renews it at each start. */
   apiCertificate: X509Certificate | undefined;
   /** When the first certificate expires of those that k0s renews at each start of a controller. */
   certificatesExpire: Date | undefined;
+  /** When the last of them becomes valid. */
+  certificatesBegin?: Date | undefined;
   /** The version of the running k0s: `v1.36.3+k0s.2`. Undefined if it does not answer. */
   version: string | undefined;
   /** Whether the API answers on the controller itself. */
@@ -52,6 +56,12 @@ export interface K0sFacts {
   etcdAlarms: readonly string[];
   /** What the file systems of k0s run out of. Absent: nothing. */
   shortages?: readonly Shortage[];
+}
+
+/** The period in which a certificate is valid. */
+export interface Validity {
+  begins?: Date | undefined;
+  expires: Date;
 }
 
 export interface Shortage {
@@ -88,7 +98,7 @@ export function parseK0sFacts(lines: readonly (readonly string[])[]): K0sFacts |
   const field = (key: string): string | undefined => fields.get(key);
   const cluster = field("cluster");
   if (cluster === undefined) return undefined;
-  const expires = expiryOf(field("identity"));
+  const renewed = [field("api-certificate"), field("etcd-certificate")];
   const shortages = shortagesOf(lines.filter(([key]) => key === "disk"));
   return {
     role: field("role") === "controller" ? "controller" : "worker",
@@ -105,9 +115,11 @@ export function parseK0sFacts(lines: readonly (readonly string[])[]): K0sFacts |
     labels: field("labels"),
     caFingerprint: certificateOf(field("ca"))?.fingerprint256,
     caExpires: expiryOf(field("ca")),
-    identity: expires === undefined ? undefined : { expires },
+    caBegins: validityOf(field("ca"))?.begins,
+    identity: validityOf(field("identity")),
     apiCertificate: certificateOf(field("api-certificate")),
-    certificatesExpire: firstOf([field("api-certificate"), field("etcd-certificate")]),
+    certificatesExpire: firstOf(renewed),
+    certificatesBegin: lastBeginOf(renewed),
     version: field("version"),
     isApiReady: field("api") === "yes",
     etcdMembers: parseAs(memberList, field("members"))?.members,
@@ -139,6 +151,11 @@ function firstOf(certificates: readonly (string | undefined)[]): Date | undefine
   return ends.length === 0 ? undefined : new Date(Math.min(...ends));
 }
 
+function lastBeginOf(certificates: readonly (string | undefined)[]): Date | undefined {
+  const begins = certificates.flatMap((one) => validityOf(one)?.begins?.getTime() ?? []);
+  return begins.length === 0 ? undefined : new Date(Math.max(...begins));
+}
+
 function tokenKind(text: string | undefined): K0sFacts["token"] {
   return text === "none" || text === "dummy" || text === "real" ? text : "invalid";
 }
@@ -149,8 +166,19 @@ export function certificateOf(base64: string | undefined): X509Certificate | und
   return ifPossible(() => new X509Certificate(Buffer.from(base64, "base64")));
 }
 
-/** When the certificate expires. Parses the text, because only Node 22.10 and newer have a date. */
-export function expiryOf(base64: string | undefined): Date | undefined {
+/** When the certificate is valid. Parses texts, because only Node 22.10 and newer have dates. */
+export function validityOf(base64: string | undefined): Validity | undefined {
   const certificate = certificateOf(base64);
-  return certificate && new Date(certificate.validTo);
+  if (certificate === undefined) return undefined;
+  return { begins: new Date(certificate.validFrom), expires: new Date(certificate.validTo) };
+}
+
+const expiryOf = (base64: string | undefined): Date | undefined => validityOf(base64)?.expires;
+
+/** Clocks may differ a little, and a wait of this length is no fault. */
+const TOLERANCE_MS = 60_000;
+
+/** Whether a certificate begins in the future: a clock was ahead when it was signed. */
+export function isFuture(begins: Date | undefined): boolean {
+  return begins !== undefined && begins.getTime() > Date.now() + TOLERANCE_MS;
 }

@@ -1,6 +1,7 @@
 /** Warnings about problems that will break a cluster, with their remedies. Pure. */
 import { isController } from "../../../contract/names";
 import { expiresSoon } from "../../../clients/k0s/k0sGuest";
+import { isFuture } from "../../../clients/host/facts/k0sFacts";
 import { ProviderError } from "../../../base/errors";
 import { describeAlarm } from "../member/alarms";
 import { apiReady, peersOf } from "../member/view";
@@ -19,6 +20,7 @@ export function warningsOf(wanted: Inputs, view: ClusterView, before = wanted): 
   return [
     ...caWarnings(wanted, view),
     ...certificateWarnings(wanted, view),
+    ...futureWarnings(wanted, view),
     ...alarmWarnings(wanted, view),
     ...unknown.map(
       (address) =>
@@ -76,6 +78,22 @@ function certificateWarnings({ members }: Inputs, view: ClusterView): string[] {
     });
 }
 
+/** The controllers that have started k0s while their clocks were ahead. */
+const withFutureCertificates = ({ controllers }: ClusterView): string[] =>
+  namesOf(controllers.filter(({ k0s }) => isFuture(k0s?.certificatesBegin)));
+
+const CLOCKS = "Compare the clocks of this machine and of the controllers.";
+
+function futureWarnings({ members }: Inputs, view: ClusterView): string[] {
+  return withFutureCertificates(view)
+    .filter((name) => members[name] !== undefined)
+    .map(
+      (name) =>
+        `${name}: its certificates of k0s are not valid yet. ${CLOCKS} If they are right, ` +
+        `restart k0s, which renews them: pulumi-microvm ssh ${name} systemctl restart k0s`,
+    );
+}
+
 function alarmWarnings({ name }: Inputs, { controllers }: ClusterView): string[] {
   const alarms = new Set(controllers.flatMap(({ k0s }) => k0s?.etcdAlarms ?? []));
   return [...alarms].map((alarm) => describeAlarm(name, alarm));
@@ -103,6 +121,27 @@ export function refuseExpired(view: ClusterView): void {
     "guest",
     `the certificates of k0s have expired on ${expired.join(", ")}, so no API answers`,
     "A restart of k0s renews them. Run on each of these: systemctl restart k0s",
+  );
+}
+
+/** Throws if no API answers, and certificates are not valid yet. That can last for years. */
+export function refuseNotYetValid(view: ClusterView): void {
+  if (apiReady(view) !== undefined) return;
+  const ca = view.controllers.flatMap(({ k0s }) => k0s?.caBegins ?? []).find(isFuture);
+  if (ca !== undefined) {
+    throw new ProviderError(
+      "guest",
+      `the CA of k0s is not valid before ${ca.toISOString()}, so no API answers`,
+      `${CLOCKS} If they are right, wait until then: a restart does not renew it. ${CA_GUIDE}`,
+    );
+  }
+  const names = withFutureCertificates(view);
+  if (names.length === 0) return;
+  throw new ProviderError(
+    "guest",
+    `the certificates of k0s are not valid yet on ${names.join(", ")}, so no API answers`,
+    `${CLOCKS} If they are right, a restart of k0s renews the certificates. Run on each of ` +
+      "these: systemctl restart k0s",
   );
 }
 

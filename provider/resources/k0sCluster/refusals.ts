@@ -23,7 +23,7 @@ import {
   withData,
 } from "../member/view";
 import type { ClusterView, ControllerState } from "../member/view";
-import { refuseExpired, unknownEtcdMembers } from "./health";
+import { refuseExpired, refuseNotYetValid, unknownEtcdMembers } from "./health";
 import { refuseImportedLeave, refuseUntimedUpgrade } from "../k0sNode/refusals";
 import type { RecordedCluster } from "../../../clients/k0s/k0sGuest";
 import { foreignData } from "../member/data";
@@ -54,6 +54,7 @@ export function refuseCluster(
   if (wouldFound) refuseUnread(view);
   refuseLost(view, recorded, onLoss);
   refuseExpired(view);
+  refuseNotYetValid(view);
   refuseEndpoint(wanted, view, before);
   const { refusals, blocked } = planOfCluster(wanted, view, before);
   // These blockers do not go away by waiting, because the older members must change first.

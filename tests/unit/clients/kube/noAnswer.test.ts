@@ -14,7 +14,7 @@ test("a refused login comes before other causes, and is no reason for a restore"
 
 test.each([
   ["CERT_HAS_EXPIRED", /has expired.*restart k0s/],
-  ["CERT_NOT_YET_VALID", /clocks/],
+  ["CERT_NOT_YET_VALID", /clocks.*restart k0s/],
   ["ERR_SSL_SSLV3_ALERT_CERTIFICATE_EXPIRED", /provider's certificate/],
   ["UNABLE_TO_VERIFY_LEAF_SIGNATURE", /another machine/],
   ["ECONNRESET", /journalctl -u k0s/],

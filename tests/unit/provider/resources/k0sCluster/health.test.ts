@@ -45,6 +45,33 @@ test("expired certificates are refused where no API answers, since waiting does 
   expect(refuse(view([expired, RUNNING]))).not.toThrow();
 });
 
+describe("after a clock was ahead", () => {
+  const owner = { urn: "urn:pulumi:lab::pulumi-microvm::T::n" };
+  const refuse =
+    (...given: Parameters<typeof view>[0]) =>
+    () =>
+      refuseCluster(owner, wanted(given.length), view(given), undefined, undefined);
+  const ahead = { ...RUNNING, certificatesBegin: inDays(0.1), isApiReady: false };
+
+  test("certificates that are not valid yet are refused, with the restart", () => {
+    expect(refuse(ahead)).toThrow(/not valid yet on kc1, .*\n .*clocks.*systemctl restart k0s/);
+    expect(refuse({ ...ahead, certificatesBegin: new Date(Date.now() + 5_000) })).not.toThrow();
+  });
+
+  test("they are a warning while another API answers", () => {
+    expect(refuse(ahead, RUNNING)).not.toThrow();
+    expect(warningsOf(wanted(2), view([ahead, RUNNING]))).toEqual([
+      expect.stringMatching(/^kc1: .* not valid yet.*ssh kc1 systemctl restart k0s$/),
+    ]);
+  });
+
+  test("no restart is advised for a CA that is not valid yet", () => {
+    expect(refuse({ ...ahead, caBegins: inDays(0.1) })).toThrow(
+      /the CA of k0s is not valid before .*\n .*does not renew it/,
+    );
+  });
+});
+
 test("a CA that expires, once, and no restart as its remedy", () => {
   const [soon, later] = [inDays(179), inDays(181)];
   const bothWith = (caExpires: Date) => [
