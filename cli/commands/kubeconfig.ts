@@ -4,6 +4,8 @@ import { mkdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } 
 import { dirname, resolve } from "node:path";
 import { parseUrn } from "../../base/urn";
 import { reveal } from "../../base/wire";
+import { isFuture } from "../../clients/host/facts/k0sFacts";
+import { clientValidity } from "../../clients/k0s/kubeconfig";
 import { ifPossible } from "../../contract/errors";
 import { CliError, EXIT, messageOf } from "../errors";
 import type { ExitCode } from "../errors";
@@ -25,6 +27,7 @@ export async function kubeconfig(
       ? await selectedStack(flags.directory, flags.stack)
       : parseUrn(state.prefix).stack;
   const text = recordedKubeconfig(state) ?? (await exportedKubeconfig(flags));
+  refuseInvalid(text);
   const path = resolve(file);
   const replaced = lostClusters(textIn(path), text);
   writePrivately(path, text);
@@ -39,6 +42,20 @@ export async function kubeconfig(
   if (aboutGit !== undefined) terminal.note(aboutGit);
   terminal.print(`${path} is written. Use it: export KUBECONFIG=${path}`);
   return EXIT.done;
+}
+
+/** Throws if the API would reject the client certificate because of its dates. */
+function refuseInvalid(text: string): void {
+  const validity = clientValidity(text);
+  if (validity === undefined) return;
+  const hasExpired = validity.expires.getTime() < Date.now();
+  if (!hasExpired && !isFuture(validity.begins)) return;
+  throw new CliError(
+    `the kubeconfig of the stack ${hasExpired ? "has expired" : "is not valid yet"}`,
+    EXIT.failed,
+    "Check the clock of this machine. Then run pulumi up, which renews the kubeconfig while the " +
+      "cluster runs, and repeat this command.",
+  );
 }
 
 /** Clusters in separate networks can have the same endpoint. Their CAs differ. */

@@ -11,6 +11,7 @@ import {
 } from "node:fs";
 import { outputOf } from "../../../base/process";
 import { makeKubeconfig } from "../../../clients/k0s/kubeconfig";
+import { CA } from "../../scripts/fakeK0s";
 import { plain, urnOf } from "./eventLog";
 import { calls, place, run, useStandIns } from "./standIns";
 
@@ -97,6 +98,19 @@ test("the CA tells two clusters with one endpoint apart; a renewal is silent", a
   await write("prod", "old");
   expect(await write("prod", "new")).not.toContain("no longer");
   expect(await write("staging", "new")).toContain("no longer reaches the cluster with another CA");
+});
+
+test.each([
+  ["2000-01-01", "is not valid yet"],
+  ["2200-01-01", "has expired"],
+])("on %s, nothing is written, because the kubeconfig %s", async (today, why) => {
+  const identity = { ca: CA, cert: CA, key: "k", expires: new Date(0) };
+  outputs({ kubeconfig: makeKubeconfig("k", "https://192.0.2.1:6443", identity) });
+  const clock = jest.spyOn(Date, "now").mockReturnValue(Date.parse(today));
+  const { failure } = await run("kubeconfig", file()).finally(() => clock.mockRestore());
+  expect(String(failure)).toContain(why);
+  expect(existsSync(file())).toBe(false);
+  expect(await run("kubeconfig", file())).toMatchObject({ code: 0 });
 });
 
 test("Git ignores the file under any name, and a tracked file is a warning", async () => {
