@@ -65,6 +65,9 @@ const LOST: readonly Cause[] = ["unreachable", "host-key", "authentication"];
 const forgetRemedy = (host: string): string =>
   `If ${host} is gone for good, set forget: true for it in the site, and run up.`;
 
+const AFTER_EDIT =
+  "A destroy uses the address and the keys of the last up. If you have changed them, run up first.";
+
 /** Runs a removal. Its error says how to continue without the machine. */
 export async function namingForget(inputs: ValueMap, work: () => Promise<void>): Promise<void> {
   try {
@@ -74,7 +77,7 @@ export async function namingForget(inputs: ValueMap, work: () => Promise<void>):
     if (error instanceof ReportedElsewhere || host === undefined) throw error;
     if (!hasReason(error, ...LOST)) throw error;
     const { reason, what, remedy } = error;
-    const remedies = [...(remedy === undefined ? [] : [remedy]), forgetRemedy(host)];
+    const remedies = [...(remedy === undefined ? [] : [remedy]), AFTER_EDIT, forgetRemedy(host)];
     throw new ProviderError(reason, what, remedies.join("\n  "));
   }
 }

@@ -17,6 +17,10 @@ import type { BoundResource, Context, Found } from "../lifecycle/resource";
 import { isApiStopped } from "../lifecycle/stoppedApi";
 import type { RegisteredResources } from "./registeredResources";
 
+const KEPT = "The recorded state is kept, and a preview shows it.";
+const AFTER_EDIT =
+  "A refresh uses the address and the keys of the last up. If you have changed them, run up.";
+
 export class UnreadResources {
   private objects = new Set<string>();
 
@@ -40,10 +44,8 @@ export class UnreadResources {
     this.objects.add(object);
     this.run.addUnread(object);
     if (context.pool.failures.isFirstWarning(subject, failure)) {
-      context.log.warning(
-        subject,
-        `${failure.message}\n  The recorded state is kept, and a preview shows it.`,
-      );
+      const hints = failure.place === undefined ? [KEPT, AFTER_EDIT] : [KEPT];
+      context.log.warning(subject, [failure.message, ...hints].join("\n  "));
     }
     return { id, inputs, properties };
   }

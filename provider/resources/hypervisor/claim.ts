@@ -173,7 +173,7 @@ function refuseShared(host: string, others: readonly StackReservations[]): void 
     "owned",
     `${host}: this host is shared by ${others.map(describeHolder).join(", ")}`,
     "Set shared: true for the hypervisor in this site too, " +
-      "or remove the host from the sites of the other stacks.",
+      `or remove the host from the sites of the other stacks. ${AFTER_STACK_RENAME}`,
   );
 }
 
@@ -220,7 +220,8 @@ function refuseConflicts(host: string, lines: readonly string[]): void {
     "owned",
     `${host}: other stacks use resources that this site wants; nothing was changed:\n` +
       `  - ${lines.join("\n  - ")}`,
-    "Change it in one of the sites. If it is free in the other site already, run up there first.",
+    "Change it in one of the sites. If it is free in the other site already, run up there first. " +
+      AFTER_STACK_RENAME,
   );
 }
 

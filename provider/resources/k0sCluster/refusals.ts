@@ -9,7 +9,7 @@ import { GO_BACK, asSentence, wordsOf } from "../../rollout/planText";
 import { ProviderError, asError, isTurnedAway } from "../../../base/errors";
 import { parseRecord } from "../../../base/record";
 import type { ClusterSettings } from "../../../base/record";
-import { refuseOthers, stackOwnership } from "../../../base/ownership";
+import { AFTER_STACK_RENAME, refuseOthers, stackOwnership } from "../../../base/ownership";
 import type { Owner } from "../../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
 import { isImported, planOfCluster } from "./plan";
@@ -142,7 +142,8 @@ export function refuseKeptData(
 ): void {
   for (const { name, k0s } of members) {
     const found = stackOwnership(k0s?.record, owner);
-    refuseOthers(found, `the cluster on ${name}`, "Destroy it in that stack first.");
+    const remedy = `Destroy it in that stack first. ${AFTER_STACK_RENAME}`;
+    refuseOthers(found, `the cluster on ${name}`, remedy);
   }
   for (const settings of members.flatMap((seen) => settingsOf(seen) ?? [])) {
     refuseOtherSettings(wanted, settings);

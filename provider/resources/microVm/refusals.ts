@@ -4,7 +4,12 @@ import { VMS_DIRECTORY } from "../../../contract/names";
 import { ProviderError, messageOf } from "../../../base/errors";
 import type { HostFacts, VmFact } from "../../../clients/host/facts/hostFacts";
 import { ANSWER_SECONDS, requireForwarding } from "../../../clients/host/guest";
-import { ownNameOf, refuseOthers, stackOwnership } from "../../../base/ownership";
+import {
+  AFTER_STACK_RENAME,
+  ownNameOf,
+  refuseOthers,
+  stackOwnership,
+} from "../../../base/ownership";
 import type { Change, Context } from "../../lifecycle/resource";
 import { renameHint } from "../shared/renamed";
 import { refuseTarget } from "../vm/memory";
@@ -100,7 +105,8 @@ function refuseShare(context: Context, { records }: HostFacts, { host, name }: I
   refuseOthers(
     stackOwnership(records.get(`shares/${name}`), context),
     `${host}: ${VMS_DIRECTORY}/${name}/etc of a removed VM`,
-    "Give this VM another name. If nobody needs the directory any more, delete it on the host.",
+    "Give this VM another name. If nobody needs the directory any more, delete it on the host. " +
+      AFTER_STACK_RENAME,
   );
 }
 
