@@ -1,6 +1,7 @@
 /** Turns the output of a failed Helm into one error with a remedy, without secrets. Pure. */
 import { ProviderError } from "../../base/errors";
 import { printable } from "../../base/printable";
+import { NAMESPACE_ENDING } from "../kube/failure";
 import { MissingKinds, missingIn } from "./leftOut";
 
 const MOST = 1_500;
@@ -33,11 +34,7 @@ const REFUSALS = [
       "object, delete it with kubectl, and run up to create it again. That ends its pods.",
   ],
   ["quota", /exceeded quota/, "Raise the ResourceQuota of the namespace, or request less."],
-  [
-    "ending",
-    /because it is being terminated/,
-    "The namespace is being deleted. Run up when it is gone.",
-  ],
+  ["ending", /because it is being terminated/, NAMESPACE_ENDING],
   [
     "invalid",
     /" is invalid: |failed to create typed patch|quantities must match|illegal base64/,

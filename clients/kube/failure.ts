@@ -16,6 +16,11 @@ const UNAUTHORIZED =
   "The API does not accept the provider's certificate. Compare the clocks of this machine and of " +
   "the controllers. Then run up, which renews an expired certificate.";
 
+/** The remedy if a namespace is Terminating. */
+export const NAMESPACE_ENDING =
+  "The namespace is being deleted. Run up when it is gone. If it stays, finalizers hold it: " +
+  "docs/gitops.md#a-namespace-that-stays-terminating";
+
 /** The API rejected a request. */
 export class ApiFailure extends Error {
   constructor(
@@ -60,13 +65,13 @@ export async function translating<T>(
     if (!(error instanceof ApiFailure)) throw error;
     const reason = error.reason === "" ? `HTTP status ${error.code}` : error.reason;
     const said = `${what}: Kubernetes refused a request: ${reason}: ${error.message}`;
-    throw new ProviderError(
-      "operation",
-      said,
-      error.code === 401 ? UNAUTHORIZED : undefined,
-      `cluster ${cluster}`,
-    );
+    throw new ProviderError("operation", said, remedyOf(error), `cluster ${cluster}`);
   }
+}
+
+function remedyOf(error: ApiFailure): string | undefined {
+  if (error.code === 401) return UNAUTHORIZED;
+  return isNamespaceEnding(error) ? NAMESPACE_ENDING : undefined;
 }
 
 /** `errors`: those of the connections that failed. */

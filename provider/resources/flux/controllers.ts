@@ -39,6 +39,7 @@ import {
 } from "../shared/addOns";
 import { NOT_RESTORED, PART_OF_FLUX, findingsOf, needsUp, remedyFor } from "./damage";
 import { refuseDeletedRoot } from "./loss";
+import { refuseEndingNamespace } from "./namespace";
 import { translatingForFlux } from "./sync";
 
 const LOOK_SECONDS = 60;
@@ -372,7 +373,11 @@ export const fluxControllers: Resource<Inputs, State> = {
     if (root === undefined ? observed?.owner === "flux" : observed && !root.isInTree) {
       await translatingForFlux(context, () => refuseDeletedRoot(context, root?.name));
     }
-    if (!isLeftToFlux(observed)) hasInstance(wanted.manifests, await objectsIn(wanted));
+    if (isLeftToFlux(observed)) return;
+    hasInstance(wanted.manifests, await objectsIn(wanted));
+    await translatingForFlux(context, () =>
+      refuseEndingNamespace(context, within(context, LOOK_SECONDS), wanted.namespace),
+    );
   },
 
   converge: (context, wanted, _observed, recorded) =>

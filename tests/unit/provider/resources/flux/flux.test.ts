@@ -438,6 +438,23 @@ metadata: { name: flux-system }
     },
   );
 
+  test("a Terminating namespace is refused with its finalizers, until it is gone", async () => {
+    const path = "/api/v1/namespaces/flux-system";
+    const message = "Some content in the namespace has finalizers remaining: finalizers.fluxcd.io";
+    const conditions = [
+      { type: "NamespaceDeletionContentFailure", status: "False", message: "All content deleted" },
+      { type: "NamespaceFinalizersRemaining", status: "True", message },
+    ];
+    const metadata = { name: "flux-system", deletionTimestamp: "2026-01-01T00:00:00Z" };
+    api.set(path, { metadata, status: { phase: "Terminating", conditions } });
+    const refuse = () =>
+      fluxControllers.refuse?.(context(), wantedOf(), undefined, undefined, undefined);
+    await expect(refuse()).rejects.toThrow(`flux-system is Terminating. ${message}\n`);
+    await expect(refuse()).rejects.toThrow("docs/gitops.md#a-namespace-that-stays-terminating");
+    api.objects_.delete(path);
+    await expect(refuse()).resolves.toBeUndefined();
+  });
+
   test("Flux of another cluster is refused, and nothing is changed", async () => {
     const labels = { "kustomize.toolkit.fluxcd.io/name": "flux-system" };
     api.set(PATH, deployment({ labels }));

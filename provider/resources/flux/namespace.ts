@@ -1,0 +1,35 @@
+/** Refuses to install Flux into a namespace that is being deleted. */
+import { z } from "zod";
+import { ProviderError, isSilence } from "../../../base/errors";
+import { printable } from "../../../base/printable";
+import type { Limits } from "../../../base/wait";
+import { NAMESPACE_ENDING } from "../../../clients/kube/failure";
+import type { KubeObject } from "../../../clients/kube/objectClient";
+import type { Context } from "../../lifecycle/resource";
+
+const condition = z.object({ status: z.string(), message: z.string().default("") });
+const namespaceStatus = z.object({ conditions: z.array(condition) });
+
+/**
+ * Throws if the namespace is Terminating. It stays so if the controllers went first, because only
+ * they remove the finalizers of Flux's objects. An API that does not answer is left to the caller.
+ */
+export async function refuseEndingNamespace(
+  { pool }: Context,
+  limits: Limits,
+  name: string,
+): Promise<void> {
+  let found: KubeObject | undefined;
+  try {
+    found = await pool.cluster().objects(limits).get(`/api/v1/namespaces/${name}`);
+  } catch (error) {
+    if (!isSilence(error)) throw error;
+  }
+  if (found?.metadata["deletionTimestamp"] === undefined) return;
+  const { conditions = [] } = namespaceStatus.safeParse(found.status).data ?? {};
+  const causes = conditions
+    .filter(({ status }) => status === "True")
+    .map(({ message }) => printable(message));
+  const what = `Flux cannot be installed, because its namespace ${name} is Terminating`;
+  throw new ProviderError("checks", [what, ...causes].join(". "), NAMESPACE_ENDING);
+}
