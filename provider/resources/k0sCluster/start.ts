@@ -1,9 +1,14 @@
 /** The end of a start after stop.ts. `MicroVm` has started the VMs, and an API answers. */
 import type { Inputs, State } from "../../../contract/resources/k0sCluster";
 import { hasReason } from "../../../base/errors";
-import { isListed } from "../../../clients/k0s/observed";
+import { within } from "../../../base/wait";
+import { ANSWER_SECONDS } from "../../../clients/host/guest";
+import type { ClusterGuest } from "../../../clients/k0s/k0sGuest";
+import { isHealthy, isListed } from "../../../clients/k0s/observed";
+import { awaitCluster } from "../../../clients/k0s/waiting";
 import type { Context } from "../../lifecycle/resource";
 import { awaitReady } from "../../rollout/disruption";
+import type { DisruptedMember, Disruption } from "../../rollout/disruption";
 import { isIdle } from "../member/data";
 import { contact, guestOf } from "../member/view";
 import { startedWithApi } from "./plan";
@@ -11,6 +16,8 @@ import { openMembers } from "./stop";
 
 /** By then, the cluster has noticed which nodes are down. */
 const RETURN_SECONDS = 180;
+/** The guest of a member that is not back by then is asked whether k0s starts at all. */
+const ASK_AFTER_SECONDS = 30;
 
 /**
  * Waits for the members that start. The API still shows their nodes as Ready from before the stop,
@@ -29,18 +36,68 @@ export async function finishStart(
   const members = openMembers(context, wanted).filter(
     ({ running, hostName, role }) => running !== false && isListed(hostName, role, observed),
   );
-  const call = { ...context, workSeconds: RETURN_SECONDS };
+  const start = { call: context, cluster, rollout };
   const returns = members.map(async (member) => {
     // The site has taken back a stop that was interrupted.
     if (stopping.includes(member.name) && isIdle((await contact(context, member)).k0s)) {
       await guestOf(context, member).join(context, { token: "", cluster: wanted.name });
     }
     if (stopping.length === 0 && !names.includes(member.name)) return;
-    await awaitReady({ call, cluster, rollout, members: [member], action: "change" }).catch(
-      (error: unknown) => {
-        if (!hasReason(error, "deadline")) throw error;
-      },
-    );
+    await awaitReturn(start, member, guestOf(context, member));
   });
   await Promise.all(returns);
+}
+
+type Start = Pick<Disruption, "call" | "cluster" | "rollout" | "pollMs">;
+
+/**
+ * Waits until the member is back, or until the time is over. If its k0s has refused to start, waits
+ * only until the API shows that it is down, because its `K0sNode` acts only then.
+ */
+export async function awaitReturn(
+  start: Start,
+  member: DisruptedMember,
+  guest: Pick<ClusterGuest, "readAgain">,
+  askAfterSeconds = ASK_AFTER_SECONDS,
+): Promise<void> {
+  const ready = (workSeconds: number): Promise<void> =>
+    awaitReady({
+      ...start,
+      call: { ...start.call, workSeconds },
+      members: [member],
+      action: "change",
+    });
+  if (await endsInTime(ready(askAfterSeconds))) return;
+  const seconds = RETURN_SECONDS - askAfterSeconds;
+  if (!(await hasRefused(start, guest))) {
+    await endsInTime(ready(seconds));
+    return;
+  }
+  const down = awaitCluster(start.call, start.cluster, {
+    name: member.name,
+    what: "the cluster notices that its k0s has not started",
+    seconds,
+    until: (observed) => !isHealthy(member.hostName, member.role, observed),
+  });
+  await endsInTime(down);
+}
+
+/** Whether k0s-condition.sh has skipped the start. A guest that does not answer may still boot. */
+async function hasRefused(
+  { call }: Start,
+  guest: Pick<ClusterGuest, "readAgain">,
+): Promise<boolean> {
+  const k0s = await guest.readAgain(within(call, ANSWER_SECONDS)).catch(() => undefined);
+  if (k0s?.unit !== "inactive") return false;
+  return k0s.stopped !== undefined || (!k0s.hasData && k0s.token !== "real");
+}
+
+async function endsInTime(wait: Promise<unknown>): Promise<boolean> {
+  try {
+    await wait;
+    return true;
+  } catch (error) {
+    if (!hasReason(error, "deadline")) throw error;
+    return false;
+  }
 }
