@@ -95,6 +95,10 @@ function sayWhatIsLeft(context: Context, there: Inputs, before: HostFacts, after
   } else if (!before.records.has(`volumes/${key}`) && onDelete !== "retain") {
     const why = "its record on the host was lost, so nothing shows who made it";
     context.log.warning(context.urn, `${what} was not changed: ${why}`);
+  } else if (onDelete === "retain" && context.hasProgram === false) {
+    // `Hypervisor` leaves later in a destroy, and only its inputs say whether it erases.
+    const unless = "unless the stack has onDestroy: erase or is a copy";
+    context.log.info(context.urn, `${what} stays (onDelete: retain), ${unless}`);
   } else {
     context.log.info(context.urn, `${what} was ${FATE[onDelete]} (onDelete: ${onDelete})`);
   }

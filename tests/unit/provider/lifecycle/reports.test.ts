@@ -112,3 +112,19 @@ test.each([
     expect(lines.join()).toContain(`h: the image /i of kw1.var ${fate}`);
   },
 );
+
+test("a destroy does not call an image kept, because the hypervisor may erase it", async () => {
+  const lines: string[] = [];
+  const context = contextOf("u", { info: (_, text) => void lines.push(text) });
+  const record = openRecord("u", { image: "/i", fsType: "ext4", label: "l", onDelete: "retain" });
+  const records = new Map([["volumes/kw1.var", `${record}ready"}`]]);
+  records.set("hosts/host", makeRecord("u", {}));
+  jest.spyOn(context.pool.get("h"), "read").mockResolvedValue({ ...FACTS, records });
+  jest.spyOn(context.pool.get("h"), "operate").mockResolvedValue(FACTS);
+  const inputs = { host: "h", machineId: "0".repeat(32), vm: "kw1", name: "var", image: "/i" };
+  const image = { ...inputs, sizeMiB: 1, label: "l", onDelete: "retain" };
+  await bind(volume).remove({ ...context, hasProgram: false }, image, {});
+  expect(lines).toEqual([
+    expect.stringMatching(/kw1\.var stays \(onDelete: retain\), unless .* onDestroy: erase/),
+  ]);
+});
