@@ -3,6 +3,7 @@
  * value that its schema rejects is read as one, so a new spelling changes no valid file. Pure.
  */
 import { z } from "zod";
+import { isIp } from "../../contract/ip";
 import { resolved } from "./goScalars";
 import type { Fault, Issue, Path } from "./issues";
 import { isExtension, isInChart, nameOf } from "./tree";
@@ -88,6 +89,12 @@ export function cleanValue(root: z.ZodType, file: Tree): { value: unknown; issue
     if (tree.kind === "scalar") {
       return schema instanceof z.ZodUnknown ? tree.chartValue : cleanScalar(tree, schema, isData);
     }
+    const address = schema instanceof z.ZodUnknown ? undefined : unquotedAddress(tree);
+    if (address !== undefined) {
+      const what = "ends in a colon, so YAML reads it as a map";
+      issues.push({ path, code: "wrong-type", what, remedy: `put it in quotes: "${address}"` });
+      return address;
+    }
     const { structure } = spellingOf(schema);
     // A map in place of a list has one issue, and so has a list in place of a map.
     const isMisplaced = schema instanceof (tree.kind === "map" ? z.ZodArray : z.ZodRecord);
@@ -128,6 +135,15 @@ function holdsDisks([kind, , key, ...rest]: Path): boolean {
 
 const isEmpty = (tree: Tree): boolean =>
   tree.kind === "scalar" && tree.value === null && tree.source === "";
+
+/** The IPv6 address that YAML has read as a key without a value, as in `[fe80::]`. */
+function unquotedAddress(tree: Tree): string | undefined {
+  if (tree.kind !== "map" || tree.entries.size !== 1) return undefined;
+  const [entry] = tree.entries.values();
+  if (entry === undefined || !isEmpty(entry.value)) return undefined;
+  const address = `${entry.key.source}:`;
+  return isIp(address) ? address : undefined;
+}
 
 function fromStructure(value: object, schema: z.core.$ZodType): unknown {
   return spellingOf(schema).structure?.safeParse(value).data ?? value;

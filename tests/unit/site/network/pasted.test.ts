@@ -136,3 +136,15 @@ test("the search for overlaps finds what a comparison of each pair finds", () =>
   });
   fc.assert(property);
 });
+
+test.each([
+  ["networks.servers.gateway", "[198.51.100.1, fe80::]", "fe80::"],
+  [DNS, "[192.0.2.53, 2001:db8:53::]", "2001:db8:53::"],
+  [DNS, "\n    - 2001:db8:53::", "2001:db8:53::"],
+  [ALLOW, "[2001:db8:1::]", "2001:db8:1::"],
+])("%s: %j needs quotes, because the address ends in a colon", (key, value, address) => {
+  const text = textWith({ network: undefined, "network.gateway": "192.0.2.1", [key]: "VALUE" });
+  const remedy = `put it in quotes: "${address}"`;
+  expect(faultsOf(text.replace("VALUE", value))).toEqual([expect.stringContaining(remedy)]);
+  expect(faultsOf(text.replace("VALUE", value.replace(address, `"${address}"`)))).toEqual([]);
+});
