@@ -56,11 +56,13 @@ function jobUrl(env: NodeJS.ProcessEnv): string {
     setting(env, "GITHUB_SERVER_URL"),
     setting(env, "GITHUB_REPOSITORY"),
   ];
-  // Gitea and Forgejo address a run by its number in the repository.
+  // Gitea and Forgejo address a run by its number in the repository. Gitea 1.26 first tries the
+  // number as an ID, unless the link has `by_index`. The others ignore that parameter.
+  const query = isGitea(env) ? "?by_index=1" : "";
   const run = setting(env, isGitea(env) ? "GITHUB_RUN_NUMBER" : "GITHUB_RUN_ID");
   return [server, repository, run].includes("")
     ? ""
-    : `${server}/${repository}/actions/runs/${run}`;
+    : `${server}/${repository}/actions/runs/${run}${query}`;
 }
 
 const isGitea = (env: NodeJS.ProcessEnv): boolean =>

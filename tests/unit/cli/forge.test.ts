@@ -215,7 +215,7 @@ describe("the workflow", () => {
     };
     const jobUrl = "https://github.com/me/site/actions/runs/99";
     expect(workflowOf(env)).toMatchObject({ commit: "head", pullRequest: 5, jobUrl });
-    const gitea = "https://github.com/me/site/actions/runs/3";
+    const gitea = "https://github.com/me/site/actions/runs/3?by_index=1";
     expect(workflowOf({ ...env, GITEA_ACTIONS: "true" }).jobUrl).toBe(gitea);
   });
 
