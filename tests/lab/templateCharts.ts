@@ -34,7 +34,9 @@ export async function serveCharts(charts: string): Promise<Started> {
   for (const [, name = "", version = ""] of releases.matchAll(/chart: (\S+).*?version: (\S+)/gs)) {
     await pack(name, "--version", version);
   }
-  await pack("gitea");
+  const readme = read("templates/site/gitops/README.md");
+  const [, gitea = ""] = /name: gitea, version: "([^"]+)"/.exec(readme) ?? [];
+  await pack("gitea", "--version", gitea);
   await execute("helm", "repo", "index", charts, "--url", CHARTS);
   const server = [process.execPath, join(labSource, "chartRepository.mjs"), charts, CHARTS_PORT];
   const started = start(["exec", ...server, OPERATOR], "", 0);
