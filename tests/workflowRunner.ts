@@ -1,7 +1,9 @@
 /** Runs the shell steps of a workflow of the template, by the rules of GitHub's runner. */
 import { parse } from "yaml";
 import { z } from "zod";
-import { runProgram } from "../base/process";
+import { startProgram } from "../base/process";
+import type { Started } from "../base/process";
+import { pause } from "../base/wait";
 import { read } from "./documents";
 
 const variables = z.record(z.string(), z.string()).default({});
@@ -28,11 +30,29 @@ function holds(condition: string, context: Context): boolean {
   });
 }
 
+/** Ends a step as GitHub's runner does. Only the shell of the step gets the signals. */
+async function cancel({ child }: Started): Promise<void> {
+  const exited = new AbortController();
+  child.once("exit", () => exited.abort());
+  child.kill("SIGINT");
+  await pause(7_500, exited.signal);
+  child.kill("SIGTERM");
+  await pause(2_500, exited.signal);
+  child.kill("SIGKILL");
+}
+
+interface Runner {
+  cwd: string;
+  env: NodeJS.ProcessEnv;
+  /** A step is cancelled when it prints this text. */
+  cancelsAt?: string;
+}
+
 /** Returns the result of the job, and what its steps have printed. Actions are left out. */
 export async function runWorkflow(
   path: string,
   given: Context,
-  { cwd, env: ofRunner }: { cwd: string; env: NodeJS.ProcessEnv },
+  { cwd, env: ofRunner, cancelsAt }: Runner,
 ): Promise<{ result: string; log: string }> {
   const workflow = schema.parse(parse(read(`templates/site/${path}`)));
   const [job] = Object.values(workflow.jobs);
@@ -49,7 +69,12 @@ export async function runWorkflow(
         String(context[key] ?? ""),
       );
     }
-    const { code, stdout, stderr } = await runProgram("bash", ["-ec", run], { cwd, env });
+    // The runner passes a file. With -c alone, Bash would replace itself with the last command.
+    const started = startProgram("bash", ["-ec", `${run}\nexit`], { cwd, env });
+    started.child.stdout?.on("data", (printed: string) => {
+      if (cancelsAt !== undefined && printed.includes(cancelsAt)) void cancel(started);
+    });
+    const { code, stdout, stderr } = await started.finished;
     log += stdout + stderr;
     context[`steps.${id}.outcome`] = code === 0 ? "success" : "failure";
     if (code !== 0) result = "failure";

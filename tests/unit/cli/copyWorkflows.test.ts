@@ -1,5 +1,5 @@
 /** The steps of copy.yml and sweep.yml. Their programs are stand-ins, except `copy comment`. */
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { marker } from "../../../cli/forge/marker";
@@ -8,19 +8,29 @@ import type { Context } from "../../workflowRunner";
 import { FakeForge } from "./fakeForge";
 import { run } from "./standIns";
 
-/** Prints its call and its secrets. Fails if the call contains FAILING. */
+/**
+ * Prints its call and its secrets. Fails if the call contains FAILING. If it contains SLOW, it
+ * works for 15 seconds, and only SIGTERM ends it earlier.
+ */
 const PROGRAM = `#!/bin/sh
 call="\${0##*/} $*"
 echo "$call [$PULUMI_CONFIG_PASSPHRASE$GITHUB_TOKEN$KUBECONFIG]"
 case $call in *"$FAILING"*) exit 1 ;; esac
+case $call in *"$SLOW"*)
+  trap 'echo got SIGINT' INT
+  trap 'echo got SIGTERM; exit 1' TERM
+  echo working
+  for _ in $(seq 30); do sleep 0.5; done ;;
+esac
 `;
-const COPY = "npx pulumi-microvm --stack dev copy";
+const COPY = "pulumi-microvm --stack dev copy";
 const before = process.env;
 let cwd = "";
 
 beforeAll(() => {
   cwd = mkdtempSync(join(tmpdir(), "pulumi-microvm-workflow-"));
-  for (const name of ["nix", "npm", "npx", "kubectl"]) {
+  mkdirSync(join(cwd, "node_modules/.bin"), { recursive: true });
+  for (const name of ["nix", "npm", "npx", "kubectl", "node_modules/.bin/pulumi-microvm"]) {
     writeFileSync(join(cwd, name), PROGRAM, { mode: 0o755 });
   }
   writeFileSync(join(cwd, "Pulumi.yaml"), "name: site\n");
@@ -44,20 +54,33 @@ describe.each(["github", "gitea"] as const)("%s", (kind) => {
     await forge.stop();
   });
 
-  async function job(name: string, changes: Context = {}, failing = "nothing") {
+  async function job(name: string, changes: Context = {}, failing = "nothing", slow = "nothing") {
     const own = { "secrets.PULUMI_CONFIG_PASSPHRASE": "passphrase", "runner.temp": "/temp" };
-    const env = { PATH: process.env["PATH"], RUNNER_TEMP: "/temp", FAILING: failing };
+    const env = { PATH: process.env["PATH"], RUNNER_TEMP: "/temp", FAILING: failing, SLOW: slow };
     const context = { ...LABELLED, ...own, ...changes };
-    const { result, log } = await runWorkflow(`.${kind}/workflows/${name}`, context, { cwd, env });
-    return { result, calls: log.match(/^(npx|kubectl) .*/gm) ?? [] };
+    const runner = { cwd, env, cancelsAt: "working" };
+    const { result, log } = await runWorkflow(`.${kind}/workflows/${name}`, context, runner);
+    return { result, calls: log.match(/^(npx|pulumi-microvm|kubectl|got) .*/gm) ?? [] };
   }
+
+  test("the signals of a cancellation reach the command, and down follows up", async () => {
+    const [up, down, sweep] = await Promise.all([
+      job("copy.yml", {}, "nothing", "copy up"),
+      job("copy.yml", {}, "nothing", "copy down"),
+      job("sweep.yml", {}, "nothing", "copy sweep"),
+    ]);
+    const signals = ["got SIGINT", "got SIGTERM"];
+    expect(up.calls.slice(1, 4)).toEqual([...signals, `${COPY} down pr-17-run-42 [passphrase]`]);
+    expect(down.calls.slice(3, 5)).toEqual(signals);
+    expect(sweep.calls.slice(1)).toEqual(signals);
+  });
 
   test("each step gets only its own secret", async () => {
     expect((await job("copy.yml")).calls).toEqual([
       `${COPY} up pr-17-run-42 --kubeconfig /temp/kube [passphrase]`,
       "kubectl wait --for=condition=Ready nodes --all [/temp/kube]",
       `${COPY} down pr-17-run-42 [passphrase]`,
-      `${COPY} comment success success success [token]`,
+      `npx ${COPY} comment success success success [token]`,
     ]);
     expect((await job("sweep.yml")).calls).toEqual([`${COPY} sweep [passphrase]`]);
   });

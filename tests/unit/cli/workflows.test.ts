@@ -107,7 +107,9 @@ describe.each(KINDS.flatMap((kind) => NAMES.map((name) => [kind, name] as const)
       expect(hasSecret(workflow.env)).toBe(false);
       const holders = steps.filter(({ env }) => hasSecret(env));
       expect(holders).toHaveLength(name === "copy.yml" ? 2 : 1);
-      for (const { run } of holders) expect(run).toMatch(/^(npx pulumi-microvm|pulumi destroy) /);
+      for (const { run } of holders) {
+        expect(run).toMatch(/^((npx |exec node_modules\/\.bin\/)pulumi-microvm|pulumi destroy) /);
+      }
     });
 
     test("changes hosts only in a protected environment, one run at a time", () => {

@@ -13,7 +13,7 @@ permissions:
   contents: read
   pull-requests: write
 
-# A run that is cancelled in the middle leaves the lock of its copy.
+# A run that is cancelled has little time to remove its copy.
 concurrency:
   group: copy-${{ github.event.pull_request.number }}
   cancel-in-progress: false
@@ -66,7 +66,10 @@ jobs:
       - id: install
         run: npm ci
       - id: up
-        run: npx pulumi-microvm --stack "$STACK" copy up "$HOLDER" --kubeconfig "$RUNNER_TEMP/kube"
+        # A cancellation signals only the shell of the step, and npx would not pass that on.
+        run: >-
+          exec node_modules/.bin/pulumi-microvm --stack "$STACK"
+          copy up "$HOLDER" --kubeconfig "$RUNNER_TEMP/kube"
         timeout-minutes: 90
         env:
           # Only for this step. A backend may need more secrets.
@@ -79,7 +82,7 @@ jobs:
           KUBECONFIG: ${{ runner.temp }}/kube
       - id: down
         if: always() && steps.install.outcome == 'success'
-        run: npx pulumi-microvm --stack "$STACK" copy down "$HOLDER"
+        run: exec node_modules/.bin/pulumi-microvm --stack "$STACK" copy down "$HOLDER"
         timeout-minutes: 20
         env:
           # Only for this step. A backend may need more secrets.

@@ -38,7 +38,8 @@ jobs:
         with:
           pulumi-version-file: .pulumi.version
       - run: npm ci
-      - run: npx pulumi-microvm --stack "$STACK" copy sweep
+      # A cancellation signals only the shell of the step, and npx would not pass that on.
+      - run: exec node_modules/.bin/pulumi-microvm --stack "$STACK" copy sweep
         env:
           # Only for this step. A backend may need more secrets.
           PULUMI_CONFIG_PASSPHRASE: ${{ secrets.PULUMI_CONFIG_PASSPHRASE }}
