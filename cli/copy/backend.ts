@@ -32,7 +32,7 @@ const encryption = z.union([
   z.object({ secretsprovider: z.string() }).transform((one) => one.secretsprovider),
   z.object({ encryptionsalt: z.string() }).transform(() => "passphrase"),
 ]);
-const listed = z.array(z.object({ name: z.string() }));
+const listed = z.array(z.object({ name: z.string(), updateInProgress: z.boolean().optional() }));
 
 /** Another run has locked the stack, or a killed run has left its lock. */
 export class Locked extends CliError {
@@ -73,18 +73,21 @@ export class Backend {
 
   /** All stacks of the project. */
   async stacks(): Promise<string[]> {
-    const [owner = ""] = this.prefix.split("/");
-    const args = ["stack", "ls", "--json", ...(owner === "" ? [] : [`--organization=${owner}`])];
-    const { stdout } = await this.pulumi(undefined, args);
-    const names = listed
-      .parse(JSON.parse(stdout))
-      .map(({ name }) => (owner === "" ? name : name.replace(/^.*\//, "")));
+    const names = (await this.list()).map(({ name }) => name);
     if (names.includes(this.base)) return names;
     // Callers with different backends would take the same number.
     return refuse(
       `Pulumi's backend has no stack ${this.base}`,
       `Log in to the backend of this site. If the site is new, run: pulumi stack init ${this.base}`,
     );
+  }
+
+  /** Throws Locked if Pulumi works on this existing stack, for example in a plain `pulumi up`. */
+  async requireIdle(stack: string): Promise<void> {
+    // Only a change tests the lock of a file backend. Pulumi Cloud tells it in the list instead.
+    await this.create(stack);
+    const entry = (await this.list()).find(({ name }) => name === stack);
+    if (entry?.updateInProgress) throw new Locked(`${stack} is locked: an update is in progress`);
   }
 
   /** Undefined if the stack is gone. */
@@ -145,6 +148,14 @@ export class Backend {
     });
   }
 
+  private async list(): Promise<z.infer<typeof listed>> {
+    const [owner = ""] = this.prefix.split("/");
+    const args = ["stack", "ls", "--json", ...(owner === "" ? [] : [`--organization=${owner}`])];
+    const all = listed.parse(JSON.parse((await this.pulumi(undefined, args)).stdout));
+    if (owner === "") return all;
+    return all.map((one) => ({ ...one, name: one.name.replace(/^.*\//, "") }));
+  }
+
   /** Gives the stack the configuration and the secrets of the base stack. */
   private configure(stack: string): { file: string; provider: string } {
     const shown = shownPath(this.settings);
@@ -191,20 +202,27 @@ function contended(stack: string, stderr: string): NotYet {
 /** The environment in which Pulumi has the project's backend and passphrase in any directory. */
 async function loginOf(directory: string): Promise<NodeJS.ProcessEnv> {
   const { PULUMI_BACKEND_URL: stated, PULUMI_CONFIG_PASSPHRASE_FILE: file } = process.env;
-  const url = stated || (await backendOf(directory));
+  const own = stated || backendOf(directory);
+  const url = own ?? (await loggedInAt(directory));
+  // Only the login to a file backend can depend on the directory.
+  const passed = own !== undefined || url.startsWith("file:") ? url : undefined;
   return {
+    // With parallel reads, `stack ls` hangs on PostgreSQL from about two stacks for each core on.
+    ...(url.startsWith("postgres") && { PULUMI_DIY_BACKEND_PARALLEL: "1" }),
     ...process.env,
-    PULUMI_BACKEND_URL: url?.replace(/^file:\/\/(?![/~])/, () => `file://${directory}/`),
+    PULUMI_BACKEND_URL: passed?.replace(/^file:\/\/(?![/~])/, () => `file://${directory}/`),
     ...(file && { PULUMI_CONFIG_PASSPHRASE_FILE: resolve(directory, file) }),
   };
 }
 
-/** Undefined if the login does not depend on the directory. */
-async function backendOf(directory: string): Promise<string | undefined> {
-  const withUrl = z.object({ url: z.string() });
+const withUrl = z.object({ url: z.string() });
+
+/** The backend that the project file names. */
+function backendOf(directory: string): string | undefined {
   const own: unknown = parse(readFileSync(projectFile(directory) ?? "", "utf8"));
-  const stated = z.object({ backend: withUrl }).safeParse(own).data?.backend.url;
-  if (stated !== undefined) return stated;
-  const { url } = withUrl.parse(JSON.parse(await pulumiText(directory, ["whoami", "--json"])));
-  return url.startsWith("file:") ? url : undefined;
+  return z.object({ backend: withUrl }).safeParse(own).data?.backend.url;
+}
+
+async function loggedInAt(directory: string): Promise<string> {
+  return withUrl.parse(JSON.parse(await pulumiText(directory, ["whoami", "--json"]))).url;
 }

@@ -35,8 +35,7 @@ export async function erase(run: Run, copy: Held, { keepsNumber = false } = {}):
   const { terminal, leases, signal } = run;
   const { backend } = leases;
   const { stack } = copy;
-  // Throws if a plain `pulumi up` runs. No other command tests a lock without a change.
-  await backend.create(stack);
+  await backend.requireIdle(stack);
   const text = await backend.export(stack);
   const state = exported.parse(JSON.parse(text));
   const config = async () => withRecordedHosts(await run.config(), parseState(text)?.config);
