@@ -97,6 +97,8 @@ export class HypervisorHost extends pulumi.ComponentResource {
         erase: lifetime.erase,
         copyOf: lifetime.copyOf,
         lease: lifetime.lease,
+        leaseHolderSha256: lifetime.leaseHolderSha256,
+        leaseExpires: lifetime.leaseExpires,
         cluster: hypervisor.shared ? cluster : undefined,
         ...(hypervisor.shared && { serviceAddresses, virtualIp }),
         renamedVms: Object.fromEntries(

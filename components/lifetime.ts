@@ -1,10 +1,12 @@
 /** The inputs of `Hypervisor` that say how long the stack and its data last. */
+import { sha256 } from "../base/hash";
 import { printable } from "../base/printable";
 import { VMS_DIRECTORY } from "../contract/names";
 import type { Inputs } from "../contract/resources/hypervisor";
 import type { SiteModel, VmModel } from "../site/model";
 
-export type Lifetime = Pick<Inputs, "erase" | "copyOf" | "lease">;
+type LeaseFields = Pick<Inputs, "leaseHolderSha256" | "leaseExpires">;
+export type Lifetime = Pick<Inputs, "erase" | "copyOf" | "lease"> & LeaseFields;
 
 const HOLDER_LENGTH = 200;
 
@@ -13,7 +15,9 @@ export function lifetimeOf(
   { copy, onDestroy, cluster }: SiteModel,
   vms: readonly VmModel[],
 ): Lifetime {
-  if (copy !== undefined) return { copyOf: copy.of, lease: leaseOf(process.env) };
+  if (copy !== undefined) {
+    return { copyOf: copy.of, lease: leaseOf(process.env), ...leaseFieldsOf(process.env) };
+  }
   if (onDestroy !== "erase") return {};
   const sources = vms.flatMap(({ shares }) => shares.map(({ source }) => `${source}/`));
   const isSpared = (vm: VmModel): boolean =>
@@ -24,7 +28,13 @@ export function lifetimeOf(
   return { erase: { spared, ...(cluster && { cluster: cluster.name }) } };
 }
 
-/** `copy up` sets these variables. The engine would read `<{%` as the start of a colour. */
+/** The lease for decisions. `copy up` sets these variables. A hash fits a holder of any text. */
+export function leaseFieldsOf(environment: NodeJS.ProcessEnv): LeaseFields {
+  const { PULUMI_MICROVM_COPY_HOLDER: holder, PULUMI_MICROVM_COPY_EXPIRES: expires } = environment;
+  return holder ? { leaseHolderSha256: sha256(holder), leaseExpires: expires } : {};
+}
+
+/** The lease for messages. The engine would read `<{%` as the start of a colour. */
 export function leaseOf(environment: NodeJS.ProcessEnv): string | undefined {
   const { PULUMI_MICROVM_COPY_HOLDER: holder, PULUMI_MICROVM_COPY_EXPIRES: expires } = environment;
   if (!holder) return undefined;

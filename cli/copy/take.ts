@@ -1,6 +1,9 @@
 /** Finds the copy for `copy up`. Requires the holder's lock. */
+import { z } from "zod";
+import { sha256 } from "../../base/hash";
 import { runProgram } from "../../base/process";
 import { stackOfCopy } from "../../contract/copies";
+import { parseAs } from "../../contract/json";
 import type { Remains } from "../../provider/operations";
 import { CliError, EXIT } from "../errors";
 import { Locked } from "./backend";
@@ -75,17 +78,26 @@ async function take(run: Run, copy: Held): Promise<string | undefined> {
 
 /** For objects on a host without a stack. Their holder may use another backend. */
 export function reasonToKeep(
-  { host, isCopy, paths, lease }: Remains,
+  remains: Omit<Remains, "machineId">,
   { stack, lease: { holder } }: Held,
 ): string | undefined {
+  const { host, isCopy, paths, lease } = remains;
   if (!isCopy) return `${host} has objects of a lasting stack of this name: ${paths.join(", ")}`;
-  const end = Date.parse(/ until (\S+)$/.exec(lease)?.[1] ?? "");
+  const fields = remains.holderSha256 === undefined ? parseOldLease(lease) : remains;
+  const end = Date.parse(fields.expires ?? "");
   if (Number.isNaN(end)) {
     const remedy = `pulumi stack init ${stack}, and pulumi-microvm purge ${stack} --stack ${stack}`;
     return `${host} has it without a holder. If no other backend has this stack, run ${remedy}`;
   }
-  if (end <= Date.now() || lease.startsWith(`held by ${JSON.stringify(holder)} `)) return undefined;
+  if (end <= Date.now() || fields.holderSha256 === sha256(holder)) return undefined;
   return `${host} has it as ${lease}; until then, only that holder can take it`;
+}
+
+/** 0.7.0 stored only this sentence, with the first 200 characters of the holder. */
+function parseOldLease(lease: string): Pick<Remains, "holderSha256" | "expires"> {
+  const [, quoted, expires] = /^held by (.*) until (\S+)$/.exec(lease) ?? [];
+  const holder = parseAs(z.string(), quoted);
+  return { holderSha256: holder === undefined ? undefined : sha256(holder), expires };
 }
 
 export function describe({ stack, lease }: Numbered): string {

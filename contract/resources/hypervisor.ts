@@ -92,6 +92,16 @@ export const inputs = z.object({
     .string()
     .optional()
     .describe("Holder and expiry of a copy, for messages of other stacks. Default: unchanged."),
+  leaseHolderSha256: z
+    .string()
+    .regex(/^[0-9a-f]{64}$/, "is not a SHA-256 hash")
+    .optional()
+    .describe("With `lease`: SHA-256 of the holder, by which `copy up` recognizes its own copy."),
+  leaseExpires: z
+    .string()
+    .regex(/^[\dTZ:.+-]*$/, "is not a time")
+    .optional()
+    .describe("With `lease`: when any holder may erase the copy, in ISO 8601. Default: never."),
   system: storePath
     .optional()
     .describe("The NixOS system that this host must run before the checks apply."),

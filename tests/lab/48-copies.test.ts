@@ -234,13 +234,14 @@ describe("a copy of one VM", () => {
   });
 
   soakTest("without a stack stays its holder's, and then passes nothing on", async () => {
-    await takeWithNote("a");
+    const long = "a".repeat(201);
+    await takeWithNote(long);
     await pulumi("stack", "rm", "--yes", "--force", "dev-1");
-    expect(await ok(copy("up", "b"))).toMatch(/hv1 has it as held by "a"[^]*dev-2 is up/);
+    expect(await ok(copy("up", "b"))).toMatch(/hv1 has it as held by "a+"[^]*dev-2 is up/);
     expect(await hasNote()).toBe(true);
-    expect(await take("a")).toMatchObject({ stack: "dev-1" });
+    expect(await take(long)).toMatchObject({ stack: "dev-1" });
     expect(await hasNote()).toBe(false);
-    for (const holder of ["a", "b"]) await ok(copy("down", holder));
+    for (const holder of [long, "b"]) await ok(copy("down", holder));
   });
 
   soakTest("releases its locks if the job is cancelled", async () => {

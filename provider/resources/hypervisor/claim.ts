@@ -53,6 +53,8 @@ export interface Claim extends ReserveKeys, ClusterAddresses {
   wants: readonly VmWants[];
   cluster?: string | undefined;
   lease?: string | undefined;
+  leaseHolderSha256?: string | undefined;
+  leaseExpires?: string | undefined;
 }
 
 /** A copy records no reserve, which would bind lasting stacks. */
@@ -61,8 +63,18 @@ function termsOf(facts: HostFacts, urn: string, wanted: Claim): Terms {
   if (of === undefined) return { reserveMiB: reserveOf(facts, wanted) };
   const before = ownClaim(facts, urn)?.copy;
   const clusters = [...new Set([before?.clusters ?? [], cluster ?? []].flat())];
-  const lease = text === undefined ? (before?.lease ?? "") : Buffer.from(text).toString("base64");
-  return { copy: { of, clusters, lease } };
+  if (text === undefined) return { copy: { ...before, of, clusters, lease: before?.lease ?? "" } };
+  const lease = Buffer.from(text).toString("base64");
+  const { leaseHolderSha256: holderSha256, leaseExpires: expires } = wanted;
+  return {
+    copy: {
+      of,
+      clusters,
+      lease,
+      ...(holderSha256 && { holderSha256 }),
+      ...(expires && { expires }),
+    },
+  };
 }
 
 /** Other terms are no drift, because older claims have none. Each update writes them. */

@@ -45,8 +45,11 @@ const reservationsSchema = z.object({
       of: z.string(),
       /** Each name that its cluster has had. Backups have no record of their own. */
       clusters: z.array(name),
-      /** Holder and expiry, in base64: scripts search records for text. */
+      /** Holder and expiry for messages, in base64: scripts search records for text. */
       lease: z.string(),
+      /** The same for decisions. Claims of 0.7.0 lack them. */
+      holderSha256: z.string().optional(),
+      expires: z.string().optional(),
     })
     .optional(),
 });

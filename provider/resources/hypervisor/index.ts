@@ -202,7 +202,7 @@ function explainNetworks({ host }: Inputs, state: State | undefined): string | u
 
 function settled(wanted: Inputs, _state: State, before: Inputs | undefined): (keyof Inputs)[] {
   const names: (keyof Inputs)[] = [];
-  if (wanted.lease === undefined) names.push("lease");
+  if (wanted.lease === undefined) names.push("lease", "leaseHolderSha256", "leaseExpires");
   // The state of an older release lacks the virtual IP, and only a claim with a range has it.
   if (before?.virtualIp === undefined && !wanted.serviceAddresses) names.push("virtualIp");
   return names;

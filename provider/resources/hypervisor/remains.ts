@@ -47,8 +47,11 @@ export interface Remains {
   machineId: string;
   /** The claim on the host says that the stack was created as a copy. */
   isCopy: boolean;
-  /** `held by "HOLDER" until TIME`, or empty. */
+  /** For messages: `held by "HOLDER" until TIME`, or empty. */
   lease: string;
+  /** The fields of the lease. Absent without a holder, and in a claim of 0.7.0. */
+  holderSha256?: string | undefined;
+  expires?: string | undefined;
   /** Its data and its records. Never empty. */
   paths: string[];
 }
@@ -105,7 +108,9 @@ export async function remainsOn(context: Context, host: string): Promise<Remains
   const paths = [...data, ...records];
   if (paths.length === 0) return undefined;
   const lease = leaseOf(facts, context.urn) ?? "";
-  return { host, machineId: facts.machineId, isCopy: scope.isCopy, lease, paths };
+  const { holderSha256, expires } = ownClaim(facts, context.urn)?.copy ?? {};
+  const { machineId } = facts;
+  return { host, machineId, isCopy: scope.isCopy, lease, holderSha256, expires, paths };
 }
 
 export function notACopy(

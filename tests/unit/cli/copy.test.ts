@@ -8,6 +8,7 @@ import { printable } from "../../../base/printable";
 import { withRecordedHosts } from "../../../cli/copy/erase";
 import { word } from "../../../cli/copy/leases";
 import { isRewritten, reasonToKeep } from "../../../cli/copy/take";
+import { leaseFieldsOf, leaseOf } from "../../../components/lifetime";
 
 test.each(["pr-17", "it's $(echo x) `y` *", "~", "a\nb\u001b[2J\u202e1'é😀"])(
   "the holder %j is printable, and a shell reads it back",
@@ -28,6 +29,23 @@ test.each([
     expected,
   );
 });
+
+test.each(["x".repeat(201), 'a" until 2001-01-01T00:00:00Z', "a\n\u202e<{%"])(
+  "only the holder %j recognizes its copy on a host",
+  (holder) => {
+    const variables = {
+      PULUMI_MICROVM_COPY_HOLDER: holder,
+      PULUMI_MICROVM_COPY_EXPIRES: "2999-01-01T00:00:00Z",
+    };
+    const { leaseHolderSha256: holderSha256, leaseExpires: expires } = leaseFieldsOf(variables);
+    const lease = leaseOf(variables) ?? "";
+    const remains = { host: "hv1", isCopy: true, paths: [], lease, holderSha256, expires };
+    const reasonFor = (one: string): string | undefined =>
+      reasonToKeep(remains, { stack: "dev-1", number: 1, lease: { holder: one, expires: "" } });
+    expect(reasonFor(holder)).toBeUndefined();
+    expect(reasonFor(holder.slice(0, -1))).toContain("only that holder");
+  },
+);
 
 test("a removal visits each machine of the checkout and of the state once", () => {
   const host = (last: number, key: string) => ({
