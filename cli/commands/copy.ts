@@ -179,8 +179,8 @@ function withLeases<T>(flags: StackFlags, work: (leases: Leases) => Promise<T>):
 }
 
 /**
- * After Ctrl-C, the work still releases its locks. A removal reads the site only for its hosts, so
- * it also works after `copies` is gone.
+ * After Ctrl-C, the work still releases its locks. A removal does not need the site, so it is read
+ * only on demand.
  */
 function withRun<T>(
   terminal: Terminal,

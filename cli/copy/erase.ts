@@ -1,18 +1,21 @@
 /**
  * Erases all that a copy has. The records on the hosts decide, so this also works after a crash,
- * with a broken cluster, and from a checkout with other VMs. The state stays until the end, because
- * only it knows the hosts of the holder's branch.
+ * with a broken cluster, and from a checkout whose site is different or has errors. The state stays
+ * until the end, because only it knows the hosts of the holder's branch.
  */
+import { existsSync } from "node:fs";
 import { z } from "zod";
-import type { HostConfig, ProviderConfig } from "../../base/configSchema";
+import type { ProviderConfig } from "../../base/configSchema";
 import { prefixOf } from "../../base/urn";
 import type { StackName } from "../../base/urn";
 import { COMPONENTS, siteOf } from "../../contract/components";
 import { StackHosts } from "../../provider/operations";
-import { CliError, EXIT } from "../errors";
+import type { Remains } from "../../provider/operations";
+import { CliError, EXIT, messageOf } from "../errors";
 import { projectName } from "../state/pulumi";
-import { merged, parseState } from "../state/state";
 import type { Terminal } from "../terminal";
+import { planVisits } from "./hosts";
+import type { Visits } from "./hosts";
 import type { Held, Leases } from "./leases";
 
 /** One command. */
@@ -38,10 +41,10 @@ export async function erase(run: Run, copy: Held, { keepsNumber = false } = {}):
   await backend.requireIdle(stack);
   const text = await backend.export(stack);
   const state = exported.parse(JSON.parse(text));
-  const config = async () => withRecordedHosts(await run.config(), parseState(text)?.config);
+  const visits = await visitsOf(run, stack, text);
+  const config = (): Promise<ProviderConfig> => Promise.resolve(visits.config);
   await onHosts({ ...run, config }, stack, async (hosts, name) => {
-    const lasting = (await hosts.remainsOf(name)).find(({ isCopy }) => !isCopy);
-    if (lasting !== undefined) throw leases.notACopy(stack, lasting.host);
+    const visited = await findHosts(run, hosts, name, visits);
     await leases.write({ ...copy, lease: { ...copy.lease, removing: true } });
     const targets = (state.deployment.resources ?? []).filter(isTheUsers);
     const destroy = ["destroy", "--refresh=false", "--target-dependents"];
@@ -50,8 +53,8 @@ export async function erase(run: Run, copy: Held, { keepsNumber = false } = {}):
       const remedy = `Fix the error above, or drop them: pulumi state delete --stack ${stack} URN`;
       throw new CliError(`${stack} still has resources of your own program`, EXIT.failed, remedy);
     }
-    await terminal.during(`erasing ${stack}`, () => hosts.removeCopy(name));
-    const [left] = await hosts.remainsOf(name);
+    await terminal.during(`erasing ${stack}`, () => hosts.removeCopy(name, visited));
+    const [left] = await hosts.remainsOf(name, visited);
     if (left === undefined) return;
     const what = `${left.host} still has ${left.paths.join(", ")}`;
     throw new CliError(what, EXIT.failed, `Make sure that no up of ${stack} runs, and try again.`);
@@ -59,6 +62,45 @@ export async function erase(run: Run, copy: Held, { keepsNumber = false } = {}):
   if (!keepsNumber) return backend.remove(stack);
   const deployment = { ...state.deployment, resources: [], pending_operations: [] };
   await backend.import(stack, JSON.stringify({ ...state, deployment }));
+}
+
+/** Without a readable site, the removal uses the hosts and the credentials in the state. */
+async function visitsOf({ config, terminal }: Run, stack: string, state: string): Promise<Visits> {
+  const site = await config().catch((error: unknown) => {
+    terminal.note(`warning: ${stack} is removed without the site: ${messageOf(error)}`);
+    return undefined;
+  });
+  const visits = planVisits(state, site);
+  if (site !== undefined) return visits;
+  // The key files in the state may be those of another machine.
+  const identityFiles = visits.config.identityFiles.filter((file) => existsSync(file));
+  return { ...visits, config: { ...visits.config, identityFiles } };
+}
+
+/** The hosts on which the copy is erased. Throws if the stack may be a lasting one. */
+async function findHosts(
+  { leases, signal, terminal }: Run,
+  hosts: StackHosts,
+  name: StackName,
+  visits: Visits,
+): Promise<string[]> {
+  const { stack } = name;
+  const isRequired = (host: string): boolean => visits.required.includes(host);
+  const look = (host: string): Promise<Remains[] | undefined> =>
+    hosts.remainsOf(name, [host]).catch((error: unknown) => {
+      if (isRequired(host) || signal.aborted) throw error;
+      terminal.note(`warning: skipped ${host}, which has no VM of ${stack}: ${messageOf(error)}`);
+      return undefined;
+    });
+  const found = await Promise.all(visits.hosts.map(look));
+  return visits.hosts.filter((host, index) => {
+    const remains = found[index];
+    if (remains === undefined) return false;
+    if (remains.every(({ isCopy }) => isCopy)) return true;
+    if (isRequired(host) || !visits.isCopy) throw leases.notACopy(stack, host);
+    // These objects belong to a stack of the same name in another backend.
+    return false;
+  });
 }
 
 /** What a program has added to the site may outlive the VMs, such as a DNS record. */
@@ -81,22 +123,4 @@ export async function onHosts<T>(
   } finally {
     hosts.close();
   }
-}
-
-/** The hosts of the checkout, and the other machines that the copy has used. Pure. */
-export function withRecordedHosts(site: ProviderConfig, recorded = site): ProviderConfig {
-  const route = ({ address, port, jump }: HostConfig): string =>
-    `${jump?.address ?? ""} ${address} ${port}`;
-  const isKnown = (host: HostConfig): boolean =>
-    Object.values(site.hosts).some((one) => {
-      return one.hostKey === host.hostKey || route(one) === route(host);
-    });
-  const further = Object.entries(recorded.hosts)
-    .filter(([, host]) => !isKnown(host))
-    .map(([name, host]): [string, HostConfig] => [
-      Object.hasOwn(site.hosts, name) ? `${name}-of-the-copy` : name,
-      { ...host, retired: false, maintenance: false },
-    ]);
-  // The key files in the state may be those of another machine.
-  return merged(site, { ...recorded, hosts: Object.fromEntries(further), identityFiles: [] });
 }

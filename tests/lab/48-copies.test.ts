@@ -167,12 +167,14 @@ describe("two clusters", () => {
     expect(await ok(kubectl(next.kubeconfig, "get", "namespaces"))).not.toContain("earlier");
   });
 
-  test("sweep and down leave nothing, also from a checkout with other VMs and hosts", async () => {
+  test("sweep and down leave nothing, also with another site, or a broken one", async () => {
     project.setSite("dev", { ...SMALL, "hypervisors.hv2": undefined });
     await expire(first.stack, "pr-17");
     const swept = await result("sweep");
     expect(swept).toEqual({ removed: [first.stack], failed: [], skipped: [] });
-    await ok(copy("down", "pr-19"));
+    project.write("stacks/dev.yaml", "vms: [");
+    expect(await ok(copy("down", "pr-19"))).toContain("is removed without the site");
+    project.setSite("dev", SMALL);
     await expectNothingLeft();
     expect(readdirSync(project.directory).filter((name) => /dev-[12]/.test(name))).toEqual([]);
     await expectLastingUnchanged();
@@ -242,6 +244,15 @@ describe("a copy of one VM", () => {
     expect(await take(long)).toMatchObject({ stack: "dev-1" });
     expect(await hasNote()).toBe(false);
     for (const holder of [long, "b"]) await ok(copy("down", holder));
+  });
+
+  soakTest("is removed without a host that has no VM of it, whose claim goes later", async () => {
+    await take("a");
+    project.setSite("dev", { ...SMALL, "hypervisors.hv2.maintenance": true });
+    expect(await ok(copy("down", "a"))).toMatch(/skipped hv2[^]*dev-1 of a was removed/);
+    project.setSite("dev", SMALL);
+    expect(await ok(copy("up", "a"))).toContain("dev-1: erasing what an earlier copy has left");
+    await ok(copy("down", "a"));
   });
 
   soakTest("releases its locks if the job is cancelled", async () => {

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { configSchema } from "../../../base/configSchema";
 import { printable } from "../../../base/printable";
-import { withRecordedHosts } from "../../../cli/copy/erase";
+import { planVisits, withRecordedHosts } from "../../../cli/copy/hosts";
 import { word } from "../../../cli/copy/leases";
 import { isRewritten, reasonToKeep } from "../../../cli/copy/take";
 import { leaseFieldsOf, leaseOf } from "../../../components/lifetime";
@@ -47,12 +47,54 @@ test.each(["x".repeat(201), 'a" until 2001-01-01T00:00:00Z', "a\n\u202e<{%"])(
   },
 );
 
-test("a removal visits each machine of the checkout and of the state once", () => {
-  const host = (last: number, key: string) => ({
-    address: `192.0.2.${last}`,
-    user: "root",
-    hostKey: `ssh-ed25519 ${key}`,
+const host = (last: number, key: string) => ({
+  address: `192.0.2.${last}`,
+  user: "root",
+  hostKey: `ssh-ed25519 ${key}`,
+});
+
+describe("the hosts of a removal", () => {
+  const hosts = { hv1: host(1, "A"), hv2: host(2, "B") };
+  const resource = (type: string, inputs: object) => ({
+    urn: `urn:pulumi:dev-1::site::${type}::a`,
+    type,
+    inputs,
   });
+  const provider = resource("pulumi:providers:microvm", { hosts: JSON.stringify(hosts) });
+  const claim = (name: string, wants: object[]) =>
+    resource("microvm:index:Hypervisor", { host: name, wants, copyOf: "dev" });
+  const state = (resources: object[], pending: object[] = []): string =>
+    JSON.stringify({ deployment: { resources, pending_operations: pending } });
+  const deployed = state([provider, claim("hv1", [{ name: "web" }]), claim("hv2", [])]);
+
+  test("come from the state, and only those with VMs must answer", () => {
+    const expected = { hosts: ["hv1", "hv2"], required: ["hv1"], isCopy: true };
+    expect(planVisits(deployed, undefined)).toMatchObject(expected);
+  });
+
+  test("have the names of the site, whose other hosts are not visited", () => {
+    const site = configSchema.parse({ hosts: { moved: host(9, "A"), hv3: host(3, "C") } });
+    const visits = planVisits(deployed, site);
+    expect(visits.hosts.sort()).toEqual(["hv2", "moved"]);
+    expect(visits.required).toEqual(["moved"]);
+  });
+
+  test("must answer after an interrupted operation, and for a lasting stack", () => {
+    const pending = { resource: claim("hv2", [{ name: "web" }]) };
+    expect(planVisits(state([provider], [pending]), undefined).required).toEqual(["hv2"]);
+    const lasting = resource("microvm:index:Hypervisor", { host: "hv1", wants: [] });
+    const expected = { required: ["hv1"], isCopy: false };
+    expect(planVisits(state([provider, lasting]), undefined)).toMatchObject(expected);
+  });
+
+  test("need not answer if nothing was deployed", () => {
+    const expected = { hosts: ["hv1", "hv2"], required: [] };
+    expect(planVisits(state([]), configSchema.parse({ hosts }))).toMatchObject(expected);
+    expect(planVisits(state([]), undefined).hosts).toEqual([]);
+  });
+});
+
+test("a removal knows each machine of the checkout and of the state once", () => {
   const site = configSchema.parse({ hosts: { hv1: host(1, "A"), hv2: host(2, "B") } });
   const hosts = { hv1: host(1, "rotated"), moved: host(9, "B"), hv2: host(3, "C") };
   const recorded = configSchema.parse({ hosts, identityFiles: ["/of/a/runner"] });

@@ -1,0 +1,85 @@
+/**
+ * The hosts that the removal of a copy visits. The state of the copy names them. The site of the
+ * checkout only adds what has changed since, such as an address or `forget`. Pure.
+ */
+import { z } from "zod";
+import { nameOf } from "../../base/configSchema";
+import type { HostConfig, ProviderConfig } from "../../base/configSchema";
+import { merged, parseState } from "../state/state";
+
+const HYPERVISOR = "microvm:index:Hypervisor";
+
+const resource = z.object({
+  type: z.string(),
+  inputs: z.record(z.string(), z.unknown()).default({}),
+});
+type Resource = z.infer<typeof resource>;
+
+const exported = z.object({
+  deployment: z.object({
+    resources: z.array(resource).nullish(),
+    pending_operations: z.array(z.object({ resource })).nullish(),
+  }),
+});
+
+export interface Visits {
+  config: ProviderConfig;
+  /** The hosts that may have something of the stack. */
+  hosts: string[];
+  /** Those of them that must answer. The others have at most a claim without VMs. */
+  required: string[];
+  /** The state says that the stack was created as a copy. */
+  isCopy: boolean;
+}
+
+/** `state`: the export of the stack. `site`: undefined if it cannot be read. */
+export function planVisits(state: string, site: ProviderConfig | undefined): Visits {
+  const recorded = parseState(state)?.config;
+  if (recorded === undefined) {
+    // The stack has deployed nothing, but it may have taken over the remains of an earlier copy.
+    const config = site ?? { hosts: {}, agent: false, identityFiles: [] };
+    return { config, hosts: Object.keys(config.hosts), required: [], isCopy: false };
+  }
+  const { resources, pending_operations: pending } = exported.parse(JSON.parse(state)).deployment;
+  const all = [...(resources ?? []), ...(pending ?? []).map((one) => one.resource)];
+  const used = all
+    .filter((one) => one.type.startsWith("microvm:") && !isEmptyClaim(one))
+    .flatMap(({ inputs: { host } }) => (typeof host === "string" ? nameOf(recorded, host) : []));
+  const config = site === undefined ? recorded : withRecordedHosts(site, recorded);
+  const currentNames = (names: string[]): string[] =>
+    Object.entries(config.hosts).flatMap(([current, host]) =>
+      names.some((name) => isSameMachine(host, recorded.hosts[name])) ? current : [],
+    );
+  return {
+    config,
+    hosts: currentNames(Object.keys(recorded.hosts)),
+    required: currentNames(used),
+    isCopy: all.some(isClaimOfCopy),
+  };
+}
+
+const isClaimOfCopy = ({ type, inputs }: Resource): boolean =>
+  type === HYPERVISOR && inputs["copyOf"] !== undefined;
+
+function isEmptyClaim(one: Resource): boolean {
+  const { wants = [] } = one.inputs;
+  return isClaimOfCopy(one) && Array.isArray(wants) && wants.length === 0;
+}
+
+const route = ({ address, port, jump }: HostConfig): string =>
+  `${jump?.address ?? ""} ${address} ${port}`;
+
+const isSameMachine = (one: HostConfig, other: HostConfig | undefined): boolean =>
+  other !== undefined && (one.hostKey === other.hostKey || route(one) === route(other));
+
+/** The hosts of the checkout, and the other machines that the copy has used. */
+export function withRecordedHosts(site: ProviderConfig, recorded: ProviderConfig): ProviderConfig {
+  const further = Object.entries(recorded.hosts)
+    .filter(([, host]) => !Object.values(site.hosts).some((one) => isSameMachine(one, host)))
+    .map(([name, host]): [string, HostConfig] => [
+      Object.hasOwn(site.hosts, name) ? `${name}-of-the-copy` : name,
+      { ...host, retired: false, maintenance: false },
+    ]);
+  // The key files in the state may be those of another machine.
+  return merged(site, { ...recorded, hosts: Object.fromEntries(further), identityFiles: [] });
+}
