@@ -42,7 +42,7 @@ export async function copyUp(terminal: Terminal, holder: string, flags: CopyFlag
   const commit = await headOf(checkout);
 
   const work = async (run: Run): Promise<ExitCode> => {
-    const [{ own, others }] = await Promise.all([copiesOf(run, holder, unlock), run.config()]);
+    const [{ own, others }] = await Promise.all([copiesOf(run, holder), run.config()]);
     const { removed } = await sweep(run, others.filter(isHeld));
     const used = others.map(({ stack }) => stack).filter((stack) => !removed.includes(stack));
     const end = new Date(Date.now() + lifetimeSeconds * 1000);
@@ -62,14 +62,19 @@ export async function copyUp(terminal: Terminal, holder: string, flags: CopyFlag
     }
     return EXIT.done;
   };
-  return withRun(terminal, flags, (run) => run.leases.as(holder, unlock, () => work(run)), model);
+  return withRun(
+    terminal,
+    flags,
+    (run) => run.leases.as(run, holder, unlock, () => work(run)),
+    model,
+  );
 }
 
 export async function copyDown(terminal: Terminal, holder: string, flags: CopyFlags) {
   const { unlock = false } = flags;
   const removed = await withRun(terminal, flags, (run) =>
-    run.leases.as(holder, unlock, async () => {
-      const { own } = await copiesOf(run, holder, unlock);
+    run.leases.as(run, holder, unlock, async () => {
+      const { own } = await copiesOf(run, holder);
       if (own !== undefined) await remove(run, own);
       return own === undefined ? [] : [own.stack];
     }),
@@ -107,10 +112,9 @@ export async function copyList(terminal: Terminal, flags: CopyFlags): Promise<Ex
   return EXIT.done;
 }
 
-async function copiesOf({ leases }: Run, holder: string, unlocks: boolean) {
+async function copiesOf({ leases }: Run, holder: string) {
   const all: Numbered[] = await leases.all();
   const own = all.filter(isHeld).find(({ lease }) => lease.holder === holder);
-  if (own !== undefined && unlocks) await leases.backend.cancel(own.stack);
   return { own, others: all.filter((one) => one !== own) };
 }
 
@@ -132,7 +136,7 @@ async function sweep(run: Run, copies: readonly Held[]) {
   for (const { stack, lease } of copies.filter((one) => isOver(one.lease))) {
     signal.throwIfAborted();
     try {
-      await leases.as(lease.holder, false, async () => {
+      await leases.as(run, lease.holder, false, async () => {
         // Before the lock, the holder may have extended the lease, or another one may have come.
         const now = await leases.read(stack);
         if (now !== undefined) {

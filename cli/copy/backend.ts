@@ -9,14 +9,15 @@ import { extname, join, resolve } from "node:path";
 import { parse, stringify } from "yaml";
 import { z } from "zod";
 import { readIfPossible } from "../../base/files";
-import { runProgram, startProgram } from "../../base/process";
-import type { Finished } from "../../base/process";
+import { startProgram } from "../../base/process";
+import type { Finished, ProgramOptions, Started } from "../../base/process";
 import { projectFile, shownPath } from "../../base/project";
 import { NotYet, poll } from "../../base/wait";
 import { CliError, EXIT, refuse } from "../errors";
 import { passSignals } from "../preview/run";
 import { pulumiText, selectedStack } from "../state/pulumi";
 import type { StackFlags } from "../state/state";
+import type { Watchdog } from "./watchdog";
 
 const PLAIN = ["--non-interactive", "--color=never"];
 /** Pulumi has met the lock of another run, or one that was just written or removed. */
@@ -42,6 +43,9 @@ export class Locked extends CliError {
 }
 
 export class Backend {
+  /** Those of the locks that this command has. They learn of each `pulumi` that it starts. */
+  readonly watchdogs = new Set<Watchdog>();
+
   private constructor(
     readonly directory: string,
     /** The stack whose site has `copies`, without its organization. */
@@ -138,14 +142,23 @@ export class Backend {
     const options = { cwd: this.directory, env: { ...process.env, ...variables } };
     return poll(PACE, async () => {
       if (signal.aborted) return false;
-      const { child, finished } = startProgram("pulumi", args, options);
+      const { child, finished } = this.start(args, options);
       passSignals(child);
       child.stdout?.on("data", (text: string) => process.stderr.write(text));
-      const { code, stderr } = await finished;
+      const { code, signal: endedBy, stderr } = await finished;
+      // If only Pulumi is killed, for example for lack of memory, its lock would outlast ours.
+      if (endedBy === "SIGKILL") await this.cancel(stack);
       if (code !== 0 && isContended(stderr)) return contended(stack, stderr);
       process.stderr.write(stderr);
       return code === 0;
     });
+  }
+
+  private start(args: string[], options: ProgramOptions): Started {
+    const started = startProgram("pulumi", args, options);
+    const { pid } = started.child;
+    if (pid !== undefined) for (const watchdog of this.watchdogs) watchdog.watch(pid);
+    return started;
   }
 
   private async list(): Promise<z.infer<typeof listed>> {
@@ -180,7 +193,7 @@ export class Backend {
   private pulumi(stack: string | undefined, words: string[], expected?: RegExp): Promise<Finished> {
     const args = [...words, ...PLAIN, ...(stack ? [`--stack=${this.qualified(stack)}`] : [])];
     return poll(PACE, async () => {
-      const result = await runProgram("pulumi", args, { ...this.scratch, isDetached: true });
+      const result = await this.start(args, { ...this.scratch, isDetached: true }).finished;
       const { code, stderr } = result;
       if (code === 0 || expected?.test(stderr) === true) return result;
       if (isContended(stderr)) return contended(stack ?? this.base, stderr);

@@ -1,11 +1,10 @@
 /**
  * Who holds which copy. Pulumi's only atomic step is the creation of a stack, so:
  * - The caller that creates `dev-2` has that number. It then writes its lease as one tag.
- * - Only the caller that has created the holder's lock, an empty stack, reads a lease to act on it.
+ * - Only the caller that has the holder's lock (lock.ts) reads a lease to act on it.
  *   So a holder never gets two copies, and a copy cannot change hands during its removal.
  */
 import { z } from "zod";
-import { sha256 } from "../../base/hash";
 import { printable } from "../../base/printable";
 import { copyOfStack } from "../../contract/copies";
 import { ifPossible } from "../../contract/errors";
@@ -14,6 +13,8 @@ import { siteOfStack } from "../../site/stack";
 import { CliError, EXIT } from "../errors";
 import { Locked } from "./backend";
 import type { Backend } from "./backend";
+import { HolderLock, lockOf } from "./lock";
+import type { Caller } from "./lock";
 
 const TAG = "pulumi-microvm:lease";
 
@@ -50,7 +51,7 @@ export class Leases {
     const stacks = await this.backend.stacks();
     const found = await Promise.all(stacks.map((stack) => this.read(stack)));
     const isLocked = ({ lease }: Numbered): boolean =>
-      lease !== undefined && stacks.includes(this.lockOf(lease.holder));
+      lease !== undefined && stacks.includes(lockOf(this.backend.base, lease.holder));
     return found
       .flatMap((one) => (one === undefined ? [] : { ...one, isLocked: isLocked(one) }))
       .sort((a, b) => a.number - b.number);
@@ -81,20 +82,25 @@ export class Leases {
     return this.backend.setTag(stack, TAG, JSON.stringify(lease));
   }
 
-  /** Runs the work with the holder's lock. `unlocks`: takes over the lock of a killed command. */
-  async as<T>(holder: string, unlocks: boolean, work: () => Promise<T>): Promise<T> {
-    const { backend } = this;
-    const lock = this.lockOf(holder);
+  /** Runs the work with the holder's lock. `unlocks`: takes it over without a check. */
+  async as<T>(
+    caller: Caller,
+    holder: string,
+    unlocks: boolean,
+    work: () => Promise<T>,
+  ): Promise<T> {
     const remedy =
       "Wait for it. If it was killed, pass --unlock to copy up, or run: " +
       this.command("down --unlock", holder);
-    if (unlocks) await backend.cancel(lock);
-    const isNew = await backend.create(lock).catch(withRemedy(DELETE_LOCK));
-    if (!isNew && !unlocks) throw new Locked(`another command works for ${word(holder)}`, remedy);
+    const lock = new HolderLock(this.backend, holder, caller);
     try {
+      const acquired = lock.acquire(unlocks, () => this.cancelUpdateOf(holder));
+      if (!(await acquired.catch(withRemedy(DELETE_LOCK)))) {
+        throw new Locked(`another command works for ${word(holder)}`, remedy);
+      }
       return await work().catch(withRemedy(remedy));
     } finally {
-      await backend.remove(lock);
+      await lock.release();
     }
   }
 
@@ -113,8 +119,10 @@ export class Leases {
     return `pulumi-microvm -s ${stack} copy ${verb} ${separator}${word(holder)}`;
   }
 
-  private lockOf(holder: string): string {
-    return `${this.backend.base}.lock.${sha256(holder).slice(0, 16)}`;
+  /** Removes the lock that the `pulumi` of a killed command has left on the holder's copy. */
+  private async cancelUpdateOf(holder: string): Promise<void> {
+    const own = (await this.all()).find(({ lease }) => lease?.holder === holder);
+    if (own !== undefined) await this.backend.cancel(own.stack);
   }
 }
 

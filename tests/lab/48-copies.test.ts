@@ -56,6 +56,14 @@ function expire(stack: string, holder: string): Promise<string> {
   return pulumi("stack", "tag", "set", "pulumi-microvm:lease", lease, "-s", stack);
 }
 
+/** Lets the markers of killed commands end after one second instead of two minutes. */
+async function shortenSilence(): Promise<void> {
+  const tag = ["pulumi-microvm:heartbeat", JSON.stringify({ count: 1, silenceSeconds: 1 })];
+  for (const marker of (await pulumi("stack", "ls", "--json")).match(/dev\.run\.[\w.]+/g) ?? []) {
+    await pulumi("stack", "tag", "set", ...tag, "-s", marker);
+  }
+}
+
 /** Runs shell code once, before the first `pulumi` whose arguments match the pattern. */
 function onceBefore(pattern: string, code: string): void {
   const mark = join(project.root, `once-${Date.now()}`);
@@ -192,22 +200,22 @@ describe("a copy of one VM", () => {
   beforeEach(() => project.setSite("dev", SMALL));
   afterEach(expectNothingLeft);
 
-  test("of a killed job is reported by sweep, whose remedy erases it", async () => {
+  test("of a killed job is erased by the sweep after its expiry", async () => {
     const gate = new Gate("hv1");
     await gate.install();
     try {
       await gate.stopAt(1, "dev-1-web");
       const running = start(["exec", ...project.copy("up", "--", ODD)]);
       expect(await gate.reached(running)).toBe(true);
+      expect(await failing(copy("down", "--", ODD))).toContain("another command works for");
       send(-running.pid, "SIGKILL");
       await running.ended;
     } finally {
       await gate.remove();
     }
     await expire("dev-1", ODD);
-    const text = await failing(copy("sweep"));
-    expect(text).toContain("dev-1 was not removed: another command works for");
-    await follow(text);
+    await shortenSilence();
+    expect(await result("sweep")).toMatchObject({ removed: ["dev-1"], failed: [] });
   });
 
   soakTest("is updated and extended by its holder, and built anew after a rebase", async () => {
@@ -347,13 +355,14 @@ describe("the lease", () => {
   soakTest.each([
     ["the list", '"stack ls"*'],
     ["the stack", '"stack init"*=dev-1'],
-    ["the tag", '"stack tag set"*'],
+    ["the tag", '"stack tag set"*=dev-1'],
     ["the up", '"up "*'],
     ["the release of the lock", '"stack rm"*'],
-  ])("has remedies for a kill before %s", async (step, pattern) => {
+  ])("is cleaned up after a kill before %s", async (step, pattern) => {
     onceBefore(pattern, "kill -9 $PPID; exit");
     await failing(copy("up", "a"));
-    await follow(await failing(copy("up", "a")));
+    await shortenSilence();
+    await ok(copy("down", "a"));
     if (step === "the tag") await follow(/^dev-1: .*/m.exec(await ok(copy("sweep")))?.[0] ?? "");
     await expectNothingLeft();
   });
