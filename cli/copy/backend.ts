@@ -9,14 +9,15 @@ import { extname, join, resolve } from "node:path";
 import { parse, stringify } from "yaml";
 import { z } from "zod";
 import { readIfPossible } from "../../base/files";
-import { runProgram, startProgram } from "../../base/process";
-import type { Finished } from "../../base/process";
+import { startProgram } from "../../base/process";
+import type { Finished, ProgramOptions, Started } from "../../base/process";
 import { projectFile, shownPath } from "../../base/project";
 import { NotYet, poll } from "../../base/wait";
 import { CliError, EXIT, refuse } from "../errors";
 import { passSignals } from "../preview/run";
 import { pulumiText, selectedStack } from "../state/pulumi";
 import type { StackFlags } from "../state/state";
+import type { Watchdog } from "./watchdog";
 
 const PLAIN = ["--non-interactive", "--color=never"];
 /** Pulumi has met the lock of another run, or one that was just written or removed. */
@@ -32,7 +33,7 @@ const encryption = z.union([
   z.object({ secretsprovider: z.string() }).transform((one) => one.secretsprovider),
   z.object({ encryptionsalt: z.string() }).transform(() => "passphrase"),
 ]);
-const listed = z.array(z.object({ name: z.string() }));
+const listed = z.array(z.object({ name: z.string(), updateInProgress: z.boolean().optional() }));
 
 /** Another run has locked the stack, or a killed run has left its lock. */
 export class Locked extends CliError {
@@ -42,6 +43,9 @@ export class Locked extends CliError {
 }
 
 export class Backend {
+  /** Those of the locks that this command has. They learn of each `pulumi` that it starts. */
+  readonly watchdogs = new Set<Watchdog>();
+
   private constructor(
     readonly directory: string,
     /** The stack whose site has `copies`, without its organization. */
@@ -73,18 +77,21 @@ export class Backend {
 
   /** All stacks of the project. */
   async stacks(): Promise<string[]> {
-    const [owner = ""] = this.prefix.split("/");
-    const args = ["stack", "ls", "--json", ...(owner === "" ? [] : [`--organization=${owner}`])];
-    const { stdout } = await this.pulumi(undefined, args);
-    const names = listed
-      .parse(JSON.parse(stdout))
-      .map(({ name }) => (owner === "" ? name : name.replace(/^.*\//, "")));
+    const names = (await this.list()).map(({ name }) => name);
     if (names.includes(this.base)) return names;
     // Callers with different backends would take the same number.
     return refuse(
       `Pulumi's backend has no stack ${this.base}`,
       `Log in to the backend of this site. If the site is new, run: pulumi stack init ${this.base}`,
     );
+  }
+
+  /** Throws Locked if Pulumi works on this existing stack, for example in a plain `pulumi up`. */
+  async requireIdle(stack: string): Promise<void> {
+    // Only a change tests the lock of a file backend. Pulumi Cloud tells it in the list instead.
+    await this.create(stack);
+    const entry = (await this.list()).find(({ name }) => name === stack);
+    if (entry?.updateInProgress) throw new Locked(`${stack} is locked: an update is in progress`);
   }
 
   /** Undefined if the stack is gone. */
@@ -135,14 +142,31 @@ export class Backend {
     const options = { cwd: this.directory, env: { ...process.env, ...variables } };
     return poll(PACE, async () => {
       if (signal.aborted) return false;
-      const { child, finished } = startProgram("pulumi", args, options);
+      const { child, finished } = this.start(args, options);
       passSignals(child);
       child.stdout?.on("data", (text: string) => process.stderr.write(text));
-      const { code, stderr } = await finished;
+      const { code, signal: endedBy, stderr } = await finished;
+      // If only Pulumi is killed, for example for lack of memory, its lock would outlast ours.
+      if (endedBy === "SIGKILL") await this.cancel(stack);
       if (code !== 0 && isContended(stderr)) return contended(stack, stderr);
       process.stderr.write(stderr);
       return code === 0;
     });
+  }
+
+  private start(args: string[], options: ProgramOptions): Started {
+    const started = startProgram("pulumi", args, options);
+    const { pid } = started.child;
+    if (pid !== undefined) for (const watchdog of this.watchdogs) watchdog.watch(pid);
+    return started;
+  }
+
+  private async list(): Promise<z.infer<typeof listed>> {
+    const [owner = ""] = this.prefix.split("/");
+    const args = ["stack", "ls", "--json", ...(owner === "" ? [] : [`--organization=${owner}`])];
+    const all = listed.parse(JSON.parse((await this.pulumi(undefined, args)).stdout));
+    if (owner === "") return all;
+    return all.map((one) => ({ ...one, name: one.name.replace(/^.*\//, "") }));
   }
 
   /** Gives the stack the configuration and the secrets of the base stack. */
@@ -169,7 +193,7 @@ export class Backend {
   private pulumi(stack: string | undefined, words: string[], expected?: RegExp): Promise<Finished> {
     const args = [...words, ...PLAIN, ...(stack ? [`--stack=${this.qualified(stack)}`] : [])];
     return poll(PACE, async () => {
-      const result = await runProgram("pulumi", args, { ...this.scratch, isDetached: true });
+      const result = await this.start(args, { ...this.scratch, isDetached: true }).finished;
       const { code, stderr } = result;
       if (code === 0 || expected?.test(stderr) === true) return result;
       if (isContended(stderr)) return contended(stack ?? this.base, stderr);
@@ -191,20 +215,27 @@ function contended(stack: string, stderr: string): NotYet {
 /** The environment in which Pulumi has the project's backend and passphrase in any directory. */
 async function loginOf(directory: string): Promise<NodeJS.ProcessEnv> {
   const { PULUMI_BACKEND_URL: stated, PULUMI_CONFIG_PASSPHRASE_FILE: file } = process.env;
-  const url = stated || (await backendOf(directory));
+  const own = stated || backendOf(directory);
+  const url = own ?? (await loggedInAt(directory));
+  // Only the login to a file backend can depend on the directory.
+  const passed = own !== undefined || url.startsWith("file:") ? url : undefined;
   return {
+    // With parallel reads, `stack ls` hangs on PostgreSQL from about two stacks for each core on.
+    ...(url.startsWith("postgres") && { PULUMI_DIY_BACKEND_PARALLEL: "1" }),
     ...process.env,
-    PULUMI_BACKEND_URL: url?.replace(/^file:\/\/(?![/~])/, () => `file://${directory}/`),
+    PULUMI_BACKEND_URL: passed?.replace(/^file:\/\/(?![/~])/, () => `file://${directory}/`),
     ...(file && { PULUMI_CONFIG_PASSPHRASE_FILE: resolve(directory, file) }),
   };
 }
 
-/** Undefined if the login does not depend on the directory. */
-async function backendOf(directory: string): Promise<string | undefined> {
-  const withUrl = z.object({ url: z.string() });
+const withUrl = z.object({ url: z.string() });
+
+/** The backend that the project file names. */
+function backendOf(directory: string): string | undefined {
   const own: unknown = parse(readFileSync(projectFile(directory) ?? "", "utf8"));
-  const stated = z.object({ backend: withUrl }).safeParse(own).data?.backend.url;
-  if (stated !== undefined) return stated;
-  const { url } = withUrl.parse(JSON.parse(await pulumiText(directory, ["whoami", "--json"])));
-  return url.startsWith("file:") ? url : undefined;
+  return z.object({ backend: withUrl }).safeParse(own).data?.backend.url;
+}
+
+async function loggedInAt(directory: string): Promise<string> {
+  return withUrl.parse(JSON.parse(await pulumiText(directory, ["whoami", "--json"]))).url;
 }

@@ -56,6 +56,14 @@ function expire(stack: string, holder: string): Promise<string> {
   return pulumi("stack", "tag", "set", "pulumi-microvm:lease", lease, "-s", stack);
 }
 
+/** Lets the markers of killed commands end after one second instead of two minutes. */
+async function shortenSilence(): Promise<void> {
+  const tag = ["pulumi-microvm:heartbeat", JSON.stringify({ count: 1, silenceSeconds: 1 })];
+  for (const marker of (await pulumi("stack", "ls", "--json")).match(/dev\.run\.[\w.]+/g) ?? []) {
+    await pulumi("stack", "tag", "set", ...tag, "-s", marker);
+  }
+}
+
 /** Runs shell code once, before the first `pulumi` whose arguments match the pattern. */
 function onceBefore(pattern: string, code: string): void {
   const mark = join(project.root, `once-${Date.now()}`);
@@ -167,12 +175,14 @@ describe("two clusters", () => {
     expect(await ok(kubectl(next.kubeconfig, "get", "namespaces"))).not.toContain("earlier");
   });
 
-  test("sweep and down leave nothing, also from a checkout with other VMs and hosts", async () => {
+  test("sweep and down leave nothing, also with another site, or a broken one", async () => {
     project.setSite("dev", { ...SMALL, "hypervisors.hv2": undefined });
     await expire(first.stack, "pr-17");
     const swept = await result("sweep");
     expect(swept).toEqual({ removed: [first.stack], failed: [], skipped: [] });
-    await ok(copy("down", "pr-19"));
+    project.write("stacks/dev.yaml", "vms: [");
+    expect(await ok(copy("down", "pr-19"))).toContain("is removed without the site");
+    project.setSite("dev", SMALL);
     await expectNothingLeft();
     expect(readdirSync(project.directory).filter((name) => /dev-[12]/.test(name))).toEqual([]);
     await expectLastingUnchanged();
@@ -190,22 +200,22 @@ describe("a copy of one VM", () => {
   beforeEach(() => project.setSite("dev", SMALL));
   afterEach(expectNothingLeft);
 
-  test("of a killed job is reported by sweep, whose remedy erases it", async () => {
+  test("of a killed job is erased by the sweep after its expiry", async () => {
     const gate = new Gate("hv1");
     await gate.install();
     try {
       await gate.stopAt(1, "dev-1-web");
       const running = start(["exec", ...project.copy("up", "--", ODD)]);
       expect(await gate.reached(running)).toBe(true);
+      expect(await failing(copy("down", "--", ODD))).toContain("another command works for");
       send(-running.pid, "SIGKILL");
       await running.ended;
     } finally {
       await gate.remove();
     }
     await expire("dev-1", ODD);
-    const text = await failing(copy("sweep"));
-    expect(text).toContain("dev-1 was not removed: another command works for");
-    await follow(text);
+    await shortenSilence();
+    expect(await result("sweep")).toMatchObject({ removed: ["dev-1"], failed: [] });
   });
 
   soakTest("is updated and extended by its holder, and built anew after a rebase", async () => {
@@ -234,13 +244,23 @@ describe("a copy of one VM", () => {
   });
 
   soakTest("without a stack stays its holder's, and then passes nothing on", async () => {
-    await takeWithNote("a");
+    const long = "a".repeat(201);
+    await takeWithNote(long);
     await pulumi("stack", "rm", "--yes", "--force", "dev-1");
-    expect(await ok(copy("up", "b"))).toMatch(/hv1 has it as held by "a"[^]*dev-2 is up/);
+    expect(await ok(copy("up", "b"))).toMatch(/hv1 has it as held by "a+"[^]*dev-2 is up/);
     expect(await hasNote()).toBe(true);
-    expect(await take("a")).toMatchObject({ stack: "dev-1" });
+    expect(await take(long)).toMatchObject({ stack: "dev-1" });
     expect(await hasNote()).toBe(false);
-    for (const holder of ["a", "b"]) await ok(copy("down", holder));
+    for (const holder of [long, "b"]) await ok(copy("down", holder));
+  });
+
+  soakTest("is removed without a host that has no VM of it, whose claim goes later", async () => {
+    await take("a");
+    project.setSite("dev", { ...SMALL, "hypervisors.hv2.maintenance": true });
+    expect(await ok(copy("down", "a"))).toMatch(/skipped hv2[^]*dev-1 of a was removed/);
+    project.setSite("dev", SMALL);
+    expect(await ok(copy("up", "a"))).toContain("dev-1: erasing what an earlier copy has left");
+    await ok(copy("down", "a"));
   });
 
   soakTest("releases its locks if the job is cancelled", async () => {
@@ -335,13 +355,14 @@ describe("the lease", () => {
   soakTest.each([
     ["the list", '"stack ls"*'],
     ["the stack", '"stack init"*=dev-1'],
-    ["the tag", '"stack tag set"*'],
+    ["the tag", '"stack tag set"*=dev-1'],
     ["the up", '"up "*'],
     ["the release of the lock", '"stack rm"*'],
-  ])("has remedies for a kill before %s", async (step, pattern) => {
+  ])("is cleaned up after a kill before %s", async (step, pattern) => {
     onceBefore(pattern, "kill -9 $PPID; exit");
     await failing(copy("up", "a"));
-    await follow(await failing(copy("up", "a")));
+    await shortenSilence();
+    await ok(copy("down", "a"));
     if (step === "the tag") await follow(/^dev-1: .*/m.exec(await ok(copy("sweep")))?.[0] ?? "");
     await expectNothingLeft();
   });
