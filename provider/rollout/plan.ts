@@ -254,6 +254,7 @@ function stepOf(
   const during = quorumOf(meanwhile);
   const healthy = before.filter(({ isHealthy }) => isHealthy);
   const staying = healthy.filter(({ name }) => !names.includes(name));
+  const workers = namesOf(staying.filter(({ role }) => isWorker(role)));
   const takesDown = (goDown || action === "leave") && staying.length < healthy.length;
   return {
     action,
@@ -263,7 +264,7 @@ function stepOf(
     during,
     after: quorumOf(after),
     interruptsApi: hasQuorum(quorumOf(before)) && !hasQuorum(during),
-    ...(takesDown && { workersMeanwhile: namesOf(staying.filter(({ role }) => isWorker(role))) }),
+    ...(takesDown && { workersMeanwhile: workers.sort() }),
   };
 }
 

@@ -73,7 +73,7 @@ test("behind a router, only the address of a Service is no conflict", async () =
   const { check, pool } = lanWith(used(200, "routed"), used(201, "routed"), used(31, "routed"));
   await expect(check(cluster([200]))).rejects.toThrow("behind a router");
   const service = {
-    metadata: { namespace: "apps", name: "web", annotations: {} },
+    metadata: { namespace: "apps", name: "web", labels: {}, annotations: {} },
     spec: { type: "LoadBalancer" },
     status: { loadBalancer: { ingress: [{ ip: at(200) }] } },
   };
