@@ -42,11 +42,11 @@ test("a smaller range names only the Services that lose their address", async ()
   ]);
 });
 
-test("without the key, all Services stay pending", async () => {
+test("without the key, all Services lose their address", async () => {
   const { warnings, change } = clusterOf();
   await change();
   expect(warnings).toEqual([
-    "lab: without cluster.loadBalancer, these Services stay pending:\n" +
+    "lab: without cluster.loadBalancer, Services get no address:\n" +
       "  default/gateway loses 192.0.2.200, which it asks for\n" +
       "  default/shop loses 192.0.2.201",
   ]);
