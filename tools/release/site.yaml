@@ -1,4 +1,5 @@
-# The site that `npm run record-release` brings up: one resource of every type.
+# The site that `npm run record-release` brings up: one resource of every type that a site with
+# a tree and Flux can have.
 flake: path:./flake
 
 ssh:
@@ -11,6 +12,7 @@ network:
 cluster:
   name: released
   k0sVersion: "1.36"
+  retainVolumes: true
   backup:
     recipients: [RECIPIENT]
 

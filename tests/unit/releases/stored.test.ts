@@ -22,6 +22,9 @@ import { decrypted } from "./age";
 const map = z.record(z.string(), z.unknown());
 const texts = z.record(z.string(), z.string());
 
+/** Only a site without our Flux, or without a tree, has these. The recorded site has both. */
+const OF_OTHER_SITES = ["microvm:index:FluxWatch", "microvm:index:LoadBalancer"];
+
 describe.each(releasesWith("state.json"))("%s", (_, recording) => {
   const state = stateOf(recording);
   const ours = state.filter(({ type }) => type.startsWith("microvm:"));
@@ -30,7 +33,8 @@ describe.each(releasesWith("state.json"))("%s", (_, recording) => {
 
   test("has a resource of each type of its provider", () => {
     const schema = recording.readJson("offers/provider-schema.json", z.object({ resources: map }));
-    expect(new Set(ours.map(({ type }) => type))).toEqual(new Set(Object.keys(schema.resources)));
+    const types = Object.keys(schema.resources).filter((type) => !OF_OTHER_SITES.includes(type));
+    expect(new Set(ours.map(({ type }) => type))).toEqual(new Set(types));
   });
 
   test.each(ours)("the state of $type $id is read, and causes no change", (recorded) => {
