@@ -136,7 +136,7 @@ describe("two clusters", () => {
     const pool = ["ciliumloadbalancerippool/load-balancer", "-ojsonpath={.spec.blocks[*].start}"];
     const ranges: Record<string, string> = {};
     for (const { stack, kubeconfig } of [first, second]) {
-      ranges[stack] = (await ok(kubectl(kubeconfig, "get", ...pool))).trim();
+      ranges[stack] = (await kubectl(kubeconfig, "get", ...pool)).stdout.trim();
     }
     expect(ranges).toEqual({
       "dev-1": "198.18.0.81 198.18.0.82",
