@@ -66,9 +66,9 @@ describe.each(releasesWith("state.json"))("the site of %s", (release, recording)
     const drift = [{ resource: "K0sNode kc1", path: "memberId" }];
     const counts = { create: 0, update: 0, delete: 0, other: 0 };
     expect(preview).toMatchObject({ isWhole: true, changes: [], drift, problems: [], counts });
-    // Only a plan with changes has the fields `cluster` and `losses`.
+    const onlyWithChanges = ["cluster", "losses", "flux", "newAddOns"];
     const recorded = Object.keys(recording.readJson("preview.json", fields));
-    expect([...Object.keys(fields.parse(preview)), "cluster", "losses"]).toEqual(
+    expect([...Object.keys(fields.parse(preview)), ...onlyWithChanges]).toEqual(
       expect.arrayContaining(recorded),
     );
   });
