@@ -131,7 +131,7 @@ function outcomeOf(facts: Facts): Outcome {
   return rule?.outcome ?? "delete";
 }
 
-/** Records what becomes of an object that leaves a Kustomization, and follows its deletion. */
+/** Records the outcome for an object that leaves a Kustomization, and follows its deletion. */
 async function drop(draft: Draft, departure: Departure): Promise<void> {
   const { label, ref, cause, orphaned } = departure;
   // Null: its kind cannot be read, so nothing is known that keeps it.

@@ -232,7 +232,7 @@ describe("the retained data of a destroyed cluster", () => {
   });
 });
 
-test("the preview says what becomes of the volumes without cluster.retainVolumes", async () => {
+test("the preview says that the volumes stay retained without cluster.retainVolumes", async () => {
   const operator = await operatorOf({ ...ONE, "cluster.retainVolumes": true });
   await operator.preview(ONE);
   expect(operator.stack.warnings.join("\n")).toMatch(/stay so\n.*#stop-retaining-volumes/);
