@@ -1,4 +1,4 @@
-/** The steps of copy.yml and sweep.yml. Their programs are stand-ins, except `copy comment`. */
+/** The steps of the workflows. Their programs are stand-ins, except `copy comment`. */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
@@ -9,13 +9,13 @@ import { FakeForge } from "./fakeForge";
 import { run } from "./standIns";
 
 /**
- * Prints its call and its secrets. Fails if the call contains FAILING. If it contains SLOW, it
- * works for 15 seconds, and only SIGTERM ends it earlier.
+ * Prints its call and its secrets. Exits with CODE if the call contains FAILING. If it contains
+ * SLOW, it works for 15 seconds, and only SIGTERM ends it earlier.
  */
 const PROGRAM = `#!/bin/sh
 call="\${0##*/} $*"
 echo "$call [$PULUMI_CONFIG_PASSPHRASE$GITHUB_TOKEN$KUBECONFIG]"
-case $call in *"$FAILING"*) exit 1 ;; esac
+case $call in *"$FAILING"*) exit "$CODE" ;; esac
 case $call in *"$SLOW"*)
   trap 'echo got SIGINT' INT
   trap 'echo got SIGTERM; exit 1' TERM
@@ -30,7 +30,7 @@ let cwd = "";
 beforeAll(() => {
   cwd = mkdtempSync(join(tmpdir(), "pulumi-microvm-workflow-"));
   mkdirSync(join(cwd, "node_modules/.bin"), { recursive: true });
-  for (const name of ["nix", "npm", "npx", "kubectl", "node_modules/.bin/pulumi-microvm"]) {
+  for (const name of ["nix", "npm", "pulumi", "kubectl", "node_modules/.bin/pulumi-microvm"]) {
     writeFileSync(join(cwd, name), PROGRAM, { mode: 0o755 });
   }
   writeFileSync(join(cwd, "Pulumi.yaml"), "name: site\n");
@@ -54,25 +54,50 @@ describe.each(["github", "gitea"] as const)("%s", (kind) => {
     await forge.stop();
   });
 
-  async function job(name: string, changes: Context = {}, failing = "nothing", slow = "nothing") {
+  async function job(
+    name: string,
+    changes: Context = {},
+    failing = "nothing",
+    slow = "nothing",
+    code = "1",
+  ) {
     const own = { "secrets.PULUMI_CONFIG_PASSPHRASE": "passphrase", "runner.temp": "/temp" };
-    const env = { PATH: process.env["PATH"], RUNNER_TEMP: "/temp", FAILING: failing, SLOW: slow };
+    const env = {
+      PATH: process.env["PATH"],
+      RUNNER_TEMP: "/temp",
+      GITHUB_ENV: join(cwd, "env"),
+      FAILING: failing,
+      SLOW: slow,
+      CODE: code,
+    };
     const context = { ...LABELLED, ...own, ...changes };
     const runner = { cwd, env, cancelsAt: "working" };
     const { result, log } = await runWorkflow(`.${kind}/workflows/${name}`, context, runner);
-    return { result, calls: log.match(/^(npx|pulumi-microvm|kubectl|got) .*/gm) ?? [] };
+    return { result, calls: log.match(/^(pulumi-microvm|kubectl|got) .*/gm) ?? [] };
   }
 
   test("the signals of a cancellation reach the command, and down follows up", async () => {
-    const [up, down, sweep] = await Promise.all([
+    const [up, down, drift, ...others] = await Promise.all([
       job("copy.yml", {}, "nothing", "copy up"),
       job("copy.yml", {}, "nothing", "copy down"),
+      job("drift.yml", {}, "nothing", "prod drift"),
       job("sweep.yml", {}, "nothing", "copy sweep"),
+      job("preview.yml", {}, "nothing", "prod preview"),
+      job("apply.yml", {}, "nothing", "prod apply"),
+      job("destroy.yml", { "inputs.stack": "prod" }, "nothing", "pulumi destroy"),
     ]);
     const signals = ["got SIGINT", "got SIGTERM"];
     expect(up.calls.slice(1, 4)).toEqual([...signals, `${COPY} down pr-17-run-42 [passphrase]`]);
     expect(down.calls.slice(3, 5)).toEqual(signals);
-    expect(sweep.calls.slice(1)).toEqual(signals);
+    expect(drift.calls.slice(1)).toEqual(["got SIGTERM"]);
+    for (const { calls } of others) expect(calls.slice(-2)).toEqual(signals);
+  });
+
+  test.each([
+    ["5", "success"],
+    ["1", "failure"],
+  ])("the exit code %s of drift is a %s", async (code, result) => {
+    expect(await job("drift.yml", {}, "prod drift", "nothing", code)).toMatchObject({ result });
   });
 
   test("each step gets only its own secret", async () => {
@@ -80,7 +105,7 @@ describe.each(["github", "gitea"] as const)("%s", (kind) => {
       `${COPY} up pr-17-run-42 --kubeconfig /temp/kube [passphrase]`,
       "kubectl wait --for=condition=Ready nodes --all [/temp/kube]",
       `${COPY} down pr-17-run-42 [passphrase]`,
-      `npx ${COPY} comment success success success [token]`,
+      `${COPY} comment success success success [token]`,
     ]);
     expect((await job("sweep.yml")).calls).toEqual([`${COPY} sweep [passphrase]`]);
   });
@@ -97,7 +122,7 @@ describe.each(["github", "gitea"] as const)("%s", (kind) => {
     ] as const) {
       const { result, calls } = await job("copy.yml", {}, failing);
       expect(result).toBe(failing === "nothing" ? "success" : "failure");
-      const words = calls.at(-1)?.split(" ").slice(2, -1) ?? [];
+      const words = calls.at(-1)?.split(" ").slice(1, -1) ?? [];
       expect((await run("-C", cwd, ...words)).failure).toBeUndefined();
       expect(forge.comments.map(({ body }) => body)).toEqual([
         preview,
@@ -108,7 +133,7 @@ describe.each(["github", "gitea"] as const)("%s", (kind) => {
     expect(failure).toMatchObject({ exitCode: 2 });
   });
 
-  test("after a failed installation, npx does not fetch a package from the registry", async () => {
+  test("after a failed installation, no command runs", async () => {
     expect(await job("copy.yml", {}, "npm ci")).toEqual({ result: "failure", calls: [] });
   });
 

@@ -15,7 +15,7 @@ const KINDS = [".github", ".gitea"] as const;
 const NAMES = ["apply.yml", "copy.yml", "destroy.yml", "drift.yml", "preview.yml", "sweep.yml"];
 /** They change the stack. */
 const CHANGING = ["apply.yml", "destroy.yml"];
-const QUEUE = `npx pulumi-microvm queue ${CHANGING.join(" ")}`;
+const QUEUE = `exec node_modules/.bin/pulumi-microvm queue ${CHANGING.join(" ")}`;
 
 /**
  * Versions whose action.yml asks for Node 24, or for no Node. checkout@v6 fails on some runners of
@@ -96,7 +96,7 @@ describe.each(KINDS.flatMap((kind) => NAMES.map((name) => [kind, name] as const)
       expect(checkout?.with).toMatchObject({ "persist-credentials": false });
       const holders = steps.filter(({ env = {} }) => "GITHUB_TOKEN" in env);
       expect(holders).toEqual(
-        steps.filter(({ run = "" }) => /^npx pulumi-microvm (?!.* copy (up|down|sweep))/.test(run)),
+        steps.filter(({ run = "" }) => /\/pulumi-microvm (?!.* copy (up|down|sweep))/.test(run)),
       );
       expect(Object.keys(workflow.env)).not.toContain("GITHUB_TOKEN");
     });
@@ -108,7 +108,7 @@ describe.each(KINDS.flatMap((kind) => NAMES.map((name) => [kind, name] as const)
       const holders = steps.filter(({ env }) => hasSecret(env));
       expect(holders).toHaveLength(name === "copy.yml" ? 2 : 1);
       for (const { run } of holders) {
-        expect(run).toMatch(/^((npx |exec node_modules\/\.bin\/)pulumi-microvm|pulumi destroy) /);
+        expect(run).toMatch(/^(exec )?(node_modules\/\.bin\/pulumi-microvm|pulumi destroy) /m);
       }
     });
 
@@ -142,12 +142,8 @@ describe.each(KINDS.flatMap((kind) => NAMES.map((name) => [kind, name] as const)
 
     test("calls commands and options that there are", async () => {
       for (const { run = "" } of steps.filter(({ run }) => run?.includes("pulumi-microvm"))) {
-        const words = run
-          .replace(/ \|\| .*$/, "")
-          .replace('"$STACK"', "prod")
-          .split(" ")
-          .slice(2);
-        await parseCommandLine(words);
+        const [, line = ""] = /pulumi-microvm (.*?)( &)?$/m.exec(run) ?? [];
+        await parseCommandLine(line.replace('"$STACK"', "prod").split(" "));
       }
     });
   },
@@ -160,7 +156,7 @@ test.each(NAMES)("%s is the same for all forges but for actions and the queue", 
     .replace("upload-artifact@v6", "upload-artifact@v3.2.2");
   const withoutQueue = textOf(".gitea", name)
     .replace("  actions: read\n", "")
-    .replace(/^.*\n.* pulumi-microvm queue .*\n.*\n.*\n/m, "");
+    .replace(/^.*\n.*pulumi-microvm queue .*\n.*\n.*\n/m, "");
   expect(withoutQueue).toBe(converted);
 });
 

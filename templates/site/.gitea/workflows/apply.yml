@@ -13,7 +13,7 @@ permissions:
   issues: read
   pull-requests: read
 
-# A run that is cancelled in the middle leaves the lock of the stack.
+# A run that is cancelled in the middle can leave the lock of the stack.
 concurrency:
   group: prod
   cancel-in-progress: false
@@ -52,10 +52,11 @@ jobs:
       - run: nix profile install --inputs-from . nixpkgs#kubectl nixpkgs#sops
       - run: npm ci
       # Gitea up to 1.25 ignores `concurrency`. Name all workflows that change this stack.
-      - run: npx pulumi-microvm queue apply.yml destroy.yml
+      - run: exec node_modules/.bin/pulumi-microvm queue apply.yml destroy.yml
         env:
           GITHUB_TOKEN: ${{ github.token }}
-      - run: npx pulumi-microvm --stack "$STACK" apply
+      # A cancellation signals only the shell of the step, and npx would not pass that on.
+      - run: exec node_modules/.bin/pulumi-microvm --stack "$STACK" apply
         env:
           GITHUB_TOKEN: ${{ github.token }}
           # Only for this step. A backend may need more secrets.

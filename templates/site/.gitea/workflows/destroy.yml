@@ -41,10 +41,11 @@ jobs:
           pulumi-version-file: .pulumi.version
       - run: npm ci
       # Gitea up to 1.25 ignores `concurrency`. Name all workflows that change this stack.
-      - run: npx pulumi-microvm queue apply.yml destroy.yml
+      - run: exec node_modules/.bin/pulumi-microvm queue apply.yml destroy.yml
         env:
           GITHUB_TOKEN: ${{ github.token }}
-      - run: pulumi destroy --yes --non-interactive --stack "$STACK"
+      # A cancellation signals only the shell of the step.
+      - run: exec pulumi destroy --yes --non-interactive --stack "$STACK"
         env:
           # Only for this step. A backend may need more secrets.
           PULUMI_CONFIG_PASSPHRASE: ${{ secrets.PULUMI_CONFIG_PASSPHRASE }}

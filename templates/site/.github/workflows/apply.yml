@@ -12,7 +12,7 @@ permissions:
   issues: read
   pull-requests: read
 
-# A run that is cancelled in the middle leaves the lock of the stack.
+# A run that is cancelled in the middle can leave the lock of the stack.
 concurrency:
   group: prod
   cancel-in-progress: false
@@ -50,7 +50,8 @@ jobs:
           version: v4.2.4
       - run: nix profile install --inputs-from . nixpkgs#kubectl nixpkgs#sops
       - run: npm ci
-      - run: npx pulumi-microvm --stack "$STACK" apply
+      # A cancellation signals only the shell of the step, and npx would not pass that on.
+      - run: exec node_modules/.bin/pulumi-microvm --stack "$STACK" apply
         env:
           GITHUB_TOKEN: ${{ github.token }}
           # Only for this step. A backend may need more secrets.

@@ -88,7 +88,9 @@ jobs:
           # Only for this step. A backend may need more secrets.
           PULUMI_CONFIG_PASSPHRASE: ${{ secrets.PULUMI_CONFIG_PASSPHRASE }}
       - if: always() && steps.install.outcome == 'success'
-        run: npx pulumi-microvm --stack "$STACK" copy comment "$UP" "$TEST" "$DOWN"
+        run: >-
+          exec node_modules/.bin/pulumi-microvm --stack "$STACK"
+          copy comment "$UP" "$TEST" "$DOWN"
         env:
           GITHUB_TOKEN: ${{ github.token }}
           UP: ${{ steps.up.outcome }}

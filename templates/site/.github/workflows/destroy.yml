@@ -39,7 +39,8 @@ jobs:
         with:
           pulumi-version-file: .pulumi.version
       - run: npm ci
-      - run: pulumi destroy --yes --non-interactive --stack "$STACK"
+      # A cancellation signals only the shell of the step.
+      - run: exec pulumi destroy --yes --non-interactive --stack "$STACK"
         env:
           # Only for this step. A backend may need more secrets.
           PULUMI_CONFIG_PASSPHRASE: ${{ secrets.PULUMI_CONFIG_PASSPHRASE }}

@@ -51,8 +51,11 @@ jobs:
           key: evaluations-${{ github.run_id }}
           restore-keys: evaluations-
       - run: npm ci
-      # Exit code 5: there is drift, and the issue says so.
-      - run: npx pulumi-microvm --stack "$STACK" drift --issue || [ $? -eq 5 ]
+      # Exit code 5: there is drift, and the issue says so. The trap passes a cancellation on.
+      - run: |
+          trap 'kill $!; wait; exit 1' INT TERM
+          node_modules/.bin/pulumi-microvm --stack "$STACK" drift --issue &
+          wait $! || [ $? -eq 5 ]
         env:
           GITHUB_TOKEN: ${{ github.token }}
           # Only for this step. A backend may need more secrets.

@@ -54,7 +54,8 @@ jobs:
           key: evaluations-${{ github.run_id }}
           restore-keys: evaluations-
       - run: npm ci
-      - run: npx pulumi-microvm --stack "$STACK" preview --comment --out report
+      # A cancellation signals only the shell of the step, and npx would not pass that on.
+      - run: exec node_modules/.bin/pulumi-microvm --stack "$STACK" preview --comment --out report
         env:
           GITHUB_TOKEN: ${{ github.token }}
           # Only for this step. A backend may need more secrets.
