@@ -1,10 +1,14 @@
 /** A certificate that was signed while a clock was ahead is not valid yet. */
 import { X509Certificate } from "node:crypto";
+import { parseGuestFacts } from "../../../../clients/host/facts/guestFacts";
 import { parseK0sFacts } from "../../../../clients/host/facts/k0sFacts";
 import type { K0sFacts } from "../../../../clients/host/facts/k0sFacts";
 import { hasIdentity } from "../../../../clients/k0s/identity";
+import { K0sGuest } from "../../../../clients/k0s/k0sGuest";
 import { kubeconfigStatus, makeKubeconfig } from "../../../../clients/k0s/kubeconfig";
 import { CA, CA_FINGERPRINT } from "../../../scripts/fakeK0s";
+import { contextOf } from "../../provider/context";
+import { guestFacts } from "../../../grpc/vmFacts";
 
 const HOUR_MS = 3_600_000;
 const begins = new Date(new X509Certificate(CA).validFrom);
@@ -41,3 +45,37 @@ test.each([
     expect(kubeconfigStatus(text, { server, caFingerprint: CA_FINGERPRINT })).toBe(status);
   },
 );
+
+describe("the identity on a controller", () => {
+  const inDays = (days: number): Date => new Date(Date.now() + days * 24 * HOUR_MS);
+  const valid = { begins: inDays(-1), expires: inDays(61) };
+  const future = { begins: inDays(1), expires: inDays(366) };
+
+  /** Returns the scripts that have run. */
+  async function ensure(before: K0sFacts["identity"], after = valid): Promise<string[]> {
+    const context = contextOf("urn");
+    const host = context.pool.guest("h", { name: "kc1", address: "192.0.2.21" });
+    const guest = parseGuestFacts("kc1", guestFacts({}), 1);
+    const having = (identity: typeof before) => ({ ...guest, k0s: { ...factsWith(), identity } });
+    jest.spyOn(host, "read").mockResolvedValue(having(before));
+    const operate = jest.spyOn(host, "operate").mockResolvedValue(having(after));
+    await new K0sGuest(host).ensureIdentity(context);
+    return operate.mock.calls.map(([, { script }]) => script);
+  }
+
+  test("stays while it is valid for 60 more days", async () => {
+    expect(await ensure(valid)).toEqual([]);
+  });
+
+  test.each([
+    ["is missing", undefined],
+    ["is not valid yet", future],
+    ["expires soon", { ...valid, expires: inDays(59) }],
+  ])("is renewed if it %s", async (_, identity) => {
+    expect(await ensure(identity)).toEqual(["k0s-identity"]);
+  });
+
+  test("is refused if the new one is not valid yet either", async () => {
+    await expect(ensure(future, future)).rejects.toThrow("kc1: its clock is ahead");
+  });
+});
