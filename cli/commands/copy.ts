@@ -86,11 +86,14 @@ export async function copyDown(terminal: Terminal, holder: string, flags: CopyFl
 
 export async function copySweep(terminal: Terminal, flags: CopyFlags): Promise<ExitCode> {
   const result = await withRun(terminal, flags, async (run) => {
-    const all = await run.leases.all();
-    const skipped = all.filter(({ lease }) => lease === undefined);
+    const { leases } = run;
+    const all: Numbered[] = await leases.all();
+    const held = all.filter(isHeld);
+    const swept = await sweep(run, held);
+    await leases.releaseAbandoned(run, held);
+    const skipped = (all.every(isHeld) ? [] : await leases.all()).filter((one) => !isHeld(one));
     for (const one of skipped) terminal.note(describe(one));
-    const held = all.flatMap((one) => (isHeld(one) ? one : []));
-    return { ...(await sweep(run, held)), skipped: skipped.map(({ stack }) => stack) };
+    return { ...swept, skipped: skipped.map(({ stack }) => stack) };
   });
   if (result.removed.length + result.failed.length === 0) terminal.note("No copy has expired.");
   if (flags.json) terminal.print(json(result));

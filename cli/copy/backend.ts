@@ -35,9 +35,19 @@ const encryption = z.union([
 ]);
 const listed = z.array(z.object({ name: z.string(), updateInProgress: z.boolean().optional() }));
 
+/** The process that has written a lock of Pulumi. */
+export interface LockOwner {
+  hostName: string;
+  pid: number;
+}
+
 /** Another run has locked the stack, or a killed run has left its lock. */
 export class Locked extends CliError {
-  constructor(what: string, remedy?: string) {
+  constructor(
+    what: string,
+    remedy?: string,
+    readonly owners: readonly LockOwner[] = [],
+  ) {
     super(what, EXIT.failed, remedy);
   }
 }
@@ -115,6 +125,12 @@ export class Backend {
   /** With its state, and the backups of the state. */
   async remove(stack: string): Promise<void> {
     await this.pulumi(stack, ["stack", "rm", "--yes", "--force", "--remove-backups"], MISSING);
+  }
+
+  /** Pulumi keeps a stack that has resources. */
+  async removeIfEmpty(stack: string): Promise<void> {
+    const args = ["stack", "rm", "--yes", "--remove-backups"];
+    await this.pulumi(stack, args, /no stack named|still has resources/);
   }
 
   /** Removes Pulumi's lock. Pulumi Cloud fails if there is none. */
@@ -209,7 +225,10 @@ const isContended = (stderr: string): boolean =>
 /** Keeps the lines that name the locks. The remedy depends on the caller. */
 function contended(stack: string, stderr: string): NotYet {
   const locks = stderr.match(/\S+: created by .*/g)?.join("; ") ?? stderr.trim();
-  return new NotYet(new Locked(`${stack} is locked: ${locks}`));
+  const owners = [...stderr.matchAll(/: created by .*@(.*) \(pid (\d+)\)/g)].map(
+    ([, hostName = "", pid]) => ({ hostName, pid: Number(pid) }),
+  );
+  return new NotYet(new Locked(`${stack} is locked: ${locks}`, undefined, owners));
 }
 
 /** The environment in which Pulumi has the project's backend and passphrase in any directory. */

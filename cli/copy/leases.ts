@@ -10,11 +10,13 @@ import { copyOfStack } from "../../contract/copies";
 import { ifPossible } from "../../contract/errors";
 import { parseJson } from "../../contract/json";
 import { siteOfStack } from "../../site/stack";
-import { CliError, EXIT } from "../errors";
+import { CliError, EXIT, explain } from "../errors";
 import { Locked } from "./backend";
 import type { Backend } from "./backend";
-import { HolderLock, lockOf } from "./lock";
+import { HolderLock } from "./lock";
 import type { Caller } from "./lock";
+import { isLock, lockOf, lockOfMarker, staySilent } from "./markers";
+import { CREATING_TAG, cancelLeftUpdate, unfinishedStack } from "./recovery";
 
 const TAG = "pulumi-microvm:lease";
 
@@ -28,7 +30,7 @@ const leaseSchema = z.object({
 });
 export type Lease = z.infer<typeof leaseSchema>;
 
-/** A stack with the name of a copy. Without a lease, the commands never change it. */
+/** A stack with the name of a copy. Without a lease, the commands never erase it. */
 export interface Numbered {
   stack: string;
   number: number;
@@ -70,6 +72,8 @@ export class Leases {
 
   /** False if another caller has this stack. */
   async take(copy: Held): Promise<boolean> {
+    const lock = lockOf(this.backend.base, copy.lease.holder);
+    await this.backend.setTag(lock, CREATING_TAG, copy.stack);
     if (!(await this.backend.create(copy.stack))) return false;
     await this.write(copy).catch(async (error: unknown) => {
       await this.backend.remove(copy.stack);
@@ -92,15 +96,46 @@ export class Leases {
     const remedy =
       "Wait for it. If it was killed, pass --unlock to copy up, or run: " +
       this.command("down --unlock", holder);
-    const lock = new HolderLock(this.backend, holder, caller);
+    const name = lockOf(this.backend.base, holder);
+    const lock = new HolderLock(this.backend, name, caller);
     try {
-      const acquired = lock.acquire(unlocks, () => this.cancelUpdateOf(holder));
+      const acquired = lock.acquire(unlocks, (ended) =>
+        this.recover(name, ended, unlocks).catch(withRemedy(remedy)),
+      );
       if (!(await acquired.catch(withRemedy(DELETE_LOCK)))) {
         throw new Locked(`another command works for ${word(holder)}`, remedy);
       }
       return await work().catch(withRemedy(remedy));
     } finally {
       await lock.release();
+    }
+  }
+
+  /**
+   * Cleans up after the killed commands of holders without a copy, because no other command may
+   * ever run for them. It only watches at first, so that it disturbs no running command.
+   */
+  async releaseAbandoned(caller: Caller, held: readonly Held[]): Promise<void> {
+    const { backend } = this;
+    const { terminal, signal } = caller;
+    const stacks = await backend.stacks();
+    const locks = new Set(stacks.flatMap((stack) => lockOfMarker(stack) ?? []));
+    for (const { lease } of held) locks.delete(lockOf(backend.base, lease.holder));
+    const names = [...locks].filter((name) => isLock(backend.base, name));
+    if (names.length === 0) return;
+    const markersOf = (name: string) => stacks.filter((stack) => lockOfMarker(stack) === name);
+    const areSilent = await terminal.during("checking whether other commands still run", () =>
+      Promise.all(names.map((name) => staySilent(backend, markersOf(name), signal))),
+    );
+    for (const name of names.filter((_, index) => areSilent[index])) {
+      const lock = new HolderLock(backend, name, caller);
+      try {
+        await lock.acquire(false, (ended) => this.recover(name, ended, false), markersOf(name));
+      } catch (error) {
+        terminal.note(`warning: ${name} of a killed command stays: ${explain(error)}`);
+      } finally {
+        await lock.release();
+      }
     }
   }
 
@@ -119,10 +154,26 @@ export class Leases {
     return `pulumi-microvm -s ${stack} copy ${verb} ${separator}${word(holder)}`;
   }
 
-  /** Removes the lock that the `pulumi` of a killed command has left on the holder's copy. */
-  private async cancelUpdateOf(holder: string): Promise<void> {
-    const own = (await this.all()).find(({ lease }) => lease?.holder === holder);
-    if (own !== undefined) await this.backend.cancel(own.stack);
+  /** Removes what killed commands of this lock have left: Pulumi's lock, and an empty stack. */
+  private async recover(lock: string, ended: readonly string[], isForced: boolean): Promise<void> {
+    const { backend } = this;
+    const all = await this.all();
+    const own = all.find(({ lease }) => lease && lockOf(backend.base, lease.holder) === lock);
+    if (own !== undefined) {
+      return isForced ? backend.cancel(own.stack) : cancelLeftUpdate(backend, own.stack, ended);
+    }
+    const unfinished = await unfinishedStack(backend, lock, async (stack) => {
+      const now = await this.read(stack);
+      return now !== undefined && !isHeld(now);
+    });
+    if (unfinished === undefined) return;
+    try {
+      await cancelLeftUpdate(backend, unfinished, ended);
+      await backend.removeIfEmpty(unfinished);
+    } catch (error) {
+      // Somebody else uses the stack by now.
+      if (!(error instanceof Locked)) throw error;
+    }
   }
 }
 
@@ -132,7 +183,7 @@ export const DELETE_LOCK = "If that process has ended, delete this file in the b
 const withRemedy =
   (remedy: string) =>
   (error: unknown): never => {
-    throw error instanceof Locked ? new Locked(error.message, remedy) : error;
+    throw error instanceof Locked ? new Locked(error.message, error.remedy ?? remedy) : error;
   };
 
 /** A holder as one printable word that Bash and zsh read as that holder. */

@@ -1,9 +1,9 @@
 /**
  * The lock of a holder. It ends by itself, but only when its command can no longer run.
  *
- * 1. A command creates the empty stack `dev.run.HASH.ID`, its marker. Every 15 seconds it changes a
- *    tag there: the heartbeat. After 90 seconds without a successful heartbeat, a watchdog kills
- *    the command and its `pulumi` processes.
+ * 1. A command creates an empty stack, its marker (markers.ts). Every 15 seconds it changes a tag
+ *    there: the heartbeat. After 90 seconds without a successful heartbeat, a watchdog kills the
+ *    command and its `pulumi` processes.
  * 2. It creates the empty stack `dev.lock.HASH`. If that succeeds, it has the lock.
  * 3. Otherwise it watches the other markers of this holder. If one changes or disappears, a command
  *    runs, and it gives up. If none changes for 120 seconds, it takes the lock over.
@@ -11,25 +11,16 @@
  * Two commands cannot both take over: each creates its marker before it lists the others. No clocks
  * of different machines are compared. A lock without a marker is of 0.7.0, which has no heartbeat.
  */
-import { randomBytes } from "node:crypto";
-import { z } from "zod";
-import { sha256 } from "../../base/hash";
-import { cancelled, pause } from "../../base/wait";
-import { parseAs } from "../../contract/json";
+import { pause } from "../../base/wait";
 import { CliError, EXIT, messageOf } from "../errors";
 import type { Terminal } from "../terminal";
+import { Locked } from "./backend";
 import type { Backend } from "./backend";
+import { HEARTBEAT_TAG, SILENCE_SECONDS, lockOfMarker, newMarker, staySilent } from "./markers";
 import { Watchdog } from "./watchdog";
 
-const TAG = "pulumi-microvm:heartbeat";
 const BEAT_MS = 15_000;
 const KILL_MS = 90_000;
-/** The margin lets the plugins of a killed `pulumi` end. It is also the default of all releases. */
-const SILENCE_SECONDS = 120;
-const LOOK_MS = 3_000;
-
-/** `silenceSeconds`: if the tag stays the same for this long, its command has ended. */
-const heartbeat = z.object({ count: z.int(), silenceSeconds: z.number().nonnegative() });
 
 type Stacks = Pick<
   Backend,
@@ -41,16 +32,11 @@ export interface Caller {
   signal: AbortSignal;
 }
 
-const nameOf = (base: string, kind: "lock" | "run", holder: string): string =>
-  `${base}.${kind}.${sha256(holder).slice(0, 16)}`;
-
-export const lockOf = (base: string, holder: string): string => nameOf(base, "lock", holder);
+/** Removes what the commands of these markers have left. */
+type Recover = (ended: readonly string[]) => Promise<void>;
 
 /** For one command. Call `release` after `acquire`, whatever its result. */
 export class HolderLock {
-  private readonly lock: string;
-  /** How the names of all markers of this holder begin. */
-  private readonly prefix: string;
   private readonly marker: string;
   private readonly watchdog = new Watchdog(Date.now() + KILL_MS);
   private readonly released = new AbortController();
@@ -60,20 +46,18 @@ export class HolderLock {
 
   constructor(
     private readonly backend: Stacks,
-    holder: string,
+    private readonly lock: string,
     private readonly caller: Caller,
   ) {
-    this.lock = lockOf(backend.base, holder);
-    this.prefix = `${nameOf(backend.base, "run", holder)}.`;
-    this.marker = this.prefix + randomBytes(6).toString("hex");
+    this.marker = newMarker(lock);
     backend.watchdogs.add(this.watchdog);
   }
 
   /**
-   * False if another command may run. `isForced`: the user says that none does. `recover` removes
-   * what a killed command has left. If it fails, the next command takes over again.
+   * False if another command may run. `isForced`: the user says that none does. `silent`: markers
+   * whose commands are known to have ended. If `recover` fails, the next command takes over again.
    */
-  async acquire(isForced: boolean, recover: () => Promise<void>): Promise<boolean> {
+  async acquire(isForced: boolean, recover: Recover, silent: string[] = []): Promise<boolean> {
     const { backend } = this;
     await backend.create(this.marker);
     this.beating = this.beat();
@@ -81,14 +65,14 @@ export class HolderLock {
       throw new CliError(`cannot start ${process.execPath} to guard the lock`, EXIT.failed);
     }
     if (isForced) await backend.cancel(this.lock);
-    this.isHeld = await backend.create(this.lock);
-    if (this.isHeld && !isForced) return true;
-    const ended = isForced ? await this.otherMarkers() : await this.awaitSilence();
+    this.isHeld = await this.createLock();
+    if (this.isHeld && !isForced && silent.length === 0) return true;
+    const ended = isForced
+      ? this.otherMarkers(await backend.stacks())
+      : await this.awaitSilence(new Set(silent));
     if (ended === undefined) return false;
     await backend.cancel(this.lock);
-    await recover();
-    // The lock is missing if a command has released it, and was killed before its marker went.
-    await backend.create(this.lock);
+    await recover(ended);
     this.isHeld = true;
     for (const marker of ended) {
       await backend.cancel(marker);
@@ -120,7 +104,7 @@ export class HolderLock {
       const started = Date.now();
       try {
         const value = JSON.stringify({ count, silenceSeconds: SILENCE_SECONDS });
-        await this.backend.setTag(this.marker, TAG, value);
+        await this.backend.setTag(this.marker, HEARTBEAT_TAG, value);
         this.watchdog.extend(started + KILL_MS);
       } catch (error) {
         const limit = `this command is killed ${KILL_MS / 1000} s after the last renewal`;
@@ -129,47 +113,38 @@ export class HolderLock {
     }
   }
 
-  private async otherMarkers(): Promise<string[]> {
-    const all = await this.backend.stacks();
-    return all.filter((stack) => stack.startsWith(this.prefix) && stack !== this.marker);
+  /** False if the lock exists, also with a lock of Pulumi on it from a killed `stack init`. */
+  private async createLock(): Promise<boolean> {
+    try {
+      return await this.backend.create(this.lock);
+    } catch (error) {
+      if (error instanceof Locked && (await this.backend.tags(this.lock))) return false;
+      throw error;
+    }
+  }
+
+  private otherMarkers(stacks: readonly string[]): string[] {
+    return stacks.filter((stack) => lockOfMarker(stack) === this.lock && stack !== this.marker);
   }
 
   /** The other markers, once all of their commands have ended. Undefined if one may run. */
-  private async awaitSilence(): Promise<string[] | undefined> {
-    const silent = new Set<string>();
+  private async awaitSilence(silent: Set<string>): Promise<string[] | undefined> {
+    const { backend } = this;
+    const { terminal, signal } = this.caller;
     for (;;) {
-      const markers = await this.otherMarkers();
+      const stacks = await backend.stacks();
+      const markers = this.otherMarkers(stacks);
       if (markers.length === 0) return undefined;
       const unknown = markers.filter((marker) => !silent.has(marker));
-      if (unknown.length === 0) return markers;
+      if (unknown.length === 0) {
+        // The lock is missing if a command has released it, and was killed before its marker went.
+        return stacks.includes(this.lock) || (await this.createLock()) ? markers : undefined;
+      }
       const doing = "checking whether the command that has the lock still runs";
-      if (!(await this.caller.terminal.during(doing, () => this.staySilent(unknown)))) {
+      if (!(await terminal.during(doing, () => staySilent(backend, unknown, signal)))) {
         return undefined;
       }
       for (const marker of unknown) silent.add(marker);
     }
-  }
-
-  private async staySilent(markers: readonly string[]): Promise<boolean> {
-    const { signal } = this.caller;
-    const first = await this.heartbeatsOf(markers);
-    if (first.includes(undefined)) return false;
-    const seconds = first.map((tag) => parseAs(heartbeat, tag)?.silenceSeconds ?? SILENCE_SECONDS);
-    const end = performance.now() + Math.max(...seconds) * 1000;
-    for (;;) {
-      await pause(LOOK_MS, signal);
-      if (signal.aborted) throw cancelled(this.lock);
-      // Only a read that starts after the end proves the silence.
-      const isLast = performance.now() >= end;
-      const now = await this.heartbeatsOf(markers);
-      if (now.some((tag, index) => tag !== first[index])) return false;
-      if (isLast) return true;
-    }
-  }
-
-  /** For each marker: empty before its first heartbeat, and undefined if it is gone. */
-  private async heartbeatsOf(markers: readonly string[]): Promise<(string | undefined)[]> {
-    const all = await Promise.all(markers.map((marker) => this.backend.tags(marker)));
-    return all.map((tags) => tags && (tags[TAG] ?? ""));
   }
 }

@@ -352,18 +352,44 @@ describe("the lease", () => {
     expect(await result("down", "b")).toEqual({ removed: ["dev-1"] });
   });
 
+  test("that a killed command did not write leaves no stack after a sweep", async () => {
+    onceBefore('"stack tag set"*=dev-1', "kill -9 $PPID; exit");
+    await failing(copy("up", "a"));
+    await shortenSilence();
+    expect(await result("sweep")).toEqual({ removed: [], failed: [], skipped: [] });
+    await expectNothingLeft();
+  });
+
+  soakTest("of a killed command is not taken over during a plain pulumi up", async () => {
+    onceBefore('"up "*', "kill -9 $PPID; exit");
+    await failing(copy("up", "a"));
+    await shortenSilence();
+    project.write("index.js", 'console.log("it runs"); setTimeout(() => {}, 600_000);');
+    const up = project.pulumi("up", ...YES, "-s", "dev-1", "--config-file=Pulumi.dev.yaml");
+    const running = start(["exec", ...up]);
+    try {
+      await running.printed(/it runs/);
+      expect(await failing(copy("down", "a"))).toMatch(/dev-1 is locked[^]*Wait for it/);
+    } finally {
+      project.write("index.js", "");
+      send(-running.pid, "SIGKILL");
+      await running.ended;
+    }
+    await ok(copy("down", "a"));
+    await expectNothingLeft();
+  });
+
   soakTest.each([
     ["the list", '"stack ls"*'],
     ["the stack", '"stack init"*=dev-1'],
     ["the tag", '"stack tag set"*=dev-1'],
     ["the up", '"up "*'],
     ["the release of the lock", '"stack rm"*'],
-  ])("is cleaned up after a kill before %s", async (step, pattern) => {
+  ])("is cleaned up after a kill before %s", async (_, pattern) => {
     onceBefore(pattern, "kill -9 $PPID; exit");
     await failing(copy("up", "a"));
     await shortenSilence();
     await ok(copy("down", "a"));
-    if (step === "the tag") await follow(/^dev-1: .*/m.exec(await ok(copy("sweep")))?.[0] ?? "");
     await expectNothingLeft();
   });
 });

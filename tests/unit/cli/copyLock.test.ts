@@ -1,5 +1,9 @@
 /** The lock of a holder, with a backend in memory and a simulated clock. */
-import { HolderLock, lockOf } from "../../../cli/copy/lock";
+import { hostname } from "node:os";
+import { Locked } from "../../../cli/copy/backend";
+import { HolderLock } from "../../../cli/copy/lock";
+import { lockOf, newMarker } from "../../../cli/copy/markers";
+import { CREATING_TAG, cancelLeftUpdate, unfinishedStack } from "../../../cli/copy/recovery";
 import type { Watchdog } from "../../../cli/copy/watchdog";
 
 const mockExtend = jest.fn();
@@ -7,6 +11,7 @@ jest.mock("../../../cli/copy/watchdog", () => ({
   Watchdog: jest.fn(() => ({ isRunning: true, extend: mockExtend, stop: () => undefined })),
 }));
 
+const LOCK = lockOf("dev", "a");
 const stacks = new Map<string, Record<string, string>>();
 
 /** A command for the holder `a`. After `kill`, its heartbeats no longer reach the backend. */
@@ -34,11 +39,17 @@ function command(recover = jest.fn(() => Promise.resolve())) {
     },
   };
   const terminal = { note: jest.fn(), during: <T>(_: string, work: () => Promise<T>) => work() };
-  const lock = new HolderLock(backend, "a", { terminal, signal: new AbortController().signal });
+  const lock = new HolderLock(backend, LOCK, { terminal, signal: new AbortController().signal });
   const kill = (): void => {
     isKilled = true;
   };
-  return { lock, recover, kill, acquire: (isForced = false) => lock.acquire(isForced, recover) };
+  return {
+    backend,
+    lock,
+    recover,
+    kill,
+    acquire: (isForced = false) => lock.acquire(isForced, recover),
+  };
 }
 
 async function after<T>(seconds: number, work: Promise<T>): Promise<T> {
@@ -69,7 +80,7 @@ test("a command keeps its lock for as long as it runs, and leaves nothing", asyn
   const second = command();
   expect(await after(20, second.acquire())).toBe(false);
   await second.lock.release();
-  expect(stacks.has(lockOf("dev", "a"))).toBe(true);
+  expect(stacks.has(LOCK)).toBe(true);
   await first.lock.release();
   expect([...stacks.keys()]).toEqual([]);
 });
@@ -117,4 +128,64 @@ test("the lock of 0.7.0 has no heartbeat, so only --unlock takes it over", async
   expect(forced.recover).toHaveBeenCalledTimes(1);
   await forced.lock.release();
   expect([...stacks.keys()]).toEqual([]);
+});
+
+test("a lock that was released during the wait goes to only one command", async () => {
+  await leaveLock();
+  let intruder: boolean | undefined;
+  const next = command(
+    jest.fn(async () => {
+      intruder = await command().acquire();
+    }),
+  );
+  const acquired = next.acquire();
+  await jest.advanceTimersByTimeAsync(1_000);
+  stacks.delete(LOCK);
+  expect([await after(150, acquired), intruder]).toEqual([true, false]);
+});
+
+test("the lock is taken over although a killed stack init has locked its stack", async () => {
+  await leaveLock();
+  const next = command();
+  const { create } = next.backend;
+  next.backend.create = (stack) =>
+    stack === LOCK ? Promise.reject(new Locked("locked")) : create(stack);
+  expect(await after(125, next.acquire())).toBe(true);
+});
+
+test("a marker without a lock is removed once it is known to be silent", async () => {
+  await leaveLock();
+  stacks.delete(LOCK);
+  const { lock, recover } = command();
+  expect(await lock.acquire(false, recover, [...stacks.keys()])).toBe(true);
+  await lock.release();
+  expect([...stacks.keys()]).toEqual([]);
+});
+
+/** Above the limit of Linux. */
+const NO_PID = 2 ** 22 + 1;
+
+test.each([
+  ["the killed command", true, { hostName: hostname(), pid: NO_PID }],
+  ["a process that runs here", false, { hostName: hostname(), pid: process.pid }],
+  ["another machine", false, { hostName: `not-${hostname()}`, pid: NO_PID }],
+])("a takeover cancels Pulumi's lock of %s: %s", async (_, cancels, owner) => {
+  const locked = new Locked("dev-1 is locked", undefined, [owner]);
+  const backend = { requireIdle: () => Promise.reject(locked), cancel: jest.fn() };
+  const failure = await cancelLeftUpdate(backend, "dev-1", [newMarker(LOCK)]).catch(String);
+  expect(failure).toBe(cancels ? undefined : String(locked));
+  expect(backend.cancel.mock.calls).toEqual(cancels ? [["dev-1"]] : []);
+});
+
+test("a stack without a lease is unfinished only if no other command has created it", async () => {
+  const { backend } = command();
+  const find = (...lacksLease: boolean[]) =>
+    unfinishedStack(backend, LOCK, () => Promise.resolve(lacksLease.shift() ?? true));
+  stacks.set(LOCK, {});
+  expect(await find()).toBeUndefined();
+  stacks.set(LOCK, { [CREATING_TAG]: "dev-1" });
+  expect(await find()).toBe("dev-1");
+  expect(await find(true, false)).toBeUndefined();
+  stacks.set(lockOf("dev", "b"), { [CREATING_TAG]: "dev-1" });
+  expect(await find()).toBeUndefined();
 });

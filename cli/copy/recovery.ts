@@ -1,0 +1,57 @@
+/** Removes what killed commands have left in the backend, and nothing of a command that runs. */
+import { existsSync } from "node:fs";
+import { hostname } from "node:os";
+import { readIfPossible } from "../../base/files";
+import { ifPossible } from "../../contract/errors";
+import { Locked } from "./backend";
+import type { Backend, LockOwner } from "./backend";
+import { isLock, mayHaveRunOn } from "./markers";
+
+/** On a holder's lock: the stack that its command creates. It is written before the creation. */
+export const CREATING_TAG = "pulumi-microvm:creating";
+
+/**
+ * Removes Pulumi's lock on a stack, if the command of an `ended` marker has left it. Throws Locked
+ * if it may be another's, such as that of a plain `pulumi up`. Pulumi Cloud names no owner.
+ */
+export async function cancelLeftUpdate(
+  backend: Pick<Backend, "requireIdle" | "cancel">,
+  stack: string,
+  ended: readonly string[],
+): Promise<void> {
+  const isLeft = (owner: LockOwner): boolean =>
+    ended.some((marker) => mayHaveRunOn(marker, owner.hostName)) && !runsHere(owner);
+  try {
+    await backend.requireIdle(stack);
+  } catch (error) {
+    if (!(error instanceof Locked) || !error.owners.every(isLeft)) throw error;
+    await backend.cancel(stack);
+  }
+}
+
+/** In a container without an init process, a killed process stays as a zombie. */
+function runsHere({ hostName, pid }: LockOwner): boolean {
+  if (hostName !== hostname()) return false;
+  if (!existsSync("/proc/self/status")) return ifPossible(() => process.kill(pid, 0)) === true;
+  return /^State:\t[^Z]/m.test(readIfPossible(`/proc/${pid}/status`) ?? "");
+}
+
+/**
+ * The stack that a killed command of this lock has created without writing its lease. Another
+ * command may be between these two steps right now. Its lock then names the stack too, or it has
+ * written the lease by the second check.
+ */
+export async function unfinishedStack(
+  backend: Pick<Backend, "base" | "stacks" | "tags">,
+  lock: string,
+  lacksLease: (stack: string) => Promise<boolean>,
+): Promise<string | undefined> {
+  const createdBy = async (one: string) => (await backend.tags(one))?.[CREATING_TAG];
+  const stack = await createdBy(lock);
+  if (stack === undefined || !(await lacksLease(stack))) return undefined;
+  const others = (await backend.stacks()).filter(
+    (one) => isLock(backend.base, one) && one !== lock,
+  );
+  if ((await Promise.all(others.map(createdBy))).includes(stack)) return undefined;
+  return (await lacksLease(stack)) ? stack : undefined;
+}
