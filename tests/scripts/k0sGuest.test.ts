@@ -56,6 +56,15 @@ test("taints and labels are recorded and removed, and k0s does not start for it"
   expect(facts()).toMatchObject({ taints: undefined, labels: undefined, unit: "inactive" });
 });
 
+test("a founding whose k0s ends without data is not awaited, and can be repeated", () => {
+  installK0s(box);
+  const program = fs.readFileSync(box.path("bin/k0s"), "utf8");
+  box.write("bin/k0s", '#!/bin/sh\nrm -rf "$BOX/units/k0s.service" "$BOX/data/etcd"; exit 1');
+  expect(found().output).toContain("k0s ended before it created the cluster");
+  box.write("bin/k0s", program);
+  expect(found()).toMatchObject({ code: 0 });
+});
+
 describe("the facts", () => {
   test("a guest without the unit has none", () => {
     expect(facts()).toBeUndefined();

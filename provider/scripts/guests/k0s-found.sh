@@ -37,6 +37,16 @@ found() {
   start_k0s
 }
 
+# Ends the wait for the API early. If k0s fails before etcd has data, for example because a command
+# has tested its lock just then, the founding mark is used up and systemd does not start it again.
+answers_or_has_ended() {
+  api_answers || founding_has_ended
+}
+
+founding_has_ended() {
+  ! has_k0s_data && unit_has_ended "$k0s_service"
+}
+
 # Waits for the namespace, which appears some moments after the API answers. Another controller of
 # the cluster may have recorded the owner meanwhile.
 record_owner() {
@@ -65,7 +75,11 @@ require_cluster
 runs_cluster || require_condition
 working
 found
-await_k0s "the API answers" api_answers
+await_k0s "the API answers" answers_or_has_ended
+if founding_has_ended; then
+  fail operation "k0s ended before it created the cluster: $(k0s_lines)" \
+    "Run up again. If it fails again, check the log: pulumi-microvm ssh VM journalctl -u k0s"
+fi
 # k0s defines this kind a moment later, and the provider needs it to list the members.
 await_k0s "k0s lists the members of etcd" run_k0s 30 kubectl get etcdmembers
 forget_old_members
