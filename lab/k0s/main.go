@@ -23,8 +23,7 @@
 // a virtual IP, k0s's own endpoints of the service `kubernetes` (with an externalAddress), system
 // users (everything runs as root), images in the configuration, the role label that k0s adds to
 // nodes of controllers after a minute, reset, install. A backup has no images and no files of Helm.
-// `--disable-components` is checked, and only `coredns` has an effect. A start waits a second for
-// the lock that a command such as `k0s status` holds for a moment; k0s fails there.
+// `--disable-components` is checked, and only `coredns` has an effect.
 //
 // Variables that shorten k0s's waits, in seconds. Default: as in k0s.
 //

@@ -127,10 +127,8 @@ func awaitsVote(peer etcdMember) bool { return peer.IsLearner && peer.Name != ""
 
 // giveVote fails until the learner has caught up. Raft can drop a promotion without an answer if
 // another change of the members is not applied yet, for example when two controllers join at once.
-// k0s then waits until it is no longer the leader. The stand-in tries again in the next round.
+// Like k0s, the stand-in then waits until it is no longer the leader.
 func giveVote(ctx context.Context, etcd *etcdClient, learner etcdMember) error {
-	ctx, cancel := context.WithTimeout(ctx, promotionTimeout)
-	defer cancel()
 	if err := etcd.promote(ctx, learner.ID); err != nil {
 		return fmt.Errorf("learner %s: %w", learner.Name, err)
 	}

@@ -17,7 +17,6 @@ const (
 	reconcileFailed   = "Failed"
 	removalAttempts   = 5
 	statusCallTimeout = 10 * time.Second
-	promotionTimeout  = 5 * time.Second
 )
 
 // memberObject is an EtcdMember (pkg/apis/etcd/v1beta1/types.go).

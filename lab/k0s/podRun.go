@@ -95,7 +95,7 @@ func (r *podRun) start() (*process, error) {
 		return nil, &startError{"RunContainerError", err}
 	}
 	program := &process{name: podFile + r.pod.Metadata.UID, path: path, args: launch.args,
-		grace: defaultGrace, vars: r.agent.vars, directory: r.directory,
+		grace: defaultGrace, isPod: true, vars: r.agent.vars, directory: r.directory,
 		environment: launch.environment}
 	if err := program.begin(); err != nil {
 		return nil, &startError{"RunContainerError", err}

@@ -19,8 +19,10 @@ type process struct {
 	name string
 	path string
 	args []string
-	// Time between SIGTERM and SIGKILL. k0s has no SIGKILL: it would leave the program behind.
-	grace       time.Duration
+	// How long a stop waits after SIGTERM. k0s then leaves the program behind.
+	grace time.Duration
+	// The program of a pod gets SIGKILL instead, as from a kubelet.
+	isPod       bool
 	directory   string
 	environment []string
 
@@ -88,7 +90,7 @@ func (p *process) begin() error {
 
 func (p *process) pidFile() string { return filepath.Join(p.vars.RunDir, p.name+".pid") }
 
-// stopLeftover stops the program of an earlier k0s that was killed: the one at `path`, if given.
+// stopLeftover stops the program that an earlier k0s has left: the one at `path`, if given.
 func (p *process) stopLeftover() error {
 	content, err := os.ReadFile(p.pidFile())
 	if err != nil {
@@ -193,6 +195,9 @@ func (p *process) terminate(c *child) {
 	_ = c.Process.Signal(syscall.SIGTERM)
 	if !closesWithin(c.ended, p.grace) {
 		logError(p.name, "timed out after %s while waiting for process to terminate", p.grace)
+		if !p.isPod {
+			return
+		}
 		_ = c.Process.Kill()
 		<-c.ended
 	}

@@ -158,6 +158,14 @@ export async function ready(machine: Machine, seconds: number): Promise<void> {
   });
 }
 
+/** Waits until only these programs of the control plane run. They can outlast k0s. */
+export function onlyPrograms(machine: Machine, names: string[], seconds: number): Promise<void> {
+  return waitFor(`the programs of ${machine.name} to end`, seconds, async () => {
+    const running = (await machine.programs()).filter((name) => /^(etcd|kube-)/.test(name));
+    return running.join() === names.join() ? undefined : `running: [${running.join(", ")}]`;
+  });
+}
+
 /** Waits until the EtcdMember object of a controller fulfils a condition, and returns it. */
 export async function memberWhen(
   machine: Machine,

@@ -16,6 +16,7 @@ import {
   memberOf,
   memberWhen,
   messageWhen,
+  onlyPrograms,
   output,
   patchLeave,
   ready,
@@ -25,8 +26,18 @@ import {
 } from "./cluster";
 import type { Machine } from "./machine";
 
+/** Waits until the scheduler runs, and sends it the signal. */
+function signalScheduler(machine: Machine, signal: string, seconds: number): Promise<void> {
+  const script = `kill -${signal} "$(cat /run/k0s/kube-scheduler.pid)"`;
+  return waitFor(`the scheduler of ${machine.name}`, seconds, async () => {
+    const { code, stderr } = await machine.run(["sh", "-c", script]);
+    return code === 0 ? undefined : stderr;
+  });
+}
+
 export async function leaving(report: Report, { k1, k2, k3, limits }: Cluster): Promise<void> {
   await report.step("a running member leaves when spec.leave is set", async () => {
+    await signalScheduler(k3, "STOP", limits.ready);
     await patchLeave(k1, "k3", true);
     await waitFor("k3 to leave etcd", limits.leave, async () =>
       "k3" in (await memberList(k1)) ? "it is in member-list" : undefined,
@@ -38,13 +49,14 @@ export async function leaving(report: Report, { k1, k2, k3, limits }: Cluster): 
     same(object.status?.message, "No such member ID", "message");
     same(await memberList(k1), listOf(k1, k2));
   });
+  await report.check("a program that does not end after SIGTERM is left behind", async () => {
+    await onlyPrograms(k3, ["kube-scheduler"], limits.stop);
+    await signalScheduler(k3, "KILL", limits.stop);
+  });
   await report.check(
     "its process waits for its end, without programs and without status",
     async () => {
-      await waitFor("the programs of k3 to end", limits.stop, async () => {
-        const running = (await k3.programs()).filter((name) => /^(etcd|kube-)/.test(name));
-        return running.length === 0 ? undefined : running.join(", ");
-      });
+      await onlyPrograms(k3, [], limits.stop);
       holds(k3.isRunning, "the process is running");
       same((await k3.k0s("status")).code, 1, "exit code of status");
       same(await k3.stop(limits.stop), 0, "exit code after SIGTERM");

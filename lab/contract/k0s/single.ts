@@ -54,6 +54,11 @@ export async function beforeTheStart(report: Report, { k1 }: Cluster): Promise<v
       holds(!existsSync(join(k1.data, "etcd", "member")), "no data of etcd");
     },
   );
+  await report.check("a start fails while a command tests the lock of k0s", async () => {
+    const start = [k1.binary, "controller", `--config=${k1.config}`, "--token-file=/no-token"];
+    const answer = await k1.run(["flock", "--shared", "/run/k0s/k0s.yaml.lock", ...start]);
+    matches(refusal(answer), /another k0s process is still running/);
+  });
 }
 
 export async function founding(report: Report, { k1, limits }: Cluster): Promise<void> {
