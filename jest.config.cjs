@@ -12,10 +12,13 @@ const transform = {
     { jsc: { target: "es2022", parser: { syntax: "typescript" } }, module: { type: "commonjs" } },
   ],
 };
+/** TypeScript requires the ending of the compiled file in `import()`. */
+const withoutEnding = { "^(\\./(?:commands|forge)/\\w+)\\.js$": "$1" };
 const project = (name, more = {}) => ({
   displayName: name,
   testMatch: [`<rootDir>/tests/${name}/**/*.test.ts`],
   transform,
+  moduleNameMapper: withoutEnding,
   setupFilesAfterEnv: ["<rootDir>/tests/setup.ts"],
   testEnvironment: env.SOAK_RECORD ? "<rootDir>/tests/soak/environment.mjs" : "node",
   modulePathIgnorePatterns: ["<rootDir>/bin"],

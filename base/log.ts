@@ -1,10 +1,6 @@
 /** Messages to the engine, which shows them next to the resource. stdout is not used. */
 import { appendFileSync } from "node:fs";
-import * as grpc from "@grpc/grpc-js";
-import { EngineClient } from "@pulumi/pulumi/proto/engine_grpc_pb";
-import { LogRequest, LogSeverity } from "@pulumi/pulumi/proto/engine_pb";
 import type { Notice } from "../contract/notices";
-import { printableLines } from "./printable";
 
 export interface Log {
   warning(urn: string, message: string): void;
@@ -55,28 +51,5 @@ export function onceEach(log: Log): Log {
     ...log,
     warning: (urn, message) => isNew(urn, message) && log.warning(urn, message),
     info: (urn, message) => isNew(urn, message) && log.info(urn, message),
-  };
-}
-
-/** Logs to the engine at `address` (`127.0.0.1:PORT`). Ignores delivery errors. */
-export function engineLog(address: string): Log {
-  const client = new EngineClient(address, grpc.credentials.createInsecure(), {
-    // grpc-js uses the proxy of the environment also for 127.0.0.1.
-    "grpc.enable_http_proxy": 0,
-  });
-  const send = (severity: LogSeverity, urn: string, message: string, ephemeral: boolean): void => {
-    const request = new LogRequest();
-    request.setSeverity(severity);
-    request.setUrn(urn);
-    // It can have text of a guest or of the API. The engine shows it as it is.
-    request.setMessage(printableLines(message));
-    request.setEphemeral(ephemeral);
-    client.log(request, () => undefined);
-  };
-  return {
-    warning: (urn, message) => send(LogSeverity.WARNING, urn, message, false),
-    info: (urn, message) => send(LogSeverity.INFO, urn, message, false),
-    status: (urn, message) => send(LogSeverity.INFO, urn, message, true),
-    notice: () => undefined,
   };
 }

@@ -14,6 +14,7 @@ import { evaluationFiguresOf, evaluationTable } from "./evaluation/figures";
 import { measureEvaluation } from "./evaluation/measure";
 import { figuresOf, startFiguresOf, startTable, table } from "./figures";
 import { forecastTable, measureForecast } from "./forecast";
+import { helpTable, measureHelp } from "./help";
 import { measureNoop } from "./noop";
 import { parseOptions, type Options } from "./options";
 import { Ours } from "./ours";
@@ -43,6 +44,8 @@ async function figures(options: Options): Promise<string> {
       return print(evaluationFiguresOf(await measureEvaluation(options)), evaluationTable);
     case "forecast":
       return print(await measureForecast(options), forecastTable);
+    case "help":
+      return print(await measureHelp(options), helpTable);
     case "cluster":
       return print(clusterFiguresOf(await measured(measureCluster, "k0s")), clusterTable);
     case "copies":

@@ -1,35 +1,18 @@
-/** The command line: its commands, options and help. */
+/**
+ * The command line: its commands, options and help. An action imports its command when it runs, so
+ * that the help and the other commands do not load that code.
+ */
 import { statSync } from "node:fs";
 import { resolve } from "node:path";
 import { Command, InvalidArgumentError } from "commander";
 import type { ParseOptionsResult } from "commander";
 import { nearestProject } from "../base/project";
-import { apply } from "./commands/apply";
 import type { ApplyFlags } from "./commands/apply";
-import { authorizeKeys } from "./commands/authorizeKeys";
-import { backup, backupFetch, backupList, backupVerify } from "./commands/backup";
-import { copyDown, copyList, copySweep, copyUp } from "./commands/copy";
 import type { CopyFlags } from "./commands/copy";
-import { doctor } from "./commands/doctor";
-import { drain, undrain } from "./commands/drain";
-import { drift } from "./commands/drift";
 import type { DriftFlags } from "./commands/drift";
-import { guestKey } from "./commands/guestKey";
-import { init } from "./commands/init";
-import { kubeconfig } from "./commands/kubeconfig";
-import { logs } from "./commands/logs";
-import { preview } from "./commands/preview";
 import type { PreviewFlags } from "./commands/preview";
-import { purge } from "./commands/purge";
 import type { PurgeFlags } from "./commands/purge";
-import { queue } from "./commands/queue";
-import { reattach } from "./commands/reattach";
-import { restore } from "./commands/restore";
-import { ssh } from "./commands/ssh";
-import { status } from "./commands/status";
-import { validate } from "./commands/validate";
 import { CliError, EXIT } from "./errors";
-import { copyComment } from "./forge/copyComment";
 import { addHelp } from "./help";
 import type { InitFlags } from "./init/request";
 import type { StackFlags } from "./state/state";
@@ -100,6 +83,7 @@ function addInitCommand(program: Command, { terminal, end }: Invocation): void {
       // The directory may be missing, and a project in a parent directory is another one.
       const { cwd = ".", stack } = program.opts<{ cwd?: string; stack?: string }>();
       const place = { directory: resolve(cwd), ...(stack !== undefined && { stack }) };
+      const { init } = await import("./commands/init.js");
       end(await init(terminal, hosts, { ...flags, ...place }));
     });
 }
@@ -112,6 +96,7 @@ function addGuestKeyCommand(program: Command, { terminal, shared, end }: Invocat
     .option("--ssh", "print the public SSH key instead, as agenix needs it")
     .option("--from-host", "if the VM has another key than the secret, replace the secret")
     .action(async (vms: string[], flags: { ssh?: boolean; fromHost?: boolean }) => {
+      const { guestKey } = await import("./commands/guestKey.js");
       end(await guestKey(terminal, vms, { ssh: false, fromHost: false, ...flags, ...shared() }));
     });
 }
@@ -128,6 +113,7 @@ function addReviewCommands(program: Command, { terminal, shared, end }: Invocati
     .option("--json", "print the report as JSON")
     .action(async (args: string[], flags: Partial<PreviewFlags>) => {
       const given = { comment: false, json: false, ...flags, ...shared() };
+      const { preview } = await import("./commands/preview.js");
       end(await preview(terminal, given, args));
     });
 
@@ -139,6 +125,7 @@ function addReviewCommands(program: Command, { terminal, shared, end }: Invocati
     .option("--pull-request <number>", "default: the one merged with the commit", wholeNumber)
     .option("--account <name>", "owner of the comment; default: the token's account")
     .action(async (args: string[], flags: Omit<ApplyFlags, "directory" | "stack">) => {
+      const { apply } = await import("./commands/apply.js");
       end(await apply(terminal, { ...flags, ...shared() }, args));
     });
 
@@ -149,6 +136,7 @@ function addReviewCommands(program: Command, { terminal, shared, end }: Invocati
     .option("--issue", "open, update or close the drift issue of the stack")
     .option("--account <name>", "owner of the issue; default: the token's account")
     .action(async (args: string[], flags: Partial<DriftFlags>) => {
+      const { drift } = await import("./commands/drift.js");
       end(await drift(terminal, { issue: false, ...flags, ...shared() }, args));
     });
 
@@ -157,6 +145,7 @@ function addReviewCommands(program: Command, { terminal, shared, end }: Invocati
     .description("on Gitea or Forgejo, wait until earlier jobs of these workflows have ended")
     .argument("<workflows...>", "names of their files, including that of this job")
     .action(async (workflows: string[]) => {
+      const { queue } = await import("./commands/queue.js");
       end(await queue(terminal, workflows));
     });
 }
@@ -174,17 +163,21 @@ function addCopyCommands(program: Command, { terminal, shared, end }: Invocation
   ofHolder("up", "bring up a free copy, or update and extend the holder's copy")
     .option("--kubeconfig <file>", "default: kubeconfig-STACK in the project", someText)
     .action(async (holder: string, flags: Partial<CopyFlags>) => {
+      const { copyUp } = await import("./commands/copy.js");
       end(await copyUp(terminal, holder, { ...flags, ...shared() }));
     });
   command("list", "list holders and expiry").action(async (flags: Partial<CopyFlags>) => {
+    const { copyList } = await import("./commands/copy.js");
     end(await copyList(terminal, { ...flags, ...shared() }));
   });
   ofHolder("down", "erase the holder's copy, with all its data").action(
     async (holder: string, flags: Partial<CopyFlags>) => {
+      const { copyDown } = await import("./commands/copy.js");
       end(await copyDown(terminal, holder, { ...flags, ...shared() }));
     },
   );
   command("sweep", "erase the expired copies").action(async (flags: Partial<CopyFlags>) => {
+    const { copySweep } = await import("./commands/copy.js");
     end(await copySweep(terminal, { ...flags, ...shared() }));
   });
   copy
@@ -195,6 +188,7 @@ function addCopyCommands(program: Command, { terminal, shared, end }: Invocation
     .argument("<down>", "the same for copy down")
     .option("--account <name>", "owner of the comment; default: the token's account")
     .action(async (up: string, test: string, down: string, flags: { account?: string }) => {
+      const { copyComment } = await import("./forge/copyComment.js");
       end(await copyComment(terminal, { up, test, down }, { ...flags, ...shared() }));
     });
 }
@@ -205,6 +199,7 @@ function addDailyCommands(program: Command, { terminal, shared, end }: Invocatio
     .description("write the kubeconfig of the stack's cluster to a file with mode 0600")
     .argument("[file]", "where to write it", "kubeconfig")
     .action(async (file: string) => {
+      const { kubeconfig } = await import("./commands/kubeconfig.js");
       end(await kubeconfig(terminal, file, shared()));
     });
 
@@ -215,6 +210,7 @@ function addDailyCommands(program: Command, { terminal, shared, end }: Invocatio
     .option("--watch [seconds]", "repeat at this interval; default: 10", seconds)
     .action(async ({ json = false, watch }: { json?: boolean; watch?: number | true }) => {
       const every = watch === undefined ? {} : { watch: watch === true ? 10 : watch };
+      const { status } = await import("./commands/status.js");
       end(await status(terminal, { json, ...every, ...shared() }));
     });
 
@@ -225,6 +221,7 @@ function addDailyCommands(program: Command, { terminal, shared, end }: Invocatio
     .argument("[command...]", "with its options; the exit code is that of the command")
     .option("-t, --tty", "give the command a terminal, as ssh -t does")
     .action(async (name: string, command: string[], { tty = false }: { tty?: boolean }) => {
+      const { ssh } = await import("./commands/ssh.js");
       end(await ssh(terminal, name, command, { tty, ...shared() }));
     });
 
@@ -236,6 +233,7 @@ function addDailyCommands(program: Command, { terminal, shared, end }: Invocatio
     .option("-n, --lines <number>", "how many of the last lines", wholeNumber, 1000)
     .action(
       async (name: string, { follow = false, lines }: { follow?: boolean; lines: number }) => {
+        const { logs } = await import("./commands/logs.js");
         end(await logs(terminal, name, { follow, lines, ...shared() }));
       },
     );
@@ -248,6 +246,7 @@ function addMaintenanceCommands(program: Command, { terminal, shared, end }: Inv
     .argument("<name>", "NAMESPACE/CLAIM, or the volume, as status lists it", someText)
     .option("--yes", "do not ask before pods restart")
     .action(async (name: string, { yes = false }: { yes?: boolean }) => {
+      const { reattach } = await import("./commands/reattach.js");
       end(await reattach(terminal, name, { yes, ...shared() }));
     });
 
@@ -258,6 +257,7 @@ function addMaintenanceCommands(program: Command, { terminal, shared, end }: Inv
     .option("--host <name>", "the hypervisor, if several have an object of this name")
     .option("--confirm <name>", "the same name again, to skip the question")
     .action(async (name: string, flags: Omit<PurgeFlags, "directory" | "stack">) => {
+      const { purge } = await import("./commands/purge.js");
       end(await purge(terminal, name, { ...flags, ...shared() }));
     });
 
@@ -266,6 +266,7 @@ function addMaintenanceCommands(program: Command, { terminal, shared, end }: Inv
     .description("drain all nodes on a hypervisor before maintenance")
     .argument("<hypervisor>")
     .action(async (host: string) => {
+      const { drain } = await import("./commands/drain.js");
       end(await drain(terminal, host, shared()));
     });
 
@@ -274,6 +275,7 @@ function addMaintenanceCommands(program: Command, { terminal, shared, end }: Inv
     .description("make the nodes on a drained hypervisor schedulable again")
     .argument("<hypervisor>")
     .action(async (host: string) => {
+      const { undrain } = await import("./commands/drain.js");
       end(await undrain(terminal, host, shared()));
     });
 
@@ -281,6 +283,7 @@ function addMaintenanceCommands(program: Command, { terminal, shared, end }: Inv
     .command("authorize-keys")
     .description("after the loss of a key, bring ssh.operatorKeys into the running VMs")
     .action(async () => {
+      const { authorizeKeys } = await import("./commands/authorizeKeys.js");
       end(await authorizeKeys(terminal, shared()));
     });
 }
@@ -290,12 +293,14 @@ function addBackupCommands(program: Command, { terminal, shared, end }: Invocati
     .command("backup")
     .description("make an encrypted backup of the stack's cluster now")
     .action(async () => {
+      const { backup } = await import("./commands/backup.js");
       end(await backup(terminal, shared()));
     });
   backups
     .command("list")
     .description("list the backups on the hypervisors")
     .action(async () => {
+      const { backupList } = await import("./commands/backup.js");
       end(await backupList(terminal, shared()));
     });
   backups
@@ -304,6 +309,7 @@ function addBackupCommands(program: Command, { terminal, shared, end }: Invocati
     .argument("[name]", "default: the newest")
     .option("-o, --output <file>", "default: its name, in the current directory")
     .action(async (name: string | undefined, flags: { output?: string }) => {
+      const { backupFetch } = await import("./commands/backup.js");
       end(await backupFetch(terminal, name, { ...flags, ...shared() }));
     });
   backups
@@ -312,6 +318,7 @@ function addBackupCommands(program: Command, { terminal, shared, end }: Invocati
     .argument("<file>")
     .requiredOption("--identity <file>", "the key of a recipient, from age-keygen or SSH")
     .action(async (file: string, { identity }: { identity: string }) => {
+      const { backupVerify } = await import("./commands/backup.js");
       end(await backupVerify(terminal, { file, identity }));
     });
 
@@ -324,6 +331,7 @@ function addBackupCommands(program: Command, { terminal, shared, end }: Invocati
     .option("--force", "with --yes: also if the cluster still has a quorum")
     .action(async (file: string, flags: { identity: string; yes?: boolean; force?: boolean }) => {
       const { identity, yes = false, force = false } = flags;
+      const { restore } = await import("./commands/restore.js");
       end(await restore(terminal, { file, identity }, { yes, force, ...shared() }));
     });
 }
@@ -336,6 +344,7 @@ function addCheckCommands(program: Command, { terminal, shared, end }: Invocatio
     .option("--no-flake", "do not evaluate the flake")
     .option("--no-tree", "do not read the GitOps tree")
     .action(async (flags: { site?: string; flake: boolean; tree: boolean }) => {
+      const { validate } = await import("./commands/validate.js");
       end(await validate(terminal, { ...flags, ...shared() }));
     });
 
@@ -345,6 +354,7 @@ function addCheckCommands(program: Command, { terminal, shared, end }: Invocatio
     .option("--site <file>", "default: the stack's site file")
     .option("--no-hosts", "only this machine")
     .action(async (flags: { site?: string; hosts: boolean }) => {
+      const { doctor } = await import("./commands/doctor.js");
       end(await doctor(terminal, { ...flags, ...shared() }));
     });
 }

@@ -3,10 +3,9 @@
  * follow: controllers, then workers. The provider decides when each one changes. A destroy ends the
  * whole cluster, so members do not leave it one by one.
  */
-import type { ClusterConfig } from "../contract/resources/config";
-import { K0S_DATA, ROLES_WITHOUT_CLUSTER, isController, taintText } from "../contract/names";
+import { K0S_DATA, isController, taintText } from "../contract/names";
 import * as pulumi from "./sdk/pulumi";
-import type { ClusterModel, SiteModel, VmModel } from "../site/model";
+import type { ClusterModel, VmModel } from "../site/model";
 import { nodeLabels } from "../site/vm/nodeLabels";
 import type { MicroVm } from "./microVm";
 import { dependencyOn, ifRegistered } from "./sdk/registration";
@@ -125,30 +124,6 @@ function controllersOf(
 /** The format of openssl: `AB:CD:...`. */
 function withColons(hex: string): string {
   return (hex.toUpperCase().match(/../g) ?? []).join(":");
-}
-
-/** The input `cluster` of the provider, as JSON. */
-export function clusterJson({ cluster, vms }: SiteModel): string | undefined {
-  if (cluster === undefined) {
-    return vms.some(({ role }) => role !== undefined) ? ROLES_WITHOUT_CLUSTER : undefined;
-  }
-  const { name, endpoint, nodeLocalLoadBalancing, maxUnavailable, drain, backup } = cluster;
-  const members = vms.flatMap((vm) => {
-    const { role, hypervisor: host, ip: address, hostName, running } = vm;
-    if (role === undefined) return [];
-    const stops = running ? {} : { running };
-    return [[vm.name, { host, address, role, hostName, ...stops }] as const];
-  });
-  return JSON.stringify({
-    name,
-    ...(!nodeLocalLoadBalancing && { endpoint }),
-    members: Object.fromEntries(members),
-    ...(cluster.running === false && { running: false }),
-    maxUnavailable,
-    drain,
-    backup: backup && { recipients: backup.recipients, keep: backup.keep },
-    ...(cluster.retainVolumes === true && { retainVolumes: true }),
-  } satisfies ClusterConfig);
 }
 
 export interface ClusterArgs {

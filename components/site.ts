@@ -1,6 +1,5 @@
 /** A complete site: the provider with its hosts, all hypervisors, all VMs, and the cluster. */
 import { stopsApi } from "../contract/stoppedCluster";
-import type { HostConfig } from "../contract/resources/config";
 import { LOAD_BALANCER } from "../contract/loadBalancer";
 import { isWorker } from "../contract/names";
 import * as pulumi from "./sdk/pulumi";
@@ -8,7 +7,7 @@ import type { HypervisorModel, SiteModel, VmModel } from "../site/model";
 import { requireEntry } from "../evaluation/evaluate";
 import type { FlakeOutput } from "../evaluation/evaluate";
 import { COMPONENTS } from "../contract/components";
-import { Cluster, clusterJson } from "./cluster";
+import { Cluster } from "./cluster";
 import type { ClusterOutput } from "./cluster";
 import type { K0sNode, ProviderArgs } from "./resources";
 import { GitOps } from "./gitops/gitOps";
@@ -19,6 +18,7 @@ import type { HypervisorOutput } from "./hypervisorHost";
 import { lifetimeOf } from "./lifetime";
 import { MicroVm } from "./microVm";
 import type { VmOutput } from "./microVm";
+import { clusterJson, hostsJson } from "./providerInputs";
 import { allRegistered, dependencyOn, ifRegistered } from "./sdk/registration";
 import { Provider } from "./resources";
 
@@ -317,15 +317,4 @@ function forgotten({ name }: HypervisorModel, vms: VmModel[]): string {
     `${host} If it still runs, this stays on it: ${all}. ` +
     "Keep it switched off while other VMs use these addresses"
   );
-}
-
-/** The input `hosts` of the provider, as JSON. */
-export function hostsJson(hypervisors: HypervisorModel[]): string {
-  const hosts = hypervisors.map((hypervisor): [string, Omit<HostConfig, "retired">] => {
-    const { endpoint, renamedFrom, maintenance, forget } = hypervisor;
-    const { parallelism, waitTimeoutSeconds } = hypervisor;
-    const limits = { parallelism, waitTimeoutSeconds };
-    return [hypervisor.name, { ...endpoint, renamedFrom, maintenance, forget, ...limits }];
-  });
-  return JSON.stringify(Object.fromEntries(hosts));
 }

@@ -46,7 +46,6 @@ export { describeVolume, withClusterApi } from "./resources/retention/released";
 export type { ReleasedVolume, Retention } from "./resources/retention/released";
 export { mayBeMember } from "./resources/microVm/leavingMember";
 export { untilInTime } from "./resources/shared/slots";
-export { version } from "./version";
 export type { Context, HostPool, Remains };
 
 const READ_SECONDS = 120;

@@ -2,11 +2,12 @@
 import * as grpc from "@grpc/grpc-js";
 import { NOTICES_FILE } from "../contract/notices";
 import { watchEngine } from "./protocol/engineWatch";
-import { engineLog, onceEach, silentLog, withNotices } from "../base/log";
+import { engineLog } from "./protocol/engineLog";
+import { onceEach, silentLog, withNotices } from "../base/log";
 import { SERVICE } from "./protocol/messages";
 import { RegisteredResources } from "./protocol/registeredResources";
 import { Provider } from "./protocol/server";
-import { version } from "./version";
+import { version } from "../base/version";
 
 /** The engine's message limit. The default of grpc-js is 4 MiB. */
 const MAX_MESSAGE_BYTES = 400 * 1024 * 1024;

@@ -159,7 +159,7 @@ function addOnOf({ urn, after }: Step): AddOn[] {
   }
 }
 
-/** The input `hosts` of the provider: `hostsJson` in components/site.ts. */
+/** The input `hosts` of the provider: `hostsJson` in components/providerInputs.ts. */
 const hostsSchema = z.record(
   z.string(),
   z.object({ forget: z.boolean().default(false), renamedFrom: z.string().optional() }),

@@ -3,7 +3,7 @@ import { dirname, join, resolve } from "node:path";
 import { evaluateSite } from "../../evaluation/evaluate";
 import type { FlakeOutput } from "../../evaluation/evaluate";
 import { runDirectly } from "../../evaluation/nix";
-import { hostsJson } from "../../components/site";
+import { hostsJson } from "../../components/providerInputs";
 import { NoSiteFile, nearestProject } from "../../base/project";
 import { stackFiles } from "../../base/stackFiles";
 import { copyOfStack } from "../../contract/copies";

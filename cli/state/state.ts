@@ -1,6 +1,6 @@
 /** The state of a stack: what the provider manages, and how it reaches the hosts. */
 import { z } from "zod";
-import { clusterJson } from "../../components/cluster";
+import { clusterJson } from "../../components/providerInputs";
 import { prefixOf, stackPrefix } from "../../base/urn";
 import { StackHosts, parseConfig } from "../../provider/operations";
 import type { ProviderConfig } from "../../base/configSchema";

@@ -1,6 +1,5 @@
 /** Reads the GitOps tree as a preview does, but contacts no host, cluster or server of charts. */
 import { z } from "zod";
-import { isImported } from "../../components/gitops/installed";
 import { exampleKeyWarnings } from "../../components/gitops/exampleKey";
 import { readGitOps } from "../../gitops/readGitOps";
 import type { GitOpsReading, GitOpsSecrets, StatedGitOps } from "../../gitops/readGitOps";
@@ -9,9 +8,10 @@ import { inspectRepository } from "../../gitops/repository";
 import {
   NO_PASSWORD,
   digestOfBuild,
+  isImported,
   needsPassword,
   submodulesOf,
-} from "../../components/gitops/siteGitOps";
+} from "../../components/gitops/checks";
 import { repositoryRoot } from "../../gitops/tree/artifact";
 import { PROGRAMS } from "../../gitops/tree/commands";
 import { isUnavailable } from "../../gitops/tree/inputs";

@@ -1,11 +1,9 @@
 /** What the last run of the stack has found in the cluster. */
 import { z } from "zod";
-import type { SiteModel } from "../../site/model";
-import { isImportedMember } from "../../contract/names";
 import { lastState } from "../sdk/lastState";
 import * as pulumi from "../sdk/pulumi";
-
-export type Machines = Pick<SiteModel, "vms" | "hypervisors" | "cluster" | "copy">;
+import { isImported } from "./checks";
+import type { Machines } from "./checks";
 
 const writing = z.object({ outputs: z.object({ writers: z.looseObject({}) }) });
 
@@ -18,10 +16,6 @@ async function lastObjects(): Promise<string[]> {
 
 export const isInstalled = async (release: string): Promise<boolean> =>
   (await lastObjects()).includes(release);
-
-/** Only the cluster itself knows whether an imported one has Flux. */
-export const isImported = ({ vms, cluster }: Machines): boolean =>
-  cluster?.caFingerprint !== undefined || vms.some(isImportedMember);
 
 /** For Flux's manifests without an object. They do no harm once Flux runs. */
 export async function refuseUnlessFluxRuns(site: Machines, fault: string): Promise<void> {

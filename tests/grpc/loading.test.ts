@@ -37,12 +37,22 @@ test("the index of the SDK loads more packages", () => {
   expect(packagesLoadedBy(index)).toContain("typescript");
 });
 
-test("the bundles of the program and the plugin contain our libraries", () => {
+test("the bundles of the program, the plugin and the CLI contain our libraries", () => {
   const program = packagesIn("components", "index.js");
   expect(program.filter((name) => !name.startsWith("@pulumi/"))).toEqual([]);
-  // Only those that a plugin rarely needs.
-  const plugin = ["ws", "yaml"];
-  expect(packagesIn("provider", "plugin.js").sort()).toEqual(plugin);
+  const optionalOfWs = ["bufferutil", "utf-8-validate"];
+  expect(packagesIn("provider", "plugin.js").sort()).toEqual(optionalOfWs);
+  expect(packagesIn("cli", "run.js").sort()).toEqual(optionalOfWs);
+});
+
+test("the CLI contains neither Pulumi's SDK nor gRPC", () => {
+  const modules = readFileSync(compiled("cli", "run.js"), "utf8").match(/^\/\/ \S+$/gm);
+  expect(modules).toContain("// cli/commands/validate.ts");
+  expect(modules?.filter((one) => /@pulumi|@grpc/.test(one))).toEqual([]);
+});
+
+test("the help loads no library of a command", () => {
+  expect(packagesLoadedBy(compiled("cli", "program.js"))).toEqual(["commander"]);
 });
 
 test("the program has only the types of the resources, not their schemas", () => {

@@ -2,10 +2,9 @@
 import { createHash } from "node:crypto";
 import * as pulumi from "@pulumi/pulumi";
 import { Document } from "yaml";
-import { clusterJson } from "../../../components/cluster";
+import { clusterJson, hostsJson } from "../../../components/providerInputs";
 import type { Machine } from "../../../evaluation/evaluate";
 import { faultsOf } from "../../../evaluation/output";
-import { hostsJson } from "../../../components/site";
 import { isController } from "../../../contract/names";
 import { toMap } from "../../../base/wire";
 import type { ValueMap } from "../../../base/wire";

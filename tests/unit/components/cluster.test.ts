@@ -1,6 +1,6 @@
 /** The cluster of a site: what waits for what, and which outputs the stack gets. */
 import * as pulumi from "@pulumi/pulumi";
-import { clusterJson } from "../../../components/cluster";
+import { clusterJson } from "../../../components/providerInputs";
 import { nodeLabels } from "../../../site/vm/nodeLabels";
 import { outputsOf } from "../../../components/site";
 import { clusterSchema } from "../../../contract/resources/config";

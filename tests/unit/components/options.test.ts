@@ -2,7 +2,7 @@
 import * as pulumi from "@pulumi/pulumi";
 import type { RegisterResourceRequest } from "@pulumi/pulumi/proto/resource_pb";
 import { Provider } from "../../../components/resources";
-import { hostsJson } from "../../../components/site";
+import { hostsJson } from "../../../components/providerInputs";
 import { parseSite } from "../../siteFiles";
 import { registerAll } from "./registrations";
 

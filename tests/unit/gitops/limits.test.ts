@@ -1,7 +1,7 @@
 /** A tree beyond a limit is refused with the file, before kustomize sees it. */
 import { truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { digestOfBuild } from "../../../components/gitops/siteGitOps";
+import { digestOfBuild } from "../../../components/gitops/checks";
 import { parseGoYaml } from "../../../gitops/tree/goYaml";
 import { TREE_LIMITS } from "../../../gitops/tree/limits";
 import { loadSiteWithWarnings } from "../../../site/load";

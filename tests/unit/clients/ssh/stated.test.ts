@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseDocument } from "yaml";
-import { hostsJson } from "../../../../components/site";
+import { hostsJson } from "../../../../components/providerInputs";
 import { checkout } from "../../../../lab/paths";
 import { diffConfig, parseConfig } from "../../../../provider/protocol/configuration";
 import { parseSite } from "../../../siteFiles";
