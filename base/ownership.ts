@@ -1,4 +1,5 @@
 /** Ownership records: which stack created an object on a host. Pure. Scripts write the files. */
+import { DOCS } from "../contract/manual";
 import { sha256 } from "./hash";
 import { parseUrn, stackPrefix, urnUnder, withoutParents } from "./urn";
 import { ProviderError } from "./errors";
@@ -77,8 +78,9 @@ export function ownNameOf(found: string, urn: string): string | undefined {
   return stackPrefix(owner) === stackPrefix(urn) ? parseUrn(owner).name : undefined;
 }
 
+const RENAMED_STACK = `${DOCS}/import.md#a-renamed-stack`;
 /** The records keep the old name of a stack, so its objects seem to belong to another stack. */
-export const AFTER_STACK_RENAME = "If the stack was renamed, see docs/import.md#a-renamed-stack.";
+export const AFTER_STACK_RENAME = `If the stack was renamed, see ${RENAMED_STACK}.`;
 
 /** Throws if `found`, a result of `ownership`, names another owner. */
 export function refuseOthers(

@@ -1,4 +1,5 @@
 /** Remedies that several errors share. A command stands at the end, so that it can be copied. */
+import { DOCS } from "../contract/manual";
 
 export const checkK0sLog = (vm: string): string =>
   `Check the log of k0s: pulumi-microvm ssh ${vm} journalctl -u k0s`;
@@ -10,5 +11,5 @@ export const END_CLUSTER =
 /** Without its controllers, the cluster refuses `forget: true`. */
 export const IF_REINSTALLED =
   "If the host was reinstalled on purpose, set forget: true for it, run up, and remove forget. " +
-  "If it had half of the controllers or more, follow docs/recovery.md#if-a-hypervisor-is-gone " +
+  `If it had half of the controllers or more, follow ${DOCS}/recovery.md#if-a-hypervisor-is-gone ` +
   "instead.";

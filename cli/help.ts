@@ -5,7 +5,7 @@ const OVERVIEW = `
 Examples:
   pulumi-microvm init root@192.0.2.11     write a site for this host
   pulumi-microvm doctor                   list what is missing
-  pulumi up                               create the VMs and the cluster
+  pulumi-microvm up                       create the VMs and the cluster
   pulumi-microvm kubeconfig               write the file for kubectl
   pulumi-microvm ssh kw1                  open a shell in a VM
   pulumi-microvm logs kw1 -f              watch it boot
@@ -30,6 +30,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   "guest-key": ["web", "web db --ssh"],
   validate: ["", "--site stacks/test.yaml --no-flake"],
   doctor: ["", "--no-hosts"],
+  up: ["", "--stack staging --yes"],
   kubeconfig: ["", "~/.kube/prod"],
   status: ["--stack prod", "--watch 5"],
   ssh: ["hv1", "kw1 journalctl -u k0s -n 50", "kw1 'cat > /root/notes' < notes", "-t kw1 top"],
@@ -40,7 +41,8 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   queue: ["apply.yml destroy.yml"],
   copy: ["up pr-17 -s dev", "list -s dev", "down pr-17 -s dev", "sweep -s dev"],
   reattach: ["shop/data", "pvc-0f6c2d9e-41b7-4c55-9a3e-7d18b2c4e6a1 --yes"],
-  purge: ["kw2.var", "kw2 --host hv2 --confirm kw2", "shop/data"],
+  purge: ["kw2.var kw2.osd", "--erase kw2", "kw2 --host hv2 --confirm kw2", "shop/data"],
+  destroy: ["", "--erase", "--stack staging --erase --confirm staging"],
   drain: ["hv2"],
   undrain: ["hv2"],
   "authorize-keys": [""],

@@ -11,7 +11,7 @@ import type { ApplyFlags } from "./commands/apply";
 import type { CopyFlags } from "./commands/copy";
 import type { DriftFlags } from "./commands/drift";
 import type { PreviewFlags } from "./commands/preview";
-import type { PurgeFlags } from "./commands/purge";
+import type { PurgeOptions } from "./commands/purge";
 import { CliError, EXIT } from "./errors";
 import { addHelp } from "./help";
 import type { InitFlags } from "./init/request";
@@ -49,7 +49,7 @@ export function makeProgram(
   addInitCommand(program.commandsGroup("Set up:"), invocation);
   addGuestKeyCommand(program, invocation);
   addCheckCommands(program, invocation);
-  addDailyCommands(program.commandsGroup("After pulumi up:"), invocation);
+  addDailyCommands(program.commandsGroup("Every day:"), invocation);
   addReviewCommands(program.commandsGroup("Review changes:"), invocation);
   addCopyCommands(program.commandsGroup("Temporary clusters:"), invocation);
   addMaintenanceCommands(program.commandsGroup("Maintain:"), invocation);
@@ -60,7 +60,6 @@ export function makeProgram(
 }
 
 function addInitCommand(program: Command, { terminal, end }: Invocation): void {
-  const collect = (value: string, values: string[] = []): string[] => [...values, value];
   program
     .command("init")
     .description("read NixOS hosts, and write the repository of a site that fits them")
@@ -195,6 +194,16 @@ function addCopyCommands(program: Command, { terminal, shared, end }: Invocation
 
 function addDailyCommands(program: Command, { terminal, shared, end }: Invocation): void {
   program
+    .command("up")
+    .description("show the plan, ask, and deploy the site")
+    .argument("[pulumi-options...]", "options for pulumi preview and pulumi up, after --")
+    .option("-y, --yes", "do not ask")
+    .action(async (args: string[], { yes = false }: { yes?: boolean }) => {
+      const { up } = await import("./commands/up.js");
+      end(await up(terminal, { yes, ...shared() }, args));
+    });
+
+  program
     .command("kubeconfig")
     .description("write the kubeconfig of the stack's cluster to a file with mode 0600")
     .argument("[file]", "where to write it", "kubeconfig")
@@ -205,13 +214,15 @@ function addDailyCommands(program: Command, { terminal, shared, end }: Invocatio
 
   program
     .command("status")
-    .description("list hypervisors, VMs, and objects that are missing from the state")
+    .description("show the hypervisors, the VMs, the cluster, and what needs attention")
+    .option("--ownership", "also list whether Pulumi or Flux changes each object")
     .option("--json", "print it as JSON")
     .option("--watch [seconds]", "repeat at this interval; default: 10", seconds)
-    .action(async ({ json = false, watch }: { json?: boolean; watch?: number | true }) => {
+    .action(async (flags: { json?: boolean; ownership?: boolean; watch?: number | true }) => {
+      const { json = false, ownership = false, watch } = flags;
       const every = watch === undefined ? {} : { watch: watch === true ? 10 : watch };
       const { status } = await import("./commands/status.js");
-      end(await status(terminal, { json, ...every, ...shared() }));
+      end(await status(terminal, { json, ownership, ...every, ...shared() }));
     });
 
   program
@@ -252,13 +263,25 @@ function addMaintenanceCommands(program: Command, { terminal, shared, end }: Inv
 
   program
     .command("purge")
-    .description("remove one retained or released volume, or an orphan, of this stack for good")
+    .description("remove retained or released volumes, or orphans, of this stack for good")
     .argument("<name>", "VM, VM.VOLUME, or a released volume or its claim, as status lists it")
+    .argument("[more...]", "further names")
+    .option("--erase", "erase all data of a VM that has left the site: its volumes and its /etc")
     .option("--host <name>", "the hypervisor, if several have an object of this name")
-    .option("--confirm <name>", "the same name again, to skip the question")
-    .action(async (name: string, flags: Omit<PurgeFlags, "directory" | "stack">) => {
+    .option("--confirm <name>", "the same name again, to skip the question; once for each", collect)
+    .action(async (name: string, more: string[], flags: Partial<PurgeOptions>) => {
       const { purge } = await import("./commands/purge.js");
-      end(await purge(terminal, name, { ...flags, ...shared() }));
+      end(await purge(terminal, [name, ...more], { ...flags, ...shared() }));
+    });
+
+  program
+    .command("destroy")
+    .description("show what goes and what stays, ask, and remove the VMs and the cluster")
+    .option("--erase", "also erase the volumes, each VM's /etc, and the backups")
+    .option("--confirm <stack>", "the name of the stack, to skip the question")
+    .action(async (flags: { erase?: boolean; confirm?: string }) => {
+      const { destroy } = await import("./commands/destroy.js");
+      end(await destroy(terminal, { erase: false, ...flags, ...shared() }));
     });
 
   program
@@ -366,6 +389,8 @@ function projectAt(directory: string): string {
   }
   return nearestProject(directory) ?? directory;
 }
+
+const collect = (value: string, values: string[] = []): string[] => [...values, value];
 
 function someText(text: string): string {
   if (text === "") throw new InvalidArgumentError("It must not be empty.");

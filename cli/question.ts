@@ -3,6 +3,7 @@ import { createInterface } from "node:readline/promises";
 import { printableLines } from "../base/printable";
 import { CliError, EXIT } from "./errors";
 import { interruptible } from "./interrupt";
+import type { Terminal } from "./terminal";
 
 /** `remedy`: how to answer without a terminal. Throws if `signal` is aborted. */
 export async function ask(question: string, remedy: string, signal: AbortSignal): Promise<string> {
@@ -35,4 +36,18 @@ export async function agrees(
     if (answer === "") return byDefault;
     if (/^(y|yes|n|no)$/i.test(answer)) return /^y/i.test(answer);
   }
+}
+
+/** Throws unless the user types `name`, or has `given` it with --confirm. */
+export async function confirmName(
+  terminal: Terminal,
+  question: string,
+  name: string,
+  given: string | undefined,
+  signal: AbortSignal,
+): Promise<void> {
+  const answer = given ?? (await ask(question, `Pass --confirm ${name}.`, signal));
+  if (answer === name) return;
+  terminal.note("Nothing was removed.");
+  throw new CliError(`the answer was not ${name}`, EXIT.usage);
 }

@@ -19,13 +19,18 @@ export function lifetimeOf(
     return { copyOf: copy.of, lease: leaseOf(process.env), ...leaseFieldsOf(process.env) };
   }
   if (onDestroy !== "erase") return {};
+  const spared = sparedVms(vms);
+  return { erase: { spared, ...(cluster && { cluster: cluster.name }) } };
+}
+
+/** The VMs whose data an erasure keeps, because the site protects, imports or shares it. */
+export function sparedVms(vms: readonly VmModel[]): string[] {
   const sources = vms.flatMap(({ shares }) => shares.map(({ source }) => `${source}/`));
   const isSpared = (vm: VmModel): boolean =>
     vm.import ||
     [vm, ...vm.volumes].some(({ protect }) => protect) ||
     sources.some((source) => source.startsWith(`${VMS_DIRECTORY}/${vm.name}/etc/`));
-  const spared = vms.filter(isSpared).map(({ name }) => name);
-  return { erase: { spared, ...(cluster && { cluster: cluster.name }) } };
+  return vms.filter(isSpared).map(({ name }) => name);
 }
 
 /** The lease for decisions. `copy up` sets these variables. A hash fits a holder of any text. */

@@ -1,6 +1,7 @@
 /** The plan of contract/fluxPlan.ts as plain text, for Pulumi's log and the terminal. Pure. */
 import { FLUX_ACTIONS } from "./fluxPlan";
 import type { FluxAction, FluxChange, FluxPlan, KustomizationPlan } from "./fluxPlan";
+import { DOCS } from "./manual";
 import { atMost } from "./plural";
 
 /** Of one Kustomization. Deletions do not count, and are all listed. */
@@ -15,7 +16,7 @@ export const FLUX_VERBS: Readonly<Record<FluxAction, string>> = {
 };
 
 export const REATTACH = "pulumi-microvm reattach NAMESPACE/CLAIM";
-export const RECOVERY = "docs/recovery.md#a-deleted-claim";
+export const RECOVERY = `${DOCS}/recovery.md#a-deleted-claim`;
 
 /** Data, the changes of each Kustomization, and what was not read. Empty for an empty plan. */
 export function fluxPlanLines(plan: FluxPlan): string[] {
@@ -63,14 +64,29 @@ export function shownChanges(
   return { shown, rest: others.slice(most) };
 }
 
+/** The objects of `flux install`. */
+const OF_FLUX = [
+  /^CustomResourceDefinition \S+\.fluxcd\.io$/,
+  /^ClusterRole(Binding)? (crd-controller|cluster-reconciler|flux-edit|flux-view)(-flux-system)?$/,
+  /^(Deployment|Service|ServiceAccount) flux-system\/(\S+-controller|webhook-receiver)$/,
+  /^(NetworkPolicy|ResourceQuota) flux-system\/(allow-|critical-pods)/,
+  /^Namespace flux-system$/,
+];
+
+const installsFlux = ({ action, object }: FluxChange): boolean =>
+  action === "create" && OF_FLUX.some((pattern) => pattern.test(object));
+
 function kustomizationLines({ name, held, changes }: KustomizationPlan): string[] {
-  const { shown, rest } = shownChanges(changes, MOST_CHANGES);
+  const own = changes.filter(installsFlux);
+  const others = own.length > 1 ? changes.filter((change) => !own.includes(change)) : changes;
+  const { shown, rest } = shownChanges(others, MOST_CHANGES);
   return [
     `  Kustomization ${name}${held === "" ? "" : ` (on hold: ${held})`}`,
     ...shown.flatMap(({ action, object, details }) => [
       `    ${FLUX_VERBS[action]} ${object}`,
       ...atMost(MOST_CHANGES, details).map((detail) => `      ${detail}`),
     ]),
+    ...(own.length > 1 ? [`    create ${own.length} objects of Flux itself`] : []),
     ...(rest.length === 0 ? [] : [`    and ${fluxCounts(rest)}`]),
   ];
 }

@@ -4,6 +4,7 @@ import { join, resolve } from "node:path";
 import { shellQuoted } from "../base/shell";
 import { decodePath } from "../site/flakePath";
 import { upward } from "../base/project";
+import { DOCS } from "../contract/manual";
 
 /** The words of curl and of ssh. */
 const NO_NETWORK = [
@@ -31,7 +32,7 @@ export function withHint(flake: string, message: string): string {
 const outdatedHint = (error: string): string | undefined =>
   /site\.json has version \d+; mkSite supports/.test(error)
     ? "The site has keys that the flake's input pulumi-microvm does not know. Update that input " +
-      "to the version of this program: docs/operations.md#upgrade-pulumi-microvm."
+      `to the version of this program: ${DOCS}/operations.md#upgrade-pulumi-microvm.`
     : undefined;
 
 const revisionHint = (error: string): string | undefined =>

@@ -1,5 +1,6 @@
 /** The flake's output `pulumiMicrovm`, version 1: docs/nixos.md#the-flake-output. Pure. */
 import { z } from "zod";
+import { DOCS } from "../contract/manual";
 import { systemAccess } from "../contract/resources/systemAccess";
 import type { SiteModel } from "../site/model";
 
@@ -69,7 +70,7 @@ export function outputFrom(json: unknown): FlakeOutput | { fault: string } {
   const faults = parsed.error.issues.map((issue) => `${issue.path.join(".")}: ${issue.message}`);
   return {
     fault:
-      `its output ${OUTPUT} is not as documented in docs/nixos.md#the-flake-output:\n  ` +
+      `its output ${OUTPUT} is not as documented in ${DOCS}/nixos.md#the-flake-output:\n  ` +
       faults.join("\n  "),
   };
 }

@@ -1,6 +1,7 @@
 /** Finds what Flux could not decrypt. Recipients are plain text, so sops never runs. */
 import { ageKeyOf, isAgeKey, parseAgeIdentity } from "../contract/age";
 import { publicOf } from "../contract/guestKey";
+import { DOCS } from "../contract/manual";
 import { atMost, shortList } from "../contract/plural";
 import { ageSecretOf } from "./bootstrap/bootstrap";
 import type { Bootstrap } from "./bootstrap/bootstrap";
@@ -13,7 +14,7 @@ import { PLACEHOLDER } from "./tree/sops";
 import type { Lock } from "./tree/recipients";
 
 const NAMED = 20;
-const ROTATION = "docs/operations.md#the-age-key-of-the-gitops-tree";
+const ROTATION = `${DOCS}/operations.md#the-age-key-of-the-gitops-tree`;
 
 /** Where the keys of the cluster come from. */
 interface Keys {

@@ -1,5 +1,5 @@
 /** What the provider does without the engine. The CLI imports no other file of the provider. */
-import { prefixOf, withoutParents } from "../base/urn";
+import { prefixOf } from "../base/urn";
 import type { StackName } from "../base/urn";
 import type { FailureNotice } from "../contract/notices";
 import { InitFailed, ProviderError, messageOf } from "../base/errors";
@@ -10,20 +10,25 @@ import type { AnnouncementPolicy, ServicePool } from "../clients/kube/servicePoo
 import { listBalancedServices } from "../clients/kube/services";
 import type { BalancedService } from "../clients/kube/services";
 import { within } from "../base/wait";
-import { parseRecord } from "../base/record";
-import { nameOf } from "../base/configSchema";
 import type { Closed, ProviderConfig } from "../base/configSchema";
 import { silentLog } from "../base/log";
 import type { ValueMap } from "../base/wire";
+import { readFlux } from "../clients/flux/view";
 import type { CheckName } from "../contract/names";
+import { inputs as hypervisorInputs } from "../contract/resources/hypervisor";
 import { refuseIfClosed } from "./lifecycle/closedHosts";
 import { HostPool } from "./lifecycle/pool";
 import type { BoundResource, Context } from "./lifecycle/resource";
 import { isApiStopped } from "./lifecycle/stoppedApi";
 import { RESOURCES } from "./resources";
-import { BYTES_PER_MIB } from "./resources/volume/state";
 import { CHECK, beforeSwitch } from "./resources/hypervisor/checks";
 import type { Finding, Requirements } from "./resources/hypervisor/checks";
+import { roomLeft } from "./resources/hypervisor/demand";
+import type { Room } from "./resources/hypervisor/demand";
+import { eraseData, findStackData, findVmData } from "./resources/hypervisor/erasure";
+import type { DestroyRequest, HostData } from "./resources/hypervisor/erasure";
+import { orphansOf, vmInputs, volumeInputs } from "./resources/hypervisor/orphans";
+import type { Orphan, Stack, StateResource } from "./resources/hypervisor/orphans";
 import { eraseCopy, notACopy, remainsOn } from "./resources/hypervisor/remains";
 import type { Remains } from "./resources/hypervisor/remains";
 import { observeRetention } from "./resources/retention/released";
@@ -46,7 +51,8 @@ export { describeVolume, withClusterApi } from "./resources/retention/released";
 export type { ReleasedVolume, Retention } from "./resources/retention/released";
 export { mayBeMember } from "./resources/microVm/leavingMember";
 export { untilInTime } from "./resources/shared/slots";
-export type { Context, HostPool, Remains };
+export type { Context, DestroyRequest, HostData, HostPool, Remains, Room };
+export type { Orphan, Stack, StateResource };
 
 const READ_SECONDS = 120;
 const PURGE_SECONDS = 3600;
@@ -55,23 +61,6 @@ const MARGIN_SECONDS = 120;
 
 /** The states of a member that show that the API answers. */
 const ANSWERING = ["ready", "cordoned", "draining", "drained"];
-
-export interface StateResource {
-  urn: string;
-  /** `microvm:index:MicroVm`. */
-  type: string;
-  id: string;
-  inputs: ValueMap;
-  outputs: ValueMap;
-}
-
-export interface Stack {
-  config: ProviderConfig;
-  /** The resources of package `microvm`. */
-  resources: StateResource[];
-  /** How every URN of the stack begins. */
-  prefix: string;
-}
 
 /** What was found of one resource. */
 export interface ResourceStatus {
@@ -87,17 +76,6 @@ export interface ResourceStatus {
   warnings: readonly string[];
 }
 
-/** A thing on a host with a record of this stack, which the state does not know. */
-export interface Orphan {
-  host: string;
-  kind: "VM" | "volume";
-  /** `kw1`, or `kw1.var`. */
-  name: string;
-  urn: string;
-  /** What it is, for people. */
-  text: string;
-}
-
 export interface HostStatus {
   host: string;
   /** Why it is not contacted. Absent: it is. */
@@ -106,6 +84,8 @@ export interface HostStatus {
   reason: string;
   remedy: string;
   orphans: Orphan[];
+  /** Absent if the host was not read, or is not in the state. */
+  room?: Room | undefined;
 }
 
 export interface Observations {
@@ -248,6 +228,43 @@ export class StackHosts {
     return ready && observeRetention(this.context(ready.resource.urn));
   }
 
+  /** The revisions that Flux's Kustomizations have applied. Undefined for a stack without Flux. */
+  async observeRevisions({ resources }: Observations): Promise<string[] | undefined> {
+    const flux = resources.find(({ resource }) => /:Flux(HandOver|Watch)$/.test(resource.type));
+    if (flux === undefined) return undefined;
+    if (answeringMember(resources) === undefined || isApiStopped(this)) return [];
+    const limits = within(this.context(flux.resource.urn), ANSWER_SECONDS);
+    try {
+      const view = await readFlux(this.pool.cluster().objects(limits), ["Kustomization"]);
+      const applied = [...view.values()].map(({ status }) => status.lastAppliedRevision);
+      return [...new Set(applied)].filter((revision) => revision !== "");
+    } catch {
+      // The resource has read the same objects, and reports why that fails.
+      return [];
+    }
+  }
+
+  /** The data of the stack on each host, and its fate in a destroy. Skips hosts with `forget`. */
+  findStackData(request: DestroyRequest): Promise<HostData[]> {
+    const context = this.context(this.state.prefix);
+    const find = (host: string) => findStackData(context, host, this.hypervisorOf(host), request);
+    return Promise.all(this.unforgotten().map(find));
+  }
+
+  /** The data of a VM on each host that has some, or only on `host`. */
+  async findVmData(vm: string, spared: readonly string[], host?: string): Promise<HostData[]> {
+    const context = this.context(this.state.prefix);
+    const hosts = this.unforgotten().filter((one) => one === (host ?? one));
+    const found = await Promise.all(hosts.map((one) => findVmData(context, one, vm, spared)));
+    return found.filter((one) => one !== undefined);
+  }
+
+  /** Erases what one of these two has found. Returns what the host has kept, and why. */
+  erase(data: HostData): Promise<string[]> {
+    const deadline = Date.now() + PURGE_SECONDS * 1000;
+    return eraseData({ ...this.context(this.state.prefix), deadline }, data);
+  }
+
   /** Removes the object and its data. */
   async purge(orphan: Orphan, facts: HostFacts): Promise<void> {
     const type = orphan.kind === "VM" ? "MicroVm" : "Volume";
@@ -268,7 +285,7 @@ export class StackHosts {
    */
   async remainsOf(stack: StackName, hosts = this.hostNames()): Promise<Remains[]> {
     const context = this.context(prefixOf(stack));
-    const open = hosts.filter((host) => this.pool.closed(host) !== "forgotten");
+    const open = this.unforgotten(hosts);
     for (const host of open) refuseIfClosed(context, { host }, "read");
     const found = await Promise.all(open.map((host) => remainsOn(context, host)));
     return found.filter((one) => one !== undefined);
@@ -314,6 +331,19 @@ export class StackHosts {
     return [...new Set([...this.pool.names(), ...used])].sort();
   }
 
+  private unforgotten(hosts = this.hostNames()): string[] {
+    return hosts.filter((host) => this.pool.closed(host) !== "forgotten");
+  }
+
+  private hypervisorOf(name: string): StateResource | undefined {
+    return this.state.resources.find(
+      ({ type, inputs: { host } }) =>
+        type === "microvm:index:Hypervisor" &&
+        typeof host === "string" &&
+        this.pool.nameOf(host) === name,
+    );
+  }
+
   facts(host: string): Promise<HostFacts> {
     return this.pool.get(host).read(this.context(host));
   }
@@ -325,7 +355,9 @@ export class StackHosts {
     }
     try {
       const facts = await this.facts(host);
-      return { host, reason: "", remedy: "", orphans: orphansOf(host, facts, this.state) };
+      const wanted = hypervisorInputs.safeParse(this.hypervisorOf(host)?.inputs).data;
+      const room = wanted && roomLeft(facts, wanted, this.state.prefix);
+      return { host, reason: "", remedy: "", orphans: orphansOf(host, facts, this.state), room };
     } catch (error) {
       const isOurs = error instanceof ProviderError;
       const [reason, remedy] = isOurs ? [error.what, error.remedy ?? ""] : [messageOf(error), ""];
@@ -366,62 +398,3 @@ const answeringMember = (resources: readonly ResourceStatus[]): ResourceStatus |
       (condition === "ok" || condition === "drifted") &&
       ANSWERING.some((status) => status === observed?.["status"]),
   );
-
-/** Records of this stack that the state does not know. Pure. */
-export function orphansOf(
-  host: string,
-  { machineId, records, vms, images }: Pick<HostFacts, "machineId" | "records" | "vms" | "images">,
-  { config, resources, prefix }: Stack,
-): Orphan[] {
-  // A VM that was created again on another host has the URN of the old one. After a failed rename
-  // of a host, the configuration has the same machine under both names.
-  const isElsewhere = ({ inputs }: StateResource): boolean => {
-    const { host: recorded } = inputs;
-    const name = typeof recorded === "string" ? nameOf(config, recorded) : host;
-    const isOther = name !== host && inputs["machineId"] !== machineId;
-    return isOther && Object.hasOwn(config.hosts, name);
-  };
-  const here = resources.filter((resource) => !isElsewhere(resource));
-  const known = new Set(here.map(({ urn }) => withoutParents(urn)));
-  return [...records]
-    .flatMap(([key, text]): Orphan[] => {
-      const [directory = "", name = ""] = key.split("/");
-      const record = parseRecord(text);
-      if (record === undefined || !record.urn.startsWith(prefix)) return [];
-      if (known.has(withoutParents(record.urn))) return [];
-      const { urn } = record;
-      if (directory === "vms") {
-        const runs = vms.get(name)?.active === "active";
-        return [{ host, kind: "VM", name, urn, text: runs ? "a running VM" : "a stopped VM" }];
-      }
-      if (directory !== "volumes") return [];
-      const image = record.image ?? "";
-      const bytes = images.get(image)?.sizeBytes;
-      const size =
-        bytes === undefined ? "its image is missing" : `${Math.ceil(bytes / BYTES_PER_MIB)} MiB`;
-      const what = record.phase === "retained" ? "a retained volume" : "a volume";
-      return [{ host, kind: "volume", name, urn, text: `${what}, ${size}: ${image}` }];
-    })
-    .sort((a, b) => (a.name < b.name ? -1 : 1));
-}
-
-const NO_PATH = `/nix/store/${"0".repeat(32)}-none`;
-
-/** The inputs for a removal. It uses only some of them, but all must match the schema. */
-function vmInputs({ host, name }: Orphan, facts: HostFacts): ValueMap {
-  const vm = facts.vms.get(name);
-  const [runner, toplevel] = [vm?.current ?? NO_PATH, vm?.toplevel ?? NO_PATH];
-  return { host, machineId: facts.machineId, name, runner, toplevel };
-}
-
-function volumeInputs({ host, name }: Orphan, facts: HostFacts): ValueMap {
-  const record = parseRecord(facts.records.get(`volumes/${name}`));
-  const image = record?.image;
-  const [vm = "", volume = ""] = name.split(".");
-  if (image === undefined) {
-    throw new ProviderError("operation", `${host}: the record of ${name} names no image`);
-  }
-  const { machineId } = facts;
-  const rest = { sizeMiB: 1, label: "", onDelete: "delete" };
-  return { host, machineId, vm, name: volume, image, ...rest };
-}

@@ -5,22 +5,16 @@ import { newestCommit } from "../forge/branch";
 import { findComment, pullRequestOf } from "../forge/comments";
 import { forgeOf, repeatedPush, workflowOf } from "../forge/environment";
 import type { Marker } from "../forge/marker";
-import { problemsOfUp } from "../preview/build";
 import { planDifference } from "../preview/hash";
 import type { PlanHash } from "../preview/hash";
-import { runUp } from "../preview/run";
 import { shortName } from "../preview/urn";
-import { progressOn } from "../progress/follow";
-import { agrees } from "../question";
-import { failureText } from "../report/failure";
-import { lostData } from "../report/overview";
 import { textSummary } from "../report/text";
-import { pulumiText, stackOption } from "../state/pulumi";
+import { watchState } from "../state/pulumi";
 import type { StackFlags } from "../state/state";
-import { webLines } from "../state/web";
 import type { Terminal } from "../terminal";
 import { takePreview } from "./preview";
 import type { Reported } from "./preview";
+import { applyPlan, endAfterFailedPreview, isAccepted, isEmpty } from "./up";
 
 export interface ApplyFlags extends StackFlags {
   /** The reviewed hash, instead of the one of a comment. */
@@ -63,23 +57,15 @@ export async function apply(
   flags: ApplyFlags,
   args: readonly string[],
 ): Promise<ExitCode> {
-  const state = await exportedState(flags);
+  const requireSameState = await watchState(flags, "apply");
   if (flags.hash === undefined) await refuseOutdatedRun(terminal, flags.account);
   const now = await takePreview(terminal, flags, args, "pulumi-microvm apply");
   terminal.print(textSummary(now.model, now.run, terminal));
-  if (now.hash === undefined) {
-    terminal.note("Nothing was changed: the preview failed.");
-    return now.model.problems.length > 0 ? EXIT.blocked : EXIT.failed;
-  }
-  if (Object.keys(now.hash.entries).length === 0 && now.model.drift.length === 0) {
-    // The engine reports new stack outputs and aliases as no change, but only an `up` records them.
+  if (now.hash === undefined) return endAfterFailedPreview(terminal, now);
+  if (isEmpty(now)) {
     terminal.note("There is nothing to review. pulumi up records new stack outputs and aliases.");
   } else if (isReviewedHere(flags)) {
-    const loss = lostData(now.model).map((what) => `, and lose the data in ${what}`);
-    if (!(await agrees(`Apply this plan to ${now.stack}${loss.join("")}?`, PASS_HASH, false))) {
-      terminal.note("Nothing was changed.");
-      return EXIT.notReviewed;
-    }
+    if (!(await isAccepted(terminal, now, PASS_HASH))) return EXIT.notReviewed;
   } else {
     const reviewed = await reviewedPlan(terminal, flags, now);
     if (!isSamePlan(reviewed.hash, now.hash.hash)) {
@@ -88,27 +74,13 @@ export async function apply(
     }
     terminal.note(`The plan is the one of ${reviewed.place}.`);
   }
-  if ((await exportedState(flags)) !== state) {
-    throw new CliError(
-      "another run has changed the stack since the preview began; nothing was changed",
-      EXIT.notReviewed,
-      "Run `pulumi-microvm apply` again.",
-    );
-  }
-  return up(terminal, flags, args, now);
+  await requireSameState();
+  return applyPlan(terminal, flags, args, now);
 }
 
 /** True if nothing names a reviewed plan, and no workflow runs this command. */
 function isReviewedHere({ hash, pullRequest }: ApplyFlags): boolean {
   return hash === undefined && pullRequest === undefined && !process.env["GITHUB_API_URL"];
-}
-
-/**
- * Exports the state, to detect later changes. A preview takes no lock, and `up` could undo what
- * another run has just created.
- */
-function exportedState({ directory, stack }: ApplyFlags): Promise<string> {
-  return pulumiText(directory, ["stack", "export", ...stackOption(stack)]);
 }
 
 /** Compares two hashes. The reviewed one may be shortened, as comments show it. */
@@ -207,27 +179,4 @@ function differenceText(reviewed: Reviewed, now: PlanHash, { model }: Reported):
       : []),
     reviewed.remedy,
   ].join("\n");
-}
-
-/** A run ends with the commands that reach its apps, or with each cause of its failure once. */
-async function up(
-  terminal: Terminal,
-  flags: ApplyFlags,
-  args: readonly string[],
-  { savedPlan }: Reported,
-): Promise<ExitCode> {
-  const { directory, stack } = flags;
-  const progress = terminal.screen && progressOn(terminal.screen, savedPlan);
-  const recording = await runUp({ directory, stack, args }, progress);
-  if (recording.exitCode === 0) {
-    for (const text of await webLines(flags)) {
-      terminal.print(text);
-    }
-    return EXIT.done;
-  }
-  const problems = problemsOfUp({ ...recording, plan: savedPlan });
-  // Pulumi has failed before its first event, and its last line says why.
-  if (problems.length === 0) return EXIT.failed;
-  terminal.print(failureText(problems, (text) => terminal.paint("red", text)));
-  return EXIT.failed;
 }

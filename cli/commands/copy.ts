@@ -14,15 +14,14 @@ import type { Held, Numbered } from "../copy/leases";
 import { describe, headOf, renew, takeFree } from "../copy/take";
 import { CliError, EXIT, explain, refuse } from "../errors";
 import type { ExitCode } from "../errors";
-import { keepOutOfGit } from "../gitIgnore";
 import { interruptible } from "../interrupt";
-import { table } from "../report/status";
+import { table } from "../report/table";
 import { hostConfig, readSite, readWholeSite, siteFile } from "../state/site";
 import { parseState } from "../state/state";
 import type { StackFlags } from "../state/state";
 import { webLines } from "../state/web";
 import type { Terminal } from "../terminal";
-import { recordedKubeconfig, writePrivately } from "./kubeconfig";
+import { recordedKubeconfig, saveKubeconfig } from "./kubeconfig";
 
 export interface CopyFlags extends StackFlags {
   json?: boolean;
@@ -121,10 +120,10 @@ async function copiesOf({ leases }: Run, holder: string) {
   return { own, others: all.filter((one) => one !== own) };
 }
 
-async function deploy({ leases, signal }: Run, { stack, lease }: Held): Promise<void> {
+async function deploy({ leases, signal, terminal }: Run, { stack, lease }: Held): Promise<void> {
   const { holder, expires } = lease;
   const variables = { PULUMI_MICROVM_COPY_HOLDER: holder, PULUMI_MICROVM_COPY_EXPIRES: expires };
-  if (await leases.backend.deploy(stack, ["up"], signal, variables)) return;
+  if (await leases.backend.deploy(stack, ["up"], signal, variables, terminal.screen)) return;
   throw new CliError(
     `${stack} did not come up; ${word(holder)} keeps it until ${expires}`,
     EXIT.failed,
@@ -170,9 +169,7 @@ const kubeconfigOf = ({ leases }: Run, { stack }: Held): string =>
 async function writeKubeconfig({ leases, terminal }: Run, { stack }: Held, file: string) {
   const text = recordedKubeconfig(parseState(await leases.backend.export(stack)));
   if (text === undefined) return null;
-  writePrivately(file, text);
-  const aboutGit = await keepOutOfGit(file);
-  if (aboutGit !== undefined) terminal.note(aboutGit);
+  await saveKubeconfig(terminal, file, text);
   return file;
 }
 

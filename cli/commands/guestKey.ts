@@ -4,6 +4,7 @@
  */
 import { randomBytes } from "node:crypto";
 import { GuestKey, KEY_FORMAT, SEED_BYTES, secretNameOf } from "../../contract/guestKey";
+import { DOCS } from "../../contract/manual";
 import type { VmModel } from "../../site/model";
 import { suggestion } from "../../site/parse/issues";
 import { withPool } from "../../provider/operations";
@@ -128,6 +129,6 @@ function requireSame(vm: string, { publicKey }: GuestKey, found: FoundKey): void
   throw new Error(
     `${vm} has another SSH host key than the stack's secret; nothing was changed\n` +
       `  To keep the key of the VM, run: pulumi-microvm guest-key --from-host ${vm}\n` +
-      "  To give it the secret, see docs/machines.md#two-different-keys.",
+      `  To give it the secret, see ${DOCS}/machines.md#two-different-keys.`,
   );
 }

@@ -4,7 +4,7 @@
  */
 import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import type { SiteModel } from "../../site/model";
 import { encodeLike } from "../../site/parse/encoding";
 import { CliError, EXIT } from "../errors";
@@ -41,6 +41,7 @@ import { setUp } from "../init/setUp";
 import { requireUnusedName } from "../init/stack";
 import { agrees } from "../question";
 import { savedPassphrase } from "../state/passphrase";
+import { tryPulumi } from "../state/pulumi";
 import type { Terminal } from "../terminal";
 
 export async function init(
@@ -181,7 +182,11 @@ async function finish(
     }));
   const paths = ownPaths(request, hosts);
   const packages = packagesToInstall(directory, request.hasProject);
+  // The stack of a site with copies cannot be deployed, so the previous one stays selected.
+  const previous = model.copies && (await tryPulumi(directory, ["stack", "--show-name"]));
   const failures = await setUp(terminal, { directory, stack, paths, packages, kept, pin });
+  const select = (name: string) => tryPulumi(directory, ["stack", "select", `--stack=${name}`]);
+  const selected = previous && (await select(previous)) !== undefined ? previous : stack;
   if (failures.length > 0) {
     throw new CliError(
       `the site is written, but not ready:\n  ${failures.join("\n  ")}`,
@@ -193,8 +198,11 @@ async function finish(
   }
   if (gitOps !== undefined) await complete(terminal, request, gitOps, paths);
   const other = request.otherSites.find((one) => one.model?.copies === undefined)?.stack;
-  const back = other === undefined ? "" : ` To change that: pulumi stack select ${other}`;
-  terminal.print(`The stack ${stack} is selected.${back}\n`);
+  const back =
+    other === undefined || selected !== stack
+      ? ""
+      : ` To change that: pulumi stack select ${other}`;
+  terminal.print(`The stack ${selected} is selected.${back}\n`);
   const linesOf = ({ name }: Host): string =>
     readFileSync(join(directory, linesFile(name)), "utf8");
   terminal.print(
@@ -208,6 +216,7 @@ async function finish(
       ageKeyFile: gitOps !== undefined && existsSync(gitOps.keyFile) ? gitOps.keyFile : undefined,
       copies: model.copies && { stack, keyFile: gitOps?.copiesKeyFile },
       hasCluster: model.cluster !== undefined,
+      kubeconfig: other && `kubeconfig-${basename(stack)}`,
       firstVm: model.vms[0]?.name,
       steps,
     }),

@@ -29,19 +29,28 @@ export async function kubeconfig(
   const text = recordedKubeconfig(state) ?? (await exportedKubeconfig(flags));
   refuseInvalid(text);
   const path = resolve(file);
+  terminal.note(`Stack: ${stack}`);
+  await saveKubeconfig(terminal, path, text);
+  terminal.print(`${path} is written. Use it: export KUBECONFIG=${path}`);
+  return EXIT.done;
+}
+
+/** Writes the file, keeps it out of Git, and warns if it was that of another cluster. */
+export async function saveKubeconfig(
+  terminal: Terminal,
+  path: string,
+  text: string,
+): Promise<void> {
   const replaced = lostClusters(textIn(path), text);
   writePrivately(path, text);
-  terminal.note(`Stack: ${stack}`);
   if (replaced.length > 0) {
     terminal.note(
-      `${path} no longer reaches ${replaced.join(", ")}. To keep one file for each stack, ` +
-        "name it: pulumi-microvm -s STACK kubeconfig kubeconfig-STACK",
+      `warning: ${path} no longer reaches ${replaced.join(", ")}. To keep one file for each ` +
+        "stack, name it: pulumi-microvm -s STACK kubeconfig kubeconfig-STACK",
     );
   }
   const aboutGit = await keepOutOfGit(path);
   if (aboutGit !== undefined) terminal.note(aboutGit);
-  terminal.print(`${path} is written. Use it: export KUBECONFIG=${path}`);
-  return EXIT.done;
 }
 
 /** Throws if the API would reject the client certificate because of its dates. */
@@ -98,7 +107,7 @@ async function exportedKubeconfig({ directory, stack }: StackFlags): Promise<str
  * Replaces the file atomically. Other users can never read it, even if the old file was readable.
  * Creates a missing directory, such as ~/.kube on a new machine.
  */
-export function writePrivately(path: string, text: string): void {
+function writePrivately(path: string, text: string): void {
   const part = `${path}.${randomUUID()}`;
   try {
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 });

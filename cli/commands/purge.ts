@@ -1,5 +1,5 @@
-/** `pulumi-microvm purge NAME`: removes one orphan or released volume, and its data. */
-import { CliError, EXIT } from "../errors";
+/** `pulumi-microvm purge NAME...`: removes orphans and released volumes, with their data. */
+import { CliError, EXIT, refuse } from "../errors";
 import type { ExitCode } from "../errors";
 import { isSilence } from "../../base/errors";
 import { parseRecord } from "../../base/record";
@@ -16,13 +16,16 @@ import {
   mayBeMember,
   withClusterApi,
 } from "../../provider/operations";
-import { ask } from "../question";
+import { sparedBy } from "../destroy/spared";
+import { eraseVm } from "../destroy/vmData";
+import { confirmName } from "../question";
 import { CLUSTER, stackCluster } from "../state/cluster";
-import type { StackFlags } from "../state/state";
+import { readSiteQuietly } from "../state/site";
+import type { StackFlags, StackState } from "../state/state";
 import { withHosts } from "../state/state";
 import type { Terminal } from "../terminal";
 
-export interface PurgeFlags extends StackFlags {
+interface PurgeFlags extends StackFlags {
   /** The hypervisor, if several have an object of that name. */
   host?: string;
   /** The same name again, to skip the question. */
@@ -32,40 +35,70 @@ export interface PurgeFlags extends StackFlags {
 /** The states of members that have joined and work. */
 const JOINED = ["ready", "cordoned", "draining", "drained"];
 
-export function purge(terminal: Terminal, name: string, flags: PurgeFlags): Promise<ExitCode> {
+export interface PurgeOptions extends Omit<PurgeFlags, "confirm"> {
+  /** The names are those of removed VMs, whose data goes as a whole. */
+  erase?: boolean;
+  /** Each name again, to skip its question. */
+  confirm?: string[];
+}
+
+/** Removes the objects in turn, and stops at the first refusal. */
+export async function purge(
+  terminal: Terminal,
+  names: readonly string[],
+  { erase, confirm: confirmed, ...flags }: PurgeOptions,
+): Promise<ExitCode> {
+  const missing = confirmed && names.find((name) => !confirmed.includes(name));
+  if (missing !== undefined) {
+    refuse(`${missing} is not confirmed; nothing was removed`, `Pass --confirm ${missing}.`);
+  }
   return withHosts(terminal, flags, async (stackHosts, state) => {
-    const { resources, prefix } = state;
-    const ofCluster = (): Context => stackCluster(terminal, stackHosts, state).context;
-    if (name.includes("/")) {
-      if (await purgeReleased(terminal, ofCluster(), name, flags)) return EXIT.done;
-      const remedy = "pulumi-microvm status lists the released volumes.";
-      throw new CliError(`the cluster has no released volume ${name}`, EXIT.failed, remedy);
+    const site = erase === true ? await readSiteQuietly(terminal, flags) : undefined;
+    const spared = site && sparedBy(site.vms, state.resources);
+    for (const name of new Set(names)) {
+      const own = { ...flags, ...(confirmed && { confirm: name }) };
+      if (spared === undefined) await purgeOne(terminal, stackHosts, state, name, own);
+      else await eraseVm(terminal, stackHosts, state, { ...own, name, spared });
     }
-    const isStack = name === parseUrn(prefix).stack && copyOfStack(name) !== undefined;
-    if (isStack && (await purgeCopy(terminal, stackHosts, { resources, prefix }, flags))) {
-      return EXIT.done;
-    }
-    const { hosts } = await terminal.during("looking at the hosts", () => stackHosts.observe());
-    // An interruption makes hosts look unreachable.
-    stackHosts.signal.throwIfAborted();
-    const orphans = hosts.flatMap((host) => host.orphans);
-    const unread = hosts.filter(({ reason }) => reason !== "").map(({ host }) => host);
-    const isOfHost = flags.host !== undefined || orphans.some((one) => one.name === name);
-    if (!isOfHost && resources.some(({ type }) => type === CLUSTER)) {
-      if (await purgeReleased(terminal, ofCluster(), name, flags, unread)) return EXIT.done;
-    }
-    const orphan = choose(orphans, name, flags.host, unread);
-    terminal.note(`${orphan.host}: ${orphan.kind} ${orphan.name}: ${orphan.text}`);
-    const facts = await stackHosts.facts(orphan.host);
-    if (resources.length === 0) refuseRunning(orphan, facts);
-    if (!isReplaced(orphan, facts, resources)) {
-      await refuseMember(stackHosts.context(orphan.urn), orphan, facts);
-    }
-    await confirm(terminal, orphan, flags.confirm, stackHosts.signal);
-    await terminal.during(`removing ${orphan.name}`, () => stackHosts.purge(orphan, facts));
-    terminal.print(`${orphan.host}: ${orphan.kind} ${orphan.name} was removed`);
     return EXIT.done;
   });
+}
+
+async function purgeOne(
+  terminal: Terminal,
+  stackHosts: StackHosts,
+  state: StackState,
+  name: string,
+  flags: PurgeFlags,
+): Promise<void> {
+  const { resources, prefix } = state;
+  const ofCluster = (): Context => stackCluster(terminal, stackHosts, state).context;
+  if (name.includes("/")) {
+    if (await purgeReleased(terminal, ofCluster(), name, flags)) return;
+    const remedy = "pulumi-microvm status lists the released volumes.";
+    throw new CliError(`the cluster has no released volume ${name}`, EXIT.failed, remedy);
+  }
+  const isStack = name === parseUrn(prefix).stack && copyOfStack(name) !== undefined;
+  if (isStack && (await purgeCopy(terminal, stackHosts, { resources, prefix }, flags))) return;
+  const { hosts } = await terminal.during("looking at the hosts", () => stackHosts.observe());
+  // An interruption makes hosts look unreachable.
+  stackHosts.signal.throwIfAborted();
+  const orphans = hosts.flatMap((host) => host.orphans);
+  const unread = hosts.filter(({ reason }) => reason !== "").map(({ host }) => host);
+  const isOfHost = flags.host !== undefined || orphans.some((one) => one.name === name);
+  if (!isOfHost && resources.some(({ type }) => type === CLUSTER)) {
+    if (await purgeReleased(terminal, ofCluster(), name, flags, unread)) return;
+  }
+  const orphan = choose(orphans, name, flags.host, unread);
+  terminal.note(`${orphan.host}: ${orphan.kind} ${orphan.name}: ${orphan.text}`);
+  const facts = await stackHosts.facts(orphan.host);
+  if (resources.length === 0) refuseRunning(orphan, facts);
+  if (!isReplaced(orphan, facts, resources)) {
+    await refuseMember(stackHosts.context(orphan.urn), orphan, facts);
+  }
+  await confirm(terminal, orphan, flags.confirm, stackHosts.signal);
+  await terminal.during(`removing ${orphan.name}`, () => stackHosts.purge(orphan, facts));
+  terminal.print(`${orphan.host}: ${orphan.kind} ${orphan.name} was removed`);
 }
 
 /**
@@ -144,7 +177,8 @@ export function choose(
   throw new CliError(
     `no host has an orphan ${name} of this stack${away}`,
     EXIT.failed,
-    "pulumi-microvm status lists orphans. To remove other objects, remove them from the site.",
+    "pulumi-microvm status lists orphans. To remove other objects, remove them from the site. " +
+      "For all data of a removed VM, add --erase.",
   );
 }
 
@@ -208,9 +242,5 @@ async function confirm(
   signal: AbortSignal,
 ): Promise<void> {
   const loss = kind === "VM" ? "" : "Its data is lost. ";
-  const question = `${loss}Type its name to remove it: `;
-  const answer = given ?? (await ask(question, `Pass --confirm ${name}.`, signal));
-  if (answer === name) return;
-  terminal.note("Nothing was removed.");
-  throw new CliError(`the answer was not ${name}`, EXIT.usage);
+  await confirmName(terminal, `${loss}Type ${name} to remove it: `, name, given, signal);
 }

@@ -10,14 +10,16 @@ import type { ExitCode } from "../errors";
 import { interruptible } from "../interrupt";
 import { layoutOf } from "../loss/layout";
 import { lossesOf } from "../loss/losses";
-import { statusOf, statusText } from "../report/status";
+import { statusOf } from "../report/status";
 import type { Status } from "../report/status";
+import { statusText } from "../report/statusText";
 import { readState } from "../state/state";
 import type { StackFlags, StackState } from "../state/state";
 import type { Terminal } from "../terminal";
 
 export interface StatusFlags extends StackFlags {
   json: boolean;
+  ownership?: boolean;
   /** Repeat after this many seconds, until interrupted. */
   watch?: number;
 }
@@ -42,11 +44,15 @@ export async function status(terminal: Terminal, flags: StatusFlags): Promise<Ex
   }
 }
 
-function show(terminal: Terminal, { json, watch }: StatusFlags, found: Status): ExitCode {
+function show(
+  terminal: Terminal,
+  { json, ownership, watch }: StatusFlags,
+  found: Status,
+): ExitCode {
   if (json) terminal.print(JSON.stringify(found, null, watch === undefined ? 2 : 0));
   else {
     if (watch !== undefined) terminal.print(new Date().toISOString());
-    terminal.print(statusText(found, terminal));
+    terminal.print(statusText(found, terminal, ownership));
   }
   return found.isFine ? EXIT.done : EXIT.findings;
 }
@@ -62,6 +68,7 @@ async function observe(
     const found = await stackHosts.observe(directory);
     const live = await stackHosts.observeServices(found);
     const volumes = await stackHosts.observeVolumes(found);
+    const fluxRevisions = await stackHosts.observeRevisions(found);
     if (signal.aborted) return undefined;
     const layout = layoutOf(state.declared ?? []);
     const announced = live.services.filter(({ node }) => node !== undefined);
@@ -69,7 +76,11 @@ async function observe(
       layout,
       announced.map(({ name }) => name),
     );
-    return { ...statusOf(found, losses, live, layout?.serviceRange), ...(volumes && { volumes }) };
+    return {
+      ...statusOf(found, losses, live, layout?.serviceRange),
+      fluxRevisions,
+      ...(volumes && { volumes }),
+    };
   } finally {
     stackHosts.close();
   }

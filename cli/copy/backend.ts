@@ -14,7 +14,8 @@ import type { Finished, ProgramOptions, Started } from "../../base/process";
 import { projectFile, shownPath } from "../../base/project";
 import { NotYet, poll } from "../../base/wait";
 import { CliError, EXIT, refuse } from "../errors";
-import { passSignals } from "../preview/run";
+import type { Screen } from "../progress/display";
+import { runEngine } from "../progress/engine";
 import { pulumiText, selectedStack } from "../state/pulumi";
 import type { StackFlags } from "../state/state";
 import type { Watchdog } from "./watchdog";
@@ -149,19 +150,30 @@ export class Backend {
     await this.pulumi(stack, ["stack", "import", "--file=state.json"]);
   }
 
-  /** `up` or `destroy` in the checkout. Pulumi's output goes to stderr. False if it fails. */
-  deploy(stack: string, words: string[], signal: AbortSignal, variables = {}): Promise<boolean> {
+  /** `up` or `destroy` in the checkout. The progress goes to stderr. False if it fails. */
+  deploy(
+    stack: string,
+    words: string[],
+    signal: AbortSignal,
+    variables = {},
+    screen?: Screen,
+  ): Promise<boolean> {
     const args = [
       ...[...words, "--yes", "--skip-preview", "--suppress-outputs", ...PLAIN],
       ...[`--stack=${this.qualified(stack)}`, `--config-file=${this.configure(stack).file}`],
     ];
-    const options = { cwd: this.directory, env: { ...process.env, ...variables } };
+    const start = (more: string[], env: NodeJS.ProcessEnv): Started =>
+      this.start([...args, ...more], {
+        cwd: this.directory,
+        env: { ...process.env, ...variables, ...env },
+      });
     return poll(PACE, async () => {
       if (signal.aborted) return false;
-      const { child, finished } = this.start(args, options);
-      passSignals(child);
-      child.stdout?.on("data", (text: string) => process.stderr.write(text));
-      const { code, signal: endedBy, stderr } = await finished;
+      const {
+        code,
+        signal: endedBy,
+        stderr,
+      } = await runEngine(screen, { command: words[0] }, start);
       // If only Pulumi is killed, for example for lack of memory, its lock would outlast ours.
       if (endedBy === "SIGKILL") await this.cancel(stack);
       if (code !== 0 && isContended(stderr)) return contended(stack, stderr);

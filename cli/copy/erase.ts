@@ -104,7 +104,7 @@ async function findHosts(
 }
 
 /** What a program has added to the site may outlive the VMs, such as a DNS record. */
-function isTheUsers({ urn, type }: { urn: string; type: string }): boolean {
+export function isTheUsers({ urn, type }: { urn: string; type: string }): boolean {
   if (type.startsWith("kubernetes:")) return siteOf(urn) === undefined;
   return !["pulumi:", "microvm:", COMPONENTS].some((ours) => type.startsWith(ours));
 }

@@ -1,5 +1,6 @@
 /** The hosts of a proposal: their names, what rules them out, and what the user must know. Pure. */
 import { isIP } from "node:net";
+import { DOCS } from "../../contract/manual";
 import type { HostNetwork } from "../../contract/resources/network";
 import { CliError, EXIT } from "../errors";
 import type { Facts } from "./facts";
@@ -168,7 +169,7 @@ export function warningsOf(
       "has a keyboard layout that init cannot copy. Add your settings of console and " +
         `services.xserver.xkb to hypervisors/${name}.nix.`,
     link.mtu < 1500 &&
-      `has an MTU of ${link.mtu}. Set it for the VMs too: see microvm-bridge in docs/nixos.md.`,
+      `has an MTU of ${link.mtu}. Set it for the VMs too: see microvm-bridge in ${DOCS}/nixos.md.`,
   ];
   return warnings.flatMap((text) => (text === false ? [] : [`${name} ${text}`]));
 }

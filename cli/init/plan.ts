@@ -2,6 +2,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { findProgram } from "../../base/programs";
+import { DOCS } from "../../contract/manual";
 import { isThisMachine } from "../../site/hypervisor/thisMachine";
 import { parseSiteWithWarnings } from "../../site/load";
 import type { SiteModel } from "../../site/model";
@@ -68,7 +69,7 @@ export async function chooseVms(hosts: readonly Host[], { flags, site }: Request
       );
     }
     if (flags.cluster === undefined) return oneEach(hosts, "vm");
-    const remedy = "Omit --cluster, or first add a cluster to the site: docs/cluster.md.";
+    const remedy = `Omit --cluster, or first add a cluster to the site: ${DOCS}/cluster.md.`;
     throw new CliError("the site has no cluster that the hosts could join", EXIT.usage, remedy);
   }
   const members = cluster(hosts);
@@ -94,7 +95,8 @@ export const takenAddresses = (
 
 export const NO_RANGE =
   "Services of the type LoadBalancer get no address, because init found no free private one in " +
-  "the workers' network. Set cluster.loadBalancer.range: docs/networks.md#addresses-for-services.";
+  "the workers' network. Set cluster.loadBalancer.range: " +
+  `${DOCS}/networks.md#addresses-for-services.`;
 
 /** Gives the VMs their addresses, and a new cluster in the LAN a range for its Services. */
 export async function place(
@@ -292,7 +294,7 @@ export function notesOf(
       hasProject &&
         facts.platform === PLATFORMS.arm &&
         `${name} has ARM processors. Give its VMs that platform: in ${PLATFORM_MODULE} if the ` +
-          "repository has it, else as docs/nixos.md describes.",
+          `repository has it, else as ${DOCS}/nixos.md describes.`,
     ]),
     site === undefined &&
       flags.cluster !== false &&
@@ -331,7 +333,7 @@ function tunnelNote(host: Host, { vms }: SiteModel): string | false {
   return (
     controller !== undefined &&
     `${host.name} forwards no port to ${controller.name}, so kubectl needs a tunnel: see ` +
-      "docs/getting-started.md#a-second-stack."
+      `${DOCS}/getting-started.md#a-second-stack.`
   );
 }
 

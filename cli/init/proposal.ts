@@ -1,5 +1,5 @@
 /** Proposes VMs that fit the hosts. Pure. */
-import { formatSize } from "../../site/parse/units";
+import { formatSize } from "../../contract/sizes";
 import { CliError, EXIT } from "../errors";
 import { isShared, notShared } from "./claims";
 import { inAllCopies } from "./copies";

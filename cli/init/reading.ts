@@ -2,6 +2,7 @@
 import { fingerprint, keyBlob } from "../../clients/ssh/hostKey";
 import type { HypervisorModel, SshEndpoint } from "../../site/model";
 import { isHostOf, isIPv4Network } from "../../contract/ip";
+import { DOCS } from "../../contract/manual";
 import { CliError, EXIT } from "../errors";
 import { agrees, answerTo } from "../question";
 import type { Terminal } from "../terminal";
@@ -164,7 +165,7 @@ function requireDistinct(
   throw new CliError(
     `${hop.destination}: the site pins another host key for it, as ${changed.name}`,
     EXIT.failed,
-    "If the host was reinstalled, follow docs/recovery.md of pulumi-microvm.",
+    `If the host was reinstalled, follow ${DOCS}/recovery.md.`,
   );
 }
 

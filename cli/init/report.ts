@@ -61,6 +61,8 @@ export interface Remaining {
   /** Of a site with copies. `keyFile`: with --gitops. */
   copies?: { stack: string; keyFile: string | undefined } | undefined;
   hasCluster: boolean;
+  /** The file for kubectl. Absent: the default, because the repository has no other stack. */
+  kubeconfig?: string | undefined;
   firstVm: string | undefined;
   /** Of an import: what is left to do before and after the first `pulumi up`. */
   steps?: { before: readonly string[]; after: readonly string[] } | undefined;
@@ -94,10 +96,7 @@ export function remainingText(remaining: Remaining): string {
   const open = kept.filter(({ host }) => !isPrepared(host));
   const commands = [
     ...(remaining.isCurrentDirectory ? [] : [`cd ${shellWord(directory)}`]),
-    ...(passphraseFile === undefined
-      ? []
-      : [`export PULUMI_CONFIG_PASSPHRASE_FILE=${shellWord(passphraseFile)}`]),
-    ...(steps === undefined ? [] : ["pulumi preview"]),
+    ...(steps === undefined ? [] : ["npx pulumi-microvm preview"]),
     ...firstCommands(remaining),
   ];
   return [
@@ -118,7 +117,11 @@ export function remainingText(remaining: Remaining): string {
     }),
     ...(passphraseFile === undefined
       ? []
-      : [`Keep a copy of ${passphraseFile} in a safe place: it opens the state.`]),
+      : [
+          `Keep a copy of ${passphraseFile} in a safe place: it opens the state.\n` +
+            "Only Pulumi's own commands need this setting:\n" +
+            indented([`export PULUMI_CONFIG_PASSPHRASE_FILE=${shellWord(passphraseFile)}`]),
+        ]),
     ...(remaining.ageKeyFile === undefined
       ? []
       : [`Keep a copy of ${remaining.ageKeyFile} too: it opens the secrets in gitops/.`]),
@@ -140,17 +143,17 @@ export function remainingText(remaining: Remaining): string {
   ].join("\n\n");
 }
 
-function firstCommands({ copies, hasCluster, firstVm }: Remaining): string[] {
-  const nodes = "kubectl --kubeconfig kubeconfig get nodes";
+function firstCommands({ copies, hasCluster, kubeconfig, firstVm }: Remaining): string[] {
+  const nodes = (file = "kubeconfig"): string => `kubectl --kubeconfig ${file} get nodes`;
   if (copies !== undefined) {
     const copy = `npx pulumi-microvm --stack ${copies.stack} copy`;
-    const use = hasCluster
-      ? [`${copy} up first --kubeconfig kubeconfig`, nodes]
-      : [`${copy} up first`];
-    return [...use, `${copy} down first`];
+    const use = hasCluster ? [nodes(`kubeconfig-${basename(copies.stack)}-1`)] : [];
+    return [`${copy} up first`, ...use, `${copy} down first`];
   }
-  if (hasCluster) return ["pulumi up", "npx pulumi-microvm kubeconfig", nodes];
-  return ["pulumi up", ...(firstVm === undefined ? [] : [`npx pulumi-microvm ssh ${firstVm}`])];
+  const up = "npx pulumi-microvm up";
+  const write = `npx pulumi-microvm kubeconfig ${kubeconfig ?? ""}`.trimEnd();
+  if (hasCluster) return [up, write, nodes(kubeconfig)];
+  return [up, ...(firstVm === undefined ? [] : [`npx pulumi-microvm ssh ${firstVm}`])];
 }
 
 const isPrepared = ({ facts, uplink }: Host): boolean =>

@@ -3,6 +3,7 @@ import { existsSync, readFileSync, readdirSync, statSync } from "node:fs";
 import { basename, join } from "node:path";
 import { findProgram } from "../../base/programs";
 import { copyOfStack } from "../../contract/copies";
+import { DOCS } from "../../contract/manual";
 import { MAX_COPIES } from "../../site/copies/schema";
 import { loadSiteWithWarnings } from "../../site/load";
 import { decode } from "../../site/parse/encoding";
@@ -119,7 +120,10 @@ function checkArguments(destinations: readonly string[], flags: InitFlags): void
     refuse("--from-inventory does not extend a site", "Omit --add. For a second site: -s STACK");
   }
   if (flags.gitops === true && flags.fromInventory !== undefined) {
-    refuse("--gitops does not take over an imported cluster", "Omit it, and see docs/import.md.");
+    refuse(
+      "--gitops does not take over an imported cluster",
+      `Omit it, and see ${DOCS}/import.md.`,
+    );
   }
   if (flags.copies !== undefined && flags.fromInventory !== undefined) {
     refuse("imported VMs cannot be copies", "Omit --copies or --from-inventory.");

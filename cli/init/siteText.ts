@@ -6,7 +6,8 @@ import type { SiteModel } from "../../site/model";
 import { withPlainLines } from "../../site/parse/encoding";
 import { isHostOf, isIPv4Network, networkOf, overlap } from "../../contract/ip";
 import { rangeText } from "../../contract/loadBalancer";
-import { formatSize } from "../../site/parse/units";
+import { DOCS } from "../../contract/manual";
+import { formatSize } from "../../contract/sizes";
 import { CliError, EXIT } from "../errors";
 import { isShared } from "./claims";
 import type { Facts } from "./facts";
@@ -49,7 +50,7 @@ const HEAD =
   "# The hypervisors and VMs of this stack. Edit it, then run `pulumi up`.\n";
 
 const IMPORT_COMMENTS = {
-  networks: "The other networks of the VMs, as the hosts have them. See docs/networks.md.",
+  networks: `The other networks of the VMs, as the hosts have them. See ${DOCS}/networks.md.`,
   gitops: "The cluster has a pod network, and your Flux continues to manage the add-ons.",
   vms:
     "As they run. Without import: true, a VM restarts once, with the system of this site.\n" +

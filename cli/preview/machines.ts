@@ -1,6 +1,7 @@
 /** What happens to each machine: one row for each VM and each hypervisor of the stack. Pure. */
 import { parseUrn } from "../../base/urn";
 import type { PackageChange } from "../../contract/notices";
+import { describeVm } from "../../contract/sizes";
 import type { EventLog, Step } from "./events";
 import type { Machine, MachineEffect } from "./model";
 import type { Notices } from "./notices";
@@ -18,6 +19,7 @@ import {
 } from "./plan";
 import { isUnread } from "./problems";
 import { summaryOf } from "./summary";
+import { at } from "./values";
 
 const CLOSURE = "microvm:index:NixClosure";
 const SYSTEM = "microvm:index:NixosSystem";
@@ -163,14 +165,17 @@ const ON_RUNNING: Readonly<Record<Machine["kind"], readonly MachineEffect[]>> = 
   hypervisor: ["reboot"],
 };
 
-function created({ urn, found }: Step, parts: Parts, notices: Notices): Verdict {
+function created({ urn, found, after }: Step, parts: Parts, notices: Notices): Verdict {
   const plan = notices.plans.get(urn);
   const change = [plan, ofMember(parts, notices)].find(
     (one) => one !== undefined && ON_RUNNING[parts.kind].includes(one.effect),
   );
   if (change !== undefined) return { effect: change.effect, reason: change.reason };
   if (found === "kept") return { effect: "import", reason: "it is on the host already" };
-  const reason = parts.kind === "VM" ? undefined : plan?.reason;
+  const input = (path: string): string => textOf(at(after?.inputs, path));
+  const hardware = { vcpu: input("hardwareParts.vcpu"), memory: input("hardwareParts.memory") };
+  const reason =
+    parts.kind === "VM" ? describeVm(parts.host, input("address"), hardware) : plan?.reason;
   return { effect: "create", reason: reason ?? "it is new in the site" };
 }
 

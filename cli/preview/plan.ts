@@ -5,6 +5,7 @@ import { differences } from "./differences";
 import type { ResourceState, Step } from "./events";
 import type { Change, ChangedPath, Counts, Deletion, VolumeChange } from "./model";
 import { fateOfRelease } from "../../contract/resources/seed";
+import { formatSize } from "../../contract/sizes";
 import { siteKeyField } from "./siteKeys";
 import { isComponent, shortName } from "./urn";
 import { Hidden, Unknown, ValueReader, at, canonical, isMap } from "./values";
@@ -292,14 +293,17 @@ function newVolumeText(step: Step, size: string): string {
   return `a new empty disk of ${size}${doubt}`;
 }
 
+const sizeText = (mib: Value | undefined): string =>
+  typeof mib === "number" ? formatSize(mib) : textOf(mib);
+
 function volumeText(step: Step, inputs: ValueMap): string {
   if (isDeletion(step)) return fateOf(step).fate;
-  const size = `${textOf(inputs["sizeMiB"])} MiB`;
+  const size = sizeText(inputs["sizeMiB"]);
   if (isCreation(step)) return newVolumeText(step, size);
   if (isImport(step)) return `the existing image ${textOf(inputs["image"])} is taken over`;
   const parts = valueChanges(step).flatMap(({ path, before, after, isIntended }) => {
     if (!isIntended || INCIDENTAL.includes(path) || path === "wipe") return [];
-    if (path === "sizeMiB") return [`grows from ${textOf(before)} MiB to ${size}`];
+    if (path === "sizeMiB") return [`grows from ${sizeText(before)} to ${size}`];
     const key = siteKeyField(step, path).siteKey ?? path;
     return [`${key} changes from ${textOf(before) || "none"} to ${textOf(after) || "none"}`];
   });

@@ -8,16 +8,17 @@ import { ValueReader } from "../preview/values";
 import { draw } from "./display";
 import type { Screen } from "./display";
 import { Tracker } from "./tracker";
+import type { Shown } from "./tracker";
 
 const EVERY_MS = 250;
 
 /** `savedPlan`: that of the preview. It has the secrets to hide. */
-export function progressOn(screen: Screen, savedPlan: string): Follower {
+export function progressOn(screen: Screen, savedPlan: string, shown?: Shown): Follower {
   const reader = new ValueReader(undefined);
   parsePlanFile(savedPlan, reader);
   const redact = (text: string): string => reader.redact(text);
   return async (eventLog, finished) => {
-    const tracker = new Tracker(redact);
+    const tracker = new Tracker(redact, shown);
     const start = Date.now();
     const headline = (): string => tracker.headline(Math.round((Date.now() - start) / 1000));
     const file = openSync(eventLog, "r");

@@ -20,6 +20,14 @@ const DOING: Readonly<Record<string, string>> = {
 
 const isStack = (urn: string): boolean => parseUrn(urn).type === "pulumi:pulumi:Stack";
 
+/** What the display says about a run. */
+export interface Shown {
+  /** Pulumi's command. Default: up. */
+  command?: string | undefined;
+  /** Whether the plan has shown this message already. Errors always appear. */
+  isKnown?: (message: Diagnostic) => boolean;
+}
+
 export class Tracker {
   /** URN -> what it does now, oldest first. */
   private readonly running = new Map<string, string>();
@@ -32,7 +40,10 @@ export class Tracker {
   /** The engine has written its summary, and every event before it was read. */
   isComplete = false;
 
-  constructor(private readonly redact: (text: string) => string) {}
+  constructor(
+    private readonly redact: (text: string) => string,
+    private readonly shown: Shown = {},
+  ) {}
 
   /** Takes the next part of the log. Returns the new messages that must stay on the screen. */
   read(part: string): string[] {
@@ -49,8 +60,9 @@ export class Tracker {
   }
 
   headline(seconds: number): string {
+    const { command = "up" } = this.shown;
     const failed = this.failed === 0 ? "" : `, ${this.failed} failed`;
-    return `pulumi up: ${plural(this.done, "change")} done${failed}, ${seconds} s`;
+    return `pulumi ${command}: ${plural(this.done, "change")} done${failed}, ${seconds} s`;
   }
 
   /** What happens now. */
@@ -87,7 +99,10 @@ export class Tracker {
     if (event.diagnosticEvent?.severity === "debug") return [];
     // For example, the engine's answer to Ctrl-C.
     if (event.stdoutEvent !== undefined) return [this.redact(plain(event.stdoutEvent.message))];
-    return diagnosticsOf(event).map((one) => this.lineOf({ ...one, text: this.redact(one.text) }));
+    return diagnosticsOf(event)
+      .map((one) => ({ ...one, text: this.redact(one.text) }))
+      .filter((one) => one.severity === "error" || this.shown.isKnown?.(one) !== true)
+      .map((one) => this.lineOf(one));
   }
 
   private lineOf({ urn, severity, text }: Diagnostic): string {

@@ -1,6 +1,6 @@
 /** The plan of the k0s cluster in a comment. Without a cluster that changes, nothing. Pure. */
 import type { ClusterAction, ClusterPlan, ClusterStep } from "../../contract/notices";
-import { code } from "./escape";
+import { code, oneLine } from "./escape";
 import type { Section } from "./sections";
 
 /** The most important facts about the cluster, without Markdown. */
@@ -46,17 +46,23 @@ export function clusterSteps(cluster: ClusterPlan | undefined): Section {
   return { head: said.join(""), items: steps.map(item) };
 }
 
-/** The lines of a terminal. */
-export function clusterLines(cluster: ClusterPlan | undefined): string[] {
+/** The lines of a terminal. `detailsOf`: what happens to the VMs of a step. */
+export function clusterLines(
+  cluster: ClusterPlan | undefined,
+  detailsOf: (step: ClusterStep) => string[],
+): string[] {
   if (cluster === undefined) return [];
   const { name, steps, unread, remark } = cluster;
+  const note = (text: string): string => oneLine(`cluster ${name}: ${text}`, LONGEST);
   return [
-    ...given(unread).map((text) => `cluster ${name}: ${text}`),
-    ...steps.map(({ text, blockers }) => {
-      const why = blockers.length === 0 ? "" : ` blocked: ${blockers.join("; ")}`;
-      return `cluster ${name}: ${text}${why}`;
-    }),
-    ...given(remark).map((text) => `cluster ${name}: ${text}`),
+    ...given(unread).map(note),
+    ...(steps.length === 0 ? [] : [`cluster ${name}:`]),
+    ...steps.flatMap((step, index) => [
+      `  ${index + 1}. ${oneLine(step.text, LONGEST)}`,
+      ...step.blockers.map((blocker) => `     blocked: ${oneLine(blocker, LONGEST)}`),
+      ...detailsOf(step).map((line) => `     ${line}`),
+    ]),
+    ...given(remark).map(note),
   ];
 }
 

@@ -9,11 +9,15 @@ export function problemText(word: string, { resource, text, remedy, others }: Pr
   return `${word} ${where}${text.trim()}${remedy === "" ? "" : `\n  ${remedy}`}`;
 }
 
-/** The end of a failed `apply`. */
-export function failureText(problems: readonly Problem[], red: (text: string) => string): string {
+/** The end of a failed run of Pulumi. */
+export function failureText(
+  problems: readonly Problem[],
+  red: (text: string) => string,
+  command = "up",
+): string {
   const count = plural(problems.length, "problem");
   return [
-    red(`pulumi up failed with ${count}. The state has the changes that it completed.`),
+    red(`pulumi ${command} failed with ${count}. The state has the changes that it completed.`),
     ...problems.map((problem) => problemText(red("failed"), problem)),
   ].join("\n");
 }

@@ -1,21 +1,22 @@
-/** The status of a stack, for people and as JSON. Pure. */
+/** The status of a stack, as `status --json` prints it. Pure. */
 import { z } from "zod";
-import { siteKeyOf } from "../../contract/changes/siteWords";
 import type { Closed } from "../../base/configSchema";
 import type { ValueMap } from "../../base/wire";
+import { API_PORT } from "../../contract/names";
 import { NO_SERVICES } from "../../provider/operations";
 import type { HostStatus, Observations, ResourceStatus } from "../../provider/operations";
-import type { Retention } from "../../provider/operations";
+import type { Retention, Room } from "../../provider/operations";
+import { parseSize } from "../../site/parse/units";
 import type { Loss } from "../loss/losses";
-import { lostServices, shownColumns } from "../loss/table";
-import type { Terminal } from "../terminal";
-import { oneLine } from "./escape";
-import { SERVICE_COLUMNS, serviceProblems, serviceRow, servicesOf } from "./services";
+import { serviceProblems, servicesOf } from "./services";
 import type { ServiceStatus } from "./services";
-import { RELEASED_COLUMNS, releasedRow, retentionText } from "./volumes";
 
 export interface Status {
   version: 1;
+  /** `endpoint`: the URL of its API. */
+  cluster?: { name: string; endpoint: string } | undefined;
+  /** What the Kustomizations have applied. Empty if it is unknown, and absent without Flux. */
+  fluxRevisions?: string[] | undefined;
   hypervisors: HypervisorStatus[];
   vms: VmStatus[];
   /** Members of the k0s cluster. */
@@ -46,11 +47,17 @@ interface HypervisorStatus {
   rebootRequired: boolean;
   /** Names of checks that fail. */
   failedChecks: string[];
+  room: Room | undefined;
 }
 
 interface VmStatus {
   name: string;
   hypervisor: string;
+  address: string;
+  vcpu: number | undefined;
+  memoryMiB: number | undefined;
+  /** Of all its volumes. */
+  diskMiB: number;
   running: boolean | null;
   stale: boolean;
   condition: ResourceStatus["condition"];
@@ -67,8 +74,8 @@ interface OtherStatus {
   reason: string;
 }
 
-/** Empty for a host that could not be read. */
-const verdictsSchema = z.record(z.string(), z.string()).catch({});
+/** A map of texts. Empty for a resource that lacks it, or that could not be read. */
+const texts = z.record(z.string(), z.string()).catch({});
 
 const TYPE = "microvm:index:";
 const OWN_ROWS: ReadonlySet<string> = new Set([`${TYPE}MicroVm`, `${TYPE}K0sNode`]);
@@ -87,9 +94,10 @@ export function statusOf(
   };
   const of = (type: string): ResourceStatus[] =>
     resources.filter(({ resource }) => resource.type === `${TYPE}${type}`);
-  const vms = of("MicroVm").map(vmStatus);
+  const vms = of("MicroVm").map((vm) => vmStatus(vm, of("Volume")));
   vms.sort((a, b) => (a.name < b.name ? -1 : 1));
   const found = {
+    cluster: of("K0sCluster").map(clusterStatus)[0],
     hypervisors: hosts.map((host) => hypervisorStatus(host, resources)),
     vms,
     members: membersOf(of("K0sNode"), of("K0sCluster")),
@@ -121,7 +129,7 @@ function warningsIn(resources: readonly ResourceStatus[]): string[] {
   return [...new Set(others.flatMap(({ warnings }) => warnings))];
 }
 
-function serviceWarnings({
+export function serviceWarnings({
   services = [],
   servicesUnread,
 }: Pick<Status, "services" | "servicesUnread">): string[] {
@@ -130,7 +138,7 @@ function serviceWarnings({
 }
 
 function hypervisorStatus(
-  { host, closed, reason, remedy }: HostStatus,
+  { host, closed, reason, remedy, room }: HostStatus,
   resources: readonly ResourceStatus[],
 ): HypervisorStatus {
   const observed = (type: string): ValueMap | undefined =>
@@ -138,21 +146,39 @@ function hypervisorStatus(
       ({ resource }) => resource.type === `${TYPE}${type}` && resource.inputs["host"] === host,
     )?.observed;
   const state = closed ?? (reason === "" ? "ok" : "unreachable");
-  const verdicts = verdictsSchema.parse(observed("Hypervisor")?.["verdicts"]);
+  const verdicts = texts.parse(observed("Hypervisor")?.["verdicts"]);
   const rebootRequired = ["NixosSystem", "HypervisorReboot"].some(
     (type) => observed(type)?.["rebootRequired"] === true,
   );
   const failedChecks = Object.entries(verdicts)
     .filter(([, verdict]) => verdict === "failed")
     .map(([name]) => name);
-  return { name: host, state, reason, remedy, rebootRequired, failedChecks };
+  return { name: host, state, reason, remedy, rebootRequired, failedChecks, room };
 }
 
-function vmStatus({ resource, observed, condition, paths, reason }: ResourceStatus): VmStatus {
+function clusterStatus({ resource: { inputs } }: ResourceStatus): Status["cluster"] {
+  const host = text(inputs["endpoint"]);
+  const endpoint = `https://${host.includes(":") ? `[${host}]` : host}:${API_PORT}`;
+  return { name: text(inputs["name"]), endpoint };
+}
+
+function vmStatus(
+  { resource, observed, condition, paths, reason }: ResourceStatus,
+  volumes: readonly ResourceStatus[],
+): VmStatus {
+  const { vcpu, memory = "" } = texts.parse(resource.inputs["hardwareParts"]);
+  const sizes = volumes
+    .map((volume) => volume.resource.inputs)
+    .filter(({ vm }) => vm === resource.inputs["name"])
+    .map(({ sizeMiB }) => Number(sizeMiB));
   const running = observed?.["running"];
   return {
     name: text(resource.inputs["name"]),
     hypervisor: text(resource.inputs["host"]),
+    address: text(resource.inputs["address"]),
+    vcpu: vcpu === undefined ? undefined : Number(vcpu),
+    memoryMiB: parseSize(memory),
+    diskMiB: sizes.reduce((sum, size) => sum + size, 0),
     running: typeof running === "boolean" ? running : null,
     stale: observed?.["stale"] === true,
     condition,
@@ -185,16 +211,7 @@ function isFine({
   );
 }
 
-const LONGEST_LINE = 1000;
-
-/** Each line is cut by itself, so that a long cause does not hide the remedy. */
-const warningText = (warning: string): string =>
-  warning
-    .split("\n")
-    .map((line) => oneLine(line.trim(), LONGEST_LINE))
-    .join("\n  ");
-
-const isClosed = (condition: ResourceStatus["condition"]): boolean =>
+export const isClosed = (condition: ResourceStatus["condition"]): boolean =>
   condition === "in maintenance" || condition === "forgotten";
 
 const isCalm = (condition: ResourceStatus["condition"]): boolean =>
@@ -202,125 +219,21 @@ const isCalm = (condition: ResourceStatus["condition"]): boolean =>
 
 const text = (value: unknown): string => (typeof value === "string" ? value : "");
 
-/** `resource` begins with the type. */
-const keysOf = (resource: string, paths: readonly string[]): string =>
-  paths.map((path) => siteKeyOf(resource.split(" ")[0] ?? "", path)).join(", ");
-
-export function statusText(status: Status, terminal: Terminal): string {
-  const { hypervisors, vms, members, warnings, ownership, others, orphans, isFine } = status;
-  const warn = (words: string): string => terminal.paint("yellow", words);
-  const bad = (words: string): string => terminal.paint("red", words);
-  // The row of an unreachable hypervisor has the reason. The rows of its resources omit it.
-  const unreachable = new Set(
-    hypervisors.filter(({ state }) => state === "unreachable").map(({ name }) => name),
-  );
-  const hostRows = hypervisors.map(
-    ({ name, state, reason, remedy, rebootRequired, failedChecks }) => [
-      name,
-      state === "ok" ? terminal.paint("green", state) : bad(state),
-      [
-        ...(reason === "" ? [] : [oneLine(reason)]),
-        ...(remedy === "" ? [] : [`remedy: ${oneLine(remedy)}`]),
-        ...(rebootRequired ? [warn("reboot required")] : []),
-        ...(failedChecks.length === 0 ? [] : [`failed checks: ${failedChecks.join(", ")}`]),
-      ].join("; "),
-    ],
-  );
-  const vmRows = vms.map(({ name, hypervisor, running, stale, condition, drifted, reason }) => [
-    name,
-    hypervisor,
-    running === null ? "unknown" : running ? "running" : "stopped",
-    [
-      ...(stale ? [warn("stale: it does not run the installed system or hardware")] : []),
-      ...(condition === "drifted" ? [warn(`drifted: ${keysOf("MicroVm", drifted)}`)] : []),
-      ...(condition === "gone" ? [bad("gone")] : []),
-      ...(isClosed(condition) ? [condition] : []),
-      ...(condition === "unread"
-        ? [bad(unreachable.has(hypervisor) ? "not read" : `not read: ${oneLine(reason)}`)]
-        : []),
-    ].join("; "),
-  ]);
-  const ofServices = serviceWarnings(status);
-  const verdict =
-    ofServices.length === 0
-      ? terminal.paint("green", "Everything is as recorded.")
-      : warn("The stack is as recorded, but its Services need attention.");
-  const sections = [
-    table(["HYPERVISOR", "STATE", ""], hostRows),
-    table(["VM", "HYPERVISOR", "STATE", ""], vmRows),
-    table(MEMBER_COLUMNS, memberRows(members)),
-    table(
-      SERVICE_COLUMNS,
-      (status.services ?? []).map(serviceRow).map((row) => row.map((cell) => oneLine(cell))),
-    ),
-    ...(status.volumes ? volumeSections(status.volumes) : []),
-    table(OWNERSHIP_COLUMNS, Object.entries(ownership)),
-    lossTable(status.losses),
-    ...lostServices(status.losses),
-    ...[...new Set([...warnings, ...ofServices])].map((text) => warn(warningText(text))),
-    ...others
-      .filter(({ hypervisor, condition }) => condition !== "unread" || !unreachable.has(hypervisor))
-      .map(({ resource, condition, drifted, reason }) =>
-        warn(`${resource}: ${condition} ${keysOf(resource, drifted)}${oneLine(reason)}`.trimEnd()),
-      ),
-    ...orphans.map(({ host, kind, name, text: what }) =>
-      warn(`${host}: ${kind} ${name} belongs to this stack, but is not in the state: ${what}`),
-    ),
-    ...(orphans.length === 0 ? [] : ["Remove one of them for good: pulumi-microvm purge NAME"]),
-    isFine ? verdict : "",
-  ];
-  return sections.filter((section) => section !== "").join("\n\n");
-}
-
-function volumeSections(volumes: Retention): string[] {
-  const rows = volumes.released.map((one) => releasedRow(one).map((cell) => oneLine(cell)));
-  return [table(RELEASED_COLUMNS, rows), retentionText(volumes)];
-}
-
-function lossTable(losses: readonly Loss[]): string {
-  const columns = shownColumns(losses);
-  return table(
-    ["WITHOUT", ...columns.map(({ title }) => title.toUpperCase())],
-    losses.map((loss) => [loss.hypervisor, ...columns.map(({ text }) => text(loss) ?? "")]),
-  );
-}
-
-// eslint-disable-next-line no-control-regex -- the marks of colors take no room
-const COLOR = /\u001b\[[0-9;]*m/g;
-
-export function table(head: string[], rows: string[][]): string {
-  if (rows.length === 0) return "";
-  const all = [head, ...rows];
-  const width = (cell: string): number => cell.replace(COLOR, "").length;
-  const widths = head.map((_, column) => Math.max(...all.map((row) => width(row[column] ?? ""))));
-  return all
-    .map((row) =>
-      row
-        .map((cell, column) => cell + " ".repeat((widths[column] ?? 0) - width(cell)))
-        .join("  ")
-        .trimEnd(),
-    )
-    .join("\n");
-}
-
 /** Object -> pulumi, or a controller and its object. */
 type Ownership = Record<string, string>;
-
-/** Absent for a resource that sees no objects, or that could not be read. */
-const writers = z.record(z.string(), z.string()).catch({});
 
 /** Who changes what in the cluster, in a status. */
 function ownershipIn(resources: readonly ResourceStatus[]): Ownership {
   const found = resources.flatMap(({ observed }) =>
-    Object.entries(writers.parse(observed?.["writers"])),
+    Object.entries(texts.parse(observed?.["writers"])),
   );
   return Object.fromEntries(found.sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
-const OWNERSHIP_COLUMNS = ["OBJECT IN THE CLUSTER", "CHANGED BY"];
-
-interface MemberStatus {
+export interface MemberStatus {
   name: string;
+  /** That of the last `up`, or the older one if its upgrade is pending. */
+  k0sVersion: string;
   role: string;
   /** ready, not ready, incomplete or cordoned; unknown if nobody could read it. */
   state: string;
@@ -330,39 +243,21 @@ interface MemberStatus {
   reason: string;
 }
 
-const unavailableSchema = z.record(z.string(), z.string()).catch({});
-
 /** `clusters`: what was found of K0sCluster, which knows why a controller does not answer. */
 function membersOf(
   nodes: readonly ResourceStatus[],
   clusters: readonly ResourceStatus[],
 ): MemberStatus[] {
-  const unavailable = unavailableSchema.parse(clusters[0]?.observed?.["unavailable"]);
+  const unavailable = texts.parse(clusters[0]?.observed?.["unavailable"]);
+  const outdated = texts.parse(clusters[0]?.observed?.["outdated"]);
   return nodes
     .map(({ resource: { inputs }, observed, condition, paths, reason }) => {
       const name = text(inputs["name"]);
       const why = reason === "" ? (unavailable[name] ?? "") : reason;
       const state = text(observed?.["status"]) || "unknown";
-      return { name, role: text(inputs["role"]), state, condition, drifted: paths, reason: why };
+      const k0sVersion = outdated[name] ?? text(inputs["k0sVersion"]);
+      const role = text(inputs["role"]);
+      return { name, k0sVersion, role, state, condition, drifted: paths, reason: why };
     })
     .sort((a, b) => (a.name < b.name ? -1 : 1));
-}
-
-const MEMBER_COLUMNS = ["MEMBER", "ROLE", "STATE", ""];
-
-/** Several members that cannot be read have one reason, which is shown once. */
-function memberRows(members: readonly MemberStatus[]): string[][] {
-  const shown = new Set<string>();
-  return members.map(({ name, role, state, condition, drifted, reason }) => {
-    const isNew = reason !== "" && !shown.has(reason);
-    shown.add(reason);
-    const notes = [
-      ...(condition === "ok" || condition === "drifted" ? [] : [condition]),
-      ...drifted
-        .filter((path) => path !== "status")
-        .map((path) => `drifted: ${siteKeyOf("K0sNode", path)}`),
-      ...(isNew ? [oneLine(reason)] : []),
-    ];
-    return [name, role, state, notes.join("; ")];
-  });
 }

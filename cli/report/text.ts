@@ -1,7 +1,7 @@
 /** The result of a preview on a terminal. */
 import { fluxDataLines, fluxPlanLines, isFluxDeletion } from "../../contract/fluxPlanText";
 import { outageLines } from "../../contract/outages";
-import type { Machine, PreviewModel, Problem } from "../preview/model";
+import type { Machine, MachineEffect, PreviewModel, Problem } from "../preview/model";
 import type { Terminal } from "../terminal";
 import { clusterLines } from "./cluster";
 import type { RunInfo } from "./comment";
@@ -15,7 +15,6 @@ import {
   headline,
   kept,
   lostData,
-  machinesWith,
   otherWarnings,
   urgentWarnings,
   volumesThatStay,
@@ -55,11 +54,10 @@ export function textSummary(
         `${losesData ? paint("red", "data lost") : "volume"} ${volume}: ${oneLine(text)}`,
     ),
     ...warningLines(urgentWarnings(model), paint),
-    ...clusterLines(model.cluster).map((line) => oneLine(line, LONGEST)),
+    ...machineLines(model, paint),
     ...outageLines(model.unreachableServices ?? []).map(
       (line) => `${paint("yellow", "can be unreachable")} ${oneLine(line, LONGEST)}`,
     ),
-    ...machinesWith(model, ...SHOWN).map((machine) => machineLine(machine, paint)),
     ...(model.newAddOns ?? []).map(({ name, text }) => `new add-on ${name}: ${oneLine(text)}`),
     ...ofFlux.slice(ofData.length),
     ...(model.uncoveredClaims ? [oneLine(uncoveredText(model.uncoveredClaims), LONGEST)] : []),
@@ -96,25 +94,41 @@ function warningLines(warnings: readonly Problem[], paint: Paint): string[] {
   );
 }
 
-/** A step with its quorum and what blocks it. */
+/** A list of Services or claims. */
 const LONGEST = 600;
 
 type Paint = Terminal["paint"];
 
-const SHOWN = [
-  "create",
-  "import",
-  "start",
-  "live",
-  "nextStart",
-  "k0sRestart",
-  "stop",
-  "restart",
-  "reboot",
-] as const;
+/** The effects that get a line. */
+const WORDS: Partial<Record<MachineEffect, string>> = {
+  create: "create",
+  import: "import",
+  start: "start",
+  live: "live switch",
+  nextStart: "update at next start",
+  k0sRestart: "live switch",
+  stop: "stop",
+  restart: "restart",
+  reboot: "reboot",
+};
 
-function machineLine({ name, effect, reason }: Machine, paint: Paint): string {
+/** Each machine once: a member below its last step of the cluster, and then the others. */
+function machineLines({ machines, cluster }: PreviewModel, paint: Paint): string[] {
+  const shown = machines.filter(({ effect }) => effect in WORDS);
+  const stepOf = ({ kind, name }: Machine) =>
+    cluster?.steps.findLast(({ names }) => kind === "VM" && names.includes(name));
+  const ofMembers = clusterLines(cluster, (step) =>
+    shown
+      .filter((machine) => stepOf(machine) === step)
+      .map((machine) => machineLine(machine, paint, step.names.length > 1)),
+  );
+  const others = shown.filter((machine) => stepOf(machine) === undefined);
+  return [...ofMembers, ...others.map((machine) => machineLine(machine, paint, true))];
+}
+
+function machineLine({ name, effect, reason }: Machine, paint: Paint, isNamed: boolean): string {
   const isDown = ["k0sRestart", "stop", "restart", "reboot"].includes(effect);
-  const word = isDown ? paint("yellow", effect) : effect;
-  return `${word} ${name}${reason === "" ? "" : `: ${oneLine(reason)}`}`;
+  const words = WORDS[effect] ?? effect;
+  const what = (isDown ? paint("yellow", words) : words) + (isNamed ? ` ${name}` : "");
+  return reason === "" ? what : `${what}: ${oneLine(reason)}`;
 }

@@ -41,6 +41,35 @@ export const run = (cwd: string, args: readonly string[], input?: string): Promi
 export const stackOption = (stack: string | undefined): string[] =>
   stack === undefined ? [] : [`--stack=${stack}`];
 
+interface Place {
+  directory: string;
+  stack?: string;
+}
+
+/** A command of ours for the same stack, as a user types it. */
+export const ownCommand = ({ stack }: Place, words: string): string =>
+  ["npx pulumi-microvm", ...stackOption(stack), words].join(" ");
+
+/**
+ * Returns a check that throws if the state has changed since this call. A plan takes no lock, so
+ * `command` could undo what another run has just created.
+ */
+export async function watchState(
+  { directory, stack }: Place,
+  command: string,
+): Promise<() => Promise<void>> {
+  const exported = () => pulumiText(directory, ["stack", "export", ...stackOption(stack)]);
+  const before = await exported();
+  return async () => {
+    if ((await exported()) === before) return;
+    throw new CliError(
+      "another run has changed the stack since the preview began; nothing was changed",
+      EXIT.notReviewed,
+      `Run \`pulumi-microvm ${command}\` again.`,
+    );
+  };
+}
+
 export async function selectedStack(directory: string, stack: string | undefined): Promise<string> {
   if (stack !== undefined) return stack.split("/").pop() ?? stack;
   const remedy = "If no stack is selected, pass --stack NAME, or run: pulumi stack select NAME";

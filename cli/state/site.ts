@@ -57,6 +57,15 @@ export async function siteFile(
 export const readSite = (terminal: Terminal, site: StackSite): SiteModel =>
   readWholeSite(terminal, site).model;
 
+/** The site of the stack, without its warnings. */
+export async function readSiteQuietly(
+  terminal: Terminal,
+  { directory, stack }: { directory: string; stack?: string },
+): Promise<SiteModel> {
+  const silent = { ...terminal, note: () => undefined };
+  return readSite(silent, await siteFile(directory, stack, undefined));
+}
+
 /** The models that the stack stands for: all copies for dev, and otherwise one. */
 export const deployedModels = ({ model, copies }: LoadedSite): SiteModel[] =>
   model.copy === undefined && copies.length > 0 ? copies : [model];

@@ -26,6 +26,8 @@ const schema = z.object({
           id: z.string().default(""),
           /** Replaced, and not removed yet. */
           delete: z.boolean().default(false),
+          protect: z.boolean().default(false),
+          retainOnDelete: z.boolean().default(false),
           inputs: properties,
           outputs: properties,
         }),
@@ -35,8 +37,8 @@ const schema = z.object({
 });
 
 export interface StackState extends Stack {
-  /** The inputs of all resources, as the state has them. */
-  declared?: Declared[];
+  /** The resources of all packages. Absent if the state has no site. */
+  declared?: (Declared & { type: string; protect: boolean; retainOnDelete: boolean })[];
 }
 
 export interface StackFlags {

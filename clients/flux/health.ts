@@ -1,6 +1,7 @@
 /** Judges whether Flux does what its sources say. Previews, `up` and `status` share this. Pure. */
 import { z } from "zod";
 import { printable } from "../../base/printable";
+import { DOCS } from "../../contract/manual";
 import { withoutValues } from "../kube/failure";
 import type { KubeObject } from "../kube/objectClient";
 import { commitIn } from "./fluxObjects";
@@ -130,7 +131,7 @@ function remedyOf(part: Part, cause: string): string {
   if (/decrypt|"sops-age" not found/.test(cause)) {
     return (
       "The Secret in its spec.decryption must have a key for each encrypted file: " +
-      "docs/operations.md#the-age-key-of-the-gitops-tree"
+      `${DOCS}/operations.md#the-age-key-of-the-gitops-tree`
     );
   }
   if (cause.startsWith("HealthCheckFailed")) {

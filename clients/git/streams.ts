@@ -5,6 +5,7 @@ import type { ObjectApi } from "../kube/objectClient";
 import type { PodPort } from "../kube/portForward";
 import { ProviderError } from "../../base/errors";
 import type { Limits } from "../../base/wait";
+import { DOCS } from "../../contract/manual";
 import type { Streams } from "../kube/localPort";
 
 /** The part of ClusterAccess that this needs. */
@@ -110,7 +111,7 @@ function claimHint(pods: readonly Pod[]): string {
   const name = volumes.find((one) => one.persistentVolumeClaim)?.persistentVolumeClaim?.claimName;
   return name === undefined
     ? ""
-    : ` If its volume is lost, replace the claim ${name}: docs/gitops.md#a-lost-volume-of-gitea`;
+    : ` If its volume is lost, replace the claim ${name}: ${DOCS}/gitops.md#a-lost-volume-of-gitea`;
 }
 
 /** The number of a port that the service names. */

@@ -2,6 +2,7 @@
 import { z } from "zod";
 import { ProviderError } from "../../base/errors";
 import { parseAs } from "../../contract/json";
+import { DOCS } from "../../contract/manual";
 import { connectionRemedy } from "./noAnswer";
 
 const cause = z.object({ reason: z.string().default("") });
@@ -19,7 +20,7 @@ const UNAUTHORIZED =
 /** The remedy if a namespace is Terminating. */
 export const NAMESPACE_ENDING =
   "The namespace is being deleted. Run up when it is gone. If it stays, finalizers hold it: " +
-  "docs/gitops.md#a-namespace-that-stays-terminating";
+  `${DOCS}/gitops.md#a-namespace-that-stays-terminating`;
 
 /** The API rejected a request. */
 export class ApiFailure extends Error {

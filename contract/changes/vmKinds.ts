@@ -1,4 +1,5 @@
 /** The kinds of changes to VMs and their volumes, as part of the table in kinds.ts. Pure. */
+import { DOCS } from "../manual";
 import { always, onRunning } from "./effects";
 import type { Kind } from "./effects";
 
@@ -89,7 +90,7 @@ export const VM_KINDS = {
       "A VM and its volumes cannot move to another hypervisor. Remove the VM from the site, run " +
       "up, and add it there: it starts with empty volumes. onDelete decides about the old ones. " +
       "The only controller needs a second one first " +
-      "(docs/cluster.md#replace-the-only-controller).",
+      `(${DOCS}/cluster.md#replace-the-only-controller).`,
   },
   devices: {
     what: "the PCI devices of the VM",

@@ -3,6 +3,7 @@
  * other keys, other settings. Someone may have provided for that by hand, so nothing is refused.
  */
 import { BLOCKS_SETTING } from "../../contract/loadBalancer";
+import { DOCS } from "../../contract/manual";
 import { atMost } from "../../contract/plural";
 import type { GitOpsModel } from "../../site/gitops/model";
 import { formatFault } from "../releases/fault";
@@ -76,7 +77,7 @@ async function otherSyncs(tree: Tree, gitOps: GitOpsModel, start: Start): Promis
         `Kustomization ${root} overwrite each other`;
       const remedy =
         "list it and its source in gitops.flux.bootstrap as the only root, or remove it with " +
-        "the steps in docs/gitops.md#objects-that-pulumi-manages";
+        `the steps in ${DOCS}/gitops.md#objects-that-pulumi-manages`;
       return [{ object: one, path: ["spec", "path"], what, remedy }];
     }
     if (one.kind !== "GitRepository") return [];

@@ -2,6 +2,7 @@
 import { FLUX_ACTIONS } from "../../contract/fluxPlan";
 import type { FluxChange, FluxLoss, FluxPlan } from "../../contract/fluxPlan";
 import { isFluxDeletion } from "../../contract/fluxPlanText";
+import { DOCS } from "../../contract/manual";
 import { keyOf, shown } from "../tree/objects";
 import { FLUX_NAMESPACE } from "../tree/pulumiObjects";
 import type { Unread } from "../tree/walk";
@@ -119,7 +120,7 @@ export function refusalOf(draft: Draft, delivery: Delivery): string | undefined 
     ...lines,
     ...new Set([...accidents.map(({ remedy }) => remedy), ...draft.accidents.map(remedyOf)]),
     "To delete the data, remove these objects from the tree in a commit of its own: " +
-      "docs/flux-changes.md#refused-changes",
+      `${DOCS}/flux-changes.md#refused-changes`,
   ].join("\n");
 }
 

@@ -4,6 +4,7 @@
  * flux-instance.
  */
 import { basename } from "node:path";
+import { DOCS } from "../../contract/manual";
 import { at, mapAt, textAt } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";
 import { groupOf, isSame } from "../tree/objects";
@@ -46,7 +47,7 @@ function otherSource(
   const what = `its sync has the kind ${kind}, so Flux would not read from Gitea`;
   const remedy =
     "keep the tree, remove flux, repository and seeds.gitea from gitops, and install Flux " +
-    "yourself: docs/gitops.md#flux-with-another-git-server";
+    `yourself: ${DOCS}/gitops.md#flux-with-another-git-server`;
   return { object, path, what, remedy };
 }
 
@@ -55,7 +56,7 @@ function fault(object: TreeObject, path: string[], stated: string, metadata: str
   const remedy =
     `remove ${stated}. If the flux-operator has applied it already, first push the annotation ` +
     `fluxcd.controlplane.io/prune: disabled in ${metadata}, or Flux deletes all that ` +
-    "it manages: docs/gitops.md#objects-that-pulumi-manages";
+    `it manages: ${DOCS}/gitops.md#objects-that-pulumi-manages`;
   return { object, path, what, remedy };
 }
 

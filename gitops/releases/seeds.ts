@@ -1,6 +1,7 @@
 /** Reads the releases of all seeds, from the tree or from the site. */
 import { chartName } from "../../contract/gitops";
 import type { SeedChart, SeedName } from "../../contract/gitops";
+import { DOCS } from "../../contract/manual";
 import type { SeedRelease } from "../../contract/resources/seed";
 import type { NamespacedName, ReleaseModel, SeedModel } from "../../site/gitops/model";
 import type { Path } from "../../site/parse/issues";
@@ -176,7 +177,7 @@ async function missingDrivers(
   }
   return [
     `${key}: rook-ceph ${rook.release.chart.version} has no CSI drivers, so pods get no volumes ` +
-      "of Ceph; add the chart ceph-csi-drivers: docs/gitops.md#installation-order",
+      `of Ceph; add the chart ceph-csi-drivers: ${DOCS}/gitops.md#installation-order`,
   ];
 }
 

@@ -9,6 +9,7 @@ import { memberNames } from "../../base/clusterConfig";
 import type { ClusterConfig } from "../../base/clusterConfig";
 import { drainedAsDown, namesOf } from "../../clients/k0s/members";
 import type { ObservedMember } from "../../clients/k0s/members";
+import { DOCS } from "../../contract/manual";
 import { list } from "../../contract/plural";
 import { blockersOf, votesWithout } from "./planBlockers";
 import type { Action, Reason, Target } from "./planBlockers";
@@ -149,7 +150,7 @@ function hint(
   const left = others.filter((member) => isLeaving(member, config));
   if (left.length === 0) return undefined;
   const who = `${list(namesOf(left))} ${left.length === 1 ? "is" : "are"} not in the site`;
-  return `${who}. To remove a dead member by hand: docs/cluster.md#how-members-leave`;
+  return `${who}. To remove a dead member by hand: ${DOCS}/cluster.md#how-members-leave`;
 }
 
 function targetOf({ name, role, k0sVersion: version }: GatedMember): Target[] {

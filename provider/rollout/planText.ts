@@ -3,6 +3,7 @@ import { END_CLUSTER } from "../../base/remedies";
 import type { ClusterAction, ClusterStep } from "../../contract/notices";
 import { quorumSize } from "../../clients/k0s/members";
 import type { Quorum } from "../../clients/k0s/members";
+import { DOCS } from "../../contract/manual";
 import { list } from "../../contract/plural";
 import type { Plan, Step } from "./plan";
 import type { Down, Reason } from "./planBlockers";
@@ -39,11 +40,12 @@ function describeStep(step: Step): string {
   const { action, names, reasons, before, interruptsApi } = step;
   const verb = names.length === 1 ? VERBS[action].one : VERBS[action].many;
   const why = reasons.length === 0 ? "" : ` (${reasons.join(", ")})`;
+  const quorum = affectsQuorum(step) ? `: ${quorumChange(step)}` : "";
   const interruption = interruptsApi
     ? `; the API can be unavailable meanwhile: ${healthOf(before)}, ` +
       `and ${quorumSize(before.voters)} needed`
     : "";
-  return `${names.join(", ")} ${verb}${why}: ${quorumChange(step)}${interruption}`;
+  return `${names.join(", ")} ${verb}${why}${quorum}${interruption}`;
 }
 
 const VERBS: Readonly<Record<ClusterAction, { one: string; many: string }>> = {
@@ -59,6 +61,9 @@ const VERBS: Readonly<Record<ClusterAction, { one: string; many: string }>> = {
   leave: { one: "is drained and leaves", many: "are drained and leave" },
   remove: { one: "is dead and is removed", many: "are dead and are removed" },
 };
+
+const affectsQuorum = ({ before, during, after }: Step): boolean =>
+  [during, after].some((one) => one.healthy !== before.healthy || one.voters !== before.voters);
 
 /** The healthy controllers before, during and after a step, and the quorum before and after it. */
 function quorumChange({ before, during, after }: Step): string {
@@ -105,12 +110,12 @@ const UPDATE_FIRST =
   "update or remove them in a separate change first; one with import: true is not updated";
 
 /** The only controller cannot leave, so each change that requires a leave takes this way. */
-export const REPLACE_ONLY = "docs/cluster.md#replace-the-only-controller";
+export const REPLACE_ONLY = `${DOCS}/cluster.md#replace-the-only-controller`;
 
-export const NOT_BACK = "docs/cluster.md#when-a-member-is-back";
+export const NOT_BACK = `${DOCS}/cluster.md#when-a-member-is-back`;
 
 /** k0s cannot be downgraded in place. */
-export const GO_BACK = "to go back, follow docs/recovery.md#back-to-the-previous-minor-version";
+export const GO_BACK = `to go back, follow ${DOCS}/recovery.md#back-to-the-previous-minor-version`;
 
 /** `remedy` is an instruction, as a part of a sentence. */
 export function wordsOf(reason: Reason): { what: string; remedy: string } {

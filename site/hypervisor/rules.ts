@@ -1,8 +1,8 @@
 /** Rules about hypervisors: their hops, their address, and the room for their VMs. Pure. */
+import { formatSize } from "../../contract/sizes";
 import { checkHostNetworks } from "../network/hostRules";
 import type { Issue } from "../parse/issues";
 import { LIMITS } from "../parse/limits";
-import { formatSize } from "../parse/units";
 import { checkReference, missing } from "../parse/value";
 import type { Value } from "../parse/value";
 import type { SiteDraft } from "../resolve";

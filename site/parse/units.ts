@@ -1,4 +1,5 @@
 /** Sizes and durations as people write them. Pure. */
+import { formatSize } from "../../contract/sizes";
 import type { Fault } from "./issues";
 
 const SIZE_MIB: Readonly<Record<string, number>> = { MiB: 1, GiB: 1024, TiB: 1024 * 1024 };
@@ -43,15 +44,6 @@ export function faultOfSize(text: string): Fault | undefined {
     ? "has an ambiguous unit: a power of 1000 for Kubernetes, and of 1024 for systemd and lsblk"
     : "is not a whole number of MiB above 0";
   return { what, remedy: isCount(rounded) ? `write ${formatSize(rounded)}` : remedy };
-}
-
-/** MiB in the largest unit that gives a whole number. */
-export function formatSize(sizeMiB: number): string {
-  for (const unit of ["TiB", "GiB"]) {
-    const factor = SIZE_MIB[unit] ?? Number.NaN;
-    if (sizeMiB >= factor && sizeMiB % factor === 0) return `${sizeMiB / factor}${unit}`;
-  }
-  return `${sizeMiB}MiB`;
 }
 
 /** `90s`, `5m`, `2h` -> seconds. Undefined if it is not a duration. */

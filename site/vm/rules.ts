@@ -1,9 +1,9 @@
 /** Rules about VMs: their references, hardware, network, disks and mounts. Pure. */
 import { MAX_SERIAL, volumeSerial } from "../../contract/names";
+import { formatSize } from "../../contract/sizes";
 import { claim, duplicates, suggestion } from "../parse/issues";
 import type { Issue, Path } from "../parse/issues";
 import type { Place } from "../parse/place";
-import { formatSize } from "../parse/units";
 import { checkReference } from "../parse/value";
 import type { Value } from "../parse/value";
 import type { VmDraft, VolumeDraft } from "./resolve";

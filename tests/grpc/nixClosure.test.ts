@@ -2,6 +2,7 @@
  * Closures through the provider's protocol. A recorded closure stays known if its paths are gone.
  */
 import { makeRecord } from "../../base/ownership";
+import { DOCS } from "../../contract/manual";
 import { closure as wanted, configOf, storePath } from "./inputs";
 import { ProviderProcess, failure, urn } from "./providerProcess";
 import { healthyFacts, keyPair, startScriptedHost } from "./scriptedHost";
@@ -71,5 +72,5 @@ test("another stack's closure is refused, even if only its record is left", asyn
   has(`record\tclosures\tkc1\t${makeRecord(other, {})}`);
   const { message } = await failure(provider.create("NixClosure", wanted, true));
   expect(message).toContain(`hv1: closure kc1 belongs to ${other}`);
-  expect(message).toContain("If the stack was renamed, see docs/import.md#a-renamed-stack.");
+  expect(message).toContain(`If the stack was renamed, see ${DOCS}/import.md#a-renamed-stack.`);
 });

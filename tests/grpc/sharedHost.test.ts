@@ -5,6 +5,7 @@ import { messageOf } from "../../base/errors";
 import { makeRecord } from "../../base/ownership";
 import { sharedName } from "../../provider/resources/hypervisor/hostRecords";
 import type { Value, ValueMap } from "../../base/wire";
+import { DOCS } from "../../contract/manual";
 import type { Sandbox } from "../scripts/sandbox";
 import { hypervisor } from "./inputs";
 import { failure } from "./providerProcess";
@@ -293,7 +294,7 @@ describe("a host of one stack", () => {
     const message = await refused(prod, {});
     expect(message).toContain("this host belongs to urn:pulumi:lab::");
     expect(message).toContain("Set shared: true");
-    expect(message).toContain("If the stack was renamed, see docs/import.md#a-renamed-stack.");
+    expect(message).toContain(`If the stack was renamed, see ${DOCS}/import.md#a-renamed-stack.`);
     await update(lab, exclusive);
     expect(claims()).toEqual([expect.stringContaining('"shared":true')]);
     expect(await create(prod)).toMatchObject({ ownership: "owned" });

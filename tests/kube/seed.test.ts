@@ -234,9 +234,7 @@ test("without a cluster that answers, a preview says what will be installed", as
   seeds.cluster.access.close();
   try {
     await seeds.create("m", seeds.wanted("m"), true);
-    expect(seeds.said.join()).toContain(
-      "chart demo 1.0.0 will be installed unless the cluster has the release, once it answers",
-    );
+    expect(seeds.said.join()).toContain("chart demo 1.0.0 will be installed if it is missing");
     const error = await failed(bound.read(seeds.pass("l"), "", state, state));
     if (!(error instanceof InitFailed)) throw new Error("the state was lost");
     expect(error.properties).toMatchObject({ status: "deployed", revision: 1 });

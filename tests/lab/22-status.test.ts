@@ -33,7 +33,9 @@ test("nothing to tell, then a VM that was stopped by hand; status changes nothin
       ["kw1", "drifted", ["running"]],
       ["kw2", "ok", []],
     ]);
-    expect((await program("status")).stdout).toMatch(/kw1 +hv1 +stopped +drifted: running/);
+    expect((await program("status")).stdout).toMatch(
+      /kw1 +hv1 +198.18.0.31 .* stopped +drifted: running/,
+    );
     expect((await program("ssh", "kw1")).text).toMatch(/does not run on hv1\n.* logs kw1/);
     expect(await mutations("hv1", end)).toEqual([]);
   } finally {
@@ -97,7 +99,7 @@ describe("what no state knows", () => {
         host: "hv2",
         kind: "volume",
         name: "kw2.var",
-        text: `a retained volume, 64 MiB: ${image}`,
+        text: `a retained volume, 64MiB: ${image}`,
       },
     ]);
     for (const [words, exit] of [

@@ -128,7 +128,7 @@ test("it stays off and quiet after the reboot of a host, and after a commit", as
   commitObject("second");
   const text = await ok(pulumi("preview", "--expect-no-changes", STACK));
   expect(text).not.toMatch(/microvm:index:(?!Hypervisor)\w+ \([\w-]+\):$|does not answer/m);
-  expect(await ok(program("status"))).toMatch(/^w1 +worker +stopped$/m);
+  expect(await ok(program("status"))).toMatch(/^w1 .* worker +stopped$/m);
   await expectOff();
 });
 

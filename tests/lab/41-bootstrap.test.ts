@@ -235,7 +235,8 @@ test("a second up has nothing to do, and records the adoption", async () => {
     "Namespace gitea": "pulumi",
     "Secret gitea/gitea-admin": "pulumi",
   });
-  const status = await program("status");
+  const status = await program("status", "--ownership");
+  expect(status.text).toMatch(/^Flux runs: main@sha1:[0-9a-f]{12}\b/m);
   expect(status.text).toMatch(/^Helm release gitea\/gitea +pulumi$/m);
   const seeds = [...all.values()].filter(({ type }) => String(type).endsWith(":Seed"));
   expect(seeds.map(({ outputs }) => outputs?.["owner"]).sort()).toEqual([

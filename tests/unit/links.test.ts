@@ -8,6 +8,8 @@ import { EVERY_PAGE, links, read } from "../documents";
 const SKIPPED = ["node_modules", "bin", ".git", ".site", ".pulumi", "coverage", "fixtures"];
 /** A path from the checkout, with its anchor. Not the end of a longer path or of a URL. */
 const NAMED_PAGE = /(?<![\w./-])docs\/[\w./-]*\w(#[\w-]+)?/g;
+/** How messages name the folder of the pages. */
+const INSTALLED = /\$\{DOCS\}|node_modules\/pulumi-microvm\/docs/g;
 
 test.each([...EVERY_PAGE])("%s links to files and headings that exist", (page) => {
   const text = read(page);
@@ -26,7 +28,10 @@ test("the README links every page", () => {
 
 test("the code names pages and headings that exist", () => {
   const named = filesIn(checkout).flatMap((file) =>
-    [...read(file).matchAll(NAMED_PAGE)].map(([target]) => ({ file, target })),
+    [...read(file).replaceAll(INSTALLED, "docs").matchAll(NAMED_PAGE)].map(([target]) => ({
+      file,
+      target,
+    })),
   );
   expect(named.length).toBeGreaterThan(50);
   expect(named.filter(({ target }) => isBroken(target))).toEqual([]);

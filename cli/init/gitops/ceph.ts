@@ -1,8 +1,8 @@
 /** Chooses the workers, volumes and values of Ceph that fit the hosts. Pure. */
 import { isMap, isSeq, parseAllDocuments } from "yaml";
 import { ZONE_LABEL } from "../../../contract/names";
+import { formatSize } from "../../../contract/sizes";
 import type { SiteModel, VmModel } from "../../../site/model";
-import { formatSize } from "../../../site/parse/units";
 import { nodeLabels } from "../../../site/vm/nodeLabels";
 import type { Host } from "../hosts";
 import { CEPH_MEMORY_MIB, roomOf, sum } from "../proposal";

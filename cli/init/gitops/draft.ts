@@ -4,9 +4,10 @@ import { join } from "node:path";
 import { isMap, isNode, isScalar, parse, parseDocument } from "yaml";
 import { z } from "zod";
 import { addressOf } from "../../../contract/ip";
+import { DOCS } from "../../../contract/manual";
+import { formatSize } from "../../../contract/sizes";
 import { isThisMachine } from "../../../site/hypervisor/thisMachine";
 import type { SiteModel } from "../../../site/model";
-import { formatSize } from "../../../site/parse/units";
 import { isHiddenByNat } from "../../../site/cluster/reach";
 import { refuse } from "../../errors";
 import type { Host } from "../hosts";
@@ -58,7 +59,7 @@ export async function withGitOps(
   if (roomiest === undefined) {
     refuse(
       "--gitops needs a cluster with a running worker, and the site has none",
-      "Omit --gitops, or first add a cluster to the site: docs/cluster.md.",
+      `Omit --gitops, or first add a cluster to the site: ${DOCS}/cluster.md.`,
     );
   }
   const unread = [...new Set(workers.map(({ hypervisor }) => hypervisor))].filter(
@@ -81,7 +82,7 @@ export async function withGitOps(
     refuse(
       `--gitops cannot add a volume for Ceph to one VM of an entry with count: ${names}`,
       `Add \`${VOLUME}: { size: ${formatSize(ceph.sizeMiB)}, fsType: none }\` to the volumes of ` +
-        "the entry, or give that VM its own entry: docs/machines.md#several-vms-in-one-entry.",
+        `the entry, or give that VM its own entry: ${DOCS}/machines.md#several-vms-in-one-entry.`,
     );
   }
   const tree = treeOf(request, ceph);

@@ -2,6 +2,7 @@
 import { addressOf, contains, familyOf, isCidr, isHostOf, isIp } from "../../../contract/ip";
 import { isIPv4, isIPv4Network, isLinkLocal, networkOf } from "../../../contract/ip";
 import { prefixOf, rangeOf } from "../../../contract/ip";
+import { DOCS } from "../../../contract/manual";
 import type { NetworkKind } from "../../../contract/networks";
 import type { Link } from "../facts";
 import { formatAddress, wiredPort } from "../lan";
@@ -35,7 +36,7 @@ export function cardOf(found: Found): Card | string {
   const ip = ipOf(found, joined);
   if (ip === undefined) {
     return guest.addresses.length > 0
-      ? "it has only IPv6 addresses; add it to the site as in docs/import.md"
+      ? `it has only IPv6 addresses; add it to the site as in ${DOCS}/import.md`
       : "its IPv4 address is unknown; set ansible_host to it";
   }
   const link = joined ?? linkTo(found, ip);
@@ -56,7 +57,7 @@ export function cardOf(found: Found): Card | string {
   if (kind === "nat") {
     return `its bridge ${link?.name ?? ""} has neither a card nor an address in its network`;
   }
-  return `the network of ${ip} is unknown; add the VM to the site as in docs/import.md`;
+  return `the network of ${ip} is unknown; add the VM to the site as in ${DOCS}/import.md`;
 }
 
 /** Where the first card is plugged in. A tap exists only while the VM runs. */

@@ -1,6 +1,7 @@
 /** The networks of imported VMs, as keys of a site and as notes. Pure. */
 import { isDeepStrictEqual } from "node:util";
 import { addressOf, isHostOf, isIPv4, networkOf, ofFamily, overlap } from "../../../contract/ip";
+import { DOCS } from "../../../contract/manual";
 import { validName } from "../hosts";
 import type { Host } from "../hosts";
 import { firstFree } from "../lan";
@@ -216,7 +217,7 @@ function cardNotes(
   return [
     card.link === undefined &&
       `${host.name} does not show the bridge of ${name}, so the site puts it on ` +
-        `${host.uplink.bridge}. If that is wrong, give it a network: docs/networks.md.`,
+        `${host.uplink.bridge}. If that is wrong, give it a network: ${DOCS}/networks.md.`,
     !guest.addresses.map(addressOf).includes(card.ip) &&
       `The system of ${name} shows no static address, so the site gives it ${card.ip}. If that ` +
         "is from DHCP, exclude it from the range of the server.",

@@ -1,5 +1,6 @@
 /** What init prints about an import. Pure. */
 import { posix } from "node:path";
+import { DOCS } from "../../../contract/manual";
 import { VMS_DIRECTORY } from "../../../contract/names";
 import type { SiteModel } from "../../../site/model";
 import type { Host } from "../hosts";
@@ -62,7 +63,7 @@ export function importNotes(
     ...notes,
     noCluster !== undefined &&
       roles.length > 0 &&
-      `The site has no cluster, because ${noCluster}. docs/import.md says how to add it. The ` +
+      `The site has no cluster, because ${noCluster}. ${DOCS}/import.md says how to add it. The ` +
         `roles are ${roles.join(", ")}.`,
   ].filter((note) => note !== false);
 }
@@ -142,7 +143,7 @@ export function stepsAfter(vms: readonly Imported[], model: SiteModel): string[]
   return [
     "`pulumi up` takes over the VMs as they run. After it, stop using the playbooks for them.\n" +
       "Then copy your NixOS modules to modules/, and remove import: true from one VM at a time:\n" +
-      "it restarts once, with the system of the site. See docs/import.md of pulumi-microvm.",
+      `it restarts once, with the system of the site. See ${DOCS}/import.md.`,
     ...step("Before that, label these file systems. The new systems mount them by label:", labels),
   ];
 }

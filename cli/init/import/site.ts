@@ -1,5 +1,6 @@
 /** The site that imports the VMs of an inventory. Pure. */
 import { stringify } from "yaml";
+import { DOCS } from "../../../contract/manual";
 import { VMS_DIRECTORY } from "../../../contract/names";
 import type { SiteModel } from "../../../site/model";
 import { CliError, EXIT } from "../../errors";
@@ -28,7 +29,7 @@ export function selectVms(hosts: readonly OfHost[], stated: SiteModel | undefine
       typeof described === "string" ? described : (conflictOf(described, vms) ?? described);
     if (typeof vm === "string") notes.push(`${name} is left out: ${vm}.`);
     else if (stated === undefined || entry !== undefined) vms.push(vm);
-    else notes.push(`${name} is not in the site. To add it, see docs/import.md.`);
+    else notes.push(`${name} is not in the site. To add it, see ${DOCS}/import.md.`);
   }
   for (const { host, found, installed } of hosts) {
     const known = [...found.map((one) => one.listed), ...(stated?.vms ?? [])];
@@ -77,6 +78,9 @@ export function siteOf(
     if (!(error instanceof CliError)) throw error;
     const without = siteOf(hosts, vms, error.message, choices);
     const comment = stringify({ cluster }).replace(/^(?=.)/gm, "# ");
-    return { ...without, text: `${without.text}\n# As it runs. See docs/import.md.\n${comment}` };
+    return {
+      ...without,
+      text: `${without.text}\n# As it runs. See ${DOCS}/import.md.\n${comment}`,
+    };
   }
 }

@@ -2,8 +2,8 @@
 import { posix } from "node:path";
 import { PCI_ADDRESS, VMS_DIRECTORY, defaultImage } from "../../../contract/names";
 import { RAW_TYPES } from "../../../contract/resources/volume";
+import { formatSize } from "../../../contract/sizes";
 import * as scalar from "../../../site/parse/scalars";
-import { formatSize } from "../../../site/parse/units";
 import { validName } from "../hosts";
 import { firstFree } from "../lan";
 import { cardOf } from "./card";

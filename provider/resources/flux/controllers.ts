@@ -325,7 +325,7 @@ async function explain(
     reportRefusals(context, "Flux", await refusalsOf(context.pool.cluster(), context, run));
   } catch (error) {
     if (!isNew || !isSilence(error)) throw error;
-    return "Flux will be installed unless the cluster has it, once it answers";
+    return "Flux will be installed if it is missing";
   }
   if (isNew && observed !== undefined) return "Flux runs already; its manifests are applied again";
   return damage && isDamaged(damage) ? restoringText(damage) : undefined;

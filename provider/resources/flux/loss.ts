@@ -11,6 +11,7 @@ import type { FluxObject } from "../../../clients/flux/fluxObjects";
 import type { Commits } from "../../../clients/git/commits";
 import { printable } from "../../../base/printable";
 import { within } from "../../../base/wait";
+import { DOCS } from "../../../contract/manual";
 import type { Context } from "../../lifecycle/resource";
 import type { SyncObjects } from "./sync";
 import type { Inputs } from "../../../contract/resources/gitSeed";
@@ -98,7 +99,7 @@ async function lossOfFlux(
       `${lost.metadata.name} any more. Nothing is pushed: Flux would delete this object, and ` +
       "with it Flux itself or everything that it manages",
     "Put the manifests of Flux back below the path of the root Kustomization: " +
-      "docs/gitops.md#the-manifests-of-flux",
+      `${DOCS}/gitops.md#the-manifests-of-flux`,
   );
 }
 
@@ -119,7 +120,7 @@ export async function refuseDeletedRoot(context: Context, name = FLUX_SYNC): Pro
     `the root Kustomization lacks the annotation ${applier}/prune: disabled: Flux would delete ` +
       "it, and everything that it manages, because the tree does not have it any more",
     "Push the annotation before you remove the Kustomization from the tree: " +
-      "docs/gitops.md#objects-that-pulumi-manages",
+      `${DOCS}/gitops.md#objects-that-pulumi-manages`,
   );
 }
 

@@ -2,6 +2,7 @@
 import { isSilence } from "../../../base/errors";
 import { stoppedControllers } from "../../../clients/flux/health";
 import { readControllers, readFlux, sourceOf } from "../../../clients/flux/view";
+import { DOCS } from "../../../contract/manual";
 import { declaration } from "../../../contract/resources/fluxWatch";
 import type { Inputs, State } from "../../../contract/resources/fluxWatch";
 import type { Context, Resource } from "../../lifecycle/resource";
@@ -15,7 +16,7 @@ async function report(context: Context, { tree, path, isPushed }: Inputs): Promi
   const all = [...view.values()].filter(({ kind }) => kind === "Kustomization");
   if (all.length === 0) {
     const what = "Nothing applies the GitOps tree: the cluster has no Kustomization of Flux";
-    const remedy = "Install Flux: docs/gitops.md#flux-with-another-git-server";
+    const remedy = `Install Flux: ${DOCS}/gitops.md#flux-with-another-git-server`;
     context.log.warning(context.urn, `${what}\n  ${remedy}`);
   }
   warnOf(context, stoppedControllers(view, controllers));

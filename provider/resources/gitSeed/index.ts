@@ -143,7 +143,7 @@ async function explain(
   if (observed?.status === "unavailable") {
     const { suspension } = await lookAtFlux(context, wanted);
     if (suspension !== undefined && isHandedOver(wanted, observed)) throw suspension;
-    return `${repository}: when Gitea is restored, the commit is pushed unless ${branch} has it`;
+    return `${repository}: when Gitea is restored, up will push the commit unless ${branch} has it`;
   }
   const { left, found } = await withEitherPassword(wanted, before, (known) =>
     withServer(context, known, LOOK_SECONDS, async (to) => {
@@ -173,7 +173,7 @@ async function explain(
     case "ahead":
       return aheadOf(wanted, found.head);
     default:
-      return `${repository}: ${short} is pushed to ${branch}`;
+      return `${repository}: up will push ${short} to ${branch}`;
   }
 }
 

@@ -10,6 +10,7 @@ import type { Context } from "../../lifecycle/resource";
 import type { Inputs } from "../../../contract/resources/gitSeed";
 import { memberNames } from "../../../base/clusterConfig";
 import { DRAINED } from "../../../clients/k0s/observed";
+import { DOCS } from "../../../contract/manual";
 import { stoppedNodes } from "../member/view";
 
 /** The limit for reading the server and the cluster. */
@@ -136,6 +137,6 @@ export function notPushed({ pool }: Context, { repository, node = "" }: Inputs):
   }
   return (
     `${what} was on ${host}, which has forget: true. Set another worker as ` +
-    "gitops.seeds.gitea.node, and see docs/gitops.md#a-lost-volume-of-gitea"
+    `gitops.seeds.gitea.node, and see ${DOCS}/gitops.md#a-lost-volume-of-gitea`
   );
 }

@@ -118,11 +118,8 @@ export function diskShortages(facts: HostFacts, demand: Demand): string[] {
 
 function diskShortage(facts: HostFacts, demand: Demand, place: FileSystemFact): string | undefined {
   if (place.freeKiB === undefined) return undefined;
-  const liesHere = ({ image }: { image: string }): boolean => {
-    const found = fileSystemOf(facts.fileSystems, image);
-    return found !== undefined && keyOf(found) === keyOf(place);
-  };
-  const here = ({ volumes }: VmWants): VmWants["volumes"] => volumes.filter(liesHere);
+  const here = ({ volumes }: VmWants): VmWants["volumes"] =>
+    volumes.filter(({ image }) => isOn(place, facts, image));
   const needsSpace = ({ image, sizeMiB }: { image: string; sizeMiB: number }): boolean =>
     (facts.images.get(image)?.sizeBytes ?? 0) < sizeMiB * MIB;
   if (!demand.own.flatMap(here).some(needsSpace)) return undefined;
@@ -174,3 +171,23 @@ function totalOf(share: Share | undefined): number {
 
 const total = (shares: readonly Share[]): number => sum(shares.map(totalOf));
 const sum = (numbers: readonly number[]): number => numbers.reduce((all, one) => all + one, 0);
+
+/** The MiB that are left at `path` when all images there are full. Undefined if it is unknown. */
+export function diskLeft(
+  facts: HostFacts,
+  vms: readonly VmWants[],
+  path: string,
+): number | undefined {
+  const place = fileSystemOf(facts.fileSystems, path);
+  if (place?.freeKiB === undefined) return undefined;
+  const unwritten = vms
+    .flatMap(({ volumes }) => volumes)
+    .filter(({ image }) => isOn(place, facts, image))
+    .map(({ image, sizeMiB }) => sizeMiB - (facts.images.get(image)?.allocatedBytes ?? 0) / MIB);
+  return Math.max(0, Math.floor(place.freeKiB / 1024 - sum(unwritten)));
+}
+
+function isOn(place: FileSystemFact, { fileSystems }: HostFacts, image: string): boolean {
+  const found = fileSystemOf(fileSystems, image);
+  return found !== undefined && keyOf(found) === keyOf(place);
+}

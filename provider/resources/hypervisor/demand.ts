@@ -2,7 +2,8 @@
 import type { Inputs } from "../../../contract/resources/hypervisor";
 import type { VmWants } from "../../../contract/resources/vm";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
-import { memoryShortage } from "./capacity";
+import { VMS_DIRECTORY } from "../../../contract/names";
+import { diskLeft, memoryShortage } from "./capacity";
 import type { Demand } from "./capacity";
 import { isThere, leavingVms, otherStacks, ownClaim } from "./hostRecords";
 import { withPresentImages, withoutFreedMemory } from "./reservations";
@@ -89,6 +90,26 @@ export function shortageAtStart(facts: HostFacts, wanted: Inputs, urn: string): 
     others,
     reserve: largestReserve(facts, wanted, others),
   });
+}
+
+/** What further VMs of this stack can get on a host. */
+export interface Room {
+  memoryMiB: number;
+  diskMiB: number | undefined;
+}
+
+/** Subtracts the VMs of all stacks and the reserve, and respects the site's limit of memory. */
+export function roomLeft(facts: HostFacts, wanted: Inputs, urn: string): Room {
+  const { own, others } = demandOf(facts, wanted, urn);
+  const vms = [...own, ...others.flatMap((other) => other.vms)];
+  const used = (all: readonly VmWants[]): number => all.reduce((sum, vm) => sum + vm.memoryMiB, 0);
+  const reserve = largestReserve(facts, wanted, others)?.mib ?? 0;
+  const onHost = Math.floor(facts.memoryKiB / 1024) - reserve - used(vms);
+  const inSite = (wanted.memoryLimitMiB ?? Infinity) - used(wanted.wants);
+  return {
+    memoryMiB: Math.max(0, Math.min(onHost, inSite)),
+    diskMiB: diskLeft(facts, vms, VMS_DIRECTORY),
+  };
 }
 
 const memoryOf = (vms: readonly VmWants[]): number =>

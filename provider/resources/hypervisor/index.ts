@@ -15,7 +15,7 @@ import { host } from "../../../contract/resources/placement";
 import { importable, notAnId, requireMachine } from "../shared/fields";
 import { otherStacks, vmsOf } from "./hostRecords";
 import { checkCopy, refuseBlocking, refuseInheritance } from "./copies";
-import { describeErasure, leave } from "./onDestroy";
+import { describeErasure, describeKeptData, leave } from "./onDestroy";
 import { shortageAtStart, demandOf } from "./demand";
 import { isFormerName } from "../shared/renamed";
 import { memoryPeak } from "./capacity";
@@ -182,9 +182,11 @@ async function tellOfData(context: Context, wanted: Inputs, facts: HostFacts): P
   if (vms !== undefined) context.log.warning(context.urn, vms);
   const volumes = explainStrayVolumes(facts, wanted, context);
   if (volumes !== undefined) context.log.info(context.urn, volumes);
-  if (wanted.erase === undefined) return;
-  const erasure = await describeErasure(context, wanted);
-  context.log.info(context.urn, `${wanted.host}: onDestroy is erase: ${erasure}`);
+  const fate =
+    wanted.erase === undefined
+      ? describeKeptData(wanted)
+      : `${wanted.host}: onDestroy is erase: ${await describeErasure(context, wanted)}`;
+  if (fate !== undefined) context.log.info(context.urn, fate);
 }
 
 function explainRename(wanted: Inputs, before: Inputs | undefined): string | undefined {

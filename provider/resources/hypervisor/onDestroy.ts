@@ -2,13 +2,14 @@
  * `onDestroy: erase`. VMs and volumes leave as always, so no rename or replacement can lose data.
  * `Hypervisor` leaves after them, and erases what they have left.
  */
+import { readIfPossible } from "../../../base/files";
 import type { Inputs, State } from "../../../contract/resources/hypervisor";
 import type { Context } from "../../lifecycle/resource";
 import { hasClaim, release } from "./claim";
 import { claimedScope, eraseCopy, eraseStack, listStack } from "./remains";
 import type { Listing, Scope } from "./remains";
 
-function scopeOf({ wants, erase }: Inputs): Scope {
+export function scopeOf({ wants, erase }: Inputs): Scope {
   const { cluster, spared = [] } = erase ?? {};
   const clusters = cluster === undefined ? [] : [cluster];
   return { isCopy: false, vms: wants.map(({ name }) => name), clusters, spared };
@@ -23,6 +24,20 @@ export async function describeErasure(context: Context, wanted: Inputs): Promise
   return (
     "a destroy deletes all volumes, /etc shares and backups of this stack here, also with " +
     `onDelete: retain. At present: ${pathsOf(listing)}${kept}`
+  );
+}
+
+/**
+ * The note for a destroy that keeps the data: Pulumi's plan says `delete` of each volume. Only the
+ * engine's command line tells its refresh from another one, so there is no note without /proc.
+ */
+export function describeKeptData({ host, wants, copyOf }: Inputs): string | undefined {
+  const words = readIfPossible(`/proc/${process.ppid}/cmdline`)?.split("\0") ?? [];
+  const showsPlan = words.includes("destroy") && !words.includes("--skip-preview");
+  if (!showsPlan || copyOf !== undefined || wants.length === 0) return undefined;
+  return (
+    `${host} keeps the /etc of each VM, and each volume with onDelete: retain, the default. ` +
+    "To erase them: pulumi-microvm destroy --erase"
   );
 }
 

@@ -27,11 +27,15 @@ export interface Scope {
   spared?: readonly string[];
   /** Pulumi has removed the VMs and volumes of its state. */
   isRemoved?: boolean;
+  /** Only the data of this VM. The stack keeps the host. */
+  only?: string;
 }
 
 /** Paths on the host. */
 export interface Listing {
   records: string[];
+  /** The names of the VMs that these records name, within the scope. */
+  vms: string[];
   /** Images, /etc shares and backups that an erasure deletes. */
   data: string[];
   /** What it keeps, each with the reason. */
@@ -56,7 +60,8 @@ export interface Remains {
   paths: string[];
 }
 
-function parametersOf(urn: string, { isCopy, vms, clusters, spared = [], isRemoved }: Scope) {
+function parametersOf(urn: string, scope: Scope) {
+  const { isCopy, vms, clusters, spared = [], isRemoved, only } = scope;
   return {
     stack: stackField(urn),
     claim: sharedName(urn),
@@ -65,6 +70,7 @@ function parametersOf(urn: string, { isCopy, vms, clusters, spared = [], isRemov
     vms: vms.join(" "),
     clusters: clusters.join(" "),
     spared: spared.join(" "),
+    ...(only !== undefined && { only }),
   };
 }
 
@@ -77,6 +83,7 @@ export async function listStack(context: Context, host: string, scope: Scope): P
     );
   return {
     records: of("record"),
+    vms: of("vm"),
     data: of("data"),
     kept: of("kept"),
     foreign: of("foreign"),
@@ -84,7 +91,7 @@ export async function listStack(context: Context, host: string, scope: Scope): P
   };
 }
 
-/** Also releases the host. */
+/** Also releases the host, unless the scope has only one VM. */
 export async function eraseStack(context: Context, name: string, scope: Scope): Promise<void> {
   const host = context.pool.get(name);
   const { machineId } = await host.read(context);

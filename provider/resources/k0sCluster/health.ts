@@ -8,6 +8,7 @@ import { apiReady, peersOf } from "../member/view";
 import type { ClusterView } from "../member/view";
 import { minorOf, namesOf, quorumSize } from "../../../clients/k0s/members";
 import { DAY_MS } from "../../../base/wait";
+import { DOCS } from "../../../contract/manual";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
 
 /**
@@ -49,7 +50,7 @@ export function lossWarnings({ name, members: recorded }: Inputs, view: ClusterV
  * stops meanwhile.
  */
 const CA_DAYS = 180;
-const CA_GUIDE = "docs/operations.md#the-cas-of-k0s";
+const CA_GUIDE = `${DOCS}/operations.md#the-cas-of-k0s`;
 
 function caWarnings({ name }: Inputs, view: ClusterView): string[] {
   const expires = caExpiryOf(view);

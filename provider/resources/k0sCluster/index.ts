@@ -16,6 +16,7 @@ import { within } from "../../../base/wait";
 import type { Change, Context, Resource } from "../../lifecycle/resource";
 import { isApiStopped } from "../../lifecycle/stoppedApi";
 import { UNKNOWN, toMap } from "../../../base/wire";
+import { DOCS } from "../../../contract/manual";
 import { awaitedControllers, getsOurUnit, reportOf, upgradesOf } from "./plan";
 import type { Upgrade } from "./plan";
 import { LOST, NO_DATA, observeCluster, stateOf, statusOf } from "./observed";
@@ -210,7 +211,7 @@ function warnOfRetainedVolumes(context: Context, wanted: Inputs, before: Inputs 
     context.urn,
     `${wanted.name}: without cluster.retainVolumes, new volumes are erased with their claims. ` +
       "The volumes that are retained or released stay so\n" +
-      "  To undo that: docs/volumes.md#stop-retaining-volumes",
+      `  To undo that: ${DOCS}/volumes.md#stop-retaining-volumes`,
   );
 }
 
@@ -235,7 +236,7 @@ export const k0sCluster: Resource<Inputs, State> = {
     if (hasController) return [];
     const reason =
       "must have a controller on a hypervisor without forget: true. If all controllers are lost, " +
-      "see docs/recovery.md#if-a-hypervisor-is-gone";
+      `see ${DOCS}/recovery.md#if-a-hypervisor-is-gone`;
     return [{ property: "members", reason }];
   },
 

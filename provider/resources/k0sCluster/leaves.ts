@@ -18,6 +18,7 @@ import { CORDONED } from "../../rollout/drain";
 import { forecastOf } from "../../rollout/drainForecast";
 import { podName } from "../../rollout/podRules";
 import { FORMER_POLICY } from "../../../clients/kube/volumes";
+import { DOCS } from "../../../contract/manual";
 import type { Target } from "../../rollout/podRules";
 import { describeKept, keptOf } from "../k0sNode/finalizers";
 import { isWorking } from "../k0sNode/state";
@@ -151,7 +152,7 @@ async function warnOfData({ context, call, observed, nodes }: Leaves): Promise<v
     log.warning(
       urn,
       `${name} leaves with OSDs of Ceph, which loses their copies: ${list(osds.map(podName))}\n` +
-        "  Move their data before the up: docs/operations.md#retire-a-hypervisor",
+        `  Move their data before the up: ${DOCS}/operations.md#retire-a-hypervisor`,
     );
   }
 }

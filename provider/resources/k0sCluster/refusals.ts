@@ -30,6 +30,7 @@ import { foreignData } from "../member/data";
 import type { Inputs, State } from "../../../contract/resources/k0sCluster";
 import { list } from "../../../contract/plural";
 import { parseJson } from "../../../contract/json";
+import { DOCS } from "../../../contract/manual";
 
 const LAGGING: ReadonlySet<string> = new Set(["skew", "controllers-older"]);
 
@@ -255,7 +256,7 @@ function refuseLost(
     "data-loss",
     `no controller has data of the cluster with the CA ${recorded.caFingerprint}`,
     "Restore a backup: pulumi-microvm restore FILE --identity KEYFILE. To abandon the cluster " +
-      "and its data instead, follow docs/recovery.md#end-the-cluster-and-keep-the-vms",
+      `and its data instead, follow ${DOCS}/recovery.md#end-the-cluster-and-keep-the-vms`,
   );
   if (onLoss === undefined) throw error;
   onLoss(error);

@@ -4,6 +4,7 @@ import { within } from "../../../base/wait";
 import type { Call } from "../../../clients/host/operation";
 import type { ClusterAccess } from "../../../clients/k0s/access";
 import { GUEST_SECONDS } from "../../../clients/k0s/identity";
+import { DOCS } from "../../../contract/manual";
 
 interface Alarm {
   meaning: string;
@@ -13,13 +14,13 @@ interface Alarm {
 const ALARMS: Readonly<Record<string, Alarm>> = {
   NOSPACE: {
     meaning: "its database is full, and the cluster accepts no changes",
-    remedy: "Compact and defragment it, then disarm the alarm: docs/recovery.md#a-full-etcd",
+    remedy: `Compact and defragment it, then disarm the alarm: ${DOCS}/recovery.md#a-full-etcd`,
   },
   CORRUPT: {
     meaning: "the data of its members differs, and the cluster rejects all requests",
     remedy:
       "Remove the member that the log of etcd names, then disarm the alarm: " +
-      "docs/recovery.md#the-alarm-corrupt",
+      `${DOCS}/recovery.md#the-alarm-corrupt`,
   },
 };
 

@@ -1,7 +1,8 @@
 /** Describes the disks of a member that are full, or nearly full. Pure. */
 import type { K0sFacts, Shortage } from "../../../clients/host/facts/k0sFacts";
+import { DOCS } from "../../../contract/manual";
 
-const DISK_GUIDE = "docs/recovery.md#a-full-disk";
+const DISK_GUIDE = `${DOCS}/recovery.md#a-full-disk`;
 
 function inWords({ mountPoint, of, isFull }: Shortage): string {
   if (isFull) return `its disk ${mountPoint} is full: no ${of} left`;

@@ -23,6 +23,7 @@ import { isFormerName, isSameMachine } from "../shared/renamed";
 import { untilInTime, withLimit } from "../shared/slots";
 import { renameFirst } from "../vm/rename";
 import type { VmDrift } from "../../../contract/changes/drift";
+import { describeVm } from "../../../contract/sizes";
 import { tapChange } from "../vm/tap";
 import { requireRunner } from "../vm/refusals";
 import { refuseReplacedOfRemoved } from "../shared/replacedImages";
@@ -189,8 +190,11 @@ export const microVm: Resource<Inputs, State> = {
   drift: microVmDrift,
 
   async explain(context, { isNew, inputs, observed, before }) {
+    if (isNew && observed === undefined) {
+      const vm = describeVm(inputs.host, inputs.address, inputs.hardwareParts);
+      return vm && `${inputs.name}: a new VM ${vm}`;
+    }
     // After the loss of the state, a VM that runs already is new to the stack.
-    if (isNew && observed === undefined) return undefined;
     const own = ownPart(inputs, observed);
     const facts = await context.pool.get(own.host).read(context);
     warnOfKeptVolumes(context, facts, own, observed);

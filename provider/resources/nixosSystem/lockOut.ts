@@ -10,6 +10,7 @@ import type {
   SystemNetwork,
 } from "../../../contract/resources/systemAccess";
 import type { LoginFacts } from "../../../clients/host/facts/loginFacts";
+import { DOCS } from "../../../contract/manual";
 import type { Finding } from "../hypervisor/checks";
 
 export interface Session extends LoginFacts {
@@ -62,7 +63,7 @@ function lostAddress(network: SystemNetwork, session: Session): Finding | undefi
     remedy:
       (isIPv6(address) ? "Use" : `Set hostIp to ${address} with its prefix length, or use`) +
       ` another card as nic, or ${keep} To change the address, see ` +
-      "docs/nixos.md#a-new-address-of-a-hypervisor.",
+      `${DOCS}/nixos.md#a-new-address-of-a-hypervisor.`,
   };
 }
 

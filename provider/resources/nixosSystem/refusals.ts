@@ -4,6 +4,7 @@ import { ProviderError } from "../../../base/errors";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { parseRecord } from "../../../base/record";
 import { isStopped } from "../../../clients/host/facts/vmFacts";
+import { DOCS } from "../../../contract/manual";
 import type { Context } from "../../lifecycle/resource";
 import { leaseOf } from "../hypervisor/hostRecords";
 import { END_COPIES, describeHolder } from "../hypervisor/reservations";
@@ -72,6 +73,6 @@ export function refuseOtherBus(
     "checks",
     `${host}: the new system has another implementation of D-Bus, and requires a reboot`,
     `Keep the present one in its module: services.dbus.implementation = "${system.bus}". Or ` +
-      "boot the system by hand: docs/operations.md#boot-a-hypervisor-by-hand",
+      `boot the system by hand: ${DOCS}/operations.md#boot-a-hypervisor-by-hand`,
   );
 }

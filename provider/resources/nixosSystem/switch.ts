@@ -9,6 +9,7 @@ import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import type { Hypervisor } from "../../../clients/host/host";
 import { NotYet, Wait, poll, retry, within } from "../../../base/wait";
 import { makeRecord } from "../../../base/ownership";
+import { DOCS } from "../../../contract/manual";
 import type { Context } from "../../lifecycle/resource";
 import { requireMachine } from "../shared/fields";
 import { SLOT_SECONDS, untilInTime } from "../shared/slots";
@@ -113,7 +114,7 @@ async function outcome(task: SwitchTask, cause: string): Promise<HostFacts> {
         "operation",
         `${what}. The host rolled back to ${facts.system.current}`,
         "The new system must accept a login at the same address. To change the address, see " +
-          "docs/nixos.md#a-new-address-of-a-hypervisor.",
+          `${DOCS}/nixos.md#a-new-address-of-a-hypervisor.`,
       );
     }
     const last = typeof facts === "string" ? facts : "it still rolls back";

@@ -1,8 +1,9 @@
 /** The local volume of a seed that stays with Pulumi: that of Gitea. Pure. */
 import { z } from "zod";
+import { DOCS } from "../../../contract/manual";
 import type { Inputs } from "./state";
 
-export const LOST_VOLUME = "docs/gitops.md#a-lost-volume-of-gitea";
+export const LOST_VOLUME = `${DOCS}/gitops.md#a-lost-volume-of-gitea`;
 
 const pinned = z.object({ nodeSelector: z.object({ "kubernetes.io/hostname": z.string() }) });
 

@@ -42,7 +42,7 @@ export async function explainSeed(
   if (seen === undefined) {
     const remarks = recorded ? remarksOn(wanted) : await remarksForNewCluster(context, wanted);
     // A cluster that resumes from retained volumes still has its releases.
-    const title = `${chart} will be installed unless the cluster has the release, once it answers`;
+    const title = `${chart} will be installed if it is missing`;
     return [title, ...remarks].join("\n");
   }
   if (isHandedOver(seen, recorded)) return handedOverText(wanted, seen);

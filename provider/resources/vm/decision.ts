@@ -9,6 +9,7 @@ import { effectOn, kindOf, underPolicy } from "../../../contract/changes/kinds";
 import type { Effect, LiveNeed, VmState } from "../../../contract/changes/effects";
 import type { KindName } from "../../../contract/changes/kinds";
 import { printable } from "../../../base/printable";
+import { hardwareText } from "../../../contract/sizes";
 import { RENAMING } from "./state";
 import type { Inputs, State } from "./state";
 import { tapChange } from "./tap";
@@ -245,14 +246,15 @@ function explainRename({ name, renamedFrom, running }: Inputs, state: State): st
   return `${name}: renamed from ${renamedFrom ?? "another name"}: ${steps.join(", ")}`;
 }
 
-/** ` (memory 192 MiB -> 224 MiB)`. Empty if the change is one of the flake, such as a kernel. */
+/** ` (memory 4GiB -> 6GiB)`. Empty if the change is one of the flake, such as a kernel. */
 function hardwareChanges(wanted: Inputs, before: Inputs | undefined): string {
   const old = new Map(Object.entries(before?.hardwareParts ?? {}));
   if (old.size === 0) return "";
   const now = new Map(Object.entries(wanted.hardwareParts));
   const names = [...new Set([...old.keys(), ...now.keys()])];
+  const shown = (part = "none"): string => hardwareText(part);
   const changes = names
     .filter((name) => old.get(name) !== now.get(name))
-    .map((name) => `${name} ${old.get(name) ?? "none"} -> ${now.get(name) ?? "none"}`);
+    .map((name) => `${name} ${shown(old.get(name))} -> ${shown(now.get(name))}`);
   return changes.length === 0 ? "" : ` (${printable(changes.join(", "))})`;
 }

@@ -15,6 +15,7 @@ import type { FormerVolume, Inputs, State } from "./state";
 import { refuseElsewhere, refuseHalfMoved, refuseRename, refuseUnrecorded } from "../vm/rename";
 import type { NamedVm } from "../vm/rename";
 import type { Effect } from "../../../contract/changes/effects";
+import { DOCS } from "../../../contract/manual";
 import { refuseReplaced } from "../shared/replacedImages";
 import { fileSystemOf } from "../shared/fileSystems";
 import { refuseObstacles } from "../shared/obstacles";
@@ -180,7 +181,7 @@ function refuseOtherStack(what: string, facts: HostFacts, wanted: Inputs, owner:
     refuseOthers(
       stackOwnership(text, owner),
       what,
-      "Use another image. To take over volumes of a deleted stack, see docs/import.md.",
+      `Use another image. To take over volumes of a deleted stack, see ${DOCS}/import.md.`,
     );
   }
 }

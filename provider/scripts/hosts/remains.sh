@@ -4,6 +4,7 @@
 # p_copy: yes if the stack is a copy. Then the directories of its VMs are its own as a whole
 # p_vms p_clusters: its VMs and clusters, separated by blanks
 # p_spared: the VMs whose data stays
+# p_only: if it is set, the one VM to look at
 
 # own FILE...: prints the files that name the stack as their owner. `others` prints the rest.
 own() {
@@ -17,10 +18,15 @@ others() {
   done
 }
 
+is_for_one_vm() {
+  [ -n "${p_only+set}" ]
+}
+
 # Prints the VMs that a record of the stack names. A crash can leave NAME.json.new.
 recorded_vms() {
   own "$STATE"/vms/* "$STATE"/shares/* "$STATE"/closures/* "$STATE"/volumes/* \
-    "$STATE"/trash/*.json | sed -n 's|.*/\([a-z0-9-]\{1,\}\)\.[^/]*$|\1|p' | sort -u
+    "$STATE"/trash/*.json | sed -n 's|.*/\([a-z0-9-]\{1,\}\)\.[^/]*$|\1|p' | sort -u |
+    if is_for_one_vm; then grep -Fx -e "$p_only" || true; else cat; fi
 }
 
 # images_of VM: prints the paths that its images can have, also in the trash (volume.sh). The paths

@@ -122,6 +122,7 @@ erase_clusters() {
 
 erase_stack() {
   for vm in $(recorded_vms); do erase_vm "$vm"; done
+  if is_for_one_vm; then return 0; fi
   erase_unrecorded
   erase_clusters
   for other in $(operations); do

@@ -2,6 +2,7 @@
 # Prints what this host has of a stack. Only reads. Parsed by resources/hypervisor/remains.ts.
 # p_removed: yes if Pulumi has removed the VMs and volumes of its state
 list_vm() {
+  fact vm "$1"
   reason=$(reasons_to_keep "$1" | sed -n 1p)
   if [ "$p_copy:$p_removed" = no:yes ] && is_in_service "$1"; then
     reason="it or one of its volumes was not in the state"

@@ -35,7 +35,8 @@ require_hold_condition() {
   ask systemctl cat "microvm@$p_vm.service" || true
   printf '%s\n' "$answer" | grep -Fq '/held/' || fail operation \
     "microvm@$p_vm.service has no condition that prevents a start while its images change" \
-    "Import this version's nixosModules.virtualization on the host (docs/nixos.md)."
+    "Import this version's nixosModules.virtualization on the host \
+(node_modules/pulumi-microvm/docs/nixos.md)."
 }
 
 # Uses `image`, its `size` in bytes, and `volume_name`.

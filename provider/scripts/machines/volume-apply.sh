@@ -284,7 +284,8 @@ adopt_image() {
 require_no_other_stack() {
   for other in $(sharing_records); do
     grep -Fq -e "$p_stack" "$other" || fail owned "$volume_name belongs to $(urn_of "$other")" \
-      "Use another image. To take over volumes of a deleted stack, see docs/import.md."
+      "Use another image. To take over volumes of a deleted stack, see \
+node_modules/pulumi-microvm/docs/import.md."
   done
 }
 

@@ -84,7 +84,7 @@ require_machine() {
   [ "$machine" != "$p_machine_id" ] || return 0
   remedy="If it was reinstalled on purpose: set forget: true for the host, run up, remove forget."
   remedy="$remedy If it had half of the controllers or more, follow"
-  remedy="$remedy docs/recovery.md#if-a-hypervisor-is-gone instead."
+  remedy="$remedy node_modules/pulumi-microvm/docs/recovery.md#if-a-hypervisor-is-gone instead."
   fail wrong-machine \
     "the machine-id is $machine, not $p_machine_id: this is another machine; nothing was changed" \
     "$remedy If it lost /etc/machine-id at a reboot, restore that file and make it persistent."

@@ -165,9 +165,9 @@ export function reboots(): void {
       await expectNoChanges();
       await up();
       const { text: listed } = await program("status");
-      expect(listed).toMatch(/w2 +worker +drained/);
+      expect(listed).toMatch(/w2 .* worker +drained/);
       // It has no node.
-      expect(listed).toMatch(/c2 +controller +drained/);
+      expect(listed).toMatch(/c2 .* controller +drained/);
       const marks = "get nodes w2 w3 -o jsonpath='{.items[*].spec.unschedulable}'";
       expect(await kubectl("c1", marks)).toBe("true true");
       for (let time = 1; time <= 2; time += 1) {

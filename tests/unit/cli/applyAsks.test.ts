@@ -1,4 +1,4 @@
-/** `apply` outside a workflow: the person at the terminal reviews the plan. */
+/** `up`, and `apply` outside a workflow: the person at the terminal reviews the plan. */
 import { writeFileSync } from "node:fs";
 import { place, run, ups, useStandIns } from "./standIns";
 
@@ -17,23 +17,24 @@ beforeEach(() => {
 afterEach(() => void (process.stdin.isTTY = isTTY));
 
 test.each([
-  ["y", 0, 1],
-  ["n", 4, 0],
-  ["", 4, 0],
-])("the answer %j ends with code %i, after %i up", async (answer, code, count) => {
+  ["apply", "y", 0, 1],
+  ["apply", "n", 4, 0],
+  ["up", "y", 0, 1],
+  ["up", "", 4, 0],
+])("%s: the answer %j ends with code %i, after %i up", async (command, answer, code, count) => {
   mockQuestion.mockResolvedValue(answer);
-  const result = await run("apply");
+  const result = await run(command);
   expect(result.code).toBe(code);
   expect(result.out).toContain("1 to update");
   expect(ups()).toHaveLength(count);
 });
 
-test("a stack that changes while the question is open is left alone", async () => {
+test.each(["apply", "up"])("%s refuses a stack that changes meanwhile", async (command) => {
   mockQuestion.mockImplementation(() => {
     writeFileSync(place("outputs"), '{"deployment":{}}');
     return Promise.resolve("y");
   });
-  expect((await run("apply")).failure).toMatchObject({ exitCode: 4 });
+  expect((await run(command)).failure).toMatchObject({ exitCode: 4 });
   expect(ups()).toEqual([]);
 });
 
@@ -45,4 +46,12 @@ test("without a terminal, the remedy is the hash that was printed", async () => 
   const [hash = ""] = /\b[0-9a-f]{12,}\b/.exec(out) ?? [];
   expect((await run("apply", "--hash", hash)).code).toBe(0);
   expect(ups()).toHaveLength(1);
+});
+
+test("without a terminal, up needs --yes, and ends with its result and the next step", async () => {
+  process.stdin.isTTY = false;
+  expect((await run("up")).failure).toMatchObject({ exitCode: 2, remedy: "Pass --yes." });
+  expect(ups()).toEqual([]);
+  const { out } = await run("-s", "prod", "up", "--yes");
+  expect(out).toMatch(/site\/prod is deployed. Next: npx pulumi-microvm --stack=prod status$/);
 });

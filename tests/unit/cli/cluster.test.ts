@@ -75,15 +75,15 @@ test("a live switch that restarts k0s is in the headline", () => {
   expect(text).toMatch(/^## `site\/prod`: k0s restarts on 1 member\n/);
   expect(text).toContain("- **Members on which k0s restarts (1)**: `kw1`\n");
   expect(text).toContain(`| \`kw1\` on \`hv1\` | **live switch** | \`${reason}\` |`);
-  expect(textSummary(model, RUN, terminal)).toContain(`k0sRestart kw1: ${reason}`);
+  expect(textSummary(model, RUN, terminal)).toContain(`live switch kw1: ${reason}`);
 });
 
 test("the steps are in the model and on a terminal", () => {
   const model = modelOf({ steps: [leaves, blocked], remark: "A remark." });
   expect(model.cluster?.steps.map(({ text }) => text)).toEqual(["kw1 leaves", "kc3 joins"]);
   expect(textSummary(model, RUN, terminal)).toContain(
-    "cluster prod: kw1 leaves\n" +
-      "cluster prod: kc3 joins blocked: etcd has no quorum; start the controllers that are down\n" +
+    "cluster prod:\n  1. kw1 leaves\n  2. kc3 joins\n" +
+      "     blocked: etcd has no quorum; start the controllers that are down\n" +
       "cluster prod: A remark.",
   );
 });

@@ -7,12 +7,13 @@ import { lossesOf, worseLosses } from "../../../cli/loss/losses";
 import { plannedLosses } from "../../../cli/loss/planned";
 import { ValueReader } from "../../../cli/preview/values";
 import { lossTable } from "../../../cli/report/sections";
-import { statusOf, statusText } from "../../../cli/report/status";
+import { statusOf } from "../../../cli/report/status";
 import { parseState } from "../../../cli/state/state";
 import { processTerminal } from "../../../cli/terminal";
 import { checkout } from "../../../lab/paths";
 import type { Declared, Layout, Member } from "../../../cli/loss/layout";
 import type { ResourceState } from "../../../cli/preview/events";
+import { statusText } from "../../../cli/report/statusText";
 
 const member = (role: Member["role"], hypervisor: string, more: Partial<Member> = {}): Member => ({
   ...{ role, hypervisor, address: "192.0.2.99", isRunning: true, memoryMiB: 1024 },
@@ -114,8 +115,8 @@ describe("the recorded state of the lab", () => {
   test("has its table in status, which does not count as a finding", () => {
     const status = statusOf({ hosts: [], resources: [] }, lossesOf(layoutOf(declared(text))));
     const cells = (line: string): string => line.replaceAll(/ {2,}/g, "|");
-    expect(statusText(status, processTerminal()).split("\n", 3).map(cells)).toEqual([
-      "WITHOUT|ETCD QUORUM|API ENDPOINT|GITEA VOLUME|LAST BACKUP|CEPH ZONES|WORKER MEMORY",
+    expect(statusText(status, processTerminal()).split("\n").slice(1, 4).map(cells)).toEqual([
+      "IF DOWN|ETCD QUORUM|API ENDPOINT|GITEA VOLUME|LAST BACKUP|CEPH ZONES|WORKER MEMORY",
       "hv1|lost|lost|kept|kept, unless scheduled|1 of 1 left|100% left",
       "hv2|kept|kept|lost|kept|0 of 1 left|0% left, less than half",
     ]);

@@ -124,7 +124,7 @@ describe("machines", () => {
       diff: { sizeMiB: "input" },
     });
     const preview = build([same, grows, END]);
-    const reason = "volume var: grows from 64 MiB to 128 MiB";
+    const reason = "volume var: grows from 64MiB to 128MiB";
     expect(effectOf(preview)).toEqual({ effect: "nothing", reason });
     expect(preview.model.volumes).toMatchObject([{ volume: "kw1.var", losesData: false }]);
   });

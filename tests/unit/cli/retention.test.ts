@@ -1,7 +1,8 @@
 /** How previews and `status` show new claims and released volumes. */
 import { hasFindings } from "../../../cli/preview/findings";
 import { wholeReport } from "../../../cli/report/comment";
-import { statusOf, statusText } from "../../../cli/report/status";
+import { statusOf } from "../../../cli/report/status";
+import { statusText } from "../../../cli/report/statusText";
 import { textSummary } from "../../../cli/report/text";
 import { processTerminal } from "../../../cli/terminal";
 import type { ReleasedVolume, ResourceStatus } from "../../../provider/operations";

@@ -3,7 +3,8 @@ import { layoutOf } from "../../../cli/loss/layout";
 import { lossesOf, worseLosses } from "../../../cli/loss/losses";
 import { overview } from "../../../cli/report/overview";
 import { lossTable } from "../../../cli/report/sections";
-import { statusOf, statusText } from "../../../cli/report/status";
+import { statusOf } from "../../../cli/report/status";
+import { statusText } from "../../../cli/report/statusText";
 import { textSummary } from "../../../cli/report/text";
 import { processTerminal } from "../../../cli/terminal";
 import type { Terminal } from "../../../cli/terminal";
@@ -67,7 +68,7 @@ describe("status", () => {
 
   test("has nothing new without such a Service", async () => {
     const status = await statusWith({});
-    expect(status.text).toMatch(/^MEMBER.*\nkw1.*\n\nEverything is as recorded.$/);
+    expect(status.text).toMatch(/^Members.*\n.*\nkw1.*\n\nEverything is as recorded.$/);
     expect(status).not.toHaveProperty("services");
   });
 

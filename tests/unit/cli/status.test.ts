@@ -1,15 +1,17 @@
 /** What status, purge and doctor conclude, without hosts. */
 import { choose, refuseRunning } from "../../../cli/commands/purge";
 import { tooOld } from "../../../cli/doctor/local";
-import { statusOf, statusText } from "../../../cli/report/status";
+import { statusOf } from "../../../cli/report/status";
 import { clusterOf } from "../../../cli/state/cluster";
 import { parseState } from "../../../cli/state/state";
 import type { StackState } from "../../../cli/state/state";
 import { processTerminal } from "../../../cli/terminal";
 import { parseConfig } from "../../../provider/protocol/configuration";
 import { makeRecord } from "../../../base/ownership";
+import { statusText } from "../../../cli/report/statusText";
 import type { Orphan, ResourceStatus } from "../../../provider/operations";
-import { StackHosts, orphansOf } from "../../../provider/operations";
+import { StackHosts } from "../../../provider/operations";
+import { orphansOf } from "../../../provider/resources/hypervisor/orphans";
 import { plain, urnOf } from "./eventLog";
 
 const PREFIX = "urn:pulumi:prod::site::";
@@ -95,7 +97,7 @@ describe("orphans", () => {
       },
       {
         ...{ host: "hv1", kind: "volume", name: "kw2.var" },
-        ...{ urn: urnOf("Volume", "kw2-var"), text: "a volume, 3 MiB: /i" },
+        ...{ urn: urnOf("Volume", "kw2-var"), text: "a volume, 3MiB: /i" },
       },
     ]);
   });
@@ -160,6 +162,30 @@ describe("status", () => {
     expect(of([read("MicroVm", "kw1"), read("Volume", "v")]).isFine).toBe(true);
   });
 
+  test("has the endpoint, Flux's commit, the room of a host, and the size of a VM", () => {
+    const stated = (type: string, inputs: object): ResourceStatus => {
+      const one = read(type, "kw1");
+      Object.assign(one.resource.inputs, inputs);
+      return one;
+    };
+    const resources = [
+      stated("K0sCluster", { name: "lab", endpoint: "192.0.2.20" }),
+      stated("MicroVm", {
+        address: "192.0.2.31",
+        hardwareParts: { vcpu: "2", memory: "7168 MiB" },
+      }),
+      stated("K0sNode", { role: "worker", k0sVersion: "1.36.3+k0s.2" }),
+      ...["kw1", "kw1", "kw2"].map((vm) => stated("Volume", { vm, sizeMiB: 10240 })),
+    ];
+    const status = of(resources, { room: { memoryMiB: 2600, diskMiB: 900 } });
+    const fluxRevisions = [`main@sha1:${"a".repeat(40)}`];
+    const text = statusText({ ...status, fluxRevisions }, terminal).replaceAll(/ +/g, " ");
+    expect(text).toContain("lab at https://192.0.2.20:6443\nFlux runs: main@sha1:aaaaaaaaaaaa\n");
+    expect(text).toContain("hv1 2.5GiB 900MiB ok\n");
+    expect(text).toContain("kw1 hv1 192.0.2.31 2 7GiB 20GiB running\n");
+    expect(text).toContain("kw1 1.36.3+k0s.2 worker ");
+  });
+
   test("shows what the provider warns of the cluster", () => {
     const text = "etcd of production has the alarm NOSPACE: its database is full";
     const status = of([read("K0sCluster", "production", { warnings: [text] })]);
@@ -193,8 +219,8 @@ describe("status", () => {
     expect(status.isFine).toBe(false);
     expect(status.others).toEqual([]);
     const text = statusText(status, terminal);
-    expect(text).toMatch(/^kc1 +controller +ready$/m);
-    expect(text).toMatch(/^kc2 +controller +not ready +the VM does not run$/m);
+    expect(text).toMatch(/^kc1 .* controller +ready$/m);
+    expect(text).toMatch(/^kc2 .* controller +not ready +the VM does not run$/m);
   });
 
   test("shows who changes what in the cluster", () => {
@@ -207,8 +233,8 @@ describe("status", () => {
       read("Volume", "v"),
     ]);
     expect(status.isFine).toBe(true);
-    const text = statusText(status, terminal);
-    expect(text).toMatch(
+    expect(statusText(status, terminal)).not.toContain("Helm release");
+    expect(statusText(status, terminal, true)).toMatch(
       /^Helm release a\/cilium +helm-controller: HelmRelease a\/x\nHelm release o.* +pulumi$/m,
     );
   });
@@ -218,8 +244,8 @@ describe("status", () => {
     const status = of([member("kc1", silent), member("kc2", silent)]);
     expect(status.isFine).toBe(false);
     const text = statusText(status, terminal);
-    expect(text).toMatch(/^kc1 +controller +unknown +unread; lab: no answer$/m);
-    expect(text).toMatch(/^kc2 +controller +unknown +unread$/m);
+    expect(text).toMatch(/^kc1 .* controller +unknown +unread; lab: no answer$/m);
+    expect(text).toMatch(/^kc2 .* controller +unknown +unread$/m);
   });
 
   test("says once why a hypervisor is unreachable, with the remedy", () => {
@@ -232,7 +258,7 @@ describe("status", () => {
     const text = statusText(status, terminal);
     expect(text.split(reason)).toHaveLength(2);
     expect(text).toContain(`${reason}; remedy: Check its network.`);
-    expect(text).toMatch(/^kw1 +hv1 +unknown +not read$/m);
+    expect(text).toMatch(/^kw1 +hv1 .* unknown +not read$/m);
     expect(text).not.toContain("kw1.var");
     expect(text).toContain("no API answers");
   });
@@ -241,7 +267,7 @@ describe("status", () => {
     [
       "stale",
       of([read("MicroVm", "kw1", { observed: { running: true, stale: true } })]),
-      /kw1 +hv1 +running +stale: /,
+      /kw1 +hv1 .* running +stale: /,
     ],
     [
       "drifted",
@@ -258,7 +284,7 @@ describe("status", () => {
       of([read("MicroVm", "kw1", { condition: "unread", observed: undefined, reason: "a\nb" })]),
       /not read: a b/,
     ],
-    ["unreachable", of([], { reason: "hv1: away" }), /hv1 +unreachable +hv1: away/],
+    ["unreachable", of([], { reason: "hv1: away" }), /hv1 .* unreachable +hv1: away/],
     [
       "to be rebooted",
       of([read("NixosSystem", "hv1", { observed: { rebootRequired: true } })]),

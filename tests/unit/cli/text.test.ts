@@ -1,8 +1,11 @@
 /** The result of a preview on a terminal, which people review before `apply --hash`. */
+import { isInPlan } from "../../../cli/commands/up";
+import { Tracker } from "../../../cli/progress/tracker";
 import { overview } from "../../../cli/report/overview";
 import { textSummary } from "../../../cli/report/text";
 import { processTerminal } from "../../../cli/terminal";
-import { END, build, said, step, urnOf } from "./eventLog";
+import { fluxPlanLines } from "../../../contract/fluxPlanText";
+import { END, build, logOf, said, step, urnOf } from "./eventLog";
 
 const paint = (style: string, text: string): string => `<${style}>${text}`;
 const terminal = { ...processTerminal(), paint };
@@ -70,4 +73,34 @@ test("each new add-on is named, also in the comment", () => {
   expect(overview(build([...events, END]).model)).toContain(
     "add-ons (3)**: `cilium`, `flux`, `gitea`",
   );
+});
+
+test("a new VM has its host, its address and its size", () => {
+  const hardwareParts = { vcpu: "2", memory: "7168 MiB" };
+  const inputs = { name: "a", host: "hv1", address: "192.0.2.9", hardwareParts };
+  expect(linesOf(step("MicroVm", "a", { op: "create", new: inputs }))).toContain(
+    "create a: on hv1 at 192.0.2.9, with 2 vCPU and 7GiB",
+  );
+});
+
+test("the run shows only the warnings that the plan lacks", () => {
+  const warning = (text: string): object => said("warning", text, urnOf("Hypervisor", "hv1"));
+  const { model } = build([warning("old"), END]);
+  const tracker = new Tracker(String, { isKnown: (message) => isInPlan(model, message) });
+  const shown = tracker.read(`${logOf(warning("old"), warning("new"))}\n`);
+  expect(shown).toEqual(["warning Hypervisor hv1: new"]);
+});
+
+test("the objects of Flux take one line, unless they are deleted", () => {
+  const objects = ["Namespace flux-system", "Service flux-system/source-controller", "Namespace a"];
+  const lines = (action: "create" | "delete"): string[] => {
+    const changes = objects.map((object) => ({ action, object, details: [] }));
+    const kustomizations = [{ name: "k", held: "", changes }];
+    return fluxPlanLines({ isPushed: true, losses: [], unread: [], kustomizations }).slice(2);
+  };
+  expect(lines("create")).toEqual([
+    "    create Namespace a",
+    "    create 2 objects of Flux itself",
+  ]);
+  expect(lines("delete")).toHaveLength(3);
 });

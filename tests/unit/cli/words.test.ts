@@ -54,10 +54,10 @@ function created(type: string, inputs: object, found?: string, ...more: object[]
 }
 
 test.each([
-  ["nothing", "w", "a new empty disk of 8 MiB"],
-  ["kept", "w", "the existing image with its data, as a disk of 8 MiB"],
-  ["erased", "w", "a disk of 8 MiB; all of its data is erased"],
-  [undefined, undefined, "a new empty disk of 8 MiB, unless the host has kept its image"],
+  ["nothing", "w", "a new empty disk of 8MiB"],
+  ["kept", "w", "the existing image with its data, as a disk of 8MiB"],
+  ["erased", "w", "a disk of 8MiB; all of its data is erased"],
+  [undefined, undefined, "a new empty disk of 8MiB, unless the host has kept its image"],
 ])("a new volume of which the provider finds: %s", (found, wipe, text) => {
   const { volumes } = created("Volume", { ...VOLUME, wipe }, found);
   expect(volumes).toMatchObject([{ text, losesData: found === "erased" }]);

@@ -1,5 +1,6 @@
 /** Values of charts that do not fit this platform: k0s, and disks that are volumes of the site. */
 import type { SeedChart } from "../../../contract/gitops";
+import { DOCS } from "../../../contract/manual";
 import { disksOf, osdsOf } from "../../../gitops/releases/cephDisks";
 import type { Disks } from "../../../gitops/releases/cephDisks";
 import { k0sFaults, rookValues, stalePods } from "../../../gitops/releases/k0sValues";
@@ -280,7 +281,7 @@ describe("Rook without the chart of its CSI drivers", () => {
   test("is a warning since 1.20", async () => {
     expect(await warningsFor([stated("rook-ceph", "v1.20.0")], ["rook-ceph"])).toEqual([
       "gitops.seeds.rookCeph: rook-ceph v1.20.0 has no CSI drivers, so pods get no volumes of " +
-        "Ceph; add the chart ceph-csi-drivers: docs/gitops.md#installation-order",
+        `Ceph; add the chart ceph-csi-drivers: ${DOCS}/gitops.md#installation-order`,
     ]);
     expect(await warningsFor([stated("rook-ceph", "v1.19.5")])).toEqual([]);
   });

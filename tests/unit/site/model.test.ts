@@ -8,8 +8,9 @@ import { jsonSchema } from "../../../tools/schema/jsonSchema";
 import { siteFilePage } from "../../../tools/schema/siteFilePage";
 import { parseSite, plainLabSite } from "../../siteFiles";
 import { ipOfNumber, isHostOf, numberOf } from "../../../contract/ip";
+import { formatSize } from "../../../contract/sizes";
 import { siteJson } from "../../../site/siteJson";
-import { formatSize, parseDuration, parseSize } from "../../../site/parse/units";
+import { parseDuration, parseSize } from "../../../site/parse/units";
 
 const LAB = plainLabSite().toString();
 const lab = () => parseSite(LAB, "/site/stacks/lab.yaml");

@@ -81,7 +81,9 @@ const PROGRAMS = {
     [ "$1" != config ] || [ -s "$PULUMI_CONFIG_PASSPHRASE_FILE" ] || exit 1
     case $2 in
       ls) echo [] ;;
-      init) echo salt >Pulumi.$stack.yaml ;;
+      init) echo salt >Pulumi.$stack.yaml; echo $stack >"$HOME/selected" ;;
+      select) echo $stack >"$HOME/selected" ;;
+      --show-name) cat "$HOME/selected" ;;
       set) [ ! -e "$HOME/no-$4" ] || { echo locked >&2; exit 1; }
         cat >"$HOME/$stack-$4"; echo "site:$4: secure" >>Pulumi.$stack.yaml ;;
       --json) printf {; for name in ageKey giteaPassword; do
@@ -422,6 +424,7 @@ describe("a second stack on the same hosts", () => {
     const used = first === "--gitops" ? "." : ":!gitops";
     expect(git("diff", "--name-only", "--diff-filter=a", "first", "--", used)).toBe("");
     expect(out).toContain("staging is selected. To change that: pulumi stack select prod");
+    expect(out).toContain("pulumi-microvm kubeconfig kubeconfig-staging\n");
   });
 
   test("counts the VMs of another repository once, whether they run or not", async () => {
@@ -545,7 +548,8 @@ describe("--copies", () => {
     expect(workflows()).toBe("apply copy destroy drift preview sweep");
     expect(git("status", "--short", ".github")).toBe("");
     expect(existsSync(place("site/.gitea"))).toBe(false);
-    expect(out).not.toMatch(/^ +pulumi up$/m);
+    expect(read("selected")).toBe("prod\n");
+    expect(out).toContain("copy up first\n    kubectl --kubeconfig kubeconfig-dev-1 ");
     const next = out.match(/(?<=^ {4}npx pulumi-microvm ).*/gm) ?? [];
     expect(next).toHaveLength(2);
     for (const line of next) await parseCommandLine(line.split(" "));

@@ -123,7 +123,8 @@ test("three hosts get a cluster at free addresses, a stack, and the next command
   expect(read("calls")).toBe("stack ls\nlogin --local\nstack init\n");
   expect(out).toContain('microvm-bridge.address = "192.0.2.13/24";');
   expect(out).toMatch(/systemctl reboot[^]*nixos-rebuild test[^]*nixos-rebuild switch/);
-  expect(out).toContain(`export PULUMI_CONFIG_PASSPHRASE_FILE=${passphrase}\n    pulumi up\n`);
+  expect(out).toContain(`export PULUMI_CONFIG_PASSPHRASE_FILE=${passphrase}\n`);
+  expect(out).toContain("    npx pulumi-microvm up\n");
 });
 
 test("the user's backend, passphrase and files stay, and Git gets only ours", async () => {

@@ -56,7 +56,7 @@ test("from nothing: one founds, controllers join one at a time, workers side by 
     "1. kc1 creates the cluster: healthy controllers 0 -> 1 of 1, quorum 0 -> 1",
     "2. kc2 joins: healthy controllers 1 -> 2 of 2, quorum 1 -> 2",
     "3. kc3 joins: healthy controllers 2 -> 3 of 3, quorum 2 -> 2",
-    "4. kw1, kw2 join: healthy controllers 3 -> 3 of 3, quorum 2 -> 2",
+    "4. kw1, kw2 join",
   ]);
 });
 
@@ -129,8 +129,8 @@ describe("members that go", () => {
   test("workers first, within maxUnavailable, then a controller", () => {
     const all = observed("kc1 kc2 kc3 kw1 kw2 kw3");
     expect(lines(wish("kc1 kc2", OLD, { maxUnavailable: 2 }), all)).toEqual([
-      "1. kw1, kw2 are drained and leave: healthy controllers 3 -> 3 of 3, quorum 2 -> 2",
-      "2. kw3 is drained and leaves: healthy controllers 3 -> 3 of 3, quorum 2 -> 2",
+      "1. kw1, kw2 are drained and leave",
+      "2. kw3 is drained and leaves",
       "3. kc3 is drained and leaves: healthy controllers 3 -> 2 of 2, quorum 2 -> 2",
     ]);
   });
@@ -216,8 +216,8 @@ describe("members that change", () => {
       `1. kc1 changes ${WHY}: healthy controllers 3 -> 2 -> 3 of 3, quorum 2 -> 2`,
       `2. kc2 changes ${WHY}: healthy controllers 3 -> 2 -> 3 of 3, quorum 2 -> 2`,
       `3. kc3 changes ${WHY}: healthy controllers 3 -> 2 -> 3 of 3, quorum 2 -> 2`,
-      `4. kw1, kw2 change ${WHY}: healthy controllers 3 -> 3 of 3, quorum 2 -> 2`,
-      `5. kw3 changes ${WHY}: healthy controllers 3 -> 3 of 3, quorum 2 -> 2`,
+      `4. kw1, kw2 change ${WHY}`,
+      `5. kw3 changes ${WHY}`,
     ]);
   });
 
@@ -266,7 +266,7 @@ describe("members that change", () => {
   test("no worker changes while so many are down already", () => {
     const members = [...observed("kc1 kw1-", NEW), ...observed("kw2 kw3")];
     expect(lines(wish("kc1 kw1 kw2 kw3", NEW), members)).toEqual([
-      `1. blocked: kw2 changes ${WHY}: healthy controllers 1 -> 1 of 1, quorum 1 -> 1`,
+      `1. blocked: kw2 changes ${WHY}`,
       "   kw1 is down already; repair them first, or raise cluster.maxUnavailable (1)",
     ]);
     expect(moves(wish("kc1 kw1 kw2 kw3", NEW, { maxUnavailable: 3 }), members)).toEqual([
@@ -338,7 +338,7 @@ describe("members that the site stops", () => {
     const members = observed("kc1 kc2 kc3 kw1 kw2");
     expect(lines(site, members)).toEqual([
       "1. kc3 changes (stops): healthy controllers 3 -> 2 -> 2 of 3, quorum 2 -> 2",
-      "2. blocked: kw1 changes (stops): healthy controllers 2 -> 2 of 3, quorum 2 -> 2",
+      "2. blocked: kw1 changes (stops)",
       "   kc3 is down already; repair them first, or raise cluster.maxUnavailable (1)",
     ]);
     const workers = stopping("kc1 kw1 kw2 kw3", "kw1", "kw2");
@@ -393,7 +393,7 @@ describe("versions", () => {
     expect(lines(wish("kc1", at("1.36.0")), observed("kc1", at("1.37.0")))).toEqual([
       "refused: kc1 would go back from k0s 1.37.0 to 1.36.0; set the installed version or a " +
         "newer one; to go back, follow " +
-        "docs/recovery.md#back-to-the-previous-minor-version",
+        "node_modules/pulumi-microvm/docs/recovery.md#back-to-the-previous-minor-version",
     ]);
     expect(moves(wish("kc1", at("1.36.0")), observed("kc1"))).toEqual(["change kc1"]);
   });
@@ -413,8 +413,7 @@ describe("versions", () => {
   test("workers are not upgraded in the change in which a controller leaves", () => {
     const site = wish("kc2 kc3 kc4 kw1", at("1.37.0"));
     expect(lines(site, observed("kc1 kc2 kc3 kw1")).slice(3)).toEqual([
-      "4. blocked: kw1 changes (k0s 1.36.2+k0s.0 -> 1.37.0): healthy controllers 4 -> 4 of 4, " +
-        "quorum 3 -> 3",
+      "4. blocked: kw1 changes (k0s 1.36.2+k0s.0 -> 1.37.0)",
       "   controllers are older than k0s 1.37.0: kc1 (1.36.2+k0s.0); update or remove them in a " +
         "separate change first; one with import: true is not updated",
     ]);
@@ -518,7 +517,7 @@ test("the updatePolicy decides whether a new system takes a member down", () => 
   ];
   const first = (runs: Runs): string | undefined =>
     lines(wish("kc1 kc2 kc3", runs), observed("kc1 kc2 kc3", before))[0];
-  expect(first(after)).toContain("kc1 changes (system): healthy controllers 3 -> 3 of 3");
+  expect(first(after)).toBe("1. kc1 changes (system)");
   expect(first({ ...after, updatePolicy: "restart" })).toContain("controllers 3 -> 2 -> 3 of 3");
   const waits = { ...after, hardware: "h", updatePolicy: "onNextBoot" } as const;
   expect(first(waits)).toBeUndefined();

@@ -75,7 +75,7 @@ test("a further commit is a fast-forward", async () => {
   const commit = bench.user.commit("two");
   const wanted = bench.user.inputs();
   expect(await explained(wanted, state)).toBe(
-    `platform/cluster: ${commit.slice(0, 12)} is pushed to main`,
+    `platform/cluster: up will push ${commit.slice(0, 12)} to main`,
   );
   expect(await converge(wanted, state)).toMatchObject({ seeded: commit });
   expect(headOf()).toBe(commit);
@@ -299,7 +299,7 @@ describe("an update while the server's pod is not ready, as after a restart of i
     const { before, news } = await changed();
     const late = { ...context(), workSeconds: 1 };
     await expect(bind(gitSeed).update(late, before, news, false)).rejects.toThrow(
-      /timed out .*none of its pods is ready\n.* lost, replace the claim gitea-data: docs/,
+      /timed out .*none of its pods is ready\n.* lost, replace the claim gitea-data: \S+docs/,
     );
   });
 

@@ -1,4 +1,5 @@
 /** What K0sCluster warns of, before it breaks the cluster. */
+import { DOCS } from "../../../../../contract/manual";
 import { warningsOf } from "../../../../../provider/resources/k0sCluster/health";
 import { refuseCluster } from "../../../../../provider/resources/k0sCluster/refusals";
 import { RUNNING, view, wanted } from "./clusterViews";
@@ -81,7 +82,7 @@ test("a CA that expires, once, and no restart as its remedy", () => {
   expect(warningsOf(wanted(2), view(bothWith(later)))).toEqual([]);
   expect(warningsOf(wanted(2), view(bothWith(soon)))).toEqual([
     `the CA of production expires on ${day(soon)}. A restart does not renew it. ` +
-      "Plan its replacement: docs/operations.md#the-cas-of-k0s",
+      `Plan its replacement: ${DOCS}/operations.md#the-cas-of-k0s`,
   ]);
   const expired = { caExpires: inDays(-1), certificatesExpire: inDays(-1), isApiReady: false };
   const owner = { urn: "urn:pulumi:lab::pulumi-microvm::T::n" };

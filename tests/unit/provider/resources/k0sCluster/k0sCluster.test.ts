@@ -14,6 +14,7 @@ import { resumeCluster } from "../../../../../provider/resources/k0sCluster/foun
 import { refuseCluster, refuseUnseen } from "../../../../../provider/resources/k0sCluster/refusals";
 import { describePlan } from "../../../../../provider/rollout/planText";
 import { UNKNOWN } from "../../../../../base/wire";
+import { DOCS } from "../../../../../contract/manual";
 import { CA, CA_FINGERPRINT } from "../../../../scripts/fakeK0s";
 import { contextOf } from "../../context";
 import { API_CERTIFICATE, EMPTY, RUNNING, address, view, wanted } from "./clusterViews";
@@ -42,7 +43,7 @@ function recorded(inputs: Inputs): State {
 
 test("a cluster whose controllers are all on forgotten hosts: the error names the guide", () => {
   const [fault] = k0sCluster.check?.(wanted(0, 1), undefined) ?? [];
-  expect(fault?.reason).toContain("see docs/recovery.md#if-a-hypervisor-is-gone");
+  expect(fault?.reason).toContain(`see ${DOCS}/recovery.md#if-a-hypervisor-is-gone`);
   expect(k0sCluster.check?.(wanted(1), undefined)).toEqual([]);
 });
 
@@ -53,7 +54,7 @@ describe("founding", () => {
       "1. kc1 creates the cluster: healthy controllers 0 -> 1 of 1, quorum 0 -> 1",
       "2. kc2 joins: healthy controllers 1 -> 2 of 2, quorum 1 -> 2",
       "3. kc3 joins: healthy controllers 2 -> 3 of 3, quorum 2 -> 2",
-      "4. kw1, kw2 join: healthy controllers 3 -> 3 of 3, quorum 2 -> 2",
+      "4. kw1, kw2 join",
     ]);
   });
 
@@ -116,7 +117,7 @@ describe("data that is there already", () => {
 
   test.each([
     ["v1.35.5+k0s.0", "Then upgrade."],
-    ["v1.37.0+k0s.0", "To go back, follow docs/recovery.md#back-to-the-previous-minor-version"],
+    ["v1.37.0+k0s.0", `To go back, follow ${DOCS}/recovery.md#back-to-the-previous-minor-version`],
   ])("resumes with its version, not %s", (version, next) => {
     const kept = (stoppedVersion: string | undefined): ClusterView =>
       view([{ ...RUNNING, isApiReady: false, version: undefined, stoppedVersion }]);
@@ -282,8 +283,8 @@ describe("a cluster that was recorded", () => {
     const site = { ...before, members: { ...rest, kw2: { ...kw1, address: address(12) } } };
     const seen = view([RUNNING, RUNNING, RUNNING]);
     expect(describePlan(planOfCluster(site, seen, before))).toEqual([
-      "1. kw2 joins: healthy controllers 3 -> 3 of 3, quorum 2 -> 2",
-      "2. kw1 is drained and leaves: healthy controllers 3 -> 3 of 3, quorum 2 -> 2",
+      "1. kw2 joins",
+      "2. kw1 is drained and leaves",
       "3. kc3 is drained and leaves: healthy controllers 3 -> 2 of 2, quorum 2 -> 2",
     ]);
   });
@@ -296,8 +297,8 @@ describe("a cluster that was recorded", () => {
       { ...node, name: "kw9", isHealthy: false },
     ];
     expect(describePlan(planOfCluster(site, view([RUNNING], { workers }), site))).toEqual([
-      "1. kw9 is dead and is removed: healthy controllers 1 -> 1 of 1, quorum 1 -> 1",
-      "2. kw2 joins: healthy controllers 1 -> 1 of 1, quorum 1 -> 1",
+      "1. kw9 is dead and is removed",
+      "2. kw2 joins",
     ]);
   });
 

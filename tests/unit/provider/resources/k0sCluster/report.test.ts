@@ -48,7 +48,7 @@ test("of a cluster that does not exist yet", () => {
     "cluster production:",
     "1. kc1 creates the cluster: healthy controllers 0 -> 1 of 1, quorum 0 -> 1",
     "2. kc2 joins: healthy controllers 1 -> 2 of 2, quorum 1 -> 2",
-    "3. kw1 joins: healthy controllers 2 -> 2 of 2, quorum 2 -> 2",
+    "3. kw1 joins",
   ]);
 });
 

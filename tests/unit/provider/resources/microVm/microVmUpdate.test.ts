@@ -130,7 +130,7 @@ test("the hardware parts that the site changes are shown with old and new value"
   const after = wanted({ hardware: "i", hardwareParts: { ...parts, memory: "224 MiB", mac: "x" } });
   const text = "kw1: restarts: the hardware changes";
   expect(explain(after, running(), before)).toBe(
-    `${text} (memory 192 MiB -> 224 MiB, mac none -> x)`,
+    `${text} (memory 192MiB -> 224MiB, mac none -> x)`,
   );
   // After a change in the flake, and in a state from before parts were recorded.
   expect(explain({ ...after, hardwareParts: parts }, running(), before)).toBe(text);

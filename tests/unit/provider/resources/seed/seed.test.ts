@@ -191,7 +191,7 @@ test("a preview without a cluster refuses another Helm, unless Flux has the rele
   const status = { owner: "flux", status: "handed over", revision: 1 } as const;
   const adopted = { generations: {}, uids: {}, adopted: true, restarted: [] };
   const fluxs = { ...status, ...adopted, ready: true, writers: {} };
-  expect(await explainSeed(context, wanted(), fluxs)).toMatch(/once it answers/);
+  expect(await explainSeed(context, wanted(), fluxs)).toMatch(/if it is missing/);
 });
 
 describe("a HelmRelease that the tree suspends", () => {

@@ -1,0 +1,94 @@
+/** `pulumi-microvm up`: shows the plan, asks, and runs `pulumi up`. `apply` shares these steps. */
+import { parseUrn } from "../../base/urn";
+import { fluxPlanLines } from "../../contract/fluxPlanText";
+import { EXIT } from "../errors";
+import type { ExitCode } from "../errors";
+import { problemsOfUp } from "../preview/build";
+import type { Diagnostic } from "../preview/events";
+import type { PreviewModel } from "../preview/model";
+import { runUp } from "../preview/run";
+import { shortName } from "../preview/urn";
+import { progressOn } from "../progress/follow";
+import { agrees } from "../question";
+import { failureText } from "../report/failure";
+import { lostData, machinesWith } from "../report/overview";
+import { textSummary } from "../report/text";
+import { ownCommand, watchState } from "../state/pulumi";
+import type { StackFlags } from "../state/state";
+import { webLines } from "../state/web";
+import type { Terminal } from "../terminal";
+import { takePreview } from "./preview";
+import type { Reported } from "./preview";
+
+export async function up(
+  terminal: Terminal,
+  flags: StackFlags & { yes: boolean },
+  args: readonly string[],
+): Promise<ExitCode> {
+  const requireSameState = await watchState(flags, "up");
+  const plan = await takePreview(terminal, flags, args, "pulumi-microvm up");
+  terminal.print(textSummary(plan.model, { hash: "" }, terminal));
+  if (plan.hash === undefined) return endAfterFailedPreview(terminal, plan);
+  const mustAsk = !flags.yes && !isEmpty(plan);
+  if (mustAsk && !(await isAccepted(terminal, plan, "Pass --yes."))) return EXIT.notReviewed;
+  await requireSameState();
+  return applyPlan(terminal, flags, args, plan);
+}
+
+export function endAfterFailedPreview(terminal: Terminal, { model }: Reported): ExitCode {
+  terminal.note("Nothing was changed: the preview failed.");
+  return model.problems.length > 0 ? EXIT.blocked : EXIT.failed;
+}
+
+/** Whether there is nothing to review. An `up` still records new stack outputs and aliases. */
+export const isEmpty = ({ hash, model }: Reported): boolean =>
+  Object.keys(hash?.entries ?? {}).length === 0 && model.drift.length === 0;
+
+/** Asks whether to apply the plan. `remedy`: how to answer without a terminal. */
+export async function isAccepted(
+  terminal: Terminal,
+  { model, stack }: Reported,
+  remedy: string,
+): Promise<boolean> {
+  const loss = lostData(model).map((what) => `, and lose the data in ${what}`);
+  if (await agrees(`Apply this plan to ${stack}${loss.join("")}?`, remedy, false)) return true;
+  terminal.note("Nothing was changed.");
+  return false;
+}
+
+/** Runs `pulumi up`. Ends with the result and the next step, or with each cause of a failure. */
+export async function applyPlan(
+  terminal: Terminal,
+  flags: StackFlags,
+  args: readonly string[],
+  { savedPlan, model, stack: name }: Reported,
+): Promise<ExitCode> {
+  const { directory, stack } = flags;
+  const isKnown = (message: Diagnostic): boolean => isInPlan(model, message);
+  const progress = terminal.screen && progressOn(terminal.screen, savedPlan, { isKnown });
+  const recording = await runUp({ directory, stack, args }, progress);
+  if (recording.exitCode === 0) {
+    const result = terminal.paint("green", `${name} is deployed.`);
+    terminal.print(`${result} Next: ${ownCommand(flags, nextCommand(model))}`);
+    for (const text of await webLines(flags)) terminal.print(text);
+    return EXIT.done;
+  }
+  const problems = problemsOfUp({ ...recording, plan: savedPlan });
+  // Pulumi has failed before its first event, and its last line says why.
+  if (problems.length === 0) return EXIT.failed;
+  terminal.print(failureText(problems, (text) => terminal.paint("red", text)));
+  return EXIT.failed;
+}
+
+/** Whether a message of the run only repeats the plan. */
+export function isInPlan({ warnings, flux }: PreviewModel, { urn, text }: Diagnostic): boolean {
+  if (warnings.some((one) => one.text === text && one.resource === shortName(urn))) return true;
+  return flux !== undefined && text === fluxPlanLines(flux).join("\n");
+}
+
+function nextCommand(model: PreviewModel): string {
+  const created = model.changes.filter(({ op }) => op === "create").map(({ urn }) => parseUrn(urn));
+  if (created.some(({ type }) => type === "microvm:index:K0sCluster")) return "kubeconfig";
+  const vm = machinesWith(model, "create").find(({ kind }) => kind === "VM");
+  return vm === undefined || model.cluster !== undefined ? "status" : `ssh ${vm.name}`;
+}

@@ -1,0 +1,162 @@
+/** The status of a stack on a terminal. Pure. */
+import { siteKeyOf } from "../../contract/changes/siteWords";
+import { shortList } from "../../contract/plural";
+import { formatSize, roughSize } from "../../contract/sizes";
+import type { Retention } from "../../provider/operations";
+import type { Loss } from "../loss/losses";
+import { lostServices, shownColumns } from "../loss/table";
+import type { Terminal } from "../terminal";
+import { oneLine } from "./escape";
+import { SERVICE_COLUMNS, serviceRow } from "./services";
+import { isClosed, serviceWarnings } from "./status";
+import type { MemberStatus, Status } from "./status";
+import { table } from "./table";
+import { RELEASED_COLUMNS, releasedRow, retentionText } from "./volumes";
+
+const LONGEST_LINE = 1000;
+
+/** Each line is cut by itself, so that a long cause does not hide the remedy. */
+const warningText = (warning: string): string =>
+  warning
+    .split("\n")
+    .map((line) => oneLine(line.trim(), LONGEST_LINE))
+    .join("\n  ");
+
+/** `resource` begins with the type. */
+const keysOf = (resource: string, paths: readonly string[]): string =>
+  paths.map((path) => siteKeyOf(resource.split(" ")[0] ?? "", path)).join(", ");
+
+export function statusText(status: Status, terminal: Terminal, showsOwnership = false): string {
+  const { hypervisors, vms, members, warnings, ownership, others, orphans, isFine } = status;
+  const warn = (words: string): string => terminal.paint("yellow", words);
+  const bad = (words: string): string => terminal.paint("red", words);
+  // The row of an unreachable hypervisor has the reason. The rows of its resources omit it.
+  const unreachable = new Set(
+    hypervisors.filter(({ state }) => state === "unreachable").map(({ name }) => name),
+  );
+  const hostRows = hypervisors.map(
+    ({ name, state, reason, remedy, rebootRequired, failedChecks, room }) => [
+      name,
+      sizeCell(room?.memoryMiB, roughSize),
+      sizeCell(room?.diskMiB, roughSize),
+      state === "ok" ? terminal.paint("green", state) : bad(state),
+      [
+        ...(reason === "" ? [] : [oneLine(reason)]),
+        ...(remedy === "" ? [] : [`remedy: ${oneLine(remedy)}`]),
+        ...(rebootRequired ? [warn("reboot required")] : []),
+        ...(failedChecks.length === 0 ? [] : [`failed checks: ${failedChecks.join(", ")}`]),
+      ].join("; "),
+    ],
+  );
+  const vmRows = vms.map(
+    ({ name, hypervisor, running, stale, condition, drifted, reason, ...vm }) => [
+      name,
+      hypervisor,
+      vm.address || "-",
+      String(vm.vcpu ?? "-"),
+      sizeCell(vm.memoryMiB),
+      sizeCell(vm.diskMiB),
+      running === null ? "unknown" : running ? "running" : "stopped",
+      [
+        ...(stale ? [warn("stale: it does not run the installed system or hardware")] : []),
+        ...(condition === "drifted" ? [warn(`drifted: ${keysOf("MicroVm", drifted)}`)] : []),
+        ...(condition === "gone" ? [bad("gone")] : []),
+        ...(isClosed(condition) ? [condition] : []),
+        ...(condition === "unread"
+          ? [bad(unreachable.has(hypervisor) ? "not read" : `not read: ${oneLine(reason)}`)]
+          : []),
+      ].join("; "),
+    ],
+  );
+  const ofServices = serviceWarnings(status);
+  const verdict =
+    ofServices.length === 0
+      ? terminal.paint("green", "Everything is as recorded.")
+      : warn("The stack is as recorded, but its Services need attention.");
+  const sections = [
+    clusterText(status),
+    titled("Hypervisors", ["NAME", "MEMORY LEFT", "DISK LEFT", "STATE", ""], hostRows),
+    titled(
+      "VMs",
+      ["NAME", "HYPERVISOR", "ADDRESS", "VCPU", "MEMORY", "DISKS", "STATE", ""],
+      vmRows,
+    ),
+    titled("Members of the cluster", MEMBER_COLUMNS, memberRows(members)),
+    titled(
+      "Services of the type LoadBalancer",
+      SERVICE_COLUMNS,
+      (status.services ?? []).map(serviceRow).map((row) => row.map((cell) => oneLine(cell))),
+    ),
+    ...(status.volumes ? volumeSections(status.volumes) : []),
+    showsOwnership ? titled("Ownership", OWNERSHIP_COLUMNS, Object.entries(ownership)) : "",
+    lossTable(status.losses),
+    ...lostServices(status.losses),
+    ...[...new Set([...warnings, ...ofServices])].map((text) => warn(warningText(text))),
+    ...others
+      .filter(({ hypervisor, condition }) => condition !== "unread" || !unreachable.has(hypervisor))
+      .map(({ resource, condition, drifted, reason }) =>
+        warn(`${resource}: ${condition} ${keysOf(resource, drifted)}${oneLine(reason)}`.trimEnd()),
+      ),
+    ...orphans.map(({ host, kind, name, text: what }) =>
+      warn(`${host}: ${kind} ${name} belongs to this stack, but is not in the state: ${what}`),
+    ),
+    ...(orphans.length === 0 ? [] : [HOW_TO_PURGE]),
+    isFine ? verdict : "",
+  ];
+  return sections.filter((section) => section !== "").join("\n\n");
+}
+
+const HOW_TO_PURGE =
+  "Remove them for good: pulumi-microvm purge NAME...\n" +
+  "Erase all data of a removed VM, with its /etc: pulumi-microvm purge --erase VM";
+
+const titled = (title: string, head: string[], rows: string[][]): string =>
+  rows.length === 0 ? "" : `${title}:\n${table(head, rows)}`;
+
+const sizeCell = (mib: number | undefined, format = formatSize): string =>
+  mib === undefined ? "-" : format(mib);
+
+/** The endpoint, and the commits that Flux has applied: `main@sha1:5f1c2b0a9d8e`. */
+function clusterText({ cluster, fluxRevisions }: Status): string {
+  const lines = cluster === undefined ? [] : [`Cluster: ${cluster.name} at ${cluster.endpoint}`];
+  if (fluxRevisions !== undefined) {
+    const short = fluxRevisions.map((one) => one.replace(/(?<=:[0-9a-f]{12})[0-9a-f]+$/, ""));
+    lines.push(`Flux runs: ${oneLine(shortList(3, short)) || "unknown"}`);
+  }
+  return lines.join("\n");
+}
+
+function volumeSections(volumes: Retention): string[] {
+  const rows = volumes.released.map((one) => releasedRow(one).map((cell) => oneLine(cell)));
+  return [titled("Volumes of deleted claims", RELEASED_COLUMNS, rows), retentionText(volumes)];
+}
+
+function lossTable(losses: readonly Loss[]): string {
+  const columns = shownColumns(losses);
+  return titled(
+    "What would happen if a hypervisor failed",
+    ["IF DOWN", ...columns.map(({ title }) => title.toUpperCase())],
+    losses.map((loss) => [loss.hypervisor, ...columns.map(({ text }) => text(loss) ?? "")]),
+  );
+}
+
+const OWNERSHIP_COLUMNS = ["OBJECT IN THE CLUSTER", "CHANGED BY"];
+
+const MEMBER_COLUMNS = ["NAME", "K0S", "ROLE", "STATE", ""];
+
+/** Several members that cannot be read have one reason, which is shown once. */
+function memberRows(members: readonly MemberStatus[]): string[][] {
+  const shown = new Set<string>();
+  return members.map(({ name, k0sVersion, role, state, condition, drifted, reason }) => {
+    const isNew = reason !== "" && !shown.has(reason);
+    shown.add(reason);
+    const notes = [
+      ...(condition === "ok" || condition === "drifted" ? [] : [condition]),
+      ...drifted
+        .filter((path) => path !== "status")
+        .map((path) => `drifted: ${siteKeyOf("K0sNode", path)}`),
+      ...(isNew ? [oneLine(reason)] : []),
+    ];
+    return [name, k0sVersion || "-", role, state, notes.join("; ")];
+  });
+}

@@ -1,0 +1,111 @@
+/** `destroy --erase` and `purge --erase`: the erasure of onDestroy.ts, without the engine. */
+import { ProviderError } from "../../../base/errors";
+import { stackOwnership } from "../../../base/ownership";
+import type { ValueMap } from "../../../base/wire";
+import type { HostFacts } from "../../../clients/host/facts/hostFacts";
+import { inputs } from "../../../contract/resources/hypervisor";
+import { refuseIfClosed } from "../../lifecycle/closedHosts";
+import type { Context } from "../../lifecycle/resource";
+import { requireMachine } from "../shared/fields";
+import { scopeOf } from "./onDestroy";
+import { claimedScope, eraseStack, listStack } from "./remains";
+import type { Listing, Scope } from "./remains";
+
+/** The data of a stack or of a VM on one host. */
+export interface HostData {
+  host: string;
+  machineId: string;
+  scope: Scope;
+  listing: Listing;
+  /** Who erases it: `pulumi destroy` itself, or `eraseData`. */
+  erasedBy: "provider" | "command" | "nobody";
+}
+
+export interface DestroyRequest {
+  erase: boolean;
+  clusters: readonly string[];
+  /** VMs whose data stays. */
+  spared: readonly string[];
+}
+
+/** Lists what a destroy finds on a host. `recorded`: its `Hypervisor`, if the state has one. */
+export async function findStackData(
+  context: Context,
+  host: string,
+  recorded: { inputs: ValueMap; outputs: ValueMap } | undefined,
+  { erase, clusters, spared }: DestroyRequest,
+): Promise<HostData> {
+  const facts = await readOpen(context, host);
+  const { machineId } = facts;
+  const found = async (erasedBy: HostData["erasedBy"], scope: Scope): Promise<HostData> => {
+    return { host, machineId, scope, erasedBy, listing: await listStack(context, host, scope) };
+  };
+  const wanted = recorded && inputs.parse(recorded.inputs);
+  const claimed = claimedScope(facts, context.urn);
+  if (wanted?.copyOf !== undefined && claimed.isCopy) return found("provider", claimed);
+
+  const vms = wanted?.wants.map(({ name }) => name) ?? [];
+  const scope = { isCopy: false, vms, clusters, spared, isRemoved: recorded === undefined };
+  if (context.pool.configOf(host).retired) return found("nobody", scope);
+  if (wanted?.erase !== undefined || wanted?.copyOf !== undefined) {
+    return found("provider", scopeOf(wanted));
+  }
+  if (!erase) return found("nobody", scope);
+  if (recorded === undefined) requireReleased(context, host, facts);
+  else if (recorded.outputs["machineId"] !== machineId || !hasClaim(context, facts)) {
+    throw new ProviderError(
+      "foreign",
+      `${host}: its machine-id or its claim has changed since the last up; nothing was changed`,
+      "Run up first, or destroy without --erase.",
+    );
+  }
+  return found("command", scope);
+}
+
+/** Lists what a VM has left on a host. Undefined if the stack has no record of it there. */
+export async function findVmData(
+  context: Context,
+  host: string,
+  vm: string,
+  spared: readonly string[],
+): Promise<HostData | undefined> {
+  const { machineId } = await readOpen(context, host);
+  const scope = { isCopy: false, vms: [], clusters: [], spared, isRemoved: true, only: vm };
+  const listing = await listStack(context, host, scope);
+  if (listing.vms.length === 0) return undefined;
+  return { host, machineId, scope, listing, erasedBy: "command" };
+}
+
+/** Erases the data after Pulumi has removed its VMs. Returns what the host has kept, and why. */
+export async function eraseData(context: Context, data: HostData): Promise<string[]> {
+  const { host, machineId } = data;
+  const scope = { ...data.scope, isRemoved: true };
+  const facts = await context.pool.get(host).readAgain(context);
+  requireMachine(facts, host, machineId);
+  if (scope.only === undefined) requireReleased(context, host, facts);
+  await eraseStack(context, host, scope);
+  return (await listStack(context, host, scope)).kept;
+}
+
+/** The context has only the stack, and not the URN of its `Hypervisor`. */
+function hasClaim(context: Context, { records }: HostFacts): boolean {
+  return [...records].some(
+    ([key, text]) => key.startsWith("hosts/") && stackOwnership(text, context) === "owned",
+  );
+}
+
+function readOpen(context: Context, host: string): Promise<HostFacts> {
+  refuseIfClosed(context, { host }, "read");
+  return context.pool.get(host).read(context);
+}
+
+/** A destroy releases the host. A claim that remains belongs to another state or to a new `up`. */
+function requireReleased(context: Context, host: string, facts: HostFacts): void {
+  if (!hasClaim(context, facts)) return;
+  throw new ProviderError(
+    "foreign",
+    `${host} is in use by this stack, but is not in its state; nothing was erased there`,
+    "Check that Pulumi uses the right backend: pulumi whoami --verbose. " +
+      "If it does, run up, and repeat this command.",
+  );
+}

@@ -1,0 +1,98 @@
+/** The VMs and volumes that a host records for a stack, and that its state lacks. Pure. */
+import { nameOf } from "../../../base/configSchema";
+import type { ProviderConfig } from "../../../base/configSchema";
+import { ProviderError } from "../../../base/errors";
+import { parseRecord } from "../../../base/record";
+import { withoutParents } from "../../../base/urn";
+import type { ValueMap } from "../../../base/wire";
+import type { HostFacts } from "../../../clients/host/facts/hostFacts";
+import { formatSize } from "../../../contract/sizes";
+
+const BYTES_PER_MIB = 1024 * 1024;
+
+export interface StateResource {
+  urn: string;
+  /** `microvm:index:MicroVm`. */
+  type: string;
+  id: string;
+  inputs: ValueMap;
+  outputs: ValueMap;
+}
+
+export interface Stack {
+  config: ProviderConfig;
+  /** The resources of package `microvm`. */
+  resources: StateResource[];
+  /** How every URN of the stack begins. */
+  prefix: string;
+}
+
+/** A thing on a host with a record of this stack, which the state does not know. */
+export interface Orphan {
+  host: string;
+  kind: "VM" | "volume";
+  /** `kw1`, or `kw1.var`. */
+  name: string;
+  urn: string;
+  /** What it is, for people. */
+  text: string;
+}
+
+/** Records of this stack that the state does not know. Pure. */
+export function orphansOf(
+  host: string,
+  { machineId, records, vms, images }: Pick<HostFacts, "machineId" | "records" | "vms" | "images">,
+  { config, resources, prefix }: Stack,
+): Orphan[] {
+  // A VM that was created again on another host has the URN of the old one. After a failed rename
+  // of a host, the configuration has the same machine under both names.
+  const isElsewhere = ({ inputs }: StateResource): boolean => {
+    const { host: recorded } = inputs;
+    const name = typeof recorded === "string" ? nameOf(config, recorded) : host;
+    const isOther = name !== host && inputs["machineId"] !== machineId;
+    return isOther && Object.hasOwn(config.hosts, name);
+  };
+  const here = resources.filter((resource) => !isElsewhere(resource));
+  const known = new Set(here.map(({ urn }) => withoutParents(urn)));
+  return [...records]
+    .flatMap(([key, text]): Orphan[] => {
+      const [directory = "", name = ""] = key.split("/");
+      const record = parseRecord(text);
+      if (record === undefined || !record.urn.startsWith(prefix)) return [];
+      if (known.has(withoutParents(record.urn))) return [];
+      const { urn } = record;
+      if (directory === "vms") {
+        const runs = vms.get(name)?.active === "active";
+        return [{ host, kind: "VM", name, urn, text: runs ? "a running VM" : "a stopped VM" }];
+      }
+      if (directory !== "volumes") return [];
+      const image = record.image ?? "";
+      const bytes = images.get(image)?.sizeBytes;
+      const size =
+        bytes === undefined ? "its image is missing" : formatSize(Math.ceil(bytes / BYTES_PER_MIB));
+      const what = record.phase === "retained" ? "a retained volume" : "a volume";
+      return [{ host, kind: "volume", name, urn, text: `${what}, ${size}: ${image}` }];
+    })
+    .sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+const NO_PATH = `/nix/store/${"0".repeat(32)}-none`;
+
+/** The inputs for a removal. It uses only some of them, but all must match the schema. */
+export function vmInputs({ host, name }: Orphan, facts: HostFacts): ValueMap {
+  const vm = facts.vms.get(name);
+  const [runner, toplevel] = [vm?.current ?? NO_PATH, vm?.toplevel ?? NO_PATH];
+  return { host, machineId: facts.machineId, name, runner, toplevel };
+}
+
+export function volumeInputs({ host, name }: Orphan, facts: HostFacts): ValueMap {
+  const record = parseRecord(facts.records.get(`volumes/${name}`));
+  const image = record?.image;
+  const [vm = "", volume = ""] = name.split(".");
+  if (image === undefined) {
+    throw new ProviderError("operation", `${host}: the record of ${name} names no image`);
+  }
+  const { machineId } = facts;
+  const rest = { sizeMiB: 1, label: "", onDelete: "delete" };
+  return { host, machineId, vm, name: volume, image, ...rest };
+}
