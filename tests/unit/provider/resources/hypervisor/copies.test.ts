@@ -9,7 +9,11 @@ import { parseConfig } from "../../../../../provider/protocol/configuration";
 import { memoryShortage } from "../../../../../provider/resources/hypervisor/capacity";
 import { refuseBlocking } from "../../../../../provider/resources/hypervisor/copies";
 import { sharedName } from "../../../../../provider/resources/hypervisor/hostRecords";
-import { demandOf, shortageAtStart } from "../../../../../provider/resources/hypervisor/demand";
+import {
+  demandOf,
+  roomLeft,
+  shortageAtStart,
+} from "../../../../../provider/resources/hypervisor/demand";
 import { refuseReboot } from "../../../../../provider/resources/nixosSystem/refusals";
 import { vmFacts } from "../../../../grpc/vmFacts";
 
@@ -49,6 +53,13 @@ describe("the memory of a shared host", () => {
     const facts = host(claims);
     expect(memoryShortage(facts, demandOf(facts, wanted, urn("own"))) ?? "fits").toMatch(expected);
   });
+});
+
+test("the memory that is left respects the limit, other stacks and the reserve", () => {
+  const site = { ...wants(20), memoryLimitMiB: 24 * GIB, shared: true };
+  const wanted = inputs.parse({ host: "hv1", bridge: "br0", nic: "e", ...site });
+  const beside = (gib: number) => roomLeft(host({ b: wants(gib) }), wanted, urn("own")).memoryMiB;
+  expect([1, 15, 20].map(beside)).toEqual([4 * GIB, GIB, 0]);
 });
 
 test("a stop warns if the start would meet the reserve", () => {

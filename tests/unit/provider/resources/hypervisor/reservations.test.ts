@@ -2,6 +2,7 @@
 import type { HostFacts, ImageFact } from "../../../../../clients/host/facts/hostFacts";
 import { makeRecord } from "../../../../../base/ownership";
 import {
+  diskLeft,
   diskShortages,
   memoryPeak,
   memoryShortage,
@@ -124,6 +125,11 @@ describe("disk", () => {
     expect(diskShortages(full, { own, others: [] })).toHaveLength(1);
     const moved = facts(image("/var/lib/microvms/kc9/a.img", 500));
     expect(withPresentImages(own, { kc9: "kc1" }, moved)).toEqual(own);
+  });
+
+  test("that is left excludes what the images there can still take", () => {
+    const vms = [vm("kc1", disk(here, 80)), vm("kc2", disk("/data/a.img", 500))];
+    expect(diskLeft(facts(...roots, image(here, 50)), vms, "/var/lib/microvms")).toBe(70);
   });
 
   test("matters only if a volume is new or grows", () => {
