@@ -1,6 +1,8 @@
 /** The documentation, taken apart: its commands, YAML, links, and the words in its text. */
 import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
+import { parse, parseDocument } from "yaml";
+import { z } from "zod";
 import { blocks } from "../tools/markdown";
 import { checkout } from "../lab/paths";
 
@@ -9,6 +11,8 @@ export { blocks };
 /** Pages whose commands a user runs in a repository from the template. Paths from the checkout. */
 export const PAGES: readonly string[] = [
   join("docs", "getting-started.md"),
+  join("docs", "everyday.md"),
+  join("docs", "set-up.md"),
   join("docs", "import.md"),
   join("docs", "ci-and-state.md"),
   join("docs", "operations.md"),
@@ -43,7 +47,7 @@ export function commands(text: string): string[][] {
 
 /** Words as a shell makes them: quotes are removed, and a comment ends the line. */
 function wordsOf(line: string): string[] {
-  const words = line.replace(/\s#.*$/, "").match(/(?:[^\s"']|"[^"]*"|'[^']*')+/g) ?? [];
+  const words = line.replace(/(^|\s)#.*$/, "").match(/(?:[^\s"']|"[^"]*"|'[^']*')+/g) ?? [];
   return words.filter((word) => !/^[<>]/.test(word)).map((word) => word.replaceAll(/["']/g, ""));
 }
 
@@ -57,4 +61,27 @@ export function inlineCode(text: string): string[] {
 export function links(text: string): string[] {
   const all = [...text.matchAll(/\]\(([^)\s]+)\)/g)].map(([, target = ""]) => target);
   return all.filter((target) => !/^https?:/.test(target));
+}
+
+/** The text below a heading of the second level. */
+export function section(page: string, title: string): string {
+  const found = read(page)
+    .split(/^## /m)
+    .find((text) => text.startsWith(`${title}\n`));
+  if (found === undefined) throw new Error(`${page} has no section ${title}`);
+  return found;
+}
+
+/** A site file with the keys of an example. */
+export function overlaid(site: string, part: string): string {
+  const document = parseDocument(site);
+  // A part with a tree has all seeds.
+  if (parseDocument(part).hasIn(["gitops", "tree"])) document.delete("gitops");
+  const put = (value: unknown, path: string[]): void => {
+    const map = z.record(z.string(), z.unknown()).safeParse(value);
+    if (!map.success) document.setIn(path, value);
+    else for (const [key, inner] of Object.entries(map.data)) put(inner, [...path, key]);
+  };
+  put(parse(part), []);
+  return document.toString();
 }

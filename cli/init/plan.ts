@@ -333,7 +333,7 @@ function tunnelNote(host: Host, { vms }: SiteModel): string | false {
   return (
     controller !== undefined &&
     `${host.name} forwards no port to ${controller.name}, so kubectl needs a tunnel: see ` +
-      `${DOCS}/getting-started.md#a-second-stack.`
+      `${DOCS}/set-up.md#a-second-stack.`
   );
 }
 

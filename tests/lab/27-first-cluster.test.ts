@@ -1,4 +1,4 @@
-/** The commands of "Getting started", from a Git URL and two hosts to Ready nodes. */
+/** The commands of "Getting started" without Flux, from a Git URL and two hosts to Ready nodes. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { awaitBuilt, ok } from "./lab";
@@ -7,7 +7,7 @@ import { LIMIT_MS, NewUser } from "./newUser";
 jest.setTimeout(2 * LIMIT_MS);
 
 const user = new NewUser();
-const commands = user.commandsOf("docs/getting-started.md");
+const commands = user.firstCommands.map((line) => line.replace(" --gitops", ""));
 
 awaitBuilt("k0s");
 beforeAll(() => user.prepare());

@@ -1,10 +1,11 @@
 /**
  * The commands of the README, from `init --gitops` to a cluster that Flux runs. Then a second stack
- * and a pull request's copy on the same hosts. `npm run test:newest` also runs this file.
+ * and a pull request's copy on the same hosts, and the other pages of the first week, to their end.
+ * `npm run test:newest` also runs this file.
  */
 import { readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
-import { parse } from "yaml";
+import { parse, parseDocument } from "yaml";
 import { z } from "zod";
 import { FLUX_CLI } from "../../lab/kubernetes/addOns";
 import { makeSource } from "../../lab/kubernetes/ensure";
@@ -52,7 +53,7 @@ soakDescribe("a new user", () => {
   });
 
   test("with the step on the hosts, at most six commands lead to Ready HelmReleases", async () => {
-    const commands = user.commandsOf("README.md", "--gitops");
+    const commands = user.firstCommands;
     expect(commands.length + 1).toBeLessThanOrEqual(6);
     const text = await ok(user.shell(commands));
     expect(text).toMatch(/^kw\d+ +Ready .*\nkw\d+ +Ready /m);
@@ -95,7 +96,8 @@ soakDescribe("a new user", () => {
   });
 
   test("in its place, the workflow of a site with copies tests a pull request", async () => {
-    await sh("pulumi destroy --yes --skip-preview --remove -s staging", "rm stacks/staging.yaml");
+    await sh("npx pulumi-microvm -s staging destroy --erase --confirm staging");
+    await sh("pulumi stack rm --yes staging", "pulumi stack select prod", "rm stacks/staging.yaml");
     const commit = "git add --all && git commit --quiet --allow-empty --message changes";
     await sh(commit, "npx pulumi-microvm init hv1 hv2 --copies 1 --gitops --yes", commit);
     // The tree has a new path, so prod has a commit to push.
@@ -119,5 +121,50 @@ soakDescribe("a new user", () => {
       expect(await on(host, "find /var/lib/*microvm* -name '*dev-1*'")).toBe("");
     }
     await sh("pulumi preview --stack prod --expect-no-changes --diff");
+  });
+
+  test("the first app comes and goes", async () => {
+    const follow = (title: string) => user.follow("docs/first-app.md", title);
+    for (const title of ["Add it", "Give it a volume", "Reach it"]) await follow(title);
+    await sh("echo '  - files.yaml' >>gitops/apps/kustomization.yaml");
+    const text = await follow("Deploy it");
+    expect(text).toContain("http://198.18.0.210/");
+    expect(text).toMatch(/^service\/files +LoadBalancer /m);
+    expect(await follow("Remove it")).toContain("delete Deployment default/files");
+  });
+
+  const task = (title: string) => user.follow("docs/everyday.md", title);
+  const listNodes = () => sh("kubectl --kubeconfig kubeconfig get nodes");
+  const traces = (host: string, name: string) =>
+    on(host, `find /var/lib/*microvm* ! -type d -path '*${name}*'`);
+
+  test("everyday tasks: a worker comes, grows, restarts and goes", async () => {
+    expect(await task("See what runs")).toContain("k0s");
+    await task("Add a worker");
+    expect(await listNodes()).toMatch(/^kw9 +Ready /m);
+    expect(await task("Resize a VM")).toContain("memory 1536MiB -> 3GiB");
+    expect(await task("Restart a VM")).toContain("1 restart");
+    user.editSite((text) => {
+      const site = parseDocument(text);
+      site.deleteIn(["vms", "kw9"]);
+      return site.toString();
+    });
+    expect(await traces("hv1", "kw9")).toContain("var.img");
+    await task("Remove a worker");
+    expect(await traces("hv1", "kw9")).toBe("");
+  });
+
+  test("everyday tasks: a host is drained, and k0s is upgraded", async () => {
+    await task("Reboot a host");
+    await task("Upgrade k0s");
+    expect(await listNodes()).toMatch(/^kw1 +Ready .* v1\.37\./m);
+  });
+
+  test("everyday tasks: the hosts keep nothing of the stack", async () => {
+    await task("Remove everything");
+    for (const host of ["hv1", "hv2"]) {
+      expect(await traces(host, "/k[cw][12]")).toBe("");
+      expect(await on(host, "grep -rl ::first-cluster:: /var/lib/pulumi-microvm || :")).toBe("");
+    }
   });
 });

@@ -4,7 +4,7 @@
  * programs in front of PATH supply the other downloads.
  */
 import { cpSync, mkdirSync, mkdtempSync, realpathSync, rmSync } from "node:fs";
-import { symlinkSync, writeFileSync } from "node:fs";
+import { appendFileSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { shellWord } from "../../cli/init/quote";
@@ -13,14 +13,16 @@ import { labEnvironment } from "../../lab/environment";
 import { inOperator } from "../../lab/network";
 import { checkout, labSource, newestDirectory } from "../../lab/paths";
 import { sshConfigFile } from "../../lab/ssh";
-import { blocks, read } from "../documents";
-import { on, releaseHosts, removeVolumes, start } from "./lab";
+import { blocks, overlaid, read, section } from "../documents";
+import { ok, on, releaseHosts, removeVolumes, start } from "./lab";
 import type { Ended, Started } from "./lab";
 import { OPERATOR, serveCharts, useLabCharts } from "./templateCharts";
 
 /** `npx` compiles the package. */
 export const LIMIT_MS = 1_800_000;
 const NOT_PUBLISHED = /^(node_modules|bin|tests|\.git|\.site|Pulumi\.lab.*)$/;
+/** The lab's flake has no such input, and its hosts reboot by a command of the lab. */
+const NOT_IN_LAB = /^(nix flake update|ssh \S+ reboot)/;
 
 /** The lab's systems in place of NixOS. `init` looks for the input microvm in the lock file. */
 const flake = (microvm: string): string => `{
@@ -42,6 +44,7 @@ export class NewUser {
   private charts: Started | undefined;
   readonly directory = join(this.root, "first-cluster");
   readonly url = `file://${this.published}`;
+  readonly firstCommands = this.commandsIn(read("docs/getting-started.md"));
 
   async prepare(): Promise<void> {
     await releaseHosts();
@@ -53,20 +56,40 @@ export class NewUser {
     await this.writePrograms();
   }
 
-  /** The first commands of a page. On a terminal, the user answers the questions. */
-  commandsOf(page: string, options = ""): string[] {
-    const [block = ""] = blocks(read(page), "");
-    return block
-      .trimEnd()
-      .replace("URL", this.url)
-      .replace("HOSTS", `hv1 hv2 --yes ${options}`)
-      .replace("pulumi up", "pulumi up --yes")
-      .split("\n");
+  /** The commands of a text. Options take the place of the answers on a terminal. */
+  commandsIn(text: string): string[] {
+    return blocks(text, "")
+      .flatMap((block) => block.trimEnd().split("\n"))
+      .filter((line) => !NOT_IN_LAB.test(line))
+      .map((line) =>
+        line
+          .replace("URL", this.url)
+          .replace("HOSTS", "hv1 hv2 --yes")
+          .replace(/microvm up|stack rm/, "$& --yes")
+          .replace(/purge --erase (\S+)/, "$& --confirm $1")
+          .replace("destroy --erase", "$& --confirm prod"),
+      );
+  }
+
+  /** Makes the edits that a section of a page shows, and then runs its commands. */
+  follow(page: string, title: string): Promise<string> {
+    const text = section(page, title).replaceAll("192.0.2.", "198.18.0.");
+    for (const block of blocks(text, "yaml")) {
+      const [, manifest] = /^# (gitops\/\S+)/.exec(block) ?? [];
+      if (manifest === undefined) this.editSite((site) => overlaid(site, block));
+      else appendFileSync(join(this.directory, manifest), block);
+    }
+    return ok(this.shell(this.commandsIn(text)));
+  }
+
+  editSite(edit: (text: string) => string): void {
+    const file = join(this.directory, "stacks", "prod.yaml");
+    writeFileSync(file, edit(readFileSync(file, "utf8")));
   }
 
   /** As `shell`, with the passphrase. */
   later(...lines: string[]): Promise<Ended> {
-    const exports = this.commandsOf("README.md").filter((line) => line.startsWith("export "));
+    const exports = this.firstCommands.filter((line) => line.startsWith("export "));
     return this.shell([...exports, ...lines]);
   }
 

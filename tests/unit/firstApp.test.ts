@@ -6,7 +6,7 @@ import { webOf } from "../../components/gitops/web";
 import { ANNOUNCEMENT_VALUES, POLICY, poolOf } from "../../contract/loadBalancer";
 import { withTree } from "../../gitops/tree/tree";
 import type { SiteModel } from "../../site/model";
-import { blocks, read } from "../documents";
+import { blocks, read, section } from "../documents";
 import { parseSite } from "../siteFiles";
 import { saidAbout } from "./gitops/layouts";
 import { removeTrees, simplePrograms, siteTree } from "./gitops/simpleTree";
@@ -14,8 +14,8 @@ import { removeTrees, simplePrograms, siteTree } from "./gitops/simpleTree";
 afterAll(removeTrees);
 
 const PATH = "gitops/clusters/prod";
-const GUIDE = read("docs/first-app.md");
-const [COMMAND = ""] = blocks(GUIDE, "").map((block) => block.trim());
+const GUIDE = read("docs/first-app.md") + section("docs/networks.md", "One address for many apps");
+const [COMMAND = ""] = blocks(GUIDE, "sh").map((block) => block.trim().replace("210", "211"));
 const RANGE = { range: "192.0.2.202-192.0.2.211", addresses: { HELLO_IP: "192.0.2.211" } };
 const WITH_RANGE = {
   "cluster.loadBalancer": RANGE,
@@ -119,8 +119,14 @@ test("the files of the guide build without a warning, and get their addresses", 
   for (const block of blocks(GUIDE, "yaml")) {
     const [, folder = "", name = ""] = /^# (\S+)\/(\S+)\n/.exec(block) ?? [];
     if (folder === "stacks") {
-      const stated = parseDocument(block).getIn(["cluster", "loadBalancer"]);
-      site = siteWith({ ...WITH_RANGE, "cluster.loadBalancer": stated });
+      const FILES_IP = parseDocument(block).getIn([
+        "cluster",
+        "loadBalancer",
+        "addresses",
+        "FILES_IP",
+      ]);
+      const addresses = { ...RANGE.addresses, FILES_IP, INGRESS_IP: "192.0.2.209" };
+      site = siteWith({ "cluster.loadBalancer": { ...RANGE, addresses } });
       continue;
     }
     const file = join(root, folder, name);

@@ -1,13 +1,13 @@
 /** The guides name only commands, options, files and keys that there are. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { parse, parseDocument } from "yaml";
+import { parse } from "yaml";
 import { z } from "zod";
 import { guides, variants } from "../../lab/contract/nixos/sites";
 import { checkout } from "../../lab/paths";
 import { formatIssue, SiteError } from "../../site/parse/issues";
 import { parseSite } from "../siteFiles";
-import { EVERY_PAGE, PAGES, blocks, commands, inlineCode, read } from "../documents";
+import { EVERY_PAGE, PAGES, blocks, commands, inlineCode, overlaid, read } from "../documents";
 import { makeProgram } from "../../cli/program";
 import { processTerminal } from "../../cli/terminal";
 import { mistakes } from "../troubleshooting";
@@ -32,6 +32,8 @@ const MADE = [
   "vendor/",
   "./vendor/",
   "hosts/",
+  "./microvm-host/",
+  "configuration.nix",
   "package-lock.json",
   "pnpm-workspace.yaml",
   "stack.json",
@@ -154,7 +156,7 @@ describe.each(PAGES)("%s", (page) => {
 });
 
 test("the README starts with the commands of the first steps, which a lab test runs", () => {
-  const first = (page: string): string[][] => commands(read(page)).slice(0, 5);
+  const first = (page: string): string[][] => commands(read(page)).slice(0, 4);
   expect(first("README.md")).toEqual(first(FIRST_STEPS));
 });
 
@@ -185,11 +187,9 @@ test("docs/cli.md names each command and each option", () => {
   expect(words.filter((word) => !page.includes(word))).toEqual([]);
 });
 
-test("the comment in the README is one that the program writes", () => {
-  const [shown = ""] = blocks(read("README.md"), "markdown");
-  const comment = read(join("tests", "fixtures", "previews", "flux", "comment.md"));
-  expect(shown.length).toBeGreaterThan(100);
-  expect(comment).toContain(shown);
+test("the README has a complete site file", () => {
+  const [site = ""] = blocks(read("README.md"), "yaml");
+  expect(parseSite(site, "stacks/prod.yaml").vms).toHaveLength(2);
 });
 
 /** A part of a site file is laid over the site of the page, or else over the template's site. */
@@ -209,21 +209,11 @@ function faults(yaml: string): string[] {
   }
 }
 
-/** The guide for the first VM has a site of its own. */
+/** The example of a single VM has a site of its own. The everyday tasks add a worker. */
 function siteFor(part: string): string {
-  const [first = ""] = blocks(read(FIRST_STEPS), "yaml");
-  return /^ {2}vm1:/m.test(part) ? first : read(join(TEMPLATE, "stacks", "prod.yaml"));
-}
-
-function overlaid(site: string, part: string): string {
-  const document = parseDocument(site);
-  // A part with a tree has all seeds.
-  if (parseDocument(part).hasIn(["gitops", "tree"])) document.delete("gitops");
-  const put = (value: unknown, path: string[]): void => {
-    const map = z.record(z.string(), z.unknown()).safeParse(value);
-    if (!map.success) document.setIn(path, value);
-    else for (const [key, inner] of Object.entries(map.data)) put(inner, [...path, key]);
-  };
-  put(parse(part), []);
-  return document.toString();
+  const [first = ""] = blocks(read(join("docs", "set-up.md")), "yaml");
+  if (/^ {2}vm1:/m.test(part)) return first;
+  const template = read(join(TEMPLATE, "stacks", "prod.yaml"));
+  const [worker = ""] = blocks(read(join("docs", "everyday.md")), "yaml");
+  return /^ {2}kw9:/m.test(part) ? overlaid(template, worker) : template;
 }

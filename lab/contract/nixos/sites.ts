@@ -49,7 +49,7 @@ export function editedTemplate(): Site {
 
 /** The first cluster adds its keys to the first site, and replaces its VM. */
 export function guides(): Site[] {
-  const page = "docs/getting-started.md";
+  const page = "docs/set-up.md";
   const part = z.looseObject({});
   const first = part.parse(parse(block(page, "yaml", "flake:")));
   const added = part.parse(parse(block(page, "yaml", "cluster:")));
