@@ -1,6 +1,9 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 
+/** As `engines` in package.json. */
+export const OLDEST_NODE = 22;
+
 /** package.json is two directories above this file, and also above each bundle that contains it. */
 export function version(): string {
   const text = readFileSync(join(__dirname, "..", "..", "package.json"), "utf8");

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { outputOf } from "../../base/process";
 import { treesBehindLinks } from "../../components/project/links";
-import { OLDEST_NODE } from "../../components/project/nodeVersion";
+import { OLDEST_NODE } from "../../base/version";
 import { isInNetwork } from "../../contract/ip";
 import { run as runPulumi, stackOption } from "../state/pulumi";
 import { here } from "./finding";

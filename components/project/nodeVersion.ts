@@ -1,7 +1,6 @@
 /** The program requires the Node version of `engines` in package.json. npm only warns about it. */
+import { OLDEST_NODE } from "../../base/version";
 import * as pulumi from "../sdk/pulumi";
-
-export const OLDEST_NODE = 22;
 
 /** Throws a RunError if this Node is older. Pulumi runs the program with the one on PATH. */
 export function requireNode(node = process.versions.node): void {

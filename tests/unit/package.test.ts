@@ -2,7 +2,8 @@
 import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
-import { OLDEST_NODE, requireNode } from "../../components/project/nodeVersion";
+import { OLDEST_NODE } from "../../base/version";
+import { requireNode } from "../../components/project/nodeVersion";
 import { checkout } from "../../lab/paths";
 
 const read = (...path: string[]): string => readFileSync(join(checkout, ...path), "utf8");
