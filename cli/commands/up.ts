@@ -83,7 +83,8 @@ export async function applyPlan(
 /** Whether a message of the run only repeats the plan. */
 export function isInPlan({ warnings, flux }: PreviewModel, { urn, text }: Diagnostic): boolean {
   if (warnings.some((one) => one.text === text && one.resource === shortName(urn))) return true;
-  return flux !== undefined && text === fluxPlanLines(flux).join("\n");
+  const ofFlux = flux === undefined ? [] : fluxPlanLines(flux);
+  return `${ofFlux.join("\n")}\n`.startsWith(`${text}\n`);
 }
 
 function nextCommand(model: PreviewModel): string {

@@ -119,8 +119,11 @@ export function remainingText(remaining: Remaining): string {
       ? []
       : [
           `Keep a copy of ${passphraseFile} in a safe place: it opens the state.\n` +
-            "Only Pulumi's own commands need this setting:\n" +
-            indented([`export PULUMI_CONFIG_PASSPHRASE_FILE=${shellWord(passphraseFile)}`]),
+            "Only Pulumi's own commands need these settings:\n" +
+            indented([
+              `export PULUMI_CONFIG_PASSPHRASE_FILE=${shellWord(passphraseFile)}`,
+              "export PULUMI_OPTION_SUPPRESS_OUTPUTS=true",
+            ]),
         ]),
     ...(remaining.ageKeyFile === undefined
       ? []

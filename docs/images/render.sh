@@ -1,5 +1,5 @@
 #!/bin/sh
-# Renders the recorded comment tests/fixtures/previews/memory, in a light and a dark theme.
+# Renders the recorded comment tests/fixtures/previews/flux, in a light and a dark theme.
 # Requires Node, npm, and Debian's packages chromium-headless-shell (or chromium), fonts-noto-core
 # and fonts-dejavu-core. Installs a Markdown renderer into a temporary directory.
 set -eu
@@ -17,7 +17,7 @@ trap 'rm -rf "$work"' EXIT
 npm install --silent --no-save --prefix "$work" marked@16.4.2 github-markdown-css@5.8.1
 
 WIDTH=900
-NAME=memory
+NAME=flux
 
 # browse OPTION...: one page without a sandbox, which root cannot have.
 browse() {
