@@ -173,13 +173,13 @@ test("a preview says where the volume is, and what Flux does to the version", as
   );
   const adopter = { namespace: "apps", name: "demo", source: "a:1", extendsVersion: true };
   expect(await said({ adopter, values })).toMatch(
-    /answers\n {2}Flux extends the version of the chart.*: Deployment apps\/demo$/,
+    /missing\n {2}Flux extends the version of the chart.*: Deployment apps\/demo$/,
   );
   const ranged = { ...REPOSITORY, version: "1.x" };
   expect(await said({ chart: ranged, adopter: { ...adopter, extendsVersion: false } })).toMatch(
     /^chart demo 1\.x will .*\n {2}its version is a range: Flux may install a newer version/,
   );
-  expect(await said({})).toMatch(/answers$/);
+  expect(await said({})).toMatch(/missing$/);
 });
 
 test("a preview without a cluster refuses another Helm, unless Flux has the release", async () => {
