@@ -3,7 +3,7 @@ import { dirname, join, resolve } from "node:path";
 import { evaluateSite } from "../../evaluation/evaluate";
 import type { FlakeOutput } from "../../evaluation/evaluate";
 import { runDirectly } from "../../evaluation/nix";
-import { hostsJson } from "../../components/site";
+import { hostsJson } from "../../components/providerInputs";
 import { NoSiteFile, nearestProject } from "../../base/project";
 import { stackFiles } from "../../base/stackFiles";
 import { copyOfStack } from "../../contract/copies";
@@ -56,6 +56,15 @@ export async function siteFile(
 /** Prints its warnings. Throws all its faults as one error. */
 export const readSite = (terminal: Terminal, site: StackSite): SiteModel =>
   readWholeSite(terminal, site).model;
+
+/** The site of the stack, without its warnings. */
+export async function readSiteQuietly(
+  terminal: Terminal,
+  { directory, stack }: { directory: string; stack?: string },
+): Promise<SiteModel> {
+  const silent = { ...terminal, note: () => undefined };
+  return readSite(silent, await siteFile(directory, stack, undefined));
+}
 
 /** The models that the stack stands for: all copies for dev, and otherwise one. */
 export const deployedModels = ({ model, copies }: LoadedSite): SiteModel[] =>

@@ -1,6 +1,6 @@
 /** The state of a stack: what the provider manages, and how it reaches the hosts. */
 import { z } from "zod";
-import { clusterJson } from "../../components/cluster";
+import { clusterJson } from "../../components/providerInputs";
 import { prefixOf, stackPrefix } from "../../base/urn";
 import { StackHosts, parseConfig } from "../../provider/operations";
 import type { ProviderConfig } from "../../base/configSchema";
@@ -26,6 +26,8 @@ const schema = z.object({
           id: z.string().default(""),
           /** Replaced, and not removed yet. */
           delete: z.boolean().default(false),
+          protect: z.boolean().default(false),
+          retainOnDelete: z.boolean().default(false),
           inputs: properties,
           outputs: properties,
         }),
@@ -35,8 +37,8 @@ const schema = z.object({
 });
 
 export interface StackState extends Stack {
-  /** The inputs of all resources, as the state has them. */
-  declared?: Declared[];
+  /** The resources of all packages. Absent if the state has no site. */
+  declared?: (Declared & { type: string; protect: boolean; retainOnDelete: boolean })[];
 }
 
 export interface StackFlags {

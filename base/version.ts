@@ -1,0 +1,14 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+
+/** As `engines` in package.json. */
+export const OLDEST_NODE = 22;
+
+/** package.json is two directories above this file, and also above each bundle that contains it. */
+export function version(): string {
+  const text = readFileSync(join(__dirname, "..", "..", "package.json"), "utf8");
+  // Without zod, which takes longer to load than all of `--help`.
+  const manifest: unknown = JSON.parse(text);
+  if (manifest instanceof Object && "version" in manifest) return String(manifest.version);
+  throw new Error("package.json has no version");
+}
