@@ -34,8 +34,19 @@ export async function lastState(): Promise<{
   }
 }
 
+/** The engine loads the whole state for each question, so a run keeps the first answer. */
+let kept: { monitor: unknown; resources: unknown[] } | undefined;
+
 /** The type and the outputs of each resource. Rejects if the engine does not list them. */
 export async function lastResources(): Promise<unknown[]> {
+  const monitor = pulumi.getMonitor();
+  if (kept === undefined || kept.monitor !== monitor) {
+    kept = { monitor, resources: await readResources() };
+  }
+  return kept.resources;
+}
+
+async function readResources(): Promise<unknown[]> {
   const stackName = fullStackName();
   const found = await askEngine("pulumi:pulumi:readStackResourceOutputs", { stackName });
   const listed = answer.safeParse(found?.toJavaScript()).data;
