@@ -6,8 +6,8 @@ import { Agent, request as httpsRequest } from "node:https";
 import type { Agent as HttpAgent, ClientRequest, IncomingMessage } from "node:http";
 import { PassThrough } from "node:stream";
 import type { Duplex } from "node:stream";
-import { connect } from "node:tls";
-import type { TLSSocket } from "node:tls";
+import { connect, createSecureContext } from "node:tls";
+import type { SecureContext, TLSSocket } from "node:tls";
 import { asError } from "../../base/errors";
 import { Wait, within } from "../../base/wait";
 import type { Limits } from "../../base/wait";
@@ -57,6 +57,8 @@ export interface Endpoint {
 
 export class ApiConnection {
   private readonly agent: Agent;
+  /** The parsed certificates and key, which all connections share. */
+  private secureContext: SecureContext | undefined;
   /** When the certificate of the API expires. Undefined before the first connection. */
   expires: Date | undefined;
   /** How many requests the API has served. */
@@ -120,7 +122,8 @@ export class ApiConnection {
     wait.doing = () => `connecting to the API at ${address}:${API_PORT}`;
     const stream = await wait.until(open(limits, API_PORT));
     const { ca, cert, key } = identity;
-    const socket = connect({ socket: stream, host: address, ca, cert, key });
+    this.secureContext ??= createSecureContext({ ca, cert, key });
+    const socket = connect({ socket: stream, host: address, secureContext: this.secureContext });
     const secured = new Promise<void>((resolve, reject) => {
       socket.once("secureConnect", () => resolve());
       socket.once("error", reject);
