@@ -8,7 +8,7 @@ import { at, listAt, textAt } from "../../gitops/tree/json";
 import type { JsonMap } from "../../gitops/tree/json";
 import { isMarked, labelOf } from "../../gitops/tree/objects";
 import type { TreeObject } from "../../gitops/tree/objects";
-import type { Machines } from "./installed";
+import type { Machines } from "./checks";
 
 /** A Service asks with this annotation and the value `enabled`. */
 const MARK = "pulumi-microvm/curl";

@@ -13,7 +13,8 @@
  */
 import * as grpc from "@grpc/grpc-js";
 import { watchEngine } from "../../../provider/protocol/engineWatch";
-import { engineLog, silentLog } from "../../../base/log";
+import { silentLog } from "../../../base/log";
+import { engineLog } from "../../../provider/protocol/engineLog";
 import { SERVICE } from "../../../provider/protocol/messages";
 import { KubernetesProvider } from "./provider";
 
