@@ -10,9 +10,12 @@ import { z } from "zod";
 import { readIfPossible } from "../base/files";
 import { messageOf } from "../contract/errors";
 import { outputOf } from "../base/process";
+import { Log } from "./log";
 import { evaluateBatch, nixMessage, nixValue } from "./nix";
 import type { References, Run } from "./nix";
-import { parseWarnings } from "./warnings";
+import { ReadCollector } from "./reads";
+import type { Recording } from "./reads";
+import { parseWarnings, shareableWarnings } from "./warnings";
 
 /** An entry of the flake's output. */
 export interface SystemName {
@@ -20,31 +23,29 @@ export interface SystemName {
   name: string;
 }
 
-export interface EvaluatedSystem extends SystemName {
-  /** The entry as Nix printed it. Not validated. */
+/** A system or the outline, as Nix has computed it. */
+export interface Evaluated {
+  /** Not validated. */
   value: unknown;
-  /** What Nix printed for it. A value that systems share warns only for the first of a batch. */
+  /** What Nix printed for it. */
   warnings: string[];
+  /** Those of earlier systems. A value that systems share warns only for the first of a batch. */
+  inheritedWarnings: string[];
+  recording: Recording;
 }
 
-/** What the output has besides its systems. */
-export interface Outline {
-  version: unknown;
-  /** All names that the flake offers. */
-  machines: string[];
-  hypervisors: string[];
-  /** What Nix printed before the first system, such as the warnings of mkSite. */
-  warnings: string[];
-}
+export type EvaluatedSystem = SystemName & Evaluated;
 
 const names = z.array(z.string());
-const outline = z.object({ version: z.unknown(), machines: names, hypervisors: names });
+/** The version of the output, and the names of all systems that the flake offers. */
+export const outline = z.object({ version: z.unknown(), machines: names, hypervisors: names });
+export type Outline = z.infer<typeof outline>;
 const entries = z.record(z.string(), z.unknown()).default({});
 const printedOutput = z.object({ version: z.unknown(), machines: entries, hypervisors: entries });
 
 export class Batch {
   /** Undefined until Nix has listed the systems. */
-  outline: Outline | undefined;
+  outline: Evaluated | undefined;
   /** The systems that are not done, without those that the flake does not offer. */
   pending: SystemName[];
   /** How many systems are done. */
@@ -54,18 +55,24 @@ export class Batch {
   private readonly directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-evaluation-"));
   private readonly files = { log: join(this.directory, "log"), pid: join(this.directory, "pid") };
   private readonly marker = randomUUID();
-  /** The length of the log up to the end of the last trace that was read. */
-  private offset = 0;
+  private readonly log = new Log(this.files.log);
+  private readonly reads: ReadCollector;
+  /** The messages for the user since the last system was done. */
+  private messages = "";
+  private readonly inheritedWarnings = new Set<string>();
 
   constructor(
+    private readonly references: References,
     systems: readonly SystemName[],
     private readonly onDone: (system: EvaluatedSystem) => void,
   ) {
     this.pending = [...systems];
+    this.reads = new ReadCollector(references.recordedFile ?? "flake.nix");
   }
 
-  /** Resolves to Nix's message if it fails. That is about `pending[0]` if there is an outline. */
-  async evaluate(run: Run, references: References, heapMiB: number): Promise<string | undefined> {
+  /** Runs Nix. Resolves to its message if it fails: about `pending[0]` if there is an outline. */
+  async evaluate(run: Run, heapMiB: number): Promise<string | undefined> {
+    const { references } = this;
     const apply = selection(this.pending, this.marker);
     try {
       const printed = await evaluateBatch(run, references, { ...this.files, apply, heapMiB }).then(
@@ -73,7 +80,7 @@ export class Batch {
         (error: unknown) => ({ error }),
       );
       const rest = this.readLog();
-      if (!("error" in printed)) return this.readOutput(printed.stdout, rest + printed.stderr);
+      if (!("error" in printed)) return this.readOutput(printed.stdout, printed.stderr);
       if (this.isStopped) return undefined;
       // Nix has no message if a signal has ended it.
       return nixMessage(rest.includes("error:") ? rest : `${rest}${messageOf(printed.error)}`);
@@ -84,18 +91,17 @@ export class Batch {
 
   /** Reports the systems that are done since the last call. Returns the log after the last one. */
   readLog(): string {
-    const log = readIfPossible(this.files.log) ?? "";
     const start = `trace: ${this.marker} `;
-    for (;;) {
-      const from = log.indexOf(start, this.offset);
-      const to = from < 0 ? -1 : log.indexOf("\n", from);
-      if (to < 0) return log.slice(this.offset);
-      const warnings = parseWarnings(log.slice(this.offset, from));
-      const value: unknown = JSON.parse(log.slice(from + start.length, to));
-      this.offset = to + 1;
-      if (this.outline === undefined) this.begin({ ...outline.parse(value), warnings });
-      else this.finish(value, warnings);
+    for (const { text, isVerbose } of this.log.next()) {
+      if (text.startsWith(start)) {
+        const value: unknown = JSON.parse(text.slice(start.length));
+        if (this.outline === undefined) this.begin(value);
+        else this.finish(value);
+      } else if (!this.reads.accept(text) && !isVerbose) {
+        this.messages += `${text}\n`;
+      }
     }
+    return this.messages;
   }
 
   /** The resident memory of Nix. 0 if it does not run. */
@@ -110,8 +116,8 @@ export class Batch {
   }
 
   /**
-   * With SIGKILL, because Nix ignores other signals while it computes. Its store stays valid. After
-   * its last system, it ends by itself.
+   * Ends Nix with SIGKILL, because it ignores other signals while it computes. Its store stays
+   * valid. After its last system, it ends by itself.
    */
   stop(): void {
     const pid = this.pid();
@@ -128,19 +134,32 @@ export class Batch {
     return /^[1-9]\d*\n$/.test(text) ? Number(text) : undefined;
   }
 
-  private begin(found: Outline): void {
-    this.outline = found;
-    this.pending = this.pending.filter(({ kind, name }) => found[kind].includes(name));
+  /** Takes the outline, and drops the pending systems that it does not list. */
+  private begin(value: unknown): void {
+    const offered = outline.parse(value);
+    this.outline = this.collect(offered);
+    this.pending = this.pending.filter(({ kind, name }) => offered[kind].includes(name));
   }
 
-  private finish(value: unknown, warnings: string[]): void {
+  /** Reports the first pending system as done, with this value. */
+  private finish(value: unknown): void {
     const system = this.pending.shift();
     if (system === undefined) return;
+    const evaluated = this.collect(value);
+    for (const text of shareableWarnings(evaluated)) this.inheritedWarnings.add(text);
     this.done += 1;
-    this.onDone({ ...system, value, warnings });
+    this.onDone({ kind: system.kind, name: system.name, ...evaluated });
   }
 
-  /** The standard output has all systems again, for a Nix whose traces do not reach the log. */
+  /** Adds to a value the warnings and the reads that Nix has printed for it. */
+  private collect(value: unknown): Evaluated {
+    const warnings = parseWarnings(this.messages);
+    this.messages = "";
+    const inheritedWarnings = [...this.inheritedWarnings];
+    return { value, warnings, inheritedWarnings, recording: this.reads.finish() };
+  }
+
+  /** Takes the systems from the standard output, if their traces were not in the log. */
   private readOutput(stdout: string, stderr: string): string | undefined {
     if (this.outline !== undefined && this.pending.length === 0) return undefined;
     let output: z.infer<typeof printedOutput>;
@@ -149,13 +168,14 @@ export class Batch {
     } catch {
       return "nix eval did not print JSON";
     }
+    this.messages += stderr;
+    this.reads.assumeEverything();
     this.begin({
       version: output.version,
       machines: Object.keys(output.machines),
       hypervisors: Object.keys(output.hypervisors),
-      warnings: parseWarnings(stderr),
     });
-    for (const { kind, name } of [...this.pending]) this.finish(output[kind][name], []);
+    for (const { kind, name } of [...this.pending]) this.finish(output[kind][name]);
     return undefined;
   }
 }

@@ -8,11 +8,9 @@ import { availableParallelism } from "node:os";
 import { dirname } from "node:path";
 import { plural } from "../contract/plural";
 import { Batch } from "./batch";
-import type { EvaluatedSystem, Outline, SystemName } from "./batch";
+import type { Evaluated, EvaluatedSystem, SystemName } from "./batch";
 import type { References, Run } from "./nix";
 import { derivationsIn } from "./output";
-
-export type { EvaluatedSystem, Outline, SystemName } from "./batch";
 
 export const MEMORY_VARIABLE = "PULUMI_MICROVM_EVALUATION_MIB";
 const DEFAULT_MIB = 3072;
@@ -33,7 +31,7 @@ export interface Limits {
   cores: number;
 }
 
-/** Throws if the variable is not a size. */
+/** The limits of this machine and of the user's variable. Throws if that is not a size. */
 export function limitsOf(environment: NodeJS.ProcessEnv = process.env): Limits {
   const text = environment[MEMORY_VARIABLE] ?? "";
   if (!/^([1-9]\d*)?$/.test(text)) {
@@ -63,21 +61,23 @@ export async function evaluateSystems(
   systems: readonly SystemName[],
   onDone: (system: EvaluatedSystem) => void,
   limits: Limits = limitsOf(),
-): Promise<Outline> {
+): Promise<Evaluated> {
   const queue = split(systems, limits);
   const running = new Set<Batch>();
   const faults = new Faults();
   let processes = queue.length;
-  let outline: Outline | undefined;
+  let outline: Evaluated | undefined;
 
   const work = async (): Promise<void> => {
     while (running.size < processes && !faults.isGeneral) {
       const next = queue.shift();
       if (next === undefined) return;
       const late: EvaluatedSystem[] = [];
-      const batch = new Batch(next, (one) => (isWritten(one) ? onDone(one) : late.push(one)));
+      const batch = new Batch(references, next, (one) =>
+        isWritten(one) ? onDone(one) : late.push(one),
+      );
       running.add(batch);
-      const message = await batch.evaluate(run, references, heapOf(limits.memoryMiB / processes));
+      const message = await batch.evaluate(run, heapOf(limits.memoryMiB / processes));
       running.delete(batch);
       outline ??= batch.outline;
       const wasCut = batch.isStopped || (message !== undefined && batch.pending.length > 0);
@@ -99,8 +99,8 @@ export async function evaluateSystems(
 }
 
 /**
- * Determinate Nix writes derivations in the background, so a process that is killed can lose some.
- * A store that is not visible here cannot be checked.
+ * Whether the derivations of a system are in the store. Determinate Nix writes them in the
+ * background, so a process that is killed can lose some. True if the store is not visible here.
  */
 function isWritten(system: EvaluatedSystem): boolean {
   return (derivationsIn(system) ?? []).every((one) => existsSync(one) || !existsSync(dirname(one)));
@@ -143,26 +143,17 @@ export function toStop<T extends { done: number }>(
   return bySize.find(({ done }) => done > 0) ?? (bySize.length > 1 ? bySize.at(-1) : undefined);
 }
 
-export class EvaluationError extends Error {
-  constructor(
-    message: string,
-    /** Nix's message for each process that has failed. */
-    readonly failures: readonly { system: SystemName | undefined; message: string }[],
-  ) {
-    super(message);
-  }
-}
+/** Nix has failed before it could list the systems. */
+export class OutlineError extends Error {}
 
 /** Nix's messages, one for each cause. */
 class Faults {
   /** Whether the other systems would probably fail in the same way. */
   isGeneral = false;
-  private readonly failures: EvaluationError["failures"][number][] = [];
   private readonly byCause = new Map<string, { names: string[]; message: string }>();
 
-  /** Without a system, the flake itself has failed. */
+  /** Notes a failure. Without a system, the flake itself has failed. */
   add(message: string, system: SystemName | undefined): void {
-    this.failures.push({ system, message });
     const cause = message.slice(Math.max(0, message.lastIndexOf("error:")));
     const fault = this.byCause.get(cause) ?? { names: [], message };
     this.isGeneral ||= system === undefined || this.byCause.has(cause);
@@ -174,13 +165,15 @@ class Faults {
     return this.byCause.size > 0;
   }
 
-  error(skipped: number): EvaluationError {
+  /** One error with all messages, and the number of systems that were not tried. */
+  error(skipped: number): Error {
     const faults = [...this.byCause.values()];
     const texts = faults.map(({ names, message }) =>
       names.length === 0 ? message : `${names.sort().join(", ")}: ${message}`,
     );
     const hasNames = faults.some(({ names }) => names.length > 0);
     const rest = hasNames && skipped > 0 ? [`Not evaluated: ${plural(skipped, "system")}.`] : [];
-    return new EvaluationError([...texts.sort(), ...rest].join("\n"), this.failures);
+    const message = [...texts.sort(), ...rest].join("\n");
+    return hasNames ? new Error(message) : new OutlineError(message);
   }
 }

@@ -1,41 +1,112 @@
 /**
- * The cache of evaluations on the operator's machine. Each file is about one system or the outline
- * of a flake's output, and is named by its key.
+ * The cache of evaluations on the operator's machine. A key covers what is known before an
+ * evaluation: Nix, the locked inputs, and a system's part of the site. Its file has the last
+ * results, each with its dependencies. A result is valid while none of them has changed.
  */
+import { dirname } from "node:path";
 import { z } from "zod";
-import { readEntry } from "../base/cache";
-import { sha256 } from "../base/hash";
+import { cacheDirectory, readEntry, removeOldest, writeCache } from "../base/cache";
+import type { Program } from "../base/programs";
+import { messageOf } from "../contract/errors";
+import type { Evaluated, SystemName } from "./batch";
+import { Dependencies, dependency } from "./dependencies";
+import type { Dependency } from "./dependencies";
+import { hashOf, treeAt } from "./files";
+import { RECORDER_CODE } from "./recorder";
+import type { SiteInput } from "./siteInput";
+import type { Snapshot } from "./source";
 
-export const hashOf = (value: unknown): string => sha256(JSON.stringify(value));
+/** Version of the cached files. A new version does not find the files of an older one. */
+const FORMAT = 7;
+/** Branches and stacks that share a key each keep their result. */
+const RESULTS_PER_KEY = 8;
 
-const texts = z.array(z.string());
-const hashes = z.record(z.string(), z.string());
-const obstacle = z.object({
-  place: z.string(),
-  reason: z.string(),
-  remedy: z.string(),
-  scope: z.enum(["names", "files", "site", "tree"]),
+const result = z.object({
+  value: z.unknown(),
+  warnings: z.array(z.string()),
+  inheritedWarnings: z.array(z.string()),
+  dependencies: z.array(dependency),
 });
-const names = z.object({ near: z.string(), all: z.string() }).optional();
-const entry = z.union([
-  z.object({ system: z.object({ value: z.unknown(), warnings: texts }), names }),
-  z.object({
-    outline: z.object({
-      version: z.unknown(),
-      machines: texts,
-      hypervisors: texts,
-      warnings: texts,
-    }),
-    names,
-  }),
-  /** The system needs a wider key than this one. */
-  z.object({ obstacle }),
-  z.object({
-    lastPass: z.object({ files: hashes, flakeLines: texts, lockLines: texts, systems: hashes }),
-  }),
-]);
-export type CacheEntry = z.infer<typeof entry>;
+export type Result = z.infer<typeof result>;
+const results = z.array(result);
 
-export function readCache(directory: string, key: string): CacheEntry | undefined {
-  return readEntry(directory, key, entry);
+/** What a result is about. The outline lists the systems that the flake has. */
+export type Subject = SystemName | "outline";
+
+/** A result that is no longer valid, and why. */
+export interface Outdated {
+  value: unknown;
+  changed: Dependency[];
+}
+
+export class Cache {
+  /** Why the cache cannot be written. Passes are slower then, but do not fail. */
+  fault: string | undefined;
+  private readonly directory = cacheDirectory("evaluations");
+  private readonly dependencies: Dependencies;
+  private readonly commonKey: string;
+  private isWritten = false;
+
+  constructor(
+    snapshot: Snapshot,
+    private readonly site: SiteInput,
+    nix: Program,
+  ) {
+    const { path, directory, inputs, revision } = snapshot;
+    const tools = [FORMAT, treeAt(RECORDER_CODE), nix, dirname(path)];
+    this.commonKey = hashOf([tools, directory, inputs, revision["submodules"]]);
+    this.dependencies = new Dependencies(snapshot, site.digest);
+  }
+
+  /** The result that is valid for the current files, if there is one. */
+  find(subject: Subject): Result | undefined {
+    return this.resultsOf(subject).find((one) => this.isValid(one));
+  }
+
+  /** The newest result of a system, with the dependencies that have changed since. */
+  outdated(system: SystemName): Outdated | undefined {
+    const [last] = this.resultsOf(system);
+    if (last === undefined) return undefined;
+    return { value: last.value, changed: this.dependencies.changedAmong(last.dependencies) };
+  }
+
+  /** Stores what Nix has computed, in place of other results for the current files. */
+  store(subject: Subject, { value, warnings, inheritedWarnings, recording }: Evaluated): Result {
+    const dependencies = this.dependencies.of(value, recording);
+    const newest = { value, warnings, inheritedWarnings, dependencies };
+    const others = this.resultsOf(subject).filter((one) => !this.isValid(one));
+    this.attempt(() => {
+      const kept = [newest, ...others].slice(0, RESULTS_PER_KEY);
+      writeCache(this.directory, this.keyOf(subject), kept);
+      this.isWritten = true;
+    });
+    return newest;
+  }
+
+  /** Removes the oldest files if this pass has made the cache too large. */
+  trim(): void {
+    if (this.isWritten) this.attempt(() => removeOldest(this.directory));
+  }
+
+  private isValid({ dependencies }: Result): boolean {
+    return this.dependencies.changedAmong(dependencies).length === 0;
+  }
+
+  private resultsOf(subject: Subject): Result[] {
+    return readEntry(this.directory, this.keyOf(subject), results) ?? [];
+  }
+
+  private keyOf(subject: Subject): string {
+    if (subject === "outline") return hashOf([this.commonKey, this.site.digest]);
+    return hashOf([this.commonKey, subject.kind, subject.name, this.site.partOf(subject)]);
+  }
+
+  /** Runs a write, and keeps its error in `fault`. */
+  private attempt(write: () => void): void {
+    try {
+      write();
+    } catch (error) {
+      this.fault ??= messageOf(error);
+    }
+  }
 }

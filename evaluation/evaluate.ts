@@ -1,9 +1,19 @@
 /**
- * The evaluation of the site's flake. Each system is cached until something that it can read
- * changes.
+ * Evaluates the output `pulumiMicrovm` of the site's flake (docs/nixos.md), and caches each system
+ * until something that it has read changes.
  *
- * The flake has the output `pulumiMicrovm` (docs/nixos.md) and the input `site`. That input
- * is overridden by a directory with site.json, so that the flake repeats nothing of the YAML.
+ * An example: the module kw1.nix imports extra.nix if that exists.
+ *
+ * 1. siteInput.ts writes the site as JSON, which overrides the flake's input `site`.
+ * 2. source.ts asks Nix for the snapshot: the repository's current files in the store.
+ * 3. pass.ts finds no result for kw1 in the cache, so batches.ts starts Nix on the recorder.
+ *    That is a flake which calls the user's flake, and prints each read of the snapshot.
+ * 4. reads.ts collects `import flake.nix`, `import kw1.nix` and `type extra.nix`.
+ * 5. dependencies.ts adds what each read has found: two contents, and "missing". cache.ts stores
+ *    that with the system, under a key of the locked inputs and kw1's part of the site.
+ *
+ * After a new manifest, the three reads find the same, so nothing is evaluated. After a new
+ * extra.nix, the third finds a file, so kw1 is evaluated again.
  */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -11,25 +21,30 @@ import { InputError, messageOf } from "../contract/errors";
 import { decodePath } from "../site/flakePath";
 import type { SiteModel } from "../site/model";
 import { siteFiles } from "../site/siteJson";
-import type { SystemName } from "./batches";
+import type { SystemName } from "./batch";
+import { OutlineError, evaluateSystems } from "./batches";
+import { Cache } from "./cache";
+import { withScratch } from "./files";
 import { withHint } from "./hint";
 import { findProgram } from "../base/programs";
 import type { Program } from "../base/programs";
-import type { Run } from "./nix";
+import { causeIn } from "./nix";
+import type { References, Run } from "./nix";
 import { faultsOf, outputFrom } from "./output";
 import type { FlakeOutput } from "./output";
 import { Pass } from "./pass";
+import type { Evaluate } from "./pass";
 import type { Report } from "./report";
-import { scopesOf } from "./scopes";
+import { NEEDS_EXACT_REVISION, namesDirtyRevision, writeRecorder } from "./recorder";
 import { secretLines, warningsOf, withoutSecrets } from "./warnings";
 import { privateSite, writeSite } from "./siteInput";
 import { sourceOf, withoutLinks } from "./source";
-import { withScratch } from "./tree";
+import type { Snapshot } from "./source";
 import { upward } from "../base/project";
 
 export type { FlakeOutput, HypervisorSystem, Machine } from "./output";
 
-/** With the value `plain`, Nix evaluates the flake itself, without a copy and a cache. */
+/** With the value `plain`, Nix evaluates the flake itself, without the recorder and the cache. */
 const PLAIN_VARIABLE = "PULUMI_MICROVM_EVALUATION";
 
 /**
@@ -46,26 +61,27 @@ export async function evaluateSite(
   report: Report,
 ): Promise<FlakeOutput> {
   const { flake } = model;
-  const site = writeSite(directory, siteFiles(model));
+  const files = siteFiles(model);
+  writeSite(directory, files);
   const nix = requireNix();
   const fault = missingFlake(flake);
   if (fault !== undefined) throw new InputError(fault);
   const isPlain = wantsPlain();
 
   const json = await withScratch(async (scratch) => {
-    const stated = { flake: withoutLinks(flake), site: privateSite(join(scratch, "site"), site) };
-    const source = await sourceOf(inspect, stated, scratch);
-    const { identity } = source;
-    if (source.note !== undefined) report.note(source.note);
-    const scopes = isPlain ? undefined : identity && scopesOf(identity, site, nix, inspect);
-    const pass = new Pass(systemsOf(model), scopes, source, run, report);
-    const complete = await pass.complete(directory).catch((error: unknown) => {
+    const site = privateSite(directory, join(scratch, "site"), files);
+    const stated = { flake: withoutLinks(flake), site: site.reference };
+    const { snapshot, references, note, fault } = await sourceOf(inspect, stated, scratch);
+    if (note !== undefined) report.note(note);
+    const job = { systems: systemsOf(model), references, scratch, run, inspect, report };
+    try {
+      if (isPlain) return await plainPass(job, `${PLAIN_VARIABLE} is plain`);
+      if (snapshot === undefined) return await plainPass(job, fault ?? "");
+      return await cachedPass(job, snapshot, new Cache(snapshot, site, nix));
+    } catch (error) {
       const message = withHint(flake, messageOf(error));
       throw new InputError(`${flake} could not be evaluated:\n${message}`);
-    });
-    const why = isPlain ? `${PLAIN_VARIABLE} is plain` : source.fault;
-    if (why !== undefined) report.note(`the cache of evaluations is off: ${why}`);
-    return complete;
+    }
   });
 
   const output = parseEvaluation(json, flake);
@@ -73,6 +89,51 @@ export async function evaluateSite(
   const secrets = secretLines(process.env);
   for (const text of warningsOf(output)) report.warn?.(withoutSecrets(text, secrets));
   return output;
+}
+
+/** What a pass evaluates, and with which commands. */
+interface Job {
+  systems: SystemName[];
+  references: References;
+  scratch: string;
+  run: Run;
+  inspect: Run;
+  report: Report;
+}
+
+/** Evaluates all systems of the flake itself, and tells the user why nothing is cached. */
+async function plainPass({ systems, references, run, report }: Job, why: string): Promise<unknown> {
+  const evaluate: Evaluate = (pending, onDone) => evaluateSystems(run, references, pending, onDone);
+  const json = await new Pass(systems, evaluate, report).complete();
+  report.note(`the cache of evaluations is off: ${why}`);
+  return json;
+}
+
+/**
+ * Takes the systems from the cache, and evaluates the others with the recorder. If that fails
+ * before the first system, a plain pass shows whether the flake is at fault.
+ */
+async function cachedPass(
+  job: Job,
+  snapshot: Snapshot,
+  cache: Cache,
+  isRevisionExact = false,
+): Promise<unknown> {
+  const evaluate: Evaluate = async (pending, onDone) => {
+    const isExact = isRevisionExact || namesDirtyRevision(snapshot);
+    const flake = await writeRecorder(job.inspect, snapshot, job.scratch, isExact);
+    const references = { flake, site: job.references.site, recordedFile: snapshot.flakeFile };
+    return evaluateSystems(job.run, references, pending, onDone);
+  };
+  try {
+    return await new Pass(job.systems, evaluate, job.report, cache).complete();
+  } catch (error) {
+    if (!isRevisionExact && messageOf(error).includes(NEEDS_EXACT_REVISION)) {
+      return cachedPass(job, snapshot, cache, true);
+    }
+    if (!(error instanceof OutlineError)) throw error;
+    return plainPass(job, `Nix cannot record what the flake reads (${causeIn(error.message)})`);
+  }
 }
 
 function requireNix(): Program {
@@ -99,14 +160,14 @@ function wantsPlain(): boolean {
   );
 }
 
-/** An evaluation's JSON. Throws an InputError that names the flake. */
+/** Validates an evaluation's JSON. Throws an InputError that names the flake. */
 export function parseEvaluation(json: unknown, flake: string): FlakeOutput {
   const output = outputFrom(json);
   if (!("fault" in output)) return output;
   throw new InputError(`${flake}: ${output.fault}`);
 }
 
-/** For names that `evaluateSite` has checked. */
+/** Looks up a system whose presence `evaluateSite` has checked. */
 export function requireEntry<T>(all: Record<string, T>, name: string): T {
   const found = all[name];
   if (found === undefined) throw new Error(`${name} is not in this site`);
@@ -118,7 +179,7 @@ function requireAll(output: FlakeOutput, model: SiteModel): void {
   if (faults.length > 0) throw new InputError(`${model.flake}: ${faults.join("\n  ")}`);
 }
 
-/** Undefined if the flake is elsewhere, or if its flake.nix exists. */
+/** The error for a local flake without a flake.nix. Undefined for any other flake. */
 export function missingFlake(flake: string): string | undefined {
   const [, prefix, stated] = /^(path:)?(\/[^?#]*)$/.exec(flake) ?? [];
   if (stated === undefined) return undefined;

@@ -11,7 +11,7 @@ const NO_NETWORK = [
   /Could not resolve host|Failed to connect to|Network is unreachable/i,
 ];
 
-/** How versions of Nix name a file that the copy of a repository lacks. */
+/** How versions of Nix name a file that the snapshot of a repository lacks. */
 const NO_FILE = [
   /error: .*'(?:\/nix\/store\/[^/']+-source|«[^»]*»)?(\/[^']+)'(?:: No such file| does not exist)/,
   /error: Path '([^']+)' in the repository .* is not tracked by Git/,
@@ -40,7 +40,7 @@ const revisionHint = (error: string): string | undefined =>
       "overridden. Remove it, or add a default, as in `self.rev or self.dirtyRev or null`."
     : undefined;
 
-/** Only for a file that is on the disk: `git add` does not help with a mistyped name. */
+/** Suggests `git add` for a file that Nix misses, if it is on the disk and so not mistyped. */
 function untrackedHint(flake: string, error: string): string | undefined {
   const [, prefix, stated] = /^(git\+file:(?:\/\/)?)?(\/[^?#]*)/.exec(flake) ?? [];
   const [missing] = NO_FILE.flatMap((pattern) => pattern.exec(error)?.[1] ?? []);

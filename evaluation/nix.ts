@@ -1,4 +1,5 @@
 /** The Nix commands that the program runs. */
+import { readFileSync } from "node:fs";
 import { z } from "zod";
 import { outputOf } from "../base/process";
 import { withoutConfiguration } from "../base/programs";
@@ -15,7 +16,7 @@ export interface Printed {
 /** Runs a shell command on this machine. Rejects if it fails. */
 export type Run = (command: string, environment: Record<string, string>) => Promise<Printed>;
 
-/** Without a plugin, so that a pass with a cached evaluation does not start one. */
+/** Runs a command without a plugin, so that a pass with a cached evaluation starts none. */
 export const runDirectly: Run = async (command, environment) => {
   const env = { ...withoutConfiguration(process.env), ...environment };
   return { stdout: await outputOf("/bin/sh", ["-c", command], { env }), stderr: "" };
@@ -27,6 +28,8 @@ export interface References {
   site: string;
   /** A file that Nix reads instead of flake.lock. */
   lock?: string;
+  /** If `flake` is the recorder: the path of the user's flake.nix in its repository. */
+  recordedFile?: string;
 }
 
 const NIX = 'nix --extra-experimental-features "nix-command flakes"';
@@ -48,7 +51,7 @@ const prefetched = z.object({
   hash: z.string(),
 });
 
-/** Copies the tree of a flake to the store. `cache` replaces Nix's own cache directory. */
+/** Adds the tree of a flake to the store. `cache` replaces Nix's own cache directory. */
 export async function prefetch(
   run: Run,
   flake: string,
@@ -63,13 +66,12 @@ export async function prefetch(
   return prefetched.parse(JSON.parse(stdout));
 }
 
-/** The store path of an input, by its entry `locked` in flake.lock. */
-export async function fetchInput(run: Run, locked: object): Promise<string> {
-  const tree = `builtins.fetchTree (${nixValue({ ...locked, dir: undefined })})`;
-  const { stdout } = await run(`exec ${NIX} eval --raw --expr "$MICROVM_INPUT"`, {
-    MICROVM_INPUT: `builtins.path { name = "source"; path = ${tree}; }`,
-  });
-  return stdout;
+/** The `nixConfig` of a flake.nix, as a Nix expression. */
+export async function nixConfigOf(run: Run, file: string): Promise<string> {
+  if (!readFileSync(file, "utf8").includes("nixConfig")) return "{ }";
+  const apply = "flake: builtins.fromJSON (builtins.toJSON (flake.nixConfig or { }))";
+  const command = `exec ${NIX} eval --file "$MICROVM_FILE" --apply '${apply}'`;
+  return (await run(command, { MICROVM_FILE: file })).stdout;
 }
 
 /** A Nix expression with this value. */
@@ -86,7 +88,10 @@ export interface BatchOptions {
   heapMiB: number;
 }
 
-/** The JSON of `apply`. The whole trace is required, because it leads to the user's module. */
+/**
+ * Runs `nix eval`, which prints the JSON of `apply`. An error has the whole trace, which leads to
+ * the user's module. The verbose messages tell which files Nix adds to the store.
+ */
 export function evaluateBatch(
   run: Run,
   references: References,
@@ -94,6 +99,7 @@ export function evaluateBatch(
 ): Promise<Printed> {
   return run(
     `echo $$ >"$MICROVM_PID" && exec ${NIX} eval --json --show-trace ${WITH_SITE} ` +
+      "-vv --log-format internal-json " +
       `"$MICROVM_FLAKE#${OUTPUT}" --apply "$MICROVM_APPLY" 2>"$MICROVM_LOG"`,
     {
       ...environmentOf(references),

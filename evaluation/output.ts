@@ -63,6 +63,7 @@ export type Machine = z.infer<typeof machine>;
 export type HypervisorSystem = z.infer<typeof hypervisor>;
 export type FlakeOutput = z.infer<typeof output>;
 
+/** Validates the output. The fault lists each attribute that is not as documented. */
 export function outputFrom(json: unknown): FlakeOutput | { fault: string } {
   const parsed = output.safeParse(json);
   if (parsed.success) return parsed.data;
@@ -82,7 +83,7 @@ export function derivationsOf({ machines, hypervisors }: FlakeOutput): string[] 
   ].map(({ drvPath }) => drvPath);
 }
 
-/** Those of one entry. Undefined if it is not as documented. */
+/** The derivations of one system. Undefined if it is not as documented. */
 export function derivationsIn(entry: { kind: string; value: unknown }): string[] | undefined {
   const output = outputFrom({ version: 1, machines: {}, [entry.kind]: { one: entry.value } });
   return "fault" in output ? undefined : derivationsOf(output);
@@ -105,6 +106,7 @@ export function faultsOf(output: FlakeOutput, model: SiteModel): string[] {
   ];
 }
 
+/** The fault for wanted systems that the output lacks, if there are any. */
 function missing(
   kind: string,
   all: Record<string, unknown>,
@@ -117,7 +119,7 @@ function missing(
   return [`${OUTPUT}.${kind} has no ${absent.join(", ")}; it has ${has}; ${remedy}`];
 }
 
-/** A hypervisor runs only VMs of its own platform. Known only if the flake builds both. */
+/** Finds VMs of another platform than their hypervisor, if the flake builds both. */
 function faultsOfPlatforms({ machines, hypervisors }: FlakeOutput, { vms }: SiteModel): string[] {
   return vms.flatMap(({ name, hypervisor }): string[] => {
     const guest = machines[name]?.system;
@@ -128,7 +130,7 @@ function faultsOfPlatforms({ machines, hypervisors }: FlakeOutput, { vms }: Site
   });
 }
 
-/** The steps of a cluster depend on what k0s each member runs. */
+/** Finds members without the site's version of k0s, on which the steps of a cluster depend. */
 function faultsOfK0s(machines: FlakeOutput["machines"], { cluster, vms }: SiteModel): string[] {
   if (cluster === undefined) return [];
   return vms.flatMap(({ name, role }): string[] => {

@@ -1,6 +1,7 @@
 /** What the user sees of an evaluation, besides its errors. */
 import { plural } from "../contract/plural";
-import type { SystemName } from "./batches";
+import type { SystemName } from "./batch";
+import type { Read } from "./reads";
 
 export interface Report {
   /** A state, which the next one replaces. */
@@ -15,6 +16,7 @@ export interface Report {
 
 const MOST_NAMES = 6;
 
+/** Such as `2 of 3 systems done; evaluated: kw1; from the cache: kc1`. */
 export function progressText(all: number, cached: SystemName[], evaluated: SystemName[]): string {
   const parts = [
     ...(evaluated.length > 0 ? [`evaluated: ${namesOf(evaluated)}`] : []),
@@ -24,29 +26,49 @@ export function progressText(all: number, cached: SystemName[], evaluated: Syste
   return [done, ...parts].join("; ");
 }
 
-/** The last ones, so that the text shows what was just done. */
-export function namesOf(systems: SystemName[]): string {
+/** Lists the last few names, so that the text shows what was just done. */
+function namesOf(systems: SystemName[]): string {
   const names = systems.slice(-MOST_NAMES).map(({ name }) => name);
   const more = systems.length - names.length;
   return names.join(", ") + (more > 0 ? ` and ${more} more` : "");
 }
 
-/** Why a key must cover more. */
-export interface Obstacle {
-  /** `FILE:LINE`, or the nearest to it that is known. */
-  place: string;
-  /** Continues a sentence that starts with the place. */
-  reason: string;
-  remedy: string;
-  scope: keyof typeof CHANGES;
+/** One note for each kind of read that many edits invalidate. It names the first system with it. */
+export function wideReadTexts(systems: [SystemName, Read[] | undefined][]): string[] {
+  const texts = new Map<Read["kind"], string>();
+  for (const [system, reads = []] of systems) {
+    for (const read of reads) {
+      const text = wideReadText(read);
+      if (text === undefined || texts.has(read.kind)) continue;
+      texts.set(read.kind, `${read.isInherited ? "the flake" : system.name} ${text}`);
+    }
+  }
+  return [...texts.values()];
 }
 
-const CHANGES = {
-  names: "a new or removed file",
-  files: "a new or removed file, or an edit near a Nix file,",
-  site: "any change of the site",
-  tree: "any change of the repository or the site",
-};
+/** What a read costs, and its remedy. Undefined for a read of some files. */
+function wideReadText({ kind, name }: Read): string | undefined {
+  const effect = (what: string): string => `so any change of the ${what} repeats the evaluation`;
+  if (kind === "site") {
+    return (
+      `reads the input \`site\` or the systems outside of mkSite, ${effect("site")}; use the ` +
+      "arguments `machine` and `hypervisor`, and take pulumiMicrovm unchanged from a current mkSite"
+    );
+  }
+  if (kind === "self" && !["isDirty", "submodules"].includes(name)) {
+    return `reads \`self.${name}\`, ${effect("revision")}; leave it out`;
+  }
+  if (kind === "snapshot" || (kind === "tree" && name === "")) {
+    return (
+      `depends on the whole repository through ${name || "./."}, ${effect("repository")}; write ` +
+      '`./file` or `"${./file}"` in place of `self`, `./.` or `toString ./file`'
+    );
+  }
+  return undefined;
+}
 
-export const obstacleText = ({ place, reason, remedy, scope }: Obstacle): string =>
-  `${place} ${reason}, so ${CHANGES[scope]} repeats the evaluation; ${remedy}`;
+/** The note for an edit of a file that has evaluated systems without changing them. */
+export const needlessText = (file: string, systems: SystemName[]): string =>
+  `${file || "the top directory"} has changed, so the pass has evaluated systems that are ` +
+  `unchanged (${namesOf(systems)}); keep what only some systems need in a module of their own, ` +
+  "as in `modules.machines.NAME = ./NAME.nix;`";

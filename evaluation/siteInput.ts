@@ -1,16 +1,29 @@
 /** The directory that overrides the flake's input `site`. */
-import { lstatSync, lutimesSync, mkdirSync, renameSync, writeFileSync } from "node:fs";
+import { cpSync, lstatSync, lutimesSync, mkdirSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { z } from "zod";
 import { readIfPossible } from "../base/files";
 import { encodePath } from "../site/flakePath";
-import { entryAt, fileWith, pathsBelow, writeTree } from "./tree";
-import type { Tree } from "./tree";
+import type { SystemName } from "./batch";
+import { pathsBelow, treeAt } from "./files";
 
 /** A flake can read the newest time of the files as `lastModified`, so it is always the same. */
 const MODIFIED_SECONDS = 1;
 
-/** Writes the directory for the user's own commands. Returns its content with these files. */
-export function writeSite(directory: string, files: Record<string, string>): Tree {
+export interface SiteInput {
+  /** For `--override-input`. */
+  reference: string;
+  /** Of all its files. */
+  digest: string;
+  /** What mkSite gives a system of the site. */
+  partOf: (system: SystemName) => unknown;
+}
+
+const byName = z.record(z.string(), z.unknown());
+const siteJson = z.looseObject({ machines: byName, hypervisors: byName });
+
+/** Writes the files that differ, each atomically. */
+export function writeSite(directory: string, files: Record<string, string>): void {
   mkdirSync(directory, { recursive: true });
   for (const [name, text] of Object.entries(files)) {
     if (readIfPossible(join(directory, name)) === text) continue;
@@ -19,22 +32,22 @@ export function writeSite(directory: string, files: Record<string, string>): Tre
     writeFileSync(unfinished, text);
     renameSync(unfinished, join(directory, name));
   }
-  const site = new Map(pathsBelow(directory).map((path) => [path, entryAt(join(directory, path))]));
-  for (const [name, text] of Object.entries(files)) site.set(name, fileWith(text));
-  resetTimes(directory, site);
-  return site;
-}
-
-/** The reference of a copy for one pass, because another run may write the shared directory. */
-export function privateSite(directory: string, site: Tree): string {
-  writeTree(directory, site);
-  resetTimes(directory, site);
-  return `path:${encodePath(directory)}`;
-}
-
-function resetTimes(directory: string, site: Tree): void {
-  for (const path of [".", ...site.keys()].map((one) => join(directory, one))) {
+  for (const path of [".", ...pathsBelow(directory)].map((one) => join(directory, one))) {
     if (lstatSync(path).mtimeMs === MODIFIED_SECONDS * 1000) continue;
     lutimesSync(path, MODIFIED_SECONDS, MODIFIED_SECONDS);
   }
+}
+
+/** Writes the site to a directory of this pass, because another run may change the shared one. */
+export function privateSite(shared: string, own: string, files: Record<string, string>): SiteInput {
+  cpSync(shared, own, { recursive: true, dereference: true });
+  writeSite(own, files);
+  const { machines, hypervisors, ...rest } = siteJson.parse(JSON.parse(files["site.json"] ?? ""));
+  const hosts = byName.parse(JSON.parse(files["hosts.json"] ?? ""));
+  return {
+    reference: `path:${encodePath(own)}`,
+    digest: treeAt(own),
+    partOf: ({ kind, name }) =>
+      kind === "machines" ? [rest, machines[name]] : [rest, hypervisors[name], hosts[name]],
+  };
 }

@@ -1,34 +1,40 @@
-/** Which files a flake has now, and how Nix gets exactly these. */
-import { existsSync, lstatSync, mkdtempSync, readFileSync } from "node:fs";
-import { realpathSync, writeFileSync } from "node:fs";
-import { join, relative } from "node:path";
-import { isDeepStrictEqual } from "node:util";
+/** Finds the snapshot of a flake: its current files in the store, its revision and its inputs. */
+import { existsSync, mkdtempSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
+import { basename, join, relative } from "node:path";
 import { InputError, messageOf } from "../contract/errors";
 import { decodePath, encodePath } from "../site/flakePath";
 import { upward } from "../base/project";
-import { identityOf, lacksSite, parseMetadata, withoutRelativeInputs } from "./identity";
-import type { Identity, Metadata } from "./identity";
+import { contentAt, pathsBelow, typeAt } from "./files";
+import { inputsOf, lacksSite, parseMetadata, revisionOf, withoutRelativeInputs } from "./metadata";
+import type { LockGraph, Metadata, Revision } from "./metadata";
 import { causeIn, metadata, prefetch } from "./nix";
 import type { References, Run } from "./nix";
-import { kindAt, pathsBelow } from "./tree";
 
-export interface Source {
-  /** The flake itself. */
-  references: References;
-  /** Without it nothing is cached, and `fault` says why. */
-  identity?: Identity;
-  fault?: string;
-  note?: string;
-  /**
-   * Starts to watch a work tree, which Nix reads again in each process. The result tells whether it
-   * has had the content of `identity` since then.
-   */
-  watch?: () => () => Promise<boolean>;
+export interface Snapshot {
+  /** The store path of the repository. An edit during the pass does not change it. */
+  path: string;
+  /** The flake's directory and its flake.nix, relative to `path`. */
+  directory: string;
+  flakeFile: string;
+  revision: Revision;
+  inputs: LockGraph;
 }
 
+export interface Source {
+  /** For a plain evaluation. */
+  references: References;
+  /** Without it nothing is cached, and `fault` says why. */
+  snapshot?: Snapshot;
+  fault?: string;
+  note?: string;
+}
+
+/** The start of the hash in a snapshot's path. It is short, because code may abbreviate the hash. */
+export const hashPartOf = ({ path }: Snapshot): string => basename(path).slice(0, 6);
+
 /**
- * The evaluation itself reports faults of the flake, except a missing input `site`, which would not
- * make it fail. `scratch` is a directory that lasts for the pass.
+ * Asks Nix for the snapshot of a flake. Rejects only if the flake has no input `site`: the
+ * evaluation reports its other faults. `scratch` is a directory that lasts for the pass.
  */
 export async function sourceOf(inspect: Run, stated: References, scratch: string): Promise<Source> {
   try {
@@ -47,44 +53,45 @@ export async function sourceOf(inspect: Run, stated: References, scratch: string
   }
 }
 
+/** One attempt of `sourceOf`. Rejects with Nix's message. */
 async function identify(inspect: Run, stated: References, scratch: string): Promise<Source> {
   const found = parseMetadata(await metadata(inspect, stated));
   if (lacksSite(found)) throw new InputError(withoutInput(stated.flake));
   const workTree = workTreeOf(found);
   const url = workTree === undefined ? found.url : withoutRevision(found.url);
+  const stored = storedTree(found);
   // Nix remembers a work tree by its commit. A submodule or a filter of Git can change it since.
-  const cache = workTree && mkdtempSync(join(scratch, "cache-"));
-  const stored = cache === undefined ? storedTree(found) : undefined;
-  const { storePath, hash } = stored ?? (await prefetch(inspect, url, cache));
-  const locked = { ...found.locked, narHash: hash };
-  const isStale =
-    workTree !== undefined &&
-    hash !== (found.locked.narHash ?? (await prefetch(inspect, url)).hash);
+  const isCurrent = stored && (workTree === undefined || hasFilesOf(workTree, stored.storePath));
+  const { storePath: path, hash } = isCurrent
+    ? stored
+    : await prefetch(inspect, url, workTree && mkdtempSync(join(scratch, "cache-")));
+  if (!existsSync(path)) throw new Error("its store is not on this machine");
 
-  if (isStale || (locked.type === "path" && existsSync(storePath))) {
-    const { lastModified, dir } = locked;
-    return {
-      references: { ...stated, flake: pathReference(storePath, { lastModified, dir }) },
-      identity: identityOf(
-        found.locks,
-        { type: "path", narHash: hash, lastModified, dir },
-        storePath,
-      ),
-      ...(isStale && { note: staleText(workTree) }),
-    };
-  }
-  const identity = identityOf(found.locks, locked, storePath);
-  if (workTree === undefined) return { references: { ...stated, flake: found.url }, identity };
-  const watch = (): (() => Promise<boolean>) => {
-    const before = changeTimes(storePath, workTree);
-    return async () =>
-      isDeepStrictEqual((await sourceOf(inspect, stated, scratch)).identity, identity) &&
-      isDeepStrictEqual(changeTimes(storePath, workTree), before);
+  const { dir: directory = "", lastModified, narHash = hash } = found.locked;
+  const snapshot = {
+    path,
+    directory,
+    flakeFile: join(directory, "flake.nix"),
+    revision: revisionOf({ ...found.locked, narHash: hash }),
+    inputs: inputsOf(found),
   };
-  return { references: stated, identity, watch };
+  if (workTree === undefined || hash === narHash) return { references: stated, snapshot };
+  const flake = pathReference(path, { lastModified, dir: directory });
+  return { references: { ...stated, flake }, snapshot, note: staleText(workTree) };
 }
 
-/** Nix refuses a local flake behind a symbolic link. */
+/**
+ * Whether a work tree still has the files of a store path, which saves a Nix process. False with
+ * submodules, which can also gain files within one commit.
+ */
+function hasFilesOf(workTree: string, storePath: string): boolean {
+  if (existsSync(join(workTree, ".gitmodules"))) return false;
+  return pathsBelow(storePath)
+    .filter((path) => typeAt(join(storePath, path)) !== "directory")
+    .every((path) => contentAt(join(storePath, path)) === contentAt(join(workTree, path)));
+}
+
+/** Resolves the symbolic links in the reference of a local flake, because Nix refuses them. */
 export function withoutLinks(flake: string): string {
   const [, scheme, stated = "", rest = ""] =
     /^((?:path|git\+file):(?:\/\/)?)?(\/[^?#]*)(.*)$/.exec(flake) ?? [];
@@ -94,7 +101,8 @@ export function withoutLinks(flake: string): string {
   return (scheme === undefined ? real : scheme + encodePath(real)) + rest;
 }
 
-export function pathReference(
+/** The reference `path:PATH?NAME=VALUE`, without empty parameters. */
+function pathReference(
   path: string,
   parameters: Record<string, string | number | undefined>,
 ): string {
@@ -104,7 +112,7 @@ export function pathReference(
   return `path:${encodePath(path)}?${query.join("&")}`.replace(/\?$/, "");
 }
 
-/** Since 2.35 and with lazy trees, Nix copies a tree to the store only on request. */
+/** The flake's tree if it is in the store. Nix 2.35 and lazy trees add it only on request. */
 function storedTree({ path = "", locked: { narHash } }: Metadata) {
   return narHash !== undefined && existsSync(path) ? { storePath: path, hash: narHash } : undefined;
 }
@@ -117,18 +125,11 @@ function workTreeOf({ locked, resolved = locked }: Metadata): string | undefined
   return isWorkTree && path !== undefined ? decodePath(path) : undefined;
 }
 
-/** Unlike the stated reference, the locked one has the settings of `inputs.self`. */
+/** Turns a locked reference into one of the work tree, with the settings of `inputs.self`. */
 const withoutRevision = (url: string): string =>
   url.replace(/(?<=[?&])(ref|rev|narHash)=[^&]*&?/g, "").replace(/[?&]$/, "");
 
-/** They reveal an edit that was undone. */
-function changeTimes(source: string, workTree: string): (bigint | undefined)[] {
-  const options = { bigint: true, throwIfNoEntry: false } as const;
-  return pathsBelow(source)
-    .filter((path) => kindAt(source, path) !== "directory")
-    .map((path) => lstatSync(join(workTree, path), options)?.ctimeNs);
-}
-
+/** Reads the flake.lock of a flake without letting Nix parse it. */
 async function lockFileOf(inspect: Run, flake: string): Promise<string> {
   const { storePath } = await prefetch(inspect, flake);
   const [path = "", query] = flake.split("?");

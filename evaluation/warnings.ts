@@ -46,7 +46,15 @@ export function warningsOf({ machines, hypervisors, warnings }: FlakeOutput): st
   );
 }
 
-/** Nix indents the lines of a long message. */
+const withWarnings = z.object({ warnings: z.array(z.string()) });
+
+/** The printed warnings that may be of a shared value: all but the system's NixOS `warnings`. */
+export function shareableWarnings(system: { value: unknown; warnings: string[] }): string[] {
+  const own = withWarnings.safeParse(system.value).data?.warnings.map(keyOf) ?? [];
+  return system.warnings.filter((text) => !own.includes(keyOf(text)));
+}
+
+/** A warning without its layout, for comparisons. Nix indents the lines of a long message. */
 function keyOf(text: string): string {
   return text.replace(/\s+/g, " ").trim();
 }
@@ -68,7 +76,7 @@ export function secretLines(environment: NodeJS.ProcessEnv): string[] {
     .filter((line) => line.length >= SHORTEST_SECRET);
 }
 
-/** An evaluation contains no secret of the stack unless the flake contains one. */
+/** Replaces each secret in a text. A warning has one only if the flake contains it. */
 export function withoutSecrets(text: string, secrets: string[]): string {
   return secrets.reduce((rest, secret) => rest.replaceAll(secret, "[secret]"), text);
 }

@@ -11,8 +11,8 @@ export interface Measured {
   cores: number;
   /** Whether shellcheck and pandoc are stubs, on both sides. */
   hasStubs: boolean;
-  /** All others are edits of one VM. */
-  passes: Record<string, Pass> & { cold: Pass };
+  /** Passes that evaluate. `editNotCommitted` and `editCommitted` edit one VM in the site file. */
+  passes: Record<string, Pass> & Record<"cold" | "editNotCommitted" | "editCommitted", Pass>;
   /** Passes that must not evaluate. */
   cached: Record<string, Pass>;
   /** A plain `nix eval` of the edited VM. */
@@ -31,16 +31,17 @@ export function evaluationFiguresOf({ template, usual }: Flakes) {
 
 function figuresOf(measured: Measured) {
   const { systems, passes, cached, oneSystem, plain } = measured;
-  const edits = Object.values(passes).filter((one) => one !== passes.cold);
+  const edits = [passes.editNotCommitted, passes.editCommitted];
   const editSeconds = Math.max(...edits.map((one) => one.processorSeconds));
   const scaledSeconds = (plain.processorSeconds * systems) / plain.systems;
   const all = [...Object.values(passes), ...Object.values(cached)];
   const note = `measured on ${plain.systems} systems, and scaled to ${systems}`;
   return {
     ...measured,
-    /** Of the slowest edit. */
+    /** Of the slower edit of the site file. */
     oneEditToOneSystem: rounded(editSeconds / oneSystem.processorSeconds),
     coldToPlain: rounded(passes.cold.processorSeconds / scaledSeconds),
+    slowestToPlain: rounded(Math.max(...all.map((one) => one.processorSeconds)) / scaledSeconds),
     peakMiB: Math.max(...all.map((one) => one.peakMiB)),
     coresUsed: rounded(passes.cold.processorSeconds / passes.cold.wallSeconds),
     needlessEvaluations: Object.values(cached).reduce((sum, one) => sum + one.evaluations, 0),
@@ -66,6 +67,8 @@ function tableOf(evaluation: ReturnType<typeof figuresOf>): string {
     "",
     `one edit / one system: ${evaluation.oneEditToOneSystem}`,
     `cold / plain: ${evaluation.coldToPlain} (plain is ${plain.note})`,
+    `slowest pass / plain: ${evaluation.slowestToPlain}`,
+    `needless evaluations: ${evaluation.needlessEvaluations}`,
     "",
   ].join("\n");
 }

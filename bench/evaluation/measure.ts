@@ -19,6 +19,8 @@ import { addHabits, moduleOf } from "./usual";
 /** The release that evaluated all systems with one plain `nix eval`. */
 const PLAIN_COMMIT = "b19cacdc";
 const TIMEOUT_SECONDS = 3600;
+const GUEST_MODULE = join("modules", "guest.nix");
+const TYPO = "services.opnessh";
 
 export async function measureEvaluation({ sizes: [systems], inputs }: Options): Promise<Flakes> {
   if (systems === undefined || inputs === undefined) throw new Error(USAGE);
@@ -49,7 +51,7 @@ async function measureIn(scratch: string, systems: number, inputs: Inputs): Prom
     const repository = new Repository(join(scratch, name));
     await step(`locking the ${name} flake`, async () => {
       await repository.create(systems, urls);
-      if (name === "usual") await addHabits(repository, systems, at("secrets"));
+      if (name === "usual") await addHabits(repository, systems, at("further"));
     });
     return { ...machine, ...(await measureFlake(repository, join(scratch, name), systems)) };
   };
@@ -87,6 +89,13 @@ async function measureFlake(repository: Repository, scratch: string, systems: nu
   repository.write("NOTES.md", "Nix does not read this.\n");
   await repository.commit();
   cached["unreadFile"] = await passOf("a file that Nix does not read");
+  await repository.commit();
+  cached["emptyCommit"] = await passOf("an empty commit");
+
+  const guests = repository.read(GUEST_MODULE);
+  repository.write(GUEST_MODULE, `{ ${TYPO}.enable = true; }\n`);
+  passes["typo"] = await step("a typo", () => evaluate(repository, scratch, TYPO));
+  repository.write(GUEST_MODULE, guests);
 
   const plain = await measurePlain(repository, join(scratch, "plain"), systems);
   return { passes, cached, oneSystem, plain };
@@ -94,9 +103,11 @@ async function measureFlake(repository: Repository, scratch: string, systems: nu
 
 const siteOf = ({ directory }: Repository): string => join(directory, ".site", "prod");
 
-async function evaluate(repository: Repository, scratch: string): Promise<Pass> {
+/** Measures one pass. With `error`, it must fail with that text. */
+async function evaluate(repository: Repository, scratch: string, error = ""): Promise<Pass> {
   const result = join(scratch, "pass.json");
-  await run(passCommand(join(repository.directory, SITE_FILE), siteOf(repository), result), {
+  const command = passCommand(join(repository.directory, SITE_FILE), siteOf(repository), result);
+  await run([...command, error], {
     env: repository.environment,
     timeoutSeconds: TIMEOUT_SECONDS,
   });

@@ -1,7 +1,9 @@
 /**
- * `node pass.js SITE_FILE DIRECTORY RESULT_FILE`: one evaluation as `validate` runs it. Each pass
- * is a process of its own, so that it remembers only what is in the cache.
+ * `node pass.js SITE_FILE DIRECTORY RESULT_FILE [ERROR]`: one evaluation as `validate` runs it,
+ * which must fail with ERROR if that is given. Each pass is a process of its own, so that it
+ * remembers only what is in the cache.
  */
+import { rejects } from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { evaluateSite } from "../../evaluation/evaluate";
 import { runDirectly, type Run } from "../../evaluation/nix";
@@ -11,7 +13,7 @@ import { parseSiteWithWarnings } from "../../site/load";
 import type { Pass } from "./figures";
 import { usageOf } from "./usage";
 
-async function main([file = "", directory = "", result = ""]: string[]): Promise<void> {
+async function main([file = "", directory = "", result = "", error = ""]: string[]): Promise<void> {
   const { model } = parseSiteWithWarnings(readFileSync(file, "utf8"), file);
   let evaluations = 0;
   const run: Run = (command, environment) => {
@@ -19,7 +21,10 @@ async function main([file = "", directory = "", result = ""]: string[]): Promise
     return runDirectly(command, environment);
   };
   const report = { progress: () => undefined, note: say };
-  const used = await usageOf(() => evaluateSite(model, directory, run, runDirectly, report));
+  const used = await usageOf(() => {
+    const output = evaluateSite(model, directory, run, runDirectly, report);
+    return error === "" ? output : rejects(output, (found) => messageOf(found).includes(error));
+  });
   writeFileSync(result, JSON.stringify({ ...used, evaluations } satisfies Pass));
 }
 

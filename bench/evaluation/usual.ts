@@ -1,8 +1,10 @@
 /**
  * The second flake of the benchmark: the template with the habits of hand-written flakes. It has a
  * further input that takes the path of a secrets file, `inputs` and `self` in `specialArgs`, its
- * own modules and packages, and a list of modules for each VM.
+ * own modules and packages, and a list of modules for each VM. Like home-manager, one input has a
+ * script that goes up and lists a directory. Like agenix, one has an input that follows "".
  */
+import { join } from "node:path";
 import { nixString } from "../../cli/init/quote";
 import { writeFiles } from "../../cli/init/repository";
 import { asInput } from "./inputs";
@@ -11,21 +13,26 @@ import { vmsOf } from "./site";
 
 export const moduleOf = (vm: string): string => `vms/${vm}/default.nix`;
 
-/** `input` becomes the repository of the further input. */
+/** Turns the template into the usual flake. Its further inputs are created in `directory`. */
 export async function addHabits(
   repository: Repository,
   systems: number,
-  input: string,
+  directory: string,
 ): Promise<void> {
-  writeFiles(`${input}-files`, new Map([["flake.nix", { content: SECRETS_FLAKE }]]));
-  const url = nixString(await asInput(`${input}-files`, input));
+  const inputs = ['portable.inputs.darwin.follows = "";'];
+  for (const [name, files] of Object.entries(INPUTS)) {
+    const input = join(directory, name);
+    const entries = Object.entries(files).map(([file, content]) => [file, { content }] as const);
+    writeFiles(`${input}-files`, new Map(entries));
+    inputs.push(`${name}.url = ${nixString(await asInput(`${input}-files`, input))};`);
+  }
   const vms = Object.values(vmsOf(systems)).flat();
   const lists = vms.map(
     (vm) => `machines.${vm} = [ self.nixosModules.agent { imports = [ ./vms/${vm} ]; } ];`,
   );
   repository.edit("flake.nix", (text) =>
     text
-      .replace("site.url", (next) => `secrets.url = ${url};\n${next}`)
+      .replace("site.url", (next) => [...inputs, next].join("\n"))
       .replace(/outputs =\s+\{/, "outputs = inputs@{ self,")
       .replace("modules = {", `specialArgs = { inherit inputs self; };\n$&\n${lists.join("\n")}`)
       .replace("./modules/all.nix", "[ $& self.nixosModules.secrets ]")
@@ -57,6 +64,15 @@ const SECRETS_FLAKE = `{
 }
 `;
 
+const INPUTS: Record<string, Record<string, string>> = {
+  secrets: { "flake.nix": SECRETS_FLAKE },
+  tool: {
+    "flake.nix": "{ outputs = _: { nixosModules.default = { }; }; }",
+    "ci/jobs.nix": "builtins.readDir (dirOf ./.)",
+  },
+  portable: { "flake.nix": "{ outputs = { darwin, ... }: { nixosModules.default = { }; }; }" },
+};
+
 const OUTPUTS = `nixosModules = {
   agent = ./modules/agent.nix;
   secrets = import ./modules/secrets.nix;
@@ -75,7 +91,7 @@ const FILES = {
   "modules/tuning.nix": '{ boot.kernel.sysctl."vm.swappiness" = 10; }\n',
   "modules/secrets.nix": `{ inputs, ... }:
 {
-  imports = [ inputs.secrets.nixosModules.default ];
+  imports = map (input: input.nixosModules.default) (with inputs; [ secrets tool portable ]);
   secrets.files.common = ../secrets/common.yaml;
 }
 `,

@@ -19,11 +19,13 @@ let
   inherit (nixpkgs) lib;
   ours = import ../modules;
 
-  # The program caches a system by its own part of the site and its own entries of `modules`, so it
-  # must not depend on those of other systems here. To prove that nothing else reads the site or the
-  # systems, the program passes a sealed site: evaluation/seal.ts.
+  # The program caches a system by its own part of the site and its own modules, so it must not
+  # depend on those of other systems here. The program adds these attributes to the site, to tell
+  # our reads from those of other code: evaluation/recorder/site.nix.
   siteDirectory = site.unsealed or site;
   seal = site.seal or (result: result);
+  ownModule = site.ownModule or (module: module);
+  ownReadDir = site.ownReadDir or builtins.readDir;
 
   readJson = name: builtins.fromJSON (builtins.readFile "${siteDirectory}/${name}");
 
@@ -31,7 +33,7 @@ let
   modulesIn =
     directory:
     let
-      files = if builtins.pathExists directory then builtins.readDir directory else { };
+      files = if builtins.pathExists directory then ownReadDir directory else { };
       entryOf =
         file:
         map (name: {
@@ -90,7 +92,7 @@ let
     kind: machine:
     lib.nixosSystem {
       inherit specialArgs;
-      modules = machine.modules ++ [
+      modules = map ownModule machine.modules ++ [
         # Yields to the mkDefault of a hardware-configuration.nix.
         { nixpkgs.hostPlatform = lib.mkOverride 1250 system; }
         sharedPkgs.${kind}

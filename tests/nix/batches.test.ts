@@ -2,7 +2,8 @@
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { evaluateSystems } from "../../evaluation/batches";
-import type { EvaluatedSystem, Limits } from "../../evaluation/batches";
+import type { EvaluatedSystem } from "../../evaluation/batch";
+import type { Limits } from "../../evaluation/batches";
 import { Workplace, flakeText, run } from "./flakes";
 
 const NAMES = ["a", "b", "c", "d", "e", 'f"${x}\\'];
@@ -32,7 +33,7 @@ const failure = (...given: Parameters<typeof evaluate>): Promise<string> =>
   evaluate(...given).then(() => "no error", String);
 
 test("reports each system once, from one process for each core", async () => {
-  expect(await evaluate()).toEqual({ version: 1, machines: NAMES, hypervisors: [], warnings: [] });
+  expect((await evaluate()).value).toEqual({ version: 1, machines: NAMES, hypervisors: [] });
   expect(namesDone()).toEqual(NAMES);
   for (const { name, value } of done) expect(value).toEqual({ name });
   expect(counted).toHaveBeenCalledTimes(2);
@@ -40,7 +41,7 @@ test("reports each system once, from one process for each core", async () => {
 
 test("evaluates only the listed systems, and skips those that the flake lacks", async () => {
   at.write(flakeText('if name == "b" then { } else throw "not listed"'));
-  expect((await evaluate(["absent", "b"])).machines).toEqual(NAMES);
+  expect((await evaluate(["absent", "b"])).value).toMatchObject({ machines: NAMES });
   expect(namesDone()).toEqual(["b"]);
 });
 

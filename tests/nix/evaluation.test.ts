@@ -183,7 +183,7 @@ describe("a cached evaluation", () => {
     at.write(flakeText("deployment name // { liveSwitch = true; }"));
     await evaluated();
     const left = readdirSync(at.cache);
-    expect(left.filter((name) => name.length > 64)).toHaveLength(8);
+    expect(left.filter((name) => name.length > 64)).toHaveLength(4);
     expect(left).toContain("31.json");
     expect(left).not.toContain("32.json");
   });
@@ -332,7 +332,7 @@ describe("the evaluation of a flake with an input", () => {
     expect((await evaluated())["kw1"]?.liveSwitch).toBe(false);
   });
 
-  test("is cached by the whole tree if the input has a relative path", async () => {
+  test("is cached until the files of an input with a relative path change", async () => {
     renameSync(join(at.directory, "other"), join(at.flake, "other"));
     at.write(readFileSync(join(at.flake, "flake.nix"), "utf8").replace(at.directory, "."));
     expect(await processesOf()).toEqual(ANEW);

@@ -4,7 +4,8 @@ import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import { soakTest } from "../selection";
 import { documented } from "../troubleshooting";
-import { HELPERS, SiteRepository } from "./siteRepository";
+import { run } from "./flakes";
+import { ALL, SiteRepository } from "./siteRepository";
 
 let repository: SiteRepository;
 
@@ -23,7 +24,7 @@ const fileOf = (path: string): string => join(repository.root, path);
 const evaluated = async (): Promise<string[]> => (await repository.checkedPass()).evaluated;
 const addMemory = (name: string): void => repository.addMemory(name);
 const workersRead = (expression: string): void => repository.workersRead(expression);
-const addHelpers = (): void => repository.addInput("helpers", HELPERS);
+const addHelpers = (): void => repository.addHelpers();
 
 soakTest("what Git has of a directory counts: modes and deletions, not other files", async () => {
   repository.write("hosts/default.nix", "{ listed = builtins.readDir ./.; copy = ./scripts; }");
@@ -35,7 +36,7 @@ soakTest("what Git has of a directory counts: modes and deletions, not other fil
   for (const name of ["ignored", "untracked"]) writeFileSync(fileOf(`hosts/${name}`), "");
   expect(await evaluated()).toEqual([]);
   chmodSync(fileOf("hosts/scripts/a"), 0o755);
-  expect(await evaluated()).toEqual(WORKERS);
+  expect(await evaluated()).toEqual(["hv1", ...WORKERS]);
   rmSync(fileOf("hosts/scripts/b"));
   expect(await evaluated()).toEqual(WORKERS);
 });
@@ -81,40 +82,41 @@ function useMkFlake(): void {
   repository.replace("flake.nix", /};\n}\n$/, "}; });\n}\n");
 }
 
-describe("a path that another input gets", () => {
-  test("keeps the narrow key if the input stays within it", async () => {
-    addHelpers();
-    repository.write("secrets.yaml", "one");
-    repository.write("gitops/old.yaml", "");
-    workersRead("inputs.helpers.secret ../secrets.yaml");
-    await evaluated();
-    repository.write("README.md", "edited");
-    repository.write("gitops/new.yaml", "");
-    expect((await repository.pass()).processes).toBe(0);
-    addMemory("kw1");
-    expect(await evaluated()).toEqual(["kw1"]);
-  });
+test("further inputs cost no evaluation, also if they follow the flake or the site", async () => {
+  addHelpers();
+  repository.write("secrets.yaml", "one");
+  repository.write("gitops/edited.yaml", "");
+  workersRead("inputs.helpers.secret ../secrets.yaml");
+  expect(await repository.pass()).toMatchObject({ evaluated: ALL, processes: 1, notes: [] });
+  repository.write("README.md", undefined);
+  for (const name of ["new", "edited"]) repository.write(`gitops/${name}.yaml`, name);
+  repository.commit();
+  expect((await repository.pass()).processes).toBe(0);
+  addMemory("kw1");
+  expect(await repository.checkedPass()).toMatchObject({ evaluated: ["kw1"], processes: 1 });
+});
 
-  const leaves = async (_: string, expression: string, edited: string): Promise<void> => {
-    addHelpers();
-    for (const file of ["app/main.c", "app/Makefile", ".ignore", "gitops/old.yaml"]) {
-      repository.write(file, "");
-    }
-    workersRead(expression);
-    const first = await repository.checkedPass();
-    repository.write(edited, "all");
-    expect((await repository.checkedPass()).output).not.toEqual(first.output);
-  };
-  test.each([["a file above it", "inputs.helpers.ignored ../app", ".ignore"]])(
-    "leads to %s",
-    leaves,
-  );
-  soakTest.each([
-    ["a new file above it", 'inputs.helpers.above ../app "flag"', "flag"],
-    ["a new file elsewhere", 'inputs.helpers.above ../app "gitops/new.yaml"', "gitops/new.yaml"],
-    ["its directory", "inputs.helpers.project ../app/Makefile", "app/main.c"],
-    ["a hash of the repository's path", "inputs.helpers.id ../app", "README.md"],
-  ])("leads to %s", leaves);
+test("the warning of a shared value stays until no system uses the value", async () => {
+  repository.write("old.nix", 'builtins.warn "deprecated" 1');
+  for (const name of ["kc1", "kw1"]) {
+    repository.write(`${name}.nix`, "{ facts.a = import ./old.nix; }");
+    repository.replace("flake.nix", "hosts =", `machines.${name} = ./${name}.nix; hosts =`);
+  }
+  await repository.pass();
+  repository.write("kc1.nix", "{ }");
+  expect((await repository.pass()).output.warnings).toEqual(["deprecated"]);
+  repository.write("kw1.nix", "{ }");
+  expect((await repository.pass()).output.warnings).toEqual([]);
+});
+
+test("a misspelled option takes one evaluation", async () => {
+  repository.replace("flake.nix", "hosts =", "machines.kw1 = ./kw1.nix; hosts =");
+  repository.write("kw1.nix", "{ }");
+  await repository.pass();
+  repository.write("kw1.nix", "{ fatcs.a = 1; }");
+  const counted = jest.fn(run);
+  await expect(repository.pass(counted)).rejects.toThrow(/machines\.kw1: .*fatcs/s);
+  expect(counted).toHaveBeenCalledTimes(1);
 });
 
 /** The edit changes a system, although no path names its file. */
@@ -124,18 +126,19 @@ async function expectNoticed(file: string, text: string): Promise<void> {
   expect((await repository.checkedPass()).output).not.toEqual(first.output);
 }
 
-test("an input that lists the files beside a path sees an edit of an empty one", async () => {
-  const read = '(readDir (dirOf p)).b == "regular" && readFile (dirOf p + "/b") != ""';
-  repository.addInput("lister", `{ outputs = _: with builtins; { read = p: ${read}; }; }`);
-  for (const file of ["app/a", "app/b"]) repository.write(file, "");
-  workersRead("inputs.lister.read ../app/a");
-  await expectNoticed("app/b", "filled");
+test("an optional module reaches the system when it gets its first content", async () => {
+  addHelpers();
+  for (const name of ["key.pub", "extra.nix"]) repository.write(`hosts/${name}`, "{ }");
+  const extra = 'inputs.helpers.optional (dirOf ./hosts/key.pub + "/extra.nix")';
+  repository.replace("flake.nix", "hosts =", `machines.kw1 = ${extra}; hosts =`);
+  await expectNoticed("hosts/extra.nix", "{ facts.port = 8443; }");
 });
 
-test("a path from data finds a new file", async () => {
-  repository.write("app/ca", "/../ca.pem");
-  workersRead("let file = ../app + builtins.readFile ../app/ca; in builtins.pathExists file");
-  await expectNoticed("ca.pem", "");
+test("a VM's own module counts for other systems that import it", async () => {
+  repository.replace("flake.nix", "hosts =", "machines.kc1 = ./kc1.nix; hosts =");
+  repository.write("kc1.nix", "{ facts.port = 1; }");
+  repository.write("modules/worker.nix", "{ facts.peer = (import ../kc1.nix).facts.port; }");
+  await expectNoticed("kc1.nix", "{ facts.port = 2; }");
 });
 
 test("a warning follows the state of the tree", async () => {
@@ -143,58 +146,6 @@ test("a warning follows the state of the tree", async () => {
   repository.write("modules/worker.nix", `{ inputs, ... }: { warnings = ${warnings}; }`);
   repository.commit();
   await expectNoticed("README.md", "edited");
-});
-
-test("a note names an updated input and a removed file that change no system", async () => {
-  repository.addInput("unused", "{ outputs = _: { }; }");
-  for (const file of ["motd/old", "motd/kept"]) repository.write(file, "");
-  workersRead('builtins.pathExists ../motd/${"new"}');
-  await repository.pass();
-  repository.write("motd/old", undefined);
-  expect((await repository.pass()).notes.join()).toMatch(/^motd.old was removed.*\(kw1, kw2\)/);
-  writeFileSync(join(repository.at.directory, "unused", "new"), "");
-  repository.lock();
-  expect((await repository.pass()).notes.join()).toMatch(/^flake.lock:\d+ has changed/);
-});
-
-test("a search that is spread over several files finds a new file", async () => {
-  repository.write("gitops/old.yaml", "");
-  repository.write("text.nix", "toString ./text.nix");
-  repository.write("root.nix", 'builtins.replaceStrings [ "/text.nix" ] [ "" ]');
-  repository.write(
-    "find.nix",
-    'root: (builtins.readDir root).gitops == "directory" && ' +
-      'builtins.readDir "${root}/gitops" ? new',
-  );
-  workersRead("import ../find.nix (import ../root.nix (import ../text.nix))");
-  await expectNoticed("gitops/new", "");
-});
-
-soakTest.each([
-  ["hashes a path", 'map (file: builtins.hashString "md5" (toString file)) [ ../data/a ]'],
-  ["skips hidden files", 'map (file: builtins.match ".*/[.].*" (toString file)) [ ../data/a ]'],
-  ["has `imports` as data", "{ imports = [ ../data ]; }"],
-  [
-    "has its own readFile",
-    'let readFile = p: builtins.hashString "md5" (toString p); in readFile ../data',
-  ],
-  ["hashes its position", 'builtins.hashString "md5" __curPos.file'],
-  ["imports a file of another type", "import ../data/a"],
-])("a module that %s gives the system of the flake", async (_, expression) => {
-  repository.write("data/a", '"${./.}"');
-  repository.write("data/b", "");
-  workersRead(expression);
-  await repository.checkedPass();
-});
-
-test("a source filter that skips hidden files gives the files, and follows an edit", async () => {
-  repository.write("files/app.conf", "one");
-  workersRead('builtins.filterSource (path: _: builtins.match ".*/[.].*" path == null) ../files');
-  const first = await repository.checkedPass();
-  repository.write("files/app.conf", "two");
-  const second = await repository.checkedPass();
-  expect(second.evaluated).toEqual(WORKERS);
-  expect(second.output).not.toEqual(first.output);
 });
 
 test("a flake with the usual habits evaluates only what an edit concerns", async () => {
@@ -220,30 +171,27 @@ test("a flake with the usual habits evaluates only what an edit concerns", async
   expect(await repository.checkedPass()).toMatchObject({ evaluated: WORKERS, notes: [] });
 });
 
-test("a note names the line that gives a VM's module to others; its remedy works", async () => {
-  const computed = "machines = builtins.mapAttrs (n: _: ./vms/${n}) (builtins.readDir ./vms);";
-  const edited = async (value: number) => {
-    repository.write("vms/kw1/default.nix", `{ facts.value = ${value}; }`);
+test("a file that one VM reads evaluates later systems too, once and with a note", async () => {
+  repository.replace("flake.nix", "hosts =", "machines.kw1.facts.motd = ./motd; hosts =");
+  const edited = (text: string) => {
+    repository.write("motd", text);
     return repository.pass();
   };
-  repository.replace("flake.nix", "hosts =", `${computed} hosts =`);
-  await edited(1);
-  expect((await edited(2)).notes).toEqual([
-    expect.stringMatching(/^flake.nix:42 leads to the edited vms.kw1.default.nix.*\(kc1, kw2\)/),
+  await edited("one");
+  expect((await edited("two")).notes).toEqual([
+    expect.stringMatching(/^motd has changed.*\(kw2, hv1\)/),
   ]);
-  repository.replace("flake.nix", computed, "machines.kw1 = ./vms/kw1;");
-  expect((await edited(2)).notes).toEqual([expect.stringMatching(/^flake.nix:42 was edited/)]);
-  expect(await edited(3)).toMatchObject({ evaluated: ["kw1"], notes: [] });
+  expect(await edited("three")).toMatchObject({ evaluated: ["kw1"], notes: [] });
 });
 
 describe("self", () => {
-  test("as a path names its module, not the line that passes it on", async () => {
+  test("as a path names its derivation, and the remedy works", async () => {
     repository.replace("flake.nix", "inherit inputs", "inherit (inputs) self; inherit inputs");
     repository.write("modules/worker.nix", '{ self, ... }:\n{ facts.a = self + "/README.md"; }');
     const { notes } = await repository.checkedPass();
     expect(notes.join()).toMatch(documented("slow previews"));
     expect(notes).toEqual([
-      expect.stringMatching(/^modules.worker.nix:2 uses `self`.* write a relative path/),
+      expect.stringMatching(/^kw1 depends on the whole repository through the derivation facts/),
     ]);
     workersRead("../README.md");
     expect((await repository.pass()).notes).toEqual([]);
@@ -262,10 +210,25 @@ describe("self", () => {
     await repository.checkedPass();
   });
 
-  soakTest("that is only asked whether it is dirty follows a commit", async () => {
-    workersRead("inputs.self ? dirtyRev");
-    const { output } = await repository.checkedPass();
+  test("and the inputs have the attributes that Nix gives them", async () => {
+    repository.write("local/flake.nix", "{ outputs = _: { }; }");
+    const local = 'local.url = "path:./local"; bare = { url = "path:./modules"; flake = false; };';
+    repository.replace("flake.nix", "site.flake", `${local} site.flake`);
+    repository.replace("flake.nix", "nixpkgs.lib.genAttrs", "(_: _: { })");
+    repository.lock();
+    workersRead(`with builtins; let
+      simple = mapAttrs (_: value: if isAttrs value then attrNames value else value);
+    in [ (inputs.self ? dirtyRev) ]
+      ++ map (input: attrValues (simple input)) (attrValues (removeAttrs inputs [ "site" ]))`);
+    await repository.checkedPass();
     repository.commit();
-    expect((await repository.checkedPass()).output).not.toEqual(output);
+    await repository.checkedPass();
+  });
+
+  test("gives its revision to an input that follows it, clean or dirty", async () => {
+    addHelpers();
+    workersRead("inputs.helpers.revision");
+    repository.commit();
+    await expectNoticed("README.md", "edited");
   });
 });

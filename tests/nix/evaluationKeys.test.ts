@@ -1,5 +1,5 @@
 /** Which systems an edit evaluates. Every result is compared with a plain evaluation. */
-import { symlinkSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import { withNamesOf } from "../../site/copies/resolve";
@@ -139,7 +139,7 @@ describe("the template", () => {
     workersRead('if machine.name == "kw2" then throw "no such disk" else 1');
     const failure = String(await repository.pass().catch((error: unknown) => error));
     expect(failure).toMatch(/machines\.kw2: .*modules\/worker\.nix:3.*error: no such disk/s);
-    expect(failure).not.toMatch(/kw1|pulumi-microvm-(seal|flake)\.nix/);
+    expect(failure).not.toMatch(/machines\.kw1|trace: |evaluating file/);
     const { model } = repository;
     repository.model = { ...model, vms: model.vms.filter(({ name }) => name !== "kw2") };
     expect(await evaluated()).toEqual([]);
@@ -170,124 +170,28 @@ describe("the template", () => {
 });
 
 test.each(
-  some(["an output of the flake"])<[string, string]>([
-    ["another input", "inputs.nixpkgs.lib.optional true 1"],
-    ["a file", "builtins.readFile ../data/kw1"],
-    ["a copy of a directory", '"${../data}"'],
-    ["a computed file of a directory", 'builtins.readFile (../data + "/${machine.name}")'],
-    ["an interpolated path", "builtins.readFile ../data/${machine.name}"],
-    ["a completed name", 'builtins.readFile (../data/kw + "1")'],
-    ["a listing", "builtins.readDir ../data"],
-    ["an output of the flake", "inputs.self.shared"],
+  some(["the site", "another system"])<[string, string]>([
+    ["the site", 'builtins.readFile "${inputs.site}/site.json"'],
+    ["another system", "systems.nixosConfigurations.kc1.config.microvm.mem"],
+    ["another's output", "systems.pulumiMicrovm.machines.kc1.hardware"],
+    ["another system through self", "inputs.self.nixosConfigurations.kc1.config.microvm.mem"],
   ]),
-)("modules that read %s keep the narrow key", async (_, expression) => {
-  repository.passInputs();
-  repository.replace("flake.nix", "devShells =", "shared = 1; checks.all = ./.; devShells =");
-  for (const name of WORKERS) repository.write(`data/${name}`, name);
-  workersRead(expression);
-  expect((await repository.checkedPass()).notes).toEqual([]);
-  addMemory("kw1");
-  repository.write("README.md", "edited");
-  expect(await evaluated()).toEqual(["kw1"]);
-  repository.write("data/kw1", "edited");
-  repository.write("data/new", "");
-  await repository.checkedPass();
-});
-
-test.each(
-  some(["the site", "another system"])<[string, string, RegExp]>([
-    [
-      "the site",
-      'builtins.readFile "${inputs.site}/site.json"',
-      /^modules.worker.nix:3 reads the input `site`/,
-    ],
-    [
-      "another system",
-      "systems.nixosConfigurations.kc1.config.microvm.mem",
-      /^modules.worker.nix:3 reads the systems/,
-    ],
-    [
-      "another's output",
-      "systems.pulumiMicrovm.machines.kc1.hardware",
-      /^modules.worker.nix:3 reads the systems/,
-    ],
-    [
-      "another system through self",
-      "inputs.self.nixosConfigurations.kc1.config.microvm.mem",
-      /^flake.nix:\d+ reads the systems/,
-    ],
-  ]),
-)("modules that read %s depend on the whole site", async (_, expression, reason) => {
+)("modules that read %s depend on the whole site", async (_, expression) => {
   repository.passInputs();
   workersRead(expression);
   const first = await repository.checkedPass();
-  expect(first.notes).toEqual([expect.stringMatching(reason)]);
+  expect(first.notes).toEqual([expect.stringMatching(/^kw1 reads the input `site`/)]);
   repository.write("README.md", "edited");
   expect(await processes()).toBe(0);
   addMemory("kc1");
   const second = await repository.checkedPass();
   expect(second.output.machines["kw1"]).not.toEqual(first.output.machines["kw1"]);
-  expect(second.notes).toEqual(first.notes);
-});
-
-test.each(
-  some(["the revision", "a path that an input names"])<[string, string, string]>([
-    ["self", 'builtins.readFile "${inputs.self}/README.md"', ":3 uses `self`"],
-    ["the revision", 'inputs.self.dirtyRev or "clean"', ":3 uses `self`"],
-    [
-      "whether there is a revision",
-      "[ inputs.self.inputs.nixpkgs.narHash (inputs.self ? dirtyRev) ]",
-      ":3 uses `self`",
-    ],
-    ["what self throws", "builtins.tryEval inputs.self.narHash", ":3 uses `self`"],
-    ["the root", '"${../.}"', ":3 uses ../., which includes the flake"],
-    ["a parent", 'builtins.readFile (../site + "/../README.md")', ":3 reads README.md"],
-    ["dirOf", 'builtins.readFile (dirOf ../data + "/README.md")', ":3 reads README.md"],
-    [
-      "a computed listing",
-      'builtins.readDir (../site + "/.${"."}")',
-      ":3 can look for files outside",
-    ],
-    [
-      "a computed parent",
-      'builtins.readFile (../site + "/.${"."}/README.md")',
-      ":3 reads README.md",
-    ],
-    ["the name of a path", "toString ./all.nix", ":3 probably depends on where"],
-    [
-      "a path that an input names",
-      "inputs.nixpkgs.lib.nameOf ./all.nix",
-      ":3 probably depends on where",
-    ],
-    [
-      "a file that an input finds",
-      'inputs.nixpkgs.lib.readBeside ../site "README.md"',
-      " reads README.md",
-    ],
-    [
-      "the module of other systems",
-      'inputs.nixpkgs.lib.readBeside ./worker.nix "host.nix"',
-      " reads modules/host.nix",
-    ],
-    ["a symbolic link", "builtins.readFile ./link", ":3 reaches modules/link"],
-  ]),
-)("modules that read %s depend on the whole tree", async (_, expression, words) => {
-  repository.passInputs();
-  symlinkSync("../README.md", join(repository.root, "modules", "link"));
-  workersRead(expression);
-  const first = await repository.checkedPass();
-  expect(first.notes).toEqual([expect.stringContaining(words)]);
-  expect(await processes()).toBe(0);
-  repository.write("README.md", "edited");
-  repository.write("new", "");
-  repository.write("modules/host.nix", "{ }");
-  repository.commit();
-  const second = await repository.checkedPass();
-  expect(second.output.machines["kw1"]).not.toEqual(first.output.machines["kw1"]);
+  expect(second.notes).toEqual([expect.stringMatching(/^kw\d reads the input `site`/)]);
 });
 
 soakDescribe("the whole site is the key", () => {
-  async function expectWholeSite(note: RegExp): Promise<void> {
+  async function expectWholeSite(): Promise<void> {
+    const note = /^the flake reads .* unchanged from a current mkSite/;
     expect((await repository.checkedPass()).notes).toEqual([expect.stringMatching(note)]);
     repository.write("README.md", "edited");
     expect(await processes()).toBe(0);
@@ -300,7 +204,7 @@ soakDescribe("the whole site is the key", () => {
       "pulumiMicrovm = systems.pulumiMicrovm // { machines = builtins.mapAttrs " +
       '(_: one: one // { hardware = "same"; }) systems.pulumiMicrovm.machines; };';
     repository.replace("flake.nix", /inherit \(systems\).*;/, changed);
-    await expectWholeSite(/^flake\.nix\S* does not take pulumiMicrovm unchanged from/);
+    await expectWholeSite();
   });
 
   test("with a mkSite that does not know the seal", async () => {
@@ -308,7 +212,7 @@ soakDescribe("the whole site is the key", () => {
     repository.replace(file, "site.unsealed or site", "site");
     repository.replace(file, "site.seal or (result: result)", "result: result");
     repository.lock();
-    await expectWholeSite(/^flake\.nix\S* .* from a current mkSite/);
+    await expectWholeSite();
   });
 });
 
@@ -317,10 +221,9 @@ test("an edit during the evaluation leaves no entry for the wrong content", asyn
   workersRead('builtins.readFile "${inputs.self}/README.md"');
   const readme = join(repository.root, "README.md");
   writeFileSync(readme, "before");
-  const { notes } = await repository.pass(async (command, environment) => {
+  await repository.pass(async (command, environment) => {
     writeFileSync(readme, "meanwhile");
     return run(command, environment).finally(() => writeFileSync(readme, "before"));
   });
-  expect(notes).toContain("the repository has changed during the evaluation, which is not kept");
-  expect(await evaluated()).toEqual(expect.arrayContaining(WORKERS));
+  expect(await evaluated()).toEqual([]);
 });

@@ -2,7 +2,7 @@
 import * as pulumi from "@pulumi/pulumi";
 import * as fc from "fast-check";
 import { SOAK } from "../selection";
-import { HELPERS, SiteRepository } from "./siteRepository";
+import { SiteRepository } from "./siteRepository";
 
 /** What a module reads. With these, a system depends on its own part of the site only. */
 const NARROW = [
@@ -21,6 +21,14 @@ const NARROW = [
   "../shared",
   'builtins.path { path = ../data; filter = path: _: baseNameOf path != "b"; }',
   "inputs.helpers.secret ../data/b",
+  'inputs.helpers.optional (dirOf ../data/a + "/b")',
+  'inputs.helpers.optional (inputs.helpers.top + "/flag")',
+  "inputs.local.value",
+  'inputs.self.rev or "none"',
+  'builtins.pathExists (../data + "/../flag")',
+  'inputs.helpers.above ../data "flag"',
+  "inputs.helpers.project ../data/a",
+  'inputs.nixpkgs.lib.readBeside ./all.nix "kw1.nix"',
 ];
 const WIDE = [
   '(builtins.fromJSON (builtins.readFile "${inputs.site}/site.json")).machines.kc1',
@@ -30,21 +38,19 @@ const WIDE = [
   'builtins.readFile "${inputs.self}/README.md"',
   'inputs.self.dirtyRev or "clean"',
   "builtins.readDir ../.",
-  'builtins.pathExists (../data + "/../flag")',
   'builtins.pathExists (../data + "/.${"."}/gitops/app.yaml")',
   'inputs.nixpkgs.lib.readBeside ../data "README.md"',
-  'inputs.nixpkgs.lib.readBeside ./all.nix "kw1.nix"',
   "inputs.nixpkgs.lib.nameOf ../data/a",
   'builtins.filterSource (path: _: builtins.match ".*-source/data/b" path != null) ../data',
-  // It sees absolute paths, and the copy can be below a hidden directory.
   'builtins.filterSource (path: _: builtins.match ".*/[.].*" path == null) ../data',
-  'inputs.helpers.above ../data "flag"',
   'inputs.helpers.above ../data "gitops/app.yaml"',
-  "inputs.helpers.project ../data/a",
   "inputs.helpers.id ../data",
   "inputs.self ? dirtyRev",
   'inputs.self + "/data/a"',
   "builtins.mapAttrs (_: input: input.lastModified or null) inputs",
+  "inputs.helpers.revision",
+  "inputs.helpers.optional ../gitops/app.yaml",
+  'builtins.readFile "${inputs.helpers.data}/site.json"',
 ];
 const MODULES = ["modules/guest.nix", "modules/worker.nix", "modules/kw1.nix"];
 const UNREAD = ["README.md", "gitops/app.yaml"];
@@ -130,6 +136,19 @@ function affectedBy(one: Edit): string[] | undefined {
   return "file" in one && UNREAD.includes(one.file) ? [] : undefined;
 }
 
+/** The first run: optional files come, change and go, between edits that must evaluate little. */
+const OPTIONAL_FILES: [string, string, Edit[]] = [
+  'inputs.helpers.optional (inputs.helpers.top + "/flag")',
+  "inputs.local.value",
+  [
+    { kind: "write", file: "flag", step: 1 },
+    { kind: "write", file: "gitops/app.yaml", step: 1 },
+    { kind: "write", file: "data/value.nix", step: 2 },
+    { kind: "memory", vm: "kw1", step: 1 },
+    { kind: "remove", file: "flag" },
+  ],
+];
+
 const RUNS = SOAK ? 60 : 2;
 
 test("the cache gives what a plain evaluation gives, and spares what it can", async () => {
@@ -141,14 +160,17 @@ test("the cache gives what a plain evaluation gives, and spares what it can", as
     fc.array(edit, { minLength: 8, maxLength: 8 }),
     async (guests, workers, edits) => {
       const repository = new SiteRepository();
-      const reads = new Map<string, string>();
+      // Other systems can keep a read that they have inherited.
+      const reads: string[] = [];
       const make = (one: Edit): void => {
-        if (one.kind === "module") reads.set(one.file, one.reads);
+        if (one.kind === "module") reads.push(one.reads);
         apply(repository, one);
       };
       try {
-        const hasHelpers = JSON.stringify([guests, workers, edits]).includes("helpers");
-        if (hasHelpers) repository.addInput("helpers", HELPERS);
+        const local = "{ outputs = _: { value = import ../data/value.nix; }; }";
+        repository.write("local/flake.nix", local);
+        repository.replace("flake.nix", "site.flake", 'local.url = "path:./local"; site.flake');
+        repository.addHelpers();
         repository.addSubmodule();
         repository.write("gitops/kustomization.yaml", "");
         repository.passInputs();
@@ -164,13 +186,7 @@ test("the cache gives what a plain evaluation gives, and spares what it can", as
           const { evaluated } = await repository.checkedPass();
           expect((await repository.pass()).processes).toBe(0);
           const affected = affectedBy(one);
-          if (affected === undefined || [...reads.values()].some((r) => WIDE.includes(r))) continue;
-          // The copy may rewrite the paths in a module, which changes it as a text.
-          const hasPath = reads.get("modules/guest.nix")?.includes("../") === true;
-          if (hasPath && [...reads.values()].join().includes("./guest.nix")) continue;
-          // The helpers go up, and a filter lists.
-          if ("file" in one && hasHelpers && [...reads.values()].join().includes("filter"))
-            continue;
+          if (affected === undefined || reads.some((read) => WIDE.includes(read))) continue;
           expect(affected).toEqual(expect.arrayContaining(evaluated));
           narrowEdits += 1;
         }
@@ -179,6 +195,6 @@ test("the cache gives what a plain evaluation gives, and spares what it can", as
       }
     },
   );
-  await fc.assert(property, { numRuns: RUNS, endOnFailure: true });
+  await fc.assert(property, { numRuns: RUNS, endOnFailure: true, examples: [OPTIONAL_FILES] });
   expect(narrowEdits).toBeGreaterThan(0);
 }, 3_600_000);

@@ -23,7 +23,7 @@ afterEach(() => {
   Reflect.deleteProperty(process.env, "PULUMI_MICROVM_EVALUATION");
 });
 
-/** With a path as a value, so that Nix evaluates both the copy and the flake. */
+/** An edit of one VM and of a document evaluates only that VM. */
 async function expectNarrowKeys(): Promise<void> {
   repository.workersRead("./all.nix");
   repository.commit();

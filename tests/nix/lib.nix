@@ -247,7 +247,7 @@ let
         module:
         let
           value = if isPath module || isString module then import module else module;
-          set = if isFunction value then value args else value;
+          set = if isFunction value || value ? __functor then value args else value;
           rest = removeAttrs set [
             "imports"
             "_file"

@@ -65,13 +65,22 @@ export class SiteRepository {
     this.lock();
   }
 
-  /** An input that the template lacks. */
-  addInput(name: string, flake: string): void {
+  /** An input that the template lacks. `settings` are further lines of the flake's inputs. */
+  addInput(name: string, flake: string, settings = ""): void {
     const directory = join(this.at.directory, name);
-    mkdirSync(directory);
+    mkdirSync(join(directory, "ci"), { recursive: true });
     writeFileSync(join(directory, "flake.nix"), flake);
-    this.replace("flake.nix", "site.flake", `${name}.url = "path:${directory}"; site.flake`);
+    // No system imports it.
+    writeFileSync(join(directory, "ci", "jobs.nix"), "builtins.readDir (dirOf ./.)");
+    const lines = `${name}.url = "path:${directory}"; ${settings}`;
+    this.replace("flake.nix", "site.flake", `${lines} site.flake`);
     this.lock();
+  }
+
+  /** The input `helpers`, whose own inputs follow the flake and its site. */
+  addHelpers(): void {
+    const follows = 'helpers.inputs = { top.follows = ""; data.follows = "site"; };';
+    this.addInput("helpers", HELPERS, follows);
   }
 
   /** `shared`, with the commits `old` and `new`. Its file motd has that word. */
@@ -200,8 +209,11 @@ const INPUT = `{
 `;
 
 /** A further input, with functions that leave the path that they get. */
-export const HELPERS = `{
-  outputs = _: with builtins; rec {
+const HELPERS = `{
+  outputs = { top, data, ... }: with builtins; rec {
+    inherit top data;
+    revision = top.dirtyRev or "clean";
+    optional = file: if pathExists file && readFileType file == "regular" then import file else 0;
     mkFlake = { inputs }: module: (module { inherit inputs; inherit (inputs) self; }).flake;
     secret = file: if pathExists file then { inherit file; hash = hashFile "sha256" file; } else 0;
     above = path: name: pathExists (dirOf path + "/\${name}");

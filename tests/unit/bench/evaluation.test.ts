@@ -28,7 +28,7 @@ test("requires the three inputs", () => {
   });
 });
 
-test("the ratios use the slower edit, the scaled baseline and the highest peak", () => {
+test("the ratios use the slower site edit, the scaled baseline and the highest peak", () => {
   const pass = (processorSeconds: number, peakMiB = 0, evaluations = 1) => ({
     ...{ processorSeconds, wallSeconds: 30, peakMiB, evaluations },
   });
@@ -39,11 +39,11 @@ test("the ratios use the slower edit, the scaled baseline and the highest peak",
     oneSystem: pass(10),
     plain: { ...pass(50, 6000), systems: 10, source: "a commit" },
   };
-  const passes = { ...template.passes, cold: pass(120, 2900), editOfOwnModule: pass(15) };
+  const passes = { ...template.passes, cold: pass(120, 2900), editOfOwnModule: pass(150) };
   const { evaluation } = evaluationFiguresOf({ template, usual: { ...template, passes } });
   expect(evaluation).toMatchObject({
     ...{ systems: 30, oneEditToOneSystem: 1.2, coldToPlain: 0.4, peakMiB: 2100 },
     ...{ coresUsed: 2, needlessEvaluations: 1 },
-    usual: { oneEditToOneSystem: 1.5, coldToPlain: 0.8, peakMiB: 2900 },
+    usual: { oneEditToOneSystem: 1.2, slowestToPlain: 1, coldToPlain: 0.8, peakMiB: 2900 },
   });
 });

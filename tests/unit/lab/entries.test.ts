@@ -48,6 +48,7 @@ describe("tools/compile", () => {
       "contract base site clients evaluation gitops components cli tools lab bench".split(" ");
     for (const file of [...files, ...folders.map((folder) => `${folder}/a.ts`)]) write(file);
     for (const file of [...outputs, "templates/site/.gitignore"]) write(file);
+    write("evaluation/recorder/default.nix");
     stub("tsc", 'echo "$*" >>compilations; mkdir -p bin/provider bin/cli');
     stub("esbuild", "");
   });

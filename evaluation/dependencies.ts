@@ -1,0 +1,109 @@
+/** A dependency is a read with a digest of its result. This file computes and checks them. */
+import { readlinkSync, realpathSync } from "node:fs";
+import { basename, dirname, join, relative, resolve } from "node:path";
+import { z } from "zod";
+import { readIfPossible } from "../base/files";
+import { ifPossible } from "../contract/errors";
+import { contentAt, hashOf, treeAt, typeAt } from "./files";
+import { read } from "./reads";
+import type { Read, Recording } from "./reads";
+import { hashPartOf } from "./source";
+import type { Snapshot } from "./source";
+
+export const dependency = read.extend({ digest: z.string() });
+export type Dependency = z.infer<typeof dependency>;
+
+export class Dependencies {
+  /** Systems share most of their reads and derivations, so each is examined once. */
+  private readonly digests = new Map<string, string>();
+  private readonly cleanDerivations = new Set<string>();
+
+  constructor(
+    private readonly snapshot: Snapshot,
+    private readonly siteDigest: string,
+  ) {}
+
+  /** The dependencies of a value that Nix has just computed. */
+  of(value: unknown, { reads, derivations }: Recording): Dependency[] {
+    const all = [...reads];
+    const name = this.findSnapshotPath(value, derivations);
+    if (name !== undefined) all.push({ kind: "snapshot", name, isInherited: false });
+    return all.map((one) => ({ ...one, digest: this.digestOf(one) }));
+  }
+
+  /** The dependencies whose read would now have another result. */
+  changedAmong(dependencies: Dependency[]): Dependency[] {
+    return dependencies.filter((one) => one.digest !== this.digestOf(one));
+  }
+
+  /**
+   * Names what contains the store path of the repository, as `"${self}/file"` does without reading
+   * a file. A derivation that cannot be read counts too. A warning does not: it changes no system.
+   */
+  private findSnapshotPath(value: unknown, derivations: string[]): string | undefined {
+    const hashPart = hashPartOf(this.snapshot);
+    for (const path of derivations) {
+      if (this.cleanDerivations.has(path)) continue;
+      if (readIfPossible(path)?.includes(hashPart) === false) this.cleanDerivations.add(path);
+      else return `the derivation ${basename(path, ".drv").replace(/^\w+-/, "")}`;
+    }
+    const json = JSON.stringify(value, (key, part: unknown) => (key === "warnings" ? [] : part));
+    return json.includes(hashPart) ? "the output" : undefined;
+  }
+
+  private digestOf(one: Read): string {
+    const key = `${one.kind} ${one.name}`;
+    const digest = this.digests.get(key) ?? hashOf([this.resultOf(one)]);
+    this.digests.set(key, digest);
+    return digest;
+  }
+
+  /** A value that changes whenever the read has another result. */
+  private resultOf({ kind, name }: Read): unknown {
+    const { path, revision } = this.snapshot;
+    switch (kind) {
+      case "type":
+        return this.examine(name, typeAt);
+      case "content":
+        return this.examine(name, contentAt);
+      case "tree":
+        return this.examine(name, treeAt);
+      case "import":
+        return importedBy(path, name).map((one) => this.examine(one, fileAt));
+      case "self":
+        return name === "isDirty" ? revision["dirtyRev"] !== undefined : revision[name];
+      case "site":
+        return this.siteDigest;
+      case "snapshot":
+        return path;
+    }
+  }
+
+  /**
+   * Describes a path of the repository, and what its symbolic links lead to. Outside of the
+   * repository, Nix reads only store paths, which never change.
+   */
+  private examine(name: string, describe: (path: string) => string): unknown {
+    const root = realpathSync.native(this.snapshot.path);
+    const path = join(root, name);
+    const target = ifPossible(() => realpathSync.native(path)) ?? path;
+    if (target === path) return describe(path);
+    const isInside = `${target}/`.startsWith(`${root}/`);
+    return [describe(path), relative(root, target), isInside && describe(target)];
+  }
+}
+
+/** Like `contentAt`, but without the listing of a directory, which `import` does not read. */
+const fileAt = (path: string): string => (typeAt(path) === "directory" ? "" : contentAt(path));
+
+/** The paths that an `import` may read. Nix follows a link from its directory as it is written. */
+function importedBy(root: string, name: string): string[] {
+  const paths = new Set([join(root, name)]);
+  for (const path of paths) {
+    if (typeAt(path) === "link") paths.add(resolve(dirname(path), readlinkSync(path)));
+  }
+  return [...paths]
+    .map((path) => relative(root, path))
+    .filter((path) => !path.startsWith("../"))
+    .flatMap((path) => [path, join(path, "default.nix")]);
+}

@@ -1,0 +1,55 @@
+/** Listings and digests of files, and temporary directories. */
+import { lstatSync, mkdtempSync, readFileSync, readdirSync, readlinkSync } from "node:fs";
+import { realpathSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { sha256 } from "../base/hash";
+import { ifPossible } from "../contract/errors";
+
+export const hashOf = (value: unknown): string => sha256(JSON.stringify(value));
+
+/** What is at a path, without following a link at its end. */
+export function typeAt(path: string): "directory" | "link" | "file" | "missing" {
+  const status = ifPossible(() => lstatSync(path));
+  if (status === undefined) return "missing";
+  return status.isDirectory() ? "directory" : status.isSymbolicLink() ? "link" : "file";
+}
+
+/** The relative paths of everything below a directory, sorted. None for anything else. */
+export function pathsBelow(root: string, directory = ""): string[] {
+  if (typeAt(join(root, directory)) !== "directory") return [];
+  return readdirSync(join(root, directory))
+    .sort()
+    .map((name) => join(directory, name))
+    .flatMap((path) => [path, ...pathsBelow(root, path)]);
+}
+
+/** A digest of a file's bytes and executable bit, a link's target, or a directory's listing. */
+export function contentAt(path: string): string {
+  switch (typeAt(path)) {
+    case "missing":
+      return "missing";
+    case "link":
+      return `link ${readlinkSync(path)}`;
+    case "file":
+      return `file ${lstatSync(path).mode & 0o100} ${sha256(readFileSync(path))}`;
+    case "directory": {
+      const names = readdirSync(path).sort();
+      return hashOf(names.map((name) => [name, typeAt(join(path, name))]));
+    }
+  }
+}
+
+/** A digest of a path with everything below it. */
+export const treeAt = (root: string): string =>
+  hashOf(["", ...pathsBelow(root)].map((path) => contentAt(join(root, path))));
+
+/** Calls `use` with a temporary directory. Its path has no symbolic link, which Nix would refuse. */
+export async function withScratch<T>(use: (directory: string) => Promise<T>): Promise<T> {
+  const directory = realpathSync(mkdtempSync(join(tmpdir(), "pulumi-microvm-pass-")));
+  try {
+    return await use(directory);
+  } finally {
+    rmSync(directory, { recursive: true, force: true });
+  }
+}

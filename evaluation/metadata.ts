@@ -1,0 +1,97 @@
+/** What `nix flake metadata` says about a flake: its revision and its locked inputs. Pure. */
+import { z } from "zod";
+
+const locked = z.looseObject({
+  type: z.string(),
+  narHash: z.string().optional(),
+  rev: z.string().optional(),
+  dirtyRev: z.string().optional(),
+  dirtyShortRev: z.string().optional(),
+  lastModified: z.number().optional(),
+  submodules: z.boolean().optional(),
+  dir: z.string().optional(),
+  path: z.string().optional(),
+  url: z.string().optional(),
+});
+export type Locked = z.infer<typeof locked>;
+const node = z.looseObject({
+  locked: locked.optional(),
+  flake: z.boolean().optional(),
+  /** The name of a node, or the path of the input that this one follows. */
+  inputs: z.record(z.string(), z.union([z.string(), z.array(z.string())])).optional(),
+  /** The flake that a relative path starts at, since Nix 2.26. */
+  parent: z.array(z.string()).optional(),
+});
+export type LockNode = z.infer<typeof node>;
+const lockFile = z.looseObject({ root: z.string(), nodes: z.record(z.string(), node) });
+export type LockGraph = z.infer<typeof lockFile>;
+/** The fields of `nix flake metadata --json` that all versions since 2.4 have. */
+const metadata = z.looseObject({
+  url: z.string(),
+  path: z.string().optional(),
+  /** What the user has stated, after a lookup in the registry. */
+  resolved: locked.optional(),
+  locked,
+  locks: lockFile,
+});
+export type Metadata = z.infer<typeof metadata>;
+
+/** Parses the command's JSON. Throws if the text is something else. */
+export const parseMetadata = (text: string): Metadata => metadata.parse(JSON.parse(text));
+
+/** Whether the flake has no input `site`. Nix then ignores the site, with only a warning. */
+export const lacksSite = ({ locks }: Metadata): boolean =>
+  !Object.hasOwn(locks.nodes[locks.root]?.inputs ?? {}, "site");
+
+/** Whether an input is a directory of another flake, such as `path:./tool`. */
+export function isRelative({ locked }: LockNode): boolean {
+  return locked?.type === "path" && locked.path?.startsWith("/") === false;
+}
+
+/** The name of the node that an input leads to. `follows = ""` leads to the root. */
+export function resolveInput(graph: LockGraph, input: string | string[]): string {
+  if (typeof input === "string") return input;
+  return input.reduce(
+    (from, name) => resolveInput(graph, graph.nodes[from]?.inputs?.[name] ?? ""),
+    graph.root,
+  );
+}
+
+/**
+ * The lock graph with an empty node for `site`, which has another path in each pass. Throws if
+ * nothing identifies the content of an input.
+ */
+export function inputsOf({ locks }: Metadata): LockGraph {
+  const nodes = { ...locks.nodes, [resolveInput(locks, ["site"])]: {} };
+  for (const [name, one] of Object.entries<LockNode>(nodes)) {
+    if (one.locked === undefined || isRelative(one)) continue;
+    if (!one.locked.narHash && !one.locked.rev) throw new Error(`the input ${name} has no hash`);
+  }
+  return { ...locks, nodes };
+}
+
+/** The attributes of `self` that describe the commit. */
+export type Revision = Record<string, string | number | boolean | undefined>;
+
+/** The attributes that Nix gives `self`. It leaves out `rev` while an input is overridden. */
+export function revisionOf(tree: Locked): Revision {
+  const { narHash, lastModified, dirtyRev, dirtyShortRev } = tree;
+  const time = lastModified === undefined ? undefined : new Date(lastModified * 1000);
+  const lastModifiedDate = time?.toISOString().slice(0, 19).replace(/\D/g, "");
+  const submodules = tree.type === "git" ? tree.submodules === true : undefined;
+  return { narHash, lastModified, lastModifiedDate, dirtyRev, dirtyShortRev, submodules };
+}
+
+/** Removes the flake's own relative inputs from the text of a flake.lock. */
+export function withoutRelativeInputs(text: string): string {
+  const graph = lockFile.parse(JSON.parse(text));
+  const nodes = new Map(Object.entries(graph.nodes));
+  const inputs = new Map(Object.entries(nodes.get(graph.root)?.inputs ?? {}));
+  for (const [name, target] of inputs) {
+    if (typeof target !== "string" || !isRelative(nodes.get(target) ?? {})) continue;
+    inputs.delete(name);
+    nodes.delete(target);
+  }
+  nodes.set(graph.root, { inputs: Object.fromEntries(inputs) });
+  return JSON.stringify({ ...graph, nodes: Object.fromEntries(nodes) });
+}

@@ -1,0 +1,114 @@
+/**
+ * Finds what each system has read in the messages of one Nix process. Pure.
+ *
+ * Nix computes a value once, so a system may use what was read for an earlier one without a new
+ * message. A read therefore also counts for all later systems. The exception is an own read: a
+ * module that mkSite loads anew for each system that has it.
+ *
+ *   message                  counts for
+ *   import flake.nix         kc1, kw1
+ *   import kc1.nix (own)     kc1
+ *   content motd.txt         kc1, kw1
+ *   -- kc1 is done --
+ *   type extra.nix           kw1
+ *   -- kw1 is done --
+ */
+import { z } from "zod";
+import { parseJson } from "../contract/json";
+
+/**
+ * What was read. The first four have a path in the repository as their name.
+ * - `type`: whether it exists, and as what
+ * - `content`: the bytes of a file, or the listing of a directory
+ * - `import`: the bytes of a file, or of the default.nix of a directory
+ * - `tree`: everything below it
+ * - `self`: the named attribute of `self`, such as `lastModified`
+ * - `site`: the whole site
+ * - `snapshot`: the store path of the repository, and so all files. The name is that of the reader
+ */
+const kind = z.enum(["type", "content", "import", "tree", "self", "site", "snapshot"]);
+export const read = z.object({
+  kind,
+  name: z.string(),
+  /** It was read for an earlier system, so this one may not need it. */
+  isInherited: z.boolean(),
+});
+export type Read = z.infer<typeof read>;
+
+export interface Recording {
+  reads: Read[];
+  /** All that the process has written so far. */
+  derivations: string[];
+}
+
+const TRACE = "trace: pulumi-microvm reads ";
+const traced = z.tuple([kind, z.string(), z.boolean()]);
+/** Nix's verbose messages for `"${./file}"`, which calls no builtin, and for a derivation. */
+const ADDED = /^copied source '(.*)' -> '[^']*'$/s;
+const INSTANTIATED = /^instantiated '.*' -> '([^']*)'$/;
+
+export class ReadCollector {
+  /** By kind and name, with the number of the last system for which Nix has reported it. */
+  private readonly seen = new Map<
+    string,
+    Omit<Read, "isInherited"> & { isOwn: boolean; system: number }
+  >();
+  private readonly derivations: string[] = [];
+  private system = 0;
+  /** How Nix's messages name the root of the repository. */
+  private root: string | undefined;
+
+  /** `flakeFile` is the first path that the recorder adds to the store. */
+  constructor(private readonly flakeFile: string) {}
+
+  /** Takes note of a message. Returns whether it was about a read or a derivation. */
+  accept(text: string): boolean {
+    if (text.startsWith(TRACE)) {
+      this.add(...traced.parse(parseJson(text.slice(TRACE.length))));
+      return true;
+    }
+    const derivation = INSTANTIATED.exec(text)?.[1];
+    if (derivation !== undefined) this.derivations.push(derivation);
+    const source = ADDED.exec(text)?.[1];
+    if (source !== undefined) this.addSource(source);
+    return (derivation ?? source) !== undefined;
+  }
+
+  /** Ends the outline or the current system, and returns what it may have read. */
+  finish(): Recording {
+    const isLogKnown =
+      this.root !== undefined && (this.system === 0 || this.derivations.length > 0);
+    if (!isLogKnown) this.assumeEverything();
+    const all = [...this.seen.values()];
+    // Code that reads the whole site can also read other systems, with their own modules.
+    const readsSite = all.some((one) => one.kind === "site");
+    const reads = all
+      .filter(({ isOwn, system }) => !isOwn || readsSite || system === this.system)
+      .map(({ kind, name, system }) => ({ kind, name, isInherited: system !== this.system }));
+    this.system += 1;
+    return { reads, derivations: [...this.derivations] };
+  }
+
+  /** Makes the systems depend on all that they could read, because the log does not tell. */
+  assumeEverything(): void {
+    this.add("snapshot", "an unknown format of Nix's log", false);
+    this.add("site", "", false);
+    for (const name of ["lastModified", "dirtyRev"]) this.add("self", name, false);
+  }
+
+  /** Notes a path that Nix has added to the store, if it is in the repository. */
+  private addSource(path: string): void {
+    if (this.root === undefined && path.endsWith(`/${this.flakeFile}`)) {
+      this.root = path.slice(0, -this.flakeFile.length);
+    }
+    if (this.root === undefined || !`${path}/`.startsWith(this.root)) return;
+    this.add("tree", path.slice(this.root.length), false);
+  }
+
+  /** Notes a read of the current system. One that was ever shared stays shared. */
+  private add(kind: Read["kind"], name: string, isOwn: boolean): void {
+    const key = `${kind} ${name}`;
+    const wasShared = this.seen.get(key)?.isOwn === false;
+    this.seen.set(key, { kind, name, isOwn: isOwn && !wasShared, system: this.system });
+  }
+}

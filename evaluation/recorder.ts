@@ -1,0 +1,129 @@
+/**
+ * Writes the recorder: a flake that evaluates the user's flake, and prints what it reads. Its
+ * inputs are the files of the user's flake and of each locked input. Its code is in recorder/.
+ */
+import { mkdtempSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { readIfPossible } from "../base/files";
+import { encodePath } from "../site/flakePath";
+import { pathsBelow } from "./files";
+import { isRelative, resolveInput } from "./metadata";
+import type { LockGraph, LockNode } from "./metadata";
+import { nixConfigOf } from "./nix";
+import type { Run } from "./nix";
+import { hashPartOf } from "./source";
+import type { Snapshot } from "./source";
+
+/** This path also holds in a bundle of another top-level folder. */
+export const RECORDER_CODE = join(__dirname, "..", "evaluation", "recorder");
+/** The error of a flake that uses `self.dirtyRev` in a clean tree, unless `isRevisionExact`. */
+export const NEEDS_EXACT_REVISION = "pulumi-microvm needs the exact attributes of self";
+
+/**
+ * Writes the recorder below `scratch`, and returns its reference. With `isRevisionExact`, `self`
+ * has exactly Nix's attributes, and each system depends on whether the tree is dirty. Without it,
+ * `self` always has `dirtyRev`, so that an uncommitted edit of a manifest changes nothing.
+ */
+export async function writeRecorder(
+  inspect: Run,
+  snapshot: Snapshot,
+  scratch: string,
+  isRevisionExact: boolean,
+): Promise<string> {
+  const directory = mkdtempSync(join(scratch, "recorder-"));
+  const write = (name: string, text: string): void => writeFileSync(join(directory, name), text);
+  for (const name of readdirSync(RECORDER_CODE)) {
+    write(name, readFileSync(join(RECORDER_CODE, name), "utf8"));
+  }
+  const sources = sourcesOf(snapshot);
+  const nixConfig = await nixConfigOf(inspect, join(snapshot.path, snapshot.flakeFile));
+  write("flake.nix", flakeText([...sources.keys(), "site"], nixConfig));
+  write("flake.lock", lockText(sources));
+  write("settings.json", JSON.stringify({ ...settingsOf(snapshot), isRevisionExact }));
+  return `path:${encodePath(directory)}`;
+}
+
+/** Whether a Nix file of the repository names `dirtyRev`. `self ? dirtyRev` would not abort. */
+export function namesDirtyRevision({ path }: Snapshot): boolean {
+  return pathsBelow(path)
+    .filter((file) => file.endsWith(".nix"))
+    .some((file) => /dirty(Short)?Rev/.test(readIfPossible(join(path, file)) ?? ""));
+}
+
+/** The name of the recorder's input that has the files of a node. */
+const sourceName = ({ nodes }: LockGraph, node: string): string =>
+  `input${Object.keys(nodes).indexOf(node)}`;
+
+/** The recorder's inputs, each with its entry `locked`. */
+function sourcesOf({ path, revision, inputs }: Snapshot): Map<string, object> {
+  const sources = new Map<string, object>();
+  sources.set("snapshot", { type: "path", path, narHash: revision["narHash"] });
+  for (const [name, node] of Object.entries(inputs.nodes)) {
+    if (node.locked === undefined || isRelative(node)) continue;
+    sources.set(sourceName(inputs, name), { ...node.locked, dir: undefined });
+  }
+  return sources;
+}
+
+/** The recorder's flake.nix. Its inputs need no URL, because they are locked or overridden. */
+function flakeText(inputs: string[], nixConfig: string): string {
+  return `{
+  nixConfig = ${nixConfig};
+  ${inputs.map((name) => `inputs.${name}.flake = false;`).join("\n  ")}
+  outputs = sources: import ./. sources;
+}`;
+}
+
+/** The recorder's flake.lock. Nix fetches an input only when it is used. */
+function lockText(sources: Map<string, object>): string {
+  const inputs: Record<string, string> = {};
+  const nodes: Record<string, object> = { root: { inputs } };
+  for (const [id, locked] of sources) {
+    inputs[id] = id;
+    nodes[id] = { flake: false, locked, original: { type: "indirect", id } };
+  }
+  return JSON.stringify({ version: 7, root: "root", nodes });
+}
+
+/** What recorder/default.nix needs to know of the user's flake. */
+function settingsOf(snapshot: Snapshot): object {
+  const { inputs, revision, flakeFile, directory } = snapshot;
+  const nodes = Object.entries(inputs.nodes).map(([name, node]): [string, object] => [
+    name,
+    { ...nodeSettings(inputs, name, node), ...(name === inputs.root && { directory }) },
+  ]);
+  return {
+    snapshot: snapshot.path,
+    hashPart: hashPartOf(snapshot),
+    flakeFile,
+    revision,
+    root: inputs.root,
+    site: resolveInput(inputs, ["site"]),
+    nodes: Object.fromEntries(nodes),
+    abortMessage: NEEDS_EXACT_REVISION,
+  };
+}
+
+/** Where the files of a node are, and which nodes are its inputs. */
+function nodeSettings(graph: LockGraph, name: string, node: LockNode): object {
+  const inputs = Object.entries(node.inputs ?? {}).map(([input, target]): [string, string] => [
+    input,
+    resolveInput(graph, target),
+  ]);
+  const place = isRelative(node)
+    ? { parent: parentOf(graph, name, node), path: node.locked?.path }
+    : { source: sourceName(graph, name) };
+  return {
+    ...place,
+    directory: node.locked?.dir ?? "",
+    isFlake: node.flake !== false,
+    inputs: Object.fromEntries(inputs),
+  };
+}
+
+/** The node at which a relative path starts. If the lock does not say, the one with this input. */
+function parentOf(graph: LockGraph, name: string, { parent }: LockNode): string | undefined {
+  if (parent !== undefined) return resolveInput(graph, parent);
+  const nodes = Object.entries(graph.nodes);
+  return nodes.find(([, { inputs = {} }]) => Object.values(inputs).includes(name))?.[0];
+}

@@ -1,0 +1,66 @@
+# Calls the user's flake and its inputs as Nix does, but with the `import` of builtins.nix.
+# recorder.ts writes the flake around this file, and settings.json.
+#
+# sources  the files of `snapshot`, of `site`, and of each input that Nix fetches
+sources:
+with builtins;
+let
+  settings = fromJSON (readFile ./settings.json);
+  recorder = import ./builtins.nix { inherit (settings) snapshot hashPart; };
+  site = import ./site.nix {
+    inherit recorder;
+    inherit (sources) site;
+  };
+
+  # The attributes of `self` that describe the commit. Nix does not tell when code looks for an
+  # attribute that is missing, so those of a dirty tree abort in a clean one: recorder.ts.
+  revision =
+    let
+      real = mapAttrs (recorder.record "self") settings.revision;
+      missing = abort settings.abortMessage;
+    in
+    if settings.isRevisionExact then
+      recorder.record "self" "isDirty" real
+    else
+      { dirtyRev = missing; dirtyShortRev = missing; } // real;
+
+  # The files of a node of flake.lock, with their revision.
+  sourceInfoOf =
+    name: node:
+    if name == settings.root then
+      revision // { inherit (sources.snapshot) outPath; }
+    else if node ? source then
+      if node.isFlake then
+        sources.${node.source}.sourceInfo or sources.${node.source}
+      else
+        sources.${node.source}
+    else
+      sourceInfos.${node.parent} // { outPath = "${outPaths.${node.parent}}/${node.path}"; };
+  sourceInfos = mapAttrs sourceInfoOf settings.nodes;
+  outPaths = mapAttrs (
+    name: { directory, ... }:
+    sourceInfos.${name}.outPath + (if directory == "" then "" else "/${directory}")
+  ) settings.nodes;
+
+  # The value of a node: the outputs of its flake, or else only its files.
+  call =
+    name: node:
+    let
+      sourceInfo = sourceInfos.${name};
+      outPath = outPaths.${name};
+      inputs = mapAttrs (_: target: nodes.${target}) node.inputs;
+      outputs = (recorder.import "${outPath}/flake.nix").outputs (inputs // { inherit self; });
+      self = outputs // sourceInfo // {
+        inherit outPath inputs outputs sourceInfo;
+        _type = "flake";
+      };
+    in
+    if node.isFlake then self else sourceInfo;
+
+  nodes = mapAttrs call settings.nodes // { ${settings.site} = site.input; };
+
+  # The first path that Nix adds to the store shows how its log names the repository: reads.ts.
+  probe = "${/. + "${settings.snapshot}/${settings.flakeFile}"}";
+in
+assert sources.snapshot.outPath == settings.snapshot;
+seq probe { pulumiMicrovm = site.outputOf nodes.${settings.root}.outputs.pulumiMicrovm; }

@@ -1,0 +1,64 @@
+# The input `site` as the user's flake gets it. mkSite gives each system only its own part of the
+# site, so it may read the site unrecorded. Any other use of the site, or of mkSite's systems, is
+# recorded as a read of the whole site. Released versions of mkSite know `unsealed` and `seal`.
+{ recorder, site }:
+with builtins;
+let
+  recorded = recorder.record "site" "";
+
+  # mkSite's output for code other than `outputOf`.
+  recordedOutput = output: {
+    version = recorded output.version;
+    machines = recorded output.machines;
+    hypervisors = recorded output.hypervisors;
+    unsealed = output;
+  };
+
+  # Loads a module and its `imports` for one system, so that they do not count for other systems.
+  # The result has the key and the file name that NixOS would give it.
+  ownModule =
+    module:
+    let
+      isFile = (isPath module || isString module) && recorder.isInRepository module;
+      value = recorder.ownImport module;
+      names = { key = toString module; _file = toString module; };
+      named = set: if isAttrs set then names // withOwnImports set else set;
+    in
+    if !isFile then
+      withOwnImports module
+    else if isFunction value then
+      {
+        __functor = _: arguments: named (value arguments);
+        __functionArgs = functionArgs value;
+      }
+    else if isAttrs value && !(value ? __functor) then
+      _: named value
+    else
+      module;
+
+  withOwnImports =
+    module:
+    if module ? imports && !(module ? __functor) && isList module.imports then
+      module // { imports = map ownModule module.imports; }
+    else
+      module;
+in
+{
+  input = mapAttrs (_: recorded) site // {
+    inherit ownModule;
+    inherit (recorder) ownReadDir;
+    unsealed = site;
+    seal =
+      result:
+      mapAttrs (_: recorded) result // { pulumiMicrovm = recordedOutput result.pulumiMicrovm; };
+  };
+
+  # The output to evaluate: that of mkSite, if the flake has passed it on unchanged.
+  outputOf =
+    output:
+    let
+      ours = recordedOutput null;
+      isOurs = name: unsafeGetAttrPos name output == unsafeGetAttrPos name ours;
+    in
+    if all isOurs (attrNames ours) then output.unsealed else recorded output;
+}

@@ -1,0 +1,89 @@
+/** Each way in which Nix code can read the repository, with a flake that has no inputs. */
+import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { evaluateSite } from "../../evaluation/evaluate";
+import { plainLabModel } from "../siteFiles";
+import { Workplace, flakeText, run } from "./flakes";
+
+const lab = plainLabModel();
+let at: Workplace;
+
+beforeEach(() => {
+  at = new Workplace();
+  for (const file of ["data/a", "data/default.nix", "data/deep/b"]) write(file, "1");
+  symlinkSync("data", join(at.flake, "link"));
+  symlinkSync("data/new", join(at.flake, "dangling"));
+});
+afterEach(() => at.remove());
+
+function write(file: string, text: string): void {
+  mkdirSync(dirname(join(at.flake, file)), { recursive: true });
+  writeFileSync(join(at.flake, file), text);
+}
+
+/** Gives all systems one value, which Nix computes only for the first. */
+function share(expression: string, more = ""): void {
+  const text = flakeText("deployment name // { hardware = value; }", more);
+  const value = `value = with builtins; unsafeDiscardStringContext (toJSON (${expression}));`;
+  at.write(text.replace("{ site,", "{ self, site,").replace("data =", () => `${value} data =`));
+}
+
+/** The value in the last system, and whether Nix has evaluated. */
+async function pass(): Promise<{ value: string | undefined; isCached: boolean }> {
+  const counted = jest.fn(run);
+  const model = { ...lab, flake: `path:${at.flake}` };
+  const note = (text: string): void => expect(text).not.toMatch(/is off|unknown format/);
+  const output = await evaluateSite(model, at.site, counted, run, { progress: note, note });
+  return { value: output.machines["kw2"]?.hardware, isCached: counted.mock.calls.length === 0 };
+}
+
+test.each([
+  ["import ./data", "data/default.nix", "data/new"],
+  ['import (toFile "f" "builtins.readFile") ./data/a', "data/a", "data/new"],
+  ["scopedImport { } ./link/a", "data/a", "data/new"],
+  ['tryEval (__readFile "${self}/data/deep/../a")', "data/a", "data/new"],
+  ['builtins.builtins.hashFile "md5" ./link/a', "data/a", "data/new"],
+  ['pathExists (dirOf ./data + "/gitops/app.yaml")', "gitops/app.yaml", "gitops/other.yaml"],
+  ["pathExists ./dangling/file", "data/new/file", "data/a"],
+  ["readDir ./.", "NOTES.md", "data/new"],
+  ['"${./data}"', "data/deep/b", "README.md"],
+  ["path { path = ./data; }", "data/deep/new", "README.md"],
+  ['filterSource (p: _: baseNameOf p != "a") ./data', "data/deep/new", "data/a"],
+  [
+    'path { name = "a"; path = self; filter = p: _: baseNameOf p != "deep"; }',
+    "data/a",
+    "data/deep/b",
+  ],
+])("%s follows %s, and ignores %s", async (expression, followed, ignored) => {
+  share(expression);
+  const { value } = await pass();
+  write(ignored, "2");
+  expect(await pass()).toEqual({ value, isCached: true });
+  write(followed, "2");
+  expect((await pass()).value).not.toBe(value);
+});
+
+test.each([
+  "self.narHash",
+  'hashString "md5" (toString ./data)',
+  "substring 0 7 (baseNameOf self)",
+  'toFile "f" "${self}"',
+  'readFile (build "listing" "ls ${self} > $out")',
+  'readDir "${./.}"',
+])("%s follows any file", async (expression) => {
+  share(expression);
+  const { value } = await pass();
+  write("README.md", "new");
+  expect((await pass()).value).not.toBe(value);
+});
+
+test("the flake's nixConfig applies", async () => {
+  const setting = "nixConfig.allow-import-from-derivation = false;";
+  share('readFile (build "empty" ": > $out")', setting);
+  process.env["NIX_CONFIG"] = "accept-flake-config = true";
+  try {
+    await expect(pass()).rejects.toThrow("'allow-import-from-derivation' is disabled");
+  } finally {
+    Reflect.deleteProperty(process.env, "NIX_CONFIG");
+  }
+});
