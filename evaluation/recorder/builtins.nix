@@ -79,30 +79,48 @@ let
     path:
     let
       text = textOf path;
-      names = filter isString (split "/" (relativeTo storeDir text));
-      root = foldl' (node: letter: node.next.${letter}) store (lettersOf (head names));
-      file = foldl' (node: name: node.entries.${name} or null) root.file (tail names);
+      name = head (split "/" (relativeTo storeDir text));
+      root = foldl' (node: letter: node.next.${letter}) store (lettersOf name);
     in
-    # `pathExists` also builds the path if it is the output of a derivation.
-    if isBelow storeDir text && pathExists path && file != null then
-      file.value
-    else
-      scopedImport scope path;
+    # `pathExists` also builds the path if it is the output of a derivation. Outside the store, a
+    # pure evaluation has only Nix's own files, such as <nix/fetchurl.nix>.
+    if isBelow storeDir text && pathExists path then root.import text else import path;
 
-  # The node of a file or a directory.
-  fileNode = path: rec {
-    entries = mapAttrs (name: _: fileNode "${path}/${name}") (readDir path);
-    value =
-      if readFileType path == "directory" && (readDir path)."default.nix" or "" == "regular" then
-        entries."default.nix".value
-      else
-        scopedImport scope path;
-  };
+  # The function that imports the files of one store path, each once.
+  importerOf =
+    root:
+    let
+      importText = text: (nodeAt text).value or (scopedImport scope text);
+      nodeAt =
+        text: if text == root then top else (nodeAt (dirOf text)).entries.${baseNameOf text} or { };
+      top = nodeOf root (readFileType root);
+      nodeOf = path: type: rec {
+        inherit type;
+        entries = mapAttrs (name: nodeOf "${path}/${name}") (readDir path);
+        value =
+          if type == "directory" && entries."default.nix".type or "" == "regular" then
+            entries."default.nix".value
+          else
+            scopedImport ownScope path;
+      };
+
+      # A shortcut for an input that imports its own files, as nixpkgs does thousands of times.
+      ownScope = if root == snapshot then scope else scope // { import = importNearby; };
+      prefix = "${root}/";
+      startOf = substring 0 (stringLength prefix);
+      importNearby =
+        path:
+        if isPath path && startOf (toString path) == prefix then
+          importText (unsafeDiscardStringContext (toString path))
+        else
+          replaced.import path;
+    in
+    importText;
 
   # A pure evaluation cannot list the store, so the tree has a level for each letter of a name.
   store = letterNode "${storeDir}/";
   letterNode = start: {
-    file = fileNode start;
+    import = importerOf start;
     next = mapAttrs (letter: _: letterNode (start + letter)) alphabet;
   };
   lettersOf = text: genList (index: substring index 1 text) (stringLength text);

@@ -30,17 +30,23 @@ let
     if name == settings.root then
       revision // { inherit (sources.snapshot) outPath; }
     else if node ? source then
-      if node.isFlake then
-        sources.${node.source}.sourceInfo or sources.${node.source}
-      else
-        sources.${node.source}
+      sources.${node.source}.sourceInfo or sources.${node.source}
+    else if hasNewLayout then
+      sourceInfos.${node.parent}
     else
-      sourceInfos.${node.parent} // { outPath = "${outPaths.${node.parent}}/${node.path}"; };
+      sourceInfos.${node.parent} // { outPath = relativePathOf node; };
   sourceInfos = mapAttrs sourceInfoOf settings.nodes;
-  outPaths = mapAttrs (
-    name: { directory, ... }:
-    sourceInfos.${name}.outPath + (if directory == "" then "" else "/${directory}")
-  ) settings.nodes;
+
+  # Later versions than Nix 2.26 give each input a `sourceInfo`, which has the root of its tree.
+  hasNewLayout = sources.snapshot ? sourceInfo;
+
+  # The directory of a node's flake.nix.
+  outPathOf =
+    name: node:
+    (if node ? parent then relativePathOf node else sourceInfos.${name}.outPath)
+    + (if node.directory == "" then "" else "/${node.directory}");
+  outPaths = mapAttrs outPathOf settings.nodes;
+  relativePathOf = node: "${outPaths.${node.parent}}/${node.path}";
 
   # The value of a node: the outputs of its flake, or else only its files.
   call =
@@ -55,7 +61,12 @@ let
         _type = "flake";
       };
     in
-    if node.isFlake then self else sourceInfo;
+    if node.isFlake then
+      self
+    else if hasNewLayout then
+      sourceInfo // { inherit sourceInfo outPath; }
+    else
+      sourceInfo;
 
   nodes = mapAttrs call settings.nodes // { ${settings.site} = site.input; };
 

@@ -214,10 +214,10 @@ describe("self", () => {
     repository.write("local/flake.nix", "{ outputs = _: { }; }");
     const local = 'local.url = "path:./local"; bare = { url = "path:./modules"; flake = false; };';
     repository.replace("flake.nix", "site.flake", `${local} site.flake`);
-    repository.replace("flake.nix", "nixpkgs.lib.genAttrs", "(_: _: { })");
     repository.lock();
     workersRead(`with builtins; let
-      simple = mapAttrs (_: value: if isAttrs value then attrNames value else value);
+      simple = input: mapAttrs (_: value: if isAttrs value then attrNames value else value)
+        (removeAttrs input [ "devShells" "pulumiMicrovm" ]);
     in [ (inputs.self ? dirtyRev) ]
       ++ map (input: attrValues (simple input)) (attrValues (removeAttrs inputs [ "site" ]))`);
     await repository.checkedPass();
