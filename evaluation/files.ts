@@ -44,7 +44,7 @@ export function contentAt(path: string): string {
 export const treeAt = (root: string): string =>
   hashOf(["", ...pathsBelow(root)].map((path) => contentAt(join(root, path))));
 
-/** Calls `use` with a temporary directory. Its path has no symbolic link, which Nix would refuse. */
+/** Calls `use` with a temporary directory. Its path has no symbolic link, which Nix refuses. */
 export async function withScratch<T>(use: (directory: string) => Promise<T>): Promise<T> {
   const directory = realpathSync(mkdtempSync(join(tmpdir(), "pulumi-microvm-pass-")));
   try {

@@ -29,7 +29,7 @@ export interface Source {
   note?: string;
 }
 
-/** The start of the hash in a snapshot's path. It is short, because code may abbreviate the hash. */
+/** The start of the hash in a snapshot's path. It is short, because code may abbreviate it. */
 export const hashPartOf = ({ path }: Snapshot): string => basename(path).slice(0, 6);
 
 /**

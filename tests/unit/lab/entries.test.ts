@@ -49,7 +49,7 @@ describe("tools/compile", () => {
     for (const file of [...files, ...folders.map((folder) => `${folder}/a.ts`)]) write(file);
     for (const file of [...outputs, "templates/site/.gitignore"]) write(file);
     write("evaluation/recorder/default.nix");
-    stub("tsc", 'echo "$*" >>compilations; mkdir -p bin/provider bin/cli');
+    stub("tsc", 'echo "$*" >>compilations; mkdir -p bin/provider bin/cli bin/evaluation');
     stub("esbuild", "");
   });
 
