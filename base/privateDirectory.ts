@@ -1,7 +1,7 @@
 /**
  * Private directories for files that another program reads, for example a secret key. They are
- * removed when the work ends, or when this process exits. Directories of a killed process are
- * removed when the next provider is configured.
+ * removed when the work ends, or when this process exits or gets a signal that ends it. After
+ * SIGKILL, they are removed when the next provider is configured.
  */
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
@@ -11,6 +11,7 @@ import { readIfPossible } from "./files";
 
 const PREFIX = "pulumi-microvm-copy";
 const NAME = new RegExp(`^${PREFIX}-(\\d+)-(\\d+)-(\\d+)-[A-Za-z0-9]+$`);
+const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 const live = new Set<string>();
 
 /** Runs the work with a directory that only this user can enter. */
@@ -28,8 +29,11 @@ export function makePrivateDirectory(parent: string): string {
   const { pid } = process;
   const name = `${PREFIX}-${pid}-${startOf(pid) ?? 0}-${pidNamespace()}-`;
   const path = fs.mkdtempSync(join(parent, name));
-  // process.exit does not run `finally` blocks.
-  if (live.size === 0) process.once("exit", removeLive);
+  // Neither process.exit nor a signal runs `finally` blocks.
+  if (live.size === 0) {
+    process.once("exit", removeLive);
+    for (const signal of SIGNALS) process.prependListener(signal, endBySignal);
+  }
   live.add(path);
   return path;
 }
@@ -37,11 +41,20 @@ export function makePrivateDirectory(parent: string): string {
 export function removePrivateDirectory(path: string): void {
   remove(path);
   live.delete(path);
-  if (live.size === 0) process.removeListener("exit", removeLive);
+  if (live.size > 0) return;
+  process.off("exit", removeLive);
+  for (const signal of SIGNALS) process.off(signal, endBySignal);
 }
 
 function removeLive(): void {
-  for (const path of live) remove(path);
+  for (const path of live) removePrivateDirectory(path);
+}
+
+/** Cleans up, and lets the signal end this process, unless other code handles that signal. */
+function endBySignal(signal: NodeJS.Signals): void {
+  if (process.listenerCount(signal) > 1) return;
+  removeLive();
+  process.kill(process.pid, signal);
 }
 
 function remove(path: string): void {
@@ -51,14 +64,18 @@ function remove(path: string): void {
 /** Removes directories of ended processes of this user. Skips those it cannot remove. */
 export function sweepPrivateDirectories(): void {
   for (const { path } of privateDirectories().filter(({ isLive }) => !isLive)) {
-    ifPossible(() => remove(path));
+    // It can be the TMPDIR of a Pulumi that has outlived its command.
+    const isInUse = privateDirectories([path]).some(({ isLive }) => isLive);
+    if (!isInUse) ifPossible(() => remove(path));
   }
 }
 
 /** The private directories of this user. `isLive`: the process that created it still runs. */
-export function privateDirectories(): { path: string; isLive: boolean }[] {
+export function privateDirectories(
+  parents: readonly string[] = [base(), tmpdir()],
+): { path: string; isLive: boolean }[] {
   const here = pidNamespace();
-  return [...new Set([base(), tmpdir()])].flatMap((parent) =>
+  return [...new Set(parents)].flatMap((parent) =>
     (ifPossible(() => fs.readdirSync(parent)) ?? []).flatMap((name) => {
       const [, pid = "", start = "", namespace] = NAME.exec(name) ?? [];
       const path = join(parent, name);

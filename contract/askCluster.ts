@@ -1,9 +1,10 @@
 /**
- * The provider's function with which the program reads the cluster through the hypervisors. It
- * changes nothing. Its argument `question` and its result `answer` are secret texts of JSON. Pure.
+ * The provider's functions with which the program reaches the cluster through the hypervisors. The
+ * argument `question` and the result `answer` of each are secret texts of JSON. Pure.
  */
 import { z } from "zod";
 
+/** Changes nothing. */
 export const ASK_CLUSTER = "microvm:index:askCluster";
 
 export const question = z.object({
@@ -13,6 +14,17 @@ export const question = z.object({
   headers: z.record(z.string(), z.string()),
   body: z.string().optional(),
 });
+
+/** Protects fields from the next update: clients/kube/managedFields.ts. It changes no value. */
+export const KEEP_FIELDS = "microvm:index:keepFields";
+
+export const keptFields = z.object({
+  path: question.shape.path,
+  apiVersion: z.string(),
+  /** In the format FieldsV1. They replace the fields that were kept before. */
+  fields: z.record(z.string(), z.unknown()),
+});
+export type KeptFields = z.infer<typeof keptFields>;
 
 export const answer = z.union([
   z.object({ status: z.number(), body: z.string() }),

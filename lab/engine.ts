@@ -3,7 +3,15 @@
  * official installer, or else builds them from their Go modules. The built version is older,
  * because later versions are not published as Go modules.
  */
-import { existsSync, linkSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import {
+  copyFileSync,
+  existsSync,
+  linkSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  writeFileSync,
+} from "node:fs";
 import { delimiter, join } from "node:path";
 import { hashOf, makeOnce } from "./cache";
 import { isOnPath, run } from "./command";
@@ -15,20 +23,22 @@ const VERSION = "3.259.0";
 const LANGUAGE_HOST_VERSION = "3.68.0";
 const INSTALLER = "https://get.pulumi.com/";
 const INSTALLER_TIMEOUT_MS = 15_000;
-const VERSION_VARIABLE = "github.com/pulumi/pulumi/sdk/v3/go/common/version.Version";
+const ENGINE_MODULE = "github.com/pulumi/pulumi/pkg/v3";
+const SDK_MODULE = "github.com/pulumi/pulumi/sdk/v3";
+const VERSION_VARIABLE = `${SDK_MODULE}/go/common/version.Version`;
 
 const modules = {
   cli: {
     version: VERSION,
     module: "programs",
-    package: "github.com/pulumi/pulumi/pkg/v3/cmd/pulumi",
+    package: `${ENGINE_MODULE}/cmd/pulumi`,
     binary: "pulumi",
     duration: "5 to 10 minutes on 2 cores",
   },
   "language-nodejs": {
     version: LANGUAGE_HOST_VERSION,
     module: "engine/language-nodejs",
-    package: "github.com/pulumi/pulumi/sdk/v3/nodejs/cmd/pulumi-language-nodejs",
+    package: `${SDK_MODULE}/nodejs/cmd/pulumi-language-nodejs`,
     binary: "pulumi-language-nodejs",
     duration: "1 to 2 minutes",
   },
@@ -144,6 +154,41 @@ function wrapLanguageHost(partial: string): void {
   renameSync(join(partial, binary), join(partial, `${binary}.real`));
   const real = join(builtDirectory("language-nodejs"), `${binary}.real`);
   writeFileSync(join(partial, binary), languageHost(real), { mode: 0o755 });
+}
+
+/** How many of the newest versions are tried. The module proxy can lack their dependencies. */
+const NEWEST_CANDIDATES = 5;
+
+/** The path of the newest engine that can be built from its Go module. */
+export async function newestEngine(): Promise<string> {
+  const listed = await run(["go", "list", "-m", "-versions", ENGINE_MODULE]);
+  const versions = listed.split(/\s+/).filter((word) => /^v[\d.]+$/.test(word));
+  for (const version of versions.toReversed().slice(0, NEWEST_CANDIDATES)) {
+    try {
+      const directory = join(cacheDirectory, "engine", `newest-${version}`);
+      return join(await makeOnce(directory, (partial) => buildVersion(version, partial)), "pulumi");
+    } catch (error) {
+      say(`  Pulumi ${version} cannot be built: ${String(error)}`);
+    }
+  }
+  throw new Error(`none of the last ${NEWEST_CANDIDATES} versions of Pulumi can be built`);
+}
+
+/** Starts from the lab's module, so that unchanged libraries are not compiled again. */
+function buildVersion(version: string, directory: string): Promise<void> {
+  const { package: source, binary, duration } = modules.cli;
+  return step(`building ${binary} ${version} from its Go module (takes ${duration})`, async () => {
+    mkdirSync(directory, { recursive: true });
+    for (const file of ["go.mod", "go.sum"]) {
+      copyFileSync(join(moduleDirectory("cli"), file), join(directory, file));
+    }
+    const required = [ENGINE_MODULE, SDK_MODULE].map((one) => `-require=${one}@${version}`);
+    const options = { cwd: directory, timeoutSeconds: 900 };
+    await run(["go", "mod", "edit", ...required], options);
+    await run(["go", "list", "-mod=mod", "-deps", source], options);
+    const linked = { [VERSION_VARIABLE]: version };
+    await goBuild(directory, source, join(directory, binary), { linked });
+  });
 }
 
 /** PATH with the engine first. */

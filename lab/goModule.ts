@@ -2,7 +2,7 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { hashOfFiles, makeOnce } from "./cache";
+import { hashOf, hashOfFiles, makeOnce } from "./cache";
 import { CommandError, attempt, failure, isOnPath } from "./command";
 import type { CommandOptions, CommandResult } from "./command";
 import { cacheDirectory, labSource } from "./paths";
@@ -15,17 +15,19 @@ export interface GoProgram {
   binary: string;
   /** For the message. */
   duration: string;
+  linked?: BuildOptions["linked"];
 }
 
 /** The path of the program's binary. */
 export async function builtProgram(program: GoProgram): Promise<string> {
-  const { module, binary, duration } = program;
+  const { module, binary, duration, linked = {} } = program;
   const sources = join(labSource, module);
-  const directory = join(cacheDirectory, module, `${binary}-${hashOfFiles(sources)}`);
+  const version = hashOf(hashOfFiles(sources), JSON.stringify(linked));
+  const directory = join(cacheDirectory, module, `${binary}-${version}`);
   await makeOnce(directory, (partial) =>
     step(`building ${binary} from its Go module (takes ${duration})`, async () => {
       mkdirSync(partial, { recursive: true });
-      await goBuild(sources, program.package, join(partial, binary));
+      await goBuild(sources, program.package, join(partial, binary), { linked });
     }),
   );
   return join(directory, binary);

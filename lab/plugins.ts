@@ -1,6 +1,7 @@
 /**
- * The provider plugins that the program uses: the official ones if they can be downloaded,
- * otherwise the stand-ins in lab/plugins.
+ * The provider plugins that the program uses: their official releases if they can be downloaded.
+ * Otherwise, the lab has the stand-ins of lab/plugins. With PULUMI_MICROVM_LAB_OFFICIAL=1, it builds
+ * the official plugin `kubernetes` from its Go module, which takes too long for CI.
  */
 import {
   cpSync,
@@ -12,55 +13,62 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
+import { shellQuoted } from "../base/shell";
 import { makeOnce } from "./cache";
 import { attempt } from "./command";
 import { labEnvironment, pulumiHome } from "./environment";
+import { builtProgram } from "./goModule";
 import { cacheDirectory, checkout } from "./paths";
 import { say, step } from "./progress";
 
-const PLUGINS = [
-  { name: "command", version: "1.2.1" },
-  { name: "kubernetes", version: "4.34.2" },
-] as const;
-type Plugin = (typeof PLUGINS)[number];
+const VERSIONS = { command: "1.2.1", kubernetes: "4.34.2" };
+type Plugin = keyof typeof VERSIONS;
 
 const DOWNLOAD_SECONDS = 90;
 const A_DAY_MS = 24 * 3600 * 1000;
 /** A file in a cached plugin's directory: the download failed. */
 const ABSENT = "not-downloaded";
 
+const directoryOf = (plugin: Plugin): string => `resource-${plugin}-v${VERSIONS[plugin]}`;
+
 export async function ensurePlugins(): Promise<void> {
-  for (const plugin of PLUGINS) await ensurePlugin(plugin);
+  for (const plugin of ["command", "kubernetes"] as const) {
+    installPlugin(pulumiHome, plugin, await commandOf(plugin));
+  }
 }
 
-async function ensurePlugin(plugin: Plugin): Promise<void> {
-  const directory = `resource-${plugin.name}-v${plugin.version}`;
-  const target = join(pulumiHome, "plugins", directory);
-  const cached = join(cacheDirectory, "plugins", directory);
-  if (!existsSync(target)) await install(plugin, directory, cached, target);
-  // Installed each time, because it runs the program of this checkout, and another checkout may
-  // have started the lab.
-  if (existsSync(join(cached, ABSENT))) installStandIn(plugin, target);
+async function commandOf(plugin: Plugin): Promise<string[]> {
+  const release = await releaseOf(plugin);
+  if (release !== undefined) return [release];
+  const isBuilt = plugin === "kubernetes" && process.env["PULUMI_MICROVM_LAB_OFFICIAL"] === "1";
+  return isBuilt ? [await builtKubernetesPlugin()] : standInOf(plugin);
 }
 
-/** The official plugin, unless its download failed. */
-async function install(
-  plugin: Plugin,
-  directory: string,
-  cached: string,
-  target: string,
-): Promise<void> {
+/** The command that starts the lab's stand-in. */
+export function standInOf(plugin: Plugin): string[] {
+  return ["node", join(checkout, "bin", "lab", "plugins", plugin, "main.js")];
+}
+
+/** The module has the state of January 2026. It reports the version that the program requires. */
+export function builtKubernetesPlugin(): Promise<string> {
+  const variable = "github.com/pulumi/pulumi-kubernetes/provider/v4/pkg/version.Version";
+  return builtProgram({
+    module: "contract/kubernetes/official",
+    package: ".",
+    binary: "pulumi-resource-kubernetes",
+    duration: "25 minutes of processor time",
+    linked: { [variable]: `v${VERSIONS.kubernetes}` },
+  });
+}
+
+/** The path of the released program. Undefined if its download has failed. */
+async function releaseOf(plugin: Plugin): Promise<string | undefined> {
+  const cached = join(cacheDirectory, "plugins", directoryOf(plugin));
   if (isOld(join(cached, ABSENT))) rmSync(cached, { recursive: true, force: true });
   await makeOnce(cached, (partial) =>
-    step(`downloading the plugin ${plugin.name} ${plugin.version}`, () =>
-      download(plugin, directory, partial),
-    ),
+    step(`downloading the plugin ${plugin} ${VERSIONS[plugin]}`, () => download(plugin, partial)),
   );
-  if (existsSync(join(cached, ABSENT))) return;
-  await makeOnce(target, (partial) => {
-    cpSync(cached, partial, { recursive: true });
-    return Promise.resolve();
-  });
+  return existsSync(join(cached, ABSENT)) ? undefined : join(cached, `pulumi-resource-${plugin}`);
 }
 
 /** A failed download is retried after a day. */
@@ -70,31 +78,29 @@ function isOld(mark: string): boolean {
 }
 
 /** Downloads into a separate Pulumi home, so that the lab never uses an unfinished download. */
-async function download(plugin: Plugin, directory: string, partial: string): Promise<void> {
+async function download(plugin: Plugin, partial: string): Promise<void> {
   const home = `${partial}-home`;
   const answer = await attempt(
-    ["pulumi", "plugin", "install", "resource", plugin.name, plugin.version],
+    ["pulumi", "plugin", "install", "resource", plugin, VERSIONS[plugin]],
     { env: { ...labEnvironment(), PULUMI_HOME: home }, timeoutSeconds: DOWNLOAD_SECONDS },
   );
-  const downloaded = join(home, "plugins", directory);
+  const downloaded = join(home, "plugins", directoryOf(plugin));
   if (answer.code === 0 && existsSync(downloaded)) {
     cpSync(downloaded, partial, { recursive: true });
   } else {
-    say(`  the download failed: using the lab's stand-in, lab/plugins/${plugin.name}`);
+    say("  the download failed: the lab uses its own build or stand-in");
     mkdirSync(partial, { recursive: true });
     writeFileSync(join(partial, ABSENT), answer.stderr);
   }
   rmSync(home, { recursive: true, force: true });
 }
 
-function installStandIn(plugin: Plugin, directory: string): void {
-  const main = join(checkout, "bin", "lab", "plugins", plugin.name, "main.js");
-  const executable = join(directory, `pulumi-resource-${plugin.name}`);
+/** Makes Pulumi start `command` as the plugin. It replaces that of another checkout. */
+export function installPlugin(home: string, plugin: Plugin, command: readonly string[]): void {
+  const directory = join(home, "plugins", directoryOf(plugin));
+  const executable = join(directory, `pulumi-resource-${plugin}`);
+  const script = `#!/bin/sh\nexec ${command.map(shellQuoted).join(" ")} "$@"\n`;
   mkdirSync(directory, { recursive: true });
-  writeFileSync(
-    `${executable}.new`,
-    `#!/bin/sh\nexec node '${main.replaceAll("'", "'\\''")}' "$@"\n`,
-    { mode: 0o755 },
-  );
+  writeFileSync(`${executable}.new`, script, { mode: 0o755 });
   renameSync(`${executable}.new`, executable);
 }

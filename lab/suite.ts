@@ -178,18 +178,18 @@ type Suite = "k0s" | "kubernetes" | "gitea" | "nixos";
  * One of the lab's stand-ins against its contract. A failed suite runs once more, because it has
  * time limits and the machine may have been busy.
  */
-async function contract(suite: Suite): Promise<Result> {
-  const first = await contractRun(suite);
+export async function contract(suite: Suite, ...options: string[]): Promise<Result> {
+  const first = await contractRun(suite, options);
   if (first.code === 0 || CANCELLED.includes(first.code)) return first;
   say(`tests: the contract suite ${suite} failed, and runs once more`);
-  return { ...(await contractRun(suite)), repeated: [`contract ${suite}`] };
+  return { ...(await contractRun(suite, options)), repeated: [`contract ${suite}`] };
 }
 
-async function contractRun(suite: Suite): Promise<Result> {
+async function contractRun(suite: Suite, options: readonly string[]): Promise<Result> {
   const scratch = mkdtempSync(join(tmpdir(), "pulumi-microvm-contract-"));
   const output = join(scratch, "report.json");
   try {
-    const command = ["lab/run", "contract", suite, "--json", output];
+    const command = ["lab/run", "contract", suite, ...options, "--json", output];
     const code = await handOver(command, { cwd: checkout });
     const { passed, failed } = contractCounts(output);
     const causes = code === 0 ? [] : [`contract ${suite}`];

@@ -1,5 +1,4 @@
 /** `pulumi-microvm destroy`: shows what goes and what stays, asks, and runs `pulumi destroy`. */
-import { startProgram } from "../../base/process";
 import { parseUrn } from "../../base/urn";
 import { shortList } from "../../contract/plural";
 import type { DestroyRequest, HostData, StackHosts } from "../../provider/operations";
@@ -11,7 +10,7 @@ import { shortName } from "../preview/urn";
 import { runEngine } from "../progress/engine";
 import type { Shown } from "../progress/tracker";
 import { confirmName } from "../question";
-import { ownCommand, stackOption, watchState } from "../state/pulumi";
+import { ownCommand, stackOption, watchState, startPulumi } from "../state/pulumi";
 import { readSiteQuietly } from "../state/site";
 import { withHosts } from "../state/state";
 import type { StackFlags, StackState } from "../state/state";
@@ -92,7 +91,7 @@ async function runDestroy({ screen }: Terminal, { directory, stack }: StackFlags
   // The provider's notes say what stays, and it does not know of --erase.
   const shown: Shown = { command: "destroy", isKnown: ({ severity }) => severity === "info" };
   const { code, stderr } = await runEngine(screen, shown, (args, variables) =>
-    startProgram("pulumi", [...command, ...args], {
+    startPulumi([...command, ...args], {
       cwd: directory,
       env: { ...process.env, ...variables },
     }),

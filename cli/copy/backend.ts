@@ -9,14 +9,13 @@ import { extname, join, resolve } from "node:path";
 import { parse, stringify } from "yaml";
 import { z } from "zod";
 import { readIfPossible } from "../../base/files";
-import { startProgram } from "../../base/process";
 import type { Finished, ProgramOptions, Started } from "../../base/process";
 import { projectFile, shownPath } from "../../base/project";
 import { NotYet, poll } from "../../base/wait";
 import { CliError, EXIT, refuse } from "../errors";
 import type { Screen } from "../progress/display";
 import { runEngine } from "../progress/engine";
-import { pulumiText, selectedStack } from "../state/pulumi";
+import { pulumiText, selectedStack, startPulumi } from "../state/pulumi";
 import type { StackFlags } from "../state/state";
 import type { Watchdog } from "./watchdog";
 
@@ -183,7 +182,7 @@ export class Backend {
   }
 
   private start(args: string[], options: ProgramOptions): Started {
-    const started = startProgram("pulumi", args, options);
+    const started = startPulumi(args, options);
     const { pid } = started.child;
     if (pid !== undefined) for (const watchdog of this.watchdogs) watchdog.watch(pid);
     return started;

@@ -1,4 +1,4 @@
-/** The plugins that Pulumi would have to download in the first preview. */
+/** The plugins that Pulumi would have to download, or would take in an older version. */
 import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { parse } from "yaml";
@@ -33,15 +33,38 @@ export async function pluginFindings(
   const file = projectFile(directory);
   const settings = dataOf(file === undefined ? undefined : readFileSync(file, "utf8"));
   const own = project.safeParse(settings).data?.plugins.providers ?? [];
-  const isPresent = ({ name, version }: Plugin): boolean =>
-    own.some((one) => one.name === name) ||
-    findProgram(`pulumi-resource-${name}`) !== undefined ||
-    installed.some(
+  const findingsOf = async (plugin: Plugin): Promise<Finding[]> => {
+    const { name, version } = plugin;
+    if (own.some((one) => one.name === name)) return [];
+    const onPath = ambientPlugin(name);
+    if (onPath !== undefined) return ambientFindings(plugin, onPath);
+    const isCached = installed.some(
       (one) => one.kind === "resource" && one.name === name && one.version === version,
     );
-  return needed(model?.gitOps)
-    .filter((plugin) => !isPresent(plugin))
-    .map(notInstalled);
+    return isCached ? [] : [notInstalled(plugin)];
+  };
+  return (await Promise.all(needed(model?.gitOps).map(findingsOf))).flat();
+}
+
+/** The file on PATH that Pulumi prefers to its cache, whatever its version. */
+function ambientPlugin(name: string): string | undefined {
+  const isIgnored = /^(1|true)$/i.test(process.env["PULUMI_IGNORE_AMBIENT_PLUGINS"] ?? "");
+  return isIgnored ? undefined : findProgram(`pulumi-resource-${name}`)?.file;
+}
+
+async function ambientFindings({ name, version }: Plugin, file: string): Promise<Finding[]> {
+  // It loads gRPC, which no other command needs.
+  const { versionOfPlugin } = await import("./pluginVersion.js");
+  const found = await versionOfPlugin(file);
+  if (found !== undefined && found.localeCompare(version, "en", { numeric: true }) >= 0) return [];
+  const fault = found === undefined ? "reports no version" : `is ${found}`;
+  return [
+    here(
+      `the Pulumi plugin ${name} on PATH ${fault}, and hides the required ${version}`,
+      `Uninstall ${file}, or take it off PATH. Then run: ` +
+        `pulumi plugin install resource ${name} ${version}`,
+    ),
+  ];
 }
 
 /** The engine starts a plugin in the version of its npm package. */

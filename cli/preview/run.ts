@@ -1,11 +1,12 @@
 /** Runs `pulumi preview` or `up`. Only the user can read the files of its output. */
 import type { ChildProcess } from "node:child_process";
-import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { closeSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { startProgram } from "../../base/process";
+import { makePrivateDirectory, removePrivateDirectory } from "../../base/privateDirectory";
 import type { Finished } from "../../base/process";
 import { NOTICES_FILE } from "../../contract/notices";
+import { startPulumi } from "../state/pulumi";
 import type { Recording } from "./build";
 
 interface RunOptions {
@@ -52,7 +53,7 @@ async function record(
   command: (planFile: string) => string[],
   follow?: Follower,
 ): Promise<Recording> {
-  const place = mkdtempSync(join(tmpdir(), "pulumi-microvm-preview-"));
+  const place = makePrivateDirectory(tmpdir());
   const [events, notices, plan] = [
     join(place, "events"),
     join(place, "notices"),
@@ -63,7 +64,7 @@ async function record(
     const log = [`--event-log=${events}`, ...(stack === undefined ? [] : [`--stack=${stack}`])];
     const env = { ...process.env, PULUMI_DEBUG_COMMANDS: "true", [NOTICES_FILE]: notices };
     const words = [...command(plan), ...log, ...args];
-    const pulumi = startProgram("pulumi", words, { cwd: directory, env, output });
+    const pulumi = startPulumi(words, { cwd: directory, env, output });
     passSignals(pulumi.child);
     await follow?.(events, pulumi.finished);
     const { code, stderr } = await pulumi.finished;
@@ -72,7 +73,7 @@ async function record(
     const lastLines = stderr.split("\n").slice(-MOST_LINES).join("\n");
     return { ...files, stderr: lastLines, exitCode: code < 0 ? 1 : code };
   } finally {
-    rmSync(place, { recursive: true, force: true });
+    removePrivateDirectory(place);
   }
 }
 

@@ -1,10 +1,16 @@
 /** Runs Pulumi's commands for the state and the configuration of a stack. */
 import { readFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { parse } from "yaml";
 import { z } from "zod";
-import { runProgram } from "../../base/process";
+import {
+  makePrivateDirectory,
+  removePrivateDirectory,
+  sweepPrivateDirectories,
+} from "../../base/privateDirectory";
+import { runProgram, startProgram } from "../../base/process";
 import { projectFile } from "../../base/project";
-import type { Finished } from "../../base/process";
+import type { Finished, ProgramOptions, Started } from "../../base/process";
 import { CliError, EXIT } from "../errors";
 
 /** Stdout of `pulumi ARGS`. Its own message is the error if it fails. */
@@ -37,6 +43,18 @@ export const run = (cwd: string, args: readonly string[], input?: string): Promi
     cwd,
     ...(input !== undefined && { input }),
   });
+
+/**
+ * Starts Pulumi with a TMPDIR of its own, which goes when Pulumi ends. Plugins leave credentials
+ * there. The directory of a killed command goes with the next one.
+ */
+export function startPulumi(args: readonly string[], options: ProgramOptions): Started {
+  sweepPrivateDirectories();
+  const TMPDIR = makePrivateDirectory(tmpdir());
+  const env = { ...(options.env ?? process.env), TMPDIR };
+  const { child, finished } = startProgram("pulumi", args, { ...options, env });
+  return { child, finished: finished.finally(() => removePrivateDirectory(TMPDIR)) };
+}
 
 export const stackOption = (stack: string | undefined): string[] =>
   stack === undefined ? [] : [`--stack=${stack}`];

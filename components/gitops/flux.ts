@@ -12,8 +12,9 @@ import type { Bootstrap } from "../../gitops/bootstrap/bootstrap";
 import type { StatedObject } from "../../gitops/bootstrap/files";
 import { FluxControllers, FluxHandOver } from "./resources";
 import type { GitSeed, Writing } from "./resources";
-import { kubernetesObject, secretData } from "./kubernetes";
+import { secretData } from "./kubernetes";
 import type { ObjectArgs } from "./kubernetes";
+import type { ClusterObject, ClusterObjects, ObjectOptions } from "./objects";
 import { merged, sortedJson } from "../../gitops/tree/json";
 import type { JsonMap } from "../../gitops/tree/json";
 import { dataOf, isSame, shown } from "../../gitops/tree/objects";
@@ -42,6 +43,8 @@ export interface FluxArgs {
   settings: Record<string, string>;
   /** Data of the Secret cluster-secrets. */
   secrets?: pulumi.Output<Record<string, string>> | undefined;
+  /** That data has no entries. Default: false. */
+  areSecretsEmpty?: boolean | undefined;
   /** Decrypts what SOPS has encrypted in the tree. */
   ageKey?: pulumi.Output<string> | undefined;
   caFingerprint: pulumi.Input<string>;
@@ -61,8 +64,7 @@ export interface FluxArgs {
   push: (...after: pulumi.Resource[]) => GitSeed;
   /** The site stops the API. Default: false. */
   isStopped?: boolean | undefined;
-  /** The provider of the plugin `kubernetes`. */
-  kubernetes: pulumi.ProviderResource;
+  objects: ClusterObjects;
   /** The API, and the resources that Flux's pods need. */
   after: pulumi.Input<pulumi.Resource>[];
 }
@@ -72,7 +74,7 @@ export class Flux extends pulumi.ComponentResource {
 
   constructor(args: FluxArgs, opts?: pulumi.ComponentResourceOptions) {
     super(`${COMPONENTS}Flux`, NAME, {}, opts);
-    const { manifests, settings, secrets, ageKey, source, path, push, kubernetes, after } = args;
+    const { manifests, settings, secrets, ageKey, source, path, push, objects, after } = args;
     const { caFingerprint, digest = digestOf(manifests), bootstrap } = args;
     const sync = bootstrap?.sync;
     const controllers = new FluxControllers(
@@ -89,13 +91,13 @@ export class Flux extends pulumi.ComponentResource {
     // The push comes after the controllers, which refuse a cluster where an earlier Flux could
     // delete objects after a push.
     const seed = push(controllers);
-    const object = (name: string, what: ObjectArgs, dependsOn: pulumi.Resource[]) =>
-      kubernetesObject(
+    const object = (name: string, what: ObjectArgs, dependsOn: ObjectOptions["dependsOn"]) =>
+      objects.add(
         name,
         // `flux bootstrap`, people or a tree may have created this object earlier. No tree contains
         // it now.
         { ...what, isForced: true },
-        { parent: this, provider: kubernetes, dependsOn },
+        { parent: this, dependsOn },
       );
     const { user: username, password } = source;
     // The component Gitea makes its own Secret, with the same entries.
@@ -105,9 +107,11 @@ export class Flux extends pulumi.ComponentResource {
     );
     const isOurs = ({ kind, name, namespace = "" }: ObjectArgs): boolean =>
       name !== "" && !stated.some((one) => isSame(one, { kind, name, namespace }));
+    // The API drops an empty `data`, so the plugin would find a difference in every run.
+    const secret = secrets && (args.areSecretsEmpty ? { type: "Opaque" } : secretData(secrets));
     const needed = [
       objectOf(SETTINGS, { data: settings }),
-      ...(secrets === undefined ? [] : [objectOf(SECRETS, secretData(secrets))]),
+      ...(secret === undefined ? [] : [objectOf(SECRETS, secret)]),
       ...(ageKey === undefined ? [] : [secretOf(ageSecretOf(sync), { "age.agekey": ageKey })]),
     ]
       .filter(isOurs)
@@ -116,11 +120,18 @@ export class Flux extends pulumi.ComponentResource {
     const credentials = [secretOf(login, { username, password })]
       .filter(isOurs)
       .map((what) => object(login, what, [controllers]));
-    const ownRoot = (): pulumi.Resource => {
-      const repository = object("git-repository", gitRepository(source), [...credentials, seed]);
+    const ownRoot = (): ClusterObject => {
+      const repository = object("git-repository", gitRepository(source), [
+        ...whenApplied(credentials),
+        seed,
+      ]);
       const listed = ageKey === undefined ? bootstrap?.ageSecret : undefined;
       const root = rootKustomization(path, (ageKey ?? listed) !== undefined, listed);
-      return object("kustomization", objectOf(root, { spec: root.spec }), [repository, ...needed]);
+      return object(
+        "kustomization",
+        objectOf(root, { spec: root.spec }),
+        whenApplied([repository, ...needed]),
+      );
     };
     const handOver = new FluxHandOver(
       NAME,
@@ -136,13 +147,19 @@ export class Flux extends pulumi.ComponentResource {
           secretObjects: pulumi.secret(textsOf(stated.filter(({ isSecret }) => isSecret))),
         }),
       },
-      { parent: this, dependsOn: sync ? [...needed, ...credentials, seed] : [ownRoot()] },
+      {
+        parent: this,
+        dependsOn: sync ? [...whenApplied([...needed, ...credentials]), seed] : [ownRoot().applied],
+      },
     );
     // The hand-over reports who changes the GitRepository and the root Kustomization.
     this.writing = [...needed, ...credentials, controllers, handOver];
     this.registerOutputs();
   }
 }
+
+const whenApplied = (objects: ClusterObject[]): Promise<pulumi.Resource>[] =>
+  objects.map((one) => one.applied);
 
 function textsOf(stated: readonly StatedObject[]): Record<string, string> {
   return Object.fromEntries(stated.map((one) => [shown(one), sortedJson(applied(one))]));

@@ -5,9 +5,6 @@
 import { appendFileSync } from "node:fs";
 import { isDeepStrictEqual } from "node:util";
 import { printableLines } from "../../base/printable";
-import { ApiFailure } from "../../clients/kube/failure";
-import type { KubeRequests } from "../../clients/kube/objectClient";
-import { ASK_CLUSTER, answer } from "../../contract/askCluster";
 import { messageOf } from "../../contract/errors";
 import type { FluxNotice, FluxPlan } from "../../contract/fluxPlan";
 import { fluxDataLines, fluxPlanLines } from "../../contract/fluxPlanText";
@@ -16,13 +13,14 @@ import { forecast } from "../../gitops/forecast/forecast";
 import type { Forecast } from "../../gitops/forecast/forecast";
 import type { Reading } from "../../gitops/forecast/versions";
 import { DETACHED } from "../../gitops/repository";
-import { at, isMap, mapAt, textAt } from "../../gitops/tree/json";
+import { at, mapAt, textAt } from "../../gitops/tree/json";
 import type { JsonMap } from "../../gitops/tree/json";
 import { dataOf, isKustomization, isSame, keyOf } from "../../gitops/tree/objects";
 import { SECRETS, SETTINGS } from "../../gitops/tree/pulumiObjects";
-import { askEngine, lastResources } from "../sdk/lastState";
+import { lastOutputsOf, lastResources } from "../sdk/lastState";
 import * as pulumi from "../sdk/pulumi";
-import { allRegistered, knownValue } from "../sdk/registration";
+import { allRegistered, knownValue, plainError } from "../sdk/registration";
+import { clusterAccessOf } from "./clusterAccess";
 
 /** Asks the cluster after these resources. Rejects with a RunError if the run must not go on. */
 export type Forecaster = (
@@ -36,16 +34,6 @@ interface Push {
   faults: readonly string[];
 }
 
-/** How the engine marks a secret. */
-const SIGNATURE = "4dabf18193072939515e22adb298388d";
-const secret = (value: string) => ({ [SIGNATURE]: "1b47061264138c4ac30d75fd1eb44270", value });
-
-function revealed(map: unknown): JsonMap {
-  const open = (_: string, one: unknown) => (isMap(one) && SIGNATURE in one ? one["value"] : one);
-  const plain: unknown = JSON.parse(JSON.stringify(map ?? {}), open);
-  return isMap(plain) ? plain : {};
-}
-
 /**
  * Makes the forecaster of a tree. Without `push`, Flux reads another Git server. `managesFlux`:
  * Pulumi applies its root. `retainsVolumes`: the site has `cluster.retainVolumes`.
@@ -57,8 +45,8 @@ export function forecasterOf(
   retainsVolumes = false,
 ): Forecaster {
   return async (parent, caFingerprint, after) => {
-    const provider = parent.getProvider(ASK_CLUSTER);
-    if (provider === undefined) return;
+    const cluster = clusterAccessOf(parent);
+    if (cluster === undefined) return;
     const isPushed = push !== undefined;
     const last = isPushed ? await lastRun() : { seed: undefined, objects: [] };
     const isKnown = (at(last.seed, "managesFlux") ?? managesFlux) === managesFlux;
@@ -66,7 +54,7 @@ export function forecasterOf(
     await allRegistered((await knownValue(pulumi.all(after))) ?? []);
     const isAbsent = pulumi.isDryRun() && !(await knownValue(caFingerprint));
     const isFirstPush = isPushed && (last.seed === undefined || !isKnown);
-    const api = isAbsent ? undefined : apiOf(provider);
+    const api = isAbsent ? undefined : cluster;
     const delivery = { isPushed, isFirstPush, managesFlux, retainsVolumes };
     const found = await forecast(reading, api, delivery).catch((error: unknown) =>
       unknownAfter(error, isPushed),
@@ -77,12 +65,6 @@ export function forecasterOf(
   };
 }
 
-/** The SDK would print a stack, and add `error serializing property` for each dependent value. */
-function plainError(text: string): Error {
-  const error = Object.assign(new pulumi.RunError(text), { stack: "" });
-  return Object.defineProperty(error, "message", { get: () => text, set: () => undefined });
-}
-
 /** The recorded outputs of the GitSeed, and of the objects of the plugin `kubernetes`. */
 interface LastRun {
   seed: JsonMap | undefined;
@@ -90,14 +72,11 @@ interface LastRun {
 }
 
 async function lastRun(): Promise<LastRun> {
-  const all = (await lastResources().catch((): unknown[] => [])).filter(isMap);
-  const ofType = (prefix: string): JsonMap[] =>
-    all.flatMap((one) =>
-      textAt(one, "type").startsWith(prefix) ? [revealed(one["outputs"])] : [],
-    );
-  const seeds = ofType("microvm:index:GitSeed");
+  const resources = lastResources();
+  const seeds = await lastOutputsOf("microvm:index:GitSeed", resources);
+  const objects = await lastOutputsOf("kubernetes:", resources);
   // In a program with several sites, the records cannot be told apart.
-  return { seed: seeds.length === 1 ? seeds[0] : undefined, objects: ofType("kubernetes:") };
+  return { seed: seeds.length === 1 ? seeds[0] : undefined, objects };
 }
 
 /** Whether the run gives Flux nothing new: no commit, no variable and no path. */
@@ -118,22 +97,6 @@ function isAsRecorded({ settings, path }: Reading, push: Push, last: LastRun): b
     hasData(SECRETS, settings.secrets) &&
     roots.every((one) => mapAt(one, "spec")["path"] === `./${path}`)
   );
-}
-
-function apiOf(resource: pulumi.ProviderResource): KubeRequests {
-  return {
-    async request(_limits, request) {
-      const provider = (await pulumi.ProviderResource.register(resource)) ?? "";
-      const args = { question: secret(JSON.stringify(request)) };
-      const result = revealed((await askEngine(ASK_CLUSTER, args, { provider }))?.toJavaScript());
-      const text = textAt(result, "answer");
-      if (text === "") throw new Error("the configuration of the provider is not known yet");
-      const said = answer.parse(JSON.parse(text));
-      if ("silence" in said) throw new Error(said.silence);
-      if ("code" in said) throw new ApiFailure(said.code, said.reason, said.message);
-      return { ...said, headers: {} };
-    },
-  };
 }
 
 /** A preview goes on, because its `up` may repair the cluster. That `up` asks again. */

@@ -19,6 +19,8 @@ import type { Bootstrap } from "../../gitops/bootstrap/bootstrap";
 import { Flux } from "./flux";
 import type { Forecaster } from "./forecast";
 import { kubeconfigFor, kubernetesProvider } from "./kubernetes";
+import { ClusterObjects } from "./objects";
+import { clusterAccessOf } from "./clusterAccess";
 import type { SiteRepository } from "../../gitops/repository";
 import { at, sortedJson } from "../../gitops/tree/json";
 import { COMPONENTS } from "../../contract/components";
@@ -87,6 +89,8 @@ export interface GitOpsArgs {
   /** `isRootInTree`: Flux applies the root Kustomization of the bootstrap itself. */
   bootstrap?: (Bootstrap & { isRootInTree: boolean }) | undefined;
   secrets: ClusterSecrets;
+  /** `clusterSecrets` is a map without entries. Default: false. */
+  areSecretsEmpty?: boolean | undefined;
   /** Absent: nothing says what Flux does with the tree. */
   forecaster?: Forecaster | undefined;
 }
@@ -102,6 +106,7 @@ export type SiteGitOps = Pick<
   | "manifestsDigest"
   | "bootstrap"
   | "secrets"
+  | "areSecretsEmpty"
   | "forecaster"
 > & {
   /** The stack output of that name. Absent: no Service of the tree asks for it. */
@@ -111,7 +116,7 @@ export type SiteGitOps = Pick<
 /** The API of the cluster, as this machine reaches it without the hypervisors. */
 interface DirectAccess {
   api: ClusterApi;
-  kubernetes: pulumi.ProviderResource;
+  objects: ClusterObjects;
 }
 
 export class GitOps extends pulumi.ComponentResource {
@@ -213,12 +218,17 @@ export class GitOps extends pulumi.ComponentResource {
     const { caFingerprint } = resource;
     const connection = knownValue(pulumi.output(api.connection));
     const kubeconfig = kubeconfigFor(resource.kubeconfig, connection, this.args.isStopped);
-    return { api, kubernetes: kubernetesProvider(NAME, { caFingerprint, kubeconfig }, options) };
+    const provider = kubernetesProvider(NAME, { caFingerprint, kubeconfig }, options);
+    const access = ready.then(async () => {
+      const runs = this.args.isStopped !== true && (await knownValue(caFingerprint)) !== undefined;
+      return runs ? clusterAccessOf(this) : undefined;
+    });
+    return { api, objects: new ClusterObjects(provider, access) };
   }
 
   private handOver(
     gitea: Gitea,
-    { api, kubernetes }: DirectAccess,
+    { api, objects }: DirectAccess,
     network: pulumi.Input<pulumi.Resource>[],
   ): Flux | undefined {
     const { tree, settings, manifests, secrets, resource, bootstrap, isStopped } = this.args;
@@ -261,13 +271,14 @@ export class GitOps extends pulumi.ComponentResource {
         caFingerprint: resource.caFingerprint,
         settings,
         secrets: secrets.clusterSecrets,
+        areSecretsEmpty: this.args.areSecretsEmpty,
         ageKey: secrets.ageKey,
         source: { url, branch, ...account, hasSubmodules: tree.submodules !== undefined },
         path,
         tree: fromProject(directory),
         push,
         isStopped,
-        kubernetes,
+        objects,
         after: [accepted, ...network],
       },
       { parent: this },

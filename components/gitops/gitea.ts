@@ -5,7 +5,8 @@
 import { parseValues } from "../../contract/json";
 import type { SeedRelease } from "../../contract/resources/seed";
 import * as pulumi from "../sdk/pulumi";
-import { kubernetesObject, secretData } from "./kubernetes";
+import { secretData } from "./kubernetes";
+import type { ClusterObjects } from "./objects";
 import type { Writing } from "./resources";
 import { GITEA_ADMIN as ADMIN } from "../../gitops/tree/pulumiObjects";
 import { at } from "../../gitops/tree/json";
@@ -27,7 +28,7 @@ export interface GiteaArgs extends Pick<AddOnArgs, "cluster" | "seed" | "after" 
   password: pulumi.Output<string>;
   /** The API, as this machine reaches it. The add-on depends on it. */
   api: pulumi.Resource;
-  kubernetes: pulumi.ProviderResource;
+  objects: ClusterObjects;
 }
 
 export class Gitea extends pulumi.ComponentResource {
@@ -38,21 +39,20 @@ export class Gitea extends pulumi.ComponentResource {
 
   constructor(args: GiteaArgs, opts?: pulumi.ComponentResourceOptions) {
     super(`${COMPONENTS}Gitea`, "gitea-server", {}, opts);
-    const { cluster, seed, after, node, storageClass, password, api, kubernetes } = args;
+    const { cluster, seed, after, node, storageClass, password, api, objects } = args;
     const release = releaseOf(args);
     const { namespace, releaseName } = release;
     const className = textIn(release, "global", "storageClass") || (storageClass ?? "");
-    const options = { parent: this, provider: kubernetes };
-    const space = kubernetesObject(
+    const space = objects.add(
       namespace,
       { apiVersion: "v1", kind: "Namespace", name: namespace },
-      { ...options, dependsOn: [api] },
+      { parent: this, dependsOn: [api] },
     );
     const content = secretData({ username: args.user, password });
-    const admin = kubernetesObject(
+    const admin = objects.add(
       ADMIN,
       { apiVersion: "v1", kind: "Secret", name: ADMIN, namespace, content },
-      { ...options, dependsOn: [space] },
+      { parent: this, dependsOn: [space.applied] },
     );
     const server = new AddOn(
       "GiteaServer",
@@ -66,7 +66,7 @@ export class Gitea extends pulumi.ComponentResource {
         first: { persistence: { storageClass: className } },
         defaultIsCeph: className === "" && args.defaultIsCeph === true,
         owner: "pulumi",
-        after: pulumi.output(after).apply((all) => [admin, ...all]),
+        after: pulumi.output(after).apply((all) => [admin.applied, ...all]),
       },
       { parent: this },
     );

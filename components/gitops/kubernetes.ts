@@ -6,14 +6,30 @@ import type * as custom from "@pulumi/kubernetes/apiextensions";
 import type * as core from "@pulumi/kubernetes/core/v1";
 import type * as provider from "@pulumi/kubernetes/provider";
 import * as pulumi from "../sdk/pulumi";
+import { lastOutputsOf } from "../sdk/lastState";
 import { handled } from "../sdk/managed";
+import { knownValue } from "../sdk/registration";
+import { MANAGER } from "./objectCheck";
 import type { Writing } from "./resources";
 
 /**
- * The time limit of a request. The plugin's default is 32 s. It makes several requests before it
- * gives up, so a preview could take more than a minute if the network drops packets.
+ * The time limit of a request, for a new stack. The plugin takes the API for unreachable unless its
+ * whole schema arrives in this time: 300 kB, and more with each add-on.
  */
-const TIMEOUT_SECONDS = 15;
+const TIMEOUT_SECONDS = 120;
+
+/** The plugin's variable for that limit. Without it, a stack keeps the limit that it has. */
+export const TIMEOUT_VARIABLE = "PULUMI_K8S_CLIENT_TIMEOUT";
+
+/** No request leaves this machine for such a server, and the plugin's warning quotes its name. */
+const STOPPED = JSON.stringify({
+  clusters: [{ name: "none", cluster: { server: "stopped://the-site-stops-this-cluster" } }],
+  contexts: [{ name: "none", context: { cluster: "none" } }],
+  "current-context": "none",
+});
+
+/** Up to 0.8.0, a stopped cluster got this kubeconfig. A change would show in the preview. */
+const FORMERLY_STOPPED = "{}";
 
 export interface KubernetesProviderArgs {
   /**
@@ -35,15 +51,21 @@ export function kubeconfigFor(
   isStopped = false,
 ): pulumi.Output<string> {
   return kubeconfig.apply(async (text) => {
-    if (isStopped) return "{}";
+    if (isStopped) return stoppedKubeconfig();
     const id = await connection;
     return id === undefined ? text : `${text}# connection ${id}\n`;
   });
 }
 
+async function stoppedKubeconfig(): Promise<string> {
+  const providers = await lastOutputsOf("pulumi:providers:kubernetes");
+  const isFormer = providers.some(({ kubeconfig }) => kubeconfig === FORMERLY_STOPPED);
+  return isFormer ? FORMERLY_STOPPED : STOPPED;
+}
+
 /**
  * If the API is unreachable, the plugin skips all changes without an error, even in an `up`. Every
- * object therefore depends on `ClusterApi`, which waits for the API.
+ * object therefore depends on `ClusterApi`, which waits for the API, and objects.ts verifies it.
  */
 export function kubernetesProvider(
   name: string,
@@ -51,6 +73,7 @@ export function kubernetesProvider(
   opts?: pulumi.ResourceOptions,
 ): pulumi.ProviderResource {
   const { Provider } = pulumi.load<typeof provider>("@pulumi/kubernetes/provider");
+  const timeout = statedTimeout();
   const args: provider.ProviderArgs = {
     clusterIdentifier: caFingerprint,
     kubeconfig: pulumi.secret(kubeconfig),
@@ -62,9 +85,24 @@ export function kubernetesProvider(
     enableConfigMapMutable: true,
     // Repeats an interrupted creation. A field of another manager is still a conflict.
     upsertExistingObjects: true,
-    kubeClientSettings: { timeout: TIMEOUT_SECONDS },
+    kubeClientSettings: { timeout: timeout ?? TIMEOUT_SECONDS },
   };
-  return new Provider(name, args, opts);
+  const ignoreChanges = timeout === undefined ? ["kubeClientSettings"] : [];
+  return new Provider(name, args, { ...opts, ignoreChanges });
+}
+
+function statedTimeout(): number | undefined {
+  const text = process.env[TIMEOUT_VARIABLE] ?? "";
+  if (text === "") return undefined;
+  if (/^\d{1,6}$/.test(text)) return Number(text);
+  throw new pulumi.RunError(`${TIMEOUT_VARIABLE} must be a number of seconds, such as 600`);
+}
+
+/** Lets the plugin read an object. That read stays in the state until the next run. */
+export async function reachesApi(provider: pulumi.ProviderResource): Promise<boolean> {
+  const { Namespace } = pulumi.load<typeof core>("@pulumi/kubernetes/core/v1");
+  const probe = handled(Namespace.get("api-probe", "kube-system", { provider }));
+  return (await knownValue(probe.metadata))?.uid !== undefined;
 }
 
 export interface ObjectArgs {
@@ -81,8 +119,7 @@ export interface ObjectArgs {
 }
 
 const ANNOTATIONS = {
-  // The name must never change. Otherwise, a repeated creation would conflict with the first one.
-  "pulumi.com/patchFieldManager": "pulumi-microvm",
+  "pulumi.com/patchFieldManager": MANAGER,
   // Prevents Flux from deleting the object. Flux deletes objects that leave its tree, and
   // everything that a deleted Kustomization has applied. The flux-operator does the same with
   // objects from the `sync` of its FluxInstance.
@@ -92,24 +129,39 @@ const ANNOTATIONS = {
 
 const FORCED = { "pulumi.com/patchForce": "true" };
 
-/**
- * Removing this resource does not delete the object. Deleting a namespace or a Kustomization would
- * delete everything in it.
- */
-export function kubernetesObject(
-  resourceName: string,
-  { apiVersion, kind, name, namespace, labels, isForced, content }: ObjectArgs,
-  opts: pulumi.CustomResourceOptions,
-): Writing {
+/** The object as the API gets it. Its content can have outputs. */
+export function manifestOf(args: ObjectArgs): {
+  apiVersion: string;
+  kind: string;
+  metadata: object;
+} {
+  const { apiVersion, kind, name, namespace, labels, isForced, content } = args;
   const metadata = {
     name,
     ...(namespace !== undefined && { namespace }),
     ...(labels && { labels }),
     annotations: { ...ANNOTATIONS, ...(isForced === true && FORCED) },
   };
-  const args = { metadata, ...content };
-  const options = pulumi.mergeOptions(opts, { retainOnDelete: true });
-  let object: pulumi.Resource;
+  return { apiVersion, kind, metadata, ...content };
+}
+
+/**
+ * Removing this resource does not delete the object. Deleting a namespace or a Kustomization would
+ * delete everything in it.
+ */
+export function kubernetesObject(
+  resourceName: string,
+  stated: ObjectArgs,
+  opts: pulumi.CustomResourceOptions,
+): Writing & pulumi.CustomResource {
+  const { name, namespace } = stated;
+  const { apiVersion, kind, ...args } = manifestOf(stated);
+  const options = pulumi.mergeOptions(opts, {
+    retainOnDelete: true,
+    // Tools such as `kubectl apply` repeat the values of a Secret in an annotation.
+    ...(kind === "Secret" && { additionalSecretOutputs: ["metadata"] }),
+  });
+  let object: pulumi.CustomResource;
   if (kind === "Namespace" || kind === "ConfigMap" || kind === "Secret") {
     const Class = pulumi.load<typeof core>("@pulumi/kubernetes/core/v1")[kind];
     object = new Class(resourceName, args, options);

@@ -37,7 +37,8 @@ export async function readSiteGitOps(
   const disks = disksOf(site.vms, site.hypervisors);
   const secrets = configured();
   if (needsPassword(gitOps)) await requirePassword(secrets);
-  const read = await readGitOps({ ...gitOps, siteFile, site }, disks, await plainOf(secrets));
+  const plain = await plainOf(secrets);
+  const read = await readGitOps({ ...gitOps, siteFile, site }, disks, plain);
   const { bootstrap } = read;
   for (const text of gitOps.tree ? exampleKeyWarnings(gitOps.tree.directory) : []) {
     void pulumi.log.warn(text);
@@ -59,6 +60,7 @@ export async function readSiteGitOps(
     bootstrap,
     web: await webOf(read.reading?.tree.objects ?? [], site),
     secrets: bootstrap ? await withPasswordOf(bootstrap.administrator, secrets) : secrets,
+    areSecretsEmpty: plain.clusterSecrets && Object.keys(plain.clusterSecrets).length === 0,
   };
 }
 

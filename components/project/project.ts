@@ -1,7 +1,9 @@
 /** The user's Pulumi project: its directory, and the site file of the stack. */
+import { realpathSync } from "node:fs";
 import { isAbsolute } from "node:path";
 import * as pulumi from "../sdk/pulumi";
 import { NoSiteFile, nearestProject, shownPath } from "../../base/project";
+import { ifPossible } from "../../contract/errors";
 import type { SiteModel } from "../../site/model";
 import { SiteError, formatIssue } from "../../site/parse/issues";
 import type { Issue } from "../../site/parse/issues";
@@ -25,12 +27,13 @@ export function siteError(model: SiteModel, issues: readonly Issue[]): pulumi.Ru
 /**
  * The directory of Pulumi.yaml. Paths in the stack's configuration are relative to it, wherever
  * this package is installed. Older language hosts do not pass it. In that case, it is the nearest
- * parent of the working directory that has a Pulumi.yaml.
+ * parent of the working directory that has a Pulumi.yaml. The path has no symbolic links, so the
+ * state does not depend on the way by which the user has entered the project.
  */
 export function projectDirectory(): string {
   const passed = pulumi.getRootDirectory();
   // The SDK's default is a text that is not a path.
-  if (isAbsolute(passed)) return passed;
+  if (isAbsolute(passed)) return ifPossible(() => realpathSync(passed)) ?? passed;
   const current = process.cwd();
   return nearestProject(current) ?? current;
 }

@@ -5,6 +5,8 @@ import type * as messages from "@pulumi/pulumi/proto/resource_pb";
 import type * as structs from "google-protobuf/google/protobuf/struct_pb";
 import { z } from "zod";
 import { messageOf } from "../../contract/errors";
+import { isMap } from "../../contract/json";
+import type { JsonMap } from "../../contract/json";
 import { handled } from "./managed";
 import * as pulumi from "./pulumi";
 import { knownValue } from "./registration";
@@ -12,6 +14,22 @@ import { knownValue } from "./registration";
 const MESSAGES = "@pulumi/pulumi/proto/resource_pb";
 const answer = z.object({ outputs: z.record(z.string(), z.unknown()) });
 let references = 0;
+
+/** How the engine marks a secret. */
+const SIGNATURE = "4dabf18193072939515e22adb298388d";
+
+/** A secret argument for `askEngine`. */
+export function secretText(value: string): Record<string, string> {
+  return { [SIGNATURE]: "1b47061264138c4ac30d75fd1eb44270", value };
+}
+
+/** An answer of the engine, with the plain values of its secrets. */
+export function revealed(map: unknown): JsonMap {
+  const open = (_: string, one: unknown): unknown =>
+    isMap(one) && SIGNATURE in one ? one["value"] : one;
+  const plain: unknown = JSON.parse(JSON.stringify(map ?? {}), open);
+  return isMap(plain) ? plain : {};
+}
 
 /**
  * The type and the outputs of each resource, or else the stack outputs, if the engine does not list
@@ -52,6 +70,20 @@ async function readResources(): Promise<unknown[]> {
   const listed = answer.safeParse(found?.toJavaScript()).data;
   if (listed === undefined) throw new Error("the engine's answer has an unknown format");
   return Object.values(listed.outputs);
+}
+
+/**
+ * The plain outputs of the resources whose type begins with `prefix`. Empty if the engine does not
+ * list the resources.
+ */
+export async function lastOutputsOf(
+  prefix: string,
+  resources: Promise<unknown[]> = lastResources(),
+): Promise<JsonMap[]> {
+  const all = (await resources.catch((): unknown[] => [])).filter(isMap);
+  return all
+    .filter(({ type }) => typeof type === "string" && type.startsWith(prefix))
+    .map(({ outputs }) => revealed(outputs));
 }
 
 /**

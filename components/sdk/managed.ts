@@ -2,6 +2,7 @@
 import type { OutputsOf, ResourceType } from "../../contract/resources";
 import { SECRETS } from "../../contract/resources/secrets";
 import * as pulumi from "./pulumi";
+import { expectRegistration } from "./unfinished";
 
 /**
  * The arguments for these inputs. An input with a default is required, so that the program cannot
@@ -28,6 +29,7 @@ export type Complete<T> = { [K in keyof Required<T>]: T[K] };
  * SDK would report it again as an unhandled exception for each output that nothing reads.
  */
 export function handled<R extends pulumi.Resource>(resource: R): R {
+  expectRegistration(resource);
   for (const value of Object.values(resource)) {
     if (pulumi.Output.isInstance(value)) pulumi.recover(value, () => undefined);
   }

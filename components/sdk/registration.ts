@@ -42,6 +42,15 @@ export function dependencyOn<R extends pulumi.Resource>(resource: R, what: strin
 }
 
 /**
+ * An error that ends the run with only its text. Otherwise, the SDK would print a stack, and add
+ * `error serializing property` for each dependent value.
+ */
+export function plainError(text: string): Error {
+  const error = Object.assign(new pulumi.RunError(text), { stack: "" });
+  return Object.defineProperty(error, "message", { get: () => text, set: () => undefined });
+}
+
+/**
  * Throws in an inline program of the Automation API. Its host tells the engine that the program has
  * succeeded before it looks for errors, so the engine would delete what `dependencyOn` has skipped.
  * Also throws if the SDK does not show which kind of program this is.

@@ -1,6 +1,5 @@
 /** Reads the objects of `gitops.flux.bootstrap`, as `sops --decrypt` and `kubectl apply` would. */
-import { mkdtempSync, rmSync, statSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { statSync } from "node:fs";
 import { join, relative } from "node:path";
 import { InputError, messageOf } from "../../contract/errors";
 import { shownPath } from "../../base/project";
@@ -78,10 +77,8 @@ async function objectsIn(reader: Reader, path: string): Promise<StatedObject[]> 
 }
 
 async function decrypted({ programs, ageKey, guessed }: Reader, object: JsonMap): Promise<JsonMap> {
-  // The reader of the tree removes such directories of killed programs.
-  const scratch = mkdtempSync(join(tmpdir(), "pulumi-microvm-tree-"));
   try {
-    return await decrypt({ run: programs.command, scratch, ageKey }, object);
+    return await decrypt({ run: programs.command, ageKey }, object);
   } catch (error) {
     if (guessed !== undefined && mayWorkElsewhere(error, ageKey)) {
       const name = shown(keyOf(object));
@@ -91,7 +88,5 @@ async function decrypted({ programs, ageKey, guessed }: Reader, object: JsonMap)
     }
     const remedy = "give sops a key for it, or run pulumi config set --secret ageKey";
     throw new Error(`${messageOf(error)}; ${remedy}`, { cause: error });
-  } finally {
-    rmSync(scratch, { recursive: true, force: true });
   }
 }

@@ -1,6 +1,7 @@
 /** Decryption of objects by `sops`: kustomize-controller, DecryptResource. */
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { withPrivateDirectory } from "../../base/privateDirectory";
 import { CommandError, NotInstalled } from "./commands";
 import type { Command } from "./commands";
 import { checkLimits, parseGoYaml } from "./goYaml";
@@ -17,8 +18,6 @@ const METADATA = "sops_";
 
 export interface Sops {
   run: Command;
-  /** A private directory. */
-  scratch: string;
   /** Absent: the keys of the user's own configuration. */
   ageKey?: string | undefined;
 }
@@ -177,24 +176,16 @@ async function withPlainLines(sops: Sops, object: JsonMap): Promise<JsonMap> {
  * The MAC is not checked, because kustomize has changed the metadata. Flux does not check it
  * either.
  */
-async function runSops(
-  { run, scratch, ageKey }: Sops,
-  text: string,
-  from: Format,
-  to: Format,
-): Promise<string> {
-  const directory = mkdtempSync(join(scratch, "sops-"));
-  const fileOf = (name: string, content: string): string => {
-    const file = join(directory, name);
-    writeFileSync(file, content, { mode: 0o600 });
-    return file;
-  };
-  try {
+function runSops({ run, ageKey }: Sops, text: string, from: Format, to: Format): Promise<string> {
+  return withPrivateDirectory((directory) => {
+    const fileOf = (name: string, content: string): string => {
+      const file = join(directory, name);
+      writeFileSync(file, content, { mode: 0o600 });
+      return file;
+    };
     const formats = ["--input-type", from, "--output-type", to];
     const args = ["--decrypt", "--ignore-mac", ...formats, fileOf("encrypted", text)];
     const environment = ageKey !== undefined && { SOPS_AGE_KEY_FILE: fileOf("age.key", ageKey) };
-    return await run("sops", args, { environment: { ...environment } });
-  } finally {
-    rmSync(directory, { recursive: true });
-  }
+    return run("sops", args, { environment: { ...environment } });
+  });
 }

@@ -47,8 +47,7 @@ export interface TreeSettings extends RepositoryNames {
 
 /**
  * Reads what Flux applies from `path` of the repository in `directory`. Passes the objects to
- * `use`. Encrypted objects can be read only until `use` has ended, because the private directory is
- * then removed.
+ * `use`. The directory of the builds is removed when `use` has ended.
  */
 export async function withTree<T>(
   directory: string,
@@ -69,7 +68,7 @@ export async function withTree<T>(
   try {
     const checkout = settings.kept?.checkout ?? (await Checkout.of(programs.command, directory));
     if (settings.kept) settings.kept.checkout = checkout;
-    const sops = { run: programs.command, scratch, ageKey: settings.ageKey };
+    const sops = { run: programs.command, ageKey: settings.ageKey };
     const { guessed, areSecretsUnknown: areUnknown = false, isOffline = false } = settings;
     const root = settings.root ?? rootKustomization(path, areUnknown || sops.ageKey !== undefined);
     const once = (start: Start): Promise<Tree> => {

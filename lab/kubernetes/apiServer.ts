@@ -4,6 +4,7 @@ import type { ChildProcess } from "node:child_process";
 import { mkdirSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { makeKubeconfig } from "../../clients/k0s/kubeconfig";
+import type { Identity } from "../../clients/kube/connection";
 import { attempt } from "../command";
 import { freePorts } from "../freePorts";
 import { checkout } from "../paths";
@@ -125,11 +126,15 @@ export class ApiServer {
 const hasEnded = ({ exitCode, signalCode, pid }: ChildProcess): boolean =>
   exitCode !== null || signalCode !== null || pid === undefined;
 
-function kubeconfigOf(port: number): string {
+/** The client of CERTIFICATES. */
+export function testIdentity(): Identity {
   const text = (file: string): string => readFileSync(join(CERTIFICATES, file), "utf8");
   const identity = { ca: text("ca.crt"), cert: text("client.crt"), key: text("client.key") };
-  const server = `https://127.0.0.1:${port}`;
-  return makeKubeconfig("tests", server, { ...identity, expires: new Date(8.64e15) });
+  return { ...identity, expires: new Date(8.64e15) };
+}
+
+function kubeconfigOf(port: number): string {
+  return makeKubeconfig("tests", `https://127.0.0.1:${port}`, testIdentity());
 }
 
 function etcdArguments(directory: string, client: number, peer: number): string[] {

@@ -1,12 +1,12 @@
 /** `npm run test:newest`: a user's first day, and what parses a program's text, with new tools. */
 import { delimiter, join } from "node:path";
-import { isOnPath } from "../command";
+import { CANCELLED, isOnPath } from "../command";
 import { runTests } from "../jestRun";
 import type { Tests } from "../jestRun";
 import { newestDirectory } from "../paths";
 import { ensureSystemPackages, requireMachine } from "../prerequisites";
 import { say } from "../progress";
-import { summed } from "../suite";
+import { contract, summed } from "../suite";
 import { labCommand, startLabs } from "../testLabs";
 import { installNewest, versionLines } from "./tools";
 
@@ -19,7 +19,7 @@ const SCENARIOS: Tests = {
   name: "newest-lab",
   projects: ["lab"],
   workers: 1,
-  options: filesOf("lab/12-closures", "lab/30-whole-stack", "lab/46-networks"),
+  options: filesOf("lab/12-closures", "lab/30-whole-stack", "lab/41-bootstrap", "lab/46-networks"),
   prepare: () => startLabs(LAB),
 };
 
@@ -48,9 +48,11 @@ export async function testNewest(): Promise<number> {
   process.env["PATH"] = [join(newestDirectory, "bin"), process.env["PATH"]].join(delimiter);
   const versions = (await versionLines(newestDirectory)).join("\n");
   say(versions);
+  const plugin = contract("kubernetes", "--official");
+  if (CANCELLED.includes((await plugin).code)) return summed(plugin);
   const tests = runTests([SCENARIOS, PARSERS], { env: { TEST_SOAK: "1" } }).finally(async () => {
     await labCommand(["down"], LAB);
     say(versions);
   });
-  return summed(tests);
+  return summed(plugin, tests);
 }

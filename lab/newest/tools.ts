@@ -1,10 +1,12 @@
 /** Installs the newest available versions of the programs that users and their hosts have. */
-import { mkdirSync, readFileSync, readdirSync, rmSync, symlinkSync } from "node:fs";
+import { copyFileSync, mkdirSync, readFileSync, readdirSync, rmSync, symlinkSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { z } from "zod";
+import { findProgram } from "../../base/programs";
 import { makeOnce } from "../cache";
 import { attempt, failure, run } from "../command";
 import { debianRoot, writeLaunchers } from "../debian";
+import { ensureEngine, newestEngine, pathWithEngine } from "../engine";
 import { COMPILER_FLAGS, attemptGo } from "../goModule";
 import { condaCommand } from "../kubernetes/condaForge";
 import { NIX_PROGRAMS } from "../nix";
@@ -29,7 +31,18 @@ export async function installNewest(directory: string): Promise<void> {
     writeLaunchers(bin, root, FROM_DEBIAN);
     const programs = [...(await fromNpm(directory)), await git(directory), await helm()];
     for (const program of programs) symlinkSync(program, join(bin, basename(program)));
+    await installEngine(bin);
   });
+}
+
+/** Copies, not links: the engine warns of a language host that is not beside its own file. */
+async function installEngine(bin: string): Promise<void> {
+  const name = "pulumi-language-nodejs";
+  await ensureEngine();
+  const host = findProgram(name, pathWithEngine());
+  if (host === undefined) throw new Error(`the lab has no ${name}`);
+  copyFileSync(host.file, join(bin, name));
+  copyFileSync(await newestEngine(), join(bin, "pulumi"));
 }
 
 async function fromNpm(directory: string): Promise<string[]> {
@@ -64,6 +77,7 @@ async function helm(): Promise<string> {
 }
 
 const ON_PATH = {
+  Pulumi: ["pulumi", "version"],
   Node: ["node", "--version"],
   npm: ["npm", "--version"],
   OpenSSH: ["ssh", "-V"],

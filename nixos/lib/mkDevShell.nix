@@ -6,6 +6,13 @@ let
   since =
     oldest: package: more:
     if builtins.compareVersions package.version oldest >= 0 then [ package ] ++ more else [ ];
+
+  # The version that the template's Pulumi.yaml requires. nixpkgs renamed the language host in 2025.
+  pulumi = since "3.256" pkgs.pulumi [
+    (pkgs.pulumiPackages.pulumi-nodejs or pkgs.pulumiPackages.pulumi-language-nodejs)
+  ];
+  # Pulumi's installer writes there. It must come before an older Pulumi of the system.
+  installed = if pulumi == [ ] then "$HOME/.pulumi/bin:" else "";
 in
 pkgs.mkShell {
   packages = [
@@ -13,7 +20,6 @@ pkgs.mkShell {
     pkgs.nodejs
     pkgs.git
     pkgs.openssh
-    # evaluates machines in parallel
     # the cluster
     pkgs.kubectl
     pkgs.fluxcd
@@ -28,17 +34,12 @@ pkgs.mkShell {
     pkgs.jq
     pkgs.shellcheck
   ]
-  # the version that the template's Pulumi.yaml requires
-  ++ since "3.256" pkgs.pulumi [
-    # nixpkgs renamed it in 2025
-    (pkgs.pulumiPackages.pulumi-nodejs or pkgs.pulumiPackages.pulumi-language-nodejs)
-  ]
+  ++ pulumi
   # nixos-26.05 has Helm 3
   ++ since "4" pkgs.kubernetes-helm [ ];
 
-  # `pulumi-microvm` is a program of the project's npm packages. Pulumi's installer writes to
-  # ~/.pulumi/bin.
+  # `pulumi-microvm` is a program of the project's npm packages.
   shellHook = ''
-    export PATH="$PATH:$PWD/node_modules/.bin:$HOME/.pulumi/bin"
+    export PATH="${installed}$PATH:$PWD/node_modules/.bin:$HOME/.pulumi/bin"
   '';
 }

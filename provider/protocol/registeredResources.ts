@@ -4,10 +4,11 @@
  * one the new. The engine may then delete a resource through the old process after the program has
  * registered it through the new one.
  */
-import { appendFileSync, existsSync, readFileSync } from "node:fs";
+import { appendFileSync, existsSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ProviderError, messageOf } from "../../base/errors";
+import { readIfPossible } from "../../base/files";
 import { sha256 } from "../../base/hash";
 import {
   makePrivateDirectory,
@@ -16,7 +17,10 @@ import {
 } from "../../base/privateDirectory";
 
 const UNREAD = "unread objects";
+const CLUSTERS = "clusters of the plugin kubernetes";
 const ANY = "any resource";
+
+const linesOf = (file: string): string[] => readIfPossible(file)?.match(/.+/g) ?? [];
 
 export class RegisteredResources {
   private directory: string | undefined;
@@ -49,10 +53,26 @@ export class RegisteredResources {
 
   /** What the running processes of this run could not read. */
   unread(): string[] {
-    return privateDirectories().flatMap(({ path, isLive }) => {
-      const file = join(path, this.fileOf(UNREAD));
-      return isLive && existsSync(file) ? readFileSync(file, "utf8").trimEnd().split("\n") : [];
-    });
+    return this.sharedFiles(UNREAD).flatMap(linesOf);
+  }
+
+  /** Makes this process clean up after the plugin of a cluster: pluginKubeconfigs.ts. */
+  addCluster(caFingerprint: string): void {
+    this.append(this.fileOf(CLUSTERS), `${caFingerprint}\n`);
+  }
+
+  /** Takes the clusters of the other processes, which the engine may end in the middle of a run. */
+  takeOverClusters(): void {
+    for (const file of this.sharedFiles(CLUSTERS)) {
+      const fingerprints = linesOf(file);
+      rmSync(file, { force: true });
+      for (const one of fingerprints) this.addCluster(one);
+    }
+  }
+
+  /** The clusters after which this process cleans up. */
+  clusters(): string[] {
+    return this.directory === undefined ? [] : linesOf(join(this.directory, this.fileOf(CLUSTERS)));
   }
 
   /** Removes what this process has added. */
@@ -69,6 +89,12 @@ export class RegisteredResources {
   private filesOf(urn: string, object: string | undefined): string[] {
     const names = object === undefined ? [urn] : [urn, object];
     return names.map((text) => this.fileOf(text));
+  }
+
+  /** Where each running process would have the list with this name. */
+  private sharedFiles(name: string): string[] {
+    const directories = privateDirectories().filter(({ isLive }) => isLive);
+    return directories.map(({ path }) => join(path, this.fileOf(name)));
   }
 
   private fileOf(text: string): string {

@@ -7,9 +7,9 @@ import { ErrorResourceInitFailed } from "@pulumi/pulumi/proto/provider_pb";
 import * as pb from "@pulumi/pulumi/proto/provider_pb";
 import { PluginInfo } from "@pulumi/pulumi/proto/plugin_pb";
 import { Status } from "@pulumi/pulumi/proto/status_pb";
-import { ASK_CLUSTER } from "../../contract/askCluster";
+import { ASK_CLUSTER, KEEP_FIELDS } from "../../contract/askCluster";
 import { parseUrn } from "../../base/urn";
-import { askCluster } from "./askCluster";
+import { askCluster, keepFields } from "./askCluster";
 import { checkConfig, diffConfig, parseConfig } from "./configuration";
 import { withItems } from "../../base/diff";
 import type { ChangeKind, Changes } from "../../base/diff";
@@ -20,6 +20,7 @@ import { printableLines } from "../../base/printable";
 import type { BoundResource, Checked, Context } from "../lifecycle/resource";
 import type { Log } from "../../base/log";
 import * as messages from "./messages";
+import { removePluginKubeconfigs } from "./pluginKubeconfigs";
 import type { RegisteredResources } from "./registeredResources";
 import { RESOURCES } from "../resources";
 import { packageSchema } from "./schema";
@@ -32,6 +33,11 @@ type Handler<Request, Response> = (request: Request) => Response | Promise<Respo
 const READ_TIMEOUT_SECONDS = 120;
 /** Limit for a call that makes changes. Each step of the call has its own, shorter limit. */
 const LONGEST_CALL_SECONDS = 7 * 24 * 3600;
+
+const FUNCTIONS = new Map([
+  [ASK_CLUSTER, askCluster],
+  [KEEP_FIELDS, keepFields],
+]);
 
 /** The state of one provider process. */
 export class Provider {
@@ -80,6 +86,7 @@ export class Provider {
         sweepPrivateDirectories();
         this.pool = new HostPool(parseConfig(request.properties("args") ?? {}));
         this.registered.clear();
+        this.registered.takeOverClusters();
         const response = new pb.ConfigureResponse();
         response.setAcceptsecrets(true);
         response.setSupportspreview(true);
@@ -90,6 +97,7 @@ export class Provider {
       check: unary<messages.CheckRequest, Buffer>((request) => {
         const urn = request.message.getUrn();
         const checked = resourceOf(urn).check(newsOf(request), oldsOf(request));
+        this.noteCluster(urn, checked.inputs);
         this.registered.add(urn, checked.object);
         return checkResponse({ ...checked, faults: inSiteWords(urn, checked) });
       }),
@@ -99,8 +107,10 @@ export class Provider {
       update: unary<messages.UpdateRequest, Buffer>((request) => this.update(request)),
       delete: unary<messages.DeleteRequest, Empty>((request) => this.remove(request)),
       invoke: unary<messages.InvokeRequest, Buffer>((request) => this.invoke(request)),
+      // The engine also calls it before it ends this process.
       cancel: unary<Empty, Empty>(() => {
         this.cancelled.abort();
+        removePluginKubeconfigs(this.registered.clusters());
         return new Empty();
       }),
       attach: unary<unknown, Empty>(() => new Empty()),
@@ -111,6 +121,13 @@ export class Provider {
   close(): void {
     this.cancelled.abort();
     this.pool?.close();
+    removePluginKubeconfigs(this.registered.clusters());
+  }
+
+  /** A site with a `ClusterApi` uses the plugin `kubernetes`, which leaves its kubeconfig behind. */
+  private noteCluster(urn: string, { caFingerprint }: ValueMap): void {
+    if (resourceOf(urn).type !== "ClusterApi" || typeof caFingerprint !== "string") return;
+    this.registered.addCluster(caFingerprint);
   }
 
   private diff(request: messages.DiffRequest): pb.DiffResponse {
@@ -142,6 +159,7 @@ export class Provider {
     const context = this.context(message, resource, true);
     const inputs = properties("inputs") ?? {};
     const state = properties("properties") ?? {};
+    this.noteCluster(message.getUrn(), inputs);
     const found = await resource
       .read(context, message.getId(), inputs, state)
       .catch((error: unknown) => this.unread.recordedAfter(context, resource, error));
@@ -176,6 +194,7 @@ export class Provider {
     const urn = message.getUrn();
     const inputs = properties("oldInputs") ?? {};
     const resource = resourceOf(urn);
+    this.noteCluster(urn, inputs);
     if (this.registered.has(urn, resource.objectOf(inputs))) {
       this.log.warning(urn, "It was replaced in the state only. The existing object was kept.");
       return new Empty();
@@ -188,10 +207,11 @@ export class Provider {
 
   private async invoke({ message, properties }: messages.InvokeRequest): Promise<Buffer> {
     const token = message.getTok();
-    if (token !== ASK_CLUSTER) throw new ProviderError("input", `unknown function ${token}`);
+    const call = FUNCTIONS.get(token);
+    if (call === undefined) throw new ProviderError("input", `unknown function ${token}`);
     if (this.pool === undefined) throw new Error("Configure was not called");
     const args = properties("args") ?? {};
-    const result = await askCluster(this.pool.cluster(), this.cancelled.signal, args);
+    const result = await call(this.pool.cluster(), this.cancelled.signal, args);
     return messages.invokeResponse(result);
   }
 

@@ -34,6 +34,8 @@ let outputs: unknown;
 let failing = "";
 /** The resource whose creation `--target` skips. */
 let untargeted = "";
+/** The program has told the engine that it is complete, which starts the deletions. */
+let isComplete = false;
 let engine: grpc.Server;
 let address: string;
 let directory: string;
@@ -50,7 +52,6 @@ beforeAll(async () => {
   // Otherwise the SDK warns.
   writeFileSync(join(directory, "package.json"), "{}");
   const { log } = EngineService;
-  const { supportsFeature, registerResource, registerResourceOutputs } = ResourceMonitorService;
   engine = new grpc.Server();
   engine.addService(
     { log },
@@ -62,27 +63,28 @@ beforeAll(async () => {
       }),
     },
   );
-  engine.addService(
-    { supportsFeature, registerResource, registerResourceOutputs },
-    {
-      supportsFeature: answer(() => new SupportsFeatureResponse()),
-      registerResource: answer((request: RegisterResourceRequest) => {
-        const response = new RegisterResourceResponse();
-        response.setUrn(`urn:pulumi:s::p::${request.getType()}::${request.getName()}`);
-        response.setId(request.getCustom() ? request.getName() : "");
-        response.setObject(request.getObject());
-        const resource = `${request.getType()} ${request.getName()}`;
-        registered.push(resource);
-        if (resource === failing) response.setResult(Result.FAIL);
-        if (resource === untargeted) response.setUnknown(true).setId("").clearObject();
-        return response;
-      }),
-      registerResourceOutputs: answer((request: RegisterResourceOutputsRequest) => {
-        if (request.getUrn().includes(":Stack::")) outputs = request.getOutputs()?.toJavaScript();
-        return new Empty();
-      }),
-    },
-  );
+  engine.addService(ResourceMonitorService, {
+    signalAndWaitForShutdown: answer(() => {
+      isComplete = true;
+      return new Empty();
+    }),
+    supportsFeature: answer(() => new SupportsFeatureResponse()),
+    registerResource: answer((request: RegisterResourceRequest) => {
+      const response = new RegisterResourceResponse();
+      response.setUrn(`urn:pulumi:s::p::${request.getType()}::${request.getName()}`);
+      response.setId(request.getCustom() ? request.getName() : "");
+      response.setObject(request.getObject());
+      const resource = `${request.getType()} ${request.getName()}`;
+      registered.push(resource);
+      if (resource === failing) response.setResult(Result.FAIL);
+      if (resource === untargeted) response.setUnknown(true).setId("").clearObject();
+      return response;
+    }),
+    registerResourceOutputs: answer((request: RegisterResourceOutputsRequest) => {
+      if (request.getUrn().includes(":Stack::")) outputs = request.getOutputs()?.toJavaScript();
+      return new Empty();
+    }),
+  });
   address = await new Promise<string>((done, fail) =>
     engine.bindAsync("127.0.0.1:0", grpc.ServerCredentials.createInsecure(), (error, port) =>
       error ? fail(error) : done(`127.0.0.1:${port}`),
@@ -95,6 +97,7 @@ beforeEach(() => {
   outputs = undefined;
   failing = "";
   untargeted = "";
+  isComplete = false;
 });
 afterAll(() => {
   engine.forceShutdown();
@@ -239,6 +242,20 @@ test("a creation that --target skips is no failure", async () => {
   await run(ofSite(), 0);
   expect(messages).toEqual([]);
   expect(registered).toContain("microvm:index:MicroVm kw1");
+  expect(isComplete).toBe(true);
+});
+
+test.each([
+  ["before its site", "await never"],
+  ["in the inputs of a resource", 'new Volume("v", { host: never })'],
+])("a program that waits for ever %s does not count as complete", async (_, statement) => {
+  const program = `
+    const { Volume } = require(${JSON.stringify(join(installed, "bin", "library.js"))});
+    const never = new Promise(() => undefined);
+    module.exports = async () => { ${statement}; };
+  `;
+  await run(program, 1);
+  expect(isComplete).toBe(false);
 });
 
 test("an inline program is refused, because the engine would delete what it skips", async () => {

@@ -42,7 +42,8 @@ test("the bundles of the program, the plugin and the CLI contain our libraries",
   expect(program.filter((name) => !name.startsWith("@pulumi/"))).toEqual([]);
   const optionalOfWs = ["bufferutil", "utf-8-validate"];
   expect(packagesIn("provider", "plugin.js").sort()).toEqual(optionalOfWs);
-  expect(packagesIn("cli", "run.js").sort()).toEqual(optionalOfWs);
+  const ofDoctor = ["@grpc/grpc-js", "@pulumi/pulumi/proto/provider_grpc_pb"];
+  expect(packagesIn("cli", "run.js").sort()).toEqual([...ofDoctor, ...optionalOfWs]);
 });
 
 test("the CLI contains neither Pulumi's SDK nor gRPC", () => {

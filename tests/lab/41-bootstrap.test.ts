@@ -4,8 +4,10 @@
  */
 import { randomBytes } from "node:crypto";
 import { readFileSync, readdirSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { z } from "zod";
+import { readIfPossible } from "../../base/files";
 import { buildPreview } from "../../cli/preview/build";
 import { readRecording } from "../previewRecordings";
 import { soakTest } from "../selection";
@@ -258,9 +260,13 @@ test("the preview of a commit has the plan of Flux that the README shows", async
 });
 
 test("one up starts the controller, and applies a changed setting without a commit", async () => {
+  const settings = "-n flux-system configmap cluster-settings";
+  await kubectl("c1", `patch ${settings} -p 'data: {BY_HAND: kept}'`);
   await on("hv1", "systemctl stop microvm@c1");
   await setSite("elsewhere");
   await up();
+  expect(await kubectl("c1", `get ${settings} -o jsonpath={.data.BY_HAND}`)).toBe("kept");
+  await kubectl("c1", `patch ${settings} -p 'data: {BY_HAND: null}'`);
   const get = "-n hello get configmap hello -o jsonpath={.data.region}";
   // Without a reason, Flux applies the tree every 10 minutes.
   await until("the new region", 60, async () =>
@@ -396,6 +402,14 @@ test("the secrets are in no plain state, log or file, nor in the values of Gitea
     await searchGuest("c1", SECRETS),
   ];
   expect(found.filter((text) => text !== "")).toEqual([]);
+});
+
+test("no run has left the kubeconfig in the directory for temporary files", async () => {
+  const { stdout } = await pulumi("stack", "output", "kubeconfig", "--show-secrets", STACK);
+  const [, key = ""] = /client-key-data: (\S+)/.exec(stdout) ?? [];
+  expect(key).not.toBe("");
+  const files = readdirSync(tmpdir()).filter((name) => name.startsWith("kubeconfig"));
+  expect(files.filter((name) => readIfPossible(join(tmpdir(), name))?.includes(key))).toEqual([]);
 });
 
 test("a destroy deletes nothing in the cluster", async () => {

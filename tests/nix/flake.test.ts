@@ -159,3 +159,15 @@ test("the shell leaves out programs that are too old, which would hide newer one
   expect(found).not.toContain("pulumi-nodejs");
   expect(found).not.toContain("kubernetes-helm");
 });
+
+test.each([
+  ["3.99.0", true],
+  ["3.300.0", false],
+])("with Pulumi %s in nixpkgs, the installed Pulumi comes first: %s", (version, isFirst) => {
+  const hook = evaluate(`
+    (import ${checkout}/nixos/lib/mkDevShell.nix (t.shellPackages // {
+      pulumi = { version = "${version}"; outPath = "pulumi"; };
+    })).shellHook
+  `);
+  expect(String(hook).includes('PATH="$HOME/.pulumi/bin:$PATH')).toBe(isFirst);
+});

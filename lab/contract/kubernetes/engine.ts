@@ -1,17 +1,27 @@
-/** Checks the plugin with the real engine: previews, and what remains after a destroy. */
-import { chmodSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+/** Checks the plugin with the real engine: alone, and with the checks of our program. */
+import { X509Certificate } from "node:crypto";
+import { readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { z } from "zod";
-import { pluginOf } from "../../../cli/doctor/plugins";
-import { attempt } from "../../command";
-import { ensureEngine, pathWithEngine } from "../../engine";
-import { checkout } from "../../paths";
-import { holds, same } from "../report";
-import type { Report } from "../report";
+import { removePluginKubeconfigs } from "../../../provider/protocol/pluginKubeconfigs";
+import { ensureEngine } from "../../engine";
+import { testIdentity } from "../../kubernetes/apiServer";
 import type { ApiServer } from "../../kubernetes/apiServer";
+import { failure, holds, matches, same } from "../report";
+import type { Report } from "../report";
+import { Stack } from "./stack";
 
-const summary = z.object({ changeSummary: z.record(z.string(), z.number()).default({}) });
+const FINGERPRINT = "AB:CD";
+const CANARY = Buffer.from("hunter2-canary").toString("base64");
 const OBJECTS = 3;
+
+interface Subject {
+  api: ApiServer;
+  stack: Stack;
+  /** The variables of a run that reaches the API. */
+  here: Record<string, string>;
+  /** A kubeconfig of a server that does not answer. */
+  away: string;
+}
 
 export async function withEngine(
   report: Report,
@@ -22,10 +32,14 @@ export async function withEngine(
   await ensureEngine();
   const stack = new Stack(directory, command);
   await stack.pulumi({}, "stack", "init", "contract");
-  const FINGERPRINT = "AB:CD";
-  const here = { FINGERPRINT, KUBECONFIG_OF: api.kubeconfig };
+  const here = { FINGERPRINT, PORT: String(api.port), KUBECONFIG_OF: api.kubeconfig };
   const away = api.kubeconfig.replace(/server: .*/, "server: https://127.0.0.1:1");
+  for (const part of [previews, skippedChanges, manualChanges, leftovers]) {
+    await part(report, { api, stack, here, away });
+  }
+}
 
+async function previews(report: Report, { api, stack, here, away }: Subject): Promise<void> {
   await report.step(
     "engine: without a cluster yet, a preview shows what will be made",
     async () => {
@@ -55,16 +69,82 @@ export async function withEngine(
   await report.check("engine: changed data is an update in place", async () => {
     const changed = { ...here, SIZE: "2" };
     same(await stack.preview(changed), { same: OBJECTS + 1, update: 1 });
-    await stack.pulumi(changed, "up", "--yes", "--skip-preview");
-    const args = ["get", "configmap", "settings", "--namespace=engine"];
-    same(await api.kubectl([...args, "--output=jsonpath={.data.SIZE}"]), "2");
   });
-  await report.check("engine: the state has no secret in plain text", () => {
-    const state = join(stack.home, ".pulumi", "stacks", "contract", "contract.json");
-    const text = readFileSync(state, "utf8");
-    const plain = ["hunter2-canary", Buffer.from("hunter2-canary").toString("base64")];
-    holds(!plain.some((one) => text.includes(one)), "no plain secret in the state");
-    holds(!text.includes("client-key-data"), "no plain kubeconfig in the state");
+}
+
+async function skippedChanges(report: Report, { api, stack, here, away }: Subject): Promise<void> {
+  const size = (): Promise<string> =>
+    api.kubectl(["-n=engine", "get", "configmap", "settings", "-o=jsonpath={.data.SIZE}"]);
+  const changed = { ...here, SIZE: "2" };
+  await report.check("engine: an object that the user excludes is only a warning", async () => {
+    const text = await stack.up(changed, "--exclude=**::settings");
+    matches(text, /warning: ConfigMap engine\/settings differs from the site/);
+  });
+  await report.check("engine: up fails if the plugin skips a change", async () => {
+    const text = await failure(stack.up({ ...changed, KUBECONFIG_OF: away }));
+    matches(text, /ConfigMap engine\/settings was not applied[^]*PULUMI_K8S_CLIENT_TIMEOUT=600/);
+    same(await size(), "1");
+  });
+  await report.check("engine: the remedy applies it, and the stack keeps the limit", async () => {
+    await stack.up({ ...changed, PULUMI_K8S_CLIENT_TIMEOUT: "600" });
+    same(await size(), "2");
+    same(await stack.preview(changed), { same: OBJECTS + 2 });
+    matches(stack.state(), /timeout\\":600/);
+  });
+}
+
+async function manualChanges(report: Report, { api, stack, here }: Subject): Promise<void> {
+  const metadata = { name: "key", namespace: "engine" };
+  const apply = (more: object): Promise<string> =>
+    api.kubectl(
+      ["apply", "--filename=-"],
+      JSON.stringify({ apiVersion: "v1", kind: "Secret", metadata, ...more }),
+    );
+  const data = async (): Promise<unknown> =>
+    JSON.parse(await api.kubectl(["-n=engine", "get", "secret", "key", "-o=jsonpath={.data}"]));
+  await report.check("engine: a Secret stays secret, also after kubectl apply", async () => {
+    await apply({ data: { key: "YQ==", theirs: CANARY } });
+    const printed = await stack.pulumi(here, "refresh", "--yes", "--skip-preview", "--diff");
+    const text = printed + stack.state();
+    holds(!text.includes(CANARY) && !text.includes("hunter2"), "no plain secret");
+    holds(!text.includes("client-key-data"), "no plain kubeconfig");
+  });
+  await report.check("engine: an update removes our entry, and keeps that of kubectl", async () => {
+    await stack.up({ ...here, ENTRY: "renamed" });
+    same(await data(), { empty: "", renamed: CANARY, theirs: CANARY });
+    await stack.up({ ...here, ENTRY: "" });
+    same(await data(), { theirs: CANARY });
+  });
+  await report.check("engine: the preview refuses a Secret of another type", async () => {
+    const remove = ["-n", "engine", "delete", "secret", "key"];
+    await api.kubectl(remove);
+    await apply({ type: "example.org/other" });
+    const text = await failure(stack.pulumi(here, "preview", "--refresh"));
+    matches(text, new RegExp(`Secret engine/key cannot be updated[^]*kubectl ${remove.join(" ")}`));
+    await api.kubectl(remove);
+  });
+  await report.check("engine: its remedy works, also for a Secret without entries", async () => {
+    await stack.up({ ...here, ENTRY: "" });
+    same(await stack.preview({ ...here, ENTRY: "" }), { same: OBJECTS + 2 });
+  });
+}
+
+async function leftovers(report: Report, { api, stack, here }: Subject): Promise<void> {
+  await report.check("engine: the provider recognizes the kubeconfigs of the plugin", () => {
+    const files = (): string[] =>
+      readdirSync(stack.temporary).filter((name) => name.startsWith("kubeconfig"));
+    writeFileSync(join(stack.temporary, "kubeconfig2026"), api.kubeconfig);
+    removePluginKubeconfigs(["another cluster"], stack.temporary);
+    holds(files().length > 1, "the plugin has left its files");
+    const { fingerprint256 } = new X509Certificate(testIdentity().ca);
+    removePluginKubeconfigs([fingerprint256], stack.temporary);
+    same(files(), ["kubeconfig2026"]);
+  });
+  await report.check("engine: the refresh of a stopped cluster names that cause", async () => {
+    await stack.up({ ...here, STOPPED: "1" });
+    const text = await stack.pulumi(here, "refresh", "--yes", "--skip-preview");
+    matches(text, /the-site-stops-this-cluster/);
+    holds(!text.includes("KUBERNETES_MASTER"), "no advice on KUBERNETES_MASTER");
   });
   await report.check("engine: a destroy deletes nothing in the cluster", async () => {
     await stack.pulumi(here, "destroy", "--yes", "--skip-preview");
@@ -76,56 +156,4 @@ export async function withEngine(
     ]);
     same(left.trim().split("\n").sort(), ["configmap/settings", "secret/key"]);
   });
-}
-
-class Stack {
-  readonly home: string;
-
-  constructor(directory: string, command: readonly string[]) {
-    this.home = join(directory, "engine");
-    const plugin = join(
-      this.home,
-      "plugins",
-      `resource-kubernetes-v${pluginOf("kubernetes").version}`,
-    );
-    mkdirSync(plugin, { recursive: true });
-    mkdirSync(join(this.home, "state"));
-    const executable = join(plugin, "pulumi-resource-kubernetes");
-    const words = command.map((word) => `'${word.replaceAll("'", "'\\''")}'`).join(" ");
-    writeFileSync(executable, `#!/bin/sh\nexec ${words} "$@"\n`);
-    chmodSync(executable, 0o755);
-    symlinkSync(join(checkout, "node_modules"), join(this.home, "node_modules"));
-    writeFileSync(
-      join(this.home, "Pulumi.yaml"),
-      "name: contract\nruntime: { name: nodejs, options: { typescript: false } }\nmain: main.js\n",
-    );
-    const program = join(checkout, "bin", "lab", "contract", "kubernetes", "program.js");
-    writeFileSync(join(this.home, "main.js"), `require(${JSON.stringify(program)});\n`);
-  }
-
-  /** How many resources each operation concerns. */
-  async preview(env: Record<string, string>): Promise<Record<string, number>> {
-    const { changeSummary } = summary.parse(
-      JSON.parse(await this.pulumi(env, "preview", "--json")),
-    );
-    return changeSummary;
-  }
-
-  async pulumi(env: Record<string, string>, ...args: string[]): Promise<string> {
-    const answer = await attempt(["pulumi", ...args, "--non-interactive"], {
-      cwd: this.home,
-      env: {
-        PATH: pathWithEngine(),
-        HOME: this.home,
-        PULUMI_HOME: this.home,
-        PULUMI_BACKEND_URL: `file://${this.home}`,
-        PULUMI_CONFIG_PASSPHRASE: "contract",
-        PULUMI_SKIP_UPDATE_CHECK: "true",
-        ...(args[0] === "stack" ? {} : { PULUMI_STACK: "contract" }),
-        ...env,
-      },
-    });
-    if (answer.code === 0) return answer.stdout;
-    throw new Error(`pulumi ${args.join(" ")}:\n${answer.stdout}${answer.stderr}`);
-  }
 }

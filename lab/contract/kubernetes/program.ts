@@ -3,10 +3,12 @@
  * environment variable means an unknown value, as before the cluster exists.
  */
 import {
-  kubernetesObject,
+  kubeconfigFor,
   kubernetesProvider,
   secretData,
 } from "../../../components/gitops/kubernetes";
+import { ClusterObjects } from "../../../components/gitops/objects";
+import { directAccess } from "./access";
 import * as pulumi from "../../../components/sdk/pulumi";
 import * as outputs from "@pulumi/pulumi/output";
 
@@ -20,24 +22,30 @@ function given(name: string): pulumi.Output<string> {
   throw new Error("the SDK has changed");
 }
 
+const { PORT, SIZE = "1", ENTRY = "key", STOPPED } = process.env;
+const isStopped = STOPPED !== undefined;
 const provider = kubernetesProvider("cluster", {
   caFingerprint: given("FINGERPRINT"),
-  kubeconfig: given("KUBECONFIG_OF"),
+  kubeconfig: kubeconfigFor(given("KUBECONFIG_OF"), Promise.resolve(undefined), isStopped),
 });
-const namespace = kubernetesObject(
+const access = PORT === undefined || isStopped ? undefined : directAccess(Number(PORT));
+const objects = new ClusterObjects(provider, Promise.resolve(access));
+const namespace = objects.add(
   "namespace",
   { apiVersion: "v1", kind: "Namespace", name: "engine" },
-  { provider },
+  { dependsOn: [] },
 );
-const inside = { apiVersion: "v1", namespace: "engine" };
-const data = { SIZE: process.env["SIZE"] ?? "1" };
-kubernetesObject(
+const inside = { apiVersion: "v1", namespace: "engine", isForced: true };
+const settings = objects.add(
   "settings",
-  { ...inside, kind: "ConfigMap", name: "settings", content: { data } },
-  { provider, dependsOn: [namespace] },
+  { ...inside, kind: "ConfigMap", name: "settings", content: { data: { SIZE, EMPTY: "" } } },
+  { dependsOn: [namespace.applied] },
 );
-kubernetesObject(
+const content =
+  ENTRY === "" ? { type: "Opaque" } : secretData({ [ENTRY]: "hunter2-canary", empty: "" });
+const key = objects.add(
   "key",
-  { ...inside, kind: "Secret", name: "key", content: secretData({ key: "hunter2-canary" }) },
-  { provider, dependsOn: [namespace] },
+  { ...inside, kind: "Secret", name: "key", content },
+  { dependsOn: [namespace.applied] },
 );
+export const isApplied = Promise.all([settings.applied, key.applied]).then(() => true);

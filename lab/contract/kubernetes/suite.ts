@@ -5,9 +5,8 @@
 import { join } from "node:path";
 import { Secret, UNKNOWN, isMap } from "../../../base/wire";
 import type { Value, ValueMap } from "../../../base/wire";
-import { builtProgram } from "../../goModule";
 import { ensureKubernetes } from "../../kubernetes/ensure";
-import { checkout } from "../../paths";
+import { builtKubernetesPlugin, standInOf } from "../../plugins";
 import type { RunRecord } from "../record";
 import { failure, holds, matches, same } from "../report";
 import type { Report } from "../report";
@@ -24,14 +23,6 @@ export interface KubernetesOptions {
   /** The official plugin, built from its Go module. */
   official: boolean;
 }
-
-/** Its module is of January 2026: the newest one that Go's module proxy has. */
-const OFFICIAL = {
-  module: "contract/kubernetes/official",
-  package: ".",
-  binary: "pulumi-resource-kubernetes",
-  duration: "25 minutes of processor time",
-} as const;
 
 /** As components/gitops configures the provider. */
 export const CONFIG = {
@@ -77,11 +68,9 @@ export async function kubernetesSuite(
   }
 }
 
-const STAND_IN = join(checkout, "bin", "lab", "plugins", "kubernetes", "main.js");
-
 async function commandOf({ plugin, official }: KubernetesOptions): Promise<string[]> {
   if (plugin !== undefined) return [plugin];
-  return official ? [await builtProgram(OFFICIAL)] : [process.execPath, STAND_IN];
+  return official ? [await builtKubernetesPlugin()] : standInOf("kubernetes");
 }
 
 async function configuration(report: Report, { api, plugin }: Subject): Promise<void> {

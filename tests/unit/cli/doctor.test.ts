@@ -1,10 +1,14 @@
 /** What `doctor` misses on this machine and on hypervisors, with stand-ins for both. */
-import { chmodSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { promisify } from "node:util";
+import * as grpc from "@grpc/grpc-js";
+import { PluginInfo } from "@pulumi/pulumi/proto/plugin_pb";
+import { ResourceProviderService } from "@pulumi/pulumi/proto/provider_grpc_pb";
 import { parseDocument } from "yaml";
 import { addOnFindings } from "../../../cli/doctor/addOns";
 import { hostFindings } from "../../../cli/doctor/hosts";
 import { proxyFindings } from "../../../cli/doctor/local";
-import { languageHostFindings, pluginFindings } from "../../../cli/doctor/plugins";
+import { languageHostFindings, pluginFindings, pluginOf } from "../../../cli/doctor/plugins";
 import { optionalPrograms } from "../../../cli/doctor/programs";
 import { processTerminal } from "../../../cli/terminal";
 import { findProgram } from "../../../base/programs";
@@ -68,6 +72,30 @@ describe("plugins", () => {
     return (process.env["PATH"] = place(name));
   }
 
+  const servers: grpc.Server[] = [];
+  afterAll(() => servers.forEach((server) => server.forceShutdown()));
+
+  async function pluginOnPath(directory: string, version: string): Promise<void> {
+    const server = new grpc.Server();
+    servers.push(server);
+    server.addService(ResourceProviderService, {
+      getPluginInfo: (_: unknown, done: grpc.sendUnaryData<PluginInfo>) =>
+        done(null, new PluginInfo().setVersion(version)),
+    });
+    const bind = promisify(server.bindAsync.bind(server));
+    const port = await bind("127.0.0.1:0", grpc.ServerCredentials.createInsecure());
+    program(`${directory}/pulumi-resource-command`, `echo ${port}`);
+  }
+
+  test("an older plugin on PATH hides the one in the cache", async () => {
+    const directory = pulumiPrints("both", [{ ...pluginOf("command"), kind: "resource" }]);
+    await pluginOnPath("both", "v0.11.1");
+    const [finding] = await pluginFindings(directory, undefined);
+    expect(finding?.what).toContain("command on PATH is 0.11.1");
+    rmSync(/^Uninstall (\S+),/.exec(finding?.remedy ?? "")?.[1] ?? "");
+    expect(await pluginFindings(directory, undefined)).toEqual([]);
+  });
+
   test("only the exact version counts, and the remedy also works without access", async () => {
     const directory = pulumiPrints("old", [
       { name: "command", kind: "resource", version: "0.9.0" },
@@ -79,7 +107,7 @@ describe("plugins", () => {
 
   test("Gitea needs kubernetes; PATH and Pulumi.yaml can provide a plugin", async () => {
     const directory = pulumiPrints("empty", []);
-    program("empty/pulumi-resource-command", "");
+    await pluginOnPath("empty", "v1.10.0");
     expect((await pluginFindings(directory, lab())).map(({ what }) => what)).toEqual([
       expect.stringMatching(/plugin kubernetes 4\.\d+\.\d+ is not installed/),
     ]);

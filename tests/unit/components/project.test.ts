@@ -1,5 +1,5 @@
 /** Where the program looks for the site file, from the user's project and not from this package. */
-import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
@@ -50,6 +50,12 @@ describe("the project's directory", () => {
   test("is what the language host passes", () => {
     passed.mockReturnValue("/srv/site");
     expect(projectDirectory()).toBe("/srv/site");
+  });
+
+  test("has no symbolic links, which would enter the state", () => {
+    symlinkSync(root, join(root, "link"));
+    passed.mockReturnValue(join(root, "link"));
+    expect(projectDirectory()).toBe(root);
   });
 
   test("is otherwise the nearest parent with a Pulumi.yaml", () => {

@@ -177,7 +177,7 @@ describe("entries of a generated Secret", () => {
       calls.push(args);
       return Promise.resolve("a: plain\n");
     };
-    const { data } = await decrypt({ run, scratch: treeOf({}) }, object);
+    const { data } = await decrypt({ run }, object);
     expect(data).toEqual({
       "values.yaml": Buffer.from("a: plain\n").toString("base64"),
       other: "eA==",
@@ -211,7 +211,7 @@ describe("entries of a generated Secret", () => {
       calls.push([...args.slice(2, -1), readFileSync(args.at(-1) ?? "", "utf8")]);
       return Promise.resolve("TOKEN=a=b\n");
     };
-    const { data } = await decrypt({ run, scratch: treeOf({}) }, object);
+    const { data } = await decrypt({ run }, object);
     expect(data).toEqual(encoded({ TOKEN: "a=b", PLAIN: "1" }));
     const lines = [
       "TOKEN=ENC[AES256_GCM,data:v,type:str]",
@@ -227,7 +227,7 @@ describe("entries of a generated Secret", () => {
     const text = Buffer.from('{ "sops": { "mac": "ENC[m]" } }').toString("base64");
     const object = { kind: "Secret", data: { ".dockerconfigjson": text } };
     const run: Command = (_, args) => Promise.resolve(args.slice(2, -1).join(" "));
-    const { data } = await decrypt({ run, scratch: treeOf({}) }, object);
+    const { data } = await decrypt({ run }, object);
     expect(data).toEqual({
       ".dockerconfigjson": Buffer.from("--input-type json --output-type json").toString("base64"),
     });

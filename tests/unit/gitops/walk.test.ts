@@ -33,7 +33,7 @@ test("known variables are looked up once for each Kustomization", async () => {
   const workspace = {
     sources: new Sources(await Checkout.of(programs.command, copy), root),
     builder: new Builder(programs.kustomize, scratch),
-    secrets: { sops: { run: programs.command, scratch }, areUnknown: false },
+    secrets: { sops: { run: programs.command }, areUnknown: false },
     isOffline: false,
   };
   const { objects, unread } = await walk(workspace, root, [settings]);

@@ -300,6 +300,16 @@ test("the root Kustomization decrypts with the Secret that the bootstrap lists",
   });
 });
 
+test("a Secret without entries states no data, which the API would drop", async () => {
+  const { find } = await registered(undefined, false, () => ({
+    ...gitOps(),
+    areSecretsEmpty: true,
+  }));
+  await until(() => find("FluxHandOver flux") !== undefined);
+  const inputs = inputsOf(find("Secret cluster-secrets"));
+  expect(Object.keys(inputs).sort()).toEqual(["apiVersion", "kind", "metadata", "type"]);
+});
+
 test("the output `ownership` has what each resource sees", async () => {
   const { site } = await registerSite(SITE, undefined, false, undefined, gitOps);
   const ownership = await new Promise((resolve) => void site.ownership?.apply(resolve));

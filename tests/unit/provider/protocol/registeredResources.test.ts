@@ -51,3 +51,12 @@ test("what a killed process has left does not count, and is removed", () => {
   sweepPrivateDirectories();
   expect(ofProcess(ended)).toEqual([]);
 });
+
+test("a process that is replaced leaves the kubeconfigs of plugins to its successor", () => {
+  registered.addCluster("AB:CD");
+  expect(registered.clusters()).toEqual(["AB:CD"]);
+  const successor = new RegisteredResources(ENGINE);
+  successor.takeOverClusters();
+  expect([registered.clusters(), successor.clusters()]).toEqual([[], ["AB:CD"]]);
+  successor.clear();
+});

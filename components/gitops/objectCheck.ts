@@ -1,0 +1,118 @@
+/**
+ * Checks an object in the cluster before and after the plugin `kubernetes` applies it.
+ *
+ * Example: `ageKey` has changed, and somebody has added a second key to the Secret sops-age.
+ * 1. `compare` finds that the Secret differs. It refuses a change that the API would reject.
+ * 2. `prepare` protects the second key, which the plugin would remove.
+ * 3. The plugin applies the Secret. If it has not reached the API, it skips that without an error.
+ * 4. `compare` runs again. If the Secret still differs, the run must not end as a success.
+ */
+import { isDeepStrictEqual } from "node:util";
+import { printable } from "../../base/printable";
+import { Applier, kubeObject, objectPath } from "../../clients/kube/apply";
+import type { Applied } from "../../clients/kube/apply";
+import { isUnprocessable, withoutValues } from "../../clients/kube/failure";
+import { manualFields, ownsMoreThan } from "../../clients/kube/managedFields";
+import { ObjectClient } from "../../clients/kube/objectClient";
+import { messageOf } from "../../contract/errors";
+import { isMap, merged, sortedJson } from "../../gitops/tree/json";
+import type { JsonMap } from "../../gitops/tree/json";
+import { keyOf, shown } from "../../gitops/tree/objects";
+import { plainError } from "../sdk/registration";
+import type { ClusterAccess } from "./clusterAccess";
+
+/** The name must never change. Otherwise, a repeated creation would conflict with the first one. */
+export const MANAGER = "pulumi-microvm";
+
+/** The provider limits and cancels each request. */
+const NO_LIMITS = { signal: new AbortController().signal, deadline: Infinity };
+
+export type Comparison =
+  | { status: "same" | "differs"; live: JsonMap }
+  | { status: "absent" }
+  | { status: "unknown"; cause: string };
+
+export class ObjectCheck {
+  /** `Secret flux-system/sops-age`. */
+  readonly title: string;
+  private readonly object: Applied;
+  private readonly path: string;
+
+  /** `recorded` gives the object as the last run has stated it, or undefined for a new one. */
+  constructor(
+    private readonly cluster: ClusterAccess,
+    private readonly wanted: JsonMap,
+    private readonly recorded: () => Promise<JsonMap | undefined>,
+  ) {
+    this.title = shown(keyOf(wanted));
+    this.object = kubeObject.parse(wanted);
+    const { apiVersion, kind, metadata } = this.object;
+    // Our few kinds have regular plurals, which saves a request.
+    const name = `${kind.toLowerCase().replace(/y$/, "ie")}s`;
+    const namespaced = metadata.namespace !== undefined;
+    this.path = objectPath(apiVersion, { kind, name, namespaced }, metadata);
+  }
+
+  /** Compares the cluster with the site. Rejects with a RunError if the API refuses the change. */
+  async compare(): Promise<Comparison> {
+    try {
+      const live = await this.read();
+      if (live === undefined) return { status: "absent" };
+      return { status: (await this.differs(live)) ? "differs" : "same", live };
+    } catch (error) {
+      if (isUnprocessable(error)) throw this.rejected(error.message);
+      return { status: "unknown", cause: firstLineOf(error) };
+    }
+  }
+
+  /** Makes an update of the object safe. Returns whether the plugin has something to apply. */
+  async prepare(found: Comparison): Promise<boolean> {
+    if (found.status === "absent") return true;
+    if (found.status === "same" && manualFields(found.live, []) === undefined) return false;
+    const former = (await this.recorded()) ?? this.wanted;
+    const isEdited = sortedJson(former) !== sortedJson(this.wanted);
+    if (found.status !== "differs" && !isEdited) return false;
+    await this.keepManualFields(former).catch((error: unknown) => {
+      throw plainError(
+        `${this.title} was not updated, because entries that others have added could be lost: ` +
+          `${firstLineOf(error)}\n` +
+          "Check the cluster with pulumi-microvm status, and run up when its API answers.",
+      );
+    });
+    return true;
+  }
+
+  private async read(): Promise<JsonMap | undefined> {
+    const live: unknown = await new ObjectClient(this.cluster, NO_LIMITS).get(this.path);
+    return isMap(live) ? live : undefined;
+  }
+
+  /** Asks the API by a dry run, unless the object plainly is as the site states it. */
+  private async differs(live: JsonMap): Promise<boolean> {
+    const hasValues = isDeepStrictEqual(merged(live, this.wanted), merged(live, live));
+    if (hasValues && !ownsMoreThan(live, MANAGER, this.wanted)) return false;
+    return new Applier(this.cluster, NO_LIMITS, MANAGER).differs(this.object, this.path, live);
+  }
+
+  /** A field of `former` is ours, so it goes if the site has removed it. */
+  private async keepManualFields(former: JsonMap): Promise<void> {
+    const live = await this.read();
+    const fields = live && manualFields(live, [this.wanted, former]);
+    if (fields === undefined) return;
+    await this.cluster.keep({ path: this.path, apiVersion: this.object.apiVersion, fields });
+  }
+
+  private rejected(message: string): Error {
+    const { kind, metadata } = this.object;
+    const isFixed = ["Secret", "ConfigMap"].includes(kind) && message.includes("immutable");
+    const remedy = isFixed
+      ? "It exists with another type, or is immutable. Save the entries that you need, and delete " +
+        `it: kubectl -n ${metadata.namespace ?? ""} delete ${kind.toLowerCase()} ${metadata.name}`
+      : "Correct that value in the site file or in the stack's secrets.";
+    const cause = printable(withoutValues(message));
+    return plainError(`${this.title} cannot be updated: ${cause}\n${remedy}`);
+  }
+}
+
+const firstLineOf = (error: unknown): string =>
+  printable(withoutValues(messageOf(error)).split("\n")[0] ?? "");

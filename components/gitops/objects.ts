@@ -1,0 +1,101 @@
+/** Registers objects with the plugin `kubernetes`, each between the steps of objectCheck.ts. */
+import { isMap, mapAt } from "../../gitops/tree/json";
+import type { JsonMap } from "../../gitops/tree/json";
+import { isSame, keyOf } from "../../gitops/tree/objects";
+import { lastOutputsOf } from "../sdk/lastState";
+import * as pulumi from "../sdk/pulumi";
+import { allRegistered, knownValue, plainError } from "../sdk/registration";
+import type { ClusterAccess } from "./clusterAccess";
+import { TIMEOUT_VARIABLE, kubernetesObject, manifestOf, reachesApi } from "./kubernetes";
+import type { ObjectArgs } from "./kubernetes";
+import { ObjectCheck } from "./objectCheck";
+import type { Writing } from "./resources";
+
+export interface ClusterObject extends Writing {
+  /** For `dependsOn`: this resource, once the cluster has its content. Otherwise, it rejects. */
+  readonly applied: Promise<pulumi.Resource>;
+}
+
+export interface ObjectOptions {
+  parent?: pulumi.Resource;
+  dependsOn: (pulumi.Resource | Promise<pulumi.Resource>)[];
+}
+
+export class ClusterObjects {
+  private recorded: Promise<JsonMap[]> | undefined;
+  private isConnected: Promise<boolean> | undefined;
+
+  /** `cluster` resolves when the API can be asked. Undefined: it is stopped, or does not exist. */
+  constructor(
+    private readonly provider: pulumi.ProviderResource,
+    private readonly cluster: Promise<ClusterAccess | undefined>,
+  ) {}
+
+  add(name: string, args: ObjectArgs, options: ObjectOptions): ClusterObject {
+    const before = Promise.all(options.dependsOn.map((one) => Promise.resolve(one)));
+    const pending = this.prepare(args, before);
+    const dependsOn = pending.then(() => before);
+    const object = kubernetesObject(name, args, {
+      ...options,
+      provider: this.provider,
+      dependsOn,
+    });
+    const applied = pending.then(async (check) => {
+      // Without an id, the creation has failed or was not targeted. The engine reports that.
+      if (check !== undefined && (await knownValue(object.id))) await this.verify(check);
+      return object;
+    });
+    // The SDK reports them when it registers the dependent resource.
+    for (const promise of [before, applied]) promise.catch(() => undefined);
+    return Object.assign(object, { applied });
+  }
+
+  /** Returns the check of the object if this run must change it. */
+  private async prepare(
+    args: ObjectArgs,
+    before: Promise<pulumi.Resource[]>,
+  ): Promise<ObjectCheck | undefined> {
+    const cluster = await this.cluster;
+    const text = await knownValue(pulumi.jsonStringify(manifestOf(args)));
+    const wanted: unknown = JSON.parse(text ?? "null");
+    if (cluster === undefined || !isMap(wanted)) return undefined;
+    const check = new ObjectCheck(cluster, wanted, () => this.formerInputsOf(wanted));
+    const found = await check.compare();
+    if (pulumi.isDryRun()) return undefined;
+    await allRegistered(await before);
+    return (await check.prepare(found)) ? check : undefined;
+  }
+
+  private async formerInputsOf(wanted: JsonMap): Promise<JsonMap | undefined> {
+    this.recorded ??= lastOutputsOf("kubernetes:");
+    const inputs = (await this.recorded).map((outputs) => mapAt(outputs, "__inputs"));
+    return inputs.find((one) => isSame(keyOf(one), keyOf(wanted)));
+  }
+
+  /**
+   * Rejects if the plugin has skipped the object. A plugin that reaches the API skips nothing. A
+   * difference is then only a warning, because the user may have left the object out of this run.
+   */
+  private async verify(check: ObjectCheck): Promise<void> {
+    const found = await check.compare();
+    if (found.status === "same") return;
+    if (found.status === "unknown") {
+      throw plainError(
+        `It is unknown whether ${check.title} was applied: ${found.cause}\n` +
+          "Check the cluster with pulumi-microvm status, and run up when its API answers.",
+      );
+    }
+    if (await (this.isConnected ??= reachesApi(this.provider))) {
+      await pulumi.log.warn(
+        `${check.title} differs from the site: this run has left it out, or another program ` +
+          "changes it. Run up with a refresh, and without --target and --exclude",
+      );
+      return;
+    }
+    throw plainError(
+      `${check.title} was not applied: the plugin kubernetes did not get the schema of the API ` +
+        `in time.\nRun up again. If the link is slow, set ${TIMEOUT_VARIABLE}=600 for that run. ` +
+        "The stack keeps that time limit.",
+    );
+  }
+}

@@ -1,0 +1,23 @@
+/** The provider's functions for program.ts, on a direct connection in place of a hypervisor. */
+import { connect } from "node:net";
+import { ApiConnection } from "../../../clients/kube/connection";
+import type { KubeRequests } from "../../../clients/kube/objectClient";
+import type { ClusterAccess } from "../../../components/gitops/clusterAccess";
+import { keepFields } from "../../../provider/protocol/askCluster";
+import { testIdentity } from "../../kubernetes/apiServer";
+
+const ADDRESS = "127.0.0.1";
+
+export function directAccess(port: number): ClusterAccess {
+  const { signal } = new AbortController();
+  const open = () => Promise.resolve(connect(port, ADDRESS));
+  const request: KubeRequests["request"] = (_limits, one) => {
+    const connection = new ApiConnection({ name: "tests", address: ADDRESS, open }, testIdentity());
+    const limits = { signal, deadline: Date.now() + 60_000 };
+    return connection.request(limits, one).finally(() => connection.close());
+  };
+  return {
+    request,
+    keep: (fields) => keepFields({ request }, signal, { question: JSON.stringify(fields) }),
+  };
+}
