@@ -20,6 +20,7 @@ import { sparedBy } from "../destroy/spared";
 import { eraseVm } from "../destroy/vmData";
 import { confirmName } from "../question";
 import { CLUSTER, stackCluster } from "../state/cluster";
+import { watchState } from "../state/pulumi";
 import { readSiteQuietly } from "../state/site";
 import type { StackFlags, StackState } from "../state/state";
 import { withHosts } from "../state/state";
@@ -52,13 +53,16 @@ export async function purge(
   if (missing !== undefined) {
     refuse(`${missing} is not confirmed; nothing was removed`, `Pass --confirm ${missing}.`);
   }
+  const requireSameState = erase === true ? await watchState(flags, "purge --erase") : undefined;
   return withHosts(terminal, flags, async (stackHosts, state) => {
-    const site = erase === true ? await readSiteQuietly(terminal, flags) : undefined;
-    const spared = site && sparedBy(site.vms, state.resources);
+    const guards = requireSameState && {
+      requireSameState,
+      spared: sparedBy((await readSiteQuietly(terminal, flags)).vms, state.resources),
+    };
     for (const name of new Set(names)) {
       const own = { ...flags, ...(confirmed && { confirm: name }) };
-      if (spared === undefined) await purgeOne(terminal, stackHosts, state, name, own);
-      else await eraseVm(terminal, stackHosts, state, { ...own, name, spared });
+      if (guards === undefined) await purgeOne(terminal, stackHosts, state, name, own);
+      else await eraseVm(terminal, stackHosts, state, { ...own, name, ...guards });
     }
     return EXIT.done;
   });

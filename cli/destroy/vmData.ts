@@ -11,13 +11,15 @@ interface Request {
   host?: string | undefined;
   confirm?: string | undefined;
   spared: readonly string[];
+  /** Throws if an `up` has run meanwhile: another VM may then share the data. */
+  requireSameState: () => Promise<void>;
 }
 
 export async function eraseVm(
   terminal: Terminal,
   stackHosts: StackHosts,
   state: Stack,
-  { name, host, confirm, spared }: Request,
+  { name, host, confirm, spared, requireSameState }: Request,
 ): Promise<void> {
   if (!/^[a-z0-9-]+$/.test(name)) refuse(`${name} is not the name of a VM`, "Omit --erase.");
   const found = await terminal.during("looking at the hosts", () =>
@@ -29,6 +31,7 @@ export async function eraseVm(
   for (const path of data.listing.data) terminal.note(`${data.host}: ${path}`);
   const question = `Type ${name} to erase this data for good: `;
   await confirmName(terminal, question, name, confirm, stackHosts.signal);
+  await requireSameState();
   refuseKept(data.host, await terminal.during(`erasing ${name}`, () => stackHosts.erase(data)));
   terminal.print(`${data.host}: the data of ${name} was erased`);
 }

@@ -6,6 +6,7 @@ import { ANNOUNCEMENT_VALUES } from "../../contract/loadBalancer";
 import { API_PORT } from "../../contract/names";
 import type { SeedGate, SeedRelease } from "../../contract/resources/seed";
 import * as pulumi from "../sdk/pulumi";
+import { noOutputsAfter } from "../sdk/registration";
 import { Seed } from "./resources";
 import {
   at,
@@ -80,7 +81,7 @@ export class AddOn extends pulumi.ComponentResource {
       );
       this.seeds.push(one);
     });
-    this.registerOutputs();
+    this.registerOutputs(noOutputsAfter(this.ready));
   }
 
   /** Ready when the add-on is. */

@@ -7,6 +7,7 @@ import { readFileSync } from "node:fs";
 import { sha256 } from "../../base/hash";
 import { messageOf } from "../../contract/errors";
 import * as pulumi from "../sdk/pulumi";
+import { noOutputsAfter } from "../sdk/registration";
 import { ageSecretOf, loginOf } from "../../gitops/bootstrap/bootstrap";
 import type { Bootstrap } from "../../gitops/bootstrap/bootstrap";
 import type { StatedObject } from "../../gitops/bootstrap/files";
@@ -154,7 +155,7 @@ export class Flux extends pulumi.ComponentResource {
     );
     // The hand-over reports who changes the GitRepository and the root Kustomization.
     this.writing = [...needed, ...credentials, controllers, handOver];
-    this.registerOutputs();
+    this.registerOutputs(noOutputsAfter([handOver]));
   }
 }
 

@@ -5,6 +5,7 @@
 import { parseValues } from "../../contract/json";
 import type { SeedRelease } from "../../contract/resources/seed";
 import * as pulumi from "../sdk/pulumi";
+import { noOutputsAfter } from "../sdk/registration";
 import { secretData } from "./kubernetes";
 import type { ClusterObjects } from "./objects";
 import type { Writing } from "./resources";
@@ -74,7 +75,7 @@ export class Gitea extends pulumi.ComponentResource {
     this.writing = [space, admin, ...server.seeds];
     const fullName = textIn(release, "fullnameOverride") || releaseName;
     this.service = { namespace, name: `${fullName}-http`, port: portOf(release), node };
-    this.registerOutputs();
+    this.registerOutputs(noOutputsAfter(this.ready));
   }
 }
 

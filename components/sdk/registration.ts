@@ -20,6 +20,13 @@ export async function allRegistered(resources: pulumi.Resource[]): Promise<void>
 }
 
 /**
+ * For `registerOutputs` of a component without outputs. Pulumi reports a component as created when
+ * its outputs arrive, so they wait for its last resources.
+ */
+export const noOutputsAfter = (resources: pulumi.Resource[]): Promise<Record<string, never>> =>
+  allRegistered(resources).then(() => ({}));
+
+/**
  * For `dependsOn`: the resource when it is registered. If its registration failed, this rejects
  * with a RunError that says so, and the SDK does not register the dependent resource.
  *

@@ -7,6 +7,7 @@ import { inputs } from "../../../contract/resources/hypervisor";
 import { refuseIfClosed } from "../../lifecycle/closedHosts";
 import type { Context } from "../../lifecycle/resource";
 import { requireMachine } from "../shared/fields";
+import { vmsOf } from "./hostRecords";
 import { scopeOf } from "./onDestroy";
 import { claimedScope, eraseStack, listStack } from "./remains";
 import type { Listing, Scope } from "./remains";
@@ -51,8 +52,11 @@ export async function findStackData(
     return found("provider", scopeOf(wanted));
   }
   if (!erase) return found("nobody", scope);
-  if (recorded === undefined) requireReleased(context, host, facts);
-  else if (recorded.outputs["machineId"] !== machineId || !hasClaim(context, facts)) {
+  if (recorded === undefined) {
+    requireReleased(context, host, facts);
+    // VMs that only the state lacks keep their data, so their cluster keeps its backups.
+    if (vmsOf(facts, context.urn).length > 0) return found("command", { ...scope, clusters: [] });
+  } else if (recorded.outputs["machineId"] !== machineId || !hasClaim(context, facts)) {
     throw new ProviderError(
       "foreign",
       `${host}: its machine-id or its claim has changed since the last up; nothing was changed`,
@@ -79,10 +83,9 @@ export async function findVmData(
 /** Erases the data after Pulumi has removed its VMs. Returns what the host has kept, and why. */
 export async function eraseData(context: Context, data: HostData): Promise<string[]> {
   const { host, machineId } = data;
-  const scope = { ...data.scope, isRemoved: true };
+  const scope = { ...data.scope, isRemoved: true, isReleased: data.scope.only === undefined };
   const facts = await context.pool.get(host).readAgain(context);
   requireMachine(facts, host, machineId);
-  if (scope.only === undefined) requireReleased(context, host, facts);
   await eraseStack(context, host, scope);
   return (await listStack(context, host, scope)).kept;
 }

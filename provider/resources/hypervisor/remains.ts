@@ -27,6 +27,8 @@ export interface Scope {
   spared?: readonly string[];
   /** Pulumi has removed the VMs and volumes of its state. */
   isRemoved?: boolean;
+  /** The stack has released the host. An erasure fails if it has claimed the host again. */
+  isReleased?: boolean;
   /** Only the data of this VM. The stack keeps the host. */
   only?: string;
 }
@@ -70,6 +72,7 @@ function parametersOf(urn: string, scope: Scope) {
     vms: vms.join(" "),
     clusters: clusters.join(" "),
     spared: spared.join(" "),
+    ...(scope.isReleased === true && { released: "yes" }),
     ...(only !== undefined && { only }),
   };
 }

@@ -2,6 +2,7 @@
 # Erases what a stack has left on this host, after its VMs were removed. Each record goes after its
 # object, and the claim goes last, so that an interrupted run continues.
 # p_claim: the name of the stack's shared claim
+# p_released: yes if a destroy has released this host, and no longer has the lock of the stack
 
 # Prints the directories of the stack's other operations.
 operations() {
@@ -34,6 +35,15 @@ require_copy() {
     fail foreign "the claim of the stack does not say that it is a copy; nothing was erased"
   [ -z "$(own "$STATE"/vms/*.json)" ] ||
     fail stale "a VM of the copy was created meanwhile; nothing was erased" "Try again."
+}
+
+# Keeps a new `up` away from the data. It claims the host before it uses anything here, so either
+# this fails, or the `up` waits until the erasure has ended.
+require_released() {
+  lock 9 claims
+  [ -z "$(own "$STATE"/hosts/*.json)" ] || fail foreign \
+    "the host is in use by this stack again; nothing was erased there" \
+    "Wait until the other run has ended, and repeat this command."
 }
 
 erase_image() {
@@ -128,15 +138,17 @@ erase_stack() {
   for other in $(operations); do
     if [ ! -e "$other/running" ] || flock -ns "$other/running" true; then rm -rf "$other"; fi
   done
-  lock 6 claims
+  [ "${p_released:-}" = yes ] || lock 6 claims
   working
   journal "releasing this host"
   for claim in $(own "$STATE"/hosts/*.new "$STATE"/hosts/*.json); do rm -f "$claim"; done
 }
 
 await_operations
-lock 4 host shared
+# While the stack lives on, an `up` can adopt a retained volume without the lock of its VM.
+if is_for_one_vm; then lock 4 host; else lock 4 host shared; fi
 lock 5 erase
+[ "${p_released:-}" != yes ] || require_released
 working
 [ "$has_waited" = no ] || fail_late "this stack"
 [ "$p_copy" = no ] || require_copy

@@ -3,12 +3,12 @@
 # it, an operation takes its locks, calls `working`, does its work, and calls `finish`.
 #
 # Locks are as small as what they protect, and are taken in this order:
-#   4  host       shared by work on VMs and volumes, exclusive for a reboot
+#   4  host       shared by work on VMs and volumes, exclusive for a reboot and `purge --erase`
 #   5  one thing  vm.NAME, volume.VM.NAME, closure.NAME, claims, cluster, backups, system,
 #                 built-system, erase
 #   6  a second   vm.NAME, shared by work on its volumes; the other name of a renamed VM or closure
-# 9 is the queue for slots or a second volume, 8 an image, 7 is held while the operation runs
-# (operate.sh), 3 is the standard error of `begin`'s caller.
+# 9 is the queue for slots, a second volume, or the claims in an erasure. 8 is an image, 7 is held
+# while the operation runs (operate.sh), 3 is the standard error of `begin`'s caller.
 
 # lock DESCRIPTOR NAME [shared]
 lock() {
