@@ -42,7 +42,8 @@ export async function servicesOf(
   if (outdated.length > 0) {
     return without(
       `Services get no address in the LAN, because your ${outdated.join(" and ")} stays as it ` +
-        'is. Follow "Addresses for Services" in templates/site/gitops/README.md of pulumi-microvm.',
+        'is. Follow "Addresses for Services" in ' +
+        "node_modules/pulumi-microvm/templates/site/gitops/README.md.",
     );
   }
   const range = stated?.range ?? (lan ? await freeRange(lan, plan, hosts, request) : []);

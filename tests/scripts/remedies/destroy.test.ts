@@ -12,7 +12,7 @@ import { GUARD, THOROUGH, soakTest } from "../../selection";
 import { box, endpointOf, expectData, host, key, newStack, operator } from "./site";
 import { programOf, stack, useStack, withVar } from "./site";
 
-const mockSite: { vms: object[] } = { vms: [] };
+const mockSite: { vms: object[]; cluster: object } = { vms: [], cluster: { name: "home" } };
 const mockRequireSameState = jest.fn();
 jest.mock("../../../cli/progress/engine", () => ({ runEngine: jest.fn() }));
 jest.mock("../../../cli/state/state", () => ({ withHosts: jest.fn() }));
@@ -74,6 +74,14 @@ const runDestroy = (erase = true, confirm = "lab") =>
 const runPurge = (names: string[], erase = true, confirm = names) =>
   purge(terminal, names, { directory: ".", erase, confirm });
 
+/** Returns a function that lists the locks that were exclusive while the image was deleted. */
+function watchLocks(): () => string {
+  const probe = `flock -ns ${box.path("run/locks")}/$lock true || echo $lock`;
+  const list = `for lock in claims host; do ${probe}; done >${box.path("held")}`;
+  box.stub("rm", `case $* in */var.img) ${list} ;; esac\nPATH=$REAL_PATH exec rm "$@"`);
+  return () => fs.readFileSync(box.path("held"), "utf8").trim();
+}
+
 const VM = { name: "kc1", volumes: [], shares: [] };
 const SPARED: Record<string, () => void> = {
   "the site protects": () => mockSite.vms.push({ ...VM, protect: true }),
@@ -90,7 +98,9 @@ describe("destroy", () => {
     await runDestroy(false);
     expect(printed).toMatch(/To remove:\n +hv1: VM kc1\nTo keep:\n.*var.img\n.*kc1\/etc\n/);
     expectData();
+    const heldLocks = watchLocks();
     await runDestroy();
+    expect(heldLocks()).toBe("claims");
     expect(printed).toMatch(/Data to erase for good:\n.*var.img\n.*kc1\/etc\n/);
     expect(traces()).toEqual([]);
   });
@@ -113,6 +123,16 @@ describe("destroy", () => {
     await runDestroy();
     expect(traces()).toEqual([]);
     await other.expectEmptyPreview(theirs);
+  });
+
+  guardTest("--erase keeps the backups of VMs that have no state and no claim", async () => {
+    fs.mkdirSync(box.path("state/backups/home"), { recursive: true });
+    box.write("state/backups/home/first", "");
+    fs.rmSync(box.path("state/hosts/host.json"));
+    stack.state.clear();
+    await runDestroy();
+    expectData();
+    expect(has("state/backups/home/first")).toBe(true);
   });
 
   const REFUSED: Record<string, () => unknown> = {
@@ -161,7 +181,12 @@ describe("purge", () => {
     for (const name of ["", "kc1.var", "kc*"]) {
       await expect(runPurge([name])).rejects.toThrow("not the name of a VM");
     }
+    mockRequireSameState.mockRejectedValueOnce(new Error("another run"));
+    await expect(runPurge(["kc1"])).rejects.toThrow("another run");
+    expectData();
+    const heldLocks = watchLocks();
     await runPurge(["kc1"]);
+    expect(heldLocks()).toBe("host");
     expect(traces().filter((path) => !path.includes("kc10"))).toEqual([]);
     expect(["microvms/kc10/var.img", "microvms/kc10/etc"].map(has)).toEqual([true, true]);
     await operator.expectEmptyPreview({ vm: null });

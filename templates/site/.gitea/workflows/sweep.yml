@@ -16,7 +16,7 @@ concurrency:
 
 env:
   STACK: ${{ vars.COPIES_STACK }}
-  # Where the state is: docs/ci-and-state.md of pulumi-microvm.
+  # Where the state is: node_modules/pulumi-microvm/docs/ci-and-state.md.
   PULUMI_BACKEND_URL: ${{ vars.PULUMI_BACKEND_URL }}
 
 jobs:

@@ -17,7 +17,7 @@ concurrency:
 
 env:
   STACK: prod
-  # Where the state is: docs/ci-and-state.md of pulumi-microvm.
+  # Where the state is: node_modules/pulumi-microvm/docs/ci-and-state.md.
   PULUMI_BACKEND_URL: ${{ vars.PULUMI_BACKEND_URL }}
 
 jobs:

@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import type { RegisterResourceRequest } from "@pulumi/pulumi/proto/resource_pb";
+import { MockMonitor } from "@pulumi/pulumi/runtime/mocks";
 import { CHECKOUT_INPUTS } from "../../../../contract/checkouts";
 import { objectsOfPulumi } from "../../../../gitops/releases/conflicts";
 import { keyOf, shown } from "../../../../gitops/tree/objects";
@@ -134,6 +135,17 @@ async function complete(answer?: Answer, preview?: boolean): Promise<Registered>
   await until(() => all.names().includes("FluxHandOver flux"));
   return all;
 }
+
+test("a component is complete only after its last resource", async () => {
+  const outputs = jest.spyOn(MockMonitor.prototype, "registerResourceOutputs");
+  const completed = () => JSON.stringify(outputs.mock.calls).match(/:(Cilium|Gitea|Flux)::/g) ?? [];
+  const before = new Map<string, number>();
+  await complete((_, name) => void before.set(name, completed().length));
+  await until(() => completed().length === 3);
+  outputs.mockRestore();
+  const lastResources = ["cilium-cilium", "gitea-gitea", "flux"];
+  expect(lastResources.map((name) => before.get(name))).toEqual([0, 1, 2]);
+});
 
 test("the API has a secret digest of each value that only the plugin applies", async () => {
   const { digests } = inputsOf((await complete()).find("ClusterApi gitops"));
