@@ -47,7 +47,7 @@ export interface ImportSite extends Choices {
 
 const HEAD =
   "# yaml-language-server: $schema=../node_modules/pulumi-microvm/site.schema.json\n" +
-  "# The hypervisors and VMs of this stack. Edit it, then run `pulumi up`.\n";
+  "# The hypervisors and VMs of this stack. Edit it, then run `npx pulumi-microvm up`.\n";
 
 const IMPORT_COMMENTS = {
   networks: `The other networks of the VMs, as the hosts have them. See ${DOCS}/networks.md.`,

@@ -107,7 +107,7 @@ export async function withGitOps(
     ...services.summary,
     `Flux runs Cilium and OpenEBS from ${TREE}/, which it reads from Gitea on ${roomiest.name}.`,
     ...describeCeph(ceph),
-    ...(tree.hasApp ? [`A first app is in ${APP}. \`pulumi up\` prints how to reach it.`] : []),
+    ...(tree.hasApp ? [`A first app is in ${APP}. \`up\` prints how to reach it.`] : []),
   ].join("\n");
   return {
     plan: { ...plan, siteText, model, files, replacements },
