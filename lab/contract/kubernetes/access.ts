@@ -1,6 +1,7 @@
 /** The provider's functions for program.ts, on a direct connection in place of a hypervisor. */
 import { connect } from "node:net";
 import { ApiConnection } from "../../../clients/kube/connection";
+import { failureOf } from "../../../clients/kube/failure";
 import type { KubeRequests } from "../../../clients/kube/objectClient";
 import type { ClusterAccess } from "../../../components/gitops/clusterAccess";
 import { keepFields } from "../../../provider/protocol/askCluster";
@@ -11,10 +12,12 @@ const ADDRESS = "127.0.0.1";
 export function directAccess(port: number): ClusterAccess {
   const { signal } = new AbortController();
   const open = () => Promise.resolve(connect(port, ADDRESS));
-  const request: KubeRequests["request"] = (_limits, one) => {
+  const request: KubeRequests["request"] = async (_limits, one) => {
     const connection = new ApiConnection({ name: "tests", address: ADDRESS, open }, testIdentity());
     const limits = { signal, deadline: Date.now() + 60_000 };
-    return connection.request(limits, one).finally(() => connection.close());
+    const answer = await connection.request(limits, one).finally(() => connection.close());
+    if (answer.status > 299) throw failureOf(answer.status, answer.body);
+    return answer;
   };
   return {
     request,

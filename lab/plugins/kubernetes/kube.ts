@@ -1,16 +1,19 @@
 /** The API of the cluster in a kubeconfig: its kinds, and requests for objects. */
-import { existsSync, readFileSync } from "node:fs";
+import { randomInt } from "node:crypto";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { request as httpsRequest } from "node:https";
-import { parse } from "yaml";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { parse, stringify } from "yaml";
 import { z } from "zod";
 import { failureOf } from "../../../clients/kube/failure";
 import type { PlainMap } from "../../../base/wire";
 import type { Identity } from "./values";
 
-const contextPart = z.looseObject({ cluster: z.string(), user: z.string() });
+const contextPart = z.looseObject({ cluster: z.string(), user: z.string().optional() });
 const clusterPart = z.looseObject({
   server: z.string(),
-  "certificate-authority-data": z.string(),
+  "certificate-authority-data": z.string().optional(),
 });
 const userPart = z.looseObject({
   "client-certificate-data": z.string(),
@@ -21,7 +24,7 @@ const kubeconfigSchema = z.looseObject({
   "current-context": name,
   contexts: z.array(z.looseObject({ name, context: contextPart })),
   clusters: z.array(z.looseObject({ name, cluster: clusterPart })),
-  users: z.array(z.looseObject({ name, user: userPart })),
+  users: z.array(z.looseObject({ name, user: userPart })).default([]),
 });
 
 /** What clients reach: the part of a kubeconfig that identifies a cluster. */
@@ -34,8 +37,7 @@ export interface Target {
 
 /** `text`: a kubeconfig, or the path of one. Throws if it is none. */
 export function targetOf(text: string): Target {
-  const content = existsSync(text) ? readFileSync(text, "utf8") : text;
-  const config = kubeconfigSchema.parse(parse(content));
+  const config = kubeconfigOf(text);
   const findByName = <T extends { name: string }>(all: T[], wanted: string): T => {
     const found = all.find((one) => one.name === wanted);
     if (found === undefined) throw new Error(`the kubeconfig has no ${wanted}`);
@@ -43,15 +45,31 @@ export function targetOf(text: string): Target {
   };
   const { context } = findByName(config.contexts, config["current-context"]);
   const { cluster } = findByName(config.clusters, context.cluster);
-  const { user } = findByName(config.users, context.user);
-  const decoded = (base64: string): string => Buffer.from(base64, "base64").toString();
+  const user = config.users.find((one) => one.name === context.user)?.user;
+  const decoded = (base64 = ""): string => Buffer.from(base64, "base64").toString();
   return {
     server: cluster.server,
     ca: decoded(cluster["certificate-authority-data"]),
-    cert: decoded(user["client-certificate-data"]),
-    key: decoded(user["client-key-data"]),
+    cert: decoded(user?.["client-certificate-data"]),
+    key: decoded(user?.["client-key-data"]),
   };
 }
+
+function kubeconfigOf(text: string): z.infer<typeof kubeconfigSchema> {
+  return kubeconfigSchema.parse(parse(existsSync(text) ? readFileSync(text, "utf8") : text));
+}
+
+/** Writes the kubeconfig to TMPDIR and leaves it there, as the plugin does for Helm. */
+export function leaveKubeconfig(text: string): void {
+  const config = { apiVersion: "v1", kind: "Config", ...kubeconfigOf(text) };
+  const content = stringify(config, { sortMapEntries: true, indentSeq: false, lineWidth: 0 });
+  writeFileSync(join(tmpdir(), `kubeconfig${randomInt(2 ** 32)}`), content, { mode: 0o600 });
+}
+
+const SCHEMA_HEADERS = {
+  Accept: "application/com.github.proto-openapi.spec.v2@v1.0+protobuf",
+  "Accept-Encoding": "gzip",
+};
 
 const kinds = z.looseObject({
   resources: z.array(
@@ -101,23 +119,38 @@ export class Kube {
     }
   }
 
+  /** Rejects unless the API's whole schema arrives in time. The stand-in does not use it. */
+  async loadSchema(): Promise<void> {
+    await this.send("GET", "/openapi/v2", SCHEMA_HEADERS).catch((error: unknown) => {
+      throw new Error(`Get "${this.target.server}/openapi/v2": ${String(error)}`);
+    });
+  }
+
   /** Fails with an ApiFailure, or as the connection fails. */
-  request(
+  async request(
     method: string,
     path: string,
-    body?: PlainMap,
+    body?: object,
     type = "application/json",
   ): Promise<PlainMap> {
+    const text = body === undefined ? "" : JSON.stringify(body);
+    const headers = { "Content-Type": type, "Content-Length": Buffer.byteLength(text) };
+    const answer = await this.send(method, path, headers, text);
+    return answer.startsWith("{") ? z.record(z.string(), z.json()).parse(JSON.parse(answer)) : {};
+  }
+
+  /** The time limit covers the whole answer. */
+  private send(
+    method: string,
+    path: string,
+    headers: Record<string, string | number>,
+    body = "",
+  ): Promise<string> {
     const { server, ca, cert, key } = this.target;
+    const signal = AbortSignal.timeout(this.timeoutSeconds * 1000);
+    const options = { method, ca, cert, key, headers, signal };
     return new Promise((resolve, reject) => {
-      const url = new URL(path, server);
-      const text = body === undefined ? undefined : JSON.stringify(body);
-      const headers: Record<string, string | number> =
-        text === undefined
-          ? {}
-          : { "Content-Type": type, "Content-Length": Buffer.byteLength(text) };
-      const timeout = this.timeoutSeconds * 1000;
-      const sent = httpsRequest(url, { method, ca, cert, key, headers, timeout }, (response) => {
+      const sent = httpsRequest(new URL(path, server), options, (response) => {
         let answer = "";
         response.setEncoding("utf8");
         response.on("data", (chunk: string) => (answer += chunk));
@@ -125,14 +158,11 @@ export class Kube {
         response.on("end", () => {
           const { statusCode: status = 0 } = response;
           if (status < 200 || status > 299) reject(failureOf(status, answer));
-          else if (answer.startsWith("{"))
-            resolve(z.record(z.string(), z.json()).parse(JSON.parse(answer)));
-          else resolve({});
+          else resolve(answer);
         });
       });
-      sent.on("timeout", () => sent.destroy(new Error(`no answer in ${this.timeoutSeconds} s`)));
       sent.on("error", reject);
-      sent.end(text);
+      sent.end(body);
     });
   }
 }

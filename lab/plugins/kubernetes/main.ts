@@ -4,7 +4,8 @@
  * (provider/pkg/provider/provider.go): the provider's replacement rules with clusterIdentifier,
  * Check, Diff, Create, Read, Update and Delete, previews by dry runs, secrets, field managers,
  * conflicts, and an API that is unreachable with and without skipUpdateUnreachable and
- * deleteUnreachable.
+ * deleteUnreachable. Like the plugin, it needs the whole schema of the API in time, leaves the
+ * kubeconfig in TMPDIR, and takes over the fields of kubectl.
  *
  * Not implemented: Charts, Helm releases, ConfigGroups, invokes, lists, imports, YAML rendering,
  * client-side apply, generated names, generateName, `stringData` (rejected), waiting for objects to

@@ -4,6 +4,7 @@ import { isConflict, isNotFound, ApiFailure } from "../../../clients/kube/failur
 import type { PlainMap } from "../../../base/wire";
 import type { Configuration } from "./config";
 import type { Kube, KindPath } from "./kube";
+import { takeoverPatch } from "./takeover";
 import { identityOf, isForced, propagationOf, without } from "./values";
 import type { Identity } from "./values";
 
@@ -11,6 +12,7 @@ const RETRIES = 5;
 const FIRST_PAUSE_MS = 1_000;
 const POLL_MS = 500;
 const APPLY = "application/apply-patch+yaml";
+const MERGE = "application/merge-patch+json";
 /** Of objects that are made without server-side apply. */
 const MANAGER = "pulumi-kubernetes";
 
@@ -90,7 +92,9 @@ export class Objects {
   async update(object: PlainMap, manager: string, isPreview: boolean): Promise<PlainMap> {
     const kind = await this.requireKind(object);
     const identity = identityOf(object);
-    await this.kube.request("GET", kind.path(identity));
+    const path = kind.path(identity);
+    const patch = takeoverPatch(await this.kube.request("GET", path), manager);
+    if (patch !== undefined && !isPreview) await this.kube.request("PATCH", path, patch, MERGE);
     return this.apply(kind, object, manager, this.isForce(identity), isPreview).catch(
       (error: unknown) => {
         throw explained(error, manager, object);

@@ -10,7 +10,7 @@ import { containsUnknown, toMap } from "../../../base/wire";
 import type { ValueMap } from "../../../base/wire";
 import { configurationOf, diffConfig } from "./config";
 import type { Configuration } from "./config";
-import { Kube } from "./kube";
+import { Kube, leaveKubeconfig } from "./kube";
 import { Objects } from "./objects";
 import { diffOf } from "./diff";
 import {
@@ -23,6 +23,7 @@ import {
   plainOf,
   pruned,
   recordedInputs,
+  textIn,
   withSecrets,
 } from "./values";
 
@@ -90,10 +91,11 @@ export class KubernetesProvider {
       this.unreachable = `failed to parse kubeconfig data: ${config.target.message}`;
       return response;
     }
+    leaveKubeconfig(textIn(plainOf(args), "kubeconfig"));
     const kube = new Kube(config.target, config.timeoutSeconds);
     this.objects = new Objects(kube, config);
     try {
-      await kube.request("GET", "/version");
+      await kube.loadSchema();
     } catch (error) {
       this.unreachable = `unable to load schema information from the API server: ` + String(error);
     }
@@ -185,7 +187,9 @@ export class KubernetesProvider {
       response.setId(message.getId());
       return messages.readResponse(response, { properties: state, inputs });
     }
-    const live = await this.configured().objects.read(plainOf(inputs));
+    // Of the reads by id, which have no inputs, the program uses only `Namespace.get`.
+    const byId = { apiVersion: "v1", kind: "Namespace", metadata: { name: message.getId() } };
+    const live = await this.configured().objects.read("kind" in inputs ? plainOf(inputs) : byId);
     if (live === undefined) return messages.readResponse(response);
     response.setId(message.getId());
     const manager = fieldManagerOf(plainOf(inputs), state);
