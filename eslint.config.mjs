@@ -45,7 +45,7 @@ const BUILDS_ON = {
 const RESOURCES = readdirSync(`${import.meta.dirname}/provider/resources`).filter(
   (name) => !name.endsWith(".ts"),
 );
-const TOP = ["cli", "tools", "lab", "bench", "tests", "index"];
+const TOP = ["cli", "support", "tools", "lab", "bench", "tests", "index"];
 const OUTSIDE = [...TOP, "components", "evaluation", "gitops", "site"];
 
 const above = (lines, name) =>
@@ -87,10 +87,10 @@ export default tseslint.config(
     },
   },
   boundary(["index.ts"], "^[.]"),
-  boundary(["library.ts"], "^(?!\\./(compileCache|components)$)"),
+  boundary(["library.ts"], "^(?!\\./(base/compileCache|components)$)"),
   boundary(
     ["components/**/*.ts"],
-    `${up("provider", "cli", "lab", "bench", "tests", "index", "library")}|${WHOLE_SDK}`,
+    `${up(...TOP, "provider", "library")}|${WHOLE_SDK}`,
   ),
   boundary(["provider/**/*.ts"], up(...OUTSIDE)),
   ...LAYERS.slice(1)
@@ -104,17 +104,20 @@ export default tseslint.config(
   ].map(([one, other]) =>
     boundary([`${one}/**/*.ts`], `${up(...TOP, "components", "provider", other)}|^@pulumi/`),
   ),
+  boundary(["support/**/*.ts"], up("tools", "lab", "bench", "tests")),
+  boundary(["tools/**/*.ts"], up("lab", "bench", "tests")),
+  boundary(["lab/**/*.ts"], "^(\\.\\./)+tools/"),
   boundary(["base/**/*.ts"], up(...OUTSIDE, "provider", "clients")),
-  boundary(["cli/**/*.ts"], `${up("lab", "bench", "tests", "index")}|${WHOLE_SDK}|${INTERNALS}`),
+  boundary(["cli/**/*.ts"], `${up("support", "lab", "bench", "tests", "index")}|${WHOLE_SDK}|${INTERNALS}`),
   boundary(
     ["contract/**/*.ts"],
-    `^(?!\\.|zod$)|${up("site", "components", "provider", "cli", "lab")}`,
+    `^(?!\\.|zod$)|${up("site", "components", "provider", "cli", "support", "lab")}`,
   ),
   boundary(["contract/ip.ts"], "^(?!ipaddr\\.js$)"),
   boundary(["contract/guestKey.ts"], "^(?!(node:crypto|\\./age)$)"),
   boundary(
     ["site/**/*.ts"],
-    `${up("components", "provider", "cli", "lab")}|^@pulumi/|^node:(fs|net|child_process)`,
+    `${up("components", "provider", "cli", "support", "lab")}|^@pulumi/|^node:(fs|net|child_process)`,
     ["site/load.ts"],
   ),
   { files: ["**/wire.ts"], rules: { "@typescript-eslint/consistent-type-assertions": "off" } },

@@ -41,7 +41,7 @@ const newestSdk = {
 };
 module.exports = {
   testSequencer: "<rootDir>/tests/sequencer.mjs",
-  // A soak run records what passes: lab/soakRecord.ts.
+  // A soak run records what passes: lab/suites/soakRecord.ts.
   ...(env.SOAK_RECORD && { reporters: ["default", "<rootDir>/tests/soak/reporter.mjs"] }),
   // The default of 5 s is too short on a busy machine.
   testTimeout: 180_000,

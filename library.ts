@@ -3,6 +3,6 @@
  * faults of Pulumi's SDK. It has no other side effects. The build replaces components/index.js by a
  * bundle, which loads faster.
  */
-import "./compileCache";
+import "./base/compileCache";
 
 export * from "./components";

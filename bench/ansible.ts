@@ -1,12 +1,12 @@
 /** Ansible with the same task: checks the facts of each VM on the same hosts over OpenSSH. */
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { attempt, run } from "../lab/command";
-import { labEnvironment } from "../lab/environment";
-import { HOSTS, inOperator, type LabHost } from "../lab/network";
+import { attempt, run } from "../support/command";
+import { labEnvironment } from "../lab/stack/environment";
+import { HOSTS, inOperator, type LabHost } from "../lab/machines/network";
 import { cacheDirectory, checkout, stateDirectory } from "../lab/paths";
-import { step } from "../lab/progress";
-import { onHost, sshCommand, sshConfigFile } from "../lab/ssh";
+import { step } from "../support/progress";
+import { onHost, sshCommand, sshConfigFile } from "../lab/machines/ssh";
 import type { Vm } from "./ours";
 import { seconds } from "./stack";
 

@@ -1,12 +1,12 @@
 /** `copy up` of a number that was used before, compared with a plain `up` of the same stack. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { run } from "../lab/command";
-import { CopiesProject } from "../lab/copies";
-import { labEnvironment } from "../lab/environment";
-import { HOSTS, inOperator } from "../lab/network";
-import { step } from "../lab/progress";
-import { sshCommand, sshTarget } from "../lab/ssh";
+import { run } from "../support/command";
+import { CopiesProject } from "../lab/stack/copies";
+import { labEnvironment } from "../lab/stack/environment";
+import { HOSTS, inOperator } from "../lab/machines/network";
+import { step } from "../support/progress";
+import { sshCommand, sshTarget } from "../lab/machines/ssh";
 import { aligned, median, rounded } from "./figures";
 import type { Options } from "./options";
 import { seconds } from "./stack";

@@ -4,7 +4,7 @@
  */
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { labEnvironment } from "../lab/environment";
+import { labEnvironment } from "../lab/stack/environment";
 import { checkout, stateDirectory } from "../lab/paths";
 import { Stack, type StateResource } from "./stack";
 

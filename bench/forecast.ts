@@ -1,6 +1,6 @@
 /** What the forecast of one changed file adds to a cold read of the tree, with the real Flux. */
 import type { JsonMap } from "../gitops/tree/json";
-import { step } from "../lab/progress";
+import { step } from "../support/progress";
 import { RealFlux } from "../lab/realFlux/controllers";
 import { FluxTree } from "../lab/realFlux/tree";
 import { aligned, median, rounded } from "./figures";

@@ -1,11 +1,11 @@
 /** `npm run bench`: measures one subject and prints the figures. Most need the lab's hosts. */
 import { messageOf } from "../contract/errors";
-import { attempt, failure } from "../lab/command";
-import { labEnvironment } from "../lab/environment";
-import { isUp } from "../lab/hosts";
-import { HOSTS } from "../lab/network";
+import { attempt, failure } from "../support/command";
+import { labEnvironment } from "../lab/stack/environment";
+import { isUp } from "../lab/machines/hosts";
+import { HOSTS } from "../lab/machines/network";
 import { checkout } from "../lab/paths";
-import { say, step } from "../lab/progress";
+import { say, step } from "../support/progress";
 import { measureBootstrap } from "./bootstrap/measure";
 import { clusterFiguresOf, clusterTable } from "./cluster/figures";
 import { measureCluster } from "./cluster/measure";

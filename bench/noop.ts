@@ -2,7 +2,7 @@
  * The cost of a pass without changes. Compares our stack with the engine's floor and with Ansible,
  * round by round, at several numbers of stopped VMs.
  */
-import { say, step } from "../lab/progress";
+import { say, step } from "../support/progress";
 import { Ansible } from "./ansible";
 import { emptyRounds, type Measured, type Rounds } from "./figures";
 import { Floor } from "./floor";

@@ -2,10 +2,10 @@
 import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
-import { labEnvironment } from "../lab/environment";
-import { HOSTS, inOperator, type LabHost } from "../lab/network";
+import { labEnvironment } from "../lab/stack/environment";
+import { HOSTS, inOperator, type LabHost } from "../lab/machines/network";
 import { checkout, labSource, stateDirectory } from "../lab/paths";
-import { hostKey, operatorKey } from "../lab/ssh";
+import { hostKey, operatorKey } from "../lab/machines/ssh";
 import { passCommand } from "./evaluation/command";
 import { benchSite, type ClusterPlace, type SiteHost } from "./site";
 import { Stack, byType, seconds } from "./stack";

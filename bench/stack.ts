@@ -1,8 +1,8 @@
 /** A stack of the bench: the same commands for ours and for the floor. */
 import { hrtime } from "node:process";
 import { z } from "zod";
-import { CommandError, attempt, failure, run } from "../lab/command";
-import { inOperator } from "../lab/network";
+import { CommandError, attempt, failure, run } from "../support/command";
+import { inOperator } from "../lab/machines/network";
 
 const TIMEOUT_SECONDS = 3600;
 const QUIET = ["--yes", "--skip-preview", "--non-interactive", "--color=never"];

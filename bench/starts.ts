@@ -5,9 +5,9 @@
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { HOSTS } from "../lab/network";
+import { HOSTS } from "../lab/machines/network";
 import { checkout } from "../lab/paths";
-import { say, step } from "../lab/progress";
+import { say, step } from "../support/progress";
 import type { StartRounds } from "./figures";
 import { copyLabFlake } from "./flake";
 import type { Options } from "./options";

@@ -1,4 +1,4 @@
 #!/usr/bin/env node
 /** Entry point of the CLI `pulumi-microvm`. The build replaces run.js by a bundle. */
-import "../compileCache";
+import "../base/compileCache";
 import "./run";

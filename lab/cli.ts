@@ -1,29 +1,29 @@
 /** `lab/run lab [COMMAND]`: the lab's commands. */
-import "../compileCache";
+import "../base/compileCache";
 import { readFileSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { messageOf } from "../contract/errors";
-import { attempt, handOver, run } from "./command";
-import { ensureDirectories } from "./environment";
-import { ensureEngine } from "./engine";
-import { ensureHosts, isUp, rebootHost, stopHosts } from "./hosts";
-import { stopChartRepository, writeGitOpsTree } from "./gitops";
-import { linkPrograms, writeKubeconfig } from "./kubeconfig";
+import { attempt, handOver, run } from "../support/command";
+import { ensureDirectories } from "./stack/environment";
+import { ensureEngine } from "./install/engine";
+import { ensureHosts, isUp, rebootHost, stopHosts } from "./machines/hosts";
+import { stopChartRepository, writeGitOpsTree } from "./standIns/gitops";
+import { linkPrograms, writeKubeconfig } from "./stack/kubeconfig";
 import { awaitAddOn, awaitK0s, beginK0s, stopMakingK0s } from "./kubernetes/background";
-import { HOSTS, ensureNetwork, removeNetwork, type LabHost } from "./network";
+import { HOSTS, ensureNetwork, removeNetwork, type LabHost } from "./machines/network";
 import { testNewest } from "./newest/suite";
-import { serveObjects } from "./objectStore";
+import { serveObjects } from "./standIns/objectStore";
 import { cacheDirectory, checkout, labStack, stackOfLab, stateDirectory } from "./paths";
-import { ensurePlugins } from "./plugins";
-import { ensureSystemPackages, requireMachine } from "./prerequisites";
-import { say, step } from "./progress";
+import { ensurePlugins } from "./install/plugins";
+import { ensureSystemPackages, requireMachine } from "./install/prerequisites";
+import { say, step } from "../support/progress";
 import { refuseRealK0s, upWithRealK0s } from "./realK0s/up";
-import { generateSdks } from "./sdk";
-import { ensureAgent, sshCommand, sshTarget, writeSshConfig } from "./ssh";
-import { stopProcess } from "./state";
-import { statusText } from "./status";
-import { testDefault, testLab, testSoak, verify } from "./suite";
-import { bringUp, execute, gitOpsTree } from "./up";
+import { generateSdks } from "./install/sdk";
+import { ensureAgent, sshCommand, sshTarget, writeSshConfig } from "./machines/ssh";
+import { stopProcess } from "./machines/state";
+import { statusText } from "./machines/status";
+import { testDefault, testLab, testSoak } from "./suites/suite";
+import { bringUp, execute, gitOpsTree } from "./stack/up";
 import { testVms } from "./vms/suite";
 
 const USAGE = `usage: npm run lab                              starts it, and brings it up to Flux
@@ -164,7 +164,6 @@ const COMMANDS = new Map(
     "object-store": objectStore,
     sdk,
     down,
-    verify,
     test: testDefault,
     "test-lab": testLab,
     soak: testSoak,

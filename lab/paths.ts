@@ -1,25 +1,17 @@
 /** The lab's directories. */
-import { homedir } from "node:os";
-import { basename, dirname, join, resolve } from "node:path";
-import { hashOf } from "./cache";
+import { join, resolve } from "node:path";
+import { hashOf } from "../support/cache";
+import { cacheDirectory, checkout, userDirectory } from "../support/paths";
 
-/** The checkout. This file is compiled to bin/lab/, and Jest runs it in lab/. */
-export const checkout = resolve(__dirname, basename(dirname(__dirname)) === "bin" ? "../.." : "..");
+export { cacheDirectory, checkout };
+
 export const labSource = join(checkout, "lab");
-export const releaseSource = join(checkout, "tools", "release");
-
-function base(variable: string, fallback: string): string {
-  const value = process.env[variable];
-  return value === undefined || value === "" ? join(homedir(), fallback) : value;
-}
-
-/** Shared by all checkouts. `down` keeps it. */
-export const cacheDirectory = join(base("XDG_CACHE_HOME", ".cache"), "pulumi-microvm");
+export const releaseSource = join(labSource, "release");
 
 /** Set by `npm run test:newest`: the programs that replace the usual ones. */
 export const newestDirectory: string | undefined = process.env["PULUMI_MICROVM_LAB_NEWEST"];
 
-const defaultStateDirectory = join(base("XDG_STATE_HOME", ".local/state"), "pulumi-microvm", "lab");
+const defaultStateDirectory = join(userDirectory("XDG_STATE_HOME", ".local/state"), "lab");
 
 /** The running lab. `down` removes it. With another directory a second lab can run beside it. */
 export const stateDirectory = resolve(

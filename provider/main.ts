@@ -1,3 +1,3 @@
 /** Entry point of the plugin. The build replaces plugin.js by a bundle, which starts faster. */
-import "../compileCache";
+import "../base/compileCache";
 import "./plugin";

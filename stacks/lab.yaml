@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../site.schema.json
 #
 # The lab (npm run lab): two hypervisors on this machine, and a k0s cluster of three VMs that Flux
-# runs. lab/keys.ts makes the keys that are pinned here. They have no use outside the lab.
+# runs. lab/machines/keys.ts makes the keys that are pinned here. They have no use outside the lab.
 flake: path:../lab/flake
 
 ssh:

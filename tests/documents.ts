@@ -3,7 +3,7 @@ import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { parse, parseDocument } from "yaml";
 import { z } from "zod";
-import { blocks } from "../tools/markdown";
+import { blocks } from "../support/markdown";
 import { checkout } from "../lab/paths";
 
 export { blocks };

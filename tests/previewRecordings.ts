@@ -1,6 +1,6 @@
 /**
- * Recordings of real previews in tests/fixtures/previews: tests/lab/21-report.test.ts and
- * 32-cluster-nodes.test.ts make them, and check that they are current. readme.record.ts makes
+ * Recordings of real previews in tests/fixtures/previews: tests/lab/cli/report.test.ts and
+ * clusters/members.test.ts make them, and check that they are current. readme.record.ts makes
  * `flux`.
  */
 import { mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";

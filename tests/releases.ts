@@ -1,6 +1,6 @@
 /** Reads the recordings of releases, and compares their schemas with those of this checkout. */
 import { z } from "zod";
-import { Recording } from "../tools/release/recording";
+import { Recording } from "../lab/release/recording";
 import { SECRET_SIGNATURE, SIGNATURE_KEY } from "../base/wire";
 
 /** Rows for `test.each`: the commit and the recording of each release that has this file. */

@@ -6,7 +6,7 @@ import { entryOf, passedEntries } from "./soak/record.mjs";
  * ~/.cache/pulumi-microvm/tests-*.json has their durations.
  */
 const LONGEST = [
-  ...["03-volumes", "06-qemu", "26-gone-and-moved", "15-operators", "10-crashes", "04-failures"],
+  "vms/volumes", "vms/qemu", "hosts/goneAndMoved", "hosts/operators", "vms/crashes", "hosts/failures",
 ].map((name) => `lab/${name}`);
 
 /** Of the other tests, those that start processes are the longest. */
@@ -14,21 +14,21 @@ const FOLDERS = ["scripts", "kube", "grpc", "unit/provider", "unit/components"];
 
 /**
  * Those with a cluster are spread over the run: each controller has an API server, so two of these
- * files at once overload two processors. 41 also needs Flux, which the lab may still build at the
- * start.
+ * files at once overload two processors. gitops/bootstrap also needs Flux, which the lab may still
+ * build at the start.
  */
 const CLUSTERS = [
-  ...["32-cluster-nodes", "36-troubles", "35-cluster-faults", "27-first-cluster"],
-  ...["39-stopped-cluster", "49-service-addresses"],
-  ...["48-copies", "41-bootstrap", "45-releases", "31-cluster-founding", "33-cluster-crashes"],
+  "clusters/members", "clusters/troubles", "clusters/faults", "guides/firstCluster",
+  "clusters/stopped", "networks/serviceAddresses",
+  "cli/copies", "gitops/bootstrap", "pulumi/releases", "clusters/founding", "clusters/crashes",
 ].map((name) => `lab/${name}`);
 
 /** With every row, other files are the longest. */
 const LONGEST_IN_SOAK = [
-  ...["32-cluster-nodes", "19-changes", "35-cluster-faults", "34-controller-crashes"],
-  ...["33-cluster-crashes", "42-gitops-crashes", "10-crashes", "44-cluster-model", "36-troubles"],
-  "39-stopped-cluster",
-  ...["46-networks", "38-recovery", "13-nixos-system", "14-live-switch", "03-volumes"],
+  "clusters/members", "vms/changes", "clusters/faults", "clusters/controllerCrashes",
+  "clusters/crashes", "gitops/crashes", "vms/crashes", "clusters/model", "clusters/troubles",
+  "clusters/stopped",
+  "networks/natAndIpv6", "clusters/recovery", "hosts/nixosSystem", "vms/liveSwitch", "vms/volumes",
 ].map((name) => `lab/${name}`);
 
 const indexIn = (names, { path }) =>

@@ -1,5 +1,5 @@
 /** Reads site files for tests that need no warnings. */
-import { labSiteFile, siteWithoutAddOns } from "../lab/site";
+import { labSiteFile, siteWithoutAddOns } from "../lab/stack/site";
 import { loadSiteWithWarnings, parseSiteWithWarnings } from "../site/load";
 import type { SiteModel } from "../site/model";
 

@@ -2,9 +2,9 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { parseDocument } from "yaml";
-import { ensureChartRepository, ensureGitOpsRepository } from "../../lab/gitops";
+import { ensureChartRepository, ensureGitOpsRepository } from "../../lab/standIns/gitops";
 import { labSource, stateDirectory } from "../../lab/paths";
-import { readLabSite } from "../../lab/site";
+import { readLabSite } from "../../lab/stack/site";
 import { clusterPlace } from "../ours";
 import { clusterSite } from "../site";
 

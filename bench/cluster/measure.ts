@@ -1,5 +1,5 @@
 /** The benchmark of a cluster: its `up` from nothing, and passes over many nodes. */
-import { step } from "../../lab/progress";
+import { step } from "../../support/progress";
 import type { Options } from "../options";
 import type { Ours } from "../ours";
 import type { ClusterMeasured } from "./figures";

@@ -7,10 +7,10 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
-import { HOSTS } from "../../lab/network";
+import { HOSTS } from "../../lab/machines/network";
 import { checkout, labSource } from "../../lab/paths";
-import { say, step } from "../../lab/progress";
-import { onHost } from "../../lab/ssh";
+import { say, step } from "../../support/progress";
+import { onHost } from "../../lab/machines/ssh";
 import { copyLabFlake } from "../flake";
 import { Floor } from "../floor";
 import { clusterPlace, type Ours } from "../ours";

@@ -1,9 +1,9 @@
 /** Reads from the lab's hosts and guests when the steps of a cluster's members happened. */
 import { z } from "zod";
-import { run } from "../../lab/command";
-import { HOSTS } from "../../lab/network";
-import { guestsOf, onHost, sshCommand, sshTarget } from "../../lab/ssh";
-import type { Guest } from "../../lab/ssh";
+import { run } from "../../support/command";
+import { HOSTS } from "../../lab/machines/network";
+import { guestsOf, onHost, sshCommand, sshTarget } from "../../lab/machines/ssh";
+import type { Guest } from "../../lab/machines/ssh";
 import type { MemberTimes } from "./path";
 
 /** The times of all guests. They use this machine's clock. */

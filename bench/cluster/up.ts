@@ -4,7 +4,7 @@
  */
 import { join } from "node:path";
 import { labSource } from "../../lab/paths";
-import { say, step } from "../../lab/progress";
+import { say, step } from "../../support/progress";
 import { clusterPlace, type Ours } from "../ours";
 import { clusterSite } from "../site";
 import { pathOf, sum } from "./path";

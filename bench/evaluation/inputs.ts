@@ -6,7 +6,7 @@ import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { flakeFiles } from "../../cli/init/pin";
 import { writeFiles } from "../../cli/init/repository";
-import { attempt, run } from "../../lab/command";
+import { attempt, run } from "../../support/command";
 import { checkout } from "../../lab/paths";
 import { encodePath } from "../../site/flakePath";
 

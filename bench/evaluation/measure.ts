@@ -2,10 +2,10 @@
 import { existsSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
-import { run } from "../../lab/command";
+import { run } from "../../support/command";
 import { directoriesOf, type Inputs } from "../../lab/contract/nixos/real";
-import { ensureNix } from "../../lab/nix";
-import { step } from "../../lab/progress";
+import { ensureNix } from "../../lab/install/nix";
+import { step } from "../../support/progress";
 import { encodePath } from "../../site/flakePath";
 import { USAGE, type Options } from "../options";
 import { passCommand } from "./command";

@@ -8,7 +8,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { evaluateSite } from "../../evaluation/evaluate";
 import { runDirectly, type Run } from "../../evaluation/nix";
 import { messageOf } from "../../contract/errors";
-import { say } from "../../lab/progress";
+import { say } from "../../support/progress";
 import { parseSiteWithWarnings } from "../../site/load";
 import type { Pass } from "./figures";
 import { usageOf } from "./usage";

@@ -5,7 +5,7 @@
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { nixString } from "../../cli/init/quote";
-import { run } from "../../lab/command";
+import { run } from "../../support/command";
 import { checkout } from "../../lab/paths";
 import { COMMIT } from "./inputs";
 import { hypervisorsOf, siteText } from "./site";

@@ -1,10 +1,10 @@
 /** `npm run contract -- SUITE`: compares a program with the contract that this project needs. */
-import "../../compileCache";
+import "../../base/compileCache";
 import { writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { messageOf } from "../../contract/errors";
-import { say } from "../progress";
+import { say } from "../../support/progress";
 import { giteaSuite, type GiteaOptions } from "./gitea/suite";
 import { k0sSuite, type SuiteOptions } from "./k0s/suite";
 import { kubernetesSuite, type KubernetesOptions } from "./kubernetes/suite";

@@ -13,10 +13,10 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
-import { attempt } from "../command";
-import { removeOwnGroup } from "../leftovers";
-import { waitFor } from "../progress";
-import { isRunning, processId, startTimeOf, type ProcessId } from "../state";
+import { attempt } from "../../support/command";
+import { removeOwnGroup } from "../machines/leftovers";
+import { waitFor } from "../../support/progress";
+import { isRunning, processId, startTimeOf, type ProcessId } from "../machines/state";
 
 const PARENT = "/var/tmp";
 const PREFIX = "pulumi-microvm-contract-";

@@ -1,4 +1,4 @@
-# Flux's controllers as `flux install` makes them, as far as the lab runs them. lab/gitops.ts puts
+# Flux's controllers as `flux install` makes them, as far as the lab runs them. lab/standIns/gitops.ts puts
 # the CRDs of the controllers' modules in front: together they are gotk-components.yaml.
 apiVersion: v1
 kind: Namespace

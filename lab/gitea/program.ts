@@ -8,12 +8,12 @@ import { once } from "node:events";
 import { mkdirSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { Account } from "../../clients/git/gitServer";
-import { attempt } from "../command";
-import type { CommandResult } from "../command";
-import { freePorts } from "../freePorts";
+import { attempt } from "../../support/command";
+import type { CommandResult } from "../../support/command";
+import { freePorts } from "../machines/freePorts";
 import type { Place } from "../kubernetes/apiServer";
 import { labSource } from "../paths";
-import { waitFor } from "../progress";
+import { waitFor } from "../../support/progress";
 
 /** On a busy machine. */
 const READY_SECONDS = 120;

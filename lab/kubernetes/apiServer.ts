@@ -5,10 +5,10 @@ import { mkdirSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { makeKubeconfig } from "../../clients/k0s/kubeconfig";
 import type { Identity } from "../../clients/kube/connection";
-import { attempt } from "../command";
-import { freePorts } from "../freePorts";
+import { attempt } from "../../support/command";
+import { freePorts } from "../machines/freePorts";
 import { checkout } from "../paths";
-import { waitFor } from "../progress";
+import { waitFor } from "../../support/progress";
 
 /** On a busy machine. */
 const READY_SECONDS = 120;

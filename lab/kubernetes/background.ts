@@ -6,8 +6,8 @@ import { spawn } from "node:child_process";
 import { closeSync, existsSync, openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { checkout, stateDirectory } from "../paths";
-import { say, step, waitFor } from "../progress";
-import { recordProcess, runningProcess, stopProcess } from "../state";
+import { say, step, waitFor } from "../../support/progress";
+import { recordProcess, runningProcess, stopProcess } from "../machines/state";
 import {
   ADD_ONS,
   addOnDirectory,

@@ -1,9 +1,9 @@
 /** Builds programs from Go modules, with low priority and progress. */
 import { mkdirSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { run } from "../command";
-import { goBuild } from "../goModule";
-import { step } from "../progress";
+import { run } from "../../support/command";
+import { goBuild } from "../install/goModule";
+import { step } from "../../support/progress";
 import { moduleDirectory, type Source } from "./programs";
 
 /** Builds the programs of a source into a new directory. */

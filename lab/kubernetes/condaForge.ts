@@ -2,8 +2,8 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { attempt, failure, isOnPath } from "../command";
-import { say, step } from "../progress";
+import { attempt, failure, isOnPath } from "../../support/command";
+import { say, step } from "../../support/progress";
 import { copyFromPath } from "./onPath";
 import type { Source } from "./programs";
 

@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { chmodSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { run } from "../command";
+import { run } from "../../support/command";
 import type { Source } from "./programs";
 
 const CHECKSUM_TIMEOUT_MS = 15_000;

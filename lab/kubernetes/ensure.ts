@@ -5,11 +5,11 @@
  */
 import { existsSync, linkSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { hashOf, hashOfFiles, makeOnce } from "../cache";
-import { handOver } from "../command";
+import { hashOf, hashOfFiles, makeOnce } from "../../support/cache";
+import { handOver } from "../../support/command";
 import { cacheDirectory, checkout, labSource } from "../paths";
-import { goBuild } from "../goModule";
-import { say, step } from "../progress";
+import { goBuild } from "../install/goModule";
+import { say, step } from "../../support/progress";
 import { buildSource } from "./build";
 import { FLUX, GITEA_SOURCE } from "./addOns";
 import { copyFromCondaForge } from "./condaForge";

@@ -1,6 +1,6 @@
 /** The processes that make the programs of Kubernetes: see background.ts, and ensure.ts. */
 import { messageOf } from "../../contract/errors";
-import { say } from "../progress";
+import { say } from "../../support/progress";
 import { ADD_ONS, ensureAddOn, ensureK0s, ensureKubernetes, make } from "./ensure";
 
 /** Leads its process group: the compilers in it end with it. */

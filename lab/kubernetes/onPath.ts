@@ -1,7 +1,7 @@
 /** Programs that this machine has already. */
 import { copyFileSync, existsSync, rmSync } from "node:fs";
 import { delimiter, join } from "node:path";
-import { attempt } from "../command";
+import { attempt } from "../../support/command";
 import type { Source } from "./programs";
 
 /**

@@ -1,13 +1,14 @@
 /** `npm run test:newest`: a user's first day, and what parses a program's text, with new tools. */
 import { delimiter, join } from "node:path";
-import { CANCELLED, isOnPath } from "../command";
-import { runTests } from "../jestRun";
-import type { Tests } from "../jestRun";
+import { CANCELLED, isOnPath } from "../../support/command";
+import { runTests } from "../suites/jestRun";
+import type { Tests } from "../suites/jestRun";
 import { newestDirectory } from "../paths";
-import { ensureSystemPackages, requireMachine } from "../prerequisites";
-import { say } from "../progress";
-import { contract, summed } from "../suite";
-import { labCommand, startLabs } from "../testLabs";
+import { ensureSystemPackages, requireMachine } from "../install/prerequisites";
+import { say } from "../../support/progress";
+import { contract } from "../suites/suite";
+import { summed } from "../../support/results";
+import { labCommand, startLabs } from "../suites/testLabs";
 import { installNewest, versionLines } from "./tools";
 
 /** lab/run has selected a lab of its own, whose hosts have the new programs too. */
@@ -19,7 +20,7 @@ const SCENARIOS: Tests = {
   name: "newest-lab",
   projects: ["lab"],
   workers: 1,
-  options: filesOf("lab/12-closures", "lab/30-whole-stack", "lab/41-bootstrap", "lab/46-networks"),
+  options: filesOf("lab/vms/closures", "lab/guides/firstWeek", "lab/gitops/bootstrap", "lab/networks/natAndIpv6"),
   prepare: () => startLabs(LAB),
 };
 

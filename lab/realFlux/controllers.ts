@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { Applier, kubeObject } from "../../clients/kube/apply";
 import { ApiConnection } from "../../clients/kube/connection";
 import { Controllers } from "../../clients/kube/controllers";
-import { freePorts } from "../freePorts";
+import { freePorts } from "../machines/freePorts";
 import { GiteaStandIn } from "../gitea/server";
 import { ApiServer, CERTIFICATES } from "../kubernetes/apiServer";
 import { ensureAddOn, ensureKubernetes } from "../kubernetes/ensure";

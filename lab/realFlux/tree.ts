@@ -15,7 +15,7 @@ import { PROGRAMS } from "../../gitops/tree/commands";
 import type { JsonMap } from "../../gitops/tree/json";
 import { keyOf } from "../../gitops/tree/objects";
 import { withTree } from "../../gitops/tree/tree";
-import { run } from "../command";
+import { run } from "../../support/command";
 import { LOGIN } from "./controllers";
 import type { RealFlux } from "./controllers";
 

@@ -1,7 +1,7 @@
 /** The k0s that the user passes to the lab. */
 import { statSync } from "node:fs";
 import { minorOf } from "../../clients/k0s/members";
-import { attempt, failure } from "../command";
+import { attempt, failure } from "../../support/command";
 
 const OLDEST_MINOR = 36;
 

@@ -8,13 +8,13 @@
 import { createHash } from "node:crypto";
 import { copyFileSync, cpSync, linkSync, mkdirSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { hashOf, hashOfFiles, makeOnce } from "../cache";
-import { run } from "../command";
-import { SUITE } from "../debian";
+import { hashOf, hashOfFiles, makeOnce } from "../../support/cache";
+import { run } from "../../support/command";
+import { SUITE } from "../install/debian";
 import { ensureKubernetes, kubernetesDirectory, makeSource } from "../kubernetes/ensure";
 import { SOURCES, type Source } from "../kubernetes/programs";
 import { labSource } from "../paths";
-import { step } from "../progress";
+import { step } from "../../support/progress";
 import type { K0sBinary } from "./binary";
 import { IMAGE_SETTINGS, writeImages } from "./images";
 

@@ -2,8 +2,8 @@
 import { createHash } from "node:crypto";
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { run } from "../command";
-import { builtProgram } from "../goModule";
+import { run } from "../../support/command";
+import { builtProgram } from "../install/goModule";
 
 /** `tools` is for pods that name their command, and run as root. */
 const NAMES = ["pause", "app", "coredns", "envoy", "tools"] as const;

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { isMap, parseDocument, visit, type Document } from "yaml";
 import { minorOf } from "../../clients/k0s/members";
 import { labSource } from "../paths";
-import { siteWithoutAddOns } from "../site";
+import { siteWithoutAddOns } from "../stack/site";
 import { IMAGE_SETTINGS } from "./images";
 
 /** In the lab's own range of addresses. */

@@ -1,14 +1,14 @@
 /** `npm run lab -- --k0s PATH`: the lab's cluster with a real k0s, up to a running pod. */
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { attempt, failure } from "../command";
-import { labEnvironment } from "../environment";
-import { writeKubeconfig } from "../kubeconfig";
+import { attempt, failure } from "../../support/command";
+import { labEnvironment } from "../stack/environment";
+import { writeKubeconfig } from "../stack/kubeconfig";
 import { awaitK0s } from "../kubernetes/background";
-import { inOperator } from "../network";
+import { inOperator } from "../machines/network";
 import { labStack, stateDirectory } from "../paths";
-import { say, step, waitFor } from "../progress";
-import { configure, show } from "../up";
+import { say, step, waitFor } from "../../support/progress";
+import { configure, show } from "../stack/up";
 import { inspectBinary } from "./binary";
 import { ensureRealK0s } from "./ensure";
 import { imageOf } from "./images";

@@ -4,9 +4,9 @@
  */
 import { linkSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { hashOf, hashOfFiles, makeOnce } from "../cache";
-import { run } from "../command";
-import { GUEST_PACKAGES, makeDebianRoot } from "../debian";
+import { hashOf, hashOfFiles, makeOnce } from "../../support/cache";
+import { run } from "../../support/command";
+import { GUEST_PACKAGES, makeDebianRoot } from "../install/debian";
 import { CILIUM } from "../kubernetes/addOns";
 import { kubernetesDirectory, makeSource } from "../kubernetes/ensure";
 import { labSource } from "../paths";

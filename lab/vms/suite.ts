@@ -1,9 +1,9 @@
 /** `npm run test:vms`: real pods, Cilium and Ceph on two QEMU workers. */
-import { runTests } from "../jestRun";
-import type { Tests } from "../jestRun";
-import { ensureSystemPackages, requireMachine } from "../prerequisites";
-import { summed } from "../suite";
-import { labCommand, startLabs } from "../testLabs";
+import { runTests } from "../suites/jestRun";
+import type { Tests } from "../suites/jestRun";
+import { ensureSystemPackages, requireMachine } from "../install/prerequisites";
+import { summed } from "../../support/results";
+import { labCommand, startLabs } from "../suites/testLabs";
 import { ensureWorkerFiles } from "./root";
 
 /** lab/run has selected a lab of its own. */

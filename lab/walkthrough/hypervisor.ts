@@ -4,9 +4,9 @@ import { once } from "node:events";
 import { openSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { API_PORT } from "../../base/clusterConfig";
-import { attempt, run } from "../command";
-import { freePorts } from "../freePorts";
-import { waitFor } from "../progress";
+import { attempt, run } from "../../support/command";
+import { freePorts } from "../machines/freePorts";
+import { waitFor } from "../../support/progress";
 import { ENDPOINT } from "./stage";
 
 /** The addresses of the template. They exist only in QEMU's user network, which has NAT. */

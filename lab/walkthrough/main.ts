@@ -4,8 +4,8 @@
  */
 import { accessSync, constants, existsSync, readFileSync, rmSync } from "node:fs";
 import { Command } from "commander";
-import { isOnPath } from "../command";
-import { say, step } from "../progress";
+import { isOnPath } from "../../support/command";
+import { say, step } from "../../support/progress";
 import { Hypervisor } from "./hypervisor";
 import { NixosSite } from "./site";
 import type { Inputs } from "./site";

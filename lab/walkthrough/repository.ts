@@ -4,7 +4,7 @@ import { realpathSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { parseDocument } from "yaml";
-import { run } from "../command";
+import { run } from "../../support/command";
 import { checkout } from "../paths";
 
 export const STACK = "prod";

@@ -2,7 +2,7 @@
 import { randomUUID } from "node:crypto";
 import { mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { CommandError, attempt } from "../command";
+import { CommandError, attempt } from "../../support/command";
 import { labSource } from "../paths";
 import { NAME_SERVER } from "./hypervisor";
 import type { Hypervisor } from "./hypervisor";

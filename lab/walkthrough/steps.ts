@@ -1,9 +1,9 @@
 /**
  * A user's first steps, from the first VM to Ceph and Flux, and their removal. They run in the lab
- * (tests/lab/20-template.test.ts), and on real NixOS (main.ts).
+ * (tests/lab/guides/template.test.ts), and on real NixOS (main.ts).
  */
 import { deepEqual, equal, match, notEqual } from "node:assert/strict";
-import { waitFor } from "../progress";
+import { waitFor } from "../../support/progress";
 import { installAddOns, readVolume, gitOpsIn, writeVolume } from "./addOns";
 import { SITE_FILE } from "./repository";
 import { ENDPOINT, WAIT, kubectl, planOf, up } from "./stage";

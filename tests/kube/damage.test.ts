@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { messageOf } from "../../base/errors";
 import { sha256 } from "../../base/hash";
 import { kustomizationPath } from "../../clients/flux/fluxObjects";
-import { freePorts } from "../../lab/freePorts";
+import { freePorts } from "../../lab/machines/freePorts";
 import { ensureAddOn } from "../../lab/kubernetes/ensure";
 import type { Program } from "../scripts/stack";
 import { identity } from "../unit/clients/kube/apiServer";

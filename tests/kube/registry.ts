@@ -2,7 +2,7 @@
 import { spawn } from "node:child_process";
 import { createServer, request } from "node:http";
 import { createInterface } from "node:readline";
-import { builtProgram } from "../../lab/goModule";
+import { builtProgram } from "../../lab/install/goModule";
 import type { ChartLogin } from "../../contract/resources/seed";
 
 const PROGRAM = {

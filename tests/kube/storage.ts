@@ -16,7 +16,7 @@ import type { KubeRequests } from "../../clients/kube/objectClient";
 import { claimPath, getClaim, getVolume, isReleased } from "../../clients/kube/volumes";
 import type { ClaimName } from "../../clients/kube/volumes";
 import type { JsonMap } from "../../gitops/tree/json";
-import { run } from "../../lab/command";
+import { run } from "../../support/command";
 import { ensureK0s } from "../../lab/kubernetes/ensure";
 import { limits } from "./cluster";
 

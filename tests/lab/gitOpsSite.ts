@@ -27,7 +27,7 @@ export class LabGitOps {
     const charts = join(this.directory, "charts");
     await execute("helm", "package", ...directories, "--destination", charts);
     await execute("helm", "repo", "index", charts);
-    const program = join(checkout, "lab", "chartRepository.mjs");
+    const program = join(checkout, "lab", "standIns", "chartRepository.mjs");
     this.server = start(["exec", "node", program, charts, String(PORT)], "", 0);
     await this.server.printed(/serving/);
   }

@@ -2,9 +2,9 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { labKey } from "../../lab/keys";
-import { HOSTS } from "../../lab/network";
-import { hostKey, sshConfigFile } from "../../lab/ssh";
+import { labKey } from "../../lab/machines/keys";
+import { HOSTS } from "../../lab/machines/network";
+import { hostKey, sshConfigFile } from "../../lab/machines/ssh";
 import { fingerprint, keyBlob } from "../../clients/ssh/hostKey";
 import { writeSetUpPrograms } from "../setUpPrograms";
 import { MAIN, execute } from "./lab";

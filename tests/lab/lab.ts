@@ -7,11 +7,11 @@ import { existsSync, readdirSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
-import { backend, labEnvironment } from "../../lab/environment";
-import { inOperator } from "../../lab/network";
+import { backend, labEnvironment } from "../../lab/stack/environment";
+import { inOperator } from "../../lab/machines/network";
 import { checkout } from "../../lab/paths";
-import { growingPause } from "../../lab/progress";
-import { sshCommand, sshTarget } from "../../lab/ssh";
+import { growingPause } from "../../support/progress";
+import { sshCommand, sshTarget } from "../../lab/machines/ssh";
 import { shortName } from "../../lab/walkthrough/stage";
 
 const CLI = join(checkout, "bin", "lab", "cli.js");

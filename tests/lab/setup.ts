@@ -1,9 +1,9 @@
 /**
  * Chooses the lab of a Jest worker, before a test file reads the environment. Workers run at the
- * same time, so each has a lab and a stack of its own. lab/suite.ts starts them.
+ * same time, so each has a lab and a stack of its own. lab/suites/suite.ts starts them.
  */
-import type * as Command from "../../lab/command";
-import type * as Network from "../../lab/network";
+import type * as Command from "../../support/command";
+import type * as Network from "../../lab/machines/network";
 
 const worker = Number(process.env["JEST_WORKER_ID"] ?? "1");
 if (worker > 1) {
@@ -23,8 +23,8 @@ jest.setTimeout(1_200_000);
 // the environment, which a test may change before it loads them, so this hook has its own copies.
 beforeAll(() =>
   jest.isolateModulesAsync(async () => {
-    const { attempt } = jest.requireActual<typeof Command>("../../lab/command");
-    const { inOperator } = jest.requireActual<typeof Network>("../../lab/network");
+    const { attempt } = jest.requireActual<typeof Command>("../../support/command");
+    const { inOperator } = jest.requireActual<typeof Network>("../../lab/machines/network");
     await attempt(inOperator(["ip", "neighbour", "flush", "all"]));
   }),
 );

@@ -2,8 +2,8 @@
 import { z } from "zod";
 import type { HostLinks } from "../../contract/resources/hypervisor";
 import type { Forward, HostNetwork } from "../../contract/resources/network";
-import { run } from "../../lab/command";
-import { debianRoot } from "../../lab/debian";
+import { run } from "../../support/command";
+import { debianRoot } from "../../lab/install/debian";
 import { checkout } from "../../lab/paths";
 import { parseFacts } from "../../clients/host/facts/hostFacts";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";

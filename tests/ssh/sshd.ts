@@ -4,7 +4,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { startProgram } from "../../base/process";
-import { debianRoot } from "../../lab/debian";
+import { debianRoot } from "../../lab/install/debian";
 
 export interface Sshd {
   port: number;

@@ -79,7 +79,7 @@ const CHECK: Record<string, (words: string[]) => Promise<void> | void> = {
     else expect(NPM).toContain(command);
   },
   git: ([command]) => expect(GIT).toContain(command),
-  // The lab's test asks the engine: tests/lab/25-mistakes.test.ts.
+  // The lab's test asks the engine: tests/lab/pulumi/mistakes.test.ts.
   pulumi: ([command]) => expect(command).toMatch(/^[a-z]+$/),
   nix: () => undefined,
   "nixos-rebuild": (words) => {

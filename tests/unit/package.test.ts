@@ -49,7 +49,7 @@ test("the tests have the oldest supported SDK, and a newer one", () => {
 
 test("the program requires the Node that the package asks for", () => {
   expect(ours.engines.node).toBe(`>=${OLDEST_NODE}`);
-  expect(read("lab", "prepare.sh")).toContain(`\nNODE_MAJOR=${OLDEST_NODE}\n`);
+  expect(read("support", "prepare.sh")).toContain(`\nNODE_MAJOR=${OLDEST_NODE}\n`);
   expect(() => requireNode(`${OLDEST_NODE}.0.0`)).not.toThrow();
   expect(() => requireNode("20.20.2")).toThrow("Node 20.20.2 is too old; install Node");
 });
@@ -65,9 +65,9 @@ test("the workflows and the types are those of that Node", () => {
 
 test.each([
   ["templates/site/.pulumi.version", "@pulumi/pulumi", "VERSION\n"],
-  ["lab/engine.ts", "@pulumi/pulumi", '"VERSION"'],
+  ["lab/install/engine.ts", "@pulumi/pulumi", '"VERSION"'],
   ["lab/programs/go.mod", "@pulumi/pulumi", "github.com/pulumi/pulumi/pkg/v3 vVERSION\n"],
-  ["lab/plugins.ts", "@pulumi/kubernetes", '"VERSION"'],
+  ["lab/install/plugins.ts", "@pulumi/kubernetes", '"VERSION"'],
   ["lab/plugins/kubernetes/provider.ts", "@pulumi/kubernetes", '"VERSION"'],
 ])("%s has the version of %s", (file, name, text) => {
   const version = ours.dependencies[name] ?? ours.devDependencies[name] ?? "none";

@@ -1,7 +1,7 @@
 /** Writes what is made from the schema and the tables of contract/: `npm run schema`. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { checkout } from "../../lab/paths";
+import { checkout } from "../../support/paths";
 import { changesPage } from "./changesPage";
 import { jsonSchema } from "./jsonSchema";
 import { siteFilePage } from "./siteFilePage";

@@ -3,8 +3,8 @@ import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseHeads } from "../../../clients/git/gitServer";
 import type { Account } from "../../../clients/git/gitServer";
-import { attempt, run } from "../../command";
-import type { CommandResult } from "../../command";
+import { attempt, run } from "../../../support/command";
+import type { CommandResult } from "../../../support/command";
 import { same } from "../report";
 
 interface Answer {

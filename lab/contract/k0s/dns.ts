@@ -1,6 +1,6 @@
 /** The Deployment and the budget of CoreDNS, which k0s installs. They can block a drain. */
 import { z } from "zod";
-import { waitFor } from "../../progress";
+import { waitFor } from "../../../support/progress";
 import { holds, same } from "../report";
 import { json, namesIn } from "./cluster";
 import type { Machine } from "./machine";

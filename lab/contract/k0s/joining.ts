@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { holds, matches, same, type Report } from "../report";
 import { setTimeout as pause } from "node:timers/promises";
-import { waitFor } from "../../progress";
+import { waitFor } from "../../../support/progress";
 import type { Machine } from "./machine";
 import {
   DATA_DIR,

@@ -3,7 +3,7 @@
  * dead.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import { waitFor } from "../../progress";
+import { waitFor } from "../../../support/progress";
 import { holds, same, type Report } from "../report";
 import {
   DATA_DIR,

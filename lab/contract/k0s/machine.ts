@@ -14,12 +14,12 @@ import {
   writeFileSync,
 } from "node:fs";
 import { delimiter, join } from "node:path";
-import { attempt, type CommandResult } from "../../command";
+import { attempt, type CommandResult } from "../../../support/command";
 import { kubernetesDirectory } from "../../kubernetes/ensure";
 import { labSource } from "../../paths";
-import { waitFor } from "../../progress";
+import { waitFor } from "../../../support/progress";
 import { KUBERNETES_IN_GUESTS } from "../../realK0s/ensure";
-import { isRunning, type ProcessId } from "../../state";
+import { isRunning, type ProcessId } from "../../machines/state";
 import type { RunRecord } from "../record";
 
 /** The program under test. */

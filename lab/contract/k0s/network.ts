@@ -1,5 +1,5 @@
 /** A bridge in a namespace of its own, to which the machines of the suite are connected. */
-import { run } from "../../command";
+import { run } from "../../../support/command";
 import type { RunRecord } from "../record";
 
 /** Of RFC 2544, for tests. It is used in these namespaces only. */

@@ -2,7 +2,7 @@
 import { existsSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
-import { waitFor } from "../../progress";
+import { waitFor } from "../../../support/progress";
 import { holds, matches, same, type Report } from "../report";
 import {
   DATA_DIR,

@@ -3,9 +3,9 @@
  * and PID namespaces of its own.
  */
 import { join } from "node:path";
-import { debianRoot } from "../../debian";
+import { debianRoot } from "../../install/debian";
 import { ensureK0s } from "../../kubernetes/ensure";
-import { ensureSystemPackages } from "../../prerequisites";
+import { ensureSystemPackages } from "../../install/prerequisites";
 import { inspectBinary } from "../../realK0s/binary";
 import { ensureRealK0s } from "../../realK0s/ensure";
 import type { RunRecord } from "../record";

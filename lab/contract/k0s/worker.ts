@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { z } from "zod";
 import { dummyToken } from "../../../clients/k0s/joinToken";
-import { waitFor } from "../../progress";
+import { waitFor } from "../../../support/progress";
 import { imageOf } from "../../realK0s/images";
 import { holds, matches, same, type Report } from "../report";
 import {

@@ -3,7 +3,7 @@ import { X509Certificate } from "node:crypto";
 import { readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { removePluginKubeconfigs } from "../../../provider/protocol/pluginKubeconfigs";
-import { ensureEngine } from "../../engine";
+import { ensureEngine } from "../../install/engine";
 import { testIdentity } from "../../kubernetes/apiServer";
 import type { ApiServer } from "../../kubernetes/apiServer";
 import { failure, holds, matches, same } from "../report";

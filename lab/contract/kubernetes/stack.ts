@@ -2,10 +2,10 @@
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
-import { attempt } from "../../command";
-import { pathWithEngine } from "../../engine";
+import { attempt } from "../../../support/command";
+import { pathWithEngine } from "../../install/engine";
 import { checkout } from "../../paths";
-import { installPlugin } from "../../plugins";
+import { installPlugin } from "../../install/plugins";
 
 const summary = z.object({ changeSummary: z.record(z.string(), z.number()).default({}) });
 

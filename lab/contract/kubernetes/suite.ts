@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { Secret, UNKNOWN, isMap } from "../../../base/wire";
 import type { Value, ValueMap } from "../../../base/wire";
 import { ensureKubernetes } from "../../kubernetes/ensure";
-import { builtKubernetesPlugin, standInOf } from "../../plugins";
+import { builtKubernetesPlugin, standInOf } from "../../install/plugins";
 import type { RunRecord } from "../record";
 import { failure, holds, matches, same } from "../report";
 import type { Report } from "../report";

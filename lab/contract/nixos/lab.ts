@@ -2,10 +2,10 @@
 import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { basename, join } from "node:path";
 import { derivationsOf } from "../../../evaluation/output";
-import { run } from "../../command";
-import { debianRoot } from "../../debian";
+import { run } from "../../../support/command";
+import { debianRoot } from "../../install/debian";
 import { labSource } from "../../paths";
-import { ensureSystemPackages } from "../../prerequisites";
+import { ensureSystemPackages } from "../../install/prerequisites";
 import { entry, outputOf, type Source, type System, type Unit } from "./facts";
 import { writeSite } from "./sites";
 

@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, realpathSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
-import { run } from "../../command";
+import { run } from "../../../support/command";
 import { labSource } from "../../paths";
 import { entry, outputOf, type Source, type System } from "./facts";
 import { programsOfPackage } from "./packages";

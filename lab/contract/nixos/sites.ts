@@ -5,7 +5,7 @@ import { parse, parseDocument, stringify, type Document } from "yaml";
 import { z } from "zod";
 import { parseSiteWithWarnings } from "../../../site/load";
 import { siteFiles, siteJson } from "../../../site/siteJson";
-import { blocks } from "../../../tools/markdown";
+import { blocks } from "../../../support/markdown";
 import { checkout } from "../../paths";
 
 const machine = z.looseObject({

@@ -5,7 +5,7 @@ import { parseFacts, type Answer } from "../../../cli/init/facts";
 import type { Host } from "../../../cli/init/hosts";
 import { connect } from "../../../cli/init/lan";
 import type { Hop } from "../../../cli/init/ssh";
-import { labKey } from "../../keys";
+import { labKey } from "../../machines/keys";
 import { labSource } from "../../paths";
 
 /** The text of each fact. Undefined removes it. */

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import ts from "typescript";
 import { checkout } from "../../../lab/paths";
-import { commandOffers, declarations, offers, packageOffers } from "../../../tools/release/offers";
+import { commandOffers, declarations, offers, packageOffers } from "../../../lab/release/offers";
 import { releasesWith } from "../../releases";
 
 const PACKAGE = "offers/package.json";

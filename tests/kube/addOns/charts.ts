@@ -2,7 +2,7 @@
 import { createReadStream } from "node:fs";
 import { createServer } from "node:http";
 import { basename, join, resolve } from "node:path";
-import { freePorts } from "../../../lab/freePorts";
+import { freePorts } from "../../../lab/machines/freePorts";
 import { definitionOf } from "../kinds";
 import type { Harness } from "./harness";
 

@@ -8,7 +8,7 @@ import { mkdirSync, openSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { z } from "zod";
-import { freePorts } from "../../../lab/freePorts";
+import { freePorts } from "../../../lab/machines/freePorts";
 import { GiteaProgram } from "../../../lab/gitea/program";
 import { addOnDirectory } from "../../../lab/kubernetes/ensure";
 import type { KubeObject } from "../../../clients/kube/objectClient";

@@ -1,4 +1,4 @@
-/** What microvm-networks refuses and sets. tests/lab/46 and 47 run what it generates. */
+/** What microvm-networks refuses and sets. tests/lab/networks runs what it generates. */
 import { siteJson } from "../../../site/siteJson";
 import { siteWith } from "../../unit/site/network/site";
 import { evaluate } from "../nix";

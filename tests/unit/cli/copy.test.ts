@@ -1,4 +1,4 @@
-/** The parts of `copy` that need no Pulumi. tests/lab/48-copies.test.ts has the commands. */
+/** The parts of `copy` that need no Pulumi. tests/lab/cli/copies.test.ts has the commands. */
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

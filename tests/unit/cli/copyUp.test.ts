@@ -1,4 +1,4 @@
-/** What `copy up` prints at its end. tests/lab/48-copies.test.ts has the deployment. */
+/** What `copy up` prints at its end. tests/lab/cli/copies.test.ts has the deployment. */
 import { copyUp } from "../../../cli/commands/copy";
 import { tryPulumi } from "../../../cli/state/pulumi";
 import { processTerminal } from "../../../cli/terminal";

@@ -12,7 +12,7 @@ import { languageHostFindings, pluginFindings, pluginOf } from "../../../cli/doc
 import { optionalPrograms } from "../../../cli/doctor/programs";
 import { processTerminal } from "../../../cli/terminal";
 import { findProgram } from "../../../base/programs";
-import { labSiteFile } from "../../../lab/site";
+import { labSiteFile } from "../../../lab/stack/site";
 import { parseFacts } from "../../../clients/host/facts/hostFacts";
 import { Host } from "../../../clients/host/host";
 import type { SiteModel } from "../../../site/model";

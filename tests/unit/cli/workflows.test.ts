@@ -175,7 +175,7 @@ test("apply starts with an empty cache, whatever the runner has", () => {
 
 test("the template pins the version of Pulumi that the lab runs", () => {
   const pinned = readFileSync(join(TEMPLATE, ".pulumi.version"), "utf8").trim();
-  const engine = readFileSync(join(checkout, "lab", "engine.ts"), "utf8");
+  const engine = readFileSync(join(checkout, "lab", "install", "engine.ts"), "utf8");
   expect(engine).toContain(`const VERSION = "${pinned}";`);
 });
 

@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { makeOnce } from "../../../lab/cache";
+import { makeOnce } from "../../../support/cache";
 
 const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-lock-"));
 afterAll(() => rmSync(directory, { recursive: true }));

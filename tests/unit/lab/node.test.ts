@@ -1,4 +1,4 @@
-/** lab/prepare.sh provides a Node that is new enough. npm and the machine's own Node are stubs. */
+/** support/prepare.sh provides a Node that is new enough. npm and the machine's own Node are stubs. */
 import { execFile } from "node:child_process";
 import {
   existsSync,
@@ -14,7 +14,7 @@ import { join } from "node:path";
 import { z } from "zod";
 import { checkout } from "../../../lab/paths";
 
-const prepare = join(checkout, "lab", "prepare.sh");
+const prepare = join(checkout, "support", "prepare.sh");
 const text = readFileSync(prepare, "utf8");
 const MAJOR = /^NODE_MAJOR=(\d+)$/m.exec(text)?.[1] ?? "";
 const VERSION = /^NODE_VERSION=(\S+)$/m.exec(text)?.[1] ?? "";

@@ -2,8 +2,8 @@
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { attemptGo } from "../../../lab/goModule";
-import { startLabs } from "../../../lab/testLabs";
+import { attemptGo } from "../../../lab/install/goModule";
+import { startLabs } from "../../../lab/suites/testLabs";
 
 let directory: string;
 beforeEach(() => {

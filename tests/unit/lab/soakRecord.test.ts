@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { checkout } from "../../../lab/paths";
-import { passedIn } from "../../../lab/soakRecord";
+import { passedIn } from "../../../lab/suites/soakRecord";
 
 /** Each test notes that it ran. The one that FAILING names fails. */
 const TABLE = `

@@ -1,4 +1,4 @@
-import { columns } from "../../../lab/status";
+import { columns } from "../../../lab/machines/status";
 
 test("a long name does not run into the next column", () => {
   const text = columns([

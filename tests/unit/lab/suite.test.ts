@@ -1,11 +1,13 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { combined, failuresIn, resultsIn, unstable } from "../../../lab/jestRun";
-import type { Result, Run } from "../../../lab/jestRun";
+import { combined, failuresIn, resultsIn, unstable } from "../../../lab/suites/jestRun";
+import type { Run } from "../../../lab/suites/jestRun";
+import type { Result } from "../../../support/results";
 import { checkout } from "../../../lab/paths";
-import { passedIn } from "../../../lab/soakRecord";
-import { contractCounts, summary } from "../../../lab/suite";
+import { passedIn } from "../../../lab/suites/soakRecord";
+import { contractCounts } from "../../../lab/suites/suite";
+import { summary } from "../../../support/results";
 
 const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-suite-"));
 const report = join(directory, "report.json");
@@ -23,14 +25,14 @@ test("the last line contains the sum of all parts", () => {
 });
 
 test("the closing lines name what ran twice, and count what was skipped", () => {
-  const repeated = ["tests/lab/13.test.ts"];
+  const repeated = ["tests/lab/hosts/cost.test.ts"];
   const { good, lines } = summary([
     verified,
     { passed: 3, failed: 0, skipped: 4, repeated, code: 0 },
   ]);
   expect(good).toBe(true);
   expect(lines).toEqual([
-    expect.stringContaining("lab/13.test.ts"),
+    expect.stringContaining("lab/hosts/cost.test.ts"),
     "3 passed, 0 failed, 4 skipped",
   ]);
 });
@@ -60,7 +62,7 @@ test("a test that is left to the soak run does not count as skipped", () => {
 
 test("the sequencer names only files that exist", () => {
   const text = readFileSync(join(checkout, "tests", "sequencer.mjs"), "utf8");
-  const names = text.match(/(?<=")\d\d-[\w-]+(?=")/g) ?? [];
+  const names = text.match(/(?<=")(?!unit\/)\w+\/\w+(?=")/g) ?? [];
   expect(names.length).toBeGreaterThan(10);
   const exists = (name: string): boolean => existsSync(join(checkout, `tests/lab/${name}.test.ts`));
   expect(names.filter((name) => !exists(name))).toEqual([]);
@@ -85,7 +87,7 @@ test("a test file that does not load counts as a failure", () => {
 test("a soak run counts the files of earlier runs", () => {
   const record = join(directory, "record");
   expect(passedIn(record)).toBe(0);
-  writeFileSync(record, "12 tests/lab/02.test.ts\n3 tests/lab/03.test.ts\n");
+  writeFileSync(record, "12 tests/lab/vms/drift.test.ts\n3 tests/lab/vms/volumes.test.ts\n");
   expect(passedIn(record)).toBe(15);
 });
 
@@ -95,7 +97,7 @@ test("jest without a report counts as a failure", () => {
 });
 
 describe("files that failed run once more", () => {
-  const path = "tests/lab/13.test.ts";
+  const path = "tests/lab/hosts/cost.test.ts";
   const first: Run = {
     passed: 100,
     failed: 2,

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
 import { checkout } from "../../../lab/paths";
-import { undescribed } from "../../../tools/release/offers";
+import { undescribed } from "../../../lab/release/offers";
 import { packageSchema } from "../../../provider/protocol/schema";
 import { breaksOf, releasesWith } from "../../releases";
 

@@ -1,4 +1,4 @@
-/** Today's code reads what each release has stored. tests/lab/45 does the same on real hosts. */
+/** Today's code reads what each release has stored. tests/lab/pulumi does so on real hosts. */
 import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
@@ -7,7 +7,7 @@ import { verifyBackup } from "../../../cli/backup/archive";
 import { Forge } from "../../../cli/forge/api";
 import { findComment } from "../../../cli/forge/comments";
 import { planKey } from "../../../cli/preview/planKey";
-import { machineFiles } from "../../../tools/release/machineFiles";
+import { machineFiles } from "../../../lab/release/machineFiles";
 import { ownership } from "../../../base/ownership";
 import { parseRecord } from "../../../base/record";
 import { toMap } from "../../../base/wire";

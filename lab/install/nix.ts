@@ -1,0 +1,25 @@
+/** Nix on the operator's machine: the machine's own if the product supports it, or Debian's. */
+import { mkdirSync } from "node:fs";
+import { join } from "node:path";
+import { OLDEST_NIX, tooOld, versionOf } from "../../cli/doctor/local";
+import { makeOnce } from "../../support/cache";
+import { run } from "../../support/command";
+import { SUITE, writeLaunchers } from "./debian";
+import { cacheDirectory } from "../paths";
+import { step } from "../../support/progress";
+
+/** lab/run has its `bin` in PATH. */
+const directory = join(cacheDirectory, "nix");
+export const NIX_PROGRAMS = ["nix", "nix-build", "nix-env", "nix-instantiate", "nix-store"];
+
+export async function ensureNix(): Promise<void> {
+  if (tooOld("Nix", await versionOf("nix", "--version"), OLDEST_NIX, "").length === 0) return;
+  await makeOnce(directory, (partial) =>
+    step(`unpacking the Nix of Debian ${SUITE}`, async () => {
+      mkdirSync(join(partial, "bin"), { recursive: true });
+      const options = ["--quiet", "--variant=extract", "--include=nix-bin"];
+      await run(["mmdebstrap", ...options, SUITE, join(partial, "root")]);
+      writeLaunchers(join(partial, "bin"), join(partial, "root"), NIX_PROGRAMS);
+    }),
+  );
+}

@@ -1,0 +1,49 @@
+/** The environment of the lab's commands: its own Pulumi home, backend, SSH agent and Nix. */
+import { chmodSync, mkdirSync, statSync } from "node:fs";
+import { delimiter, join } from "node:path";
+import { compileCacheDirectory } from "../../base/compileCache";
+import { pathWithEngine } from "../install/engine";
+import { cacheDirectory, labSource, stateDirectory } from "../paths";
+import { agentSocket } from "../machines/ssh";
+
+export const pulumiHome = join(stateDirectory, "pulumi");
+/** The state of the lab's stacks, as Pulumi's backend for files keeps it. */
+export const backend = join(stateDirectory, "backend");
+/** Programs of the lab that its commands find. */
+export const programDirectory = join(stateDirectory, "bin");
+export const kubeconfigFile = join(stateDirectory, "kubeconfig");
+
+const SETGID = 0o2000;
+
+export function ensureDirectories(): void {
+  mkdirSync(stateDirectory, { recursive: true, mode: 0o700 });
+  mkdirSync(cacheDirectory, { recursive: true });
+  // The hosts' roots would inherit the bit, and Nix forbids a build to set it.
+  for (const one of [stateDirectory, cacheDirectory]) chmodSync(one, statSync(one).mode & ~SETGID);
+  for (const directory of [pulumiHome, backend, programDirectory])
+    mkdirSync(directory, { recursive: true });
+}
+
+export function labEnvironment(): NodeJS.ProcessEnv {
+  return {
+    // Pulumi's language host starts Node by itself, before any of our code.
+    NODE_COMPILE_CACHE: compileCacheDirectory(),
+    ...process.env,
+    // Pulumi's processes live for seconds. Garbage collection would cost more than it saves.
+    GOGC: "400",
+    PATH: [programDirectory, pathWithEngine()].join(delimiter),
+    KUBECONFIG: kubeconfigFile,
+    PULUMI_HOME: pulumiHome,
+    PULUMI_BACKEND_URL: `file://${backend}`,
+    // The lab's stacks have no real secrets.
+    PULUMI_CONFIG_PASSPHRASE: "lab",
+    PULUMI_SKIP_UPDATE_CHECK: "true",
+    // lab/install/plugins.ts has installed what is available. Otherwise each command would try to download
+    // the rest again.
+    PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION: "true",
+    SSH_AUTH_SOCK: agentSocket,
+    PULUMI_MICROVM_SSH_CONFIG: "none",
+    // The same settings as on the hosts. The machine's own settings stay as they are.
+    NIX_CONF_DIR: join(labSource, "flake", "etc", "nix"),
+  };
+}

@@ -1,0 +1,33 @@
+/**
+ * A soak run takes hours. The files and the rows that have passed are recorded, and the next run of
+ * the same commit leaves them out. So does the second run of a failed file. tests/soak writes and
+ * reads the record.
+ */
+import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { attempt } from "../../support/command";
+import { cacheDirectory, checkout } from "../paths";
+
+/** The file with the record. With changes that are not committed, each run begins again. */
+export async function soakRecord(): Promise<string> {
+  const git = async (...words: string[]): Promise<string | undefined> => {
+    const { code, stdout } = await attempt(["git", ...words], { cwd: checkout });
+    return code === 0 ? stdout.trim() : undefined;
+  };
+  const [tree, changes] = await Promise.all([
+    git("rev-parse", "HEAD^{tree}"),
+    git("status", "--porcelain"),
+  ]);
+  const directory = join(cacheDirectory, "soak");
+  const isCommitted = tree !== undefined && changes === "";
+  const path = join(directory, isCommitted ? tree : "uncommitted");
+  if (!isCommitted || !existsSync(path)) rmSync(directory, { recursive: true, force: true });
+  mkdirSync(directory, { recursive: true });
+  return path;
+}
+
+/** How many tests have passed. Each line of the record begins with a count. */
+export function passedIn(record: string): number {
+  const lines = existsSync(record) ? readFileSync(record, "utf8").trimEnd().split("\n") : [];
+  return lines.reduce((sum, line) => sum + Number.parseInt(line, 10), 0);
+}

@@ -1,0 +1,231 @@
+/** `lab/run test | test-lab | soak`: runs checks or tests, and prints their sum. */
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { z } from "zod";
+import { CANCELLED, attempt, handOver } from "../../support/command";
+import { isUp } from "../machines/hosts";
+import { runTests } from "./jestRun";
+import { summed, total } from "../../support/results";
+import type { Choice, Tests } from "./jestRun";
+import type { Result } from "../../support/results";
+import { HOSTS } from "../machines/network";
+import { checkout, labDirectories, stackOfLab, stateDirectory } from "../paths";
+import { ensureSystemPackages, requireMachine } from "../install/prerequisites";
+import { say } from "../../support/progress";
+import { passedIn, soakRecord } from "./soakRecord";
+import { labCommand, startLabs } from "./testLabs";
+import type { Lab } from "./testLabs";
+import { ensureTools } from "../../support/systemTools";
+import { verifyNixAndGo } from "./nixAndGo";
+
+/** The files in which a soak run differs from the other runs. */
+const SELECTED = ["--findRelatedTests", "tests/selection.ts"];
+
+/** What `lab/run contract --json` writes. */
+const contractReport = z.object({ passed: z.number(), failed: z.number() });
+
+/** These tests require neither the lab nor Nix. They mostly wait, so several run in parallel. */
+const QUICK: Tests = {
+  name: "quick",
+  projects: ["unit", "scripts"],
+  workers: 6,
+  // A worker keeps memory from each file, which slows down its garbage collection and its forks.
+  options: ["--workerIdleMemoryLimit=250MB"],
+};
+
+/** The provider and the program as processes. They require no lab either, but take minutes. */
+const PROCESSES: Tests = { ...QUICK, name: "processes", projects: ["grpc", "sdk"] };
+
+/** One lab each. Three occupy two processors. */
+const LABS: Tests = { name: "lab", projects: ["lab"], workers: 3 };
+
+/** The same beside labs. */
+const OTHERS: Tests = {
+  name: "others",
+  projects: [...QUICK.projects, ...PROCESSES.projects],
+  workers: 2,
+};
+
+/** They use programs that the contract suites build. */
+const PROGRAMS: Tests = { name: "programs", projects: ["kube", "nix", "ssh"], workers: 1 };
+
+/** The script tests with GUARD of tests/selection.ts in their titles. */
+const GUARDS: Tests = {
+  name: "guards",
+  projects: ["scripts"],
+  workers: 1,
+  options: ["--testNamePattern=guards data", ...SELECTED],
+};
+
+/** `npm test`: unit tests, and scripts in a sandbox. */
+export async function testDefault(): Promise<number> {
+  await ensureTools();
+  const launcher = await namespace();
+  return summed(runTests([{ ...QUICK, launcher }], { env: {} }));
+}
+
+/** Script tests mount file systems. An ordinary user can do that in a user namespace. */
+async function namespace(): Promise<string[]> {
+  if (process.getuid?.() === 0) return [];
+  const unshare = ["unshare", "--map-root-user", "--mount"];
+  return (await attempt([...unshare, "true"])).code === 0 ? unshare : [];
+}
+
+/** `npm run test:lab`: gRPC, the contracts, Nix, Go, the lab, and every step that guards data. */
+export async function testLab(): Promise<number> {
+  await requireMachine();
+  await ensureSystemPackages();
+  await ensureTools();
+  const processes = runTests([PROCESSES], { env: {} });
+  if (CANCELLED.includes((await processes).code)) return summed(processes);
+  // The suite of k0s builds Kubernetes and runs several API servers: too much beside the scenarios.
+  const checks = Promise.all([verifyNixAndGo(), contract("k0s")]).then(total);
+  const beside = after(checks).then((ended) => (ended.code === 0 ? lightContracts() : ended));
+  // Jest reports the tests with other titles as skipped.
+  const guards = runTests([GUARDS], { env: { TEST_GUARDS: "1" } }).then((result) => ({
+    ...result,
+    skipped: 0,
+  }));
+  return summed(processes, checks, beside, guards, inLabs({ env: {} }, checks, beside));
+}
+
+/**
+ * `npm run test:soak`: every row of every table, and longer runs of the models. An interrupted run
+ * continues, unless MODEL_SEED is set. `words`: `--shard=2/6` for a part of the files, and paths
+ * for only the files whose path contains one of them.
+ */
+export async function testSoak(words: readonly string[]): Promise<number> {
+  const shard = words.filter((word) => /^--shard=\d+\/\d+$/.test(word));
+  const paths = words.filter((word) => !shard.includes(word));
+  // With `-t`, a file would be recorded as passed although most of its tests did not run.
+  if (paths.some((path) => path.startsWith("-"))) {
+    throw new Error("soak takes paths and --shard=N/COUNT, no other options");
+  }
+  await requireMachine();
+  await ensureSystemPackages();
+  await ensureTools();
+  const record = await soakRecord();
+  if (process.env["MODEL_SEED"] !== undefined) rmSync(record, { force: true });
+  const passed = passedIn(record);
+  if (passed > 0) say(`tests: ${passed} have passed in an earlier run of this commit`);
+  const seed = process.env["MODEL_SEED"] ?? randomSeed();
+  say(`tests: to repeat the sequences of the models, set MODEL_SEED=${seed}`);
+  const chosen = paths.length === 0 ? SELECTED : ["--testPathPatterns", ...paths];
+  const choice = {
+    env: { TEST_SOAK: "1", MODEL_SEED: seed, SOAK_RECORD: record },
+    files: ["--passWithNoTests", ...shard, ...chosen],
+  };
+  const isFirst = paths.length === 0 && shard.every((word) => word.startsWith("--shard=1/"));
+  const checks = isFirst ? verifyNixAndGo(true) : Promise.resolve(total([]));
+  const result = await inLabs(choice, checks);
+  // Jest reports the rows that passed in an earlier run as skipped.
+  const code = await summed(
+    checks,
+    Promise.resolve({ ...result, passed: passedIn(record), skipped: 0 }),
+  );
+  if (code === 0 && words.length === 0) rmSync(record, { force: true });
+  return code;
+}
+
+/** The suites that start no cluster of several controllers. */
+async function lightContracts(): Promise<Result> {
+  const results: Result[] = [];
+  for (const suite of ["kubernetes", "gitea", "nixos"] as const) {
+    if (results.some(({ code }) => CANCELLED.includes(code))) break;
+    results.push(await contract(suite));
+  }
+  return total(results);
+}
+
+/** Waits for checks. The result keeps later tests from starting only if the user has cancelled. */
+const after = (checks: Promise<Result>): Promise<Result> =>
+  checks.then(({ code }) =>
+    total(CANCELLED.includes(code) ? [{ passed: 0, failed: 1, code }] : []),
+  );
+
+const randomSeed = (): string => String(Math.floor(Math.random() * 1_000_000));
+
+type Suite = "k0s" | "kubernetes" | "gitea" | "nixos";
+
+/**
+ * One of the lab's stand-ins against its contract. A failed suite runs once more, because it has
+ * time limits and the machine may have been busy.
+ */
+export async function contract(suite: Suite, ...options: string[]): Promise<Result> {
+  const first = await contractRun(suite, options);
+  if (first.code === 0 || CANCELLED.includes(first.code)) return first;
+  say(`tests: the contract suite ${suite} failed, and runs once more`);
+  return { ...(await contractRun(suite, options)), repeated: [`contract ${suite}`] };
+}
+
+async function contractRun(suite: Suite, options: readonly string[]): Promise<Result> {
+  const scratch = mkdtempSync(join(tmpdir(), "pulumi-microvm-contract-"));
+  const output = join(scratch, "report.json");
+  try {
+    const command = ["lab/run", "contract", suite, ...options, "--json", output];
+    const code = await handOver(command, { cwd: checkout });
+    const { passed, failed } = contractCounts(output);
+    const causes = code === 0 ? [] : [`contract ${suite}`];
+    return { passed, failed: Math.max(failed, causes.length), causes, code };
+  } finally {
+    rmSync(scratch, { recursive: true, force: true });
+  }
+}
+
+/** A suite that was killed writes no report. */
+export function contractCounts(output: string): Pick<Result, "passed" | "failed"> {
+  const text = existsSync(output) ? readFileSync(output, "utf8") : "";
+  return text === "" ? { passed: 0, failed: 1 } : contractReport.parse(JSON.parse(text));
+}
+
+/** Exists while tests use the lab. If a killed run has left it, the lab can be in any state. */
+const inTests = join(stateDirectory, "in-tests");
+
+/**
+ * Runs the tests. Each worker has a separate lab. If the user has started a lab, it is used, and
+ * gets its own site back afterwards. The other labs are created and removed. The tests start after
+ * `checks`, which they would slow down. PROGRAMS also waits for `beside`, so that only one of the
+ * two competes with the scenarios. A soak run also has the tests without a lab.
+ */
+async function inLabs(choice: Choice, checks: Promise<Result>, beside = checks): Promise<Result> {
+  const isSoak = choice.env["TEST_SOAK"] === "1";
+  const isKept = HOSTS.every((host) => isUp(host)) && !existsSync(inTests);
+  const labs = labDirectories(LABS.workers).map((directory, index) => ({
+    PULUMI_MICROVM_LAB_DIR: directory,
+    PULUMI_MICROVM_LAB_STACK: stackOfLab(index + 1),
+  }));
+  const ours = isKept ? labs.slice(1) : labs;
+  try {
+    const left = ours.filter((one) => existsSync(one.PULUMI_MICROVM_LAB_DIR));
+    if (left.length > 0) say("tests: removing labs that an earlier run has left");
+    await labCommand(["down"], left);
+    const hostsUp = async (): Promise<Result> => {
+      const started = await startForTests(labs);
+      return started.code === 0 ? total([started, await after(checks)]) : started;
+    };
+    const directories = labs.map((lab) => lab.PULUMI_MICROVM_LAB_DIR).join(":");
+    const env = { ...choice.env, PULUMI_MICROVM_LAB_DIRS: directories };
+    const tests = [
+      { ...LABS, prepare: hostsUp },
+      { ...PROGRAMS, prepare: () => after(beside) },
+      ...(isSoak ? [OTHERS] : []),
+    ];
+    return await runTests(tests, { ...choice, env }, async () => {
+      // The failure may have left something behind, and the other labs use processors.
+      await labCommand(["down"], labs);
+      return startForTests(labs.slice(0, 1));
+    });
+  } finally {
+    await labCommand(["down"], ours);
+    rmSync(inTests, { force: true });
+    const [first] = labs;
+    if (isKept && first !== undefined) await labCommand([], [first]);
+  }
+}
+
+async function startForTests(labs: readonly Lab[]): Promise<Result> {
+  const started = await startLabs(labs);
+  if (started.code === 0) writeFileSync(inTests, "");
+  return started;
+}

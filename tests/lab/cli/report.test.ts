@@ -1,0 +1,188 @@
+/**
+ * Reports of real previews. With RECORD_PREVIEWS=1 it also records them for tests/unit/cli, which
+ * renders the recordings as comments.
+ */
+import { soakTest } from "../../selection";
+import { buildPreview } from "../../../cli/preview/build";
+import type { Preview } from "../../../cli/preview/build";
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, readFileSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { z } from "zod";
+import { MAIN, STACK, lab, ok, on, program, pulumi, state, unreachableRoute, up } from "../lab";
+import type { Ended } from "../lab";
+import { FlakeCopy, SiteCopy } from "../site";
+import { checkRecording } from "../../previewRecordings";
+import { recorded } from "../previewRecording";
+
+const site = new SiteCopy();
+const flake = new FlakeCopy();
+const base = { flake: flake.reference };
+
+beforeAll(() => site.converge(base));
+afterEach(() => site.set(base));
+afterAll(async () => {
+  await site.release();
+  flake.remove();
+});
+
+async function preview(name: string): Promise<Preview> {
+  const recording = await recorded();
+  checkRecording(name, recording);
+  return buildPreview(recording, "key");
+}
+
+test("a memory change in a profile restarts its VMs", async () => {
+  await site.set({ ...base, "profiles.worker.memory": "224MiB" });
+  const { model, hash } = await preview("memory");
+  expect(hash?.hash).toMatch(/^[0-9a-f]{64}$/);
+  expect(model.machines).toContainEqual(
+    expect.objectContaining({ name: "kw1", effect: "restart" }),
+  );
+});
+
+test("a changed package is switched live", async () => {
+  flake.setPackages({ "lab-app": "1.1", "lab-tool": "3" });
+  try {
+    const { model } = await preview("packages");
+    expect(model.machines).toContainEqual(expect.objectContaining({ name: "kw1", effect: "live" }));
+  } finally {
+    flake.setPackages({ "lab-app": "1.0" });
+  }
+});
+
+test("a removed VM with a volume", async () => {
+  await site.set({ ...base, "vms.kw2": undefined });
+  const { model } = await preview("removed");
+  expect(model.deletions.map(({ resource }) => resource)).toEqual([
+    "Volume kw2-var",
+    "MicroVm kw2",
+    "NixClosure kw2",
+  ]);
+});
+
+soakTest("a peak of memory above the limit of a host is a warning", async () => {
+  const shrunk = { ...base, "hypervisors.hv1.memory": "448MiB", "vms.kc1.memory": "192MiB" };
+  const warnings = async (changes: Record<string, string>): Promise<string> => {
+    await site.set(changes);
+    return JSON.stringify(buildPreview(await recorded(), "key").model.warnings);
+  };
+  expect(await warnings({ ...shrunk, "vms.kw1.memory": "256MiB" })).toMatch(
+    /need 512 MiB .* is 448 MiB: kw1 .* change of kc1 first/,
+  );
+  expect(await warnings(shrunk)).not.toContain("during this run");
+});
+
+test("drift", async () => {
+  await on("hv1", "systemctl stop microvm@kw1");
+  try {
+    const { model } = await preview("drift");
+    const running = { resource: "MicroVm kw1", path: "running", isRepaired: true };
+    expect(model.drift).toContainEqual(expect.objectContaining(running));
+  } finally {
+    await on("hv1", "systemctl start microvm@kw1");
+  }
+});
+
+test("a dead hypervisor", async () => {
+  await unreachableRoute("add");
+  try {
+    const { model } = await preview("dead");
+    expect(model.unread.map(({ host }) => host)).toEqual(["hv2"]);
+  } finally {
+    await unreachableRoute("del");
+  }
+});
+
+test("a blocked step", async () => {
+  const libvirtd = "libvirtd.socket libvirtd-ro.socket libvirtd-admin.socket libvirtd";
+  // libvirtd can fail while it stops.
+  await on("hv1", `systemctl stop ${libvirtd}; systemctl reset-failed libvirtd || true`);
+  try {
+    const { model } = await preview("blocked");
+    expect(model.problems).toMatchObject([{ resource: "Hypervisor hv1", others: 0 }]);
+    expect(model.problems[0]?.text).toMatch(/libvirtd is inactive/);
+  } finally {
+    await on("hv1", "systemctl start libvirtd");
+  }
+});
+
+describe("a plan does not depend on the cache of evaluations", () => {
+  const reportSchema = z.object({ hash: z.string(), counts: z.unknown(), deletions: z.unknown() });
+  const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-caches-"));
+  afterAll(() => rmSync(directory, { recursive: true, force: true }));
+
+  /** Runs `pulumi-microvm` as on a machine with this cache, which is empty at first. */
+  const withCache = (name: string, ...words: string[]): Promise<Ended> => {
+    const cache = `XDG_CACHE_HOME=${join(directory, name)}`;
+    return lab(["exec", "env", cache, process.execPath, MAIN, STACK, ...words]);
+  };
+
+  async function reportOf(preview: Promise<Ended>): Promise<z.infer<typeof reportSchema>> {
+    const { code, stdout, text } = await preview;
+    if (code !== 0) throw new Error(text);
+    return reportSchema.parse(JSON.parse(stdout));
+  }
+
+  const evaluations = (cache: string): string[] =>
+    readdirSync(join(directory, cache, "pulumi-microvm", "evaluations"));
+
+  soakTest("apply accepts a cold preview with a warm cache, and the reverse", async () => {
+    const isRunning = async (): Promise<unknown> =>
+      (await state()).get("MicroVm kw2")?.outputs?.["running"];
+    // With a cached evaluation, which leaves no provider of `command` in the state.
+    await up();
+
+    await site.set({ ...base, "vms.kw2.running": false });
+    const cold = await reportOf(withCache("first", "preview", "--json"));
+    expect(evaluations("first")).not.toEqual([]);
+    await ok(withCache("first", "apply", "--hash", cold.hash));
+    expect(await isRunning()).toBe(false);
+
+    // The lab's own cache has this site.
+    await site.set(base);
+    const warm = await reportOf(program("preview", "--json"));
+    expect(warm).toMatchObject({ counts: { create: 0, update: 1, delete: 0 }, deletions: [] });
+    await ok(withCache("second", "apply", "--hash", warm.hash));
+    expect(await isRunning()).toBe(true);
+  });
+});
+
+describe("the program", () => {
+  const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-report-"));
+
+  /** A new private key in the stack's configuration. Returns a line from its middle. */
+  async function useKey(name: string): Promise<string> {
+    const file = join(directory, name);
+    execFileSync("ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-f", file]);
+    const key = readFileSync(file, "utf8");
+    rmSync(file);
+    const set = ["config", "set", "--secret", "sshPrivateKey", STACK];
+    await lab(["exec", "pulumi", ...set], key);
+    return key.split("\n")[3] ?? "";
+  }
+
+  afterAll(async () => {
+    await pulumi("config", "rm", "sshPrivateKey", STACK);
+    rmSync(directory, { recursive: true, force: true });
+  });
+
+  test("no report contains a secret; a changed secret is another plan: not applied", async () => {
+    const canary = await useKey("first");
+    const out = join(directory, "out");
+    const seen = await program("preview", "--json", "--out", out);
+    expect(seen.code).toBe(0);
+    const { hash } = z.object({ hash: z.string() }).parse(JSON.parse(seen.stdout));
+    const files = readdirSync(out).map((name) => readFileSync(join(out, name), "utf8"));
+    expect(files).toHaveLength(3);
+    for (const text of [seen.text, ...files]) expect(text).not.toContain(canary);
+    // The report shows the place of the secret.
+    expect(seen.stdout).toMatch(/"privateKey"[^]*"\[secret\]"/);
+
+    await useKey("second");
+    const applied = await program("apply", "--hash", hash);
+    expect(applied.text).toMatch(/The plan differs from the one of --hash: nothing was changed/);
+    expect(applied.code).toBe(4);
+  });
+});

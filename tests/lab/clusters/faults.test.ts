@@ -1,0 +1,233 @@
+/**
+ * What goes wrong with a cluster: members that the provider refuses before it changes anything,
+ * over a year certificates that expire, a full etcd, a lost state, and the loss of all data. The
+ * last cluster was built by other tools.
+ */
+import { X509Certificate } from "node:crypto";
+import { join } from "node:path";
+import { blocks, read } from "../../documents";
+import { SOAK, soakTest } from "../../selection";
+import {
+  WORKER_ADDRESS,
+  caFingerprint,
+  clusterSite,
+  expectMembers,
+  expectNoTokens,
+  kubectl,
+  nodes,
+  useCluster,
+} from "../cluster";
+import { clusterBackups } from "./clusterBackups";
+import { clusterTakeover } from "../clusterTakeover";
+import { journalEnd, mutations } from "../journal";
+import {
+  STACK,
+  bootId,
+  destroy,
+  expectNoChanges,
+  failingPreview,
+  failingUp,
+  ok,
+  on,
+  previewText,
+  program,
+  pulumi,
+  state,
+  until,
+  up,
+} from "../lab";
+import { SiteCopy } from "../site";
+
+const site = new SiteCopy();
+const SHAPE = { controllers: 1, workers: 1 };
+const JOINED = clusterSite(SHAPE);
+const PLAIN = clusterSite(SHAPE, { plain: ["w1"] });
+const PKI = "/var/lib/k0s/pki";
+let ca: string;
+
+useCluster(site, JOINED);
+beforeAll(async () => {
+  ca = await caFingerprint("c1");
+});
+
+async function converge(changes: Record<string, unknown>): Promise<void> {
+  await site.set(changes);
+  await up();
+}
+
+const expectSame = (): Promise<void> =>
+  expectMembers("c1", { controllers: ["c1"], workers: ["w1"], ca });
+
+/** After an `up`, the cluster has the site's members. */
+async function expectJoined(): Promise<void> {
+  await converge(JOINED);
+  await expectSame();
+}
+
+/** A run that fails has changed nothing of k0s in the guests. */
+async function refused(): Promise<string> {
+  const guests = ["c1", "w1"];
+  const ends = await Promise.all(guests.map(journalEnd));
+  const text = await failingUp();
+  const lines = await Promise.all(guests.map((guest, at) => mutations(guest, ends[at] ?? "")));
+  // The guest may have switched to its system with the unit k0s.
+  expect(lines.flat().filter((line) => !line.startsWith("switching from"))).toEqual([]);
+  await expectNoTokens("c1");
+  return text;
+}
+
+describe("a member that wants to join", () => {
+  /** Where a member has the cluster's CA. A worker has it only in its kubelet's kubeconfig. */
+  const DATA = "/var/lib/k0s";
+  const FILES = "pki/ca.crt kubelet.conf";
+
+  /** The guest has the data of a cluster with another CA, as after the restore of an old image. */
+  async function restoreForeignData(guest: string): Promise<string> {
+    const certificate = await on(
+      guest,
+      `systemctl stop k0s; cd ${DATA}; tar -c -f /root/own.tar $(ls ${FILES} 2>/dev/null)
+       openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes \
+         -keyout /dev/null -out /root/foreign.crt -days 2 -subj /CN=kubernetes-ca 2>/dev/null
+       ca=$(base64 -w 0 /root/foreign.crt)
+       [ ! -e pki/ca.crt ] || cp /root/foreign.crt pki/ca.crt
+       [ ! -e kubelet.conf ] || sed -i "s|\\(authority-data: \\).*|\\1$ca|" kubelet.conf
+       systemctl start k0s; cat /root/foreign.crt`,
+    );
+    return new X509Certificate(certificate).fingerprint256;
+  }
+
+  const restoreOwnData = (guest: string): Promise<string> =>
+    on(guest, `systemctl stop k0s; tar -x -f /root/own.tar -C ${DATA}; systemctl start k0s`);
+
+  test("a worker with the data of another CA is refused, and its data stays", async () => {
+    const keptData = "ls -d /var/lib/k0s/left-* 2>/dev/null || true";
+    const kept = await on("w1", keptData);
+    const foreign = await restoreForeignData("w1");
+    await until("w1 is not Ready", 90, async () =>
+      (await nodes("c1"))["w1"] === "True" ? undefined : true,
+    );
+    const text = await refused();
+    expect(text).toContain(`w1 has data of a cluster with the CA ${foreign}, not ${ca} of lab`);
+    expect(
+      await on("w1", `base64 -w 0 /root/foreign.crt | grep -c -f - ${DATA}/kubelet.conf`),
+    ).toBe("1");
+    expect(await on("w1", keptData)).toBe(kept);
+    await restoreOwnData("w1");
+    await expectJoined();
+  });
+
+  test("the only controller has the data of another CA: no run changes anything", async () => {
+    const foreign = await restoreForeignData("c1");
+    const end = await journalEnd("c1");
+    const refusal = `c1 has data of a cluster with the CA ${foreign}, not ${ca} of lab`;
+    expect(await failingPreview()).toContain(refusal);
+    await failingUp();
+    expect(await mutations("c1", end)).toEqual([]);
+    expect(await caFingerprint("c1")).toBe(foreign);
+    await restoreOwnData("c1");
+    await until("the API", 60, () => kubectl("c1", "get nodes"));
+    await expectJoined();
+  });
+
+  const STRANGER = { apiVersion: "v1", kind: "Node", metadata: { name: "stranger" } };
+
+  soakTest("an address that another member has is refused in the preview", async () => {
+    await converge(PLAIN);
+    const addresses = [{ type: "InternalIP", address: WORKER_ADDRESS(1) }];
+    await on("c1", `echo '${JSON.stringify(STRANGER)}' | k0s kubectl create -f -`);
+    const status = JSON.stringify({ status: { addresses } });
+    await kubectl("c1", `patch node stranger --subresource=status --type=merge -p '${status}'`);
+    await site.set(JOINED);
+    const words = `w1: its address ${WORKER_ADDRESS(1)} is already used by stranger in the cluster`;
+    expect(await failingPreview()).toContain(words);
+    expect(await refused()).toContain(words);
+    await kubectl("c1", "delete node stranger");
+    await expectJoined();
+  });
+});
+
+const status = async (): Promise<string> => (await program("status")).stdout;
+
+describe("what happens in a year", () => {
+  soakTest("certificates that expire soon are shown, until the restart of the VM", async () => {
+    const words = /c1: its certificates of k0s expire on \d{4}-\d\d-\d\d/;
+    // For the same names, by the cluster's CA.
+    await on(
+      "c1",
+      `cd ${PKI} && copy="-copy_extensions copy" &&
+       openssl x509 -in server.crt -x509toreq $copy -signkey server.key |
+       openssl x509 -req -CA ca.crt -CAkey ca.key -days 30 $copy -out /run/new.crt &&
+       cat /run/new.crt >server.crt`,
+    );
+    expect(await previewText()).toMatch(words);
+    expect(await status()).toMatch(words);
+    await converge({ ...JOINED, "vms.c1.restart": "certificates" });
+    expect(await previewText()).not.toMatch(words);
+    await expectNoChanges();
+    await expectSame();
+  });
+
+  soakTest("an expired identity is made anew through the guest", async () => {
+    const kubeconfig = async () =>
+      (await state()).get("K0sCluster cluster")?.outputs?.["kubeconfig"];
+    const before = await kubeconfig();
+    const groups = "--groups system:masters --certificate-expires-after 1s";
+    await on("c1", `rm ${PKI}/pulumi-microvm.*; k0s kubeconfig create pulumi-microvm ${groups}`);
+    const expired = `! openssl x509 -noout -checkend 0 -in ${PKI}/pulumi-microvm.crt`;
+    await until("the identity to expire", 30, () => on("c1", expired));
+    expect((await pulumi("preview", STACK)).text).toContain("its identity has expired");
+    await up();
+    await on(
+      "c1",
+      `openssl x509 -noout -checkend ${300 * 24 * 3600} -in ${PKI}/pulumi-microvm.crt`,
+    );
+    await expectNoChanges();
+    expect(await kubeconfig()).not.toEqual(before);
+  });
+
+  const guide = read(join("docs", "recovery.md"));
+  const [compact = "", disarm = ""] = blocks(guide, "sh");
+  const functions = compact.slice(0, compact.indexOf("revision="));
+  const create = "k0s kubectl create configmap written --namespace=default";
+
+  soakTest("a full etcd is shown, and the commands of the guide repair it", async () => {
+    const ask = `${functions}\netcd maintenance/status '{}'`;
+    const member = /"member_id":"(\d+)"/.exec(await on("c1", ask))?.[1] ?? "";
+    const alarm = { action: "ACTIVATE", memberID: member, alarm: "NOSPACE" };
+    await on("c1", `${functions}\netcd maintenance/alarm '${JSON.stringify(alarm)}'`);
+    await expect(on("c1", create)).rejects.toThrow("database space exceeded");
+    const words = "etcd of lab has the alarm NOSPACE";
+    expect((await pulumi("preview", STACK)).text).toContain(words);
+    expect(await status()).toContain(words);
+
+    expect(await on("c1", `${compact}\n${disarm}`)).toMatch(/"dbSize":"\d+"\n"dbSizeInUse":"\d+"/);
+    await on("c1", create);
+    expect(await previewText()).not.toContain(words);
+    await expectNoChanges();
+    const metrics = await kubectl("c1", "get --raw /metrics");
+    expect(metrics).toMatch(/^apiserver_resource_objects\{/m);
+  });
+
+  test("a lost state is made anew, and nothing restarts", async () => {
+    const boots = [await bootId("c1"), await bootId("w1")];
+    await ok(pulumi("stack", "rm", "--yes", "--force", "--preserve-config", STACK));
+    await ok(pulumi("stack", "init", STACK));
+    const first = await previewText();
+    expect(first).toContain("to create");
+    expect(first).toContain("An up takes them over with their disks.");
+    expect(first).not.toMatch(/(c1|w1): (re)?starts/);
+    await up();
+    await expectNoChanges();
+    expect([await bootId("c1"), await bootId("w1")]).toEqual(boots);
+    await expectSame();
+  });
+});
+
+describe("a cluster that other tools have built", () => {
+  // The rows of a soak run have switched the members live.
+  if (SOAK) beforeAll(() => destroy().then(() => converge(JOINED)));
+  clusterTakeover(site);
+});
+
+const LAST = SOAK ? { controllers: 3, workers: 2 } : SHAPE;
+describe("backups of the cluster that was taken over", () => clusterBackups(site, LAST));

@@ -1,0 +1,226 @@
+/** Members join, get their labels and taints, leave, and come back under their old addresses. */
+import { soakTest } from "../../../selection";
+import { PROVIDER_USER, audited } from "../../audit";
+import { CONTROLLER_ADDRESS, etcdMemberObjects, kubectl, loseDisk } from "../../cluster";
+import { Gate, killAt } from "../../kill";
+import { journalEnd, mutations } from "../../journal";
+import {
+  bootId,
+  cancel,
+  destroy,
+  expectNoChanges,
+  failingPreview,
+  failingUp,
+  on,
+  preview,
+  up,
+} from "../../lab";
+import { CONTROLLERS, MEMBERS, WORKERS, begin, each, expectCluster, siteOf } from "./members";
+
+const HOSTS = ["hv1", "hv2"];
+const WITHOUT_W2 = WORKERS.filter((name) => name !== "w2");
+/** A cluster whose VMs are gone is still there. */
+const RETAINED = each(MEMBERS, "volumes.var.onDelete", "retain");
+
+export function joins(): void {
+  beforeAll(begin);
+  soakTest("labels and taints come and go by the site; those of people stay", async () => {
+    await kubectl("c1", "label node w1 people=theirs");
+    await kubectl("c1", "taint node w1 people=theirs:PreferNoSchedule");
+    const labels = { "example.org/disk": "nvme", zone: "a" };
+    await siteOf({ "vms.w1.labels": labels, "vms.w1.taints": ["dedicated=gpu:NoSchedule"] });
+    expect(await preview()).toEqual({
+      "K0sNode w1": { op: "update", diff: ["labels.zone", 'labels["example.org/disk"]', "taints"] },
+    });
+    await up();
+    const shown = () =>
+      kubectl(
+        "c1",
+        "get node w1 -o jsonpath='{.metadata.labels.zone} {.metadata.labels.people} " +
+          "{.spec.taints[*].key}'",
+      );
+    expect((await shown()).split(" ").sort()).toEqual(["a", "dedicated", "people", "theirs"]);
+    await kubectl("c1", "label node w1 zone=b --overwrite");
+    expect(await preview()).toEqual({ "K0sNode w1": { op: "update", diff: ["labels.zone"] } });
+    await up();
+    expect(await shown()).toContain("a ");
+    await siteOf();
+    await up();
+    expect((await shown()).trim().split(" ").sort()).toEqual(["people", "theirs"]);
+    await expectNoChanges();
+    await kubectl("c1", "label node w1 people-");
+    await kubectl("c1", "taint node w1 people-");
+  });
+
+  soakTest(
+    "taints: no waiting pod gets a new node, and the only other worker restarts",
+    async () => {
+      await siteOf({}, ["w2"]);
+      await up();
+      const onW2 = JSON.stringify({ spec: { nodeSelector: { "kubernetes.io/hostname": "w2" } } });
+      await kubectl("c1", `run waiting --image=web --overrides='${onW2}'`);
+      const others = WORKERS.filter((name) => name !== "w1");
+      const tainted = each(others, "taints", ["dedicated=gpu:NoSchedule"]);
+      await siteOf(tainted);
+      await up();
+      expect(await kubectl("c1", "get pod waiting -o jsonpath={.spec.nodeName}")).toBe("");
+      await kubectl("c1", "delete pod waiting");
+
+      // One pod of CoreDNS runs on w1. The other one finds no node, so the budget allows nothing.
+      await kubectl("c1", "-n kube-system delete pods -l k8s-app=kube-dns");
+      await kubectl("c1", "create deployment web --image=web");
+      await kubectl("c1", "wait --for=condition=Available deployment/web --timeout=60s");
+      const budget = "-n kube-system wait pdb/coredns --for=jsonpath={.status.currentHealthy}=1";
+      await kubectl("c1", `${budget} --timeout=60s`);
+      const limited = { ...tainted, "cluster.drain": { timeout: "10s" } };
+      const [from, boot] = [new Date(), await bootId("w1")];
+      await siteOf({ ...limited, "vms.w1.restart": "1" });
+      await up();
+      expect(await bootId("w1")).not.toBe(boot);
+      await kubectl("c1", `${budget} --timeout=60s`);
+      await siteOf(limited, ["w1"]);
+      const refusal = /kube-system\/coredns, which needs 1 .*Add a worker without/s;
+      expect(await failingPreview()).toMatch(refusal);
+      expect(await failingUp()).toMatch(refusal);
+      const calls = await audited(CONTROLLERS, from, new Date());
+      expect(calls.filter((line) => line.includes(" pods/eviction "))).toEqual([]);
+
+      await siteOf({}, ["w1"]);
+      await up();
+      await kubectl("c1", "delete deployment web");
+      await siteOf();
+      await up();
+      await expectCluster("c1", CONTROLLERS, WORKERS);
+      await expectNoChanges();
+    },
+  );
+
+  async function leavesAndJoins(name: string, by: string, changes = {}): Promise<void> {
+    const before = await etcdMemberObjects(by);
+    await siteOf(changes, [name]);
+    expect(await up()).not.toContain("k0s etcd leave");
+    const others = CONTROLLERS.filter((one) => one !== name);
+    await expectCluster(by, others, WORKERS);
+    await siteOf();
+    await up();
+    await expectCluster(by, CONTROLLERS, WORKERS);
+    const after = await etcdMemberObjects(by);
+    expect(after[name]?.id).not.toBe(before[name]?.id);
+    for (const other of others) expect(after[other]).toEqual(before[other]);
+    await expectNoChanges();
+  }
+
+  soakTest("the founder leaves, and joins again under its old address", () =>
+    leavesAndJoins("c1", "c3", { "cluster.api.endpoint": CONTROLLER_ADDRESS(3) }),
+  );
+
+  soakTest("a controller becomes a worker too, restarts after a drain, and leaves", async () => {
+    const both = { "vms.c3.role": "controller+worker", "vms.c3.labels": { edge: "yes" } };
+    await siteOf(both);
+    await up();
+    await expectCluster("c1", CONTROLLERS, [...WORKERS, "c3"]);
+    expect(await kubectl("c1", "get nodes -l edge=yes -o name")).toBe("node/c3");
+    await expectNoChanges();
+    const from = new Date();
+    await siteOf({ ...both, "vms.c3.restart": "1" });
+    await up();
+    const calls = await audited(CONTROLLERS, from, new Date());
+    expect(calls).toContain(`${PROVIDER_USER} patch nodes c3`);
+    await expectCluster("c1", CONTROLLERS, [...WORKERS, "c3"]);
+    await siteOf({}, ["c3"]);
+    await up();
+    await expectCluster("c1", ["c1", "c2"], WORKERS);
+    await siteOf();
+    await up();
+    await expectCluster("c1", CONTROLLERS, WORKERS);
+    await expectNoChanges();
+  });
+
+  test("a controller whose disk is lost is replaced by one up of the same site", async () => {
+    await loseDisk("hv1", "c3");
+    await up();
+    await expectCluster("c1", CONTROLLERS, WORKERS);
+    await expectNoChanges();
+  });
+
+  soakTest("a dead controller and a dead worker are removed when they leave the site", async () => {
+    await on("hv2", "systemctl stop microvm@c2 microvm@w2");
+    // They also leave before the others change, which wait for members that are down.
+    const restarts = each(["c3", "w1"], "restart", "1");
+    await siteOf({ ...restarts, "cluster.maxUnavailable": 1 }, ["c2", "w2"]);
+    await up();
+    await expectCluster("c1", ["c1", "c3"], WITHOUT_W2);
+    await siteOf();
+    await up();
+    await expectCluster("c1", CONTROLLERS, WORKERS);
+  });
+
+  test("two of three controllers cannot leave in one change", async () => {
+    await siteOf({}, ["c2", "c3"]);
+    expect(await failingPreview()).toMatch(
+      /c2 and c3 would leave in one change: 2 of 3 controllers, whose quorum is 2/,
+    );
+    await siteOf();
+  });
+
+  // The engine removes the nodes from the state before it deletes the cluster. Only a founding
+  // writes the record, so no row with a destroy may come before these.
+  for (const text of ["removing the record of the cluster", "removing w1"]) {
+    soakTest(`a destroy is killed at "${text}": an up takes the members back`, async () => {
+      await siteOf(RETAINED);
+      await up();
+      const gate = new Gate("hv1");
+      await gate.install();
+      await killAt(gate, text, "destroy");
+      await gate.remove();
+      await cancel();
+      await up();
+      await expectCluster("c1", CONTROLLERS, WORKERS);
+      await expectNoChanges();
+      await siteOf();
+      await up();
+    });
+  }
+
+  soakTest("a destroy drains and deletes nothing in the cluster, which comes back", async () => {
+    await siteOf(RETAINED);
+    await up();
+    // Proves that the log has what is counted.
+    const cordoned = new Date();
+    await kubectl("c1", "cordon w1");
+    await kubectl("c1", "uncordon w1");
+    const began = new Date();
+    await destroy();
+    const ended = new Date();
+    const ends = await Promise.all(HOSTS.map(journalEnd));
+    expect(await destroy()).not.toMatch(/\d deleted/);
+    const again = await Promise.all(HOSTS.map((host, at) => mutations(host, ends[at] ?? "")));
+    expect(again.flat()).toEqual([]);
+    await up();
+    await expectCluster("c1", CONTROLLERS, WORKERS);
+    const before = await audited(CONTROLLERS, cordoned, began);
+    const byHand = before.filter((line) => line === "kubernetes-admin patch nodes w1");
+    expect(byHand).toHaveLength(2);
+    const calls = await audited(CONTROLLERS, began, ended);
+    expect(calls.filter((line) => line.startsWith(`${PROVIDER_USER} `))).toEqual([]);
+    expect(calls.filter((line) => / delete | pods\/eviction /.test(line))).toEqual([]);
+    const unschedulable = "get nodes -o jsonpath='{.items[*].spec.unschedulable}'";
+    expect(await kubectl("c1", unschedulable)).toBe("");
+    await expectNoChanges();
+    await siteOf();
+    await up();
+  });
+
+  soakTest("a worker whose VM restarts without its role is drained and leaves first", async () => {
+    await siteOf({ "vms.w2.role": undefined, "vms.w2.memory": "272MiB" });
+    const from = new Date();
+    await up();
+    const calls = await audited(CONTROLLERS, from, new Date());
+    expect(calls).toContain(`${PROVIDER_USER} patch nodes w2`);
+    await expectCluster("c1", CONTROLLERS, WITHOUT_W2);
+    await expectNoChanges();
+    await siteOf();
+    await up();
+    await expectCluster("c1", CONTROLLERS, WORKERS);
+  });
+}

@@ -1,0 +1,31 @@
+/** The commands of "Getting started" without Flux, from a Git URL and two hosts to Ready nodes. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { awaitBuilt, ok } from "../lab";
+import { LIMIT_MS, NewUser } from "./newUser";
+
+jest.setTimeout(2 * LIMIT_MS);
+
+const user = new NewUser();
+const commands = user.firstCommands.map((line) => line.replace(" --gitops", ""));
+
+awaitBuilt("k0s");
+beforeAll(() => user.prepare());
+afterAll(() => user.remove("prod"));
+
+test("with the step on the hosts, at most six commands lead to Ready nodes", async () => {
+  // The lab's hosts already have a bridge and the units of microvm.nix.
+  expect(commands.length + 1).toBeLessThanOrEqual(6);
+  const [init = "", ...others] = commands;
+  const printed = await ok(user.shell([init]));
+  expect(printed).toContain("kubectl --kubeconfig kubeconfig get nodes");
+  const text = await ok(user.shell(others));
+  expect(text).toMatch(/^kw\d+ +Ready .*\nkw\d+ +Ready /m);
+});
+
+test("the repository has the package, Git has all files, and the preview is empty", async () => {
+  const file = (name: string): string => readFileSync(join(user.directory, name), "utf8");
+  expect(file("package.json")).toContain('"file:vendor/pulumi-microvm.tgz"');
+  expect(await ok(user.later("git ls-files --others --exclude-standard"))).toBe("");
+  await ok(user.later("pulumi preview --expect-no-changes"));
+});

@@ -1,0 +1,93 @@
+/**
+ * A site that a release has brought up, under today's program, provider and CLI. The recording has
+ * the data of the control plane only in its backup, so the restore comes first.
+ */
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { z } from "zod";
+import { EXIT } from "../../../cli/errors";
+import { ensureChartRepository } from "../../../lab/standIns/gitops";
+import { checkout } from "../../../lab/paths";
+import { Project } from "../../../lab/release/project";
+import { BACKUP, KEY } from "../../../lab/release/stored";
+import { releasesWith } from "../../releases";
+import { awaitNodes, kubectl } from "../cluster";
+import { awaitBuilt, bootId, on, releaseHosts, until } from "../lab";
+import { VMS, clearHosts, replay } from "./replay";
+
+awaitBuilt("k0s");
+awaitBuilt("flux");
+awaitBuilt("gitea");
+beforeAll(async () => {
+  await releaseHosts();
+  await ensureChartRepository();
+});
+
+const GITEA = "/api/v1/namespaces/gitea/services/gitea-http:3000/proxy";
+
+/** Their sites have a pool of three replicas on one OSD. Their `status` did not notice that. */
+const WITH_BROKEN_POOL = ["b19cacdc", "d502d51c"];
+
+const bootIds = (): Promise<string[]> => Promise.all(Object.values(VMS).flat().map(bootId));
+
+const fields = z.record(z.string(), z.unknown());
+
+describe.each(releasesWith("state.json"))("the site of %s", (release, recording) => {
+  let project: Project;
+  let identity: string;
+  let boots: string[];
+
+  beforeAll(async () => {
+    project = await Project.make(mkdtempSync(join(tmpdir(), "pulumi-microvm-release-")), checkout);
+    await clearHosts();
+    identity = await replay(recording, project);
+    boots = await bootIds();
+  });
+  afterAll(async () => {
+    await clearHosts();
+    await project
+      .pulumi("stack", "rm", "--yes", "--force")
+      .finally(() => rmSync(project.directory, { recursive: true }));
+  });
+
+  test("is restored from its backup", async () => {
+    const backup = recording.at(BACKUP);
+    await project.program("restore", backup, "--identity", recording.at(KEY), "--yes");
+    await on("kc1", `echo ${identity} | base64 -d >/var/lib/k0s/pki/pulumi-microvm.crt`);
+    await awaitNodes("kc1", ["kw1"], 180);
+    await until("Gitea", 180, () => kubectl("kc1", `get --raw ${GITEA}/api/healthz`));
+    expect(await kubectl("kc1", "get helmreleases -A -o name")).toContain("/cilium");
+  });
+
+  test("has an empty preview", async () => {
+    const preview: unknown = JSON.parse(await project.program("preview", "--json"));
+    // A restored etcd has a new member.
+    const drift = [{ resource: "K0sNode kc1", path: "memberId" }];
+    const counts = { create: 0, update: 0, delete: 0, other: 0 };
+    expect(preview).toMatchObject({ isWhole: true, changes: [], drift, problems: [], counts });
+    const onlyWithChanges = ["cluster", "losses", "flux", "newAddOns"];
+    const recorded = Object.keys(recording.readJson("preview.json", fields));
+    expect([...Object.keys(fields.parse(preview)), ...onlyWithChanges]).toEqual(
+      expect.arrayContaining(recorded),
+    );
+  });
+
+  test("has the same status", async () => {
+    const isFine = !WITH_BROKEN_POOL.includes(release);
+    const warnings = isFine ? [] : [expect.stringContaining("ceph-blockpool is not Ready")];
+    const expected = { ...recording.readJson("status.json", fields), isFine, warnings };
+    // It has more warnings while Flux has not recovered from the restore.
+    await until("status", 180, async () => {
+      const command = project.command("status", "--json");
+      const text = await project.run(command, isFine ? EXIT.done : EXIT.findings);
+      expect(JSON.parse(text)).toMatchObject(expected);
+      return true;
+    });
+  });
+
+  test("an up changes nothing, and no VM has restarted", async () => {
+    await project.pulumi("up", "--yes", "--skip-preview", "--expect-no-changes");
+    expect(await bootIds()).toEqual(boots);
+  });
+});
