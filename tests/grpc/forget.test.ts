@@ -98,6 +98,8 @@ describe("a forgotten host", () => {
   test("gives up also what an older version recorded", async () => {
     const provider = await providerOf({ forget: true });
     await provider.remove("MicroVm", "hv1/kc1", { host: "hv1", shape: "of another version" });
+    expect(await provider.logged("left the state")).toContain("hv1: MicroVm x");
+    expect(host.ssh.counts.connections).toBe(0);
   });
 
   test("keeps its recorded state in a read, and gets nothing new", async () => {

@@ -1,7 +1,9 @@
 /** The resources of the hand-over to Flux, by Pulumi's protocol: secrets, diffs, no cluster yet. */
 import { Secret, UNKNOWN } from "../../base/wire";
 import type { ValueMap } from "../../base/wire";
+import { configOf } from "./inputs";
 import { ProviderProcess, failure } from "./providerProcess";
+import { keyPair, startScriptedHost } from "./scriptedHost";
 
 const CANARY = "hunter2-canary";
 const seed: ValueMap = {
@@ -135,8 +137,20 @@ test("a preview of a cluster that is away shows the recorded state, and an up fa
   expect((await failure(update(false))).message).toMatch(/timed out .*Git server .*no controller/);
 });
 
-test("removing them changes nothing, also without a cluster", async () => {
-  await provider.remove("GitSeed", "x", seed);
-  await provider.remove("FluxHandOver", "x", handOver);
-  await provider.remove("ClusterApi", "x", gate);
+test("removing them does not contact the cluster, as a read does", async () => {
+  const operator = keyPair();
+  const host = await startScriptedHost(operator.publicKey);
+  const removing = await ProviderProcess.start();
+  try {
+    await removing.configure({ ...config, ...configOf(host, operator) });
+    await removing.remove("GitSeed", "x", seed);
+    await removing.remove("FluxHandOver", "x", handOver);
+    await removing.remove("ClusterApi", "x", gate);
+    expect(host.counts.connections).toBe(0);
+    await failure(removing.read("GitSeed", "gitea/gitea-http/platform/cluster", seed, seedState));
+    expect(host.counts.connections).toBeGreaterThan(0);
+  } finally {
+    await removing.stop();
+    await host.stop();
+  }
 });

@@ -90,7 +90,7 @@ describe("founding", () => {
 
   test("ignores the controller that another stack has chosen", async () => {
     hv2.facts = recorded("kc2", OTHERS);
-    await preview();
+    expect((await preview()).properties).toHaveProperty("members.kc1");
   });
 
   test("waits for a hypervisor in maintenance, and not for one that is gone for good", async () => {

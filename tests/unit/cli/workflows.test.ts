@@ -78,13 +78,6 @@ describe.each(KINDS.flatMap((kind) => NAMES.map((name) => [kind, name] as const)
     test("never runs code of a fork with secrets", () => {
       expect(Object.keys(workflow.on)).not.toContain("pull_request_target");
       expect(Object.keys(workflow.on)).not.toContain("workflow_run");
-      if (!("pull_request" in workflow.on)) return;
-      for (const job of jobsOf(workflow)) {
-        expect(job.if).not.toContain("||");
-        expect(job.if?.split(" && ")[0]).toBe(
-          "github.event.pull_request.head.repo.full_name == github.repository",
-        );
-      }
     });
 
     test("puts nothing that people write into a shell", () => {
@@ -112,15 +105,6 @@ describe.each(KINDS.flatMap((kind) => NAMES.map((name) => [kind, name] as const)
       }
     });
 
-    test("changes hosts only in a protected environment, one run at a time", () => {
-      if (!CHANGING.includes(name)) return;
-      expect(workflow.concurrency.group).toBe("prod");
-      for (const job of jobsOf(workflow)) expect(job.environment).toBe("prod");
-      if (kind !== ".gitea") return;
-      expect(steps.at(-2)?.run).toBe(QUEUE);
-      expect(workflow.permissions["actions"]).toBe("read");
-    });
-
     test("keeps evaluations between runs only if it changes no lasting stack", () => {
       const caches = steps.filter(({ uses = "" }) => uses.includes("actions/cache"));
       const kept = [...CHANGING, "sweep.yml"].includes(name)
@@ -139,15 +123,46 @@ describe.each(KINDS.flatMap((kind) => NAMES.map((name) => [kind, name] as const)
       const known = ACTIONS.map((action) => `${prefix}${action}`);
       for (const uses of steps.flatMap(({ uses }) => uses ?? [])) expect(known).toContain(uses);
     });
-
-    test("calls commands and options that there are", async () => {
-      for (const { run = "" } of steps.filter(({ run }) => run?.includes("pulumi-microvm"))) {
-        const [, line = ""] = /pulumi-microvm (.*?)( &)?$/m.exec(run) ?? [];
-        await parseCommandLine(line.replace('"$STACK"', "prod").split(" "));
-      }
-    });
   },
 );
+
+describe.each(KINDS)("%s", (kind) => {
+  const workflows = NAMES.map((name) => read(kind, name));
+
+  test("runs no job for the pull request of a fork", () => {
+    const jobs = workflows.filter(({ on }) => "pull_request" in on).flatMap(jobsOf);
+    expect(jobs).not.toEqual([]);
+    for (const job of jobs) {
+      expect(job.if).not.toContain("||");
+      expect(job.if?.split(" && ")[0]).toBe(
+        "github.event.pull_request.head.repo.full_name == github.repository",
+      );
+    }
+  });
+
+  test.each(CHANGING)("%s runs in a protected environment, one run at a time", (name) => {
+    const workflow = read(kind, name);
+    expect(workflow.concurrency.group).toBe("prod");
+    expect(jobsOf(workflow).map((job) => job.environment)).toEqual(["prod"]);
+  });
+
+  test("calls commands and options that there are", async () => {
+    const steps = workflows.flatMap(jobsOf).flatMap((job) => job.steps);
+    const calls = steps.filter(({ run }) => run?.includes("pulumi-microvm"));
+    expect(calls).not.toEqual([]);
+    for (const { run = "" } of calls) {
+      const [, line = ""] = /pulumi-microvm (.*?)( &)?$/m.exec(run) ?? [];
+      const words = line.replace('"$STACK"', "prod").split(" ");
+      await expect(parseCommandLine(words)).resolves.toBeUndefined();
+    }
+  });
+});
+
+test.each(CHANGING)("%s of Gitea waits in the queue before its last step", (name) => {
+  const workflow = read(".gitea", name);
+  expect(jobsOf(workflow).map((job) => job.steps.at(-2)?.run)).toEqual([QUEUE]);
+  expect(workflow.permissions["actions"]).toBe("read");
+});
 
 test.each(NAMES)("%s is the same for all forges but for actions and the queue", (name) => {
   const converted = textOf(".github", name)

@@ -130,15 +130,18 @@ test("any address, user or file name is refused or appears unchanged on one line
       .map((line) => line.trim());
   };
   const plain = config(of({}, ["/id"]))?.length;
+  let accepted = 0;
   fc.assert(
     fc.property(fc.constantFrom(...Object.keys(LINES)), hostile, (key, value) => {
       const lines = config(
         key === "identityFiles" ? of({}, [value]) : of({ [key]: value }, ["/id"]),
       );
       if (lines === undefined) return;
+      accepted += 1;
       expect(lines).toHaveLength(plain ?? 0);
       expect(lines).toContain(LINES[key]?.(value));
     }),
     { numRuns: 500 },
   );
+  expect(accepted).toBeGreaterThan(0);
 });

@@ -226,6 +226,7 @@ test("the order of the members in the site and in the cluster changes nothing", 
 });
 
 test("a majority of the controllers never leaves in one change", () => {
+  let majorities = 0;
   check((plan, given) => {
     if (!given.exists) return;
     const { wanted, observed } = membersOf(given);
@@ -240,6 +241,10 @@ test("a majority of the controllers never leaves in one change", () => {
       const isGone = action === "leave" || action === "remove";
       return isGone && isController(role) && !isWanted(names[0] ?? "");
     });
-    if (leaving > 1 && leaving >= (present.length + joining) / 2) expect(gone).toEqual([]);
+    if (leaving > 1 && leaving >= (present.length + joining) / 2) {
+      majorities += 1;
+      expect(gone).toEqual([]);
+    }
   });
+  expect(majorities).toBeGreaterThan(0);
 });
