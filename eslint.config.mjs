@@ -88,10 +88,7 @@ export default tseslint.config(
   },
   boundary(["index.ts"], "^[.]"),
   boundary(["library.ts"], "^(?!\\./(base/compileCache|components)$)"),
-  boundary(
-    ["components/**/*.ts"],
-    `${up(...TOP, "provider", "library")}|${WHOLE_SDK}`,
-  ),
+  boundary(["components/**/*.ts"], `${up(...TOP, "provider", "library")}|${WHOLE_SDK}`),
   boundary(["provider/**/*.ts"], up(...OUTSIDE)),
   ...LAYERS.slice(1)
     .flat()
@@ -108,7 +105,10 @@ export default tseslint.config(
   boundary(["tools/**/*.ts"], up("lab", "bench", "tests")),
   boundary(["lab/**/*.ts"], "^(\\.\\./)+tools/"),
   boundary(["base/**/*.ts"], up(...OUTSIDE, "provider", "clients")),
-  boundary(["cli/**/*.ts"], `${up("support", "lab", "bench", "tests", "index")}|${WHOLE_SDK}|${INTERNALS}`),
+  boundary(
+    ["cli/**/*.ts"],
+    `${up("support", "lab", "bench", "tests", "index")}|${WHOLE_SDK}|${INTERNALS}`,
+  ),
   boundary(
     ["contract/**/*.ts"],
     `^(?!\\.|zod$)|${up("site", "components", "provider", "cli", "support", "lab")}`,
@@ -117,7 +117,7 @@ export default tseslint.config(
   boundary(["contract/guestKey.ts"], "^(?!(node:crypto|\\./age)$)"),
   boundary(
     ["site/**/*.ts"],
-    `${up("components", "provider", "cli", "support", "lab")}|^@pulumi/|^node:(fs|net|child_process)`,
+    `${up("components", "provider", "cli", "lab")}|^@pulumi/|^node:(fs|net|child_process)`,
     ["site/load.ts"],
   ),
   { files: ["**/wire.ts"], rules: { "@typescript-eslint/consistent-type-assertions": "off" } },

@@ -15,7 +15,11 @@ export type Check = [program: string, ...words: string[]];
 type Start = (check: Check, options: CommandOptions) => Promise<CommandResult>;
 
 /** Runs the checks in parallel. One whose program is missing counts as skipped. */
-export async function runChecks(checks: readonly Check[], root: string, start: Start = attempt): Promise<Result> {
+export async function runChecks(
+  checks: readonly Check[],
+  root: string,
+  start: Start = attempt,
+): Promise<Result> {
   return total(await Promise.all(checks.map((check) => runCheck(check, root, start))));
 }
 

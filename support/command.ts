@@ -77,10 +77,13 @@ export async function run(
   return result.stdout;
 }
 
-/** Runs a command on this terminal, and returns its exit code. */
+/**
+ * Runs a command on this terminal, and returns its exit code. With `hidesStderr`, only `onStderr`
+ * gets its standard error.
+ */
 export function handOver(
   command: readonly string[],
-  options: Pick<CommandOptions, "cwd" | "env" | "onStderr"> = {},
+  options: Pick<CommandOptions, "cwd" | "env" | "onStderr"> & { hidesStderr?: boolean } = {},
 ): Promise<number> {
   const [program, ...args] = command;
   if (program === undefined) throw new CommandError("empty command");
@@ -91,7 +94,7 @@ export function handOver(
       stdio: ["inherit", "inherit", options.onStderr === undefined ? "inherit" : "pipe"],
     });
     child.stderr?.on("data", (chunk: Buffer) => {
-      process.stderr.write(chunk);
+      if (options.hidesStderr !== true) process.stderr.write(chunk);
       options.onStderr?.(chunk.toString());
     });
     // A terminal signals the whole foreground group. The child decides whether to end.

@@ -45,4 +45,3 @@ export function summary(results: readonly Result[]): { good: boolean; lines: str
   ];
   return { good: failed === 0 && code === 0, lines };
 }
-

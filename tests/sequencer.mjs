@@ -6,7 +6,12 @@ import { entryOf, passedEntries } from "./soak/record.mjs";
  * ~/.cache/pulumi-microvm/tests-*.json has their durations.
  */
 const LONGEST = [
-  "vms/volumes", "vms/qemu", "hosts/goneAndMoved", "hosts/operators", "vms/crashes", "hosts/failures",
+  "vms/volumes",
+  "vms/qemu",
+  "hosts/goneAndMoved",
+  "hosts/operators",
+  "vms/crashes",
+  "hosts/failures",
 ].map((name) => `lab/${name}`);
 
 /** Of the other tests, those that start processes are the longest. */
@@ -18,17 +23,36 @@ const FOLDERS = ["scripts", "kube", "grpc", "unit/provider", "unit/components"];
  * build at the start.
  */
 const CLUSTERS = [
-  "clusters/members", "clusters/troubles", "clusters/faults", "guides/firstCluster",
-  "clusters/stopped", "networks/serviceAddresses",
-  "cli/copies", "gitops/bootstrap", "pulumi/releases", "clusters/founding", "clusters/crashes",
+  "clusters/members",
+  "clusters/troubles",
+  "clusters/faults",
+  "guides/firstCluster",
+  "clusters/stopped",
+  "networks/serviceAddresses",
+  "cli/copies",
+  "gitops/bootstrap",
+  "pulumi/releases",
+  "clusters/founding",
+  "clusters/crashes",
 ].map((name) => `lab/${name}`);
 
 /** With every row, other files are the longest. */
 const LONGEST_IN_SOAK = [
-  "clusters/members", "vms/changes", "clusters/faults", "clusters/controllerCrashes",
-  "clusters/crashes", "gitops/crashes", "vms/crashes", "clusters/model", "clusters/troubles",
+  "clusters/members",
+  "vms/changes",
+  "clusters/faults",
+  "clusters/controllerCrashes",
+  "clusters/crashes",
+  "gitops/crashes",
+  "vms/crashes",
+  "clusters/model",
+  "clusters/troubles",
   "clusters/stopped",
-  "networks/natAndIpv6", "clusters/recovery", "hosts/nixosSystem", "vms/liveSwitch", "vms/volumes",
+  "networks/natAndIpv6",
+  "clusters/recovery",
+  "hosts/nixosSystem",
+  "vms/liveSwitch",
+  "vms/volumes",
 ].map((name) => `lab/${name}`);
 
 const indexIn = (names, { path }) =>

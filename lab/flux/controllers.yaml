@@ -1,5 +1,5 @@
-# Flux's controllers as `flux install` makes them, as far as the lab runs them. lab/standIns/gitops.ts puts
-# the CRDs of the controllers' modules in front: together they are gotk-components.yaml.
+# Flux's controllers as `flux install` makes them, as far as the lab runs them.
+# gotk-components.yaml is the CRDs of their modules, and then this file: lab/standIns/gitops.ts.
 apiVersion: v1
 kind: Namespace
 metadata:

@@ -1,7 +1,7 @@
 /**
  * The provider plugins that the program uses: their official releases if they can be downloaded.
- * Otherwise, the lab has the stand-ins of lab/plugins. With PULUMI_MICROVM_LAB_OFFICIAL=1, it builds
- * the official plugin `kubernetes` from its Go module, which takes too long for CI.
+ * Otherwise, the lab has the stand-ins of lab/plugins. With PULUMI_MICROVM_LAB_OFFICIAL=1, it
+ * builds the official plugin `kubernetes` from its Go module, which takes too long for CI.
  */
 import {
   cpSync,

@@ -20,7 +20,12 @@ const SCENARIOS: Tests = {
   name: "newest-lab",
   projects: ["lab"],
   workers: 1,
-  options: filesOf("lab/vms/closures", "lab/guides/firstWeek", "lab/gitops/bootstrap", "lab/networks/natAndIpv6"),
+  options: filesOf(
+    "lab/vms/closures",
+    "lab/guides/firstWeek",
+    "lab/gitops/bootstrap",
+    "lab/networks/natAndIpv6",
+  ),
   prepare: () => startLabs(LAB),
 };
 

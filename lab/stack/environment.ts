@@ -38,8 +38,8 @@ export function labEnvironment(): NodeJS.ProcessEnv {
     // The lab's stacks have no real secrets.
     PULUMI_CONFIG_PASSPHRASE: "lab",
     PULUMI_SKIP_UPDATE_CHECK: "true",
-    // lab/install/plugins.ts has installed what is available. Otherwise each command would try to download
-    // the rest again.
+    // lab/install/plugins.ts has installed what is available. Otherwise each command would try to
+    // download the rest again.
     PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION: "true",
     SSH_AUTH_SOCK: agentSocket,
     PULUMI_MICROVM_SSH_CONFIG: "none",

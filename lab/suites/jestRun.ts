@@ -8,6 +8,7 @@ import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { z } from "zod";
 import { handOver } from "../../support/command";
+import type { CommandOptions } from "../../support/command";
 import { cacheDirectory, checkout } from "../paths";
 import { say } from "../../support/progress";
 import { total } from "../../support/results";
@@ -35,6 +36,8 @@ export interface Tests {
   options?: readonly string[];
   /** A command that starts Jest, with its options. Default: none. */
   launcher?: readonly string[];
+  /** Prints only its progress, unless it fails. Default: false. */
+  isQuiet?: boolean;
   /** Called first. If it fails, no test runs. Default: nothing. */
   prepare?: () => Promise<Result>;
 }
@@ -131,7 +134,7 @@ export function unstable(first: Run, second: Run): string[] {
 
 /** The report stays in the cache as tests-NAME.json. It has the duration of each test. */
 async function jest(
-  { name, projects, launcher = [] }: Omit<Tests, "workers">,
+  { name, projects, launcher = [], isQuiet = false }: Omit<Tests, "workers">,
   env: Record<string, string>,
   options: readonly string[],
 ): Promise<Run> {
@@ -139,7 +142,8 @@ async function jest(
   const output = join(scratch, "report.json");
   const command = ["jest", "--json", `--outputFile=${output}`, "--selectProjects", ...projects];
   try {
-    const code = await handOver([...launcher, ...command, ...options], {
+    const start = isQuiet ? runQuietly : handOver;
+    const code = await start([...launcher, ...command, ...options], {
       cwd: checkout,
       env: { ...process.env, ...env },
     });
@@ -153,6 +157,16 @@ async function jest(
   } finally {
     rmSync(scratch, { recursive: true, force: true });
   }
+}
+
+/** Runs Jest, and shows its standard error only after a failure: tests cause errors on purpose. */
+async function runQuietly(command: readonly string[], options: CommandOptions): Promise<number> {
+  let stderr = "";
+  const onStderr = (text: string): void => void (stderr += text);
+  const quiet = [...command, "--reporters=./tests/quietReporter.mjs"];
+  const code = await handOver(quiet, { ...options, onStderr, hidesStderr: true });
+  if (code !== 0) say(`tests: the standard error of all files:\n${stderr}`);
+  return code;
 }
 
 export const failuresIn = (files: readonly FailedFile[]): string[] =>

@@ -22,6 +22,7 @@ export function verifyNixAndGo(isThorough = false): Promise<Result> {
     // With the flags of the lab's builds, so that both use the same cache.
     ...vetted.map((folder): Check => ["go", "-C", folder, "vet", ...COMPILER_FLAGS, "."]),
   ];
-  return runChecks(checks, checkout, (check, options) => check[0] === "go" ? attemptGo(check, options) : attempt(check, options));
+  return runChecks(checks, checkout, (check, options) =>
+    check[0] === "go" ? attemptGo(check, options) : attempt(check, options),
+  );
 }
-

@@ -62,7 +62,7 @@ const GUARDS: Tests = {
 export async function testDefault(): Promise<number> {
   await ensureTools();
   const launcher = await namespace();
-  return summed(runTests([{ ...QUICK, launcher }], { env: {} }));
+  return summed(runTests([{ ...QUICK, launcher, isQuiet: true }], { env: {} }));
 }
 
 /** Script tests mount file systems. An ordinary user can do that in a user namespace. */

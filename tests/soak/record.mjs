@@ -1,6 +1,6 @@
 /**
- * The record of a soak run, in the file that SOAK_RECORD names: lab/suites/soakRecord.ts. A row of a table
- * is recorded as soon as it passes, because some files run for an hour.
+ * The record of a soak run, in the file that SOAK_RECORD names: lab/suites/soakRecord.ts.
+ * A row of a table is recorded as soon as it passes, because some files run for an hour.
  */
 import { appendFileSync, existsSync, readFileSync } from "node:fs";
 import { relative } from "node:path";

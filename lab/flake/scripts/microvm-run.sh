@@ -33,7 +33,7 @@ arguments=(
   --capability=all --system-call-filter='@keyring bpf'
   --kill-signal=SIGRTMIN+3
   --bind-ro=/nix/store
-  # The programs of Kubernetes, shared by all guests: see lab/guestPrograms.ts.
+  # The programs of Kubernetes, shared by all guests: see lab/install/guestPrograms.ts.
   --bind-ro="$lab/programs" --bind-ro="$lab/kubernetes"
 )
 

@@ -7,7 +7,14 @@ import { dummyToken } from "../../../clients/k0s/joinToken";
 import { clusterSite } from "../cluster";
 import { STACK, lab, on, pulumi, start, until } from "../lab";
 import type { SiteCopy } from "../site";
-import { leaks, processes, searchGuest, searchHost, searchOperator, watched } from "../secretSearch";
+import {
+  leaks,
+  processes,
+  searchGuest,
+  searchHost,
+  searchOperator,
+  watched,
+} from "../secretSearch";
 
 const ONE = { controllers: 1, workers: 1 };
 const HOSTS = ["hv1"] as const;

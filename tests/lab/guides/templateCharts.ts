@@ -38,7 +38,12 @@ export async function serveCharts(charts: string): Promise<Started> {
   const [, gitea = ""] = /name: gitea, version: "([^"]+)"/.exec(readme) ?? [];
   await pack("gitea", "--version", gitea);
   await execute("helm", "repo", "index", charts, "--url", CHARTS);
-  const server = [process.execPath, join(labSource, "standIns", "chartRepository.mjs"), charts, CHARTS_PORT];
+  const server = [
+    process.execPath,
+    join(labSource, "standIns", "chartRepository.mjs"),
+    charts,
+    CHARTS_PORT,
+  ];
   const started = start(["exec", ...server, OPERATOR], "", 0);
   await started.printed(/serving/);
   return started;

@@ -10,7 +10,9 @@ test("the lab's directories do not inherit the set-group-ID bit", () => {
   chmodSync(home, 0o2755);
   const places = { PULUMI_MICROVM_LAB_DIR: join(home, "lab"), XDG_CACHE_HOME: home };
   jest.replaceProperty(process, "env", { ...process.env, ...places });
-  const { ensureDirectories } = jest.requireActual<typeof Environment>("../../../lab/stack/environment");
+  const { ensureDirectories } = jest.requireActual<typeof Environment>(
+    "../../../lab/stack/environment",
+  );
   ensureDirectories();
   const bits = [".", "lab", "lab/bin", "pulumi-microvm"].map(
     (name) => statSync(join(home, name)).mode & 0o2000,

@@ -1,4 +1,4 @@
-/** support/prepare.sh provides a Node that is new enough. npm and the machine's own Node are stubs. */
+/** support/prepare.sh provides a Node that is new enough. npm and the machine's Node are stubs. */
 import { execFile } from "node:child_process";
 import {
   existsSync,

@@ -3,7 +3,6 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { z } from "zod";
 import { longLines } from "../../../tools/longLines";
 import { checkout } from "../../../lab/paths";
 import { verifySource } from "../../../tools/verify";
@@ -58,18 +57,16 @@ describe("verify", () => {
   });
 });
 
-test.each([
-  "provider/protocol/server.ts",
-  "tests/unit/tools/longLines.test.ts",
-  "eslint.config.mjs",
-])("ESLint limits code, comments and strings in %s", (file) => {
-  const eslint = join(checkout, "node_modules", "eslint", "bin", "eslint.js");
-  const printed = execFileSync(process.execPath, [eslint, "--print-config", file], {
+test("ESLint limits code, comments and strings in the product, the tests and .mjs files", () => {
+  const files = ["provider/protocol/server.ts", __filename, "eslint.config.mjs"];
+  // One process for all files, because ESLint takes seconds to load.
+  const program = `
+    const eslint = new (require("eslint").ESLint)();
+    Promise.all(process.argv.slice(1).map((file) => eslint.calculateConfigForFile(file)))
+      .then((all) => console.log(JSON.stringify(all.map(({ rules }) => rules["max-len"]))));`;
+  const printed = execFileSync(process.execPath, ["-e", program, ...files], {
     cwd: checkout,
     encoding: "utf8",
   });
-  const { rules } = z
-    .object({ rules: z.record(z.string(), z.unknown()) })
-    .parse(JSON.parse(printed));
-  expect(rules["max-len"]).toEqual([2, { code: 100, ignoreUrls: true }]);
+  expect(JSON.parse(printed)).toEqual(files.map(() => [2, { code: 100, ignoreUrls: true }]));
 });

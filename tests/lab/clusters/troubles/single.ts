@@ -1,5 +1,11 @@
 /** The only controller: changes that interrupt its API, and k0s stopped by hand. */
-import { CONTROLLER_ADDRESS, awaitNodes, caFingerprint, expectMembers, kubectl } from "../../cluster";
+import {
+  CONTROLLER_ADDRESS,
+  awaitNodes,
+  caFingerprint,
+  expectMembers,
+  kubectl,
+} from "../../cluster";
 import { expectNoChanges, failingPreview, on, previewText, up } from "../../lab";
 import { soakTest } from "../../../selection";
 import { growController, siteWith } from "./site";
