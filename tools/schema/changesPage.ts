@@ -103,10 +103,6 @@ contains it. If several keys change, the strongest effect applies. From weakest 
 export function changesPage(): string {
   const effects = keysOf(EFFECTS).map((effect) => [WORDS[effect], EFFECTS[effect]]);
   const meanings = states().map((state) => [HEADS[state], `A VM that ${VM_STATES[state]}.`]);
-  const refusals = keysOf(KINDS).flatMap((name) => {
-    const { remedy } = kindOf(name);
-    return remedy === undefined ? [] : [[name, remedy]];
-  });
   const byPolicy = keysOf(KINDS).filter((name) => kindOf(name).byPolicy);
   const needs = [...Object.values(LIVE_NEEDS), ...Object.values(NOT_LIVE)];
   const policies = keysOf(POLICIES).map((policy) => {
@@ -125,15 +121,14 @@ export function changesPage(): string {
     "## VMs\n\nKeys of `profiles` have the same effect on the VMs that use the profile. " +
       "Members of the k0s cluster change [in turn](cluster.md#how-members-change), and have " +
       "[limits](cluster.md#what-is-refused) on a new `ip`, `hostName` or `role`. See also " +
-      "[small clusters](cluster.md#small-clusters).",
-    keyTable(isOfVm),
+      "[small clusters](cluster.md#small-clusters). `count` and `without` only add or remove " +
+      "VMs. The other VMs of the entry keep running.",
+    // A row for added and removed VMs would read as if `count` stopped the others.
+    keyTable((key) => isOfVm(key) && SITE_KEYS[key] !== "vm"),
     "## Hypervisors\n\nThe columns show the effect on the VMs of the hypervisor.",
     keyTable(isOfHost),
     "## The site",
     keyTable(isOfSite),
-    "## If a change is refused",
-    table(["kind", "remedy"], refusals),
-    "A volume never shrinks. A VM has one network card, with IPv4, IPv6 or both.",
     "## When a live switch becomes a restart\n\nA VM restarts instead in these cases:",
     needs.map((need) => `- ${capital(need)}.`).join("\n"),
     "If the login before a live switch fails, `up` fails. The VM does not restart, and the " +

@@ -99,27 +99,10 @@ Copy 2 of stacks/dev.yaml is the stack \`dev-2\`. Its cluster is \`NAME-2\`, and
 address that moves with the copy also moves where another key repeats it, such as \`endpoint\`,
 \`nameservers\` or a setting. It does not move inside a URL, or in the GitOps tree.`;
 
-const REFUSED_WITH_COPIES = table(
-  ["refused", "why"],
-  [
-    [
-      "`mac`, `vsockCid`, `pciDevices`, `image`, `forward`, `virtualRouterId`, writable shares, " +
-        "an `endpoint` that does not move, the setting `CLUSTER_NAME`",
-      "all copies would have the same",
-    ],
-    ["`import`, `renamedFrom`, `caFingerprint`", "a copy takes nothing over"],
-    ["`protect`, `onDestroy: keep`", "a copy is erased when it ends"],
-    ["a hypervisor with `system`, or without `shared`", "other stacks use the host"],
-    ["`memory` or `disk` of a hypervisor below `count` times the need", "all copies must fit"],
-    [
-      "a name or address that another copy or another site of the repository has",
-      "they would collide. It is a warning if the two sites have no host in common",
-    ],
-    ["`up` of `dev`, or of a number above `count`", "these are no copies. `destroy` still works"],
-    ["a stacks/dev-2.yaml beside it", "that stack keeps its own site"],
-    ["a deployed stack that becomes a copy, or the reverse", "`destroy` erases a copy"],
-  ],
-);
+const REFUSED_WITH_COPIES =
+  "`validate` refuses keys that would be the same in all copies, such as `mac`, `pciDevices`, " +
+  "`forward` and writable shares. A copy also cannot have `import`, `protect` or `system`. " +
+  "`memory` and `disk` of each hypervisor must hold all copies.";
 
 const FORMAT = [
   COPIES,
