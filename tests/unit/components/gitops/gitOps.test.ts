@@ -535,7 +535,9 @@ test.each(releasesWith("state.json"))("the plugin gets what %s gave it", async (
   const { requests, find } = await complete();
   const [provider, ...objects] = stateOf(recording).filter(({ type }) => /kubernetes/.test(type));
   const now = find("kubernetes gitops");
-  const ignored = { kubeconfig: "", clusterIdentifier: "", __internal: "" };
+  // The engine keeps the recorded value of this input.
+  expect(now?.getIgnorechangesList()).toEqual(["kubeClientSettings"]);
+  const ignored = { kubeconfig: "", clusterIdentifier: "", kubeClientSettings: "", __internal: "" };
   expect({ ...inputsOf(now), version: now?.getVersion(), ...ignored }).toEqual({
     ...provider?.inputs,
     ...ignored,
