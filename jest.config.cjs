@@ -13,7 +13,7 @@ const transform = {
   ],
 };
 /** TypeScript requires the ending of the compiled file in `import()`. */
-const withoutEnding = { "^(\\./(?:commands|forge)/\\w+)\\.js$": "$1" };
+const withoutEnding = { "^(\\./(?:(?:commands|forge)/\\w+|pluginVersion))\\.js$": "$1" };
 const project = (name, more = {}) => ({
   displayName: name,
   testMatch: [`<rootDir>/tests/${name}/**/*.test.ts`],
