@@ -39,7 +39,11 @@ export function makePrivateDirectory(parent: string): string {
 }
 
 export function removePrivateDirectory(path: string): void {
-  remove(path);
+  ifPossible(() => remove(path));
+  forget(path);
+}
+
+function forget(path: string): void {
   live.delete(path);
   if (live.size > 0) return;
   process.off("exit", removeLive);
@@ -47,26 +51,42 @@ export function removePrivateDirectory(path: string): void {
 }
 
 function removeLive(): void {
-  for (const path of live) removePrivateDirectory(path);
+  for (const path of live) {
+    removeIfUnused(path);
+    forget(path);
+  }
 }
 
 /** Cleans up, and lets the signal end this process, unless other code handles that signal. */
 function endBySignal(signal: NodeJS.Signals): void {
-  if (process.listenerCount(signal) > 1) return;
+  if (isHandled(signal)) return;
   removeLive();
   process.kill(process.pid, signal);
 }
 
+/** Whether code outside this file handles the signal. */
+export function isHandled(signal: NodeJS.Signals): boolean {
+  return process.listeners(signal).some((listener) => listener !== endBySignal);
+}
+
+/**
+ * Removes a directory, unless it is the TMPDIR of a provider that still runs, because Pulumi has
+ * outlived our command. A later sweep removes what stays.
+ */
+function removeIfUnused(path: string): void {
+  if (privateDirectories([path]).some(({ isLive }) => isLive)) return;
+  ifPossible(() => remove(path));
+}
+
+/** The plugins of a killed Pulumi may still write, so it tries again. */
 function remove(path: string): void {
-  fs.rmSync(path, { recursive: true, force: true });
+  fs.rmSync(path, { recursive: true, force: true, maxRetries: 3 });
 }
 
 /** Removes directories of ended processes of this user. Skips those it cannot remove. */
 export function sweepPrivateDirectories(): void {
   for (const { path } of privateDirectories().filter(({ isLive }) => !isLive)) {
-    // It can be the TMPDIR of a Pulumi that has outlived its command.
-    const isInUse = privateDirectories([path]).some(({ isLive }) => isLive);
-    if (!isInUse) ifPossible(() => remove(path));
+    removeIfUnused(path);
   }
 }
 

@@ -1,5 +1,6 @@
 /** Ctrl-C cancels the work of a command, which then cleans up. */
 import type { EventEmitter } from "node:events";
+import { isHandled } from "../base/privateDirectory";
 import { EXIT } from "./errors";
 
 const REPEAT_MS = 1_000;
@@ -36,7 +37,8 @@ export async function interruptible<T>(work: (signal: AbortSignal) => Promise<T>
 export function endWithout(...outputs: EventEmitter[]): void {
   for (const output of outputs) {
     output.on("error", () => {
-      if (!process.emit("SIGTERM")) process.exit(EXIT.failed);
+      if (isHandled("SIGTERM")) process.emit("SIGTERM", "SIGTERM");
+      else process.exit(EXIT.failed);
     });
   }
 }

@@ -16,9 +16,9 @@ export const MICRO_VM = "microvm:index:MicroVm";
 export const K0S_NODE = "microvm:index:K0sNode";
 export const RETENTION = "microvm:index:VolumeRetention";
 
-/** Operations that change nothing. */
-export const SILENT: readonly string[] = ["same", "read", "read-discard"];
-const DELETING: readonly string[] = ["delete", "delete-replaced", "discard", "discard-replaced"];
+/** Operations that change nothing. `discard` forgets an object that an earlier run has read. */
+export const SILENT: readonly string[] = ["same", "read", "discard"];
+const DELETING: readonly string[] = ["delete", "delete-replaced", "discard-replaced"];
 const CREATING: readonly string[] = ["create", "create-replacement"];
 const IMPORTING: readonly string[] = ["import", "import-replacement"];
 

@@ -221,9 +221,11 @@ export class GitOps extends pulumi.ComponentResource {
     const provider = kubernetesProvider(NAME, { caFingerprint, kubeconfig }, options);
     const access = ready.then(async () => {
       const runs = this.args.isStopped !== true && (await knownValue(caFingerprint)) !== undefined;
-      return runs ? clusterAccessOf(this) : undefined;
+      // A run that does not target `api` goes on without the API.
+      const answers = runs && (await knownValue(api.status)) === "ready";
+      return answers ? clusterAccessOf(this) : undefined;
     });
-    return { api, objects: new ClusterObjects(provider, access) };
+    return { api, objects: new ClusterObjects(provider, access, connection, parent) };
   }
 
   private handOver(

@@ -99,9 +99,9 @@ function statedTimeout(): number | undefined {
 }
 
 /** Lets the plugin read an object. That read stays in the state until the next run. */
-export async function reachesApi(provider: pulumi.ProviderResource): Promise<boolean> {
+export async function reachesApi(options: pulumi.CustomResourceOptions): Promise<boolean> {
   const { Namespace } = pulumi.load<typeof core>("@pulumi/kubernetes/core/v1");
-  const probe = handled(Namespace.get("api-probe", "kube-system", { provider }));
+  const probe = handled(Namespace.get("api-probe", "kube-system", options));
   return (await knownValue(probe.metadata))?.uid !== undefined;
 }
 

@@ -37,6 +37,8 @@ export class ObjectCheck {
   readonly title: string;
   private readonly object: Applied;
   private readonly path: string;
+  /** The object as the last run has stated it. `prepare` reads it. */
+  private former: JsonMap | undefined;
 
   /** `recorded` gives the object as the last run has stated it, or undefined for a new one. */
   constructor(
@@ -70,6 +72,7 @@ export class ObjectCheck {
     if (found.status === "absent") return true;
     if (found.status === "same" && manualFields(found.live, []) === undefined) return false;
     const former = (await this.recorded()) ?? this.wanted;
+    this.former = former;
     const isEdited = sortedJson(former) !== sortedJson(this.wanted);
     if (found.status !== "differs" && !isEdited) return false;
     await this.keepManualFields(former).catch((error: unknown) => {
@@ -89,9 +92,16 @@ export class ObjectCheck {
 
   /** Asks the API by a dry run, unless the object plainly is as the site states it. */
   private async differs(live: JsonMap): Promise<boolean> {
+    if (this.hasRemovedFields(live)) return true;
     const hasValues = isDeepStrictEqual(merged(live, this.wanted), merged(live, live));
     if (hasValues && !ownsMoreThan(live, MANAGER, this.wanted)) return false;
     return new Applier(this.cluster, NO_LIMITS, MANAGER).differs(this.object, this.path, live);
+  }
+
+  /** Whether kubectl still owns a field that the site has removed. A dry run would keep it. */
+  private hasRemovedFields(live: JsonMap): boolean {
+    const { wanted, former = wanted } = this;
+    return !isDeepStrictEqual(manualFields(live, [wanted]), manualFields(live, [wanted, former]));
   }
 
   /** A field of `former` is ours, so it goes if the site has removed it. */

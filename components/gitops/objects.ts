@@ -2,7 +2,7 @@
 import { isMap, mapAt } from "../../gitops/tree/json";
 import type { JsonMap } from "../../gitops/tree/json";
 import { isSame, keyOf } from "../../gitops/tree/objects";
-import { lastOutputsOf } from "../sdk/lastState";
+import { lastOutputsOf, lastResources } from "../sdk/lastState";
 import * as pulumi from "../sdk/pulumi";
 import { allRegistered, knownValue, plainError } from "../sdk/registration";
 import type { ClusterAccess } from "./clusterAccess";
@@ -22,13 +22,21 @@ export interface ObjectOptions {
 }
 
 export class ClusterObjects {
-  private recorded: Promise<JsonMap[]> | undefined;
+  /** Read at once, before this run changes it. A preview verifies nothing, and needs none. */
+  private readonly state: Promise<unknown[]> = pulumi.isDryRun()
+    ? Promise.resolve([])
+    : lastResources().catch(() => []);
   private isConnected: Promise<boolean> | undefined;
 
-  /** `cluster` resolves when the API can be asked. Undefined: it is stopped, or does not exist. */
+  /**
+   * `cluster` resolves when the API can be asked. Undefined: it is stopped, or does not exist.
+   * `connection` is that output of `ClusterApi`, and `site` the parent of `provider`.
+   */
   constructor(
     private readonly provider: pulumi.ProviderResource,
     private readonly cluster: Promise<ClusterAccess | undefined>,
+    private readonly connection: Promise<string | undefined>,
+    private readonly site?: pulumi.Resource,
   ) {}
 
   add(name: string, args: ObjectArgs, options: ObjectOptions): ClusterObject {
@@ -60,16 +68,29 @@ export class ClusterObjects {
     const wanted: unknown = JSON.parse(text ?? "null");
     if (cluster === undefined || !isMap(wanted)) return undefined;
     const check = new ObjectCheck(cluster, wanted, () => this.formerInputsOf(wanted));
-    const found = await check.compare();
+    let found = await check.compare();
     if (pulumi.isDryRun()) return undefined;
     await allRegistered(await before);
+    // An API that has just started can fail once.
+    if (found.status === "unknown") found = await check.compare();
+    if (found.status === "unknown") {
+      await pulumi.log.warn(`${check.title} cannot be compared with the site: ${found.cause}`);
+    }
     return (await check.prepare(found)) ? check : undefined;
   }
 
   private async formerInputsOf(wanted: JsonMap): Promise<JsonMap | undefined> {
-    this.recorded ??= lastOutputsOf("kubernetes:");
-    const inputs = (await this.recorded).map((outputs) => mapAt(outputs, "__inputs"));
+    const recorded = await lastOutputsOf("kubernetes:", this.state);
+    const inputs = recorded.map((outputs) => mapAt(outputs, "__inputs"));
     return inputs.find((one) => isSame(keyOf(one), keyOf(wanted)));
+  }
+
+  /** Whether this run has brought the API back. Its refresh has then seen no object. */
+  private async beganWithoutApi(): Promise<boolean> {
+    const connection = await this.connection;
+    if (connection === undefined) return false;
+    const recorded = await lastOutputsOf("microvm:index:ClusterApi", this.state);
+    return !recorded.some((api) => api["connection"] === connection);
   }
 
   /**
@@ -85,7 +106,14 @@ export class ClusterObjects {
           "Check the cluster with pulumi-microvm status, and run up when its API answers.",
       );
     }
-    if (await (this.isConnected ??= reachesApi(this.provider))) {
+    const options = { provider: this.provider, ...(this.site && { parent: this.site }) };
+    if (await (this.isConnected ??= reachesApi(options))) {
+      if (await this.beganWithoutApi()) {
+        throw plainError(
+          `${check.title} was not applied: it has changed in the cluster, and the API was down ` +
+            "when this run looked for such changes.\nRun up again.",
+        );
+      }
       await pulumi.log.warn(
         `${check.title} differs from the site: this run has left it out, or another program ` +
           "changes it. Run up with a refresh, and without --target and --exclude",

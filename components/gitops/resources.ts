@@ -15,7 +15,11 @@ export interface Writing extends pulumi.Resource {
 export type ClusterApiArgs = ArgsOf<InputsOf<"ClusterApi">>;
 
 /** The API as this machine reaches it. Objects of @pulumi/kubernetes depend on it. */
-export class ClusterApi extends resourceClass("ClusterApi", "connection")<ClusterApiArgs> {}
+export class ClusterApi extends resourceClass(
+  "ClusterApi",
+  "connection",
+  "status",
+)<ClusterApiArgs> {}
 
 export type GitSeedArgs = ArgsOf<InputsOf<"GitSeed">>;
 

@@ -93,7 +93,7 @@ async function skippedChanges(report: Report, { api, stack, here, away }: Subjec
   });
 }
 
-async function manualChanges(report: Report, { api, stack, here }: Subject): Promise<void> {
+async function manualChanges(report: Report, { api, stack, here, away }: Subject): Promise<void> {
   const metadata = { name: "key", namespace: "engine" };
   const apply = (more: object): Promise<string> =>
     api.kubectl(
@@ -102,12 +102,20 @@ async function manualChanges(report: Report, { api, stack, here }: Subject): Pro
     );
   const data = async (): Promise<unknown> =>
     JSON.parse(await api.kubectl(["-n=engine", "get", "secret", "key", "-o=jsonpath={.data}"]));
+  await apply({ data: { key: "YQ==", theirs: CANARY } });
+  await report.check("engine: up fails for drift that an outage has hidden", async () => {
+    const text = await failure(stack.up({ ...here, CONNECTION: "new" }, "--refresh=false"));
+    matches(text, /Secret engine\/key was not applied: it has changed in the cluster/);
+  });
   await report.check("engine: a Secret stays secret, also after kubectl apply", async () => {
-    await apply({ data: { key: "YQ==", theirs: CANARY } });
     const printed = await stack.pulumi(here, "refresh", "--yes", "--skip-preview", "--diff");
     const text = printed + stack.state();
     holds(!text.includes(CANARY) && !text.includes("hunter2"), "no plain secret");
     holds(!text.includes("client-key-data"), "no plain kubeconfig");
+  });
+  await report.check("engine: up fails if the plugin skips the removal of an entry", async () => {
+    const text = await failure(stack.up({ ...here, ENTRY: "", KUBECONFIG_OF: away }));
+    matches(text, /Secret engine\/key was not applied: the plugin/);
   });
   await report.check("engine: an update removes our entry, and keeps that of kubectl", async () => {
     await stack.up({ ...here, ENTRY: "renamed" });

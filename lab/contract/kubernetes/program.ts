@@ -22,14 +22,14 @@ function given(name: string): pulumi.Output<string> {
   throw new Error("the SDK has changed");
 }
 
-const { PORT, SIZE = "1", ENTRY = "key", STOPPED } = process.env;
+const { PORT, SIZE = "1", ENTRY = "key", STOPPED, CONNECTION } = process.env;
 const isStopped = STOPPED !== undefined;
 const provider = kubernetesProvider("cluster", {
   caFingerprint: given("FINGERPRINT"),
   kubeconfig: kubeconfigFor(given("KUBECONFIG_OF"), Promise.resolve(undefined), isStopped),
 });
 const access = PORT === undefined || isStopped ? undefined : directAccess(Number(PORT));
-const objects = new ClusterObjects(provider, Promise.resolve(access));
+const objects = new ClusterObjects(provider, Promise.resolve(access), Promise.resolve(CONNECTION));
 const namespace = objects.add(
   "namespace",
   { apiVersion: "v1", kind: "Namespace", name: "engine" },

@@ -1,4 +1,5 @@
 /** No private directory outlives its process, and none goes while it is in use. */
+import { EventEmitter } from "node:events";
 import { existsSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
@@ -8,6 +9,7 @@ import {
   sweepPrivateDirectories,
 } from "../../../base/privateDirectory";
 import { runProgram } from "../../../base/process";
+import { endWithout, interruptible } from "../../../cli/interrupt";
 import { startPulumi } from "../../../cli/state/pulumi";
 import { checkout } from "../../../lab/paths";
 
@@ -57,4 +59,16 @@ test("what Pulumi leaves in TMPDIR goes with it, also if it is killed", async ()
   rmSync(PATH, { recursive: true });
   expect(stdout).toMatch(/\/file$/);
   expect(existsSync(stdout)).toBe(false);
+});
+
+test("a closed output cancels the work, which keeps its directory for the cleanup", async () => {
+  const output = new EventEmitter();
+  endWithout(output);
+  const path = makePrivateDirectory(tmpdir());
+  const isCancelled = await interruptible((signal) => {
+    output.emit("error");
+    return Promise.resolve(signal.aborted);
+  });
+  expect([isCancelled, existsSync(path)]).toEqual([true, true]);
+  removePrivateDirectory(path);
 });
