@@ -7,7 +7,7 @@ import { ifPossible } from "../contract/errors";
 import { contentAt, hashOf, treeAt, typeAt } from "./files";
 import { read } from "./reads";
 import type { Read, Recording } from "./reads";
-import { hashPartOf } from "./source";
+import { storeHashOf } from "./source";
 import type { Snapshot } from "./source";
 
 export const dependency = read.extend({ digest: z.string() });
@@ -41,14 +41,14 @@ export class Dependencies {
    * a file. A derivation that cannot be read counts too. A warning does not: it changes no system.
    */
   private findSnapshotPath(value: unknown, derivations: string[]): string | undefined {
-    const hashPart = hashPartOf(this.snapshot);
+    const hash = storeHashOf(this.snapshot);
     for (const path of derivations) {
       if (this.cleanDerivations.has(path)) continue;
-      if (readIfPossible(path)?.includes(hashPart) === false) this.cleanDerivations.add(path);
+      if (readIfPossible(path)?.includes(hash) === false) this.cleanDerivations.add(path);
       else return `the derivation ${basename(path, ".drv").replace(/^\w+-/, "")}`;
     }
     const json = JSON.stringify(value, (key, part: unknown) => (key === "warnings" ? [] : part));
-    return json.includes(hashPart) ? "the output" : undefined;
+    return json.includes(hash) ? "the output" : undefined;
   }
 
   private digestOf(one: Read): string {

@@ -28,7 +28,8 @@ export function pathsBelow(root: string, directory = ""): string[] {
 export function contentAt(path: string): string {
   switch (typeAt(path)) {
     case "missing":
-      return "missing";
+      // Node cannot find a name that is not UTF-8. Its path in the store changes with any file.
+      return path.includes("\uFFFD") ? path : "missing";
     case "link":
       return `link ${readlinkSync(path)}`;
     case "file":

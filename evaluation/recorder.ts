@@ -11,7 +11,7 @@ import { isRelative, resolveInput } from "./metadata";
 import type { LockGraph, LockNode } from "./metadata";
 import { nixConfigOf } from "./nix";
 import type { Run } from "./nix";
-import { hashPartOf } from "./source";
+import { storeHashOf } from "./source";
 import type { Snapshot } from "./source";
 
 /** This path also holds in a bundle of another top-level folder. */
@@ -94,7 +94,7 @@ function settingsOf(snapshot: Snapshot): object {
   ]);
   return {
     snapshot: snapshot.path,
-    hashPart: hashPartOf(snapshot),
+    hash: storeHashOf(snapshot),
     flakeFile,
     revision,
     root: inputs.root,

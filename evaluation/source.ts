@@ -29,8 +29,8 @@ export interface Source {
   note?: string;
 }
 
-/** The start of the hash in a snapshot's path. It is short, because code may abbreviate it. */
-export const hashPartOf = ({ path }: Snapshot): string => basename(path).slice(0, 6);
+/** The hash in a snapshot's store path. A result that contains it changes with any file. */
+export const storeHashOf = ({ path }: Snapshot): string => basename(path).slice(0, 32);
 
 /**
  * Asks Nix for the snapshot of a flake. Rejects only if the flake has no input `site`: the

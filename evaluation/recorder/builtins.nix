@@ -4,13 +4,16 @@
 #   builtins.pathExists ../flag    ->    trace: pulumi-microvm reads ["type","flag",false]
 #
 # snapshot  the store path of the repository
-# hashPart  the start of the hash in that path
-{ snapshot, hashPart }:
+# hash      the hash in that path
+{ snapshot, hash }:
 with builtins;
 let
   # Prints a read, and returns its last argument. reads.ts describes the kinds and `isOwn`.
   report = isOwn: kind: name: trace "pulumi-microvm reads ${toJSON [ kind name isOwn ]}";
   record = report false;
+  # Records that the named builtin may depend on all files.
+  recordSnapshot = name: record "snapshot" "builtins.${name}";
+  strings = import ./strings.nix { inherit hash recordSnapshot; };
 
   # The text of a path or of a string that names one, without `..` and context.
   textOf = path: unsafeDiscardStringContext (toString (if isPath path then path else toPath path));
@@ -32,20 +35,23 @@ let
   # Records the files and directories that a source filter accepts. Nix reads no others.
   recordingFilter = filter: path: type: filter path type && recording "content" (_: true) path;
 
-  # Calls `use` with a text. Records if the text has the snapshot's path, which `use` would hide.
-  checkingText =
-    name: use: text:
-    if isString text && replaceStrings [ hashPart ] [ "" ] text != text then
-      record "snapshot" "builtins.${name}" (use text)
-    else
-      use text;
+  # Records a fetcher that gets a path of the repository, because it does not tell what it reads.
+  recordingFetcher =
+    name: fetch: given:
+    let
+      location = toString (if isAttrs given then given.url or given.path or "" else given);
+    in
+    if strings.hasHash location then recordSnapshot name (fetch given) else fetch given;
+  globalFetchers = { inherit fetchGit fetchMercurial fetchTarball fetchTree; };
+  fetchers = mapAttrs recordingFetcher (globalFetchers // { inherit fetchurl; });
 
-  # Functions that read files in ways that cannot be recorded.
-  opaque = mapAttrs (name: record "snapshot" "builtins.${name}") (
-    intersectAttrs { getFlake = 0; exec = 0; importNative = 0; wasm = 0; } builtins
-  );
+  # Any other builtin, such as `getFlake`, may read all files.
+  others = mapAttrs recordSnapshot (removeAttrs builtins (import ./unchanged.nix));
 
-  replaced = opaque // {
+  # The replacements for the builtins that this version of Nix has.
+  replaced = intersectAttrs builtins (others // fetchers // strings.replaced // readers);
+
+  readers = {
     builtins = builtins // replaced;
     import = recording "import" importOnce;
     scopedImport = names: recording "import" (scopedImport (scope // names));
@@ -64,13 +70,12 @@ let
         recording "tree" (_: path given) given.path;
     findFile =
       places: (if places == [ ] then findFile else record "snapshot" "a search" findFile) places;
-    hashString = algorithm: checkingText "hashString" (hashString algorithm);
-    toFile = name: checkingText "toFile" (toFile name);
   };
 
   # The global names of a file. `__readFile` is another name of `builtins.readFile`.
   scope =
     listToAttrs (map (name: { name = "__${name}"; value = replaced.${name}; }) (attrNames replaced))
+    // intersectAttrs globalFetchers replaced
     // { inherit (replaced) builtins import scopedImport; };
 
   # Imports a file with that scope. Unlike `import`, `scopedImport` evaluates a file at each call,

@@ -6,7 +6,7 @@ sources:
 with builtins;
 let
   settings = fromJSON (readFile ./settings.json);
-  recorder = import ./builtins.nix { inherit (settings) snapshot hashPart; };
+  recorder = import ./builtins.nix { inherit (settings) snapshot hash; };
   site = import ./site.nix {
     inherit recorder;
     inherit (sources) site;

@@ -37,6 +37,14 @@ async function pass(): Promise<{ value: string | undefined; isCached: boolean }>
   return { value: output.machines["kw2"]?.hardware, isCached: counted.mock.calls.length === 0 };
 }
 
+/** They keep the hash of the repository's path whole, or drop it. */
+const PATH_OPERATIONS = [
+  "(substring (stringLength self) (-1) (toString ./data))",
+  '(replaceStrings [ "${self}" ] [ "" ] (toString ./data))',
+  '(length (split "/" (toString ./data)))',
+  '(match ".*/[0-9a-z]{32}-(.*)" (toString ./data))',
+].join(" ");
+
 test.each([
   ["import ./data", "data/default.nix", "data/new"],
   ['import (toFile "f" "builtins.readFile") ./data/a', "data/a", "data/new"],
@@ -45,6 +53,8 @@ test.each([
   ['builtins.builtins.hashFile "md5" ./link/a', "data/a", "data/new"],
   ['pathExists (dirOf ./data + "/gitops/app.yaml")', "gitops/app.yaml", "gitops/other.yaml"],
   ["pathExists ./dangling/file", "data/new/file", "data/a"],
+  ['tryEval (assert readFile ./data/a == "2"; 0)', "data/a", "data/new"],
+  [`[ ./data/a ${PATH_OPERATIONS} ]`, "data/a", "README.md"],
   ["readDir ./.", "NOTES.md", "data/new"],
   ['"${./data}"', "data/deep/b", "README.md"],
   ["path { path = ./data; }", "data/deep/new", "README.md"],
@@ -66,7 +76,13 @@ test.each([
 test.each([
   "self.narHash",
   'hashString "md5" (toString ./data)',
-  "substring 0 7 (baseNameOf self)",
+  "substring 0 5 (baseNameOf self)",
+  "substring (stringLength storeDir + 9) (-1) self",
+  'match ".*(.{8})-source" "${self}"',
+  'split "(.)" (baseNameOf self)',
+  'replaceStrings [ "" ] [ " " ] "${self}"',
+  "splitVersion (baseNameOf (toString ./.))",
+  'toFile "f" (substring 0 0 self)',
   'toFile "f" "${self}"',
   'readFile (build "listing" "ls ${self} > $out")',
   'readDir "${./.}"',
@@ -74,6 +90,25 @@ test.each([
   share(expression);
   const { value } = await pass();
   write("README.md", "new");
+  expect((await pass()).value).not.toBe(value);
+});
+
+test.each([
+  'seq getFlake ""',
+  `readFile (fetchurl { url = "file://\${toString ./data/a}"; sha256 = hashString "sha256" "1"; })`,
+])("%s is evaluated again after any edit", async (expression) => {
+  share(expression);
+  await pass();
+  write("README.md", "new");
+  expect((await pass()).isCached).toBe(false);
+});
+
+test("a directory counts with a file whose name is not UTF-8", async () => {
+  const file = Buffer.concat([Buffer.from(join(at.flake, "data", "caf")), Buffer.of(0xe9)]);
+  share("./data");
+  writeFileSync(file, "1");
+  const { value } = await pass();
+  writeFileSync(file, "2");
   expect((await pass()).value).not.toBe(value);
 });
 
