@@ -52,8 +52,8 @@ export function split<T>(systems: readonly T[], { memoryMiB, cores }: Limits): T
 
 /**
  * Calls `onDone` once for each of the systems that the flake offers, as soon as it is evaluated.
- * Rejects with Nix's messages, each after the name of its system. Other systems are still evaluated
- * then, until a second one fails for the same cause.
+ * Resolves to the outline, which lists those systems. The first failure ends all processes and
+ * rejects with Nix's message, because a fault in a shared module would only repeat itself.
  */
 export async function evaluateSystems(
   run: Run,
@@ -64,37 +64,44 @@ export async function evaluateSystems(
 ): Promise<Evaluated> {
   const queue = split(systems, limits);
   const running = new Set<Batch>();
-  const faults = new Faults();
+  let failure: Failure | undefined;
   let processes = queue.length;
   let outline: Evaluated | undefined;
 
+  // Runs one process after another, until the queue is empty.
   const work = async (): Promise<void> => {
-    while (running.size < processes && !faults.isGeneral) {
+    while (running.size < processes && failure === undefined) {
       const next = queue.shift();
       if (next === undefined) return;
-      const late: EvaluatedSystem[] = [];
+      const unwritten: EvaluatedSystem[] = [];
       const batch = new Batch(references, next, (one) =>
-        isWritten(one) ? onDone(one) : late.push(one),
+        isWritten(one) ? onDone(one) : unwritten.push(one),
       );
       running.add(batch);
       const message = await batch.evaluate(run, heapOf(limits.memoryMiB / processes));
       running.delete(batch);
       outline ??= batch.outline;
       const wasCut = batch.isStopped || (message !== undefined && batch.pending.length > 0);
-      for (const system of late) {
+      for (const system of unwritten) {
         if (wasCut && !isWritten(system)) queue.push([system]);
         else onDone(system);
       }
-      if (message !== undefined) faults.add(message, batch.outline && batch.pending.shift());
+      if (message !== undefined && failure === undefined) {
+        const system = batch.outline === undefined ? undefined : batch.pending.shift();
+        failure = { message, system };
+      }
       // Its first system did not fit beside the other processes.
       if (batch.isStopped && batch.done === 0) processes = Math.max(1, processes - 1);
       if (batch.pending.length > 0) queue.push(batch.pending);
     }
-    if (faults.isGeneral) for (const batch of running) batch.stop();
+    if (failure === undefined) return;
+    for (const batch of running) batch.stop();
   };
 
-  await watched(Promise.all(queue.map(() => Promise.resolve().then(work))), running, limits);
-  if (outline === undefined || faults.any()) throw faults.error(queue.flat().length);
+  const workers = Array.from({ length: processes }, work);
+  await supervise(Promise.all(workers), running, limits);
+  if (failure !== undefined) throw errorOf(failure, queue.flat().length);
+  if (outline === undefined) throw new OutlineError("Nix did not list the systems");
   return outline;
 }
 
@@ -112,7 +119,11 @@ function heapOf(shareMiB: number): number {
 }
 
 /** Until the work ends: reports finished systems, and keeps the processes within the limit. */
-async function watched(work: Promise<unknown>, running: Set<Batch>, limits: Limits): Promise<void> {
+async function supervise(
+  work: Promise<unknown>,
+  running: Set<Batch>,
+  limits: Limits,
+): Promise<void> {
   const ended = work.then(() => true);
   let timer: NodeJS.Timeout | undefined;
   const pause = () => new Promise<false>((wake) => (timer = setTimeout(wake, MEASURE_MS, false)));
@@ -146,34 +157,15 @@ export function toStop<T extends { done: number }>(
 /** Nix has failed before it could list the systems. */
 export class OutlineError extends Error {}
 
-/** Nix's messages, one for each cause. */
-class Faults {
-  /** Whether the other systems would probably fail in the same way. */
-  isGeneral = false;
-  private readonly byCause = new Map<string, { names: string[]; message: string }>();
+interface Failure {
+  message: string;
+  /** Undefined if the flake itself has failed. */
+  system: SystemName | undefined;
+}
 
-  /** Notes a failure. Without a system, the flake itself has failed. */
-  add(message: string, system: SystemName | undefined): void {
-    const cause = message.slice(Math.max(0, message.lastIndexOf("error:")));
-    const fault = this.byCause.get(cause) ?? { names: [], message };
-    this.isGeneral ||= system === undefined || this.byCause.has(cause);
-    if (system !== undefined) fault.names.push(`${system.kind}.${system.name}`);
-    this.byCause.set(cause, fault);
-  }
-
-  any(): boolean {
-    return this.byCause.size > 0;
-  }
-
-  /** One error with all messages, and the number of systems that were not tried. */
-  error(skipped: number): Error {
-    const faults = [...this.byCause.values()];
-    const texts = faults.map(({ names, message }) =>
-      names.length === 0 ? message : `${names.sort().join(", ")}: ${message}`,
-    );
-    const hasNames = faults.some(({ names }) => names.length > 0);
-    const rest = hasNames && skipped > 0 ? [`Not evaluated: ${plural(skipped, "system")}.`] : [];
-    const message = [...texts.sort(), ...rest].join("\n");
-    return hasNames ? new Error(message) : new OutlineError(message);
-  }
+/** The error for the user: the system, Nix's message, and how many systems were not tried. */
+function errorOf({ message, system }: Failure, skipped: number): Error {
+  if (system === undefined) return new OutlineError(message);
+  const rest = skipped > 0 ? `\nNot evaluated: ${plural(skipped, "system")}.` : "";
+  return new Error(`${system.kind}.${system.name}: ${message}${rest}`);
 }

@@ -1,5 +1,5 @@
 /** The evaluation of a list of systems by several processes of the real Nix. */
-import { existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { evaluateSystems } from "../../evaluation/batches";
 import type { EvaluatedSystem } from "../../evaluation/batch";
@@ -52,20 +52,13 @@ test("keeps warnings with their system, and those of the flake apart", async () 
   expect(done.map(({ warnings }) => warnings)).toEqual([[], ["old\noption"], []]);
 });
 
-test("names each system that fails, and evaluates the others", async () => {
-  const recursion = 'if name == "b" then (let x = x; in x) else { }';
-  at.write(flakeText(`if name == "a" then throw "no such disk" else ${recursion}`));
-  expect(await failure()).toMatch(
-    /machines\.a: .*error: no such disk\nmachines\.b: .*infinite recursion encountered/s,
-  );
-  expect(namesDone()).toEqual(NAMES.slice(2));
-});
-
-test("stops when a second system fails for the same cause", async () => {
-  at.write(flakeText('throw "a common module"'));
+test("the first system that fails ends the evaluation, and earlier ones are kept", async () => {
+  at.write(flakeText('if name == "a" then { } else throw "a common module"'));
   expect(await failure(NAMES, { ...ROOMY, cores: 1 })).toMatch(
-    /machines\.a, machines\.b: .*error: a common module\nNot evaluated: 4 systems\.$/s,
+    /^Error: machines\.b: .*error: a common module\nNot evaluated: 4 systems\.$/s,
   );
+  expect(namesDone()).toEqual(["a"]);
+  expect(counted).toHaveBeenCalledTimes(1);
 });
 
 test("a fault of the flake is one error without a system", async () => {
@@ -75,11 +68,12 @@ test("a fault of the flake is one error without a system", async () => {
   expect(message).not.toMatch(/machines\.a|Not evaluated/);
 });
 
+const SPIN = "builtins.foldl' (n: _: builtins.foldl' builtins.add n list) 0 list";
+const SLOW = `let list = builtins.genList (n: n) 100000; in ${SPIN}`;
+
 test("a process that has used up the memory is replaced, and no system is lost", async () => {
   // b computes for minutes in the first process. The second one reads a flake where it is quick.
-  const spin = "builtins.foldl' (n: _: builtins.foldl' builtins.add n list) 0 list";
-  const slow = `let list = builtins.genList (n: n) 100000; in ${spin}`;
-  at.write(flakeText(`if name == "b" then ${slow} else { }`));
+  at.write(flakeText(`if name == "b" then ${SLOW} else { }`));
   const references = { flake: `path:${at.flake}`, site: `path:${at.site}` };
   const systems = ["a", "b"].map((name) => ({ kind: "machines" as const, name }));
   const onDone = (one: EvaluatedSystem): void => {
@@ -94,13 +88,14 @@ test("a process that has used up the memory is replaced, and no system is lost",
 test("a system is evaluated again if its process has lost the derivation", async () => {
   // As with Determinate Nix, the file exists only after a process that was not cut short.
   const drvPath = join(at.directory, "late.drv");
-  at.write(flakeText(`assert name == "a"; deployment name // { drvPath = "${drvPath}"; }`));
+  const late = `deployment name // { drvPath = "${drvPath}"; }`;
+  at.write(flakeText(`if name == "a" then ${late} else ${SLOW}`));
   counted.mockImplementation(async (...command) => {
-    const printed = await run(...command);
+    const printed = await run(...command).finally(() => at.write(flakeText(late)));
     writeFileSync(drvPath, "");
     return printed;
   });
-  expect(await failure(["a", "b"])).toMatch(/^Error: machines\.b: /);
-  expect(namesDone()).toEqual(["a"]);
-  expect(existsSync(drvPath)).toBe(true);
+  await evaluate(["a", "b"], { memoryMiB: 1, cores: 1 });
+  expect(namesDone()).toEqual(["a", "b"]);
+  expect(counted).toHaveBeenCalledTimes(3);
 });

@@ -109,11 +109,8 @@ test("the warning of a shared value stays until no system uses the value", async
   expect((await repository.pass()).output.warnings).toEqual([]);
 });
 
-test("a misspelled option takes one evaluation", async () => {
-  repository.replace("flake.nix", "hosts =", "machines.kw1 = ./kw1.nix; hosts =");
-  repository.write("kw1.nix", "{ }");
-  await repository.pass();
-  repository.write("kw1.nix", "{ fatcs.a = 1; }");
+test("a misspelled option in a shared module takes one evaluation", async () => {
+  repository.write("modules/worker.nix", "{ fatcs.a = 1; }");
   const counted = jest.fn(run);
   await expect(repository.pass(counted)).rejects.toThrow(/machines\.kw1: .*fatcs/s);
   expect(counted).toHaveBeenCalledTimes(1);

@@ -134,7 +134,7 @@ describe("the template", () => {
     },
   );
 
-  test("names the VM of an error, with the user's own file, and keeps the others", async () => {
+  test("names the VM of an error, with the user's own file, and keeps earlier ones", async () => {
     repository.passInputs();
     workersRead('if machine.name == "kw2" then throw "no such disk" else 1');
     const failure = String(await repository.pass().catch((error: unknown) => error));
@@ -142,7 +142,7 @@ describe("the template", () => {
     expect(failure).not.toMatch(/machines\.kw1|trace: |evaluating file/);
     const { model } = repository;
     repository.model = { ...model, vms: model.vms.filter(({ name }) => name !== "kw2") };
-    expect(await evaluated()).toEqual([]);
+    expect(await evaluated()).toEqual(["hv1"]);
   });
 
   test("works with a copy of this package in the repository", async () => {
