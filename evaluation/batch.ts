@@ -1,6 +1,7 @@
 /**
  * One `nix eval` of some systems, one after another. Nix traces each system when it is done. The
  * plugin `command` returns output only at the end, so the traces go to a file that is read here.
+ * The first trace is the outline, which lists the systems that the flake offers.
  */
 import { randomUUID } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -61,6 +62,7 @@ export class Batch {
   private messages = "";
   private readonly inheritedWarnings = new Set<string>();
 
+  /** Prepares the evaluation of these systems. `onDone` receives each as soon as Nix has it. */
   constructor(
     private readonly references: References,
     systems: readonly SystemName[],
@@ -70,7 +72,10 @@ export class Batch {
     this.reads = new ReadCollector(references.recordedFile ?? "flake.nix");
   }
 
-  /** Runs Nix. Resolves to its message if it fails: about `pending[0]` if there is an outline. */
+  /**
+   * Runs Nix until it ends or is stopped. Resolves to its error message if it fails. The error is
+   * about `pending[0]`, or about the flake itself if there is no outline.
+   */
   async evaluate(run: Run, heapMiB: number): Promise<string | undefined> {
     const { references } = this;
     const apply = selection(this.pending, this.marker);
@@ -89,7 +94,10 @@ export class Batch {
     }
   }
 
-  /** Reports the systems that are done since the last call. Returns the log after the last one. */
+  /**
+   * Processes Nix's new messages, and reports the systems that are done. Returns the messages for
+   * the user since the last system, which contain the error if Nix has failed.
+   */
   readLog(): string {
     const start = `trace: ${this.marker} `;
     for (const { text, isVerbose } of this.log.next()) {
@@ -104,7 +112,7 @@ export class Batch {
     return this.messages;
   }
 
-  /** The resident memory of Nix. 0 if it does not run. */
+  /** Measures the resident memory of Nix, so that the caller can limit it. 0 if it has ended. */
   async memoryMiB(): Promise<number> {
     const pid = this.pid();
     if (pid === undefined) return 0;
@@ -116,8 +124,8 @@ export class Batch {
   }
 
   /**
-   * Ends Nix with SIGKILL, because it ignores other signals while it computes. Its store stays
-   * valid. After its last system, it ends by itself.
+   * Ends Nix early, to free its memory or after a failure. It takes SIGKILL, because Nix ignores
+   * other signals while it computes. The store stays valid. Does nothing after the last system.
    */
   stop(): void {
     const pid = this.pid();
@@ -129,6 +137,7 @@ export class Batch {
     }
   }
 
+  /** Reads the process ID of Nix from the file that its shell writes. Undefined until then. */
   private pid(): number | undefined {
     const text = readIfPossible(this.files.pid) ?? "";
     return /^[1-9]\d*\n$/.test(text) ? Number(text) : undefined;
@@ -159,7 +168,10 @@ export class Batch {
     return { value, warnings, inheritedWarnings, recording: this.reads.finish() };
   }
 
-  /** Takes the systems from the standard output, if their traces were not in the log. */
+  /**
+   * Takes the systems from the standard output if the log lacked their traces, as with an unknown
+   * version of Nix. Their reads are then unknown too. Returns a message if the output is not JSON.
+   */
   private readOutput(stdout: string, stderr: string): string | undefined {
     if (this.outline !== undefined && this.pending.length === 0) return undefined;
     let output: z.infer<typeof printedOutput>;
@@ -180,7 +192,10 @@ export class Batch {
   }
 }
 
-/** The function for `--apply`. It traces the outline, and then each system in the given order. */
+/**
+ * Writes the Nix function for `--apply`, which evaluates only these systems. It traces the outline
+ * and then each system after `marker`, so that results arrive while Nix still runs.
+ */
 function selection(systems: readonly SystemName[], marker: string): string {
   return `output: with builtins; let
   report = value: trace "${marker} \${toJSON value}";

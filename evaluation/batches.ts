@@ -31,7 +31,7 @@ export interface Limits {
   cores: number;
 }
 
-/** The limits of this machine and of the user's variable. Throws if that is not a size. */
+/** Reads how much memory and how many cores Nix may use. Throws if the variable is not a size. */
 export function limitsOf(environment: NodeJS.ProcessEnv = process.env): Limits {
   const text = environment[MEMORY_VARIABLE] ?? "";
   if (!/^([1-9]\d*)?$/.test(text)) {
@@ -42,7 +42,10 @@ export function limitsOf(environment: NodeJS.ProcessEnv = process.env): Limits {
   return { memoryMiB: text === "" ? DEFAULT_MIB : Number(text), cores: availableParallelism() };
 }
 
-/** One list for each process. Neighbors stay together, because similar systems share the most. */
+/**
+ * Divides the systems into one list for each process that the limits allow. Neighbors stay
+ * together, because similar systems share the most work.
+ */
 export function split<T>(systems: readonly T[], { memoryMiB, cores }: Limits): T[][] {
   const worthwhile = Math.ceil(systems.length / SYSTEMS_PER_PROCESS);
   const count = Math.max(1, Math.min(cores, Math.floor(memoryMiB / PROCESS_MIB), worthwhile));
@@ -113,12 +116,15 @@ function isWritten(system: EvaluatedSystem): boolean {
   return (derivationsIn(system) ?? []).every((one) => existsSync(one) || !existsSync(dirname(one)));
 }
 
-/** The heap that Nix fills before its first garbage collection. It needs other memory too. */
+/**
+ * Sizes the heap that a process fills before it first collects garbage, which is slow. A fifth of
+ * its share of the memory is left for other uses.
+ */
 function heapOf(shareMiB: number): number {
   return Math.floor(Math.min(shareMiB, 2 * PROCESS_MIB) * 0.8);
 }
 
-/** Until the work ends: reports finished systems, and keeps the processes within the limit. */
+/** Waits for the work. Meanwhile reports finished systems, and enforces the limit of memory. */
 async function supervise(
   work: Promise<unknown>,
   running: Set<Batch>,

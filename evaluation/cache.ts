@@ -47,6 +47,7 @@ export class Cache {
   private readonly commonKey: string;
   private isWritten = false;
 
+  /** Opens the cache for the current files, and computes the part that all keys have in common. */
   constructor(
     snapshot: Snapshot,
     private readonly site: SiteInput,
@@ -63,7 +64,7 @@ export class Cache {
     return this.resultsOf(subject).find((one) => this.isValid(one));
   }
 
-  /** The newest result of a system, with the dependencies that have changed since. */
+  /** Returns a system's newest result and what has changed since, to explain an evaluation. */
   outdated(system: SystemName): Outdated | undefined {
     const [last] = this.resultsOf(system);
     if (last === undefined) return undefined;
@@ -88,20 +89,26 @@ export class Cache {
     if (this.isWritten) this.attempt(() => removeOldest(this.directory));
   }
 
+  /** Whether a result can be reused, because all that Nix has read for it is unchanged. */
   private isValid({ dependencies }: Result): boolean {
     return this.dependencies.changedAmong(dependencies).length === 0;
   }
 
+  /** Reads the stored results, newest first. None if their file is missing or damaged. */
   private resultsOf(subject: Subject): Result[] {
     return readEntry(this.directory, this.keyOf(subject), results) ?? [];
   }
 
+  /**
+   * Computes the key of a subject. A system's key has only its own part of the site, so that an
+   * edit of another VM keeps it. The outline depends on the whole site.
+   */
   private keyOf(subject: Subject): string {
     if (subject === "outline") return hashOf([this.commonKey, this.site.digest]);
     return hashOf([this.commonKey, subject.kind, subject.name, this.site.partOf(subject)]);
   }
 
-  /** Runs a write, and keeps its error in `fault`. */
+  /** Runs a write, and keeps its error in `fault`: a pass must also work without a cache. */
   private attempt(write: () => void): void {
     try {
       write();

@@ -1,4 +1,8 @@
-/** A dependency is a read with a digest of its result. This file computes and checks them. */
+/**
+ * Decides whether a cached evaluation is still valid. A dependency is something that Nix has read,
+ * with a digest of what it has found: for example `type extra.nix` and "missing". The digest is
+ * computed again from the snapshot, which is the repository's current files in the store.
+ */
 import { readlinkSync, realpathSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { z } from "zod";
@@ -23,7 +27,7 @@ export class Dependencies {
     private readonly siteDigest: string,
   ) {}
 
-  /** The dependencies of a value that Nix has just computed. */
+  /** Lists the dependencies of a value that Nix has just computed, to be cached with it. */
   of(value: unknown, { reads, derivations }: Recording): Dependency[] {
     const all = [...reads];
     const name = this.findSnapshotPath(value, derivations);
@@ -37,8 +41,9 @@ export class Dependencies {
   }
 
   /**
-   * Names what contains the store path of the repository, as `"${self}/file"` does without reading
-   * a file. A derivation that cannot be read counts too. A warning does not: it changes no system.
+   * Names the derivation or the output that contains the snapshot's store path, if any does. Such a
+   * system changes with any file, although `"${self}/file"` reads none. A derivation that cannot be
+   * read counts too. A warning does not, because it changes no system.
    */
   private findSnapshotPath(value: unknown, derivations: string[]): string | undefined {
     const hash = storeHashOf(this.snapshot);
@@ -51,6 +56,7 @@ export class Dependencies {
     return json.includes(hash) ? "the output" : undefined;
   }
 
+  /** The digest of what a read finds in the current snapshot. It is computed once for a pass. */
   private digestOf(one: Read): string {
     const key = `${one.kind} ${one.name}`;
     const digest = this.digests.get(key) ?? hashOf([this.resultOf(one)]);
@@ -58,7 +64,7 @@ export class Dependencies {
     return digest;
   }
 
-  /** A value that changes whenever the read has another result. */
+  /** Repeats a read without Nix. The value changes whenever Nix would find something else. */
   private resultOf({ kind, name }: Read): unknown {
     const { path, revision } = this.snapshot;
     switch (kind) {
@@ -80,8 +86,8 @@ export class Dependencies {
   }
 
   /**
-   * Describes a path of the repository, and what its symbolic links lead to. Outside of the
-   * repository, Nix reads only store paths, which never change.
+   * Describes a path of the repository and the target of its symbolic links, so that a change of
+   * either is noticed. A target outside of the repository is a store path, which never changes.
    */
   private examine(name: string, describe: (path: string) => string): unknown {
     const root = realpathSync.native(this.snapshot.path);
@@ -93,10 +99,13 @@ export class Dependencies {
   }
 }
 
-/** Like `contentAt`, but without the listing of a directory, which `import` does not read. */
+/** A digest of a file or link. Empty for a directory, because `import` does not list it. */
 const fileAt = (path: string): string => (typeAt(path) === "directory" ? "" : contentAt(path));
 
-/** The paths that an `import` may read. Nix follows a link from its directory as it is written. */
+/**
+ * Lists the paths that an `import` may read: the path, each link that it leads through, and the
+ * default.nix of each. Like Nix, it follows a link without resolving the directories above it.
+ */
 function importedBy(root: string, name: string): string[] {
   const paths = new Set([join(root, name)]);
   for (const path of paths) {

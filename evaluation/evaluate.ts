@@ -48,10 +48,10 @@ export type { FlakeOutput, HypervisorSystem, Machine } from "./output";
 const PLAIN_VARIABLE = "PULUMI_MICROVM_EVALUATION";
 
 /**
- * What the flake builds for the site, from the cache or else from Nix. Reports each warning of the
- * evaluation once, also if it comes from the cache. Rejects with an InputError that
- * has Nix's own message, or that names what the output lacks. `run` evaluates; `inspect` reads the
- * metadata of what would be evaluated; `report` receives the progress.
+ * Returns what the flake builds for the site, from the cache or else from Nix, and reports each
+ * warning once. Rejects with an InputError that has Nix's own message, or that names what the
+ * output lacks. The site is written to `directory`. `run` starts the evaluations, and `inspect` the
+ * short commands that describe the flake.
  */
 export async function evaluateSite(
   model: SiteModel,
@@ -111,7 +111,8 @@ async function plainPass({ systems, references, run, report }: Job, why: string)
 
 /**
  * Takes the systems from the cache, and evaluates the others with the recorder. If that fails
- * before the first system, a plain pass shows whether the flake is at fault.
+ * before the first system, a plain pass shows whether the flake is at fault. If the flake asks for
+ * the revision of uncommitted changes in a clean tree, it is repeated with Nix's exact `self`.
  */
 async function cachedPass(
   job: Job,
@@ -136,6 +137,7 @@ async function cachedPass(
   }
 }
 
+/** Finds `nix` on the PATH. Throws an InputError with the remedy if it is missing. */
 function requireNix(): Program {
   const nix = findProgram("nix");
   if (nix !== undefined) return nix;
@@ -145,6 +147,7 @@ function requireNix(): Program {
   );
 }
 
+/** Lists the systems to ask the flake for: each VM, and then each hypervisor. */
 function systemsOf({ vms, hypervisors }: SiteModel): SystemName[] {
   return [
     ...vms.map(({ name }): SystemName => ({ kind: "machines", name })),
@@ -152,6 +155,7 @@ function systemsOf({ vms, hypervisors }: SiteModel): SystemName[] {
   ];
 }
 
+/** Whether the user has turned the cache off. Throws for an unknown value, which may be a typo. */
 function wantsPlain(): boolean {
   const value = process.env[PLAIN_VARIABLE] ?? "";
   if (value === "" || value === "plain") return value === "plain";
@@ -174,12 +178,13 @@ export function requireEntry<T>(all: Record<string, T>, name: string): T {
   return found;
 }
 
+/** Throws an InputError if the output lacks a system of the site, or contradicts the site. */
 function requireAll(output: FlakeOutput, model: SiteModel): void {
   const faults = faultsOf(output, model);
   if (faults.length > 0) throw new InputError(`${model.flake}: ${faults.join("\n  ")}`);
 }
 
-/** The error for a local flake without a flake.nix. Undefined for any other flake. */
+/** Returns a message with a remedy if a local flake has no flake.nix, before Nix fails on it. */
 export function missingFlake(flake: string): string | undefined {
   const [, prefix, stated] = /^(path:)?(\/[^?#]*)$/.exec(flake) ?? [];
   if (stated === undefined) return undefined;

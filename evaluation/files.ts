@@ -1,4 +1,4 @@
-/** Listings and digests of files, and temporary directories. */
+/** Listings and digests by which the cache notices changed files, and temporary directories. */
 import { lstatSync, mkdtempSync, readFileSync, readdirSync, readlinkSync } from "node:fs";
 import { realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { sha256 } from "../base/hash";
 import { ifPossible } from "../contract/errors";
 
+/** The SHA-256 of a value's JSON, for keys and comparisons. */
 export const hashOf = (value: unknown): string => sha256(JSON.stringify(value));
 
 /** What is at a path, without following a link at its end. */
@@ -45,7 +46,10 @@ export function contentAt(path: string): string {
 export const treeAt = (root: string): string =>
   hashOf(["", ...pathsBelow(root)].map((path) => contentAt(join(root, path))));
 
-/** Calls `use` with a temporary directory. Its path has no symbolic link, which Nix refuses. */
+/**
+ * Calls `use` with a temporary directory, and removes it afterwards. Its path has no symbolic link,
+ * because Nix refuses those.
+ */
 export async function withScratch<T>(use: (directory: string) => Promise<T>): Promise<T> {
   const directory = realpathSync(mkdtempSync(join(tmpdir(), "pulumi-microvm-pass-")));
   try {

@@ -18,7 +18,7 @@ const NO_FILE = [
   /error: Path '([^']+)' in the repository .* is not tracked by Git/,
 ];
 
-/** Nix's message, followed by the remedy. */
+/** Appends a remedy to Nix's error message, if its cause is a known one. */
 export function withHint(flake: string, message: string): string {
   // Warnings before the error are about other things, such as substituters and channels.
   const error = message.slice(Math.max(0, message.search(/^\s*error:/m)));
@@ -29,12 +29,14 @@ export function withHint(flake: string, message: string): string {
   return hint === undefined ? message : `${message}\n  ${hint}`;
 }
 
+/** Suggests an update if the flake's mkSite is too old for the site that this program writes. */
 const outdatedHint = (error: string): string | undefined =>
   /site\.json has version \d+; mkSite supports/.test(error)
     ? "The site has keys that the flake's input pulumi-microvm does not know. Update that input " +
       `to the version of this program: ${DOCS}/operations.md#upgrade-pulumi-microvm.`
     : undefined;
 
+/** Suggests a default if the flake uses a revision of `self` that Nix does not provide. */
 const revisionHint = (error: string): string | undefined =>
   /error: attribute '(rev|shortRev|revCount|dirtyRev|dirtyShortRev)' missing/.test(error)
     ? "If this is the revision of `self`: Nix gives a commit none while the input `site` is " +

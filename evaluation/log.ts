@@ -20,7 +20,7 @@ export class Log {
 
   constructor(private readonly file: string) {}
 
-  /** The messages since the last call. */
+  /** Reads the messages since the last call. An incomplete last line waits for the next call. */
   next(): Message[] {
     if (!existsSync(this.file)) return [];
     const descriptor = openSync(this.file, "r");
@@ -36,7 +36,10 @@ export class Log {
   }
 }
 
-/** The message in a line, unless it reports progress. Programs that Nix starts print plain text. */
+/**
+ * Parses a line into its message, or into none if it only reports progress. A line of plain text is
+ * from a program that Nix has started, and counts as a message.
+ */
 function parseLine(line: string): Message[] {
   const start = line.indexOf(PREFIX);
   if (start < 0) return [{ text: line, isVerbose: false }];

@@ -58,8 +58,8 @@ export function resolveInput(graph: LockGraph, input: string | string[]): string
 }
 
 /**
- * The lock graph with an empty node for `site`, which has another path in each pass. Throws if
- * nothing identifies the content of an input.
+ * Returns the locked inputs for the key of the cache. The node of `site` is emptied, because it has
+ * another path in each pass. Throws if nothing identifies the content of an input.
  */
 export function inputsOf({ locks }: Metadata): LockGraph {
   const nodes = { ...locks.nodes, [resolveInput(locks, ["site"])]: {} };
@@ -73,7 +73,10 @@ export function inputsOf({ locks }: Metadata): LockGraph {
 /** The attributes of `self` that describe the commit. */
 export type Revision = Record<string, string | number | boolean | undefined>;
 
-/** The attributes that Nix gives `self`. It leaves out `rev` while an input is overridden. */
+/**
+ * Computes the attributes with which Nix describes the commit in `self`, so that we can call the
+ * flake as Nix does. Nix leaves out `rev` while an input is overridden, as `site` always is.
+ */
 export function revisionOf(tree: Locked): Revision {
   const { narHash, lastModified, dirtyRev, dirtyShortRev } = tree;
   const time = lastModified === undefined ? undefined : new Date(lastModified * 1000);
@@ -82,7 +85,7 @@ export function revisionOf(tree: Locked): Revision {
   return { narHash, lastModified, lastModifiedDate, dirtyRev, dirtyShortRev, submodules };
 }
 
-/** Removes the flake's own relative inputs from the text of a flake.lock. */
+/** Removes the flake's own relative inputs from the text of a flake.lock. Lix rejects them. */
 export function withoutRelativeInputs(text: string): string {
   const graph = lockFile.parse(JSON.parse(text));
   const nodes = new Map(Object.entries(graph.nodes));

@@ -37,7 +37,7 @@ const WITH_SITE =
   '--no-write-lock-file --override-input site "$MICROVM_SITE" ' +
   '${MICROVM_LOCK:+--reference-lock-file "$MICROVM_LOCK"}';
 
-/** The JSON of `nix flake metadata`. */
+/** Asks Nix for the flake's revision and locked inputs, with the site overridden. Returns JSON. */
 export async function metadata(run: Run, references: References): Promise<string> {
   const { stdout } = await run(
     `exec ${NIX} flake metadata --json ${WITH_SITE} "$MICROVM_FLAKE"`,
@@ -51,7 +51,10 @@ const prefetched = z.object({
   hash: z.string(),
 });
 
-/** Adds the tree of a flake to the store. `cache` replaces Nix's own cache directory. */
+/**
+ * Adds the files of a flake to the store, and returns their path and hash. `cache` replaces Nix's
+ * cache directory, so that Nix cannot answer with files that it remembers.
+ */
 export async function prefetch(
   run: Run,
   flake: string,
@@ -66,7 +69,10 @@ export async function prefetch(
   return prefetched.parse(JSON.parse(stdout));
 }
 
-/** The `nixConfig` of a flake.nix, as a Nix expression. */
+/**
+ * Reads the `nixConfig` of a flake.nix as a Nix expression. Nix applies only that of the top flake,
+ * so a flake that calls the user's must repeat it.
+ */
 export async function nixConfigOf(run: Run, file: string): Promise<string> {
   if (!readFileSync(file, "utf8").includes("nixConfig")) return "{ }";
   const apply = "flake: builtins.fromJSON (builtins.toJSON (flake.nixConfig or { }))";
@@ -74,7 +80,7 @@ export async function nixConfigOf(run: Run, file: string): Promise<string> {
   return (await run(command, { MICROVM_FILE: file })).stdout;
 }
 
-/** A Nix expression with this value. */
+/** Quotes a JSON value as a Nix expression, so that none of its text is taken for code. */
 export const nixValue = (value: unknown): string =>
   `builtins.fromJSON "${JSON.stringify(value).replace(/["\\$]/g, "\\$&")}"`;
 
@@ -111,11 +117,12 @@ export function evaluateBatch(
   );
 }
 
+/** The variables from which the commands take their references, so that none needs quoting. */
 function environmentOf({ flake, site, lock = "" }: References): Record<string, string> {
   return { MICROVM_FLAKE: flake, MICROVM_SITE: site, MICROVM_LOCK: lock };
 }
 
-/** The first line of the innermost error. */
+/** Shortens Nix's message for a note: the first line of its innermost error. */
 export const causeIn = (message: string): string =>
   message.split("error:").at(-1)?.trim().split("\n")[0] ?? "";
 

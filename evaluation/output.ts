@@ -76,7 +76,7 @@ export function outputFrom(json: unknown): FlakeOutput | { fault: string } {
   };
 }
 
-/** Every derivation that the output names. */
+/** Lists the .drv files of all systems, which a build needs in the store. */
 export function derivationsOf({ machines, hypervisors }: FlakeOutput): string[] {
   return [
     ...Object.values(machines).flatMap((one) => [one.runner, one.toplevel, one.closureInfo]),
@@ -84,13 +84,13 @@ export function derivationsOf({ machines, hypervisors }: FlakeOutput): string[] 
   ].map(({ drvPath }) => drvPath);
 }
 
-/** The derivations of one system. Undefined if it is not as documented. */
+/** Lists the .drv files of one system that is not yet validated. Undefined if it is invalid. */
 export function derivationsIn(entry: { kind: string; value: unknown }): string[] | undefined {
   const output = outputFrom({ version: 1, machines: {}, [entry.kind]: { one: entry.value } });
   return "fault" in output ? undefined : derivationsOf(output);
 }
 
-/** Everything that the output lacks, each with its remedy. */
+/** Compares the output with the site. Returns a message with a remedy for each mismatch. */
 export function faultsOf(output: FlakeOutput, model: SiteModel): string[] {
   const { machines, hypervisors } = output;
   const systems = model.hypervisors.filter(({ system }) => system !== undefined);

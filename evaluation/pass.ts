@@ -1,4 +1,9 @@
-/** One pass over the systems of a site: each comes from the cache, or else from Nix. */
+/**
+ * One pass over the NixOS systems of a site: each comes from the cache, or else from Nix. So does
+ * the outline, which lists the systems that the flake offers. Nix computes a shared value only
+ * once, so a system inherits the reads and warnings of those that its process has evaluated before
+ * it.
+ */
 import { existsSync } from "node:fs";
 import { isDeepStrictEqual } from "node:util";
 import { outline } from "./batch";
@@ -33,7 +38,10 @@ export class Pass {
     private readonly cache?: Cache,
   ) {}
 
-  /** Returns the flake's output with Nix's warnings, not validated. Rejects with Nix's message. */
+  /**
+   * Gets a result for each system, and tells the user what was evaluated. Returns the flake's
+   * output with Nix's warnings, not validated. Rejects with Nix's message.
+   */
   async complete(): Promise<unknown> {
     this.readCache();
     const timer = setTimeout(() => {
@@ -110,6 +118,7 @@ export class Pass {
     return this.cache?.store(subject, safe) ?? { ...safe, dependencies: [] };
   }
 
+  /** Remembers which systems the flake offers. Ignores a missing or malformed result. */
   private setOutline(result: Result | undefined): void {
     const { data } = outline.safeParse(result?.value);
     if (result && data) this.outline = { ...data, warnings: result.warnings };
@@ -120,18 +129,22 @@ export class Pass {
     return this.systems.filter(({ kind, name }) => this.outline?.[kind].includes(name) ?? true);
   }
 
+  /** The systems that still need a result. */
   private pending(): SystemName[] {
     return this.offered().filter((system) => !this.done.has(system));
   }
 
+  /** The systems whose result is from Nix, and not from the cache. */
   private evaluated(): SystemName[] {
     return [...this.done.keys()].filter((system) => !this.cached.has(system));
   }
 
+  /** The line that tells the user how many systems are done, and from where. */
   private progress(): string {
     return progressText(this.offered().length, [...this.cached], this.evaluated());
   }
 
+  /** Shows the progress, but only in a pass that keeps the user waiting. */
   private showProgress(): void {
     if (this.isLong) this.report.progress(this.progress());
   }
@@ -140,16 +153,21 @@ export class Pass {
   private notes(): string[] {
     const evaluated = this.evaluated();
     const notes = wideReadTexts(evaluated.map((one) => [one, this.done.get(one)?.dependencies]));
-    const unchanged = evaluated.filter((one) =>
+    if (notes.length === 0) notes.push(...this.needlessNotes());
+    const fault = this.cache?.fault;
+    if (fault !== undefined) notes.push(`the evaluation is not kept for the next pass: ${fault}`);
+    return this.isLong ? [this.progress(), ...notes] : notes;
+  }
+
+  /** Names the changed file for which systems were evaluated that had only inherited its read. */
+  private needlessNotes(): string[] {
+    const unchanged = this.evaluated().filter((one) =>
       isDeepStrictEqual(this.outdated.get(one)?.value, this.done.get(one)?.value),
     );
     const cause = unchanged
       .flatMap((one) => this.outdated.get(one)?.changed ?? [])
       .find(({ kind, isInherited }) => isInherited && !["self", "site", "snapshot"].includes(kind));
-    if (notes.length === 0 && cause !== undefined) notes.push(needlessText(cause.name, unchanged));
-    const fault = this.cache?.fault;
-    if (fault !== undefined) notes.push(`the evaluation is not kept for the next pass: ${fault}`);
-    return this.isLong ? [this.progress(), ...notes] : notes;
+    return cause === undefined ? [] : [needlessText(cause.name, unchanged)];
   }
 
   /** The offered systems in Nix's order, so that the output does not depend on the cache. */
@@ -178,7 +196,7 @@ export class Pass {
   }
 }
 
-/** Replaces the stack's secrets in warnings. */
+/** Replaces the stack's secrets in warnings, so that they are neither cached nor shown. */
 function redacted(warnings: string[]): string[] {
   const secrets = secretLines(process.env);
   return warnings.map((text) => withoutSecrets(text, secrets));

@@ -47,12 +47,15 @@ const traced = z.tuple([kind, z.string(), z.boolean()]);
 const ADDED = /^copied source '(.*)' -> '[^']*'$/s;
 const INSTANTIATED = /^instantiated '.*' -> '([^']*)'$/;
 
+interface Seen extends Omit<Read, "isInherited"> {
+  isOwn: boolean;
+  /** The number of the last system for which Nix has reported it. */
+  system: number;
+}
+
 export class ReadCollector {
-  /** By kind and name, with the number of the last system for which Nix has reported it. */
-  private readonly seen = new Map<
-    string,
-    Omit<Read, "isInherited"> & { isOwn: boolean; system: number }
-  >();
+  /** By kind and name. */
+  private readonly seen = new Map<string, Seen>();
   private readonly derivations: string[] = [];
   private system = 0;
   /** How Nix's messages name the root of the repository. */
@@ -74,7 +77,10 @@ export class ReadCollector {
     return (derivation ?? source) !== undefined;
   }
 
-  /** Ends the outline or the current system, and returns what it may have read. */
+  /**
+   * Returns what the system that is now done may have read, and goes on to the next. The first call
+   * is for the outline, the list of systems. Without the expected messages, everything counts.
+   */
   finish(): Recording {
     const isLogKnown =
       this.root !== undefined && (this.system === 0 || this.derivations.length > 0);
@@ -96,7 +102,10 @@ export class ReadCollector {
     for (const name of ["lastModified", "dirtyRev"]) this.add("self", name, false);
   }
 
-  /** Notes a path that Nix has added to the store, if it is in the repository. */
+  /**
+   * Notes a path that Nix has added to the store as a read of all below it, if it is in the
+   * repository. The first one is flake.nix, which shows how the log names the root.
+   */
   private addSource(path: string): void {
     if (this.root === undefined && path.endsWith(`/${this.flakeFile}`)) {
       this.root = path.slice(0, -this.flakeFile.length);
@@ -105,7 +114,7 @@ export class ReadCollector {
     this.add("tree", path.slice(this.root.length), false);
   }
 
-  /** Notes a read of the current system. One that was ever shared stays shared. */
+  /** Notes a read of the current system. Once it counts for later systems, it always does. */
   private add(kind: Read["kind"], name: string, isOwn: boolean): void {
     const key = `${kind} ${name}`;
     const wasShared = this.seen.get(key)?.isOwn === false;

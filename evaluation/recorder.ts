@@ -14,7 +14,7 @@ import type { Run } from "./nix";
 import { storeHashOf } from "./source";
 import type { Snapshot } from "./source";
 
-/** This path also holds in a bundle of another top-level folder. */
+/** The recorder's Nix files. The path also holds in a bundle of another top-level folder. */
 export const RECORDER_CODE = join(__dirname, "..", "evaluation", "recorder");
 /** The error of a flake that uses `self.dirtyRev` in a clean tree, unless `isRevisionExact`. */
 export const NEEDS_EXACT_REVISION = "pulumi-microvm needs the exact attributes of self";
@@ -43,7 +43,10 @@ export async function writeRecorder(
   return `path:${encodePath(directory)}`;
 }
 
-/** Whether a Nix file of the repository names `dirtyRev`. `self ? dirtyRev` would not abort. */
+/**
+ * Whether a Nix file of the repository names `dirtyRev`, and so needs the exact attributes of
+ * `self`. The recorder cannot see a test such as `self ? dirtyRev`, because it uses no value.
+ */
 export function namesDirtyRevision({ path }: Snapshot): boolean {
   return pathsBelow(path)
     .filter((file) => file.endsWith(".nix"))
@@ -54,7 +57,10 @@ export function namesDirtyRevision({ path }: Snapshot): boolean {
 const sourceName = ({ nodes }: LockGraph, node: string): string =>
   `input${Object.keys(nodes).indexOf(node)}`;
 
-/** The recorder's inputs, each with its entry `locked`. */
+/**
+ * Lists the recorder's inputs with their lock entries: the user's repository, and each input of it.
+ * A relative input needs none, because its files are part of another.
+ */
 function sourcesOf({ path, revision, inputs }: Snapshot): Map<string, object> {
   const sources = new Map<string, object>();
   sources.set("snapshot", { type: "path", path, narHash: revision["narHash"] });
@@ -65,7 +71,7 @@ function sourcesOf({ path, revision, inputs }: Snapshot): Map<string, object> {
   return sources;
 }
 
-/** The recorder's flake.nix. Its inputs need no URL, because they are locked or overridden. */
+/** Builds the recorder's flake.nix. Its inputs need no URL: they are locked or overridden. */
 function flakeText(inputs: string[], nixConfig: string): string {
   return `{
   nixConfig = ${nixConfig};
@@ -74,7 +80,7 @@ function flakeText(inputs: string[], nixConfig: string): string {
 }`;
 }
 
-/** The recorder's flake.lock. Nix fetches an input only when it is used. */
+/** Builds the recorder's flake.lock, so that Nix fetches the user's versions, and only on use. */
 function lockText(sources: Map<string, object>): string {
   const inputs: Record<string, string> = {};
   const nodes: Record<string, object> = { root: { inputs } };
@@ -85,13 +91,14 @@ function lockText(sources: Map<string, object>): string {
   return JSON.stringify({ version: 7, root: "root", nodes });
 }
 
-/** What recorder/default.nix needs to know of the user's flake. */
+/** Builds settings.json: what recorder/default.nix needs to call the user's flake as Nix would. */
 function settingsOf(snapshot: Snapshot): object {
   const { inputs, revision, flakeFile, directory } = snapshot;
-  const nodes = Object.entries(inputs.nodes).map(([name, node]): [string, object] => [
-    name,
-    { ...nodeSettings(inputs, name, node), ...(name === inputs.root && { directory }) },
-  ]);
+  const nodes = new Map<string, object>();
+  for (const [name, node] of Object.entries(inputs.nodes)) {
+    const settings = nodeSettings(inputs, name, node);
+    nodes.set(name, name === inputs.root ? { ...settings, directory } : settings);
+  }
   return {
     snapshot: snapshot.path,
     hash: storeHashOf(snapshot),
@@ -104,7 +111,9 @@ function settingsOf(snapshot: Snapshot): object {
   };
 }
 
-/** Where the files of a node are, and which nodes are its inputs. */
+/**
+ * Describes a node of flake.lock for the recorder: where its files are, and what its inputs are.
+ */
 function nodeSettings(graph: LockGraph, name: string, node: LockNode): object {
   const inputs = Object.entries(node.inputs ?? {}).map(([input, target]): [string, string] => [
     input,
@@ -121,7 +130,10 @@ function nodeSettings(graph: LockGraph, name: string, node: LockNode): object {
   };
 }
 
-/** The node at which a relative path starts. If the lock does not say, the one with this input. */
+/**
+ * Finds the flake at which the path of a relative input starts. Older locks do not say, and then it
+ * is the one that has this input.
+ */
 function parentOf(graph: LockGraph, name: string, { parent }: LockNode): string | undefined {
   if (parent !== undefined) return resolveInput(graph, parent);
   const nodes = Object.entries(graph.nodes);

@@ -1,4 +1,7 @@
-/** What the user sees of an evaluation, besides its errors. */
+/**
+ * What the user sees of an evaluation, besides its errors. A system is cached until something that
+ * Nix has read for it changes. A wide read is one that most edits invalidate.
+ */
 import { plural } from "../contract/plural";
 import type { SystemName } from "./batch";
 import type { Read } from "./reads";
@@ -16,14 +19,12 @@ export interface Report {
 
 const MOST_NAMES = 6;
 
-/** Such as `2 of 3 systems done; evaluated: kw1; from the cache: kc1`. */
+/** The line of progress, such as `2 of 3 systems done; evaluated: kw1; from the cache: kc1`. */
 export function progressText(all: number, cached: SystemName[], evaluated: SystemName[]): string {
-  const parts = [
-    ...(evaluated.length > 0 ? [`evaluated: ${namesOf(evaluated)}`] : []),
-    ...(cached.length > 0 ? [`from the cache: ${namesOf(cached)}`] : []),
-  ];
-  const done = `${cached.length + evaluated.length} of ${plural(all, "system")} done`;
-  return [done, ...parts].join("; ");
+  const parts = [`${cached.length + evaluated.length} of ${plural(all, "system")} done`];
+  if (evaluated.length > 0) parts.push(`evaluated: ${namesOf(evaluated)}`);
+  if (cached.length > 0) parts.push(`from the cache: ${namesOf(cached)}`);
+  return parts.join("; ");
 }
 
 /** Lists the last few names, so that the text shows what was just done. */
@@ -33,7 +34,7 @@ function namesOf(systems: SystemName[]): string {
   return names.join(", ") + (more > 0 ? ` and ${more} more` : "");
 }
 
-/** One note for each kind of read that many edits invalidate. It names the first system with it. */
+/** Explains why the cache helps little: one note for each kind of wide read, with its system. */
 export function wideReadTexts(systems: [SystemName, Read[] | undefined][]): string[] {
   const texts = new Map<Read["kind"], string>();
   for (const [system, reads = []] of systems) {
@@ -46,7 +47,7 @@ export function wideReadTexts(systems: [SystemName, Read[] | undefined][]): stri
   return [...texts.values()];
 }
 
-/** What a read costs, and its remedy. Undefined for a read of some files. */
+/** Says which edits a wide read makes slow, and how to avoid it. Undefined for other reads. */
 function wideReadText({ kind, name }: Read): string | undefined {
   const effect = (what: string): string => `so any change of the ${what} repeats the evaluation`;
   if (kind === "site") {

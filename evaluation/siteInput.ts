@@ -22,7 +22,10 @@ export interface SiteInput {
 const byName = z.record(z.string(), z.unknown());
 const siteJson = z.looseObject({ machines: byName, hypervisors: byName });
 
-/** Writes the files that differ, each atomically. */
+/**
+ * Writes the site's files for Nix. Each changed file is replaced atomically, because another run
+ * may read it. All get a fixed time, so that equal sites evaluate equally.
+ */
 export function writeSite(directory: string, files: Record<string, string>): void {
   mkdirSync(directory, { recursive: true });
   for (const [name, text] of Object.entries(files)) {
@@ -38,7 +41,10 @@ export function writeSite(directory: string, files: Record<string, string>): voi
   }
 }
 
-/** Writes the site to a directory of this pass, because another run may change the shared one. */
+/**
+ * Writes the site to a directory of this pass, because another run may change the shared one.
+ * Returns its reference for Nix, and its content for the keys of the cache.
+ */
 export function privateSite(shared: string, own: string, files: Record<string, string>): SiteInput {
   cpSync(shared, own, { recursive: true, dereference: true });
   writeSite(own, files);

@@ -53,7 +53,11 @@ export async function sourceOf(inspect: Run, stated: References, scratch: string
   }
 }
 
-/** One attempt of `sourceOf`. Rejects with Nix's message. */
+/**
+ * Reads the flake's metadata, and makes sure that the store has its current files. If Nix remembers
+ * other files for this commit, the result refers to the current ones, and has a note for the user.
+ * Rejects with Nix's message.
+ */
 async function identify(inspect: Run, stated: References, scratch: string): Promise<Source> {
   const found = parseMetadata(await metadata(inspect, stated));
   if (lacksSite(found)) throw new InputError(withoutInput(stated.flake));
@@ -81,8 +85,8 @@ async function identify(inspect: Run, stated: References, scratch: string): Prom
 }
 
 /**
- * Whether a work tree still has the files of a store path, which saves a Nix process. False with
- * submodules, which can also gain files within one commit.
+ * Whether the files of a store path are unchanged in the work tree, so that Nix need not add them
+ * again. False with submodules, which can also gain files within one commit.
  */
 function hasFilesOf(workTree: string, storePath: string): boolean {
   if (existsSync(join(workTree, ".gitmodules"))) return false;
@@ -101,7 +105,7 @@ export function withoutLinks(flake: string): string {
   return (scheme === undefined ? real : scheme + encodePath(real)) + rest;
 }
 
-/** The reference `path:PATH?NAME=VALUE`, without empty parameters. */
+/** Builds the flake reference `path:PATH?NAME=VALUE`, without empty parameters. */
 function pathReference(
   path: string,
   parameters: Record<string, string | number | undefined>,
@@ -117,7 +121,10 @@ function storedTree({ path = "", locked: { narHash } }: Metadata) {
   return narHash !== undefined && existsSync(path) ? { storePath: path, hash: narHash } : undefined;
 }
 
-/** The local repository, unless the user has stated a branch or a commit of it. */
+/**
+ * The directory of the local repository whose working files Nix reads. Undefined for any other
+ * flake, or if the user has stated a branch or a commit.
+ */
 function workTreeOf({ locked, resolved = locked }: Metadata): string | undefined {
   const path = /^file:(?:\/\/)?(\/[^?#]*)/.exec(resolved.url ?? "")?.[1];
   const isWorkTree =
@@ -125,27 +132,32 @@ function workTreeOf({ locked, resolved = locked }: Metadata): string | undefined
   return isWorkTree && path !== undefined ? decodePath(path) : undefined;
 }
 
-/** Turns a locked reference into one of the work tree, with the settings of `inputs.self`. */
+/**
+ * Removes the commit from a locked reference, so that Nix reads the work tree. Other parameters,
+ * such as `submodules`, stay.
+ */
 const withoutRevision = (url: string): string =>
   url.replace(/(?<=[?&])(ref|rev|narHash)=[^&]*&?/g, "").replace(/[?&]$/, "");
 
-/** Reads the flake.lock of a flake without letting Nix parse it. */
+/** Reads the text of a flake's flake.lock from the store, for a Nix that refuses to parse it. */
 async function lockFileOf(inspect: Run, flake: string): Promise<string> {
   const { storePath } = await prefetch(inspect, flake);
   const [path = "", query] = flake.split("?");
   const above = path.startsWith("/") ? upward(path) : [];
-  const [own, root = own] = ["flake.nix", ".git"].map((name) =>
-    above.find((one) => existsSync(join(one, name))),
-  );
+  const nearestWith = (name: string) => above.find((one) => existsSync(join(one, name)));
+  const own = nearestWith("flake.nix");
+  const root = nearestWith(".git") ?? own;
   const directory = new URLSearchParams(query).get("dir") ?? relative(root ?? "", own ?? "");
   return readFileSync(join(storePath, directory, "flake.lock"), "utf8");
 }
 
+/** The note for a user whose own Nix commands would see outdated files. */
 const staleText = (workTree: string): string =>
   `Nix has other files for this commit than ${workTree} has now. The plan follows your files; ` +
   "for your own Nix commands, commit the changes of submodules, and run " +
   "`rm ~/.cache/nix/fetcher-cache-*`";
 
+/** The error for a flake that lacks the input `site`, with the remedy. */
 const withoutInput = (flake: string): string =>
   `${flake}: its flake.nix has no input \`site\`, so the site file would have no effect; add ` +
   '`inputs.site = { url = "path:./site"; flake = false; };`, commit the empty site of the ' +

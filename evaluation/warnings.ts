@@ -13,7 +13,7 @@ const OTHER = new RegExp(
 // eslint-disable-next-line no-control-regex -- the escape character of colors
 const COLORS = /\u001b\[[0-9;]*m/g;
 
-/** The warnings and traces in Nix's standard error, each once. */
+/** Extracts the warnings and traces of Nix code from Nix's messages, each once, for the user. */
 export function parseWarnings(stderr: string): string[] {
   const found: string[] = [];
   let isOpen = false;
@@ -27,8 +27,8 @@ export function parseWarnings(stderr: string): string[] {
 }
 
 /**
- * One text for each warning, with all machines that have it: `kw1, kw2: TEXT`. The output names the
- * machines of NixOS's `warnings`, which Nix prints too, without a name.
+ * Merges equal warnings into one text that names their systems: `kw1, kw2: TEXT`. Nix also prints
+ * NixOS's `warnings` without a name, and the user should see each only once.
  */
 export function warningsOf({ machines, hypervisors, warnings }: FlakeOutput): string[] {
   const all = new Map<string, { text: string; names: string[] }>();
@@ -48,7 +48,10 @@ export function warningsOf({ machines, hypervisors, warnings }: FlakeOutput): st
 
 const withWarnings = z.object({ warnings: z.array(z.string()) });
 
-/** The printed warnings that may be of a shared value: all but the system's NixOS `warnings`. */
+/**
+ * Selects the printed warnings that may apply to later systems too, because Nix warns only once for
+ * a shared value. These are all but the system's own NixOS `warnings`.
+ */
 export function shareableWarnings(system: { value: unknown; warnings: string[] }): string[] {
   const own = withWarnings.safeParse(system.value).data?.warnings.map(keyOf) ?? [];
   return system.warnings.filter((text) => !own.includes(keyOf(text)));
@@ -65,7 +68,7 @@ const secretKeys = json.pipe(z.array(z.string()));
 /** A line of a key, or a password. Shorter texts could be part of any text. */
 const SHORTEST_SECRET = 6;
 
-/** The lines of the stack's secrets, from the variables by which the engine passes them. */
+/** Lists the lines of the stack's secrets from Pulumi's variables, to hide them in warnings. */
 export function secretLines(environment: NodeJS.ProcessEnv): string[] {
   const values = configuration.safeParse(environment["PULUMI_CONFIG"] ?? "{}");
   const keys = secretKeys.safeParse(environment["PULUMI_CONFIG_SECRET_KEYS"] ?? "[]");

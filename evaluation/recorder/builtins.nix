@@ -8,7 +8,8 @@
 { snapshot, hash }:
 with builtins;
 let
-  # Prints a read, and returns its last argument. reads.ts describes the kinds and `isOwn`.
+  # Prints a read, and returns its last argument. With `isOwn`, it counts only for the current
+  # system, and otherwise also for later ones, which may share the value. reads.ts has the kinds.
   report = isOwn: kind: name: trace "pulumi-microvm reads ${toJSON [ kind name isOwn ]}";
   record = report false;
   # Records that the named builtin may depend on all files.
@@ -17,7 +18,9 @@ let
 
   # The text of a path or of a string that names one, without `..` and context.
   textOf = path: unsafeDiscardStringContext (toString (if isPath path then path else toPath path));
+  # Whether a path is `root` or inside it.
   isBelow = root: text: substring 0 (stringLength root + 1) "${text}/" == "${root}/";
+  # Removes `root` and its slash from the start of a path.
   relativeTo = root: substring (stringLength root + 1) (-1);
 
   # Calls `read` with a path, and reports that if the path is in the repository.
@@ -51,6 +54,7 @@ let
   # The replacements for the builtins that this version of Nix has.
   replaced = intersectAttrs builtins (others // fetchers // strings.replaced // readers);
 
+  # The builtins that read files, each with the kind of its read.
   readers = {
     builtins = builtins // replaced;
     import = recording "import" importOnce;
@@ -99,6 +103,7 @@ let
       nodeAt =
         text: if text == root then top else (nodeAt (dirOf text)).entries.${baseNameOf text} or { };
       top = nodeOf root (readFileType root);
+      # A lazy tree of the files. Each node keeps the value of its import.
       nodeOf = path: type: rec {
         inherit type;
         entries = mapAttrs (name: nodeOf "${path}/${name}") (readDir path);
@@ -122,12 +127,14 @@ let
     in
     importText;
 
-  # A pure evaluation cannot list the store, so the tree has a level for each letter of a name.
+  # A lazy tree that keeps one importer for each store path. A pure evaluation cannot list the
+  # store, so the tree has a level for each letter of a name.
   store = letterNode "${storeDir}/";
   letterNode = start: {
     import = importerOf start;
     next = mapAttrs (letter: _: letterNode (start + letter)) alphabet;
   };
+  # Splits a text into its characters.
   lettersOf = text: genList (index: substring index 1 text) (stringLength text);
   alphabet = groupBy (letter: letter) (
     lettersOf "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789+-._?="
@@ -136,6 +143,7 @@ in
 {
   inherit record;
   inherit (replaced) import;
+  # Whether a path is one of the user's own, and not of an input.
   isInRepository = path: isBelow snapshot (textOf path);
   # For results that only one system gets.
   ownImport = reporting true "import" importOnce;

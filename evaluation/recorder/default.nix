@@ -46,6 +46,7 @@ let
     (if node ? parent then relativePathOf node else sourceInfos.${name}.outPath)
     + (if node.directory == "" then "" else "/${node.directory}");
   outPaths = mapAttrs outPathOf settings.nodes;
+  # The path of an input such as `path:./tool`, inside the flake that has it.
   relativePathOf = node: "${outPaths.${node.parent}}/${node.path}";
 
   # The value of a node: the outputs of its flake, or else only its files.

@@ -4,9 +4,10 @@
 { recorder, site }:
 with builtins;
 let
+  # Wraps a value, so that its use is recorded as a read of the whole site.
   recorded = recorder.record "site" "";
 
-  # mkSite's output for code other than `outputOf`.
+  # Wraps mkSite's output, so that its use is recorded. Only `outputOf` takes it unrecorded.
   recordedOutput = output: {
     version = recorded output.version;
     machines = recorded output.machines;
@@ -36,6 +37,7 @@ let
     else
       module;
 
+  # Applies `ownModule` to the `imports` of a module, so that they too count for one system only.
   withOwnImports =
     module:
     if module ? imports && !(module ? __functor) && isList module.imports then
@@ -48,12 +50,14 @@ in
     inherit ownModule;
     inherit (recorder) ownReadDir;
     unsealed = site;
+    # Wraps mkSite's result, because code that reads one system from another depends on both.
     seal =
       result:
       mapAttrs (_: recorded) result // { pulumiMicrovm = recordedOutput result.pulumiMicrovm; };
   };
 
-  # The output to evaluate: that of mkSite, if the flake has passed it on unchanged.
+  # Selects the output to evaluate. It is unrecorded if the flake has passed on mkSite's output
+  # unchanged, which the positions of its attributes show. Any other may depend on the whole site.
   outputOf =
     output:
     let
