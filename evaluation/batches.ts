@@ -67,13 +67,13 @@ export async function evaluateSystems(
 ): Promise<Evaluated> {
   const queue = split(systems, limits);
   const running = new Set<Batch>();
-  let failure: Failure | undefined;
+  const failures: Failure[] = [];
   let processes = queue.length;
   let outline: Evaluated | undefined;
 
   // Runs one process after another, until the queue is empty.
   const work = async (): Promise<void> => {
-    while (running.size < processes && failure === undefined) {
+    while (running.size < processes && failures.length === 0) {
       const next = queue.shift();
       if (next === undefined) return;
       const unwritten: EvaluatedSystem[] = [];
@@ -89,20 +89,21 @@ export async function evaluateSystems(
         if (wasCut && !isWritten(system)) queue.push([system]);
         else onDone(system);
       }
-      if (message !== undefined && failure === undefined) {
+      if (message !== undefined) {
         const system = batch.outline === undefined ? undefined : batch.pending.shift();
-        failure = { message, system };
+        failures.push({ message, system });
       }
       // Its first system did not fit beside the other processes.
       if (batch.isStopped && batch.done === 0) processes = Math.max(1, processes - 1);
       if (batch.pending.length > 0) queue.push(batch.pending);
     }
-    if (failure === undefined) return;
+    if (failures.length === 0) return;
     for (const batch of running) batch.stop();
   };
 
   const workers = Array.from({ length: processes }, work);
   await supervise(Promise.all(workers), running, limits);
+  const [failure] = failures;
   if (failure !== undefined) throw errorOf(failure, queue.flat().length);
   if (outline === undefined) throw new OutlineError("Nix did not list the systems");
   return outline;
