@@ -35,7 +35,7 @@ import type { FlakeOutput } from "./output";
 import { Pass } from "./pass";
 import type { Evaluate } from "./pass";
 import type { Report } from "./report";
-import { NEEDS_EXACT_REVISION, namesDirtyRevision, writeRecorder } from "./recorder";
+import { writeRecorder } from "./recorder";
 import { secretLines, warningsOf, withoutSecrets } from "./warnings";
 import { privateSite, writeSite } from "./siteInput";
 import { sourceOf, withoutLinks } from "./source";
@@ -111,27 +111,17 @@ async function plainPass({ systems, references, run, report }: Job, why: string)
 
 /**
  * Takes the systems from the cache, and evaluates the others with the recorder. If that fails
- * before the first system, a plain pass shows whether the flake is at fault. If the flake asks for
- * the revision of uncommitted changes in a clean tree, it is repeated with Nix's exact `self`.
+ * before the first system, a plain pass shows whether the flake is at fault.
  */
-async function cachedPass(
-  job: Job,
-  snapshot: Snapshot,
-  cache: Cache,
-  isRevisionExact = false,
-): Promise<unknown> {
+async function cachedPass(job: Job, snapshot: Snapshot, cache: Cache): Promise<unknown> {
   const evaluate: Evaluate = async (pending, onDone) => {
-    const isExact = isRevisionExact || namesDirtyRevision(snapshot);
-    const flake = await writeRecorder(job.inspect, snapshot, job.scratch, isExact);
+    const flake = await writeRecorder(job.inspect, snapshot, job.scratch);
     const references = { flake, site: job.references.site, recordedFile: snapshot.flakeFile };
     return evaluateSystems(job.run, references, pending, onDone);
   };
   try {
     return await new Pass(job.systems, evaluate, job.report, cache).complete();
   } catch (error) {
-    if (!isRevisionExact && messageOf(error).includes(NEEDS_EXACT_REVISION)) {
-      return cachedPass(job, snapshot, cache, true);
-    }
     if (!(error instanceof OutlineError)) throw error;
     return plainPass(job, `Nix cannot record what the flake reads (${causeIn(error.message)})`);
   }

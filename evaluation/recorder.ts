@@ -4,9 +4,7 @@
  */
 import { mkdtempSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { readIfPossible } from "../base/files";
 import { encodePath } from "../site/flakePath";
-import { pathsBelow } from "./files";
 import { isRelative, resolveInput } from "./metadata";
 import type { LockGraph, LockNode } from "./metadata";
 import { nixConfigOf } from "./nix";
@@ -16,19 +14,12 @@ import type { Snapshot } from "./source";
 
 /** The recorder's Nix files. The path also holds in a bundle of another top-level folder. */
 export const RECORDER_CODE = join(__dirname, "..", "evaluation", "recorder");
-/** The error of a flake that uses `self.dirtyRev` in a clean tree, unless `isRevisionExact`. */
-export const NEEDS_EXACT_REVISION = "pulumi-microvm needs the exact attributes of self";
 
-/**
- * Writes the recorder below `scratch`, and returns its reference. With `isRevisionExact`, `self`
- * has exactly Nix's attributes, and each system depends on whether the tree is dirty. Without it,
- * `self` always has `dirtyRev`, so that an uncommitted edit of a manifest changes nothing.
- */
+/** Writes the recorder below `scratch`, and returns the reference that Nix evaluates. */
 export async function writeRecorder(
   inspect: Run,
   snapshot: Snapshot,
   scratch: string,
-  isRevisionExact: boolean,
 ): Promise<string> {
   const directory = mkdtempSync(join(scratch, "recorder-"));
   const write = (name: string, text: string): void => writeFileSync(join(directory, name), text);
@@ -39,18 +30,8 @@ export async function writeRecorder(
   const nixConfig = await nixConfigOf(inspect, join(snapshot.path, snapshot.flakeFile));
   write("flake.nix", flakeText([...sources.keys(), "site"], nixConfig));
   write("flake.lock", lockText(sources));
-  write("settings.json", JSON.stringify({ ...settingsOf(snapshot), isRevisionExact }));
+  write("settings.json", JSON.stringify(settingsOf(snapshot)));
   return `path:${encodePath(directory)}`;
-}
-
-/**
- * Whether a Nix file of the repository names `dirtyRev`, and so needs the exact attributes of
- * `self`. The recorder cannot see a test such as `self ? dirtyRev`, because it uses no value.
- */
-export function namesDirtyRevision({ path }: Snapshot): boolean {
-  return pathsBelow(path)
-    .filter((file) => file.endsWith(".nix"))
-    .some((file) => /dirty(Short)?Rev/.test(readIfPossible(join(path, file)) ?? ""));
 }
 
 /** The name of the recorder's input that has the files of a node. */
@@ -107,7 +88,6 @@ function settingsOf(snapshot: Snapshot): object {
     root: inputs.root,
     site: resolveInput(inputs, ["site"]),
     nodes: Object.fromEntries(nodes),
-    abortMessage: NEEDS_EXACT_REVISION,
   };
 }
 

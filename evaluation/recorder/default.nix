@@ -12,17 +12,25 @@ let
     inherit (sources) site;
   };
 
-  # The attributes of `self` that describe the commit. Nix does not tell when code looks for an
-  # attribute that is missing, so those of a dirty tree abort in a clean one: recorder.ts.
-  revision =
+  # The attributes of `self` that describe the commit.
+  revision = mapAttrs (recorder.record "self") settings.revision;
+
+  # Whether a node has these attributes: the flake itself, and its relative inputs.
+  hasRevision =
+    name:
     let
-      real = mapAttrs (recorder.record "self") settings.revision;
-      missing = abort settings.abortMessage;
+      node = settings.nodes.${name};
     in
-    if settings.isRevisionExact then
-      recorder.record "self" "isDirty" real
+    name == settings.root || node ? parent && hasRevision node.parent;
+
+  # A node as flakes get it. Nix cannot report `self ? dirtyRev`, so any use of a node with the
+  # revision depends on whether the tree is dirty. Our own modules, if vendored, never ask.
+  inputOf =
+    name:
+    if name != "pulumi-microvm" && hasRevision name then
+      recorder.record "self" "isDirty" nodes.${name}
     else
-      { dirtyRev = missing; dirtyShortRev = missing; } // real;
+      nodes.${name};
 
   # The files of a node of flake.lock, with their revision.
   sourceInfoOf =
@@ -55,8 +63,9 @@ let
     let
       sourceInfo = sourceInfos.${name};
       outPath = outPaths.${name};
-      inputs = mapAttrs (_: target: nodes.${target}) node.inputs;
-      outputs = (recorder.import "${outPath}/flake.nix").outputs (inputs // { inherit self; });
+      inputs = mapAttrs (_: inputOf) node.inputs;
+      flake = recorder.import "${outPath}/flake.nix";
+      outputs = flake.outputs (inputs // { self = inputOf name; });
       self = outputs // sourceInfo // {
         inherit outPath inputs outputs sourceInfo;
         _type = "flake";

@@ -139,7 +139,7 @@ test("a VM's own module counts for other systems that import it", async () => {
 });
 
 test("a warning follows the state of the tree", async () => {
-  const warnings = 'if inputs.self ? dirtyRev then [ "dirty" ] else [ ]';
+  const warnings = 'if inputs.self ? ${"dirty" + "Rev"} then [ "dirty" ] else [ ]';
   repository.write("modules/worker.nix", `{ inputs, ... }: { warnings = ${warnings}; }`);
   repository.commit();
   await expectNoticed("README.md", "edited");
@@ -160,7 +160,6 @@ test("a flake with the usual habits evaluates only what an edit concerns", async
   }
   await repository.pass();
   repository.write("NOTES.md", "new");
-  repository.commit();
   expect((await repository.pass()).processes).toBe(0);
   repository.replace("vms/kw1/default.nix", "one", "two");
   expect(await repository.checkedPass()).toMatchObject({ evaluated: ["kw1"], notes: [] });
