@@ -109,11 +109,8 @@ test("the warning of a shared value stays until no system uses the value", async
   expect((await repository.pass()).output.warnings).toEqual([]);
 });
 
-test("a misspelled option takes one evaluation", async () => {
-  repository.replace("flake.nix", "hosts =", "machines.kw1 = ./kw1.nix; hosts =");
-  repository.write("kw1.nix", "{ }");
-  await repository.pass();
-  repository.write("kw1.nix", "{ fatcs.a = 1; }");
+test("a misspelled option in a shared module takes one evaluation", async () => {
+  repository.write("modules/worker.nix", "{ fatcs.a = 1; }");
   const counted = jest.fn(run);
   await expect(repository.pass(counted)).rejects.toThrow(/machines\.kw1: .*fatcs/s);
   expect(counted).toHaveBeenCalledTimes(1);
@@ -142,7 +139,7 @@ test("a VM's own module counts for other systems that import it", async () => {
 });
 
 test("a warning follows the state of the tree", async () => {
-  const warnings = 'if inputs.self ? dirtyRev then [ "dirty" ] else [ ]';
+  const warnings = 'if inputs.self ? ${"dirty" + "Rev"} then [ "dirty" ] else [ ]';
   repository.write("modules/worker.nix", `{ inputs, ... }: { warnings = ${warnings}; }`);
   repository.commit();
   await expectNoticed("README.md", "edited");
@@ -163,7 +160,6 @@ test("a flake with the usual habits evaluates only what an edit concerns", async
   }
   await repository.pass();
   repository.write("NOTES.md", "new");
-  repository.commit();
   expect((await repository.pass()).processes).toBe(0);
   repository.replace("vms/kw1/default.nix", "one", "two");
   expect(await repository.checkedPass()).toMatchObject({ evaluated: ["kw1"], notes: [] });
