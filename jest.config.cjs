@@ -13,7 +13,7 @@ const transform = {
   ],
 };
 /** TypeScript requires the ending of the compiled file in `import()`. */
-const withoutEnding = { "^(\\./(?:commands|forge)/\\w+)\\.js$": "$1" };
+const withoutEnding = { "^(\\./(?:(?:commands|forge)/\\w+|pluginVersion))\\.js$": "$1" };
 const project = (name, more = {}) => ({
   displayName: name,
   testMatch: [`<rootDir>/tests/${name}/**/*.test.ts`],
@@ -41,7 +41,7 @@ const newestSdk = {
 };
 module.exports = {
   testSequencer: "<rootDir>/tests/sequencer.mjs",
-  // A soak run records what passes: lab/soakRecord.ts.
+  // A soak run records what passes: lab/suites/soakRecord.ts.
   ...(env.SOAK_RECORD && { reporters: ["default", "<rootDir>/tests/soak/reporter.mjs"] }),
   // The default of 5 s is too short on a busy machine.
   testTimeout: 180_000,

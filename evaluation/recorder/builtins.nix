@@ -4,17 +4,23 @@
 #   builtins.pathExists ../flag    ->    trace: pulumi-microvm reads ["type","flag",false]
 #
 # snapshot  the store path of the repository
-# hashPart  the start of the hash in that path
-{ snapshot, hashPart }:
+# hash      the hash in that path
+{ snapshot, hash }:
 with builtins;
 let
-  # Prints a read, and returns its last argument. reads.ts describes the kinds and `isOwn`.
+  # Prints a read, and returns its last argument. With `isOwn`, it counts only for the current
+  # system, and otherwise also for later ones, which may share the value. reads.ts has the kinds.
   report = isOwn: kind: name: trace "pulumi-microvm reads ${toJSON [ kind name isOwn ]}";
   record = report false;
+  # Records that the named builtin may depend on all files.
+  recordSnapshot = name: record "snapshot" "builtins.${name}";
+  strings = import ./strings.nix { inherit hash recordSnapshot; };
 
   # The text of a path or of a string that names one, without `..` and context.
   textOf = path: unsafeDiscardStringContext (toString (if isPath path then path else toPath path));
+  # Whether a path is `root` or inside it.
   isBelow = root: text: substring 0 (stringLength root + 1) "${text}/" == "${root}/";
+  # Removes `root` and its slash from the start of a path.
   relativeTo = root: substring (stringLength root + 1) (-1);
 
   # Calls `read` with a path, and reports that if the path is in the repository.
@@ -32,20 +38,24 @@ let
   # Records the files and directories that a source filter accepts. Nix reads no others.
   recordingFilter = filter: path: type: filter path type && recording "content" (_: true) path;
 
-  # Calls `use` with a text. Records if the text has the snapshot's path, which `use` would hide.
-  checkingText =
-    name: use: text:
-    if isString text && replaceStrings [ hashPart ] [ "" ] text != text then
-      record "snapshot" "builtins.${name}" (use text)
-    else
-      use text;
+  # Records a fetcher that gets a path of the repository, because it does not tell what it reads.
+  recordingFetcher =
+    name: fetch: given:
+    let
+      location = toString (if isAttrs given then given.url or given.path or "" else given);
+    in
+    if strings.hasHash location then recordSnapshot name (fetch given) else fetch given;
+  globalFetchers = { inherit fetchGit fetchMercurial fetchTarball fetchTree; };
+  fetchers = mapAttrs recordingFetcher (globalFetchers // { inherit fetchurl; });
 
-  # Functions that read files in ways that cannot be recorded.
-  opaque = mapAttrs (name: record "snapshot" "builtins.${name}") (
-    intersectAttrs { getFlake = 0; exec = 0; importNative = 0; wasm = 0; } builtins
-  );
+  # Any other builtin, such as `getFlake`, may read all files.
+  others = mapAttrs recordSnapshot (removeAttrs builtins (import ./unchanged.nix));
 
-  replaced = opaque // {
+  # The replacements for the builtins that this version of Nix has.
+  replaced = intersectAttrs builtins (others // fetchers // strings.replaced // readers);
+
+  # The builtins that read files, each with the kind of its read.
+  readers = {
     builtins = builtins // replaced;
     import = recording "import" importOnce;
     scopedImport = names: recording "import" (scopedImport (scope // names));
@@ -64,13 +74,12 @@ let
         recording "tree" (_: path given) given.path;
     findFile =
       places: (if places == [ ] then findFile else record "snapshot" "a search" findFile) places;
-    hashString = algorithm: checkingText "hashString" (hashString algorithm);
-    toFile = name: checkingText "toFile" (toFile name);
   };
 
   # The global names of a file. `__readFile` is another name of `builtins.readFile`.
   scope =
     listToAttrs (map (name: { name = "__${name}"; value = replaced.${name}; }) (attrNames replaced))
+    // intersectAttrs globalFetchers replaced
     // { inherit (replaced) builtins import scopedImport; };
 
   # Imports a file with that scope. Unlike `import`, `scopedImport` evaluates a file at each call,
@@ -94,6 +103,7 @@ let
       nodeAt =
         text: if text == root then top else (nodeAt (dirOf text)).entries.${baseNameOf text} or { };
       top = nodeOf root (readFileType root);
+      # A lazy tree of the files. Each node keeps the value of its import.
       nodeOf = path: type: rec {
         inherit type;
         entries = mapAttrs (name: nodeOf "${path}/${name}") (readDir path);
@@ -117,12 +127,14 @@ let
     in
     importText;
 
-  # A pure evaluation cannot list the store, so the tree has a level for each letter of a name.
+  # A lazy tree that keeps one importer for each store path. A pure evaluation cannot list the
+  # store, so the tree has a level for each letter of a name.
   store = letterNode "${storeDir}/";
   letterNode = start: {
     import = importerOf start;
     next = mapAttrs (letter: _: letterNode (start + letter)) alphabet;
   };
+  # Splits a text into its characters.
   lettersOf = text: genList (index: substring index 1 text) (stringLength text);
   alphabet = groupBy (letter: letter) (
     lettersOf "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789+-._?="
@@ -131,6 +143,7 @@ in
 {
   inherit record;
   inherit (replaced) import;
+  # Whether a path is one of the user's own, and not of an input.
   isInRepository = path: isBelow snapshot (textOf path);
   # For results that only one system gets.
   ownImport = reporting true "import" importOnce;
