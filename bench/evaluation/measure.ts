@@ -67,21 +67,26 @@ async function measureFlake(repository: Repository, scratch: string, systems: nu
   const cold = await passOf(`${systems} systems, cold`);
   const cached: Measured["cached"] = { noChange: await passOf("no change") };
 
+  // Systems that use `self` have one result for a clean tree, and one for a dirty tree.
+  edit("memory", "18GiB");
+  const firstDirtyTree = await passOf("the first edit that is not committed");
   edit("memory", "20GiB");
   const editNotCommitted = await passOf("an edit, not committed");
   cached["secondPassInDirtyTree"] = await passOf("the second pass");
   edit("memory", "24GiB");
   await repository.commit();
   const editCommitted = await passOf("an edit, committed");
-  const passes: Measured["passes"] = { cold, editNotCommitted, editCommitted };
+  const passes: Measured["passes"] = { cold, firstDirtyTree, editNotCommitted, editCommitted };
   if (existsSync(join(repository.directory, moduleOf(EDITED)))) {
     repository.edit(moduleOf(EDITED), (text) => text.replace("8080", "8081"));
+    await repository.commit();
     passes["editOfOwnModule"] = await passOf("an edit of its own module");
   }
   const one = `.machines.${EDITED}`;
   const oneSystem = await step("plain, one system", () => plainEval(repository, one, []));
 
   edit("labels", { "example.org/rack": "a" });
+  await repository.commit();
   cached["labels"] = await passOf("a label");
   repository.write("gitops/apps/shop.yaml", "{ apiVersion: v1, kind: Namespace }\n");
   await repository.commit();
