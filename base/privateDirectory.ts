@@ -6,8 +6,8 @@
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { codeOf, ifPossible } from "../contract/errors";
-import { readIfPossible } from "./files";
+import { ifPossible } from "../contract/errors";
+import { isAlive, startOf } from "./processStatus";
 
 const PREFIX = "pulumi-microvm-copy";
 const NAME = new RegExp(`^${PREFIX}-(\\d+)-(\\d+)-(\\d+)-[A-Za-z0-9]+$`);
@@ -102,26 +102,6 @@ function base(): string {
   const runtime = process.env["XDG_RUNTIME_DIR"] ?? "";
   if (ONE_WORD.test(runtime) && fs.existsSync(runtime)) return runtime;
   return ONE_WORD.test(tmpdir()) ? tmpdir() : "/tmp";
-}
-
-/** PIDs are reused, so the start time is compared too. */
-function isAlive(pid: number, start: string): boolean {
-  if (fs.existsSync("/proc/self/stat")) return startOf(pid) === start;
-  try {
-    process.kill(pid, 0);
-    return true;
-  } catch (error) {
-    return codeOf(error) !== "ESRCH";
-  }
-}
-
-/**
- * Start time in clock ticks since the boot: field 22 of proc_pid_stat(5). Parsed behind the last
- * `)`, because the process name can contain any character.
- */
-function startOf(pid: number): string | undefined {
-  const text = readIfPossible(`/proc/${pid}/stat`);
-  return text?.slice(text.lastIndexOf(")") + 2).split(" ")[19];
 }
 
 function pidNamespace(): string {

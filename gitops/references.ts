@@ -8,7 +8,7 @@ import type { SeedModel } from "../site/gitops/model";
 import { formatFault } from "./releases/fault";
 import type { Locate } from "./releases/fault";
 import type { TreeContext } from "./releases/seeds";
-import { isMap, isTrueAt, listAt, reach, textAt } from "./tree/json";
+import { isMap, isTrueAt, listAt, atPath, textAt } from "./tree/json";
 import type { JsonMap } from "./tree/json";
 import { FLUX_GROUPS, groupOf, isKustomization, isSame, keyOf, shown } from "./tree/objects";
 import type { ObjectKey, TreeObject } from "./tree/objects";
@@ -46,7 +46,7 @@ export function referencesOf(object: JsonMap): Omit<Reference, "from">[] {
     return listAt(object, ...list).map((_, index) => [...list, String(index)]);
   });
   return paths.flatMap((path) => {
-    const entry = reach(object, path);
+    const entry = atPath(object, path);
     if (!isMap(entry) || isTrueAt(entry, "optional")) return [];
     const to = {
       // A dependency has the kind of the object.

@@ -29,8 +29,8 @@ import { eraseData, findStackData, findVmData } from "./resources/hypervisor/era
 import type { DestroyRequest, HostData } from "./resources/hypervisor/erasure";
 import { orphansOf, vmInputs, volumeInputs } from "./resources/hypervisor/orphans";
 import type { Orphan, Stack, StateResource } from "./resources/hypervisor/orphans";
-import { eraseCopy, notACopy, remainsOn } from "./resources/hypervisor/remains";
-import type { Remains } from "./resources/hypervisor/remains";
+import { eraseCopy, notACopy, objectsOn } from "./resources/hypervisor/stackObjects";
+import type { StackObjects } from "./resources/hypervisor/stackObjects";
 import { observeRetention } from "./resources/retention/released";
 import type { Retention } from "./resources/retention/released";
 import { drainHost, undrainHost } from "./rollout/hostDrain";
@@ -51,7 +51,7 @@ export { describeVolume, withClusterApi } from "./resources/retention/released";
 export type { ReleasedVolume, Retention } from "./resources/retention/released";
 export { mayBeMember } from "./resources/microVm/leavingMember";
 export { untilInTime } from "./resources/shared/slots";
-export type { Context, DestroyRequest, HostData, HostPool, Remains, Room };
+export type { Context, DestroyRequest, HostData, HostPool, StackObjects, Room };
 export type { Orphan, Stack, StateResource };
 
 const READ_SECONDS = 120;
@@ -283,20 +283,20 @@ export class StackHosts {
    * What the hosts have of any stack, by their own records. Empty if they have nothing. Throws if a
    * host cannot be read or is in maintenance. Skips hosts with `forget`.
    */
-  async remainsOf(stack: StackName, hosts = this.hostNames()): Promise<Remains[]> {
+  async objectsOf(stack: StackName, hosts = this.hostNames()): Promise<StackObjects[]> {
     const context = this.context(prefixOf(stack));
     const open = this.unforgotten(hosts);
     for (const host of open) refuseIfClosed(context, { host }, "read");
-    const found = await Promise.all(open.map((host) => remainsOn(context, host)));
+    const found = await Promise.all(open.map((host) => objectsOn(context, host)));
     return found.filter((one) => one !== undefined);
   }
 
   /**
-   * Stops and erases what `remainsOf` finds, and returns it. Throws before any change unless all of
+   * Stops and erases what `objectsOf` finds, and returns it. Throws before any change unless all of
    * it was created as a copy. The caller must hold the stack, so that no `up` of it runs.
    */
-  async removeCopy(stack: StackName, hosts = this.hostNames()): Promise<Remains[]> {
-    const found = await this.remainsOf(stack, hosts);
+  async removeCopy(stack: StackName, hosts = this.hostNames()): Promise<StackObjects[]> {
+    const found = await this.objectsOf(stack, hosts);
     const urn = prefixOf(stack);
     const lasting = found.find(({ isCopy }) => !isCopy);
     if (lasting !== undefined) throw notACopy(urn, lasting);

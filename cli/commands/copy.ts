@@ -9,7 +9,7 @@ import { siteOfStack } from "../../site/stack";
 import { Backend, Locked } from "../copy/backend";
 import { erase } from "../copy/erase";
 import type { Run } from "../copy/erase";
-import { Leases, isHeld, isOver, word } from "../copy/leases";
+import { Leases, isHeld, isOver, shellQuoted } from "../copy/leases";
 import type { Held, Numbered } from "../copy/leases";
 import { describe, headOf, renew, takeFree } from "../copy/take";
 import { CliError, EXIT, explain, refuse } from "../errors";
@@ -51,7 +51,7 @@ export async function copyUp(terminal: Terminal, holder: string, flags: CopyFlag
     await deploy(run, copy);
     const file = resolve(flags.kubeconfig ?? kubeconfigOf(run, copy));
     const kubeconfig = model.cluster === undefined ? null : await writeKubeconfig(run, copy, file);
-    const use = kubeconfig === null ? "" : ` Use it: export KUBECONFIG=${word(kubeconfig)}`;
+    const use = kubeconfig === null ? "" : ` Use it: export KUBECONFIG=${shellQuoted(kubeconfig)}`;
     const text = `${copy.stack} is up until ${lease.expires}.${use}`;
     terminal.print(flags.json ? json({ ...summaryOf(copy), kubeconfig }) : text);
     // Only a tree has Services with a command.
@@ -64,7 +64,7 @@ export async function copyUp(terminal: Terminal, holder: string, flags: CopyFlag
   return withRun(
     terminal,
     flags,
-    (run) => run.leases.as(run, holder, unlock, () => work(run)),
+    (run) => run.leases.withLock(run, holder, unlock, () => work(run)),
     model,
   );
 }
@@ -72,13 +72,13 @@ export async function copyUp(terminal: Terminal, holder: string, flags: CopyFlag
 export async function copyDown(terminal: Terminal, holder: string, flags: CopyFlags) {
   const { unlock = false } = flags;
   const removed = await withRun(terminal, flags, (run) =>
-    run.leases.as(run, holder, unlock, async () => {
+    run.leases.withLock(run, holder, unlock, async () => {
       const { own } = await copiesOf(run, holder);
       if (own !== undefined) await remove(run, own);
       return own === undefined ? [] : [own.stack];
     }),
   );
-  if (removed.length === 0) terminal.note(`${word(holder)} has no copy`);
+  if (removed.length === 0) terminal.note(`${shellQuoted(holder)} has no copy`);
   if (flags.json) terminal.print(json({ removed }));
   return EXIT.done;
 }
@@ -105,7 +105,7 @@ export async function copyList(terminal: Terminal, flags: CopyFlags): Promise<Ex
   });
   const rows = all.map((one) => [
     one.stack,
-    word(one.holder ?? "-"),
+    shellQuoted(one.holder ?? "-"),
     one.expires ?? "-",
     one.state,
   ]);
@@ -125,7 +125,7 @@ async function deploy({ leases, signal, terminal }: Run, { stack, lease }: Held)
   const variables = { PULUMI_MICROVM_COPY_HOLDER: holder, PULUMI_MICROVM_COPY_EXPIRES: expires };
   if (await leases.backend.deploy(stack, ["up"], signal, variables, terminal.screen)) return;
   throw new CliError(
-    `${stack} did not come up; ${word(holder)} keeps it until ${expires}`,
+    `${stack} did not come up; ${shellQuoted(holder)} keeps it until ${expires}`,
     EXIT.failed,
     `Repeat this command to continue, or run: ${leases.command("down", holder)}`,
   );
@@ -138,7 +138,7 @@ async function sweep(run: Run, copies: readonly Held[]) {
   for (const { stack, lease } of copies.filter((one) => isOver(one.lease))) {
     signal.throwIfAborted();
     try {
-      await leases.as(run, lease.holder, false, async () => {
+      await leases.withLock(run, lease.holder, false, async () => {
         // Before the lock, the holder may have extended the lease, or another one may have come.
         const now = await leases.read(stack);
         if (now !== undefined) {
@@ -160,7 +160,7 @@ async function sweep(run: Run, copies: readonly Held[]) {
 async function remove(run: Run, copy: Held): Promise<void> {
   await erase(run, copy);
   rmSync(kubeconfigOf(run, copy), { force: true });
-  run.terminal.note(`${copy.stack} of ${word(copy.lease.holder)} was removed`);
+  run.terminal.note(`${copy.stack} of ${shellQuoted(copy.lease.holder)} was removed`);
 }
 
 const kubeconfigOf = ({ leases }: Run, { stack }: Held): string =>

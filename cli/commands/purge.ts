@@ -140,7 +140,7 @@ export async function purgeCopy(
 ): Promise<boolean> {
   const stack = parseUrn(prefix);
   const inUse = resources.map(({ outputs }) => outputs["machineId"]);
-  const all = await terminal.during("looking at the hosts", () => stackHosts.remainsOf(stack));
+  const all = await terminal.during("looking at the hosts", () => stackHosts.objectsOf(stack));
   const found = all.filter(
     ({ host, machineId, isCopy }) =>
       isCopy && !inUse.includes(machineId) && host === (flags.host ?? host),

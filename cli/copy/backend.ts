@@ -1,7 +1,9 @@
 /**
- * The stacks of the copies in Pulumi's backend. They are created and removed from a private project
- * directory: in the checkout, `stack init` would write a file, and `stack rm` would unselect the
- * user's stack.
+ * Runs `pulumi` on the stacks of copies. A copy is a temporary instance of a site, such as the
+ * stack `dev-2` of the base stack `dev`. Tags of stacks store the leases and locks.
+ *
+ * Stacks are created and removed from a private project directory: in the checkout, `stack init`
+ * would write a file, and `stack rm` would unselect the user's stack.
  */
 import { randomInt } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -67,7 +69,11 @@ export class Backend {
     private readonly scratch: { cwd: string; env: NodeJS.ProcessEnv },
   ) {}
 
-  /** `scratch`: an empty directory that lasts as long as the result is used. */
+  /**
+   * Finds the base stack and the login, and writes a minimal project into `scratch`, so that later
+   * commands leave the checkout alone. `scratch`: an empty directory that lasts as long as the
+   * result is used.
+   */
   static async open({ directory, stack }: StackFlags, scratch: string): Promise<Backend> {
     const file =
       projectFile(directory) ??
@@ -80,12 +86,12 @@ export class Backend {
     return new Backend(directory, base, prefix, settings, { cwd: scratch, env });
   }
 
-  /** The name as `--stack` takes it. */
+  /** Adds the organization and project that the user gave for the base stack, for `--stack`. */
   qualified(stack: string): string {
     return this.prefix + stack;
   }
 
-  /** All stacks of the project. */
+  /** The names of all stacks of the project. Refuses a backend that lacks the base stack. */
   async stacks(): Promise<string[]> {
     const names = (await this.list()).map(({ name }) => name);
     if (names.includes(this.base)) return names;
@@ -104,52 +110,69 @@ export class Backend {
     if (entry?.updateInProgress) throw new Locked(`${stack} is locked: an update is in progress`);
   }
 
-  /** Undefined if the stack is gone. */
+  /** Reads the tags of a stack, such as its lease or heartbeat. Undefined if the stack is gone. */
   async tags(stack: string): Promise<Record<string, string> | undefined> {
     const { code, stdout } = await this.pulumi(stack, ["stack", "tag", "ls", "--json"], MISSING);
     if (code !== 0) return undefined;
     return z.record(z.string(), z.string()).nullable().parse(JSON.parse(stdout)) ?? {};
   }
 
+  /** Stores a value on a stack, where commands on other machines can read it. */
   async setTag(stack: string, name: string, value: string): Promise<void> {
     await this.pulumi(stack, ["stack", "tag", "set", name, value]);
   }
 
-  /** False if the stack exists. Throws Locked if it is locked, whether or not it exists. */
+  /**
+   * Creates a stack with the secrets provider of the base stack. Only one caller can succeed, so
+   * this also takes a number or a lock. False if the stack exists. Throws Locked if it is locked,
+   * whether or not it exists.
+   */
   async create(stack: string): Promise<boolean> {
     const { provider } = this.configure(stack);
     const args = ["stack", "init", "--no-select", `--secrets-provider=${provider}`];
     return (await this.pulumi(stack, args, /stack '.*' already exists/)).code === 0;
   }
 
-  /** With its state, and the backups of the state. */
+  /**
+   * Removes a stack with its state and backups, even if it lists resources. A missing one is no
+   * error.
+   */
   async remove(stack: string): Promise<void> {
     await this.pulumi(stack, ["stack", "rm", "--yes", "--force", "--remove-backups"], MISSING);
   }
 
-  /** Pulumi keeps a stack that has resources. */
+  /** Removes a stack only if it has no resources, so that a cleanup loses no state. */
   async removeIfEmpty(stack: string): Promise<void> {
     const args = ["stack", "rm", "--yes", "--remove-backups"];
     await this.pulumi(stack, args, /no stack named|still has resources/);
   }
 
-  /** Removes Pulumi's lock. Pulumi Cloud fails if there is none. */
+  /**
+   * Removes Pulumi's own lock on a stack, which a killed run leaves. It is no error if there is
+   * none.
+   */
   async cancel(stack: string): Promise<void> {
     await this.pulumi(stack, ["cancel", "--yes"], /no stack named|never been updated|\[409\]/);
   }
 
-  /** The state, with secrets in plain text. */
+  /**
+   * Reads the state with its secrets in plain text, because a removal needs the hosts' credentials.
+   */
   async export(stack: string): Promise<string> {
     return (await this.pulumi(stack, ["stack", "export", "--show-secrets"])).stdout;
   }
 
-  /** `state` has no secrets. */
+  /** Replaces the state of a stack. `state` goes through a file, so it must have no secrets. */
   async import(stack: string, state: string): Promise<void> {
     writeFileSync(join(this.scratch.cwd, "state.json"), state);
     await this.pulumi(stack, ["stack", "import", "--file=state.json"]);
   }
 
-  /** `up` or `destroy` in the checkout. The progress goes to stderr. False if it fails. */
+  /**
+   * Runs `up` or `destroy` for a copy in the checkout, with the configuration of the base stack. It
+   * retries while the stack is locked, and then throws Locked. The progress goes to stderr. False
+   * if it fails or is cancelled.
+   */
   deploy(
     stack: string,
     words: string[],
@@ -181,6 +204,7 @@ export class Backend {
     });
   }
 
+  /** Starts `pulumi` under the watchdogs, so that it cannot outlive this command's locks. */
   private start(args: string[], options: ProgramOptions): Started {
     const started = startPulumi(args, options);
     const { pid } = started.child;
@@ -188,6 +212,7 @@ export class Backend {
     return started;
   }
 
+  /** Lists the stacks in the organization of the base stack, without that prefix in their names. */
   private async list(): Promise<z.infer<typeof listed>> {
     const [owner = ""] = this.prefix.split("/");
     const args = ["stack", "ls", "--json", ...(owner === "" ? [] : [`--organization=${owner}`])];
@@ -196,7 +221,10 @@ export class Backend {
     return all.map((one) => ({ ...one, name: one.name.replace(/^.*\//, "") }));
   }
 
-  /** Gives the stack the configuration and the secrets of the base stack. */
+  /**
+   * Writes the base stack's settings as those of `stack` into the private directory, so that a copy
+   * shares its configuration and secrets. Returns that file and the secrets provider.
+   */
   private configure(stack: string): { file: string; provider: string } {
     const shown = shownPath(this.settings);
     const text =
@@ -216,7 +244,10 @@ export class Backend {
     return { file, provider };
   }
 
-  /** Throws unless it succeeds or fails as `expected`. Ctrl-C does not cut these short steps. */
+  /**
+   * Runs a short command in the private directory, and retries while the stack is locked. Throws
+   * unless it succeeds or fails as `expected`. Ctrl-C does not interrupt it.
+   */
   private pulumi(stack: string | undefined, words: string[], expected?: RegExp): Promise<Finished> {
     const args = [...words, ...PLAIN, ...(stack ? [`--stack=${this.qualified(stack)}`] : [])];
     return poll(PACE, async () => {
@@ -230,10 +261,14 @@ export class Backend {
   }
 }
 
+/** Whether Pulumi failed because of another run's lock, so that a retry can succeed. */
 const isContended = (stderr: string): boolean =>
   CONTENDED.test(stderr) || CONTENDED_OBJECT.test(stderr);
 
-/** Keeps the lines that name the locks. The remedy depends on the caller. */
+/**
+ * Makes `poll` retry, and throw Locked in the end. The error has the machine and the process of
+ * each lock in Pulumi's message, so that the caller can tell whether a killed run has left it.
+ */
 function contended(stack: string, stderr: string): NotYet {
   const locks = stderr.match(/\S+: created by .*/g)?.join("; ") ?? stderr.trim();
   const owners = [...stderr.matchAll(/: created by .*@(.*) \(pid (\d+)\)/g)].map(
@@ -260,12 +295,13 @@ async function loginOf(directory: string): Promise<NodeJS.ProcessEnv> {
 
 const withUrl = z.object({ url: z.string() });
 
-/** The backend that the project file names. */
+/** The URL of the backend in Pulumi.yaml, if it has one. The private project must use the same. */
 function backendOf(directory: string): string | undefined {
   const own: unknown = parse(readFileSync(projectFile(directory) ?? "", "utf8"));
   return z.object({ backend: withUrl }).safeParse(own).data?.backend.url;
 }
 
+/** Asks Pulumi for the URL of its backend, if neither the environment nor the project names one. */
 async function loggedInAt(directory: string): Promise<string> {
   return withUrl.parse(JSON.parse(await pulumiText(directory, ["whoami", "--json"]))).url;
 }

@@ -1,7 +1,15 @@
 /**
- * Erases all that a copy has. The records on the hosts decide, so this also works after a crash,
- * with a broken cluster, and from a checkout whose site is different or has errors. The state stays
- * until the end, because only it knows the hosts of the holder's branch.
+ * Erases a copy: a temporary instance of a site, which a holder such as a pull request has leased.
+ *
+ * An example: `copy down pr-17` erases `dev-2`.
+ * 1. It finds the hosts, and checks that their objects of `dev-2` were created as a copy.
+ * 2. It marks the lease as `removing`, so that no `up` continues with half a copy.
+ * 3. Pulumi destroys what the user's own program has added, such as a DNS record.
+ * 4. The hosts stop the VMs and delete their data.
+ * 5. It removes the stack. That is last, because only its state knows the hosts of that branch.
+ *
+ * The ownership records on the hosts decide what is deleted. So this also works after a crash, with
+ * a broken cluster, and from a checkout whose site is different or has errors.
  */
 import { existsSync } from "node:fs";
 import { z } from "zod";
@@ -10,7 +18,7 @@ import { prefixOf } from "../../base/urn";
 import type { StackName } from "../../base/urn";
 import { COMPONENTS, siteOf } from "../../contract/components";
 import { StackHosts } from "../../provider/operations";
-import type { Remains } from "../../provider/operations";
+import type { StackObjects } from "../../provider/operations";
 import { CliError, EXIT, messageOf } from "../errors";
 import { projectName } from "../state/pulumi";
 import type { Terminal } from "../terminal";
@@ -18,7 +26,7 @@ import { planVisits } from "./hosts";
 import type { Visits } from "./hosts";
 import type { Held, Leases } from "./leases";
 
-/** One command. */
+/** What the steps of one `copy` command share. */
 export interface Run {
   terminal: Terminal;
   leases: Leases;
@@ -33,7 +41,10 @@ const exported = z.looseObject({
   }),
 });
 
-/** Requires the holder's lock. `keepsNumber`: an empty stack remains. */
+/**
+ * Runs the steps above, and throws if a host keeps anything. Requires the holder's lock. With
+ * `keepsNumber`, an empty stack remains, in which the holder can build the copy again.
+ */
 export async function erase(run: Run, copy: Held, { keepsNumber = false } = {}): Promise<void> {
   const { terminal, leases, signal } = run;
   const { backend } = leases;
@@ -54,7 +65,7 @@ export async function erase(run: Run, copy: Held, { keepsNumber = false } = {}):
       throw new CliError(`${stack} still has resources of your own program`, EXIT.failed, remedy);
     }
     await terminal.during(`erasing ${stack}`, () => hosts.removeCopy(name, visited));
-    const [left] = await hosts.remainsOf(name, visited);
+    const [left] = await hosts.objectsOf(name, visited);
     if (left === undefined) return;
     const what = `${left.host} still has ${left.paths.join(", ")}`;
     throw new CliError(what, EXIT.failed, `Make sure that no up of ${stack} runs, and try again.`);
@@ -64,7 +75,10 @@ export async function erase(run: Run, copy: Held, { keepsNumber = false } = {}):
   await backend.import(stack, JSON.stringify({ ...state, deployment }));
 }
 
-/** Without a readable site, the removal uses the hosts and the credentials in the state. */
+/**
+ * Decides which hosts the removal contacts, and with which credentials. A broken site must not
+ * block it, so it then warns and uses only the state.
+ */
 async function visitsOf({ config, terminal }: Run, stack: string, state: string): Promise<Visits> {
   const site = await config().catch((error: unknown) => {
     terminal.note(`warning: ${stack} is removed without the site: ${messageOf(error)}`);
@@ -77,7 +91,11 @@ async function visitsOf({ config, terminal }: Run, stack: string, state: string)
   return { ...visits, config: { ...visits.config, identityFiles } };
 }
 
-/** The hosts on which the copy is erased. Throws if the stack may be a lasting one. */
+/**
+ * Reads the hosts, and returns those on which the copy can be erased. It skips an unreachable host
+ * that has no VM of it. Throws if the objects may be those of a lasting stack, whose data must
+ * stay.
+ */
 async function findHosts(
   { leases, signal, terminal }: Run,
   hosts: StackHosts,
@@ -86,29 +104,35 @@ async function findHosts(
 ): Promise<string[]> {
   const { stack } = name;
   const isRequired = (host: string): boolean => visits.required.includes(host);
-  const look = (host: string): Promise<Remains[] | undefined> =>
-    hosts.remainsOf(name, [host]).catch((error: unknown) => {
+  const look = (host: string): Promise<StackObjects[] | undefined> =>
+    hosts.objectsOf(name, [host]).catch((error: unknown) => {
       if (isRequired(host) || signal.aborted) throw error;
       terminal.note(`warning: skipped ${host}, which has no VM of ${stack}: ${messageOf(error)}`);
       return undefined;
     });
   const found = await Promise.all(visits.hosts.map(look));
   return visits.hosts.filter((host, index) => {
-    const remains = found[index];
-    if (remains === undefined) return false;
-    if (remains.every(({ isCopy }) => isCopy)) return true;
+    const objects = found[index];
+    if (objects === undefined) return false;
+    if (objects.every(({ isCopy }) => isCopy)) return true;
     if (isRequired(host) || !visits.isCopy) throw leases.notACopy(stack, host);
     // These objects belong to a stack of the same name in another backend.
     return false;
   });
 }
 
-/** What a program has added to the site may outlive the VMs, such as a DNS record. */
+/**
+ * Whether the user's own program has added the resource to the site. It may outlive the VMs, as a
+ * DNS record does, so Pulumi must destroy it.
+ */
 export function isTheUsers({ urn, type }: { urn: string; type: string }): boolean {
   if (type.startsWith("kubernetes:")) return siteOf(urn) === undefined;
   return !["pulumi:", "microvm:", COMPONENTS].some((ours) => type.startsWith(ours));
 }
 
+/**
+ * Runs the work with connections to the hosts, outside a run of Pulumi, and closes them afterwards.
+ */
 export async function onHosts<T>(
   { config, leases, signal }: Run,
   stack: string,

@@ -1,6 +1,12 @@
 /**
  * The hosts that the removal of a copy visits. The state of the copy names them. The site of the
  * checkout only adds what has changed since, such as an address or `forget`. Pure.
+ *
+ * An example: a pull request adds the host hv3, and its copy of the site gets a VM there. The
+ * removal runs on the main branch, which lacks hv3. It still visits hv3, with the address in the
+ * state.
+ *
+ * A claim is the record with which a stack reserves its part of a host.
  */
 import { z } from "zod";
 import { nameOf } from "../../base/configSchema";
@@ -32,11 +38,15 @@ export interface Visits {
   isCopy: boolean;
 }
 
-/** `state`: the export of the stack. `site`: undefined if it cannot be read. */
+/**
+ * Decides which hosts a removal contacts, and which of them must answer because the stack has used
+ * them, also in an interrupted operation. `state`: the export of the stack. `site`: undefined if it
+ * cannot be read.
+ */
 export function planVisits(state: string, site: ProviderConfig | undefined): Visits {
   const recorded = parseState(state)?.config;
   if (recorded === undefined) {
-    // The stack has deployed nothing, but it may have taken over the remains of an earlier copy.
+    // The stack has deployed nothing, but it may have taken over the leftovers of an earlier copy.
     const config = site ?? { hosts: {}, agent: false, identityFiles: [] };
     return { config, hosts: Object.keys(config.hosts), required: [], isCopy: false };
   }
@@ -58,21 +68,30 @@ export function planVisits(state: string, site: ProviderConfig | undefined): Vis
   };
 }
 
+/** Whether the resource claims a host for a copy, which proves that the stack is no lasting one. */
 const isClaimOfCopy = ({ type, inputs }: Resource): boolean =>
   type === HYPERVISOR && inputs["copyOf"] !== undefined;
 
+/** Whether it is a copy's claim without VMs. Such a host has no data of it, and need not answer. */
 function isEmptyClaim(one: Resource): boolean {
   const { wants = [] } = one.inputs;
   return isClaimOfCopy(one) && Array.isArray(wants) && wants.length === 0;
 }
 
+/**
+ * The jump host, address and port of a host as one text, to recognize it after a change of its key.
+ */
 const route = ({ address, port, jump }: HostConfig): string =>
   `${jump?.address ?? ""} ${address} ${port}`;
 
+/** Whether two entries have the same host key or route. Names can differ between branches. */
 const isSameMachine = (one: HostConfig, other: HostConfig | undefined): boolean =>
   other !== undefined && (one.hostKey === other.hostKey || route(one) === route(other));
 
-/** The hosts of the checkout, and the other machines that the copy has used. */
+/**
+ * Adds to the site's hosts the machines that only the copy's state has, so that the removal reaches
+ * them too. One gets another name if the site uses its name for a different machine.
+ */
 export function withRecordedHosts(site: ProviderConfig, recorded: ProviderConfig): ProviderConfig {
   const further = Object.entries(recorded.hosts)
     .filter(([, host]) => !Object.values(site.hosts).some((one) => isSameMachine(one, host)))

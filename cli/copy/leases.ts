@@ -1,8 +1,14 @@
 /**
- * Who holds which copy. Pulumi's only atomic step is the creation of a stack, so:
- * - The caller that creates `dev-2` has that number. It then writes its lease as one tag.
- * - Only the caller that has the holder's lock (lock.ts) reads a lease to act on it.
- *   So a holder never gets two copies, and a copy cannot change hands during its removal.
+ * Who holds which copy. A copy is a temporary instance of a site, in a numbered stack. Its lease
+ * names its holder, such as a pull request, and the time after which `copy sweep` may erase it.
+ *
+ * An example: `copy up pr-17` for the stack `dev`.
+ * 1. It takes the lock of the holder `pr-17` (lock.ts), and finds no lease with that name.
+ * 2. It creates the stack `dev-2`. That is Pulumi's only atomic step: one caller gets the number.
+ * 3. It writes the lease as one tag of `dev-2`, deploys the site, and releases the lock.
+ *
+ * Only a command with the holder's lock acts on a lease. So a holder never gets two copies, and a
+ * copy cannot change hands during its removal.
  */
 import { z } from "zod";
 import { printable } from "../../base/printable";
@@ -40,15 +46,20 @@ export interface Held extends Numbered {
   lease: Lease;
 }
 
+/** Whether the stack has a lease. Only then may a command update or erase it. */
 export const isHeld = (one: Numbered): one is Held => one.lease !== undefined;
 
+/** Whether the copy is due for removal: its lease has expired, or a removal is unfinished. */
 export const isOver = ({ expires, removing }: Lease): boolean =>
   removing === true || Date.parse(expires) <= Date.now();
 
 export class Leases {
   constructor(readonly backend: Backend) {}
 
-  /** By number. Includes numbers above `copies.count`: another branch may have a higher one. */
+  /**
+   * Lists the copies by number, with their leases and whether the holder's lock exists. It includes
+   * numbers above `copies.count`, because another branch may have a higher count.
+   */
   async all(): Promise<(Numbered & { isLocked: boolean })[]> {
     const stacks = await this.backend.stacks();
     const found = await Promise.all(stacks.map((stack) => this.read(stack)));
@@ -59,7 +70,10 @@ export class Leases {
       .sort((a, b) => a.number - b.number);
   }
 
-  /** Undefined if the stack is gone, or is known not to be a copy. */
+  /**
+   * Reads the number and the lease of a copy. Undefined if the stack is gone or is no copy: its
+   * name does not fit, or it has a site file of its own and no lease.
+   */
   async read(stack: string): Promise<Numbered | undefined> {
     const copy = copyOfStack(stack);
     if (copy?.of !== this.backend.base) return undefined;
@@ -70,7 +84,11 @@ export class Leases {
     return tags && { stack, number: copy.number, lease };
   }
 
-  /** False if another caller has this stack. */
+  /**
+   * Takes a number: creates its stack, and writes the lease. It first notes the stack on the
+   * holder's lock, so that `recover` finds it after a crash between these steps. False if another
+   * caller has this stack.
+   */
   async take(copy: Held): Promise<boolean> {
     const lock = lockOf(this.backend.base, copy.lease.holder);
     await this.backend.setTag(lock, CREATING_TAG, copy.stack);
@@ -82,12 +100,17 @@ export class Leases {
     return true;
   }
 
+  /** Stores the lease as one tag, so that no reader sees half of a change. */
   write({ stack, lease }: Held): Promise<void> {
     return this.backend.setTag(stack, TAG, JSON.stringify(lease));
   }
 
-  /** Runs the work with the holder's lock. `unlocks`: takes it over without a check. */
-  async as<T>(
+  /**
+   * Runs the work with the holder's lock, after cleaning up behind a killed command that had it.
+   * Throws Locked if another command works for the holder. `unlocks`: takes the lock over without a
+   * check.
+   */
+  async withLock<T>(
     caller: Caller,
     holder: string,
     unlocks: boolean,
@@ -103,7 +126,7 @@ export class Leases {
         this.recover(name, ended, unlocks).catch(withRemedy(remedy)),
       );
       if (!(await acquired.catch(withRemedy(DELETE_LOCK)))) {
-        throw new Locked(`another command works for ${word(holder)}`, remedy);
+        throw new Locked(`another command works for ${shellQuoted(holder)}`, remedy);
       }
       return await work().catch(withRemedy(remedy));
     } finally {
@@ -139,6 +162,7 @@ export class Leases {
     }
   }
 
+  /** The error that stops a removal because a host's objects may be those of a lasting stack. */
   notACopy(stack: string, host: string): CliError {
     return new CliError(
       `${host} has objects of ${stack} that were not created as a copy; nothing was changed`,
@@ -147,11 +171,13 @@ export class Leases {
     );
   }
 
-  /** A command line for a remedy. */
+  /**
+   * A `copy` command for this stack and holder, which the user can paste from an error's remedy.
+   */
   command(verb: string, holder: string): string {
     const stack = this.backend.qualified(this.backend.base);
     const separator = holder.startsWith("-") ? "-- " : "";
-    return `pulumi-microvm -s ${stack} copy ${verb} ${separator}${word(holder)}`;
+    return `pulumi-microvm -s ${stack} copy ${verb} ${separator}${shellQuoted(holder)}`;
   }
 
   /** Removes what killed commands of this lock have left: Pulumi's lock, and an empty stack. */
@@ -177,17 +203,21 @@ export class Leases {
   }
 }
 
-/** `pulumi cancel` does not work for a stack that does not exist. */
+/** The remedy for Pulumi's lock on a stack that does not exist, where `pulumi cancel` fails. */
 export const DELETE_LOCK = "If that process has ended, delete this file in the backend.";
 
+/** A handler for `catch` that rethrows, and gives this remedy to a Locked error that has none. */
 const withRemedy =
   (remedy: string) =>
   (error: unknown): never => {
     throw error instanceof Locked ? new Locked(error.message, error.remedy ?? remedy) : error;
   };
 
-/** A holder as one printable word that Bash and zsh read as that holder. */
-export function word(holder: string): string {
+/**
+ * Quotes a text, such as a holder, as one word of Bash and zsh. Control characters are escaped, so
+ * that it is safe to print and to paste.
+ */
+export function shellQuoted(holder: string): string {
   if (/^[\w@%+:,./-]+$/.test(holder)) return holder;
   if (printable(holder) === holder) return `'${holder.replaceAll("'", "'\\''")}'`;
   const bytes = (text: string): string => Buffer.from(text).toString("hex").replace(/../g, "\\x$&");

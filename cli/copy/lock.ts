@@ -1,5 +1,6 @@
 /**
- * The lock of a holder. It ends by itself, but only when its command can no longer run.
+ * Lets only one `copy` command at a time work for a holder, such as a pull request. The lock ends
+ * by itself, but only when its command can no longer run. For the stack `dev`:
  *
  * 1. A command creates an empty stack, its marker (markers.ts). Every 15 seconds it changes a tag
  *    there: the heartbeat. After 90 seconds without a successful heartbeat, a watchdog kills the
@@ -44,6 +45,7 @@ export class HolderLock {
   private beating: Promise<void> | undefined;
   private isHeld = false;
 
+  /** Names this command's marker, and puts each later `pulumi` process under its watchdog. */
   constructor(
     private readonly backend: Stacks,
     private readonly lock: string,
@@ -54,8 +56,10 @@ export class HolderLock {
   }
 
   /**
-   * False if another command may run. `isForced`: the user says that none does. `silent`: markers
-   * whose commands are known to have ended. If `recover` fails, the next command takes over again.
+   * Takes the lock by the steps above. In a takeover, it calls `recover`, and only then removes the
+   * old markers, so that the next command repeats a failed recovery. False if another command may
+   * run. `isForced`: the user says that none does. `silent`: markers whose commands are known to
+   * have ended.
    */
   async acquire(isForced: boolean, recover: Recover, silent: string[] = []): Promise<boolean> {
     const { backend } = this;
@@ -81,7 +85,10 @@ export class HolderLock {
     return true;
   }
 
-  /** If the lock cannot be removed, the marker stays, so that another command takes over. */
+  /**
+   * Removes the lock and then the marker, and ends the heartbeat and the watchdog. If the lock
+   * cannot be removed, the marker stays, so that another command takes over.
+   */
   async release(): Promise<void> {
     try {
       if (this.isHeld) await this.backend.remove(this.lock);
@@ -95,6 +102,10 @@ export class HolderLock {
     }
   }
 
+  /**
+   * Writes the heartbeat until the release, so that others see that this command runs. Each success
+   * postpones the watchdog. A failure only warns.
+   */
   private async beat(): Promise<void> {
     const { signal } = this.released;
     for (let count = 1; ; count++) {
@@ -113,7 +124,10 @@ export class HolderLock {
     }
   }
 
-  /** False if the lock exists, also with a lock of Pulumi on it from a killed `stack init`. */
+  /**
+   * Tries to get the lock by creating its stack, which only one command can do. False if the lock
+   * exists, also with a lock of Pulumi on it from a killed `stack init`.
+   */
   private async createLock(): Promise<boolean> {
     try {
       return await this.backend.create(this.lock);
@@ -123,11 +137,16 @@ export class HolderLock {
     }
   }
 
+  /** The markers of the other commands that have or want this lock, running or killed. */
   private otherMarkers(stacks: readonly string[]): string[] {
     return stacks.filter((stack) => lockOfMarker(stack) === this.lock && stack !== this.marker);
   }
 
-  /** The other markers, once all of their commands have ended. Undefined if one may run. */
+  /**
+   * Waits until a takeover is safe: no other marker has a heartbeat, including those that appear
+   * meanwhile. Returns these markers. Undefined if a command may run, or if there is no marker to
+   * judge by.
+   */
   private async awaitSilence(silent: Set<string>): Promise<string[] | undefined> {
     const { backend } = this;
     const { terminal, signal } = this.caller;

@@ -1,5 +1,6 @@
 /**
- * The stacks of a holder's lock (lock.ts), and how others see that a command has ended.
+ * The names of the empty Pulumi stacks that form a lock (lock.ts), and how others see that its
+ * command has ended. Each holder of a copy of the site, such as a pull request, has one lock.
  *
  *   dev.lock.HASH             the lock. HASH stands for the holder
  *   dev.run.HASH.ID.MACHINE   the marker of one command, with its heartbeat. MACHINE stands for the
@@ -14,7 +15,10 @@ import { parseAs } from "../../contract/json";
 import type { Backend } from "./backend";
 
 export const HEARTBEAT_TAG = "pulumi-microvm:heartbeat";
-/** The margin lets the plugins of a killed `pulumi` end. It is also the default of all releases. */
+/**
+ * A command without a heartbeat for this long has ended: its watchdog kills it after 90 seconds.
+ * The margin lets the plugins of a killed `pulumi` end. It is also the default of all releases.
+ */
 export const SILENCE_SECONDS = 120;
 const LOOK_MS = 3_000;
 
@@ -23,14 +27,17 @@ const heartbeat = z.object({ count: z.int(), silenceSeconds: z.number().nonnegat
 
 const MARKER = /^(?<base>.+)\.run\.(?<hash>[\da-f]{16})\.[\da-f]{12}(\.(?<machine>[\da-f]{8}))?$/;
 
+/** A short hash of a host name, which is valid in the name of a stack. */
 const machineOf = (hostName: string): string => sha256(hostName).slice(0, 8);
 
+/** The name of the holder's lock. A holder can be any text, so the name has its hash. */
 export const lockOf = (base: string, holder: string): string =>
   `${base}.lock.${sha256(holder).slice(0, 16)}`;
 
+/** Whether the stack is the lock of any holder of a copy of `base`. */
 export const isLock = (base: string, stack: string): boolean => stack.startsWith(`${base}.lock.`);
 
-/** A name for the marker of this command. */
+/** A unique name for the marker of this command, which tells others its lock and its machine. */
 export function newMarker(lock: string): string {
   const id = randomBytes(6).toString("hex");
   return `${lock.replace(/\.lock\.(\w+)$/, ".run.$1")}.${id}.${machineOf(hostname())}`;
@@ -41,13 +48,20 @@ export function lockOfMarker(stack: string): string | undefined {
   return MARKER.test(stack) ? stack.replace(MARKER, "$<base>.lock.$<hash>") : undefined;
 }
 
-/** Whether the command of the marker may have run on this machine. Older markers name none. */
+/**
+ * Whether the marker's command may have run on the named machine, and so may have left a lock of
+ * Pulumi with that name. Older markers name no machine, and match all.
+ */
 export function mayHaveRunOn(marker: string, hostName: string): boolean {
   const machine = MARKER.exec(marker)?.groups?.["machine"];
   return machine === undefined || machine === machineOf(hostName);
 }
 
-/** Watches the markers until their commands must have ended. False if one changes or disappears. */
+/**
+ * Watches the heartbeats of the markers. True if none changes for the whole time of silence: their
+ * commands have then ended, and their lock can be taken over. False as soon as one changes or
+ * disappears.
+ */
 export async function staySilent(
   backend: Pick<Backend, "base" | "tags">,
   markers: readonly string[],

@@ -1,8 +1,12 @@
-/** Removes what killed commands have left in the backend, and nothing of a command that runs. */
-import { existsSync } from "node:fs";
+/**
+ * Removes what killed commands have left in the backend, and nothing of a command that runs.
+ *
+ * An example: a CI job is killed during `copy up`. Pulumi's lock on `dev-2` stays, and would block
+ * every later run. The next command sees that the job's marker (markers.ts) has no heartbeat, and
+ * that the lock is from the same machine. So it removes the lock.
+ */
 import { hostname } from "node:os";
-import { readIfPossible } from "../../base/files";
-import { ifPossible } from "../../contract/errors";
+import { isAlive } from "../../base/processStatus";
 import { Locked } from "./backend";
 import type { Backend, LockOwner } from "./backend";
 import { isLock, mayHaveRunOn } from "./markers";
@@ -19,8 +23,10 @@ export async function cancelLeftUpdate(
   stack: string,
   ended: readonly string[],
 ): Promise<void> {
-  const isLeft = (owner: LockOwner): boolean =>
-    ended.some((marker) => mayHaveRunOn(marker, owner.hostName)) && !runsHere(owner);
+  const isLeft = ({ hostName, pid }: LockOwner): boolean => {
+    const stillRuns = hostName === hostname() && isAlive(pid);
+    return !stillRuns && ended.some((marker) => mayHaveRunOn(marker, hostName));
+  };
   try {
     await backend.requireIdle(stack);
   } catch (error) {
@@ -29,17 +35,10 @@ export async function cancelLeftUpdate(
   }
 }
 
-/** In a container without an init process, a killed process stays as a zombie. */
-function runsHere({ hostName, pid }: LockOwner): boolean {
-  if (hostName !== hostname()) return false;
-  if (!existsSync("/proc/self/status")) return ifPossible(() => process.kill(pid, 0)) === true;
-  return /^State:\t[^Z]/m.test(readIfPossible(`/proc/${pid}/status`) ?? "");
-}
-
 /**
- * The stack that a killed command of this lock has created without writing its lease. Another
- * command may be between these two steps right now. Its lock then names the stack too, or it has
- * written the lease by the second check.
+ * Finds the stack that a killed command of this lock has created without writing its lease. Unless
+ * it is removed, its number stays taken. Undefined if another command may be between these two
+ * steps right now: its lock names the stack too, or it has written the lease by the second check.
  */
 export async function unfinishedStack(
   backend: Pick<Backend, "base" | "stacks" | "tags">,

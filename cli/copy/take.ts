@@ -1,15 +1,22 @@
-/** Finds the copy for `copy up`. Requires the holder's lock. */
+/**
+ * Finds the stack for `copy up`, which leases a temporary copy of the site to a holder, such as a
+ * pull request. Requires the holder's lock.
+ *
+ * An example: `copies.count` is 3, and `pr-17` has no copy. `dev-1` exists, so it is in use.
+ * `dev-2` has no stack, but a host still has its VMs, with an expired lease. So `pr-17` takes
+ * `dev-2`, and erases these leftovers. Its next `copy up` only renews the lease.
+ */
 import { z } from "zod";
 import { sha256 } from "../../base/hash";
 import { runProgram } from "../../base/process";
 import { stackOfCopy } from "../../contract/copies";
 import { parseAs } from "../../contract/json";
-import type { Remains } from "../../provider/operations";
+import type { StackObjects } from "../../provider/operations";
 import { CliError, EXIT } from "../errors";
 import { Locked } from "./backend";
 import { erase, onHosts } from "./erase";
 import type { Run } from "./erase";
-import { DELETE_LOCK, word } from "./leases";
+import { DELETE_LOCK, shellQuoted } from "./leases";
 import type { Held, Lease, Numbered } from "./leases";
 
 /** Extends the lease. Empties the copy first if an `up` cannot continue from what it has. */
@@ -25,7 +32,11 @@ export async function renew(run: Run, own: Held, lease: Lease, checkout: string)
   return copy;
 }
 
-/** Takes the lowest free number. `used`: the stacks that are known to exist. */
+/**
+ * Gives the holder the lowest free number. It starts again if a copy was removed meanwhile, and
+ * otherwise throws with the reason why each number is taken. `used`: the stacks that are known to
+ * exist.
+ */
 export async function takeFree(
   run: Run,
   count: number,
@@ -59,31 +70,39 @@ export async function takeFree(
   );
 }
 
-/** Returns the reason if the number is not free. */
+/**
+ * Tries to take one number, and erases what an earlier copy with it has left on the hosts, so that
+ * the holder inherits no data. Returns the reason if the number is not free, and undefined on
+ * success.
+ */
 async function take(run: Run, copy: Held): Promise<string | undefined> {
   const { stack, lease } = copy;
-  const remains = await onHosts(run, stack, (hosts, name) => hosts.remainsOf(name));
-  const [obstacle] = remains.flatMap((one) => reasonToKeep(one, copy) ?? []);
+  const leftovers = await onHosts(run, stack, (hosts, name) => hosts.objectsOf(name));
+  const [obstacle] = leftovers.flatMap((one) => reasonToKeep(one, copy) ?? []);
   if (obstacle !== undefined) return `${stack}: ${obstacle}`;
-  // With this mark, no `up` resumes the remains, also after a crash.
+  // With this mark, no `up` resumes the leftovers, also after a crash.
   const first: Held =
-    remains.length === 0 ? copy : { ...copy, lease: { ...lease, removing: true } };
+    leftovers.length === 0 ? copy : { ...copy, lease: { ...lease, removing: true } };
   if (!(await run.leases.take(first))) return `${stack}: another caller has just taken it`;
-  if (remains.length === 0) return undefined;
+  if (leftovers.length === 0) return undefined;
   run.terminal.note(`${stack}: erasing what an earlier copy has left on the hosts`);
   await onHosts(run, stack, (hosts, name) => hosts.removeCopy(name));
   await run.leases.write(copy);
   return undefined;
 }
 
-/** For objects on a host without a stack. Their holder may use another backend. */
+/**
+ * Tells why objects on a host must not be erased, although this backend has no stack for them:
+ * their owner may use another backend. Undefined if they are of a copy whose lease has expired or
+ * is this holder's.
+ */
 export function reasonToKeep(
-  remains: Omit<Remains, "machineId">,
+  leftovers: Omit<StackObjects, "machineId">,
   { stack, lease: { holder } }: Held,
 ): string | undefined {
-  const { host, isCopy, paths, lease } = remains;
+  const { host, isCopy, paths, lease } = leftovers;
   if (!isCopy) return `${host} has objects of a lasting stack of this name: ${paths.join(", ")}`;
-  const fields = remains.holderSha256 === undefined ? parseOldLease(lease) : remains;
+  const fields = leftovers.holderSha256 === undefined ? parseOldLease(lease) : leftovers;
   const end = Date.parse(fields.expires ?? "");
   if (Number.isNaN(end)) {
     const remedy = `pulumi stack init ${stack}, and pulumi-microvm purge ${stack} --stack ${stack}`;
@@ -93,28 +112,39 @@ export function reasonToKeep(
   return `${host} has it as ${lease}; until then, only that holder can take it`;
 }
 
-/** 0.7.0 stored only this sentence, with the first 200 characters of the holder. */
-function parseOldLease(lease: string): Pick<Remains, "holderSha256" | "expires"> {
+/**
+ * Reads the holder and the expiry from a lease that release 0.7.0 wrote on a host. It stored only
+ * this sentence, with the first 200 characters of the holder.
+ */
+function parseOldLease(lease: string): Pick<StackObjects, "holderSha256" | "expires"> {
   const [, quoted, expires] = /^held by (.*) until (\S+)$/.exec(lease) ?? [];
   const holder = parseAs(z.string(), quoted);
   return { holderSha256: holder === undefined ? undefined : sha256(holder), expires };
 }
 
+/**
+ * A line for the user: who holds the copy until when, or how to remove a stack without a holder.
+ */
 export function describe({ stack, lease }: Numbered): string {
-  if (lease !== undefined) return `${stack}: held by ${word(lease.holder)} until ${lease.expires}`;
+  if (lease !== undefined)
+    return `${stack}: held by ${shellQuoted(lease.holder)} until ${lease.expires}`;
   const remedy = `pulumi destroy --remove --stack ${stack}`;
   return `${stack}: a stack without a holder. If nobody needs it, run: ${remedy}`;
 }
 
-/** Undefined if Git fails. */
+/** Asks Git a question. Undefined if it fails, because copies also work without a repository. */
 async function git(cwd: string, ...args: string[]): Promise<string | undefined> {
   const result = await runProgram("git", args, { cwd }).catch(() => undefined);
   return result?.code === 0 ? result.stdout.trim() : undefined;
 }
 
+/** The commit of the checkout. The lease records it, so that a rewritten history is noticed. */
 export const headOf = (checkout: string) => git(checkout, "rev-parse", "--verify", "HEAD");
 
-/** `up` never pushes by force. A new clone lacks the old commit, and a shallow one cannot tell. */
+/**
+ * Whether the commit `before` has left the history of `now`, as after a rebase. The copy must then
+ * be built anew, because `up` never pushes by force. False for a shallow clone, which cannot tell.
+ */
 export async function isRewritten(checkout: string, before?: string, now?: string) {
   if (before === undefined || now === undefined || before === now) return false;
   if ((await git(checkout, "merge-base", "--is-ancestor", before, now)) !== undefined) return false;

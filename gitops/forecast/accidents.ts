@@ -1,4 +1,10 @@
-/** Tells an accident from a deliberate removal: finds what in the new tree still needs the data. */
+/**
+ * Tells an accident from a deliberate removal: finds what in the new tree still needs the data.
+ *
+ * An example: a commit removes the PersistentVolumeClaim `data`. If a Deployment of the new tree
+ * still mounts it, that is an accident, and the preview refuses the commit. If the commit removes
+ * the Deployment too, the loss is deliberate, and the preview only reports it.
+ */
 import { basename } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { pathOf } from "../tree/build";
@@ -24,10 +30,15 @@ import {
 import type { Ref } from "./inventory";
 import { chartNameOf, plainValuesOf, releaseDifferences, targetOf } from "./releases";
 
+/** All objects of the new tree, among which the users of a deleted object are searched. */
 const contentsOf = ({ wanted }: Draft): Content[] =>
   [...wanted.values()].flat().map(({ content }) => content);
 
-/** Names what the new tree has that needs a deleted object. Undefined: nothing. */
+/**
+ * Names what in the new tree still needs an object that Flux deletes: the same object, an object in
+ * the deleted namespace, a claim of the deleted volume, or a workload that mounts the deleted
+ * claim. Undefined if nothing does, so the deletion looks deliberate.
+ */
 export async function needOf(draft: Draft, ref: Ref): Promise<string | undefined> {
   // A Kustomization that stays may have lost its objects on purpose.
   if (draft.wanted.has(idOf(ref)) && !isKind(ref, KUSTOMIZATION)) return shown(ref);
@@ -49,6 +60,10 @@ export async function needOf(draft: Draft, ref: Ref): Promise<string | undefined
   return undefined;
 }
 
+/**
+ * Whether an object of the new tree mounts the claim, so that deleting the claim is an accident.
+ * Charts are not rendered here, so a HelmRelease is judged by its values and by Helm's record.
+ */
 async function usesClaim(draft: Draft, content: Content, claim: Ref): Promise<boolean> {
   const { object } = content;
   const ref = keyOf(object);
@@ -69,7 +84,10 @@ async function usesClaim(draft: Draft, content: Content, claim: Ref): Promise<bo
   return manifests.some((one) => mounts(one, claim.name));
 }
 
-/** Names a new HelmRelease that installs the application of a deleted one in its namespace. */
+/**
+ * Names a new HelmRelease that installs the application of a deleted one in its namespace. The user
+ * has then probably renamed the release, and does not expect Helm to delete its data.
+ */
 export async function successorOf(draft: Draft, release: JsonMap): Promise<string | undefined> {
   const { wanted, applied } = draft.versions;
   const old = targetOf(release);
@@ -100,7 +118,10 @@ function isSameApplication(before: JsonMap, after: JsonMap): boolean {
   return keys.filter((key) => Object.hasOwn(after, key)).length >= keys.length / 2;
 }
 
-/** The values of all keys `image` and `repository`, without registries, tags and digests. */
+/**
+ * Collects the names of the images in Helm values, to recognize an application in any version:
+ * `example.org/team/web:1.2` gives `web`. It reads all keys `image` and `repository`.
+ */
 function imagesIn(value: Json): string[] {
   if (Array.isArray(value)) return value.flatMap(imagesIn);
   return Object.entries(isMap(value) ? value : {}).flatMap(([key, inner]) => {
@@ -109,18 +130,30 @@ function imagesIn(value: Json): string[] {
   });
 }
 
-/** Finds a Kustomization that was not read, and to which the lost object may have moved. */
+/**
+ * Finds a Kustomization that was not read, and to which the lost object may have moved. The loss
+ * then counts as an accident, because nothing proves that it is deliberate.
+ */
 export function unreadTakerOf(draft: Draft, loss: Loss): Unread | undefined {
-  return draft.versions.wanted.unread.find((unread) => mayHave(draft, unread, loss));
+  return draft.versions.wanted.unread.find((unread) => mayContain(draft, unread, loss));
 }
 
-function mayHave(draft: Draft, { kustomization: label, isFault }: Unread, loss: Loss): boolean {
+/**
+ * Whether a Kustomization that the preview could not build may contain the lost object after this
+ * commit. Without a build, it searches the text of the files. It is true in three cases:
+ * - The Kustomization is new, and has another source, or a file still mentions the object.
+ * - A file below its path begins to mention the object.
+ * - The commit breaks its build, and may have moved the object to files that it includes.
+ */
+function mayContain(draft: Draft, { kustomization: label, isFault }: Unread, loss: Loss): boolean {
   const { wanted, applied, root } = draft.versions;
   const before = applied.get(root);
   const textNow = (path: string): string => wanted.files?.textOf(path) ?? "";
   const textBefore = (path: string): string => before?.files?.textOf(path) ?? "";
   const isStillStated = (): boolean =>
-    [...(wanted.files?.artifact({}).files.keys() ?? [])].some((one) => states(textNow(one), loss));
+    [...(wanted.files?.artifact({}).files.keys() ?? [])].some((one) =>
+      mentions(textNow(one), loss),
+    );
 
   const running = draft.running.get(label);
   if (running === undefined) {
@@ -131,7 +164,7 @@ function mayHave(draft: Draft, { kustomization: label, isFault }: Unread, loss: 
   const changed = before?.changed ?? [];
   const isBelow = (path: string): boolean => `/${path}`.includes(`/${pathOf(running)}`);
   const gained = changed.filter(
-    (path) => states(textNow(path), loss) && !states(textBefore(path), loss),
+    (path) => mentions(textNow(path), loss) && !mentions(textBefore(path), loss),
   );
   if (gained.some(isBelow)) return true;
 
@@ -147,8 +180,12 @@ function mayHave(draft: Draft, { kustomization: label, isFault }: Unread, loss: 
   return (isRedirected || changed.filter(isBelow).some(reachesOut)) && isStillStated();
 }
 
-/** Whether a file may state the lost object, or one with which it goes. */
-function states(text: string, { ref, within }: Loss): boolean {
+/**
+ * Whether the text of a file has the kind and the name of the lost object, or of an object whose
+ * deletion causes the loss. It is an estimate for files that cannot be built. A name with a
+ * variable matches every name.
+ */
+function mentions(text: string, { ref, within }: Loss): boolean {
   const hasVariableName = /metadata"?:\s*\{?\s*"?name"?:.*\$\{/.test(text);
   return [ref, ...within].some(
     ({ kind, name }) => text.includes(kind) && (text.includes(name) || hasVariableName),

@@ -1,4 +1,14 @@
-/** What Flux creates and changes. The API server is asked about each object that differs. */
+/**
+ * Predicts what Flux creates and changes, for the preview. Nothing is applied.
+ *
+ * An example: a commit changes the storage class of a PersistentVolumeClaim.
+ * 1. `candidatesOf` finds that the claim differs from the commit that Flux runs.
+ * 2. `dryRun` sends it to the API server, which answers that the field is immutable.
+ * 3. `recordChange` warns that the Kustomization will fail. With `force`, Flux deletes the claim
+ *    and creates it again, so it records a loss of data instead.
+ *
+ * `label` is NAMESPACE/NAME of a Kustomization. `draft.unread` lists what the preview cannot tell.
+ */
 import { isDeepStrictEqual } from "node:util";
 import { ApiFailure } from "../../clients/kube/failure";
 import { plural, shortList } from "../../contract/plural";
@@ -31,7 +41,7 @@ import {
 import type { Ref } from "./inventory";
 import { isOfRelease, releaseDifferences, versionInCluster, whyReinstalled } from "./releases";
 
-/** Each costs two requests. Objects whose change can delete data are asked about in any case. */
+/** Limits the time of a preview: each dry run costs two requests. */
 export const MOST_DRY_RUNS = 100;
 const LONGEST_MESSAGE = 300;
 
@@ -51,7 +61,10 @@ export interface Candidate {
   ignored: string[];
 }
 
-/** The objects of a build that differ from what the Kustomization has applied, or may differ. */
+/**
+ * Lists the objects of a new build that differ from what the Kustomization has applied, or may
+ * differ. Only these need a dry run and a line in the plan.
+ */
 export async function candidatesOf(
   draft: Draft,
   label: string,
@@ -91,7 +104,10 @@ export async function candidatesOf(
   return all;
 }
 
-/** The old object without its differences in the ignored fields. */
+/**
+ * Gives the old object the new values of the fields in `spec.ignore`. Flux does not change these
+ * fields, so a comparison must not report them. An entirely secret object stays so.
+ */
 function withoutIgnored(before: Content, after: Content, ignored: readonly string[]): Content {
   const isHidden = Object.keys(before.redacted).length === 0;
   return {
@@ -101,52 +117,26 @@ function withoutIgnored(before: Content, after: Content, ignored: readonly strin
 }
 
 /**
- * Records what Flux does with each candidate. `hasFlux`: without it, the cluster also lacks the
- * namespaces and kinds that a dry run needs.
+ * Records in the draft what Flux does with each candidate, with a dry run where possible, and notes
+ * what stays unchecked. Without Flux (`hasFlux`), there are no dry runs: the cluster also lacks the
+ * namespaces and kinds that they need.
  */
-export async function apply(
+export async function recordChanges(
   draft: Draft,
   all: readonly Candidate[],
   hasFlux: boolean,
 ): Promise<void> {
-  // A dry run would use the old schema.
-  const redefined = all.flatMap(({ ref }) =>
+  const redefinedGroups = all.flatMap(({ ref }) =>
     ref.kind === CRD ? ref.name.replace(/^[^.]*\./, "") : [],
   );
   const possible = all.filter(
     ({ ref, content }) => hasFlux && ref.kind !== CRD && !isEncrypted(content.object),
   );
-  const rank = ({ before, content, from }: Candidate): number =>
-    from === undefined ? 1 : before && !isDeepStrictEqual(before, content) ? 0 : 2;
-  const isRisky = (one: Candidate): boolean =>
-    one.from !== undefined && (hasData(one.ref) || isKind(one.ref, STATEFUL_SET) || isForced(one));
-  const asked = new Set([
-    ...possible.toSorted((a, b) => rank(a) - rank(b)).slice(0, MOST_DRY_RUNS),
-    ...possible.filter(isRisky),
-  ]);
+  const asked = selectForDryRun(possible);
   const answers = await Promise.all(
-    all.map(async (one) => {
-      if (!asked.has(one)) return { one };
-      const both = await Promise.all([
-        draft.live.get(one.ref),
-        draft.live.dryRun(one.content.object, one.kustomization),
-      ]).catch((error: unknown) => {
-        if (one.from !== undefined && hasData(one.ref) && isForced(one)) throw error;
-        return draft.withoutKind(one.ref, error);
-      });
-      if (both === null) return { one };
-      const [found, result] = both;
-      const isMoot =
-        result instanceof ApiFailure &&
-        (result.code === 404 || redefined.includes(groupOf(one.ref)));
-      if (isMoot) return { one, answer: { found, result: undefined } };
-      const isUpdate =
-        found !== undefined && result !== undefined && !(result instanceof ApiFailure);
-      const applied = isUpdate ? withValuesOf(found, one.ignored, result) : result;
-      return { one, answer: { found, result: applied } };
-    }),
+    all.map(async (one) => (asked.has(one) ? dryRun(draft, one, redefinedGroups) : undefined)),
   );
-  for (const { one, answer } of answers) await describe(draft, one, answer);
+  for (const [index, one] of all.entries()) await recordChange(draft, one, answers[index]);
   const note = (some: readonly Candidate[], why: string): void => {
     const names = shortList(3, [...new Set(some.map(({ label }) => label))]);
     if (some.length > 0) draft.unread.push(`${plural(some.length, "object")} of ${names}: ${why}`);
@@ -161,8 +151,56 @@ export async function apply(
   );
 }
 
-/** Records what a Kustomization builds only with its old inputs: see `Versions.interim`. */
-export function applyEarly(draft: Draft, all: readonly Candidate[]): void {
+/**
+ * Chooses the candidates that get a dry run. Up to the limit, edited objects come first, then new
+ * ones, then the rest. Those whose change can delete data are added in any case.
+ */
+function selectForDryRun(possible: readonly Candidate[]): Set<Candidate> {
+  const rank = ({ before, content, from }: Candidate): number => {
+    if (from === undefined) return 1;
+    const isEdited = before !== undefined && !isDeepStrictEqual(before, content);
+    return isEdited ? 0 : 2;
+  };
+  const canDeleteData = (one: Candidate): boolean =>
+    one.from !== undefined && (hasData(one.ref) || isKind(one.ref, STATEFUL_SET) || isForced(one));
+  const first = possible.toSorted((a, b) => rank(a) - rank(b)).slice(0, MOST_DRY_RUNS);
+  return new Set([...first, ...possible.filter(canDeleteData)]);
+}
+
+/**
+ * Asks the API server what the object is now, and what it would be after Flux has applied it.
+ * `redefinedGroups`: the API groups whose definitions the commit changes. Undefined if the server
+ * fails for this kind. Throws instead if `force` could delete data unnoticed.
+ */
+async function dryRun(
+  draft: Draft,
+  one: Candidate,
+  redefinedGroups: readonly string[],
+): Promise<Answer | undefined> {
+  const both = await Promise.all([
+    draft.live.get(one.ref),
+    draft.live.dryRun(one.content.object, one.kustomization),
+  ]).catch((error: unknown) => {
+    if (one.from !== undefined && hasData(one.ref) && isForced(one)) throw error;
+    return draft.noteUnreadableKind(one.ref, error);
+  });
+  if (both === null) return undefined;
+  const [found, result] = both;
+  if (result instanceof ApiFailure) {
+    // The same commit can create the namespace, or change the schema of the kind.
+    const isTooEarly = result.code === 404 || redefinedGroups.includes(groupOf(one.ref));
+    return { found, result: isTooEarly ? undefined : result };
+  }
+  if (found === undefined || result === undefined) return { found, result };
+  return { found, result: withValuesOf(found, one.ignored, result) };
+}
+
+/**
+ * Records the changes that happen only in a race: a Kustomization applies the commit with its old
+ * spec or variables, before its parent changes or deletes it. Objects of the new tree are skipped,
+ * because `recordChanges` has them.
+ */
+export function recordEarlyChanges(draft: Draft, all: readonly Candidate[]): void {
   for (const { label, ref, from, before } of all) {
     if (draft.wanted.has(idOf(ref)) || (from !== undefined && before === undefined)) continue;
     const known = draft.changes.get(label)?.get(idOf(ref));
@@ -179,16 +217,24 @@ interface Answer {
   result: JsonMap | ApiFailure | undefined;
 }
 
-/** Records the change of one object, and the deletions that follow from it. */
-async function describe(draft: Draft, one: Candidate, answer: Answer | undefined): Promise<void> {
+/**
+ * Records one object in the plan as created, changed or moved, with the deletions that follow. If
+ * the dry run was refused, it warns that the Kustomization fails, or records that `force` replaces
+ * the object. `answer`: undefined without a dry run.
+ */
+async function recordChange(
+  draft: Draft,
+  one: Candidate,
+  answer: Answer | undefined,
+): Promise<void> {
   const { label, ref, content, from } = one;
   const { found, result } = answer ?? {};
   const exists = found !== undefined || (result === undefined && from !== undefined);
   if (exists && (isOnlyCreated(content.object) || isExcluded(found ?? {}))) return;
   const fields = detailsOf(one, answer).toSorted((a, b) => Number(isBump(b)) - Number(isBump(a)));
-  const details = exists ? [...(await fateOfRelease(draft, one)), ...fields] : [];
+  const details = exists ? [...(await recordHelmEffects(draft, one)), ...fields] : [];
   if (result instanceof ApiFailure) {
-    const said = refusalOf(one, result);
+    const said = safeMessageOf(one, result);
     if (found !== undefined && isForced(one, found) && isImmutable(result)) {
       draft.add(label, "delete", ref, [`force creates it again: ${said}`, ...details]);
       return cascade(draft, ref, { by: label, within: [], how: "replaces" });
@@ -213,6 +259,11 @@ async function describe(draft: Draft, one: Candidate, answer: Answer | undefined
   else if (details.length > 0) draft.add(label, "change", ref, details);
 }
 
+/**
+ * The lines that tell a reviewer which fields of the object change. It prefers the differences
+ * between the two commits, whose secrets are known, and omits them if the dry run changes nothing.
+ * Without such differences, it shows those between the cluster and the dry run.
+ */
 function detailsOf(one: Candidate, answer?: Answer): string[] {
   const { ref, content, ofRelease, ignored } = one;
   const before = one.before && withoutIgnored(one.before, content, ignored);
@@ -236,8 +287,12 @@ function detailsOf(one: Candidate, answer?: Answer): string[] {
   return [...ofRelease, ...stated.filter((line) => !isSaid(line))];
 }
 
-/** What helm-controller does, if that is not an upgrade. */
-async function fateOfRelease(draft: Draft, one: Candidate): Promise<string[]> {
+/**
+ * Records what the change of a HelmRelease does to its data: the deletions of a reinstallation, or
+ * a note about the data that an upgrade may delete. Returns lines for the plan if Helm reinstalls
+ * the release or waits until it is resumed. Does nothing for other kinds.
+ */
+async function recordHelmEffects(draft: Draft, one: Candidate): Promise<string[]> {
   const { label, ref, content, from = "" } = one;
   const object = isKind(ref, HELM_RELEASE) ? await draft.live.find(ref, "whole") : undefined;
   if (object === undefined) return [];
@@ -258,18 +313,28 @@ async function fateOfRelease(draft: Draft, one: Candidate): Promise<string[]> {
   return [`the release is uninstalled and installed again, because its ${field} changes`, ...lines];
 }
 
+/**
+ * Whether Flux deletes the object and creates it again if an immutable field changes, which loses
+ * its data. The Kustomization, the new object or the one in the cluster can ask for that.
+ */
 function isForced({ kustomization, content }: Candidate, found: JsonMap = {}): boolean {
   const isMarkedSo = (object: JsonMap): boolean =>
     isMarked(object, `${KUSTOMIZE}/force`, "enabled");
   return isTrueAt(kustomization, "spec", "force") || [content.object, found].some(isMarkedSo);
 }
 
-/** Flux takes each invalid object for one with an immutable field (IsImmutableError). */
+/**
+ * Whether this refusal makes Flux replace a forced object. Flux takes each invalid object for one
+ * with an immutable field (IsImmutableError).
+ */
 const isImmutable = ({ code, message }: ApiFailure): boolean =>
   [409, 422].includes(code) || /is immutable|immutable field/.test(message);
 
-/** The API server quotes old and new values. */
-function refusalOf({ content, before, from }: Candidate, failure: ApiFailure): string {
+/**
+ * The API server's reason for refusing a dry run, short enough for the plan. The server quotes old
+ * and new values, so a general text replaces it if either may be secret.
+ */
+function safeMessageOf({ content, before, from }: Candidate, failure: ApiFailure): string {
   const mayBeSecret = isSecretAt(content) || (before ? isSecretAt(before) : from !== undefined);
   const [line = ""] = failure.message.split("\n");
   if (!mayBeSecret) return line.slice(0, LONGEST_MESSAGE);

@@ -1,4 +1,7 @@
-/** How claims and the workloads that use them refer to each other. Pure. */
+/**
+ * How PersistentVolumeClaims and workloads refer to each other. The forecast of Flux's changes uses
+ * it to find the claims that a commit deletes, and those that are still in use. Pure.
+ */
 import { at, isMap, isTrueAt, listAt, textAt } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";
 import { keyOf } from "../tree/objects";
@@ -7,7 +10,9 @@ import type { Kind } from "./inventory";
 
 export const STATEFUL_SET: Kind = { apiVersion: "apps/v1", kind: "StatefulSet" };
 
-/** Whether it is a generic ephemeral volume, which lives only as long as its pod. */
+/**
+ * Whether the claim is a generic ephemeral volume. It ends with its pod, so it has no lasting data.
+ */
 export const isEphemeral = (claim: JsonMap): boolean =>
   listAt(claim, "metadata", "ownerReferences").some(
     (owner) => textAt(owner, "kind") === "Pod" && isTrueAt(owner, "controller"),
@@ -18,7 +23,10 @@ export const deletesWhenScaled = (object: JsonMap): boolean =>
   isKind(keyOf(object), STATEFUL_SET) &&
   textAt(object, "spec", "persistentVolumeClaimRetentionPolicy", "whenScaled") === "Delete";
 
-/** Whether one of the pods of the StatefulSet has the claim, which is TEMPLATE-SET-ORDINAL. */
+/**
+ * Whether the claim belongs to a current replica of the StatefulSet. Its name tells it: `data-db-2`
+ * is from the template `data` of the set `db`, and is in use with three replicas, but not with two.
+ */
 export function isOfReplica(statefulSet: JsonMap, claim: string): boolean {
   const first = Number(at(statefulSet, "spec", "ordinals", "start") ?? 0);
   const replicas = Number(at(statefulSet, "spec", "replicas") ?? 1);
@@ -40,7 +48,10 @@ export function mounts(object: JsonMap, claim: string): boolean {
 export const valuesMount = (values: JsonMap, claim: string): boolean =>
   hasEntry(values, /(claim|claimName|existingPvc)$/i, claim);
 
-/** Searches at any depth, but not in a section with `enabled: false`. */
+/**
+ * Whether a key that matches `key` has the value `text`, at any depth. This finds the name of a
+ * claim without a schema. It skips sections with `enabled: false`, which mount nothing.
+ */
 function hasEntry(value: Json | undefined, key: RegExp, text: string): boolean {
   if (Array.isArray(value)) return value.some((item) => hasEntry(item, key, text));
   if (!isMap(value) || value["enabled"] === false) return false;

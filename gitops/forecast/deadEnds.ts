@@ -1,4 +1,10 @@
-/** Warns of references to objects that neither the new tree nor the cluster will have. */
+/**
+ * Warns of references to objects that neither the new tree nor the cluster will have.
+ *
+ * An example: a commit removes the Kustomization `database`, but `apps` still has it in
+ * `dependsOn`. Flux would wait forever. So the preview warns, and shows the changes of `apps` as on
+ * hold.
+ */
 import {
   formatReferences,
   isAmong,
@@ -25,19 +31,26 @@ const API_VERSIONS: Readonly<Record<string, string>> = {
   ConfigMap: "v1",
 };
 
+/**
+ * Adds the API version, which a reference lacks and a lookup needs. Unlisted kinds are sources of
+ * Flux.
+ */
 const refOf = (key: ObjectKey): Ref => ({
   ...key,
   apiVersion: API_VERSIONS[key.kind] ?? `${FLUX_GROUPS.source}/v1`,
 });
 
-/** Adds the warnings, and puts the Kustomizations on hold. Call it when all deletions are known. */
+/**
+ * Warns of each reference to an object that will not exist, unless it was reported already, and
+ * marks the Kustomizations that it blocks. Call it when all deletions are known.
+ */
 export async function checkReferences(draft: Draft, reading: Reading): Promise<void> {
   const { tree } = draft.versions;
   const broken: (Reference & { absence: string })[] = [];
   for (const reference of await openReferences(tree)) {
     const absence = await absenceOf(draft, reference);
     if (absence === undefined) continue;
-    hold(draft, reference);
+    markAsBlocked(draft, reference);
     // A seed checks its release only until Flux has it.
     const isAdopted =
       !isKustomization(reference.from) && draft.listed.has(idOf(refOf(reference.from)));
@@ -47,16 +60,23 @@ export async function checkReferences(draft: Draft, reading: Reading): Promise<v
   draft.warnings.push(...formatReferences(locatorOf({ ...reading, tree }), broken));
 }
 
-/** The warnings for a tree whose Flux somebody else installs later. */
+/**
+ * Warns of broken references from the tree alone, for a cluster in which somebody else installs
+ * Flux later.
+ */
 export function warningsWithoutFlux(reading: Reading): Promise<string[]> {
   const context = { tree: reading.tree, locate: locatorOf(reading), isSourceUnknown: true };
   return referenceWarnings(context, reading.reported ?? []);
 }
 
+/** Returns a function that finds the file and line of a value, so that a warning can name them. */
 const locatorOf = ({ directory, tree }: Reading): Locate =>
   valueLocator(directory, tree.objects, ofSetting(undefined));
 
-/** Tells why the object will not exist. Undefined: it will, or it may. */
+/**
+ * Tells why the target of a reference will not exist, as a phrase for the warning. Undefined if it
+ * will exist, or may: only a certain absence is reported.
+ */
 async function absenceOf(draft: Draft, { from, to }: Reference): Promise<string | undefined> {
   const { live, running, wanted, deleted, versions } = draft;
   const ref = refOf(to);
@@ -74,12 +94,16 @@ async function absenceOf(draft: Draft, { from, to }: Reference): Promise<string 
   if (to.kind === "ConfigMap" && running.size === 0) return undefined;
   const found = await live
     .find(ref, "metadata")
-    .catch((error: unknown) => draft.withoutKind(ref, error));
+    .catch((error: unknown) => draft.noteUnreadableKind(ref, error));
   return found === undefined ? "neither the tree nor the cluster has" : undefined;
 }
 
-/** With its old spec, a Kustomization can still apply the commit if that lacks the reference. */
-function hold({ running, lacking }: Draft, { from, to }: Reference): void {
+/**
+ * Records that a Kustomization cannot apply the commit because the target of its reference is
+ * missing, so that the plan shows it as on hold. If only its new spec has the reference, it is not
+ * blocked: it can still apply the commit with its old spec.
+ */
+function markAsBlocked({ running, lacking }: Draft, { from, to }: Reference): void {
   if (!isKustomization(from)) return;
   const now = running.get(namespaced(from));
   const isBlocked = now === undefined || referencesOf(now).some((one) => isSame(one.to, to));

@@ -8,6 +8,9 @@
  * 4. `drop`: `shop` has the namespace too, but may apply it too late. So Flux deletes it.
  * 5. `cascade`: the claim goes with its namespace, which is a loss. The new tree still has the
  *    namespace, so the loss is also an accident, which verdict.ts refuses.
+ *
+ * Nothing is deleted here: the functions record a prediction in the draft. The variable `label` is
+ * NAMESPACE/NAME of a Kustomization, and its inventory is Flux's list of what it has applied.
  */
 import { isDeepStrictEqual } from "node:util";
 import { plural } from "../../contract/plural";
@@ -60,25 +63,38 @@ interface Departure {
   condition: string;
 }
 
-/** Drops the objects that a Kustomization has in its inventory, but not in its new build. */
+/**
+ * Records what happens to the objects that a Kustomization has in its inventory, but not in its new
+ * build. A commit that turns pruning off can come too late for them.
+ */
 export async function prune(draft: Draft, label: string, build: Build): Promise<void> {
   if (prunes(build.kustomization.object)) await dropStale(draft, label, build, "", "");
   else if (prunesEarly(draft, label)) await dropStale(draft, label, build, "", EARLY);
   else await dropStale(draft, label, build, "prune is false", "");
 }
 
-/** Like `prune`, for what the Kustomization builds with its old spec: see `Versions.interim`. */
+/**
+ * Records what a Kustomization prunes if it builds the commit with its old spec or variables,
+ * before its parent has updated them. This race can delete objects that the new tree has.
+ */
 export async function pruneEarly(draft: Draft, label: string, build: Build): Promise<void> {
   if (prunesEarly(draft, label)) await dropStale(draft, label, build, "", EARLY);
 }
 
-/** Whether the Kustomization can prune for the new commit before its parent changes it. */
+/**
+ * Whether the Kustomization can prune for the new commit before its parent changes it. All
+ * Kustomizations start on a commit at once, unless `dependsOn` makes them wait.
+ */
 function prunesEarly({ running }: Draft, label: string): boolean {
   const now = running.get(label);
   const awaitsParent = awaitedBy(label, (name) => running.get(name)).includes(ownerOf(now));
   return prunes(now) && !isSuspended(now) && !awaitsParent;
 }
 
+/**
+ * Records the outcome for each object that the build no longer has. `Departure` explains `orphaned`
+ * and `condition`.
+ */
 async function dropStale(
   draft: Draft,
   label: string,
@@ -92,7 +108,10 @@ async function dropStale(
   }
 }
 
-/** The inventory without the build, and without what a commit that the checkout lacks has added. */
+/**
+ * The objects that Flux may prune: those of the inventory that the new build lacks. If Flux runs a
+ * newer commit than the checkout has, what that commit added does not count as removed.
+ */
 function staleIn(draft: Draft, label: string, build: Build): Ref[] {
   const objects = draft.objectsOf(build);
   const stale = inventoryOf(draft.running.get(label)).filter((ref) => !objects.has(idOf(ref)));
@@ -126,6 +145,7 @@ const RULES: readonly { when: Partial<Facts>; outcome: Outcome }[] = [
   { when: { isTakenFirst: true, mayRelabel: false }, outcome: "stay" },
 ];
 
+/** Looks up in `RULES` whether an object that leaves its Kustomization is deleted. */
 function outcomeOf(facts: Facts): Outcome {
   const rule = RULES.find(({ when }) => isDeepStrictEqual({ ...facts, ...when }, facts));
   return rule?.outcome ?? "delete";
@@ -137,7 +157,7 @@ async function drop(draft: Draft, departure: Departure): Promise<void> {
   // Null: its kind cannot be read, so nothing is known that keeps it.
   const found = await draft.live
     .find(ref, "applied")
-    .catch((error: unknown) => draft.withoutKind(ref, error));
+    .catch((error: unknown) => draft.noteUnreadableKind(ref, error));
   if (found === undefined) return;
   const effect = effectOfLastApply(draft, departure);
   const rivals = rivalsOf(draft, departure);
@@ -153,20 +173,26 @@ async function drop(draft: Draft, departure: Departure): Promise<void> {
     draft.add(label, "abandon", ref, [orphaned || "a label or an annotation keeps it"]);
   } else if (outcome === "delete") {
     const condition = facts.isOwn ? departure.condition : EARLY;
-    const race = effect === "rescue" ? `it stays ${EARLY}` : condition;
+    const race = effect === "keep" ? `it stays ${EARLY}` : condition;
     draft.add(label, "delete", ref, [race, ...recreationsOf(draft, ref, rivals)]);
     await cascade(draft, ref, { ...cause, isRace: race !== "" || rivals.length > 0 });
   }
 }
 
-/** The other Kustomizations that put their label on the object when they apply the new tree. */
+/**
+ * The other Kustomizations that put their label on the object when they apply the new tree. One
+ * that does so in time prevents the deletion.
+ */
 function rivalsOf({ wanted }: Draft, { label, ref }: Departure): string[] {
   return (wanted.get(idOf(ref)) ?? [])
     .filter((one) => one.label !== label && !isOnlyCreated(one.content.object))
     .map((one) => one.label);
 }
 
-/** A line for each Kustomization that has a deleted object in the new tree. */
+/**
+ * Lines for the plan that tell which Kustomizations of the new tree create a deleted object again,
+ * so that the reviewer sees that it returns.
+ */
 function recreationsOf({ wanted }: Draft, ref: Ref, rivals: readonly string[]): string[] {
   return (wanted.get(idOf(ref)) ?? []).map(({ label }) => {
     const unless = rivals.includes(label) ? ", unless it takes it over first" : "";
@@ -176,23 +202,27 @@ function recreationsOf({ wanted }: Draft, ref: Ref, rivals: readonly string[]): 
 
 /**
  * Tells what a Kustomization does to the object if it applies the commit just before it is deleted.
- * `relabel`: it puts its label on it. `rescue`: it protects it, or forgets it without pruning it.
+ * `relabel`: it puts its label on it. `keep`: it protects it, or forgets it without pruning it.
  */
 function effectOfLastApply(
   draft: Draft,
   { label, ref, cause }: Departure,
-): "relabel" | "rescue" | "none" {
+): "relabel" | "keep" | "none" {
   const isDeleted = cause.within.length > 0;
   const build = draft.versions.interim?.builds.get(label);
   if (!isDeleted || build === undefined) return "none";
   const id = idOf(ref);
   const found = build.objects.find(({ object }) => idOf(draft.refOf(object)) === id)?.object;
-  if (found === undefined) return prunes(build.kustomization.object) ? "none" : "rescue";
+  if (found === undefined) return prunes(build.kustomization.object) ? "none" : "keep";
   if (isOnlyCreated(found)) return "none";
-  return isProtected(found) ? "rescue" : "relabel";
+  return isProtected(found) ? "keep" : "relabel";
 }
 
-/** Whether `taker` has its label on an object before `deleter` looks at it. */
+/**
+ * Whether the Kustomization `taker` is certain to put its label on the object before `deleter`
+ * prunes. Only then does the object move between them without a deletion. Usually `deleter` must
+ * depend on `taker`, in both its old and its new spec.
+ */
 function appliesFirst(draft: Draft, taker: string, deleter: string, ref: Ref): boolean {
   const { running, versions } = draft;
   // A Kustomization applies its objects before it deletes any.
@@ -207,62 +237,70 @@ function appliesFirst(draft: Draft, taker: string, deleter: string, ref: Ref): b
   return specs.every((find) => awaitedBy(deleter, find).includes(taker));
 }
 
-/** Records the deletion of an object, and of all that goes with it. */
+/**
+ * Records the deletion of an object, and recursively of all that goes with it: the contents of a
+ * namespace, the objects of a definition, a Kustomization, a ResourceSet or a release, and what it
+ * owns. An object with data is a loss. It is also an accident if the new tree needs it, or needs an
+ * object on the way to it.
+ */
 export async function cascade(draft: Draft, ref: Ref, outer: Cause): Promise<void> {
   const { live } = draft;
   const id = idOf(ref);
-  const cause = { ...outer, kept: (await needOf(draft, ref)) ?? outer.kept };
+  const cause = { ...outer, neededBy: (await needOf(draft, ref)) ?? outer.neededBy };
   // Each object is visited once, and again for each accident, because each has its own remedy.
-  const visited = cause.kept === undefined ? draft.deleted : draft.needed;
-  const way = cause.kept === undefined ? id : `${id} ${idOf(cause.within[0] ?? ref)}`;
-  if (visited.has(way)) return;
-  visited.add(way);
+  const visited = cause.neededBy === undefined ? draft.deleted : draft.needed;
+  const visit = cause.neededBy === undefined ? id : `${id} ${idOf(cause.within[0] ?? ref)}`;
+  if (visited.has(visit)) return;
+  visited.add(visit);
   draft.deleted.add(id);
   const inner = { ...cause, within: [...cause.within, ref] };
-  const lose = (remark = ""): void => {
+  const recordLoss = (remark = ""): void => {
     draft.losses.set(id, { ...cause, ref, remark });
-    if (cause.kept !== undefined) draft.accidents.push({ ...cause, ref });
+    if (cause.neededBy !== undefined) draft.accidents.push({ ...cause, ref });
   };
-  const all = async (objects: readonly JsonMap[]): Promise<void> => {
+  const cascadeAll = async (objects: readonly JsonMap[]): Promise<void> => {
     for (const one of objects) await cascade(draft, keyOf(one), inner);
   };
   if (hasData(ref)) {
-    if (await live.find(ref, "metadata")) lose();
+    if (await live.find(ref, "metadata")) recordLoss();
   } else if (isKind(ref, NAMESPACE)) {
-    await all(await objectsInNamespace(draft, ref));
+    await cascadeAll(await objectsInNamespace(draft, ref));
   } else if (ref.kind === CRD) {
     const objects = await objectsOfDefinition(draft, ref);
     const stated = objects.map(keyOf).find((one) => draft.wanted.has(idOf(one)));
-    cause.kept ??= stated && shown(stated);
-    if (objects.length > 0) lose(`it has ${plural(objects.length, "object")}`);
-    await all(objects);
+    cause.neededBy ??= stated && shown(stated);
+    if (objects.length > 0) recordLoss(`it has ${plural(objects.length, "object")}`);
+    await cascadeAll(objects);
   } else if (isKind(ref, KUSTOMIZATION)) {
     await finalize(draft, `${ref.namespace}/${ref.name}`, inner);
   } else if (isKind(ref, RESOURCE_SET)) {
-    await all(await objectsOfSet(draft, ref));
+    await cascadeAll(await objectsOfSet(draft, ref));
   } else if (isKind(ref, HELM_RELEASE)) {
     const release = await live.find(ref, "whole");
     if (release === undefined || isSuspended(release)) return;
-    const kept = cause.kept ?? (await successorOf(draft, release));
-    await uninstall(draft, release, { ...inner, kept });
+    const neededBy = cause.neededBy ?? (await successorOf(draft, release));
+    await uninstall(draft, release, { ...inner, neededBy });
   }
-  await all(await orphansOf(draft, ref));
+  await cascadeAll(await orphansOf(draft, ref));
 }
 
-/** Drops the inventory of a Kustomization that is deleted. */
+/**
+ * Records what happens to the inventory of a deleted Kustomization. Flux's finalizer deletes these
+ * objects too, unless the spec orphans them.
+ */
 async function finalize(draft: Draft, label: string, cause: Cause): Promise<void> {
   const found = draft.running.get(label);
   if (found === undefined) return;
   // It is created again, and its objects are unknown: they are probably the same.
   const isBack = draft.wanted.has(idOf(keyOf(found))) && !draft.versions.wanted.builds.has(label);
-  const inner = isBack ? { ...cause, kept: shown(keyOf(found)) } : cause;
+  const inner = isBack ? { ...cause, neededBy: shown(keyOf(found)) } : cause;
   const condition = cause.isRace === true ? "if its Kustomization is deleted" : "";
   for (const ref of inventoryOf(found)) {
     await drop(draft, { label, ref, cause: inner, orphaned: whyOrphaned(found), condition });
   }
 }
 
-/** Records the deletion of the objects of a Helm release. */
+/** Records what Helm deletes when it uninstalls a release, which can include claims. */
 export async function uninstall(draft: Draft, release: JsonMap, cause: Cause): Promise<void> {
   const manifests = await installedBy(draft, release);
   for (const ref of deletableOf(manifests)) await cascade(draft, ref, cause);

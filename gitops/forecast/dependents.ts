@@ -1,4 +1,9 @@
-/** Finds the objects that Kubernetes, Helm or the flux-operator delete with another one. */
+/**
+ * Finds the objects that Kubernetes, Helm or the flux-operator delete with another one.
+ *
+ * The forecast of Flux's changes follows them to find indirect losses of data. For example, a
+ * deleted namespace takes a HelmRelease along, and Helm then deletes its PersistentVolumeClaim.
+ */
 import { isTrueAt, listAt, textAt } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";
 import { groupOf, isMarked, keyOf, labelOf } from "../tree/objects";
@@ -24,11 +29,13 @@ import type { Kind, Ref } from "./inventory";
 /** The kinds that hold data, or whose deletion takes other objects along. */
 const RELEVANT: readonly Kind[] = [...WITH_DATA, HELM_RELEASE, KUSTOMIZATION, RESOURCE_SET];
 
+/** What is deleted with a namespace, as far as it has data or can lead to data. */
 export async function objectsInNamespace({ live }: Draft, { name }: Ref): Promise<JsonMap[]> {
   const lists = await Promise.all(RELEVANT.map((kind) => live.list(kind, "metadata")));
   return lists.flat().filter((one) => keyOf(one).namespace === name);
 }
 
+/** The custom resources of a CustomResourceDefinition, which Kubernetes deletes with it. */
 export async function objectsOfDefinition({ live }: Draft, ref: Ref): Promise<JsonMap[]> {
   const found = await live.get(ref);
   const version = listAt(found, "spec", "versions").find((one) => isTrueAt(one, "served"));
@@ -37,7 +44,10 @@ export async function objectsOfDefinition({ live }: Draft, ref: Ref): Promise<Js
   return live.list({ apiVersion, kind: textAt(found, "spec", "names", "kind") }, "metadata");
 }
 
-/** What the flux-operator deletes with a ResourceSet. */
+/**
+ * What the flux-operator deletes with a ResourceSet: its inventory, without the objects that
+ * disable pruning. Nothing if the set is not reconciled.
+ */
 export async function objectsOfSet({ live }: Draft, ref: Ref): Promise<JsonMap[]> {
   const isOff = (one: JsonMap, what: string) =>
     isMarked(one, `${groupOf(ref)}/${what}`, "disabled");
@@ -47,7 +57,10 @@ export async function objectsOfSet({ live }: Draft, ref: Ref): Promise<JsonMap[]
   return found.flatMap((one) => (one === undefined || isOff(one, "prune") ? [] : [one]));
 }
 
-/** What a HelmRelease has installed in this cluster. Notes it if that is unknown. */
+/**
+ * The manifests that a HelmRelease has installed in this cluster, which Helm may delete. If Helm's
+ * record is unreadable, it returns none, and notes the gap for the preview.
+ */
 export async function installedBy(draft: Draft, release: JsonMap): Promise<JsonMap[]> {
   if (isRemote(release)) return [];
   const manifests = await draft.live.manifestsOf(release);
@@ -59,7 +72,10 @@ export async function installedBy(draft: Draft, release: JsonMap): Promise<JsonM
   return manifests ?? [];
 }
 
-/** The manifests that Helm can delete. It looks for `keep` in its record, not in the cluster. */
+/**
+ * The objects of a release that Helm can delete: those without the resource policy `keep`. Helm
+ * looks for that policy in its record, not in the cluster.
+ */
 export function deletableOf(manifests: readonly JsonMap[]): Ref[] {
   return manifests.flatMap((one) => {
     const policy = textAt(one, "metadata", "annotations", "helm.sh/resource-policy");
@@ -70,7 +86,10 @@ export function deletableOf(manifests: readonly JsonMap[]): Ref[] {
   });
 }
 
-/** The objects with data that an upgrade of the release can delete, depending on its chart. */
+/**
+ * The objects with data that an upgrade of the release can delete, depending on its chart. Charts
+ * are not rendered here, so the preview can only name them as a risk.
+ */
 export async function dataAtStake(draft: Draft, release: JsonMap): Promise<Ref[]> {
   const manifests = await installedBy(draft, release);
   const all = new Map(deletableOf(manifests).map((ref) => [idOf(ref), ref]));
@@ -81,7 +100,7 @@ export async function dataAtStake(draft: Draft, release: JsonMap): Promise<Ref[]
   return [...all.values()].filter(hasData);
 }
 
-/** The claims of the pods that a StatefulSet has. */
+/** The claims of the replicas of a StatefulSet, which scaling it down can delete. */
 export async function claimsOf({ live }: Draft, statefulSet: JsonMap): Promise<JsonMap[]> {
   return (await live.list(CLAIM, "metadata")).filter((claim) => {
     const { namespace, name } = keyOf(claim);
@@ -92,11 +111,14 @@ export async function claimsOf({ live }: Draft, statefulSet: JsonMap): Promise<J
 // Owners. An operator's custom resource can own a StatefulSet, which owns its claims if it has
 // `whenDeleted: Delete`. Kubernetes deletes an object when it has deleted all of its owners.
 
-/** What Kubernetes deletes because this object goes, as far as it leads to data. */
+/**
+ * The objects that Kubernetes' garbage collector deletes with `ref`, because no other owner of
+ * theirs remains. Only those count that can lead to data.
+ */
 export async function orphansOf(draft: Draft, ref: Ref): Promise<JsonMap[]> {
   const orphans: JsonMap[] = [];
   for (const one of await ownedBy(draft, ref)) {
-    const others = ownersOf(one).filter((owner) => !isOwner(owner, ref));
+    const others = ownersOf(one).filter((owner) => !refersTo(owner, ref));
     const found = await Promise.all(others.map((owner) => lookUp(draft, owner)));
     const stays = found.some((owner) => owner && !draft.deleted.has(idOf(keyOf(owner))));
     if (!stays) orphans.push(one);
@@ -104,17 +126,22 @@ export async function orphansOf(draft: Draft, ref: Ref): Promise<JsonMap[]> {
   return orphans;
 }
 
+/** The objects that name `ref` as an owner and can lead to data. The cluster is read only once. */
 async function ownedBy(draft: Draft, ref: Ref): Promise<JsonMap[]> {
   draft.owned ??= chainsOfOwners(draft);
-  return (await draft.owned).filter((one) => ownersOf(one).some((owner) => isOwner(owner, ref)));
+  return (await draft.owned).filter((one) => ownersOf(one).some((owner) => refersTo(owner, ref)));
 }
 
-/** The relevant objects that have an owner, and their owners at any depth. */
+/**
+ * Collects the owned objects through which a deletion can reach data. The API cannot list what an
+ * object owns, so this starts at the relevant kinds and follows their owners upward. Throws if the
+ * claims cannot be listed.
+ */
 async function chainsOfOwners(draft: Draft): Promise<JsonMap[]> {
   const listOf = (kind: Kind): Promise<JsonMap[] | null> =>
     draft.live.list(kind, "metadata").catch((error: unknown) => {
       if (isKind(kind, CLAIM)) throw error;
-      return draft.withoutKind(kind, error);
+      return draft.noteUnreadableKind(kind, error);
     });
   const lists = await Promise.all([...RELEVANT, NAMESPACE].map(listOf));
   const all = new Set(lists.flatMap((list) => list ?? []));
@@ -130,7 +157,10 @@ async function chainsOfOwners(draft: Draft): Promise<JsonMap[]> {
   return [...all].filter((one) => ownersOf(one).length > 0);
 }
 
-/** Each has the namespace of the object, also if it is cluster-wide. */
+/**
+ * The `ownerReferences` of an object, in a form that can be looked up. They name no namespace, so
+ * each gets that of the object, also if the owner is cluster-wide.
+ */
 function ownersOf(object: JsonMap): Ref[] {
   return listAt(object, "metadata", "ownerReferences").map((owner: Json) => ({
     apiVersion: textAt(owner, "apiVersion"),
@@ -140,11 +170,20 @@ function ownersOf(object: JsonMap): Ref[] {
   }));
 }
 
-function isOwner(owner: Ref, ref: Ref): boolean {
+/**
+ * Whether an owner reference means the object `ref`. An empty namespace is cluster-wide, and
+ * matches any.
+ */
+function refersTo(owner: Ref, ref: Ref): boolean {
   const isInScope =
     [ref.namespace, owner.namespace].includes("") || ref.namespace === owner.namespace;
   return owner.kind === ref.kind && owner.name === ref.name && isInScope;
 }
 
+/**
+ * Reads an owner from the cluster. Undefined if it is gone, and null if its kind cannot be read.
+ */
 const lookUp = (draft: Draft, owner: Ref): Promise<JsonMap | undefined | null> =>
-  draft.live.find(owner, "metadata").catch((error: unknown) => draft.withoutKind(owner, error));
+  draft.live
+    .find(owner, "metadata")
+    .catch((error: unknown) => draft.noteUnreadableKind(owner, error));

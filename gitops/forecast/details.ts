@@ -1,4 +1,10 @@
-/** Describes how an object changes, without a secret value. Pure. */
+/**
+ * Describes for the preview how an object changes, without a secret value. Pure.
+ *
+ * Each object comes in two forms: the real one, and a redacted one with other text in place of its
+ * secrets. A value is shown only if both forms agree. For example, a new image gives
+ * `spec.containers[web].image: web:1 -> web:2`, and a new password only `data.password changes`.
+ */
 import { isDeepStrictEqual } from "node:util";
 import { at, isMap, mapAt, scalarText, sortedJson } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";
@@ -14,7 +20,9 @@ interface Side {
   redacted: Json | undefined;
 }
 
-const isOpen = ({ object, redacted }: Side): boolean => isDeepStrictEqual(object, redacted);
+/** Whether the value may be shown, because redaction has left it unchanged. */
+const hasNoSecret = ({ object, redacted }: Side): boolean => isDeepStrictEqual(object, redacted);
+/** The children of a map by key, or of a list by index, so that both are read alike. */
 const entriesOf = (value: Json | undefined): Map<string, Json> =>
   new Map(typeof value === "object" && value !== null ? Object.entries(value) : []);
 
@@ -25,14 +33,17 @@ interface Part {
   next: Side;
 }
 
-/** `PATH: OLD -> NEW` for each field that differs. A secret on one side hides both. */
+/**
+ * Compares two values recursively, and returns `PATH: OLD -> NEW` for each field that differs. A
+ * secret on one side hides both.
+ */
 export function differences(before: Side, after: Side, path = ""): string[] {
   const sides = [before, after];
   if (isDeepStrictEqual(before.object, after.object)) return [];
   const areLists = sides.every(({ object }) => Array.isArray(object));
   const areMaps = sides.every(({ object }) => object === undefined || isMap(object));
   if (!areLists && !areMaps) {
-    return sides.every(isOpen)
+    return sides.every(hasNoSecret)
       ? valueChange(path, before.object, after.object)
       : redactedChange(path, before.redacted, after.redacted);
   }
@@ -52,6 +63,7 @@ interface Parts {
   isReordered: boolean;
 }
 
+/** Pairs the fields of two maps by key for their comparison, also those that only one has. */
 function fieldsOf(before: Side, after: Side, path: string): Parts {
   const old = childrenOf(before);
   const next = childrenOf(after);
@@ -64,6 +76,10 @@ function fieldsOf(before: Side, after: Side, path: string): Parts {
   return { parts, isReordered: false };
 }
 
+/**
+ * The `name` by which an item of a list is recognized, such as a container. Undefined if it has
+ * none.
+ */
 const nameOf = (item: Json | undefined): string | undefined =>
   scalarText(at(item, "name")) || undefined;
 
@@ -74,7 +90,11 @@ const IDENTITIES: readonly ((item: Json) => string | undefined)[] = [
   (item) => (nameOf(item) === undefined ? shapeOf(sortedJson(item)) : undefined),
 ];
 
-/** Pairs the items by identity, so that an insertion does not change those after it. */
+/**
+ * Pairs the items of two lists by identity, so that an insertion does not show all later items as
+ * changed, and tells whether their order changes. A path has the name of the item, or its index if
+ * the name is missing or secret.
+ */
 function itemsOf(before: Side, after: Side, path: string): Parts {
   const listOf = ({ object }: Side): Json[] => (Array.isArray(object) ? object : []);
   const isAnonymous = (item: Json): boolean => nameOf(item) === undefined;
@@ -92,6 +112,7 @@ function itemsOf(before: Side, after: Side, path: string): Parts {
   return { parts, isReordered: order.some((from, index) => from < (order[index - 1] ?? 0)) };
 }
 
+/** Returns a lookup of a child in both forms, so that each level knows what is secret. */
 function childrenOf({ object, redacted }: Side): (key: string) => Side {
   const plain = entriesOf(object);
   const hidden = entriesOf(redacted);
@@ -102,7 +123,11 @@ function childrenOf({ object, redacted }: Side): (key: string) => Side {
 export const isBump = (line: string): boolean =>
   /^\S*(chart|image|tag|version)( changes)?: .* -> /i.test(line);
 
-/** The fields in which a dry run differs from the cluster. Its values may be secret. */
+/**
+ * Names the fields in which a dry run differs from the object in the cluster, without the status
+ * and the metadata that the server manages. Any value in the cluster may be secret, so none of them
+ * is shown.
+ */
 export function liveDifferences(live: JsonMap, result: JsonMap, { redacted }: Content): string[] {
   const own = (object: JsonMap): JsonMap => {
     const [labels, annotations] = [
@@ -114,7 +139,10 @@ export function liveDifferences(live: JsonMap, result: JsonMap, { redacted }: Co
   return differences({ object: own(live), redacted: {} }, { object: own(result), redacted });
 }
 
-/** For text that no build has redacted: names in the cluster, and messages of programs. */
+/**
+ * Returns a function that replaces secret values, and names made from them, with `[secret]`. It is
+ * for text that no build has redacted: names in the cluster, and messages of programs.
+ */
 export function masking(values: readonly string[], names: readonly string[]) {
   const escaped = (texts: readonly string[]): string[] =>
     [...new Set(texts)]

@@ -1,4 +1,10 @@
-/** A forecast while it is made: what is known, and what has been found so far. */
+/**
+ * The working state of a forecast, which predicts what Flux does with a commit. Each step adds its
+ * findings, and verdict.ts turns them into the plan of the preview.
+ *
+ * `label` is NAMESPACE/NAME of a Kustomization. Its inventory is Flux's list of what it has
+ * applied, and its build is what it makes from a version of the tree.
+ */
 import { isOutage } from "../../clients/kube/failure";
 import type { FluxAction, FluxChange } from "../../contract/fluxPlan";
 import type { Build } from "../tree/build";
@@ -19,8 +25,8 @@ export interface Cause {
   within: Ref[];
   /** What the Kustomization does to the outermost one. */
   how: "deletes" | "reinstalls" | "replaces" | "scales down";
-  /** What the new tree still has of them. */
-  kept?: string | undefined;
+  /** Names what in the new tree still needs the object. If set, a loss is an accident. */
+  neededBy?: string | undefined;
   /** It depends on the order in which Flux reconciles. */
   isRace?: boolean;
 }
@@ -46,6 +52,7 @@ export class Draft {
   /** Kustomization -> an object that it refers to, and that will not exist. */
   readonly lacking = new Map<string, string>();
   readonly warnings: string[] = [];
+  /** What the forecast cannot tell, each with the reason. */
   readonly unread: string[] = [];
   /** Id -> the Kustomizations that have the object in the new tree. */
   readonly wanted = new Map<string, { label: string; content: Content }[]>();
@@ -54,6 +61,7 @@ export class Draft {
   /** The objects that have an owner and lead to data, once they have been read. */
   owned: Promise<JsonMap[]> | undefined;
 
+  /** Indexes the inventories, so that the steps can look up which Kustomization has an object. */
   constructor(
     readonly live: Live,
     /** The Kustomizations in the cluster, by NAMESPACE/NAME. */
@@ -65,6 +73,9 @@ export class Draft {
     }
   }
 
+  /**
+   * Adds the objects of these builds to `wanted`, so that later steps know what the new tree has.
+   */
   want(builds: ReadonlyMap<string, Build>): void {
     for (const [label, build] of builds) {
       for (const [id, content] of this.objectsOf(build)) {
@@ -73,25 +84,37 @@ export class Draft {
     }
   }
 
-  /** kustomize gives a namespace also to cluster-wide kinds that it does not know. */
+  /**
+   * Identifies a built object as the inventories do, so that the two can be matched. kustomize
+   * gives a namespace also to cluster-wide kinds that it does not know. That namespace is dropped
+   * if an inventory has the object without one.
+   */
   refOf(object: JsonMap): Ref {
     const bare = { ...keyOf(object), namespace: "" };
     return this.listed.has(idOf(bare)) ? bare : keyOf(object);
   }
 
+  /** The objects of a build by id, for comparisons with an inventory or another build. */
   objectsOf({ objects }: Build): Map<string, Content> {
     return new Map(objects.map((one) => [idOf(this.refOf(one.object)), one]));
   }
 
-  /** What the Kustomization has applied. Undefined: unknown. */
+  /**
+   * The objects that the Kustomization has applied, by id: the old side of a comparison. If Flux is
+   * ahead of the checkout, they are those of the common commit. Undefined if that version cannot be
+   * built.
+   */
   appliedBy(label: string): Map<string, Content> | undefined {
     const { applied, ahead, root } = this.versions;
     const build = applied.get(ahead === undefined ? label : root)?.builds.get(label);
     return build && this.objectsOf(build);
   }
 
-  /** For `catch`. One kind that cannot be read must not block the commit that repairs it. */
-  withoutKind({ kind }: Kind, error: unknown): null {
+  /**
+   * Handles a failed read in a `catch`. If the API server fails for this kind, it notes the gap and
+   * returns null: one broken kind must not block the commit that repairs it. Throws other errors.
+   */
+  noteUnreadableKind({ kind }: Kind, error: unknown): null {
     if (!isOutage(error)) throw error;
     this.unread.push(
       `the state of the kind ${kind}: the API server fails for it with status ${error.code}. ` +
@@ -100,18 +123,25 @@ export class Draft {
     return null;
   }
 
-  /** A deletion stands, whatever else is found for the object. */
+  /**
+   * Records a change for the plan. It replaces an earlier one of the object, but never hides a
+   * deletion.
+   */
   add(label: string, action: FluxAction, ref: Ref, details: readonly string[] = []): void {
     const all = remembered(this.changes, label, () => new Map<string, FluxChange>());
     if (all.get(idOf(ref))?.action === "delete") return;
     all.set(idOf(ref), { action, object: shown(ref), details: details.filter(Boolean) });
   }
 
-  /** Why the Kustomization does not apply the new tree now. Empty: it does. */
+  /**
+   * Tells why the changes of a Kustomization are on hold, as a phrase for the plan: it is
+   * suspended, has a refused object, lacks a referenced one, or waits for such a Kustomization. For
+   * a deleted one, its parent decides. Empty if Flux acts now.
+   */
   whyHeld(label: string): string {
     const { builds, unread } = this.versions.wanted;
     const specOf = (name: string) => builds.get(name)?.kustomization.object;
-    const own = (name: string): string => {
+    const obstacleOf = (name: string): string => {
       if (staysSuspended(this.running.get(name), specOf(name) ?? {})) return "is suspended";
       if (this.refused.has(name)) return `cannot apply ${this.refused.get(name) ?? ""}`;
       if (this.lacking.has(name)) return `needs the missing ${this.lacking.get(name) ?? ""}`;
@@ -122,12 +152,12 @@ export class Draft {
     if (spec === undefined) {
       const parent = ownerOf(this.running.get(label));
       const isDeleted = this.deleted.has(idOf(keyOf(this.running.get(label) ?? {})));
-      return isDeleted && own(parent) ? `${parent} ${own(parent)}` : "";
+      return isDeleted && obstacleOf(parent) ? `${parent} ${obstacleOf(parent)}` : "";
     }
-    if (own(label) !== "") return `it ${own(label)}`;
+    if (obstacleOf(label) !== "") return `it ${obstacleOf(label)}`;
     const makers = this.running.has(label) ? [] : (this.wanted.get(idOf(keyOf(spec))) ?? []);
     const awaited = awaitedBy(label, (name) => specOf(name) ?? this.running.get(name));
-    const first = [...makers.map((one) => one.label), ...awaited].find(own);
-    return first === undefined ? "" : `it waits for ${first}, which ${own(first)}`;
+    const first = [...makers.map((one) => one.label), ...awaited].find(obstacleOf);
+    return first === undefined ? "" : `it waits for ${first}, which ${obstacleOf(first)}`;
   }
 }

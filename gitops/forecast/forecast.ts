@@ -1,10 +1,25 @@
-/** What Flux does with the tree of the checkout: docs/flux-changes.md. Changes nothing. */
+/**
+ * Predicts what Flux will do with the tree of the checkout, so that a preview can show it and
+ * refuse an accidental loss of data: docs/flux-changes.md. Changes nothing.
+ *
+ * An example: a commit raises the image of the Deployment `web`, and removes the file of its
+ * PersistentVolumeClaim `data`.
+ * 1. versions.ts builds the tree of the checkout, and that of the commit that Flux runs.
+ * 2. deletions.ts finds `data` in the inventory of its Kustomization, but not in the new build. So
+ *    Flux will prune it. accidents.ts finds that `web` still mounts it.
+ * 3. applications.ts sends `web` to the API server as a dry run, and records the new image.
+ * 4. deadEnds.ts looks for references to missing objects.
+ * 5. retention.ts tells whether the volume of `data` outlives the claim.
+ * 6. verdict.ts writes the plan, and refuses the commit because of the accident.
+ *
+ * All steps write to one `Draft`. In this folder, `label` is NAMESPACE/NAME of a Kustomization.
+ */
 import { ApiFailure } from "../../clients/kube/failure";
 import type { KubeRequests } from "../../clients/kube/objectClient";
 import type { FluxPlan } from "../../contract/fluxPlan";
 import type { Build } from "../tree/build";
 import { isKustomization, keyOf, labelOf } from "../tree/objects";
-import { apply, applyEarly, candidatesOf } from "./applications";
+import { recordChanges, recordEarlyChanges, candidatesOf } from "./applications";
 import type { Candidate } from "./applications";
 import { checkReferences, warningsWithoutFlux } from "./deadEnds";
 import { prune, pruneEarly } from "./deletions";
@@ -28,7 +43,10 @@ const NO_CLUSTER: KubeRequests = {
   request: () => Promise.reject(new ApiFailure(404, "NotFound", "there is no cluster")),
 };
 
-/** Without `api`, the cluster does not exist yet. Rejects if the API does not answer. */
+/**
+ * Runs the steps above, and returns the plan, the warnings and any refusal, without secret values.
+ * Without `api`, the cluster does not exist yet. Rejects if the API does not answer.
+ */
 export async function forecast(
   reading: Reading,
   api: KubeRequests | undefined,
@@ -47,22 +65,24 @@ export async function forecast(
   if (api === undefined) {
     draft.unread.push("what the cluster has: it does not run yet, so each object counts as new");
   }
+  // First the Kustomizations of the tree, then those outside it that remain after its deletions.
   const candidates: Candidate[] = [];
   const rest = new Map(versions.interim?.builds);
-  for (let next = versions.wanted.builds; next.size > 0; next = takeOutside(draft, rest)) {
+  for (let next = versions.wanted.builds; next.size > 0; next = takeOutsideTree(draft, rest)) {
     draft.want(next);
     for (const [label, build] of next) {
       await prune(draft, label, build);
       candidates.push(...(await candidatesOf(draft, label, build)));
     }
   }
+  // The rest can apply the commit with their old spec, before their parent changes or deletes them.
   const early: Candidate[] = [];
   for (const [label, build] of rest) {
     await pruneEarly(draft, label, build);
     early.push(...(await candidatesOf(draft, label, build)));
   }
-  await apply(draft, candidates, running.size > 0);
-  applyEarly(draft, early);
+  await recordChanges(draft, candidates, running.size > 0);
+  recordEarlyChanges(draft, early);
   await checkReferences(draft, reading);
   const losses = await judgeLosses(draft, delivery);
   const mask = maskOf(draft);
@@ -75,25 +95,32 @@ export async function forecast(
 }
 
 /**
- * Takes the Kustomizations that stay and apply the commit, although the tree does not lead to them:
- * people have created them, or their parent is suspended, fails or has left them behind.
+ * Removes from `rest`, and returns, the builds of the Kustomizations that the new tree does not
+ * lead to, but that stay in the cluster. They apply the commit too, so their changes belong in the
+ * plan. People have created them, or their parent is suspended, fails or has left them behind.
+ *
+ * One call takes the topmost ones and the children that they still build. The caller records what
+ * these delete before it asks for more.
  */
-function takeOutside(draft: Draft, rest: Map<string, Build>): Map<string, Build> {
+function takeOutsideTree(draft: Draft, rest: Map<string, Build>): Map<string, Build> {
   const { running, wanted, deleted, versions } = draft;
-  const isOpen = (label: string): boolean => rest.has(label) && !versions.wanted.builds.has(label);
-  const isFree = (label: string): boolean => {
+  const isOutsideTree = (label: string): boolean =>
+    rest.has(label) && !versions.wanted.builds.has(label);
+  const staysUnmanaged = (label: string): boolean => {
     const id = idOf(keyOf(running.get(label) ?? {}));
-    return isOpen(label) && running.has(label) && !wanted.has(id) && !deleted.has(id);
+    return isOutsideTree(label) && running.has(label) && !wanted.has(id) && !deleted.has(id);
   };
   const taken = new Map(
-    [...rest].filter(([label]) => isFree(label) && !isFree(ownerOf(running.get(label)))),
+    [...rest].filter(
+      ([label]) => staysUnmanaged(label) && !staysUnmanaged(ownerOf(running.get(label))),
+    ),
   );
   // The loop also visits what it adds.
   for (const [label, { objects }] of taken) {
     rest.delete(label);
     for (const kustomization of objects.filter(({ object }) => isKustomization(keyOf(object)))) {
       const child = labelOf(kustomization.object);
-      const build = isOpen(child) && !isSuspended(kustomization.object) && rest.get(child);
+      const build = isOutsideTree(child) && !isSuspended(kustomization.object) && rest.get(child);
       if (build) taken.set(child, { ...build, kustomization });
     }
   }

@@ -1,19 +1,26 @@
 /**
  * `spec.ignore` of a Kustomization: the fields that Flux sets when it creates an object, and never
  * changes afterwards (fluxcd/pkg ssa: hasDriftedWithIgnore, computeDriftedPaths). Pure.
+ *
+ * The preview must not report changes of them. For example, with the pointer `/spec/replicas`, a
+ * commit that edits only the replicas changes nothing.
  */
 import { ifPossible } from "../../contract/errors";
-import { at, isMap, listAt, reach, textAt, textMapAt, textsAt } from "../tree/json";
+import { at, isMap, listAt, atPath, textAt, textMapAt, textsAt } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";
 import { keyOf } from "../tree/objects";
 
-/** The JSON pointers of the rules that select the object. */
+/** The fields of the object that the Kustomization does not update, as JSON pointers. */
 export function ignoredPaths(kustomization: JsonMap, object: JsonMap): string[] {
   return listAt(kustomization, "spec", "ignore")
     .filter((rule) => selects(at(rule, "target"), object))
     .flatMap((rule) => textsAt(rule, "paths"));
 }
 
+/**
+ * Whether the `target` of an ignore rule applies to the object. Its group, version, kind, namespace
+ * and name are regular expressions. An absent field or selector matches all.
+ */
 function selects(target: Json | undefined, object: JsonMap): boolean {
   const { apiVersion, ...key } = keyOf(object);
   const [version = "", group = ""] = apiVersion.split("/").reverse();
@@ -28,7 +35,9 @@ function selects(target: Json | undefined, object: JsonMap): boolean {
   );
 }
 
-/** Evaluates a selector such as `app=web,tier in (a,b),!test`. */
+/**
+ * Whether labels or annotations satisfy a rule's selector, such as `app=web,tier in (a,b),!test`.
+ */
 function hasLabels(selector: string, labels: Readonly<Record<string, string>>): boolean {
   const terms = selector.split(/,(?![^(]*\))/).filter((term) => term.trim() !== "");
   return terms.every((term) => {
@@ -41,7 +50,10 @@ function hasLabels(selector: string, labels: Readonly<Record<string, string>>): 
   });
 }
 
-/** `target`, with what `source` has at these pointers. So the two do not differ there. */
+/**
+ * Returns `target` with the values of `source` at these pointers, so that a comparison of the two
+ * finds no difference in ignored fields.
+ */
 export function withValuesOf(
   source: JsonMap,
   pointers: readonly string[],
@@ -49,18 +61,22 @@ export function withValuesOf(
 ): JsonMap {
   return pointers.reduce((all, pointer) => {
     const keys = pointer.split("/").map((key) => key.replaceAll("~1", "/").replaceAll("~0", "~"));
-    const result = keys.length > 1 ? copied(source, keys.slice(1), all) : all;
+    const result = keys.length > 1 ? withValueAt(source, keys.slice(1), all) : all;
     return isMap(result) ? result : all;
   }, target);
 }
 
-function copied(
+/**
+ * Does the work of `withValuesOf` for one path of keys, recursively. If `source` lacks the value,
+ * the key is removed from the result. Lists keep their length.
+ */
+function withValueAt(
   source: Json | undefined,
   [key, ...rest]: readonly string[],
   target: Json | undefined,
 ): Json | undefined {
   if (key === undefined) return source;
-  const value = copied(reach(source, [key]), rest, reach(target, [key]));
+  const value = withValueAt(atPath(source, [key]), rest, atPath(target, [key]));
   if (Array.isArray(target)) {
     return target.map((item, index) => (String(index) === key ? (value ?? item) : item));
   }

@@ -1,6 +1,8 @@
 /**
  * What a Kustomization in the cluster has applied, and when kustomize-controller deletes it
  * (kustomization_controller.go: prune, finalize, checkDependencies). Pure.
+ *
+ * The forecast of Flux's changes uses these rules to predict which data a commit deletes.
  */
 import { at, isTrueAt, listAt, textAt } from "../tree/json";
 import type { JsonMap } from "../tree/json";
@@ -42,15 +44,20 @@ export const WITH_DATA: readonly Kind[] = [
   ...OF_CEPH.map((kind) => ({ apiVersion: "ceph.rook.io/v1", kind })),
 ];
 
+/** Whether both have the same kind and API group. The version does not change what an object is. */
 export const isKind = (a: Kind, b: Kind): boolean => a.kind === b.kind && groupOf(a) === groupOf(b);
 
+/** Whether objects of this kind hold data, so that their deletion is reported as a loss. */
 export const hasData = (ref: Kind): boolean => WITH_DATA.some((kind) => isKind(kind, ref));
 
-/** The same in all versions of the API. */
+/** The key of an object in maps and sets. It omits the API version, which a commit can change. */
 export const idOf = (ref: Ref): string =>
   [groupOf(ref), ref.kind, ref.namespace, ref.name].join("/");
 
-/** Entries are `NAMESPACE_NAME_GROUP_KIND`, with `__` for a colon in the name. */
+/**
+ * Parses Flux's list of the objects that a Kustomization has applied, and so may prune. Entries are
+ * `NAMESPACE_NAME_GROUP_KIND`, with `__` for a colon in the name.
+ */
 export function inventoryOf(kustomization: JsonMap | undefined): Ref[] {
   return listAt(kustomization, "status", "inventory", "entries").map((entry) => {
     const [, namespace = "", name = "", group = "", kind = ""] =
@@ -60,13 +67,17 @@ export function inventoryOf(kustomization: JsonMap | undefined): Ref[] {
   });
 }
 
-/** NAMESPACE/NAME of the Kustomization that has applied the object last. Empty: none. */
+/**
+ * NAMESPACE/NAME of the Kustomization that has applied the object last, from Flux's labels. Only
+ * that one prunes it. Empty: none.
+ */
 export function ownerOf(object: JsonMap | undefined): string {
   const label = (key: string): string =>
     textAt(object, "metadata", "labels", `${KUSTOMIZE}/${key}`);
   return label("name") && `${label("namespace")}/${label("name")}`;
 }
 
+/** Whether a label or an annotation keeps Flux from pruning the object. */
 export const isProtected = (live: JsonMap): boolean =>
   isMarked(live, `${KUSTOMIZE}/prune`, "disabled") || isExcluded(live);
 
@@ -74,12 +85,19 @@ export const isProtected = (live: JsonMap): boolean =>
 export const isOnlyCreated = (object: JsonMap): boolean =>
   isExcluded(object) || isMarked(object, `${KUSTOMIZE}/ssa`, "IfNotPresent");
 
+/** Whether a Kustomization or a HelmRelease is paused, so that it applies and deletes nothing. */
 export const isSuspended = (object?: JsonMap): boolean => isTrueAt(object, "spec", "suspend");
+/** Whether a Kustomization deletes the objects that leave its build. */
 export const prunes = (object?: JsonMap): boolean => isTrueAt(object, "spec", "prune");
+/** Whether a Kustomization or a HelmRelease acts on another cluster, which is not forecast. */
 export const isRemote = (object: JsonMap): boolean =>
   at(object, "spec", "kubeConfig") !== undefined;
 
-/** Its parent undoes a suspension by the tree or by kubectl, but not one by `flux suspend`. */
+/**
+ * Whether an object that is suspended in the cluster is still so after the commit, so that its
+ * changes wait. Its parent undoes a suspension by the tree or by kubectl, but not one by
+ * `flux suspend`.
+ */
 export function staysSuspended(live: JsonMap | undefined, wanted: JsonMap): boolean {
   if (!isSuspended(live)) return false;
   if (ownerOf(live) === "" || ownerOf(live) === labelOf(wanted)) return true;
@@ -98,10 +116,15 @@ export function whyOrphaned(live: JsonMap): string {
   return policy === "MirrorPrune" && !prunes(live) ? "prune is false" : "";
 }
 
+/** Whether two Kustomizations read the same source, and so get the same commits. */
 export const hasSameSource = (a: JsonMap, b: JsonMap): boolean =>
   isSame(sourceKeyOf(a), sourceKeyOf(b));
 
-/** The Kustomizations that must have applied a commit before this one begins with it. */
+/**
+ * The Kustomizations that must have applied a commit before this one begins with it. It follows
+ * `dependsOn` at any depth. Flux waits for the same commit only if both have the same source, and
+ * the entry has no `readyExpr`. `label` and the results are NAMESPACE/NAME.
+ */
 export function awaitedBy(label: string, find: (label: string) => JsonMap | undefined): string[] {
   const all = new Set([label]);
   // The loop also visits what it adds.

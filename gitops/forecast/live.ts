@@ -1,4 +1,7 @@
-/** The cluster, as a forecast reads it. It changes nothing, and sends each read once. */
+/**
+ * Reads the cluster for the forecast of Flux's changes. It changes nothing. Each read is sent once,
+ * so that the steps can ask freely, and get the same answers.
+ */
 import { within } from "../../base/wait";
 import { parseManifests } from "../../clients/helm/manifests";
 import { recordPath, releaseOf } from "../../clients/helm/release";
@@ -16,9 +19,10 @@ import type { Kind, Ref } from "./inventory";
 const LONGEST_SECONDS = 600;
 const PAGE = { limit: "500" };
 
+/** Narrows an answer of the API to a JSON object. Anything else becomes an empty one. */
 const asMap = (value: unknown): JsonMap => (isMap(value) ? value : {});
 
-/** Rejects if the API does not answer. */
+/** The cached reads of one forecast. Its methods reject if the API does not answer. */
 export class Live {
   private readonly limits = within(
     { deadline: 0, signal: new AbortController().signal },
@@ -34,7 +38,10 @@ export class Live {
 
   constructor(private readonly api: KubeRequests) {}
 
-  /** All objects of a kind. `applied`: the metadata of those that Flux applies. */
+  /**
+   * All objects of a kind, or none if the cluster lacks the kind. `part` keeps the answer small:
+   * `applied` asks only for the metadata of the objects that Flux applies.
+   */
   list({ apiVersion, kind }: Kind, part: "whole" | "metadata" | "applied"): Promise<JsonMap[]> {
     return remembered(this.lists, `${apiVersion} ${kind} ${part}`, async () => {
       const path = await this.pathOf({ apiVersion, kind, namespace: "", name: "" });
@@ -53,13 +60,18 @@ export class Live {
     });
   }
 
+  /** Reads one whole object, without listing its kind. Undefined if it or its kind is missing. */
   async get(ref: Ref): Promise<JsonMap | undefined> {
     const path = await this.pathOf(ref);
     const found = path === undefined ? undefined : await this.objects.get(path);
     return found && asMap(found);
   }
 
-  /** The object after the Kustomization has applied it. Undefined: its kind is not served. */
+  /**
+   * Asks the API server what the object would be after the Kustomization has applied it, with
+   * Flux's field manager and labels. A refusal is returned, because the preview reports it.
+   * Undefined if the kind is not served.
+   */
   async dryRun(object: JsonMap, kustomization: JsonMap): Promise<JsonMap | ApiFailure | undefined> {
     const path = await this.pathOf(keyOf(object));
     if (path === undefined) return undefined;
@@ -80,7 +92,10 @@ export class Live {
     }
   }
 
-  /** What a HelmRelease has installed. Undefined if Helm's record cannot be read. */
+  /**
+   * The objects that a HelmRelease has installed, from the Secret in which Helm records its last
+   * revision. An uninstall deletes these. Undefined if that record cannot be read.
+   */
   async manifestsOf(release: JsonMap): Promise<JsonMap[] | undefined> {
     const [last] = listAt(release, "status", "history");
     if (!isMap(last)) return [];
@@ -94,6 +109,10 @@ export class Live {
     );
   }
 
+  /**
+   * The URL path of an object, or of its collection if the name is empty. The API's discovery gives
+   * the plural and the scope. Undefined if the kind is not served, or the API version is malformed.
+   */
   private async pathOf({ apiVersion, kind, namespace, name }: Ref): Promise<string | undefined> {
     if (!/^([a-z0-9][a-z0-9.-]*\/)?\w+$/.test(apiVersion)) return undefined;
     const kinds = await servedKinds(this.once, this.limits, apiVersion);
@@ -105,6 +124,9 @@ export class Live {
   }
 }
 
+/**
+ * Returns the value of the key. Only the first call makes and stores it, so no work is repeated.
+ */
 export function remembered<T>(known: Map<string, T>, key: string, make: () => T): T {
   const value = known.get(key) ?? make();
   known.set(key, value);

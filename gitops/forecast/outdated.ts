@@ -4,6 +4,9 @@
  * An example: a commit renames the variable in `name: ${CLAIM:=data}`, and in the ConfigMap or the
  * spec that sets it. The Kustomization begins to build at once, before anything has changed these.
  * So it builds the name `data`, and prunes the real claim.
+ *
+ * To predict such a loss, the forecast builds the tree once more with the old inputs. That is the
+ * interim version.
  */
 import { isDeepStrictEqual } from "node:util";
 import { at, listAt, mapAt, merged, textAt } from "../tree/json";
@@ -26,9 +29,15 @@ export interface OldInputs {
   variables: Content[];
 }
 
+/**
+ * A Kustomization of the cluster as the new tree has it. Undefined if the tree does not build it.
+ */
 const nextOf = (one: JsonMap, { builds }: Tree): JsonMap | undefined =>
   builds?.get(labelOf(one))?.kustomization.object;
 
+/**
+ * Whether `dependsOn` makes `one` wait until `other` has applied the commit, which prevents a race.
+ */
 const awaits = (one: JsonMap, other: string, running: Running): boolean =>
   awaitedBy(labelOf(one), (name) => running.get(name)).includes(other);
 
@@ -40,7 +49,10 @@ export function hasOldSpec(one: JsonMap, tree: Tree, running: Running): boolean 
   return !awaits(one, ownerOf(one), running) && !isDeepStrictEqual(inputsOf(one), inputsOf(next));
 }
 
-/** The parts of the spec that decide what is built, without the defaults of the API server. */
+/**
+ * The parts of the spec that decide what is built, without the defaults of the API server. If they
+ * are equal in the cluster and in the tree, an early build gives the same objects.
+ */
 function inputsOf(kustomization: JsonMap): unknown[] {
   const postBuild = mapAt(kustomization, "spec", "postBuild");
   return [
@@ -52,7 +64,11 @@ function inputsOf(kustomization: JsonMap): unknown[] {
   ];
 }
 
-/** `followers`: the Kustomizations in the cluster that get the commit. */
+/**
+ * Collects the inputs of the interim version: the Kustomizations that can build the commit with an
+ * old spec or old variables, and snapshots of these variables. `followers`: the Kustomizations in
+ * the cluster that get the commit.
+ */
 export async function oldInputsOf(
   followers: readonly JsonMap[],
   tree: Tree,
@@ -65,8 +81,8 @@ export async function oldInputsOf(
     const stale = mayBeEarly && hasNext ? await staleSources(one, tree, running, live) : [];
     const isOutdated = stale.length > 0 || hasOldSpec(one, tree, running);
     return {
-      kustomizations: isOutdated ? [withCopies(one, stale)] : [],
-      variables: stale.flatMap(({ found }) => (found === undefined ? [] : copyOf(found))),
+      kustomizations: isOutdated ? [withSnapshots(one, stale)] : [],
+      variables: stale.flatMap(({ found }) => (found === undefined ? [] : snapshotOf(found))),
     };
   };
   const all = await Promise.all(followers.map(ofOne));
@@ -82,7 +98,10 @@ interface StaleSource {
   found: JsonMap | undefined;
 }
 
-/** The sources of variables that can change after the Kustomization has read them. */
+/**
+ * The ConfigMaps and Secrets from which the Kustomization can read old variables: their data
+ * differs between the cluster and the new tree, and it does not wait for their update.
+ */
 async function staleSources(
   one: JsonMap,
   { objects }: Tree,
@@ -102,20 +121,30 @@ async function staleSources(
   return stale;
 }
 
-/** The reader prefers an object of the tree, so the copy gets a name that no object can have. */
-const nameOfCopy = (name: string): string => `${name} (in the cluster)`;
+/**
+ * The name of the snapshot of a ConfigMap or Secret. No real object can have it, because the reader
+ * of the tree would prefer the tree's new object of the same name.
+ */
+const snapshotName = (name: string): string => `${name} (in the cluster)`;
 
-function copyOf(source: JsonMap): Content {
-  const name = nameOfCopy(textAt(source, "metadata", "name"));
+/**
+ * Renames a ConfigMap or Secret of the cluster, so that the interim version can read its old
+ * variables. All of it counts as secret.
+ */
+function snapshotOf(source: JsonMap): Content {
+  const name = snapshotName(textAt(source, "metadata", "name"));
   return { object: merged(source, { metadata: { name } }), redacted: {} };
 }
 
-/** The Kustomization with the copies in place of its stale sources. */
-function withCopies(one: JsonMap, stale: readonly StaleSource[]): JsonMap {
+/**
+ * Points the Kustomization at the snapshots of its stale sources, so that it builds with old
+ * variables.
+ */
+function withSnapshots(one: JsonMap, stale: readonly StaleSource[]): JsonMap {
   if (listAt(one, "spec", "postBuild", "substituteFrom").length === 0) return one;
   const substituteFrom = variableSources(one).map((source) => ({
     kind: source.kind,
-    name: stale.some(({ key }) => isSame(key, source)) ? nameOfCopy(source.name) : source.name,
+    name: stale.some(({ key }) => isSame(key, source)) ? snapshotName(source.name) : source.name,
     optional: source.isOptional,
   }));
   return merged(one, { spec: { postBuild: { substituteFrom } } });

@@ -1,4 +1,11 @@
-/** What changes for a HelmRelease, also through the objects that it refers to. Pure. */
+/**
+ * What a commit changes for a HelmRelease, also through the objects that it refers to.
+ *
+ * An example: a commit edits only a ConfigMap in `valuesFrom`. The HelmRelease is the same, but
+ * Helm upgrades it. So the preview shows `values.replicas: 1 -> 2` for the release.
+ *
+ * `part` selects the real form of an object, or the redacted form, which has no secrets.
+ */
 import { basename, join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { parseDocument } from "yaml";
@@ -25,38 +32,52 @@ export interface Release {
 
 const indexes = new WeakMap<Version, Map<string, Content>>();
 
+/**
+ * Finds an object that the release refers to, in the same version of the tree, which it indexes
+ * once.
+ */
 function referred({ content, version }: Release, reference: Json | undefined): Content | undefined {
   let index = indexes.get(version);
   if (index === undefined) {
-    const all = [
-      ...[...version.builds.values()].flatMap(({ objects }) => objects),
-      ...version.given,
-    ];
+    const built = [...version.builds.values()].flatMap(({ objects }) => objects);
+    const all = [...built, ...version.given];
     index = new Map(all.map((one) => [shown(keyOf(one.object)), one]));
     indexes.set(version, index);
   }
   return index.get(shown(referenceOf(reference, keyOf(content.object).namespace)));
 }
 
+/** The object that supplies the chart, if the release names one in `chartRef`. */
 const chartRefOf = (one: Release) => referred(one, at(one.content.object, "spec", "chartRef"));
+/**
+ * The ConfigMaps and Secrets of `valuesFrom` that this version has. Their changes upgrade the
+ * release.
+ */
 const sourcesOf = (one: Release): Content[] =>
   listAt(one.content.object, "spec", "valuesFrom").flatMap((entry) => referred(one, entry) ?? []);
 
-/** The spec of its HelmChart or its OCIRepository. */
+/** The spec that selects the chart: that of the object in `chartRef`, or else the release's own. */
 function chartOf(one: Release, part: keyof Content = "object"): JsonMap {
   return mapAt(chartRefOf(one)?.[part] ?? at(one.content[part], "spec", "chart"), "spec");
 }
 
+/** Whether the chart is a directory of a Git repository, so that edits of files can change it. */
 const isInPath = (chart: JsonMap): boolean =>
   textAt(chart, "sourceRef", "kind") === "GitRepository";
 
-/** For a chart in a path of another repository, only the name of its directory. */
+/**
+ * The name of the release's chart, whose change makes Flux reinstall it. It is from Chart.yaml if
+ * this repository has the chart. Otherwise it is the last part of the chart's path or URL.
+ */
 export function chartNameOf(one: Release): string {
   const chart = chartOf(one);
   return inChartFile(one, "name") ?? basename(textAt(chart, "chart") || textAt(chart, "url"));
 }
 
-/** A field of Chart.yaml. Undefined if the chart is not in this repository. */
+/**
+ * Reads the name or a version from Chart.yaml, because the spec of a chart in Git has only its
+ * path. Undefined if the chart is not in this repository.
+ */
 function inChartFile(one: Release, field: string): string | undefined {
   const chart = chartOf(one);
   const path = join(inside(textAt(chart, "chart")), "Chart.yaml");
@@ -65,7 +86,10 @@ function inChartFile(one: Release, field: string): string | undefined {
   return typeof value === "string" ? value : undefined;
 }
 
-/** What a HelmRelease refers to for its chart, if the commit that Flux runs cannot be built. */
+/**
+ * A substitute for the old version of the tree, if the commit that Flux runs cannot be built. It
+ * has only the release's `chartRef` object, read from the cluster, which tells the old chart name.
+ */
 export async function versionInCluster(live: Live, release: JsonMap): Promise<Version> {
   const key = referenceOf(at(release, "spec", "chartRef"), keyOf(release).namespace);
   const object = await live.find({ ...key, apiVersion: `${FLUX_GROUPS.source}/v1` }, "whole");
@@ -73,7 +97,10 @@ export async function versionInCluster(live: Live, release: JsonMap): Promise<Ve
   return { builds: new Map(), unread: [], changed: [], given };
 }
 
-/** `chart: ...` and `values.KEY: ...`. Empty if Helm gets the same. */
+/**
+ * Lines for the preview about the changes of the chart and the merged values, such as
+ * `chart: 1.0 -> 1.1`. Secret values are only said to change. Empty if Helm gets the same.
+ */
 export async function releaseDifferences(before: Release, after: Release): Promise<string[]> {
   const chart = chartOf(after);
   const directory = `${inside(textAt(chart, "chart"))}/`;
@@ -91,6 +118,7 @@ export async function releaseDifferences(before: Release, after: Release): Promi
   return [...differences(await both(before), await both(after)), ...lines];
 }
 
+/** Lines for new versions in Chart.yaml, which the HelmRelease of a chart in Git does not show. */
 function bumpsInFile(before: Release, after: Release): string[] {
   return ["version", "appVersion"].flatMap((field) => {
     const from = inChartFile(before, field);
@@ -99,9 +127,13 @@ function bumpsInFile(before: Release, after: Release): string[] {
   });
 }
 
+/** Whether any part of the object can be secret, so that none of its values may be shown. */
 const isHidden = ({ redacted }: Content): boolean => Object.keys(redacted).length === 0;
 
-/** Its values, without those of Secrets and of other hidden sources. */
+/**
+ * Merges the values of the release with those of `valuesFrom`, for comparisons and searches. It
+ * leaves out Secrets and other hidden sources.
+ */
 export async function plainValuesOf(
   one: Release,
   part: keyof Content = "object",
@@ -112,6 +144,10 @@ export async function plainValuesOf(
   return (await valuesOf(one.content[part], namespace, objects)).values;
 }
 
+/**
+ * What Helm gets: the chart's name, its version and the values. Two of these are compared, and
+ * their keys become the words of the preview.
+ */
 async function viewOf(one: Release, part: keyof Content): Promise<JsonMap> {
   const values = await plainValuesOf(one, part);
   const chart = chartOf(one, part);
@@ -121,11 +157,14 @@ async function viewOf(one: Release, part: keyof Content): Promise<JsonMap> {
   return { "chart name": textAt(chart, "chart") || textAt(chart, "url"), chart: version, values };
 }
 
-/** The lines of `differences` that `releaseDifferences` says in other words. */
+/**
+ * Whether a line of `differences` repeats what `releaseDifferences` says, so that it can be
+ * omitted.
+ */
 export const isOfRelease = (line: string): boolean =>
   /^spec\.(values|chart\.spec\.(chart|version))\b/.test(line);
 
-/** Where Helm installs it. */
+/** The name and the namespaces that identify the release for Helm, with Flux's defaults. */
 export function targetOf(release: JsonMap) {
   const { namespace, name } = keyOf(release);
   const text = (key: string): string => textAt(release, "spec", key);
@@ -138,8 +177,9 @@ export function targetOf(release: JsonMap) {
 }
 
 /**
- * The field for which helm-controller uninstalls the release before it installs it again
- * (ReleaseTargetChanged). `running`: the HelmRelease in the cluster.
+ * Names the changed field for which helm-controller uninstalls the release and installs it again
+ * (ReleaseTargetChanged), which can delete its data. Undefined for an upgrade or a first
+ * installation. `running`: the HelmRelease in the cluster.
  */
 export function whyReinstalled(running: Release, wanted: Release): string | undefined {
   const [last] = listAt(running.content.object, "status", "history");

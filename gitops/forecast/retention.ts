@@ -1,6 +1,9 @@
 /**
  * Tells whether the data of a deleted claim stays. It does if its volume has the reclaim policy
  * Retain when the claim goes, and neither the volume nor the storage below it is deleted too.
+ *
+ * An example: Flux prunes a PersistentVolumeClaim. With Retain, its volume is only released, and
+ * can be bound again. If the commit also deletes its CephBlockPool, the data is lost anyway.
  */
 import { textAt } from "../tree/json";
 import type { JsonMap } from "../tree/json";
@@ -19,6 +22,9 @@ export interface Retention {
 
 export interface JudgedLoss extends Loss, Retention {}
 
+/**
+ * Adds to each deleted object whether its data survives, so that the plan can list the two apart.
+ */
 export async function judgeLosses(draft: Draft, delivery: Delivery): Promise<JudgedLoss[]> {
   const judged: JudgedLoss[] = [];
   for (const loss of draft.losses.values()) {
@@ -27,6 +33,10 @@ export async function judgeLosses(draft: Draft, delivery: Delivery): Promise<Jud
   return judged;
 }
 
+/**
+ * Decides whether the data of one deleted object survives. Only that of a claim can. With
+ * `cluster.retainVolumes`, `up` sets Retain before it pushes, so that counts too.
+ */
 async function retentionOf(draft: Draft, ref: Ref, delivery: Delivery): Promise<Retention> {
   const claim = isKind(ref, CLAIM) ? await draft.live.find(ref, "whole") : undefined;
   if (claim === undefined) return { data: "lost" };
@@ -50,10 +60,14 @@ async function retentionOf(draft: Draft, ref: Ref, delivery: Delivery): Promise<
   return { data: delivery.isPushed ? "released" : "avoidable" };
 }
 
+/** What Kubernetes does with the volume when its claim is deleted: Retain or Delete. */
 const policyOf = (volume: JsonMap): string =>
   textAt(volume, "spec", "persistentVolumeReclaimPolicy");
 
-/** Finds the deleted part of Ceph that has the volume, by the attributes that ceph-csi gives it. */
+/**
+ * Finds the deleted Ceph cluster, pool or file system that stores the volume, because Retain does
+ * not help then. It goes by the attributes that ceph-csi gives the volume.
+ */
 function deletedStorageOf({ losses }: Draft, volume: JsonMap): Ref | undefined {
   if (!textAt(volume, "spec", "csi", "driver").endsWith(".csi.ceph.com")) return undefined;
   const attribute = (key: string): string => textAt(volume, "spec", "csi", "volumeAttributes", key);

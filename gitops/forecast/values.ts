@@ -13,7 +13,10 @@ const DIGEST = /\b(sha\d+:[0-9a-f]{12})[0-9a-f]{20,}/g;
 /** What the reader of the tree puts in place of a secret variable. */
 const REDACTED = /\uFFFD+/g;
 
-/** Lines for two values that are not secret. */
+/**
+ * Describes the change of a value that is not secret: `PATH: OLD -> NEW` if both are short,
+ * excerpts for long texts, and otherwise only `PATH changes`.
+ */
 export function valueChange(path: string, before?: Json, after?: Json): string[] {
   const from = textOf(before);
   const to = textOf(after);
@@ -30,31 +33,44 @@ export function valueChange(path: string, before?: Json, after?: Json): string[]
  */
 export function redactedChange(path: string, before?: Json, after?: Json): string[] {
   if (typeof before !== "string" || typeof after !== "string") return [`${path} changes`];
-  const [from = "", to = ""] = [before, after].map((one) => one.replace(REDACTED, "[secret]"));
+  const from = before.replace(REDACTED, "[secret]");
+  const to = after.replace(REDACTED, "[secret]");
   if (from === to || shapeOf(from) !== shapeOf(to)) return [`${path} changes`];
   return valueChange(path, from, to);
 }
 
+/** Cuts each digest to 12 digits, so that an image reference fits on a line. */
 const shortened = (text: string): string => text.replace(DIGEST, "$1…");
 
+/**
+ * Formats a value for a line. A string gets quotes if it has blanks, or looks like another type.
+ */
 function textOf(value: Json | undefined): string {
   if (value === undefined) return "(none)";
   const isPlain = typeof value === "string" && /^(?!(true|false|null|\d+)$)\S+$/.test(value);
   return shortened(isPlain ? value : JSON.stringify(value));
 }
 
-/** A text without its versions and digests. It is the same before and after a bump. */
+/**
+ * A text without its versions and digests. It is the same before and after a bump. So `app:1.2` and
+ * `app:1.3` are recognized as one item, `app:#`.
+ */
 export const shapeOf = (text: string): string =>
   text
     .replace(/@sha\d+:[0-9a-f]+…?/g, "")
     .replace(/[\w.+-]+/g, (word) => (/\d/.test(word) ? "#" : word));
 
+/** Turns excerpts into distinct lines. There is at least one, so that no change goes unreported. */
 function linesOf(path: string, found: readonly (string | undefined)[]): string[] {
   const lines = found.map((one) => `${path} changes${one === undefined ? "" : `: ${one}`}`);
   return lines.length === 0 ? [`${path} changes`] : [...new Set(lines)];
 }
 
-/** `OLD -> NEW` for each part that was replaced. Undefined stands for all other differences. */
+/**
+ * Finds the parts in which two long texts differ, as `OLD -> NEW`. A part that is still too long is
+ * split at the next finer separator. Undefined stands for a part that was added or removed, or
+ * cannot be shortened.
+ */
 function excerpts(
   before: string,
   after: string,
@@ -80,8 +96,9 @@ export interface Pair {
 }
 
 /**
- * Pairs the items of two lists, by the first of the identities that is the same for both. The rest
- * is paired in order if `isAnonymous`, and as many are left on each side. Removed items come last.
+ * Pairs the items of an old and a new list, so that an insertion does not make all later items look
+ * changed. It tries each of the `identities` in turn on the unpaired items. The rest that
+ * `isAnonymous` is paired in order, if both sides have equally many. Removed items come last.
  */
 export function aligned<T>(
   old: readonly T[],

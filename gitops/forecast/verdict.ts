@@ -1,4 +1,7 @@
-/** Turns the findings into the plan for people, and into a refusal. Pure. */
+/**
+ * Turns the findings of a forecast into the plan that the preview shows, and refuses a commit with
+ * which Flux would delete data by accident. Pure.
+ */
 import { FLUX_ACTIONS } from "../../contract/fluxPlan";
 import type { FluxChange, FluxLoss, FluxPlan } from "../../contract/fluxPlan";
 import { isFluxDeletion } from "../../contract/fluxPlanText";
@@ -16,7 +19,10 @@ import type { Delivery } from "./versions";
 
 type Mask = (text: string) => string;
 
-/** Hides the values of secret variables, and the names that are made from them. */
+/**
+ * Returns a function that hides the values of secret variables, and the names made from them, of
+ * all versions of the tree. The plan can be posted in a pull request.
+ */
 export function maskOf({ versions: { wanted, applied, interim }, listed, ...draft }: Draft): Mask {
   const all = [...new Set([wanted, ...applied.values()])];
   const builds = all.flatMap((one) => [...one.builds.values()]);
@@ -32,6 +38,10 @@ export function maskOf({ versions: { wanted, applied, interim }, listed, ...draf
   );
 }
 
+/**
+ * Builds the plan for the reviewer: lost data, released volumes, the changes of each Kustomization,
+ * and what could not be read. Deletions and new versions come first, and secrets are masked.
+ */
 export function planOf(
   draft: Draft,
   judged: readonly JudgedLoss[],
@@ -72,11 +82,19 @@ export function planOf(
   };
 }
 
+/**
+ * Tells the user why an object is deleted, such as "with Namespace shop, which Kustomization
+ * flux-system/apps deletes".
+ */
 function causeOf({ by, within, how }: Cause): string {
   if (within.length === 0) return `Kustomization ${by} ${how} it`;
   return `with ${within.map(shown).reverse().join(" of ")}, which Kustomization ${by} ${how}`;
 }
 
+/**
+ * Lists what the forecast could not examine, so that nobody takes the plan for complete: a newer
+ * commit that Flux runs, Kustomizations that were not built, and the gaps that the steps noted.
+ */
 function unreadOf({
   versions: { wanted, interim, ahead },
   unread,
@@ -100,12 +118,15 @@ function unreadOf({
   ];
 }
 
-/** The error for data that the new tree still needs. Undefined if each loss is deliberate. */
+/**
+ * The error that stops a commit which deletes data that the new tree needs, or that an unread
+ * Kustomization may need. It names each cause and remedy. Undefined if each loss is deliberate.
+ */
 export function refusalOf(draft: Draft, delivery: Delivery): string | undefined {
   if (delivery.managesFlux && deletesFlux(draft)) return undefined;
   const accidents = [...draft.losses.values()].flatMap((loss) => {
-    if (loss.kept !== undefined) {
-      return { loss, why: `The new tree has ${loss.kept}`, remedy: remedyOf(loss) };
+    if (loss.neededBy !== undefined) {
+      return { loss, why: `The new tree has ${loss.neededBy}`, remedy: remedyOf(loss) };
     }
     const taker = unreadTakerOf(draft, loss);
     if (taker === undefined) return [];
@@ -124,16 +145,24 @@ export function refusalOf(draft: Draft, delivery: Delivery): string | undefined 
   ].join("\n");
 }
 
-/** Whether Flux deletes itself. provider/resources/flux/loss.ts refuses that, with its remedy. */
+/**
+ * Whether the commit certainly deletes Flux's own namespace. provider/resources/flux/loss.ts
+ * refuses that with its own remedy, which a refusal here would hide.
+ */
 function deletesFlux({ changes, versions: { root, ahead } }: Draft): boolean {
   const namespace = idOf({ ...NAMESPACE, namespace: "", name: FLUX_NAMESPACE });
   const found = changes.get(root)?.get(namespace);
   return ahead === undefined && found?.action === "delete" && found.details.length === 0;
 }
 
+/** The remedy if a Kustomization fails to build, and so may hide that the data is still needed. */
 const repairOf = ({ kustomization }: Unread): string =>
   `Correct Kustomization ${kustomization}, so that the preview can read it.`;
 
+/**
+ * Tells the user how to avoid an accidental loss. It names the outermost object, with which the
+ * deletion begins. A protection needs its own commit, because Flux reads it from the cluster.
+ */
 function remedyOf({ how, within, ref }: Loss): string {
   const [first = ref] = within;
   const name = shown(first);
@@ -141,11 +170,11 @@ function remedyOf({ how, within, ref }: Loss): string {
   if (how === "scales down") return `Set whenScaled: Retain in ${name}, or keep its replicas.`;
   if (how === "reinstalls")
     return `Keep the release name, the namespaces and the chart of ${name}.`;
-  const annotation = `add the annotation ${KUSTOMIZE}/prune: disabled to ${name}`;
-  const step = isKind(first, KUSTOMIZATION)
-    ? `set prune: false and deletionPolicy: Orphan in ${name}`
-    : isKind(first, HELM_RELEASE)
-      ? `set suspend: true in ${name}, whose release name must stay the same`
-      : annotation;
+  let step = `add the annotation ${KUSTOMIZE}/prune: disabled to ${name}`;
+  if (isKind(first, KUSTOMIZATION)) {
+    step = `set prune: false and deletionPolicy: Orphan in ${name}`;
+  } else if (isKind(first, HELM_RELEASE)) {
+    step = `set suspend: true in ${name}, whose release name must stay the same`;
+  }
   return `Undo the change, and first ${step}. When Flux has applied that, repeat the change.`;
 }

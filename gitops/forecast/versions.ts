@@ -1,6 +1,12 @@
 /**
  * The versions of the tree that a forecast compares. What Flux runs is built again from its commit,
  * because only a build knows which of the old values are secret. Unchanged inputs are not rebuilt.
+ *
+ * An example: Flux runs commit A, and the checkout changes the path of the Kustomization `apps`.
+ * - `wanted` is the build of the checkout.
+ * - `applied` has the build of A. A suspended Kustomization can be at an older commit.
+ * - `interim` is the checkout with the old path, which `apps` can apply before its parent updates
+ *   it.
  */
 import { isDeepStrictEqual } from "node:util";
 import { commitIn } from "../../clients/flux/fluxObjects";
@@ -25,7 +31,7 @@ import { remembered } from "./live";
 import type { Live } from "./live";
 import { hasOldSpec, oldInputsOf } from "./outdated";
 
-/** The arguments of `withTree`, and its result. */
+/** A tree that was read, with the arguments of `withTree`, so that it can be read again. */
 export interface Reading {
   directory: string;
   path: string;
@@ -36,6 +42,7 @@ export interface Reading {
   reported?: readonly Reference[];
 }
 
+/** How the commit gets to Flux. */
 export interface Delivery {
   /** False: Flux reads another Git server. */
   isPushed: boolean;
@@ -73,10 +80,16 @@ export interface Versions {
   ahead: string | undefined;
 }
 
-/** Kustomizations that are suspended or fail stay at older commits. */
+/**
+ * Limits the builds of old commits. Kustomizations that are suspended or fail stay at older
+ * commits.
+ */
 const MOST_COMMITS = 4;
 
-/** Undefined if Flux gets nothing new. `running`: the Kustomizations in the cluster. */
+/**
+ * Builds the wanted, the applied and the interim versions of the tree. Undefined if Flux gets
+ * nothing new, so there is nothing to forecast. `running`: the Kustomizations in the cluster.
+ */
 export async function versionsOf(
   stated: Reading,
   live: Live,
@@ -91,14 +104,21 @@ export async function versionsOf(
   const root = labelOf(rootOf(reading));
   const wanted = { ...(await versionOf(tree)), files: reading.settings.kept?.checkout };
   const top = running.get(root);
-  const applied = new Map<string, Version>();
-  const versions = { root, wanted, tree, applied, interim: undefined, ahead: undefined };
+  const versions: Versions = {
+    root,
+    wanted,
+    tree,
+    applied: new Map(),
+    interim: undefined,
+    ahead: undefined,
+  };
   if (top === undefined) return versions;
 
   const given = managesFlux ? await inCluster(wanted.given, live) : wanted.given;
   const hasSameData = isDeepStrictEqual(dataIn(given), dataIn(wanted.given));
   const followers = [...running.values()].filter((one) => hasSameSource(one, top));
   const local = followers.map((one) => (one === top ? inCheckout(top, stated) : one));
+  // No parent updates these, so the earlier commits are built with their spec in the cluster.
   const outside = local.filter(
     (one) =>
       hasOldSpec(one, tree, running) &&
@@ -115,6 +135,28 @@ export async function versionsOf(
     const version = await versionOf(await readWith(earlier, outside, given));
     return { ...version, given, changed: checkout.changed, files: checkout };
   };
+  const applied = await appliedVersions(top, running, base, read);
+  const ahead = base === undefined ? undefined : commitOf(top);
+  const isDone = (one: JsonMap): boolean => applied.get(labelOf(one)) === wanted;
+  if (followers.every(isDone) && ahead === undefined) return undefined;
+  const { kustomizations, variables } = await oldInputsOf(local, tree, running, live);
+  if (kustomizations.length === 0) return { ...versions, applied, ahead };
+  const interim = await versionOf(await readWith(reading, kustomizations, variables));
+  return { ...versions, applied, ahead, interim };
+}
+
+/**
+ * Builds the commit that each Kustomization has applied, as the old side of the comparison. `base`
+ * replaces all these commits if Flux is ahead of the checkout. Each commit is built once. One that
+ * fails or exceeds the limit is left out. `top`: the root Kustomization.
+ */
+async function appliedVersions(
+  top: JsonMap,
+  running: ReadonlyMap<string, JsonMap>,
+  base: string | undefined,
+  read: (commit: string) => Promise<Version>,
+): Promise<Map<string, Version>> {
+  const applied = new Map<string, Version>();
   const known = new Map<string, Promise<Version | undefined>>();
   for (const one of [top, ...running.values()]) {
     const commit = base ?? ((hasSameSource(one, top) && commitOf(one)) || commitOf(top));
@@ -122,20 +164,19 @@ export async function versionsOf(
     const version = await remembered(known, commit, () => read(commit).catch(() => undefined));
     if (version !== undefined) applied.set(labelOf(one), version);
   }
-  const ahead = base === undefined ? undefined : commitOf(top);
-  const isDone = (one: JsonMap): boolean => applied.get(labelOf(one)) === wanted;
-  if (followers.every(isDone) && ahead === undefined) return undefined;
-  const { kustomizations, variables } = await oldInputsOf(local, tree, running, live);
-  if (kustomizations.length === 0) return { ...versions, ahead };
-  const interim = await versionOf(await readWith(reading, kustomizations, variables));
-  return { ...versions, ahead, interim };
+  return applied;
 }
 
+/** Only the data of ConfigMaps and Secrets, so that a comparison ignores their metadata. */
 export const dataIn = (all: readonly Content[]) => all.map(({ object }) => dataOf(object));
 
+/** The root Kustomization with which the tree was read. It leads to all others. */
 const rootOf = ({ tree }: Reading): JsonMap => tree.root ?? {};
 
-/** The Kustomization in the cluster that applies the directory of the tree. */
+/**
+ * Finds the Kustomization in the cluster that applies the directory of the tree. It goes by the
+ * path, because somebody else may have installed Flux with other names.
+ */
 function runningRootOf(reading: Reading, running: ReadonlyMap<string, JsonMap>) {
   const assumed = rootOf(reading);
   const all = [running.get(labelOf(assumed)) ?? [], ...running.values()].flat();
@@ -157,14 +198,20 @@ function readsSubdirectory(one: JsonMap, reading: Reading): boolean {
   return reading.path.endsWith(`/${pathOf(one)}`);
 }
 
-/** The root Kustomization of the cluster, with the path and the source that the checkout has. */
+/**
+ * Makes the cluster's root Kustomization buildable from the checkout. If it reads an OCI artifact
+ * of a subdirectory, it gets the full path and a Git source. Any other is returned as it is.
+ */
 function inCheckout(root: JsonMap, stated: Reading): JsonMap {
   if (!readsSubdirectory(root, stated)) return root;
   const sourceRef = { kind: "GitRepository" };
   return merged(root, { spec: { path: `./${stated.path}`, sourceRef } });
 }
 
-/** Whether Flux has applied these files everywhere, or applies nothing at all. */
+/**
+ * Whether the forecast can be skipped: all Kustomizations of the root's source are at a commit with
+ * the files of the checkout, or the cluster has no Kustomization.
+ */
 async function runsCheckout(reading: Reading, running: ReadonlyMap<string, JsonMap>) {
   const top = runningRootOf(reading, running);
   if (top === undefined) return running.size === 0;
@@ -212,11 +259,18 @@ async function withOthersVariables(
   return withOthersVariables(wider, live, running, managesFlux, [...added, ...given]);
 }
 
-/** Operators copy Flux's labels to what they create, so the labels do not tell it. */
+/**
+ * Whether Flux has applied the object, and so may prune it or have put secrets into it. It goes by
+ * the field managers, because operators pass Flux's labels on to what they create.
+ */
 const isAppliedByFlux = (object: JsonMap): boolean =>
   listAt(object, "metadata", "managedFields").some((one) => textAt(one, "manager") === MANAGER);
 
-/** Others have installed Flux, so the reader has only assumed the root Kustomization. */
+/**
+ * Reads the tree again with the root Kustomization that the cluster has. If somebody else has
+ * installed Flux, the first read could only assume one. Nothing changes if the cluster has none, or
+ * if the assumed root applies it.
+ */
 async function withRunningRoot(
   reading: Reading,
   running: ReadonlyMap<string, JsonMap>,
@@ -228,7 +282,10 @@ async function withRunningRoot(
   return { ...real, tree: await readWith(real, []) };
 }
 
-/** Reads the tree again. These Kustomizations and variables replace those with their names. */
+/**
+ * Reads the tree again, to see what Flux builds with other inputs. These Kustomizations and sources
+ * of variables (`given`) replace those with their names.
+ */
 function readWith(
   reading: Reading,
   kustomizations: readonly JsonMap[],
@@ -242,19 +299,27 @@ function readWith(
   return withTree(directory, path, all, (tree) => Promise.resolve(tree), programs);
 }
 
-/** A parent may have substituted secrets in a Kustomization of the cluster. */
+/**
+ * Marks the fields of a Kustomization from the cluster as secret into which its parent may have
+ * substituted secrets, so that the preview does not show them. One without a parent has none.
+ */
 function withUnknownSecrets(object: JsonMap): Content {
   const hidden = ["patches", "images", "commonMetadata", "postBuild"];
   const open = Object.entries(mapAt(object, "spec")).filter(([key]) => !hidden.includes(key));
   return { object, redacted: ownerOf(object) === "" ? object : { spec: Object.fromEntries(open) } };
 }
 
+/** Wraps an object that comes from no file, so that the reader of trees accepts it as an input. */
 export const asTreeObject = (content: Content): TreeObject => ({
   ...keyOf(content.object),
   origin: { file: "", kustomization: "" },
   read: () => Promise.resolve(content),
 });
 
+/**
+ * Reduces a tree to what is compared: its builds, its unread parts, and the ConfigMaps and Secrets
+ * that it uses but Flux does not apply.
+ */
 async function versionOf({ objects, builds = new Map(), unread }: Tree): Promise<Version> {
   const given = objects.filter(
     (one) => !isApplied(one) && ["ConfigMap", "Secret"].includes(one.kind),
@@ -262,7 +327,10 @@ async function versionOf({ objects, builds = new Map(), unread }: Tree): Promise
   return { builds, unread, given: await Promise.all(given.map(({ read }) => read())), changed: [] };
 }
 
-/** The same objects with the data that they have now. */
+/**
+ * Reads these ConfigMaps and Secrets from the cluster, so that the old commit is built with its old
+ * variables. A missing one keeps its new data. One that may have secrets is hidden entirely.
+ */
 function inCluster(given: readonly Content[], live: Live): Promise<Content[]> {
   return Promise.all(
     given.map(async (content) => {
@@ -272,7 +340,10 @@ function inCluster(given: readonly Content[], live: Live): Promise<Content[]> {
   );
 }
 
-/** Empty if it has applied none. */
+/**
+ * The Git commit that a Kustomization has last applied, or else attempted, from its status. The old
+ * version is built from it. Empty if there is none.
+ */
 function commitOf(kustomization: JsonMap): string {
   const commits = ["lastAppliedOriginRevision", "lastAppliedRevision", "lastAttemptedRevision"].map(
     (key) => commitIn(textAt(kustomization, "status", key)),
@@ -280,7 +351,13 @@ function commitOf(kustomization: JsonMap): string {
   return commits.find((one) => /^[0-9a-f]{40,64}$/.test(one)) ?? "";
 }
 
-/** Where the checkout has left the history that Flux runs. Undefined: it replaces that commit. */
+/**
+ * Finds the commit to compare with if Flux runs one that the checkout's history lacks: their merge
+ * base, or an estimate of it. Otherwise, the newer work of others would look like removals.
+ *
+ * Undefined if Flux's own commit is the one to compare with: the checkout contains it, a first push
+ * replaces it, or a shallow clone cannot tell.
+ */
 async function baseOf(
   directory: string,
   root: JsonMap,
@@ -294,6 +371,7 @@ async function baseOf(
   if (isFirstPush && common !== (await git("rev-parse", "HEAD"))) return undefined;
   if (common !== "") return common;
   if ((await git("rev-parse", "--is-shallow-repository")) !== "false") return undefined;
+  // The clone lacks the commit. The branch of Flux, as it was last fetched, is the best estimate.
   if (isPushed) return "HEAD";
   const revision = textAt(root, "status", "lastAppliedRevision");
   const branch = revision.replace(/^refs\/heads\/|@[^@]*$/g, "");

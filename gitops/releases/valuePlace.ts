@@ -9,7 +9,7 @@ import { readIfPossible } from "../../base/files";
 import { shownPath } from "../../base/project";
 import { ifPossible } from "../../contract/errors";
 import { checkLimits, parseGoYaml } from "../tree/goYaml";
-import { reach, scalarText, textAt } from "../tree/json";
+import { atPath, scalarText, textAt } from "../tree/json";
 import type { Json } from "../tree/json";
 import { dataOf, isKustomization } from "../tree/objects";
 import type { TreeObject } from "../tree/objects";
@@ -110,8 +110,8 @@ function statedAt(printed: Json, path: string[]): { keys: string[]; text: string
   const keys = [...path];
   let value: Json | undefined = printed;
   if (textAt(printed, "kind") === "Secret" && keys[0] === "data") {
-    if (reach(printed, ["stringData", keys[1] ?? ""]) !== undefined) keys[0] = "stringData";
-    else value = { data: dataOf({ kind: "Secret", data: reach(printed, ["data"]) ?? {} }) };
+    if (atPath(printed, ["stringData", keys[1] ?? ""]) !== undefined) keys[0] = "stringData";
+    else value = { data: dataOf({ kind: "Secret", data: atPath(printed, ["data"]) ?? {} }) };
   }
   for (const [index, key] of keys.entries()) {
     if (typeof value === "string") {
@@ -119,7 +119,7 @@ function statedAt(printed: Json, path: string[]): { keys: string[]; text: string
       value = ifPossible(() => parseGoYaml(text));
       if (typeof value !== "object") return { keys: keys.slice(0, index), text: text.trim() };
     }
-    value = reach(value, [key]);
+    value = atPath(value, [key]);
   }
   return value === undefined || typeof value === "object"
     ? undefined

@@ -1,5 +1,5 @@
 /** Finds the object that gives a value to a HelmRelease: itself, or one of `valuesFrom`. Pure. */
-import { reach } from "../tree/json";
+import { atPath } from "../tree/json";
 import type { Json } from "../tree/json";
 import { isSecretAt } from "../tree/objects";
 import type { Content, TreeObject } from "../tree/objects";
@@ -15,11 +15,11 @@ export function inValues(
 ): Say {
   return ({ path, what, unquoted = what, remedy }) => {
     const own = ["spec", "values", ...path];
-    const wanted = JSON.stringify(reach(values, path));
+    const wanted = JSON.stringify(atPath(values, path));
     const isIt = (one: Json | undefined) => one !== undefined && JSON.stringify(one) === wanted;
-    const layer = isIt(reach(content.object, own))
+    const layer = isIt(atPath(content.object, own))
       ? undefined
-      : [...layers].reverse().find((one) => isIt(reach(one.values, path)));
+      : [...layers].reverse().find((one) => isIt(atPath(one.values, path)));
     const place = layer
       ? locate(layer.object, "data", layer.entry, ...(layer.isOneValue ? [] : path))
       : locate(release, ...own);

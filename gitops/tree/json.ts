@@ -13,7 +13,7 @@ export function at(value: Json | undefined, ...keys: string[]): Json | undefined
 }
 
 /** Like `at`, but a key can also be the index of a list. */
-export function reach(value: Json | undefined, keys: readonly string[]): Json | undefined {
+export function atPath(value: Json | undefined, keys: readonly string[]): Json | undefined {
   return keys.reduce<Json | undefined>(
     (inner, key) => (Array.isArray(inner) ? inner[Number(key)] : at(inner, key)),
     value,

@@ -8,25 +8,29 @@ import { stopsAll, stopsApi } from "../../contract/stoppedCluster";
 import { ProviderError } from "../../base/errors";
 import type { Context, Resource } from "./resource";
 
+/** The members that decide whether the cluster is stopped: all but those on forgotten hosts. */
 function membersOf({ pool }: Pick<Context, "pool">) {
   return Object.entries(pool.config.cluster?.members ?? {})
     .map(([name, member]) => ({ name, ...member }))
     .filter(({ host }) => pool.closed(host) !== "forgotten");
 }
 
+/** Whether the site stops the API on purpose, so that its silence is no fault. */
 export const isApiStopped = (context: Pick<Context, "pool">): boolean =>
   stopsApi(membersOf(context));
 
+/** Whether the site stops every member, so that no pod keeps running or can move. */
 export const areAllStopped = (context: Pick<Context, "pool">): boolean =>
   stopsAll(membersOf(context));
 
-/** What the site states to stop the API. */
+/** Names the setting of the site that stops the API, so that an error can say what to remove. */
 function keyOfStop(context: Pick<Context, "pool">): string {
   if (context.pool.config.cluster?.running === false) return "cluster.running: false";
   const off = membersOf(context).filter((one) => isController(one.role) && one.running === false);
   return `running: false of ${list(off.map(({ name }) => name))}`;
 }
 
+/** The error for a change that needs the stopped API. Its remedy starts the cluster. */
 export const cannotChange = (context: Pick<Context, "pool">, what: string): ProviderError =>
   new ProviderError(
     "input",
@@ -44,7 +48,10 @@ export function waitsForApi<I extends object, S extends object>(
   return needsApi && isApiStopped(context);
 }
 
-/** Keeps a resource in the cluster from asking an API that is stopped. */
+/**
+ * Wraps a resource in the cluster, so that it never asks a stopped API. Meanwhile, a read returns
+ * the recorded state, and a creation or a change is refused.
+ */
 export function withoutStoppedApi<I extends object, S extends object>(
   resource: Resource<I, S>,
 ): Resource<I, S> {

@@ -3,7 +3,7 @@ import type { Labels } from "../../../clients/kube/objects";
 import { NAMESPACE_LABEL, NAME_LABEL } from "../../../clients/kube/servicePools";
 import { REQUEST_ANNOTATIONS } from "../../../clients/kube/services";
 import { canonical, isIp } from "../../../contract/ip";
-import { at, isMap, isTrueAt, listAt, merged, reach, textAt, textMapAt } from "../../tree/json";
+import { at, isMap, isTrueAt, listAt, merged, atPath, textAt, textMapAt } from "../../tree/json";
 import type { Json, JsonMap } from "../../tree/json";
 import { keyOf, shown } from "../../tree/objects";
 import { PLACEHOLDER } from "../../tree/sops";
@@ -75,7 +75,7 @@ function requestOf(
   const { type, content, release } = subject;
   const key = keyOf(content);
   const namespace = release?.namespace ?? key.namespace;
-  const annotations = Object.entries(textMapAt(reach(content, metadata), "annotations"));
+  const annotations = Object.entries(textMapAt(atPath(content, metadata), "annotations"));
   const [keyName = "", sharingKey = ""] =
     annotations.find(([name]) => SHARING_ANNOTATION.test(name)) ?? [];
   const cross = annotations.find(([name]) => CROSS_ANNOTATION.test(name))?.[1] ?? "";
@@ -90,19 +90,19 @@ function requestOf(
     name: release?.name ?? shown(key),
     path,
     labels: {
-      ...textMapAt(reach(content, metadata), "labels"),
+      ...textMapAt(atPath(content, metadata), "labels"),
       ...(namespace !== "" && { [NAMESPACE_LABEL]: namespace }),
       ...(type === "Service" && { [NAME_LABEL]: key.name }),
     },
     fixed: places.flatMap((place) => addressesAt(subject, place)),
     sharingKey,
     sharesWith: isLimited ? cross.split(",") : ["*"],
-    loadBalancerClass: textAt(reach(content, spec), "loadBalancerClass"),
+    loadBalancerClass: textAt(atPath(content, spec), "loadBalancerClass"),
   };
 }
 
 const addressesAt = ({ content }: Placed, path: string[]): ServiceRequest["fixed"] =>
-  wordsOf(reach(content, path))
+  wordsOf(atPath(content, path))
     .filter(isIp)
     .map((address) => ({ address: canonical(address), path }));
 

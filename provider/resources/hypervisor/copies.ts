@@ -9,7 +9,7 @@ import { parseUrn, stackPrefix } from "../../../base/urn";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import type { Context, InputFault } from "../../lifecycle/resource";
 import { hostRecord, sharedName } from "./hostRecords";
-import { claimedScope, listStack, notACopy } from "./remains";
+import { claimedScope, listStack, notACopy } from "./stackObjects";
 import { describeStack } from "./reservations";
 
 export function checkCopy({ copyOf, shared }: Inputs, before: Inputs | undefined): InputFault[] {

@@ -1,4 +1,13 @@
-/** What all stacks need of a host, and the memory that they leave to it. Pure. */
+/**
+ * Adds up what all stacks need of a host, so that a preview can refuse VMs that do not fit. Pure.
+ *
+ * Each stack on a shared host records a claim there: the sizes of its VMs (`wants`), and the memory
+ * to leave to the host itself (the reserve). A copy is a temporary stack, as for a pull request.
+ *
+ * An example: a host has 64 GiB. `prod` claims 40 GiB with a reserve of 8, and `dev` claims 12 with
+ * a reserve of 4. The largest reserve counts, so 64 - 40 - 12 - 8 = 4 GiB are left. If `dev` stops
+ * its cluster, its VMs get `freesMemory`, and 16 GiB are left once they are off.
+ */
 import type { Inputs } from "../../../contract/resources/hypervisor";
 import type { VmWants } from "../../../contract/resources/vm";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
@@ -12,19 +21,27 @@ import type { Reserve, StackReservations } from "./reservations";
 export type ReserveKeys = Pick<Inputs, "shared" | "reserveMiB" | "memoryLimitMiB" | "copyOf">;
 
 /**
- * A copy counts as the lasting stacks do, so that it never makes their checks fail: with its VMs
- * that leave, and beside an older release also with the memory of stopped clusters.
+ * Collects the input of the capacity checks: this stack's VMs, those of other stacks, and the
+ * reserve. Stopped clusters need no memory.
+ *
+ * A copy must never make the checks of a lasting stack fail, so it counts as they do. It includes
+ * its own VMs that are being removed. Beside an older release, it also includes stopped clusters.
  */
 export function demandOf(facts: HostFacts, wanted: Inputs, urn: string): Demand {
   const { host, shared, wants, renamedVms } = wanted;
   const claims = shared ? otherStacks(host, facts, urn) : [];
   const isCopy = wanted.copyOf !== undefined;
-  const hasOlder = claims.some((one) => one.lease === undefined && one.reserveMiB === undefined);
+  // Older releases record no reserve.
+  const hasOlderRelease = claims.some(
+    (one) => one.lease === undefined && one.reserveMiB === undefined,
+  );
   const counted = (vms: readonly VmWants[]): readonly VmWants[] =>
-    isCopy && hasOlder ? vms : withoutFreedMemory(vms, facts);
+    isCopy && hasOlderRelease ? vms : withoutFreedMemory(vms, facts);
   const own = isCopy
     ? counted([...wants, ...leavingVms(facts, urn, wants)])
-    : withoutFreedMemory(wants).map((vm) => atStart(vm, ownClaim(facts, urn)?.wants ?? []));
+    : withoutFreedMemory(wants).map((vm) =>
+        withMemoryAtStart(vm, ownClaim(facts, urn)?.wants ?? []),
+      );
   return {
     shrinksLater: !isCopy && memoryOf(own) > memoryOf(wants),
     own: withPresentImages(own, renamedVms, facts),
@@ -33,27 +50,33 @@ export function demandOf(facts: HostFacts, wanted: Inputs, urn: string): Demand 
   };
 }
 
-/** A member of a stopped cluster boots what is installed, and shrinks only with its restart. */
-function atStart(vm: VmWants, claimed: readonly VmWants[]): VmWants {
+/**
+ * Counts a member of a cluster that starts again with the larger of its old and its new memory. It
+ * boots with the installed size, and shrinks only with its next restart. Other VMs are unchanged.
+ */
+function withMemoryAtStart(vm: VmWants, claimed: readonly VmWants[]): VmWants {
   const before = claimed.find(({ name }) => name === vm.name);
   if (vm.freesMemory === true || before?.freesMemory !== true) return vm;
   return { ...vm, memoryMiB: Math.max(vm.memoryMiB, before.memoryMiB) };
 }
 
 /**
- * What one site reserves. A small limit can be the stack's part of a shared host, so it reserves at
- * most a quarter, as `init` does. A copy always does: older releases record no reserve.
+ * The MiB that one site leaves to the host itself: `reserveMiB`, if it is set. Otherwise, on a
+ * shared host, it is what the site's memory limit leaves, but at most a quarter, because a small
+ * limit may only be the stack's share. A copy without a limit reserves a quarter, because older
+ * releases record no reserve.
  */
 export function reserveOf({ memoryKiB }: HostFacts, site: ReserveKeys): number {
   if (site.reserveMiB !== undefined || !site.shared) return site.reserveMiB ?? 0;
-  const has = Math.floor(memoryKiB / 1024);
-  const limit = site.memoryLimitMiB ?? (site.copyOf === undefined ? has : 0);
-  return Math.max(0, Math.min(has - limit, Math.floor(has / 4)));
+  const totalMiB = Math.floor(memoryKiB / 1024);
+  const limit = site.memoryLimitMiB ?? (site.copyOf === undefined ? totalMiB : 0);
+  return Math.max(0, Math.min(totalMiB - limit, Math.floor(totalMiB / 4)));
 }
 
 /**
- * The largest reserve. On a shared host, it binds only a stack that asks for more memory than it
- * has. So a new reserve, or an older release that ignores it, blocks no other change.
+ * The reserve that this run must respect: the largest one. On a shared host, there is none unless
+ * the stack asks for more memory than it has. So a new reserve, or an older release that ignores
+ * it, blocks no other change.
  */
 function bindingReserve(
   facts: HostFacts,
@@ -68,6 +91,10 @@ function bindingReserve(
   return memoryOf(wanted.wants) > memoryOf(had) ? largest : undefined;
 }
 
+/**
+ * The largest reserve of all stacks, which satisfies them all. If it is another stack's, it has
+ * that URN for messages. Undefined if none reserves memory.
+ */
 function largestReserve(
   facts: HostFacts,
   wanted: Inputs,
@@ -79,7 +106,11 @@ function largestReserve(
     .sort((a, b) => b.mib - a.mib)[0];
 }
 
-/** For a stop: a cluster that runs within the reserve does not get that memory back. */
+/**
+ * Tells at the stop of a cluster whether its next start would be refused for lack of memory, and
+ * why. A running cluster may use part of the reserve, but does not get that back. Undefined if it
+ * fits, nothing stops, or the check is not required.
+ */
 export function shortageAtStart(facts: HostFacts, wanted: Inputs, urn: string): string | undefined {
   const { wants, checks } = wanted;
   if (checks.memory !== "require" || !wants.some(({ freesMemory }) => freesMemory))
@@ -98,7 +129,10 @@ export interface Room {
   diskMiB: number | undefined;
 }
 
-/** Subtracts the VMs of all stacks and the reserve, and respects the site's limit of memory. */
+/**
+ * The memory and disk that further VMs of this stack can get. Subtracts the VMs of all stacks and
+ * the reserve, and respects the site's limit of memory.
+ */
 export function roomLeft(facts: HostFacts, wanted: Inputs, urn: string): Room {
   const { own, others } = demandOf(facts, wanted, urn);
   const vms = [...own, ...others.flatMap((other) => other.vms)];
@@ -112,5 +146,6 @@ export function roomLeft(facts: HostFacts, wanted: Inputs, urn: string): Room {
   };
 }
 
+/** The total MiB of these VMs without those of a stopped cluster, to tell whether a stack grows. */
 const memoryOf = (vms: readonly VmWants[]): number =>
   withoutFreedMemory(vms).reduce((sum, { memoryMiB }) => sum + memoryMiB, 0);

@@ -8,8 +8,8 @@ import { refuseIfClosed } from "../../lifecycle/closedHosts";
 import type { Context } from "../../lifecycle/resource";
 import { requireMachine } from "../shared/fields";
 import { scopeOf } from "./onDestroy";
-import { claimedScope, eraseStack, listStack } from "./remains";
-import type { Listing, Scope } from "./remains";
+import { claimedScope, eraseStack, listStack } from "./stackObjects";
+import type { Listing, Scope } from "./stackObjects";
 
 /** The data of a stack or of a VM on one host. */
 export interface HostData {

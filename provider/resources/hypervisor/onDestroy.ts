@@ -6,8 +6,8 @@ import { readIfPossible } from "../../../base/files";
 import type { Inputs, State } from "../../../contract/resources/hypervisor";
 import type { Context } from "../../lifecycle/resource";
 import { hasClaim, release } from "./claim";
-import { claimedScope, eraseCopy, eraseStack, listStack } from "./remains";
-import type { Listing, Scope } from "./remains";
+import { claimedScope, eraseCopy, eraseStack, listStack } from "./stackObjects";
+import type { Listing, Scope } from "./stackObjects";
 
 export function scopeOf({ wants, erase }: Inputs): Scope {
   const { cluster, spared = [] } = erase ?? {};

@@ -92,6 +92,7 @@ async function hasRefused(
   return k0s.stopped !== undefined || (!k0s.hasData && k0s.token !== "real");
 }
 
+/** Turns the timeout of a wait into false, because a late member must not fail the start. */
 async function endsInTime(wait: Promise<unknown>): Promise<boolean> {
   try {
     await wait;

@@ -1,6 +1,15 @@
 /**
  * Stops the members of a cluster whose API the site stops. Their `K0sNode`s cannot do it: they come
  * in the order of a start, and none of them knows when the pods of all nodes have ended.
+ *
+ * An example: the site sets `cluster.running: false` for the controller kc1 and the workers kw1 and
+ * kw2, which run Ceph. If kw1 simply shut down, the pods on kw2 could no longer write their data.
+ * So:
+ * 1. Both workers end the pods that use network volumes, while Ceph still runs.
+ * 2. Both end their other containers, including Ceph.
+ * 3. The VMs of the workers stop, and then that of kc1.
+ *
+ * `wanted` are the inputs of this run, and `before` those in Pulumi's state.
  */
 import { isController, isWorker } from "../../../contract/names";
 import type { ClusterStep } from "../../../contract/notices";
@@ -28,7 +37,10 @@ import type { Report } from "./plan";
 
 export type Named = Member & { name: string; hostName: string };
 
-/** The members on hypervisors that may be contacted, by name. */
+/**
+ * The members that a stop or a start can act on, sorted by name and with their host names. It omits
+ * those whose hypervisor must not be contacted, as in maintenance.
+ */
 export function openMembers({ pool }: Context, { members }: Inputs): Named[] {
   const { config } = pool.cluster();
   return Object.entries(members)
@@ -38,8 +50,9 @@ export function openMembers({ pool }: Context, { members }: Inputs): Named[] {
 }
 
 /**
- * The members that stop with the API. After an interrupted stop, only the provider's configuration
- * has them, and after an interrupted start, only the recorded inputs.
+ * The members that the site stops together with the API, without imported ones. Empty if the API
+ * stays. After an interrupted stop, only the provider's configuration says which they are, and
+ * after an interrupted start, only the recorded inputs.
  */
 function stoppedWithApi(context: Context, wanted: Inputs): Named[] {
   const { members } = isApiStopped(context) ? context.pool.cluster().config : wanted;
@@ -49,7 +62,10 @@ function stoppedWithApi(context: Context, wanted: Inputs): Named[] {
   );
 }
 
-/** Those of them that still run. Only `up` fails at a silent hypervisor, which others report. */
+/**
+ * Asks the hypervisors which of the members to stop still run: the work that is left. An
+ * unreachable hypervisor fails an `up`. A preview skips it, because other resources report it.
+ */
 export async function stillRunning(context: Context, wanted: Inputs): Promise<Named[]> {
   const found = stoppedWithApi(context, wanted).map(async (member) => {
     try {
@@ -63,7 +79,11 @@ export async function stillRunning(context: Context, wanted: Inputs): Promise<Na
   return (await Promise.all(found)).flat();
 }
 
-/** Refuses what needs the API while the site stops it, and the stop of a member out of reach. */
+/**
+ * Refuses, before any change, what cannot work with a stopped API: creating the cluster, adding or
+ * changing members, removing members in the run that starts it, and stopping a member whose
+ * hypervisor is in maintenance.
+ */
 export function refuseStop(
   context: Context,
   wanted: Inputs,
@@ -94,7 +114,11 @@ export function refuseStop(
   if (waiting.length > 0) throw cannotChange(context, list(waiting));
 }
 
-/** Nothing would start them for their drain or their vote, and no preview could name their data. */
+/**
+ * Refuses to remove members in the run that starts a fully stopped cluster. A member must run to be
+ * drained and to leave etcd, but nothing starts a VM that the site no longer has. The preview could
+ * not name its data either. Members on forgotten hosts are exempt.
+ */
 function refuseStoppedLeave({ pool }: Context, wanted: Inputs, recorded: Inputs["members"]): void {
   if (!stopsAll(Object.values(recorded))) return;
   const leaving = Object.entries(recorded).flatMap(([name, { host }]) =>
@@ -108,13 +132,21 @@ function refuseStoppedLeave({ pool }: Context, wanted: Inputs, recorded: Inputs[
   );
 }
 
+/** The members that are Kubernetes nodes, and so have pods to end. */
 const nodesIn = (members: readonly Named[]): Named[] =>
   members.filter(({ role }) => isWorker(role));
 
-/** Pods can move only if other members keep running, and the API still answers. */
-const drains = (context: Context, members: readonly Named[], view: ClusterView): boolean =>
+/**
+ * Whether the nodes are drained before they stop. Pods can move only if other members keep running,
+ * and the API still answers.
+ */
+const needsDrain = (context: Context, members: readonly Named[], view: ClusterView): boolean =>
   !areAllStopped(context) && nodesIn(members).length > 0 && apiReady(view) !== undefined;
 
+/**
+ * Stops the members that still run, after a drain if their pods can move. Then it discards the
+ * cached view of the cluster, which is stale.
+ */
 export async function stopCluster(
   context: Context,
   wanted: Inputs,
@@ -124,14 +156,17 @@ export async function stopCluster(
   const [cluster, rollout] = [context.pool.cluster(), context.pool.rollout()];
   const stop = (): Promise<void> => stopInOrder(context, members);
   const disruption = { call: context, cluster, rollout, members };
-  if (!drains(context, members, view)) await stop();
+  if (!needsDrain(context, members, view)) await stop();
   else await disrupt({ ...disruption, action: "change", effect: "stop" }, stop);
   cluster.forget();
 }
 
-/** Each step ends on all members before the next begins, and each can be repeated. */
+/**
+ * Ends the pods and then the VMs in the order above, so that storage outlasts its clients. Each
+ * step ends on all members before the next begins, and each can be repeated.
+ */
 async function stopInOrder(context: Context, members: readonly Named[]): Promise<void> {
-  let others = members;
+  let running = members;
   const steps = [
     (guest: K0sGuest) => guest.endStorageClients(context, "files"),
     (guest: K0sGuest) => guest.endStorageClients(context, "all"),
@@ -139,16 +174,19 @@ async function stopInOrder(context: Context, members: readonly Named[]): Promise
   ];
   // The kubelet of a single node keeps the order itself, and also runs the hooks of the pods.
   for (const step of nodesIn(members).length > 1 ? steps : []) {
-    const failed = await endPods(context, nodesIn(others), step);
+    const failed = await endPods(context, nodesIn(running), step);
     // Their kubelets end the pods at the shutdown, while the other nodes still serve volumes.
     await stopVms(context, failed);
-    others = others.filter((member) => !failed.includes(member));
+    running = running.filter((member) => !failed.includes(member));
   }
-  await stopVms(context, workersOf(others));
-  await stopVms(context, controllersOf(others));
+  await stopVms(context, workersOf(running));
+  await stopVms(context, controllersOf(running));
 }
 
-/** Returns the nodes on which it fails. A guest that hangs must not keep a cluster running. */
+/**
+ * Runs one step of ending pods on all nodes at once, and returns those on which it fails. A failure
+ * only warns, because a guest that hangs must not keep the cluster running.
+ */
 async function endPods(
   context: Context,
   nodes: readonly Named[],
@@ -170,6 +208,10 @@ async function endPods(
   return failed;
 }
 
+/**
+ * Shuts down these VMs through their hypervisors, in parallel within each host's limit. Refuses a
+ * VM of another stack.
+ */
 function stopVms(context: Context, members: readonly Named[]): Promise<void> {
   return onAll(members, async ({ name, host }) => {
     const hypervisor = context.pool.get(host);
@@ -186,7 +228,10 @@ function stopVms(context: Context, members: readonly Named[]): Promise<void> {
   });
 }
 
-/** Throws the first failure, after all work has ended. */
+/**
+ * Runs the work for all members at once. It throws the first failure only after all have ended, so
+ * that no operation is left running.
+ */
 async function onAll(
   members: readonly Named[],
   work: (member: Named) => Promise<void>,
@@ -196,7 +241,10 @@ async function onAll(
   await Promise.all(all);
 }
 
-/** What the gate before the drain of these members says now. */
+/**
+ * Asks the rollout's safety check once why it would refuse to drain these members now, so that the
+ * preview can show it. Empty if nothing blocks the drain.
+ */
 async function blockersOfDrain(context: Context, wanted: readonly Named[]): Promise<string[]> {
   const [cluster, rollout] = [context.pool.cluster(), context.pool.rollout()];
   try {
@@ -210,7 +258,10 @@ async function blockersOfDrain(context: Context, wanted: readonly Named[]): Prom
   }
 }
 
-/** The steps of `stopCluster`. Undefined if everything is stopped. */
+/**
+ * Describes for the preview what `stopCluster` will do: its steps, what blocks the drain, and the
+ * downtime. Undefined if everything is stopped.
+ */
 export async function reportOfStop(
   context: Context,
   wanted: Inputs,
@@ -224,7 +275,7 @@ export async function reportOfStop(
   };
   const stop = (some: readonly Named[]): ClusterStep[] =>
     step(some, (who) => `${who} ${some.length === 1 ? "stops" : "stop"}`);
-  const isDrained = drains(context, members, view);
+  const isDrained = needsDrain(context, members, view);
   const how = `${isDrained ? "after" : "without"} a drain`;
   const ends = step(nodesIn(members), (who) => `the pods on ${who} end ${how}, their storage last`);
   const blockers = isDrained ? await blockersOfDrain(context, members) : [];

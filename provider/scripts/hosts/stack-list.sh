@@ -1,5 +1,5 @@
 # needs: remains
-# Prints what this host has of a stack. Only reads. Parsed by resources/hypervisor/remains.ts.
+# Prints what this host has of a stack. Only reads. Parsed by resources/hypervisor/stackObjects.ts.
 # p_removed: yes if Pulumi has removed the VMs and volumes of its state
 list_vm() {
   fact vm "$1"

@@ -6,15 +6,17 @@ import { join } from "node:path";
 import { configSchema } from "../../../base/configSchema";
 import { printable } from "../../../base/printable";
 import { planVisits, withRecordedHosts } from "../../../cli/copy/hosts";
-import { word } from "../../../cli/copy/leases";
+import { shellQuoted } from "../../../cli/copy/leases";
 import { isRewritten, reasonToKeep } from "../../../cli/copy/take";
 import { leaseFieldsOf, leaseOf } from "../../../components/lifetime";
 
 test.each(["pr-17", "it's $(echo x) `y` *", "~", "a\nb\u001b[2J\u202e1'é😀"])(
   "the holder %j is printable, and a shell reads it back",
   (holder) => {
-    expect(printable(word(holder))).toBe(word(holder));
-    expect(execFileSync("bash", ["-c", `printf %s ${word(holder)}`]).toString()).toBe(holder);
+    expect(printable(shellQuoted(holder))).toBe(shellQuoted(holder));
+    expect(execFileSync("bash", ["-c", `printf %s ${shellQuoted(holder)}`]).toString()).toBe(
+      holder,
+    );
   },
 );
 

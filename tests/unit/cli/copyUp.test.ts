@@ -30,7 +30,7 @@ jest.mock("../../../cli/copy/leases", () => ({
   Leases: jest.fn((backend: object) => ({
     backend,
     all: () => [],
-    as: (_caller: object, _holder: string, _unlocks: boolean, work: () => unknown) => work(),
+    withLock: (_caller: object, _holder: string, _unlocks: boolean, work: () => unknown) => work(),
   })),
 }));
 jest.mock("../../../cli/copy/take", () => ({

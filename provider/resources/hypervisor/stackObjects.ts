@@ -1,6 +1,13 @@
 /**
- * What a host has of a stack, and its erasure: scripts/hosts/remains.sh. The records on the host
- * decide, so neither needs Pulumi's state.
+ * Lists and erases what a host has of a stack, with scripts/hosts/remains.sh. The ownership records
+ * on the host decide, so neither needs Pulumi's state.
+ *
+ * An example: the `up` of `dev-2`, a temporary copy of a site, was killed, and its state lacks a
+ * VM.
+ * 1. `claimedScope` reads the stack's claim, the record that reserves its part of the host. The
+ *    claim names the VM, and says that the stack is a copy.
+ * 2. `objectsOn` lists the images and the records of the stack.
+ * 3. `eraseCopy` removes the VM, then the data, and the claim last. So it can be repeated.
  */
 import { ProviderError, hasReason } from "../../../base/errors";
 import { printable } from "../../../base/printable";
@@ -18,7 +25,7 @@ const ERASE_SECONDS = 3600;
 /** Operations of a killed `up` can still create VMs. */
 const ATTEMPTS = 3;
 
-/** What the records of a stack do not say. */
+/** What a listing or an erasure covers, beyond what the ownership records say. */
 export interface Scope {
   isCopy: boolean;
   vms: readonly string[];
@@ -46,7 +53,8 @@ export interface Listing {
   backups: string[];
 }
 
-export interface Remains {
+/** What one host has of a stack, and the facts that decide who may erase it. */
+export interface StackObjects {
   host: string;
   machineId: string;
   /** The claim on the host says that the stack was created as a copy. */
@@ -60,6 +68,10 @@ export interface Remains {
   paths: string[];
 }
 
+/**
+ * Encodes a scope for the host's scripts. Listing and erasing share it, so both cover the same
+ * files.
+ */
 function parametersOf(urn: string, scope: Scope) {
   const { isCopy, vms, clusters, spared = [], isRemoved, only } = scope;
   return {
@@ -74,6 +86,7 @@ function parametersOf(urn: string, scope: Scope) {
   };
 }
 
+/** Asks the host what an erasure of this scope would delete and keep. Changes nothing. */
 export async function listStack(context: Context, host: string, scope: Scope): Promise<Listing> {
   const parameters = parametersOf(context.urn, scope);
   const lines = await context.pool.get(host).ask(context, "stack-list", parameters);
@@ -91,7 +104,10 @@ export async function listStack(context: Context, host: string, scope: Scope): P
   };
 }
 
-/** Also releases the host, unless the scope has only one VM. */
+/**
+ * Deletes the stack's data and records in this scope on the host `name`. Also releases the host,
+ * unless the scope has only one VM.
+ */
 export async function eraseStack(context: Context, name: string, scope: Scope): Promise<void> {
   const host = context.pool.get(name);
   const { machineId } = await host.read(context);
@@ -100,15 +116,22 @@ export async function eraseStack(context: Context, name: string, scope: Scope): 
   await untilInTime(context, () => host.operate(context, operation));
 }
 
-/** A copy writes its claim before anything else, and removes it last. */
+/**
+ * The scope that the stack's claim on the host gives: its VMs, also those being removed, and its
+ * clusters. It is complete for a copy, which writes its claim before anything else, and removes it
+ * last.
+ */
 export function claimedScope(facts: HostFacts, urn: string): Scope {
   const { copy, wants = [], leaving = [] } = ownClaim(facts, urn) ?? {};
   const vms = [...wants, ...leaving].map(({ name }) => name);
   return { isCopy: copy !== undefined, vms, clusters: copy?.clusters ?? [] };
 }
 
-/** Undefined if the host has nothing of the context's stack. */
-export async function remainsOn(context: Context, host: string): Promise<Remains | undefined> {
+/**
+ * Reads afresh what the host has of the context's stack, with its lease, to decide on an erasure or
+ * to verify one. Undefined if it has nothing.
+ */
+export async function objectsOn(context: Context, host: string): Promise<StackObjects | undefined> {
   const facts = await context.pool.get(host).readAgain(context);
   const scope = claimedScope(facts, context.urn);
   const { data, records } = await listStack(context, host, scope);
@@ -120,9 +143,10 @@ export async function remainsOn(context: Context, host: string): Promise<Remains
   return { host, machineId, isCopy: scope.isCopy, lease, holderSha256, expires, paths };
 }
 
+/** The error that protects the data of a lasting stack which has the name of a copy. */
 export function notACopy(
   urn: string,
-  { host, paths }: Pick<Remains, "host" | "paths">,
+  { host, paths }: Pick<StackObjects, "host" | "paths">,
 ): ProviderError {
   return new ProviderError(
     "foreign",
@@ -133,7 +157,10 @@ export function notACopy(
   );
 }
 
-/** Stops the VMs of a copy, and erases all of it. Does nothing without the claim of a copy. */
+/**
+ * Stops the VMs of a copy, and erases all of it. Does nothing without the claim of a copy. It
+ * starts again if a VM has appeared meanwhile.
+ */
 export async function eraseCopy(context: Context, host: string): Promise<void> {
   const attempt = async (): Promise<void> => {
     const facts = await context.pool.get(host).read(context);
@@ -147,6 +174,11 @@ export async function eraseCopy(context: Context, host: string): Promise<void> {
   );
 }
 
+/**
+ * Stops and removes one VM before its data is erased, within the host's limit of parallel
+ * operations. It acts as the resource in the VM's ownership record, because the host refuses
+ * others.
+ */
 async function removeVm(context: Context, host: string, facts: HostFacts, name: string) {
   const { pool } = context;
   const owner = { ...context, urn: parseRecord(facts.records.get(`vms/${name}`))?.urn ?? "" };

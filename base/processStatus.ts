@@ -1,0 +1,32 @@
+/** Tells whether a process of this machine still runs, before its locks or files are removed. */
+import { existsSync } from "node:fs";
+import { codeOf } from "../contract/errors";
+import { readIfPossible } from "./files";
+
+/**
+ * Whether the process runs. PIDs are reused, so pass its `startOf` if that is known. A zombie has
+ * ended: in a container without an init process, a killed process stays one.
+ */
+export function isAlive(pid: number, start?: string): boolean {
+  if (existsSync("/proc/self/stat")) {
+    const status = statusOf(pid);
+    if (status === undefined || status.state === "Z") return false;
+    return start === undefined || status.start === start;
+  }
+  try {
+    process.kill(pid, 0);
+    return true;
+  } catch (error) {
+    return codeOf(error) !== "ESRCH";
+  }
+}
+
+/** Start time in clock ticks since the boot. Undefined without the process, or without /proc. */
+export const startOf = (pid: number): string | undefined => statusOf(pid)?.start;
+
+/** Fields 3 and 22 of proc_pid_stat(5). The name before them can contain any character. */
+function statusOf(pid: number) {
+  const text = readIfPossible(`/proc/${pid}/stat`);
+  const fields = text?.slice(text.lastIndexOf(")") + 2).split(" ");
+  return fields && { state: fields[0], start: fields[19] };
+}
