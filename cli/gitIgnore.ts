@@ -1,7 +1,7 @@
 /** Keeps a file with secrets out of the Git repository that it is in. */
 import { appendFileSync, mkdirSync, realpathSync } from "node:fs";
 import { basename, dirname, resolve } from "node:path";
-import { outputOf, runProgram } from "../base/process";
+import { gitOutput, runGit } from "../base/git";
 
 /** Returns a note for the user. Undefined if Git ignores the file already, or does not see it. */
 export async function keepOutOfGit(path: string): Promise<string | undefined> {
@@ -16,7 +16,7 @@ export async function keepOutOfGit(path: string): Promise<string | undefined> {
 /** Outside a repository, the exit code is 128. */
 async function canBeCommitted(path: string): Promise<boolean> {
   const args = ["check-ignore", "--quiet", `./${basename(path)}`];
-  const result = await runProgram("git", args, { cwd: dirname(path) }).catch(() => undefined);
+  const result = await runGit(dirname(path), args).catch(() => undefined);
   return result?.code === 1;
 }
 
@@ -24,7 +24,7 @@ async function canBeCommitted(path: string): Promise<boolean> {
 async function exclude(path: string): Promise<string> {
   const cwd = dirname(path);
   const args = ["rev-parse", "--git-path", "info/exclude", "--show-prefix"];
-  const [relative = "", prefix = ""] = (await outputOf("git", args, { cwd })).split("\n");
+  const [relative = "", prefix = ""] = (await gitOutput(cwd, args)).split("\n");
   const list = resolve(realpathSync(cwd), relative);
   const pattern = `/${prefix}${basename(path)}`.replace(/[\\*?[ ]/g, "\\$&").replaceAll("\n", "?");
   mkdirSync(dirname(list), { recursive: true });

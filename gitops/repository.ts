@@ -2,6 +2,7 @@
 import { existsSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { InputError } from "../contract/errors";
+import { gitCommand } from "../base/git";
 import { upward } from "../base/project";
 import { KUSTOMIZATION_FILES, repositoryRoot } from "./tree/artifact";
 import { runCommand } from "./tree/commands";
@@ -124,8 +125,8 @@ const isAbove = (path: string): boolean => path.split("/")[0] === "..";
 
 export function runner(directory: string): Git {
   return async (...args) => {
-    const all = ["--no-optional-locks", "-C", directory, ...args];
-    return (await runCommand("git", all, { environment: { LC_ALL: "C" } })).trimEnd();
+    const command = gitCommand(directory, args);
+    return (await runCommand(...command, { environment: { LC_ALL: "C" } })).trimEnd();
   };
 }
 

@@ -8,7 +8,7 @@
  */
 import { z } from "zod";
 import { sha256 } from "../../base/hash";
-import { runProgram } from "../../base/process";
+import { runGit } from "../../base/git";
 import { stackOfCopy } from "../../contract/copies";
 import { parseAs } from "../../contract/json";
 import type { StackObjects } from "../../provider/operations";
@@ -134,7 +134,7 @@ export function describe({ stack, lease }: Numbered): string {
 
 /** Asks Git a question. Undefined if it fails, because copies also work without a repository. */
 async function git(cwd: string, ...args: string[]): Promise<string | undefined> {
-  const result = await runProgram("git", args, { cwd }).catch(() => undefined);
+  const result = await runGit(cwd, args).catch(() => undefined);
   return result?.code === 0 ? result.stdout.trim() : undefined;
 }
 

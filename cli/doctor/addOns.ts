@@ -1,5 +1,5 @@
 /** The programs that the add-ons of a site need on this machine. */
-import { outputOf } from "../../base/process";
+import { gitOutput } from "../../base/git";
 import { findProgram } from "../../base/programs";
 import type { GitOpsModel, TreeModel } from "../../site/gitops/model";
 import { stackOption, tryPulumi } from "../state/pulumi";
@@ -41,7 +41,7 @@ async function treeFindings(tree: TreeModel): Promise<Finding[]> {
 async function isEncrypted({ directory }: TreeModel): Promise<boolean> {
   const search = ["grep", "--no-index", "--exclude-standard", "--quiet", "--fixed-strings"];
   try {
-    await outputOf("git", [...search, "-e", "ENC[AES256_GCM,"], { cwd: directory });
+    await gitOutput(directory, [...search, "-e", "ENC[AES256_GCM,"]);
     return true;
   } catch {
     return false;

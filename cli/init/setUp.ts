@@ -1,7 +1,8 @@
 /** What follows the files: Git, the lock files and the stack. Each step can be repeated. */
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { isNotInstalled, outputOf, runProgram } from "../../base/process";
+import { gitOutput, runGit } from "../../base/git";
+import { isNotInstalled, outputOf } from "../../base/process";
 import { messageOf } from "../errors";
 import type { Terminal } from "../terminal";
 import type { Host } from "./hosts";
@@ -61,13 +62,13 @@ export async function setUp(terminal: Terminal, setup: SetUp): Promise<string[]>
 
 async function track({ directory: cwd, paths }: SetUp): Promise<void> {
   // 1: a repository has this directory, and does not ignore it. That may be a parent's.
-  const { code } = await runProgram("git", ["check-ignore", "--quiet", "flake.nix"], { cwd });
+  const { code } = await runGit(cwd, ["check-ignore", "--quiet", "flake.nix"]);
   if (code !== 1 && !existsSync(join(cwd, ".git"))) {
-    await outputOf("git", ["init", "--quiet", "--initial-branch=main"], { cwd });
+    await gitOutput(cwd, ["init", "--quiet", "--initial-branch=main"]);
   }
   const existing = paths.filter((path) => existsSync(join(cwd, path)));
   // The user's global rules may ignore vendor/ or *.tgz.
-  await outputOf("git", ["add", "--force", "--", ...existing], { cwd });
+  await gitOutput(cwd, ["add", "--force", "--", ...existing]);
 }
 
 /** The hosts get the revision of microvm.nix that the VMs have. */

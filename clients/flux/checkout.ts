@@ -1,5 +1,6 @@
 /** Compares the user's checkout with the commit that Flux has fetched. Contacts no server. */
-import { isNotInstalled, runProgram } from "../../base/process";
+import { gitEnvironment, runGit } from "../../base/git";
+import { isNotInstalled } from "../../base/process";
 
 const COMMIT = /^[0-9a-f]{40,64}$/;
 const GIT_MS = 30_000;
@@ -26,9 +27,8 @@ export async function standingOf(
   { fetched, applied, paths }: Commits,
 ): Promise<Standing | undefined> {
   if (!COMMIT.test(fetched)) return undefined;
-  const env = { ...process.env, GIT_NO_LAZY_FETCH: "1" };
-  const git = (...args: string[]) =>
-    runProgram("git", ["-C", tree, ...args], { env, timeoutMs: GIT_MS });
+  const env = gitEnvironment({ GIT_NO_LAZY_FETCH: "1" });
+  const git = (...args: string[]) => runGit(tree, args, { env, timeoutMs: GIT_MS });
   const found = await git("rev-parse", "--is-shallow-repository", "HEAD").catch(
     (error: unknown) => {
       if (isNotInstalled(error)) return undefined;

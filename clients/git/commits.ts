@@ -5,7 +5,7 @@
  */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { outputOf } from "../../base/process";
+import { gitOutput } from "../../base/git";
 import { ProviderError, messageOf } from "../../base/errors";
 import type { Call } from "../host/operation";
 import { withPrivateDirectory } from "../../base/privateDirectory";
@@ -206,9 +206,9 @@ export class Commits {
 
 /** Uses the user's Git configuration, because it may declare that the repository is safe. */
 async function fromRepository(directory: string, question: readonly string[]): Promise<string> {
-  const args = ["-C", directory, "rev-parse", "--path-format=absolute", ...question];
+  const args = ["rev-parse", "--path-format=absolute", ...question];
   try {
-    return (await outputOf("git", args)).trimEnd();
+    return (await gitOutput(directory, args)).trimEnd();
   } catch (error) {
     throw new ProviderError(
       "input",
@@ -232,7 +232,7 @@ export async function hasReverted(
     const trees = await fromRepository(directory, ["HEAD^{tree}", `${head}^{tree}`]);
     const [ours, theirs] = trees.split("\n");
     if (ours !== content || theirs === content) return false;
-    await outputOf("git", ["-C", directory, "merge-base", "--is-ancestor", head, "HEAD"]);
+    await gitOutput(directory, ["merge-base", "--is-ancestor", head, "HEAD"]);
     return true;
   } catch {
     // This machine lacks the checkout, or its history lacks the commit.

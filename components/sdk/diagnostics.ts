@@ -5,6 +5,7 @@
  */
 // Not `import *`: a bundle would copy the module, and it is changed.
 import log = require("@pulumi/pulumi/log");
+import { SIGNATURE_KEY } from "../../base/wire";
 
 /** `@pulumi/resource.ts:1`, which is a file of `@pulumi/pulumi`. */
 const PATH_WITHOUT_PACKAGE = /@pulumi([/\\])(?=[^/\\:\s]+\.ts:)/g;
@@ -27,8 +28,6 @@ function correctPathsOfSdk(): void {
   };
 }
 
-/** What marks a secret in the answers of the engine. */
-const SECRET = "4dabf18193072939515e22adb298388d";
 /** In `RegisterResource RPC finished: ...; err: null, resp: ANSWER`. */
 const ANSWER = /resp: .*$/s;
 
@@ -40,7 +39,10 @@ const ANSWER = /resp: .*$/s;
 function showNoSecretAnswers(): void {
   const { debug } = log;
   const withoutSecrets: typeof debug = (message, ...more) =>
-    debug(message.includes(SECRET) ? message.replace(ANSWER, "resp: [secret]") : message, ...more);
+    debug(
+      message.includes(SIGNATURE_KEY) ? message.replace(ANSWER, "resp: [secret]") : message,
+      ...more,
+    );
   Reflect.set(log, "debug", withoutSecrets);
 }
 

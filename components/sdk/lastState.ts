@@ -4,6 +4,7 @@ import type { InvokeResponse } from "@pulumi/pulumi/proto/provider_pb";
 import type * as messages from "@pulumi/pulumi/proto/resource_pb";
 import type * as structs from "google-protobuf/google/protobuf/struct_pb";
 import { z } from "zod";
+import { SECRET_SIGNATURE, SIGNATURE_KEY } from "../../base/wire";
 import { messageOf } from "../../contract/errors";
 import { isMap } from "../../contract/json";
 import type { JsonMap } from "../../contract/json";
@@ -15,18 +16,15 @@ const MESSAGES = "@pulumi/pulumi/proto/resource_pb";
 const answer = z.object({ outputs: z.record(z.string(), z.unknown()) });
 let references = 0;
 
-/** How the engine marks a secret. */
-const SIGNATURE = "4dabf18193072939515e22adb298388d";
-
 /** A secret argument for `askEngine`. */
 export function secretText(value: string): Record<string, string> {
-  return { [SIGNATURE]: "1b47061264138c4ac30d75fd1eb44270", value };
+  return { [SIGNATURE_KEY]: SECRET_SIGNATURE, value };
 }
 
 /** An answer of the engine, with the plain values of its secrets. */
 export function revealed(map: unknown): JsonMap {
   const open = (_: string, one: unknown): unknown =>
-    isMap(one) && SIGNATURE in one ? one["value"] : one;
+    isMap(one) && SIGNATURE_KEY in one ? one["value"] : one;
   const plain: unknown = JSON.parse(JSON.stringify(map ?? {}), open);
   return isMap(plain) ? plain : {};
 }

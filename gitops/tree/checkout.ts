@@ -4,6 +4,7 @@
  */
 import { existsSync, lstatSync, readdirSync } from "node:fs";
 import { basename, join } from "node:path";
+import { gitCommand } from "../../base/git";
 import { upward } from "../../base/project";
 import { Artifact, DOES_NOT_EXIST, fileOnDisk, repositoryRoot } from "./artifact";
 import type { ArtifactFile } from "./artifact";
@@ -58,8 +59,7 @@ export class Checkout {
   }
 
   private async revert(below: string, commit: string): Promise<void> {
-    const git = (...args: string[]) =>
-      this.run("git", ["--no-optional-locks", "-C", join(this.root, below), ...args]);
+    const git = (...args: string[]) => this.run(...gitCommand(join(this.root, below), args));
     const raw = ["--raw", "-z", "--no-abbrev", "--no-renames", "--ignore-submodules=none"];
     const [differences, untracked] = await Promise.all([
       git("diff", ...raw, commit, "--"),
@@ -115,7 +115,7 @@ export class Checkout {
   /** The URLs of all remotes, and the branch that is checked out. */
   async identity(): Promise<{ urls: string[]; branch: string }> {
     // Git fails without a remote, and outside of a repository.
-    const git = (...args: string[]) => this.run("git", ["-C", this.root, ...args]).catch(() => "");
+    const git = (...args: string[]) => this.run(...gitCommand(this.root, args)).catch(() => "");
     const [remotes, branch] = await Promise.all([
       git("config", "--get-regexp", String.raw`^remote\..*\.(push)?url$`),
       git("branch", "--show-current"),
@@ -145,7 +145,7 @@ export class Checkout {
 
   private async addRepository(below: string): Promise<void> {
     const args = ["ls-files", "-z", "--cached", "--others", "--exclude-standard"];
-    const listed = await this.run("git", ["-C", join(this.root, below), ...args]);
+    const listed = await this.run(...gitCommand(join(this.root, below), args));
     // A name with a slash at its end is a repository that is no submodule.
     for (const name of new Set(listed.split("\0").filter((one) => /[^/]$/.test(one)))) {
       const path = join(below, name);

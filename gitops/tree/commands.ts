@@ -1,7 +1,8 @@
 /** The programs that read a tree: kustomize, git and sops. No shell parses their arguments. */
 import { messageOf } from "../../contract/errors";
+import { gitEnvironment } from "../../base/git";
 import { isNotInstalled, outputOf } from "../../base/process";
-import { findProgram, withoutConfiguration } from "../../base/programs";
+import { findProgram } from "../../base/programs";
 import { LimitError, TREE_LIMITS } from "./limits";
 
 /** What the command has printed to stdout. Rejects with what it printed to stderr. */
@@ -20,13 +21,8 @@ export class NotInstalled extends CommandError {}
 /** Builds of kustomize may fetch bases; everything else takes less than a second. */
 const DEADLINE_MS = 120_000;
 
-/** Git sets them for its hooks. They are wrong for a submodule, and for another repository. */
-const OF_HOOKS = ["GIT_DIR", "GIT_INDEX_FILE", "GIT_WORK_TREE"];
-
 export const runCommand: Command = async (program, args, { environment = {} } = {}) => {
-  const inherited = Object.entries(withoutConfiguration(process.env));
-  const kept = inherited.filter(([name]) => !OF_HOOKS.includes(name));
-  const env = { ...Object.fromEntries(kept), ...environment };
+  const env = gitEnvironment(environment);
   try {
     return await outputOf(program, args, { env, timeoutMs: DEADLINE_MS });
   } catch (error) {

@@ -3,10 +3,11 @@
  * A substituted text is read again, so `${A}` with the value `yes` becomes true. Each reader throws
  * a LimitError before it expands anything. Pure.
  */
-import { CST, Composer, Document, Lexer, LineCounter, Parser, Scalar } from "yaml";
+import { Composer, Document, LineCounter, Scalar } from "yaml";
 import { isAlias, isCollection, isMap as isYamlMap, isPair, isScalar, isSeq, visit } from "yaml";
 import type { Alias, YAMLError } from "yaml";
 import { resolved, scalarOf } from "../../site/parse/goScalars";
+import { MANIFEST_LIMITS, tokensWithin } from "../../site/parse/yamlLimits";
 import { isMap } from "./json";
 import type { Json, JsonMap } from "./json";
 import { LimitError, TREE_LIMITS, requireWithin } from "./limits";
@@ -47,24 +48,9 @@ export function checkLimits(text: string): Repeated {
 function documentsOf(text: string, lines: LineCounter): Iterable<Document.Parsed> {
   requireWithin("fileBytes", text.length);
   const composer = new Composer({ schema: "failsafe", version: "1.1", uniqueKeys: false });
-  return composer.compose(tokensOf(text, lines));
-}
-
-/** Stops before the library runs out of stack or memory. */
-function* tokensOf(text: string, lines: LineCounter): Generator<CST.Token, void> {
-  const parser = new Parser(lines.addNewLine);
-  const beyond = (limit: "tokens" | "depth"): LimitError =>
-    new LimitError(limit, undefined, lines.linePos(parser.offset).line);
-  lines.addNewLine(0);
-  let count = 0;
-  for (const lexeme of new Lexer().lex(text)) {
-    if (lexeme !== CST.SCALAR && lexeme !== " ") count++;
-    if (count > TREE_LIMITS.tokens) throw beyond("tokens");
-    yield* parser.next(lexeme);
-    // The stack also has the document and a scalar.
-    if (parser.stack.length > TREE_LIMITS.depth + 2) throw beyond("depth");
-  }
-  yield* parser.end();
+  const limitError = (limit: "tokens" | "depth", offset: number): LimitError =>
+    new LimitError(limit, undefined, lines.linePos(offset).line);
+  return composer.compose(tokensWithin(MANIFEST_LIMITS, text, lines, limitError));
 }
 
 export interface Repeated {

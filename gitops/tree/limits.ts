@@ -1,20 +1,19 @@
 /** The limits of a GitOps tree. A large tree has about 1,000 files and 100 Kustomizations. */
-import { LIMITS, formatLimit } from "../../site/parse/limits";
+import { formatLimit } from "../../site/parse/limits";
+import { MANIFEST_LIMITS } from "../../site/parse/yamlLimits";
 
 const MIB = 1024 * 1024;
 
 export const TREE_LIMITS = {
   /** Of the repository with its submodules, and of each artifact. */
   files: 200_000,
-  /** Of a file that is read. The CRDs of the Prometheus operator have 4 MiB. */
-  fileBytes: 16 * MIB,
-  /** Of a file. They, not the bytes, take the parser's memory. */
-  tokens: 2_000_000,
-  /** Maps and lists inside each other, also through aliases. */
-  depth: 200,
+  /** Of each file that is read. */
+  fileBytes: MANIFEST_LIMITS.bytes,
+  tokens: MANIFEST_LIMITS.tokens,
+  depth: MANIFEST_LIMITS.depth,
   /** What all aliases of a file, or of a build, repeat. */
-  aliasNodes: LIMITS.aliasNodes,
-  aliasCharacters: LIMITS.aliasCharacters,
+  aliasNodes: MANIFEST_LIMITS.aliasNodes,
+  aliasCharacters: MANIFEST_LIMITS.aliasCharacters,
   /** What one build reads. A base counts each time that it is named. */
   buildFiles: 10_000,
   buildBytes: 64 * MIB,

@@ -1,11 +1,12 @@
 /** Parses the YAML text, and finds the position of each path in it. Pure. */
-import { CST, Composer, Lexer, LineCounter, Parser, isScalar } from "yaml";
+import { Composer, LineCounter, isScalar } from "yaml";
 import type { Document, ErrorCode, YAMLError } from "yaml";
 import type { Decoded } from "./encoding";
 import type { Issue, Path, Position } from "./issues";
 import { BeyondLimit, LIMITS, TOO_DEEP, TOO_MANY_TOKENS } from "./limits";
 import { TreeBuilder, offsetOf } from "./tree";
 import type { Tree } from "./tree";
+import { tokensWithin } from "./yamlLimits";
 
 export interface SiteDocument {
   /** Without keys and aliases that have issues. Undefined if nothing could be read. */
@@ -75,27 +76,15 @@ export function parseSiteDocument(file: Decoded): SiteDocument {
 /** Without empty documents, as kubectl reads a file. */
 function* documentsOf(text: string, lines: LineCounter): Generator<Document.Parsed, void> {
   const composer = new Composer({ uniqueKeys: false, version: "1.2" });
-  for (const document of composer.compose(tokensOf(text, lines))) {
+  for (const document of composer.compose(tokensWithin(LIMITS, text, lines, limitError))) {
     const { contents, errors } = document;
     const isEmpty = contents === null || (isScalar(contents) && contents.value === null);
     if (!isEmpty || errors.length > 0) yield document;
   }
 }
 
-/** Stops at the limits, before the library runs out of stack or memory. */
-function* tokensOf(text: string, lines: LineCounter): Generator<CST.Token, void> {
-  const parser = new Parser(lines.addNewLine);
-  lines.addNewLine(0);
-  let count = 0;
-  for (const lexeme of new Lexer().lex(text)) {
-    if (lexeme !== CST.SCALAR && lexeme.trim() !== "") count++;
-    if (count > LIMITS.tokens) throw new BeyondLimit(TOO_MANY_TOKENS, parser.offset);
-    yield* parser.next(lexeme);
-    // The stack also has the document and a scalar.
-    if (parser.stack.length > LIMITS.depth + 2) throw new BeyondLimit(TOO_DEEP, parser.offset);
-  }
-  yield* parser.end();
-}
+const limitError = (limit: "tokens" | "depth", offset: number): BeyondLimit =>
+  new BeyondLimit(limit === "tokens" ? TOO_MANY_TOKENS : TOO_DEEP, offset);
 
 const INDENT = "indent the keys of a map equally, and write each as `key: value`";
 

@@ -1,17 +1,11 @@
 /** The limits of a site file. A site with 1,000 VMs has about 200 KiB. */
 import type { Issue } from "./issues";
+import { YAML_LIMITS } from "./yamlLimits";
 
 const MIB = 1024 * 1024;
 
 export const LIMITS = {
-  bytes: 4 * MIB,
-  /** Keys, values, comments and punctuation. They, not the bytes, take the parser's memory. */
-  tokens: 1_000_000,
-  /** Maps and lists inside each other, also through aliases. */
-  depth: 100,
-  /** The keys and values that all aliases together repeat. */
-  aliasNodes: 250_000,
-  aliasCharacters: 16 * MIB,
+  ...YAML_LIMITS,
   /** Jump hosts behind each other. */
   hops: 32,
   /** Of all entries with `count` together. */

@@ -4,6 +4,7 @@ import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { EXAMPLE_KEY } from "../../../components/gitops/exampleKey";
 import { hasNoObjects } from "../../../gitops/tree/noObjects";
+import { gitOutput, runGit } from "../../../base/git";
 import { outputOf, runProgram } from "../../../base/process";
 import { CliError, EXIT, messageOf } from "../../errors";
 import { withPassphrase } from "../../state/passphrase";
@@ -96,9 +97,9 @@ async function commit(
   paths: readonly string[],
 ): Promise<void> {
   const { directory: cwd, sitePath, shortStack } = request;
-  const git = (...args: string[]): Promise<string> => outputOf("git", args, { cwd });
+  const git = (...args: string[]): Promise<string> => gitOutput(cwd, args);
   const committed = async (path: string): Promise<string> =>
-    (await runProgram("git", ["show", `HEAD:${path}`], { cwd })).stdout;
+    (await runGit(cwd, ["show", `HEAD:${path}`])).stdout;
   const settings = `Pulumi.${shortStack}.yaml`;
   const isDone =
     !hasNoObjects(await committed(manifests)) &&

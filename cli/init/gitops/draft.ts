@@ -21,6 +21,7 @@ import type { Ceph } from "./ceph";
 import { TREE, clusterPath, manifestsPath } from "./prepare";
 import type { GitOps } from "./prepare";
 import { servicesOf } from "./services";
+import { SEEDS } from "./template";
 import { APP, BY_HAND, treeOf } from "./tree";
 
 const COMMENT = "# `pulumi up` installs these add-ons. Then Flux applies gitops/: see its README.";
@@ -116,10 +117,6 @@ export async function withGitOps(
   };
 }
 
-const example = z.object({
-  seeds: z.record(z.string(), z.looseObject({})),
-});
-
 /** With Gitea, `up` connects to the endpoint itself, and not through a hypervisor. */
 function requireReachableApi({ cluster, hypervisors }: SiteModel): void {
   const endpoint = cluster?.endpoint ?? "";
@@ -138,15 +135,8 @@ function requireReachableApi({ cluster, hypervisors }: SiteModel): void {
   );
 }
 
-/** The seeds are those that the README of the tree shows. */
-function keyOf(
-  { root, shortStack: stack }: Request,
-  branch: string,
-  node: string,
-  ceph: Ceph,
-): object {
-  const readme = readFileSync(join(templateOf(root), TREE, "README.md"), "utf8");
-  const { seeds } = example.parse(keyIn(/^gitops:\r?\n(?: .*\r?\n)+/m.exec(readme)?.[0] ?? ""));
+/** The key `gitops` of the site. `node`: the worker that gets the volume of Gitea. */
+function keyOf({ shortStack: stack }: Request, branch: string, node: string, ceph: Ceph): object {
   return {
     tree: `../${TREE}`,
     path: clusterPath(stack),
@@ -154,9 +144,9 @@ function keyOf(
     ...(branch !== "main" && { branch }),
     flux: { manifests: manifestsPath(stack) },
     seeds: {
-      ...seeds,
+      ...SEEDS,
       ...(ceph.workers.length === 0 && { rookCeph: undefined }),
-      gitea: { ...seeds["gitea"], node },
+      gitea: { ...SEEDS.gitea, node },
     },
   };
 }

@@ -3,7 +3,8 @@ import { existsSync, readFileSync, realpathSync } from "node:fs";
 import { dirname, join, sep } from "node:path";
 import { findProgram } from "../../../base/programs";
 import { hasNoObjects } from "../../../gitops/tree/noObjects";
-import { outputOf, runProgram } from "../../../base/process";
+import { runGit } from "../../../base/git";
+import { outputOf } from "../../../base/process";
 import { fromNixpkgs } from "../../doctor/programs";
 import { messageOf, refuse } from "../../errors";
 import { agrees } from "../../question";
@@ -71,7 +72,7 @@ export async function prepare(request: Request): Promise<GitOps> {
 async function checkGit(directory: string): Promise<string> {
   let cwd = directory;
   while (!existsSync(cwd)) cwd = dirname(cwd);
-  const git = (...args: string[]) => runProgram("git", args, { cwd });
+  const git = (...args: string[]) => runGit(cwd, args);
   const isOwn = existsSync(join(directory, ".git"));
   const flake = join(realpathSync(cwd), directory.slice(cwd.length), "flake.nix");
   // 1: a repository has this directory, and does not ignore it.

@@ -9,6 +9,7 @@ import type { Request } from "../request";
 import { rookText } from "./ceph";
 import type { Ceph } from "./ceph";
 import { TREE, clusterPath, textIn } from "./prepare";
+import { TREE_HASHES } from "./template";
 
 export const BY_HAND = `omit --gitops, and follow "Without init" in ${TREE}/README.md`;
 export const APP = `${TREE}/apps/hello.yaml`;
@@ -50,18 +51,9 @@ export function treePaths(request: Request): [path: string, source: string][] {
   );
 }
 
-/** SHA-256 of the files that earlier releases wrote. Add one when a file of the tree changes. */
-const RELEASED = new Set([
-  "3f52cc2f3c91e6bf1924fb777ced19354ac8f1d24f33350ff7bd7e5a0bd3504c", // cilium.yaml
-  "bb7bb9651a1e713ddf6ada5cfe992ce4bc04c5dbc934348e450b6944331c8b52", // cilium.yaml
-  "76886f5248c3243759bbd61d67af22ff828ed148b59299409840701e56ae9f85", // kustomization.yaml
-  "f96545f68077dd427a22169f8beb34da1ffbe7f23973bd938b0229f9c93b04f3", // apps/kustomization.yaml
-  "15389a75b7f789e56118f66416a98c67823df3aa626b50f464522752e438aca6", // openebs.yaml
-  "27e2b13633db6c1ffc60df5c3d4212a7529e0dfd78dbdbd1805813ab9976e436", // rook-ceph.yaml
-  "fdca9ca63ab20ac2bf70975db5fb40b54251a14d33b0bc7dcb904eb70c8562b0", // rook-ceph.yaml
-]);
-
-const isReleased = (text: string): boolean => RELEASED.has(sha256(text));
+/** Whether an earlier release wrote this text, so that replacing it loses no edit of the user. */
+const isReleased = (text: string): boolean =>
+  Object.values(TREE_HASHES).some(({ earlier }) => earlier?.includes(sha256(text)));
 
 const presentText = ({ directory }: Request, path: string): string | undefined =>
   textIn(join(directory, path))?.replaceAll("\r\n", "\n");

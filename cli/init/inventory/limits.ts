@@ -1,4 +1,6 @@
 /** Limits for an inventory as a whole. Ranges, aliases and groups multiply a small file. Pure. */
+import { formatLimit } from "../../../site/parse/limits";
+import { YAML_LIMITS } from "../../../site/parse/yamlLimits";
 import { CliError, EXIT } from "../../errors";
 
 export interface Position {
@@ -20,9 +22,8 @@ export class LimitError extends CliError {
   }
 }
 
-const MIB = 2 ** 20;
 const LIMITS = {
-  bytes: [4 * MIB, "4 MiB"],
+  bytes: [YAML_LIMITS.bytes, formatLimit(YAML_LIMITS.bytes)],
   files: [50_000, "50000 files"],
   hosts: [20_000, "20000 hosts"],
   groups: [20_000, "20000 groups"],

@@ -1,4 +1,5 @@
 /** The hosts, groups and variables of an Ansible inventory, with Ansible's precedence. Pure. */
+import { YAML_LIMITS } from "../../../site/parse/yamlLimits";
 import { CliError, EXIT } from "../../errors";
 import { Budget, LimitError, placeOf } from "./limits";
 import type { Position } from "./limits";
@@ -51,7 +52,7 @@ interface Host {
 
 const MAX_RANGE = 10_000;
 const MAX_NAME = 512;
-export const MAX_DEPTH = 100;
+export const MAX_DEPTH = YAML_LIMITS.depth;
 const LETTERS = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
 
 /** Collects what the files of an inventory state. */

@@ -1,0 +1,36 @@
+/**
+ * The one way to run Git in a repository of the user, with the user's configuration.
+ * clients/git/gitProcess.ts works in a private repository instead, without that configuration.
+ */
+import { outputOf, runProgram } from "./process";
+import type { Finished, ProgramOptions } from "./process";
+import { withoutConfiguration } from "./programs";
+
+/** Git sets them for its hooks. They are wrong for a submodule, and for another repository. */
+const OF_HOOKS = ["GIT_DIR", "GIT_INDEX_FILE", "GIT_WORK_TREE"];
+
+/** The environment of Git, and of programs that start it. It lacks the stack's secrets. */
+export function gitEnvironment(added: Record<string, string> = {}): NodeJS.ProcessEnv {
+  const inherited = Object.entries(withoutConfiguration(process.env));
+  const kept = inherited.filter(([name]) => !OF_HOOKS.includes(name));
+  return { ...Object.fromEntries(kept), ...added };
+}
+
+/** The program and its arguments. A read takes no lock, which would disturb the user's own Git. */
+export function gitCommand(directory: string, args: readonly string[]): [string, string[]] {
+  return ["git", ["--no-optional-locks", "-C", directory, ...args]];
+}
+
+/** Runs Git in the directory. Any exit code is a result. Rejects if Git is not installed. */
+export function runGit(
+  directory: string,
+  args: readonly string[],
+  options: Pick<ProgramOptions, "env" | "timeoutMs"> = {},
+): Promise<Finished> {
+  return runProgram(...gitCommand(directory, args), { env: gitEnvironment(), ...options });
+}
+
+/** The standard output. Also rejects if Git fails, with its standard error as the message. */
+export function gitOutput(directory: string, args: readonly string[]): Promise<string> {
+  return outputOf(...gitCommand(directory, args), { env: gitEnvironment() });
+}
