@@ -14,9 +14,10 @@ import { referenceWarnings, reportedReferences, sourcePlaces } from "./reference
 import type { Disks } from "./releases/cephDisks";
 import { ofSetting } from "./releases/fault";
 import { valueLocator } from "./releases/valuePlace";
-import { readSeeds } from "./releases/seeds";
-import type { ReadSeed, SeedsReading, TreeContext } from "./releases/seeds";
-import { conflictFaults } from "./releases/conflicts";
+import { readSeeds } from "./seeds";
+import type { ReadSeed, SeedsReading } from "./seeds";
+import type { TreeContext } from "./releases/context";
+import { conflictFaults } from "./conflicts";
 import { repositoryRoot } from "./tree/artifact";
 import { CommandError } from "./tree/commands";
 import type { Programs } from "./tree/commands";

@@ -7,7 +7,7 @@ import { plural } from "../contract/plural";
 import type { SeedModel } from "../site/gitops/model";
 import { formatFault } from "./releases/fault";
 import type { Locate } from "./releases/fault";
-import type { TreeContext } from "./releases/seeds";
+import type { TreeContext } from "./releases/context";
 import { isMap, isTrueAt, listAt, atPath, textAt } from "./tree/json";
 import type { JsonMap } from "./tree/json";
 import { FLUX_GROUPS, groupOf, isKustomization, isSame, keyOf, shown } from "./tree/objects";

@@ -5,7 +5,7 @@ import { nameOf } from "../../base/configSchema";
 import type { FluxPlan } from "../../contract/fluxPlan";
 import { fluxPlanLines } from "../../contract/fluxPlanText";
 import { parseJson } from "../../contract/json";
-import { plannedLosses } from "../loss/planned";
+import { plannedLosses } from "./losses";
 import { driftOf } from "./drift";
 import { parseEventLog } from "./events";
 import type { EventLog, Step } from "./events";

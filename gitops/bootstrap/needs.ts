@@ -9,7 +9,7 @@ import type { GitOpsModel } from "../../site/gitops/model";
 import { formatFault } from "../releases/fault";
 import type { Fault } from "../releases/fault";
 import { isHelmRelease } from "../releases/release";
-import type { TreeContext } from "../releases/seeds";
+import type { TreeContext } from "../releases/context";
 import { valuesOf } from "../releases/values";
 import { pathOf } from "../tree/build";
 import { at, textAt } from "../tree/json";

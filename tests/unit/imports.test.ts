@@ -35,13 +35,21 @@ function circlesOf(files: readonly string[], imports: (file: string) => string[]
   return files.flatMap((file) => visit(file, []));
 }
 
+const filesIn = (folder: string): string[] =>
+  readdirSync(join(ROOT, folder), { recursive: true, encoding: "utf8" })
+    .filter((name) => name.endsWith(".ts"))
+    .map((name) => join(folder, name));
+
 test("the product has no import circles", () => {
-  const files = FOLDERS.flatMap((folder) =>
-    readdirSync(join(ROOT, folder), { recursive: true, encoding: "utf8" })
-      .filter((name) => name.endsWith(".ts"))
-      .map((name) => join(folder, name)),
-  );
-  expect(circlesOf(files, importsOf)).toEqual([]);
+  expect(circlesOf(FOLDERS.flatMap(filesIn), importsOf)).toEqual([]);
+});
+
+test.each([
+  ["gitops/releases", /^gitops\/(?!releases\/|tree\/)/],
+  ["cli/loss", /^cli\/preview\//],
+])("%s does not import the folders that build on it", (folder, above) => {
+  const imported = filesIn(folder).flatMap(importsOf);
+  expect(imported.filter((file) => above.test(file))).toEqual([]);
 });
 
 test("the check finds a circle that an import of a type closes", () => {

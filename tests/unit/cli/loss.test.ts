@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { z } from "zod";
 import { layoutOf } from "../../../cli/loss/layout";
 import { lossesOf, worseLosses } from "../../../cli/loss/losses";
-import { plannedLosses } from "../../../cli/loss/planned";
+import { plannedLosses } from "../../../cli/preview/losses";
 import { ValueReader } from "../../../cli/preview/values";
 import { lossTable } from "../../../cli/report/sections";
 import { statusOf } from "../../../cli/report/status";

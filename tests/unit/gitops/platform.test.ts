@@ -5,7 +5,7 @@ import { disksOf, osdsOf } from "../../../gitops/releases/cephDisks";
 import type { Disks } from "../../../gitops/releases/cephDisks";
 import { k0sFaults, rookValues, stalePods } from "../../../gitops/releases/k0sValues";
 import { KUBELET_DIRECTORY } from "../../../gitops/releases/foreignValues";
-import { readSeeds } from "../../../gitops/releases/seeds";
+import { readSeeds } from "../../../gitops/seeds";
 import type { JsonMap } from "../../../gitops/tree/json";
 import type { TreeObject } from "../../../gitops/tree/objects";
 import { RELEASE, REPOSITORY, STORAGE_WORKER, reading, refusalOf } from "./releaseTree";

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import type { RegisterResourceRequest } from "@pulumi/pulumi/proto/resource_pb";
 import { CHECKOUT_INPUTS } from "../../../../contract/checkouts";
-import { objectsOfPulumi } from "../../../../gitops/releases/conflicts";
+import { objectsOfPulumi } from "../../../../gitops/conflicts";
 import { keyOf, shown } from "../../../../gitops/tree/objects";
 import { rookValues } from "../../../../gitops/releases/k0sValues";
 import { at, isMap, merged } from "../../../../gitops/tree/json";

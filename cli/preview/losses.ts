@@ -1,10 +1,10 @@
 /** The losses of hypervisors before and after a plan. Pure. */
 import { parseUrn } from "../../base/urn";
-import type { Step } from "../preview/events";
-import { isDeletion } from "../preview/plan";
-import { layoutOf } from "./layout";
-import { lossesOf, worseLosses } from "./losses";
-import type { ChangedLoss, Loss } from "./losses";
+import type { Step } from "./events";
+import { isDeletion } from "./plan";
+import { layoutOf } from "../loss/layout";
+import { lossesOf, worseLosses } from "../loss/losses";
+import type { ChangedLoss, Loss } from "../loss/losses";
 
 /**
  * `steps`: of a whole plan, since a missing resource would look like a removed one. `services`:

@@ -3,11 +3,11 @@
  * it is in the tree, Flux changes what Pulumi has created, and deletes the object when it leaves
  * the tree.
  */
-import type { SeedName } from "../../contract/gitops";
-import type { SeedRelease } from "../../contract/resources/seed";
-import type { GitOpsModel } from "../../site/gitops/model";
-import { ageSecretOf, loginOf } from "../bootstrap/bootstrap";
-import type { Bootstrap } from "../bootstrap/bootstrap";
+import type { SeedName } from "../contract/gitops";
+import type { SeedRelease } from "../contract/resources/seed";
+import type { GitOpsModel } from "../site/gitops/model";
+import { ageSecretOf, loginOf } from "./bootstrap/bootstrap";
+import type { Bootstrap } from "./bootstrap/bootstrap";
 import {
   AGE_SECRET,
   FLUX_NAMESPACE,
@@ -16,15 +16,16 @@ import {
   SECRETS,
   SETTINGS,
   rootKustomization,
-} from "../tree/pulumiObjects";
-import { at } from "../tree/json";
-import { isSame, keyOf } from "../tree/objects";
-import type { ObjectKey, TreeObject } from "../tree/objects";
-import { formatFault } from "./fault";
-import type { Fault } from "./fault";
-import { syncFaults } from "./fluxInstance";
-import { isHelmRelease, namesOf } from "./release";
-import type { ReadSeed, TreeContext } from "./seeds";
+} from "./tree/pulumiObjects";
+import { at } from "./tree/json";
+import { isSame, keyOf } from "./tree/objects";
+import type { ObjectKey, TreeObject } from "./tree/objects";
+import { formatFault } from "./releases/fault";
+import type { Fault } from "./releases/fault";
+import { syncFaults } from "./releases/fluxInstance";
+import { isHelmRelease, namesOf } from "./releases/release";
+import type { ReadSeed } from "./seeds";
+import type { TreeContext } from "./releases/context";
 
 /** The Secrets that the program creates. */
 export interface MadeSecrets {

@@ -1,31 +1,30 @@
 /** Reads the releases of all seeds, from the tree or from the site. */
-import { chartName } from "../../contract/gitops";
-import type { SeedChart, SeedName } from "../../contract/gitops";
-import { DOCS } from "../../contract/manual";
-import type { SeedRelease } from "../../contract/resources/seed";
-import type { NamespacedName, ReleaseModel, SeedModel } from "../../site/gitops/model";
-import type { Path } from "../../site/parse/issues";
-import type { Machines, Placed } from "../fit/facts";
-import { fitWarnings } from "../fit/warnings";
-import { at, isMap, merged, sortedJson } from "../tree/json";
-import type { Json, JsonMap } from "../tree/json";
-import { shown } from "../tree/objects";
-import type { TreeObject } from "../tree/objects";
-import { plainObjects } from "../tree/settle";
-import { unlessUnread } from "../tree/unread";
-import type { Tree } from "../tree/walk";
-import { cephMisfits } from "./ceph/fit";
-import { diskFaults, osdsOf } from "./cephDisks";
-import type { Disks } from "./cephDisks";
-import type { Sources } from "./chart";
-import { NOT_IN_TREE, formatFault, inSite, locator } from "./fault";
-import type { Locate, Say } from "./fault";
-import { chartNameOf } from "./fluxInstance";
-import { foreignFaults } from "./foreignValues";
-import type { Network } from "./foreignValues";
-import { k0sFaults, needsDriversChart, stalePods } from "./k0sValues";
-import { isHelmRelease, readRelease } from "./release";
-import type { ReadRelease } from "./release";
+import { chartName } from "../contract/gitops";
+import type { SeedChart, SeedName } from "../contract/gitops";
+import { DOCS } from "../contract/manual";
+import type { SeedRelease } from "../contract/resources/seed";
+import type { NamespacedName, ReleaseModel, SeedModel } from "../site/gitops/model";
+import type { Path } from "../site/parse/issues";
+import type { Machines, Placed } from "./fit/facts";
+import { fitWarnings } from "./fit/warnings";
+import { at, isMap, merged, sortedJson } from "./tree/json";
+import type { Json, JsonMap } from "./tree/json";
+import { shown } from "./tree/objects";
+import type { TreeObject } from "./tree/objects";
+import { plainObjects } from "./tree/settle";
+import { unlessUnread } from "./tree/unread";
+import { cephMisfits } from "./releases/ceph/fit";
+import { diskFaults, osdsOf } from "./releases/cephDisks";
+import type { Disks } from "./releases/cephDisks";
+import type { TreeContext } from "./releases/context";
+import { NOT_IN_TREE, formatFault, inSite, locator } from "./releases/fault";
+import type { Say } from "./releases/fault";
+import { chartNameOf } from "./releases/fluxInstance";
+import { foreignFaults } from "./releases/foreignValues";
+import type { Network } from "./releases/foreignValues";
+import { k0sFaults, needsDriversChart, stalePods } from "./releases/k0sValues";
+import { isHelmRelease, readRelease } from "./releases/release";
+import type { ReadRelease } from "./releases/release";
 
 /** A seed whose releases are known, in the order in which they are installed. */
 export interface ReadSeed {
@@ -34,12 +33,6 @@ export interface ReadSeed {
   timeoutSeconds: number;
   osds?: number;
   node?: string;
-}
-
-/** What the seeds are read from. */
-export interface TreeContext extends Sources {
-  tree: Tree;
-  locate: Locate;
 }
 
 export interface SeedsReading {
