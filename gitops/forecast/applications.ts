@@ -309,7 +309,12 @@ async function recordHelmEffects(draft: Draft, one: Candidate): Promise<string[]
     if (names !== "") draft.unread.push(`whether ${shown(ref)} keeps ${names}: ${why}`);
     return lines;
   }
-  await uninstall(draft, object, { by: label, within: [ref], how: "reinstalls", kept: shown(ref) });
+  await uninstall(draft, object, {
+    by: label,
+    within: [ref],
+    how: "reinstalls",
+    neededBy: shown(ref),
+  });
   return [`the release is uninstalled and installed again, because its ${field} changes`, ...lines];
 }
 
