@@ -57,7 +57,8 @@ export function startProgram(
   const child = spawn(program, args, { cwd, env, stdio: stdio[output], signal, detached });
   // The timer of `spawn` would keep this process alive if the program cannot start.
   if (timeoutMs !== undefined) setTimeout(() => child.kill(), timeoutMs).unref();
-  let [stdout, stderr] = ["", ""];
+  let stdout = "";
+  let stderr = "";
   if (output === "text") {
     child.stdout?.setEncoding("utf8").on("data", (text: string) => (stdout += text));
   }

@@ -12,7 +12,8 @@ export const KEY_FORMAT = "an Ed25519 private key of OpenSSH without a passphras
 
 const TYPE = "ssh-ed25519";
 export const MAGIC = "openssh-key-v1\0";
-const [BEGIN, END] = ["-----BEGIN OPENSSH PRIVATE KEY-----", "-----END OPENSSH PRIVATE KEY-----"];
+const BEGIN = "-----BEGIN OPENSSH PRIVATE KEY-----";
+const END = "-----END OPENSSH PRIVATE KEY-----";
 /** PKCS #8 up to the 32 bytes of a private key (RFC 8410). */
 const PKCS8 = {
   ed25519: "302e020100300506032b657004220420",

@@ -106,7 +106,15 @@ async function withNamed(git: Git, paths: readonly string[]): Promise<string[]> 
   const above = String.raw`\.\./[^][:space:]"',}]*`;
   // Git fails if nothing matches.
   const found = await git(
-    ...["grep", "--untracked", ...plain, "--only-matching", "-E", "-e", above, "--", ...files],
+    "grep",
+    "--untracked",
+    ...plain,
+    "--only-matching",
+    "-E",
+    "-e",
+    above,
+    "--",
+    ...files,
   ).catch(() => "");
   const names = [...found.matchAll(/^(.*)\0(.*)$/gm)].map(([, file = "", path = ""]) => {
     return { file, target: join(dirname(file), path) };

@@ -55,7 +55,7 @@ export class Locked extends CliError {
 }
 
 export class Backend {
-  /** Those of the locks that this command has. They learn of each `pulumi` that it starts. */
+  /** One for each lock that this command has. They learn of each `pulumi` that it starts. */
   readonly watchdogs = new Set<Watchdog>();
 
   private constructor(
@@ -181,8 +181,13 @@ export class Backend {
     screen?: Screen,
   ): Promise<boolean> {
     const args = [
-      ...[...words, "--yes", "--skip-preview", "--suppress-outputs", ...PLAIN],
-      ...[`--stack=${this.qualified(stack)}`, `--config-file=${this.configure(stack).file}`],
+      ...words,
+      "--yes",
+      "--skip-preview",
+      "--suppress-outputs",
+      ...PLAIN,
+      `--stack=${this.qualified(stack)}`,
+      `--config-file=${this.configure(stack).file}`,
     ];
     const start = (more: string[], env: NodeJS.ProcessEnv): Started =>
       this.start([...args, ...more], {

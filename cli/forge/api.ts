@@ -114,7 +114,8 @@ export class Forge {
     const url = new URL(next, this.api);
     if (url.origin === new URL(this.api).origin) return url.href;
     // Behind a proxy, the server may have another name for itself.
-    const [here, path] = [new URL(this.api), url];
+    const here = new URL(this.api);
+    const path = url;
     return `${here.origin}${path.pathname}${path.search}`;
   }
 

@@ -52,10 +52,8 @@ function pullRequestOf(file: string | undefined): z.infer<typeof eventSchema>["p
 }
 
 function jobUrl(env: NodeJS.ProcessEnv): string {
-  const [server, repository] = [
-    setting(env, "GITHUB_SERVER_URL"),
-    setting(env, "GITHUB_REPOSITORY"),
-  ];
+  const server = setting(env, "GITHUB_SERVER_URL");
+  const repository = setting(env, "GITHUB_REPOSITORY");
   // Gitea and Forgejo address a run by its number in the repository. Gitea 1.26 first tries the
   // number as an ID, unless the link has `by_index`. The others ignore that parameter.
   const query = isGitea(env) ? "?by_index=1" : "";

@@ -46,7 +46,8 @@ export async function runningJobs(forge: Forge): Promise<Job[]> {
 
 /** The time between the starts of the last and the first task. */
 function spanMs(tasks: readonly Task[]): number {
-  const [first, last] = [tasks[0], tasks.at(-1)];
+  const first = tasks[0];
+  const last = tasks.at(-1);
   if (first === undefined || last === undefined) return 0;
   return Date.parse(first.created_at) - Date.parse(last.created_at);
 }

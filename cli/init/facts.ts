@@ -57,8 +57,16 @@ export interface Claims {
 }
 
 const NO_CLAIMS: Claims = {
-  ...{ stacks: [], exclusive: [], isManaged: false, names: [], addresses: [], clusters: [] },
-  ...{ routerIds: [], networks: [], memoryMiB: new Map(), diskMiB: new Map() },
+  stacks: [],
+  exclusive: [],
+  isManaged: false,
+  names: [],
+  addresses: [],
+  clusters: [],
+  routerIds: [],
+  networks: [],
+  memoryMiB: new Map(),
+  diskMiB: new Map(),
 };
 
 export type Facts = ReturnType<typeof parseFacts>;

@@ -110,7 +110,8 @@ function vmIn(host: Host, kind: Kind, room: Size, share = 1): Vm {
   const wanted = Math.max(forCeph, (room.memoryMiB - spareMiB(host)) * share);
   const memoryMiB = within("memoryMiB", wanted, GIB / 2);
   return {
-    ...{ kind, host },
+    kind,
+    host,
     vcpu: Math.min(most.vcpu, room.vcpu),
     // QEMU hangs with exactly 2 GiB.
     memoryMiB: memoryMiB === 2 * GIB ? memoryMiB - 128 : memoryMiB,

@@ -134,8 +134,14 @@ export function ownPaths(
   ]);
   return [
     ...templateFiles(root).keys(),
-    ...[sitePath, ...ofHosts, PLATFORM_MODULE, VENDORED, TARBALL],
-    ...["flake.lock", "package-lock.json", `Pulumi.${shortStack}.yaml`],
+    sitePath,
+    ...ofHosts,
+    PLATFORM_MODULE,
+    VENDORED,
+    TARBALL,
+    "flake.lock",
+    "package-lock.json",
+    `Pulumi.${shortStack}.yaml`,
   ];
 }
 

@@ -82,8 +82,18 @@ export function requestOf(destinations: readonly string[], flags: InitFlags) {
   const others = hasProject ? otherSites(directory, shortStack) : [];
   if (site === undefined) requireOwnStacks(shortStack, copies !== undefined, others);
   return {
-    ...{ flags, directory, stack, shortStack, project, hasProject, sitePath, siteFile, root },
-    ...{ isNested, site, copies },
+    flags,
+    directory,
+    stack,
+    shortStack,
+    project,
+    hasProject,
+    sitePath,
+    siteFile,
+    root,
+    isNested,
+    site,
+    copies,
     otherSites: others,
     pin: gitPinOf(root),
     range: parseRange(flags.addresses ?? ""),

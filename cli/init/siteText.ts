@@ -124,9 +124,13 @@ export function importSite(site: ImportSite): string {
   // The memory that a host has free says nothing about the VMs that it already runs.
   const hypervisors = hypervisorsOf(hosts, site, jumps, { limitsMemory: false, ofHosts });
   const entries = {
-    ...{ flake: "..", ssh: { operatorKeys, jumpHosts: jumps.added() }, network, networks },
+    flake: "..",
+    ssh: { operatorKeys, jumpHosts: jumps.added() },
+    network,
+    networks,
     ...(cluster && { cluster, gitops: { seeds: { cilium: { skip: true } } } }),
-    ...{ hypervisors, vms },
+    hypervisors,
+    vms,
   };
   return HEAD + render(entries, [], { ...COMMENTS, ...IMPORT_COMMENTS });
 }
@@ -196,7 +200,8 @@ function hypervisorsOf(
   const entries = hosts.map(({ name, hop, facts, uplink }) => {
     const { address, ...ssh } = jumps.keysOf(hop);
     const keys = {
-      ...{ address, ssh },
+      address,
+      ssh,
       ...(uplink.nat === undefined
         ? { nic: uplink.nic.name, bridge: uplink.bridge, hostIp: formatAddress(uplink.address) }
         : !isOnWifi({ uplink }) && { nic: uplink.nic.name, ...ownAddresses(uplink, facts) }),
@@ -371,7 +376,8 @@ export function render(entries: object, path: readonly string[] = [], comments =
       node.items.length === 0;
     for (const [index, { key, value }] of node.items.entries()) {
       if (!isScalar(key)) continue;
-      const [section, name] = [above[0], String(key.value)];
+      const section = above[0];
+      const name = String(key.value);
       const isOfHost = section === "hypervisors" && above.length === 2;
       const isOfSite =
         section === undefined || ["operatorKeys", "virtualIp", "loadBalancer"].includes(name);

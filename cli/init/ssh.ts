@@ -43,9 +43,17 @@ const settings = (...texts: string[]): string[] => texts.flatMap((text) => ["-o"
 
 /** A shared connection would skip the check of the key. */
 const ALWAYS = settings(
-  ...["BatchMode=yes", "ConnectTimeout=15", "ControlPath=none", "UpdateHostKeys=no"],
-  ...["NoHostAuthenticationForLocalhost=no", "CheckHostIP=no", "ForwardAgent=no"],
-  ...["PermitLocalCommand=no", "RemoteCommand=none", "RequestTTY=no", "FingerprintHash=sha256"],
+  "BatchMode=yes",
+  "ConnectTimeout=15",
+  "ControlPath=none",
+  "UpdateHostKeys=no",
+  "NoHostAuthenticationForLocalhost=no",
+  "CheckHostIP=no",
+  "ForwardAgent=no",
+  "PermitLocalCommand=no",
+  "RemoteCommand=none",
+  "RequestTTY=no",
+  "FingerprintHash=sha256",
 );
 
 const ssh = (args: readonly string[], input?: string): Promise<Finished> =>
@@ -80,13 +88,19 @@ export async function reach(
 
   // These settings of an alias have no key in the site, or would not apply to its real name.
   const ofTheAlias = ({ keys, ...all }: Settings): unknown[] => [
-    ...[keys.identityFiles, keys.agent, keys.certificateFiles],
+    keys.identityFiles,
+    keys.agent,
+    keys.certificateFiles,
     ...(jump === undefined ? [all.proxyJump, all.proxyCommand] : []),
   ];
   const plain = await configurationOf(`${user}@${hostName}`);
   const needsAlias = !isDeepStrictEqual(ofTheAlias(plain), ofTheAlias(configuration));
   return {
-    ...{ destination, port, user, hostKey, jump },
+    destination,
+    port,
+    user,
+    hostKey,
+    jump,
     address: needsAlias ? destination.replace(/^(ssh:\/\/)?(.*@)?|:\d+$/g, "") : hostName,
     options: [...way, ...only(file), ...settings("StrictHostKeyChecking=yes")],
   };
@@ -169,7 +183,9 @@ function through(jump: Hop, to: string): string[] {
 const only = (file: string): string[] =>
   settings(
     `UserKnownHostsFile="${file.replaceAll("%", "%%")}"`,
-    ...["GlobalKnownHostsFile=/dev/null", "KnownHostsCommand=none", "HostKeyAlias=pinned"],
+    "GlobalKnownHostsFile=/dev/null",
+    "KnownHostsCommand=none",
+    "HostKeyAlias=pinned",
   );
 
 /**

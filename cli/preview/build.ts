@@ -61,7 +61,8 @@ export function buildPreview(recording: Recording, key: string | undefined): Pre
   const announced = notices.services.map(({ name }) => name);
   const unreachable = notices.services.filter(({ occasions }) => occasions.length > 0);
   const losses = isWhole ? plannedLosses(log.steps, announced) : [];
-  const [kept, addOns] = [keptVolumes(log.steps), newAddOns(log.steps)];
+  const kept = keptVolumes(log.steps);
+  const addOns = newAddOns(log.steps);
   const model: PreviewModel = {
     stack: stackOf(log),
     isWhole,

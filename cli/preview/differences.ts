@@ -21,7 +21,8 @@ export function differences(
   named = path,
 ): Difference[] {
   if (isMap(before) && isMap(after)) {
-    const [was, is] = [new Map(Object.entries(before)), new Map(Object.entries(after))];
+    const was = new Map(Object.entries(before));
+    const is = new Map(Object.entries(after));
     return [...new Set([...was.keys(), ...is.keys()])]
       .sort()
       .flatMap((key) =>
@@ -35,11 +36,13 @@ export function differences(
 function ofLists(before: Value[], after: Value[], path: string, named: string): Difference[] {
   const field = NAMES.find((one) => identifies(one, before) && identifies(one, after));
   const nameOf = (item: Value | undefined): Value => at(item, field ?? "") ?? null;
-  const [was, is] = [before.map(nameOf), after.map(nameOf)];
+  const was = before.map(nameOf);
+  const is = after.map(nameOf);
   const pairs = pairsOf(was.map(canonical), is.map(canonical));
   const order = isReordered(pairs) ? [{ path, named, before: was, after: is }] : [];
   const items = (field === undefined ? withReplacements(pairs) : pairs).flatMap(({ from, to }) => {
-    const [old, now] = [before[from ?? -1], after[to ?? -1]];
+    const old = before[from ?? -1];
+    const now = after[to ?? -1];
     const index = `[${to ?? from ?? 0}]`;
     const name = field === undefined ? undefined : nameOf(now ?? old);
     const inWords = typeof name === "string" ? joinPath(named, name) : named + index;

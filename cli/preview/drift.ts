@@ -104,7 +104,8 @@ function ofRefresh(refresh: Step, isRepaired: boolean): Found[] {
   if (after === undefined || after.id === "") {
     return [{ resource, path: "", recorded: before.id, observed: "gone", isRepaired }];
   }
-  const [was, is] = [valuesOf(refresh, before), valuesOf(refresh, after)];
+  const was = valuesOf(refresh, before);
+  const is = valuesOf(refresh, after);
   // The log contains no secrets, so only the provider knows whether a secret differs.
   const changedPaths = Object.keys(refresh.changes ?? {});
   const secrets = changedPaths.filter((path) => at(was, path) instanceof Hidden);
@@ -115,7 +116,8 @@ function ofRefresh(refresh: Step, isRepaired: boolean): Found[] {
     .filter((path) => !found.some((one) => one.path === path))
     .map((path) => ({ path, named: path, before: at(was, path), after: at(is, path) }));
   return [...found, ...hidden].map(({ path, named, ...values }) => {
-    const [recorded, observed] = [textOf(values.before), textOf(values.after)];
+    const recorded = textOf(values.before);
+    const observed = textOf(values.after);
     const key = siteKeyField(refresh, path, named);
     return { resource, path, ...key, recorded, observed, isRepaired };
   });
@@ -156,7 +158,8 @@ function ofStep(step: Step, isRepaired: boolean): Found[] {
   return valueChanges(step)
     .filter(({ isIntended }) => !isIntended)
     .map(({ path, before, after }) => {
-      const [recorded, observed] = [textOf(after), textOf(before)];
+      const recorded = textOf(after);
+      const observed = textOf(before);
       const key = siteKeyField(step, path);
       return { resource: shortName(step.urn), path, ...key, recorded, observed, isRepaired };
     });

@@ -215,6 +215,7 @@ function changesOf(
 function state(raw: RawState, reader: ValueReader): ResourceState | undefined {
   if (raw === undefined || raw === null) return undefined;
   const { id, protect, retainOnDelete, initErrors } = raw;
-  const [inputs, outputs] = [reader.map(raw.inputs), reader.map(raw.outputs)];
+  const inputs = reader.map(raw.inputs);
+  const outputs = reader.map(raw.outputs);
   return { id, options: { protect, retainOnDelete }, initErrors, inputs, outputs };
 }

@@ -94,7 +94,8 @@ function partsOf({ steps, refreshes }: EventLog): Map<string, Parts> {
     const input = NAME_OF[type];
     if (input === undefined) continue;
     const inputs = step.after?.inputs ?? step.before?.inputs ?? {};
-    const [name, host] = [textOf(inputs[input]), textOf(inputs["host"])];
+    const name = textOf(inputs[input]);
+    const host = textOf(inputs["host"]);
     const kind = input === "host" ? "hypervisor" : "VM";
     const key = keyOf({ kind, name });
     const parts = machines.get(key) ?? { name, kind, host, steps: [], urns: new Set() };

@@ -73,7 +73,8 @@ export function valueChanges(step: Step): ValueChange[] {
   });
   const inputs = changedPaths(step, before).map((path) => {
     const { kind = "update", inputDiff = true } = changes?.[path] ?? {};
-    const [was, is] = [at(before.inputs, path), at(after.inputs, path)];
+    const was = at(before.inputs, path);
+    const is = at(after.inputs, path);
     // Many providers never report an `inputDiff`.
     const isIntended = inputDiff || canonical(was) !== canonical(is);
     const old = isIntended ? was : at(before.outputs, path);
@@ -117,7 +118,8 @@ export function changesOf(steps: readonly Step[]): Change[] {
 /** Lists and maps may be long: only their differences are shown. */
 function displayed(step: Step, change: ValueChange): ChangedPath[] {
   const { kind, isIntended } = change;
-  const [was, is] = [decoded(step, change.before), decoded(step, change.after)];
+  const was = decoded(step, change.before);
+  const is = decoded(step, change.after);
   const found =
     isContainer(was) && isContainer(is)
       ? differences(was, is, change.path)

@@ -54,11 +54,9 @@ async function record(
   follow?: Follower,
 ): Promise<Recording> {
   const place = makePrivateDirectory(tmpdir());
-  const [events, notices, plan] = [
-    join(place, "events"),
-    join(place, "notices"),
-    join(place, "plan"),
-  ];
+  const events = join(place, "events");
+  const notices = join(place, "notices");
+  const plan = join(place, "plan");
   try {
     for (const file of [events, notices, plan]) writeFileSync(file, "", { mode: 0o600 });
     const log = [`--event-log=${events}`, ...(stack === undefined ? [] : [`--stack=${stack}`])];

@@ -79,7 +79,8 @@ export function renderArgs(
 
 /** Reads the chart's description, without a cluster. */
 export const showArgs = (source: Pick<CommandTarget, "chart" | "needsLogin">): string[] => [
-  ...["show", "chart"],
+  "show",
+  "chart",
   ...chartArgs(source),
 ];
 
@@ -100,7 +101,8 @@ function chartArgs({ chart, needsLogin }: Pick<CommandTarget, "chart" | "needsLo
       ];
     case "oci":
       return [
-        ...[chart.url, `--version=${chart.version}`],
+        chart.url,
+        `--version=${chart.version}`,
         ...(chart.plainHttp === true ? ["--plain-http"] : []),
         ...caArgs(chart),
       ];

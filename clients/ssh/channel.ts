@@ -4,8 +4,17 @@ import { strings, uint32 } from "./keyFormat";
 import type { Reader } from "./keyFormat";
 
 export const MESSAGE = {
-  ...{ open: 90, opened: 91, notOpened: 92, window: 93, data: 94, stderr: 95 },
-  ...{ eof: 96, close: 97, request: 98, success: 99, failure: 100 },
+  open: 90,
+  opened: 91,
+  notOpened: 92,
+  window: 93,
+  data: 94,
+  stderr: 95,
+  eof: 96,
+  close: 97,
+  request: 98,
+  success: 99,
+  failure: 100,
 };
 
 /** How much the host may send before we have read it, and in one message. */

@@ -99,7 +99,8 @@ export class Client {
   }
 
   private receive(fields: Reader): void {
-    const [type, id] = [fields.take(2).readUInt8(1), fields.uint32()];
+    const type = fields.take(2).readUInt8(1);
+    const id = fields.uint32();
     const known = this.channels.get(id);
     if (known instanceof Channel) {
       known.receive(type, fields);
@@ -113,7 +114,8 @@ export class Client {
       this.channels.set(id, channel);
       known?.resolve(channel);
     } else if (type === MESSAGE.notOpened) {
-      const [reason, text] = [fields.uint32(), fields.string().toString()];
+      const reason = fields.uint32();
+      const text = fields.string().toString();
       this.channels.delete(id);
       known?.reject(new NotOpened(text || "the host refused it", reason));
     }

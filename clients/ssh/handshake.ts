@@ -69,7 +69,8 @@ export async function attempt(
   const late = new AbortController();
   const timer = setTimeout(() => late.abort(), Math.max(LOGIN_TIMEOUT_MS, 2 * server.timeoutMs));
   let loginTimer: NodeJS.Timeout | undefined;
-  let [progress, isProved] = [progressIn(""), false];
+  let progress = progressIn("");
+  let isProved = false;
   const see = (log: string, directory: string): void => {
     [progress, isProved] = [progressIn(log), hasSoughtKey(log, directory)];
     if (progress.stage !== "authenticating") return;

@@ -83,8 +83,12 @@ export function openSshKeyIn(
   return unlessCut(() => {
     const reader = new Reader(Buffer.from(PRIVATE_KEY.exec(text)?.[1] ?? "", "base64"));
     reader.take(MAGIC.length);
-    const [cipher] = [reader.string(), reader.string(), reader.string(), reader.uint32()];
-    const [blob] = [reader.string(), reader.string()];
+    const cipher = reader.string();
+    reader.string(); // The key derivation function.
+    reader.string(); // Its options.
+    reader.uint32(); // The number of keys.
+    const blob = reader.string();
+    reader.string(); // The private keys. This fails if the file is truncated.
     return { publicKey: parseBlob(blob), isEncrypted: cipher.toString() !== "none" };
   });
 }

@@ -62,7 +62,8 @@ export async function startMaster(options: MasterOptions): Promise<Socket | unde
     child.stdin?.end();
     setTimeout(() => child.stderr?.destroy(), LOG_GRACE_MS).unref();
   };
-  let [log, printed] = ["", ""];
+  let log = "";
+  let printed = "";
   const keep = (text: string): void => onLog((log = `${log}${text}`.slice(-LOG_LENGTH)));
   child.stderr?.on("data", keep);
   signal.addEventListener("abort", stop);

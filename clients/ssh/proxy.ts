@@ -47,7 +47,8 @@ async function jumpCommand(
   const words = [
     ...configOptions(),
     ...options.flatMap((option) => ["-o", option]),
-    ...["-W", `[${to.hostName}]:${to.port}`],
+    "-W",
+    `[${to.hostName}]:${to.port}`,
     ...argumentsOf(jump),
   ];
   return ["ssh", ...words.map(shellQuoted)].join(" ");

@@ -36,7 +36,8 @@ export function sshFiles(directory: string, { hop, config }: SshTarget): Map<str
   // A proxy has a login of its own.
   const timeoutMs = routes.at(-1)?.proxy === undefined ? 10_000 : 30_000;
   for (const [index, one] of hops.entries()) {
-    const [login, route] = [logins.get(one), routes[index]];
+    const login = logins.get(one);
+    const route = routes[index];
     files.addHost(index, { hostKey: one.hostKey, route: route ?? one, timeoutMs }, [
       ...(login === undefined ? files.anyKey(config, route?.keys) : files.only(login.identities)),
       ...(one.jump === undefined ? [] : [`ProxyJump ${alias(index + 1)}`]),

@@ -17,8 +17,14 @@ const DEFAULT_FILE = /^~\/\.ssh\/id_(rsa|dsa|xmss|(ecdsa|ed25519)(_sk)?|mldsa\w*
 const FEWEST_DEFAULT_FILES = 5;
 /** These settings can be required to reach a host, and cannot weaken the check of its key. */
 const PASSED_ON = [
-  ...["ciphers", "compression", "gssapiauthentication", "kexalgorithms", "macs"],
-  ...["pubkeyacceptedalgorithms", "rekeylimit", "securitykeyprovider"],
+  "ciphers",
+  "compression",
+  "gssapiauthentication",
+  "kexalgorithms",
+  "macs",
+  "pubkeyacceptedalgorithms",
+  "rekeylimit",
+  "securitykeyprovider",
 ];
 const OF_SOCKET = ["addressfamily", "bindaddress", "bindinterface", "ipqos"];
 const NO_USER = "pulumi-microvm-no-user";
@@ -123,7 +129,8 @@ function parseSettings(destination: string, text: string): Settings {
     lines.filter((line) => line.startsWith(`${key} `)).map((line) => line.slice(key.length + 1));
   const one = (key: string): string | undefined => all(key).find((value) => value !== "none");
   const hostName = one("hostname") ?? host;
-  const [port, user] = [one("port") ?? "22", one("user") ?? ""];
+  const port = one("port") ?? "22";
+  const user = one("user") ?? "";
   const proxyJump = one("proxyjump");
   const remote = { h: hostName, p: port, r: user, n: host, k: one("hostkeyalias") ?? host };
   const tokens = { ...remote, ...localTokens(`${hostName}${port}${user}`), j: proxyJump ?? "" };

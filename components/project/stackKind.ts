@@ -16,7 +16,8 @@ export function requireSameKind(model: SiteModel, resources: readonly unknown[])
   if (other === undefined) return;
   const stack = pulumi.getStack();
   const kind = (of?: string): string => (of === undefined ? "a lasting stack" : `a copy of ${of}`);
-  const [before, now] = [kind(other.copyOf), kind(model.copy?.of)];
+  const before = kind(other.copyOf);
+  const now = kind(model.copy?.of);
   const what = `${stack} was deployed as ${before}, and cannot become ${now}`;
   const remedy =
     other.copyOf === undefined

@@ -53,7 +53,8 @@ export async function startWarnings(
 async function otherSyncs(tree: Tree, gitOps: GitOpsModel, start: Start): Promise<Fault[]> {
   const sync = start.bootstrap?.sync;
   const usual = { kind: "", namespace: FLUX_NAMESPACE, name: FLUX_SYNC };
-  const [root, source] = [namespaced(sync?.root ?? usual), namespaced(sync?.source ?? usual)];
+  const root = namespaced(sync?.root ?? usual);
+  const source = namespaced(sync?.source ?? usual);
   const all = await plainObjects(tree.objects);
   const isOwn = (key: ObjectKey): boolean =>
     key.kind === "GitRepository" && tree.repositories?.includes(namespaced(key)) === true;

@@ -86,7 +86,10 @@ export function factsOf(site: Machines, subjects: readonly Subject[]): Facts | u
   const pool = wordsOf(at(cilium, "ipam", "operator", "clusterPoolIPv4PodCIDRList"));
   const ofBgp = subjects.filter(({ type }) => type.includes("BGP"));
   return {
-    ...{ vms, hypervisors, cluster, workers },
+    vms,
+    hypervisors,
+    cluster,
+    workers,
     ...(copies && { copies }),
     links: [...new Set(workers.flatMap(cidrsOf).map(networkOf))],
     pods: [

@@ -126,7 +126,8 @@ export const nodeSelector: Check = (value, facts) => [
     ),
   ),
   ...listAt(value, "matchExpressions").flatMap((one, index) => {
-    const [path, key] = [["matchExpressions", String(index)], textAt(one, "key")];
+    const path = ["matchExpressions", String(index)];
+    const key = textAt(one, "key");
     const operator = at(one, "operator");
     if (operator === "Exists") return label(facts, [...path, "key"], key);
     if (operator !== "In") return [];

@@ -130,10 +130,8 @@ export const isBump = (line: string): boolean =>
  */
 export function liveDifferences(live: JsonMap, result: JsonMap, { redacted }: Content): string[] {
   const own = (object: JsonMap): JsonMap => {
-    const [labels, annotations] = [
-      mapAt(object, "metadata", "labels"),
-      mapAt(object, "metadata", "annotations"),
-    ];
+    const labels = mapAt(object, "metadata", "labels");
+    const annotations = mapAt(object, "metadata", "annotations");
     return { ...object, metadata: { labels, annotations }, status: null };
   };
   return differences({ object: own(live), redacted: {} }, { object: own(result), redacted });

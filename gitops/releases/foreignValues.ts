@@ -133,7 +133,8 @@ function localApi(values: JsonMap, network: Network | undefined): ValueFault[] {
 /** With its own pool, Cilium does not use the pod network of k0s. */
 function otherPodNetwork(values: JsonMap, network: Network | undefined): ValueFault[] {
   const path = ["ipv4NativeRoutingCIDR"];
-  const [stated, pods] = [textAt(values, ...path), network?.podNetwork ?? ""];
+  const stated = textAt(values, ...path);
+  const pods = network?.podNetwork ?? "";
   const isOfK0s = ["", "kubernetes"].includes(textAt(values, "ipam", "mode"));
   if (!isIPv4Network(stated) || !isIPv4Network(pods) || !isOfK0s) return [];
   if (overlap(stated, pods) && prefixOf(stated) <= prefixOf(pods)) return [];

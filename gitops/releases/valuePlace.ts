@@ -149,7 +149,8 @@ function leavesOf(text: string, depth = 0): Leaf[] {
       const [kind = "", name = ""] = [["kind"], ["metadata", "name"]]
         .map((path) => document.getIn(path))
         .filter((one) => typeof one === "string");
-      const [value, { line }] = [String(node.value), lines.linePos(node.range?.[0] ?? 0)];
+      const value = String(node.value);
+      const { line } = lines.linePos(node.range?.[0] ?? 0);
       leaves.push({ keys, text: value.trim(), line, kind, name });
       if (depth >= MOST_NESTED_TEXTS || keys.length === 0 || !/:\s|[={]/.test(value)) return;
       for (const inner of leavesOf(value, depth + 1)) {

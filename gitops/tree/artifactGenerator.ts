@@ -139,7 +139,8 @@ const MAX_ALTERNATIVES = 1_000;
 
 /** `*.{md,txt}` */
 function alternativesOf(pattern: string): string[] {
-  const [done, open]: [string[], string[]] = [[], [pattern]];
+  const done: string[] = [];
+  const open: string[] = [pattern];
   while (open.length > 0 && done.length < MAX_ALTERNATIVES) {
     const one = open.pop() ?? "";
     const [braces, inner] = /\{([^{}]*)\}/.exec(one) ?? [];

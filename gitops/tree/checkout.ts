@@ -22,7 +22,8 @@ export interface Selection {
 }
 
 /** Modes of entries in Git. */
-const [FILE, SUBMODULE] = ["100", "160000"];
+const FILE = "100";
+const SUBMODULE = "160000";
 /** An entry of `git diff --raw -z`: the old and the new mode, the old object, and the path. */
 const DIFFERENCE = /:(\d+) (\d+) (\w+) [^\0]*\0([^\0]*)\0/g;
 

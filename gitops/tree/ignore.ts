@@ -9,10 +9,26 @@ export const IGNORE_FILE = ".sourceignore";
 
 const ALWAYS = [".git/", ".gitignore", ".gitmodules", ".gitattributes"];
 const DEFAULTS = [
-  ...["*.jpg", "*.jpeg", "*.gif", "*.png", "*.wmv", "*.flv", "*.tar.gz", "*.zip"],
-  ...[".github/", ".circleci/", ".travis.yml", ".gitlab-ci.yml", "appveyor.yml", ".drone.yml"],
-  ...["cloudbuild.yaml", "codeship-services.yml", "codeship-steps.yml"],
-  ...["**/.goreleaser.yml", "**/.sops.yaml", "**/.flux.yaml"],
+  "*.jpg",
+  "*.jpeg",
+  "*.gif",
+  "*.png",
+  "*.wmv",
+  "*.flv",
+  "*.tar.gz",
+  "*.zip",
+  ".github/",
+  ".circleci/",
+  ".travis.yml",
+  ".gitlab-ci.yml",
+  "appveyor.yml",
+  ".drone.yml",
+  "cloudbuild.yaml",
+  "codeship-services.yml",
+  "codeship-steps.yml",
+  "**/.goreleaser.yml",
+  "**/.sops.yaml",
+  "**/.flux.yaml",
 ];
 
 export interface Pattern {

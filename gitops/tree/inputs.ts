@@ -18,8 +18,16 @@ const OBJECTS = ["resources", "bases", "components"];
 const PLUGINS = ["generators", "transformers", "validators"];
 /** Keys with files of YAML. Those at the end are keys of built-in plugins. */
 const YAML_FILES = [
-  ...["crds", "configurations", "patchesStrategicMerge", "openapi.path", "patches.path"],
-  ...["patchesJson6902.path", "replacements.path", "path", "paths", "targetFilePath"],
+  "crds",
+  "configurations",
+  "patchesStrategicMerge",
+  "openapi.path",
+  "patches.path",
+  "patchesJson6902.path",
+  "replacements.path",
+  "path",
+  "paths",
+  "targetFilePath",
 ];
 /** Keys with files that are not parsed as YAML. */
 const DATA_FILES = ["configMapGenerator.", "secretGenerator.", ""].flatMap((generator) =>

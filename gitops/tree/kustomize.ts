@@ -30,8 +30,14 @@ const MAX_PARALLEL = 8;
 
 /** The fields of a Kustomization that kustomize sees. */
 export const BUILD_FIELDS = [
-  ...["path", "targetNamespace", "namePrefix", "nameSuffix"],
-  ...["patches", "components", "images", "buildMetadata"],
+  "path",
+  "targetNamespace",
+  "namePrefix",
+  "nameSuffix",
+  "patches",
+  "components",
+  "images",
+  "buildMetadata",
 ];
 
 const printedDocuments = z.array(z.object({ text: z.string(), object: z.custom<JsonMap>(isMap) }));

@@ -23,7 +23,8 @@ export async function objectsOfSet(
 ): Promise<{ objects: TreeObject[]; isComplete: boolean }> {
   const content = await set.read();
   const spec = at(content.object, "spec");
-  const [stated, resources] = [listAt(spec, "inputs"), listAt(spec, "resources")];
+  const stated = listAt(spec, "inputs");
+  const resources = listAt(spec, "resources");
   const isDynamic = listAt(spec, "inputsFrom").length > 0;
   const inputs = stated.length > 0 || isDynamic ? stated : [{}];
   requireWithin("buildFiles", inputs.length * resources.length, shown(set));

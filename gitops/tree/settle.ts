@@ -62,7 +62,8 @@ async function lateSources(
   const applied = objects.filter((one) => isApplied(one) && !carried.includes(one));
   const byName = (all: readonly TreeObject[]) =>
     new Map([...all].reverse().map((one) => [shown(one), one]));
-  const [ofTree, seen] = [byName(applied), byName(objects)];
+  const ofTree = byName(applied);
+  const seen = byName(objects);
   const late = new Set(
     variableSources(newRoot ?? {}).flatMap((one) => ofTree.get(shown(one)) ?? []),
   );
@@ -70,7 +71,8 @@ async function lateSources(
     const label = namespaced(one);
     const hasFailed = unread.some((it) => it.isFault && it.kustomization === label);
     for (const name of variableSources(object).map(shown)) {
-      const [own, used] = [ofTree.get(name), seen.get(name)];
+      const own = ofTree.get(name);
+      const used = seen.get(name);
       if (own === undefined || used === undefined) continue;
       const isLate =
         own === used

@@ -49,7 +49,8 @@ export function substitute(text: string, lookUp: (name: string) => string | unde
   function operation(): (value: string) => string {
     const operator = take(/:|##?|%%?|\/[/#%]?|[,^]{1,2}/y);
     if (operator === ":") {
-      const [offset, length] = [operand(OFFSET), take(/:+/y) ? operand(WORD) : undefined];
+      const offset = operand(OFFSET);
+      const length = take(/:+/y) ? operand(WORD) : undefined;
       return (value) => sliced(value, offset, length);
     }
     if (/^[#%]/.test(operator)) {
@@ -96,7 +97,8 @@ function stripped(value: string, operator: string, pattern: string): string {
 
 /** The search has no wildcards. `/#` and `/%` do nothing without a replacement. */
 function replaced(value: string, operator: string, search: string, by?: string): string {
-  const [start, end] = [operator === "/#" ? "^" : "", operator === "/%" ? "$" : ""];
+  const start = operator === "/#" ? "^" : "";
+  const end = operator === "/%" ? "$" : "";
   if (by === undefined && start + end !== "") return value;
   const source = start + search.replace(/[$()*+.?[\\\]^{|}]/g, "\\$&") + end;
   return value.replace(new RegExp(source, operator === "//" ? "gu" : "u"), () => by ?? "");

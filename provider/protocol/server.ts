@@ -133,7 +133,8 @@ export class Provider {
   private diff(request: messages.DiffRequest): pb.DiffResponse {
     const urn = request.message.getUrn();
     const resource = resourceOf(urn);
-    const [olds, news] = [oldInputsOf(request), newsOf(request)];
+    const olds = oldInputsOf(request);
+    const news = newsOf(request);
     const state = request.properties("olds") ?? {};
     const ignored = request.message.getIgnorechangesList();
     const changes = resource.diff(state, olds, news, ignored, this.pool);

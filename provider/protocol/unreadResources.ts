@@ -39,7 +39,8 @@ export class UnreadResources {
     if (!(error instanceof NotRead)) throw error;
     const { id, inputs, properties, failure } = error;
     if (!(failure instanceof ProviderError) || !UNREAD_CAUSES.includes(failure.reason)) throw error;
-    const [subject, object] = [subjectOf(context, failure), resource.objectOf(inputs)];
+    const subject = subjectOf(context, failure);
+    const object = resource.objectOf(inputs);
     if (subject === undefined || object === undefined) throw error;
     this.objects.add(object);
     this.run.addUnread(object);

@@ -23,7 +23,9 @@ export function membersOn({ members }: Members, host: string): DisruptedMember[]
   return Object.entries(members)
     .filter(([, member]) => member.host === host)
     .map(([name, { role, running, hostName = name }]) => ({
-      ...{ name, hostName, role },
+      name,
+      hostName,
+      role,
       ...(running === false && { isStopped: true }),
     }))
     .sort((a, b) => (a.name < b.name ? -1 : 1));
@@ -56,7 +58,8 @@ export function describeReboot(
   const meanwhile = members.map((member) =>
     names.includes(member.name) ? { ...member, isHealthy: false } : member,
   );
-  const [before, after] = [quorumOf(members), quorumOf(meanwhile)];
+  const before = quorumOf(members);
+  const after = quorumOf(meanwhile);
   const blockers = blockersOf({ members: [], maxUnavailable: 1 }, members, "reboot", names);
   return [
     running.length === 0

@@ -47,7 +47,8 @@ function checkFamily({ ip: { path, value }, origin: { card } }: VmDraft): Issue[
 }
 
 function checkPair(a: VmDraft, b: VmDraft): Issue[] {
-  const [ofA, ofB] = [a.origin.card, b.origin.card];
+  const ofA = a.origin.card;
+  const ofB = b.origin.card;
   const isUnknown = [ofA, ofB].some(
     ({ named, isInLan }) => !isInLan && named?.kind.value === undefined,
   );
@@ -157,7 +158,8 @@ export function endpointBehindNat(
   if (first === undefined || named === undefined) return [];
   const ssh = hypervisors.find(({ name }) => name === first.hypervisor.value)?.endpoint;
   if (isThisMachine({ address: ssh?.address.value ?? "", jump: ssh?.jump })) return [];
-  const [{ cidrs }, allowFrom] = [first.origin.card, named.allowFrom.value ?? []];
+  const { cidrs } = first.origin.card;
+  const allowFrom = named.allowFrom.value ?? [];
   if (!isHiddenByNat(value, { cidrs, gateways: named.gateways, allowFrom })) return [];
   const what = `only ${first.hypervisor.value} reaches the API at ${value}, behind NAT`;
   const remedy = copies

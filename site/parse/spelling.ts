@@ -200,7 +200,8 @@ function flagOf(text: string): boolean | undefined {
 /** Matches `ifRequired` in any case, and as `if-required` or `if_required`. */
 export function wordPattern(word: string): RegExp {
   const parts = Array.from(word, (character) => {
-    const [lower, upper] = [character.toLowerCase(), character.toUpperCase()];
+    const lower = character.toLowerCase();
+    const upper = character.toUpperCase();
     if (lower === upper) return `[${character}]`;
     return `${character === upper ? "[-_]?" : ""}[${lower}${upper}]`;
   });

@@ -30,7 +30,12 @@ function checkMember(vm: VmDraft): Issue[] {
   const { name, volumes, origin } = vm;
   const { count } = read(COUNT, origin.place);
   const keys = [
-    ...[vm.mac, vm.hostName, vm.vsockCid, vm.pciDevices, vm.import, vm.renamedFrom],
+    vm.mac,
+    vm.hostName,
+    vm.vsockCid,
+    vm.pciDevices,
+    vm.import,
+    vm.renamedFrom,
     ...volumes.flatMap(({ image, wipe }) => [image, wipe]),
   ];
   const issues = keys.flatMap((one) =>

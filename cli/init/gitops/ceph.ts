@@ -112,7 +112,8 @@ export function rookText(template: string, ceph: Ceph): string {
   }
   const set = (path: readonly string[], value: unknown): void =>
     release.setIn([...cluster, ...path], release.createNode(value));
-  const [copies, monitors] = [copiesOf(ceph), monitorsOf(ceph)];
+  const copies = copiesOf(ceph);
+  const monitors = monitorsOf(ceph);
 
   if (monitors > 1) {
     set(["mon"], { count: monitors });

@@ -29,7 +29,8 @@ const configuration = z.object({
       api: optional(z.object({ externalAddress: text, sans: optional(z.array(z.string())) })),
       network: optional(
         z.object({
-          ...{ podCIDR: text, serviceCIDR: text },
+          podCIDR: text,
+          serviceCIDR: text,
           dualStack: optional(z.object({ enabled, IPv6podCIDR: text, IPv6serviceCIDR: text })),
           nodeLocalLoadBalancing: optional(z.object({ enabled })),
           controlPlaneLoadBalancing: optional(

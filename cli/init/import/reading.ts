@@ -32,7 +32,10 @@ export async function readVms(host: Host, all: readonly ListedVm[]): Promise<OfH
   const contents = await survey(host.hop, { vms: "", images: paths.join(",") }, "survey-vms");
   const images = new Map(paths.map((path, index) => [path, parseImage(contents, index)]));
   const found = guests.map(({ listed, guest }) => ({
-    ...{ listed, host, guest, images },
+    listed,
+    host,
+    guest,
+    images,
     seenAt: neighbourWith(answer, guest.hardware?.macs[0] ?? ""),
   }));
   return {

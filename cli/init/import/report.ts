@@ -78,8 +78,10 @@ function moveEtc(vm: Imported): string[] {
   const { name, host, guest } = vm;
   const source = guest.shares.find(({ tag }) => tag === "etc")?.source;
   if (source === undefined || guest.isEtcInPlace) return [];
-  const [from, to] = [shellWord(source), posix.join(VMS_DIRECTORY, name, "etc")];
-  const [move, unit] = [`mv -T ${from} ${to} && ln -s ${to} ${from}`, `microvm@${name}`];
+  const from = shellWord(source);
+  const to = posix.join(VMS_DIRECTORY, name, "etc");
+  const move = `mv -T ${from} ${to} && ln -s ${to} ${from}`;
+  const unit = `microvm@${name}`;
   if (!mustStop(vm)) return [on(host, move)];
   const daemons = `microvm-virtiofsd@${name}`;
   return [on(host, `systemctl stop ${unit} ${daemons} && ${move} && systemctl start ${unit}`)];

@@ -60,7 +60,9 @@ export function siteOf(
   const entries = vms.map((vm) => {
     const role = typeof cluster === "string" ? undefined : roleOf(vm);
     const keys = {
-      ...{ hypervisor: vm.host.name, import: true, role },
+      hypervisor: vm.host.name,
+      import: true,
+      role,
       // A member must be started before the import.
       ...(!vm.guest.isRunning && role === undefined && { running: false }),
       ...vm.keys,

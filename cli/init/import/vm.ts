@@ -47,7 +47,9 @@ export function describeVm(found: Found) {
   ].filter((what) => what !== false);
   const hasOtherName = guest.hostName !== name && scalar.name.safeParse(guest.hostName).success;
   const keys = {
-    ...{ ip: card.ip, mac, vsockCid: hardware.vsockCid },
+    ip: card.ip,
+    mac,
+    vsockCid: hardware.vsockCid,
     ...(hasOtherName && { hostName: guest.hostName }),
     vcpu: hardware.vcpu,
     memory: formatSize(hardware.memoryMiB),
@@ -66,7 +68,8 @@ function volumesOf({ listed, guest, images }: Found) {
   const names = volumeNames(guest.disks.map(({ image }) => image));
   const volumes = [];
   for (const [index, { image, device }] of guest.disks.entries()) {
-    const [name = "", content] = [names[index], images.get(image)];
+    const name = names[index] ?? "";
+    const content = images.get(image);
     if (content === undefined) return `its disk ${image} is not a file`;
     if (!scalar.imagePath.safeParse(image).success) {
       return `the path ${image} must end in .img or .raw, and have no special characters`;
@@ -109,7 +112,8 @@ function sharesOf({ shares, mountPointOf }: Guest) {
       lacking.push(`its share ${tag}`);
       continue;
     }
-    const [stem, taken] = [validName(tag) || "share", ["ro-store", ...entries.map(([one]) => one)]];
+    const stem = validName(tag) || "share";
+    const taken = ["ro-store", ...entries.map(([one]) => one)];
     const name = firstFree(taken, (number) => (number === 1 ? stem : `${stem}${number}`));
     entries.push([name, { source, mountPoint, ...(readOnly && { readOnly }) }]);
   }

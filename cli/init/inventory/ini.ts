@@ -7,11 +7,13 @@ import type { Groups, Variables } from "./model";
 const SECTION = /^\[([^:\]\s]+)(?::(\w+))?\]\s*(?:#.*)?$/;
 
 export function parseIni(text: string, file: string, groups: Groups): void {
-  let [group, kind] = ["ungrouped", "hosts"];
+  let group = "ungrouped";
+  let kind = "hosts";
   // As in Ansible, the rest of this file may declare these groups, but a later file may not.
   const used: { name: string; at: Position }[] = [];
   for (const [index, whole] of text.split(/\r\n?|\n/).entries()) {
-    const [line, at] = [whole.trim(), { file, line: index + 1 }];
+    const line = whole.trim();
+    const at = { file, line: index + 1 };
     if (/^([#;]|$)/.test(line)) continue;
     const [, name, suffix = "hosts"] = SECTION.exec(line) ?? [];
     if (name !== undefined && ["hosts", "vars", "children"].includes(suffix)) {
@@ -49,10 +51,8 @@ function variablesOf(assignments: readonly string[], at: Position): Variables {
     assignments.map((assignment) => {
       const equals = assignment.indexOf("=");
       if (equals < 1) throw faultAt(at, "a variable has no value", "Write NAME=VALUE.");
-      const [name, value] = [
-        assignment.slice(0, equals).trim(),
-        assignment.slice(equals + 1).trim(),
-      ];
+      const name = assignment.slice(0, equals).trim();
+      const value = assignment.slice(equals + 1).trim();
       // Ansible reads a value as a literal of Python if it is one. Only that may have a comment.
       const [, single, double, number] =
         /^(?:'([^']*)'|"([^"]*)"|(\d+))\s*(?:#.*)?$/.exec(value) ?? [];

@@ -110,7 +110,8 @@ export function machinesOf({ hosts, unread }: Inventory, file: string): Listed {
   const listed = new Set(vms.map(({ name }) => name));
   const leftOut = hosts.flatMap((host) => {
     if (listed.has(host.name)) return [];
-    const [hasRole, variable] = [roleOf(host) !== undefined, host.variables.get("microvm_host")];
+    const hasRole = roleOf(host) !== undefined;
+    const variable = host.variables.get("microvm_host");
     if (variable === undefined || variable.text === "") {
       return hasRole ? [`${host.name} is left out: it has a role, but no microvm_host.`] : [];
     }
@@ -157,7 +158,8 @@ function loginsOf(hosts: ByName): Map<string, Login> {
   return new Map(
     [...hosts].map(([name, host]) => {
       const hypervisor = valid(host, "microvm_host")?.split("@").at(-1);
-      const [address, port] = [addressOf(name), Number(valid(host, "ansible_port") ?? SSH_PORT)];
+      const address = addressOf(name);
+      const port = Number(valid(host, "ansible_port") ?? SSH_PORT);
       const sharesAddress =
         hypervisor !== undefined && [hypervisor, addressOf(hypervisor)].includes(address);
       return [name, { host, address, port, sharesAddress }];
@@ -216,7 +218,8 @@ function settingOf(hosts: ByName, host: InventoryHost, key: keyof typeof FORMS) 
     const remedy = `Write the plain value of ${key} there, or in a copy of the inventory.`;
     throw faultAt(at, `${key} of ${host.name} ${what}`, remedy);
   };
-  let [references, length] = [0, 0];
+  let references = 0;
+  let length = 0;
   const textOf = (of: InventoryHost, one: Variable): string => {
     if (one.isEncrypted === true) fault(one, "is encrypted, and a site is not");
     if (one.text === undefined) fault(one, "is not a text");

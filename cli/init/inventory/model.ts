@@ -144,7 +144,8 @@ export class Groups {
   resolve(beside: (folder: "group_vars" | "host_vars", name: string) => Variables) {
     const depths = this.depths();
     const layerOf = memoized((name) => {
-      const [stated, files] = [this.group(name).variables, beside("group_vars", name)];
+      const stated = this.group(name).variables;
+      const files = beside("group_vars", name);
       const marked = (variables: Variables): Variables =>
         name === "all"
           ? new Map([...variables].map(([key, one]) => [key, { ...one, isOfAll: true }]))

@@ -77,7 +77,8 @@ export async function listWithAnsible(path: string): Promise<InventoryHost[] | u
   const found = ended?.code === 0 ? listing.safeParse(parseJson(ended.stdout)).data : undefined;
   if (found === undefined) return undefined;
 
-  const [groups, at] = [new Groups(), { file: path }];
+  const groups = new Groups();
+  const at = { file: path };
   for (const [group, { hosts, children }] of Object.entries(found)) {
     if (group !== "_meta") groups.declare(group, at);
     for (const child of children) groups.addChild(group, child, at);
@@ -105,7 +106,8 @@ export function readFiles(path: string): Inventory {
   const groups = new Groups(budget);
   const counts = (name: string): boolean => !IGNORED.test(name) && !IGNORED_EXTENSIONS.test(name);
   for (const file of filesAt(path, counts, budget)) {
-    const [text, at] = [textOf(file, budget), { file, line: 1 }];
+    const text = textOf(file, budget);
+    const at = { file, line: 1 };
     if (isEncrypted(text)) throw faultAt(at, "only Ansible can decrypt the file", ONLY_ANSIBLE);
     if (text.startsWith("#!")) throw faultAt(at, "only Ansible runs a script", ONLY_ANSIBLE);
     if (file.endsWith(".toml")) throw faultAt(at, "only Ansible reads TOML", ONLY_ANSIBLE);
@@ -149,7 +151,8 @@ function filesAt(path: string, counts: (name: string) => boolean, budget: Budget
 
 /** In chunks, because a pipe has no size. */
 function bytesOf(file: string, budget: Budget): Buffer {
-  const [descriptor, buffer] = [openSync(file, "r"), Buffer.alloc(CHUNK_BYTES)];
+  const descriptor = openSync(file, "r");
+  const buffer = Buffer.alloc(CHUNK_BYTES);
   const chunks: Buffer[] = [];
   try {
     for (let size = readSync(descriptor, buffer); size > 0; size = readSync(descriptor, buffer)) {

@@ -155,7 +155,8 @@ export class YamlFile {
 
 /** The node of each alias, in one pass. The library searches the whole document for each alias. */
 function targetsOf({ contents }: Document): Map<unknown, unknown> {
-  const [anchors, targets] = [new Map<string, unknown>(), new Map<unknown, unknown>()];
+  const anchors = new Map<string, unknown>();
+  const targets = new Map<unknown, unknown>();
   const pending: unknown[] = [contents];
   while (pending.length > 0) {
     const node = pending.pop();

@@ -182,7 +182,8 @@ function addRunning(vms: Map<string, VmFact>, of: Rows): void {
 function correctBooted(vms: Map<string, VmFact>, of: Rows): void {
   const times = new Map(of("link-time").map(([path = "", seconds]) => [path, Number(seconds)]));
   for (const [name, vm] of vms) {
-    const [booted, current] = [times.get(`${name}/booted`), times.get(`${name}/current`)];
+    const booted = times.get(`${name}/booted`);
+    const current = times.get(`${name}/current`);
     if (vm.active !== "active" || vm.current === undefined) continue;
     if (booted === undefined || current === undefined || vm.startedSeconds === undefined) continue;
     if (booted < current && current <= vm.startedSeconds) vm.booted = vm.current;

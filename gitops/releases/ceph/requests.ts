@@ -16,7 +16,8 @@ export function sizeProblem(
     .map((one) => requestsOf(values, vm, one));
   const sum = (resource: string): number =>
     all.reduce((total, one) => total + amountOf(one[resource]), 0);
-  const [cpu, memoryMiB] = [Math.round(sum("cpu") * 1000) / 1000, sum("memory") / 2 ** 20];
+  const cpu = Math.round(sum("cpu") * 1000) / 1000;
+  const memoryMiB = sum("memory") / 2 ** 20;
   const pods = [daemons.join(", "), ...sidecars].join(", each with a ");
   const problem = (has: string, needs: string, key: string): Problem => ({
     what: `${vm.hostName} has ${has}, too little for requests of ${needs} (${pods})`,
@@ -40,8 +41,16 @@ function requestsOf(values: JsonMap, { hostName }: DiskOwner, container: string)
 }
 
 const UNITS: Record<string, number> = {
-  ...{ "": 1, m: 1e-3, k: 1e3, M: 1e6, G: 1e9, T: 1e12 },
-  ...{ Ki: 2 ** 10, Mi: 2 ** 20, Gi: 2 ** 30, Ti: 2 ** 40 },
+  "": 1,
+  m: 1e-3,
+  k: 1e3,
+  M: 1e6,
+  G: 1e9,
+  T: 1e12,
+  Ki: 2 ** 10,
+  Mi: 2 ** 20,
+  Gi: 2 ** 30,
+  Ti: 2 ** 40,
 };
 
 /** A number, or a quantity of Kubernetes. 0 for anything else. */

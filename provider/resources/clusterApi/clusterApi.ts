@@ -90,7 +90,8 @@ function whenReady(context: Context, wanted: Inputs): Promise<void> {
 
 /** The plugin would skip these changes without a word, in the preview and in `up`. */
 function refuseChanges(context: Context, wanted: Inputs, before: Inputs | undefined): void {
-  const [olds, news] = [before?.digests, wanted.digests];
+  const olds = before?.digests;
+  const news = wanted.digests;
   if (wanted.stopped !== true || olds === undefined || news === undefined) return;
   const changed = Object.keys({ ...olds, ...news }).filter((name) => olds[name] !== news[name]);
   if (changed.length > 0) throw cannotChange(context, changed.join(" and "));

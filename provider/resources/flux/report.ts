@@ -91,7 +91,8 @@ function differenceOf(
   fetched: string,
 ): string | undefined {
   if (relation === "same") return undefined;
-  const [theirs, ours] = [fetched.slice(0, 12), head.slice(0, 12)];
+  const theirs = fetched.slice(0, 12);
+  const ours = head.slice(0, 12);
   if (relation === "lacking") {
     return (
       `The Git server is ahead of the checkout: Flux follows the commit ${theirs}, ` +

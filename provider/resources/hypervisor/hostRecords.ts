@@ -78,7 +78,8 @@ export function sharedRecord(
   { reserveMiB, copy }: Terms = {},
   addresses: ClusterAddresses = {},
 ): string {
-  const [wants, leaving] = [sorted(vms), leavingVms(facts, urn, vms)];
+  const wants = sorted(vms);
+  const leaving = leavingVms(facts, urn, vms);
   const terms = { ...(reserveMiB !== undefined && { reserveMiB }), ...(copy && { copy }) };
   const claimed = claimedAddresses(addresses);
   return makeRecord(urn, { shared: true, wants, leaving, cluster, ...terms, ...claimed });

@@ -81,7 +81,8 @@ const NO_PATH = `/nix/store/${"0".repeat(32)}-none`;
 /** The inputs for a removal. It uses only some of them, but all must match the schema. */
 export function vmInputs({ host, name }: Orphan, facts: HostFacts): ValueMap {
   const vm = facts.vms.get(name);
-  const [runner, toplevel] = [vm?.current ?? NO_PATH, vm?.toplevel ?? NO_PATH];
+  const runner = vm?.current ?? NO_PATH;
+  const toplevel = vm?.toplevel ?? NO_PATH;
   return { host, machineId: facts.machineId, name, runner, toplevel };
 }
 

@@ -31,7 +31,8 @@ export async function finishStart(
 ): Promise<void> {
   const names = [...startedWithApi(wanted, before), ...stopping];
   if (names.length === 0) return;
-  const [cluster, rollout] = [context.pool.cluster(), context.pool.rollout()];
+  const cluster = context.pool.cluster();
+  const rollout = context.pool.rollout();
   const observed = await cluster.observeAgain(context);
   const members = openMembers(context, wanted).filter(
     ({ running, hostName, role }) => running !== false && isListed(hostName, role, observed),

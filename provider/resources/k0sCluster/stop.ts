@@ -153,7 +153,8 @@ export async function stopCluster(
   view: ClusterView,
 ): Promise<void> {
   const members = await stillRunning(context, wanted);
-  const [cluster, rollout] = [context.pool.cluster(), context.pool.rollout()];
+  const cluster = context.pool.cluster();
+  const rollout = context.pool.rollout();
   const stop = (): Promise<void> => stopInOrder(context, members);
   const disruption = { call: context, cluster, rollout, members };
   if (!needsDrain(context, members, view)) await stop();
@@ -246,7 +247,8 @@ async function onAll(
  * preview can show it. Empty if nothing blocks the drain.
  */
 async function blockersOfDrain(context: Context, wanted: readonly Named[]): Promise<string[]> {
-  const [cluster, rollout] = [context.pool.cluster(), context.pool.rollout()];
+  const cluster = context.pool.cluster();
+  const rollout = context.pool.rollout();
   try {
     await ifClusterAnswers(context, list(namesOf(wanted)), (call) =>
       gateAll({ call, cluster, rollout, wanted, attempts: 1 }, "change"),

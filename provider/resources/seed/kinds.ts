@@ -9,9 +9,20 @@ import type { Inputs } from "./state";
 
 /** The groups of Kubernetes 1.36 below k8s.io. Others, such as `gateway.networking`, are CRDs. */
 const GROUPS = [
-  ...["admissionregistration", "apiextensions", "apiregistration", "certificates", "coordination"],
-  ...["discovery", "events", "flowcontrol.apiserver", "networking", "node", "rbac.authorization"],
-  ...["resource", "scheduling", "storage"],
+  "admissionregistration",
+  "apiextensions",
+  "apiregistration",
+  "certificates",
+  "coordination",
+  "discovery",
+  "events",
+  "flowcontrol.apiserver",
+  "networking",
+  "node",
+  "rbac.authorization",
+  "resource",
+  "scheduling",
+  "storage",
 ].map((group) => `${group}.k8s.io`);
 
 /** Whether a new cluster has the kind. Alpha and beta versions are disabled by default. */

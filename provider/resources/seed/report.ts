@@ -165,7 +165,8 @@ function warnOfSkippedVersions(context: Context, wanted: Inputs, { release }: Ob
 
 /** The claim of a volume stays on its node, so the pod cannot start on another one. */
 function warnOfMove(context: Context, wanted: Inputs, { release }: Observed): void {
-  const [from, to] = [pinnedNode(release?.values), nodeOfVolume(wanted)];
+  const from = pinnedNode(release?.values);
+  const to = nodeOfVolume(wanted);
   if (from === undefined || to === undefined || from === to) return;
   context.log.warning(
     context.urn,
@@ -247,7 +248,8 @@ const LEAST_PATCH: Readonly<Record<number, number>> = { 19: 5 };
 export function versionsBetween(from: { name: string; version: string }, to: string): string[] {
   const [old, wanted] = [from.version, to].map((one) => /^1\.(\d+)\.(\d+)/.exec(plainVersion(one)));
   if (!CHARTS.includes(from.name) || !old || !wanted) return [];
-  const [first, patch] = [Number(old[1]), Number(old[2])];
+  const first = Number(old[1]);
+  const patch = Number(old[2]);
   const versions: string[] = [];
   for (let minor = first; minor < Number(wanted[1]); minor++) {
     const least = LEAST_PATCH[minor] ?? 0;

@@ -38,7 +38,10 @@ export function parseNftables(json: string): Chain[] {
       chains.set(`${family} ${chain.table} ${name}`, {
         program: "nft",
         table: `${family} ${chain.table}`,
-        ...{ name, hook, dropsByDefault: policy === "drop", rules: [] },
+        name,
+        hook,
+        dropsByDefault: policy === "drop",
+        rules: [],
       });
     }
     if (rule) {
