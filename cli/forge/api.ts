@@ -115,8 +115,7 @@ export class Forge {
     if (url.origin === new URL(this.api).origin) return url.href;
     // Behind a proxy, the server may have another name for itself.
     const here = new URL(this.api);
-    const path = url;
-    return `${here.origin}${path.pathname}${path.search}`;
+    return `${here.origin}${url.pathname}${url.search}`;
   }
 
   /** For requests that have the same effect if the forge gets them twice. */
