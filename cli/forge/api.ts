@@ -114,8 +114,8 @@ export class Forge {
     const url = new URL(next, this.api);
     if (url.origin === new URL(this.api).origin) return url.href;
     // Behind a proxy, the server may have another name for itself.
-    const [here, path] = [new URL(this.api), url];
-    return `${here.origin}${path.pathname}${path.search}`;
+    const here = new URL(this.api);
+    return `${here.origin}${url.pathname}${url.search}`;
   }
 
   /** For requests that have the same effect if the forge gets them twice. */

@@ -9,7 +9,7 @@ import type { GitOpsModel } from "../../site/gitops/model";
 import { formatFault } from "../releases/fault";
 import type { Fault } from "../releases/fault";
 import { isHelmRelease } from "../releases/release";
-import type { TreeContext } from "../releases/seeds";
+import type { TreeContext } from "../releases/context";
 import { valuesOf } from "../releases/values";
 import { pathOf } from "../tree/build";
 import { at, textAt } from "../tree/json";
@@ -53,7 +53,8 @@ export async function startWarnings(
 async function otherSyncs(tree: Tree, gitOps: GitOpsModel, start: Start): Promise<Fault[]> {
   const sync = start.bootstrap?.sync;
   const usual = { kind: "", namespace: FLUX_NAMESPACE, name: FLUX_SYNC };
-  const [root, source] = [namespaced(sync?.root ?? usual), namespaced(sync?.source ?? usual)];
+  const root = namespaced(sync?.root ?? usual);
+  const source = namespaced(sync?.source ?? usual);
   const all = await plainObjects(tree.objects);
   const isOwn = (key: ObjectKey): boolean =>
     key.kind === "GitRepository" && tree.repositories?.includes(namespaced(key)) === true;
