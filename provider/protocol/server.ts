@@ -124,7 +124,7 @@ export class Provider {
     removePluginKubeconfigs(this.registered.clusters());
   }
 
-  /** A site with a `ClusterApi` uses the plugin `kubernetes`, which leaves its kubeconfig behind. */
+  /** A site with a `ClusterApi` uses the plugin `kubernetes`, which leaves a kubeconfig behind. */
   private noteCluster(urn: string, { caFingerprint }: ValueMap): void {
     if (resourceOf(urn).type !== "ClusterApi" || typeof caFingerprint !== "string") return;
     this.registered.addCluster(caFingerprint);
