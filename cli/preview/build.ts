@@ -5,7 +5,7 @@ import { nameOf } from "../../base/configSchema";
 import type { FluxPlan } from "../../contract/fluxPlan";
 import { fluxPlanLines } from "../../contract/fluxPlanText";
 import { parseJson } from "../../contract/json";
-import { plannedLosses } from "../loss/planned";
+import { plannedLosses } from "./losses";
 import { driftOf } from "./drift";
 import { parseEventLog } from "./events";
 import type { EventLog, Step } from "./events";
@@ -61,7 +61,8 @@ export function buildPreview(recording: Recording, key: string | undefined): Pre
   const announced = notices.services.map(({ name }) => name);
   const unreachable = notices.services.filter(({ occasions }) => occasions.length > 0);
   const losses = isWhole ? plannedLosses(log.steps, announced) : [];
-  const [kept, addOns] = [keptVolumes(log.steps), newAddOns(log.steps)];
+  const kept = keptVolumes(log.steps);
+  const addOns = newAddOns(log.steps);
   const model: PreviewModel = {
     stack: stackOf(log),
     isWhole,

@@ -31,7 +31,8 @@ export async function finishStart(
 ): Promise<void> {
   const names = [...startedWithApi(wanted, before), ...stopping];
   if (names.length === 0) return;
-  const [cluster, rollout] = [context.pool.cluster(), context.pool.rollout()];
+  const cluster = context.pool.cluster();
+  const rollout = context.pool.rollout();
   const observed = await cluster.observeAgain(context);
   const members = openMembers(context, wanted).filter(
     ({ running, hostName, role }) => running !== false && isListed(hostName, role, observed),
@@ -92,6 +93,7 @@ async function hasRefused(
   return k0s.stopped !== undefined || (!k0s.hasData && k0s.token !== "real");
 }
 
+/** Turns the timeout of a wait into false, because a late member must not fail the start. */
 async function endsInTime(wait: Promise<unknown>): Promise<boolean> {
   try {
     await wait;
