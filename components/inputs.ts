@@ -1,10 +1,12 @@
 /** Connects the evaluation of the flake to Pulumi's engine. */
+import type * as localRun from "@pulumi/command/local/run";
 import { InputError } from "../contract/errors";
 import * as evaluation from "../evaluation/evaluate";
 import { runDirectly } from "../evaluation/nix";
 import type { Run } from "../evaluation/nix";
 import type { Report } from "../evaluation/report";
 import type { SiteModel } from "../site/model";
+import { loadPluginSdk } from "./sdk/pluginSdk";
 import * as pulumi from "./sdk/pulumi";
 
 /** Pulumi prints a RunError without its stack. */
@@ -14,7 +16,7 @@ export function throwForEngine(error: unknown): never {
 
 /** By the plugin `command`, whose errors contain all output. Loaded only when it is needed. */
 const runLocally: Run = async (command, environment) => {
-  const { local } = await import("@pulumi/command");
+  const local = loadPluginSdk<typeof localRun>("@pulumi/command/local/run");
   const { stdout, stderr } = await local.run({ command, environment, logging: "none" });
   return { stdout, stderr };
 };

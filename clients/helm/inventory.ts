@@ -19,6 +19,8 @@ import { isWorkload } from "./manifests";
 import type { Manifest } from "./manifests";
 
 const LOOK_MS = 20_000;
+/** More would spend their time limit in the queue for a connection. */
+const READS_AT_ONCE = 4;
 /** They end, and Kubernetes may then delete them. To create one again would repeat its work. */
 const TRANSIENT = ["Job", "Pod"];
 
@@ -75,9 +77,11 @@ export class Inventory {
   /** `label`: a selector that should match all objects. Each other one costs a request. */
   async compare(call: Limits, manifests: readonly Manifest[], label: string): Promise<Findings> {
     const findings = noFindings();
-    for (const manifest of manifests.filter(({ kind }) => !TRANSIENT.includes(kind))) {
+    const lasting = manifests.filter(({ kind }) => !TRANSIENT.includes(kind));
+    const lookups = readAhead(lasting, (manifest) => this.lookUp(call, manifest, label));
+    for (const [manifest, lookup] of lookups) {
       try {
-        await this.classify(call, manifest, label, findings);
+        classify(manifest, await lookup, findings);
       } catch (error) {
         // One kind can fail, for example by its webhook. That must not block the repairing upgrade.
         if (!(error instanceof ApiFailure || isSilence(error))) throw error;
@@ -107,18 +111,18 @@ export class Inventory {
     }
   }
 
-  private async classify(
+  /** Undefined if the cluster lacks the kind. */
+  private async lookUp(
     call: Limits,
     manifest: Manifest,
     labelSelector: string,
-    findings: Findings,
-  ): Promise<void> {
+  ): Promise<Lookup | undefined> {
     const { apiVersion, kind, name } = manifest;
     const kinds = await once(this.kinds, apiVersion, call, (limits) =>
       servedKinds(this.api, limits, apiVersion),
     );
     const served = kinds.find((one) => one.kind === kind);
-    if (served === undefined) return void findings.unserved.push(manifest);
+    if (served === undefined) return undefined;
     const namespace = served.namespaced ? manifest.namespace : "";
     const path = objectPath(apiVersion, served, manifest);
     // Workloads are read with their status, and therefore only in their namespace.
@@ -132,13 +136,40 @@ export class Inventory {
     const found =
       listed.find(({ metadata }) => metadata.name === name && metadata.namespace === namespace) ??
       (await new ObjectClient(this.api, call).get(path));
-    const located = { ...manifest, namespace, path };
-    if (found === undefined) findings.missing.push(located);
-    else if (found.metadata["deletionTimestamp"] !== undefined) findings.ending.push(located);
-    else if (isWhole && replicasOf(found) === 0 && replicasOf(manifest.content) > 0) {
-      findings.stopped.push(located);
-    } else if (isWhole) findings.workloads.push({ ...found, kind });
+    return { located: { ...manifest, namespace, path }, found };
   }
+}
+
+interface Lookup {
+  located: Located;
+  found: KubeObject | undefined;
+}
+
+function classify(manifest: Manifest, lookup: Lookup | undefined, findings: Findings): void {
+  if (lookup === undefined) return void findings.unserved.push(manifest);
+  const { located, found } = lookup;
+  const isWhole = isWorkload(manifest);
+  if (found === undefined) findings.missing.push(located);
+  else if (found.metadata["deletionTimestamp"] !== undefined) findings.ending.push(located);
+  else if (isWhole && replicasOf(found) === 0 && replicasOf(manifest.content) > 0) {
+    findings.stopped.push(located);
+  } else if (isWhole) findings.workloads.push({ ...found, kind: manifest.kind });
+}
+
+/** Yields each item with its read, in order. The reads of the next items have already started. */
+function* readAhead<Item, Result>(
+  items: readonly Item[],
+  read: (item: Item) => Promise<Result>,
+): Generator<[Item, Promise<Result>]> {
+  const started: [Item, Promise<Result>][] = [];
+  for (const item of items) {
+    const result = read(item);
+    // The caller may stop before this item.
+    result.catch(() => undefined);
+    started.push([item, result]);
+    if (started.length === READS_AT_ONCE) yield* started.splice(0, 1);
+  }
+  yield* started;
 }
 
 function once<T>(

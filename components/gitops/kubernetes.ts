@@ -1,13 +1,11 @@
-/**
- * Kubernetes objects that Pulumi always owns. Each class of @pulumi/kubernetes is loaded at its
- * first use, because it loads the whole index of Pulumi's SDK (components/sdk/pulumi.ts).
- */
+/** Kubernetes objects that Pulumi always owns. Each class is loaded at its first use. */
 import type * as custom from "@pulumi/kubernetes/apiextensions";
 import type * as core from "@pulumi/kubernetes/core/v1";
 import type * as provider from "@pulumi/kubernetes/provider";
 import * as pulumi from "../sdk/pulumi";
 import { lastOutputsOf } from "../sdk/lastState";
 import { handled } from "../sdk/managed";
+import { loadPluginSdk } from "../sdk/pluginSdk";
 import { knownValue } from "../sdk/registration";
 import { MANAGER } from "./objectCheck";
 import type { Writing } from "./resources";
@@ -72,7 +70,7 @@ export function kubernetesProvider(
   { caFingerprint, kubeconfig }: KubernetesProviderArgs,
   opts?: pulumi.ResourceOptions,
 ): pulumi.ProviderResource {
-  const { Provider } = pulumi.load<typeof provider>("@pulumi/kubernetes/provider");
+  const { Provider } = loadPluginSdk<typeof provider>("@pulumi/kubernetes/provider");
   const timeout = statedTimeout();
   const args: provider.ProviderArgs = {
     clusterIdentifier: caFingerprint,
@@ -98,9 +96,15 @@ function statedTimeout(): number | undefined {
   throw new pulumi.RunError(`${TIMEOUT_VARIABLE} must be a number of seconds, such as 600`);
 }
 
+const CORE_FILES = { Namespace: "namespace", ConfigMap: "configMap", Secret: "secret" };
+
+function coreClass<Kind extends keyof typeof CORE_FILES>(kind: Kind): (typeof core)[Kind] {
+  return loadPluginSdk<typeof core>(`@pulumi/kubernetes/core/v1/${CORE_FILES[kind]}`)[kind];
+}
+
 /** Lets the plugin read an object. That read stays in the state until the next run. */
 export async function reachesApi(provider: pulumi.ProviderResource): Promise<boolean> {
-  const { Namespace } = pulumi.load<typeof core>("@pulumi/kubernetes/core/v1");
+  const Namespace = coreClass("Namespace");
   const probe = handled(Namespace.get("api-probe", "kube-system", { provider }));
   return (await knownValue(probe.metadata))?.uid !== undefined;
 }
@@ -163,10 +167,11 @@ export function kubernetesObject(
   });
   let object: pulumi.CustomResource;
   if (kind === "Namespace" || kind === "ConfigMap" || kind === "Secret") {
-    const Class = pulumi.load<typeof core>("@pulumi/kubernetes/core/v1")[kind];
+    const Class = coreClass(kind);
     object = new Class(resourceName, args, options);
   } else {
-    const { CustomResource } = pulumi.load<typeof custom>("@pulumi/kubernetes/apiextensions");
+    const file = "@pulumi/kubernetes/apiextensions/customResource";
+    const { CustomResource } = loadPluginSdk<typeof custom>(file);
     object = new CustomResource(resourceName, { apiVersion, kind, ...args }, options);
   }
   const path = namespace === undefined ? name : `${namespace}/${name}`;

@@ -32,6 +32,38 @@ test("the program loads only the used part of Pulumi's SDK and no SDK of a plugi
   }
 });
 
+describe("the files that the program uses of a plugin's SDK", () => {
+  const PROVIDER = "@pulumi/kubernetes/provider";
+  const evaluated = (statements: string): string => {
+    const loader = JSON.stringify(compiled("components", "sdk", "pluginSdk.js"));
+    const script = `const { loadPluginSdk: load } = require(${loader}); ${statements}`;
+    const options = { cwd: installed, encoding: "utf8" } as const;
+    return execFileSync(process.execPath, ["-p", script], options).trim();
+  };
+
+  test("extend Pulumi's own classes, and do not load its index", () => {
+    const found = evaluated(`
+      const { Provider } = load("${PROVIDER}");
+      const { Secret } = load("@pulumi/kubernetes/core/v1/secret");
+      const { run } = load("@pulumi/command/local/run");
+      const sdk = require("@pulumi/pulumi/resource");
+      JSON.stringify({
+        provider: Provider.prototype instanceof sdk.ProviderResource,
+        secret: Secret.prototype instanceof sdk.CustomResource,
+        run: typeof run,
+        index: require.resolve("@pulumi/pulumi") in require.cache,
+      })`);
+    const expected = { provider: true, secret: true, run: "function", index: false };
+    expect(JSON.parse(found)).toEqual(expected);
+  });
+
+  test("get other parts from the index, and are then those of a user's import", () => {
+    // This file calls runtime.registerResourceModule.
+    const other = 'load("@pulumi/command/local")';
+    expect(evaluated(`${other}; load("${PROVIDER}") === require("${PROVIDER}")`)).toBe("true");
+  });
+});
+
 test("the index of the SDK loads more packages", () => {
   const index = resolve(installed, "node_modules", "@pulumi", "pulumi");
   expect(packagesLoadedBy(index)).toContain("typescript");
