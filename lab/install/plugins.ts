@@ -56,7 +56,7 @@ export function builtKubernetesPlugin(): Promise<string> {
     module: "contract/kubernetes/official",
     package: ".",
     binary: "pulumi-resource-kubernetes",
-    duration: "25 minutes of processor time",
+    duration: "17 minutes of processor time",
     linked: { [variable]: `v${VERSIONS.kubernetes}` },
   });
 }
