@@ -16,7 +16,7 @@ export const KEEPER = "pulumi-microvm-kept";
 /** The managers whose fields the plugin takes over. */
 const TAKEN_OVER = /^(kubectl|before-first-apply|pulumi-(resource-)?kubernetes)/;
 
-/** `kubectl apply` repeats the object here, with the values of a Secret. It is not worth keeping. */
+/** `kubectl apply` repeats the object here, with the values of a Secret. It need not stay. */
 const LAST_APPLIED = {
   metadata: { annotations: { "kubectl.kubernetes.io/last-applied-configuration": "" } },
 };
@@ -28,7 +28,7 @@ const entry = z.object({
 });
 const managed = z.object({ metadata: z.object({ managedFields: z.array(entry).default([]) }) });
 
-/** The fields of the selected managers, in the format FieldsV1. Undefined without such a manager. */
+/** The fields of the selected managers, in the format FieldsV1. Undefined if there are none. */
 function fieldsOf(live: unknown, isSelected: (manager: string) => boolean): JsonMap | undefined {
   const sets = managed
     .parse(live)

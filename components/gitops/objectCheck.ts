@@ -115,9 +115,10 @@ export class ObjectCheck {
   private rejected(message: string): Error {
     const { kind, metadata } = this.object;
     const isFixed = ["Secret", "ConfigMap"].includes(kind) && message.includes("immutable");
+    const command = `kubectl -n ${metadata.namespace ?? ""} delete ${kind.toLowerCase()}`;
     const remedy = isFixed
-      ? "It exists with another type, or is immutable. Save the entries that you need, and delete " +
-        `it: kubectl -n ${metadata.namespace ?? ""} delete ${kind.toLowerCase()} ${metadata.name}`
+      ? "It exists with another type, or is immutable. Save the entries that you need, and " +
+        `delete it: ${command} ${metadata.name}`
       : "Correct that value in the site file or in the stack's secrets.";
     const cause = printable(withoutValues(message));
     return plainError(`${this.title} cannot be updated: ${cause}\n${remedy}`);

@@ -43,7 +43,8 @@ export function redactedChange(path: string, before?: Json, after?: Json): strin
 const shortened = (text: string): string => text.replace(DIGEST, "$1…");
 
 /**
- * Formats a value for a line. A string gets quotes if it has blanks, or looks like another type.
+ * Formats a value for a line. A string gets quotes if it has blanks, or looks like a boolean, null
+ * or a whole number. A version such as 1.5 gets none.
  */
 function textOf(value: Json | undefined): string {
   if (value === undefined) return "(none)";

@@ -162,10 +162,10 @@ test("the cache gives what a plain evaluation gives, and spares what it can", as
       const repository = new SiteRepository();
       // Other systems can keep a read that they have inherited.
       const reads: string[] = [];
-      let hasCommitted = false;
+      const kinds = new Set<string>();
       const make = (one: Edit): void => {
         if (one.kind === "module") reads.push(one.reads);
-        hasCommitted ||= one.kind === "commit";
+        kinds.add(one.kind);
         apply(repository, one);
       };
       try {
@@ -190,7 +190,8 @@ test("the cache gives what a plain evaluation gives, and spares what it can", as
           const affected = affectedBy(one);
           if (affected === undefined || reads.some((read) => WIDE.includes(read))) continue;
           // With `self`, a clean and a dirty tree each have their own results.
-          if (hasCommitted && reads.some((read) => /\.(self|top|local)/.test(read))) continue;
+          if (kinds.has("commit") && reads.some((read) => /\.(self|top|local)/.test(read)))
+            continue;
           expect(affected).toEqual(expect.arrayContaining(evaluated));
           narrowEdits += 1;
         }
