@@ -33,8 +33,9 @@ export const TREE_HASHES: Record<string, { current: string; earlier?: string[] }
     current: "444ea190b5fd70baff01d4dc945fb813896a1b06992e9dc0ff9a2edfc093626e",
   },
   "infrastructure/cilium.yaml": {
-    current: "bbf71595c9e77eb6eb6131d7b7ed7153d821b50ea76d20f0196e9fed7947d730",
+    current: "8254cff54e2f2b72568e4b4080b65e1c8bfe7aa8f53ae2f11c5a2e5875ab2738",
     earlier: [
+      "bbf71595c9e77eb6eb6131d7b7ed7153d821b50ea76d20f0196e9fed7947d730",
       "3f52cc2f3c91e6bf1924fb777ced19354ac8f1d24f33350ff7bd7e5a0bd3504c",
       "bb7bb9651a1e713ddf6ada5cfe992ce4bc04c5dbc934348e450b6944331c8b52",
     ],
