@@ -245,6 +245,6 @@ async function confirm(
   given: string | undefined,
   signal: AbortSignal,
 ): Promise<void> {
-  const loss = kind === "VM" ? "" : "Its data is lost. ";
+  const loss = kind === "VM" ? "" : "Its data will be lost. ";
   await confirmName(terminal, `${loss}Type ${name} to remove it: `, name, given, signal);
 }

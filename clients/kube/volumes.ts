@@ -1,6 +1,7 @@
 /** PersistentVolumes and their claims. */
 import { z } from "zod";
 import type { KubeObject, ObjectApi } from "./objectClient";
+import { requirement, selects } from "./objects";
 
 export const VOLUMES = "/api/v1/persistentvolumes";
 
@@ -31,12 +32,31 @@ const metadata = z.looseObject({
   deletionTimestamp: z.string().optional(),
 });
 
+/** The nodes that can use a volume, by their labels. */
+export const nodeAffinity = z.object({
+  required: z.object({
+    nodeSelectorTerms: z.array(z.object({ matchExpressions: z.array(requirement).min(1) })),
+  }),
+});
+
+/** Whether a node with these labels can use the volume. */
+export function allowsNode(
+  { required }: z.infer<typeof nodeAffinity>,
+  labels: Readonly<Record<string, string>>,
+): boolean {
+  return required.nodeSelectorTerms.some(({ matchExpressions }) =>
+    selects({ matchLabels: {}, matchExpressions }, labels),
+  );
+}
+
 const volume = z.object({
   metadata,
   spec: z.object({
     capacity: storage,
     /** Without a UID, the volume is reserved for the next claim of that name. */
     claimRef: z.object({ namespace: text, name: text, uid: text }).prefault({}),
+    csi: z.object({ driver: text }).optional(),
+    nodeAffinity: nodeAffinity.optional().catch(undefined),
     persistentVolumeReclaimPolicy: text,
     volumeMode: text,
   }),

@@ -13,6 +13,7 @@ import { HostPool } from "../../provider/lifecycle/pool";
 import type { Context } from "../../provider/lifecycle/resource";
 import { parseConfig } from "../../provider/protocol/configuration";
 import { retainingVolumes, volumeRetention } from "../../provider/resources/retention";
+import { eraseVolume, findErasable } from "../../provider/resources/retention/erase";
 import { reattachVolume } from "../../provider/resources/retention/reattach";
 import type { ReattachRequest } from "../../provider/resources/retention/reattach";
 import { readRetention } from "../../provider/resources/retention/released";
@@ -79,8 +80,8 @@ const terminal: Terminal = {
   paint: (_color, text) => text,
   during: (_what, work) => work(),
 };
-const purge = (name: string, confirm = name, seconds?: number) =>
-  purgeReleased(terminal, contextOf(true, seconds), name, { confirm });
+const purge = (name: string, confirm = name) =>
+  purgeReleased(terminal, contextOf(), name, { confirm });
 
 /** Runs the command at the end of an error's remedy. */
 async function follow(failing: Promise<unknown>, says: string): Promise<void> {
@@ -356,8 +357,13 @@ describe("purge", () => {
   test("says what to do without the node or the provisioner", async () => {
     const claim = inShop("stranded");
     const volume = await released(claim);
+    const stranded = await released(inShop("stranded"));
+    const found = await findErasable(storage.objects, volume);
     await storage.delete(`/api/v1/nodes/${NODE}`);
-    await expect(purge(volume, volume, 4)).rejects.toThrow("openebs.io/local has not erased");
+    await follow(purge(stranded), "a worker that has left the cluster");
+    expect(await releasedOf(inShop("stranded"))).toEqual([]);
+    const erasing = found && eraseVolume(storage.objects, contextOf(true, 4), found);
+    await expect(erasing).rejects.toThrow("openebs.io/local has not erased");
     expect(await releasedOf(claim)).toMatchObject([{ state: "erasing" }]);
     await follow(reattach(volume), "is being erased");
     const annotations = { "pv.kubernetes.io/provisioned-by": null };

@@ -46,7 +46,7 @@ export class Plugin {
     private readonly client: ResourceProviderClient,
   ) {}
 
-  static async start(command: readonly string[]): Promise<Plugin> {
+  static async start(command: readonly string[], directory: string): Promise<Plugin> {
     const engine = new grpc.Server();
     engine.addService(EngineService, {
       log: (_call: unknown, done: grpc.sendUnaryData<Empty>) => done(null, new Empty()),
@@ -61,6 +61,8 @@ export class Plugin {
     const [program = "", ...args] = command;
     const child = spawn(program, [...args, `127.0.0.1:${port}`], {
       stdio: ["ignore", "pipe", "inherit"],
+      // The plugin leaves its kubeconfig there.
+      env: { ...process.env, TMPDIR: directory },
     });
     const address = `127.0.0.1:${await firstLine(child)}`;
     const client = new ResourceProviderClient(address, grpc.credentials.createInsecure());

@@ -47,7 +47,7 @@ export async function kubernetesSuite(
   );
   const started: Plugin[] = [];
   const plugin = async (config: Record<string, string> = {}): Promise<Plugin> => {
-    const made = await Plugin.start(command);
+    const made = await Plugin.start(command, record.directory);
     started.push(made);
     await made.configure({ ...CONFIG, kubeconfig: api.kubeconfig, ...config });
     return made;

@@ -26,7 +26,7 @@ const parentOf = ({ metadata: { labels } }: Part): string | undefined =>
 export async function awaitChildren(context: Context, root: string): Promise<void> {
   const wait = (seconds: number, isAwaited: (part: Part) => boolean): Promise<void> => {
     const gate: Gate = {
-      what: "Flux has applied the Kustomizations of the tree",
+      what: "Flux applies the tree",
       async look(api) {
         const view = await readFlux(api, ["GitRepository", "Kustomization"]);
         const left = unfinished(view, root, isAwaited);

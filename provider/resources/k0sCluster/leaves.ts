@@ -10,14 +10,14 @@ import { isStopped } from "../../../clients/host/facts/vmFacts";
 import type { Call } from "../../../clients/host/operation";
 import { DRAINED, hostNameAt } from "../../../clients/k0s/observed";
 import type { Observed } from "../../../clients/k0s/observed";
-import { barriersOf, parseTaint, requirement, selects } from "../../../clients/kube/objects";
+import { barriersOf, parseTaint } from "../../../clients/kube/objects";
 import type { KubeNode, Pod, Taint } from "../../../clients/kube/objects";
 import { list } from "../../../contract/plural";
 import type { Context } from "../../lifecycle/resource";
 import { CORDONED } from "../../rollout/drain";
 import { forecastOf } from "../../rollout/drainForecast";
 import { podName } from "../../rollout/podRules";
-import { FORMER_POLICY } from "../../../clients/kube/volumes";
+import { FORMER_POLICY, allowsNode, nodeAffinity } from "../../../clients/kube/volumes";
 import { DOCS } from "../../../contract/manual";
 import type { Target } from "../../rollout/podRules";
 import { describeKept, keptOf } from "../k0sNode/finalizers";
@@ -93,17 +93,12 @@ function warnOfMember({ log, urn, pool }: Context, leaver: Leaver, observed: Obs
   );
 }
 
-const expressions = z.array(requirement);
 /** A PersistentVolume that has or had a claim, and that only some nodes can use. */
 const localVolume = z.object({
   metadata: z.object({ labels: z.record(z.string(), z.string()) }),
   spec: z.object({
     claimRef: z.object({ namespace: z.string(), name: z.string() }),
-    nodeAffinity: z.object({
-      required: z.object({
-        nodeSelectorTerms: z.array(z.object({ matchExpressions: expressions.min(1) })),
-      }),
-    }),
+    nodeAffinity,
   }),
   status: z.object({ phase: z.enum(["Bound", "Released"]) }),
 });
@@ -111,9 +106,7 @@ const localVolume = z.object({
 const isBound = ({ status }: z.infer<typeof localVolume>): boolean => status.phase === "Bound";
 
 function isOn({ spec }: z.infer<typeof localVolume>, { labels }: KubeNode): boolean {
-  return spec.nodeAffinity.required.nodeSelectorTerms.some(({ matchExpressions }) =>
-    selects({ matchLabels: {}, matchExpressions }, labels),
-  );
+  return allowsNode(spec.nodeAffinity, labels);
 }
 
 /** These are warnings, because a member that joins again has its data again. */
@@ -136,7 +129,7 @@ async function warnOfData({ context, call, observed, nodes }: Leaves): Promise<v
       log.warning(
         urn,
         `${name} leaves with the released volumes of the former claims ${list(former)}\n` +
-          "  Copy the data that you need before the up. Then erase them: pulumi-microvm purge",
+          "  Before the up, copy the data that you need, and erase them: pulumi-microvm purge",
       );
     }
     if (claims.length > 0) {

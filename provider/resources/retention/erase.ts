@@ -10,6 +10,7 @@ import { isConflict } from "../../../clients/kube/failure";
 import type { ObjectApi } from "../../../clients/kube/objectClient";
 import {
   FORMER_POLICY,
+  allowsNode,
   claimText,
   getClaim,
   isReleased,
@@ -40,6 +41,7 @@ export async function findErasable(
   const { claimRef } = volume.spec;
   if ((await getClaim(objects, claimRef))?.metadata.uid === claimRef.uid) throw inUse(volume);
   refuseWithoutProvisioner(volume);
+  await refuseWithoutNode(objects, volume);
   return volume;
 }
 
@@ -70,6 +72,21 @@ function refuseWithoutProvisioner({ metadata }: PersistentVolume): void {
     "input",
     `no provisioner would erase the volume ${metadata.name}: it was made or deleted by hand`,
     `Erase its data yourself, and run: kubectl delete pv ${metadata.name}`,
+  );
+}
+
+/** A local provisioner erases a directory from a pod on its node. A CSI driver may need none. */
+async function refuseWithoutNode(objects: ObjectApi, volume: PersistentVolume): Promise<void> {
+  const { csi, nodeAffinity } = volume.spec;
+  if (csi !== undefined || nodeAffinity === undefined) return;
+  const nodes = await objects.list("/api/v1/nodes");
+  if (nodes.some(({ metadata }) => allowsNode(nodeAffinity, metadata.labels))) return;
+  const { name } = volume.metadata;
+  throw new ProviderError(
+    "input",
+    `the volume ${name} is on the disk of a worker that has left the cluster`,
+    "Its data goes with that disk: pulumi-microvm purge --erase VM. To remove the volume from " +
+      `the list, run: kubectl delete pv ${name}`,
   );
 }
 

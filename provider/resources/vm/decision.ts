@@ -201,7 +201,11 @@ const PLANNED: Readonly<Record<Effect, Plan["effect"]>> = {
 /** The reason of the decision with its details, and what changes beside it. */
 function reasonOf(wanted: Inputs, state: State | undefined, before: Inputs | undefined): string {
   const { effect, reason } = decide(wanted, state);
-  const detail = reason === kindOf("hardware").what ? hardwareChanges(wanted, before) : "";
+  const hardware = kindOf("hardware").what;
+  const sizes = hardwareChanges(wanted, before);
+  // A restart for another reason also applies new sizes.
+  const also = effect === "restart" && sizes !== "" ? `; ${hardware}${sizes}` : "";
+  const detail = reason === hardware ? sizes : also;
   const update = WORDS[effect] === "" ? "" : `${reason}${detail}`;
   const parts = [update, ...explainAside(wanted, state), ...explainVhost(wanted, state, before)];
   return parts.filter((part) => part !== "").join("; ");

@@ -251,7 +251,7 @@ describe("FluxHandOver", () => {
       expect(await handOver(() => [blocked, paused])).toMatch(
         /paused is suspended.*\n +Run flux resume .*\n.*apps waits for .*\/paused/,
       );
-      expect(said.join()).not.toContain("Kustomizations of the tree");
+      expect(said.join()).not.toContain("Flux applies the tree");
     });
   });
 

@@ -132,6 +132,9 @@ test("the hardware parts that the site changes are shown with old and new value"
   expect(explain(after, running(), before)).toBe(
     `${text} (memory 192MiB -> 224MiB, mac none -> x)`,
   );
+  expect(explain({ ...after, restart: "1" }, running(), before)).toContain(
+    "`restart` was changed; the hardware changes (memory 192MiB -> 224MiB",
+  );
   // After a change in the flake, and in a state from before parts were recorded.
   expect(explain({ ...after, hardwareParts: parts }, running(), before)).toBe(text);
   expect(explain(after, running(), wanted())).toBe(text);
