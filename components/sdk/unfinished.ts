@@ -4,6 +4,7 @@
  * then deletes all that was not registered. The SDK looks for such promises only when the process
  * exits, so a stuck program must exit before that message.
  */
+import { rpcKeepAlive } from "@pulumi/pulumi/runtime/settings";
 import * as pulumi from "./pulumi";
 
 const resources: pulumi.Resource[] = [];
@@ -24,7 +25,10 @@ function exitIfStuck(): void {
   }
   // The SDK sends its message when Node runs out of work for the second time.
   setImmediate(() => {
-    if (pending.size > 0) process.exit();
+    if (pending.size === 0) return;
+    // The SDK does not know the program's promises. An open one of its own makes it fail the run.
+    rpcKeepAlive();
+    process.exit();
   });
 }
 
