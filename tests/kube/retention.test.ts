@@ -357,11 +357,11 @@ describe("purge", () => {
   test("says what to do without the node or the provisioner", async () => {
     const claim = inShop("stranded");
     const volume = await released(claim);
-    const stranded = await released(inShop("stranded"));
+    const stranded = await released(inShop("left"));
     const found = await findErasable(storage.objects, volume);
     await storage.delete(`/api/v1/nodes/${NODE}`);
     await follow(purge(stranded), "a worker that has left the cluster");
-    expect(await releasedOf(inShop("stranded"))).toEqual([]);
+    expect(await releasedOf(inShop("left"))).toEqual([]);
     const erasing = found && eraseVolume(storage.objects, contextOf(true, 4), found);
     await expect(erasing).rejects.toThrow("openebs.io/local has not erased");
     expect(await releasedOf(claim)).toMatchObject([{ state: "erasing" }]);
