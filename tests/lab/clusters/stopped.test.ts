@@ -30,6 +30,7 @@ import {
   program,
   pulumi,
   reboot,
+  removeVolumes,
   up,
 } from "../lab";
 import { GOOD, SYSTEM } from "../ownSystem";
@@ -48,6 +49,8 @@ awaitBuilt("flux");
 awaitBuilt("gitea");
 useCluster(site);
 beforeAll(async () => {
+  // `status` would report the volumes that an earlier scenario has retained.
+  await removeVolumes();
   await gitOps.serve(GITEA_CHART, join(GITEA_CHART, "..", "openebs"));
   await gitOps.makeTree();
   commitObject("first");
