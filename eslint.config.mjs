@@ -120,6 +120,20 @@ export default tseslint.config(
     `${up("components", "provider", "cli", "lab")}|^@pulumi/|^node:(fs|net|child_process)`,
     ["site/load.ts"],
   ),
+  // These forms only pack lines. The tables of tests may use them.
+  {
+    ignores: ["tests/**"],
+    rules: {
+      "no-restricted-syntax": [
+        "error",
+        { selector: "SpreadElement > ArrayExpression", message: "List the elements directly." },
+        {
+          selector: "[id.type=ArrayPattern] > ArrayExpression.init:not(:has(> SpreadElement))",
+          message: "Declare each value in its own statement.",
+        },
+      ],
+    },
+  },
   { files: ["**/wire.ts"], rules: { "@typescript-eslint/consistent-type-assertions": "off" } },
   // This rule does not terminate on recursive union types (a bug of typescript-eslint 8.73).
   {

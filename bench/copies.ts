@@ -45,7 +45,9 @@ export async function measureCopies({ rounds }: Options): Promise<CopiesFigures>
     return { evaluations, copiedPaths: await pathsSince(time) };
   };
   const start = Date.now();
-  const [taken, plain, returned]: [number[], number[], number[]] = [[], [], []];
+  const taken: number[] = [];
+  const plain: number[] = [];
+  const returned: number[] = [];
   await project.make();
   try {
     project.before("nix", `printf '%s\\n' "$@" >>'${log}'`);

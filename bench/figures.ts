@@ -61,11 +61,9 @@ export function figuresOf(measured: ReadonlyMap<number, Rounds>): Figures {
 }
 
 function noop(ours: number[], floor: number[], ansible: number[]): Noop {
-  const [oursSeconds, floorSeconds, ansibleSeconds] = [
-    median(ours),
-    median(floor),
-    median(ansible),
-  ];
+  const oursSeconds = median(ours);
+  const floorSeconds = median(floor);
+  const ansibleSeconds = median(ansible);
   return {
     oursSeconds: rounded(oursSeconds),
     floorSeconds: rounded(floorSeconds),
@@ -95,7 +93,8 @@ interface StartFigures {
 
 export function startFiguresOf(measured: ReadonlyMap<number, StartRounds>): StartFigures {
   const entries = [...measured].map(([size, { one, all }]): [string, Starts] => {
-    const [oneSeconds, allSeconds] = [median(one), median(all)];
+    const oneSeconds = median(one);
+    const allSeconds = median(all);
     const ratioToOne = rounded(allSeconds / oneSeconds);
     return [
       String(size),

@@ -30,7 +30,8 @@ async function measure(flux: RealFlux, size: number, rounds: number): Promise<Fi
   for (const name of names) tree.edit({ [name]: application(tree, name, "1") });
   await step(`applying ${size} Kustomizations`, () => tree.push());
   tree.edit({ app0: application(tree, "app0", "2") });
-  const [cold, added]: [number[], number[]] = [[], []];
+  const cold: number[] = [];
+  const added: number[] = [];
   let apiCalls = 0;
   for (let round = 0; round < rounds; round++) {
     process.env["XDG_CACHE_HOME"] = flux.directory();

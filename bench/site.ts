@@ -98,7 +98,8 @@ export function clusterSite(
     const name = isController ? `c${index + 1}` : nameOf(index - controllers).replace("v", "w");
     const role = isController ? "controller" : "worker";
     const hypervisor = hosts[index % hosts.length]?.name;
-    const [ip, mac] = [addressOf(network, index), macOf(index)];
+    const ip = addressOf(network, index);
+    const mac = macOf(index);
     return [name, { hypervisor, profile: role, role, ip, mac }];
   });
   const profile = (memory: number, disk: number): object => ({

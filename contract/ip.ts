@@ -51,9 +51,11 @@ export const ipOfNumber = (number: number): string => IPv4.parse(String(number))
 export function shifted(text: string, offset: number): string {
   const address = addressOf(text);
   const bytes = parse(address).toByteArray();
-  for (let at = bytes.length - 1, carry = offset; at >= 0; at--) {
+  let carry = offset;
+  for (let at = bytes.length - 1; at >= 0; at--) {
     const sum = (bytes[at] ?? 0) + carry;
-    [bytes[at], carry] = [sum % 256, Math.floor(sum / 256)];
+    bytes[at] = sum % 256;
+    carry = Math.floor(sum / 256);
   }
   return canonical(fromByteArray(bytes).toString()) + text.slice(address.length);
 }

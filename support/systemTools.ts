@@ -39,7 +39,8 @@ export async function ensureTools(): Promise<void> {
 /** Also unpacks the dependencies that the machine lacks. The state of the machine's apt stays. */
 async function unpack(packages: readonly string[], root: string): Promise<void> {
   const state = join(root, "apt");
-  const [lists, archives] = [join(state, "lists"), join(state, "archives")];
+  const lists = join(state, "lists");
+  const archives = join(state, "archives");
   for (const one of [lists, archives]) mkdirSync(join(one, "partial"), { recursive: true });
   const settings = [`Dir::State::Lists=${lists}`, `Dir::Cache=${state}`, "Debug::NoLocking=1"];
   const apt = [

@@ -50,7 +50,8 @@ export function clusterFiguresOf({ ups, nodes }: ClusterMeasured): ClusterFigure
 }
 
 function nodeFigures(rounds: NodeRounds): NodeFigures {
-  const [ours, floor] = [median(rounds.ours), median(rounds.floor)];
+  const ours = median(rounds.ours);
+  const floor = median(rounds.floor);
   return {
     oursSeconds: rounded(ours),
     floorSeconds: rounded(floor),

@@ -39,7 +39,8 @@ export async function measurePasses(
   rounds: number,
   ours: Ours,
 ): Promise<NodeRounds> {
-  const [floor, loaded] = [new Floor(), new Floor(true)];
+  const floor = new Floor();
+  const loaded = new Floor(true);
   try {
     await step("the floor's stacks", async () => {
       const resources = await ours.stack.resources();

@@ -12,8 +12,19 @@ import { encodePath } from "../../site/flakePath";
 
 /** The words after `git`. */
 export const COMMIT = [
-  ...["-c", "user.name=bench", "-c", "user.email=bench@example.org", "-c", "commit.gpgSign=false"],
-  ...["-c", "gc.auto=0", "commit", "--quiet", "--no-verify", "--allow-empty", "--message=Edit"],
+  "-c",
+  "user.name=bench",
+  "-c",
+  "user.email=bench@example.org",
+  "-c",
+  "commit.gpgSign=false",
+  "-c",
+  "gc.auto=0",
+  "commit",
+  "--quiet",
+  "--no-verify",
+  "--allow-empty",
+  "--message=Edit",
 ];
 
 /** Commits the files of `from`, with `changes`, to a new repository. Returns its URL for Nix. */

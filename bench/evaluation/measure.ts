@@ -140,8 +140,11 @@ async function measurePlain(
   }
   const sample = sampleOf(systems);
   const words = [
-    ...["--override-input", "pulumi-microvm", `path:${encodePath(modules)}`],
-    ...["--apply", `all: [ ${sample.map((path) => `all.${path}`).join(" ")} ]`],
+    "--override-input",
+    "pulumi-microvm",
+    `path:${encodePath(modules)}`,
+    "--apply",
+    `all: [ ${sample.map((path) => `all.${path}`).join(" ")} ]`,
   ];
   const used = await step(`plain, ${sample.length} systems`, () =>
     plainEval(repository, "", words),

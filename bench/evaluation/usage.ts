@@ -22,7 +22,8 @@ export async function usageOf(work: () => Promise<unknown>): Promise<Usage> {
     const sizes = descendantsOf(String(process.pid)).map(residentMiB);
     peakMiB = Math.max(peakMiB, Math.round(sizes.reduce((sum, size) => sum + size, 0)));
   }, SAMPLE_MS);
-  const [ticks, startMs] = [usedTicks(), Date.now()];
+  const ticks = usedTicks();
+  const startMs = Date.now();
   await work().finally(() => clearInterval(timer));
   const processorSeconds = (usedTicks() - ticks) / TICKS_PER_SECOND;
   return { processorSeconds, wallSeconds: (Date.now() - startMs) / 1000, peakMiB };

@@ -134,7 +134,8 @@ async function deploy({ leases, signal, terminal }: Run, { stack, lease }: Held)
 /** Removes the expired ones of these copies. One failure does not stop the others. */
 async function sweep(run: Run, copies: readonly Held[]) {
   const { leases, terminal, signal } = run;
-  const [removed, failed]: [string[], string[]] = [[], []];
+  const removed: string[] = [];
+  const failed: string[] = [];
   for (const { stack, lease } of copies.filter((one) => isOver(one.lease))) {
     signal.throwIfAborted();
     try {

@@ -96,7 +96,8 @@ function choose(
   fromHost: boolean,
 ): Choice {
   const { nameInSite: name = vm.name, renamedFrom = name } = vm;
-  const [own, former] = [secretNameOf(name), secretNameOf(renamedFrom)];
+  const own = secretNameOf(name);
+  const former = secretNameOf(renamedFrom);
   const secret = secrets.has(own) ? own : former;
   const text = secrets.get(secret);
   const stored = text === undefined ? undefined : GuestKey.parse(text);

@@ -11,8 +11,19 @@ export const SUITE = "trixie";
 /** Its index expires after a week, and a mirror may be older. apt still checks the signature. */
 const NEWEST = ['--aptopt=Acquire::Check-Valid-Until "false"', "testing"];
 export const GUEST_PACKAGES: readonly string[] = [
-  ...["systemd", "systemd-sysv", "dbus", "udev", "openssh-server", "iproute2", "netbase"],
-  ...["procps", "kmod", "e2fsprogs", "util-linux", "ca-certificates", "jq"],
+  "systemd",
+  "systemd-sysv",
+  "dbus",
+  "udev",
+  "openssh-server",
+  "iproute2",
+  "netbase",
+  "procps",
+  "kmod",
+  "e2fsprogs",
+  "util-linux",
+  "ca-certificates",
+  "jq",
   // For the initramfs of QEMU guests.
   "busybox-static",
   // As every NixOS has it. The probe of a controller asks etcd with it.
@@ -20,10 +31,20 @@ export const GUEST_PACKAGES: readonly string[] = [
 ];
 const PACKAGES = [
   ...GUEST_PACKAGES,
-  ...["systemd-container", "libpam-systemd", "openssh-client", "iputils-ping", "nix-bin", "sudo"],
-  ...["libvirt-daemon-system", "libvirt-clients", "qemu-system-x86", "qemu-utils", "virtiofsd"],
+  "systemd-container",
+  "libpam-systemd",
+  "openssh-client",
+  "iputils-ping",
+  "nix-bin",
+  "sudo",
+  "libvirt-daemon-system",
+  "libvirt-clients",
+  "qemu-system-x86",
+  "qemu-utils",
+  "virtiofsd",
   // On real hosts microvm.nix's runners contain the first, and NixOS has the second.
-  ...["socat", "netcat-openbsd"],
+  "socat",
+  "netcat-openbsd",
   // The module microvm-networks adds it.
   "nftables",
   // Gitea runs it.
@@ -54,12 +75,15 @@ export function makeDebianRoot(machines: string, packages: readonly string[]): P
     step(`making the ${machines}' Debian root with mmdebstrap (takes 1 to 4 minutes)`, () =>
       run([
         "mmdebstrap",
-        ...["--quiet", "--variant=minbase", `--include=${packages.join(",")}`],
+        "--quiet",
+        "--variant=minbase",
+        `--include=${packages.join(",")}`,
         // `test:newest` starts no QEMU guest.
         ...(suite === NEWEST ? [] : [`--customize-hook=${join(GUEST, "make-boot-files.sh")}`]),
         `--customize-hook=${SHAPE}`,
         `--customize-hook=${FORGET_IDENTITY}`,
-        ...[...suite, partial],
+        ...suite,
+        partial,
       ]).then(() => undefined),
     ),
   );

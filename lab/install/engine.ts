@@ -110,13 +110,10 @@ async function install(): Promise<boolean> {
   try {
     await makeOnce(installedDirectory, (partial) =>
       step(`installing Pulumi ${VERSION} with its official installer`, () =>
-        run(
-          [
-            ...["sh", "-s", "--", "--version", VERSION],
-            ...["--install-root", partial, "--no-edit-path"],
-          ],
-          { input: script, timeoutSeconds: 300 },
-        ).then(() => undefined),
+        run(["sh", "-s", "--", "--version", VERSION, "--install-root", partial, "--no-edit-path"], {
+          input: script,
+          timeoutSeconds: 300,
+        }).then(() => undefined),
       ),
     );
     return true;

@@ -6,8 +6,15 @@ import { ensureNix } from "./nix";
 import { say, step } from "../../support/progress";
 
 const PACKAGES = [
-  ...["mmdebstrap", "debian-archive-keyring", "systemd-container", "iproute2", "e2fsprogs"],
-  ...["openssh-client", "shellcheck", "curl", "ca-certificates"],
+  "mmdebstrap",
+  "debian-archive-keyring",
+  "systemd-container",
+  "iproute2",
+  "e2fsprogs",
+  "openssh-client",
+  "shellcheck",
+  "curl",
+  "ca-certificates",
 ];
 
 const APT = ["apt-get", "-o", "DPkg::Lock::Timeout=120", "-o", "Acquire::Retries=3", "-q"];

@@ -9,8 +9,17 @@ import type { Source } from "./programs";
 
 /** Installs the packages that follow it into ROOT/prefix. */
 export const condaCommand = (root: string): string[] => [
-  ...["micromamba", "create", "--yes", "--quiet", "--root-prefix", root],
-  ...["--prefix", join(root, "prefix"), "--override-channels", "--channel", "conda-forge"],
+  "micromamba",
+  "create",
+  "--yes",
+  "--quiet",
+  "--root-prefix",
+  root,
+  "--prefix",
+  join(root, "prefix"),
+  "--override-channels",
+  "--channel",
+  "conda-forge",
 ];
 
 /** Copies all programs of a source from its package. Returns false if that is unavailable. */

@@ -31,7 +31,10 @@ export const namespaceOf = (host: LabHost): string => `${labName}-${host.name}`;
 
 /** The same command in the operator's namespace. */
 export const inOperator = (command: readonly string[]): string[] => [
-  ...["ip", "netns", "exec", OPERATOR_NAMESPACE],
+  "ip",
+  "netns",
+  "exec",
+  OPERATOR_NAMESPACE,
   ...command,
 ];
 
@@ -93,7 +96,12 @@ async function ensureNamespace(name: string): Promise<void> {
     ...["all", "default"].map((link) => `net/ipv4/conf/${link}/rp_filter`),
   ];
   await run([
-    ...["ip", "netns", "exec", name, "sh", "-c"],
+    "ip",
+    "netns",
+    "exec",
+    name,
+    "sh",
+    "-c",
     'for setting; do if [ -e "/proc/sys/$setting" ]; then echo 0 >"/proc/sys/$setting"; fi; done',
     "settings",
     ...settings,

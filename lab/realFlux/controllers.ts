@@ -40,7 +40,8 @@ export class RealFlux {
 
   /** Also puts kubectl on the PATH of this process, for the reader of trees. */
   static async start(): Promise<RealFlux> {
-    const [programs, controllers] = [await ensureKubernetes(), await ensureAddOn("flux")];
+    const programs = await ensureKubernetes();
+    const controllers = await ensureAddOn("flux");
     process.env["PATH"] = `${programs}:${process.env["PATH"] ?? ""}`;
     const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-flux-"));
     const server = await ApiServer.start({ directory, process: () => undefined }, programs);

@@ -38,7 +38,10 @@ export async function ensureRealK0s(binary: K0sBinary): Promise<string> {
   const source = join(labSource, "realK0s");
   const version = hashOf(
     createHash("sha256").update(readFileSync(binary.path)).digest("hex"),
-    ...[programs, kubelet, runtime, JSON.stringify(IMAGE_SETTINGS)],
+    programs,
+    kubelet,
+    runtime,
+    JSON.stringify(IMAGE_SETTINGS),
     ...["node", "pod"].map((name) => hashOfFiles(join(source, name))),
   );
   const made = await makeOnce(join(kubernetesDirectory, `real-k0s-${version}`), async (partial) => {

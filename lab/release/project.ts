@@ -75,14 +75,14 @@ export class Project {
   /** The flake's output for the site.json in a directory. */
   evaluate(siteDirectory: string): Promise<string> {
     return this.run([
-      ...[
-        "nix",
-        "eval",
-        "--json",
-        "--no-write-lock-file",
-        `path:${this.at("flake")}#pulumiMicrovm`,
-      ],
-      ...["--override-input", "site", `path:${siteDirectory}`],
+      "nix",
+      "eval",
+      "--json",
+      "--no-write-lock-file",
+      `path:${this.at("flake")}#pulumiMicrovm`,
+      "--override-input",
+      "site",
+      `path:${siteDirectory}`,
     ]);
   }
 

@@ -66,7 +66,13 @@ const OF_GUESTS = ["/var/lib/k0s"];
 const LEFT_OUT = [
   "/var/lib/pulumi-microvm/backups/*/*",
   // Gitea works without these.
-  ...["*.git/hooks", "*/queues", "*/indexers", "*/avatars", "*/sessions", "*/log", "*/tmp"],
+  "*.git/hooks",
+  "*/queues",
+  "*/indexers",
+  "*/avatars",
+  "*/sessions",
+  "*/log",
+  "*/tmp",
   ...["etcd", "pki", "manifests"].map((name) => `/var/lib/k0s/${name}`),
 ];
 const MACHINES = { hv1: OF_HOSTS, hv2: OF_HOSTS, kc1: OF_GUESTS, kw1: OF_GUESTS };

@@ -29,7 +29,8 @@ export async function serveObjects(directory: string): Promise<number> {
   const program = await builtProgram(PROGRAM);
   // versitygw keeps what it knows of an object beside the objects, not in extended attributes,
   // which some file systems do not have.
-  const [objects, metadata] = [join(directory, "objects"), join(directory, "metadata")];
+  const objects = join(directory, "objects");
+  const metadata = join(directory, "metadata");
   mkdirSync(join(objects, BUCKET), { recursive: true });
   mkdirSync(metadata, { recursive: true });
   process.stdout.write(`${SETTINGS.join("\n")}\n`);

@@ -15,10 +15,18 @@ import { podProgram, writeImages } from "../realK0s/images";
 
 const PACKAGES = [
   ...GUEST_PACKAGES,
-  ...["linux-image-cloud-amd64", "tiny-initramfs", "containerd", "containernetworking-plugins"],
+  "linux-image-cloud-amd64",
+  "tiny-initramfs",
+  "containerd",
+  "containernetworking-plugins",
   // Cilium's agent runs them.
-  ...["iptables", "ipset", "bpftool", "clang-19", "ccache"],
-  ...["ceph-mon", "ceph-osd"],
+  "iptables",
+  "ipset",
+  "bpftool",
+  "clang-19",
+  "ccache",
+  "ceph-mon",
+  "ceph-osd",
 ];
 
 const FILES = join(labSource, "vms", "files");

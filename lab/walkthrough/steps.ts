@@ -49,7 +49,8 @@ async function editMemory(stage: Stage): Promise<void> {
 
 async function switchLive(stage: Stage): Promise<void> {
   const system = (): Promise<string> => stage.on("kw1", "readlink -f /run/current-system");
-  const [boots, before] = [await bootIds(stage), await system()];
+  const boots = await bootIds(stage);
+  const before = await system();
   stage.changePackages();
   await up(stage);
   notEqual(await system(), before, "kw1 runs its previous system");

@@ -224,8 +224,9 @@ export class Writer {
     for (let rest = value; rest >= 128; rest = Math.floor(rest / 128)) size += 1;
     this.back(size);
     let rest = value;
-    for (let index = 0; index < size; index++, rest = Math.floor(rest / 128)) {
+    for (let index = 0; index < size; index++) {
       this.bytes[this.at + index] = (rest % 128) + (index < size - 1 ? 128 : 0);
+      rest = Math.floor(rest / 128);
     }
   }
 

@@ -17,7 +17,8 @@ export function parseIni(text: string, file: string, groups: Groups): void {
     if (/^([#;]|$)/.test(line)) continue;
     const [, name, suffix = "hosts"] = SECTION.exec(line) ?? [];
     if (name !== undefined && ["hosts", "vars", "children"].includes(suffix)) {
-      [group, kind] = [name, suffix];
+      group = name;
+      kind = suffix;
       if (kind === "vars") used.push({ name, at });
       else groups.declare(name, at);
     } else if (name !== undefined || /^\[.*\]$/.test(line)) {

@@ -75,8 +75,14 @@ async function commands(report: Report, program: GiteaProgram): Promise<void> {
   const former = { ...ACCOUNT, password: "former-password" };
   const change = (password: string) =>
     program.attempt(
-      ...["admin", "user", "change-password", "--username", ACCOUNT.user],
-      ...["--password", password, "--must-change-password=false"],
+      "admin",
+      "user",
+      "change-password",
+      "--username",
+      ACCOUNT.user,
+      "--password",
+      password,
+      "--must-change-password=false",
     );
   await report.step("program: migrate, also a second time", async () => {
     succeeded(await program.attempt("migrate"));

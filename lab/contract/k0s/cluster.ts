@@ -118,7 +118,13 @@ export async function namesIn(machine: Machine, ...words: string[]): Promise<str
 
 export async function memberOf(machine: Machine, name: string): Promise<Member | undefined> {
   const answer = await machine.k0s(
-    ...["kubectl", "get", "etcdmember", name, "--ignore-not-found", "-o", "json"],
+    "kubectl",
+    "get",
+    "etcdmember",
+    name,
+    "--ignore-not-found",
+    "-o",
+    "json",
   );
   // A founder installs the CRD after `status` has begun to answer.
   if (answer.stderr.includes("doesn't have a resource type")) return undefined;
@@ -146,7 +152,12 @@ export async function token(machine: Machine, role: string): Promise<string> {
 export const patchLeave = (machine: Machine, name: string, leave: boolean): Promise<string> =>
   kubectl(
     machine,
-    ...["patch", "etcdmember", name, "--type=merge", "-p", JSON.stringify({ spec: { leave } })],
+    "patch",
+    "etcdmember",
+    name,
+    "--type=merge",
+    "-p",
+    JSON.stringify({ spec: { leave } }),
   );
 
 /** Waits until `status` succeeds. The API answers earlier than that. */

@@ -60,10 +60,8 @@ export async function tokenInvalidation(report: Report, { k1 }: Cluster): Promis
   await report.check(
     "the Secret of a token takes a label, and the token ends with it",
     async () => {
-      const [own, other] = [
-        tokenIdOf(await token(k1, "worker")),
-        tokenIdOf(await token(k1, "worker")),
-      ];
+      const own = tokenIdOf(await token(k1, "worker"));
+      const other = tokenIdOf(await token(k1, "worker"));
       const secrets = (...words: string[]) => k1.k0s("kubectl", ...words, "-n", "kube-system");
       output(await secrets("label", "secret", `bootstrap-token-${own}`, "pulumi-microvm/joins=w1"));
       output(await secrets("delete", "secrets", "--selector=pulumi-microvm/joins=w1"));
@@ -102,8 +100,16 @@ export async function kubeconfigs(report: Report, { k1 }: Cluster): Promise<void
   await report.check("kubeconfig create: its identity is in the PKI, and works", async () => {
     const text = output(
       await k1.k0s(
-        ...["kubeconfig", "create", "operator", DATA_DIR, "--groups", "system:masters"],
-        ...["--certificate-expires-after", "8760h", "--context-name", "x"],
+        "kubeconfig",
+        "create",
+        "operator",
+        DATA_DIR,
+        "--groups",
+        "system:masters",
+        "--certificate-expires-after",
+        "8760h",
+        "--context-name",
+        "x",
       ),
     );
     const file = parseKubeconfig(text);

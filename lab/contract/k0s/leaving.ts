@@ -167,8 +167,13 @@ export async function removing(report: Report, cluster: Cluster, lost: Machine):
 async function leaderOf({ k1, k2, k3 }: Cluster): Promise<Machine> {
   const holder = await kubectl(
     k1,
-    ...["get", "lease", "k0s-endpoint-reconciler", "-n", "kube-node-lease"],
-    ...["-o", "jsonpath={.spec.holderIdentity}"],
+    "get",
+    "lease",
+    "k0s-endpoint-reconciler",
+    "-n",
+    "kube-node-lease",
+    "-o",
+    "jsonpath={.spec.holderIdentity}",
   );
   for (const machine of [k1, k2, k3]) {
     const answer = await machine.k0s("status", "-o", "json");

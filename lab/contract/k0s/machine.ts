@@ -105,10 +105,24 @@ export class Machine {
     const { namespace, record } = this.options;
     const [program = "", ...words] = [
       ...this.inGroup("."),
-      ...["ip", "netns", "exec", namespace],
-      ...["unshare", "--mount", "--uts", "--pid", "--fork", "--kill-child", "--mount-proc"],
+      "ip",
+      "netns",
+      "exec",
+      namespace,
+      "unshare",
+      "--mount",
+      "--uts",
+      "--pid",
+      "--fork",
+      "--kill-child",
+      "--mount-proc",
       ...this.inOwnRoot(),
-      ...["sh", "-c", FIRST_PROCESS, "sh", this.name, join(this.directory, "lib")],
+      "sh",
+      "-c",
+      FIRST_PROCESS,
+      "sh",
+      this.name,
+      join(this.directory, "lib"),
     ];
     const log = openSync(join(this.directory, "boot.log"), "a");
     const child = spawn(program, words, { detached: true, stdio: ["ignore", log, log] });

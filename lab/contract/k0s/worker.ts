@@ -134,7 +134,10 @@ async function checkPodsAndControllers(
     await kubectl(k1, "create", "pdb", "app", "--selector=app=app", "--min-available=1");
     await kubectl(
       k1,
-      ...["wait", "pdb/app", "--for=jsonpath={.status.currentHealthy}=1", "--timeout=60s"],
+      "wait",
+      "pdb/app",
+      "--for=jsonpath={.status.currentHealthy}=1",
+      "--timeout=60s",
     );
     const drain = ["kubectl", "drain", "w1", "--timeout=3s"];
     matches(refusal(await k1.k0s(...drain)), /disruption budget/);

@@ -121,7 +121,11 @@ async function objects(report: Report, { api, plugin }: Subject): Promise<void> 
     same((await one.create(configMap({ a: "1" }))).id, "app/settings");
     const fields = ".metadata.managedFields[*]";
     const shown = await api.kubectl([
-      ...["get", "configmap", "settings", "--namespace=app", "--show-managed-fields"],
+      "get",
+      "configmap",
+      "settings",
+      "--namespace=app",
+      "--show-managed-fields",
       `--output=jsonpath={${fields}.manager}/{${fields}.operation}`,
     ]);
     same(shown, "pulumi-microvm/Apply");

@@ -38,8 +38,14 @@ export async function checkKeptHosts(report: Report, inputs: Inputs): Promise<vo
 
 /** What a preview runs, and what runs up to the end of the first switch or of its rollback. */
 const FIRST_SCRIPTS = [
-  ...["probe", "read", "operate", "directories", "obstacles"],
-  ...["system-login", "system-build", "system-switch"],
+  "probe",
+  "read",
+  "operate",
+  "directories",
+  "obstacles",
+  "system-login",
+  "system-build",
+  "system-switch",
 ];
 
 export async function checkPlainHost(report: Report, inputs: Inputs): Promise<void> {

@@ -105,7 +105,8 @@ export async function checkWarnings(report: Report, title: string, facts: Facts)
 /** The provider decides by these values whether a VM or its k0s restarts. */
 export async function checkEdits(report: Report, was: Facts, is: Facts): Promise<void> {
   const changes = (name: string) => {
-    const [one, other] = [entry(was.output.machines, name), entry(is.output.machines, name)];
+    const one = entry(was.output.machines, name);
+    const other = entry(is.output.machines, name);
     return {
       runner: one.runner.outPath !== other.runner.outPath,
       system: one.toplevel.outPath !== other.toplevel.outPath,

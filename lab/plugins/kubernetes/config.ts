@@ -75,7 +75,8 @@ export function diffConfig(olds: ValueMap, news: ValueMap): pb.DiffResponse {
 }
 
 function replacesOf(olds: ValueMap, news: ValueMap, diffs: readonly string[]): string[] {
-  const [before, after] = [olds[IDENTIFIER], news[IDENTIFIER]];
+  const before = olds[IDENTIFIER];
+  const after = news[IDENTIFIER];
   if (after !== undefined && equal(before, after)) return [];
   const isUpdated = before !== undefined && after !== undefined;
   const replaces = isUpdated ? [IDENTIFIER] : [];
