@@ -3,7 +3,7 @@ import { plural } from "../../contract/plural";
 import { CliError, EXIT, messageOf } from "../errors";
 import type { ExitCode } from "../errors";
 import { deployedModels, evaluateFlake, readWholeSite, siteFile } from "../state/site";
-import { staleCopies } from "../state/siteCopy";
+import { staleSiteJsonWarnings } from "../state/legacySiteJson";
 import type { StackFlags } from "../state/state";
 import { checkTree } from "../state/tree";
 import type { Terminal } from "../terminal";
@@ -22,7 +22,7 @@ export async function validate(terminal: Terminal, flags: ValidateFlags): Promis
   const models = deployedModels(loaded);
   // Copies have the same modules, so one evaluation stands for all.
   const [model = loaded.model] = models;
-  for (const warning of staleCopies(model)) terminal.note(`warning: ${warning}`);
+  for (const warning of staleSiteJsonWarnings(model)) terminal.note(`warning: ${warning}`);
   const ofStack = site === undefined || stack !== undefined ? flags : undefined;
   const once = withoutRepeats(terminal);
   for (const one of tree ? models : []) {

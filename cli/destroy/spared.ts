@@ -1,4 +1,6 @@
-/** The VMs whose data no erasure deletes. The hosts know further reasons: remains.sh. Pure. */
+/**
+ * The VMs whose data no erasure deletes. The hosts know further reasons: stack-objects.sh. Pure.
+ */
 import { posix } from "node:path";
 import { z } from "zod";
 import { sparedVms } from "../../components/lifetime";

@@ -193,9 +193,9 @@ export function planWith(siteText: string, hosts: readonly Host[], request: Dest
   const hasWorkers = model.vms.some(({ role }) => role === "worker");
   const managed = hosts.filter((host) => choices.managesSystem && !isShared(host));
   const kept = hosts.filter((host) => !managed.includes(host) && !host.facts.claims.isManaged);
-  const needsCopy =
+  const needsVendoring =
     (!hasProject && pin === undefined) || kept.some((host) => fetchable(host, pin) === undefined);
-  const hasCopy = hasProject && existsSync(join(directory, VENDORED));
+  const isVendored = hasProject && existsSync(join(directory, VENDORED));
   // The modules/host.nix of an existing repository may not pass these on.
   const inherited = {
     gateway:
@@ -210,7 +210,7 @@ export function planWith(siteText: string, hosts: readonly Host[], request: Dest
       ? []
       : projectFiles({ name: project, stack: request.shortStack, hosts, hasWorkers, root, pin })),
     ...newWorkflows(request, model),
-    ...(needsCopy && !hasCopy ? vendoredFiles(root) : []),
+    ...(needsVendoring && !isVendored ? vendoredFiles(root) : []),
     ...systemFiles(managed, inherited),
   ]);
   // The lines of a previous host with the same name would give this host that host's address.

@@ -16,7 +16,7 @@ import { connect, formatAddress, parseRange } from "./lan";
 import { natUplink } from "./nat";
 import { entriesOf } from "./otherSites";
 import type { Request } from "./request";
-import { reach, survey } from "./ssh";
+import { resolveHop, survey } from "./ssh";
 import type { Hop } from "./ssh";
 
 export interface Hosts {
@@ -40,7 +40,7 @@ export async function readHosts(
   const hops: Hop[] = [];
   // One after another, because each may ask a question.
   for (const destination of destinations) {
-    const hop = await reach(destination, { scratch, confirm });
+    const hop = await resolveHop(destination, { scratch, confirm });
     requireDistinct(hop, hops, stated);
     hops.push(hop);
   }

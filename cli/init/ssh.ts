@@ -63,7 +63,7 @@ const ssh = (args: readonly string[], input?: string): Promise<Finished> =>
   });
 
 /** Finds the way to a host, and the key of each hop. `before`: the jump hosts, as in ProxyJump. */
-export async function reach(
+export async function resolveHop(
   destination: string,
   trust: Trust,
   before: readonly string[] = [],
@@ -78,7 +78,7 @@ export async function reach(
   const jumps = before.length > 0 ? before : (proxyJump?.split(",") ?? []);
   const last = jumps.at(-1);
   const jump =
-    last === undefined ? undefined : await reach(last, trust, jumps.slice(0, -1), depth + 1);
+    last === undefined ? undefined : await resolveHop(last, trust, jumps.slice(0, -1), depth + 1);
   const way = [...ALWAYS, ...(jump === undefined ? [] : through(jump, `[${hostName}]:${port}`))];
 
   const file = join(mkdtempSync(join(trust.scratch, "hop-")), "known_hosts");

@@ -2,16 +2,16 @@
 import { isController, isWorker } from "../../contract/names";
 import type { Layout, Member } from "./layout";
 
-type Fate = "kept" | "lost";
+type Outcome = "kept" | "lost";
 
 export interface Loss {
   hypervisor: string;
-  quorum: Fate;
-  endpoint: Fate;
+  quorum: Outcome;
+  endpoint: Outcome;
   /** `none`: the site has no Gitea. */
-  gitea: Fate | "none";
+  gitea: Outcome | "none";
   /** `copies`: only those backups remain that were copied, which scheduled ones are not. */
-  backup: Fate | "copies" | "none";
+  backup: Outcome | "copies" | "none";
   /** Null without Ceph. */
   cephZones: { remaining: number; all: number } | null;
   /** Of the running workers. Null without any. */
@@ -20,7 +20,7 @@ export interface Loss {
    * Whether a node still announces the addresses of Services, and their names if they are known.
    * Absent if the site has no range, and no Service is announced.
    */
-  services?: { addresses: Fate; names: string[] };
+  services?: { addresses: Outcome; names: string[] };
 }
 
 const COLUMNS = [
@@ -76,7 +76,7 @@ function backupOf({ hasBackups, hypervisors, members }: Layout, lost: string): L
   return controllers(members).every(({ hypervisor }) => hypervisor === lost) ? "copies" : "kept";
 }
 
-const keptIf = (isKept: boolean): Fate => (isKept ? "kept" : "lost");
+const keptIf = (isKept: boolean): Outcome => (isKept ? "kept" : "lost");
 
 const controllers = (members: readonly Member[]): Member[] =>
   members.filter(({ role }) => isController(role));

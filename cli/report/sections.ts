@@ -140,8 +140,8 @@ export function driftTable(drift: readonly Drift[], title: string): Section {
       const { resource, isRepaired } = one;
       const { key, recorded, observed } = driftInSiteWords(one);
       const cells = [cell(resource), cell(key) + withIt(one, drift), cell(recorded)];
-      const fate = isRepairing ? [isRepaired ? "put back" : ""] : [];
-      return row([...cells, cell(observed), ...fate]);
+      const repair = isRepairing ? [isRepaired ? "put back" : ""] : [];
+      return row([...cells, cell(observed), ...repair]);
     });
   const columns = ["Resource", "Property", "Recorded", "Observed"];
   const head = tableHead(isRepairing ? [...columns, "Next `up`"] : columns);

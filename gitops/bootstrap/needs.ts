@@ -84,8 +84,8 @@ async function otherSyncs(tree: Tree, gitOps: GitOpsModel, start: Start): Promis
     if (one.kind !== "GitRepository") return [];
     if (namespaced(one) === source) {
       // Flux replaces the object of the bootstrap with that of the tree.
-      const isCopy = sync !== undefined && one.origin.file !== sync.source.origin.file;
-      const [fault] = isCopy ? sourceFaults({ ...one, object, isSecret: false }, gitOps) : [];
+      const isDuplicate = sync !== undefined && one.origin.file !== sync.source.origin.file;
+      const [fault] = isDuplicate ? sourceFaults({ ...one, object, isSecret: false }, gitOps) : [];
       const what = "it replaces that of the bootstrap, so Flux would stop reading what up pushes";
       return fault ? [{ ...fault, what, remedy: "give both the same url and ref" }] : [];
     }

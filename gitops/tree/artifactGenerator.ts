@@ -14,7 +14,7 @@ import { listAt, mapAt, merged, textAt, textsAt } from "./json";
 import type { Json, JsonMap } from "./json";
 import { requireWithin } from "./limits";
 
-export interface Copy {
+export interface CopyOperation {
   alias: string;
   from: string;
   to: string;
@@ -35,7 +35,11 @@ export function splitAlias(text: string): { alias: string; path: string } {
  * The copies of the artifact with this name. Undefined if the generator makes none. `patterned`:
  * the source of its pathPattern, if it has one.
  */
-export function copiesOf(spec: JsonMap, name: string, patterned?: Artifact): Copy[] | undefined {
+export function copyOperationsOf(
+  spec: JsonMap,
+  name: string,
+  patterned?: Artifact,
+): CopyOperation[] | undefined {
   const { path } = splitAlias(textAt(spec, "pathPattern"));
   for (const captures of patterned === undefined ? [{}] : capturesOf(patterned, path)) {
     const filled = (text: string, change = (value: string) => value): string =>
@@ -70,7 +74,7 @@ function capturesOf(source: Artifact, pattern: string): JsonMap[] {
 /** `title`: of the generator. Throws a CommandError where source-watcher would fail. */
 export function generated(
   title: string,
-  copies: readonly (Copy & { source: Artifact })[],
+  copies: readonly (CopyOperation & { source: Artifact })[],
 ): Artifact {
   const files = new Map<string, ArtifactFile>();
   const isDirectory = (path: string): boolean =>

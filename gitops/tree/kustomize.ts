@@ -156,20 +156,20 @@ export class Builder {
   }
 
   private async run({ inputs, directory, path, text }: Job): Promise<string> {
-    const copy = mkdtempSync(join(this.scratch, "build-"));
+    const buildRoot = mkdtempSync(join(this.scratch, "build-"));
     const write = (file: string, content: Buffer | string): void => {
-      mkdirSync(dirname(join(copy, file)), { recursive: true });
-      writeFileSync(join(copy, file), content);
+      mkdirSync(dirname(join(buildRoot, file)), { recursive: true });
+      writeFileSync(join(buildRoot, file), content);
     };
     try {
       for (const [file, { read }] of inputs.files) write(file, read());
       write(path, text);
-      return await this.kustomize(join(copy, directory), inputs.remotes[0]);
+      return await this.kustomize(join(buildRoot, directory), inputs.remotes[0]);
     } catch (error) {
       if (error instanceof LimitError || error instanceof NotInstalled) throw error;
-      throw new CommandError(messageOf(error).replaceAll(`${copy}/`, ""));
+      throw new CommandError(messageOf(error).replaceAll(`${buildRoot}/`, ""));
     } finally {
-      rmSync(copy, { recursive: true, force: true });
+      rmSync(buildRoot, { recursive: true, force: true });
     }
   }
 }

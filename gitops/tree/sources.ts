@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { upward } from "../../base/project";
 import { Artifact, inside } from "./artifact";
-import { copiesOf, generated, splitAlias } from "./artifactGenerator";
+import { copyOperationsOf, generated, splitAlias } from "./artifactGenerator";
 import type { Checkout } from "./checkout";
 import { isTrueAt, listAt, mapAt, textAt, textsAt } from "./json";
 import type { Json, JsonMap } from "./json";
@@ -184,7 +184,7 @@ export class Sources {
         unknown ??= { missing: { key: generator, wanted: "" }, ...patterned };
         continue;
       }
-      const copies = copiesOf(spec, name, patterned?.artifact);
+      const copies = copyOperationsOf(spec, name, patterned?.artifact);
       if (copies === undefined) continue;
       const withSources = [];
       for (const copy of copies) {

@@ -9,7 +9,7 @@ import type { SiteDraft } from "../resolve";
 import type { VmDraft } from "../vm/resolve";
 import { wrong } from "../network/rules";
 import { checkLoadBalancer } from "./loadBalancer";
-import { checkReach } from "./reach";
+import { checkReachability } from "./reachability";
 import type { ClusterDraft } from "./resolve";
 import { checkVirtualIp } from "./virtualIp";
 
@@ -36,7 +36,7 @@ export function checkCluster(site: SiteDraft): Issue[] {
     ...checkBackup(cluster),
     ...checkNetworks(site, cluster),
     ...checkDualStack(site, cluster),
-    ...checkReach(site, cluster),
+    ...checkReachability(site, cluster),
   ];
 }
 

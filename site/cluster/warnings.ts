@@ -4,7 +4,7 @@ import type { Issue } from "../parse/issues";
 import type { SiteDraft } from "../resolve";
 import type { VmDraft } from "../vm/resolve";
 import { warningsOfLoadBalancer } from "./loadBalancer";
-import { endpointBehindNat } from "./reach";
+import { endpointBehindNat } from "./reachability";
 import type { ClusterDraft } from "./resolve";
 
 /** The issues of a draft without faults that are only warnings. */

@@ -1,4 +1,7 @@
-/** The limits of the YAML that users write: site files, inventories and GitOps trees. Pure. */
+/**
+ * The limits of the YAML that users write: site files and GitOps trees. Inventories share the
+ * limits of bytes and depth. Pure.
+ */
 import { CST, Lexer, Parser } from "yaml";
 import type { LineCounter } from "yaml";
 

@@ -407,7 +407,7 @@ describe("data that moves to another Kustomization", () => {
 });
 
 /** What has happened to an object between two looks at the cluster. */
-function fateOf(before: JsonMap | undefined, after: JsonMap | undefined): string {
+function outcomeOf(before: JsonMap | undefined, after: JsonMap | undefined): string {
   if (before === undefined) return after === undefined ? "nothing" : "create";
   if (textAt(before, "metadata", "uid") !== textAt(after, "metadata", "uid")) return "delete";
   if (ownerOf(before) !== ownerOf(after)) return "move";
@@ -433,22 +433,22 @@ async function compareRandomEdits(run: number): Promise<void> {
     const changes = found.plan.kustomizations.flatMap((one) => (one.held ? [] : one.changes));
     const names = new Set([...before.keys(), ...after.keys(), ...changes.map((one) => one.object)]);
     const wrong = [...names].flatMap((name) => {
-      const fate = fateOf(before.get(name), after.get(name));
+      const outcome = outcomeOf(before.get(name), after.get(name));
       const said = changes.filter(({ object, action }) => object === name && action !== "abandon");
       const deletion = said.find(({ action }) => action === "delete");
-      if (fate === ((deletion ?? said[0])?.action ?? "nothing")) {
+      if (outcome === ((deletion ?? said[0])?.action ?? "nothing")) {
         compared += said.length;
         return [];
       }
       // Two Kustomizations with the same object take it from each other in any order.
       const isShared = (all: Map<string, JsonMap>): boolean =>
         [...all.values()].flatMap(inventoryOf).filter((ref) => shown(ref) === name).length > 1;
-      if (fate !== "delete" && [before, after].some(isShared)) return [];
+      if (outcome !== "delete" && [before, after].some(isShared)) return [];
       // The forecast names a race, which the object has survived.
       const isRace = changes.some(
         ({ object, details }) => object === name && /\b(if|unless)\b/.test(details.join()),
       );
-      return isRace && fate !== "delete" ? [] : [`round ${round}, ${name}: ${fate}`];
+      return isRace && outcome !== "delete" ? [] : [`round ${round}, ${name}: ${outcome}`];
     });
     if (wrong.length > 0) throw new Error([...wrong, ...fluxPlanLines(found.plan)].join("\n"));
     // What a race has deleted comes back with the next reconciliation.

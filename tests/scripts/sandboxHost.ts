@@ -30,7 +30,7 @@ export async function startSandboxHost(box: Sandbox, accepted: string): Promise<
 }
 
 async function serve(box: Sandbox, host: SandboxHost, exec: Exec): Promise<void> {
-  const { killAt, cut } = fate(host, exec);
+  const { killAt, cut } = faultFor(host, exec);
   if (cut !== "before") {
     const { output, code } = await execute(box, moved(box, exec.stdin), killAt);
     if (cut !== "behind") {
@@ -44,7 +44,7 @@ async function serve(box: Sandbox, host: SandboxHost, exec: Exec): Promise<void>
 const NOTHING = { pass: 0, killAt: 0, cut: "never" } as const;
 
 /** Runs an operation with its disturbance. A probe is never disturbed. */
-function fate(host: SandboxHost, exec: Exec): Pick<SandboxHost, "killAt" | "cut"> {
+function faultFor(host: SandboxHost, exec: Exec): Pick<SandboxHost, "killAt" | "cut"> {
   if (exec.operation === undefined) return NOTHING;
   const { pass, killAt, cut } = host;
   if (pass > 0) {

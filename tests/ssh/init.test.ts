@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseFacts } from "../../cli/init/facts";
-import { reach, survey } from "../../cli/init/ssh";
+import { resolveHop, survey } from "../../cli/init/ssh";
 import { CONFIG_VARIABLE } from "../../clients/ssh/userConfig";
 import { keygen, startSshd, type Sshd } from "./sshd";
 
@@ -17,7 +17,7 @@ let userKey: string;
 let asked: string[];
 
 const to = (destination: string) =>
-  reach(destination, {
+  resolveHop(destination, {
     scratch: directory,
     confirm: (name) => Promise.resolve(void asked.push(name)),
   });

@@ -75,21 +75,21 @@ export function chooseCeph({ vms }: SiteModel, hosts: readonly Host[]): Ceph {
 const zoneOf = (vm: VmModel): string | undefined => nodeLabels(vm)[ZONE_LABEL];
 
 /** A pool needs a zone for each copy. */
-const copiesOf = ({ workers }: Ceph): number => Math.min(3, new Set(workers.map(zoneOf)).size);
+const replicasOf = ({ workers }: Ceph): number => Math.min(3, new Set(workers.map(zoneOf)).size);
 /** Two monitors would stop if either fails. */
-const monitorsOf = (ceph: Ceph): number => (copiesOf(ceph) === 3 ? 3 : 1);
+const monitorsOf = (ceph: Ceph): number => (replicasOf(ceph) === 3 ? 3 : 1);
 
 export function describeCeph(ceph: Ceph): string[] {
   const { workers, sizeMiB, reasons } = ceph;
   if (workers.length === 0) return [`There is no Ceph, because ${reasons.join("; ")}.`];
-  const copies = copiesOf(ceph);
+  const replicas = replicasOf(ceph);
   const safety = [
     "1 copy and 1 monitor: the data is lost with that disk",
     "2 copies and 1 monitor: Ceph stops while the host of the monitor is down",
     "3 copies and 3 monitors",
   ];
   return [
-    `Ceph: ${safety[copies - 1] ?? ""}`,
+    `Ceph: ${safety[replicas - 1] ?? ""}`,
     ...workers.map((vm) =>
       hasVolume(vm)
         ? `  ${vm.name}  its raw volume ${VOLUME}`
@@ -112,14 +112,14 @@ export function rookText(template: string, ceph: Ceph): string {
   }
   const set = (path: readonly string[], value: unknown): void =>
     release.setIn([...cluster, ...path], release.createNode(value));
-  const copies = copiesOf(ceph);
+  const replicas = replicasOf(ceph);
   const monitors = monitorsOf(ceph);
 
   if (monitors > 1) {
     set(["mon"], { count: monitors });
     set(["mgr"], { count: 2 });
     spec.commentBefore = " Monitors and copies are at most the number of hypervisors with an OSD.";
-  } else if (copies > 1) {
+  } else if (replicas > 1) {
     spec.commentBefore =
       " With nodes on three or more hypervisors, remove `mon` and `mgr`, and set `size: 3` in\n" +
       " both pools.";
@@ -135,9 +135,9 @@ export function rookText(template: string, ceph: Ceph): string {
       devices: [{ name: `/dev/disk/by-id/virtio-${VOLUME}` }],
     })),
   );
-  if (copies > 1) {
+  if (replicas > 1) {
     for (const index of pools.items.keys()) {
-      pools.setIn([index, "spec", "replicated"], release.createNode({ size: copies }));
+      pools.setIn([index, "spec", "replicated"], release.createNode({ size: replicas }));
     }
   }
   return template.slice(0, start) + release.toString({ lineWidth: 0 });

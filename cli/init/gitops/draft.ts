@@ -8,7 +8,7 @@ import { DOCS } from "../../../contract/manual";
 import { formatSize } from "../../../contract/sizes";
 import { isThisMachine } from "../../../site/hypervisor/thisMachine";
 import type { SiteModel } from "../../../site/model";
-import { isHiddenByNat } from "../../../site/cluster/reach";
+import { isHiddenByNat } from "../../../site/cluster/reachability";
 import { refuse } from "../../errors";
 import type { Host } from "../hosts";
 import { modelOf } from "../plan";

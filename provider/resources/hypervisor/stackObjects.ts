@@ -1,6 +1,6 @@
 /**
- * Lists and erases what a host has of a stack, with scripts/hosts/remains.sh. The ownership records
- * on the host decide, so neither needs Pulumi's state.
+ * Lists and erases what a host has of a stack, with scripts/hosts/stack-objects.sh. The ownership
+ * records on the host decide, so neither needs Pulumi's state.
  *
  * An example: the `up` of `dev-2`, a temporary copy of a site, was killed, and its state lacks a
  * VM.

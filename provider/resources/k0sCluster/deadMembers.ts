@@ -9,7 +9,7 @@ import { translating } from "../../../clients/kube/failure";
 import { hostNameAt, isHealthy } from "../../../clients/k0s/observed";
 import type { Context } from "../../lifecycle/resource";
 import { untilInTime } from "../shared/slots";
-import { endJoin, leaveCluster, reach } from "../k0sNode/leave";
+import { endJoin, leaveCluster, probeGuest } from "../k0sNode/leave";
 import type { LeavingMember } from "../k0sNode/leave";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
 
@@ -55,7 +55,7 @@ async function removeIfDead(context: Context, member: LeavingMember): Promise<vo
       cluster,
       rollout,
       wanted,
-      ...(await reach(context, wanted)),
+      ...(await probeGuest(context, wanted)),
     });
   });
 }

@@ -24,7 +24,7 @@ type Controller = Member & { name: string };
 
 /** A controller at whose address no API answers after this change. */
 interface Loss extends Controller {
-  fate: "leaves" | "gets another address" | "stops" | "is lost with its hypervisor";
+  event: "leaves" | "gets another address" | "stops" | "is lost with its hypervisor";
 }
 
 const EXPORT = "pulumi stack output kubeconfig --show-secrets";
@@ -61,7 +61,8 @@ export async function checkEndpoint(
         ? `Point ${endpoint} only at controllers that stay: ${others}.`
         : `Set cluster.api.endpoint to a virtual IP, a load balancer or a controller: ${others}.`;
     const effect = isAll ? "no kubeconfig would reach the API" : "clients would fail at times";
-    const isMeant = ({ fate }: Loss): boolean => ["leaves", "gets another address"].includes(fate);
+    const isMeant = ({ event }: Loss): boolean =>
+      ["leaves", "gets another address"].includes(event);
     if (isAll && lost.some(isMeant)) {
       throw new ProviderError("input", `${name}: ${what}: ${effect}`, remedy);
     }
@@ -95,19 +96,19 @@ function lossesOf({ pool }: Context, wanted: Inputs, before: Inputs): Loss[] {
       // If all controllers stop, no other endpoint helps. The plan announces that outage.
       const hasOther = now.some(({ running }) => running !== false);
       const stops = holder.running === false && old.running !== false;
-      return stops && hasOther ? [{ ...old, fate: "stops" }] : [];
+      return stops && hasOther ? [{ ...old, event: "stops" }] : [];
     }
     if (pool.closed(old.host) === "forgotten") {
-      return [{ ...old, fate: "is lost with its hypervisor" }];
+      return [{ ...old, event: "is lost with its hypervisor" }];
     }
-    return [{ ...old, fate: namesOf(now).includes(old.name) ? "gets another address" : "leaves" }];
+    return [{ ...old, event: namesOf(now).includes(old.name) ? "gets another address" : "leaves" }];
   });
 }
 
 /** `is the address of kc1, which leaves` */
 function describe(endpoint: string, lost: readonly Loss[]): string {
   const verb = isIP(endpoint) === 0 ? "resolves to" : "is";
-  return `${verb} ${list(lost.map(({ name, fate }) => `the address of ${name}, which ${fate}`))}`;
+  return `${verb} ${list(lost.map(({ name, event }) => `the address of ${name}, which ${event}`))}`;
 }
 
 /**

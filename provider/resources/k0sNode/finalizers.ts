@@ -86,7 +86,7 @@ export async function awaitDeletions(deleting: Deleting): Promise<Observed> {
 }
 
 /** After a leave. The member has left all the same, so this is no failure. */
-export function warnOfRemains(context: Context, wanted: Named): Promise<void> {
+export function warnOfLeftovers(context: Context, wanted: Named): Promise<void> {
   const { pool, log, urn, workSeconds } = context;
   return ifClusterAnswers(context, wanted.name, async (call) => {
     const deleting = { call: { ...call, workSeconds }, cluster: pool.cluster(), wanted };

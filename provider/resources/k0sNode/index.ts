@@ -14,10 +14,10 @@ import { isLinkLost } from "../../../base/errors";
 import type { Context, Resource } from "../../lifecycle/resource";
 import { UNKNOWN } from "../../../base/wire";
 import type { ValueMap } from "../../../base/wire";
-import { refuseBeingDeleted, warnOfRemains } from "./finalizers";
+import { refuseBeingDeleted, warnOfLeftovers } from "./finalizers";
 import { areAllStopped, cannotChange, isApiStopped } from "../../lifecycle/stoppedApi";
 import { slotWaitOf } from "./change";
-import { leaveCluster, reach } from "./leave";
+import { leaveCluster, probeGuest } from "./leave";
 import { warnOfReplacedLabels } from "./nodeObject";
 import { explainChange, explainIdle, refuseChange, refuseJoin } from "./preview";
 import { refuseImported, refuseTakenAddress, refuseTakenName } from "./refusals";
@@ -32,14 +32,20 @@ async function remove(context: Context, wanted: Inputs): Promise<void> {
   const cluster = context.pool.cluster();
   const rollout = context.pool.rollout();
   const leave = async (): Promise<void> =>
-    leaveCluster({ call: context, cluster, rollout, wanted, ...(await reach(context, wanted)) });
+    leaveCluster({
+      call: context,
+      cluster,
+      rollout,
+      wanted,
+      ...(await probeGuest(context, wanted)),
+    });
   // The wait for a slot may take hours, so this contacts the guest only afterwards.
   const work = (): Promise<void> => untilInTime(context, leave);
   const options = { name: wanted.name, onQueue: context.status };
   await rollout.queueOf(wanted.role).limiter.run(slotWaitOf(context, wanted), work, options);
   // If the VM stays without its role, its postponed change can happen now.
   await rollout.afterLeaving.get(wanted.name)?.(context);
-  await warnOfRemains(context, wanted);
+  await warnOfLeftovers(context, wanted);
 }
 
 /** Turns errors of the API into errors of the provider. */

@@ -34,7 +34,7 @@ const NOTICE_SECONDS = 90;
 /** The limit for revoking a leave that has failed. */
 const REVOKE_SECONDS = 30;
 
-export interface Leaving extends Reach {
+export interface Leaving extends GuestStatus {
   call: Call & { workSeconds: number };
   cluster: NodeCluster;
   rollout: Rollout;
@@ -246,7 +246,7 @@ export type LeavingMember = Pick<
   "cluster" | "name" | "hostName" | "host" | "address" | "role"
 >;
 
-export interface Reach {
+export interface GuestStatus {
   /** Absent if k0s cannot be stopped there. */
   guest?: Pick<ClusterGuest, "endMembership">;
   /** It is certain that k0s or its VM is stopped. */
@@ -256,7 +256,7 @@ export interface Reach {
 }
 
 /** Asks the guest whether its k0s can be stopped, or has stopped already. */
-export async function reach(context: Context, wanted: LeavingMember): Promise<Reach> {
+export async function probeGuest(context: Context, wanted: LeavingMember): Promise<GuestStatus> {
   const { absence, k0s, error } = await contact(context, wanted, true);
   if (k0s !== undefined) {
     refuseImportedLeave(wanted.name, k0s);

@@ -4,10 +4,10 @@
  * Example: shop/data had the volume A and was deleted. Flux has made it again, with the empty
  * volume B, which a pod uses. A claim cannot change its volume, so the steps are:
  * 1. Retain B.
- * 2. Reserve A for the name shop/data, and store a copy of the new claim on A.
+ * 2. Reserve A for the name shop/data, and save the new claim on A.
  * 3. Delete the claim, and the pods that keep it from going.
- * 4. Create it from the copy, with `volumeName: A`. All that Flux or Helm states stays the same.
- * 5. When it is bound, give its fields back to their managers, and remove the copy.
+ * 4. Create it as it was saved, with `volumeName: A`. All that Flux or Helm states stays the same.
+ * 5. When it is bound, give its fields back to their managers, and remove the saved claim.
  *
  * Each round reads the cluster and takes the next step. So a repeated command continues, and a
  * claim that a StatefulSet makes between the steps 3 and 4 is handled like any other.
@@ -106,15 +106,15 @@ export function choose(all: readonly PersistentVolume[], name: string): Persiste
 }
 
 const fields = z.record(z.string(), z.unknown());
-const copySchema = z.object({
+const savedClaimSchema = z.object({
   metadata: fields,
   spec: fields,
   managedFields: z.unknown().optional(),
 });
 /** What is needed to make a claim again. */
-type ClaimCopy = z.infer<typeof copySchema>;
+type SavedClaim = z.infer<typeof savedClaimSchema>;
 
-function copyOf({ metadata, spec }: Claim): ClaimCopy {
+function toSaved({ metadata, spec }: Claim): SavedClaim {
   const { name, namespace, labels, ownerReferences } = metadata;
   const kept = Object.entries(metadata.annotations).filter(([key]) => !OF_BINDING.test(key));
   const annotations = { ...Object.fromEntries(kept), [REATTACHED]: "true" };
@@ -125,8 +125,8 @@ function copyOf({ metadata, spec }: Claim): ClaimCopy {
   };
 }
 
-const storedCopy = ({ metadata }: PersistentVolume): ClaimCopy | undefined =>
-  parseAs(copySchema, metadata.annotations[REATTACHING] ?? "{}");
+const savedClaimOf = ({ metadata }: PersistentVolume): SavedClaim | undefined =>
+  parseAs(savedClaimSchema, metadata.annotations[REATTACHING] ?? "{}");
 
 const podSchema = z.object({
   metadata: z.object({
@@ -215,7 +215,7 @@ class Reattachment {
     const isReplaced = claim !== undefined && ![this.name, ""].includes(claim.spec.volumeName);
     const pods = isReplaced ? await this.confirmedPods() : [];
     if (isReplaced) await this.retainVolumeOf(claim);
-    const isReady = await this.reserve(found, isReplaced ? copyOf(claim) : undefined);
+    const isReady = await this.reserve(found, isReplaced ? toSaved(claim) : undefined);
     if (!isReady) return "waiting for Kubernetes to reserve the volume";
     if (claim === undefined) return this.createClaim(volume);
     if (isReplaced) return this.deleteClaim(claim, pods);
@@ -253,15 +253,18 @@ class Reattachment {
   }
 
   /**
-   * Reserves the volume for the name of the claim, and stores the copy of the claim on it. Returns
+   * Reserves the volume for the name of the claim, and saves the claim on it. Returns
    * true once both are done and Kubernetes has seen it.
    */
-  private async reserve({ volume, others }: Found, copy: ClaimCopy | undefined): Promise<boolean> {
+  private async reserve(
+    { volume, others }: Found,
+    saved: SavedClaim | undefined,
+  ): Promise<boolean> {
     const isRival = (one: PersistentVolume): boolean =>
       isWaiting(one) && claimText(one.spec.claimRef) === claimText(this.claimName);
     const rivals = others.filter(isRival);
-    const stored = [volume, ...rivals].filter(isWaiting).map(storedCopy).find(Boolean);
-    const text = JSON.stringify(copy ?? stored ?? {});
+    const stored = [volume, ...rivals].filter(isWaiting).map(savedClaimOf).find(Boolean);
+    const text = JSON.stringify(saved ?? stored ?? {});
     const { resourceVersion, annotations } = volume.metadata;
     const isCurrent = isReserved(volume) && annotations[REATTACHING] === text;
     if (!isCurrent) {
@@ -296,16 +299,16 @@ class Reattachment {
   }
 
   /**
-   * Creates the claim from its stored copy. Without a copy, Flux or Helm must create it, because a
+   * Creates the claim as it was saved. If none was saved, Flux or Helm must create it, because a
    * guess could differ from its manifest.
    */
   private async createClaim(volume: PersistentVolume): Promise<Waiting> {
-    const copy = storedCopy(volume);
-    if (copy === undefined) return undefined;
+    const saved = savedClaimOf(volume);
+    if (saved === undefined) return undefined;
     const path = `${claimsPath(this.claimName.namespace)}?fieldManager=${MANAGER}`;
     try {
-      const spec = { ...copy.spec, volumeName: this.name };
-      await this.send("POST", path, { metadata: copy.metadata, spec });
+      const spec = { ...saved.spec, volumeName: this.name };
+      await this.send("POST", path, { metadata: saved.metadata, spec });
     } catch (error) {
       if (isNotFound(error) || isNamespaceEnding(error)) return undefined;
       throw error;
@@ -329,7 +332,7 @@ class Reattachment {
     if (!isReattaching(volume)) return undefined;
     // Gives the fields back to their former managers. Otherwise, the next server-side apply of a
     // changed field would conflict with us.
-    const managedFields = storedCopy(volume)?.managedFields;
+    const managedFields = savedClaimOf(volume)?.managedFields;
     const hasOurFields = claim.metadata.managedFields.some(({ manager }) => manager === MANAGER);
     if (managedFields !== undefined && hasOurFields) {
       await patchObject(this.objects, claimPath(claim.metadata), { metadata: { managedFields } });

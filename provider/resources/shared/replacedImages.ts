@@ -21,14 +21,14 @@ export function refuseReplaced(
   if (found === undefined) return;
   const { key, vm, path, name } = found;
   const isThere = facts.images.has(path);
-  const fate = isThere ? "was replaced" : "was created earlier and is missing now";
+  const event = isThere ? "was replaced" : "was created earlier and is missing now";
   const open = name === "" ? "the previous file" : `the previous file, which is ${name} now`;
   const take = isThere
     ? `To take the file at the path, and lose what ${vm} wrote since`
     : "To restore a backup instead, put it at the path";
   throw new ProviderError(
     "data-loss",
-    `${host}: volume ${key} (${path}) ${fate}, and ${vm} still writes to ${open}. ` +
+    `${host}: volume ${key} (${path}) ${event}, and ${vm} still writes to ${open}. ` +
       "A restart or a stop would drop that data; nothing was changed",
     `Choose as root on ${host}, then run up. ${howToKeep(found, isThere)} ` +
       `${take}: \`systemctl stop microvm@${vm}\`.`,

@@ -25,7 +25,7 @@ working
 put_token
 allow_start
 start_k0s
-# A new controller first waits for its vote: RESTART_OTHERS in k0sNodeEtcd.ts.
+# A new controller first waits for its vote: RESTART_OTHERS in k0sNode/etcd.ts.
 [ "$k0s_role" = worker ] || await_hint="If etcd lists it, restart k0s on the other controllers, \
 one at a time."
 await_k0s "k0s runs" run_k0s 10 status

@@ -1,5 +1,6 @@
 # needs: facts k0s
-# Prints the facts about k0s, as a part of the guest's probe. Parsed by hosts/facts/k0sFacts.ts.
+# Prints the facts about k0s, as a part of the guest's probe. Parsed by
+# clients/host/facts/k0sFacts.ts.
 # Prints nothing if the guest has no unit k0s. Leaves out what does not exist or does not answer in
 # time.
 

@@ -1,4 +1,4 @@
-# needs: begin remains guards image-use
+# needs: begin stack-objects guards image-use
 # Erases what a stack has left on this host, after its VMs were removed. Each record goes after its
 # object, and the claim goes last, so that an interrupted run continues.
 # p_claim: the name of the stack's shared claim

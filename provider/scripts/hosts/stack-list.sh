@@ -1,4 +1,4 @@
-# needs: remains
+# needs: stack-objects
 # Prints what this host has of a stack. Only reads. Parsed by resources/hypervisor/stackObjects.ts.
 # p_removed: yes if Pulumi has removed the VMs and volumes of its state
 list_vm() {

@@ -41,9 +41,9 @@ test.each(["x".repeat(201), 'a" until 2001-01-01T00:00:00Z', "a\n\u202e<{%"])(
     };
     const { leaseHolderSha256: holderSha256, leaseExpires: expires } = leaseFieldsOf(variables);
     const lease = leaseOf(variables) ?? "";
-    const remains = { host: "hv1", isCopy: true, paths: [], lease, holderSha256, expires };
+    const objects = { host: "hv1", isCopy: true, paths: [], lease, holderSha256, expires };
     const reasonFor = (one: string): string | undefined =>
-      reasonToKeep(remains, { stack: "dev-1", number: 1, lease: { holder: one, expires: "" } });
+      reasonToKeep(objects, { stack: "dev-1", number: 1, lease: { holder: one, expires: "" } });
     expect(reasonFor(holder)).toBeUndefined();
     expect(reasonFor(holder.slice(0, -1))).toContain("only that holder");
   },

@@ -45,7 +45,7 @@ const world: { facts: Changes; questions: string[]; wantsFlux?: boolean | undefi
 
 jest.mock("../../../../cli/init/ssh", () => ({
   forSsh: (destination: string) => destination,
-  reach: (destination: string) =>
+  resolveHop: (destination: string) =>
     Promise.resolve(
       destination === "localhost" ? hopOf(1, { address: destination }) : hopOf(Number(destination)),
     ),

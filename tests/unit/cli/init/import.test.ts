@@ -22,7 +22,7 @@ let facts: Changes = {};
 
 jest.mock("../../../../cli/init/ssh", () => ({
   forSsh: (destination: string) => destination,
-  reach: (destination: string) => Promise.resolve(hopOf(1, { destination })),
+  resolveHop: (destination: string) => Promise.resolve(hopOf(1, { destination })),
   behind: (hop: Hop) => hop,
   survey(_: Hop, parameters: Record<string, string>, name = "survey"): Promise<Answer> {
     if (name === "survey") return Promise.resolve(answerOf(1, facts));

@@ -32,7 +32,7 @@ const world: { answering: string[]; facts: Changes } = { answering: [], facts: {
 
 jest.mock("../../../../cli/init/ssh", () => ({
   forSsh: (destination: string) => destination,
-  async reach(destination: string, { confirm }: Trust): Promise<Hop> {
+  async resolveHop(destination: string, { confirm }: Trust): Promise<Hop> {
     const hop = hopOf(Number(destination));
     if (destination === "4") await confirm(destination, hop.hostKey);
     return hop;

@@ -27,9 +27,9 @@ test.each([
   ["leaves", { kc2 }],
   ["leaves", { kc1: { ...kc1, role: "worker" }, kc2 }],
   ["gets another address", { kc1: { ...kc1, address: "192.0.2.29" }, kc2 }],
-])("the controller of the endpoint %s only with another endpoint", async (fate, members) => {
+])("the controller of the endpoint %s only with another endpoint", async (event, members) => {
   await expect(warnings(site(ONE), site(ONE, members))).rejects.toThrow(
-    new RegExp(`address of kc1, which ${fate}: [^]*cluster.api.endpoint .*${TWO} \\(kc2\\)`),
+    new RegExp(`address of kc1, which ${event}: [^]*cluster.api.endpoint .*${TWO} \\(kc2\\)`),
   );
   expect(await warnings(site(ONE), site(TWO, members))).toMatch(
     /existing kubeconfigs stop working: their endpoint 192.0.2.21 [^]*stack output kubeconfig/,

@@ -156,11 +156,11 @@ test("a restore that has begun goes on after a wait on another controller", asyn
 });
 
 test("kubelets on hypervisors that the site closes are not contacted", async () => {
-  const reach = { address: "192.0.2.1", user: "root", hostKey: "ssh-ed25519 AAAA" };
+  const login = { address: "192.0.2.1", user: "root", hostKey: "ssh-ed25519 AAAA" };
   const hosts = {
-    hv1: reach,
-    hv2: { ...reach, forget: true },
-    hv3: { ...reach, maintenance: true },
+    hv1: login,
+    hv2: { ...login, forget: true },
+    hv3: { ...login, maintenance: true },
   };
   const worker = (host: string, index: number) => ({ ...memberOf(index, "worker"), host });
   const members = { kw1: worker("hv1", 11), kw2: worker("hv2", 12), kw3: worker("hv3", 13) };

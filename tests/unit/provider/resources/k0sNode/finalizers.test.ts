@@ -2,7 +2,7 @@
 import { etcdMembersOf, nodeOf } from "../../../../../clients/kube/objects";
 import {
   refuseBeingDeleted,
-  warnOfRemains,
+  warnOfLeftovers,
 } from "../../../../../provider/resources/k0sNode/finalizers";
 import { joinCluster } from "../../../../../provider/resources/k0sNode/join";
 import { stateOf } from "../../../../../provider/resources/k0sNode/state";
@@ -41,8 +41,8 @@ test("a leave warns of the Node, unless the finalizer ends in time", async () =>
   Object.assign(context.pool, { cluster: () => cluster });
   const observeAgain = jest.spyOn(cluster, "observeAgain");
   observeAgain.mockResolvedValueOnce(DELETED).mockResolvedValueOnce(observedOf([], [], []));
-  await warnOfRemains(context, wanted);
+  await warnOfLeftovers(context, wanted);
   expect(warning).not.toHaveBeenCalled();
-  await warnOfRemains({ ...context, workSeconds: 0.02 }, wanted);
+  await warnOfLeftovers({ ...context, workSeconds: 0.02 }, wanted);
   expect(warning).toHaveBeenCalledWith("urn", expect.stringMatching(/kw1 has left, .*storage/));
 });

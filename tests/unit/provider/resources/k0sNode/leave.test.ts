@@ -1,7 +1,7 @@
 /** Leaves against stand-ins: the order of what is done, dead members, revoked leaves. */
 import type { K0sRole } from "../../../../../contract/names";
 import { leaveCluster } from "../../../../../provider/resources/k0sNode/leave";
-import type { Reach } from "../../../../../provider/resources/k0sNode/leave";
+import type { GuestStatus } from "../../../../../provider/resources/k0sNode/leave";
 import type { EtcdMember } from "../../../../../clients/kube/objects";
 import { contextOf } from "../../context";
 import {
@@ -35,13 +35,13 @@ beforeEach(() => {
   cluster.after = (call) => done.push(call);
 });
 
-const OFF: Reach = { isStopped: true };
-const SILENT: Reach = { isStopped: false, silence: "no answer from sshd" };
+const OFF: GuestStatus = { isStopped: true };
+const SILENT: GuestStatus = { isStopped: false, silence: "no answer from sshd" };
 
-function leave(name: string, role: K0sRole, reach?: Reach, workSeconds = 2): Promise<void> {
+function leave(name: string, role: K0sRole, status?: GuestStatus, workSeconds = 2): Promise<void> {
   const call = { ...contextOf("urn"), workSeconds };
   const wanted = wantedOf(name, { role, address: "198.18.0.22" });
-  const reached = reach ?? { guest, isStopped: false };
+  const reached = status ?? { guest, isStopped: false };
   return leaveCluster({ call, cluster, rollout: cluster.rollout, wanted, pollMs: 5, ...reached });
 }
 

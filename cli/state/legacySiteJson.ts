@@ -1,4 +1,4 @@
-/** The copy of site.json that repositories of earlier templates have beside their flake. */
+/** The site.json that repositories of earlier templates have beside their flake. */
 import { join } from "node:path";
 import { z } from "zod";
 import { readJson } from "../../base/files";
@@ -6,17 +6,17 @@ import { shownPath } from "../../base/project";
 import { decodePath } from "../../site/flakePath";
 import type { SiteModel } from "../../site/model";
 
-const copy = z.object({ hypervisors: z.record(z.string(), z.record(z.string(), z.unknown())) });
+const schema = z.object({ hypervisors: z.record(z.string(), z.record(z.string(), z.unknown())) });
 const KEYS = ["nic", "bridge", "hostIp"] as const;
 
 /** A warning for each hypervisor that `nixos-rebuild` would give other values than the site has. */
-export function staleCopies({ flake, hypervisors }: SiteModel): string[] {
+export function staleSiteJsonWarnings({ flake, hypervisors }: SiteModel): string[] {
   const directory = directoryOf(flake);
   if (directory === undefined) return [];
   const file = join(directory, "site", "site.json");
-  const copied = new Map(Object.entries(readCopy(file)));
+  const stored = new Map(Object.entries(hypervisorsIn(file)));
   return hypervisors.flatMap((host) => {
-    const values = copied.get(host.name);
+    const values = stored.get(host.name);
     const stale = KEYS.filter(
       (key) => values !== undefined && (values[key] ?? host[key]) !== host[key],
     );
@@ -39,7 +39,7 @@ function directoryOf(flake: string): string | undefined {
   return join(scheme === undefined ? path : decodePath(path), below);
 }
 
-/** Nix builds nothing from a copy that is missing or broken. */
-function readCopy(file: string): z.infer<typeof copy>["hypervisors"] {
-  return copy.safeParse(readJson(file)).data?.hypervisors ?? {};
+/** Nix builds nothing from a file that is missing or broken. */
+function hypervisorsIn(file: string): z.infer<typeof schema>["hypervisors"] {
+  return schema.safeParse(readJson(file)).data?.hypervisors ?? {};
 }

@@ -14,7 +14,7 @@ const MEMBER_PORTS = [8132, 9443];
 
 const isBehindNat = ({ origin }: VmDraft): boolean => origin.card.named?.kind.value === "nat";
 
-export function checkReach(site: SiteDraft, cluster: ClusterDraft): Issue[] {
+export function checkReachability(site: SiteDraft, cluster: ClusterDraft): Issue[] {
   const members = site.vms.filter(({ role }) => role.value !== undefined);
   // One member stands for all with the same network and host.
   const places = new Map(
