@@ -31,6 +31,10 @@ export function runGit(
 }
 
 /** The standard output. Also rejects if Git fails, with its standard error as the message. */
-export function gitOutput(directory: string, args: readonly string[]): Promise<string> {
-  return outputOf(...gitCommand(directory, args), { env: gitEnvironment() });
+export function gitOutput(
+  directory: string,
+  args: readonly string[],
+  options: Pick<ProgramOptions, "env"> = {},
+): Promise<string> {
+  return outputOf(...gitCommand(directory, args), { env: gitEnvironment(), ...options });
 }

@@ -2,6 +2,10 @@
 import { appendFileSync, mkdirSync, realpathSync } from "node:fs";
 import { basename, dirname, resolve } from "node:path";
 import { gitOutput, runGit } from "../base/git";
+import { withoutConfiguration } from "../base/programs";
+
+/** Keeps GIT_DIR and GIT_WORK_TREE, because they decide what the user's `git add` would take. */
+const asUser = (): { env: NodeJS.ProcessEnv } => ({ env: withoutConfiguration(process.env) });
 
 /** Returns a note for the user. Undefined if Git ignores the file already, or does not see it. */
 export async function keepOutOfGit(path: string): Promise<string | undefined> {
@@ -16,7 +20,7 @@ export async function keepOutOfGit(path: string): Promise<string | undefined> {
 /** Outside a repository, the exit code is 128. */
 async function canBeCommitted(path: string): Promise<boolean> {
   const args = ["check-ignore", "--quiet", `./${basename(path)}`];
-  const result = await runGit(dirname(path), args).catch(() => undefined);
+  const result = await runGit(dirname(path), args, asUser()).catch(() => undefined);
   return result?.code === 1;
 }
 
@@ -24,7 +28,7 @@ async function canBeCommitted(path: string): Promise<boolean> {
 async function exclude(path: string): Promise<string> {
   const cwd = dirname(path);
   const args = ["rev-parse", "--git-path", "info/exclude", "--show-prefix"];
-  const [relative = "", prefix = ""] = (await gitOutput(cwd, args)).split("\n");
+  const [relative = "", prefix = ""] = (await gitOutput(cwd, args, asUser())).split("\n");
   const list = resolve(realpathSync(cwd), relative);
   const pattern = `/${prefix}${basename(path)}`.replace(/[\\*?[ ]/g, "\\$&").replaceAll("\n", "?");
   mkdirSync(dirname(list), { recursive: true });

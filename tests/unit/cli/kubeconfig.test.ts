@@ -126,3 +126,15 @@ test("Git ignores the file under any name, and a tracked file is a warning", asy
   await git("rm", "--cached", "-r", ".");
   expect(await write()).not.toContain("Git ");
 });
+
+test("Git ignores the file in a repository that only GIT_DIR names", async () => {
+  mkdirSync(place("work"));
+  const env = { ...process.env, GIT_DIR: place("work.git"), GIT_WORK_TREE: place("work") };
+  const git = (...args: string[]) => outputOf("git", args, { cwd: place("work"), env });
+  await git("init");
+  outputs({ kubeconfig: "new" });
+  const replaced = jest.replaceProperty(process, "env", env);
+  const { out } = await run("kubeconfig", place("work/config")).finally(() => replaced.restore());
+  expect(out).toContain("Git now ignores");
+  expect(await git("status", "--porcelain")).toBe("");
+});
