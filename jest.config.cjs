@@ -14,13 +14,36 @@ const transform = {
 };
 /** TypeScript requires the ending of the compiled file in `import()`. */
 const withoutEnding = { "^(\\./(?:(?:commands|forge)/\\w+|pluginVersion))\\.js$": "$1" };
+/**
+ * In Jest's sandbox, each use of a global name passes through a proxy. Modules get these as
+ * arguments instead. Tests must not replace them, so Date and the timers are not among them.
+ */
+const sandboxInjectedGlobals = [
+  "Array",
+  "Boolean",
+  "Error",
+  "JSON",
+  "Map",
+  "Math",
+  "Number",
+  "Object",
+  "Promise",
+  "Reflect",
+  "RegExp",
+  "Set",
+  "String",
+  "Symbol",
+];
 const project = (name, more = {}) => ({
   displayName: name,
   testMatch: [`<rootDir>/tests/${name}/**/*.test.ts`],
   transform,
+  sandboxInjectedGlobals,
   moduleNameMapper: withoutEnding,
   setupFilesAfterEnv: ["<rootDir>/tests/setup.ts"],
-  testEnvironment: env.SOAK_RECORD ? "<rootDir>/tests/soak/environment.mjs" : "node",
+  testEnvironment: env.SOAK_RECORD
+    ? "<rootDir>/tests/soak/environment.mjs"
+    : "<rootDir>/tests/environment.mjs",
   modulePathIgnorePatterns: ["<rootDir>/bin"],
   ...more,
 });

@@ -210,6 +210,9 @@ for image do
 done
 exit $code`,
   ip: "# No bridges.",
+  ss: "# Nothing listens.",
+  nft: "# No firewall.",
+  "iptables-save": "# No firewall.",
   ping: "# Sends nothing.",
   bridge: "# Has learned nothing.",
   setpriv: "# There is no user microvm: it can open everything.",

@@ -1,5 +1,5 @@
 /** Jest's environment in a soak run. It skips the rows that have passed already. */
-import { TestEnvironment } from "jest-environment-node";
+import TestEnvironment from "../environment.mjs";
 import { entryOf, passedEntries } from "./record.mjs";
 
 /** The titles of the test and of its blocks, as Jest's reports join them. */

@@ -1,0 +1,23 @@
+/**
+ * Jest's environment for Node. It also disables each AsyncLocalStorage at the end of its file.
+ * Jest makes one for each file, and Node 22 updates all enabled ones for each new promise, so a
+ * worker would get slower with each file.
+ */
+import { AsyncLocalStorage } from "node:async_hooks";
+import { TestEnvironment } from "jest-environment-node";
+
+const enabled = new Set();
+const { run } = AsyncLocalStorage.prototype;
+
+AsyncLocalStorage.prototype.run = function (...args) {
+  enabled.add(this);
+  return run.apply(this, args);
+};
+
+export default class extends TestEnvironment {
+  async teardown() {
+    await super.teardown();
+    for (const storage of enabled) storage.disable();
+    enabled.clear();
+  }
+}
