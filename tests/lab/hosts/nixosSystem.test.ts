@@ -229,7 +229,8 @@ describe("a system with another kernel", () => {
       '[ "$(readlink -f /run/booted-system)" = "$(readlink -f /run/current-system)" ]';
     const mask = "systemctl mask --runtime --now ssh.service; exit";
     const bad = `if ${isBooted}; then ${mask}; fi\n${GOOD}`;
-    await want(bad, { rebootPolicy: "ifRequired", bootTimeout: "20s" });
+    // up waits twice this time. The host waits it once, so both of its boots must fit into it too.
+    await want(bad, { rebootPolicy: "ifRequired", bootTimeout: "60s" });
     await expectComeBack(before, /the boot of .* failed; it came back on /);
   });
 });
