@@ -185,11 +185,11 @@ describe("is free", () => {
     const stopped = { running: false };
     const { inputs } = await provider.check("MicroVm", { ...vmInputs, mac: MAC, ...stopped });
     await provider.update("MicroVm", "hv1/kc1", { ...inputs }, inputs);
-    expect(await previewed(site)).toBeDefined();
+    expect(await previewed(site)).toMatchObject({ wants: site });
   });
 
   test("if the VM is one of another stack, whose claim says so", async () => {
     await editRecord((text) => text.replace("pulumi:test::", "pulumi:prod::"));
-    expect(await previewed(site)).toBeDefined();
+    expect(await previewed(site)).toMatchObject({ wants: site });
   });
 });

@@ -66,8 +66,10 @@ test("missing files and files with a passphrase are skipped if another key works
   const files = [missing(), identity("locked", locked.private)];
   await configure([...files, identity("id", operator.privateKey)]);
   await login();
+  expect(host.counts.authentications).toBe(1);
   await configure(files, { privateKey: new Secret(operator.privateKey) });
   await login();
+  expect(host.counts.authentications).toBe(2);
 });
 
 test("unusable files are reported with a remedy if no key works", async () => {

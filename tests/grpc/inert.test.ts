@@ -45,6 +45,7 @@ const field = fc.constantFrom(
  * `endpoint` is sent nowhere.
  */
 const PLAIN = /^[A-Za-z0-9/._+?=@-]*$/;
+const SHELL_TEXT = "$(id)`id`;'\"*";
 
 test("each input is refused by name or arrives unchanged", async () => {
   const operator = keyPair();
@@ -55,6 +56,7 @@ test("each input is refused by name or arrives unchanged", async () => {
   const privateKey = new Secret(operator.privateKey);
   await provider.configure({ hosts, agent: "false", privateKey });
   let arrived = "";
+  const sent: string[] = [];
   host.onExec = (exec) => {
     if (exec.operation !== undefined) arrived = exec.stdin;
     exec.answer([...host.facts, `${exec.nonce} done`], 0);
@@ -68,8 +70,10 @@ test("each input is refused by name or arrives unchanged", async () => {
         });
         if (failures.length > 0) {
           expect(failures.every((one) => one.startsWith(`${key}:`))).toBe(true);
+        } else if (key === "endpoint") {
+          expect(inputs[key]).toBe(value);
         } else if (key !== "restart") {
-          if (key !== "endpoint") expect(value).toMatch(PLAIN);
+          expect(value).toMatch(PLAIN);
         } else {
           // The scripted host creates nothing, so the call fails. The test checks what was sent.
           arrived = "";
@@ -77,10 +81,18 @@ test("each input is refused by name or arrives unchanged", async () => {
           if (message.includes("control characters are not allowed")) return;
           const line = arrived.split("\n").find((one) => one.startsWith('restart="'));
           expect(line).toBe(`restart="restart":${JSON.stringify(value)}`);
+          sent.push(value);
         }
       }),
-      { numRuns: 300, examples: [[["MicroVm", "restart"], "$(id)`id`;'\"\n\0*"]] },
+      {
+        numRuns: 300,
+        examples: [
+          [["MicroVm", "restart"], SHELL_TEXT],
+          [["MicroVm", "restart"], `${SHELL_TEXT}\n\0`],
+        ],
+      },
     );
+    expect(sent).toContain(SHELL_TEXT);
   } finally {
     await provider.stop();
     await host.stop();

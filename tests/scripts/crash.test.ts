@@ -315,6 +315,7 @@ describe(`${AGAIN} ${GUARD} (${SELECTION})`, () => {
       const path = withData(box);
       const { run } = removeVolume(how);
       const steps = whole(box, run);
+      const outcomes: string[] = [];
       for (const killAt of killPoints(steps)) {
         box.restore();
         perform(box, run, killAt);
@@ -322,13 +323,14 @@ describe(`${AGAIN} ${GUARD} (${SELECTION})`, () => {
         const gone = !existsSync(box.path("state", "volumes", "kc1.var.json"));
         const before = existsSync(path);
         whole(box, again);
-        if (how === "trash" && !gone)
-          expect({ killAt, data: dataOf(path) }).toEqual({ killAt, data: "kept" });
-        if (how === "delete" && before) expect(dataOf(path)).toBe("kept");
+        const data = (how === "trash" ? !gone : before) ? "kept" : "\0\0\0\0";
+        expect({ killAt, data: dataOf(path) }).toEqual({ killAt, data });
+        outcomes.push(data);
         expect(readFileSync(box.path("state", "volumes", "kc1.var.json"), "utf8")).toContain(
           '"ready"',
         );
       }
+      expect(outcomes).toContain("kept");
     });
   });
 });

@@ -115,6 +115,14 @@ const COMMON = [
   "xargs",
 ];
 
+test("the checks of the pages find their commands, in blocks and in the text", () => {
+  const texts = PAGES.map((page) => read(page));
+  expect(texts.flatMap((text) => commands(text)).map(([program]) => program)).toContain("pulumi");
+  expect(texts.flatMap((text) => inlineCode(text))).toContainEqual(
+    expect.stringMatching(/pulumi-microvm \w/),
+  );
+});
+
 describe.each(PAGES)("%s", (page) => {
   const text = read(page);
 

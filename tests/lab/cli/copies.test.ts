@@ -268,6 +268,8 @@ describe("a copy of one VM", () => {
     await running.printed(/MicroVm dev-1-web creating/);
     send(-running.pid, "SIGINT");
     await running.ended;
+    const stacks = await pulumi("stack", "ls", "--json");
+    expect(stacks.match(/(?<="name": ")[^"]+/g)).toEqual(["dev", "dev-1", "dev-3"]);
     await ok(copy("down", "a"));
   });
 

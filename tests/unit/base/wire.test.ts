@@ -7,12 +7,12 @@ describe("wire", () => {
   test("revealed values contain no secret and equal the original values", () => {
     fc.assert(
       fc.property(valueMap, (map) => {
-        const plain = JSON.stringify(reveal(map), (_, one: unknown) => {
+        JSON.stringify(reveal(map), (_, one: unknown) => {
           expect(one).not.toBeInstanceOf(Secret);
           return one;
         });
-        expect(plain).toBeDefined();
-        if (!containsUnknown(map)) expect(equal(map, decodeStruct(encodeStruct(map)))).toBe(true);
+        fc.pre(!containsUnknown(map));
+        expect(equal(map, decodeStruct(encodeStruct(map)))).toBe(true);
       }),
     );
   });

@@ -41,7 +41,7 @@ test.each([vm, volume])("a member that the site lacks stays: $name", async (orph
 
 test("a VM that the cluster does not list can be removed", async () => {
   cluster.observed = observedOf([], [etcdMember("kc1")], ["kc1"]);
-  await refuseMember(context, vm, facts);
+  await expect(refuseMember(context, vm, facts)).resolves.toBeUndefined();
 });
 
 test("a VM can be removed if another member of the site has its address now", async () => {
@@ -50,17 +50,17 @@ test("a VM can be removed if another member of the site has its address now", as
   await expect(refuseMember(context, vm, facts)).rejects.toThrow(REFUSED);
   const kc9 = etcdMember("kc9", { peerAddress: ADDRESS });
   cluster.observed = observedOf([], [etcdMember("kc1"), kc9], ["kc1", "kc9"]);
-  await refuseMember(context, vm, facts);
+  await expect(refuseMember(context, vm, facts)).resolves.toBeUndefined();
 });
 
 test("a VM can be removed if the site has no cluster", async () => {
   Object.assign(context.pool, { config: { ...context.pool.config, cluster: undefined } });
-  await refuseMember(context, vm, facts);
+  await expect(refuseMember(context, vm, facts)).resolves.toBeUndefined();
 });
 
 test("a retained volume of a member in the site can be removed", async () => {
   cluster.config.members["kc2"] = { host: "h", address: ADDRESS, role: "controller" };
-  await refuseMember(context, volume, facts);
+  await expect(refuseMember(context, volume, facts)).resolves.toBeUndefined();
   await expect(refuseMember(context, vm, facts)).rejects.toThrow(REFUSED);
 });
 

@@ -139,8 +139,10 @@ class Thing extends pulumi.CustomResource {
 }
 
 test.each([false, true])("a failed closure counts as reported (preview: %s)", async (preview) => {
+  const reported: string[] = [];
   const failing: pulumi.runtime.Mocks = {
     newResource: ({ name }) => {
+      reported.push(name);
       if (name === "bad") throw new Error("it does not build");
       return { id: name, state: {} };
     },
@@ -148,4 +150,5 @@ test.each([false, true])("a failed closure counts as reported (preview: %s)", as
   };
   await pulumi.runtime.setMocks(failing, "project", "stack", preview);
   await allRegistered([new Thing("good"), new Thing("bad")]);
+  expect(reported.toSorted()).toEqual(["bad", "good"]);
 });

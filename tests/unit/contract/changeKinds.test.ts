@@ -86,9 +86,12 @@ test("each kind of change is that of a key, or of drift", () => {
 });
 
 test("what is refused has a remedy", () => {
-  for (const name of KIND_NAMES) {
+  const refused = KIND_NAMES.filter((name) => {
     const { vms, otherwise } = kindOf(name);
-    if (![...Object.values(vms), otherwise].includes("refused")) continue;
+    return [...Object.values(vms), otherwise].includes("refused");
+  });
+  expect(refused).not.toEqual([]);
+  for (const name of refused) {
     expect([name, remedyOf(name)]).toEqual([name, expect.stringMatching(/\w.*\.$/)]);
   }
 });

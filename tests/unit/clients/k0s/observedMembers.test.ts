@@ -1,6 +1,6 @@
 /** The members of the site and others, by what the cluster lists: their names, roles and votes. */
 import { clusterSchema } from "../../../../contract/resources/config";
-import { gate } from "../../../../provider/rollout/gate";
+import { gateAll } from "../../../../provider/rollout/gate";
 import { quorumOf } from "../../../../clients/k0s/members";
 import { membersOf } from "../../../../clients/k0s/observed";
 import type { Observed } from "../../../../clients/k0s/observed";
@@ -76,8 +76,17 @@ test("controllers that are to run workloads too do not block each other", async 
   const etcd = names.map((name) => etcdMember(name));
   const cluster = clusterOf(members, observedOf([], etcd, names));
   const wanted = { name: "kc1", hostName: "kc1", role, k0sVersion: "1.36.3+k0s.2" } as const;
-  await gate(
-    { call: contextOf("urn"), cluster, rollout: cluster.rollout, wanted, pollMs: 1 },
+  const onOpen = jest.fn();
+  await gateAll(
+    {
+      call: contextOf("urn"),
+      cluster,
+      rollout: cluster.rollout,
+      wanted: [wanted],
+      pollMs: 1,
+      onOpen,
+    },
     "change",
   );
+  expect(onOpen.mock.calls).toEqual([[["kc1"]]]);
 });

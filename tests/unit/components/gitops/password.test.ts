@@ -13,7 +13,7 @@ const model: GitOpsModel = {
   ],
 };
 
-const reading = (config: Record<string, string>): Promise<unknown> => {
+const reading = (config: Record<string, string>) => {
   pulumi.runtime.setAllConfig(config);
   return readSiteGitOps(model, { vms: [], hypervisors: [] });
 };
@@ -38,7 +38,11 @@ test("a password that Gitea would refuse later is refused, and not shown", async
 });
 
 test("another password is accepted", async () => {
-  await expect(reading({ "my-site:giteaPassword": "hunter22" })).resolves.toBeDefined();
+  const { secrets } = await reading({ "my-site:giteaPassword": "hunter22" });
+  const password = await new Promise((resolve) =>
+    pulumi.output(secrets.giteaPassword).apply(resolve),
+  );
+  expect(password).toBe("hunter22");
 });
 
 test("cluster secrets that are not texts are refused without showing them", async () => {

@@ -130,13 +130,13 @@ describe("a controller whose join nothing has recorded", () => {
   test("is removed if it is the only member: the run was killed while it founded", async () => {
     const left = etcdMember("kc1", { isJoined: false });
     cluster.observed = observedOf([], [left, own], ["kw1"]);
-    await refuseAbandonedVote(context, cluster, wanted());
+    await expect(refuseAbandonedVote(context, cluster, wanted())).resolves.toBeUndefined();
   });
 
   test("changes when etcd does not list it, and without an API", async () => {
     cluster.observed = observedOf([], [etcdMember("kc1")], ["kc1"]);
-    await refuseAbandonedVote(context, cluster, wanted());
+    await expect(refuseAbandonedVote(context, cluster, wanted())).resolves.toBeUndefined();
     cluster.observe = () => Promise.reject(new ProviderError("unreachable", "no controller"));
-    await refuseAbandonedVote(context, cluster, wanted());
+    await expect(refuseAbandonedVote(context, cluster, wanted())).resolves.toBeUndefined();
   });
 });

@@ -79,6 +79,13 @@ describe("for any VM", () => {
   });
   const policy = fc.constantFrom("live" as const, "restart" as const, "onNextBoot" as const);
 
+  test("the random states lead to every effect", () => {
+    const effects = fc
+      .sample(fc.tuple(any, policy), 1000)
+      .map(([state, updatePolicy]) => decide(wanted({ updatePolicy }), running(state)).effect);
+    expect(new Set(effects)).toEqual(new Set(["nothing", "nextStart", "live", "restart"]));
+  });
+
   test("a switch requires the same hardware, and never contradicts the policy", () => {
     fc.assert(
       fc.property(any, policy, (state, updatePolicy) => {
