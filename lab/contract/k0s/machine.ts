@@ -103,7 +103,7 @@ export class Machine {
 
   async boot(): Promise<void> {
     const { namespace, record } = this.options;
-    const [program = "", ...words] = [
+    const [program, ...words] = [
       ...this.inGroup("."),
       "ip",
       "netns",
