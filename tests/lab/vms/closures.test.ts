@@ -36,10 +36,10 @@ function failures(text: string): string[] {
     .filter((told) => /\n {4}error: /.test(told) && !told.includes("error: update failed"));
 }
 
-/** The diagnostics of kw1's closure contain one error, which matches `words`. */
+/** The closure of kw1 has one error, which matches `words`. Only older engines print the count. */
 const onlyError = (words: string): unknown =>
   expect.stringMatching(
-    new RegExp(`NixClosure \\(kw1\\):\\n {4}error: 1 error occurred:\\n\\s+\\* ${words}`, "s"),
+    new RegExp(`NixClosure \\(kw1\\):\\n {4}error: (1 error occurred:\\n\\s+\\* )?${words}`, "s"),
   );
 
 soakTest("a second run evaluates nothing", async () => {
