@@ -6,6 +6,7 @@ import * as fs from "node:fs";
 import { join } from "node:path";
 import { checkout } from "../../lab/paths";
 import { CAN_MOUNT, testIf } from "../machine";
+import { appears } from "./background";
 import { installK0s } from "./fakeK0s";
 import { Sandbox } from "./sandbox";
 import type { Ran } from "./sandbox";
@@ -40,18 +41,25 @@ function start(program: string, words: string[]): ChildProcess {
 /** A shim holds the containers of a pod. */
 function shimOf(containerd: string): ChildProcess {
   const program = box.path("bin", "containerd-shim-runc-v2");
-  fs.writeFileSync(program, `#!/bin/sh\n${IDLE}\n`, { mode: 0o755 });
+  // A second write would empty the file while the first shim may be reading it.
+  if (!fs.existsSync(program)) fs.writeFileSync(program, `#!/bin/sh\n${IDLE}\n`, { mode: 0o755 });
   return start(program, ["-namespace", "k8s.io", "-id", "1", "-address", containerd]);
 }
 
-/** A process of a pod. Its cgroup is empty when it has ended. */
-async function pod(): Promise<ChildProcess> {
-  const events = box.path("kubepods", "cgroup.events");
-  const ends = `trap 'echo populated 0 >${events}; exit 0' TERM`;
-  const child = start("/bin/sh", ["-c", `${ends}; echo populated 1 >${events}; ${IDLE}`]);
-  box.write("kubepods/burstable/cgroup.procs", `${child.pid}\n`);
-  while (!fs.existsSync(events)) await new Promise((resolve) => setTimeout(resolve, 20));
+/** Runs a shell in the cgroup of a container. `$procs` lists the processes of that cgroup. */
+async function container(cgroup: string, setUp: string, work = IDLE): Promise<ChildProcess> {
+  const directory = join("kubepods", cgroup);
+  fs.mkdirSync(box.path(directory), { recursive: true });
+  const enter = `cd ${box.root}; procs=${directory}/cgroup.procs; echo $$ >$procs`;
+  const child = start("/bin/sh", ["-c", `${enter}\n${setUp}\n: >${directory}/ready\n${work}`]);
+  await appears(box, join(directory, "ready"));
   return child;
+}
+
+/** A process of a pod. Its cgroup is empty when it has ended. */
+function pod(): Promise<ChildProcess> {
+  box.write("kubepods/cgroup.events", "populated 1\n");
+  return container("burstable", "trap 'echo populated 0 >kubepods/cgroup.events; exit 0' TERM");
 }
 
 /** Asks the kernel: Node learns of an exit only after the synchronous runs of scripts. */
@@ -96,10 +104,11 @@ describe("a pod with a volume of Ceph", () => {
     spawnSync("mount", ["-t", "tmpfs", device, box.path(CLAIM)]);
     const write = `sleep 0.5; grep -q ") [^Z]" /proc/${osd.pid}/stat && : >${box.path("last")}`;
     const procs = box.path(cgroup, "cgroup.procs");
-    const writer = `trap '${write}; exit' TERM; echo $$ >${procs}; while [ -e ${procs} ]; do`;
+    const setUp = `trap '${write}; exit' TERM; echo $$ >${procs}; : >${box.path("writes")}`;
+    const writer = `${setUp}; while [ -e ${procs} ]; do sleep 0.1; done`;
     // The outer shell reads its exit code, as a shim does.
-    start("/bin/sh", ["-c", '/bin/sh -c "$0"; exit', `${writer} sleep 0.1; done`]);
-    while (!fs.existsSync(procs)) await new Promise((resolve) => setTimeout(resolve, 20));
+    start("/bin/sh", ["-c", '/bin/sh -c "$0"; exit', writer]);
+    await appears(box, "writes");
   }
 
   test.each([
@@ -140,14 +149,11 @@ describe("a pod with a volume of Ceph", () => {
 
 describe("after a restore", () => {
   const parameters = { pod_seconds: "1" };
-  const idle = (ignored: string): ChildProcess =>
-    start("/bin/sh", ["-c", `trap '' ${ignored}; ${IDLE}`]);
 
   test.each(["k0s-restart", "k0s-restore-end"])("%s ends them without waiting", async (script) => {
     box.write("units/k0s.service", "");
-    const pods = [idle("HUP"), idle("TERM")];
+    const pods = [await container("pod4a/1", ""), await container("pod5b/1", "trap '' TERM")];
     const ended = Promise.all(pods.map((one) => once(one, "exit")));
-    box.write("kubepods/burstable/cgroup.procs", pods.map(({ pid }) => `${pid}\n`).join(""));
     // The kubelet has started others meanwhile.
     box.write("kubepods/cgroup.events", "populated 1\n");
     expect(box.run(script, parameters)).toMatchObject({ code: 0 });
@@ -157,20 +163,6 @@ describe("after a restore", () => {
     ]);
   });
 });
-
-async function appears(file: string): Promise<void> {
-  while (!fs.existsSync(box.path(file))) await new Promise((resolve) => setTimeout(resolve, 20));
-}
-
-/** Runs a shell in the cgroup of a container. `$procs` lists the processes of that cgroup. */
-async function container(cgroup: string, setUp: string, work = IDLE): Promise<ChildProcess> {
-  const directory = join("kubepods", cgroup);
-  fs.mkdirSync(box.path(directory), { recursive: true });
-  const enter = `cd ${box.root}; procs=${directory}/cgroup.procs; echo $$ >$procs`;
-  const child = start("/bin/sh", ["-c", `${enter}\n${setUp}\n: >${directory}/ready\n${work}`]);
-  await appears(join(directory, "ready"));
-  return child;
-}
 
 const read = (file: string): string => fs.readFileSync(box.path(file), "utf8");
 
@@ -217,7 +209,7 @@ describe("the signals", () => {
     const flush = "trap - TERM; sleep 1; echo flushed >result; exit";
     box.write("daemon", `trap '${flush}' TERM; : >runs; while [ -e runs ]; do sleep 0.1; done`);
     await container("pod4a/1", `sh daemon & echo $! >>$procs; trap '${trap}' TERM`, "wait; wait");
-    await appears("runs");
+    await appears(box, "runs");
   }
 
   test.each([
@@ -278,7 +270,7 @@ describe("the output of containers", () => {
       "Before=k0s.service",
     ]);
     storage.kill("SIGUSR1");
-    await appears("logged");
+    await appears(box, "logged");
     while (fs.existsSync(box.path(READER))) await new Promise((resolve) => setTimeout(resolve, 20));
   });
 
