@@ -63,7 +63,9 @@ export async function awaitGates(
     const limits = { ...call, deadline: Math.min(deadline, Date.now() + LOOK_SECONDS * 1000) };
     const waiting = closed.map(({ gate }) => gate);
     const others = gates.filter((gate) => !waiting.includes(gate));
-    closed = await look(limits, cluster, waiting);
+    // The last look may have only a moment. Its timeout must not replace the known reasons.
+    const known = limits.deadline === deadline ? closed : [];
+    closed = await look(limits, cluster, waiting, known);
     // An open gate can close again: a DaemonSet is ready as long as no node has joined.
     if (closed.length === 0) closed = await look(limits, cluster, others);
     if (call.signal.aborted) throw cancelled(name);
@@ -83,8 +85,13 @@ export async function awaitGates(
 
 const lineOf = ({ gate, unmet }: Closed): string => `${gate.what}: ${unmet.why}`;
 
-/** Returns the gates that are closed. */
-async function look(limits: Call, cluster: GateCluster, asked: readonly Gate[]): Promise<Closed[]> {
+/** Returns the gates that are closed. If the time runs out, returns `known`, unless it is empty. */
+async function look(
+  limits: Call,
+  cluster: GateCluster,
+  asked: readonly Gate[],
+  known: Closed[] = [],
+): Promise<Closed[]> {
   try {
     const objects = cluster.objects(limits);
     const looks = asked.map(async (gate): Promise<Closed[]> => {
@@ -95,6 +102,7 @@ async function look(limits: Call, cluster: GateCluster, asked: readonly Gate[]):
   } catch (error) {
     const isOver = hasReason(error, "deadline");
     if (limits.signal.aborted || !(isOver || isLinkLost(error) || isRefusal(error))) throw error;
+    if (isOver && known.length > 0) return known;
     return asked.map((gate) => ({ gate, unmet: { why: whyOf(error), about: [] } }));
   }
 }

@@ -204,8 +204,24 @@ describe("a wait for gates", () => {
         return failure === undefined ? Promise.resolve(undefined) : Promise.reject(failure);
       },
     };
-    await awaitGates(contextOf("urn"), cluster, { ...waiting, gates: [gate] });
+    await awaitGates(contextOf("urn"), cluster, { ...waiting, seconds: 30, gates: [gate] });
     expect(looks).toBe(3);
+  });
+
+  test.each([
+    ["the reason of the look before it", 1, "ceph: no OSD"],
+    ["the silence if the API never answered", 0, "ceph: no answer"],
+  ])("whose last look runs out of time names %s", async (_, answers, line) => {
+    let looks = 0;
+    const gate: Gate = {
+      what: "ceph",
+      look: () =>
+        looks++ < answers
+          ? Promise.resolve({ why: "no OSD", about: [] })
+          : Promise.reject(new ProviderError("deadline", "no answer")),
+    };
+    const work = awaitGates(contextOf("urn"), cluster, { ...waiting, gates: [gate] });
+    await expect(work).rejects.toThrow(line);
   });
 
   test("looks again soon at a gate that was closed", async () => {
