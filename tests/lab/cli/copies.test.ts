@@ -81,8 +81,11 @@ async function expectNothingLeft(): Promise<void> {
     "grep -E '(dev|lab)-[12]\\b' || true";
   expect(await Promise.all(HOSTS.map((host) => on(host, search)))).toEqual(["", ""]);
   expect(await links()).toEqual(linksBefore);
-  const stacks = await pulumi("stack", "ls", "--json");
-  expect(stacks.match(/(?<="name": ")[^"]+/g)).toEqual(["dev", "dev-3"]);
+  expect(await stackNames()).toEqual(["dev", "dev-3"]);
+}
+
+async function stackNames(): Promise<string[] | null> {
+  return (await pulumi("stack", "ls", "--json")).match(/(?<="name": ")[^"]+/g);
 }
 
 const expectLastingUnchanged = () => pulumi("preview", "--expect-no-changes", "-s", "dev-3");
@@ -268,8 +271,7 @@ describe("a copy of one VM", () => {
     await running.printed(/MicroVm dev-1-web creating/);
     send(-running.pid, "SIGINT");
     await running.ended;
-    const stacks = await pulumi("stack", "ls", "--json");
-    expect(stacks.match(/(?<="name": ")[^"]+/g)).toEqual(["dev", "dev-1", "dev-3"]);
+    expect(await stackNames()).toEqual(["dev", "dev-1", "dev-3"]);
     await ok(copy("down", "a"));
   });
 
