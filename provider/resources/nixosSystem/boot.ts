@@ -55,12 +55,12 @@ export async function settleFailedBoot(task: SystemTask): Promise<never> {
 }
 
 /**
- * Waits until the host answers in another boot. Waits twice the boot timeout: after a boot without
- * a login the host reboots when the timeout ends, and then boots the previous system.
+ * Waits until the host answers in another boot. A rollback can take three times the boot timeout:
+ * the new system boots, waits that long for a login, and then the previous system boots.
  */
 async function awaitBoot(task: BootTask, before: HostFacts): Promise<HostFacts> {
   const { context, wanted } = task;
-  const deadline = Math.min(context.deadline, Date.now() + 2 * wanted.bootTimeoutSeconds * 1000);
+  const deadline = Math.min(context.deadline, Date.now() + 3 * wanted.bootTimeoutSeconds * 1000);
   const pace = { name: wanted.host, signal: context.signal, deadline, pauseMs: LOOK_AGAIN_MS };
   return poll(pace, async () => {
     const facts = await look(task, deadline).catch((error: unknown) => {

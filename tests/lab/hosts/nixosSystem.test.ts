@@ -229,7 +229,7 @@ describe("a system with another kernel", () => {
       '[ "$(readlink -f /run/booted-system)" = "$(readlink -f /run/current-system)" ]';
     const mask = "systemctl mask --runtime --now ssh.service; exit";
     const bad = `if ${isBooted}; then ${mask}; fi\n${GOOD}`;
-    // up waits twice this time. The host waits it once, so both of its boots must fit into it too.
+    // The host waits this long for a login, and each of its two boots must fit into the same time.
     await want(bad, { rebootPolicy: "ifRequired", bootTimeout: "60s" });
     await expectComeBack(before, /the boot of .* failed; it came back on /);
   });

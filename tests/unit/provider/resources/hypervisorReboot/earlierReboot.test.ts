@@ -80,3 +80,23 @@ test("a host without members does not reboot a second time", async () => {
   await rebootSystem({ context, wanted: soon, machineId: MACHINE_ID, target }, booted);
   expect(scripts).toEqual(["system-confirm"]);
 });
+
+describe("with boots that take nearly their whole time limit", () => {
+  beforeEach(() => jest.useFakeTimers());
+  afterEach(() => jest.useRealTimers());
+
+  test("the error names the rollback, and not a timeout", async () => {
+    const before = factsOf("first", OLD);
+    const { context, target } = hostWith(before, factsOf("third", OLD));
+    // Two boots of 14 seconds, and 15 seconds without a login between them.
+    const back = Date.now() + 43_000;
+    const read = () => Promise.resolve(Date.now() < back ? before : factsOf("third", OLD));
+    jest.spyOn(target, "read").mockImplementation(read);
+    const slow = { ...wanted, bootTimeoutSeconds: 15 };
+    const reboot = rebootSystem({ context, wanted: slow, machineId: MACHINE_ID, target }, before);
+    await Promise.all([
+      expect(reboot).rejects.toThrow(`it came back on ${OLD}`),
+      jest.advanceTimersByTimeAsync(45_000),
+    ]);
+  });
+});
