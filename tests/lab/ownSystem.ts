@@ -14,15 +14,16 @@ export class OwnSystem {
   readonly site = new SiteCopy();
   readonly flake = new FlakeCopy();
 
+  /** Begins with the original kernel. An earlier scenario may have booted another one. */
   readonly use = async (): Promise<void> => {
+    await this.site.use();
+    await this.bootOriginalKernel();
     await this.site.converge();
+    await until("the guests", 120, guests);
   };
 
   readonly release = async (): Promise<void> => {
-    // Restores the original kernel for the next scenario.
-    this.flake.reset();
-    await this.want(GOOD, { rebootPolicy: "ifRequired" });
-    await up();
+    await this.bootOriginalKernel();
     await this.site.release();
     this.flake.remove();
   };
@@ -35,6 +36,12 @@ export class OwnSystem {
   };
 
   readonly setKernel = (text: string): void => this.flake.write("hypervisor/kernel", `${text}\n`);
+
+  private async bootOriginalKernel(): Promise<void> {
+    this.flake.reset();
+    await this.want(GOOD, { rebootPolicy: "ifRequired" });
+    await up();
+  }
 }
 
 export const current = (): Promise<string> => on("hv1", "readlink -f /run/current-system");
