@@ -1,20 +1,41 @@
-/** Free TCP ports of the loopback address. */
+/** TCP ports of the loopback address, for programs that take a number and bind it themselves. */
+import { randomInt } from "node:crypto";
 import { createServer } from "node:net";
+import type { ListenOptions, Server } from "node:net";
 
-/** All are held until all are known, so that they differ. */
+/** Below the ports that Linux gives to connections and to servers on port 0: 32768 and up. */
+const FIRST = 20_000;
+const END = 32_768;
+
+/**
+ * Returns ports that are free, and reserves them until this process ends. A reservation is an
+ * abstract socket with the port in its name, so no other caller gets the port before it is bound.
+ */
 export async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer());
-  const ports = await Promise.all(
-    servers.map(
-      (server) =>
-        new Promise<number>((resolve) =>
-          server.listen(0, "127.0.0.1", () => {
-            const address = server.address();
-            resolve(typeof address === "object" && address !== null ? address.port : 0);
-          }),
-        ),
-    ),
-  );
-  await Promise.all(servers.map((server) => new Promise((done) => server.close(done))));
+  const ports: number[] = [];
+  while (ports.length < count) {
+    const port = randomInt(FIRST, END);
+    const reservation = await listening({ path: `\0pulumi-microvm-port-${port}` });
+    reservation?.unref();
+    if (reservation !== undefined && (await isFree(port))) ports.push(port);
+  }
   return ports;
+}
+
+async function isFree(port: number): Promise<boolean> {
+  const server = await listening({ port, host: "127.0.0.1" });
+  if (server === undefined) return false;
+  await new Promise((closed) => server.close(closed));
+  return true;
+}
+
+/** Undefined if the address is in use. */
+function listening(address: ListenOptions): Promise<Server | undefined> {
+  return new Promise((resolve, reject) => {
+    const server = createServer();
+    server.once("error", (error: NodeJS.ErrnoException) =>
+      error.code === "EADDRINUSE" ? resolve(undefined) : reject(error),
+    );
+    server.listen(address, () => resolve(server));
+  });
 }

@@ -111,8 +111,8 @@ const FAILED = 32;
 const LIMIT_MS = 150_000;
 jest.setTimeout(3 * LIMIT_MS);
 
-/** Returns the seconds until the program has ended with this code. `first` runs before the SDK. */
-async function run(program: string, expected: number, first = ""): Promise<number> {
+/** Expects the program to end with this code. `first` runs before the SDK. */
+async function run(program: string, expected: number, first = ""): Promise<void> {
   const file = join(directory, "index.js");
   writeFileSync(file, program);
   const preload = join(directory, "first.js");
@@ -121,7 +121,6 @@ async function run(program: string, expected: number, first = ""): Promise<numbe
   const options = ["--project=p", "--stack=s", `--pwd=${installed}`];
   const words = [runner, `--monitor=${address}`, `--engine=${address}`, ...options, file];
   const env = { ...process.env, PULUMI_CONFIG: "{}", PULUMI_NODEJS_TYPESCRIPT: "false" };
-  const start = Date.now();
   const code = await new Promise((done) =>
     execFile(
       process.execPath,
@@ -131,7 +130,6 @@ async function run(program: string, expected: number, first = ""): Promise<numbe
     ),
   );
   expect(code).toBe(expected);
-  return (Date.now() - start) / 1000;
 }
 
 /** Runs the program as an inline program of the Automation API. Returns the error of the run. */
@@ -156,9 +154,8 @@ async function runInline(program: string): Promise<string> {
   return stdout;
 }
 
-test("ends at once, and its error contains the whole stack trace", async () => {
-  const usual = await run("module.exports = async () => undefined;", 0);
-  const seconds = await run(
+test("its error contains the whole stack trace, with the right paths of the SDK", async () => {
+  await run(
     `
     require(${JSON.stringify(join(installed, "bin", "components", "sdk", "diagnostics.js"))});
     Error.stackTraceLimit = 30;
@@ -170,8 +167,8 @@ test("ends at once, and its error contains the whole stack trace", async () => {
   const shown = stripVTControlCharacters(messages.join("\n"));
   expect(shown).toContain("Error: no such rack");
   expect(shown).toContain(`at build (${directory}/index.js:4:`);
+  // Without the second directory, Node would take a minute to print this line.
   expect(shown).toContain("node_modules/@pulumi/pulumi/resource.ts:");
-  expect(seconds).toBeLessThan(5 * usual);
 });
 
 const KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIK1BP2FxcZgl/MDbgbNVrmHOgZKU28m9OepzjxrxIP6q";

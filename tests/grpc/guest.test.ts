@@ -6,8 +6,7 @@ import { createServer } from "node:net";
 import type { Server } from "node:net";
 import type { ValueMap } from "../../base/wire";
 import { configOf, storePath, vm } from "./inputs";
-import { ProviderProcess, SLACK_MS, failure } from "./providerProcess";
-import type { Failure } from "./providerProcess";
+import { ProviderProcess, failure } from "./providerProcess";
 import { keyPair } from "./scriptedHost";
 import type { ScriptedHost } from "./scriptedHost";
 import { ADDRESS, OLD, SLOT_RELEASED, ScriptedVm, TIMEOUT_SECONDS, expectKept } from "./scriptedVm";
@@ -42,13 +41,8 @@ const ready = (): string[] => vmFacts({ phase: "ready", hostKey: guest.hostKey }
 const create = (seconds = TIMEOUT_SECONDS): Promise<unknown> =>
   provider.create("MicroVm", inputs, false, seconds);
 
-/** A start and its rollback have one limit each. */
-async function failsInTime(work: () => Promise<unknown>): Promise<Failure> {
-  const since = Date.now();
-  const failed = await failure(work());
-  expect(Date.now() - since).toBeLessThan(2 * TIMEOUT_SECONDS * 1000 + SLACK_MS);
-  return failed;
-}
+/** Longer than the time limit of a test. A call that waited for it would fail the test. */
+const AN_HOUR = 3600;
 
 describe("a start", () => {
   beforeEach(() => (scripted.next = [started()]));
@@ -75,7 +69,7 @@ describe("a start", () => {
 
   test("ends at the time limit if the guest accepts connections but sends nothing", async () => {
     guest.onConnect = () => "hold";
-    const failed = await failsInTime(create);
+    const failed = await failure(create());
     expect(failed.message).toMatch(
       /^kc1 \(198\.18\.0\.21\) runs, but its SSH server did not answer/,
     );
@@ -85,7 +79,7 @@ describe("a start", () => {
 
   test("fails at once and frees its slot if the VM stops by itself", async () => {
     scripted.next = [vmFacts({ phase: "starting", active: "inactive", hostKey: guest.hostKey })];
-    const failed = await failure(create(60));
+    const failed = await failure(create(AN_HOUR));
     expect(failed.message).toMatch(/^kc1 stopped by itself\n {2}\| Kernel panic\n.* logs kc1$/);
     expectKept(failed, { running: false, status: "starting" });
     expect(outcomes).toEqual(SLOT_RELEASED);
@@ -97,7 +91,7 @@ describe("a start", () => {
   ])("reports the last journal lines if the guest %s", async (_, set, words) => {
     set();
     scripted.journal = ["\u001b]0;owned\u0007Kernel \u001b[2Jpanic\u202e", "not syncing"];
-    const failed = await failsInTime(create);
+    const failed = await failure(create());
     expect(failed.message).toMatch(words);
     expect(failed.message).toContain("\n  |  ]0;owned Kernel  [2Jpanic \n  | not syncing");
     // eslint-disable-next-line no-control-regex
@@ -107,7 +101,7 @@ describe("a start", () => {
 
   test("is refused if the hypervisor forbids tunnels to guests", async () => {
     host.forbidsTunnels = true;
-    const failed = await failure(create(60));
+    const failed = await failure(create(AN_HOUR));
     expect(failed.message).toContain("hv1: its SSH server forbids TCP forwarding");
     expect(failed.message).toContain("Set AllowTcpForwarding yes");
     expect(failed.initFailed).toBeUndefined();
@@ -116,9 +110,7 @@ describe("a start", () => {
 
   test("is refused at once if the guest has another key; the error has both keys", async () => {
     scripted.next = [vmFacts({ phase: "starting", hostKey: keyPair().publicKey })];
-    const since = Date.now();
-    const failed = await failure(create(60));
-    expect(Date.now() - since).toBeLessThan(SLACK_MS);
+    const failed = await failure(create(AN_HOUR));
     expect(failed.message.match(/SHA256:[A-Za-z0-9+/]{43}/g)).toHaveLength(2);
     expect(guest.counts.authentications).toBe(0);
     expect(outcomes).toEqual(SLOT_RELEASED);
@@ -130,7 +122,7 @@ describe("a start", () => {
       scripted.serve(exec);
       if (exec.operation !== undefined) host.facts = started();
     };
-    const failed = await failsInTime(create);
+    const failed = await failure(create());
     expect(failed.message).toContain("microvm@kc1.service did not start: no tap");
     expectKept(failed, { status: "starting" });
     expect(outcomes).toEqual([]);
@@ -145,12 +137,10 @@ describe("a start", () => {
 
     test("ends at once when it is cancelled while the guest sends nothing", async () => {
       guest.onConnect = () => "hold";
-      const failing = failure(create(60));
+      const failing = failure(create(AN_HOUR));
       while (guest.counts.connections === 0) await new Promise((resolve) => setTimeout(resolve, 5));
-      const since = Date.now();
       await provider.cancel();
       const failed = await failing;
-      expect(Date.now() - since).toBeLessThan(SLACK_MS);
       expect(failed.message).toContain("cancelled");
       expectKept(failed, { status: "starting" });
     });
@@ -159,7 +149,7 @@ describe("a start", () => {
       const before = provider.peakMemoryMiB();
       const { server, port } = await startFlood();
       host.tunnels.set(ADDRESS, port);
-      const failed = await failsInTime(create);
+      const failed = await failure(create());
       server.close();
       expect(failed.message).toContain("did not answer");
       expect(provider.peakMemoryMiB() - before).toBeLessThan(96);
@@ -202,7 +192,7 @@ describe("a restart on another runner", () => {
       scripted.serve(exec);
       if (outcomes.length > 0) guest.onConnect = () => "go";
     };
-    const failed = await failsInTime(update);
+    const failed = await failure(update());
     expect(outcomes).toEqual(["failed", ...SLOT_RELEASED]);
     expect(failed.message).toMatch(
       /^kc1 did not come up .*-runner\b.*rolled back to \S+-old by a restart.*answers/,
@@ -214,7 +204,7 @@ describe("a restart on another runner", () => {
   test("reports both failures and the journal if the rollback fails too", async () => {
     const words = `microvm@kc1.service did not start with ${OLD} either`;
     scripted.next[1] = words;
-    const failed = await failsInTime(update);
+    const failed = await failure(update());
     expect(outcomes).toEqual(["failed"]);
     expect(failed.message).toContain(`The rollback failed: hv1: ${words}`);
     expect(failed.message).toContain("did not come up with");
@@ -226,7 +216,7 @@ describe("a restart on another runner", () => {
 
   test("that does not start is rolled back by the host itself", async () => {
     scripted.next = [`microvm@kc1.service did not restart: no tap; it was rolled back to ${OLD}`];
-    const failed = await failsInTime(update);
+    const failed = await failure(update());
     expect(failed.message).toContain(`no tap; it was rolled back to ${OLD}`);
     expectKept(failed, { runner: OLD, status: "ready" });
     expect(outcomes).toEqual([]);

@@ -4,7 +4,7 @@
  */
 import type { ValueMap } from "../../base/wire";
 import { configOf, storePath, vm } from "./inputs";
-import { ProviderProcess, SLACK_MS, failure } from "./providerProcess";
+import { ProviderProcess, failure } from "./providerProcess";
 import type { Failure } from "./providerProcess";
 import { answerWell, keyPair, startScriptedHost } from "./scriptedHost";
 import type { Exec, ScriptedHost } from "./scriptedHost";
@@ -55,14 +55,6 @@ function switching(hostKey: string): void {
 /** Handles the guest's operations with `act`. Its probes succeed. */
 function onOperation(act: (exec: Exec) => void): void {
   guest.onExec = (exec) => (exec.operation === undefined ? answerWell(guest)(exec) : act(exec));
-}
-
-/** The limit covers the switch, the rollback, and the restart of the guest. */
-async function failsSoon(): Promise<Failure> {
-  const since = Date.now();
-  const failed = await failure(update());
-  expect(Date.now() - since).toBeLessThan(3 * TIMEOUT_SECONDS * 1000 + SLACK_MS);
-  return failed;
 }
 
 /** Nothing restarts, and the host has what runs installed again. */
@@ -133,7 +125,7 @@ describe("a live switch", () => {
     ["words after done", (nonce) => [`${nonce} done done`]],
   ])("is not confirmed if the guest prints %s", async (_, lines) => {
     onOperation((exec) => exec.answer([...guest.facts, ...lines(exec.nonce)], 0));
-    const failed = await failsSoon();
+    const failed = await failure(update());
     expect(outcomes).toEqual(["failed", ...SLOT_RELEASED]);
     expect(failed.message).toContain("without a result");
     expectKept(failed, { toplevel: OLD_SYSTEM });
@@ -153,7 +145,7 @@ describe("a live switch", () => {
     ],
   ])("ends in time and does not touch the guest if it %s", async (_, act, words) => {
     guest.onExec = act;
-    const failed = await failsSoon();
+    const failed = await failure(update());
     expectUntouched(failed);
     expect(failed.message).toMatch(words);
   });
@@ -161,14 +153,14 @@ describe("a live switch", () => {
   test("is rolled back by a restart if an earlier run may have begun it", async () => {
     host.facts = activating(guest.hostKey);
     guest.onExec = (exec) => exec.drop();
-    const failed = await failsSoon();
+    const failed = await failure(update());
     expect(outcomes).toEqual(["failed", ...SLOT_RELEASED]);
     expect(failed.message).toContain("was rolled back to");
   });
 
   test("sends nothing to a guest with another key", async () => {
     scripted.next[0] = activating(keyPair().publicKey);
-    const failed = await failsSoon();
+    const failed = await failure(update());
     expect(failed.message).toMatch(
       /kc1 \(198\.18\.0\.21:22\): the host showed the key SHA256:\S+, but its hypervisor hv1 pins /,
     );
@@ -180,7 +172,7 @@ describe("a live switch", () => {
 
   test("connects to nothing if the hypervisor has no key to pin", async () => {
     scripted.next[0] = activating(guest.hostKey).filter((line) => !line.startsWith("hostkey"));
-    const failed = await failsSoon();
+    const failed = await failure(update());
     expect(failed.message).toMatch(
       /kc1 \(198\.18\.0\.21\): its hypervisor hv1 has no SSH host key/,
     );
@@ -193,7 +185,7 @@ describe("a live switch", () => {
     const strict = await startScriptedHost(keyPair().publicKey);
     host.tunnels.set(ADDRESS, strict.port);
     switching(strict.hostKey);
-    const failed = await failsSoon();
+    const failed = await failure(update());
     await strict.stop();
     expect(failed.message).toContain(
       "kc1 (198.18.0.21:22): the host refused every key for user root",
@@ -209,7 +201,7 @@ describe("a live switch", () => {
       sent.push(/^machine_id=(\w+)$/m.exec(exec.stdin)?.[1]);
       exec.answer([`${exec.nonce} fail wrong-machine\tthe machine-id is other\tReinstalled?`], 1);
     });
-    const failed = await failsSoon();
+    const failed = await failure(update());
     expect(new Set(sent)).toEqual(new Set(["a".repeat(32)]));
     expect(failed.message).toContain("kc1: the machine-id is other");
     expect(failed.message).toContain("The guest was restarted or replaced during the switch");

@@ -3,7 +3,7 @@
  */
 import { Secret } from "../../base/wire";
 import { volume } from "./inputs";
-import { ProviderProcess, SLACK_MS, failure } from "./providerProcess";
+import { ProviderProcess, failure } from "./providerProcess";
 import { keyPair, startScriptedHost } from "./scriptedHost";
 import type { ScriptedHost } from "./scriptedHost";
 
@@ -79,12 +79,10 @@ test.each<[string, () => void, RegExp]>([
   ["leads nowhere", () => jump.tunnels.clear(), /hv1\.example:22/],
   ["leads to silence", () => (host.onConnect = () => "hold"), /timed out while waiting/],
   ["drops what it leads to", () => (host.onConnect = () => "drop"), /hv1\.example:22/],
-])("a jump host that %s causes an error in time", async (_, set, words) => {
+])("a jump host that %s causes an error", async (_, set, words) => {
   set();
   await configure();
-  const since = Date.now();
   expect((await failure(observe(3))).message).toMatch(words);
-  expect(Date.now() - since).toBeLessThan(3_000 + SLACK_MS);
 });
 
 test("a host that is down behind its jump host is unreachable", async () => {

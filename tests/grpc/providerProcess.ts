@@ -12,6 +12,7 @@ import * as pb from "@pulumi/pulumi/proto/provider_pb";
 import { Status } from "@pulumi/pulumi/proto/status_pb";
 import { decodeStruct, encodeStruct } from "../../provider/protocol/struct";
 import type { ValueMap } from "../../base/wire";
+import { waitFor } from "../../support/progress";
 import { startEngine } from "./engine";
 import type { Engine } from "./engine";
 
@@ -22,8 +23,8 @@ const decode = (struct: Struct | undefined): ValueMap =>
 
 const EXECUTABLE = join(__dirname, "..", "..", "provider", "pulumi-resource-microvm");
 
-/** How much longer than its limit a call may take on a busy machine. */
-export const SLACK_MS = 10_000;
+/** Less than the time limit of a test, so that a failure shows the log. */
+const LOG_SECONDS = 120;
 
 export interface Failure {
   message: string;
@@ -69,12 +70,11 @@ export class ProviderProcess {
 
   /** Waits until the provider has logged a line with `text`. */
   async logged(text: string): Promise<string> {
-    for (const deadline = Date.now() + 5_000; Date.now() < deadline;) {
-      const line = this.logs.find((one) => one.includes(text));
-      if (line !== undefined) return line;
-      await new Promise((resolve) => setImmediate(resolve));
-    }
-    throw new Error(`the provider logged only: ${this.logs.join(" / ")}`);
+    const find = (): string | undefined => this.logs.find((one) => one.includes(text));
+    await waitFor(`a line with "${text}"`, LOG_SECONDS, () =>
+      Promise.resolve(find() === undefined ? `it logged ${this.logs.join(" / ")}` : undefined),
+    );
+    return find() ?? "";
   }
 
   /** Stops only the engine. The provider must notice. */

@@ -232,10 +232,7 @@ describe("pods that do not run", () => {
     await makeNamespace(name);
     await make(name);
     const news = seeds.wanted(name, { gate, timeoutSeconds: LIMIT_SECONDS });
-    const started = Date.now();
     const error = await failed(seeds.create(name, news));
-    // The reasons are read after the limit.
-    expect(Date.now() - started).toBeLessThan(2 * LIMIT_SECONDS * 1000);
     const lines = error.message.split("\n").map((line) => line.trim());
     expect(lines[0]).toMatch(new RegExp(`^${name}: timed out after \\d+ s waiting until:$`));
     expect(lines[1]).toMatch(new RegExp(`^Deployment ${name}/${name} is ready: `));

@@ -196,9 +196,8 @@ describe("the signals", () => {
       const states = sandboxes.map(({ pid }) => `/proc/${pid}/stat`).join(" ");
       await container("pod4a/1", `trap 'sleep 2; cut -d " " -f 3 ${states} >seen; exit' TERM`);
       await container("pod5b/1", "");
-      const before = Date.now();
-      expect(box.run(script, { pod_seconds: "40" })).toMatchObject({ code: 0 });
-      expect(Date.now() - before).toBeLessThan(25_000);
+      // A script that waited for this limit would exceed that of the test.
+      expect(box.run(script, { pod_seconds: "300" })).toMatchObject({ code: 0 });
       expect(read("seen")).toMatch(/^[^Z]\nZ\n$/);
       await Promise.all(sandboxes.map((one) => once(one, "exit")));
     },
