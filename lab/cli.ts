@@ -1,21 +1,23 @@
 /** `lab/run lab [COMMAND]`: the lab's commands. */
 import "../base/compileCache";
-import { readFileSync, rmSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { existsSync, readFileSync, rmSync } from "node:fs";
+import { resolve } from "node:path";
 import { messageOf } from "../contract/errors";
-import { attempt, handOver, run } from "../support/command";
+import { handOver, run } from "../support/command";
 import { ensureDirectories } from "./stack/environment";
-import { ensureEngine } from "./install/engine";
-import { ensureHosts, isUp, rebootHost, stopHosts } from "./machines/hosts";
+import { awaitAddOn, awaitEngine, awaitK0s, beginBuilds, stopBuilds } from "./install/background";
+import { ensureNix } from "./install/nix";
+import { ensureHosts, isUp, linkGuestPrograms, rebootHost, stopHosts } from "./machines/hosts";
 import { stopChartRepository, writeGitOpsTree } from "./standIns/gitops";
 import { linkPrograms, writeKubeconfig } from "./stack/kubeconfig";
-import { awaitAddOn, awaitK0s, beginK0s, stopMakingK0s } from "./kubernetes/background";
+import type { Edition } from "./kubernetes/programs";
+import { ensureKeyService, stopKeyService } from "./standIns/keyService";
 import { HOSTS, ensureNetwork, removeNetwork, type LabHost } from "./machines/network";
 import { testNewest } from "./newest/suite";
 import { serveObjects } from "./standIns/objectStore";
-import { cacheDirectory, checkout, labStack, stackOfLab, stateDirectory } from "./paths";
+import { cacheDirectory, labStack, stackOfLab, stateDirectory } from "./paths";
 import { ensurePlugins } from "./install/plugins";
-import { ensureSystemPackages, requireMachine } from "./install/prerequisites";
+import { ensureDebianPackages, requireMachine } from "./install/prerequisites";
 import { say, step } from "../support/progress";
 import { refuseRealK0s, upWithRealK0s } from "./realK0s/up";
 import { generateSdks } from "./install/sdk";
@@ -23,6 +25,7 @@ import { ensureAgent, sshCommand, sshTarget, writeSshConfig } from "./machines/s
 import { stopProcess } from "./machines/state";
 import { statusText } from "./machines/status";
 import { testDefault, testLab, testSoak } from "./suites/suite";
+import { removeStackFiles, resetLab } from "./stack/reset";
 import { bringUp, execute, gitOpsTree } from "./stack/up";
 import { testVms } from "./vms/suite";
 
@@ -39,13 +42,13 @@ const USAGE = `usage: npm run lab                              starts it, and br
        npm run lab -- gitops DIRECTORY          writes the lab's GitOps tree
        npm run lab -- object-store DIRECTORY    an S3-compatible store, until it is interrupted
        npm run lab -- sdk DIRECTORY MODULE      SDKs for Go and Python of the schema on stdin
+       npm run lab -- reset                     removes all VMs, their data and all stacks
        npm run lab -- down                      removes everything but caches and system packages`;
 
 async function up(): Promise<void> {
   refuseRealK0s();
-  await hostsUp();
-  say(`Bringing up stack ${labStack}`);
-  await bringUp();
+  await requireMachine();
+  await bringUp(startHosts);
 }
 
 function upWithK0s([path, ...more]: string[]): Promise<void> {
@@ -56,41 +59,52 @@ function upWithK0s([path, ...more]: string[]): Promise<void> {
 async function hostsUp(): Promise<void> {
   say("Preparing the lab");
   await requireMachine();
-  await ensureSystemPackages();
+  await startHosts("required");
+  say(`  up: ${HOSTS.map((host) => `${host.name} ${host.address}`).join(", ")}`);
+}
+
+/** The hosts need no program of the queue, so they boot while it builds Pulumi. */
+async function startHosts(edition: Edition): Promise<void> {
+  await ensureDebianPackages();
   ensureDirectories();
-  linkPrograms();
-  beginK0s();
-  await ensureEngine();
-  await ensurePlugins();
+  linkPrograms(edition);
+  beginBuilds(edition);
+  await ensureNix();
   await ensureNetwork();
   await ensureAgent();
+  await ensureKeyService();
   writeSshConfig();
-  await ensureHosts();
-  say(`  up: ${HOSTS.map((host) => `${host.name} ${host.address}`).join(", ")}`);
+  await ensureHosts(edition);
+  await awaitEngine();
+  await ensurePlugins();
+}
+
+/** For tests, which need the required versions, also in a lab that began with the older ones. */
+async function useRequiredK0s(): Promise<void> {
+  await awaitK0s();
+  if (!HOSTS.every(isUp)) return;
+  linkPrograms("required");
+  linkGuestPrograms("required");
 }
 
 async function down(): Promise<void> {
   await step("stopping the lab", async () => {
-    await stopMakingK0s();
+    await stopBuilds();
     await stopHosts();
     await stopProcess("ssh-agent", 5);
     await stopChartRepository();
+    await stopKeyService();
     await removeNetwork();
     await run(["rm", "-rf", "--one-file-system", stateDirectory]);
     await removeStackFiles();
+    if (labStack === stackOfLab(1)) rmSync(gitOpsTree, { recursive: true, force: true });
   });
   say(`  kept: system packages, the Nix store, and the cache ${cacheDirectory}`);
 }
 
-/** Files in the checkout that Pulumi and the program wrote for the lab's stack, unless in git. */
-async function removeStackFiles(): Promise<void> {
-  rmSync(join(checkout, ".site", labStack), { recursive: true, force: true });
-  if (labStack === stackOfLab(1)) rmSync(gitOpsTree, { recursive: true, force: true });
-  const settings = `Pulumi.${labStack}.yaml`;
-  const tracked = await attempt(["git", "ls-files", "--error-unmatch", settings], {
-    cwd: checkout,
-  });
-  if (tracked.code !== 0) rmSync(join(checkout, settings), { force: true });
+function reset(): Promise<void> {
+  if (!existsSync(stateDirectory)) throw new Error("the lab is not up. Start it: npm run lab");
+  return resetLab();
 }
 
 /** Writes the current kubeconfig of the stack first, for kubectl. */
@@ -157,12 +171,13 @@ const COMMANDS = new Map(
     ssh,
     status,
     reboot,
-    k0s: awaitK0s,
+    k0s: useRequiredK0s,
     flux: () => awaitAddOn("flux"),
     gitea: () => awaitAddOn("gitea"),
     gitops: gitOps,
     "object-store": objectStore,
     sdk,
+    reset,
     down,
     test: testDefault,
     "test-lab": testLab,

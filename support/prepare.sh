@@ -53,7 +53,7 @@ install_node() {
   partial=$(mktemp -d "$node_directory.XXXXXX")
   trap 'rm -rf "$partial"' EXIT
   npm install --prefix "$partial" --ignore-scripts --no-save --no-package-lock --no-audit \
-    --no-fund "node-$platform@$NODE_VERSION" >&2
+    --no-fund --loglevel=error "node-$platform@$NODE_VERSION" >&2
   made=$partial/node_modules/node-$platform
   # Headers to compile modules with, and manuals.
   rm -rf "$made/include" "$made/share"
@@ -69,7 +69,7 @@ ensure_dependencies() {
   if [ ! -e "$installed" ] || [ -n "$(find package-lock.json -newer "$installed")" ]; then
     echo "lab: npm ci" >&2
     # No dependency needs its script, and our own would compile without checking the types.
-    npm ci --ignore-scripts --no-audit --no-fund >&2
+    npm ci --ignore-scripts --no-audit --no-fund --loglevel=error >&2
     touch "$installed"
   fi
 }

@@ -4,9 +4,24 @@ import { setTimeout as pause } from "node:timers/promises";
 const STILL_SECONDS = 15;
 const FIRST_PAUSE_MS = 200;
 const LONGEST_PAUSE_MS = 1_000;
+const isLive = process.stderr.isTTY;
+/** Erases the line of the cursor. */
+const ERASE = isLive ? "\r\u001b[K" : "";
 
 export function say(text: string): void {
-  process.stderr.write(`${text}\n`);
+  process.stderr.write(`${ERASE}${text}\n`);
+}
+
+/** Replaces the last line of a terminal. It is cut, because a line that wraps would stay. */
+function showLive(text: string): void {
+  process.stderr.write(`${ERASE}${text.slice(0, (process.stderr.columns || 80) - 1)}`);
+}
+
+let leavesLines = true;
+
+/** From now on, a step shows itself only on a terminal, and only while it runs. */
+export function hideSteps(): void {
+  leavesLines = false;
 }
 
 /** Runs a step, with its elapsed time and `detail` on standard error. */
@@ -17,16 +32,13 @@ export async function step<T>(
 ): Promise<T> {
   const start = Date.now();
   const seconds = (): number => Math.round((Date.now() - start) / 1000);
-  const live = process.stderr.isTTY;
-  if (!live) say(`  ${title} ...`);
-  const timer = setInterval(
-    () => {
-      const text = `  ${title} ... ${seconds()} s${detail()}`;
-      if (live) process.stderr.write(`\r${text}`);
-      else say(text);
-    },
-    live ? 1000 : STILL_SECONDS * 1000,
-  );
+  const report = (): void => {
+    const text = `  ${title} ... ${seconds()} s${detail()}`;
+    if (isLive) showLive(text);
+    else if (leavesLines) say(text);
+  };
+  report();
+  const timer = setInterval(report, isLive ? 1000 : STILL_SECONDS * 1000);
   let end = "failed";
   try {
     const result = await action();
@@ -34,7 +46,8 @@ export async function step<T>(
     return result;
   } finally {
     clearInterval(timer);
-    say(`${live ? "\r" : ""}  ${title}: ${end}, ${seconds()} s`);
+    if (leavesLines || end === "failed") say(`  ${title}: ${end}, ${seconds()} s`);
+    else process.stderr.write(ERASE);
   }
 }
 

@@ -8,10 +8,10 @@ import { entryOf, passedEntries } from "./soak/record.mjs";
 const LONGEST = [
   "vms/volumes",
   "vms/qemu",
-  "hosts/goneAndMoved",
   "hosts/operators",
-  "vms/crashes",
-  "hosts/failures",
+  "hosts/firstSwitch",
+  "cli/copies",
+  "hosts/goneAndMoved",
 ].map((name) => `lab/${name}`);
 
 /** Of the other tests, those that start processes are the longest. */
@@ -24,15 +24,11 @@ const FOLDERS = ["scripts", "kube", "grpc", "unit/provider", "unit/components"];
  */
 const CLUSTERS = [
   "clusters/members",
-  "clusters/troubles",
-  "clusters/faults",
   "guides/firstCluster",
-  "clusters/stopped",
-  "networks/serviceAddresses",
-  "cli/copies",
+  "clusters/faults",
   "gitops/bootstrap",
-  "pulumi/releases",
   "clusters/founding",
+  "pulumi/releases",
   "clusters/crashes",
 ].map((name) => `lab/${name}`);
 

@@ -89,6 +89,11 @@ export function makeDebianRoot(machines: string, packages: readonly string[]): P
   );
 }
 
+/** Unpacks a package and its dependencies into `root`, without running their scripts. */
+export async function extractPackage(name: string, root: string): Promise<void> {
+  await run(["mmdebstrap", "--quiet", "--variant=extract", `--include=${name}`, SUITE, root]);
+}
+
 /** Each runs a program of `root` with its loader and libraries, which the machine may lack. */
 export function writeLaunchers(bin: string, root: string, programs: readonly string[]): void {
   for (const program of programs) {

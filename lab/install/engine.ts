@@ -33,14 +33,14 @@ const modules = {
     module: "programs",
     package: `${ENGINE_MODULE}/cmd/pulumi`,
     binary: "pulumi",
-    duration: "5 to 10 minutes on 2 cores",
+    duration: "5 minutes on 2 cores",
   },
   "language-nodejs": {
     version: LANGUAGE_HOST_VERSION,
     module: "engine/language-nodejs",
     package: `${SDK_MODULE}/nodejs/cmd/pulumi-language-nodejs`,
     binary: "pulumi-language-nodejs",
-    duration: "1 to 2 minutes",
+    duration: "a minute",
   },
 } as const;
 type ModuleName = keyof typeof modules;
@@ -83,6 +83,8 @@ const has = (program: string): boolean =>
 export async function engineIsPossible(): Promise<boolean> {
   return has("pulumi") || isOnPath("go") || (await installerScript()) !== undefined;
 }
+
+export const hasEngine = (): boolean => has("pulumi") && has("pulumi-language-nodejs");
 
 export async function ensureEngine(): Promise<void> {
   if (has("pulumi") || (await install())) {
@@ -136,13 +138,18 @@ async function installerScript(): Promise<string | undefined> {
 
 async function build(name: ModuleName): Promise<void> {
   const { version, package: source, binary, duration } = modules[name];
+  let compiled = 0;
+  const options = { linked: { [VERSION_VARIABLE]: version }, onPackage: () => (compiled += 1) };
   await makeOnce(builtDirectory(name), (partial) =>
-    step(`building ${binary} ${version} from its Go module (takes ${duration})`, async () => {
-      mkdirSync(partial, { recursive: true });
-      const linked = { [VERSION_VARIABLE]: version };
-      await goBuild(moduleDirectory(name), source, join(partial, binary), { linked });
-      if (name === "language-nodejs") wrapLanguageHost(partial);
-    }),
+    step(
+      `building ${binary} ${version} (takes ${duration})`,
+      async () => {
+        mkdirSync(partial, { recursive: true });
+        await goBuild(moduleDirectory(name), source, join(partial, binary), options);
+        if (name === "language-nodejs") wrapLanguageHost(partial);
+      },
+      () => `, ${compiled} packages compiled`,
+    ),
   );
 }
 

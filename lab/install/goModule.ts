@@ -38,17 +38,54 @@ export interface BuildOptions {
   linked?: Readonly<Record<string, string>>;
   /** With build tags the program is built with C. */
   tags?: readonly string[];
-  /** Other work on this machine comes first. */
-  lowPriority?: boolean;
   /** Gets the name of each package that is compiled. */
   onPackage?: (name: string) => void;
 }
 
-/** Go's cache depends on them. The linker drops debug data, so the compiler need not make it. */
-export const COMPILER_FLAGS: readonly string[] = ["-trimpath", "-gcflags=all=-dwarf=false"];
+/**
+ * The packages in which the programs spend their time. Only they are optimized. Most of the other
+ * code never runs in the lab, such as the clients of clouds, and compiles faster without.
+ */
+const OPTIMIZED = [
+  "std",
+  "golang.org/x/...",
+  "google.golang.org/protobuf/...",
+  "google.golang.org/grpc/...",
+  // JSON and YAML.
+  "github.com/json-iterator/...",
+  "github.com/modern-go/...",
+  "github.com/segmentio/...",
+  "go.yaml.in/...",
+  "gopkg.in/...",
+  "sigs.k8s.io/json/...",
+  "sigs.k8s.io/yaml/...",
+  // The path of a request through the API server.
+  "sigs.k8s.io/structured-merge-diff/...",
+  "go.etcd.io/...",
+  "k8s.io/apimachinery/...",
+  "k8s.io/apiserver/pkg/endpoints/...",
+  "k8s.io/apiserver/pkg/storage/...",
+  "k8s.io/kube-openapi/...",
+  // The path of a resource through Pulumi's engine.
+  "github.com/pulumi/pulumi/sdk/v3/go/common/...",
+  "github.com/pulumi/pulumi/pkg/v3/engine/...",
+  "github.com/pulumi/pulumi/pkg/v3/resource/...",
+];
 
-const LOW_PRIORITY = ["nice", "-n", "19", "ionice", "-c", "3"];
-/** On a machine where everything else comes first. */
+/**
+ * The flags of all builds. Go's cache depends on them. The linker drops debug data, so the compiler
+ * need not make it. For each package, the last pattern that matches counts.
+ */
+export const COMPILER_FLAGS: readonly string[] = [
+  "-trimpath",
+  "-gcflags=all=-dwarf=false -N -l",
+  ...OPTIMIZED.map((pattern) => `-gcflags=${pattern}=-dwarf=false`),
+];
+
+/** The compiler collects garbage only when it has used this much memory. */
+const RARE_COLLECTIONS = { GOGC: "off", GOMEMLIMIT: "1536MiB" };
+
+/** Enough for a build in the background of a busy machine. */
 const TIMEOUT_SECONDS = 4 * 3600;
 
 /** Builds the package `name`, as the module in a directory sees it. */
@@ -63,15 +100,14 @@ export async function goBuild(
       `cannot build ${output}: there is no Go on PATH. See https://go.dev/doc/install`,
     );
   }
-  const { linked = {}, tags, lowPriority = false, onPackage } = options;
+  const { linked = {}, tags, onPackage } = options;
   const set = Object.entries(linked).map(([variable, text]) => ` -X ${variable}=${text}`);
   const flags = ["-v", ...COMPILER_FLAGS, "-buildvcs=false", "-ldflags", `-s -w${set.join("")}`];
   if (tags !== undefined) flags.push("-tags", tags.join(" "));
   const command = ["go", "build", ...flags, "-o", output, name];
-  const result = await attemptGo([...(lowPriority ? LOW_PRIORITY : []), ...command], {
+  const result = await attemptGo(command, {
     cwd: module,
-    // The compiler collects less garbage, for more memory.
-    env: { ...process.env, CGO_ENABLED: tags === undefined ? "0" : "1", GOGC: "400" },
+    env: { ...process.env, CGO_ENABLED: tags === undefined ? "0" : "1", ...RARE_COLLECTIONS },
     timeoutSeconds: TIMEOUT_SECONDS,
     onStderr: (text) => {
       for (const line of text.split("\n")) if (/^[\w./-]+$/.test(line)) onPackage?.(line);

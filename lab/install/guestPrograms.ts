@@ -13,13 +13,14 @@ import { mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:
 import { basename, join } from "node:path";
 import { script } from "../../clients/ssh/script";
 import { addOnDirectory, k0sDirectory } from "../kubernetes/ensure";
+import type { Edition } from "../kubernetes/programs";
 
 /** Brings the programs below the root of a host up to date. Its running guests see them too. */
-export function ensureGuestPrograms(root: string): void {
+export function ensureGuestPrograms(root: string, edition: Edition): void {
   const programs = join(root, "usr", "local", "lib", "pulumi-microvm-lab", "programs");
   mkdirSync(programs, { recursive: true });
   const targets = {
-    k0s: k0sDirectory(),
+    k0s: k0sDirectory(edition),
     flux: addOnDirectory("flux"),
     gitea: addOnDirectory("gitea"),
   };

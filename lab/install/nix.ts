@@ -3,8 +3,7 @@ import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { OLDEST_NIX, tooOld, versionOf } from "../../cli/doctor/local";
 import { makeOnce } from "../../support/cache";
-import { run } from "../../support/command";
-import { SUITE, writeLaunchers } from "./debian";
+import { SUITE, extractPackage, writeLaunchers } from "./debian";
 import { cacheDirectory } from "../paths";
 import { step } from "../../support/progress";
 
@@ -17,8 +16,7 @@ export async function ensureNix(): Promise<void> {
   await makeOnce(directory, (partial) =>
     step(`unpacking the Nix of Debian ${SUITE}`, async () => {
       mkdirSync(join(partial, "bin"), { recursive: true });
-      const options = ["--quiet", "--variant=extract", "--include=nix-bin"];
-      await run(["mmdebstrap", ...options, SUITE, join(partial, "root")]);
+      await extractPackage("nix-bin", join(partial, "root"));
       writeLaunchers(join(partial, "bin"), join(partial, "root"), NIX_PROGRAMS);
     }),
   );

@@ -88,7 +88,7 @@ async function download(plugin: Plugin, partial: string): Promise<void> {
   if (answer.code === 0 && existsSync(downloaded)) {
     cpSync(downloaded, partial, { recursive: true });
   } else {
-    say("  the download failed: the lab uses its own build or stand-in");
+    say(`  the plugin ${plugin} cannot be downloaded: the lab uses its own`);
     mkdirSync(partial, { recursive: true });
     writeFileSync(join(partial, ABSENT), answer.stderr);
   }

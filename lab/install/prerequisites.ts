@@ -44,7 +44,7 @@ export async function ensureSystemPackages(): Promise<void> {
   await ensureNix();
 }
 
-async function ensureDebianPackages(): Promise<void> {
+export async function ensureDebianPackages(): Promise<void> {
   const missing = await missingPackages();
   if (missing.length === 0) return;
   say(`  installing system packages with apt-get: ${missing.join(" ")}`);

@@ -99,7 +99,8 @@ func runController(ctx context.Context, args []string) error {
 		return err
 	}
 	defer cleanup()
-	logInfo("k0s", "the lab's stand-in reports version %s; its Kubernetes is v1.36.3", version())
+	logInfo("k0s", "the lab's stand-in reports version %s; its Kubernetes is %s",
+		version(), kubernetesVersion)
 
 	running, cancel := context.WithCancel(ctx)
 	defer cancel()

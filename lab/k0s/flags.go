@@ -98,6 +98,19 @@ func version() string {
 	return "v1.36.3+k0s.2"
 }
 
+// kubernetesVersion is the version of the programs beside this one. The lab sets it at link time.
+var kubernetesVersion = "v1.36.3"
+
+// kubeletVersion returns what a Node reports. It begins with the version of k0s, which the provider
+// reads from it. If another Kubernetes runs, it names that too: v1.36.3+k0s.runs-v1.34.3.
+func kubeletVersion() string {
+	stated, _, _ := strings.Cut(version(), "+")
+	if stated == kubernetesVersion {
+		return stated + "+k0s"
+	}
+	return stated + "+k0s.runs-" + kubernetesVersion
+}
+
 // minor returns the version of Kubernetes as MAJOR.MINOR.
 func minor() string {
 	parts := strings.SplitN(strings.TrimPrefix(version(), "v"), ".", 3)

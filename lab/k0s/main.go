@@ -3,8 +3,8 @@
 // kube-controller-manager and kube-scheduler. It follows k0s v1.36.3+k0s.2: its source, which the
 // comments name by path, and what was observed of it. `npm run contract -- k0s` compares the two.
 //
-// It reports the version of LAB_K0S_VERSION (default v1.36.3+k0s.2). There is only one build of
-// Kubernetes in the lab, so the API server reports v1.36.3 in any case.
+// It reports the version of LAB_K0S_VERSION (default v1.36.3+k0s.2). The API server reports its own
+// version in any case, and a Node names both if they differ.
 //
 // It finds the programs etcd, kube-* and kwok beside itself, else on PATH, as a k0s does that was
 // built without embedded programs (pkg/assets/stage.go).

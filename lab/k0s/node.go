@@ -277,7 +277,7 @@ func nodeStatus(server string) (object, error) {
 		"nodeInfo": object{
 			"machineID": id, "systemUUID": id, "bootID": strings.TrimSpace(string(boot)),
 			"kernelVersion": "lab", "osImage": "lab", "containerRuntimeVersion": "kwok://lab",
-			"kubeletVersion":  strings.Split(version(), "+")[0] + "+k0s",
+			"kubeletVersion":  kubeletVersion(),
 			"operatingSystem": "linux", "architecture": runtime.GOARCH, "kubeProxyVersion": "",
 		},
 	}, nil

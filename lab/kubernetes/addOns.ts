@@ -30,7 +30,7 @@ export const FLUX: Source = {
       { module: `github.com/fluxcd/${program}`, directory: "config/crd/bases" },
     ]),
   ),
-  minutes: 16,
+  minutes: 6,
 };
 
 const FLUX_CLI_VERSION = "2.8.8";

@@ -1,4 +1,4 @@
-/** Builds programs from Go modules, with low priority and progress. */
+/** Builds programs from Go modules, and reports the progress. */
 import { mkdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { run } from "../../support/command";
@@ -15,12 +15,10 @@ export async function buildSource(source: Source, directory: string): Promise<vo
   const options = {
     linked,
     ...(tags === undefined ? {} : { tags }),
-    lowPriority: true,
     onPackage: (name: string) => compiled.add(name),
   };
   await step(
-    `building ${programs.join(", ")} ${version} from Go modules ` +
-      `(takes ${minutes} minutes of processor time)`,
+    `building ${source.name} ${version} (takes ${minutes} minutes of processor time)`,
     async () => {
       for (const [index, name] of packages.entries()) {
         // The name of a package is not always the name of its program.

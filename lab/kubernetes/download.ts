@@ -35,6 +35,15 @@ export async function download(source: Source, directory: string): Promise<void>
   for (const program of programs) chmodSync(join(directory, program), 0o755);
 }
 
+/** Whether the server of a release answers with its checksums. */
+export function isPublished({ release, programs: [first = ""] }: Source): Promise<boolean> {
+  if (release === undefined) return Promise.resolve(false);
+  return text(release.kind === "files" ? release.sumUrl(first) : release.sumsUrl).then(
+    () => true,
+    () => false,
+  );
+}
+
 /** The checksum of a file, from a list of checksums or from a text with only this one. */
 export function parseSum(sums: string, file: string): string {
   const lines = sums.split("\n").map((line) => line.trim().split(/\s+\*?/));

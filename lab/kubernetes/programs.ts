@@ -25,6 +25,8 @@ export interface Source {
   release?: Release;
   /** Name and version of the package on conda-forge. */
   condaPackage?: string;
+  /** The package of Debian that has the programs. */
+  debianPackage?: string;
 }
 
 /** An official release with published checksums. */
@@ -49,6 +51,11 @@ const etcdRelease = `https://github.com/etcd-io/etcd/releases/download/v${ETCD}`
 const helmArchive = `https://get.helm.sh/helm-v${HELM}-linux-amd64.tar.gz`;
 const kubernetesVersion = "k8s.io/component-base/version";
 
+const CONTROL_PLANE = ["kube-apiserver", "kube-controller-manager", "kube-scheduler"];
+
+const kubernetesVersionCommand = (program: string): string[] =>
+  program.endsWith("kubectl") ? [program, "version", "--client"] : [program, "--version"];
+
 export const SOURCES: readonly Source[] = [
   {
     name: "etcd",
@@ -68,20 +75,17 @@ export const SOURCES: readonly Source[] = [
   {
     name: "kubernetes",
     version: KUBERNETES,
-    programs: ["kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubectl"],
-    versionOf: (program) =>
-      program === "kubectl" ? [program, "version", "--client"] : [program, "--version"],
+    programs: [...CONTROL_PLANE, "kubectl"],
+    versionOf: kubernetesVersionCommand,
     accepted: /^(Kubernetes|Client Version:) v1\.36\.\d+$/m,
-    packages: ["kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubectl"].map(
-      (program) => `k8s.io/kubernetes/cmd/${program}`,
-    ),
+    packages: [...CONTROL_PLANE, "kubectl"].map((program) => `k8s.io/kubernetes/cmd/${program}`),
     // Clients cannot parse the version that is in the module.
     linked: {
       [`${kubernetesVersion}.gitVersion`]: `v${KUBERNETES}`,
       [`${kubernetesVersion}.gitMajor`]: "1",
       [`${kubernetesVersion}.gitMinor`]: "36",
     },
-    minutes: 17,
+    minutes: 10,
     release: {
       kind: "files",
       url: kubernetesUrl,
@@ -117,6 +121,46 @@ export const SOURCES: readonly Source[] = [
     condaPackage: "kubernetes-helm=4.2",
   },
 ];
+
+/** The newest Kubernetes of conda-forge. */
+export const OLDER_KUBERNETES = "1.34.3";
+
+const fromConda = (name: string, programs: readonly string[]): Source => ({
+  name,
+  version: OLDER_KUBERNETES,
+  programs,
+  versionOf: kubernetesVersionCommand,
+  accepted: /^(Kubernetes|Client Version:) v1\.34\./m,
+  packages: [],
+  linked: {},
+  minutes: 0,
+  condaPackage: `${name}=${OLDER_KUBERNETES}`,
+});
+
+/** Packages that install in seconds, in place of the two sources that take longest to build. */
+const OLDER_SOURCES: readonly Source[] = [
+  {
+    name: "etcd",
+    version: "3.5",
+    programs: ["etcd"],
+    versionOf: (program) => [program, "--version"],
+    packages: [],
+    linked: {},
+    minutes: 0,
+    debianPackage: "etcd-server",
+  },
+  fromConda("kubernetes-server", CONTROL_PLANE),
+  fromConda("kubernetes-client", ["kubectl"]),
+  ...SOURCES.filter(({ name }) => name !== "etcd" && name !== "kubernetes"),
+];
+
+/** Tests have the required versions. Only `npm run lab` may take the older ones. */
+export type Edition = "required" | "older";
+
+export const EDITIONS: Readonly<Record<Edition, readonly Source[]>> = {
+  required: SOURCES,
+  older: OLDER_SOURCES,
+};
 
 /**
  * The Go module of most programs. With the same versions of the modules that they share,

@@ -10,6 +10,7 @@ import { debianRoot } from "../install/debian";
 import { ensureGuestPrograms } from "../install/guestPrograms";
 import { labKey } from "./keys";
 import { kubernetesDirectory } from "../kubernetes/ensure";
+import type { Edition } from "../kubernetes/programs";
 import { forgetMachine, removeGroup } from "./leftovers";
 import { HOSTS, forgetHostLinks, namespaceOf, type LabHost } from "./network";
 import { directoryOf, labSource } from "../paths";
@@ -32,19 +33,22 @@ const UNIT_SCRIPTS = {
 const processOf = (host: LabHost): string => `host ${host.name}`;
 
 /** Makes and boots the missing hosts, and waits until each one is up. */
-export async function ensureHosts(): Promise<void> {
+export async function ensureHosts(edition: Edition): Promise<void> {
   allowWatches();
   const debian = await debianRoot();
-  for (const host of HOSTS) {
-    await ensureRoot(host, debian);
-    ensureGuestPrograms(join(directoryOf(host), "root"));
-  }
+  for (const host of HOSTS) await ensureRoot(host, debian);
+  linkGuestPrograms(edition);
   await Promise.all(
     HOSTS.map(async (host) => {
       if (isUp(host)) await awaitReady(host);
       else await step(`booting ${host.name}`, () => boot(host, debian));
     }),
   );
+}
+
+/** Gives the guests these programs. A k0s that runs keeps its own until it restarts. */
+export function linkGuestPrograms(edition: Edition): void {
+  for (const host of HOSTS) ensureGuestPrograms(join(directoryOf(host), "root"), edition);
 }
 
 /**
@@ -67,6 +71,16 @@ function allowWatches(): void {
 export async function rebootHost(host: LabHost, hard: boolean): Promise<void> {
   const debian = await debianRoot();
   await step(`stopping ${host.name}`, () => stop(host, hard ? 0 : POWER_OFF_SECONDS));
+  await step(`booting ${host.name}`, () => boot(host, debian));
+}
+
+/** Replaces a host by a new one, with its first system and an empty Nix store. */
+export async function renewHost(host: LabHost): Promise<void> {
+  const debian = await debianRoot();
+  await stop(host, 0);
+  await run(["rm", "-rf", "--one-file-system", directoryOf(host)]);
+  await ensureRoot(host, debian);
+  ensureGuestPrograms(join(directoryOf(host), "root"), "required");
   await step(`booting ${host.name}`, () => boot(host, debian));
 }
 

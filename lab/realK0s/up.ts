@@ -4,7 +4,7 @@ import { join, resolve } from "node:path";
 import { attempt, failure } from "../../support/command";
 import { labEnvironment } from "../stack/environment";
 import { writeKubeconfig } from "../stack/kubeconfig";
-import { awaitK0s } from "../kubernetes/background";
+import { awaitK0s } from "../install/background";
 import { inOperator } from "../machines/network";
 import { labStack, stateDirectory } from "../paths";
 import { say, step, waitFor } from "../../support/progress";

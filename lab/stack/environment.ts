@@ -1,18 +1,22 @@
 /** The environment of the lab's commands: its own Pulumi home, backend, SSH agent and Nix. */
-import { chmodSync, mkdirSync, statSync } from "node:fs";
+import { chmodSync, existsSync, mkdirSync, statSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { compileCacheDirectory } from "../../base/compileCache";
 import { pathWithEngine } from "../install/engine";
 import { cacheDirectory, labSource, stateDirectory } from "../paths";
 import { agentSocket } from "../machines/ssh";
+import { KEY_SERVICE_SETTINGS } from "../standIns/keyService";
 
 export const pulumiHome = join(stateDirectory, "pulumi");
 /** The state of the lab's stacks, as Pulumi's backend for files keeps it. */
 export const backend = join(stateDirectory, "backend");
 /** Programs of the lab that its commands find. */
 export const programDirectory = join(stateDirectory, "bin");
+/** For the temporary files of its commands. Tests search it for secrets. */
+export const temporaryDirectory = join(stateDirectory, "tmp");
 export const kubeconfigFile = join(stateDirectory, "kubeconfig");
 
+const OWN_TEMPORARY_FILES = { TMPDIR: temporaryDirectory, XDG_RUNTIME_DIR: temporaryDirectory };
 const SETGID = 0o2000;
 
 export function ensureDirectories(): void {
@@ -20,7 +24,7 @@ export function ensureDirectories(): void {
   mkdirSync(cacheDirectory, { recursive: true });
   // The hosts' roots would inherit the bit, and Nix forbids a build to set it.
   for (const one of [stateDirectory, cacheDirectory]) chmodSync(one, statSync(one).mode & ~SETGID);
-  for (const directory of [pulumiHome, backend, programDirectory])
+  for (const directory of [pulumiHome, backend, programDirectory, temporaryDirectory])
     mkdirSync(directory, { recursive: true });
 }
 
@@ -32,11 +36,14 @@ export function labEnvironment(): NodeJS.ProcessEnv {
     // Pulumi's processes live for seconds. Garbage collection would cost more than it saves.
     GOGC: "400",
     PATH: [programDirectory, pathWithEngine()].join(delimiter),
+    // The contract suites run without a lab, and the lab of an older release has no such directory.
+    ...(existsSync(temporaryDirectory) && OWN_TEMPORARY_FILES),
     KUBECONFIG: kubeconfigFile,
     PULUMI_HOME: pulumiHome,
     PULUMI_BACKEND_URL: `file://${backend}`,
     // The lab's stacks have no real secrets.
     PULUMI_CONFIG_PASSPHRASE: "lab",
+    ...KEY_SERVICE_SETTINGS,
     PULUMI_SKIP_UPDATE_CHECK: "true",
     // lab/install/plugins.ts has installed what is available. Otherwise each command would try to
     // download the rest again.

@@ -1,45 +1,73 @@
 /** `npm run lab` once the hosts are up: the VMs, their cluster, and then the add-ons and Flux. */
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { handOver, run } from "../../support/command";
-import { labEnvironment } from "./environment";
-import { ensureChartRepository, ensureGitOpsRepository } from "../standIns/gitops";
-import { writeKubeconfig } from "./kubeconfig";
-import { awaitAddOn, awaitK0s } from "../kubernetes/background";
+import { plural } from "../../contract/plural";
+import { attempt, handOver, run } from "../../support/command";
+import { hideSteps, say, step } from "../../support/progress";
+import { awaitAddOn, awaitK0s, hasAddOn, hasK0s } from "../install/background";
+import { hasEngine } from "../install/engine";
+import { quickestEdition } from "../kubernetes/ensure";
+import { OLDER_KUBERNETES, type Edition } from "../kubernetes/programs";
 import { inOperator } from "../machines/network";
 import { checkout, labSource, labStack, stateDirectory } from "../paths";
-import { say } from "../../support/progress";
+import { ensureChartRepository, ensureGitOpsRepository } from "../standIns/gitops";
+import { labEnvironment } from "./environment";
+import { writeKubeconfig } from "./kubeconfig";
 import { siteWithoutAddOns } from "./site";
-import { statusText } from "../machines/status";
 
 /** As in stacks/lab.yaml. */
 export const gitOpsTree = join(checkout, ".site", "gitops");
 
 /** Exists once the add-ons were begun. From then on, the site without them would remove them. */
-const addOnsBegun = join(stateDirectory, "add-ons-begun");
+export const addOnsBegun = join(stateDirectory, "add-ons-begun");
 
 const WITHOUT_CLUSTER = ["--exclude", "**microvm:index:K0s*::*", "--exclude-dependents"];
 const FLUX_KINDS = ["kustomizations", "helmreleases"];
-const LAB = "npm run --silent lab --";
+const UP = ["pulumi-microvm", "--stack", labStack, "up", "--yes"];
+const LAB = "npm run -s lab --";
+
+/** Minutes on two cores, for the estimates. Without the internet, the programs are built. */
+const BUILD_MINUTES = { engine: 8, older: 3, required: 10, flux: 4 };
+const STAGE_MINUTES = 1;
+const LIMIT_SECONDS = 3600;
 
 const NEXT = `
-What to try next:
-  ${LAB} exec pulumi preview          nothing to do
-  ${LAB} exec kubectl get helmreleases --all-namespaces
-  ${LAB} ssh hv1 systemctl list-units 'microvm@*'
-  edit stacks/lab.yaml, or commit in .site/gitops, then: ${LAB} exec pulumi up
-  npm run lab -- reboot hv1                            its VMs come back
-  npm run lab -- down`;
+Three things to try:
+  1. Restart a worker. In stacks/lab.yaml, give kw2 "memory: 256MiB", then:
+       ${LAB} exec pulumi-microvm up
+  2. Cause drift, and see it:
+       ${LAB} ssh hv2 systemctl stop microvm@kw2
+       ${LAB} exec pulumi-microvm status
+  3. Change an app. Edit .site/gitops/apps/hello.yaml, commit there, then:
+       ${LAB} exec pulumi-microvm up
+To remove the lab: npm run lab -- down`;
 
 /** Each stage can be used while the programs of the next one are still being built. */
-export async function bringUp(): Promise<void> {
-  await show("pulumi", "stack", "select", "--create", labStack);
-  if (!existsSync(addOnsBegun)) {
-    await startVms();
-    await foundCluster();
+export async function bringUp(startHosts: (edition: Edition) => Promise<void>): Promise<void> {
+  hideSteps();
+  const edition = await quickestEdition();
+  const isNew = !existsSync(addOnsBegun);
+  announce(1, "hypervisors and VMs", hasEngine() ? 0 : BUILD_MINUTES.engine);
+  await startHosts(edition);
+  await quietly("pulumi", "stack", "select", "--create", labStack);
+  if (isNew) await startVms();
+
+  announce(2, "the cluster", hasK0s(edition) ? 0 : BUILD_MINUTES[edition]);
+  if (edition === "older") {
+    say("  The required Kubernetes cannot be downloaded. To save its build, this lab");
+    say(`  runs ${OLDER_KUBERNETES} of conda-forge, with the etcd of Debian.`);
   }
+  await awaitK0s(edition);
+  if (isNew) await foundCluster();
+
+  announce(3, "add-ons, Gitea and Flux", hasAddOn("flux") ? 0 : BUILD_MINUTES.flux);
   await handOverToFlux();
   process.stdout.write(`${NEXT}\n`);
+}
+
+function announce(stage: number, what: string, buildMinutes: number): void {
+  const withBuilds = buildMinutes === 0 ? "" : `, or ${STAGE_MINUTES + buildMinutes} with builds`;
+  say(`\nStage ${stage} of 3: ${what} (about ${plural(STAGE_MINUTES, "minute")}${withBuilds})`);
 }
 
 async function startVms(): Promise<void> {
@@ -48,21 +76,18 @@ async function startVms(): Promise<void> {
   site.set("flake", `path:${join(labSource, "flake")}`);
   writeFileSync(file, site.toString());
   await configure("site", file);
-  await pulumiUp(...WITHOUT_CLUSTER);
-  process.stdout.write(`\n${await statusText()}\n`);
-  say(`Stage 1 of 3: the VMs run. In another terminal: ${LAB} ssh kw1`);
+  say("$ pulumi-microvm up");
+  await show(...UP, "--", ...WITHOUT_CLUSTER);
+  say(`The VMs run. In another terminal: ${LAB} ssh kw1`);
 }
 
 async function foundCluster(): Promise<void> {
-  await awaitK0s();
-  await pulumiUp();
+  await step("founding the cluster", () => pulumiUp());
   await writeKubeconfig();
   await show("kubectl", "get", "nodes");
-  say(`Stage 2 of 3: the cluster runs. In another terminal: ${LAB} exec kubectl get nodes`);
 }
 
 async function handOverToFlux(): Promise<void> {
-  await awaitK0s();
   await awaitAddOn("flux");
   await awaitAddOn("gitea");
   await ensureGitOpsRepository(gitOpsTree);
@@ -71,20 +96,27 @@ async function handOverToFlux(): Promise<void> {
   await configure("giteaPassword", "lab-password", "--secret");
   await configure("site", join("stacks", "lab.yaml"));
   writeFileSync(addOnsBegun, "");
-  await pulumiUp();
+  await step("installing the add-ons", () => pulumiUp());
   await writeKubeconfig();
   // In this order, because the Kustomizations create the HelmReleases.
   for (const kind of FLUX_KINDS) {
-    await show("kubectl", "wait", "--for=condition=Ready", kind, "-A", "--all", "--timeout=10m");
+    const wait = ["wait", "--for=condition=Ready", kind, "-A", "--all", "--timeout=10m"];
+    await step(`waiting for Flux's ${kind}`, () => quietly("kubectl", ...wait));
   }
-  // Records in the stack's outputs that Flux has taken the add-ons over.
-  await pulumiUp("--skip-preview", "--suppress-outputs");
-  await show("kubectl", "get", FLUX_KINDS.join(","), "-A");
-  say("Stage 3 of 3: Flux runs the cluster from the repository in its Gitea.");
+  await step("recording that Flux has taken over", () => pulumiUp());
+  say("Flux runs the cluster from the repository in its Gitea.");
 }
 
-const pulumiUp = (...more: string[]): Promise<void> =>
-  show("pulumi", "up", "--yes", "--stack", labStack, ...more);
+const pulumiUp = (): Promise<string> =>
+  quietly("pulumi", "up", "--yes", "--skip-preview", "--stack", labStack);
+
+/** Runs a command of the operator, and shows its output only if it fails. */
+async function quietly(...command: string[]): Promise<string> {
+  const options = { cwd: checkout, env: labEnvironment(), timeoutSeconds: LIMIT_SECONDS };
+  const { code, stdout, stderr } = await attempt(inOperator(command), options);
+  if (code === 0) return stdout;
+  throw new Error(`${command.slice(0, 2).join(" ")} failed with code ${code}:\n${stdout}${stderr}`);
+}
 
 export async function configure(key: string, value: string, ...more: string[]): Promise<void> {
   const command = ["pulumi", "config", "set", "--stack", labStack, ...more, key];

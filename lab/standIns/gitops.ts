@@ -1,15 +1,13 @@
 /** The lab's GitOps tree, which is lab/gitops with Flux's own manifests, and Gitea's chart. */
-import { spawn } from "node:child_process";
 import { cpSync, mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { makeOnce } from "../../support/cache";
-import { attempt, failure, run } from "../../support/command";
+import { run } from "../../support/command";
 import { labEnvironment } from "../stack/environment";
-import { awaitAddOn } from "../kubernetes/background";
-import { inOperator } from "../machines/network";
+import { awaitAddOn } from "../install/background";
 import { labSource, stateDirectory } from "../paths";
-import { waitFor } from "../../support/progress";
-import { recordProcess, runningProcess, stopProcess } from "../machines/state";
+import { stopProcess } from "../machines/state";
+import { ensureServer } from "./server";
 
 /** As in stacks/lab.yaml. */
 const CHART_PORT = 18_878;
@@ -47,18 +45,8 @@ export async function ensureChartRepository(): Promise<void> {
   const chart = join(labSource, "gitops", "charts", "gitea");
   await run(["helm", "package", chart, "--destination", charts], options);
   await run(["helm", "repo", "index", charts], options);
-  if (runningProcess(CHART_SERVER) !== undefined) return;
-  const server = [process.execPath, join(labSource, "standIns", "chartRepository.mjs")];
-  const [program = "", ...words] = inOperator([...server, charts, String(CHART_PORT)]);
-  const started = spawn(program, words, { detached: true, stdio: "ignore" });
-  started.unref();
-  recordProcess(CHART_SERVER, started.pid);
   const index = `http://127.0.0.1:${CHART_PORT}/index.yaml`;
-  const ask = inOperator(["curl", "--fail", "--silent", "--noproxy", "*", index]);
-  await waitFor("the lab's chart repository", 60, async () => {
-    const answer = await attempt(ask);
-    return answer.code === 0 ? undefined : failure(ask, answer);
-  });
+  await ensureServer(CHART_SERVER, ["chartRepository.mjs", charts, String(CHART_PORT)], index);
 }
 
 export const stopChartRepository = (): Promise<void> => stopProcess(CHART_SERVER, 5);

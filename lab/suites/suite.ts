@@ -3,7 +3,9 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "no
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { z } from "zod";
+import { messageOf } from "../../contract/errors";
 import { CANCELLED, attempt, handOver } from "../../support/command";
+import { ADD_ONS, ensureAddOn } from "../kubernetes/ensure";
 import { isUp } from "../machines/hosts";
 import { runTests } from "./jestRun";
 import { summed, total } from "../../support/results";
@@ -80,7 +82,9 @@ export async function testLab(): Promise<number> {
   const processes = runTests([PROCESSES], { env: {} });
   if (CANCELLED.includes((await processes).code)) return summed(processes);
   // The suite of k0s builds Kubernetes and runs several API servers: too much beside the scenarios.
-  const checks = Promise.all([verifyNixAndGo(), contract("k0s")]).then(total);
+  const checks = Promise.all([verifyNixAndGo(), contract("k0s")])
+    .then(total)
+    .then(withAddOns);
   const beside = after(checks).then((ended) => (ended.code === 0 ? lightContracts() : ended));
   // Jest reports the tests with other titles as skipped.
   const guards = runTests([GUARDS], { env: { TEST_GUARDS: "1" } }).then((result) => ({
@@ -126,6 +130,17 @@ export async function testSoak(words: readonly string[]): Promise<number> {
   );
   if (code === 0 && words.length === 0) rmSync(record, { force: true });
   return code;
+}
+
+/** Waits for the last builds. Beside them, the scenarios would reach their time limits. */
+async function withAddOns(checks: Result): Promise<Result> {
+  if (CANCELLED.includes(checks.code)) return checks;
+  try {
+    for (const addOn of ADD_ONS) await ensureAddOn(addOn);
+    return checks;
+  } catch (error) {
+    return total([checks, { passed: 0, failed: 1, causes: [messageOf(error)], code: 1 }]);
+  }
 }
 
 /** The suites that start no cluster of several controllers. */
@@ -220,7 +235,10 @@ async function inLabs(choice: Choice, checks: Promise<Result>, beside = checks):
     await labCommand(["down"], ours);
     rmSync(inTests, { force: true });
     const [first] = labs;
-    if (isKept && first !== undefined) await labCommand([], [first]);
+    if (isKept && first !== undefined) {
+      await labCommand(["reset"], [first]);
+      await labCommand([], [first]);
+    }
   }
 }
 

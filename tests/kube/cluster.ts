@@ -2,12 +2,12 @@
  * A real API server with a real etcd, and the real Helm of the lab's cache. Nothing else runs: no
  * controllers, so workloads get a status only by `settle`.
  */
-import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 import { ApiServer } from "../../lab/kubernetes/apiServer";
+import { ensureKubernetes } from "../../lab/kubernetes/ensure";
 import { ClusterAccess } from "../../clients/k0s/access";
 import { clusterSchema } from "../../contract/resources/config";
 import { newestDirectory } from "../../lab/paths";
@@ -39,7 +39,7 @@ export const limits = () => ({
 });
 
 export async function startCluster(): Promise<Cluster> {
-  const programs = programsOfLab();
+  const programs = await ensureKubernetes();
   const scratch = mkdtempSync(join(tmpdir(), "pulumi-microvm-kube-"));
   const api = await ApiServer.start({ directory: scratch, process: () => undefined }, programs);
   let isCut = false;
@@ -87,12 +87,6 @@ export async function startCluster(): Promise<Cluster> {
   const helm = join(newestDirectory ? join(newestDirectory, "bin") : programs, "helm");
   const { kubeconfig } = api;
   return { access, helm, kubeconfig, requests, objects, request, cut, stop };
-}
-
-function programsOfLab(): string {
-  const main = resolve(__dirname, "..", "..", "bin", "lab", "kubernetes", "main.js");
-  const printed = execFileSync(process.execPath, [main, "directory"], { encoding: "utf8" });
-  return printed.trim().split("\n").pop() ?? "";
 }
 
 /** Gives a workload the status that its controller and its pods would have. */

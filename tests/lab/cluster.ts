@@ -1,7 +1,7 @@
 /** A k0s cluster in the lab's guests: its site, and what a scenario reads and breaks of it. */
 import { X509Certificate } from "node:crypto";
 import { z } from "zod";
-import { awaitBuilt, cancel, destroy, on, until, up } from "./lab";
+import { awaitBuilt, on, until } from "./lab";
 import type { SiteCopy } from "./site";
 
 export interface Shape {
@@ -81,21 +81,10 @@ function member(prefix: "c" | "w", number: number, ip: string): [string, object]
   ];
 }
 
-/**
- * For a file whose tests have a cluster: the stack has nothing before them, or these changes of the
- * lab's site, and nothing after them.
- */
+/** For a file whose tests have a cluster. The stack begins empty, or with these changes. */
 export function useCluster(site: SiteCopy, changes?: Record<string, unknown>): void {
   awaitBuilt("k0s");
-  beforeAll(async () => {
-    await site.use();
-    await destroy();
-    if (changes === undefined) return;
-    await site.set(changes);
-    await up();
-  });
-  // A test that failed may have left a lock.
-  afterAll(() => cancel().then(destroy));
+  beforeAll(() => (changes === undefined ? site.use() : site.converge(changes)));
   afterAll(() => site.release());
 }
 

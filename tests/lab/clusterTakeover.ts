@@ -5,6 +5,7 @@
 import { awaitNodes, caFingerprint, clusterSite, expectMembers, kubectl } from "./cluster";
 import { STACK, bootId, expectNoChanges, ok, on, pulumi, state, up } from "./lab";
 import type { SiteCopy } from "./site";
+import { soakTest } from "../selection";
 
 const MEMBERS = ["c1", "w1"];
 const SHAPE = { controllers: 1, workers: 1 };
@@ -67,19 +68,24 @@ export function clusterTakeover(site: SiteCopy): void {
     await leaveToOthers();
   });
 
-  test("its members are taken over without a restart, and stay as they are", async () => {
+  test("its members are taken over without a restart", async () => {
     const before = await starts();
     await site.set(siteOf(MEMBERS));
-    await up();
-    await expectNoChanges();
-    await site.set(siteOf(MEMBERS, "later"));
     await up();
     await expectNoChanges();
     expect(await starts()).toEqual(before);
     await expectMembers("c1", { controllers: ["c1"], workers: ["w1"], ca });
   });
 
-  test("a member that is not imported any more restarts, and no other one does", async () => {
+  soakTest("an imported member ignores a change that would restart it", async () => {
+    const before = await starts();
+    await site.set(siteOf(MEMBERS, "later"));
+    await up();
+    await expectNoChanges();
+    expect(await starts()).toEqual(before);
+  });
+
+  soakTest("a member that is not imported any more restarts, and no other one does", async () => {
     const [c1, w1] = await starts();
     await site.set(siteOf(["c1"]));
     await up();

@@ -31,7 +31,6 @@ export async function withGitea(
   work: (gitea: Gitea) => Promise<void>,
   { namespace, username, password } = { namespace: "gitea", username: USER, password: PASSWORD },
 ): Promise<void> {
-  // The name excludes it from searches of the password.
   const home = mkdtempSync(join(tmpdir(), "pulumi-microvm-canary-"));
   const login = `machine 127.0.0.1 login ${username} password ${password}\n`;
   writeFileSync(join(home, ".netrc"), login, { mode: 0o600 });

@@ -10,6 +10,8 @@ import { z } from "zod";
 import { backend, labEnvironment } from "../../lab/stack/environment";
 import { inOperator } from "../../lab/machines/network";
 import { checkout } from "../../lab/paths";
+import { WITHOUT_PASSPHRASE } from "../../lab/standIns/keyService";
+import { SOAK } from "../selection";
 import { growingPause } from "../../support/progress";
 import { sshCommand, sshTarget } from "../../lab/machines/ssh";
 import { shortName } from "../../lab/walkthrough/stage";
@@ -208,8 +210,8 @@ export async function cancel(): Promise<void> {
 }
 
 /** Creates the lab's stack if it is missing. Removes its lock. */
-export async function prepareStack(): Promise<void> {
-  if (!existsSync(STATE_FILE)) await ok(pulumi("stack", "select", "--create", STACK));
+export async function prepareStack(secretsProvider = WITHOUT_PASSPHRASE): Promise<void> {
+  if (!existsSync(STATE_FILE)) await ok(pulumi("stack", "init", secretsProvider, STACK));
   await cancel();
 }
 
@@ -263,6 +265,11 @@ export async function preview(
 /** Expects that a preview has no changes. */
 export async function expectNoChanges(): Promise<void> {
   await ok(pulumi("preview", "--expect-no-changes", "--diff", STACK));
+}
+
+/** For a kind of change after which another test of `test:lab` already expects an empty preview. */
+export async function expectNoChangesInSoak(): Promise<void> {
+  if (SOAK) await expectNoChanges();
 }
 
 const resourceSchema = z.looseObject({

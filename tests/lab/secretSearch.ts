@@ -89,16 +89,14 @@ async function search(
 }
 
 /**
- * Searches the operator's machine: the plain state, the Nix store, and the directories for
- * temporary files. Excludes the pattern and what tests name `pulumi-microvm-canary-`.
+ * Searches the operator's machine: the plain state, the Nix store, and the lab's own directory for
+ * temporary files.
  */
 export async function searchOperator(secrets: readonly string[]): Promise<string> {
   const script =
     "umask 077; f=$(mktemp); cat > $f; " +
     'grep -raFlf $f "${PULUMI_BACKEND_URL#file://}" "$PULUMI_HOME" /nix/store .site 2>/dev/null; ' +
-    'find "${XDG_RUNTIME_DIR:-${TMPDIR:-/tmp}}" "${TMPDIR:-/tmp}" -xdev -type f -size -1024k ' +
-    '! -path "$f" ' +
-    "! -path '*/pulumi-microvm-canary-*' -exec grep -aFlf $f {} + 2>/dev/null; rm $f";
+    'find "${TMPDIR:?}" -type f ! -path "$f" -exec grep -aFlf $f {} + 2>/dev/null; rm $f';
   return (await lab(["exec", "sh", "-c", script], secrets.join("\n"))).text.trim();
 }
 

@@ -2,8 +2,9 @@
  * Chooses the lab of a Jest worker, before a test file reads the environment. Workers run at the
  * same time, so each has a lab and a stack of its own. lab/suites/suite.ts starts them.
  */
-import type * as Command from "../../support/command";
-import type * as Network from "../../lab/machines/network";
+import { execFile } from "node:child_process";
+import { join } from "node:path";
+import { promisify } from "node:util";
 
 const worker = Number(process.env["JEST_WORKER_ID"] ?? "1");
 if (worker > 1) {
@@ -19,12 +20,9 @@ process.env["PULUMI_MICROVM_SSH_CONFIG"] = "none";
 // More than the time limit of a command in lab.ts, so that a command that hangs shows its output.
 jest.setTimeout(1_200_000);
 
-// An earlier file may have used the same addresses with the MACs of another stack. The modules read
-// the environment, which a test may change before it loads them, so this hook has its own copies.
-beforeAll(() =>
-  jest.isolateModulesAsync(async () => {
-    const { attempt } = jest.requireActual<typeof Command>("../../support/command");
-    const { inOperator } = jest.requireActual<typeof Network>("../../lab/machines/network");
-    await attempt(inOperator(["ip", "neighbour", "flush", "all"]));
-  }),
-);
+// Each file begins with empty hosts and without a stack. In another process, because the lab's
+// modules read the environment, which a test may change before it loads them.
+beforeAll(async () => {
+  const cli = join(__dirname, "..", "..", "bin", "lab", "cli.js");
+  await promisify(execFile)(process.execPath, [cli, "reset"], { env: process.env });
+});

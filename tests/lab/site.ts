@@ -1,13 +1,14 @@
 /** Copies of the lab's flake and of its site, which a scenario edits. */
 import { randomUUID } from "node:crypto";
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isMap, type Document } from "yaml";
 import { z } from "zod";
 import { checkout } from "../../lab/paths";
 import { plainLabSite } from "../siteFiles";
-import { STACK, STACK_NAME, ok, prepareStack, pulumi, up } from "./lab";
+import { STACK, ok, prepareStack, pulumi, up } from "./lab";
 
 /**
  * A copy of the lab's flake. Its systems equal those of the lab's flake until a test changes it.
@@ -89,13 +90,20 @@ function keysIn(document: Document, key: string): string[] {
   return isMap(map) ? map.items.map((item) => String(item.key)) : [];
 }
 
+/** For scenarios that need only one of the lab's VMs, which is on hv2. */
+export const ONLY_KW2 = { "vms.kc1": undefined, "vms.kw1": undefined };
+
 /** A copy of the lab's site: see `labSite`. `set` replaces the values at paths. */
 export class SiteCopy {
   /** `set` creates it, because a test file that is skipped never calls `release`. */
   private readonly directory = join(tmpdir(), `pulumi-microvm-test-${randomUUID()}`);
   readonly file = join(this.directory, "lab.yaml");
 
-  constructor(private readonly withCluster = false) {}
+  /** `always`: changes that each version of this site has. */
+  constructor(
+    private readonly withCluster = false,
+    private readonly always: Record<string, unknown> = {},
+  ) {}
 
   /** Points the stack at the copy, without changes. */
   async use(): Promise<void> {
@@ -121,7 +129,7 @@ export class SiteCopy {
   set(changes: Record<string, unknown>): Promise<void> {
     const document = labSite(this.withCluster);
     document.set("flake", `path:${join(checkout, "lab", "flake")}`);
-    for (const [path, value] of Object.entries(changes)) {
+    for (const [path, value] of Object.entries({ ...this.always, ...changes })) {
       if (value === undefined) document.deleteIn(path.split("."));
       else document.setIn(path.split("."), document.createNode(value));
     }
@@ -139,14 +147,8 @@ export class SiteCopy {
     return value;
   }
 
-  /**
-   * The stack has the lab's own site again: the default of stack lab, but of no other lab's stack.
-   * The lab stays as it is, since each file of scenarios begins with `converge` or `releaseHosts`.
-   */
-  async release(): Promise<void> {
-    const isDefault = STACK_NAME === "lab";
-    const own = isDefault ? ["rm", "site"] : ["set", "site", join("stacks", "lab.yaml")];
-    await pulumi("config", ...own, STACK);
-    rmSync(this.directory, { recursive: true, force: true });
+  /** Removes the copy. The lab stays as it is: setup.ts resets it for the next file. */
+  release(): Promise<void> {
+    return rm(this.directory, { recursive: true, force: true });
   }
 }

@@ -7,7 +7,7 @@ import { readLabSite } from "../../../lab/stack/site";
 import { soakDescribe, soakTest } from "../../selection";
 import { GITEA_CHART, LabGitOps, giteaChart, labChart } from "../gitOpsSite";
 import { Gate, send, terminate } from "../kill";
-import { MAIN, awaitBuilt, failing, lab, ok, on, releaseHosts, start } from "../lab";
+import { MAIN, awaitBuilt, failing, lab, ok, on, start } from "../lab";
 
 const project = new CopiesProject();
 const HOSTS = ["hv1", "hv2"];
@@ -94,7 +94,6 @@ const authorityIn = (file: string | null) =>
 
 awaitBuilt("k0s");
 beforeAll(async () => {
-  await releaseHosts();
   await project.make();
   // The lasting stack has a name that a copy could have.
   const vms = { db: vm("hv1", "198.18.0.71") };
@@ -106,15 +105,9 @@ beforeAll(async () => {
   linksBefore = await links();
 });
 afterEach(() => project.before("pulumi", ""));
-afterAll(async () => {
-  for (const holder of Object.values(await holders())) {
-    if (holder !== null) await copy("down", "--unlock", "--", holder);
-  }
-  await pulumi("destroy", ...YES, "-s", "dev-3");
-  project.remove();
-});
+afterAll(() => project.remove());
 
-describe("two clusters", () => {
+soakDescribe("two clusters", () => {
   let first: z.infer<typeof taken>;
   let second: typeof first;
   const charts = new LabGitOps();
@@ -219,6 +212,7 @@ describe("a copy of one VM", () => {
     await expire("dev-1", ODD);
     await shortenSilence();
     expect(await result("sweep")).toMatchObject({ removed: ["dev-1"], failed: [] });
+    await expectLastingUnchanged();
   });
 
   soakTest("is updated and extended by its holder, and built anew after a rebase", async () => {
@@ -337,7 +331,7 @@ describe("the lease", () => {
     }
   });
 
-  test("is deployed although a loser's lock leaves S3 while up reads it", async () => {
+  soakTest("is deployed although a loser's lock leaves S3 while up reads it", async () => {
     const lines = [
       "error: 2 errors occurred:",
       "    1) operation error S3: GetObject, https response error StatusCode: 404, NoSuchKey",
@@ -356,7 +350,7 @@ describe("the lease", () => {
     expect(await result("down", "b")).toEqual({ removed: ["dev-1"] });
   });
 
-  test("that a killed command did not write leaves no stack after a sweep", async () => {
+  soakTest("that a killed command did not write leaves no stack after a sweep", async () => {
     onceBefore('"stack tag set"*=dev-1', "kill -9 $PPID; exit");
     await failing(copy("up", "a"));
     await shortenSilence();

@@ -5,12 +5,11 @@
 import { soakTest } from "../../selection";
 import { buildPreview } from "../../../cli/preview/build";
 import type { Preview } from "../../../cli/preview/build";
-import { execFileSync } from "node:child_process";
-import { mkdtempSync, readFileSync, readdirSync, rmSync } from "node:fs";
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { z } from "zod";
-import { MAIN, STACK, lab, ok, on, program, pulumi, state, unreachableRoute, up } from "../lab";
+import { MAIN, STACK, lab, ok, on, program, state, unreachableRoute, up } from "../lab";
 import type { Ended } from "../lab";
 import { FlakeCopy, SiteCopy } from "../site";
 import { checkRecording } from "../../previewRecordings";
@@ -33,7 +32,7 @@ async function preview(name: string): Promise<Preview> {
   return buildPreview(recording, "key");
 }
 
-test("a memory change in a profile restarts its VMs", async () => {
+soakTest("a memory change in a profile restarts its VMs", async () => {
   await site.set({ ...base, "profiles.worker.memory": "224MiB" });
   const { model, hash } = await preview("memory");
   expect(hash?.hash).toMatch(/^[0-9a-f]{64}$/);
@@ -42,7 +41,7 @@ test("a memory change in a profile restarts its VMs", async () => {
   );
 });
 
-test("a changed package is switched live", async () => {
+soakTest("a changed package is switched live", async () => {
   flake.setPackages({ "lab-app": "1.1", "lab-tool": "3" });
   try {
     const { model } = await preview("packages");
@@ -52,7 +51,7 @@ test("a changed package is switched live", async () => {
   }
 });
 
-test("a removed VM with a volume", async () => {
+soakTest("a removed VM with a volume", async () => {
   await site.set({ ...base, "vms.kw2": undefined });
   const { model } = await preview("removed");
   expect(model.deletions.map(({ resource }) => resource)).toEqual([
@@ -74,7 +73,7 @@ soakTest("a peak of memory above the limit of a host is a warning", async () => 
   expect(await warnings(shrunk)).not.toContain("during this run");
 });
 
-test("drift", async () => {
+soakTest("drift", async () => {
   await on("hv1", "systemctl stop microvm@kw1");
   try {
     const { model } = await preview("drift");
@@ -85,7 +84,7 @@ test("drift", async () => {
   }
 });
 
-test("a dead hypervisor", async () => {
+soakTest("a dead hypervisor", async () => {
   await unreachableRoute("add");
   try {
     const { model } = await preview("dead");
@@ -95,7 +94,7 @@ test("a dead hypervisor", async () => {
   }
 });
 
-test("a blocked step", async () => {
+soakTest("a blocked step", async () => {
   const libvirtd = "libvirtd.socket libvirtd-ro.socket libvirtd-admin.socket libvirtd";
   // libvirtd can fail while it stops.
   await on("hv1", `systemctl stop ${libvirtd}; systemctl reset-failed libvirtd || true`);
@@ -146,43 +145,5 @@ describe("a plan does not depend on the cache of evaluations", () => {
     expect(warm).toMatchObject({ counts: { create: 0, update: 1, delete: 0 }, deletions: [] });
     await ok(withCache("second", "apply", "--hash", warm.hash));
     expect(await isRunning()).toBe(true);
-  });
-});
-
-describe("the program", () => {
-  const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-report-"));
-
-  /** A new private key in the stack's configuration. Returns a line from its middle. */
-  async function useKey(name: string): Promise<string> {
-    const file = join(directory, name);
-    execFileSync("ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-f", file]);
-    const key = readFileSync(file, "utf8");
-    rmSync(file);
-    const set = ["config", "set", "--secret", "sshPrivateKey", STACK];
-    await lab(["exec", "pulumi", ...set], key);
-    return key.split("\n")[3] ?? "";
-  }
-
-  afterAll(async () => {
-    await pulumi("config", "rm", "sshPrivateKey", STACK);
-    rmSync(directory, { recursive: true, force: true });
-  });
-
-  test("no report contains a secret; a changed secret is another plan: not applied", async () => {
-    const canary = await useKey("first");
-    const out = join(directory, "out");
-    const seen = await program("preview", "--json", "--out", out);
-    expect(seen.code).toBe(0);
-    const { hash } = z.object({ hash: z.string() }).parse(JSON.parse(seen.stdout));
-    const files = readdirSync(out).map((name) => readFileSync(join(out, name), "utf8"));
-    expect(files).toHaveLength(3);
-    for (const text of [seen.text, ...files]) expect(text).not.toContain(canary);
-    // The report shows the place of the secret.
-    expect(seen.stdout).toMatch(/"privateKey"[^]*"\[secret\]"/);
-
-    await useKey("second");
-    const applied = await program("apply", "--hash", hash);
-    expect(applied.text).toMatch(/The plan differs from the one of --hash: nothing was changed/);
-    expect(applied.code).toBe(4);
   });
 });

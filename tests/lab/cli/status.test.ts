@@ -8,6 +8,7 @@ import { checkout } from "../../../lab/paths";
 import { journalEnd, mutations } from "../journal";
 import { MAIN, STACK, lab, on, program, pulumi, start, unreachableRoute, until, up } from "../lab";
 import { SiteCopy } from "../site";
+import { planHash } from "./planHash";
 
 const site = new SiteCopy();
 
@@ -85,6 +86,8 @@ soakTest("a hypervisor that is away", async () => {
     await unreachableRoute("del");
   }
 });
+
+describe("a reviewed plan", planHash);
 
 describe("what no state knows", () => {
   const image = "/var/lib/microvms/kw2/var.img";

@@ -39,6 +39,7 @@ import {
   start,
   until,
   up,
+  prepareStack,
 } from "../lab";
 import type { Ended, Started } from "../lab";
 import { operatorOf } from "../operator";
@@ -53,7 +54,7 @@ const KEY = "backup-key.txt";
 const FILE = "cluster.tar.gz.age";
 const OTHER_KEY = "other-key.txt";
 
-/** The keys and the backups. `searchOperator` skips its name. */
+/** The keys and the backups. */
 let directory: string;
 const at = (name: string): string => join(directory, name);
 const restoring = (file = FILE, key = KEY): string[] => [
@@ -136,10 +137,8 @@ export function clusterBackups(site: SiteCopy, shape: Shape): void {
   const workers = namesOf("w", shape.workers);
   let ca: string;
   let withBackups: Changes;
-  beforeAll(async () => {
+  beforeAll(() => {
     directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-canary-"));
-    // Backups of an earlier cluster with the same name.
-    for (const host of ["hv1", "hv2"]) await on(host, "rm -rf /var/lib/pulumi-microvm/backups");
   });
   afterAll(() => rmSync(directory, { recursive: true }));
 
@@ -227,28 +226,31 @@ export function clusterBackups(site: SiteCopy, shape: Shape): void {
     await expectNoChanges();
   });
 
-  test("the state and the disks of the controllers are lost, and the guide recovers", async () => {
-    for (const name of controllers) await loseDisk(hypervisorOf(name), name);
-    await Promise.all(controllers.map(answers));
-    rmSync(at(FILE));
-    await ok(pulumi("stack", "rm", "--yes", "--force", "--preserve-config", STACK));
-    const stated = { ...withBackups, "cluster.caFingerprint": ca };
-    await followProcedure(operatorOf(site), [
-      () => ok(pulumi("stack", "init", STACK)),
-      () => ok(program("backup", "fetch", "-o", at(FILE))),
-      async () => {
-        await site.set(stated);
-        // With its preview, as a user runs it: a preview that fails records nothing in the state.
-        expect(await failing(pulumi("up", "--yes", STACK))).toMatch(NO_DATA);
-      },
-      () => ok(program(...restoring())),
-      stated,
-      withBackups,
-    ]);
-    await awaitNodes("c1", workers);
-    await expectMembers("c1", { controllers, workers, ca });
-    expect(await kubectl("c1", "get configmap before -o name")).toBe("configmap/before");
-  });
+  soakTest(
+    "the state and the disks of the controllers are lost, and the guide recovers",
+    async () => {
+      for (const name of controllers) await loseDisk(hypervisorOf(name), name);
+      await Promise.all(controllers.map(answers));
+      rmSync(at(FILE));
+      await ok(pulumi("stack", "rm", "--yes", "--force", "--preserve-config", STACK));
+      const stated = { ...withBackups, "cluster.caFingerprint": ca };
+      await followProcedure(operatorOf(site), [
+        () => prepareStack(),
+        () => ok(program("backup", "fetch", "-o", at(FILE))),
+        async () => {
+          await site.set(stated);
+          // With its preview, as a user runs it: a preview that fails records nothing in the state.
+          expect(await failing(pulumi("up", "--yes", STACK))).toMatch(NO_DATA);
+        },
+        () => ok(program(...restoring())),
+        stated,
+        withBackups,
+      ]);
+      await awaitNodes("c1", workers);
+      await expectMembers("c1", { controllers, workers, ca });
+      expect(await kubectl("c1", "get configmap before -o name")).toBe("configmap/before");
+    },
+  );
 
   soakTest("a backup is killed: the next one succeeds", () => cutBackup(kill));
 

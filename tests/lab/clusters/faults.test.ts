@@ -16,6 +16,7 @@ import {
   kubectl,
   nodes,
   useCluster,
+  awaitNodes,
 } from "../cluster";
 import { clusterBackups } from "./clusterBackups";
 import { clusterTakeover } from "../clusterTakeover";
@@ -35,6 +36,8 @@ import {
   state,
   until,
   up,
+  prepareStack,
+  expectNoChangesInSoak,
 } from "../lab";
 import { SiteCopy } from "../site";
 
@@ -113,7 +116,7 @@ describe("a member that wants to join", () => {
     ).toBe("1");
     expect(await on("w1", keptData)).toBe(kept);
     await restoreOwnData("w1");
-    await expectJoined();
+    await awaitNodes("c1", ["w1"]);
   });
 
   test("the only controller has the data of another CA: no run changes anything", async () => {
@@ -211,13 +214,13 @@ describe("what happens in a year", () => {
   test("a lost state is made anew, and nothing restarts", async () => {
     const boots = [await bootId("c1"), await bootId("w1")];
     await ok(pulumi("stack", "rm", "--yes", "--force", "--preserve-config", STACK));
-    await ok(pulumi("stack", "init", STACK));
+    await prepareStack();
     const first = await previewText();
     expect(first).toContain("to create");
     expect(first).toContain("An up takes them over with their disks.");
     expect(first).not.toMatch(/(c1|w1): (re)?starts/);
     await up();
-    await expectNoChanges();
+    await expectNoChangesInSoak();
     expect([await bootId("c1"), await bootId("w1")]).toEqual(boots);
     await expectSame();
   });

@@ -26,6 +26,7 @@ import {
   state,
   until,
   up,
+  expectNoChangesInSoak,
 } from "../lab";
 import { SiteCopy } from "../site";
 import { recorded } from "../previewRecording";
@@ -105,7 +106,7 @@ describe("a founded cluster that ends", () => {
       "k0s does not start: it was stopped: the cluster was destroyed",
     );
     expect(await on("c1", "timeout -s KILL 5 k0s status")).toContain("Role: controller");
-    await expectNoChanges();
+    await expectNoChangesInSoak();
   });
 
   test("a wiped disk founds nothing, neither by its unit nor by an up", async () => {
@@ -145,7 +146,7 @@ describe("a founded cluster that ends", () => {
     const owner = "get configmap pulumi-microvm -n kube-system -o jsonpath={.data.stack}";
     expect(await kubectl("c1", owner)).toBe(STACK_NAME);
     expect(await foundings("c1")).toBeGreaterThan(0);
-    await expectNoChanges();
+    await expectNoChangesInSoak();
   });
 });
 

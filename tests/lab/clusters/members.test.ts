@@ -5,11 +5,11 @@
  * the same one all the time.
  */
 import { checkRecording } from "../../previewRecordings";
-import { soakDescribe } from "../../selection";
+import { soakDescribe, soakTest } from "../../selection";
 import { PROVIDER_USER, audited } from "../audit";
 import { CONTROLLER_ADDRESS, downtimes, expectNoTokens, mostDown, useCluster } from "../cluster";
 import { loggedAt } from "../journal";
-import { execute, expectNoChanges, on, up } from "../lab";
+import { execute, expectNoChanges, on, up, expectNoChangesInSoak } from "../lab";
 import { joins } from "./members/joins";
 import {
   CONTROLLERS,
@@ -32,7 +32,7 @@ import { recorded } from "../previewRecording";
 useCluster(site);
 afterAll(() => flake.remove());
 
-test("all members join from nothing by one up; a second up is empty", async () => {
+test("all members join from nothing by one up", async () => {
   await siteOf(each(MEMBERS, "memory", "264MiB"));
   await found();
   await expectCluster("c1", CONTROLLERS, WORKERS);
@@ -49,7 +49,7 @@ test("all members join from nothing by one up; a second up is empty", async () =
   for (const member of ["c2", "w1"]) {
     expect(await on(member, "base64 -d /etc/k0s/k0stoken | gzip -dc")).toContain("000000.0000");
   }
-  await expectNoChanges();
+  await expectNoChangesInSoak();
 });
 
 test("memory: controllers one at a time, workers two at once; a second up is empty", async () => {
@@ -67,7 +67,7 @@ test("memory: controllers one at a time, workers two at once; a second up is emp
   await expectNoChanges();
 });
 
-test("a preview of members that leave and change is as recorded", async () => {
+soakTest("a preview of members that leave and change is as recorded", async () => {
   await begin();
   const api = { endpoint: CONTROLLER_ADDRESS(1), sans: ["k8s.example.org"] };
   await siteOf({ "cluster.api": api }, ["c3", "w2"]);

@@ -30,7 +30,6 @@ import {
   program,
   pulumi,
   reboot,
-  removeVolumes,
   up,
 } from "../lab";
 import { GOOD, SYSTEM } from "../ownSystem";
@@ -49,8 +48,6 @@ awaitBuilt("flux");
 awaitBuilt("gitea");
 useCluster(site);
 beforeAll(async () => {
-  // `status` would report the volumes that an earlier scenario has retained.
-  await removeVolumes();
   await gitOps.serve(GITEA_CHART, join(GITEA_CHART, "..", "openebs"));
   await gitOps.makeTree();
   commitObject("first");
@@ -113,7 +110,7 @@ function timesOf(names: string[], text: string): Promise<number[]> {
   return Promise.all(names.map(timeOf));
 }
 
-test("one up stops all members, the controllers last", async () => {
+soakTest("one up stops all members, the controllers last", async () => {
   await setSite(OFF);
   const text = await previewText();
   expect(text).toMatch(/without a drain.*\s+2\. w1, w2 stop\s+3\. c1, c2, c3 stop/);
@@ -126,7 +123,7 @@ test("one up stops all members, the controllers last", async () => {
   expect(await ok(program("drift"))).not.toContain("unreachable");
 });
 
-test("it stays off and quiet after the reboot of a host, and after a commit", async () => {
+soakTest("it stays off and quiet after the reboot of a host, and after a commit", async () => {
   await reboot("hv1");
   commitObject("second");
   const text = await ok(pulumi("preview", "--expect-no-changes", STACK));
@@ -142,7 +139,7 @@ soakTest("a refresh changes nothing, and the change of an add-on is refused", as
   expect(await failingPreview()).toMatch(/gitea cannot change[^]*Remove cluster.running: false/);
 });
 
-test("one up starts it with its data, and Flux applies the commit", async () => {
+soakTest("one up starts it with its data, and Flux applies the commit", async () => {
   await setSite();
   expect(await previewText()).toContain("1. c1, c2, c3, w1, w2 start with their data");
   await up();
@@ -243,7 +240,7 @@ soakTest("another stack reboots a host and takes the memory, which the start che
   expect(await previewText()).toContain("start with their data");
 });
 
-test("a stopped cluster is destroyed", async () => {
+soakTest("a stopped cluster is destroyed", async () => {
   await setSite(OFF);
   await up();
   await destroy();

@@ -8,16 +8,19 @@ import { lostKey } from "./troubles/lostKey";
 import { members } from "./troubles/members";
 import { onlyController } from "./troubles/single";
 import { SMALL_CLUSTER, site, siteWith } from "./troubles/site";
+import { soakDescribe } from "../../selection";
 
 useCluster(site, SMALL_CLUSTER);
 
-describe("members", members);
-describe("the only controller", onlyController);
-describe("a lost operator key", lostKey);
+soakDescribe("a small cluster", () => {
+  describe("members", members);
+  describe("the only controller", onlyController);
+  describe("a lost operator key", lostKey);
 
-// The scenarios stand above this test.
-test("in the end, the cluster is whole and nothing is left to do", async () => {
-  await siteWith();
-  await awaitNodes("c1", ["w1", "w2"]);
-  await expectNoChanges();
+  // The scenarios stand above this test.
+  test("in the end, the cluster is whole and nothing is left to do", async () => {
+    await siteWith();
+    await awaitNodes("c1", ["w1", "w2"]);
+    await expectNoChanges();
+  });
 });

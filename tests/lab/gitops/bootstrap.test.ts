@@ -4,11 +4,11 @@
  */
 import { randomBytes } from "node:crypto";
 import { readFileSync, readdirSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { z } from "zod";
 import { readIfPossible } from "../../../base/files";
 import { buildPreview } from "../../../cli/preview/build";
+import { temporaryDirectory } from "../../../lab/stack/environment";
 import { readRecording } from "../../previewRecordings";
 import { soakTest } from "../../selection";
 import { PROVIDER_USER, auditedBefore } from "../audit";
@@ -28,7 +28,6 @@ import {
   on,
   program,
   pulumi,
-  removeVolumes,
   state,
   until,
   up,
@@ -64,12 +63,7 @@ beforeAll(async () => {
   await setSecret("clusterSecrets.LAB_TOKEN", TOKEN);
   await setSecret("clusterSecrets.LAB_VALUE", VALUE);
 });
-afterAll(async () => {
-  for (const name of ["giteaPassword", "ageKey", "clusterSecrets"]) {
-    await pulumi("config", "rm", name, STACK);
-  }
-  await gitOps.close();
-});
+afterAll(() => gitOps.close());
 
 function setSite(region: string, more: object = {}): Promise<void> {
   return site.set({
@@ -259,20 +253,23 @@ test("the preview of a commit has the plan of Flux that the README shows", async
   expect(now).toEqual(shown);
 });
 
-test("one up starts the controller, and applies a changed setting without a commit", async () => {
-  const settings = "-n flux-system configmap cluster-settings";
-  await kubectl("c1", `patch ${settings} -p 'data: {BY_HAND: kept}'`);
-  await on("hv1", "systemctl stop microvm@c1");
-  await setSite("elsewhere");
-  await up();
-  expect(await kubectl("c1", `get ${settings} -o jsonpath={.data.BY_HAND}`)).toBe("kept");
-  await kubectl("c1", `patch ${settings} -p 'data: {BY_HAND: null}'`);
-  const get = "-n hello get configmap hello -o jsonpath={.data.region}";
-  // Without a reason, Flux applies the tree every 10 minutes.
-  await until("the new region", 60, async () =>
-    (await kubectl("c1", get)) === "elsewhere" ? true : undefined,
-  );
-});
+soakTest(
+  "one up starts the controller, and applies a changed setting without a commit",
+  async () => {
+    const settings = "-n flux-system configmap cluster-settings";
+    await kubectl("c1", `patch ${settings} -p 'data: {BY_HAND: kept}'`);
+    await on("hv1", "systemctl stop microvm@c1");
+    await setSite("elsewhere");
+    await up();
+    expect(await kubectl("c1", `get ${settings} -o jsonpath={.data.BY_HAND}`)).toBe("kept");
+    await kubectl("c1", `patch ${settings} -p 'data: {BY_HAND: null}'`);
+    const get = "-n hello get configmap hello -o jsonpath={.data.region}";
+    // Without a reason, Flux applies the tree every 10 minutes.
+    await until("the new region", 60, async () =>
+      (await kubectl("c1", get)) === "elsewhere" ? true : undefined,
+    );
+  },
+);
 
 test("up does not push a rename with which Flux would delete Ceph", async () => {
   const file = join(gitOps.tree, "clusters", "lab", "infrastructure.yaml");
@@ -408,8 +405,10 @@ test("no run has left the kubeconfig in the directory for temporary files", asyn
   const { stdout } = await pulumi("stack", "output", "kubeconfig", "--show-secrets", STACK);
   const [, key = ""] = /client-key-data: (\S+)/.exec(stdout) ?? [];
   expect(key).not.toBe("");
-  const files = readdirSync(tmpdir()).filter((name) => name.startsWith("kubeconfig"));
-  expect(files.filter((name) => readIfPossible(join(tmpdir(), name))?.includes(key))).toEqual([]);
+  const files = readdirSync(temporaryDirectory).filter((name) => name.startsWith("kubeconfig"));
+  expect(
+    files.filter((name) => readIfPossible(join(temporaryDirectory, name))?.includes(key)),
+  ).toEqual([]);
 });
 
 test("a destroy deletes nothing in the cluster", async () => {
@@ -424,8 +423,6 @@ test("a destroy deletes nothing in the cluster", async () => {
   const calls = await auditedBefore("hv1", "c1", from);
   expect(calls.filter((line) => line.startsWith(PROVIDER_USER))).toEqual([]);
   expect(await Promise.all(["hv1", "hv2"].map(leftOn))).toEqual(["", ""]);
-  // Other tests may have left volumes of other VMs.
   const images = "cd /var/lib/microvms; find c1 w1 w2 -name '*.img' 2>/dev/null; true";
   expect([await on("hv1", images), await on("hv2", images)]).toEqual(["c1/var.img", ""]);
-  await removeVolumes();
 });

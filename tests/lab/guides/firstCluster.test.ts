@@ -11,7 +11,7 @@ const commands = user.firstCommands.map((line) => line.replace(" --gitops", ""))
 
 awaitBuilt("k0s");
 beforeAll(() => user.prepare());
-afterAll(() => user.remove("prod"));
+afterAll(() => user.remove());
 
 test("with the step on the hosts, at most six commands lead to Ready nodes", async () => {
   // The lab's hosts already have a bridge and the units of microvm.nix.

@@ -48,7 +48,7 @@ soakDescribe("a new user", () => {
     await sh("git config --global user.name lab", "git config --global user.email lab@example.org");
   });
   afterAll(async () => {
-    await user.remove("dev-1", "dev", "staging", "prod");
+    await user.remove();
     await onHosts("umount /var/lib/microvms");
   });
 

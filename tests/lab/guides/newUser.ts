@@ -14,7 +14,7 @@ import { inOperator } from "../../../lab/machines/network";
 import { checkout, labSource, newestDirectory } from "../../../lab/paths";
 import { sshConfigFile } from "../../../lab/machines/ssh";
 import { blocks, overlaid, read, section } from "../../documents";
-import { ok, on, releaseHosts, removeVolumes, start } from "../lab";
+import { ok, on, start } from "../lab";
 import type { Ended, Started } from "../lab";
 import { OPERATOR, serveCharts, useLabCharts } from "./templateCharts";
 
@@ -47,8 +47,6 @@ export class NewUser {
   readonly firstCommands = this.commandsIn(read("docs/getting-started.md"));
 
   async prepare(): Promise<void> {
-    await releaseHosts();
-    await removeVolumes();
     await gateway("replace");
     for (const folder of [this.home, this.programs, this.directory]) mkdirSync(folder);
     await this.publish();
@@ -105,13 +103,8 @@ export class NewUser {
     return start(["exec", "sh", "-ec", script.join("\n")], "", LIMIT_MS).ended;
   }
 
-  async remove(...stacks: string[]): Promise<void> {
-    const steps = ["cancel", "destroy --skip-preview", "stack rm --force"];
-    for (const stack of stacks) {
-      await this.later(...steps.map((step) => `pulumi ${step} --yes --stack ${stack} || true`));
-    }
+  async remove(): Promise<void> {
     await gateway("del");
-    await removeVolumes();
     if (this.charts !== undefined) process.kill(-this.charts.pid);
     await this.charts?.ended;
     rmSync(this.root, { recursive: true, force: true });

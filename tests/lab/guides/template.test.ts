@@ -11,7 +11,7 @@ import { ENDPOINT, planOf } from "../../../lab/walkthrough/stage";
 import type { Stage } from "../../../lab/walkthrough/stage";
 import { CLUSTER_STEPS, FIRST_UP, LAST_STEPS } from "../../../lab/walkthrough/steps";
 import { terminate } from "../kill";
-import { awaitBuilt, lab, ok, on, releaseHosts, removeVolumes, start } from "../lab";
+import { awaitBuilt, lab, ok, on, removeVolumes, start } from "../lab";
 import type { Ended, Started } from "../lab";
 import { CHARTS, serveCharts, useLabCharts } from "./templateCharts";
 import { UserRepository } from "../userRepository";
@@ -22,10 +22,6 @@ const scratch = mkdtempSync(join(tmpdir(), "pulumi-microvm-template-"));
 const HOSTS = ["hv1", "hv2"];
 
 beforeAll(async () => {
-  await releaseHosts();
-  await removeVolumes();
-  // Other tests break units on purpose.
-  await Promise.all(HOSTS.map((host) => on(host, "systemctl reset-failed")));
   useLabCharts(user.template);
   await user.makeByNix();
 });
@@ -77,18 +73,21 @@ function contents(directory: string): Record<string, string> {
 
 const SCRIPT = join("plugins", "pulumi-resource-microvm");
 
-test("nix flake new and pulumi new make the same files, but for the project's name", async () => {
-  const other = await user.makeByPulumi("another-site");
-  const { "Pulumi.yaml": project = "", ...files } = contents(other);
-  const { "Pulumi.yaml": ours = "", ...expected } = contents(user.directory);
-  expect(files).toEqual(expected);
-  expect(Object.keys(files)).toEqual(expect.arrayContaining([SCRIPT, ".gitignore", "flake.nix"]));
-  expect(project).toMatch(/^name: another-site$/m);
-  expect(project).toMatch(/^requiredPulumiVersion: .*3\.256\.0/m);
-  expect(ours).toMatch(/^name: my-site$/m);
-});
+soakTest(
+  "nix flake new and pulumi new make the same files, but for the project's name",
+  async () => {
+    const other = await user.makeByPulumi("another-site");
+    const { "Pulumi.yaml": project = "", ...files } = contents(other);
+    const { "Pulumi.yaml": ours = "", ...expected } = contents(user.directory);
+    expect(files).toEqual(expected);
+    expect(Object.keys(files)).toEqual(expect.arrayContaining([SCRIPT, ".gitignore", "flake.nix"]));
+    expect(project).toMatch(/^name: another-site$/m);
+    expect(project).toMatch(/^requiredPulumiVersion: .*3\.256\.0/m);
+    expect(ours).toMatch(/^name: my-site$/m);
+  },
+);
 
-test("npm installs the package, and makes the provider's script executable", async () => {
+soakTest("npm installs the package, and makes the provider's script executable", async () => {
   await user.install();
   user.pointAtLab();
   user.edit({ "hypervisors.hv1.memory": "6GiB" });
@@ -107,7 +106,7 @@ Module.prototype.load = function (file) {
 };
 `;
 
-test("a preview has the whole plan, and runs nothing of our checkout", async () => {
+soakTest("a preview has the whole plan, and runs nothing of our checkout", async () => {
   const hook = join(scratch, "loads.cjs");
   const loads = join(scratch, "loads");
   writeFileSync(hook, RECORD_LOADS);
@@ -133,7 +132,7 @@ test("a preview has the whole plan, and runs nothing of our checkout", async () 
   expect(ours.filter((file) => !file.includes("/node_modules/"))).toEqual([]);
 });
 
-test(FIRST_UP.title, () => FIRST_UP.run(stage));
+soakTest(FIRST_UP.title, () => FIRST_UP.run(stage));
 
 const OWN_PROGRAM = `
 const { Site, siteArgs } = require("pulumi-microvm");
@@ -148,7 +147,7 @@ module.exports = async () => {
 };
 `;
 
-test("a program of the user's own can transform the resources of a Site", async () => {
+soakTest("a program of the user's own can transform the resources of a Site", async () => {
   const program = user.read("index.js");
   user.write("index.js", OWN_PROGRAM);
   const planned = await plan();
@@ -156,7 +155,7 @@ test("a program of the user's own can transform the resources of a Site", async 
   expect(planned).toEqual({ "MicroVm kw2": "update restart" });
 });
 
-test("a linked package works, with a copy of Pulumi's SDK of its own", async () => {
+soakTest("a linked package works, with a copy of Pulumi's SDK of its own", async () => {
   const installed = join(user.directory, "node_modules", "pulumi-microvm");
   const elsewhere = join(scratch, "pulumi-microvm");
   renameSync(installed, elsewhere);

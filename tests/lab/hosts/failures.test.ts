@@ -2,7 +2,7 @@
  * Unreachable hosts and wrong hosts: no resource is lost from the state. Hosts behind a jump host,
  * and an operator who is not root.
  */
-import { soakTest } from "../../selection";
+import { soakTest, SOAK } from "../../selection";
 import { documented } from "../../troubleshooting";
 import { journalAfter, journalEnd } from "../journal";
 import {
@@ -91,7 +91,7 @@ describe("one hypervisor is unreachable", () => {
   beforeAll(() => link("down"));
   afterAll(async () => {
     await link("up");
-    await up();
+    if (SOAK) await up();
     await expectNoChanges();
   });
 
@@ -112,7 +112,7 @@ describe("one hypervisor is unreachable", () => {
     beforeAll(() => unreachableRoute("add"));
     afterAll(() => unreachableRoute("del"));
 
-    test("a preview also fails if another provider process has made the refresh", async () => {
+    soakTest("a preview also fails if another provider process has made the refresh", async () => {
       await site.set({ "hypervisors.hv1.parallelism": 3 });
       expect(await failingPreview()).toMatch(/error: .*hv2 .*cannot be reached/);
     });
@@ -124,18 +124,21 @@ describe("one hypervisor is unreachable", () => {
       expect(await bootId("kw1")).not.toBe(before);
     });
 
-    test("with maintenance: true the run succeeds and keeps its resources unchanged", async () => {
-      const kw2 = JSON.stringify((await state()).get("MicroVm kw2")?.outputs);
-      const before = await bootId("kw1");
-      await site.set({
-        "hypervisors.hv2.maintenance": true,
-        "vms.kw1.restart": "while hv2 is in maintenance",
-        "vms.kw2.restart": "later",
-      });
-      await up();
-      expect(await bootId("kw1")).not.toBe(before);
-      expect(JSON.stringify((await state()).get("MicroVm kw2")?.outputs)).toBe(kw2);
-    });
+    soakTest(
+      "with maintenance: true the run succeeds and keeps its resources unchanged",
+      async () => {
+        const kw2 = JSON.stringify((await state()).get("MicroVm kw2")?.outputs);
+        const before = await bootId("kw1");
+        await site.set({
+          "hypervisors.hv2.maintenance": true,
+          "vms.kw1.restart": "while hv2 is in maintenance",
+          "vms.kw2.restart": "later",
+        });
+        await up();
+        expect(await bootId("kw1")).not.toBe(before);
+        expect(JSON.stringify((await state()).get("MicroVm kw2")?.outputs)).toBe(kw2);
+      },
+    );
   });
 });
 

@@ -3,8 +3,15 @@
  * guest is switched live, and a bad system of the host is rolled back.
  */
 import { journalEnd, mutations } from "../journal";
-import { expectNoChanges, failingPreview, on, preview, program, releaseHosts } from "../lab";
-import { bootId, failingUp, previewText, removeVolumes, state, until, up } from "../lab";
+import {
+  expectNoChanges,
+  failingPreview,
+  on,
+  preview,
+  program,
+  expectNoChangesInSoak,
+} from "../lab";
+import { bootId, failingUp, previewText, state, until, up } from "../lab";
 import { soakTest } from "../../selection";
 import { GOOD, SYSTEM } from "../ownSystem";
 import { FlakeCopy, SiteCopy } from "../site";
@@ -74,19 +81,12 @@ const want = (changes: Record<string, unknown> = {}): Promise<void> =>
 const PRIVATE = { "hypervisors.hv2.hostIp": "10.0.0.1/24", "network.cidr": "198.18.0.0/24" };
 
 beforeAll(async () => {
-  await releaseHosts();
-  await removeVolumes();
   await site.use();
   flake.write("hypervisor/start.sh", START);
   await on("hv2", MAKE_PLAIN);
   await until("the address on the card", 60, () => hasAddress("eno1"));
 });
 afterAll(async () => {
-  // Does nothing after a successful switch.
-  await on("hv2", `${DETACHED} sh -c '${MAKE_HYPERVISOR}'`);
-  await until("the address on the bridge", 60, () => hasAddress("br0"));
-  await releaseHosts();
-  await removeVolumes();
   await site.release();
   flake.remove();
 });
@@ -160,7 +160,7 @@ test("a system that takes the bridge down is rolled back, and the VM keeps runni
   flake.write("hypervisor/start.sh", START);
   await want();
   await up();
-  await expectNoChanges();
+  await expectNoChangesInSoak();
   expect([await current(), await bootId("kw2")]).toEqual([before, boot]);
 });
 

@@ -13,6 +13,7 @@ import {
   pulumi,
   state,
   up,
+  expectNoChangesInSoak,
 } from "../lab";
 import { FlakeCopy, SiteCopy } from "../site";
 
@@ -41,13 +42,13 @@ describe("forget: true", () => {
     expect(await resourcesOf("kw2")).toEqual([]);
     expect(await resourcesOf("hv2")).toEqual([]);
     expect([await bootId("kc1"), await bootId("kw1")]).toEqual(others);
-    await expectNoChanges();
+    await expectNoChangesInSoak();
 
     await link("up");
     await site.reset();
     await up();
     expect(await bootId("kw2")).toBe(before);
-    await expectNoChanges();
+    await expectNoChangesInSoak();
   });
 });
 
@@ -117,7 +118,7 @@ const kw1RenamedTo = (name: string, more: object): Record<string, unknown> => ({
 });
 
 describe("a rename", () => {
-  test("a renamed VM restarts once and keeps its data, also when renamed back", async () => {
+  test("a renamed VM restarts once and keeps its data", async () => {
     await on("kw1", `echo precious > ${WRITTEN}; sync`);
     const others = [await bootId("kc1"), await bootId("kw2")];
     const before = await bootId("kw1");
@@ -139,7 +140,11 @@ describe("a rename", () => {
       "renaming kw1 to kw9",
       "starting kw9",
     ]);
+    expect([await bootId("kc1"), await bootId("kw2")]).toEqual(others);
+  });
 
+  soakTest("it keeps its data when it is renamed back", async () => {
+    const others = [await bootId("kc1"), await bootId("kw2")];
     await site.set({ "vms.kw1": backAs("kw9") });
     await up();
     await expectNoChanges();

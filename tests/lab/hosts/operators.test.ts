@@ -2,6 +2,7 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { checkout } from "../../../lab/paths";
+import { WITHOUT_PASSPHRASE } from "../../../lab/standIns/keyService";
 import { Gate, startUp } from "../kill";
 import { GOOD, bootOf, guests } from "../ownSystem";
 import { soakTest } from "../../selection";
@@ -18,6 +19,7 @@ import {
   pulumi,
   state,
   up,
+  expectNoChangesInSoak,
 } from "../lab";
 import { FlakeCopy, SiteCopy } from "../site";
 
@@ -29,7 +31,7 @@ beforeAll(() => site.converge());
 afterAll(() => site.release());
 
 async function makeOther(file: string): Promise<void> {
-  await ok(pulumi("stack", "init", "--no-select", "other"));
+  await ok(pulumi("stack", "init", "--no-select", WITHOUT_PASSPHRASE, "other"));
   await ok(pulumi("config", "set", "site", file, OTHER));
 }
 
@@ -49,7 +51,7 @@ describe("a second stack that claims the same hosts and VMs", () => {
     );
     expect(await mutations("hv1", ends[0] ?? "")).toEqual([]);
     expect(await mutations("hv2", ends[1] ?? "")).toEqual([]);
-    await expectNoChanges();
+    await expectNoChangesInSoak();
   });
 });
 
@@ -94,16 +96,7 @@ describe("two stacks that share hv1", () => {
     await up();
   });
   afterAll(async () => {
-    await pulumi("destroy", "--yes", "--skip-preview", OTHER);
     await removeOther();
-    // The host keeps its booted kernel.
-    flake.reset();
-    flake.write("hypervisor/start.sh", GOOD);
-    await site.set(systemOf("ifRequired"));
-    await up();
-    await site.reset();
-    await up();
-    expect(await claims()).toBe("host.json");
     flake.remove();
   });
 
@@ -138,11 +131,11 @@ describe("two stacks that share hv1", () => {
     expect(await on("hv1", "systemctl is-active microvm@kx1")).toBe("active");
     expect((await claims()).split("\n")).toHaveLength(2);
     await ok(pulumi("preview", "--expect-no-changes", OTHER));
-    await expectNoChanges();
+    await expectNoChangesInSoak();
     expect(await guests()).toEqual(before);
   });
 
-  test("a conflict is refused in the preview, with the names of stack and VM", async () => {
+  soakTest("a conflict is refused in the preview, with the names of stack and VM", async () => {
     await setTheirs({ "vms.kx1.ip": site.get("vms.kc1.ip") });
     expect(await failing(pulumi("preview", OTHER))).toMatch(
       `VM kx1: its address 198.18.0.21 is used by VM kc1 of stack ${STACK_NAME} of project `,
@@ -151,7 +144,6 @@ describe("two stacks that share hv1", () => {
   });
 
   test("the host is switched but not rebooted while a VM of the other stack runs", async () => {
-    // A VM of another file has had this address and this MAC, which the LAN may remember.
     await answers("kx1");
     const boot = await bootOf();
     const before = [...(await guests()), await bootId("kx1")];
@@ -172,7 +164,13 @@ describe("two stacks that share hv1", () => {
     expect(await on("hv1", "systemctl is-active microvm@kx1 || true")).toBe("inactive");
     expect((await claims()).split("\n")).toHaveLength(1);
     expect(await guests()).toEqual(before);
-    await expectNoChanges();
+    await expectNoChangesInSoak();
+  });
+
+  soakTest("without shared, the host has the claim of one stack again", async () => {
+    await site.reset();
+    await up();
+    expect(await claims()).toBe("host.json");
   });
 });
 

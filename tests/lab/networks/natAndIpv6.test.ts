@@ -128,7 +128,7 @@ afterAll(async () => {
   rmSync(scratch, { recursive: true, force: true });
 });
 
-test("a dual-stack cluster behind NAT answers at a forwarded port of its host", async () => {
+soakTest("a dual-stack cluster behind NAT answers at a forwarded port of its host", async () => {
   await expectNoChanges();
   expect(await on("hv1", "ip -o link show dev eno1")).not.toContain("master");
   expect(await on("hv1", "ip route show default")).toMatch(/via 198\.18\.0\.1 dev eno1 .*onlink/);
@@ -144,7 +144,7 @@ test("a dual-stack cluster behind NAT answers at a forwarded port of its host", 
   expect(await connects("operator", "2001:2::11", 6443)).toBe(true);
 });
 
-test("VMs reach the LAN, and only routed ones are reached from there", async () => {
+soakTest("VMs reach the LAN, and only routed ones are reached from there", async () => {
   // Neither has a route into the nat network.
   await on("w1", `ping -c 1 -w 30 ${ROUTER[0]}`);
   await awaitConnection("w1", "2001:2::71");
@@ -159,7 +159,7 @@ test("VMs reach the LAN, and only routed ones are reached from there", async () 
   expect(await connects("web", "2001:2:0:1::31")).toBe(false);
 });
 
-test("up restores bridges, rules, taps and routes, and restarts no VM", async () => {
+soakTest("up restores bridges, rules, taps and routes, and restarts no VM", async () => {
   const before = await boots("c1", "w1", "alone", "web", "dual", "near");
   await on(
     "hv1",

@@ -9,6 +9,7 @@ import { GITEA_CHART, LabGitOps, labChart } from "../gitOpsSite";
 import { expectNoChanges, failingPreview, lab, ok, on, preview, previewText } from "../lab";
 import { program, until, up } from "../lab";
 import { SiteCopy } from "../site";
+import { soakTest } from "../../selection";
 
 const site = new SiteCopy();
 const charts = new LabGitOps();
@@ -55,7 +56,7 @@ useCluster(site);
 beforeAll(() => charts.serve(join(GITEA_CHART, "..", "cilium")));
 afterAll(() => charts.close());
 
-test("Services get addresses, the fixed one last; a second preview is empty", async () => {
+soakTest("Services get addresses, the fixed one last; a second preview is empty", async () => {
   await setSite({ "cluster.loadBalancer": RANGE });
   expect(await previewText()).toContain("microvm:index:LoadBalancer");
   await up();
@@ -66,7 +67,7 @@ test("Services get addresses, the fixed one last; a second preview is empty", as
   await expectNoChanges();
 });
 
-test("status lists the address and the node of a Service, or why it is pending", async () => {
+soakTest("status lists the address and the node of a Service, or why it is pending", async () => {
   const node = await until("an announcer", 60, announcer);
   await addService("second", { "lbipam.cilium.io/ips": "198.18.0.200" });
   await kube("wait service second --for=condition=cilium.io/IPAMRequestSatisfied=false");
@@ -77,7 +78,7 @@ test("status lists the address and the node of a Service, or why it is pending",
   expect(code).toBe(5);
 });
 
-test("the address moves to the other worker before its node stops", async () => {
+soakTest("the address moves to the other worker before its node stops", async () => {
   const first = await announcer();
   const host = first === "w1" ? "hv1" : "hv2";
   await setSite({ [`vms.${first}.restart`]: "once" });
@@ -91,16 +92,22 @@ test("the address moves to the other worker before its node stops", async () => 
   expect(await kube("get nodes --show-labels")).not.toContain(STOPPING);
 });
 
-test("up restores a deleted policy, and removes the label that a killed run has left", async () => {
-  await kube("delete CiliumL2AnnouncementPolicy load-balancer");
-  await kube(`label node w1 ${STOPPING}=true`);
-  expect(Object.keys(await preview()).sort()).toEqual(["K0sNode w1", "LoadBalancer load-balancer"]);
-  await up();
-  await kube("get CiliumL2AnnouncementPolicy load-balancer");
-  expect(await kube("get nodes --show-labels")).not.toContain(STOPPING);
-});
+soakTest(
+  "up restores a deleted policy, and removes the label that a killed run has left",
+  async () => {
+    await kube("delete CiliumL2AnnouncementPolicy load-balancer");
+    await kube(`label node w1 ${STOPPING}=true`);
+    expect(Object.keys(await preview()).sort()).toEqual([
+      "K0sNode w1",
+      "LoadBalancer load-balancer",
+    ]);
+    await up();
+    await kube("get CiliumL2AnnouncementPolicy load-balancer");
+    expect(await kube("get nodes --show-labels")).not.toContain(STOPPING);
+  },
+);
 
-test("a smaller range names the Services that lose their address; remedies work", async () => {
+soakTest("a smaller range names the Services that lose their address; remedies work", async () => {
   const spec = { blocks: [{ start: "198.18.0.203", stop: "198.18.0.209" }] };
   const kind = "CiliumLoadBalancerIPPool";
   await apply({ apiVersion: "cilium.io/v2", kind, metadata: { name: "mine" }, spec });
@@ -124,7 +131,7 @@ test("a smaller range names the Services that lose their address; remedies work"
   await expectNoChanges();
 });
 
-test("without the key, the pool and the policy are gone, as the preview says", async () => {
+soakTest("without the key, the pool and the policy are gone, as the preview says", async () => {
   await setSite({ "cluster.loadBalancer": undefined });
   expect(await previewText()).toMatch(
     /Services get no address:\s+default\/gateway loses 198\.18\.0\.200, which it asks for/,

@@ -14,6 +14,7 @@ import { checkout } from "../../../lab/paths";
 import { siteFiles } from "../../../site/siteJson";
 import { siteWith } from "../../unit/site/network/site";
 import type { Changes } from "../../unit/site/network/site";
+import { soakTest } from "../../selection";
 
 const scratch = mkdtempSync(join(tmpdir(), "pulumi-microvm-vlans-"));
 afterAll(() => rmSync(scratch, { recursive: true, force: true }));
@@ -91,18 +92,21 @@ async function writeSystem(name: string, changes: Changes, module = ""): Promise
   }
 }
 
-test("a host has VLANs on a bond and other jobs, changes them, and then uses DHCP", async () => {
-  for (const [name, changes] of Object.entries(SYSTEMS)) await writeSystem(name, changes);
-  await writeSystem("nftables", SYSTEMS["busy"] ?? {}, "networking.nftables.enable = true;");
-  cpSync(join(__dirname, "vlans"), scratch, { recursive: true });
-  const printed = await run(
-    [
-      ...["systemd-nspawn", "--quiet", "--register=no", "--keep-unit", "--private-network"],
-      ...[`--directory=${await debianRoot()}`, "--volatile=overlay", "--console=pipe"],
-      ...["--machine=lab-vlans-" + String(process.pid), "--capability=all"],
-      ...["--bind-ro=/nix/store", `--bind-ro=${scratch}:/scenario`, "bash", "/scenario/qemu.sh"],
-    ],
-    { timeoutSeconds: 900 },
-  );
-  expect(printed).toContain("scenario: passed");
-});
+soakTest(
+  "a host has VLANs on a bond and other jobs, changes them, and then uses DHCP",
+  async () => {
+    for (const [name, changes] of Object.entries(SYSTEMS)) await writeSystem(name, changes);
+    await writeSystem("nftables", SYSTEMS["busy"] ?? {}, "networking.nftables.enable = true;");
+    cpSync(join(__dirname, "vlans"), scratch, { recursive: true });
+    const printed = await run(
+      [
+        ...["systemd-nspawn", "--quiet", "--register=no", "--keep-unit", "--private-network"],
+        ...[`--directory=${await debianRoot()}`, "--volatile=overlay", "--console=pipe"],
+        ...["--machine=lab-vlans-" + String(process.pid), "--capability=all"],
+        ...["--bind-ro=/nix/store", `--bind-ro=${scratch}:/scenario`, "bash", "/scenario/qemu.sh"],
+      ],
+      { timeoutSeconds: 900 },
+    );
+    expect(printed).toContain("scenario: passed");
+  },
+);

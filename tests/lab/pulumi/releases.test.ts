@@ -13,16 +13,14 @@ import { Project } from "../../../lab/release/project";
 import { BACKUP, KEY } from "../../../lab/release/stored";
 import { releasesWith } from "../../releases";
 import { awaitNodes, kubectl } from "../cluster";
-import { awaitBuilt, bootId, on, releaseHosts, until } from "../lab";
+import { awaitBuilt, bootId, on, until } from "../lab";
 import { VMS, clearHosts, replay } from "./replay";
+import { byName } from "../../selection";
 
 awaitBuilt("k0s");
 awaitBuilt("flux");
 awaitBuilt("gitea");
-beforeAll(async () => {
-  await releaseHosts();
-  await ensureChartRepository();
-});
+beforeAll(ensureChartRepository);
 
 const GITEA = "/api/v1/namespaces/gitea/services/gitea-http:3000/proxy";
 
@@ -33,7 +31,10 @@ const bootIds = (): Promise<string[]> => Promise.all(Object.values(VMS).flat().m
 
 const fields = z.record(z.string(), z.unknown());
 
-describe.each(releasesWith("state.json"))("the site of %s", (release, recording) => {
+/** `test:lab` replays only the last release. tests/unit/releases opens the state of each one. */
+const RELEASES = byName(releasesWith("state.json"), ([release]) => release, ["003b1557"]);
+
+describe.each(RELEASES)("the site of %s", (release, recording) => {
   let project: Project;
   let identity: string;
   let boots: string[];

@@ -11,7 +11,8 @@ import { machineFiles, writingScript } from "../../../lab/release/machineFiles";
 import { SETTINGS } from "../../../lab/release/project";
 import type { Project } from "../../../lab/release/project";
 import type { Recording } from "../../../lab/release/recording";
-import { BACKUP, KEY, OF_HOSTS } from "../../../lab/release/stored";
+import { BACKUP, KEY } from "../../../lab/release/stored";
+import { CLEAR_HOST } from "../../../lab/stack/reset";
 import { sshCommand, sshConfigFile } from "../../../lab/machines/ssh";
 import { stateOf } from "../../releases";
 import { answers, on } from "../lab";
@@ -52,9 +53,7 @@ export async function replay(recording: Recording, project: Project): Promise<st
 
 /** Stops all VMs, and removes all that a stack has stored. */
 export async function clearHosts(): Promise<void> {
-  const contents = OF_HOSTS.map((directory) => `${directory}/*`).join(" ");
-  const clear = `systemctl stop 'microvm@*'; systemctl reset-failed; rm -rf ${contents} ${STAGE}
-    mkdir /var/lib/pulumi-microvm/autostart`;
+  const clear = `${CLEAR_HOST}rm -rf ${STAGE}`;
   await Promise.all(Object.keys(VMS).map((host) => on(host, clear)));
   // Other sites have kw1 on hv1. The operator's bridge learns that only from a broadcast of ARP.
   await run(inOperator(["ip", "neighbour", "flush", "all"]));

@@ -55,7 +55,7 @@ soakTest("a second run evaluates nothing", async () => {
   }
 });
 
-test("a copy survives a login shell that prints, and a garbage collector", async () => {
+soakTest("a copy survives a login shell that prints, and a garbage collector", async () => {
   const collect = 'sh -c "while :; do nix-store --gc; done"';
   await on("hv1", "sed -i '1i printf welcome' /root/.bashrc");
   try {

@@ -13,6 +13,7 @@ import {
   state,
   until,
   up,
+  expectNoChangesInSoak,
 } from "../lab";
 import { SiteCopy } from "../site";
 
@@ -79,6 +80,14 @@ test("the stack outputs describe each VM", async () => {
   }
 });
 
+test("no operation misses a program, although a transient unit has only systemd's", async () => {
+  const path = await on("hv2", "systemd-run -q --pipe /usr/bin/printenv PATH");
+  expect(await on("hv2", `PATH=${path}; command -v flock || echo none`)).toBe("none");
+  const journal = await on("hv2", "journalctl -q -b -o cat -t pulumi-microvm");
+  expect(journal).toContain("starting kw2");
+  expect(journal).not.toContain("command not found");
+});
+
 test("a second preview and a second up have no changes", async () => {
   const boots = await bootIds();
   const before = [await snapshot("hv1"), await snapshot("hv2")];
@@ -128,7 +137,7 @@ test("adding and removing a VM does not affect other VMs", async () => {
   ).toBe("etc");
   expect(await on("hv2", "systemctl is-active microvm@kw3 || true")).toBe("inactive");
   expect(await bootIds()).toEqual(boots);
-  await expectNoChanges();
+  await expectNoChangesInSoak();
 });
 
 soakTest("a closure can be built on the host, without a copy in the operator's store", async () => {

@@ -19,11 +19,11 @@ import {
 import { journalEnd, mutations } from "../journal";
 import { answers, cancel, expectNoChanges, on, reboot, state, until, up } from "../lab";
 import type { Started } from "../lab";
-import { SiteCopy } from "../site";
+import { SiteCopy, ONLY_KW2 } from "../site";
 import { stepsUpTo } from "../../sample";
-import { sampled, soakTest } from "../../selection";
+import { sampled, soakTest, SOAK } from "../../selection";
 
-const site = new SiteCopy();
+const site = new SiteCopy(false, ONLY_KW2);
 const gate = new Gate("hv2");
 const kw7 = {
   hypervisor: "hv2",
@@ -46,6 +46,8 @@ beforeAll(async () => {
 beforeEach(async () => {
   await gate.open();
   await cancel();
+  // Only a soak run has an earlier test to clean up after.
+  if (!SOAK) return;
   await takeBack();
   await site.reset();
   await up();
@@ -53,10 +55,6 @@ beforeEach(async () => {
 });
 afterAll(async () => {
   await gate.remove();
-  await takeBack();
-  await site.reset();
-  await up();
-  await on("hv2", `rm -rf ${LEFT}`);
   await site.release();
 });
 
@@ -153,7 +151,7 @@ describe("the provider is killed", () => {
     await expectNoChanges();
   });
 
-  test("at each step of an update", async () => {
+  soakTest("at each step of an update", async () => {
     const steps = await cutAtEachStep("update", there, changed, killed(PROVIDER));
     expect(steps).toBeGreaterThanOrEqual(2);
   });
@@ -178,7 +176,7 @@ describe("the provider is killed", () => {
       await expectNoChanges();
       // Takes the retained volume back, so that the test can delete it.
       await site.set(there);
-      await up();
+      if (SOAK) await up();
     };
     test(`at ${title}`, run);
   }

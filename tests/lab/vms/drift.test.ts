@@ -10,6 +10,7 @@ import {
   preview,
   previewText,
   up,
+  expectNoChangesInSoak,
 } from "../lab";
 import { SiteCopy } from "../site";
 import { soakTest } from "../../selection";
@@ -30,19 +31,22 @@ describe("drift of a VM is shown and repaired", () => {
     await expectNoChanges();
   });
 
-  test("stopped, and another device has taken its address: only when that is free", async () => {
-    const address = (verb: string): Promise<string> =>
-      execute("ip", "address", verb, "198.18.0.31/24", "dev", "fabric");
-    await on("hv1", "systemctl stop microvm@kw1");
-    await address("add");
-    try {
-      expect(await failingPreview()).toMatch(/kw1: its ip 198\.18\.0\.31 is already in use/);
-    } finally {
-      await address("del");
-    }
-    await up();
-    await expectNoChanges();
-  });
+  soakTest(
+    "stopped, and another device has taken its address: only when that is free",
+    async () => {
+      const address = (verb: string): Promise<string> =>
+        execute("ip", "address", verb, "198.18.0.31/24", "dev", "fabric");
+      await on("hv1", "systemctl stop microvm@kw1");
+      await address("add");
+      try {
+        expect(await failingPreview()).toMatch(/kw1: its ip 198\.18\.0\.31 is already in use/);
+      } finally {
+        await address("del");
+      }
+      await up();
+      await expectNoChanges();
+    },
+  );
 
   soakTest("the runner's link changed", async () => {
     await on(
@@ -108,7 +112,7 @@ describe("a fault that needs the operator is an error, and nothing is changed", 
       await on("hv1", mendIt);
     }
     await up();
-    await expectNoChanges();
+    await expectNoChangesInSoak();
   }
 
   test("a volume's image is missing", async () => {
@@ -150,28 +154,31 @@ describe("a fault that needs the operator is an error, and nothing is changed", 
   });
 });
 
-test("one error lists all failing checks; warn only warns, and off skips the check", async () => {
-  await on(
-    "hv1",
-    "systemctl stop libvirtd.socket libvirtd-ro.socket libvirtd-admin.socket libvirtd",
-  );
-  try {
-    const broken = { "hypervisors.hv1.nic": "eth7" };
-    await site.set(broken);
-    const text = await failingUp();
-    expect(text).toMatch(/libvirtd is inactive/);
-    expect(text).toMatch(/eth7 is not a port of br0/);
+soakTest(
+  "one error lists all failing checks; warn only warns, and off skips the check",
+  async () => {
+    await on(
+      "hv1",
+      "systemctl stop libvirtd.socket libvirtd-ro.socket libvirtd-admin.socket libvirtd",
+    );
+    try {
+      const broken = { "hypervisors.hv1.nic": "eth7" };
+      await site.set(broken);
+      const text = await failingUp();
+      expect(text).toMatch(/libvirtd is inactive/);
+      expect(text).toMatch(/eth7 is not a port of br0/);
 
-    await site.set({
-      ...broken,
-      "hypervisors.hv1.checks.libvirtd": "warn",
-      "hypervisors.hv1.checks.bridge": "off",
-    });
-    const warned = await up();
-    expect(warned).toMatch(/warning: hv1: libvirtd: libvirtd is inactive/);
-    expect(warned).not.toMatch(/eth7/);
-  } finally {
-    await on("hv1", "systemctl start libvirtd");
-    await site.reset();
-  }
-});
+      await site.set({
+        ...broken,
+        "hypervisors.hv1.checks.libvirtd": "warn",
+        "hypervisors.hv1.checks.bridge": "off",
+      });
+      const warned = await up();
+      expect(warned).toMatch(/warning: hv1: libvirtd: libvirtd is inactive/);
+      expect(warned).not.toMatch(/eth7/);
+    } finally {
+      await on("hv1", "systemctl start libvirtd");
+      await site.reset();
+    }
+  },
+);

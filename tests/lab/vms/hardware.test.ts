@@ -1,7 +1,7 @@
 /** A guest key that is known before the first start, a root volume, vhost-net and PCI devices. */
 import { soakTest } from "../../selection";
 import { STACK, bootId, expectNoChanges, failingPreview, ok, on, previewText } from "../lab";
-import { program, pulumi, releaseHosts, removeVolumes, up } from "../lab";
+import { program, pulumi, up } from "../lab";
 import { leaks, searchHost, searchOperator, watched } from "../secretSearch";
 import { SiteCopy } from "../site";
 
@@ -19,18 +19,11 @@ async function guestKey(...words: string[]): Promise<string> {
 const keyOfGuest = (): Promise<string> => on("kw1", `ssh-keygen -y -f ${KEY} | cut -d ' ' -f 1,2`);
 
 beforeAll(async () => {
-  await releaseHosts();
-  await removeVolumes();
   await site.use();
   await site.set(ONE);
 });
 
-afterAll(async () => {
-  await releaseHosts();
-  await removeVolumes();
-  for (const vm of ["kw1", "web"]) await pulumi("config", "rm", `guestKey-${vm}`, STACK);
-  await site.release();
-});
+afterAll(() => site.release());
 
 test("a key is known before the first start, and is found nowhere else", async () => {
   expect(await guestKey("kw1")).toMatch(/^age1\w{58}$/);

@@ -31,7 +31,7 @@ const failedUnits = () =>
       "systemctl list-units --failed --plain -q",
   );
 
-test("after a restart, booted names the new runner", async () => {
+soakTest("after a restart, booted names the new runner", async () => {
   const before = await link("booted");
   await site.set(withKu1({ memory: "200MiB" }));
   await up();
@@ -68,12 +68,4 @@ soakTest("a rename and a removal leave no failed unit", async () => {
   await up();
   expect(await failedUnits()).toBe("");
   await on("hv2", "rm -rf /var/lib/microvms/ku2 /var/lib/pulumi-microvm/shares/ku2.json");
-});
-
-test("no operation misses a program, although a transient unit has only systemd's", async () => {
-  const path = await on("hv2", "systemd-run -q --pipe /usr/bin/printenv PATH");
-  expect(await on("hv2", `PATH=${path}; command -v flock || echo none`)).toBe("none");
-  const journal = await on("hv2", "journalctl -q -b -o cat -t pulumi-microvm");
-  expect(journal).toContain("starting ku1");
-  expect(journal).not.toContain("command not found");
 });

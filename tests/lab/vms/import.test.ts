@@ -16,10 +16,10 @@ import {
   state,
   up,
 } from "../lab";
-import { SiteCopy } from "../site";
+import { SiteCopy, ONLY_KW2 } from "../site";
 import { soakTest } from "../../selection";
 
-const site = new SiteCopy();
+const site = new SiteCopy(false, ONLY_KW2);
 const kw8 = {
   hypervisor: "hv2",
   profile: "worker",
@@ -44,12 +44,7 @@ beforeAll(async () => {
   await forget();
 });
 
-afterAll(async () => {
-  await site.reset();
-  await up();
-  await on("hv2", "rm -rf /var/lib/microvms/kw8");
-  await site.release();
-});
+afterAll(() => site.release());
 
 /**
  * Leaves the VM as `microvm -c` would: without a record, without state, without a toplevel link.
@@ -104,8 +99,10 @@ test("import: true adopts the VM and its volumes without a stop of the VM", asyn
     sizeMiB: 16,
     status: "ready",
   });
+});
 
-  // Other changes of the VM in the site are applied only after import: true is removed.
+soakTest("other changes of the VM are applied only after import: true is removed", async () => {
+  const before = await bootId("kw8");
   await site.set({ "vms.kw8": { ...kw8, import: true, restart: "later", memory: "208MiB" } });
   await up();
   expect(await bootId("kw8")).toBe(before);

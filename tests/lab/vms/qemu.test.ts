@@ -12,12 +12,13 @@ import {
   state,
   until,
   up,
+  expectNoChangesInSoak,
 } from "../lab";
-import { SiteCopy } from "../site";
+import { SiteCopy, ONLY_KW2 } from "../site";
 import { Gate, killedAt } from "../kill";
-import { SELECTION, sampled, soakTest } from "../../selection";
+import { SELECTION, soakTest } from "../../selection";
 
-const site = new SiteCopy();
+const site = new SiteCopy(false, ONLY_KW2);
 const HOST = "hv2";
 const IMAGE = "/var/lib/microvms/kq1/var.img";
 const WRITTEN = "/var/lib/data/written";
@@ -96,7 +97,7 @@ test("it boots its own kernel, responds on br0, and has the key from its /etc sh
   expect(await on(HOST, "cat /var/lib/microvms/kq1/etc/ssh/ssh_host_ed25519_key.pub")).toContain(
     key,
   );
-  await expectNoChanges();
+  await expectNoChangesInSoak();
 });
 
 test("it stops gracefully, and its volume is read back after the restart", async () => {
@@ -181,7 +182,7 @@ describe(`the provider is killed, and the next up continues (${SELECTION})`, () 
     ["while a volume in use grows", { size: "68MiB" }, "growing volume kq1.var"],
     ["after the guest has grown it", { size: "72MiB" }, "the guest grew the file system"],
   ];
-  test.each(sampled("qemu", KILLED, 1))("%s", async (_, wanted, text) => {
+  soakTest.each(KILLED)("%s", async (_, wanted, text) => {
     const before = await bootId("kq1");
     await site.set(kq1({ restart: "1", size: "64MiB", ...wanted }));
     await killedAt(gate, text);

@@ -3,12 +3,12 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { STACK, expectNoChanges, lab, ok, on, pulumi, start, until, up } from "../lab";
-import { SiteCopy } from "../site";
+import { STACK, lab, ok, on, start, until, expectNoChangesInSoak, prepareStack } from "../lab";
+import { SiteCopy, ONLY_KW2 } from "../site";
 import { terminate } from "../kill";
 import { leaks, processes, searchHost, searchOperator, watched } from "../secretSearch";
 
-const site = new SiteCopy();
+const site = new SiteCopy(false, ONLY_KW2);
 const HOSTS = ["hv1", "hv2"] as const;
 const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-canary-"));
 const keyFile = join(directory, "key");
@@ -26,15 +26,12 @@ beforeAll(async () => {
   for (const host of HOSTS) {
     await lab(["ssh", host, "cat >> /root/.ssh/authorized_keys"], publicKey);
   }
+  await prepareStack("--secrets-provider=passphrase");
   await site.use();
 });
 
 afterAll(async () => {
   for (const host of HOSTS) await on(host, "sed -i '/ canary$/d' /root/.ssh/authorized_keys");
-  await pulumi("config", "rm", "sshPrivateKey", STACK);
-  // The state has the login key, which is deleted here.
-  await site.reset();
-  await up();
   await site.release();
   rmSync(directory, { recursive: true, force: true });
 });
@@ -42,12 +39,8 @@ afterAll(async () => {
 test("a config secret is used for a change, and is found nowhere", async () => {
   const set = ["exec", "pulumi", "config", "set", "--secret", "sshPrivateKey", STACK];
   await ok(lab(set, privateKey));
-  // Only the secret can log in. A new memory size copies a closure and restarts a VM.
-  await site.set({
-    "ssh.agent": false,
-    "profiles.controller.memory": "272MiB",
-    "vms.kw2.memory": "224MiB",
-  });
+  // Only the secret can log in, to copy a closure and to start a VM.
+  await site.set({ "ssh.agent": false });
   const run = await watched("up", "--yes", "--skip-preview", "--debug");
   expect(run.code).toBe(0);
   // Proves that the samples and the log of the engine were collected.
@@ -56,13 +49,13 @@ test("a config secret is used for a change, and is found nowhere", async () => {
   expect(leaks(run.seen, [canary])).toEqual([]);
   expect(await searchOperator([canary])).toBe("");
   for (const host of HOSTS) expect(await searchHost(host, [canary])).toBe("");
-  await expectNoChanges();
+  await expectNoChangesInSoak();
 });
 
 test("an error about the secret does not show it", async () => {
   const broken = privateKey.replace("OPENSSH", "OPENSHH");
   await lab(["exec", "pulumi", "config", "set", "--secret", "sshPrivateKey", STACK], broken);
-  await site.set({ "ssh.agent": false, "vms.kw1.restart": "with a broken key" });
+  await site.set({ "ssh.agent": false, "vms.kw2.restart": "with a broken key" });
   const run = await watched("up", "--yes", "--skip-preview");
   expect(run.code).not.toBe(0);
   expect(run.seen).toMatch(/is not a usable private key/);
@@ -96,7 +89,7 @@ describe("the search would find a canary", () => {
   });
 
   test("in plain state, and in the operator's directory for temporary files", async () => {
-    const places = ["${PULUMI_BACKEND_URL#file://}/planted-1", "${TMPDIR:-/tmp}/planted-2"];
+    const places = ["${PULUMI_BACKEND_URL#file://}/planted-1", "$TMPDIR/planted-2"];
     const files = places.map((place) => `"${place}"`).join(" ");
     await lab(["exec", "sh", "-c", `tee ${files} >/dev/null`], canary);
     const found = await searchOperator([canary]);

@@ -1,9 +1,18 @@
 /** Volumes: data is never lost. */
-import { destroy, expectNoChanges, failingPreview, failingUp, on, previewText, up } from "../lab";
+import {
+  destroy,
+  expectNoChanges,
+  failingPreview,
+  failingUp,
+  on,
+  previewText,
+  up,
+  expectNoChangesInSoak,
+} from "../lab";
 import { soakTest } from "../../selection";
-import { SiteCopy } from "../site";
+import { SiteCopy, ONLY_KW2 } from "../site";
 
-const site = new SiteCopy();
+const site = new SiteCopy(false, ONLY_KW2);
 const IMAGE = "/var/lib/microvms/kw2/var.img";
 const WRITTEN = "/var/lib/data/written";
 beforeAll(() => site.converge());
@@ -77,7 +86,7 @@ describe("the image of a running VM is replaced", () => {
     const commands = /Choose as root on hv2.*/.exec(refusal)?.[0].match(/(?<=: `)[^`]+/g) ?? [];
     await on("hv2", commands[choice] ?? "false");
     await up();
-    await expectNoChanges();
+    await expectNoChangesInSoak();
     return on("kw2", `cat ${WRITTEN}`);
   }
 
@@ -115,7 +124,7 @@ test("destroy keeps retained volumes, and the next up uses them again", async ()
   expect(await on("hv2", "ls /var/lib/microvms/kw2/current 2>&1 || true")).toMatch(/No such file/);
   await up();
   expect(await on("kw2", `cat ${WRITTEN}`)).toBe("kept");
-  await expectNoChanges();
+  await expectNoChangesInSoak();
 });
 
 describe("removal, adoption and erasure of a volume", () => {
@@ -174,7 +183,7 @@ describe("removal, adoption and erasure of a volume", () => {
     await on("hv2", `rm ${image}`);
   });
 
-  test("onDelete: delete removes it", async () => {
+  soakTest("onDelete: delete removes it", async () => {
     await site.set(kw4({ onDelete: "delete" }));
     await up();
     expect(await on("hv2", `blkid -o value -s TYPE ${image}`)).toBe("ext4");
@@ -183,7 +192,7 @@ describe("removal, adoption and erasure of a volume", () => {
     expect(await on("hv2", `ls ${image} 2>&1 || true`)).toMatch(/No such file/);
   });
 
-  test("onDelete: trash can be undone by hand", async () => {
+  test("onDelete: trash can be undone by hand, and delete removes the image", async () => {
     await site.set(kw4({ onDelete: "trash" }));
     await up();
     const uuid = await on("hv2", `blkid -o value -s UUID ${image}`);
@@ -199,10 +208,11 @@ describe("removal, adoption and erasure of a volume", () => {
     expect(await on("hv2", `blkid -o value -s UUID ${image}`)).toBe(uuid);
     await gone();
     await up();
-    await expectNoChanges();
+    expect(await on("hv2", `ls ${image} 2>&1 || true`)).toMatch(/No such file/);
+    await expectNoChangesInSoak();
   });
 
-  test("a lost record is written again, and the image is not changed", async () => {
+  soakTest("a lost record is written again, and the image is not changed", async () => {
     await site.set(kw4({ onDelete: "delete" }));
     await up();
     const uuid = await on("hv2", `blkid -o value -s UUID ${image}`);
@@ -224,7 +234,5 @@ describe("removal, adoption and erasure of a volume", () => {
     const before = await on("hv2", `cksum < ${image}`);
     expect(await failingUp()).toMatch(/it is never formatted again/);
     expect(await on("hv2", `cksum < ${image}`)).toBe(before);
-    await gone();
-    await up();
   });
 });

@@ -1,6 +1,7 @@
 /** Faults of a site file as a whole: all are reported together, and each one once. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { loadSiteWithWarnings } from "../../../site/load";
 import { loadSite, parseSite } from "../../siteFiles";
 import { KEY, SITE, faultsOf, issuesOf } from "./cases";
 
@@ -172,7 +173,7 @@ test("empty maps are valid", () => {
 });
 
 test("the examples in stacks/ have no faults", () => {
-  for (const name of ["lab", "example-production"]) {
+  for (const name of ["lab", "example-small", "example-production"]) {
     const file = join(__dirname, "..", "..", "..", "stacks", `${name}.yaml`);
     // `npm run lab` makes the lab's tree from lab/gitops, and adds Flux's manifests.
     const text = readFileSync(file, "utf8")
@@ -180,4 +181,9 @@ test("the examples in stacks/ have no faults", () => {
       .replace("flux-system/gotk-components.yaml", "apps.yaml");
     expect(parseSite(text, file).vms.length).toBeGreaterThan(2);
   }
+});
+
+test("the example that the README validates has no warning", () => {
+  const file = join(__dirname, "..", "..", "..", "stacks", "example-small.yaml");
+  expect(loadSiteWithWarnings(file)).toMatchObject({ warnings: [], examples: [], lockOuts: [] });
 });

@@ -14,6 +14,7 @@ import {
   on,
   preview,
   up,
+  expectNoChangesInSoak,
 } from "../../lab";
 import { CONTROLLERS, MEMBERS, WORKERS, begin, each, expectCluster, siteOf } from "./members";
 
@@ -140,7 +141,7 @@ export function joins(): void {
     await loseDisk("hv1", "c3");
     await up();
     await expectCluster("c1", CONTROLLERS, WORKERS);
-    await expectNoChanges();
+    await expectNoChangesInSoak();
   });
 
   soakTest("a dead controller and a dead worker are removed when they leave the site", async () => {

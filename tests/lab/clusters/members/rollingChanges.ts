@@ -1,8 +1,17 @@
 /** Members change in turn. One that does not come back stops the others; the next up goes on. */
 import { soakTest } from "../../../selection";
 import { PROVIDER_USER, audited } from "../../audit";
-import { CONTROLLER_ADDRESS, downtimes, mostDown } from "../../cluster";
-import { bootId, expectNoChanges, failingPreview, failingUp, on, preview, up } from "../../lab";
+import { CONTROLLER_ADDRESS, downtimes, mostDown, kubectl, etcdMemberObjects } from "../../cluster";
+import {
+  bootId,
+  expectNoChanges,
+  failingPreview,
+  failingUp,
+  on,
+  preview,
+  up,
+  expectNoChangesInSoak,
+} from "../../lab";
 import { CONTROLLERS, MEMBERS, WORKERS, begin, each, expectWhole, flake, siteOf } from "./members";
 
 /** Nodes that the provider made unschedulable, or schedulable again, during the work. */
@@ -63,6 +72,27 @@ export function rollingChanges(): void {
     await siteOf();
   });
 
+  test("a pod without a controller is not deleted by the restart of its node", async () => {
+    await kubectl("c1", `run debug --image=web --overrides='{"spec":{"nodeName":"w1"}}'`);
+    await siteOf({ "vms.w1.restart": "1" });
+    expect(await failingPreview()).toMatch(/w1 cannot be drained, .*default\/debug/);
+    await kubectl("c1", "delete pod debug");
+    await siteOf();
+  });
+
+  test("all members stop at once, and start again with their data and their votes", async () => {
+    const votes = await etcdMemberObjects("c1");
+    await siteOf({ "cluster.running": false });
+    await up();
+    for (const host of ["hv1", "hv2"]) {
+      expect(await on(host, "systemctl list-units -q 'microvm@*'")).toBe("");
+    }
+    await siteOf();
+    await up();
+    await expectWhole();
+    expect(await etcdMemberObjects("c1")).toEqual(votes);
+  });
+
   test("a VM that does not come up is rolled back, and the cluster stays whole", async () => {
     await on("hv1", "mkdir -p /srv/empty");
     const boots = await Promise.all(["c2", "c3", ...WORKERS].map(bootId));
@@ -78,7 +108,7 @@ export function rollingChanges(): void {
     await expectWhole();
     await siteOf();
     await up();
-    await expectNoChanges();
+    await expectNoChangesInSoak();
   });
 
   soakTest("a node that is not Ready again stops the others, and up goes on", async () => {

@@ -4,7 +4,7 @@
  * of the same upgrade. The lab has one build of Kubernetes, which reports the version that its
  * closure names, so there is always another upgrade.
  */
-import { SELECTION, byName, sampled } from "../../../selection";
+import { SELECTION, byName, sampled, soakTest } from "../../../selection";
 import { AGE_KEY } from "../../../unit/site/cluster/cases";
 import { ApiGate } from "../../apiGate";
 import { awaitNodes, kubectl } from "../../cluster";
@@ -54,7 +54,8 @@ async function expectUpgraded(): Promise<void> {
   await expectCluster("c1", CONTROLLERS, WORKERS);
   expect(await versions(MEMBERS)).toEqual(MEMBERS.map(() => minor));
   const nodes = "get nodes -o jsonpath='{.items[*].status.nodeInfo.kubeletVersion}'";
-  expect(await kubectl("c1", nodes)).toBe(WORKERS.map(() => `v1.${minor}.3+k0s`).join(" "));
+  const reported = (await kubectl("c1", nodes)).split(" ").map((one) => one.split(".runs-")[0]);
+  expect(reported).toEqual(WORKERS.map(() => `v1.${minor}.3+k0s`));
   expect(await kubectl("c1", "get nodes -o jsonpath='{.items[*].spec.unschedulable}'")).toBe("");
   await expectNoChanges();
 }
@@ -199,7 +200,7 @@ export function upgrades(): void {
     1_800_000,
   );
 
-  test("the preview of an upgrade names the controllers first", async () => {
+  soakTest("the preview of an upgrade names the controllers first", async () => {
     await want(minor + 1);
     const { text } = await pulumi("preview", STACK);
     const order = MEMBERS.map((name) => text.indexOf(`${name} changes (k0s`));
