@@ -89,7 +89,12 @@ const TRIAL = [
 ].join("\n");
 
 /** A workstation keeps its cards, and its user is at the console. */
-const SWITCH = `Then switch, with your usual options:\n${indented(["sudo nixos-rebuild switch"])}`;
+const SWITCH = [
+  "A hypervisor does not sleep, even with its lid closed. On a laptop that you carry, also set:",
+  indented(["microvm-virtualization.allowSleep = true;"]),
+  "Then switch, with your usual options:",
+  indented(["sudo nixos-rebuild switch"]),
+].join("\n");
 
 export function remainingText(remaining: Remaining): string {
   const { directory, kept, managed, passphraseFile, copies, steps } = remaining;

@@ -26,6 +26,17 @@ let
     )
     ++ optional (networking.nat.enable && networking.nat.externalInterface == card)
       "networking.nat.externalInterface";
+
+  # ConnMan takes the beginnings of names: `interface-name:vn-*` of NetworkManager becomes `vn-`.
+  unmanagedPrefixes = builtins.concatMap (
+    entry:
+    let
+      found = builtins.match "interface-name:([^*]+)[*]?" entry;
+    in
+    if found == null then [ ] else found
+  ) networking.networkmanager.unmanaged;
+  # The default of the option, which any definition replaces.
+  connmanDefaults = [ "vmnet" "vboxnet" "virbr" "ifb" "ve" ];
 in
 {
   imports = [
@@ -45,6 +56,13 @@ in
         cfg.physicalNic != null || config.microvm-networks.networks == { }
       );
     }
+
+    # The graphical installer gives the desktop Enlightenment ConnMan in place of NetworkManager.
+    (mkIf config.services.connman.enable {
+      services.connman.networkInterfaceBlacklist = lib.unique (
+        connmanDefaults ++ [ "vm-" ] ++ unmanagedPrefixes
+      );
+    })
 
     (mkIf isBridged {
       assertions = [

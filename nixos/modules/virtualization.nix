@@ -12,6 +12,7 @@
 let
   inherit (lib)
     mkAfter
+    mkDefault
     mkEnableOption
     mkIf
     mkMerge
@@ -33,6 +34,8 @@ in
     };
 
     nested = mkEnableOption "virtualization inside VMs; a change takes effect at the next boot";
+
+    allowSleep = mkEnableOption "suspend and hibernation of the host, which stop all of its VMs";
   };
 
   config = mkIf cfg.enable (mkMerge [
@@ -126,6 +129,20 @@ in
         '';
       };
     }
+
+    # Desktops suspend an idle machine, also at the login screen, and logind suspends a closed
+    # laptop. Each desktop has its own settings, but all of them need these targets.
+    (mkIf (!cfg.allowSleep) {
+      systemd.targets = {
+        sleep.enable = mkDefault false;
+        suspend.enable = mkDefault false;
+        hibernate.enable = mkDefault false;
+        hybrid-sleep.enable = mkDefault false;
+        suspend-then-hibernate.enable = mkDefault false;
+      };
+      # Otherwise, logind tries to suspend again and again while the lid is closed.
+      services.logind.settings.Login.HandleLidSwitch = mkDefault "ignore";
+    })
 
     (optionalAttrs hasHost {
       assertions = [

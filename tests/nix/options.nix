@@ -88,6 +88,8 @@ in
       })
     );
 
+    services.connman.enable = bool;
+    services.connman.networkInterfaceBlacklist = listOf types.str;
     services.logind.settings.Login = settings;
     services.openssh.enable = bool;
     services.openssh.ports = option (types.listOf types.int) [ 22 ];
@@ -154,6 +156,7 @@ in
 
     systemd.targets = attrsOf (
       types.submodule (set {
+        enable = option types.bool true;
         description = option types.str "";
         wants = listOf types.str;
         unitConfig = settings;

@@ -12,6 +12,7 @@ let
       config = kept [
         (if name == "natOnly" then nat else lan)
         { inherit networking; }
+        { services.connman.enable = name == "connman"; }
       ];
       inherit (config.systemd.network) networks;
       gatewaysOf = unit: map (route: route.Gateway) (networks.${unit}.routes or [ ]);
@@ -22,11 +23,15 @@ let
       gateways = gatewaysOf "10-br0";
       otherGateways = gatewaysOf "40-eno2";
       inherit (config.networking.networkmanager) unmanaged;
+      blacklist = config.services.connman.networkInterfaceBlacklist;
+      canSuspend = config.systemd.units."suspend.target".enable;
+      logind = config.environment.etc."systemd/logind.conf".text;
     };
 in
 builtins.mapAttrs factsOf {
   dhcp.interfaces.eno1.useDHCP = true;
   networkManager.networkmanager.enable = true;
+  connman = { };
   static = {
     interfaces.eno1.ipv4.addresses = on "192.0.2.11" 24;
     interfaces.eno1.ipv6.addresses = on "2001:db8::11" 64;

@@ -15,6 +15,9 @@ const hosts = z.record(
     gateways: strings,
     otherGateways: strings,
     unmanaged: strings,
+    blacklist: strings,
+    canSuspend: z.boolean(),
+    logind: z.string(),
   }),
 );
 
@@ -27,6 +30,9 @@ export async function checkKeptHosts(report: Report, inputs: Inputs): Promise<vo
       same(of(name).faults, [], `warnings and failed assertions of ${name}`);
     }
     holds(of("networkManager").unmanaged.includes("interface-name:eno1"), "an unmanaged card");
+    same(of("connman").blacklist.slice(-3), ["vm-", "eno1", "br0"], "links that ConnMan ignores");
+    holds(!of("dhcp").canSuspend, "a masked suspend.target");
+    holds(of("dhcp").logind.includes("HandleLidSwitch=ignore"), "an ignored lid");
     same(of("static").address.sort(), ["192.0.2.11/24", "2001:db8::11/64"], "moved addresses");
     same(of("static").gateways.sort(), ["192.0.2.1", "fe80::1"], "moved gateways");
     same(of("otherUplink").gateways, [], "gateways of the bridge");

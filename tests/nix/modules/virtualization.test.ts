@@ -29,6 +29,23 @@ describe("virtualization", () => {
     );
   });
 
+  test("the host does not sleep, unless that is allowed", () => {
+    const sleep = (module: string): unknown =>
+      evaluate(`let c = t.virtualization [ ${module} ]; in {
+        masked = builtins.filter (name: !c.systemd.targets.\${name}.enable)
+          (builtins.attrNames c.systemd.targets);
+        lid = c.services.logind.settings.Login.HandleLidSwitch or null;
+      }`);
+    expect(sleep("")).toEqual({
+      masked: ["hibernate", "hybrid-sleep", "sleep", "suspend", "suspend-then-hibernate"],
+      lid: "ignore",
+    });
+    expect(sleep("{ microvm-virtualization.allowSleep = true; }")).toEqual({
+      masked: [],
+      lid: null,
+    });
+  });
+
   test("nested virtualization if it is requested", () => {
     expect(
       evaluate(

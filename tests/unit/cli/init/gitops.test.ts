@@ -574,6 +574,7 @@ describe("--copies", () => {
     world.facts = WIFI;
     const out = await succeeds("localhost", "--gitops", "--copies", "2");
     expect(out).toContain("sudo nixos-rebuild switch");
+    expect(out).toContain("microvm-virtualization.allowSleep = true;");
     expect(out).not.toMatch(/REBOOTS|tunnel/);
     expect(copies(2).flatMap(({ warnings }) => warnings)).toEqual([]);
     expect(await succeeds("localhost", "--copies", "2")).toContain("already has these hosts");
