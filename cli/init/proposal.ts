@@ -36,6 +36,11 @@ const PREFIX = { controller: "kc", worker: "kw", vm: "vm" };
 
 /** What a worker needs for Ceph. Room for a second stack is not taken from it. */
 export const CEPH_MEMORY_MIB = 6 * GIB;
+/**
+ * What a controller needs in a cluster with Ceph. With the charts of Rook, etcd and the control
+ * plane alone use 838 MiB. k0s, NixOS and its root file system need more.
+ */
+export const CEPH_CONTROLLER_MIB = 1.5 * GIB;
 /** The least that a first stack leaves for the controller and the worker of a second one. */
 const SECOND_STACK_MIB = 3 * GIB;
 
@@ -129,10 +134,18 @@ export function cluster(all: readonly Host[]): Vm[] | undefined {
   return members(hosts)?.concat(others.flatMap((host) => oneOn(host, "vm")));
 }
 
+/** If a worker is large enough for Ceph, the controllers must be large enough for it too. */
 function members(hosts: readonly Host[]): Vm[] | undefined {
+  const vms = membersWith(hosts, SIZES.controller.least.memoryMiB);
+  const allowsCeph = vms?.some((vm) => vm.kind === "worker" && vm.memoryMiB >= CEPH_MEMORY_MIB);
+  return allowsCeph === true ? membersWith(hosts, CEPH_CONTROLLER_MIB) : vms;
+}
+
+/** The controllers and the workers. `leastMiB`: the least memory of a controller. */
+function membersWith(hosts: readonly Host[], leastMiB: number): Vm[] | undefined {
   const able = hosts
-    .filter((host) => fits("controller", shareOf(host)))
-    .map((host) => ({ host, vms: controllerOn(host) }));
+    .filter((host) => fits("controller", shareOf(host)) && shareOf(host).memoryMiB >= leastMiB)
+    .map((host) => ({ host, vms: controllerOn(host, leastMiB) }));
   // A controller goes first where it does not displace a worker.
   const cost = ({ host, vms }: (typeof able)[number]): number =>
     oneOn(host, "worker").length + 1 - vms.length;
@@ -150,15 +163,19 @@ function members(hosts: readonly Host[]): Vm[] | undefined {
 }
 
 /** A controller, and a worker if one fits beside it. */
-function controllerOn(host: Host): Vm[] {
+function controllerOn(host: Host, leastMiB: number): Vm[] {
   const room = shareOf(host);
-  const controller = vmIn(host, "controller", room, 1 / 3);
+  const controllerWith = (share: number): Vm => {
+    const vm = vmIn(host, "controller", room, share);
+    return { ...vm, memoryMiB: Math.max(leastMiB, vm.memoryMiB) };
+  };
+  const controller = controllerWith(1 / 3);
   const rest = {
     vcpu: room.vcpu,
     memoryMiB: room.memoryMiB - controller.memoryMiB,
     diskMiB: room.diskMiB - controller.diskMiB,
   };
-  if (!fits("worker", rest)) return [vmIn(host, "controller", room)];
+  if (!fits("worker", rest)) return [controllerWith(1)];
   return [controller, vmIn(host, "worker", rest)];
 }
 

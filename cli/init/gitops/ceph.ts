@@ -5,7 +5,7 @@ import { formatSize } from "../../../contract/sizes";
 import type { SiteModel, VmModel } from "../../../site/model";
 import { nodeLabels } from "../../../site/vm/nodeLabels";
 import type { Host } from "../hosts";
-import { CEPH_MEMORY_MIB, roomOf, sum } from "../proposal";
+import { CEPH_CONTROLLER_MIB, CEPH_MEMORY_MIB, roomOf, sum } from "../proposal";
 
 const GIB = 1024;
 export const VOLUME = "osd";
@@ -68,6 +68,13 @@ export function chooseCeph({ vms }: SiteModel, hosts: readonly Host[]): Ceph {
       // The rest is for volumes that grow, and for another stack.
       ceph.sizeMiB = Math.min(ceph.sizeMiB, Math.max(LEAST.osdMiB, Math.floor(spare / 3) * GIB));
     }
+  }
+  const small = vms.find((vm) => vm.role === "controller" && vm.memoryMiB < CEPH_CONTROLLER_MIB);
+  // A raw volume in the site means that Ceph has been chosen already.
+  if (small !== undefined && ceph.workers.length > 0 && !ceph.workers.some(hasVolume)) {
+    const least = formatSize(CEPH_CONTROLLER_MIB);
+    const reason = `the controller ${small.name} has less than ${least} of memory`;
+    return { ...ceph, workers: [], reasons: [reason] };
   }
   return ceph;
 }

@@ -203,6 +203,15 @@ test.each([
   expect(read("site/gitops/infrastructure/kustomization.yaml")).toContain("# - rook-ceph.yaml");
 });
 
+test("a site with a controller of 1 GiB gets no Ceph, and the reason", async () => {
+  await init("1", "--yes");
+  const site = read("site/stacks/prod.yaml");
+  put("site/stacks/prod.yaml", site.replace("memory: 4GiB", "memory: 1GiB"));
+  const { failure, out } = await flux("1");
+  expect(failure).toBeUndefined();
+  expect(out).toContain("There is no Ceph, because the controller kc1 has less than 1536MiB");
+});
+
 test("a second run resumes, and a third changes nothing", async () => {
   put("no-ageKey", "");
   expect(String((await flux("1")).failure)).toMatch(/setting the secrets failed: .*locked/);

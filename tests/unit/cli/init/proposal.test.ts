@@ -207,13 +207,24 @@ describe("the cluster", () => {
     [[4], "kc1@hv1 kw1@hv1"],
     [[32, 32], "kc1@hv1 kw1@hv1 kw2@hv2"],
     [[32, 32, 32, 32], "kc1@hv1 kc2@hv2 kc3@hv3 kw1@hv1 kw2@hv2 kw3@hv3 kw4@hv4"],
-    [[32, 2, 32], "kc1@hv1 kc2@hv2 kc3@hv3 kw1@hv1 kw2@hv3"],
+    [[32, 3, 32], "kc1@hv1 kc2@hv2 kc3@hv3 kw1@hv1 kw2@hv3"],
+    [[32, 2, 32], "kc1@hv1 kw1@hv1 kw2@hv3"],
+    [[6, 2, 6], "kc1@hv1 kc2@hv2 kc3@hv3 kw1@hv1 kw2@hv3"],
     [[3, 3, 3], "kc1@hv1 kw1@hv2 kw2@hv3"],
     [[3, 2], "kc1@hv2 kw1@hv1"],
     [[3], undefined],
   ])("on hosts with %j GiB is %s", (sizes, expected) => {
     expect(layout(...sizes)).toBe(expected);
   });
+
+  test.each([[[10]], [[4, 16]], [[12]], [[2, 16]]])(
+    "on hosts with %j GiB has no controller of 1 GiB",
+    (sizes) => {
+      const vms = cluster(sizes.map((size, index) => hostOf(index + 1, memory(size)))) ?? [];
+      expect(vms.filter(({ kind }) => kind === "controller")).toHaveLength(1);
+      expect(vms.find(({ kind }) => kind === "controller")?.memoryMiB).toBeGreaterThan(1024);
+    },
+  );
 
   test("fits each host, and leaves it the memory that it uses", () => {
     const host = fc.tuple(
@@ -226,7 +237,9 @@ describe("the cluster", () => {
         hostOf(index + 1, { ...memory(total, (total * eighths) / 8), volumes: mount(disk) }),
       );
       const vms = cluster(hosts) ?? [];
+      const allowsCeph = vms.some((vm) => vm.kind === "worker" && vm.memoryMiB >= 6144);
       for (const { host: one, memoryMiB } of vms) {
+        expect(memoryMiB).toBeGreaterThanOrEqual(allowsCeph ? 1536 : 1024);
         const sum = (key: "memoryMiB" | "diskMiB"): number =>
           vms.filter((vm) => vm.host === one).reduce((all, vm) => all + vm[key], 0);
         expect(memoryMiB).not.toBe(2048);
