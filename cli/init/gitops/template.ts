@@ -52,8 +52,9 @@ export const TREE_HASHES: Record<string, { current: string; earlier?: string[] }
     earlier: ["15389a75b7f789e56118f66416a98c67823df3aa626b50f464522752e438aca6"],
   },
   "infrastructure/rook-ceph.yaml": {
-    current: "f8079a5ade2c9f6d2e103550d63968bdc45c5b7e74a04a8b4208ba0911b4f136",
+    current: "d344b6518e418e5dafbac1366300f57a27d262f3f9529081ca5f2d30ddd15e57",
     earlier: [
+      "f8079a5ade2c9f6d2e103550d63968bdc45c5b7e74a04a8b4208ba0911b4f136",
       "27e2b13633db6c1ffc60df5c3d4212a7529e0dfd78dbdbd1805813ab9976e436",
       "fdca9ca63ab20ac2bf70975db5fb40b54251a14d33b0bc7dcb904eb70c8562b0",
     ],

@@ -41,7 +41,7 @@ spec:
   chart:
     spec:
       chart: rook-ceph
-      version: v1.20.10
+      version: v1.20.6
       sourceRef:
         kind: HelmRepository
         name: rook
@@ -118,7 +118,7 @@ spec:
   chart:
     spec:
       chart: rook-ceph-cluster
-      version: v1.20.10
+      version: v1.20.6
       sourceRef:
         kind: HelmRepository
         name: rook

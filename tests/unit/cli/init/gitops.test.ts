@@ -235,7 +235,10 @@ test("unedited files of an earlier release get today's values", async () => {
     "rook-ceph": / +cmd-reporter:[^]*?logcollector:\n +requests:\n +cpu: 10m\n/,
   }).map(([name, lines]) => ({ file: `site/gitops/infrastructure/${name}.yaml`, lines }));
   for (const { file, lines } of added) put(file, read(file).replace(lines, ""));
+  const rookFile = "site/gitops/infrastructure/rook-ceph.yaml";
+  put(rookFile, read(rookFile).replaceAll(/version: v1\.\d+\.\d+/g, "version: v1.20.10"));
   expect((await flux("1")).failure).toBeUndefined();
+  expect(read(rookFile)).not.toContain("v1.20.10");
   for (const { file, lines } of added) expect(read(file)).toMatch(lines);
 });
 
