@@ -42,7 +42,7 @@ async function findingsOf(
       status: () => undefined,
     });
     const own = model.vms.filter((vm) => vm.hypervisor === name).map(wantsOf);
-    const required = { ...linksOf(hypervisor), shared, own, others: [] };
+    const required = { ...linksOf(hypervisor), host: name, shared, own, others: [] };
     const isEarly = awaitsSystem(hypervisor, facts);
     if (isEarly) {
       terminal.note(`${name}: the next up installs the site's system, then checks again`);

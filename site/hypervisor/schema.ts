@@ -8,7 +8,7 @@ import * as scalar from "../parse/scalars";
 
 const CHECK_TEXTS: Readonly<Record<CheckName, string>> = {
   kvm: "The CPU supports virtualization, and /dev/kvm exists.",
-  libvirtd: "libvirtd runs and responds.",
+  libvirtd: "libvirtd runs. If it runs but does not respond, that is only a warning.",
   bridge: "The bridge is up, and nic is one of its ports. The host has its named networks.",
   units: "The systemd units for VMs are installed, and VMs start at boot.",
   nix: "Nix runs, with flakes enabled.",

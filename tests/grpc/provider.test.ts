@@ -209,6 +209,14 @@ describe("hypervisor checks", () => {
     expect(message.match(/Remedy:/g)?.length).toBe(7);
   });
 
+  test("a libvirtd that does not answer is a warning, with the name of the host", async () => {
+    host.facts = healthyFacts().filter((line) => !line.startsWith("libvirtd\tanswers"));
+    await provider.configure(config());
+    const made = await provider.create("Hypervisor", await checked());
+    expect(made.properties["verdicts"]).toMatchObject({ libvirtd: "ok" });
+    expect(await provider.logged("does not answer virsh")).toContain("ssh hv1 journalctl");
+  });
+
   test("warn logs and continues, off skips the check", async () => {
     host.facts = healthyFacts().filter((line) => !line.startsWith("kvm"));
     await provider.configure(config());

@@ -4,7 +4,7 @@ import { CHECK } from "../../provider/resources/hypervisor/checks";
 import { Sandbox } from "./sandbox";
 
 const DISABLED = "flakes are not enabled in Nix";
-const wishes = { bridge: "br0", nic: "eno1", own: [], others: [] };
+const wishes = { host: "hv1", bridge: "br0", nic: "eno1", own: [], others: [] };
 
 /** `command`: what prints the settings. Each Nix knows one or both of them. */
 test.each([

@@ -10,6 +10,8 @@ import { cutOff } from "./otherJobs";
 import { END_COPIES } from "./reservations";
 
 export interface Requirements extends Demand, HostLinks {
+  /** The name of the hypervisor in the site. */
+  host: string;
   shared?: boolean;
 }
 
@@ -30,7 +32,7 @@ export const CHECK: Record<CheckName, (facts: HostFacts, required: Requirements)
     ...unless(facts.kvm.has("module"), "the kvm module is not loaded", LOAD_KVM),
     ...unless(facts.kvm.has("device"), "/dev/kvm is missing", LOAD_KVM),
   ],
-  libvirtd: (facts) => {
+  libvirtd: (facts, { host }) => {
     if (facts.libvirtdActive === undefined) return noAnswer("systemctl is-active libvirtd");
     if (facts.libvirtdActive !== "active") {
       return [
@@ -42,11 +44,15 @@ export const CHECK: Record<CheckName, (facts: HostFacts, required: Requirements)
         },
       ];
     }
-    return unless(
-      facts.libvirtdAnswers,
-      "libvirtd does not answer virsh within 10 s",
-      "Check its log: pulumi-microvm ssh HYPERVISOR journalctl -u libvirtd",
-    );
+    if (facts.libvirtdAnswers) return [];
+    // A busy host is enough to cause this.
+    return [
+      {
+        what: "libvirtd does not answer virsh within 10 s",
+        remedy: `Check its log: pulumi-microvm ssh ${host} journalctl -u libvirtd`,
+        onlyWarns: true,
+      },
+    ];
   },
   bridge: (facts, required) => {
     if (facts.bridges === undefined) return noAnswer("ip link");

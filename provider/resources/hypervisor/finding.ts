@@ -2,4 +2,6 @@
 export interface Finding {
   what: string;
   remedy: string;
+  /** No VM depends on it, so it is a warning even if the site requires the check. */
+  onlyWarns?: boolean;
 }

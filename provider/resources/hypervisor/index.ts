@@ -61,7 +61,8 @@ function stateOf(
 ): State {
   const verdictOf = (check: CheckName): Verdict => {
     if (modeOf(wanted, check) === "off") return "off";
-    return findings(facts, { ...wanted, urn: owner.urn }, check).length === 0 ? "ok" : "failed";
+    const found = findings(facts, { ...wanted, urn: owner.urn }, check);
+    return found.every(({ onlyWarns }) => onlyWarns === true) ? "ok" : "failed";
   };
   const networks = checkedNetworks(wanted);
   return {
@@ -75,8 +76,10 @@ function stateOf(
 
 /** The findings of all checks with one mode: `bridge: br0 is down. Remedy: ip link set br0 up`. */
 function report(facts: HostFacts, wanted: CheckInputs, which: CheckMode): string[] {
-  return CHECK_NAMES.filter((check) => modeOf(wanted, check) === which).flatMap((check) =>
-    findings(facts, wanted, check).map((finding) => lineOf(check, finding)),
+  return CHECK_NAMES.flatMap((check) =>
+    findings(facts, wanted, check)
+      .filter(({ onlyWarns }) => (onlyWarns === true ? "warn" : modeOf(wanted, check)) === which)
+      .map((finding) => lineOf(check, finding)),
   );
 }
 

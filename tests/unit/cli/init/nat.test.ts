@@ -111,7 +111,7 @@ describe("a workstation on Wi-Fi", () => {
         ];
         const facts = parseFacts("hv1", [...lines, ...healthyFacts()], 1);
         const required = { ...linksOf(host), shared: true, own: vms.map(wantsOf), others: [] };
-        return checkHost("bridge", facts, required, false);
+        return checkHost("bridge", facts, { ...required, host: "hv1" }, false);
       });
     expect(findings(false)).toMatchObject([{ what: "the host has no network private" }]);
     expect(findings(true)).toEqual([]);
