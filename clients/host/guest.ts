@@ -71,20 +71,33 @@ export async function isListening(
   }
 }
 
+/** For the error of a wait that is the last part of a longer one. */
+export interface WholeWait {
+  /** When the guest's time began, in milliseconds since the epoch. */
+  since: number;
+  remedy?: string;
+}
+
 /** Waits until the guest's sshd proves that it holds the pinned key. Does not log in. */
-export async function awaitGuest(host: Hypervisor, call: Call, guest: Guest): Promise<void> {
+export async function awaitGuest(
+  host: Hypervisor,
+  call: Call,
+  guest: Guest,
+  { since, remedy }: WholeWait = { since: Date.now() },
+): Promise<void> {
   let cause = "";
-  await poll({ name: guest.name, signal: call.signal, pauseMs }, ({ waitedMs }) =>
+  await poll({ name: guest.name, signal: call.signal, pauseMs }, () =>
     shakeHands(host, call, guest).catch((error: unknown) => {
       if (hasReason(error, ...ENDS_WAIT)) throw error;
       const isLast = Date.now() >= call.deadline;
       // The attempt that the deadline interrupts has a less useful cause than the previous one.
       if (!isLast || cause === "") cause = printable(messageOf(error));
-      const seconds = Math.round(waitedMs() / 1000);
+      const seconds = Math.round((Date.now() - since) / 1000);
       const silent = new ProviderError(
         "guest",
         `${guest.name} (${guest.address}) runs, but its SSH server did not answer ` +
           `in ${seconds} s: ${cause}`,
+        remedy,
       );
       if (isLast && !call.signal.aborted) throw silent;
       return new NotYet(silent, () =>

@@ -198,6 +198,7 @@ describe("a restart on another runner", () => {
       /^kc1 did not come up .*-runner\b.*rolled back to \S+-old by a restart.*answers/,
     );
     expect(failed.message).toMatch(/did not answer in[^]*\n {2}\| Kernel panic\n.* logs kc1$/);
+    expect(failed.message).toMatch(/raise vms\.kc1\.startTimeout, which is \d+ s\./);
     expectKept(failed, { runner: OLD, status: "ready" });
   });
 

@@ -1,6 +1,7 @@
 /** The end of a start: the guest responds, or the VM is rolled back to its previous runner. */
 import { PartialFailure, ProviderError, asError, hasReason, messageOf } from "../../../base/errors";
 import { awaitGuest } from "../../../clients/host/guest";
+import type { WholeWait } from "../../../clients/host/guest";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { journalTail } from "../../../clients/host/reads";
 import { NotYet, poll, within } from "../../../base/wait";
@@ -14,12 +15,13 @@ async function seeGuest(
   context: Context,
   wanted: Inputs,
   state: State,
-  address = wanted.address,
+  address: string,
+  whole?: WholeWait,
 ): Promise<void> {
   if (!state.running) throw new ProviderError("guest", `${wanted.name} stopped by itself`);
   if (address === "") return;
   const guest = { name: wanted.name, address, hostKey: state.guestHostKey };
-  await awaitGuest(context.pool.get(wanted.host), context, guest);
+  await awaitGuest(context.pool.get(wanted.host), context, guest, whole);
 }
 
 /**
@@ -32,18 +34,21 @@ async function requireGuest(
   wanted: Inputs,
   state: State,
   deadline: number,
+  whole: WholeWait,
 ): Promise<void> {
   let until = deadline;
   await poll({ attempts: MAX_LOOKS }, () =>
-    seeGuest({ ...context, deadline: until }, wanted, state).catch(async (error: unknown) => {
-      if (context.signal.aborted) throw error;
-      await context.pool.get(wanted.host).readAgain(context);
-      const silent = async (): Promise<Error> =>
-        new ProviderError("guest", await withJournal(context, wanted, asError(error)));
-      if (Date.now() < until + LATE_MS) throw await silent();
-      until = within(context, Math.min(LOOK_SECONDS, context.workSeconds)).deadline;
-      return new NotYet(silent);
-    }),
+    seeGuest({ ...context, deadline: until }, wanted, state, wanted.address, whole).catch(
+      async (error: unknown) => {
+        if (context.signal.aborted) throw error;
+        await context.pool.get(wanted.host).readAgain(context);
+        const silent = async (): Promise<Error> =>
+          new ProviderError("guest", await withJournal(context, wanted, asError(error)));
+        if (Date.now() < until + LATE_MS) throw await silent();
+        until = within(context, Math.min(LOOK_SECONDS, context.workSeconds)).deadline;
+        return new NotYet(silent);
+      },
+    ),
   );
 }
 
@@ -102,8 +107,13 @@ export async function settle(
   deadline: number,
 ): Promise<State> {
   const canGoBack = state.status !== "starting";
+  const limit = `${Math.round(context.workSeconds)} s`;
+  const whole = {
+    since: deadline - context.workSeconds * 1000,
+    remedy: `If the guest is only slow, raise vms.${wanted.name}.startTimeout, which is ${limit}.`,
+  };
   try {
-    await requireGuest(context, wanted, state, deadline);
+    await requireGuest(context, wanted, state, deadline, whole);
   } catch (error) {
     const isDown = hasReason(error, "guest");
     if (context.signal.aborted || !isDown) throw new PartialFailure(state, asError(error));
@@ -125,7 +135,7 @@ function leaveStarted(context: Context, wanted: Inputs, state: State): Promise<S
 export async function confirmTap(context: Context, wanted: Inputs, state: State): Promise<State> {
   const { deadline } = within(context, Math.min(LOOK_SECONDS, context.workSeconds));
   try {
-    await requireGuest(context, wanted, state, deadline);
+    await requireGuest(context, wanted, state, deadline, { since: Date.now() });
   } catch (error) {
     throw new PartialFailure(state, asError(error));
   }

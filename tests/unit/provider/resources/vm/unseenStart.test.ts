@@ -55,3 +55,15 @@ test("while the hypervisor is unreachable, nothing is rolled back", async () => 
   await expect(settled()).rejects.toMatchObject({ live: switching, failure: lost });
   expect(outcomes).toEqual([]);
 });
+
+test("each further look counts from the start of the unit", async () => {
+  jest.spyOn(context.pool.get("h"), "readAgain").mockResolvedValue(FACTS);
+  const since = Date.now() + 30_000 - context.workSeconds * 1000;
+  const late = (): Promise<void> => {
+    jest.setSystemTime(Date.now() + HOUR_MS);
+    return Promise.reject(SILENCE);
+  };
+  jest.mocked(awaitGuest).mockReset().mockImplementationOnce(late).mockResolvedValue(undefined);
+  await settled();
+  expect(jest.mocked(awaitGuest).mock.calls.map((call) => call[3]?.since)).toEqual([since, since]);
+});
