@@ -1,6 +1,6 @@
 /** Runs the command line of this process, prints its error, and sets the exit code. */
 import { CommanderError } from "commander";
-import { GET_PULUMI } from "./doctor/programs";
+import { GET_PULUMI, useInstalledPulumi } from "./doctor/programs";
 import { CliError, EXIT, explain } from "./errors";
 import { endWithout } from "./interrupt";
 import { printableLines } from "../base/printable";
@@ -11,6 +11,7 @@ import { processTerminal } from "./terminal";
 
 async function main(): Promise<number> {
   endWithout(process.stdout, process.stderr);
+  useInstalledPulumi();
   const result: { code: number } = { code: EXIT.done };
   const program = makeProgram(processTerminal(), version(), (code) => (result.code = code));
   // `init` must see that the user's shell lacks the setting, to print it.

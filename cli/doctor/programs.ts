@@ -1,12 +1,27 @@
 /** The programs that a site needs on this machine, and the commands that install them. */
+import { homedir } from "node:os";
+import { delimiter, join } from "node:path";
 import { findProgram } from "../../base/programs";
 import type { SiteModel } from "../../site/model";
 import { here } from "./finding";
 import type { Finding } from "./finding";
 
-/** nixpkgs has only older versions. The installer includes the language host for Node. */
+/**
+ * nixpkgs has only older versions. The installer includes the language host for Node. Without the
+ * option, it fails if the shell's startup file is read-only, as with home-manager.
+ */
 export const GET_PULUMI =
-  'curl -fsSL https://get.pulumi.com | sh && export PATH="$HOME/.pulumi/bin:$PATH"';
+  "curl -fsSL https://get.pulumi.com | sh -s -- --no-edit-path && " +
+  'export PATH="$HOME/.pulumi/bin:$PATH"';
+
+/** Adds the directory of Pulumi's installer to PATH, if Pulumi is there and not on PATH. */
+export function useInstalledPulumi(environment = process.env, home = homedir()): void {
+  const path = environment["PATH"] ?? "";
+  const installed = join(home, ".pulumi", "bin");
+  if (findProgram("pulumi", path) !== undefined) return;
+  if (findProgram("pulumi", installed) === undefined) return;
+  environment["PATH"] = [path, installed].filter(Boolean).join(delimiter);
+}
 
 export const GET_NIX =
   "Install it with: curl -fsSL https://nixos.org/nix/install | sh -s -- --daemon\n  " +

@@ -1,6 +1,7 @@
 /** What init prints: the proposal, and the commands that remain. Pure. */
 import { basename, dirname, join } from "node:path";
 import { rangeText } from "../../contract/loadBalancer";
+import { DOCS } from "../../contract/manual";
 import { inAllCopies } from "./copies";
 import type { Copies } from "./copies";
 import { zfsCommands } from "./hosts";
@@ -86,6 +87,8 @@ const TRIAL = [
   ]),
   "Within that time, try a NEW login. If it works, cancel the reboot and keep the change:",
   indented([`systemctl stop ${UNDO}.timer && nixos-rebuild switch`]),
+  "If you deploy a host from another machine, put the module into that configuration, and see",
+  `${DOCS}/getting-started.md#prepare-the-hosts`,
 ].join("\n");
 
 /** A workstation keeps its cards, and its user is at the console. */

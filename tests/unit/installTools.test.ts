@@ -1,0 +1,53 @@
+/** The command of the first guide that installs the tools, and how the CLI finds them later. */
+import { execFileSync } from "node:child_process";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { findProgram } from "../../base/programs";
+import { useInstalledPulumi } from "../../cli/doctor/programs";
+import { blocks, section } from "../documents";
+
+const TOOLS = ["nodejs", "git", "kubernetes-helm", "kubectl", "fluxcd", "age", "sops"];
+const [command = ""] = blocks(section("docs/getting-started.md", "Install the tools"), "sh");
+
+let home: string;
+beforeEach(() => {
+  home = mkdtempSync(join(tmpdir(), "pulumi-microvm-tools-"));
+});
+afterEach(() => rmSync(home, { recursive: true }));
+
+function writeProgram(path: string, script = ""): string {
+  const file = join(home, path);
+  mkdirSync(dirname(file), { recursive: true });
+  writeFileSync(file, `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+  return dirname(file);
+}
+
+test("the command installs each tool, and then Pulumi without an edit of a startup file", () => {
+  writeProgram("bin/nix", `printf '%s\\n' "$@" >>log`);
+  const bin = writeProgram("bin/curl", `echo 'echo "installer $*" >>log'`);
+  const env = { HOME: home, PATH: `${bin}:${process.env["PATH"] ?? ""}` };
+  execFileSync("bash", [], { input: command, cwd: home, env });
+  const log = readFileSync(join(home, "log"), "utf8").trimEnd().split("\n");
+  expect(log.join(" ")).toContain("nix-command flakes profile install");
+  expect(log.flatMap((word) => word.split("#").slice(1))).toEqual(TOOLS);
+  expect(log.at(-1)).toBe("installer --no-edit-path");
+});
+
+test("the command has no unquoted character that zsh takes for a pattern", () => {
+  expect(command.replaceAll(/'[^']*'/g, "")).not.toMatch(/[#^~*?[]/);
+});
+
+test("the CLI finds the installer's Pulumi in a new shell, but prefers the one on PATH", () => {
+  const own = join(home, "bin");
+  const pathAfter = (): string => {
+    const environment = { PATH: own };
+    useInstalledPulumi(environment, home);
+    return environment.PATH;
+  };
+  expect(pathAfter()).toBe(own);
+  writeProgram(".pulumi/bin/pulumi");
+  expect(findProgram("pulumi", pathAfter())).toBeDefined();
+  writeProgram("bin/pulumi");
+  expect(pathAfter()).toBe(own);
+});
